@@ -13,3 +13,4 @@ plugins:
     opt: [paths=source_relative]
 inputs:
   - directory: proto
+    paths: [proto/corvo]

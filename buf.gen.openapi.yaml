@@ -8,3 +8,4 @@ plugins:
     opt: [target=ts]
 inputs:
   - directory: proto
+    paths: [proto/corvo]

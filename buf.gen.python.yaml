@@ -16,3 +16,4 @@ plugins:
     strategy: all
 inputs:
   - directory: proto
+    paths: [proto/corvo]

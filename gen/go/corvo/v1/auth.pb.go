@@ -185,9 +185,10 @@ func (x *WhoAmIRequest) GetMinIndex() uint64 {
 // Identity and permissions of the caller.
 type WhoAmIResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Name of the key, `admin` for the admin password, `anonymous` on an open server.
+	// Name of the key, `admin` for the admin password, `anonymous` on an open server; with single sign-on, the e-mail
+	// address, user name or ID of the person.
 	Principal string `protobuf:"bytes,1,opt,name=principal,proto3" json:"principal,omitempty"`
-	// `key`, `password` or `none`.
+	// `key`, `password`, `sso` or `none`.
 	Credential string `protobuf:"bytes,2,opt,name=credential,proto3" json:"credential,omitempty"`
 	// Its role.
 	Role string `protobuf:"bytes,3,opt,name=role,proto3" json:"role,omitempty"`
@@ -197,7 +198,7 @@ type WhoAmIResponse struct {
 	Namespace string `protobuf:"bytes,5,opt,name=namespace,proto3" json:"namespace,omitempty"`
 	// Patterns of the queues that it may access, separated by commas. Empty: all.
 	QueueScope string `protobuf:"bytes,6,opt,name=queue_scope,json=queueScope,proto3" json:"queue_scope,omitempty"`
-	// When its key expires. Absent: never.
+	// When its key, token or session of single sign-on expires. Absent: never.
 	ExpiresAt *timestamppb.Timestamp `protobuf:"bytes,7,opt,name=expires_at,json=expiresAt,proto3" json:"expires_at,omitempty"`
 	// True: the server requires no authentication, and every caller is admin.
 	Open bool `protobuf:"varint,8,opt,name=open,proto3" json:"open,omitempty"`
@@ -1766,11 +1767,12 @@ type GetSsoSettingsResponse struct {
 	OidcIssuerUrl string `protobuf:"bytes,2,opt,name=oidc_issuer_url,json=oidcIssuerUrl,proto3" json:"oidc_issuer_url,omitempty"`
 	// Client ID at the issuer.
 	OidcClientId string `protobuf:"bytes,3,opt,name=oidc_client_id,json=oidcClientId,proto3" json:"oidc_client_id,omitempty"`
-	// True: trust the headers of a SAML proxy.
+	// True: accept the `X-Corvo-SAML` headers of a trusted proxy (`--trusted-proxies`).
 	SamlEnabled bool `protobuf:"varint,4,opt,name=saml_enabled,json=samlEnabled,proto3" json:"saml_enabled,omitempty"`
-	// Claim that holds the groups.
+	// Claim of the token that contains the groups, or its path, like `realm_access.roles`. Empty: that of
+	// `--oidc-group-claim`.
 	OidcGroupClaim string `protobuf:"bytes,5,opt,name=oidc_group_claim,json=oidcGroupClaim,proto3" json:"oidc_group_claim,omitempty"`
-	// Group to role, as a JSON object.
+	// Roles by group, as a JSON object: `{"admins": "admin", "mail": ["operator@acme", "worker"]}`. `@` names a namespace.
 	GroupRoleMappingsJson string `protobuf:"bytes,6,opt,name=group_role_mappings_json,json=groupRoleMappingsJson,proto3" json:"group_role_mappings_json,omitempty"`
 	// When they were last set. Absent: never.
 	UpdatedAt *timestamppb.Timestamp `protobuf:"bytes,7,opt,name=updated_at,json=updatedAt,proto3" json:"updated_at,omitempty"`
@@ -1875,11 +1877,12 @@ type SetSsoSettingsRequest struct {
 	OidcIssuerUrl string `protobuf:"bytes,2,opt,name=oidc_issuer_url,json=oidcIssuerUrl,proto3" json:"oidc_issuer_url,omitempty"`
 	// Client ID at the issuer. Required with `oidc`.
 	OidcClientId string `protobuf:"bytes,3,opt,name=oidc_client_id,json=oidcClientId,proto3" json:"oidc_client_id,omitempty"`
-	// True: trust the headers of a SAML proxy.
+	// True: accept the `X-Corvo-SAML` headers of a trusted proxy (`--trusted-proxies`).
 	SamlEnabled bool `protobuf:"varint,4,opt,name=saml_enabled,json=samlEnabled,proto3" json:"saml_enabled,omitempty"`
-	// Claim that holds the groups.
+	// Claim of the token that contains the groups, or its path, like `realm_access.roles`. Empty: that of
+	// `--oidc-group-claim`.
 	OidcGroupClaim string `protobuf:"bytes,5,opt,name=oidc_group_claim,json=oidcGroupClaim,proto3" json:"oidc_group_claim,omitempty"`
-	// Group to role, as a JSON object.
+	// Roles by group, as a JSON object: `{"admins": "admin", "mail": ["operator@acme", "worker"]}`. `@` names a namespace.
 	GroupRoleMappingsJson string `protobuf:"bytes,6,opt,name=group_role_mappings_json,json=groupRoleMappingsJson,proto3" json:"group_role_mappings_json,omitempty"`
 	// Idempotency key, up to 128 bytes. See EnqueueRequest.request_id. Empty: none.
 	RequestId string `protobuf:"bytes,110,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
@@ -2040,6 +2043,8 @@ type ListAuditLogsRequest struct {
 	Since string `protobuf:"bytes,7,opt,name=since,proto3" json:"since,omitempty"`
 	// Only changes at or before this time, in RFC 3339. Compared as text.
 	Until string `protobuf:"bytes,8,opt,name=until,proto3" json:"until,omitempty"`
+	// Only changes of the queue, job, key or other object with this name or ID.
+	Subject string `protobuf:"bytes,9,opt,name=subject,proto3" json:"subject,omitempty"`
 	// Minimum log index of the state to read. The server waits up to 5 s for it, then fails with `BEHIND`. 0: no minimum.
 	MinIndex      uint64 `protobuf:"varint,191,opt,name=min_index,json=minIndex,proto3" json:"min_index,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -2128,6 +2133,13 @@ func (x *ListAuditLogsRequest) GetSince() string {
 func (x *ListAuditLogsRequest) GetUntil() string {
 	if x != nil {
 		return x.Until
+	}
+	return ""
+}
+
+func (x *ListAuditLogsRequest) GetSubject() string {
+	if x != nil {
+		return x.Subject
 	}
 	return ""
 }
@@ -2241,7 +2253,12 @@ type AuditLog struct {
 	// Duration and query of the call.
 	Metadata *AuditMetadata `protobuf:"bytes,8,opt,name=metadata,proto3" json:"metadata,omitempty"`
 	// Log time, RFC 3339.
-	CreatedAt     string `protobuf:"bytes,9,opt,name=created_at,json=createdAt,proto3" json:"created_at,omitempty"`
+	CreatedAt string `protobuf:"bytes,9,opt,name=created_at,json=createdAt,proto3" json:"created_at,omitempty"`
+	// Name or ID of the changed object: the first field of the request, whichever protocol was used. Empty: the call
+	// concerns no single object.
+	Subject string `protobuf:"bytes,10,opt,name=subject,proto3" json:"subject,omitempty"`
+	// Why, as the caller said it in the request, its first 1,024 characters. Empty: nothing was said.
+	Note          string `protobuf:"bytes,11,opt,name=note,proto3" json:"note,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2339,6 +2356,20 @@ func (x *AuditLog) GetCreatedAt() string {
 	return ""
 }
 
+func (x *AuditLog) GetSubject() string {
+	if x != nil {
+		return x.Subject
+	}
+	return ""
+}
+
+func (x *AuditLog) GetNote() string {
+	if x != nil {
+		return x.Note
+	}
+	return ""
+}
+
 // Details of a call.
 type AuditMetadata struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -2392,6 +2423,503 @@ func (x *AuditMetadata) GetQuery() string {
 		return x.Query
 	}
 	return ""
+}
+
+// The credential to exchange.
+type SignInRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// An API key or the admin password. Required.
+	Key           string `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SignInRequest) Reset() {
+	*x = SignInRequest{}
+	mi := &file_corvo_v1_auth_proto_msgTypes[34]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SignInRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SignInRequest) ProtoMessage() {}
+
+func (x *SignInRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_corvo_v1_auth_proto_msgTypes[34]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SignInRequest.ProtoReflect.Descriptor instead.
+func (*SignInRequest) Descriptor() ([]byte, []int) {
+	return file_corvo_v1_auth_proto_rawDescGZIP(), []int{34}
+}
+
+func (x *SignInRequest) GetKey() string {
+	if x != nil {
+		return x.Key
+	}
+	return ""
+}
+
+// Response of SignIn. Without authentication, it sets no cookie.
+type SignInResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Name of the key; `admin` for the admin password, `anonymous` without authentication.
+	Principal string `protobuf:"bytes,1,opt,name=principal,proto3" json:"principal,omitempty"`
+	// When the session ends. Absent: the server needs no authentication.
+	ExpiresAt     *timestamppb.Timestamp `protobuf:"bytes,2,opt,name=expires_at,json=expiresAt,proto3" json:"expires_at,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SignInResponse) Reset() {
+	*x = SignInResponse{}
+	mi := &file_corvo_v1_auth_proto_msgTypes[35]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SignInResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SignInResponse) ProtoMessage() {}
+
+func (x *SignInResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_corvo_v1_auth_proto_msgTypes[35]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SignInResponse.ProtoReflect.Descriptor instead.
+func (*SignInResponse) Descriptor() ([]byte, []int) {
+	return file_corvo_v1_auth_proto_rawDescGZIP(), []int{35}
+}
+
+func (x *SignInResponse) GetPrincipal() string {
+	if x != nil {
+		return x.Principal
+	}
+	return ""
+}
+
+func (x *SignInResponse) GetExpiresAt() *timestamppb.Timestamp {
+	if x != nil {
+		return x.ExpiresAt
+	}
+	return nil
+}
+
+// Request of SignOut.
+type SignOutRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SignOutRequest) Reset() {
+	*x = SignOutRequest{}
+	mi := &file_corvo_v1_auth_proto_msgTypes[36]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SignOutRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SignOutRequest) ProtoMessage() {}
+
+func (x *SignOutRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_corvo_v1_auth_proto_msgTypes[36]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SignOutRequest.ProtoReflect.Descriptor instead.
+func (*SignOutRequest) Descriptor() ([]byte, []int) {
+	return file_corvo_v1_auth_proto_rawDescGZIP(), []int{36}
+}
+
+// Response of SignOut.
+type SignOutResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// `signed_out`.
+	Status        string `protobuf:"bytes,1,opt,name=status,proto3" json:"status,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SignOutResponse) Reset() {
+	*x = SignOutResponse{}
+	mi := &file_corvo_v1_auth_proto_msgTypes[37]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SignOutResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SignOutResponse) ProtoMessage() {}
+
+func (x *SignOutResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_corvo_v1_auth_proto_msgTypes[37]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SignOutResponse.ProtoReflect.Descriptor instead.
+func (*SignOutResponse) Descriptor() ([]byte, []int) {
+	return file_corvo_v1_auth_proto_rawDescGZIP(), []int{37}
+}
+
+func (x *SignOutResponse) GetStatus() string {
+	if x != nil {
+		return x.Status
+	}
+	return ""
+}
+
+// Request of GetIdentityProvider.
+type GetIdentityProviderRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Minimum log index of the state to read. The server waits up to 5 s for it, then fails with `BEHIND`. 0: no minimum.
+	MinIndex      uint64 `protobuf:"varint,191,opt,name=min_index,json=minIndex,proto3" json:"min_index,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *GetIdentityProviderRequest) Reset() {
+	*x = GetIdentityProviderRequest{}
+	mi := &file_corvo_v1_auth_proto_msgTypes[38]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *GetIdentityProviderRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*GetIdentityProviderRequest) ProtoMessage() {}
+
+func (x *GetIdentityProviderRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_corvo_v1_auth_proto_msgTypes[38]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use GetIdentityProviderRequest.ProtoReflect.Descriptor instead.
+func (*GetIdentityProviderRequest) Descriptor() ([]byte, []int) {
+	return file_corvo_v1_auth_proto_rawDescGZIP(), []int{38}
+}
+
+func (x *GetIdentityProviderRequest) GetMinIndex() uint64 {
+	if x != nil {
+		return x.MinIndex
+	}
+	return 0
+}
+
+// The identity provider of this server.
+type GetIdentityProviderResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Issuer of the OpenID provider. Empty: the server has none.
+	IssuerUrl string `protobuf:"bytes,1,opt,name=issuer_url,json=issuerUrl,proto3" json:"issuer_url,omitempty"`
+	// Client ID of programs without a secret, for the device flow.
+	ClientId string `protobuf:"bytes,2,opt,name=client_id,json=clientId,proto3" json:"client_id,omitempty"`
+	// Scopes to ask for, separated by spaces.
+	Scopes string `protobuf:"bytes,3,opt,name=scopes,proto3" json:"scopes,omitempty"`
+	// Log index of the state that was read.
+	LogIndex      uint64 `protobuf:"varint,192,opt,name=log_index,json=logIndex,proto3" json:"log_index,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *GetIdentityProviderResponse) Reset() {
+	*x = GetIdentityProviderResponse{}
+	mi := &file_corvo_v1_auth_proto_msgTypes[39]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *GetIdentityProviderResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*GetIdentityProviderResponse) ProtoMessage() {}
+
+func (x *GetIdentityProviderResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_corvo_v1_auth_proto_msgTypes[39]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use GetIdentityProviderResponse.ProtoReflect.Descriptor instead.
+func (*GetIdentityProviderResponse) Descriptor() ([]byte, []int) {
+	return file_corvo_v1_auth_proto_rawDescGZIP(), []int{39}
+}
+
+func (x *GetIdentityProviderResponse) GetIssuerUrl() string {
+	if x != nil {
+		return x.IssuerUrl
+	}
+	return ""
+}
+
+func (x *GetIdentityProviderResponse) GetClientId() string {
+	if x != nil {
+		return x.ClientId
+	}
+	return ""
+}
+
+func (x *GetIdentityProviderResponse) GetScopes() string {
+	if x != nil {
+		return x.Scopes
+	}
+	return ""
+}
+
+func (x *GetIdentityProviderResponse) GetLogIndex() uint64 {
+	if x != nil {
+		return x.LogIndex
+	}
+	return 0
+}
+
+// The page that signs in.
+type BeginProviderSignInRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Address of the dashboard, like `https://corvo.example.com/ui/`. The provider sends the browser back to it, so the
+	// provider must know it as a redirect URL. It must be an address of this server that ends with `/ui/`. Required.
+	PageUrl       string `protobuf:"bytes,1,opt,name=page_url,json=pageUrl,proto3" json:"page_url,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *BeginProviderSignInRequest) Reset() {
+	*x = BeginProviderSignInRequest{}
+	mi := &file_corvo_v1_auth_proto_msgTypes[40]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *BeginProviderSignInRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*BeginProviderSignInRequest) ProtoMessage() {}
+
+func (x *BeginProviderSignInRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_corvo_v1_auth_proto_msgTypes[40]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use BeginProviderSignInRequest.ProtoReflect.Descriptor instead.
+func (*BeginProviderSignInRequest) Descriptor() ([]byte, []int) {
+	return file_corvo_v1_auth_proto_rawDescGZIP(), []int{40}
+}
+
+func (x *BeginProviderSignInRequest) GetPageUrl() string {
+	if x != nil {
+		return x.PageUrl
+	}
+	return ""
+}
+
+// Where the browser goes next.
+type BeginProviderSignInResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Page of the provider.
+	ProviderUrl   string `protobuf:"bytes,1,opt,name=provider_url,json=providerUrl,proto3" json:"provider_url,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *BeginProviderSignInResponse) Reset() {
+	*x = BeginProviderSignInResponse{}
+	mi := &file_corvo_v1_auth_proto_msgTypes[41]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *BeginProviderSignInResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*BeginProviderSignInResponse) ProtoMessage() {}
+
+func (x *BeginProviderSignInResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_corvo_v1_auth_proto_msgTypes[41]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use BeginProviderSignInResponse.ProtoReflect.Descriptor instead.
+func (*BeginProviderSignInResponse) Descriptor() ([]byte, []int) {
+	return file_corvo_v1_auth_proto_rawDescGZIP(), []int{41}
+}
+
+func (x *BeginProviderSignInResponse) GetProviderUrl() string {
+	if x != nil {
+		return x.ProviderUrl
+	}
+	return ""
+}
+
+// The result of the provider.
+type FinishProviderSignInRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Address of the page with the parameters that the provider has added. Required.
+	PageUrl       string `protobuf:"bytes,1,opt,name=page_url,json=pageUrl,proto3" json:"page_url,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *FinishProviderSignInRequest) Reset() {
+	*x = FinishProviderSignInRequest{}
+	mi := &file_corvo_v1_auth_proto_msgTypes[42]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *FinishProviderSignInRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*FinishProviderSignInRequest) ProtoMessage() {}
+
+func (x *FinishProviderSignInRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_corvo_v1_auth_proto_msgTypes[42]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use FinishProviderSignInRequest.ProtoReflect.Descriptor instead.
+func (*FinishProviderSignInRequest) Descriptor() ([]byte, []int) {
+	return file_corvo_v1_auth_proto_rawDescGZIP(), []int{42}
+}
+
+func (x *FinishProviderSignInRequest) GetPageUrl() string {
+	if x != nil {
+		return x.PageUrl
+	}
+	return ""
+}
+
+// Who has signed in.
+type FinishProviderSignInResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Name of the person, as in the audit log.
+	Principal string `protobuf:"bytes,1,opt,name=principal,proto3" json:"principal,omitempty"`
+	// When the session ends.
+	ExpiresAt     *timestamppb.Timestamp `protobuf:"bytes,2,opt,name=expires_at,json=expiresAt,proto3" json:"expires_at,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *FinishProviderSignInResponse) Reset() {
+	*x = FinishProviderSignInResponse{}
+	mi := &file_corvo_v1_auth_proto_msgTypes[43]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *FinishProviderSignInResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*FinishProviderSignInResponse) ProtoMessage() {}
+
+func (x *FinishProviderSignInResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_corvo_v1_auth_proto_msgTypes[43]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use FinishProviderSignInResponse.ProtoReflect.Descriptor instead.
+func (*FinishProviderSignInResponse) Descriptor() ([]byte, []int) {
+	return file_corvo_v1_auth_proto_rawDescGZIP(), []int{43}
+}
+
+func (x *FinishProviderSignInResponse) GetPrincipal() string {
+	if x != nil {
+		return x.Principal
+	}
+	return ""
+}
+
+func (x *FinishProviderSignInResponse) GetExpiresAt() *timestamppb.Timestamp {
+	if x != nil {
+		return x.ExpiresAt
+	}
+	return nil
 }
 
 var File_corvo_v1_auth_proto protoreflect.FileDescriptor
@@ -2540,19 +3068,20 @@ const file_corvo_v1_auth_proto_rawDesc = "" +
 	"\x18group_role_mappings_json\x18\x06 \x01(\tB\b\x8a\xb5\x18\x04\b\x01(\x01R\x15groupRoleMappingsJson\x129\n" +
 	"\n" +
 	"updated_at\x18\a \x01(\v2\x1a.google.protobuf.TimestampR\tupdatedAt\x12$\n" +
-	"\tlog_index\x18\xc0\x01 \x01(\x04B\x06\x8a\xb5\x18\x02 \x01R\blogIndex\"\x96\x03\n" +
+	"\tlog_index\x18\xc0\x01 \x01(\x04B\x06\x8a\xb5\x18\x02 \x01R\blogIndex\"\x9c\x03\n" +
 	"\x15SetSsoSettingsRequest\x12.\n" +
-	"\bprovider\x18\x01 \x01(\tB\x12\x8a\xb5\x18\x0e\x8a\x01\x04oidc\x8a\x01\x04samlR\bprovider\x12/\n" +
-	"\x0foidc_issuer_url\x18\x02 \x01(\tB\a\x8a\xb5\x18\x03`\x80\x10R\roidcIssuerUrl\x12-\n" +
+	"\bprovider\x18\x01 \x01(\tB\x12\x8a\xb5\x18\x0e\x8a\x01\x04oidc\x8a\x01\x04samlR\bprovider\x122\n" +
+	"\x0foidc_issuer_url\x18\x02 \x01(\tB\n" +
+	"\x8a\xb5\x18\x06`\x80\x10\x98\x01\vR\roidcIssuerUrl\x12-\n" +
 	"\x0eoidc_client_id\x18\x03 \x01(\tB\a\x8a\xb5\x18\x03`\xff\x01R\foidcClientId\x12!\n" +
 	"\fsaml_enabled\x18\x04 \x01(\bR\vsamlEnabled\x121\n" +
-	"\x10oidc_group_claim\x18\x05 \x01(\tB\a\x8a\xb5\x18\x03`\xff\x01R\x0eoidcGroupClaim\x12A\n" +
-	"\x18group_role_mappings_json\x18\x06 \x01(\tB\b\x8a\xb5\x18\x04\b\x01(\x01R\x15groupRoleMappingsJson\x12&\n" +
+	"\x10oidc_group_claim\x18\x05 \x01(\tB\a\x8a\xb5\x18\x03`\xff\x01R\x0eoidcGroupClaim\x12D\n" +
+	"\x18group_role_mappings_json\x18\x06 \x01(\tB\v\x8a\xb5\x18\a\b\x01(\x01\x98\x01\fR\x15groupRoleMappingsJson\x12&\n" +
 	"\n" +
 	"request_id\x18n \x01(\tB\a\x8a\xb5\x18\x03`\x80\x01R\trequestId\x12$\n" +
 	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly:\x06\x9a\xb5\x18\x02\b\x01\"8\n" +
 	"\x16SetSsoSettingsResponse\x12\x1e\n" +
-	"\x06status\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x06status\"\x8b\x02\n" +
+	"\x06status\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x06status\"\xad\x02\n" +
 	"\x14ListAuditLogsRequest\x12\x14\n" +
 	"\x05limit\x18\x01 \x01(\x05R\x05limit\x12\x16\n" +
 	"\x06offset\x18\x02 \x01(\x05R\x06offset\x12\x1c\n" +
@@ -2562,7 +3091,8 @@ const file_corvo_v1_auth_proto_rawDesc = "" +
 	"pathPrefix\x12$\n" +
 	"\tnamespace\x18\x06 \x01(\tB\x06\x8a\xb5\x18\x02@\x01R\tnamespace\x12\x14\n" +
 	"\x05since\x18\a \x01(\tR\x05since\x12\x14\n" +
-	"\x05until\x18\b \x01(\tR\x05until\x12\x1c\n" +
+	"\x05until\x18\b \x01(\tR\x05until\x12 \n" +
+	"\asubject\x18\t \x01(\tB\x06\x8a\xb5\x18\x02@\x01R\asubject\x12\x1c\n" +
 	"\tmin_index\x18\xbf\x01 \x01(\x04R\bminIndex\"\xd4\x01\n" +
 	"\x15ListAuditLogsResponse\x129\n" +
 	"\n" +
@@ -2570,7 +3100,7 @@ const file_corvo_v1_auth_proto_rawDesc = "" +
 	"\x05total\x18\x02 \x01(\x03B\x06\x8a\xb5\x18\x02\x18\x01R\x05total\x12\x1c\n" +
 	"\x05limit\x18\x03 \x01(\x05B\x06\x8a\xb5\x18\x02\x18\x01R\x05limit\x12\x1e\n" +
 	"\x06offset\x18\x04 \x01(\x05B\x06\x8a\xb5\x18\x02\x18\x01R\x06offset\x12$\n" +
-	"\tlog_index\x18\xc0\x01 \x01(\x04B\x06\x8a\xb5\x18\x02 \x01R\blogIndex\"\xcd\x02\n" +
+	"\tlog_index\x18\xc0\x01 \x01(\x04B\x06\x8a\xb5\x18\x02 \x01R\blogIndex\"\x8b\x03\n" +
 	"\bAuditLog\x12\x16\n" +
 	"\x02id\x18\x01 \x01(\x03B\x06\x8a\xb5\x18\x02\x18\x01R\x02id\x12&\n" +
 	"\tnamespace\x18\x02 \x01(\tB\b\x8a\xb5\x18\x04\x18\x01@\x06R\tnamespace\x12$\n" +
@@ -2582,12 +3112,44 @@ const file_corvo_v1_auth_proto_rawDesc = "" +
 	"statusCode\x123\n" +
 	"\bmetadata\x18\b \x01(\v2\x17.corvo.v1.AuditMetadataR\bmetadata\x12%\n" +
 	"\n" +
-	"created_at\x18\t \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\tcreatedAt\"Z\n" +
+	"created_at\x18\t \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\tcreatedAt\x12 \n" +
+	"\asubject\x18\n" +
+	" \x01(\tB\x06\x8a\xb5\x18\x02@\x01R\asubject\x12\x1a\n" +
+	"\x04note\x18\v \x01(\tB\x06\x8a\xb5\x18\x02@\x01R\x04note\"Z\n" +
 	"\rAuditMetadata\x12+\n" +
 	"\vduration_ms\x18\x01 \x01(\x03B\n" +
 	"\x8a\xb5\x18\x06\x18\x012\x02msR\n" +
 	"durationMs\x12\x1c\n" +
-	"\x05query\x18\x02 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x05query2\xac\x10\n" +
+	"\x05query\x18\x02 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x05query\".\n" +
+	"\rSignInRequest\x12\x1d\n" +
+	"\x03key\x18\x01 \x01(\tB\v\x8a\xb5\x18\a@\x01X\x01`\x80 R\x03key\"q\n" +
+	"\x0eSignInResponse\x12$\n" +
+	"\tprincipal\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\tprincipal\x129\n" +
+	"\n" +
+	"expires_at\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\texpiresAt\"\x10\n" +
+	"\x0eSignOutRequest\"1\n" +
+	"\x0fSignOutResponse\x12\x1e\n" +
+	"\x06status\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x06status\":\n" +
+	"\x1aGetIdentityProviderRequest\x12\x1c\n" +
+	"\tmin_index\x18\xbf\x01 \x01(\x04R\bminIndex\"\xaf\x01\n" +
+	"\x1bGetIdentityProviderResponse\x12%\n" +
+	"\n" +
+	"issuer_url\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\tissuerUrl\x12#\n" +
+	"\tclient_id\x18\x02 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\bclientId\x12\x1e\n" +
+	"\x06scopes\x18\x03 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x06scopes\x12$\n" +
+	"\tlog_index\x18\xc0\x01 \x01(\x04B\x06\x8a\xb5\x18\x02 \x01R\blogIndex\"G\n" +
+	"\x1aBeginProviderSignInRequest\x12)\n" +
+	"\bpage_url\x18\x01 \x01(\tB\x0e\x8a\xb5\x18\n" +
+	"@\x01X\x01`\x80\x10\x98\x01\x04R\apageUrl\"H\n" +
+	"\x1bBeginProviderSignInResponse\x12)\n" +
+	"\fprovider_url\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\vproviderUrl\"H\n" +
+	"\x1bFinishProviderSignInRequest\x12)\n" +
+	"\bpage_url\x18\x01 \x01(\tB\x0e\x8a\xb5\x18\n" +
+	"@\x01X\x01`\x80@\x98\x01\x04R\apageUrl\"\x7f\n" +
+	"\x1cFinishProviderSignInResponse\x12$\n" +
+	"\tprincipal\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\tprincipal\x129\n" +
+	"\n" +
+	"expires_at\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\texpiresAt2\xb8\x16\n" +
 	"\vAuthService\x12\x84\x01\n" +
 	"\rGetAuthStatus\x12\x1e.corvo.v1.GetAuthStatusRequest\x1a\x1f.corvo.v1.GetAuthStatusResponse\"2\xa2\xb5\x18\x10\n" +
 	"\x04auth\x12\x04read\x18\x03 \x01\x82\xd3\xe4\x93\x02\x15\x12\x13/api/v1/auth/status\x90\x02\x01\x12o\n" +
@@ -2627,10 +3189,24 @@ const file_corvo_v1_auth_proto_rawDesc = "" +
 	"\bsettings\x12\x04read\x18\x03 \x05\x82\xd3\xe4\x93\x02\x16\x12\x14/api/v1/settings/sso\x90\x02\x01\x12\x9f\x01\n" +
 	"\x0eSetSsoSettings\x12\x1f.corvo.v1.SetSsoSettingsRequest\x1a .corvo.v1.SetSsoSettingsResponse\"J\x92\xb5\x18\x0e2\n" +
 	"AUTH_ERRORH\x01\xa2\xb5\x18\x15\n" +
-	"\bsettings\x12\x05write\x18\x06 \x05\x82\xd3\xe4\x93\x02\x19:\x01*\"\x14/api/v1/settings/sso\x12\x89\x01\n" +
+	"\bsettings\x12\x05write\x18\x06 \x05\x82\xd3\xe4\x93\x02\x19:\x01*\"\x14/api/v1/settings/sso\x12\x98\x01\n" +
+	"\x13GetIdentityProvider\x12$.corvo.v1.GetIdentityProviderRequest\x1a%.corvo.v1.GetIdentityProviderResponse\"4\xa2\xb5\x18\x10\n" +
+	"\x04auth\x12\x04read\x18\x01 \x01\x82\xd3\xe4\x93\x02\x17\x12\x15/api/v1/auth/provider\x90\x02\x01\x12\xaf\x01\n" +
+	"\x13BeginProviderSignIn\x12$.corvo.v1.BeginProviderSignInRequest\x1a%.corvo.v1.BeginProviderSignInResponse\"K\x92\xb5\x18\f2\n" +
+	"AUTH_ERROR\xa2\xb5\x18\x11\n" +
+	"\x04auth\x12\x05write\x18\x01 \x01\x82\xd3\xe4\x93\x02 :\x01*\"\x1b/api/v1/auth/provider/begin\x12\xb3\x01\n" +
+	"\x14FinishProviderSignIn\x12%.corvo.v1.FinishProviderSignInRequest\x1a&.corvo.v1.FinishProviderSignInResponse\"L\x92\xb5\x18\f2\n" +
+	"AUTH_ERROR\xa2\xb5\x18\x11\n" +
+	"\x04auth\x12\x05write\x18\x01 \x01\x82\xd3\xe4\x93\x02!:\x01*\"\x1c/api/v1/auth/provider/finish\x12\x89\x01\n" +
 	"\rListAuditLogs\x12\x1e.corvo.v1.ListAuditLogsRequest\x1a\x1f.corvo.v1.ListAuditLogsResponse\"7\xa2\xb5\x18\x16\n" +
 	"\n" +
-	"audit-logs\x12\x04read\x18\x03 \x06\x82\xd3\xe4\x93\x02\x14\x12\x12/api/v1/audit-logs\x90\x02\x01B)Z'corvo.dev/corvo/gen/go/corvo/v1;corvov1b\x06proto3"
+	"audit-logs\x12\x04read\x18\x03 \x06\x82\xd3\xe4\x93\x02\x14\x12\x12/api/v1/audit-logs\x90\x02\x01\x12\x81\x01\n" +
+	"\x06SignIn\x12\x17.corvo.v1.SignInRequest\x1a\x18.corvo.v1.SignInResponse\"D\x92\xb5\x18\f2\n" +
+	"AUTH_ERROR\xa2\xb5\x18\x11\n" +
+	"\x04auth\x12\x05write\x18\x01 \x01\x82\xd3\xe4\x93\x02\x19:\x01*\"\x14/api/v1/auth/session\x12\x82\x01\n" +
+	"\aSignOut\x12\x18.corvo.v1.SignOutRequest\x1a\x19.corvo.v1.SignOutResponse\"B\x92\xb5\x18\f2\n" +
+	"AUTH_ERROR\xa2\xb5\x18\x12\n" +
+	"\x04auth\x12\x06delete\x18\x01 \x01\x82\xd3\xe4\x93\x02\x16*\x14/api/v1/auth/sessionB)Z'corvo.dev/corvo/gen/go/corvo/v1;corvov1b\x06proto3"
 
 var (
 	file_corvo_v1_auth_proto_rawDescOnce sync.Once
@@ -2644,92 +3220,114 @@ func file_corvo_v1_auth_proto_rawDescGZIP() []byte {
 	return file_corvo_v1_auth_proto_rawDescData
 }
 
-var file_corvo_v1_auth_proto_msgTypes = make([]protoimpl.MessageInfo, 34)
+var file_corvo_v1_auth_proto_msgTypes = make([]protoimpl.MessageInfo, 44)
 var file_corvo_v1_auth_proto_goTypes = []any{
-	(*GetAuthStatusRequest)(nil),   // 0: corvo.v1.GetAuthStatusRequest
-	(*GetAuthStatusResponse)(nil),  // 1: corvo.v1.GetAuthStatusResponse
-	(*WhoAmIRequest)(nil),          // 2: corvo.v1.WhoAmIRequest
-	(*WhoAmIResponse)(nil),         // 3: corvo.v1.WhoAmIResponse
-	(*Capability)(nil),             // 4: corvo.v1.Capability
-	(*ApiKey)(nil),                 // 5: corvo.v1.ApiKey
-	(*ListApiKeysRequest)(nil),     // 6: corvo.v1.ListApiKeysRequest
-	(*ListApiKeysResponse)(nil),    // 7: corvo.v1.ListApiKeysResponse
-	(*SetApiKeyRequest)(nil),       // 8: corvo.v1.SetApiKeyRequest
-	(*SetApiKeyResponse)(nil),      // 9: corvo.v1.SetApiKeyResponse
-	(*DeleteApiKeyRequest)(nil),    // 10: corvo.v1.DeleteApiKeyRequest
-	(*DeleteApiKeyResponse)(nil),   // 11: corvo.v1.DeleteApiKeyResponse
-	(*Permission)(nil),             // 12: corvo.v1.Permission
-	(*Role)(nil),                   // 13: corvo.v1.Role
-	(*ListRolesRequest)(nil),       // 14: corvo.v1.ListRolesRequest
-	(*ListRolesResponse)(nil),      // 15: corvo.v1.ListRolesResponse
-	(*SetRoleRequest)(nil),         // 16: corvo.v1.SetRoleRequest
-	(*SetRoleResponse)(nil),        // 17: corvo.v1.SetRoleResponse
-	(*DeleteRoleRequest)(nil),      // 18: corvo.v1.DeleteRoleRequest
-	(*DeleteRoleResponse)(nil),     // 19: corvo.v1.DeleteRoleResponse
-	(*ListKeyRolesRequest)(nil),    // 20: corvo.v1.ListKeyRolesRequest
-	(*ListKeyRolesResponse)(nil),   // 21: corvo.v1.ListKeyRolesResponse
-	(*AssignRoleRequest)(nil),      // 22: corvo.v1.AssignRoleRequest
-	(*AssignRoleResponse)(nil),     // 23: corvo.v1.AssignRoleResponse
-	(*UnassignRoleRequest)(nil),    // 24: corvo.v1.UnassignRoleRequest
-	(*UnassignRoleResponse)(nil),   // 25: corvo.v1.UnassignRoleResponse
-	(*GetSsoSettingsRequest)(nil),  // 26: corvo.v1.GetSsoSettingsRequest
-	(*GetSsoSettingsResponse)(nil), // 27: corvo.v1.GetSsoSettingsResponse
-	(*SetSsoSettingsRequest)(nil),  // 28: corvo.v1.SetSsoSettingsRequest
-	(*SetSsoSettingsResponse)(nil), // 29: corvo.v1.SetSsoSettingsResponse
-	(*ListAuditLogsRequest)(nil),   // 30: corvo.v1.ListAuditLogsRequest
-	(*ListAuditLogsResponse)(nil),  // 31: corvo.v1.ListAuditLogsResponse
-	(*AuditLog)(nil),               // 32: corvo.v1.AuditLog
-	(*AuditMetadata)(nil),          // 33: corvo.v1.AuditMetadata
-	(*timestamppb.Timestamp)(nil),  // 34: google.protobuf.Timestamp
+	(*GetAuthStatusRequest)(nil),         // 0: corvo.v1.GetAuthStatusRequest
+	(*GetAuthStatusResponse)(nil),        // 1: corvo.v1.GetAuthStatusResponse
+	(*WhoAmIRequest)(nil),                // 2: corvo.v1.WhoAmIRequest
+	(*WhoAmIResponse)(nil),               // 3: corvo.v1.WhoAmIResponse
+	(*Capability)(nil),                   // 4: corvo.v1.Capability
+	(*ApiKey)(nil),                       // 5: corvo.v1.ApiKey
+	(*ListApiKeysRequest)(nil),           // 6: corvo.v1.ListApiKeysRequest
+	(*ListApiKeysResponse)(nil),          // 7: corvo.v1.ListApiKeysResponse
+	(*SetApiKeyRequest)(nil),             // 8: corvo.v1.SetApiKeyRequest
+	(*SetApiKeyResponse)(nil),            // 9: corvo.v1.SetApiKeyResponse
+	(*DeleteApiKeyRequest)(nil),          // 10: corvo.v1.DeleteApiKeyRequest
+	(*DeleteApiKeyResponse)(nil),         // 11: corvo.v1.DeleteApiKeyResponse
+	(*Permission)(nil),                   // 12: corvo.v1.Permission
+	(*Role)(nil),                         // 13: corvo.v1.Role
+	(*ListRolesRequest)(nil),             // 14: corvo.v1.ListRolesRequest
+	(*ListRolesResponse)(nil),            // 15: corvo.v1.ListRolesResponse
+	(*SetRoleRequest)(nil),               // 16: corvo.v1.SetRoleRequest
+	(*SetRoleResponse)(nil),              // 17: corvo.v1.SetRoleResponse
+	(*DeleteRoleRequest)(nil),            // 18: corvo.v1.DeleteRoleRequest
+	(*DeleteRoleResponse)(nil),           // 19: corvo.v1.DeleteRoleResponse
+	(*ListKeyRolesRequest)(nil),          // 20: corvo.v1.ListKeyRolesRequest
+	(*ListKeyRolesResponse)(nil),         // 21: corvo.v1.ListKeyRolesResponse
+	(*AssignRoleRequest)(nil),            // 22: corvo.v1.AssignRoleRequest
+	(*AssignRoleResponse)(nil),           // 23: corvo.v1.AssignRoleResponse
+	(*UnassignRoleRequest)(nil),          // 24: corvo.v1.UnassignRoleRequest
+	(*UnassignRoleResponse)(nil),         // 25: corvo.v1.UnassignRoleResponse
+	(*GetSsoSettingsRequest)(nil),        // 26: corvo.v1.GetSsoSettingsRequest
+	(*GetSsoSettingsResponse)(nil),       // 27: corvo.v1.GetSsoSettingsResponse
+	(*SetSsoSettingsRequest)(nil),        // 28: corvo.v1.SetSsoSettingsRequest
+	(*SetSsoSettingsResponse)(nil),       // 29: corvo.v1.SetSsoSettingsResponse
+	(*ListAuditLogsRequest)(nil),         // 30: corvo.v1.ListAuditLogsRequest
+	(*ListAuditLogsResponse)(nil),        // 31: corvo.v1.ListAuditLogsResponse
+	(*AuditLog)(nil),                     // 32: corvo.v1.AuditLog
+	(*AuditMetadata)(nil),                // 33: corvo.v1.AuditMetadata
+	(*SignInRequest)(nil),                // 34: corvo.v1.SignInRequest
+	(*SignInResponse)(nil),               // 35: corvo.v1.SignInResponse
+	(*SignOutRequest)(nil),               // 36: corvo.v1.SignOutRequest
+	(*SignOutResponse)(nil),              // 37: corvo.v1.SignOutResponse
+	(*GetIdentityProviderRequest)(nil),   // 38: corvo.v1.GetIdentityProviderRequest
+	(*GetIdentityProviderResponse)(nil),  // 39: corvo.v1.GetIdentityProviderResponse
+	(*BeginProviderSignInRequest)(nil),   // 40: corvo.v1.BeginProviderSignInRequest
+	(*BeginProviderSignInResponse)(nil),  // 41: corvo.v1.BeginProviderSignInResponse
+	(*FinishProviderSignInRequest)(nil),  // 42: corvo.v1.FinishProviderSignInRequest
+	(*FinishProviderSignInResponse)(nil), // 43: corvo.v1.FinishProviderSignInResponse
+	(*timestamppb.Timestamp)(nil),        // 44: google.protobuf.Timestamp
 }
 var file_corvo_v1_auth_proto_depIdxs = []int32{
-	34, // 0: corvo.v1.WhoAmIResponse.expires_at:type_name -> google.protobuf.Timestamp
+	44, // 0: corvo.v1.WhoAmIResponse.expires_at:type_name -> google.protobuf.Timestamp
 	4,  // 1: corvo.v1.WhoAmIResponse.capabilities:type_name -> corvo.v1.Capability
-	34, // 2: corvo.v1.ApiKey.created_at:type_name -> google.protobuf.Timestamp
-	34, // 3: corvo.v1.ApiKey.last_used_at:type_name -> google.protobuf.Timestamp
-	34, // 4: corvo.v1.ApiKey.expires_at:type_name -> google.protobuf.Timestamp
+	44, // 2: corvo.v1.ApiKey.created_at:type_name -> google.protobuf.Timestamp
+	44, // 3: corvo.v1.ApiKey.last_used_at:type_name -> google.protobuf.Timestamp
+	44, // 4: corvo.v1.ApiKey.expires_at:type_name -> google.protobuf.Timestamp
 	5,  // 5: corvo.v1.ListApiKeysResponse.keys:type_name -> corvo.v1.ApiKey
 	12, // 6: corvo.v1.Role.permissions:type_name -> corvo.v1.Permission
-	34, // 7: corvo.v1.Role.created_at:type_name -> google.protobuf.Timestamp
-	34, // 8: corvo.v1.Role.updated_at:type_name -> google.protobuf.Timestamp
+	44, // 7: corvo.v1.Role.created_at:type_name -> google.protobuf.Timestamp
+	44, // 8: corvo.v1.Role.updated_at:type_name -> google.protobuf.Timestamp
 	13, // 9: corvo.v1.ListRolesResponse.roles:type_name -> corvo.v1.Role
 	12, // 10: corvo.v1.SetRoleRequest.permissions:type_name -> corvo.v1.Permission
-	34, // 11: corvo.v1.GetSsoSettingsResponse.updated_at:type_name -> google.protobuf.Timestamp
+	44, // 11: corvo.v1.GetSsoSettingsResponse.updated_at:type_name -> google.protobuf.Timestamp
 	32, // 12: corvo.v1.ListAuditLogsResponse.audit_logs:type_name -> corvo.v1.AuditLog
 	33, // 13: corvo.v1.AuditLog.metadata:type_name -> corvo.v1.AuditMetadata
-	0,  // 14: corvo.v1.AuthService.GetAuthStatus:input_type -> corvo.v1.GetAuthStatusRequest
-	2,  // 15: corvo.v1.AuthService.WhoAmI:input_type -> corvo.v1.WhoAmIRequest
-	6,  // 16: corvo.v1.AuthService.ListApiKeys:input_type -> corvo.v1.ListApiKeysRequest
-	8,  // 17: corvo.v1.AuthService.SetApiKey:input_type -> corvo.v1.SetApiKeyRequest
-	10, // 18: corvo.v1.AuthService.DeleteApiKey:input_type -> corvo.v1.DeleteApiKeyRequest
-	14, // 19: corvo.v1.AuthService.ListRoles:input_type -> corvo.v1.ListRolesRequest
-	16, // 20: corvo.v1.AuthService.SetRole:input_type -> corvo.v1.SetRoleRequest
-	18, // 21: corvo.v1.AuthService.DeleteRole:input_type -> corvo.v1.DeleteRoleRequest
-	20, // 22: corvo.v1.AuthService.ListKeyRoles:input_type -> corvo.v1.ListKeyRolesRequest
-	22, // 23: corvo.v1.AuthService.AssignRole:input_type -> corvo.v1.AssignRoleRequest
-	24, // 24: corvo.v1.AuthService.UnassignRole:input_type -> corvo.v1.UnassignRoleRequest
-	26, // 25: corvo.v1.AuthService.GetSsoSettings:input_type -> corvo.v1.GetSsoSettingsRequest
-	28, // 26: corvo.v1.AuthService.SetSsoSettings:input_type -> corvo.v1.SetSsoSettingsRequest
-	30, // 27: corvo.v1.AuthService.ListAuditLogs:input_type -> corvo.v1.ListAuditLogsRequest
-	1,  // 28: corvo.v1.AuthService.GetAuthStatus:output_type -> corvo.v1.GetAuthStatusResponse
-	3,  // 29: corvo.v1.AuthService.WhoAmI:output_type -> corvo.v1.WhoAmIResponse
-	7,  // 30: corvo.v1.AuthService.ListApiKeys:output_type -> corvo.v1.ListApiKeysResponse
-	9,  // 31: corvo.v1.AuthService.SetApiKey:output_type -> corvo.v1.SetApiKeyResponse
-	11, // 32: corvo.v1.AuthService.DeleteApiKey:output_type -> corvo.v1.DeleteApiKeyResponse
-	15, // 33: corvo.v1.AuthService.ListRoles:output_type -> corvo.v1.ListRolesResponse
-	17, // 34: corvo.v1.AuthService.SetRole:output_type -> corvo.v1.SetRoleResponse
-	19, // 35: corvo.v1.AuthService.DeleteRole:output_type -> corvo.v1.DeleteRoleResponse
-	21, // 36: corvo.v1.AuthService.ListKeyRoles:output_type -> corvo.v1.ListKeyRolesResponse
-	23, // 37: corvo.v1.AuthService.AssignRole:output_type -> corvo.v1.AssignRoleResponse
-	25, // 38: corvo.v1.AuthService.UnassignRole:output_type -> corvo.v1.UnassignRoleResponse
-	27, // 39: corvo.v1.AuthService.GetSsoSettings:output_type -> corvo.v1.GetSsoSettingsResponse
-	29, // 40: corvo.v1.AuthService.SetSsoSettings:output_type -> corvo.v1.SetSsoSettingsResponse
-	31, // 41: corvo.v1.AuthService.ListAuditLogs:output_type -> corvo.v1.ListAuditLogsResponse
-	28, // [28:42] is the sub-list for method output_type
-	14, // [14:28] is the sub-list for method input_type
-	14, // [14:14] is the sub-list for extension type_name
-	14, // [14:14] is the sub-list for extension extendee
-	0,  // [0:14] is the sub-list for field type_name
+	44, // 14: corvo.v1.SignInResponse.expires_at:type_name -> google.protobuf.Timestamp
+	44, // 15: corvo.v1.FinishProviderSignInResponse.expires_at:type_name -> google.protobuf.Timestamp
+	0,  // 16: corvo.v1.AuthService.GetAuthStatus:input_type -> corvo.v1.GetAuthStatusRequest
+	2,  // 17: corvo.v1.AuthService.WhoAmI:input_type -> corvo.v1.WhoAmIRequest
+	6,  // 18: corvo.v1.AuthService.ListApiKeys:input_type -> corvo.v1.ListApiKeysRequest
+	8,  // 19: corvo.v1.AuthService.SetApiKey:input_type -> corvo.v1.SetApiKeyRequest
+	10, // 20: corvo.v1.AuthService.DeleteApiKey:input_type -> corvo.v1.DeleteApiKeyRequest
+	14, // 21: corvo.v1.AuthService.ListRoles:input_type -> corvo.v1.ListRolesRequest
+	16, // 22: corvo.v1.AuthService.SetRole:input_type -> corvo.v1.SetRoleRequest
+	18, // 23: corvo.v1.AuthService.DeleteRole:input_type -> corvo.v1.DeleteRoleRequest
+	20, // 24: corvo.v1.AuthService.ListKeyRoles:input_type -> corvo.v1.ListKeyRolesRequest
+	22, // 25: corvo.v1.AuthService.AssignRole:input_type -> corvo.v1.AssignRoleRequest
+	24, // 26: corvo.v1.AuthService.UnassignRole:input_type -> corvo.v1.UnassignRoleRequest
+	26, // 27: corvo.v1.AuthService.GetSsoSettings:input_type -> corvo.v1.GetSsoSettingsRequest
+	28, // 28: corvo.v1.AuthService.SetSsoSettings:input_type -> corvo.v1.SetSsoSettingsRequest
+	38, // 29: corvo.v1.AuthService.GetIdentityProvider:input_type -> corvo.v1.GetIdentityProviderRequest
+	40, // 30: corvo.v1.AuthService.BeginProviderSignIn:input_type -> corvo.v1.BeginProviderSignInRequest
+	42, // 31: corvo.v1.AuthService.FinishProviderSignIn:input_type -> corvo.v1.FinishProviderSignInRequest
+	30, // 32: corvo.v1.AuthService.ListAuditLogs:input_type -> corvo.v1.ListAuditLogsRequest
+	34, // 33: corvo.v1.AuthService.SignIn:input_type -> corvo.v1.SignInRequest
+	36, // 34: corvo.v1.AuthService.SignOut:input_type -> corvo.v1.SignOutRequest
+	1,  // 35: corvo.v1.AuthService.GetAuthStatus:output_type -> corvo.v1.GetAuthStatusResponse
+	3,  // 36: corvo.v1.AuthService.WhoAmI:output_type -> corvo.v1.WhoAmIResponse
+	7,  // 37: corvo.v1.AuthService.ListApiKeys:output_type -> corvo.v1.ListApiKeysResponse
+	9,  // 38: corvo.v1.AuthService.SetApiKey:output_type -> corvo.v1.SetApiKeyResponse
+	11, // 39: corvo.v1.AuthService.DeleteApiKey:output_type -> corvo.v1.DeleteApiKeyResponse
+	15, // 40: corvo.v1.AuthService.ListRoles:output_type -> corvo.v1.ListRolesResponse
+	17, // 41: corvo.v1.AuthService.SetRole:output_type -> corvo.v1.SetRoleResponse
+	19, // 42: corvo.v1.AuthService.DeleteRole:output_type -> corvo.v1.DeleteRoleResponse
+	21, // 43: corvo.v1.AuthService.ListKeyRoles:output_type -> corvo.v1.ListKeyRolesResponse
+	23, // 44: corvo.v1.AuthService.AssignRole:output_type -> corvo.v1.AssignRoleResponse
+	25, // 45: corvo.v1.AuthService.UnassignRole:output_type -> corvo.v1.UnassignRoleResponse
+	27, // 46: corvo.v1.AuthService.GetSsoSettings:output_type -> corvo.v1.GetSsoSettingsResponse
+	29, // 47: corvo.v1.AuthService.SetSsoSettings:output_type -> corvo.v1.SetSsoSettingsResponse
+	39, // 48: corvo.v1.AuthService.GetIdentityProvider:output_type -> corvo.v1.GetIdentityProviderResponse
+	41, // 49: corvo.v1.AuthService.BeginProviderSignIn:output_type -> corvo.v1.BeginProviderSignInResponse
+	43, // 50: corvo.v1.AuthService.FinishProviderSignIn:output_type -> corvo.v1.FinishProviderSignInResponse
+	31, // 51: corvo.v1.AuthService.ListAuditLogs:output_type -> corvo.v1.ListAuditLogsResponse
+	35, // 52: corvo.v1.AuthService.SignIn:output_type -> corvo.v1.SignInResponse
+	37, // 53: corvo.v1.AuthService.SignOut:output_type -> corvo.v1.SignOutResponse
+	35, // [35:54] is the sub-list for method output_type
+	16, // [16:35] is the sub-list for method input_type
+	16, // [16:16] is the sub-list for extension type_name
+	16, // [16:16] is the sub-list for extension extendee
+	0,  // [0:16] is the sub-list for field type_name
 }
 
 func init() { file_corvo_v1_auth_proto_init() }
@@ -2744,7 +3342,7 @@ func file_corvo_v1_auth_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_corvo_v1_auth_proto_rawDesc), len(file_corvo_v1_auth_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   34,
+			NumMessages:   44,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -21,20 +21,25 @@ import (
 const _ = grpc.SupportPackageIsVersion9
 
 const (
-	AuthService_GetAuthStatus_FullMethodName  = "/corvo.v1.AuthService/GetAuthStatus"
-	AuthService_WhoAmI_FullMethodName         = "/corvo.v1.AuthService/WhoAmI"
-	AuthService_ListApiKeys_FullMethodName    = "/corvo.v1.AuthService/ListApiKeys"
-	AuthService_SetApiKey_FullMethodName      = "/corvo.v1.AuthService/SetApiKey"
-	AuthService_DeleteApiKey_FullMethodName   = "/corvo.v1.AuthService/DeleteApiKey"
-	AuthService_ListRoles_FullMethodName      = "/corvo.v1.AuthService/ListRoles"
-	AuthService_SetRole_FullMethodName        = "/corvo.v1.AuthService/SetRole"
-	AuthService_DeleteRole_FullMethodName     = "/corvo.v1.AuthService/DeleteRole"
-	AuthService_ListKeyRoles_FullMethodName   = "/corvo.v1.AuthService/ListKeyRoles"
-	AuthService_AssignRole_FullMethodName     = "/corvo.v1.AuthService/AssignRole"
-	AuthService_UnassignRole_FullMethodName   = "/corvo.v1.AuthService/UnassignRole"
-	AuthService_GetSsoSettings_FullMethodName = "/corvo.v1.AuthService/GetSsoSettings"
-	AuthService_SetSsoSettings_FullMethodName = "/corvo.v1.AuthService/SetSsoSettings"
-	AuthService_ListAuditLogs_FullMethodName  = "/corvo.v1.AuthService/ListAuditLogs"
+	AuthService_GetAuthStatus_FullMethodName        = "/corvo.v1.AuthService/GetAuthStatus"
+	AuthService_WhoAmI_FullMethodName               = "/corvo.v1.AuthService/WhoAmI"
+	AuthService_ListApiKeys_FullMethodName          = "/corvo.v1.AuthService/ListApiKeys"
+	AuthService_SetApiKey_FullMethodName            = "/corvo.v1.AuthService/SetApiKey"
+	AuthService_DeleteApiKey_FullMethodName         = "/corvo.v1.AuthService/DeleteApiKey"
+	AuthService_ListRoles_FullMethodName            = "/corvo.v1.AuthService/ListRoles"
+	AuthService_SetRole_FullMethodName              = "/corvo.v1.AuthService/SetRole"
+	AuthService_DeleteRole_FullMethodName           = "/corvo.v1.AuthService/DeleteRole"
+	AuthService_ListKeyRoles_FullMethodName         = "/corvo.v1.AuthService/ListKeyRoles"
+	AuthService_AssignRole_FullMethodName           = "/corvo.v1.AuthService/AssignRole"
+	AuthService_UnassignRole_FullMethodName         = "/corvo.v1.AuthService/UnassignRole"
+	AuthService_GetSsoSettings_FullMethodName       = "/corvo.v1.AuthService/GetSsoSettings"
+	AuthService_SetSsoSettings_FullMethodName       = "/corvo.v1.AuthService/SetSsoSettings"
+	AuthService_GetIdentityProvider_FullMethodName  = "/corvo.v1.AuthService/GetIdentityProvider"
+	AuthService_BeginProviderSignIn_FullMethodName  = "/corvo.v1.AuthService/BeginProviderSignIn"
+	AuthService_FinishProviderSignIn_FullMethodName = "/corvo.v1.AuthService/FinishProviderSignIn"
+	AuthService_ListAuditLogs_FullMethodName        = "/corvo.v1.AuthService/ListAuditLogs"
+	AuthService_SignIn_FullMethodName               = "/corvo.v1.AuthService/SignIn"
+	AuthService_SignOut_FullMethodName              = "/corvo.v1.AuthService/SignOut"
 )
 
 // AuthServiceClient is the client API for AuthService service.
@@ -69,12 +74,30 @@ type AuthServiceClient interface {
 	AssignRole(ctx context.Context, in *AssignRoleRequest, opts ...grpc.CallOption) (*AssignRoleResponse, error)
 	// Removes a custom role from a key. A role that the key does not have is a success.
 	UnassignRole(ctx context.Context, in *UnassignRoleRequest, opts ...grpc.CallOption) (*UnassignRoleResponse, error)
-	// Returns the settings for single sign-on. They have no effect yet.
+	// Returns the settings for single sign-on that were stored with SetSsoSettings. Those from flags are not included.
 	GetSsoSettings(ctx context.Context, in *GetSsoSettingsRequest, opts ...grpc.CallOption) (*GetSsoSettingsResponse, error)
-	// Stores settings for single sign-on. They have no effect yet.
+	// Stores settings for single sign-on. They apply at once, on all nodes, and replace the flags of the same meaning. They
+	// end all sessions of people who signed in with the previous ones. Only an admin of the namespace `default` may change
+	// the provider, the claim of the groups or SAML, because that decides who callers are.
 	SetSsoSettings(ctx context.Context, in *SetSsoSettingsRequest, opts ...grpc.CallOption) (*SetSsoSettingsResponse, error)
+	// Returns the identity provider of this server. Programs use it to sign people in, so no credential is needed.
+	GetIdentityProvider(ctx context.Context, in *GetIdentityProviderRequest, opts ...grpc.CallOption) (*GetIdentityProviderResponse, error)
+	// Begins a sign-in of a browser with the identity provider. The page then opens `provider_url`. The cookie
+	// `corvo_sign_in` connects the browser with this sign-in for 10 minutes. Fails with `WRONG_STATE` if the server has no
+	// provider, and with `UNAVAILABLE` if the provider does not respond.
+	BeginProviderSignIn(ctx context.Context, in *BeginProviderSignInRequest, opts ...grpc.CallOption) (*BeginProviderSignInResponse, error)
+	// Finishes the sign-in when the provider has sent the browser back to the page. Sets the same cookie as SignIn, for the
+	// time of `--oidc-session`. Fails with `UNAUTHENTICATED` if this browser did not begin the sign-in, if it was finished
+	// already, or if the provider refuses it.
+	FinishProviderSignIn(ctx context.Context, in *FinishProviderSignInRequest, opts ...grpc.CallOption) (*FinishProviderSignInResponse, error)
 	// Returns who changed what, newest first. The last 10,000 changes are stored.
 	ListAuditLogs(ctx context.Context, in *ListAuditLogsRequest, opts ...grpc.CallOption) (*ListAuditLogsResponse, error)
+	// Exchanges an API key or the admin password for a session in a browser: the cookie `corvo_session`, which scripts
+	// cannot read. The session ends after 12 hours, with SignOut, and when the key is revoked or the password changes. Calls
+	// with this cookie need the header `Connect-Protocol-Version`, which pages of other sites cannot send.
+	SignIn(ctx context.Context, in *SignInRequest, opts ...grpc.CallOption) (*SignInResponse, error)
+	// Ends the session of the cookie `corvo_session`, on all nodes, and removes the cookie.
+	SignOut(ctx context.Context, in *SignOutRequest, opts ...grpc.CallOption) (*SignOutResponse, error)
 }
 
 type authServiceClient struct {
@@ -215,10 +238,60 @@ func (c *authServiceClient) SetSsoSettings(ctx context.Context, in *SetSsoSettin
 	return out, nil
 }
 
+func (c *authServiceClient) GetIdentityProvider(ctx context.Context, in *GetIdentityProviderRequest, opts ...grpc.CallOption) (*GetIdentityProviderResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(GetIdentityProviderResponse)
+	err := c.cc.Invoke(ctx, AuthService_GetIdentityProvider_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *authServiceClient) BeginProviderSignIn(ctx context.Context, in *BeginProviderSignInRequest, opts ...grpc.CallOption) (*BeginProviderSignInResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(BeginProviderSignInResponse)
+	err := c.cc.Invoke(ctx, AuthService_BeginProviderSignIn_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *authServiceClient) FinishProviderSignIn(ctx context.Context, in *FinishProviderSignInRequest, opts ...grpc.CallOption) (*FinishProviderSignInResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(FinishProviderSignInResponse)
+	err := c.cc.Invoke(ctx, AuthService_FinishProviderSignIn_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 func (c *authServiceClient) ListAuditLogs(ctx context.Context, in *ListAuditLogsRequest, opts ...grpc.CallOption) (*ListAuditLogsResponse, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(ListAuditLogsResponse)
 	err := c.cc.Invoke(ctx, AuthService_ListAuditLogs_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *authServiceClient) SignIn(ctx context.Context, in *SignInRequest, opts ...grpc.CallOption) (*SignInResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(SignInResponse)
+	err := c.cc.Invoke(ctx, AuthService_SignIn_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *authServiceClient) SignOut(ctx context.Context, in *SignOutRequest, opts ...grpc.CallOption) (*SignOutResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(SignOutResponse)
+	err := c.cc.Invoke(ctx, AuthService_SignOut_FullMethodName, in, out, cOpts...)
 	if err != nil {
 		return nil, err
 	}
@@ -257,12 +330,30 @@ type AuthServiceServer interface {
 	AssignRole(context.Context, *AssignRoleRequest) (*AssignRoleResponse, error)
 	// Removes a custom role from a key. A role that the key does not have is a success.
 	UnassignRole(context.Context, *UnassignRoleRequest) (*UnassignRoleResponse, error)
-	// Returns the settings for single sign-on. They have no effect yet.
+	// Returns the settings for single sign-on that were stored with SetSsoSettings. Those from flags are not included.
 	GetSsoSettings(context.Context, *GetSsoSettingsRequest) (*GetSsoSettingsResponse, error)
-	// Stores settings for single sign-on. They have no effect yet.
+	// Stores settings for single sign-on. They apply at once, on all nodes, and replace the flags of the same meaning. They
+	// end all sessions of people who signed in with the previous ones. Only an admin of the namespace `default` may change
+	// the provider, the claim of the groups or SAML, because that decides who callers are.
 	SetSsoSettings(context.Context, *SetSsoSettingsRequest) (*SetSsoSettingsResponse, error)
+	// Returns the identity provider of this server. Programs use it to sign people in, so no credential is needed.
+	GetIdentityProvider(context.Context, *GetIdentityProviderRequest) (*GetIdentityProviderResponse, error)
+	// Begins a sign-in of a browser with the identity provider. The page then opens `provider_url`. The cookie
+	// `corvo_sign_in` connects the browser with this sign-in for 10 minutes. Fails with `WRONG_STATE` if the server has no
+	// provider, and with `UNAVAILABLE` if the provider does not respond.
+	BeginProviderSignIn(context.Context, *BeginProviderSignInRequest) (*BeginProviderSignInResponse, error)
+	// Finishes the sign-in when the provider has sent the browser back to the page. Sets the same cookie as SignIn, for the
+	// time of `--oidc-session`. Fails with `UNAUTHENTICATED` if this browser did not begin the sign-in, if it was finished
+	// already, or if the provider refuses it.
+	FinishProviderSignIn(context.Context, *FinishProviderSignInRequest) (*FinishProviderSignInResponse, error)
 	// Returns who changed what, newest first. The last 10,000 changes are stored.
 	ListAuditLogs(context.Context, *ListAuditLogsRequest) (*ListAuditLogsResponse, error)
+	// Exchanges an API key or the admin password for a session in a browser: the cookie `corvo_session`, which scripts
+	// cannot read. The session ends after 12 hours, with SignOut, and when the key is revoked or the password changes. Calls
+	// with this cookie need the header `Connect-Protocol-Version`, which pages of other sites cannot send.
+	SignIn(context.Context, *SignInRequest) (*SignInResponse, error)
+	// Ends the session of the cookie `corvo_session`, on all nodes, and removes the cookie.
+	SignOut(context.Context, *SignOutRequest) (*SignOutResponse, error)
 	mustEmbedUnimplementedAuthServiceServer()
 }
 
@@ -312,8 +403,23 @@ func (UnimplementedAuthServiceServer) GetSsoSettings(context.Context, *GetSsoSet
 func (UnimplementedAuthServiceServer) SetSsoSettings(context.Context, *SetSsoSettingsRequest) (*SetSsoSettingsResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method SetSsoSettings not implemented")
 }
+func (UnimplementedAuthServiceServer) GetIdentityProvider(context.Context, *GetIdentityProviderRequest) (*GetIdentityProviderResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method GetIdentityProvider not implemented")
+}
+func (UnimplementedAuthServiceServer) BeginProviderSignIn(context.Context, *BeginProviderSignInRequest) (*BeginProviderSignInResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method BeginProviderSignIn not implemented")
+}
+func (UnimplementedAuthServiceServer) FinishProviderSignIn(context.Context, *FinishProviderSignInRequest) (*FinishProviderSignInResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method FinishProviderSignIn not implemented")
+}
 func (UnimplementedAuthServiceServer) ListAuditLogs(context.Context, *ListAuditLogsRequest) (*ListAuditLogsResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method ListAuditLogs not implemented")
+}
+func (UnimplementedAuthServiceServer) SignIn(context.Context, *SignInRequest) (*SignInResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method SignIn not implemented")
+}
+func (UnimplementedAuthServiceServer) SignOut(context.Context, *SignOutRequest) (*SignOutResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method SignOut not implemented")
 }
 func (UnimplementedAuthServiceServer) mustEmbedUnimplementedAuthServiceServer() {}
 func (UnimplementedAuthServiceServer) testEmbeddedByValue()                     {}
@@ -570,6 +676,60 @@ func _AuthService_SetSsoSettings_Handler(srv interface{}, ctx context.Context, d
 	return interceptor(ctx, in, info, handler)
 }
 
+func _AuthService_GetIdentityProvider_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(GetIdentityProviderRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(AuthServiceServer).GetIdentityProvider(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: AuthService_GetIdentityProvider_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(AuthServiceServer).GetIdentityProvider(ctx, req.(*GetIdentityProviderRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _AuthService_BeginProviderSignIn_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(BeginProviderSignInRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(AuthServiceServer).BeginProviderSignIn(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: AuthService_BeginProviderSignIn_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(AuthServiceServer).BeginProviderSignIn(ctx, req.(*BeginProviderSignInRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _AuthService_FinishProviderSignIn_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(FinishProviderSignInRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(AuthServiceServer).FinishProviderSignIn(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: AuthService_FinishProviderSignIn_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(AuthServiceServer).FinishProviderSignIn(ctx, req.(*FinishProviderSignInRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 func _AuthService_ListAuditLogs_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
 	in := new(ListAuditLogsRequest)
 	if err := dec(in); err != nil {
@@ -584,6 +744,42 @@ func _AuthService_ListAuditLogs_Handler(srv interface{}, ctx context.Context, de
 	}
 	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
 		return srv.(AuthServiceServer).ListAuditLogs(ctx, req.(*ListAuditLogsRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _AuthService_SignIn_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(SignInRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(AuthServiceServer).SignIn(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: AuthService_SignIn_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(AuthServiceServer).SignIn(ctx, req.(*SignInRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _AuthService_SignOut_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(SignOutRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(AuthServiceServer).SignOut(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: AuthService_SignOut_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(AuthServiceServer).SignOut(ctx, req.(*SignOutRequest))
 	}
 	return interceptor(ctx, in, info, handler)
 }
@@ -648,8 +844,28 @@ var AuthService_ServiceDesc = grpc.ServiceDesc{
 			Handler:    _AuthService_SetSsoSettings_Handler,
 		},
 		{
+			MethodName: "GetIdentityProvider",
+			Handler:    _AuthService_GetIdentityProvider_Handler,
+		},
+		{
+			MethodName: "BeginProviderSignIn",
+			Handler:    _AuthService_BeginProviderSignIn_Handler,
+		},
+		{
+			MethodName: "FinishProviderSignIn",
+			Handler:    _AuthService_FinishProviderSignIn_Handler,
+		},
+		{
 			MethodName: "ListAuditLogs",
 			Handler:    _AuthService_ListAuditLogs_Handler,
+		},
+		{
+			MethodName: "SignIn",
+			Handler:    _AuthService_SignIn_Handler,
+		},
+		{
+			MethodName: "SignOut",
+			Handler:    _AuthService_SignOut_Handler,
 		},
 	},
 	Streams:  []grpc.StreamDesc{},

@@ -766,7 +766,8 @@ type GetUsageSummaryRequest struct {
 	// Length of the period that ends now, for example `90m`, `24h` or `7d`. Empty: `24h`. The ledger has a resolution of
 	// minutes for 25 hours, of hours for 35 days, then of days. The period starts at the beginning of such an interval.
 	Period string `protobuf:"bytes,1,opt,name=period,proto3" json:"period,omitempty"`
-	// `queue`, `model`, `provider` or `namespace`. Empty or `none`: no groups.
+	// `queue`, `model`, `provider` or `namespace`. `hour` or `day`: by the start of the UTC hour or day in RFC 3339, oldest
+	// first; hours before the last 35 days are days. Empty or `none`: no groups.
 	GroupBy string `protobuf:"bytes,2,opt,name=group_by,json=groupBy,proto3" json:"group_by,omitempty"`
 	// Minimum log index of the state to read. The server waits up to 5 s for it, then fails with `BEHIND`. 0: no minimum.
 	MinIndex      uint64 `protobuf:"varint,191,opt,name=min_index,json=minIndex,proto3" json:"min_index,omitempty"`
@@ -1202,10 +1203,10 @@ const file_corvo_v1_budget_proto_rawDesc = "" +
 	"\x15cache_creation_tokens\x18\x04 \x01(\x03B\x06\x8a\xb5\x18\x02\x18\x01R\x13cacheCreationTokens\x122\n" +
 	"\x11cache_read_tokens\x18\x05 \x01(\x03B\x06\x8a\xb5\x18\x02\x18\x01R\x0fcacheReadTokens\x12!\n" +
 	"\bcost_usd\x18\x06 \x01(\x01B\x06\x8a\xb5\x18\x02\x18\x01R\acostUsd\x12\x1c\n" +
-	"\x05count\x18\a \x01(\x03B\x06\x8a\xb5\x18\x02\x18\x01R\x05count\"\xa6\x01\n" +
+	"\x05count\x18\a \x01(\x03B\x06\x8a\xb5\x18\x02\x18\x01R\x05count\"\xb3\x01\n" +
 	"\x16GetUsageSummaryRequest\x12\x1f\n" +
-	"\x06period\x18\x01 \x01(\tB\a\x8a\xb5\x18\x03\x98\x01\x02R\x06period\x12M\n" +
-	"\bgroup_by\x18\x02 \x01(\tB2\x8a\xb5\x18.\x8a\x01\x04none\x8a\x01\x05queue\x8a\x01\x05model\x8a\x01\bprovider\x8a\x01\tnamespaceR\agroupBy\x12\x1c\n" +
+	"\x06period\x18\x01 \x01(\tB\a\x8a\xb5\x18\x03\x98\x01\x02R\x06period\x12Z\n" +
+	"\bgroup_by\x18\x02 \x01(\tB?\x8a\xb5\x18;\x8a\x01\x04none\x8a\x01\x05queue\x8a\x01\x05model\x8a\x01\bprovider\x8a\x01\tnamespace\x8a\x01\x04hour\x8a\x01\x03dayR\agroupBy\x12\x1c\n" +
 	"\tmin_index\x18\xbf\x01 \x01(\x04R\bminIndex\"\xb0\x02\n" +
 	"\x17GetUsageSummaryResponse\x12\x1e\n" +
 	"\x06period\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x06period\x126\n" +

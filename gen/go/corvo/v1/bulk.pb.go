@@ -46,6 +46,13 @@ type BulkRequest struct {
 	Token string `protobuf:"bytes,100,opt,name=token,proto3" json:"token,omitempty"`
 	// Expected number of jobs. A different number fails with `SCOPE_CHANGED`. 0: not checked.
 	ExpectedCount int64 `protobuf:"varint,101,opt,name=expected_count,json=expectedCount,proto3" json:"expected_count,omitempty"`
+	// True: skips jobs that have changed since the preview, so that none runs twice: those in another state, and those that
+	// have started or ended since. They count as `wrong_state`. Needs `token`. Default: false.
+	Unchanged bool `protobuf:"varint,102,opt,name=unchanged,proto3" json:"unchanged,omitempty"`
+	// Spreads the action evenly over this time in milliseconds, up to a day, in the background. 0: as fast as possible.
+	SpreadMs int64 `protobuf:"varint,103,opt,name=spread_ms,json=spreadMs,proto3" json:"spread_ms,omitempty"`
+	// Why, up to 4096 bytes. The events of the jobs have its first 256 bytes as their reason.
+	Note string `protobuf:"bytes,123,opt,name=note,proto3" json:"note,omitempty"`
 	// Idempotency key for an action in the background: a retry returns the first task. Ignored for an immediate action,
 	// because jobs that already have the target state stay unchanged. See EnqueueRequest.request_id.
 	RequestId string `protobuf:"bytes,110,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
@@ -140,6 +147,27 @@ func (x *BulkRequest) GetExpectedCount() int64 {
 		return x.ExpectedCount
 	}
 	return 0
+}
+
+func (x *BulkRequest) GetUnchanged() bool {
+	if x != nil {
+		return x.Unchanged
+	}
+	return false
+}
+
+func (x *BulkRequest) GetSpreadMs() int64 {
+	if x != nil {
+		return x.SpreadMs
+	}
+	return 0
+}
+
+func (x *BulkRequest) GetNote() string {
+	if x != nil {
+		return x.Note
+	}
+	return ""
 }
 
 func (x *BulkRequest) GetRequestId() string {
@@ -653,7 +681,11 @@ type BulkTask struct {
 	// New priority of `change_priority`.
 	Priority string `protobuf:"bytes,102,opt,name=priority,proto3" json:"priority,omitempty"`
 	// Principal that started it. Events of its jobs name the same principal. Empty: unknown.
-	Principal     string `protobuf:"bytes,103,opt,name=principal,proto3" json:"principal,omitempty"`
+	Principal string `protobuf:"bytes,103,opt,name=principal,proto3" json:"principal,omitempty"`
+	// See BulkRequest.note.
+	Note string `protobuf:"bytes,104,opt,name=note,proto3" json:"note,omitempty"`
+	// See BulkRequest.spread_ms.
+	SpreadMs      int64 `protobuf:"varint,105,opt,name=spread_ms,json=spreadMs,proto3" json:"spread_ms,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -791,6 +823,20 @@ func (x *BulkTask) GetPrincipal() string {
 		return x.Principal
 	}
 	return ""
+}
+
+func (x *BulkTask) GetNote() string {
+	if x != nil {
+		return x.Note
+	}
+	return ""
+}
+
+func (x *BulkTask) GetSpreadMs() int64 {
+	if x != nil {
+		return x.SpreadMs
+	}
+	return 0
 }
 
 // Request of ListBulkTasks.
@@ -1311,7 +1357,7 @@ var File_corvo_v1_bulk_proto protoreflect.FileDescriptor
 
 const file_corvo_v1_bulk_proto_rawDesc = "" +
 	"\n" +
-	"\x13corvo/v1/bulk.proto\x12\bcorvo.v1\x1a\x1ecorvo/options/v1/options.proto\x1a\x15corvo/v1/search.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xe2\x02\n" +
+	"\x13corvo/v1/bulk.proto\x12\bcorvo.v1\x1a\x1ecorvo/options/v1/options.proto\x1a\x15corvo/v1/search.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xd8\x03\n" +
 	"\vBulkRequest\x12!\n" +
 	"\x06action\x18\x01 \x01(\tB\t\x8a\xb5\x18\x05X\x01\x98\x01\tR\x06action\x12\x17\n" +
 	"\ajob_ids\x18\x02 \x03(\tR\x06jobIds\x126\n" +
@@ -1320,7 +1366,10 @@ const file_corvo_v1_bulk_proto_rawDesc = "" +
 	"\bpriority\x18\x05 \x01(\tR\bpriority\x12\x14\n" +
 	"\x05async\x18\x06 \x01(\bR\x05async\x12\x14\n" +
 	"\x05token\x18d \x01(\tR\x05token\x12%\n" +
-	"\x0eexpected_count\x18e \x01(\x03R\rexpectedCount\x12&\n" +
+	"\x0eexpected_count\x18e \x01(\x03R\rexpectedCount\x12\x1c\n" +
+	"\tunchanged\x18f \x01(\bR\tunchanged\x127\n" +
+	"\tspread_ms\x18g \x01(\x03B\x1a\x8a\xb5\x18\x162\x02msq\x00\x00\x00\x00\x00\x00\x00\x00y\x00\x00\x00\x00p\x99\x94AR\bspreadMs\x12\x1d\n" +
+	"\x04note\x18{ \x01(\tB\t\x8a\xb5\x18\x05@\x01`\x80 R\x04note\x12&\n" +
 	"\n" +
 	"request_id\x18n \x01(\tB\a\x8a\xb5\x18\x03`\x80\x01R\trequestId\x12$\n" +
 	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly\"\xd0\x03\n" +
@@ -1362,7 +1411,7 @@ const file_corvo_v1_bulk_proto_rawDesc = "" +
 	"\tmin_index\x18\xbf\x01 \x01(\x04R\bminIndex\"[\n" +
 	"\x13GetBulkTaskResponse\x12&\n" +
 	"\x04task\x18\x01 \x01(\v2\x12.corvo.v1.BulkTaskR\x04task\x12\x1c\n" +
-	"\tlog_index\x18\xc0\x01 \x01(\x04R\blogIndex\"\x8a\x05\n" +
+	"\tlog_index\x18\xc0\x01 \x01(\x04R\blogIndex\"\xc5\x05\n" +
 	"\bBulkTask\x12\x18\n" +
 	"\x02id\x18\x01 \x01(\tB\b\x8a\xb5\x18\x04\x18\x01@\x04R\x02id\x12\x1e\n" +
 	"\x06status\x18\x02 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x06status\x12\x1e\n" +
@@ -1382,7 +1431,9 @@ const file_corvo_v1_bulk_proto_rawDesc = "" +
 	"\askipped\x18d \x03(\v2\x1f.corvo.v1.BulkTask.SkippedEntryR\askipped\x12\"\n" +
 	"\rmove_to_queue\x18e \x01(\tR\vmoveToQueue\x12\x1a\n" +
 	"\bpriority\x18f \x01(\tR\bpriority\x12\x1c\n" +
-	"\tprincipal\x18g \x01(\tR\tprincipal\x1a:\n" +
+	"\tprincipal\x18g \x01(\tR\tprincipal\x12\x12\n" +
+	"\x04note\x18h \x01(\tR\x04note\x12%\n" +
+	"\tspread_ms\x18i \x01(\x03B\b\x8a\xb5\x18\x042\x02msR\bspreadMs\x1a:\n" +
 	"\fSkippedEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\x03R\x05value:\x028\x01\"4\n" +

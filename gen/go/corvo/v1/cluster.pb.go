@@ -13,6 +13,7 @@ import (
 	_ "google.golang.org/genproto/googleapis/api/annotations"
 	protoreflect "google.golang.org/protobuf/reflect/protoreflect"
 	protoimpl "google.golang.org/protobuf/runtime/protoimpl"
+	timestamppb "google.golang.org/protobuf/types/known/timestamppb"
 	reflect "reflect"
 	sync "sync"
 	unsafe "unsafe"
@@ -74,7 +75,7 @@ func (x *GetClusterStatusRequest) GetMinIndex() uint64 {
 // State of this node.
 type GetClusterStatusResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// `cluster`.
+	// `cluster`. With several shards: `multi-raft`.
 	Mode string `protobuf:"bytes,1,opt,name=mode,proto3" json:"mode,omitempty"`
 	// `Leader`, `Follower`, `Candidate` or `Shutdown`.
 	State string `protobuf:"bytes,2,opt,name=state,proto3" json:"state,omitempty"`
@@ -121,6 +122,19 @@ type GetClusterStatusResponse struct {
 	StateBytes int64 `protobuf:"varint,22,opt,name=state_bytes,json=stateBytes,proto3" json:"state_bytes,omitempty"`
 	// The read view, which serves searches.
 	SqliteMirror *SqliteMirror `protobuf:"bytes,23,opt,name=sqlite_mirror,json=sqliteMirror,proto3" json:"sqlite_mirror,omitempty"`
+	// Changes of the leader that this node has seen since it started, newest first, up to 20.
+	LeaderChanges []*LeaderChange `protobuf:"bytes,24,rep,name=leader_changes,json=leaderChanges,proto3" json:"leader_changes,omitempty"`
+	// Number of shards. Absent: one.
+	Shards int32 `protobuf:"varint,25,opt,name=shards,proto3" json:"shards,omitempty"`
+	// Each shard, if there are several. The numbers above are then their sums.
+	Groups []*ShardStatus `protobuf:"bytes,26,rep,name=groups,proto3" json:"groups,omitempty"`
+	// Since when the leader leads, as far as this node has seen it. Absent: there is no leader.
+	LeaderSince *timestamppb.Timestamp `protobuf:"bytes,27,opt,name=leader_since,json=leaderSince,proto3" json:"leader_since,omitempty"`
+	// Within this time, 99 of 100 log entries of this node were committed, from the first command until they were applied, over the last
+	// 30 to 60 s. In microseconds, to about 10 %. 0: no entry.
+	CommitP99Us int64 `protobuf:"varint,28,opt,name=commit_p99_us,json=commitP99Us,proto3" json:"commit_p99_us,omitempty"`
+	// When the last complete backup of any node was made. Absent: none since the nodes started.
+	BackupAt *timestamppb.Timestamp `protobuf:"bytes,29,opt,name=backup_at,json=backupAt,proto3" json:"backup_at,omitempty"`
 	// Log index of the state that was read.
 	LogIndex      uint64 `protobuf:"varint,192,opt,name=log_index,json=logIndex,proto3" json:"log_index,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -318,9 +332,242 @@ func (x *GetClusterStatusResponse) GetSqliteMirror() *SqliteMirror {
 	return nil
 }
 
+func (x *GetClusterStatusResponse) GetLeaderChanges() []*LeaderChange {
+	if x != nil {
+		return x.LeaderChanges
+	}
+	return nil
+}
+
+func (x *GetClusterStatusResponse) GetShards() int32 {
+	if x != nil {
+		return x.Shards
+	}
+	return 0
+}
+
+func (x *GetClusterStatusResponse) GetGroups() []*ShardStatus {
+	if x != nil {
+		return x.Groups
+	}
+	return nil
+}
+
+func (x *GetClusterStatusResponse) GetLeaderSince() *timestamppb.Timestamp {
+	if x != nil {
+		return x.LeaderSince
+	}
+	return nil
+}
+
+func (x *GetClusterStatusResponse) GetCommitP99Us() int64 {
+	if x != nil {
+		return x.CommitP99Us
+	}
+	return 0
+}
+
+func (x *GetClusterStatusResponse) GetBackupAt() *timestamppb.Timestamp {
+	if x != nil {
+		return x.BackupAt
+	}
+	return nil
+}
+
 func (x *GetClusterStatusResponse) GetLogIndex() uint64 {
 	if x != nil {
 		return x.LogIndex
+	}
+	return 0
+}
+
+// One of several shards: a log of its own with some of the queues.
+type ShardStatus struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Number of the shard, from 0.
+	Shard int32 `protobuf:"varint,1,opt,name=shard,proto3" json:"shard,omitempty"`
+	// As for the node.
+	State string `protobuf:"bytes,2,opt,name=state,proto3" json:"state,omitempty"`
+	// Last applied log index, in decimal digits.
+	AppliedIndex string `protobuf:"bytes,3,opt,name=applied_index,json=appliedIndex,proto3" json:"applied_index,omitempty"`
+	// Last committed log index, in decimal digits.
+	CommitIndex string `protobuf:"bytes,4,opt,name=commit_index,json=commitIndex,proto3" json:"commit_index,omitempty"`
+	// Current term.
+	Term uint64 `protobuf:"varint,5,opt,name=term,proto3" json:"term,omitempty"`
+	// Number of commands that wait to be applied.
+	ApplyPendingNow int32 `protobuf:"varint,6,opt,name=apply_pending_now,json=applyPendingNow,proto3" json:"apply_pending_now,omitempty"`
+	// Commands applied since the start.
+	AppliedTotal int64 `protobuf:"varint,7,opt,name=applied_total,json=appliedTotal,proto3" json:"applied_total,omitempty"`
+	// Live jobs in memory.
+	LiveJobs int64 `protobuf:"varint,8,opt,name=live_jobs,json=liveJobs,proto3" json:"live_jobs,omitempty"`
+	// Memory of tables and documents in bytes.
+	StateBytes int64 `protobuf:"varint,9,opt,name=state_bytes,json=stateBytes,proto3" json:"state_bytes,omitempty"`
+	// Name of the node that leads it. Empty: none is known.
+	LeaderId      string `protobuf:"bytes,10,opt,name=leader_id,json=leaderId,proto3" json:"leader_id,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ShardStatus) Reset() {
+	*x = ShardStatus{}
+	mi := &file_corvo_v1_cluster_proto_msgTypes[2]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ShardStatus) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ShardStatus) ProtoMessage() {}
+
+func (x *ShardStatus) ProtoReflect() protoreflect.Message {
+	mi := &file_corvo_v1_cluster_proto_msgTypes[2]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ShardStatus.ProtoReflect.Descriptor instead.
+func (*ShardStatus) Descriptor() ([]byte, []int) {
+	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{2}
+}
+
+func (x *ShardStatus) GetShard() int32 {
+	if x != nil {
+		return x.Shard
+	}
+	return 0
+}
+
+func (x *ShardStatus) GetState() string {
+	if x != nil {
+		return x.State
+	}
+	return ""
+}
+
+func (x *ShardStatus) GetAppliedIndex() string {
+	if x != nil {
+		return x.AppliedIndex
+	}
+	return ""
+}
+
+func (x *ShardStatus) GetCommitIndex() string {
+	if x != nil {
+		return x.CommitIndex
+	}
+	return ""
+}
+
+func (x *ShardStatus) GetTerm() uint64 {
+	if x != nil {
+		return x.Term
+	}
+	return 0
+}
+
+func (x *ShardStatus) GetApplyPendingNow() int32 {
+	if x != nil {
+		return x.ApplyPendingNow
+	}
+	return 0
+}
+
+func (x *ShardStatus) GetAppliedTotal() int64 {
+	if x != nil {
+		return x.AppliedTotal
+	}
+	return 0
+}
+
+func (x *ShardStatus) GetLiveJobs() int64 {
+	if x != nil {
+		return x.LiveJobs
+	}
+	return 0
+}
+
+func (x *ShardStatus) GetStateBytes() int64 {
+	if x != nil {
+		return x.StateBytes
+	}
+	return 0
+}
+
+func (x *ShardStatus) GetLeaderId() string {
+	if x != nil {
+		return x.LeaderId
+	}
+	return ""
+}
+
+// Another node became the leader.
+type LeaderChange struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Name of the new leader.
+	LeaderId string `protobuf:"bytes,1,opt,name=leader_id,json=leaderId,proto3" json:"leader_id,omitempty"`
+	// When it became the leader.
+	At *timestamppb.Timestamp `protobuf:"bytes,2,opt,name=at,proto3" json:"at,omitempty"`
+	// How long there was no leader before, in milliseconds.
+	GapMs         int64 `protobuf:"varint,3,opt,name=gap_ms,json=gapMs,proto3" json:"gap_ms,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *LeaderChange) Reset() {
+	*x = LeaderChange{}
+	mi := &file_corvo_v1_cluster_proto_msgTypes[3]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *LeaderChange) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*LeaderChange) ProtoMessage() {}
+
+func (x *LeaderChange) ProtoReflect() protoreflect.Message {
+	mi := &file_corvo_v1_cluster_proto_msgTypes[3]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use LeaderChange.ProtoReflect.Descriptor instead.
+func (*LeaderChange) Descriptor() ([]byte, []int) {
+	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{3}
+}
+
+func (x *LeaderChange) GetLeaderId() string {
+	if x != nil {
+		return x.LeaderId
+	}
+	return ""
+}
+
+func (x *LeaderChange) GetAt() *timestamppb.Timestamp {
+	if x != nil {
+		return x.At
+	}
+	return nil
+}
+
+func (x *LeaderChange) GetGapMs() int64 {
+	if x != nil {
+		return x.GapMs
 	}
 	return 0
 }
@@ -342,7 +589,7 @@ type SnapshotInfo struct {
 
 func (x *SnapshotInfo) Reset() {
 	*x = SnapshotInfo{}
-	mi := &file_corvo_v1_cluster_proto_msgTypes[2]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -354,7 +601,7 @@ func (x *SnapshotInfo) String() string {
 func (*SnapshotInfo) ProtoMessage() {}
 
 func (x *SnapshotInfo) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_cluster_proto_msgTypes[2]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -367,7 +614,7 @@ func (x *SnapshotInfo) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotInfo.ProtoReflect.Descriptor instead.
 func (*SnapshotInfo) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{2}
+	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *SnapshotInfo) GetCount() int32 {
@@ -421,7 +668,7 @@ type SqliteMirror struct {
 
 func (x *SqliteMirror) Reset() {
 	*x = SqliteMirror{}
-	mi := &file_corvo_v1_cluster_proto_msgTypes[3]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -433,7 +680,7 @@ func (x *SqliteMirror) String() string {
 func (*SqliteMirror) ProtoMessage() {}
 
 func (x *SqliteMirror) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_cluster_proto_msgTypes[3]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -446,7 +693,7 @@ func (x *SqliteMirror) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SqliteMirror.ProtoReflect.Descriptor instead.
 func (*SqliteMirror) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{3}
+	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *SqliteMirror) GetState() string {
@@ -507,7 +754,8 @@ type ClusterNode struct {
 	Address string `protobuf:"bytes,2,opt,name=address,proto3" json:"address,omitempty"`
 	// True: the member votes.
 	Voter bool `protobuf:"varint,3,opt,name=voter,proto3" json:"voter,omitempty"`
-	// State of the node: `Leader`, `Follower` or `Candidate`. Empty: it does not answer.
+	// State of the node: `Leader`, `Follower` or `Candidate`. `Rejoining`: its data were damaged or lost, and it gets them from the others.
+	// Empty: it does not answer.
 	Role string `protobuf:"bytes,4,opt,name=role,proto3" json:"role,omitempty"`
 	// True for the node that responds.
 	Self bool `protobuf:"varint,5,opt,name=self,proto3" json:"self,omitempty"`
@@ -518,14 +766,31 @@ type ClusterNode struct {
 	// True: this node heard it within the last 2 s.
 	Reachable bool `protobuf:"varint,8,opt,name=reachable,proto3" json:"reachable,omitempty"`
 	// Log entries that it lacks, as the leader sees it. On other nodes: 0.
-	Lag           uint64 `protobuf:"varint,9,opt,name=lag,proto3" json:"lag,omitempty"`
+	Lag uint64 `protobuf:"varint,9,opt,name=lag,proto3" json:"lag,omitempty"`
+	// Last log index that it has applied, as of its last report. Nodes report every second.
+	AppliedIndex uint64 `protobuf:"varint,10,opt,name=applied_index,json=appliedIndex,proto3" json:"applied_index,omitempty"`
+	// Log entries that it applies per second, over about the last 10 s.
+	EntriesPerSecond float64 `protobuf:"fixed64,11,opt,name=entries_per_second,json=entriesPerSecond,proto3" json:"entries_per_second,omitempty"`
+	// Time that a report to it and its answer take on the way, in microseconds, the shortest of the last 8. 0: unknown, or it is the node that
+	// responds.
+	RoundTripUs int64 `protobuf:"varint,12,opt,name=round_trip_us,json=roundTripUs,proto3" json:"round_trip_us,omitempty"`
+	// Free space of the disk with its data directory, in bytes. 0: unknown.
+	DiskFreeBytes uint64 `protobuf:"varint,14,opt,name=disk_free_bytes,json=diskFreeBytes,proto3" json:"disk_free_bytes,omitempty"`
+	// Size of that disk in bytes. 0: unknown.
+	DiskBytes uint64 `protobuf:"varint,15,opt,name=disk_bytes,json=diskBytes,proto3" json:"disk_bytes,omitempty"`
+	// When it wrote its last snapshot. Absent: none since it started.
+	SnapshotAt *timestamppb.Timestamp `protobuf:"bytes,16,opt,name=snapshot_at,json=snapshotAt,proto3" json:"snapshot_at,omitempty"`
+	// Its clock minus the clock of the node that responds, in milliseconds. Includes the time that its report took.
+	ClockOffsetMs int64 `protobuf:"varint,17,opt,name=clock_offset_ms,json=clockOffsetMs,proto3" json:"clock_offset_ms,omitempty"`
+	// Time of its last report. Absent: none yet, or it is the node that responds.
+	HeardAt       *timestamppb.Timestamp `protobuf:"bytes,18,opt,name=heard_at,json=heardAt,proto3" json:"heard_at,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ClusterNode) Reset() {
 	*x = ClusterNode{}
-	mi := &file_corvo_v1_cluster_proto_msgTypes[4]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -537,7 +802,7 @@ func (x *ClusterNode) String() string {
 func (*ClusterNode) ProtoMessage() {}
 
 func (x *ClusterNode) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_cluster_proto_msgTypes[4]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -550,7 +815,7 @@ func (x *ClusterNode) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClusterNode.ProtoReflect.Descriptor instead.
 func (*ClusterNode) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{4}
+	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *ClusterNode) GetId() string {
@@ -616,6 +881,62 @@ func (x *ClusterNode) GetLag() uint64 {
 	return 0
 }
 
+func (x *ClusterNode) GetAppliedIndex() uint64 {
+	if x != nil {
+		return x.AppliedIndex
+	}
+	return 0
+}
+
+func (x *ClusterNode) GetEntriesPerSecond() float64 {
+	if x != nil {
+		return x.EntriesPerSecond
+	}
+	return 0
+}
+
+func (x *ClusterNode) GetRoundTripUs() int64 {
+	if x != nil {
+		return x.RoundTripUs
+	}
+	return 0
+}
+
+func (x *ClusterNode) GetDiskFreeBytes() uint64 {
+	if x != nil {
+		return x.DiskFreeBytes
+	}
+	return 0
+}
+
+func (x *ClusterNode) GetDiskBytes() uint64 {
+	if x != nil {
+		return x.DiskBytes
+	}
+	return 0
+}
+
+func (x *ClusterNode) GetSnapshotAt() *timestamppb.Timestamp {
+	if x != nil {
+		return x.SnapshotAt
+	}
+	return nil
+}
+
+func (x *ClusterNode) GetClockOffsetMs() int64 {
+	if x != nil {
+		return x.ClockOffsetMs
+	}
+	return 0
+}
+
+func (x *ClusterNode) GetHeardAt() *timestamppb.Timestamp {
+	if x != nil {
+		return x.HeardAt
+	}
+	return nil
+}
+
 // A node that joins.
 type JoinClusterRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -643,7 +964,7 @@ type JoinClusterRequest struct {
 
 func (x *JoinClusterRequest) Reset() {
 	*x = JoinClusterRequest{}
-	mi := &file_corvo_v1_cluster_proto_msgTypes[5]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -655,7 +976,7 @@ func (x *JoinClusterRequest) String() string {
 func (*JoinClusterRequest) ProtoMessage() {}
 
 func (x *JoinClusterRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_cluster_proto_msgTypes[5]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -668,7 +989,7 @@ func (x *JoinClusterRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JoinClusterRequest.ProtoReflect.Descriptor instead.
 func (*JoinClusterRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{5}
+	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *JoinClusterRequest) GetNodeId() string {
@@ -751,14 +1072,16 @@ type JoinClusterResponse struct {
 	Founders []uint64 `protobuf:"varint,6,rep,packed,name=founders,proto3" json:"founders,omitempty"`
 	// Secret of all nodes, for the node that joins. Empty if the request has no `member`, or if the nodes have got it with
 	// `--cluster-key`.
-	ClusterKey    string `protobuf:"bytes,7,opt,name=cluster_key,json=clusterKey,proto3" json:"cluster_key,omitempty"`
+	ClusterKey string `protobuf:"bytes,7,opt,name=cluster_key,json=clusterKey,proto3" json:"cluster_key,omitempty"`
+	// `host:port` of the other members, for the node that joins. Empty if the request has no `member`.
+	PeerAddresses []string `protobuf:"bytes,8,rep,name=peer_addresses,json=peerAddresses,proto3" json:"peer_addresses,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *JoinClusterResponse) Reset() {
 	*x = JoinClusterResponse{}
-	mi := &file_corvo_v1_cluster_proto_msgTypes[6]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -770,7 +1093,7 @@ func (x *JoinClusterResponse) String() string {
 func (*JoinClusterResponse) ProtoMessage() {}
 
 func (x *JoinClusterResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_cluster_proto_msgTypes[6]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -783,7 +1106,7 @@ func (x *JoinClusterResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JoinClusterResponse.ProtoReflect.Descriptor instead.
 func (*JoinClusterResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{6}
+	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *JoinClusterResponse) GetStatus() string {
@@ -835,6 +1158,13 @@ func (x *JoinClusterResponse) GetClusterKey() string {
 	return ""
 }
 
+func (x *JoinClusterResponse) GetPeerAddresses() []string {
+	if x != nil {
+		return x.PeerAddresses
+	}
+	return nil
+}
+
 // Names a node to remove.
 type RemoveNodeRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -846,7 +1176,7 @@ type RemoveNodeRequest struct {
 
 func (x *RemoveNodeRequest) Reset() {
 	*x = RemoveNodeRequest{}
-	mi := &file_corvo_v1_cluster_proto_msgTypes[7]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -858,7 +1188,7 @@ func (x *RemoveNodeRequest) String() string {
 func (*RemoveNodeRequest) ProtoMessage() {}
 
 func (x *RemoveNodeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_cluster_proto_msgTypes[7]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -871,7 +1201,7 @@ func (x *RemoveNodeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveNodeRequest.ProtoReflect.Descriptor instead.
 func (*RemoveNodeRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{7}
+	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *RemoveNodeRequest) GetName() string {
@@ -894,7 +1224,7 @@ type RemoveNodeResponse struct {
 
 func (x *RemoveNodeResponse) Reset() {
 	*x = RemoveNodeResponse{}
-	mi := &file_corvo_v1_cluster_proto_msgTypes[8]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -906,7 +1236,7 @@ func (x *RemoveNodeResponse) String() string {
 func (*RemoveNodeResponse) ProtoMessage() {}
 
 func (x *RemoveNodeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_cluster_proto_msgTypes[8]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -919,7 +1249,7 @@ func (x *RemoveNodeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveNodeResponse.ProtoReflect.Descriptor instead.
 func (*RemoveNodeResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{8}
+	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *RemoveNodeResponse) GetStatus() string {
@@ -947,7 +1277,7 @@ type TransferLeadershipRequest struct {
 
 func (x *TransferLeadershipRequest) Reset() {
 	*x = TransferLeadershipRequest{}
-	mi := &file_corvo_v1_cluster_proto_msgTypes[9]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -959,7 +1289,7 @@ func (x *TransferLeadershipRequest) String() string {
 func (*TransferLeadershipRequest) ProtoMessage() {}
 
 func (x *TransferLeadershipRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_cluster_proto_msgTypes[9]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -972,7 +1302,7 @@ func (x *TransferLeadershipRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TransferLeadershipRequest.ProtoReflect.Descriptor instead.
 func (*TransferLeadershipRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{9}
+	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *TransferLeadershipRequest) GetNodeId() string {
@@ -995,7 +1325,7 @@ type TransferLeadershipResponse struct {
 
 func (x *TransferLeadershipResponse) Reset() {
 	*x = TransferLeadershipResponse{}
-	mi := &file_corvo_v1_cluster_proto_msgTypes[10]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1007,7 +1337,7 @@ func (x *TransferLeadershipResponse) String() string {
 func (*TransferLeadershipResponse) ProtoMessage() {}
 
 func (x *TransferLeadershipResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_cluster_proto_msgTypes[10]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1020,7 +1350,7 @@ func (x *TransferLeadershipResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TransferLeadershipResponse.ProtoReflect.Descriptor instead.
 func (*TransferLeadershipResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{10}
+	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *TransferLeadershipResponse) GetStatus() string {
@@ -1048,7 +1378,7 @@ type ListWorkersRequest struct {
 
 func (x *ListWorkersRequest) Reset() {
 	*x = ListWorkersRequest{}
-	mi := &file_corvo_v1_cluster_proto_msgTypes[11]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1060,7 +1390,7 @@ func (x *ListWorkersRequest) String() string {
 func (*ListWorkersRequest) ProtoMessage() {}
 
 func (x *ListWorkersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_cluster_proto_msgTypes[11]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1073,7 +1403,7 @@ func (x *ListWorkersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListWorkersRequest.ProtoReflect.Descriptor instead.
 func (*ListWorkersRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{11}
+	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *ListWorkersRequest) GetMinIndex() uint64 {
@@ -1096,7 +1426,7 @@ type ListWorkersResponse struct {
 
 func (x *ListWorkersResponse) Reset() {
 	*x = ListWorkersResponse{}
-	mi := &file_corvo_v1_cluster_proto_msgTypes[12]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1108,7 +1438,7 @@ func (x *ListWorkersResponse) String() string {
 func (*ListWorkersResponse) ProtoMessage() {}
 
 func (x *ListWorkersResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_cluster_proto_msgTypes[12]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1121,7 +1451,7 @@ func (x *ListWorkersResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListWorkersResponse.ProtoReflect.Descriptor instead.
 func (*ListWorkersResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{12}
+	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *ListWorkersResponse) GetWorkers() []*Worker {
@@ -1162,14 +1492,18 @@ type Worker struct {
 	// Active order: `quiet` or `stop`. Empty: none.
 	Order string `protobuf:"bytes,10,opt,name=order,proto3" json:"order,omitempty"`
 	// Orders that it obeys: `quiet`, `stop`. Empty: not reported; then the server only stops assigning jobs to it.
-	Capabilities  []string `protobuf:"bytes,11,rep,name=capabilities,proto3" json:"capabilities,omitempty"`
+	Capabilities []string `protobuf:"bytes,11,rep,name=capabilities,proto3" json:"capabilities,omitempty"`
+	// Version of its program, from its heartbeats. Empty: not reported.
+	Version string `protobuf:"bytes,12,opt,name=version,proto3" json:"version,omitempty"`
+	// IDs of the jobs that it holds, up to 100.
+	JobIds        []string `protobuf:"bytes,13,rep,name=job_ids,json=jobIds,proto3" json:"job_ids,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Worker) Reset() {
 	*x = Worker{}
-	mi := &file_corvo_v1_cluster_proto_msgTypes[13]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1181,7 +1515,7 @@ func (x *Worker) String() string {
 func (*Worker) ProtoMessage() {}
 
 func (x *Worker) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_cluster_proto_msgTypes[13]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1194,7 +1528,7 @@ func (x *Worker) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Worker.ProtoReflect.Descriptor instead.
 func (*Worker) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{13}
+	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *Worker) GetId() string {
@@ -1274,6 +1608,20 @@ func (x *Worker) GetCapabilities() []string {
 	return nil
 }
 
+func (x *Worker) GetVersion() string {
+	if x != nil {
+		return x.Version
+	}
+	return ""
+}
+
+func (x *Worker) GetJobIds() []string {
+	if x != nil {
+		return x.JobIds
+	}
+	return nil
+}
+
 // Identifies the worker.
 type QuietWorkerRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1291,7 +1639,7 @@ type QuietWorkerRequest struct {
 
 func (x *QuietWorkerRequest) Reset() {
 	*x = QuietWorkerRequest{}
-	mi := &file_corvo_v1_cluster_proto_msgTypes[14]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1303,7 +1651,7 @@ func (x *QuietWorkerRequest) String() string {
 func (*QuietWorkerRequest) ProtoMessage() {}
 
 func (x *QuietWorkerRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_cluster_proto_msgTypes[14]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1316,7 +1664,7 @@ func (x *QuietWorkerRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use QuietWorkerRequest.ProtoReflect.Descriptor instead.
 func (*QuietWorkerRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{14}
+	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *QuietWorkerRequest) GetId() string {
@@ -1351,7 +1699,7 @@ type QuietWorkerResponse struct {
 
 func (x *QuietWorkerResponse) Reset() {
 	*x = QuietWorkerResponse{}
-	mi := &file_corvo_v1_cluster_proto_msgTypes[15]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1363,7 +1711,7 @@ func (x *QuietWorkerResponse) String() string {
 func (*QuietWorkerResponse) ProtoMessage() {}
 
 func (x *QuietWorkerResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_cluster_proto_msgTypes[15]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1376,7 +1724,7 @@ func (x *QuietWorkerResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use QuietWorkerResponse.ProtoReflect.Descriptor instead.
 func (*QuietWorkerResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{15}
+	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *QuietWorkerResponse) GetStatus() string {
@@ -1403,7 +1751,7 @@ type StopWorkerRequest struct {
 
 func (x *StopWorkerRequest) Reset() {
 	*x = StopWorkerRequest{}
-	mi := &file_corvo_v1_cluster_proto_msgTypes[16]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1415,7 +1763,7 @@ func (x *StopWorkerRequest) String() string {
 func (*StopWorkerRequest) ProtoMessage() {}
 
 func (x *StopWorkerRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_cluster_proto_msgTypes[16]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1428,7 +1776,7 @@ func (x *StopWorkerRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StopWorkerRequest.ProtoReflect.Descriptor instead.
 func (*StopWorkerRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{16}
+	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *StopWorkerRequest) GetId() string {
@@ -1463,7 +1811,7 @@ type StopWorkerResponse struct {
 
 func (x *StopWorkerResponse) Reset() {
 	*x = StopWorkerResponse{}
-	mi := &file_corvo_v1_cluster_proto_msgTypes[17]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1475,7 +1823,7 @@ func (x *StopWorkerResponse) String() string {
 func (*StopWorkerResponse) ProtoMessage() {}
 
 func (x *StopWorkerResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_cluster_proto_msgTypes[17]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1488,7 +1836,7 @@ func (x *StopWorkerResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StopWorkerResponse.ProtoReflect.Descriptor instead.
 func (*StopWorkerResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{17}
+	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *StopWorkerResponse) GetStatus() string {
@@ -1515,7 +1863,7 @@ type ResumeWorkerRequest struct {
 
 func (x *ResumeWorkerRequest) Reset() {
 	*x = ResumeWorkerRequest{}
-	mi := &file_corvo_v1_cluster_proto_msgTypes[18]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1527,7 +1875,7 @@ func (x *ResumeWorkerRequest) String() string {
 func (*ResumeWorkerRequest) ProtoMessage() {}
 
 func (x *ResumeWorkerRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_cluster_proto_msgTypes[18]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1540,7 +1888,7 @@ func (x *ResumeWorkerRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResumeWorkerRequest.ProtoReflect.Descriptor instead.
 func (*ResumeWorkerRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{18}
+	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *ResumeWorkerRequest) GetId() string {
@@ -1575,7 +1923,7 @@ type ResumeWorkerResponse struct {
 
 func (x *ResumeWorkerResponse) Reset() {
 	*x = ResumeWorkerResponse{}
-	mi := &file_corvo_v1_cluster_proto_msgTypes[19]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1587,7 +1935,7 @@ func (x *ResumeWorkerResponse) String() string {
 func (*ResumeWorkerResponse) ProtoMessage() {}
 
 func (x *ResumeWorkerResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_cluster_proto_msgTypes[19]
+	mi := &file_corvo_v1_cluster_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1600,7 +1948,7 @@ func (x *ResumeWorkerResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResumeWorkerResponse.ProtoReflect.Descriptor instead.
 func (*ResumeWorkerResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{19}
+	return file_corvo_v1_cluster_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *ResumeWorkerResponse) GetStatus() string {
@@ -1614,9 +1962,10 @@ var File_corvo_v1_cluster_proto protoreflect.FileDescriptor
 
 const file_corvo_v1_cluster_proto_rawDesc = "" +
 	"\n" +
-	"\x16corvo/v1/cluster.proto\x12\bcorvo.v1\x1a\x1ecorvo/options/v1/options.proto\x1a\x1cgoogle/api/annotations.proto\"7\n" +
+	"\x16corvo/v1/cluster.proto\x12\bcorvo.v1\x1a\x1ecorvo/options/v1/options.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"7\n" +
 	"\x17GetClusterStatusRequest\x12\x1c\n" +
-	"\tmin_index\x18\xbf\x01 \x01(\x04R\bminIndex\"\xa6\b\n" +
+	"\tmin_index\x18\xbf\x01 \x01(\x04R\bminIndex\"\xd2\n" +
+	"\n" +
 	"\x18GetClusterStatusResponse\x12\x1a\n" +
 	"\x04mode\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x04mode\x12\x1c\n" +
 	"\x05state\x18\x02 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x05state\x12\x1e\n" +
@@ -1646,8 +1995,32 @@ const file_corvo_v1_cluster_proto_rawDesc = "" +
 	"\tlive_jobs\x18\x15 \x01(\x03B\x06\x8a\xb5\x18\x02\x18\x01R\bliveJobs\x12'\n" +
 	"\vstate_bytes\x18\x16 \x01(\x03B\x06\x8a\xb5\x18\x02\x18\x01R\n" +
 	"stateBytes\x12C\n" +
-	"\rsqlite_mirror\x18\x17 \x01(\v2\x16.corvo.v1.SqliteMirrorB\x06\x8a\xb5\x18\x02\x18\x01R\fsqliteMirror\x12$\n" +
-	"\tlog_index\x18\xc0\x01 \x01(\x04B\x06\x8a\xb5\x18\x02 \x01R\blogIndex\"\x91\x01\n" +
+	"\rsqlite_mirror\x18\x17 \x01(\v2\x16.corvo.v1.SqliteMirrorB\x06\x8a\xb5\x18\x02\x18\x01R\fsqliteMirror\x12=\n" +
+	"\x0eleader_changes\x18\x18 \x03(\v2\x16.corvo.v1.LeaderChangeR\rleaderChanges\x12\x16\n" +
+	"\x06shards\x18\x19 \x01(\x05R\x06shards\x12-\n" +
+	"\x06groups\x18\x1a \x03(\v2\x15.corvo.v1.ShardStatusR\x06groups\x12=\n" +
+	"\fleader_since\x18\x1b \x01(\v2\x1a.google.protobuf.TimestampR\vleaderSince\x12,\n" +
+	"\rcommit_p99_us\x18\x1c \x01(\x03B\b\x8a\xb5\x18\x042\x02usR\vcommitP99Us\x127\n" +
+	"\tbackup_at\x18\x1d \x01(\v2\x1a.google.protobuf.TimestampR\bbackupAt\x12$\n" +
+	"\tlog_index\x18\xc0\x01 \x01(\x04B\x06\x8a\xb5\x18\x02 \x01R\blogIndex\"\x91\x03\n" +
+	"\vShardStatus\x12\x1c\n" +
+	"\x05shard\x18\x01 \x01(\x05B\x06\x8a\xb5\x18\x02\x18\x01R\x05shard\x12\x1c\n" +
+	"\x05state\x18\x02 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x05state\x12+\n" +
+	"\rapplied_index\x18\x03 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\fappliedIndex\x12)\n" +
+	"\fcommit_index\x18\x04 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\vcommitIndex\x12\x1a\n" +
+	"\x04term\x18\x05 \x01(\x04B\x06\x8a\xb5\x18\x02\x18\x01R\x04term\x122\n" +
+	"\x11apply_pending_now\x18\x06 \x01(\x05B\x06\x8a\xb5\x18\x02\x18\x01R\x0fapplyPendingNow\x12+\n" +
+	"\rapplied_total\x18\a \x01(\x03B\x06\x8a\xb5\x18\x02\x18\x01R\fappliedTotal\x12#\n" +
+	"\tlive_jobs\x18\b \x01(\x03B\x06\x8a\xb5\x18\x02\x18\x01R\bliveJobs\x12'\n" +
+	"\vstate_bytes\x18\t \x01(\x03B\x06\x8a\xb5\x18\x02\x18\x01R\n" +
+	"stateBytes\x12#\n" +
+	"\tleader_id\x18\n" +
+	" \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\bleaderId\"\x8a\x01\n" +
+	"\fLeaderChange\x12#\n" +
+	"\tleader_id\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\bleaderId\x122\n" +
+	"\x02at\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampB\x06\x8a\xb5\x18\x02\x18\x01R\x02at\x12!\n" +
+	"\x06gap_ms\x18\x03 \x01(\x03B\n" +
+	"\x8a\xb5\x18\x06\x18\x012\x02msR\x05gapMs\"\x91\x01\n" +
 	"\fSnapshotInfo\x12\x1c\n" +
 	"\x05count\x18\x01 \x01(\x05B\x06\x8a\xb5\x18\x02\x18\x01R\x05count\x12!\n" +
 	"\flatest_index\x18\x02 \x01(\x04R\vlatestIndex\x12\x1f\n" +
@@ -1663,7 +2036,7 @@ const file_corvo_v1_cluster_proto_rawDesc = "" +
 	"\adropped\x18\x05 \x01(\x03B\x06\x8a\xb5\x18\x02\x18\x01R\adropped\x12\x18\n" +
 	"\x03lag\x18\x06 \x01(\x03B\x06\x8a\xb5\x18\x02\x18\x01R\x03lag\x12'\n" +
 	"\vqueue_depth\x18\a \x01(\x03B\x06\x8a\xb5\x18\x02\x18\x01R\n" +
-	"queueDepth\"\xfe\x01\n" +
+	"queueDepth\"\xec\x04\n" +
 	"\vClusterNode\x12\x16\n" +
 	"\x02id\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x02id\x12 \n" +
 	"\aaddress\x18\x02 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\aaddress\x12\x1c\n" +
@@ -1674,7 +2047,18 @@ const file_corvo_v1_cluster_proto_rawDesc = "" +
 	"client_url\x18\x06 \x01(\tR\tclientUrl\x12\x18\n" +
 	"\aversion\x18\a \x01(\tR\aversion\x12$\n" +
 	"\treachable\x18\b \x01(\bB\x06\x8a\xb5\x18\x02\x18\x01R\treachable\x12\x10\n" +
-	"\x03lag\x18\t \x01(\x04R\x03lag\"\x9f\x03\n" +
+	"\x03lag\x18\t \x01(\x04R\x03lag\x12#\n" +
+	"\rapplied_index\x18\n" +
+	" \x01(\x04R\fappliedIndex\x12,\n" +
+	"\x12entries_per_second\x18\v \x01(\x01R\x10entriesPerSecond\x12,\n" +
+	"\rround_trip_us\x18\f \x01(\x03B\b\x8a\xb5\x18\x042\x02usR\vroundTripUs\x12&\n" +
+	"\x0fdisk_free_bytes\x18\x0e \x01(\x04R\rdiskFreeBytes\x12\x1d\n" +
+	"\n" +
+	"disk_bytes\x18\x0f \x01(\x04R\tdiskBytes\x12;\n" +
+	"\vsnapshot_at\x18\x10 \x01(\v2\x1a.google.protobuf.TimestampR\n" +
+	"snapshotAt\x120\n" +
+	"\x0fclock_offset_ms\x18\x11 \x01(\x03B\b\x8a\xb5\x18\x042\x02msR\rclockOffsetMs\x125\n" +
+	"\bheard_at\x18\x12 \x01(\v2\x1a.google.protobuf.TimestampR\aheardAt\"\x9f\x03\n" +
 	"\x12JoinClusterRequest\x12b\n" +
 	"\anode_id\x18\x01 \x01(\tBI\x8a\xb5\x18E@\x01X\x01\x92\x01\x1e[A-Za-z0-9][A-Za-z0-9.-]{0,63}\xaa\x01\x1dnode_id and addr are requiredR\x06nodeId\x12=\n" +
 	"\x04addr\x18\x02 \x01(\tB)\x8a\xb5\x18%X\x01`\xff\x01\xaa\x01\x1dnode_id and addr are requiredR\x04addr\x12\x14\n" +
@@ -1686,7 +2070,7 @@ const file_corvo_v1_cluster_proto_rawDesc = "" +
 	"client_url\x18\x06 \x01(\tB\a\x8a\xb5\x18\x03`\xff\x01R\tclientUrl\x12 \n" +
 	"\aversion\x18\a \x01(\tB\x06\x8a\xb5\x18\x02`@R\aversion\x12(\n" +
 	"\x10engine_level_max\x18\b \x01(\rR\x0eengineLevelMax\x12#\n" +
-	"\tprobe_key\x18\t \x01(\tB\x06\x8a\xb5\x18\x02`@R\bprobeKey\"\xec\x01\n" +
+	"\tprobe_key\x18\t \x01(\tB\x06\x8a\xb5\x18\x02`@R\bprobeKey\"\x93\x02\n" +
 	"\x13JoinClusterResponse\x12\x1e\n" +
 	"\x06status\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x06status\x12\x1c\n" +
 	"\x05added\x18\x02 \x01(\bB\x06\x8a\xb5\x18\x02\x18\x01R\x05added\x12\x1f\n" +
@@ -1696,7 +2080,8 @@ const file_corvo_v1_cluster_proto_rawDesc = "" +
 	"cluster_id\x18\x05 \x01(\tR\tclusterId\x12\x1a\n" +
 	"\bfounders\x18\x06 \x03(\x04R\bfounders\x12\x1f\n" +
 	"\vcluster_key\x18\a \x01(\tR\n" +
-	"clusterKey\"3\n" +
+	"clusterKey\x12%\n" +
+	"\x0epeer_addresses\x18\b \x03(\tR\rpeerAddresses\"3\n" +
 	"\x11RemoveNodeRequest\x12\x1e\n" +
 	"\x04name\x18\x01 \x01(\tB\n" +
 	"\x8a\xb5\x18\x06@\x01X\x01`@R\x04name\"U\n" +
@@ -1712,7 +2097,7 @@ const file_corvo_v1_cluster_proto_rawDesc = "" +
 	"\tmin_index\x18\xbf\x01 \x01(\x04R\bminIndex\"o\n" +
 	"\x13ListWorkersResponse\x122\n" +
 	"\aworkers\x18\x01 \x03(\v2\x10.corvo.v1.WorkerB\x06\x8a\xb5\x18\x02\x18\x01R\aworkers\x12$\n" +
-	"\tlog_index\x18\xc0\x01 \x01(\x04B\x06\x8a\xb5\x18\x02 \x01R\blogIndex\"\xe1\x02\n" +
+	"\tlog_index\x18\xc0\x01 \x01(\x04B\x06\x8a\xb5\x18\x02 \x01R\blogIndex\"\x94\x03\n" +
 	"\x06Worker\x12\x16\n" +
 	"\x02id\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x02id\x12$\n" +
 	"\bhostname\x18\x02 \x01(\tB\b\x8a\xb5\x18\x04\x18\x01@\tR\bhostname\x12 \n" +
@@ -1727,7 +2112,9 @@ const file_corvo_v1_cluster_proto_rawDesc = "" +
 	"\x05slots\x18\t \x01(\x05R\x05slots\x12\x14\n" +
 	"\x05order\x18\n" +
 	" \x01(\tR\x05order\x12\"\n" +
-	"\fcapabilities\x18\v \x03(\tR\fcapabilities\"\x87\x01\n" +
+	"\fcapabilities\x18\v \x03(\tR\fcapabilities\x12\x18\n" +
+	"\aversion\x18\f \x01(\tR\aversion\x12\x17\n" +
+	"\ajob_ids\x18\r \x03(\tR\x06jobIds\"\x87\x01\n" +
 	"\x12QuietWorkerRequest\x12\x1b\n" +
 	"\x02id\x18\x01 \x01(\tB\v\x8a\xb5\x18\a@\x01X\x01`\xff\x01R\x02id\x12&\n" +
 	"\n" +
@@ -1782,55 +2169,65 @@ func file_corvo_v1_cluster_proto_rawDescGZIP() []byte {
 	return file_corvo_v1_cluster_proto_rawDescData
 }
 
-var file_corvo_v1_cluster_proto_msgTypes = make([]protoimpl.MessageInfo, 20)
+var file_corvo_v1_cluster_proto_msgTypes = make([]protoimpl.MessageInfo, 22)
 var file_corvo_v1_cluster_proto_goTypes = []any{
 	(*GetClusterStatusRequest)(nil),    // 0: corvo.v1.GetClusterStatusRequest
 	(*GetClusterStatusResponse)(nil),   // 1: corvo.v1.GetClusterStatusResponse
-	(*SnapshotInfo)(nil),               // 2: corvo.v1.SnapshotInfo
-	(*SqliteMirror)(nil),               // 3: corvo.v1.SqliteMirror
-	(*ClusterNode)(nil),                // 4: corvo.v1.ClusterNode
-	(*JoinClusterRequest)(nil),         // 5: corvo.v1.JoinClusterRequest
-	(*JoinClusterResponse)(nil),        // 6: corvo.v1.JoinClusterResponse
-	(*RemoveNodeRequest)(nil),          // 7: corvo.v1.RemoveNodeRequest
-	(*RemoveNodeResponse)(nil),         // 8: corvo.v1.RemoveNodeResponse
-	(*TransferLeadershipRequest)(nil),  // 9: corvo.v1.TransferLeadershipRequest
-	(*TransferLeadershipResponse)(nil), // 10: corvo.v1.TransferLeadershipResponse
-	(*ListWorkersRequest)(nil),         // 11: corvo.v1.ListWorkersRequest
-	(*ListWorkersResponse)(nil),        // 12: corvo.v1.ListWorkersResponse
-	(*Worker)(nil),                     // 13: corvo.v1.Worker
-	(*QuietWorkerRequest)(nil),         // 14: corvo.v1.QuietWorkerRequest
-	(*QuietWorkerResponse)(nil),        // 15: corvo.v1.QuietWorkerResponse
-	(*StopWorkerRequest)(nil),          // 16: corvo.v1.StopWorkerRequest
-	(*StopWorkerResponse)(nil),         // 17: corvo.v1.StopWorkerResponse
-	(*ResumeWorkerRequest)(nil),        // 18: corvo.v1.ResumeWorkerRequest
-	(*ResumeWorkerResponse)(nil),       // 19: corvo.v1.ResumeWorkerResponse
+	(*ShardStatus)(nil),                // 2: corvo.v1.ShardStatus
+	(*LeaderChange)(nil),               // 3: corvo.v1.LeaderChange
+	(*SnapshotInfo)(nil),               // 4: corvo.v1.SnapshotInfo
+	(*SqliteMirror)(nil),               // 5: corvo.v1.SqliteMirror
+	(*ClusterNode)(nil),                // 6: corvo.v1.ClusterNode
+	(*JoinClusterRequest)(nil),         // 7: corvo.v1.JoinClusterRequest
+	(*JoinClusterResponse)(nil),        // 8: corvo.v1.JoinClusterResponse
+	(*RemoveNodeRequest)(nil),          // 9: corvo.v1.RemoveNodeRequest
+	(*RemoveNodeResponse)(nil),         // 10: corvo.v1.RemoveNodeResponse
+	(*TransferLeadershipRequest)(nil),  // 11: corvo.v1.TransferLeadershipRequest
+	(*TransferLeadershipResponse)(nil), // 12: corvo.v1.TransferLeadershipResponse
+	(*ListWorkersRequest)(nil),         // 13: corvo.v1.ListWorkersRequest
+	(*ListWorkersResponse)(nil),        // 14: corvo.v1.ListWorkersResponse
+	(*Worker)(nil),                     // 15: corvo.v1.Worker
+	(*QuietWorkerRequest)(nil),         // 16: corvo.v1.QuietWorkerRequest
+	(*QuietWorkerResponse)(nil),        // 17: corvo.v1.QuietWorkerResponse
+	(*StopWorkerRequest)(nil),          // 18: corvo.v1.StopWorkerRequest
+	(*StopWorkerResponse)(nil),         // 19: corvo.v1.StopWorkerResponse
+	(*ResumeWorkerRequest)(nil),        // 20: corvo.v1.ResumeWorkerRequest
+	(*ResumeWorkerResponse)(nil),       // 21: corvo.v1.ResumeWorkerResponse
+	(*timestamppb.Timestamp)(nil),      // 22: google.protobuf.Timestamp
 }
 var file_corvo_v1_cluster_proto_depIdxs = []int32{
-	2,  // 0: corvo.v1.GetClusterStatusResponse.snapshot:type_name -> corvo.v1.SnapshotInfo
-	4,  // 1: corvo.v1.GetClusterStatusResponse.nodes:type_name -> corvo.v1.ClusterNode
-	3,  // 2: corvo.v1.GetClusterStatusResponse.sqlite_mirror:type_name -> corvo.v1.SqliteMirror
-	13, // 3: corvo.v1.ListWorkersResponse.workers:type_name -> corvo.v1.Worker
-	0,  // 4: corvo.v1.ClusterService.GetClusterStatus:input_type -> corvo.v1.GetClusterStatusRequest
-	5,  // 5: corvo.v1.ClusterService.JoinCluster:input_type -> corvo.v1.JoinClusterRequest
-	7,  // 6: corvo.v1.ClusterService.RemoveNode:input_type -> corvo.v1.RemoveNodeRequest
-	9,  // 7: corvo.v1.ClusterService.TransferLeadership:input_type -> corvo.v1.TransferLeadershipRequest
-	11, // 8: corvo.v1.ClusterService.ListWorkers:input_type -> corvo.v1.ListWorkersRequest
-	14, // 9: corvo.v1.ClusterService.QuietWorker:input_type -> corvo.v1.QuietWorkerRequest
-	16, // 10: corvo.v1.ClusterService.StopWorker:input_type -> corvo.v1.StopWorkerRequest
-	18, // 11: corvo.v1.ClusterService.ResumeWorker:input_type -> corvo.v1.ResumeWorkerRequest
-	1,  // 12: corvo.v1.ClusterService.GetClusterStatus:output_type -> corvo.v1.GetClusterStatusResponse
-	6,  // 13: corvo.v1.ClusterService.JoinCluster:output_type -> corvo.v1.JoinClusterResponse
-	8,  // 14: corvo.v1.ClusterService.RemoveNode:output_type -> corvo.v1.RemoveNodeResponse
-	10, // 15: corvo.v1.ClusterService.TransferLeadership:output_type -> corvo.v1.TransferLeadershipResponse
-	12, // 16: corvo.v1.ClusterService.ListWorkers:output_type -> corvo.v1.ListWorkersResponse
-	15, // 17: corvo.v1.ClusterService.QuietWorker:output_type -> corvo.v1.QuietWorkerResponse
-	17, // 18: corvo.v1.ClusterService.StopWorker:output_type -> corvo.v1.StopWorkerResponse
-	19, // 19: corvo.v1.ClusterService.ResumeWorker:output_type -> corvo.v1.ResumeWorkerResponse
-	12, // [12:20] is the sub-list for method output_type
-	4,  // [4:12] is the sub-list for method input_type
-	4,  // [4:4] is the sub-list for extension type_name
-	4,  // [4:4] is the sub-list for extension extendee
-	0,  // [0:4] is the sub-list for field type_name
+	4,  // 0: corvo.v1.GetClusterStatusResponse.snapshot:type_name -> corvo.v1.SnapshotInfo
+	6,  // 1: corvo.v1.GetClusterStatusResponse.nodes:type_name -> corvo.v1.ClusterNode
+	5,  // 2: corvo.v1.GetClusterStatusResponse.sqlite_mirror:type_name -> corvo.v1.SqliteMirror
+	3,  // 3: corvo.v1.GetClusterStatusResponse.leader_changes:type_name -> corvo.v1.LeaderChange
+	2,  // 4: corvo.v1.GetClusterStatusResponse.groups:type_name -> corvo.v1.ShardStatus
+	22, // 5: corvo.v1.GetClusterStatusResponse.leader_since:type_name -> google.protobuf.Timestamp
+	22, // 6: corvo.v1.GetClusterStatusResponse.backup_at:type_name -> google.protobuf.Timestamp
+	22, // 7: corvo.v1.LeaderChange.at:type_name -> google.protobuf.Timestamp
+	22, // 8: corvo.v1.ClusterNode.snapshot_at:type_name -> google.protobuf.Timestamp
+	22, // 9: corvo.v1.ClusterNode.heard_at:type_name -> google.protobuf.Timestamp
+	15, // 10: corvo.v1.ListWorkersResponse.workers:type_name -> corvo.v1.Worker
+	0,  // 11: corvo.v1.ClusterService.GetClusterStatus:input_type -> corvo.v1.GetClusterStatusRequest
+	7,  // 12: corvo.v1.ClusterService.JoinCluster:input_type -> corvo.v1.JoinClusterRequest
+	9,  // 13: corvo.v1.ClusterService.RemoveNode:input_type -> corvo.v1.RemoveNodeRequest
+	11, // 14: corvo.v1.ClusterService.TransferLeadership:input_type -> corvo.v1.TransferLeadershipRequest
+	13, // 15: corvo.v1.ClusterService.ListWorkers:input_type -> corvo.v1.ListWorkersRequest
+	16, // 16: corvo.v1.ClusterService.QuietWorker:input_type -> corvo.v1.QuietWorkerRequest
+	18, // 17: corvo.v1.ClusterService.StopWorker:input_type -> corvo.v1.StopWorkerRequest
+	20, // 18: corvo.v1.ClusterService.ResumeWorker:input_type -> corvo.v1.ResumeWorkerRequest
+	1,  // 19: corvo.v1.ClusterService.GetClusterStatus:output_type -> corvo.v1.GetClusterStatusResponse
+	8,  // 20: corvo.v1.ClusterService.JoinCluster:output_type -> corvo.v1.JoinClusterResponse
+	10, // 21: corvo.v1.ClusterService.RemoveNode:output_type -> corvo.v1.RemoveNodeResponse
+	12, // 22: corvo.v1.ClusterService.TransferLeadership:output_type -> corvo.v1.TransferLeadershipResponse
+	14, // 23: corvo.v1.ClusterService.ListWorkers:output_type -> corvo.v1.ListWorkersResponse
+	17, // 24: corvo.v1.ClusterService.QuietWorker:output_type -> corvo.v1.QuietWorkerResponse
+	19, // 25: corvo.v1.ClusterService.StopWorker:output_type -> corvo.v1.StopWorkerResponse
+	21, // 26: corvo.v1.ClusterService.ResumeWorker:output_type -> corvo.v1.ResumeWorkerResponse
+	19, // [19:27] is the sub-list for method output_type
+	11, // [11:19] is the sub-list for method input_type
+	11, // [11:11] is the sub-list for extension type_name
+	11, // [11:11] is the sub-list for extension extendee
+	0,  // [0:11] is the sub-list for field type_name
 }
 
 func init() { file_corvo_v1_cluster_proto_init() }
@@ -1844,7 +2241,7 @@ func file_corvo_v1_cluster_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_corvo_v1_cluster_proto_rawDesc), len(file_corvo_v1_cluster_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   20,
+			NumMessages:   22,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -36,7 +36,7 @@ const (
 	ExplainReasonCode_EXPLAIN_REASON_CODE_READY ExplainReasonCode = 1
 	// Other jobs are before it in the queue: `ahead` of them.
 	ExplainReasonCode_EXPLAIN_REASON_CODE_IN_LINE ExplainReasonCode = 2
-	// Its queue is paused. `actor` and `at`: who paused it and when, if known.
+	// Its queue is paused. `actor`, `at` and `detail`: who paused it, when and why, if known.
 	ExplainReasonCode_EXPLAIN_REASON_CODE_QUEUE_PAUSED ExplainReasonCode = 3
 	// Its queue has reached its limit of active jobs. `limit`, `current`; `job_ids` and `workers` name some of them.
 	ExplainReasonCode_EXPLAIN_REASON_CODE_CONCURRENCY_LIMIT ExplainReasonCode = 4

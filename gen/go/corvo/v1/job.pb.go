@@ -118,7 +118,13 @@ type JobError struct {
 	// Stack trace.
 	Backtrace string `protobuf:"bytes,5,opt,name=backtrace,proto3" json:"backtrace,omitempty"`
 	// Log time of the failure.
-	CreatedAt     *timestamppb.Timestamp `protobuf:"bytes,6,opt,name=created_at,json=createdAt,proto3" json:"created_at,omitempty"`
+	CreatedAt *timestamppb.Timestamp `protobuf:"bytes,6,opt,name=created_at,json=createdAt,proto3" json:"created_at,omitempty"`
+	// The worker that held the job. Empty: none, or it gave no ID.
+	WorkerId string `protobuf:"bytes,100,opt,name=worker_id,json=workerId,proto3" json:"worker_id,omitempty"`
+	// When the attempt started. Absent: the job was not active.
+	StartedAt *timestamppb.Timestamp `protobuf:"bytes,101,opt,name=started_at,json=startedAt,proto3" json:"started_at,omitempty"`
+	// Version of the worker's program, as it last reported it (WorkerFacts.version). Empty: not reported.
+	WorkerVersion string `protobuf:"bytes,102,opt,name=worker_version,json=workerVersion,proto3" json:"worker_version,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -195,6 +201,27 @@ func (x *JobError) GetCreatedAt() *timestamppb.Timestamp {
 	return nil
 }
 
+func (x *JobError) GetWorkerId() string {
+	if x != nil {
+		return x.WorkerId
+	}
+	return ""
+}
+
+func (x *JobError) GetStartedAt() *timestamppb.Timestamp {
+	if x != nil {
+		return x.StartedAt
+	}
+	return nil
+}
+
+func (x *JobError) GetWorkerVersion() string {
+	if x != nil {
+		return x.WorkerVersion
+	}
+	return ""
+}
+
 // A job with all its fields.
 type Job struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -206,7 +233,7 @@ type Job struct {
 	State JobState `protobuf:"varint,3,opt,name=state,proto3,enum=corvo.v1.JobState" json:"state,omitempty"`
 	// Its payload, as it was sent.
 	PayloadJson string `protobuf:"bytes,4,opt,name=payload_json,json=payloadJson,proto3" json:"payload_json,omitempty"`
-	// 0: critical, 1: high, 2: normal.
+	// 0: critical, 1: high, 2: normal, 3 to 9: lower.
 	Priority int32 `protobuf:"varint,5,opt,name=priority,proto3" json:"priority,omitempty"`
 	// Number of attempts so far. Each fetch counts one.
 	Attempt int32 `protobuf:"varint,6,opt,name=attempt,proto3" json:"attempt,omitempty"`
@@ -265,6 +292,10 @@ type Job struct {
 	Revisions int32 `protobuf:"varint,121,opt,name=revisions,proto3" json:"revisions,omitempty"`
 	// Total cost in US dollars that acks and heartbeats reported for the job.
 	CostUsd float64 `protobuf:"fixed64,122,opt,name=cost_usd,json=costUsd,proto3" json:"cost_usd,omitempty"`
+	// How often workers have released the job, for example to snooze it. Releases are no attempts.
+	Releases uint32 `protobuf:"varint,123,opt,name=releases,proto3" json:"releases,omitempty"`
+	// Why a worker last released or cancelled the job (ReleaseRequest.reason). Empty: none.
+	ReleaseReason string `protobuf:"bytes,124,opt,name=release_reason,json=releaseReason,proto3" json:"release_reason,omitempty"`
 	// ID of its chain.
 	ChainId string `protobuf:"bytes,117,opt,name=chain_id,json=chainId,proto3" json:"chain_id,omitempty"`
 	// Its step of the chain, from 0; -1: on_exit, -2: on_failure.
@@ -279,8 +310,10 @@ type Job struct {
 	ScheduleId string `protobuf:"bytes,150,opt,name=schedule_id,json=scheduleId,proto3" json:"schedule_id,omitempty"`
 	// Slot of that schedule.
 	ScheduleSlotAt *timestamppb.Timestamp `protobuf:"bytes,151,opt,name=schedule_slot_at,json=scheduleSlotAt,proto3" json:"schedule_slot_at,omitempty"`
-	unknownFields  protoimpl.UnknownFields
-	sizeCache      protoimpl.SizeCache
+	// URL that receives a POST when the job ends. See EnqueueRequest.callback_url. Empty: none.
+	CallbackUrl   string `protobuf:"bytes,152,opt,name=callback_url,json=callbackUrl,proto3" json:"callback_url,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Job) Reset() {
@@ -544,6 +577,20 @@ func (x *Job) GetCostUsd() float64 {
 	return 0
 }
 
+func (x *Job) GetReleases() uint32 {
+	if x != nil {
+		return x.Releases
+	}
+	return 0
+}
+
+func (x *Job) GetReleaseReason() string {
+	if x != nil {
+		return x.ReleaseReason
+	}
+	return ""
+}
+
 func (x *Job) GetChainId() string {
 	if x != nil {
 		return x.ChainId
@@ -591,6 +638,13 @@ func (x *Job) GetScheduleSlotAt() *timestamppb.Timestamp {
 		return x.ScheduleSlotAt
 	}
 	return nil
+}
+
+func (x *Job) GetCallbackUrl() string {
+	if x != nil {
+		return x.CallbackUrl
+	}
+	return ""
 }
 
 // One dependency of a job.
@@ -1006,7 +1060,9 @@ type CancelJobRequest struct {
 	RequestId string `protobuf:"bytes,110,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
 	// Dry run: validates the request and returns the same errors, but changes nothing. The response is empty. Default:
 	// false.
-	ValidateOnly  bool `protobuf:"varint,190,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
+	ValidateOnly bool `protobuf:"varint,190,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
+	// Why, up to 4096 bytes. The audit log has it, and the event of the job has its first 256 bytes as its reason.
+	Note          string `protobuf:"bytes,123,opt,name=note,proto3" json:"note,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1060,6 +1116,13 @@ func (x *CancelJobRequest) GetValidateOnly() bool {
 		return x.ValidateOnly
 	}
 	return false
+}
+
+func (x *CancelJobRequest) GetNote() string {
+	if x != nil {
+		return x.Note
+	}
+	return ""
 }
 
 // Response of CancelJob.
@@ -1117,7 +1180,9 @@ type HoldJobRequest struct {
 	RequestId string `protobuf:"bytes,110,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
 	// Dry run: validates the request and returns the same errors, but changes nothing. The response is empty. Default:
 	// false.
-	ValidateOnly  bool `protobuf:"varint,190,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
+	ValidateOnly bool `protobuf:"varint,190,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
+	// Why, up to 4096 bytes. The audit log has it, and the event of the job has its first 256 bytes as its reason.
+	Note          string `protobuf:"bytes,123,opt,name=note,proto3" json:"note,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1171,6 +1236,13 @@ func (x *HoldJobRequest) GetValidateOnly() bool {
 		return x.ValidateOnly
 	}
 	return false
+}
+
+func (x *HoldJobRequest) GetNote() string {
+	if x != nil {
+		return x.Note
+	}
+	return ""
 }
 
 // Response of HoldJob.
@@ -1228,7 +1300,9 @@ type ApproveJobRequest struct {
 	RequestId string `protobuf:"bytes,110,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
 	// Dry run: validates the request and returns the same errors, but changes nothing. The response is empty. Default:
 	// false.
-	ValidateOnly  bool `protobuf:"varint,190,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
+	ValidateOnly bool `protobuf:"varint,190,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
+	// Why, up to 4096 bytes. The audit log has it, and the event of the job has its first 256 bytes as its reason.
+	Note          string `protobuf:"bytes,123,opt,name=note,proto3" json:"note,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1282,6 +1356,13 @@ func (x *ApproveJobRequest) GetValidateOnly() bool {
 		return x.ValidateOnly
 	}
 	return false
+}
+
+func (x *ApproveJobRequest) GetNote() string {
+	if x != nil {
+		return x.Note
+	}
+	return ""
 }
 
 // Response of ApproveJob.
@@ -1826,7 +1907,8 @@ type ChangeJobPriorityRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Its ID.
 	JobId string `protobuf:"bytes,1,opt,name=job_id,json=jobId,proto3" json:"job_id,omitempty"`
-	// `critical` or `high`. Anything else: normal. Required.
+	// `critical`, `high`, `normal`, or a digit from `3` to `9` (see EnqueueRequest.priority). Anything else: normal.
+	// Required.
 	Priority string `protobuf:"bytes,2,opt,name=priority,proto3" json:"priority,omitempty"`
 	// Idempotency key, up to 128 bytes. See EnqueueRequest.request_id. Empty: none.
 	RequestId string `protobuf:"bytes,110,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
@@ -1945,7 +2027,7 @@ var File_corvo_v1_job_proto protoreflect.FileDescriptor
 
 const file_corvo_v1_job_proto_rawDesc = "" +
 	"\n" +
-	"\x12corvo/v1/job.proto\x12\bcorvo.v1\x1a\x1ecorvo/options/v1/options.proto\x1a\x15corvo/v1/worker.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xda\x01\n" +
+	"\x12corvo/v1/job.proto\x12\bcorvo.v1\x1a\x1ecorvo/options/v1/options.proto\x1a\x15corvo/v1/worker.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xd9\x02\n" +
 	"\bJobError\x12\x16\n" +
 	"\x02id\x18\x01 \x01(\x03B\x06\x8a\xb5\x18\x02\x18\x01R\x02id\x12\x1d\n" +
 	"\x06job_id\x18\x02 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x05jobId\x12 \n" +
@@ -1953,7 +2035,11 @@ const file_corvo_v1_job_proto_rawDesc = "" +
 	"\x05error\x18\x04 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x05error\x12\x1c\n" +
 	"\tbacktrace\x18\x05 \x01(\tR\tbacktrace\x129\n" +
 	"\n" +
-	"created_at\x18\x06 \x01(\v2\x1a.google.protobuf.TimestampR\tcreatedAt\"\x87\x0e\n" +
+	"created_at\x18\x06 \x01(\v2\x1a.google.protobuf.TimestampR\tcreatedAt\x12\x1b\n" +
+	"\tworker_id\x18d \x01(\tR\bworkerId\x129\n" +
+	"\n" +
+	"started_at\x18e \x01(\v2\x1a.google.protobuf.TimestampR\tstartedAt\x12%\n" +
+	"\x0eworker_version\x18f \x01(\tR\rworkerVersion\"\xee\x0e\n" +
 	"\x03Job\x12\x18\n" +
 	"\x02id\x18\x01 \x01(\tB\b\x8a\xb5\x18\x04\x18\x01@\x03R\x02id\x12\x1c\n" +
 	"\x05queue\x18\x02 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x05queue\x120\n" +
@@ -1996,7 +2082,9 @@ const file_corvo_v1_job_proto_rawDesc = "" +
 	"\fcancelled_at\x18\x1e \x01(\v2\x1a.google.protobuf.TimestampR\vcancelledAt\x12#\n" +
 	"\rrevision_note\x18x \x01(\tR\frevisionNote\x12\x1c\n" +
 	"\trevisions\x18y \x01(\x05R\trevisions\x12\x19\n" +
-	"\bcost_usd\x18z \x01(\x01R\acostUsd\x12!\n" +
+	"\bcost_usd\x18z \x01(\x01R\acostUsd\x12\x1a\n" +
+	"\breleases\x18{ \x01(\rR\breleases\x12%\n" +
+	"\x0erelease_reason\x18| \x01(\tR\rreleaseReason\x12!\n" +
 	"\bchain_id\x18u \x01(\tB\x06\x8a\xb5\x18\x02@\aR\achainId\x12\"\n" +
 	"\n" +
 	"chain_step\x18v \x01(\x05H\x00R\tchainStep\x88\x01\x01\x124\n" +
@@ -2006,7 +2094,8 @@ const file_corvo_v1_job_proto_rawDesc = "" +
 	"\bbatch_id\x18t \x01(\tR\abatchId\x12(\n" +
 	"\vschedule_id\x18\x96\x01 \x01(\tB\x06\x8a\xb5\x18\x02@\x01R\n" +
 	"scheduleId\x12E\n" +
-	"\x10schedule_slot_at\x18\x97\x01 \x01(\v2\x1a.google.protobuf.TimestampR\x0escheduleSlotAtB\r\n" +
+	"\x10schedule_slot_at\x18\x97\x01 \x01(\v2\x1a.google.protobuf.TimestampR\x0escheduleSlotAt\x12\"\n" +
+	"\fcallback_url\x18\x98\x01 \x01(\tR\vcallbackUrlB\r\n" +
 	"\v_chain_step\"\x80\x01\n" +
 	"\rJobDependency\x12\x1f\n" +
 	"\x06job_id\x18\x01 \x01(\tB\b\x8a\xb5\x18\x04\x18\x01@\x03R\x05jobId\x12\x1c\n" +
@@ -2031,26 +2120,29 @@ const file_corvo_v1_job_proto_rawDesc = "" +
 	"request_id\x18n \x01(\tB\a\x8a\xb5\x18\x03`\x80\x01R\trequestId\x12$\n" +
 	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly:\x06\x9a\xb5\x18\x02\b\x01\"2\n" +
 	"\x10RetryJobResponse\x12\x1e\n" +
-	"\x06status\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x06status\"\x7f\n" +
+	"\x06status\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x06status\"\x9e\x01\n" +
 	"\x10CancelJobRequest\x12\x15\n" +
 	"\x06job_id\x18\x01 \x01(\tR\x05jobId\x12&\n" +
 	"\n" +
 	"request_id\x18n \x01(\tB\a\x8a\xb5\x18\x03`\x80\x01R\trequestId\x12$\n" +
-	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly:\x06\x9a\xb5\x18\x02\b\x01\"3\n" +
+	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly\x12\x1d\n" +
+	"\x04note\x18{ \x01(\tB\t\x8a\xb5\x18\x05@\x01`\x80 R\x04note:\x06\x9a\xb5\x18\x02\b\x01\"3\n" +
 	"\x11CancelJobResponse\x12\x1e\n" +
-	"\x06status\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x06status\"}\n" +
+	"\x06status\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x06status\"\x9c\x01\n" +
 	"\x0eHoldJobRequest\x12\x15\n" +
 	"\x06job_id\x18\x01 \x01(\tR\x05jobId\x12&\n" +
 	"\n" +
 	"request_id\x18n \x01(\tB\a\x8a\xb5\x18\x03`\x80\x01R\trequestId\x12$\n" +
-	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly:\x06\x9a\xb5\x18\x02\b\x01\"1\n" +
+	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly\x12\x1d\n" +
+	"\x04note\x18{ \x01(\tB\t\x8a\xb5\x18\x05@\x01`\x80 R\x04note:\x06\x9a\xb5\x18\x02\b\x01\"1\n" +
 	"\x0fHoldJobResponse\x12\x1e\n" +
-	"\x06status\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x06status\"\x80\x01\n" +
+	"\x06status\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x06status\"\x9f\x01\n" +
 	"\x11ApproveJobRequest\x12\x15\n" +
 	"\x06job_id\x18\x01 \x01(\tR\x05jobId\x12&\n" +
 	"\n" +
 	"request_id\x18n \x01(\tB\a\x8a\xb5\x18\x03`\x80\x01R\trequestId\x12$\n" +
-	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly:\x06\x9a\xb5\x18\x02\b\x01\"4\n" +
+	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly\x12\x1d\n" +
+	"\x04note\x18{ \x01(\tB\t\x8a\xb5\x18\x05@\x01`\x80 R\x04note:\x06\x9a\xb5\x18\x02\b\x01\"4\n" +
 	"\x12ApproveJobResponse\x12\x1e\n" +
 	"\x06status\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x06status\"\x92\x02\n" +
 	"\x10RejectJobRequest\x12\x15\n" +
@@ -2103,7 +2195,7 @@ const file_corvo_v1_job_proto_rawDesc = "" +
 	"\x12JOB_STATE_RETRYING\x10\x05\x12\x12\n" +
 	"\x0eJOB_STATE_DEAD\x10\x06\x12\x17\n" +
 	"\x13JOB_STATE_CANCELLED\x10\a\x12\x17\n" +
-	"\x13JOB_STATE_SCHEDULED\x10\b2\x83\r\n" +
+	"\x13JOB_STATE_SCHEDULED\x10\b2\x89\r\n" +
 	"\n" +
 	"JobService\x12v\n" +
 	"\x06GetJob\x12\x17.corvo.v1.GetJobRequest\x1a\x18.corvo.v1.GetJobResponse\"9\xa2\xb5\x18\x10\n" +
@@ -2111,14 +2203,14 @@ const file_corvo_v1_job_proto_rawDesc = "" +
 	"\vBulkGetJobs\x12\x1c.corvo.v1.BulkGetJobsRequest\x1a\x1d.corvo.v1.BulkGetJobsResponse\"M\x92\xb5\x18\x122\x10VALIDATION_ERROR\xa2\xb5\x18\x10\n" +
 	"\x04jobs\x12\x04read\x18\x03 \x03\x82\xd3\xe4\x93\x02\x1a:\x01*\"\x15/api/v1/jobs/bulk-get\x90\x02\x01\x12\x91\x01\n" +
 	"\bRetryJob\x12\x19.corvo.v1.RetryJobRequest\x1a\x1a.corvo.v1.RetryJobResponse\"N\x92\xb5\x18\x0f2\vRETRY_ERRORP\x01\xa2\xb5\x18\x11\n" +
-	"\x04jobs\x12\x05retry\x18\x06 \x03\x82\xd3\xe4\x93\x02 :\x01*\"\x1b/api/v1/jobs/{job_id}/retry\x12\x97\x01\n" +
-	"\tCancelJob\x12\x1a.corvo.v1.CancelJobRequest\x1a\x1b.corvo.v1.CancelJobResponse\"Q\x92\xb5\x18\x102\fCANCEL_ERRORP\x01\xa2\xb5\x18\x12\n" +
-	"\x04jobs\x12\x06cancel\x18\x06 \x03\x82\xd3\xe4\x93\x02!:\x01*\"\x1c/api/v1/jobs/{job_id}/cancel\x12\x8b\x01\n" +
-	"\aHoldJob\x12\x18.corvo.v1.HoldJobRequest\x1a\x19.corvo.v1.HoldJobResponse\"K\x92\xb5\x18\x0e2\n" +
-	"HOLD_ERRORP\x01\xa2\xb5\x18\x10\n" +
-	"\x04jobs\x12\x04hold\x18\x06 \x03\x82\xd3\xe4\x93\x02\x1f:\x01*\"\x1a/api/v1/jobs/{job_id}/hold\x12\x9d\x01\n" +
+	"\x04jobs\x12\x05retry\x18\x06 \x03\x82\xd3\xe4\x93\x02 :\x01*\"\x1b/api/v1/jobs/{job_id}/retry\x12\x99\x01\n" +
+	"\tCancelJob\x12\x1a.corvo.v1.CancelJobRequest\x1a\x1b.corvo.v1.CancelJobResponse\"S\x92\xb5\x18\x122\fCANCEL_ERROR@\x01P\x01\xa2\xb5\x18\x12\n" +
+	"\x04jobs\x12\x06cancel\x18\x06 \x03\x82\xd3\xe4\x93\x02!:\x01*\"\x1c/api/v1/jobs/{job_id}/cancel\x12\x8d\x01\n" +
+	"\aHoldJob\x12\x18.corvo.v1.HoldJobRequest\x1a\x19.corvo.v1.HoldJobResponse\"M\x92\xb5\x18\x102\n" +
+	"HOLD_ERROR@\x01P\x01\xa2\xb5\x18\x10\n" +
+	"\x04jobs\x12\x04hold\x18\x06 \x03\x82\xd3\xe4\x93\x02\x1f:\x01*\"\x1a/api/v1/jobs/{job_id}/hold\x12\x9f\x01\n" +
 	"\n" +
-	"ApproveJob\x12\x1b.corvo.v1.ApproveJobRequest\x1a\x1c.corvo.v1.ApproveJobResponse\"T\x92\xb5\x18\x112\rAPPROVE_ERRORP\x01\xa2\xb5\x18\x13\n" +
+	"ApproveJob\x12\x1b.corvo.v1.ApproveJobRequest\x1a\x1c.corvo.v1.ApproveJobResponse\"V\x92\xb5\x18\x132\rAPPROVE_ERROR@\x01P\x01\xa2\xb5\x18\x13\n" +
 	"\x04jobs\x12\aapprove\x18\x06 \x03\x82\xd3\xe4\x93\x02\":\x01*\"\x1d/api/v1/jobs/{job_id}/approve\x12\x99\x01\n" +
 	"\tRejectJob\x12\x1a.corvo.v1.RejectJobRequest\x1a\x1b.corvo.v1.RejectJobResponse\"S\x92\xb5\x18\x122\fREJECT_ERROR@\x01P\x01\xa2\xb5\x18\x12\n" +
 	"\x04jobs\x12\x06reject\x18\x06 \x03\x82\xd3\xe4\x93\x02!:\x01*\"\x1c/api/v1/jobs/{job_id}/reject\x12\x8b\x01\n" +
@@ -2179,48 +2271,49 @@ var file_corvo_v1_job_proto_goTypes = []any{
 }
 var file_corvo_v1_job_proto_depIdxs = []int32{
 	26, // 0: corvo.v1.JobError.created_at:type_name -> google.protobuf.Timestamp
-	0,  // 1: corvo.v1.Job.state:type_name -> corvo.v1.JobState
-	26, // 2: corvo.v1.Job.lease_expires_at:type_name -> google.protobuf.Timestamp
-	26, // 3: corvo.v1.Job.scheduled_at:type_name -> google.protobuf.Timestamp
-	26, // 4: corvo.v1.Job.expire_at:type_name -> google.protobuf.Timestamp
-	26, // 5: corvo.v1.Job.created_at:type_name -> google.protobuf.Timestamp
-	26, // 6: corvo.v1.Job.started_at:type_name -> google.protobuf.Timestamp
-	26, // 7: corvo.v1.Job.completed_at:type_name -> google.protobuf.Timestamp
-	26, // 8: corvo.v1.Job.failed_at:type_name -> google.protobuf.Timestamp
-	1,  // 9: corvo.v1.Job.errors:type_name -> corvo.v1.JobError
-	27, // 10: corvo.v1.Job.agent:type_name -> corvo.v1.AgentState
-	26, // 11: corvo.v1.Job.cancelled_at:type_name -> google.protobuf.Timestamp
-	3,  // 12: corvo.v1.Job.waiting_for:type_name -> corvo.v1.JobDependency
-	26, // 13: corvo.v1.Job.schedule_slot_at:type_name -> google.protobuf.Timestamp
-	2,  // 14: corvo.v1.GetJobResponse.job:type_name -> corvo.v1.Job
-	2,  // 15: corvo.v1.BulkGetJobsResponse.jobs:type_name -> corvo.v1.Job
-	4,  // 16: corvo.v1.JobService.GetJob:input_type -> corvo.v1.GetJobRequest
-	6,  // 17: corvo.v1.JobService.BulkGetJobs:input_type -> corvo.v1.BulkGetJobsRequest
-	8,  // 18: corvo.v1.JobService.RetryJob:input_type -> corvo.v1.RetryJobRequest
-	10, // 19: corvo.v1.JobService.CancelJob:input_type -> corvo.v1.CancelJobRequest
-	12, // 20: corvo.v1.JobService.HoldJob:input_type -> corvo.v1.HoldJobRequest
-	14, // 21: corvo.v1.JobService.ApproveJob:input_type -> corvo.v1.ApproveJobRequest
-	16, // 22: corvo.v1.JobService.RejectJob:input_type -> corvo.v1.RejectJobRequest
-	18, // 23: corvo.v1.JobService.MoveJob:input_type -> corvo.v1.MoveJobRequest
-	22, // 24: corvo.v1.JobService.RequeueJob:input_type -> corvo.v1.RequeueJobRequest
-	24, // 25: corvo.v1.JobService.ChangeJobPriority:input_type -> corvo.v1.ChangeJobPriorityRequest
-	20, // 26: corvo.v1.JobService.DeleteJob:input_type -> corvo.v1.DeleteJobRequest
-	5,  // 27: corvo.v1.JobService.GetJob:output_type -> corvo.v1.GetJobResponse
-	7,  // 28: corvo.v1.JobService.BulkGetJobs:output_type -> corvo.v1.BulkGetJobsResponse
-	9,  // 29: corvo.v1.JobService.RetryJob:output_type -> corvo.v1.RetryJobResponse
-	11, // 30: corvo.v1.JobService.CancelJob:output_type -> corvo.v1.CancelJobResponse
-	13, // 31: corvo.v1.JobService.HoldJob:output_type -> corvo.v1.HoldJobResponse
-	15, // 32: corvo.v1.JobService.ApproveJob:output_type -> corvo.v1.ApproveJobResponse
-	17, // 33: corvo.v1.JobService.RejectJob:output_type -> corvo.v1.RejectJobResponse
-	19, // 34: corvo.v1.JobService.MoveJob:output_type -> corvo.v1.MoveJobResponse
-	23, // 35: corvo.v1.JobService.RequeueJob:output_type -> corvo.v1.RequeueJobResponse
-	25, // 36: corvo.v1.JobService.ChangeJobPriority:output_type -> corvo.v1.ChangeJobPriorityResponse
-	21, // 37: corvo.v1.JobService.DeleteJob:output_type -> corvo.v1.DeleteJobResponse
-	27, // [27:38] is the sub-list for method output_type
-	16, // [16:27] is the sub-list for method input_type
-	16, // [16:16] is the sub-list for extension type_name
-	16, // [16:16] is the sub-list for extension extendee
-	0,  // [0:16] is the sub-list for field type_name
+	26, // 1: corvo.v1.JobError.started_at:type_name -> google.protobuf.Timestamp
+	0,  // 2: corvo.v1.Job.state:type_name -> corvo.v1.JobState
+	26, // 3: corvo.v1.Job.lease_expires_at:type_name -> google.protobuf.Timestamp
+	26, // 4: corvo.v1.Job.scheduled_at:type_name -> google.protobuf.Timestamp
+	26, // 5: corvo.v1.Job.expire_at:type_name -> google.protobuf.Timestamp
+	26, // 6: corvo.v1.Job.created_at:type_name -> google.protobuf.Timestamp
+	26, // 7: corvo.v1.Job.started_at:type_name -> google.protobuf.Timestamp
+	26, // 8: corvo.v1.Job.completed_at:type_name -> google.protobuf.Timestamp
+	26, // 9: corvo.v1.Job.failed_at:type_name -> google.protobuf.Timestamp
+	1,  // 10: corvo.v1.Job.errors:type_name -> corvo.v1.JobError
+	27, // 11: corvo.v1.Job.agent:type_name -> corvo.v1.AgentState
+	26, // 12: corvo.v1.Job.cancelled_at:type_name -> google.protobuf.Timestamp
+	3,  // 13: corvo.v1.Job.waiting_for:type_name -> corvo.v1.JobDependency
+	26, // 14: corvo.v1.Job.schedule_slot_at:type_name -> google.protobuf.Timestamp
+	2,  // 15: corvo.v1.GetJobResponse.job:type_name -> corvo.v1.Job
+	2,  // 16: corvo.v1.BulkGetJobsResponse.jobs:type_name -> corvo.v1.Job
+	4,  // 17: corvo.v1.JobService.GetJob:input_type -> corvo.v1.GetJobRequest
+	6,  // 18: corvo.v1.JobService.BulkGetJobs:input_type -> corvo.v1.BulkGetJobsRequest
+	8,  // 19: corvo.v1.JobService.RetryJob:input_type -> corvo.v1.RetryJobRequest
+	10, // 20: corvo.v1.JobService.CancelJob:input_type -> corvo.v1.CancelJobRequest
+	12, // 21: corvo.v1.JobService.HoldJob:input_type -> corvo.v1.HoldJobRequest
+	14, // 22: corvo.v1.JobService.ApproveJob:input_type -> corvo.v1.ApproveJobRequest
+	16, // 23: corvo.v1.JobService.RejectJob:input_type -> corvo.v1.RejectJobRequest
+	18, // 24: corvo.v1.JobService.MoveJob:input_type -> corvo.v1.MoveJobRequest
+	22, // 25: corvo.v1.JobService.RequeueJob:input_type -> corvo.v1.RequeueJobRequest
+	24, // 26: corvo.v1.JobService.ChangeJobPriority:input_type -> corvo.v1.ChangeJobPriorityRequest
+	20, // 27: corvo.v1.JobService.DeleteJob:input_type -> corvo.v1.DeleteJobRequest
+	5,  // 28: corvo.v1.JobService.GetJob:output_type -> corvo.v1.GetJobResponse
+	7,  // 29: corvo.v1.JobService.BulkGetJobs:output_type -> corvo.v1.BulkGetJobsResponse
+	9,  // 30: corvo.v1.JobService.RetryJob:output_type -> corvo.v1.RetryJobResponse
+	11, // 31: corvo.v1.JobService.CancelJob:output_type -> corvo.v1.CancelJobResponse
+	13, // 32: corvo.v1.JobService.HoldJob:output_type -> corvo.v1.HoldJobResponse
+	15, // 33: corvo.v1.JobService.ApproveJob:output_type -> corvo.v1.ApproveJobResponse
+	17, // 34: corvo.v1.JobService.RejectJob:output_type -> corvo.v1.RejectJobResponse
+	19, // 35: corvo.v1.JobService.MoveJob:output_type -> corvo.v1.MoveJobResponse
+	23, // 36: corvo.v1.JobService.RequeueJob:output_type -> corvo.v1.RequeueJobResponse
+	25, // 37: corvo.v1.JobService.ChangeJobPriority:output_type -> corvo.v1.ChangeJobPriorityResponse
+	21, // 38: corvo.v1.JobService.DeleteJob:output_type -> corvo.v1.DeleteJobResponse
+	28, // [28:39] is the sub-list for method output_type
+	17, // [17:28] is the sub-list for method input_type
+	17, // [17:17] is the sub-list for extension type_name
+	17, // [17:17] is the sub-list for extension extendee
+	0,  // [0:17] is the sub-list for field type_name
 }
 
 func init() { file_corvo_v1_job_proto_init() }

@@ -65,7 +65,18 @@ type Queue struct {
 	// is pending.
 	OldestPendingAt *timestamppb.Timestamp `protobuf:"bytes,17,opt,name=oldest_pending_at,json=oldestPendingAt,proto3" json:"oldest_pending_at,omitempty"`
 	// Maximum number of waiting jobs. 0 (REST: absent): no limit.
-	MaxDepth      int32 `protobuf:"varint,150,opt,name=max_depth,json=maxDepth,proto3" json:"max_depth,omitempty"`
+	MaxDepth int32 `protobuf:"varint,150,opt,name=max_depth,json=maxDepth,proto3" json:"max_depth,omitempty"`
+	// Jobs added per second, over about the last 10 s. 0: none, or unknown to this node.
+	InPerSecond float64 `protobuf:"fixed64,151,opt,name=in_per_second,json=inPerSecond,proto3" json:"in_per_second,omitempty"`
+	// Attempts started per second, over about the last 10 s.
+	OutPerSecond float64 `protobuf:"fixed64,152,opt,name=out_per_second,json=outPerSecond,proto3" json:"out_per_second,omitempty"`
+	// Number of workers that fetched from it within the last minute, or wait for its jobs.
+	Workers int32 `protobuf:"varint,153,opt,name=workers,proto3" json:"workers,omitempty"`
+	// Why the next job does not start, as ExplainJob reports it, but without jobs and workers. Absent: nothing blocks it.
+	Why *ExplainReason `protobuf:"bytes,154,opt,name=why,proto3" json:"why,omitempty"`
+	// Pending jobs at the start of each of the last 30 minutes, oldest first. Only with `ListQueuesRequest.trend`, and
+	// from LiveService.
+	Trend         []int64 `protobuf:"varint,155,rep,packed,name=trend,proto3" json:"trend,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -226,9 +237,46 @@ func (x *Queue) GetMaxDepth() int32 {
 	return 0
 }
 
+func (x *Queue) GetInPerSecond() float64 {
+	if x != nil {
+		return x.InPerSecond
+	}
+	return 0
+}
+
+func (x *Queue) GetOutPerSecond() float64 {
+	if x != nil {
+		return x.OutPerSecond
+	}
+	return 0
+}
+
+func (x *Queue) GetWorkers() int32 {
+	if x != nil {
+		return x.Workers
+	}
+	return 0
+}
+
+func (x *Queue) GetWhy() *ExplainReason {
+	if x != nil {
+		return x.Why
+	}
+	return nil
+}
+
+func (x *Queue) GetTrend() []int64 {
+	if x != nil {
+		return x.Trend
+	}
+	return nil
+}
+
 // Request of ListQueues.
 type ListQueuesRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
+	// True: returns `trend`. Default: false.
+	Trend bool `protobuf:"varint,100,opt,name=trend,proto3" json:"trend,omitempty"`
 	// Minimum log index of the state to read. The server waits up to 5 s for it, then fails with `BEHIND`. 0: no minimum.
 	MinIndex      uint64 `protobuf:"varint,191,opt,name=min_index,json=minIndex,proto3" json:"min_index,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -263,6 +311,13 @@ func (x *ListQueuesRequest) ProtoReflect() protoreflect.Message {
 // Deprecated: Use ListQueuesRequest.ProtoReflect.Descriptor instead.
 func (*ListQueuesRequest) Descriptor() ([]byte, []int) {
 	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{1}
+}
+
+func (x *ListQueuesRequest) GetTrend() bool {
+	if x != nil {
+		return x.Trend
+	}
+	return false
 }
 
 func (x *ListQueuesRequest) GetMinIndex() uint64 {
@@ -336,7 +391,9 @@ type PauseQueueRequest struct {
 	RequestId string `protobuf:"bytes,110,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
 	// Dry run: validates the request and returns the same errors, but changes nothing. The response is empty. Default:
 	// false.
-	ValidateOnly  bool `protobuf:"varint,190,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
+	ValidateOnly bool `protobuf:"varint,190,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
+	// Why, up to 4096 bytes. The audit log has it, and the event of the queue has its first 256 bytes as its reason.
+	Note          string `protobuf:"bytes,123,opt,name=note,proto3" json:"note,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -390,6 +447,13 @@ func (x *PauseQueueRequest) GetValidateOnly() bool {
 		return x.ValidateOnly
 	}
 	return false
+}
+
+func (x *PauseQueueRequest) GetNote() string {
+	if x != nil {
+		return x.Note
+	}
+	return ""
 }
 
 // Response of PauseQueue.
@@ -1366,7 +1430,7 @@ var File_corvo_v1_queue_proto protoreflect.FileDescriptor
 
 const file_corvo_v1_queue_proto_rawDesc = "" +
 	"\n" +
-	"\x14corvo/v1/queue.proto\x12\bcorvo.v1\x1a\x1ecorvo/options/v1/options.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xba\x05\n" +
+	"\x14corvo/v1/queue.proto\x12\bcorvo.v1\x1a\x1ecorvo/options/v1/options.proto\x1a\x16corvo/v1/explain.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xe4\x06\n" +
 	"\x05Queue\x12\x1c\n" +
 	"\x04name\x18\x01 \x01(\tB\b\x8a\xb5\x18\x04\x18\x01@\x02R\x04name\x12\x1e\n" +
 	"\x06paused\x18\x02 \x01(\bB\x06\x8a\xb5\x18\x02\x18\x01R\x06paused\x12'\n" +
@@ -1388,17 +1452,24 @@ const file_corvo_v1_queue_proto_rawDesc = "" +
 	"\benqueued\x18\x0f \x01(\x03B\x06\x8a\xb5\x18\x02\x18\x01R\benqueued\x12\x1e\n" +
 	"\x06failed\x18\x10 \x01(\x03B\x06\x8a\xb5\x18\x02\x18\x01R\x06failed\x12F\n" +
 	"\x11oldest_pending_at\x18\x11 \x01(\v2\x1a.google.protobuf.TimestampR\x0foldestPendingAt\x12\x1c\n" +
-	"\tmax_depth\x18\x96\x01 \x01(\x05R\bmaxDepth\"1\n" +
-	"\x11ListQueuesRequest\x12\x1c\n" +
-	"\tmin_index\x18\xbf\x01 \x01(\x04R\bminIndex\"s\n" +
+	"\tmax_depth\x18\x96\x01 \x01(\x05R\bmaxDepth\x12#\n" +
+	"\rin_per_second\x18\x97\x01 \x01(\x01R\vinPerSecond\x12%\n" +
+	"\x0eout_per_second\x18\x98\x01 \x01(\x01R\foutPerSecond\x12\x19\n" +
+	"\aworkers\x18\x99\x01 \x01(\x05R\aworkers\x12*\n" +
+	"\x03why\x18\x9a\x01 \x01(\v2\x17.corvo.v1.ExplainReasonR\x03why\x12\x15\n" +
+	"\x05trend\x18\x9b\x01 \x03(\x03R\x05trend\"G\n" +
+	"\x11ListQueuesRequest\x12\x14\n" +
+	"\x05trend\x18d \x01(\bR\x05trend\x12\x1c\n" +
+	"\tmin_index\x18\xbf\x01 \x01(\x04R\bminIndex\"k\n" +
 	"\x12ListQueuesResponse\x12/\n" +
 	"\x06queues\x18\x01 \x03(\v2\x0f.corvo.v1.QueueB\x06\x8a\xb5\x18\x02\x18\x01R\x06queues\x12$\n" +
-	"\tlog_index\x18\xc0\x01 \x01(\x04B\x06\x8a\xb5\x18\x02 \x01R\blogIndex:\x06\x9a\xb5\x18\x02\b\x01\"\x8a\x01\n" +
+	"\tlog_index\x18\xc0\x01 \x01(\x04B\x06\x8a\xb5\x18\x02 \x01R\blogIndex\"\xa9\x01\n" +
 	"\x11PauseQueueRequest\x12\x1f\n" +
 	"\x04name\x18\x01 \x01(\tB\v\x8a\xb5\x18\a@\x02X\x01`\xff\x01R\x04name\x12&\n" +
 	"\n" +
 	"request_id\x18n \x01(\tB\a\x8a\xb5\x18\x03`\x80\x01R\trequestId\x12$\n" +
-	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly:\x06\x9a\xb5\x18\x02\b\x01\"4\n" +
+	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly\x12\x1d\n" +
+	"\x04note\x18{ \x01(\tB\t\x8a\xb5\x18\x05@\x01`\x80 R\x04note:\x06\x9a\xb5\x18\x02\b\x01\"4\n" +
 	"\x12PauseQueueResponse\x12\x1e\n" +
 	"\x06status\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x06status\"\x8b\x01\n" +
 	"\x12ResumeQueueRequest\x12\x1f\n" +
@@ -1460,13 +1531,13 @@ const file_corvo_v1_queue_proto_rawDesc = "" +
 	"request_id\x18n \x01(\tB\a\x8a\xb5\x18\x03`\x80\x01R\trequestId\x12$\n" +
 	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly:\x06\x9a\xb5\x18\x02\b\x01\"8\n" +
 	"\x16RemoveThrottleResponse\x12\x1e\n" +
-	"\x06status\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x06status2\xac\f\n" +
+	"\x06status\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x06status2\xae\f\n" +
 	"\fQueueService\x12\x80\x01\n" +
 	"\n" +
 	"ListQueues\x12\x1b.corvo.v1.ListQueuesRequest\x1a\x1c.corvo.v1.ListQueuesResponse\"7\xa2\xb5\x18\x12\n" +
-	"\x06queues\x12\x04read\x18\x03 \x04\x82\xd3\xe4\x93\x02\x18b\x06queues\x12\x0e/api/v1/queues\x90\x02\x01\x12\x97\x01\n" +
+	"\x06queues\x12\x04read\x18\x03 \x04\x82\xd3\xe4\x93\x02\x18b\x06queues\x12\x0e/api/v1/queues\x90\x02\x01\x12\x99\x01\n" +
 	"\n" +
-	"PauseQueue\x12\x1b.corvo.v1.PauseQueueRequest\x1a\x1c.corvo.v1.PauseQueueResponse\"N\x92\xb5\x18\r2\vQUEUE_ERROR\xa2\xb5\x18\x13\n" +
+	"PauseQueue\x12\x1b.corvo.v1.PauseQueueRequest\x1a\x1c.corvo.v1.PauseQueueResponse\"P\x92\xb5\x18\x0f2\vQUEUE_ERROR@\x01\xa2\xb5\x18\x13\n" +
 	"\x06queues\x12\x05pause\x18\x06 \x02\x82\xd3\xe4\x93\x02 :\x01*\"\x1b/api/v1/queues/{name}/pause\x12\x9c\x01\n" +
 	"\vResumeQueue\x12\x1c.corvo.v1.ResumeQueueRequest\x1a\x1d.corvo.v1.ResumeQueueResponse\"P\x92\xb5\x18\r2\vQUEUE_ERROR\xa2\xb5\x18\x14\n" +
 	"\x06queues\x12\x06resume\x18\x06 \x02\x82\xd3\xe4\x93\x02!:\x01*\"\x1c/api/v1/queues/{name}/resume\x12\x97\x01\n" +
@@ -1523,36 +1594,38 @@ var file_corvo_v1_queue_proto_goTypes = []any{
 	(*RemoveThrottleRequest)(nil),  // 19: corvo.v1.RemoveThrottleRequest
 	(*RemoveThrottleResponse)(nil), // 20: corvo.v1.RemoveThrottleResponse
 	(*timestamppb.Timestamp)(nil),  // 21: google.protobuf.Timestamp
+	(*ExplainReason)(nil),          // 22: corvo.v1.ExplainReason
 }
 var file_corvo_v1_queue_proto_depIdxs = []int32{
 	21, // 0: corvo.v1.Queue.created_at:type_name -> google.protobuf.Timestamp
 	21, // 1: corvo.v1.Queue.oldest_pending_at:type_name -> google.protobuf.Timestamp
-	0,  // 2: corvo.v1.ListQueuesResponse.queues:type_name -> corvo.v1.Queue
-	1,  // 3: corvo.v1.QueueService.ListQueues:input_type -> corvo.v1.ListQueuesRequest
-	3,  // 4: corvo.v1.QueueService.PauseQueue:input_type -> corvo.v1.PauseQueueRequest
-	5,  // 5: corvo.v1.QueueService.ResumeQueue:input_type -> corvo.v1.ResumeQueueRequest
-	7,  // 6: corvo.v1.QueueService.DrainQueue:input_type -> corvo.v1.DrainQueueRequest
-	9,  // 7: corvo.v1.QueueService.ClearQueue:input_type -> corvo.v1.ClearQueueRequest
-	11, // 8: corvo.v1.QueueService.DestroyQueue:input_type -> corvo.v1.DestroyQueueRequest
-	13, // 9: corvo.v1.QueueService.SetConcurrency:input_type -> corvo.v1.SetConcurrencyRequest
-	15, // 10: corvo.v1.QueueService.SetDepthLimit:input_type -> corvo.v1.SetDepthLimitRequest
-	17, // 11: corvo.v1.QueueService.SetThrottle:input_type -> corvo.v1.SetThrottleRequest
-	19, // 12: corvo.v1.QueueService.RemoveThrottle:input_type -> corvo.v1.RemoveThrottleRequest
-	2,  // 13: corvo.v1.QueueService.ListQueues:output_type -> corvo.v1.ListQueuesResponse
-	4,  // 14: corvo.v1.QueueService.PauseQueue:output_type -> corvo.v1.PauseQueueResponse
-	6,  // 15: corvo.v1.QueueService.ResumeQueue:output_type -> corvo.v1.ResumeQueueResponse
-	8,  // 16: corvo.v1.QueueService.DrainQueue:output_type -> corvo.v1.DrainQueueResponse
-	10, // 17: corvo.v1.QueueService.ClearQueue:output_type -> corvo.v1.ClearQueueResponse
-	12, // 18: corvo.v1.QueueService.DestroyQueue:output_type -> corvo.v1.DestroyQueueResponse
-	14, // 19: corvo.v1.QueueService.SetConcurrency:output_type -> corvo.v1.SetConcurrencyResponse
-	16, // 20: corvo.v1.QueueService.SetDepthLimit:output_type -> corvo.v1.SetDepthLimitResponse
-	18, // 21: corvo.v1.QueueService.SetThrottle:output_type -> corvo.v1.SetThrottleResponse
-	20, // 22: corvo.v1.QueueService.RemoveThrottle:output_type -> corvo.v1.RemoveThrottleResponse
-	13, // [13:23] is the sub-list for method output_type
-	3,  // [3:13] is the sub-list for method input_type
-	3,  // [3:3] is the sub-list for extension type_name
-	3,  // [3:3] is the sub-list for extension extendee
-	0,  // [0:3] is the sub-list for field type_name
+	22, // 2: corvo.v1.Queue.why:type_name -> corvo.v1.ExplainReason
+	0,  // 3: corvo.v1.ListQueuesResponse.queues:type_name -> corvo.v1.Queue
+	1,  // 4: corvo.v1.QueueService.ListQueues:input_type -> corvo.v1.ListQueuesRequest
+	3,  // 5: corvo.v1.QueueService.PauseQueue:input_type -> corvo.v1.PauseQueueRequest
+	5,  // 6: corvo.v1.QueueService.ResumeQueue:input_type -> corvo.v1.ResumeQueueRequest
+	7,  // 7: corvo.v1.QueueService.DrainQueue:input_type -> corvo.v1.DrainQueueRequest
+	9,  // 8: corvo.v1.QueueService.ClearQueue:input_type -> corvo.v1.ClearQueueRequest
+	11, // 9: corvo.v1.QueueService.DestroyQueue:input_type -> corvo.v1.DestroyQueueRequest
+	13, // 10: corvo.v1.QueueService.SetConcurrency:input_type -> corvo.v1.SetConcurrencyRequest
+	15, // 11: corvo.v1.QueueService.SetDepthLimit:input_type -> corvo.v1.SetDepthLimitRequest
+	17, // 12: corvo.v1.QueueService.SetThrottle:input_type -> corvo.v1.SetThrottleRequest
+	19, // 13: corvo.v1.QueueService.RemoveThrottle:input_type -> corvo.v1.RemoveThrottleRequest
+	2,  // 14: corvo.v1.QueueService.ListQueues:output_type -> corvo.v1.ListQueuesResponse
+	4,  // 15: corvo.v1.QueueService.PauseQueue:output_type -> corvo.v1.PauseQueueResponse
+	6,  // 16: corvo.v1.QueueService.ResumeQueue:output_type -> corvo.v1.ResumeQueueResponse
+	8,  // 17: corvo.v1.QueueService.DrainQueue:output_type -> corvo.v1.DrainQueueResponse
+	10, // 18: corvo.v1.QueueService.ClearQueue:output_type -> corvo.v1.ClearQueueResponse
+	12, // 19: corvo.v1.QueueService.DestroyQueue:output_type -> corvo.v1.DestroyQueueResponse
+	14, // 20: corvo.v1.QueueService.SetConcurrency:output_type -> corvo.v1.SetConcurrencyResponse
+	16, // 21: corvo.v1.QueueService.SetDepthLimit:output_type -> corvo.v1.SetDepthLimitResponse
+	18, // 22: corvo.v1.QueueService.SetThrottle:output_type -> corvo.v1.SetThrottleResponse
+	20, // 23: corvo.v1.QueueService.RemoveThrottle:output_type -> corvo.v1.RemoveThrottleResponse
+	14, // [14:24] is the sub-list for method output_type
+	4,  // [4:14] is the sub-list for method input_type
+	4,  // [4:4] is the sub-list for extension type_name
+	4,  // [4:4] is the sub-list for extension extendee
+	0,  // [0:4] is the sub-list for field type_name
 }
 
 func init() { file_corvo_v1_queue_proto_init() }
@@ -1560,6 +1633,7 @@ func file_corvo_v1_queue_proto_init() {
 	if File_corvo_v1_queue_proto != nil {
 		return
 	}
+	file_corvo_v1_explain_proto_init()
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{

@@ -89,7 +89,9 @@ type SearchFilter struct {
 	// Group of the last error, as returned by ListErrorGroups.
 	ErrorGroup string `protobuf:"bytes,100,opt,name=error_group,json=errorGroup,proto3" json:"error_group,omitempty"`
 	// Start of the queue name.
-	QueuePrefix   string `protobuf:"bytes,101,opt,name=queue_prefix,json=queuePrefix,proto3" json:"queue_prefix,omitempty"`
+	QueuePrefix string `protobuf:"bytes,101,opt,name=queue_prefix,json=queuePrefix,proto3" json:"queue_prefix,omitempty"`
+	// True: only agent jobs.
+	Agent         bool `protobuf:"varint,102,opt,name=agent,proto3" json:"agent,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -320,6 +322,13 @@ func (x *SearchFilter) GetQueuePrefix() string {
 	return ""
 }
 
+func (x *SearchFilter) GetAgent() bool {
+	if x != nil {
+		return x.Agent
+	}
+	return false
+}
+
 // A search. It has the conditions of SearchFilter as its own fields with the same numbers, because clients of Corvo
 // send them so.
 type SearchJobsRequest struct {
@@ -380,6 +389,8 @@ type SearchJobsRequest struct {
 	ErrorGroup string `protobuf:"bytes,100,opt,name=error_group,json=errorGroup,proto3" json:"error_group,omitempty"`
 	// Start of the queue name.
 	QueuePrefix string `protobuf:"bytes,101,opt,name=queue_prefix,json=queuePrefix,proto3" json:"queue_prefix,omitempty"`
+	// True: only agent jobs.
+	Agent bool `protobuf:"varint,102,opt,name=agent,proto3" json:"agent,omitempty"`
 	// `created_at`, `priority`, `started_at`, `completed_at` or `attempt`. Anything else: `created_at`. Jobs with equal
 	// values are sorted by age.
 	Sort string `protobuf:"bytes,50,opt,name=sort,proto3" json:"sort,omitempty"`
@@ -393,7 +404,9 @@ type SearchJobsRequest struct {
 	Cursor string `protobuf:"bytes,53,opt,name=cursor,proto3" json:"cursor,omitempty"`
 	// Minimum log index of the state to search. The server waits up to 5 s for it, then fails with `BEHIND`. 0: includes
 	// all writes before this request, if that takes at most a second.
-	MinIndex      uint64 `protobuf:"varint,191,opt,name=min_index,json=minIndex,proto3" json:"min_index,omitempty"`
+	MinIndex uint64 `protobuf:"varint,191,opt,name=min_index,json=minIndex,proto3" json:"min_index,omitempty"`
+	// True: returns `why` of the first 200 jobs of the page. Default: false.
+	Why           bool `protobuf:"varint,150,opt,name=why,proto3" json:"why,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -624,6 +637,13 @@ func (x *SearchJobsRequest) GetQueuePrefix() string {
 	return ""
 }
 
+func (x *SearchJobsRequest) GetAgent() bool {
+	if x != nil {
+		return x.Agent
+	}
+	return false
+}
+
 func (x *SearchJobsRequest) GetSort() string {
 	if x != nil {
 		return x.Sort
@@ -657,6 +677,13 @@ func (x *SearchJobsRequest) GetMinIndex() uint64 {
 		return x.MinIndex
 	}
 	return 0
+}
+
+func (x *SearchJobsRequest) GetWhy() bool {
+	if x != nil {
+		return x.Why
+	}
+	return false
 }
 
 // A page of jobs.
@@ -805,8 +832,21 @@ type JobSummary struct {
 	ErrorGroup string `protobuf:"bytes,100,opt,name=error_group,json=errorGroup,proto3" json:"error_group,omitempty"`
 	// When the lease expires. Only for active jobs.
 	LeaseExpiresAt *timestamppb.Timestamp `protobuf:"bytes,101,opt,name=lease_expires_at,json=leaseExpiresAt,proto3" json:"lease_expires_at,omitempty"`
-	unknownFields  protoimpl.UnknownFields
-	sizeCache      protoimpl.SizeCache
+	// First line of its last error, up to 256 characters.
+	LastError string `protobuf:"bytes,102,opt,name=last_error,json=lastError,proto3" json:"last_error,omitempty"`
+	// Reason for the hold. Only for held jobs.
+	HoldReason string `protobuf:"bytes,103,opt,name=hold_reason,json=holdReason,proto3" json:"hold_reason,omitempty"`
+	// Since when it is held. Only for held jobs.
+	HeldAt *timestamppb.Timestamp `protobuf:"bytes,104,opt,name=held_at,json=heldAt,proto3" json:"held_at,omitempty"`
+	// Total reported cost in US dollars.
+	CostUsd float64 `protobuf:"fixed64,105,opt,name=cost_usd,json=costUsd,proto3" json:"cost_usd,omitempty"`
+	// Why the job is not running: the first reason that ExplainJob returns. Only with `SearchJobsRequest.why`, and not for
+	// active and finished jobs.
+	Why *ExplainReason `protobuf:"bytes,106,opt,name=why,proto3" json:"why,omitempty"`
+	// Limits and progress of an agent job, without its timeout. Absent for other jobs.
+	Agent         *AgentState `protobuf:"bytes,107,opt,name=agent,proto3" json:"agent,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *JobSummary) Reset() {
@@ -982,6 +1022,48 @@ func (x *JobSummary) GetErrorGroup() string {
 func (x *JobSummary) GetLeaseExpiresAt() *timestamppb.Timestamp {
 	if x != nil {
 		return x.LeaseExpiresAt
+	}
+	return nil
+}
+
+func (x *JobSummary) GetLastError() string {
+	if x != nil {
+		return x.LastError
+	}
+	return ""
+}
+
+func (x *JobSummary) GetHoldReason() string {
+	if x != nil {
+		return x.HoldReason
+	}
+	return ""
+}
+
+func (x *JobSummary) GetHeldAt() *timestamppb.Timestamp {
+	if x != nil {
+		return x.HeldAt
+	}
+	return nil
+}
+
+func (x *JobSummary) GetCostUsd() float64 {
+	if x != nil {
+		return x.CostUsd
+	}
+	return 0
+}
+
+func (x *JobSummary) GetWhy() *ExplainReason {
+	if x != nil {
+		return x.Why
+	}
+	return nil
+}
+
+func (x *JobSummary) GetAgent() *AgentState {
+	if x != nil {
+		return x.Agent
 	}
 	return nil
 }
@@ -1324,11 +1406,232 @@ func (x *RebuildViewResponse) GetLogIndex() uint64 {
 	return 0
 }
 
+// Selects the jobs and the fields to count.
+type CountJobsRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Jobs that match. Absent: all.
+	Filter *SearchFilter `protobuf:"bytes,1,opt,name=filter,proto3" json:"filter,omitempty"`
+	// Fields to count by, up to 8: `state`, `queue`, `priority`, `error_group`, `worker_id`, `tags.KEY`, `payload.PATH`.
+	// Empty: only the total.
+	By []string `protobuf:"bytes,2,rep,name=by,proto3" json:"by,omitempty"`
+	// Only values that start with this text.
+	Prefix string `protobuf:"bytes,3,opt,name=prefix,proto3" json:"prefix,omitempty"`
+	// Maximum number of values of each field, 1 to 100. Anything else: 10.
+	Limit int32 `protobuf:"varint,4,opt,name=limit,proto3" json:"limit,omitempty"`
+	// Minimum log index of the state to search. The server waits up to 5 s for it, then fails with `BEHIND`. 0: includes
+	// all writes before this request, if that takes at most a second.
+	MinIndex      uint64 `protobuf:"varint,191,opt,name=min_index,json=minIndex,proto3" json:"min_index,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *CountJobsRequest) Reset() {
+	*x = CountJobsRequest{}
+	mi := &file_corvo_v1_search_proto_msgTypes[9]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *CountJobsRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*CountJobsRequest) ProtoMessage() {}
+
+func (x *CountJobsRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_corvo_v1_search_proto_msgTypes[9]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use CountJobsRequest.ProtoReflect.Descriptor instead.
+func (*CountJobsRequest) Descriptor() ([]byte, []int) {
+	return file_corvo_v1_search_proto_rawDescGZIP(), []int{9}
+}
+
+func (x *CountJobsRequest) GetFilter() *SearchFilter {
+	if x != nil {
+		return x.Filter
+	}
+	return nil
+}
+
+func (x *CountJobsRequest) GetBy() []string {
+	if x != nil {
+		return x.By
+	}
+	return nil
+}
+
+func (x *CountJobsRequest) GetPrefix() string {
+	if x != nil {
+		return x.Prefix
+	}
+	return ""
+}
+
+func (x *CountJobsRequest) GetLimit() int32 {
+	if x != nil {
+		return x.Limit
+	}
+	return 0
+}
+
+func (x *CountJobsRequest) GetMinIndex() uint64 {
+	if x != nil {
+		return x.MinIndex
+	}
+	return 0
+}
+
+// Numbers of jobs.
+type CountJobsResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Number of matching jobs.
+	Total int64 `protobuf:"varint,1,opt,name=total,proto3" json:"total,omitempty"`
+	// Numbers by field, in the order of `by`, then by number.
+	Counts []*JobCount `protobuf:"bytes,2,rep,name=counts,proto3" json:"counts,omitempty"`
+	// True: counting was stopped, and all numbers are minimums.
+	AtLeast bool `protobuf:"varint,3,opt,name=at_least,json=atLeast,proto3" json:"at_least,omitempty"`
+	// Log index of the state that was searched.
+	LogIndex      uint64 `protobuf:"varint,192,opt,name=log_index,json=logIndex,proto3" json:"log_index,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *CountJobsResponse) Reset() {
+	*x = CountJobsResponse{}
+	mi := &file_corvo_v1_search_proto_msgTypes[10]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *CountJobsResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*CountJobsResponse) ProtoMessage() {}
+
+func (x *CountJobsResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_corvo_v1_search_proto_msgTypes[10]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use CountJobsResponse.ProtoReflect.Descriptor instead.
+func (*CountJobsResponse) Descriptor() ([]byte, []int) {
+	return file_corvo_v1_search_proto_rawDescGZIP(), []int{10}
+}
+
+func (x *CountJobsResponse) GetTotal() int64 {
+	if x != nil {
+		return x.Total
+	}
+	return 0
+}
+
+func (x *CountJobsResponse) GetCounts() []*JobCount {
+	if x != nil {
+		return x.Counts
+	}
+	return nil
+}
+
+func (x *CountJobsResponse) GetAtLeast() bool {
+	if x != nil {
+		return x.AtLeast
+	}
+	return false
+}
+
+func (x *CountJobsResponse) GetLogIndex() uint64 {
+	if x != nil {
+		return x.LogIndex
+	}
+	return 0
+}
+
+// Number of jobs with one value of a field.
+type JobCount struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The field, as in `CountJobsRequest.by`.
+	By string `protobuf:"bytes,1,opt,name=by,proto3" json:"by,omitempty"`
+	// Its value as text.
+	Value string `protobuf:"bytes,2,opt,name=value,proto3" json:"value,omitempty"`
+	// Number of jobs.
+	Count         int64 `protobuf:"varint,3,opt,name=count,proto3" json:"count,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *JobCount) Reset() {
+	*x = JobCount{}
+	mi := &file_corvo_v1_search_proto_msgTypes[11]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *JobCount) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*JobCount) ProtoMessage() {}
+
+func (x *JobCount) ProtoReflect() protoreflect.Message {
+	mi := &file_corvo_v1_search_proto_msgTypes[11]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use JobCount.ProtoReflect.Descriptor instead.
+func (*JobCount) Descriptor() ([]byte, []int) {
+	return file_corvo_v1_search_proto_rawDescGZIP(), []int{11}
+}
+
+func (x *JobCount) GetBy() string {
+	if x != nil {
+		return x.By
+	}
+	return ""
+}
+
+func (x *JobCount) GetValue() string {
+	if x != nil {
+		return x.Value
+	}
+	return ""
+}
+
+func (x *JobCount) GetCount() int64 {
+	if x != nil {
+		return x.Count
+	}
+	return 0
+}
+
 var File_corvo_v1_search_proto protoreflect.FileDescriptor
 
 const file_corvo_v1_search_proto_rawDesc = "" +
 	"\n" +
-	"\x15corvo/v1/search.proto\x12\bcorvo.v1\x1a\x1ecorvo/options/v1/options.proto\x1a\x12corvo/v1/job.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\x91\v\n" +
+	"\x15corvo/v1/search.proto\x12\bcorvo.v1\x1a\x1ecorvo/options/v1/options.proto\x1a\x16corvo/v1/explain.proto\x1a\x12corvo/v1/job.proto\x1a\x15corvo/v1/worker.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xa7\v\n" +
 	"\fSearchFilter\x12\x1c\n" +
 	"\x05queue\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02@\x02R\x05queue\x12\x14\n" +
 	"\x05state\x18\x02 \x03(\tR\x05state\x12\x1a\n" +
@@ -1364,12 +1667,13 @@ const file_corvo_v1_search_proto_rawDesc = "" +
 	"\rjob_id_prefix\x18\x1a \x01(\tB\x06\x8a\xb5\x18\x02@\x01R\vjobIdPrefix\x12\x1f\n" +
 	"\verror_group\x18d \x01(\tR\n" +
 	"errorGroup\x12)\n" +
-	"\fqueue_prefix\x18e \x01(\tB\x06\x8a\xb5\x18\x02@\x02R\vqueuePrefix\x1a7\n" +
+	"\fqueue_prefix\x18e \x01(\tB\x06\x8a\xb5\x18\x02@\x02R\vqueuePrefix\x12\x14\n" +
+	"\x05agent\x18f \x01(\bR\x05agent\x1a7\n" +
 	"\tTagsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01B\x0e\n" +
 	"\f_attempt_minB\x0e\n" +
-	"\f_attempt_max\"\x91\f\n" +
+	"\f_attempt_max\"\xba\f\n" +
 	"\x11SearchJobsRequest\x12\x1c\n" +
 	"\x05queue\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02@\x02R\x05queue\x12\x14\n" +
 	"\x05state\x18\x02 \x03(\tR\x05state\x12\x1a\n" +
@@ -1405,12 +1709,14 @@ const file_corvo_v1_search_proto_rawDesc = "" +
 	"\rjob_id_prefix\x18\x1a \x01(\tB\x06\x8a\xb5\x18\x02@\x01R\vjobIdPrefix\x12\x1f\n" +
 	"\verror_group\x18d \x01(\tR\n" +
 	"errorGroup\x12)\n" +
-	"\fqueue_prefix\x18e \x01(\tB\x06\x8a\xb5\x18\x02@\x02R\vqueuePrefix\x12\x12\n" +
+	"\fqueue_prefix\x18e \x01(\tB\x06\x8a\xb5\x18\x02@\x02R\vqueuePrefix\x12\x14\n" +
+	"\x05agent\x18f \x01(\bR\x05agent\x12\x12\n" +
 	"\x04sort\x182 \x01(\tR\x04sort\x12\x14\n" +
 	"\x05order\x183 \x01(\tR\x05order\x12\x14\n" +
 	"\x05limit\x184 \x01(\x05R\x05limit\x12\x16\n" +
 	"\x06cursor\x185 \x01(\tR\x06cursor\x12\x1c\n" +
-	"\tmin_index\x18\xbf\x01 \x01(\x04R\bminIndex\x1a7\n" +
+	"\tmin_index\x18\xbf\x01 \x01(\x04R\bminIndex\x12\x11\n" +
+	"\x03why\x18\x96\x01 \x01(\bR\x03why\x1a7\n" +
 	"\tTagsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01B\x0e\n" +
@@ -1425,7 +1731,7 @@ const file_corvo_v1_search_proto_rawDesc = "" +
 	"\x8a\xb5\x18\x06\x18\x012\x02msR\n" +
 	"durationMs\x12$\n" +
 	"\x0etotal_at_least\x18d \x01(\bR\ftotalAtLeast\x12\x1c\n" +
-	"\tlog_index\x18\xc0\x01 \x01(\x04R\blogIndex\"\x95\a\n" +
+	"\tlog_index\x18\xc0\x01 \x01(\x04R\blogIndex\"\xfc\b\n" +
 	"\n" +
 	"JobSummary\x12\x18\n" +
 	"\x02id\x18\x01 \x01(\tB\b\x8a\xb5\x18\x04\x18\x01@\x03R\x02id\x12\x1c\n" +
@@ -1455,7 +1761,15 @@ const file_corvo_v1_search_proto_rawDesc = "" +
 	"\tfailed_at\x18\x13 \x01(\v2\x1a.google.protobuf.TimestampR\bfailedAt\x12\x1f\n" +
 	"\verror_group\x18d \x01(\tR\n" +
 	"errorGroup\x12D\n" +
-	"\x10lease_expires_at\x18e \x01(\v2\x1a.google.protobuf.TimestampR\x0eleaseExpiresAtB\r\n" +
+	"\x10lease_expires_at\x18e \x01(\v2\x1a.google.protobuf.TimestampR\x0eleaseExpiresAt\x12\x1d\n" +
+	"\n" +
+	"last_error\x18f \x01(\tR\tlastError\x12\x1f\n" +
+	"\vhold_reason\x18g \x01(\tR\n" +
+	"holdReason\x123\n" +
+	"\aheld_at\x18h \x01(\v2\x1a.google.protobuf.TimestampR\x06heldAt\x12\x19\n" +
+	"\bcost_usd\x18i \x01(\x01R\acostUsd\x12)\n" +
+	"\x03why\x18j \x01(\v2\x17.corvo.v1.ExplainReasonR\x03why\x12*\n" +
+	"\x05agent\x18k \x01(\v2\x14.corvo.v1.AgentStateR\x05agentB\r\n" +
 	"\v_chain_step\"d\n" +
 	"\x15SearchFulltextRequest\x12\x17\n" +
 	"\x01q\x18\x01 \x01(\tB\t\x8a\xb5\x18\x05X\x01`\xe8\aR\x01q\x12\x14\n" +
@@ -1481,11 +1795,28 @@ const file_corvo_v1_search_proto_rawDesc = "" +
 	"\x8a\xb5\x18\x06\x18\x012\x02msR\n" +
 	"durationMs\x12\x12\n" +
 	"\x04jobs\x18d \x01(\x03R\x04jobs\x12\x1c\n" +
-	"\tlog_index\x18\xc0\x01 \x01(\x04R\blogIndex2\xee\x03\n" +
+	"\tlog_index\x18\xc0\x01 \x01(\x04R\blogIndex\"\xb9\x01\n" +
+	"\x10CountJobsRequest\x126\n" +
+	"\x06filter\x18\x01 \x01(\v2\x16.corvo.v1.SearchFilterB\x06\x8a\xb5\x18\x02P\x01R\x06filter\x12\x16\n" +
+	"\x02by\x18\x02 \x03(\tB\x06\x8a\xb5\x18\x02h\bR\x02by\x12!\n" +
+	"\x06prefix\x18\x03 \x01(\tB\t\x8a\xb5\x18\x05@\x01`\xff\x01R\x06prefix\x12\x14\n" +
+	"\x05limit\x18\x04 \x01(\x05R\x05limit\x12\x1c\n" +
+	"\tmin_index\x18\xbf\x01 \x01(\x04R\bminIndex\"\x9e\x01\n" +
+	"\x11CountJobsResponse\x12\x1c\n" +
+	"\x05total\x18\x01 \x01(\x03B\x06\x8a\xb5\x18\x02\x18\x01R\x05total\x122\n" +
+	"\x06counts\x18\x02 \x03(\v2\x12.corvo.v1.JobCountB\x06\x8a\xb5\x18\x02\x18\x01R\x06counts\x12\x19\n" +
+	"\bat_least\x18\x03 \x01(\bR\aatLeast\x12\x1c\n" +
+	"\tlog_index\x18\xc0\x01 \x01(\x04R\blogIndex\"^\n" +
+	"\bJobCount\x12\x16\n" +
+	"\x02by\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x02by\x12\x1c\n" +
+	"\x05value\x18\x02 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x05value\x12\x1c\n" +
+	"\x05count\x18\x03 \x01(\x03B\x06\x8a\xb5\x18\x02\x18\x01R\x05count2\x83\x05\n" +
 	"\rSearchService\x12\x96\x01\n" +
 	"\n" +
 	"SearchJobs\x12\x1b.corvo.v1.SearchJobsRequest\x1a\x1c.corvo.v1.SearchJobsResponse\"M\x92\xb5\x18\x142\x10VALIDATION_ERROR@\x01\xa2\xb5\x18\x10\n" +
-	"\x04jobs\x12\x04read\x18\x03 \x04\x82\xd3\xe4\x93\x02\x18:\x01*\"\x13/api/v1/jobs/search\x90\x02\x01\x12\xa3\x01\n" +
+	"\x04jobs\x12\x04read\x18\x03 \x04\x82\xd3\xe4\x93\x02\x18:\x01*\"\x13/api/v1/jobs/search\x90\x02\x01\x12\x92\x01\n" +
+	"\tCountJobs\x12\x1a.corvo.v1.CountJobsRequest\x1a\x1b.corvo.v1.CountJobsResponse\"L\x92\xb5\x18\x142\x10VALIDATION_ERROR@\x01\xa2\xb5\x18\x10\n" +
+	"\x04jobs\x12\x04read\x18\x03 \x04\x82\xd3\xe4\x93\x02\x17:\x01*\"\x12/api/v1/jobs/count\x90\x02\x01\x12\xa3\x01\n" +
 	"\x0eSearchFulltext\x12\x1f.corvo.v1.SearchFulltextRequest\x1a .corvo.v1.SearchFulltextResponse\"N\x92\xb5\x18\x122\x10VALIDATION_ERROR\xa2\xb5\x18\x12\n" +
 	"\x06search\x12\x04read\x18\x03 \x04\x82\xd3\xe4\x93\x02\x19\x12\x17/api/v1/search/fulltext\x90\x02\x01\x12\x9d\x01\n" +
 	"\vRebuildView\x12\x1c.corvo.v1.RebuildViewRequest\x1a\x1d.corvo.v1.RebuildViewResponse\"Q\x92\xb5\x18\x102\x0eINTERNAL_ERROR\xa2\xb5\x18\x12\n" +
@@ -1503,7 +1834,7 @@ func file_corvo_v1_search_proto_rawDescGZIP() []byte {
 	return file_corvo_v1_search_proto_rawDescData
 }
 
-var file_corvo_v1_search_proto_msgTypes = make([]protoimpl.MessageInfo, 11)
+var file_corvo_v1_search_proto_msgTypes = make([]protoimpl.MessageInfo, 14)
 var file_corvo_v1_search_proto_goTypes = []any{
 	(*SearchFilter)(nil),           // 0: corvo.v1.SearchFilter
 	(*SearchJobsRequest)(nil),      // 1: corvo.v1.SearchJobsRequest
@@ -1514,56 +1845,68 @@ var file_corvo_v1_search_proto_goTypes = []any{
 	(*FulltextResult)(nil),         // 6: corvo.v1.FulltextResult
 	(*RebuildViewRequest)(nil),     // 7: corvo.v1.RebuildViewRequest
 	(*RebuildViewResponse)(nil),    // 8: corvo.v1.RebuildViewResponse
-	nil,                            // 9: corvo.v1.SearchFilter.TagsEntry
-	nil,                            // 10: corvo.v1.SearchJobsRequest.TagsEntry
-	(*timestamppb.Timestamp)(nil),  // 11: google.protobuf.Timestamp
-	(JobState)(0),                  // 12: corvo.v1.JobState
+	(*CountJobsRequest)(nil),       // 9: corvo.v1.CountJobsRequest
+	(*CountJobsResponse)(nil),      // 10: corvo.v1.CountJobsResponse
+	(*JobCount)(nil),               // 11: corvo.v1.JobCount
+	nil,                            // 12: corvo.v1.SearchFilter.TagsEntry
+	nil,                            // 13: corvo.v1.SearchJobsRequest.TagsEntry
+	(*timestamppb.Timestamp)(nil),  // 14: google.protobuf.Timestamp
+	(JobState)(0),                  // 15: corvo.v1.JobState
+	(*ExplainReason)(nil),          // 16: corvo.v1.ExplainReason
+	(*AgentState)(nil),             // 17: corvo.v1.AgentState
 }
 var file_corvo_v1_search_proto_depIdxs = []int32{
-	9,  // 0: corvo.v1.SearchFilter.tags:type_name -> corvo.v1.SearchFilter.TagsEntry
-	11, // 1: corvo.v1.SearchFilter.created_after:type_name -> google.protobuf.Timestamp
-	11, // 2: corvo.v1.SearchFilter.created_before:type_name -> google.protobuf.Timestamp
-	11, // 3: corvo.v1.SearchFilter.scheduled_after:type_name -> google.protobuf.Timestamp
-	11, // 4: corvo.v1.SearchFilter.scheduled_before:type_name -> google.protobuf.Timestamp
-	11, // 5: corvo.v1.SearchFilter.started_after:type_name -> google.protobuf.Timestamp
-	11, // 6: corvo.v1.SearchFilter.started_before:type_name -> google.protobuf.Timestamp
-	11, // 7: corvo.v1.SearchFilter.completed_after:type_name -> google.protobuf.Timestamp
-	11, // 8: corvo.v1.SearchFilter.completed_before:type_name -> google.protobuf.Timestamp
-	11, // 9: corvo.v1.SearchFilter.expire_after:type_name -> google.protobuf.Timestamp
-	11, // 10: corvo.v1.SearchFilter.expire_before:type_name -> google.protobuf.Timestamp
-	10, // 11: corvo.v1.SearchJobsRequest.tags:type_name -> corvo.v1.SearchJobsRequest.TagsEntry
-	11, // 12: corvo.v1.SearchJobsRequest.created_after:type_name -> google.protobuf.Timestamp
-	11, // 13: corvo.v1.SearchJobsRequest.created_before:type_name -> google.protobuf.Timestamp
-	11, // 14: corvo.v1.SearchJobsRequest.scheduled_after:type_name -> google.protobuf.Timestamp
-	11, // 15: corvo.v1.SearchJobsRequest.scheduled_before:type_name -> google.protobuf.Timestamp
-	11, // 16: corvo.v1.SearchJobsRequest.started_after:type_name -> google.protobuf.Timestamp
-	11, // 17: corvo.v1.SearchJobsRequest.started_before:type_name -> google.protobuf.Timestamp
-	11, // 18: corvo.v1.SearchJobsRequest.completed_after:type_name -> google.protobuf.Timestamp
-	11, // 19: corvo.v1.SearchJobsRequest.completed_before:type_name -> google.protobuf.Timestamp
-	11, // 20: corvo.v1.SearchJobsRequest.expire_after:type_name -> google.protobuf.Timestamp
-	11, // 21: corvo.v1.SearchJobsRequest.expire_before:type_name -> google.protobuf.Timestamp
+	12, // 0: corvo.v1.SearchFilter.tags:type_name -> corvo.v1.SearchFilter.TagsEntry
+	14, // 1: corvo.v1.SearchFilter.created_after:type_name -> google.protobuf.Timestamp
+	14, // 2: corvo.v1.SearchFilter.created_before:type_name -> google.protobuf.Timestamp
+	14, // 3: corvo.v1.SearchFilter.scheduled_after:type_name -> google.protobuf.Timestamp
+	14, // 4: corvo.v1.SearchFilter.scheduled_before:type_name -> google.protobuf.Timestamp
+	14, // 5: corvo.v1.SearchFilter.started_after:type_name -> google.protobuf.Timestamp
+	14, // 6: corvo.v1.SearchFilter.started_before:type_name -> google.protobuf.Timestamp
+	14, // 7: corvo.v1.SearchFilter.completed_after:type_name -> google.protobuf.Timestamp
+	14, // 8: corvo.v1.SearchFilter.completed_before:type_name -> google.protobuf.Timestamp
+	14, // 9: corvo.v1.SearchFilter.expire_after:type_name -> google.protobuf.Timestamp
+	14, // 10: corvo.v1.SearchFilter.expire_before:type_name -> google.protobuf.Timestamp
+	13, // 11: corvo.v1.SearchJobsRequest.tags:type_name -> corvo.v1.SearchJobsRequest.TagsEntry
+	14, // 12: corvo.v1.SearchJobsRequest.created_after:type_name -> google.protobuf.Timestamp
+	14, // 13: corvo.v1.SearchJobsRequest.created_before:type_name -> google.protobuf.Timestamp
+	14, // 14: corvo.v1.SearchJobsRequest.scheduled_after:type_name -> google.protobuf.Timestamp
+	14, // 15: corvo.v1.SearchJobsRequest.scheduled_before:type_name -> google.protobuf.Timestamp
+	14, // 16: corvo.v1.SearchJobsRequest.started_after:type_name -> google.protobuf.Timestamp
+	14, // 17: corvo.v1.SearchJobsRequest.started_before:type_name -> google.protobuf.Timestamp
+	14, // 18: corvo.v1.SearchJobsRequest.completed_after:type_name -> google.protobuf.Timestamp
+	14, // 19: corvo.v1.SearchJobsRequest.completed_before:type_name -> google.protobuf.Timestamp
+	14, // 20: corvo.v1.SearchJobsRequest.expire_after:type_name -> google.protobuf.Timestamp
+	14, // 21: corvo.v1.SearchJobsRequest.expire_before:type_name -> google.protobuf.Timestamp
 	3,  // 22: corvo.v1.SearchJobsResponse.jobs:type_name -> corvo.v1.JobSummary
-	12, // 23: corvo.v1.JobSummary.state:type_name -> corvo.v1.JobState
-	11, // 24: corvo.v1.JobSummary.scheduled_at:type_name -> google.protobuf.Timestamp
-	11, // 25: corvo.v1.JobSummary.created_at:type_name -> google.protobuf.Timestamp
-	11, // 26: corvo.v1.JobSummary.started_at:type_name -> google.protobuf.Timestamp
-	11, // 27: corvo.v1.JobSummary.completed_at:type_name -> google.protobuf.Timestamp
-	11, // 28: corvo.v1.JobSummary.failed_at:type_name -> google.protobuf.Timestamp
-	11, // 29: corvo.v1.JobSummary.lease_expires_at:type_name -> google.protobuf.Timestamp
-	6,  // 30: corvo.v1.SearchFulltextResponse.results:type_name -> corvo.v1.FulltextResult
-	12, // 31: corvo.v1.FulltextResult.state:type_name -> corvo.v1.JobState
-	11, // 32: corvo.v1.FulltextResult.created_at:type_name -> google.protobuf.Timestamp
-	1,  // 33: corvo.v1.SearchService.SearchJobs:input_type -> corvo.v1.SearchJobsRequest
-	4,  // 34: corvo.v1.SearchService.SearchFulltext:input_type -> corvo.v1.SearchFulltextRequest
-	7,  // 35: corvo.v1.SearchService.RebuildView:input_type -> corvo.v1.RebuildViewRequest
-	2,  // 36: corvo.v1.SearchService.SearchJobs:output_type -> corvo.v1.SearchJobsResponse
-	5,  // 37: corvo.v1.SearchService.SearchFulltext:output_type -> corvo.v1.SearchFulltextResponse
-	8,  // 38: corvo.v1.SearchService.RebuildView:output_type -> corvo.v1.RebuildViewResponse
-	36, // [36:39] is the sub-list for method output_type
-	33, // [33:36] is the sub-list for method input_type
-	33, // [33:33] is the sub-list for extension type_name
-	33, // [33:33] is the sub-list for extension extendee
-	0,  // [0:33] is the sub-list for field type_name
+	15, // 23: corvo.v1.JobSummary.state:type_name -> corvo.v1.JobState
+	14, // 24: corvo.v1.JobSummary.scheduled_at:type_name -> google.protobuf.Timestamp
+	14, // 25: corvo.v1.JobSummary.created_at:type_name -> google.protobuf.Timestamp
+	14, // 26: corvo.v1.JobSummary.started_at:type_name -> google.protobuf.Timestamp
+	14, // 27: corvo.v1.JobSummary.completed_at:type_name -> google.protobuf.Timestamp
+	14, // 28: corvo.v1.JobSummary.failed_at:type_name -> google.protobuf.Timestamp
+	14, // 29: corvo.v1.JobSummary.lease_expires_at:type_name -> google.protobuf.Timestamp
+	14, // 30: corvo.v1.JobSummary.held_at:type_name -> google.protobuf.Timestamp
+	16, // 31: corvo.v1.JobSummary.why:type_name -> corvo.v1.ExplainReason
+	17, // 32: corvo.v1.JobSummary.agent:type_name -> corvo.v1.AgentState
+	6,  // 33: corvo.v1.SearchFulltextResponse.results:type_name -> corvo.v1.FulltextResult
+	15, // 34: corvo.v1.FulltextResult.state:type_name -> corvo.v1.JobState
+	14, // 35: corvo.v1.FulltextResult.created_at:type_name -> google.protobuf.Timestamp
+	0,  // 36: corvo.v1.CountJobsRequest.filter:type_name -> corvo.v1.SearchFilter
+	11, // 37: corvo.v1.CountJobsResponse.counts:type_name -> corvo.v1.JobCount
+	1,  // 38: corvo.v1.SearchService.SearchJobs:input_type -> corvo.v1.SearchJobsRequest
+	9,  // 39: corvo.v1.SearchService.CountJobs:input_type -> corvo.v1.CountJobsRequest
+	4,  // 40: corvo.v1.SearchService.SearchFulltext:input_type -> corvo.v1.SearchFulltextRequest
+	7,  // 41: corvo.v1.SearchService.RebuildView:input_type -> corvo.v1.RebuildViewRequest
+	2,  // 42: corvo.v1.SearchService.SearchJobs:output_type -> corvo.v1.SearchJobsResponse
+	10, // 43: corvo.v1.SearchService.CountJobs:output_type -> corvo.v1.CountJobsResponse
+	5,  // 44: corvo.v1.SearchService.SearchFulltext:output_type -> corvo.v1.SearchFulltextResponse
+	8,  // 45: corvo.v1.SearchService.RebuildView:output_type -> corvo.v1.RebuildViewResponse
+	42, // [42:46] is the sub-list for method output_type
+	38, // [38:42] is the sub-list for method input_type
+	38, // [38:38] is the sub-list for extension type_name
+	38, // [38:38] is the sub-list for extension extendee
+	0,  // [0:38] is the sub-list for field type_name
 }
 
 func init() { file_corvo_v1_search_proto_init() }
@@ -1571,7 +1914,9 @@ func file_corvo_v1_search_proto_init() {
 	if File_corvo_v1_search_proto != nil {
 		return
 	}
+	file_corvo_v1_explain_proto_init()
 	file_corvo_v1_job_proto_init()
+	file_corvo_v1_worker_proto_init()
 	file_corvo_v1_search_proto_msgTypes[0].OneofWrappers = []any{}
 	file_corvo_v1_search_proto_msgTypes[1].OneofWrappers = []any{}
 	file_corvo_v1_search_proto_msgTypes[3].OneofWrappers = []any{}
@@ -1581,7 +1926,7 @@ func file_corvo_v1_search_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_corvo_v1_search_proto_rawDesc), len(file_corvo_v1_search_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   11,
+			NumMessages:   14,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

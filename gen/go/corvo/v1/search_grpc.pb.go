@@ -22,6 +22,7 @@ const _ = grpc.SupportPackageIsVersion9
 
 const (
 	SearchService_SearchJobs_FullMethodName     = "/corvo.v1.SearchService/SearchJobs"
+	SearchService_CountJobs_FullMethodName      = "/corvo.v1.SearchService/CountJobs"
 	SearchService_SearchFulltext_FullMethodName = "/corvo.v1.SearchService/SearchFulltext"
 	SearchService_RebuildView_FullMethodName    = "/corvo.v1.SearchService/RebuildView"
 )
@@ -36,6 +37,9 @@ const (
 type SearchServiceClient interface {
 	// Returns a page of the jobs that match all given conditions.
 	SearchJobs(ctx context.Context, in *SearchJobsRequest, opts ...grpc.CallOption) (*SearchJobsResponse, error)
+	// Counts the matching jobs by the values of some fields, the most frequent first: for filters, and to suggest values
+	// while a user types. After 500 ms, it returns the numbers that it has, with `at_least`.
+	CountJobs(ctx context.Context, in *CountJobsRequest, opts ...grpc.CallOption) (*CountJobsResponse, error)
 	// Returns jobs whose payload or tags contain all words of a text, newest first. If there are none, returns jobs that
 	// contain the text anywhere in payload, tags or queue name. A text that is more than one word, such as `order_1`,
 	// must occur exactly. The result ends after 1 MiB of payloads, even if `limit` is not reached.
@@ -57,6 +61,16 @@ func (c *searchServiceClient) SearchJobs(ctx context.Context, in *SearchJobsRequ
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(SearchJobsResponse)
 	err := c.cc.Invoke(ctx, SearchService_SearchJobs_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *searchServiceClient) CountJobs(ctx context.Context, in *CountJobsRequest, opts ...grpc.CallOption) (*CountJobsResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(CountJobsResponse)
+	err := c.cc.Invoke(ctx, SearchService_CountJobs_FullMethodName, in, out, cOpts...)
 	if err != nil {
 		return nil, err
 	}
@@ -93,6 +107,9 @@ func (c *searchServiceClient) RebuildView(ctx context.Context, in *RebuildViewRe
 type SearchServiceServer interface {
 	// Returns a page of the jobs that match all given conditions.
 	SearchJobs(context.Context, *SearchJobsRequest) (*SearchJobsResponse, error)
+	// Counts the matching jobs by the values of some fields, the most frequent first: for filters, and to suggest values
+	// while a user types. After 500 ms, it returns the numbers that it has, with `at_least`.
+	CountJobs(context.Context, *CountJobsRequest) (*CountJobsResponse, error)
 	// Returns jobs whose payload or tags contain all words of a text, newest first. If there are none, returns jobs that
 	// contain the text anywhere in payload, tags or queue name. A text that is more than one word, such as `order_1`,
 	// must occur exactly. The result ends after 1 MiB of payloads, even if `limit` is not reached.
@@ -112,6 +129,9 @@ type UnimplementedSearchServiceServer struct{}
 
 func (UnimplementedSearchServiceServer) SearchJobs(context.Context, *SearchJobsRequest) (*SearchJobsResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method SearchJobs not implemented")
+}
+func (UnimplementedSearchServiceServer) CountJobs(context.Context, *CountJobsRequest) (*CountJobsResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method CountJobs not implemented")
 }
 func (UnimplementedSearchServiceServer) SearchFulltext(context.Context, *SearchFulltextRequest) (*SearchFulltextResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method SearchFulltext not implemented")
@@ -154,6 +174,24 @@ func _SearchService_SearchJobs_Handler(srv interface{}, ctx context.Context, dec
 	}
 	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
 		return srv.(SearchServiceServer).SearchJobs(ctx, req.(*SearchJobsRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _SearchService_CountJobs_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(CountJobsRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(SearchServiceServer).CountJobs(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: SearchService_CountJobs_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(SearchServiceServer).CountJobs(ctx, req.(*CountJobsRequest))
 	}
 	return interceptor(ctx, in, info, handler)
 }
@@ -204,6 +242,10 @@ var SearchService_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "SearchJobs",
 			Handler:    _SearchService_SearchJobs_Handler,
+		},
+		{
+			MethodName: "CountJobs",
+			Handler:    _SearchService_CountJobs_Handler,
 		},
 		{
 			MethodName: "SearchFulltext",

@@ -668,7 +668,13 @@ type ErrorGroup struct {
 	// Last occurrence.
 	LastAt *timestamppb.Timestamp `protobuf:"bytes,8,opt,name=last_at,json=lastAt,proto3" json:"last_at,omitempty"`
 	// The latest job with this error.
-	LastJobId     string `protobuf:"bytes,9,opt,name=last_job_id,json=lastJobId,proto3" json:"last_job_id,omitempty"`
+	LastJobId string `protobuf:"bytes,9,opt,name=last_job_id,json=lastJobId,proto3" json:"last_job_id,omitempty"`
+	// Failed attempts in each of the last 48 half hours, oldest first, since this node started. Empty: none.
+	Trend []int32 `protobuf:"varint,100,rep,packed,name=trend,proto3" json:"trend,omitempty"`
+	// `open`, `muted`, `resolved`, or `regressed`: the error occurred again after it was resolved.
+	State string `protobuf:"bytes,101,opt,name=state,proto3" json:"state,omitempty"`
+	// Note of a person.
+	Note          string `protobuf:"bytes,102,opt,name=note,proto3" json:"note,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -766,6 +772,358 @@ func (x *ErrorGroup) GetLastJobId() string {
 	return ""
 }
 
+func (x *ErrorGroup) GetTrend() []int32 {
+	if x != nil {
+		return x.Trend
+	}
+	return nil
+}
+
+func (x *ErrorGroup) GetState() string {
+	if x != nil {
+		return x.State
+	}
+	return ""
+}
+
+func (x *ErrorGroup) GetNote() string {
+	if x != nil {
+		return x.Note
+	}
+	return ""
+}
+
+// Identifies the group.
+type CompareErrorGroupRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Its ID. Required.
+	Id string `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
+	// Minimum log index of the state to search. The server waits up to 5 s for it, then fails with `BEHIND`. 0: includes
+	// all writes before this request, if that takes at most a second.
+	MinIndex      uint64 `protobuf:"varint,191,opt,name=min_index,json=minIndex,proto3" json:"min_index,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *CompareErrorGroupRequest) Reset() {
+	*x = CompareErrorGroupRequest{}
+	mi := &file_corvo_v1_stats_proto_msgTypes[9]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *CompareErrorGroupRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*CompareErrorGroupRequest) ProtoMessage() {}
+
+func (x *CompareErrorGroupRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_corvo_v1_stats_proto_msgTypes[9]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use CompareErrorGroupRequest.ProtoReflect.Descriptor instead.
+func (*CompareErrorGroupRequest) Descriptor() ([]byte, []int) {
+	return file_corvo_v1_stats_proto_rawDescGZIP(), []int{9}
+}
+
+func (x *CompareErrorGroupRequest) GetId() string {
+	if x != nil {
+		return x.Id
+	}
+	return ""
+}
+
+func (x *CompareErrorGroupRequest) GetMinIndex() uint64 {
+	if x != nil {
+		return x.MinIndex
+	}
+	return 0
+}
+
+// What the jobs of a group have in common.
+type CompareErrorGroupResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The largest differences first, up to 20.
+	Facts []*ErrorFact `protobuf:"bytes,1,rep,name=facts,proto3" json:"facts,omitempty"`
+	// Number of jobs of the group that were compared.
+	Failed int32 `protobuf:"varint,2,opt,name=failed,proto3" json:"failed,omitempty"`
+	// Number of completed jobs that were compared.
+	Completed int32 `protobuf:"varint,3,opt,name=completed,proto3" json:"completed,omitempty"`
+	// Log index of the state that was searched.
+	LogIndex      uint64 `protobuf:"varint,192,opt,name=log_index,json=logIndex,proto3" json:"log_index,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *CompareErrorGroupResponse) Reset() {
+	*x = CompareErrorGroupResponse{}
+	mi := &file_corvo_v1_stats_proto_msgTypes[10]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *CompareErrorGroupResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*CompareErrorGroupResponse) ProtoMessage() {}
+
+func (x *CompareErrorGroupResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_corvo_v1_stats_proto_msgTypes[10]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use CompareErrorGroupResponse.ProtoReflect.Descriptor instead.
+func (*CompareErrorGroupResponse) Descriptor() ([]byte, []int) {
+	return file_corvo_v1_stats_proto_rawDescGZIP(), []int{10}
+}
+
+func (x *CompareErrorGroupResponse) GetFacts() []*ErrorFact {
+	if x != nil {
+		return x.Facts
+	}
+	return nil
+}
+
+func (x *CompareErrorGroupResponse) GetFailed() int32 {
+	if x != nil {
+		return x.Failed
+	}
+	return 0
+}
+
+func (x *CompareErrorGroupResponse) GetCompleted() int32 {
+	if x != nil {
+		return x.Completed
+	}
+	return 0
+}
+
+func (x *CompareErrorGroupResponse) GetLogIndex() uint64 {
+	if x != nil {
+		return x.LogIndex
+	}
+	return 0
+}
+
+// A value that is more frequent among failed jobs.
+type ErrorFact struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The field: `tags.KEY`, `payload.PATH`, `priority`.
+	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	// Its value as text.
+	Value string `protobuf:"bytes,2,opt,name=value,proto3" json:"value,omitempty"`
+	// Share of the failed jobs that have it, 0 to 1.
+	Failed float64 `protobuf:"fixed64,3,opt,name=failed,proto3" json:"failed,omitempty"`
+	// Share of the completed jobs that have it, 0 to 1.
+	Completed     float64 `protobuf:"fixed64,4,opt,name=completed,proto3" json:"completed,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ErrorFact) Reset() {
+	*x = ErrorFact{}
+	mi := &file_corvo_v1_stats_proto_msgTypes[11]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ErrorFact) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ErrorFact) ProtoMessage() {}
+
+func (x *ErrorFact) ProtoReflect() protoreflect.Message {
+	mi := &file_corvo_v1_stats_proto_msgTypes[11]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ErrorFact.ProtoReflect.Descriptor instead.
+func (*ErrorFact) Descriptor() ([]byte, []int) {
+	return file_corvo_v1_stats_proto_rawDescGZIP(), []int{11}
+}
+
+func (x *ErrorFact) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *ErrorFact) GetValue() string {
+	if x != nil {
+		return x.Value
+	}
+	return ""
+}
+
+func (x *ErrorFact) GetFailed() float64 {
+	if x != nil {
+		return x.Failed
+	}
+	return 0
+}
+
+func (x *ErrorFact) GetCompleted() float64 {
+	if x != nil {
+		return x.Completed
+	}
+	return 0
+}
+
+// Changes of a group. What is absent stays.
+type SetErrorGroupRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Its ID. Required.
+	Id string `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
+	// `open`, `muted` or `resolved`. Empty: unchanged.
+	State string `protobuf:"bytes,2,opt,name=state,proto3" json:"state,omitempty"`
+	// A note, up to 4096 bytes. Absent: unchanged.
+	Note *string `protobuf:"bytes,3,opt,name=note,proto3,oneof" json:"note,omitempty"`
+	// Idempotency key, up to 128 bytes. See EnqueueRequest.request_id. Empty: none.
+	RequestId string `protobuf:"bytes,110,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
+	// Dry run: validates the request and returns the same errors, but changes nothing. The response is empty. Default:
+	// false.
+	ValidateOnly  bool `protobuf:"varint,190,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SetErrorGroupRequest) Reset() {
+	*x = SetErrorGroupRequest{}
+	mi := &file_corvo_v1_stats_proto_msgTypes[12]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SetErrorGroupRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SetErrorGroupRequest) ProtoMessage() {}
+
+func (x *SetErrorGroupRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_corvo_v1_stats_proto_msgTypes[12]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SetErrorGroupRequest.ProtoReflect.Descriptor instead.
+func (*SetErrorGroupRequest) Descriptor() ([]byte, []int) {
+	return file_corvo_v1_stats_proto_rawDescGZIP(), []int{12}
+}
+
+func (x *SetErrorGroupRequest) GetId() string {
+	if x != nil {
+		return x.Id
+	}
+	return ""
+}
+
+func (x *SetErrorGroupRequest) GetState() string {
+	if x != nil {
+		return x.State
+	}
+	return ""
+}
+
+func (x *SetErrorGroupRequest) GetNote() string {
+	if x != nil && x.Note != nil {
+		return *x.Note
+	}
+	return ""
+}
+
+func (x *SetErrorGroupRequest) GetRequestId() string {
+	if x != nil {
+		return x.RequestId
+	}
+	return ""
+}
+
+func (x *SetErrorGroupRequest) GetValidateOnly() bool {
+	if x != nil {
+		return x.ValidateOnly
+	}
+	return false
+}
+
+// Response of SetErrorGroup.
+type SetErrorGroupResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// `ok`.
+	Status        string `protobuf:"bytes,1,opt,name=status,proto3" json:"status,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SetErrorGroupResponse) Reset() {
+	*x = SetErrorGroupResponse{}
+	mi := &file_corvo_v1_stats_proto_msgTypes[13]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SetErrorGroupResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SetErrorGroupResponse) ProtoMessage() {}
+
+func (x *SetErrorGroupResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_corvo_v1_stats_proto_msgTypes[13]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SetErrorGroupResponse.ProtoReflect.Descriptor instead.
+func (*SetErrorGroupResponse) Descriptor() ([]byte, []int) {
+	return file_corvo_v1_stats_proto_rawDescGZIP(), []int{13}
+}
+
+func (x *SetErrorGroupResponse) GetStatus() string {
+	if x != nil {
+		return x.Status
+	}
+	return ""
+}
+
 var File_corvo_v1_stats_proto protoreflect.FileDescriptor
 
 const file_corvo_v1_stats_proto_rawDesc = "" +
@@ -818,7 +1176,7 @@ const file_corvo_v1_stats_proto_rawDesc = "" +
 	"\x17ListErrorGroupsResponse\x124\n" +
 	"\x06groups\x18\x01 \x03(\v2\x14.corvo.v1.ErrorGroupB\x06\x8a\xb5\x18\x02\x18\x01R\x06groups\x12\x1c\n" +
 	"\x05total\x18\x02 \x01(\x03B\x06\x8a\xb5\x18\x02\x18\x01R\x05total\x12\x1c\n" +
-	"\tlog_index\x18\xc0\x01 \x01(\x04R\blogIndex\"\xce\x02\n" +
+	"\tlog_index\x18\xc0\x01 \x01(\x04R\blogIndex\"\x96\x03\n" +
 	"\n" +
 	"ErrorGroup\x12\x18\n" +
 	"\x02id\x18\x01 \x01(\tB\b\x8a\xb5\x18\x04\x18\x01@\x01R\x02id\x12\x1c\n" +
@@ -829,14 +1187,45 @@ const file_corvo_v1_stats_proto_rawDesc = "" +
 	"\x04dead\x18\x06 \x01(\x03B\x06\x8a\xb5\x18\x02\x18\x01R\x04dead\x125\n" +
 	"\bfirst_at\x18\a \x01(\v2\x1a.google.protobuf.TimestampR\afirstAt\x123\n" +
 	"\alast_at\x18\b \x01(\v2\x1a.google.protobuf.TimestampR\x06lastAt\x12\x1e\n" +
-	"\vlast_job_id\x18\t \x01(\tR\tlastJobId2\xa4\x03\n" +
+	"\vlast_job_id\x18\t \x01(\tR\tlastJobId\x12\x14\n" +
+	"\x05trend\x18d \x03(\x05R\x05trend\x12\x1c\n" +
+	"\x05state\x18e \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x05state\x12\x12\n" +
+	"\x04note\x18f \x01(\tR\x04note\"R\n" +
+	"\x18CompareErrorGroupRequest\x12\x18\n" +
+	"\x02id\x18\x01 \x01(\tB\b\x8a\xb5\x18\x04@\x04X\x01R\x02id\x12\x1c\n" +
+	"\tmin_index\x18\xbf\x01 \x01(\x04R\bminIndex\"\xb2\x01\n" +
+	"\x19CompareErrorGroupResponse\x121\n" +
+	"\x05facts\x18\x01 \x03(\v2\x13.corvo.v1.ErrorFactB\x06\x8a\xb5\x18\x02\x18\x01R\x05facts\x12\x1e\n" +
+	"\x06failed\x18\x02 \x01(\x05B\x06\x8a\xb5\x18\x02\x18\x01R\x06failed\x12$\n" +
+	"\tcompleted\x18\x03 \x01(\x05B\x06\x8a\xb5\x18\x02\x18\x01R\tcompleted\x12\x1c\n" +
+	"\tlog_index\x18\xc0\x01 \x01(\x04R\blogIndex\"\x8b\x01\n" +
+	"\tErrorFact\x12\x1a\n" +
+	"\x04name\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x04name\x12\x1c\n" +
+	"\x05value\x18\x02 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x05value\x12\x1e\n" +
+	"\x06failed\x18\x03 \x01(\x01B\x06\x8a\xb5\x18\x02\x18\x01R\x06failed\x12$\n" +
+	"\tcompleted\x18\x04 \x01(\x01B\x06\x8a\xb5\x18\x02\x18\x01R\tcompleted\"\xeb\x01\n" +
+	"\x14SetErrorGroupRequest\x12\x1a\n" +
+	"\x02id\x18\x01 \x01(\tB\n" +
+	"\x8a\xb5\x18\x06@\x04X\x01`@R\x02id\x124\n" +
+	"\x05state\x18\x02 \x01(\tB\x1e\x8a\xb5\x18\x1a\x8a\x01\x04open\x8a\x01\x05muted\x8a\x01\bresolvedR\x05state\x12\"\n" +
+	"\x04note\x18\x03 \x01(\tB\t\x8a\xb5\x18\x05@\x01`\x80 H\x00R\x04note\x88\x01\x01\x12&\n" +
+	"\n" +
+	"request_id\x18n \x01(\tB\a\x8a\xb5\x18\x03`\x80\x01R\trequestId\x12$\n" +
+	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly:\x06\x9a\xb5\x18\x02\b\x01B\a\n" +
+	"\x05_note\"7\n" +
+	"\x15SetErrorGroupResponse\x12\x1e\n" +
+	"\x06status\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x06status2\xf7\x05\n" +
 	"\fStatsService\x12\x97\x01\n" +
 	"\rGetThroughput\x12\x1e.corvo.v1.GetThroughputRequest\x1a\x1f.corvo.v1.GetThroughputResponse\"E\xa2\xb5\x18\x13\n" +
 	"\ametrics\x12\x04read\x18\x03 \x04\x82\xd3\xe4\x93\x02%b\aminutes\x12\x1a/api/v1/metrics/throughput\x90\x02\x01\x12p\n" +
 	"\bGetStats\x12\x19.corvo.v1.GetStatsRequest\x1a\x1a.corvo.v1.GetStatsResponse\"-\xa2\xb5\x18\x11\n" +
 	"\x05stats\x12\x04read\x18\x03 \x02\x82\xd3\xe4\x93\x02\x0f\x12\r/api/v1/stats\x90\x02\x01\x12\x87\x01\n" +
 	"\x0fListErrorGroups\x12 .corvo.v1.ListErrorGroupsRequest\x1a!.corvo.v1.ListErrorGroupsResponse\"/\xa2\xb5\x18\x12\n" +
-	"\x06errors\x12\x04read\x18\x03 \x04\x82\xd3\xe4\x93\x02\x10\x12\x0e/api/v1/errors\x90\x02\x01B)Z'corvo.dev/corvo/gen/go/corvo/v1;corvov1b\x06proto3"
+	"\x06errors\x12\x04read\x18\x03 \x04\x82\xd3\xe4\x93\x02\x10\x12\x0e/api/v1/errors\x90\x02\x01\x12\xb0\x01\n" +
+	"\x11CompareErrorGroup\x12\".corvo.v1.CompareErrorGroupRequest\x1a#.corvo.v1.CompareErrorGroupResponse\"R\x92\xb5\x18\x122\x10VALIDATION_ERROR\xa2\xb5\x18\x12\n" +
+	"\x06errors\x12\x04read\x18\x03 \x04\x82\xd3\xe4\x93\x02\x1d\x12\x1b/api/v1/errors/{id}/compare\x90\x02\x01\x12\x9d\x01\n" +
+	"\rSetErrorGroup\x12\x1e.corvo.v1.SetErrorGroupRequest\x1a\x1f.corvo.v1.SetErrorGroupResponse\"K\x92\xb5\x18\x122\x10VALIDATION_ERROR\xa2\xb5\x18\x13\n" +
+	"\x06errors\x12\x05write\x18\x06 \x04\x82\xd3\xe4\x93\x02\x18:\x01*\"\x13/api/v1/errors/{id}B)Z'corvo.dev/corvo/gen/go/corvo/v1;corvov1b\x06proto3"
 
 var (
 	file_corvo_v1_stats_proto_rawDescOnce sync.Once
@@ -850,39 +1239,49 @@ func file_corvo_v1_stats_proto_rawDescGZIP() []byte {
 	return file_corvo_v1_stats_proto_rawDescData
 }
 
-var file_corvo_v1_stats_proto_msgTypes = make([]protoimpl.MessageInfo, 9)
+var file_corvo_v1_stats_proto_msgTypes = make([]protoimpl.MessageInfo, 14)
 var file_corvo_v1_stats_proto_goTypes = []any{
-	(*GetThroughputRequest)(nil),    // 0: corvo.v1.GetThroughputRequest
-	(*GetThroughputResponse)(nil),   // 1: corvo.v1.GetThroughputResponse
-	(*ThroughputMinute)(nil),        // 2: corvo.v1.ThroughputMinute
-	(*GetStatsRequest)(nil),         // 3: corvo.v1.GetStatsRequest
-	(*GetStatsResponse)(nil),        // 4: corvo.v1.GetStatsResponse
-	(*StatsPoint)(nil),              // 5: corvo.v1.StatsPoint
-	(*ListErrorGroupsRequest)(nil),  // 6: corvo.v1.ListErrorGroupsRequest
-	(*ListErrorGroupsResponse)(nil), // 7: corvo.v1.ListErrorGroupsResponse
-	(*ErrorGroup)(nil),              // 8: corvo.v1.ErrorGroup
-	(*timestamppb.Timestamp)(nil),   // 9: google.protobuf.Timestamp
+	(*GetThroughputRequest)(nil),      // 0: corvo.v1.GetThroughputRequest
+	(*GetThroughputResponse)(nil),     // 1: corvo.v1.GetThroughputResponse
+	(*ThroughputMinute)(nil),          // 2: corvo.v1.ThroughputMinute
+	(*GetStatsRequest)(nil),           // 3: corvo.v1.GetStatsRequest
+	(*GetStatsResponse)(nil),          // 4: corvo.v1.GetStatsResponse
+	(*StatsPoint)(nil),                // 5: corvo.v1.StatsPoint
+	(*ListErrorGroupsRequest)(nil),    // 6: corvo.v1.ListErrorGroupsRequest
+	(*ListErrorGroupsResponse)(nil),   // 7: corvo.v1.ListErrorGroupsResponse
+	(*ErrorGroup)(nil),                // 8: corvo.v1.ErrorGroup
+	(*CompareErrorGroupRequest)(nil),  // 9: corvo.v1.CompareErrorGroupRequest
+	(*CompareErrorGroupResponse)(nil), // 10: corvo.v1.CompareErrorGroupResponse
+	(*ErrorFact)(nil),                 // 11: corvo.v1.ErrorFact
+	(*SetErrorGroupRequest)(nil),      // 12: corvo.v1.SetErrorGroupRequest
+	(*SetErrorGroupResponse)(nil),     // 13: corvo.v1.SetErrorGroupResponse
+	(*timestamppb.Timestamp)(nil),     // 14: google.protobuf.Timestamp
 }
 var file_corvo_v1_stats_proto_depIdxs = []int32{
 	2,  // 0: corvo.v1.GetThroughputResponse.minutes:type_name -> corvo.v1.ThroughputMinute
-	9,  // 1: corvo.v1.GetStatsRequest.from:type_name -> google.protobuf.Timestamp
-	9,  // 2: corvo.v1.GetStatsRequest.to:type_name -> google.protobuf.Timestamp
+	14, // 1: corvo.v1.GetStatsRequest.from:type_name -> google.protobuf.Timestamp
+	14, // 2: corvo.v1.GetStatsRequest.to:type_name -> google.protobuf.Timestamp
 	5,  // 3: corvo.v1.GetStatsResponse.points:type_name -> corvo.v1.StatsPoint
-	9,  // 4: corvo.v1.StatsPoint.at:type_name -> google.protobuf.Timestamp
+	14, // 4: corvo.v1.StatsPoint.at:type_name -> google.protobuf.Timestamp
 	8,  // 5: corvo.v1.ListErrorGroupsResponse.groups:type_name -> corvo.v1.ErrorGroup
-	9,  // 6: corvo.v1.ErrorGroup.first_at:type_name -> google.protobuf.Timestamp
-	9,  // 7: corvo.v1.ErrorGroup.last_at:type_name -> google.protobuf.Timestamp
-	0,  // 8: corvo.v1.StatsService.GetThroughput:input_type -> corvo.v1.GetThroughputRequest
-	3,  // 9: corvo.v1.StatsService.GetStats:input_type -> corvo.v1.GetStatsRequest
-	6,  // 10: corvo.v1.StatsService.ListErrorGroups:input_type -> corvo.v1.ListErrorGroupsRequest
-	1,  // 11: corvo.v1.StatsService.GetThroughput:output_type -> corvo.v1.GetThroughputResponse
-	4,  // 12: corvo.v1.StatsService.GetStats:output_type -> corvo.v1.GetStatsResponse
-	7,  // 13: corvo.v1.StatsService.ListErrorGroups:output_type -> corvo.v1.ListErrorGroupsResponse
-	11, // [11:14] is the sub-list for method output_type
-	8,  // [8:11] is the sub-list for method input_type
-	8,  // [8:8] is the sub-list for extension type_name
-	8,  // [8:8] is the sub-list for extension extendee
-	0,  // [0:8] is the sub-list for field type_name
+	14, // 6: corvo.v1.ErrorGroup.first_at:type_name -> google.protobuf.Timestamp
+	14, // 7: corvo.v1.ErrorGroup.last_at:type_name -> google.protobuf.Timestamp
+	11, // 8: corvo.v1.CompareErrorGroupResponse.facts:type_name -> corvo.v1.ErrorFact
+	0,  // 9: corvo.v1.StatsService.GetThroughput:input_type -> corvo.v1.GetThroughputRequest
+	3,  // 10: corvo.v1.StatsService.GetStats:input_type -> corvo.v1.GetStatsRequest
+	6,  // 11: corvo.v1.StatsService.ListErrorGroups:input_type -> corvo.v1.ListErrorGroupsRequest
+	9,  // 12: corvo.v1.StatsService.CompareErrorGroup:input_type -> corvo.v1.CompareErrorGroupRequest
+	12, // 13: corvo.v1.StatsService.SetErrorGroup:input_type -> corvo.v1.SetErrorGroupRequest
+	1,  // 14: corvo.v1.StatsService.GetThroughput:output_type -> corvo.v1.GetThroughputResponse
+	4,  // 15: corvo.v1.StatsService.GetStats:output_type -> corvo.v1.GetStatsResponse
+	7,  // 16: corvo.v1.StatsService.ListErrorGroups:output_type -> corvo.v1.ListErrorGroupsResponse
+	10, // 17: corvo.v1.StatsService.CompareErrorGroup:output_type -> corvo.v1.CompareErrorGroupResponse
+	13, // 18: corvo.v1.StatsService.SetErrorGroup:output_type -> corvo.v1.SetErrorGroupResponse
+	14, // [14:19] is the sub-list for method output_type
+	9,  // [9:14] is the sub-list for method input_type
+	9,  // [9:9] is the sub-list for extension type_name
+	9,  // [9:9] is the sub-list for extension extendee
+	0,  // [0:9] is the sub-list for field type_name
 }
 
 func init() { file_corvo_v1_stats_proto_init() }
@@ -890,13 +1289,14 @@ func file_corvo_v1_stats_proto_init() {
 	if File_corvo_v1_stats_proto != nil {
 		return
 	}
+	file_corvo_v1_stats_proto_msgTypes[12].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_corvo_v1_stats_proto_rawDesc), len(file_corvo_v1_stats_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   9,
+			NumMessages:   14,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

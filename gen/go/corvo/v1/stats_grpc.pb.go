@@ -21,9 +21,11 @@ import (
 const _ = grpc.SupportPackageIsVersion9
 
 const (
-	StatsService_GetThroughput_FullMethodName   = "/corvo.v1.StatsService/GetThroughput"
-	StatsService_GetStats_FullMethodName        = "/corvo.v1.StatsService/GetStats"
-	StatsService_ListErrorGroups_FullMethodName = "/corvo.v1.StatsService/ListErrorGroups"
+	StatsService_GetThroughput_FullMethodName     = "/corvo.v1.StatsService/GetThroughput"
+	StatsService_GetStats_FullMethodName          = "/corvo.v1.StatsService/GetStats"
+	StatsService_ListErrorGroups_FullMethodName   = "/corvo.v1.StatsService/ListErrorGroups"
+	StatsService_CompareErrorGroup_FullMethodName = "/corvo.v1.StatsService/CompareErrorGroup"
+	StatsService_SetErrorGroup_FullMethodName     = "/corvo.v1.StatsService/SetErrorGroup"
 )
 
 // StatsServiceClient is the client API for StatsService service.
@@ -39,6 +41,11 @@ type StatsServiceClient interface {
 	GetStats(ctx context.Context, in *GetStatsRequest, opts ...grpc.CallOption) (*GetStatsResponse, error)
 	// Returns groups of similar errors, the most recent first.
 	ListErrorGroups(ctx context.Context, in *ListErrorGroupsRequest, opts ...grpc.CallOption) (*ListErrorGroupsResponse, error)
+	// Compares the jobs of a group with completed jobs of the same queue: values of tags and payloads that are more
+	// frequent among those that failed. From up to 500 jobs of each kind, the latest ones.
+	CompareErrorGroup(ctx context.Context, in *CompareErrorGroupRequest, opts ...grpc.CallOption) (*CompareErrorGroupResponse, error)
+	// Mutes or resolves a group of errors, or sets its note.
+	SetErrorGroup(ctx context.Context, in *SetErrorGroupRequest, opts ...grpc.CallOption) (*SetErrorGroupResponse, error)
 }
 
 type statsServiceClient struct {
@@ -79,6 +86,26 @@ func (c *statsServiceClient) ListErrorGroups(ctx context.Context, in *ListErrorG
 	return out, nil
 }
 
+func (c *statsServiceClient) CompareErrorGroup(ctx context.Context, in *CompareErrorGroupRequest, opts ...grpc.CallOption) (*CompareErrorGroupResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(CompareErrorGroupResponse)
+	err := c.cc.Invoke(ctx, StatsService_CompareErrorGroup_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *statsServiceClient) SetErrorGroup(ctx context.Context, in *SetErrorGroupRequest, opts ...grpc.CallOption) (*SetErrorGroupResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(SetErrorGroupResponse)
+	err := c.cc.Invoke(ctx, StatsService_SetErrorGroup_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 // StatsServiceServer is the server API for StatsService service.
 // All implementations must embed UnimplementedStatsServiceServer
 // for forward compatibility.
@@ -92,6 +119,11 @@ type StatsServiceServer interface {
 	GetStats(context.Context, *GetStatsRequest) (*GetStatsResponse, error)
 	// Returns groups of similar errors, the most recent first.
 	ListErrorGroups(context.Context, *ListErrorGroupsRequest) (*ListErrorGroupsResponse, error)
+	// Compares the jobs of a group with completed jobs of the same queue: values of tags and payloads that are more
+	// frequent among those that failed. From up to 500 jobs of each kind, the latest ones.
+	CompareErrorGroup(context.Context, *CompareErrorGroupRequest) (*CompareErrorGroupResponse, error)
+	// Mutes or resolves a group of errors, or sets its note.
+	SetErrorGroup(context.Context, *SetErrorGroupRequest) (*SetErrorGroupResponse, error)
 	mustEmbedUnimplementedStatsServiceServer()
 }
 
@@ -110,6 +142,12 @@ func (UnimplementedStatsServiceServer) GetStats(context.Context, *GetStatsReques
 }
 func (UnimplementedStatsServiceServer) ListErrorGroups(context.Context, *ListErrorGroupsRequest) (*ListErrorGroupsResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method ListErrorGroups not implemented")
+}
+func (UnimplementedStatsServiceServer) CompareErrorGroup(context.Context, *CompareErrorGroupRequest) (*CompareErrorGroupResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method CompareErrorGroup not implemented")
+}
+func (UnimplementedStatsServiceServer) SetErrorGroup(context.Context, *SetErrorGroupRequest) (*SetErrorGroupResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method SetErrorGroup not implemented")
 }
 func (UnimplementedStatsServiceServer) mustEmbedUnimplementedStatsServiceServer() {}
 func (UnimplementedStatsServiceServer) testEmbeddedByValue()                      {}
@@ -186,6 +224,42 @@ func _StatsService_ListErrorGroups_Handler(srv interface{}, ctx context.Context,
 	return interceptor(ctx, in, info, handler)
 }
 
+func _StatsService_CompareErrorGroup_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(CompareErrorGroupRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(StatsServiceServer).CompareErrorGroup(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: StatsService_CompareErrorGroup_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(StatsServiceServer).CompareErrorGroup(ctx, req.(*CompareErrorGroupRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _StatsService_SetErrorGroup_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(SetErrorGroupRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(StatsServiceServer).SetErrorGroup(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: StatsService_SetErrorGroup_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(StatsServiceServer).SetErrorGroup(ctx, req.(*SetErrorGroupRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 // StatsService_ServiceDesc is the grpc.ServiceDesc for StatsService service.
 // It's only intended for direct use with grpc.RegisterService,
 // and not to be introspected or modified (even as a copy)
@@ -204,6 +278,14 @@ var StatsService_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "ListErrorGroups",
 			Handler:    _StatsService_ListErrorGroups_Handler,
+		},
+		{
+			MethodName: "CompareErrorGroup",
+			Handler:    _StatsService_CompareErrorGroup_Handler,
+		},
+		{
+			MethodName: "SetErrorGroup",
+			Handler:    _StatsService_SetErrorGroup_Handler,
 		},
 	},
 	Streams:  []grpc.StreamDesc{},

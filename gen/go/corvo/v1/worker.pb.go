@@ -41,6 +41,8 @@ const (
 	EnqueueOutcome_ENQUEUE_OUTCOME_DUPLICATE EnqueueOutcome = 3
 	// The item is invalid; nothing was created. `error` of the frame has the reason.
 	EnqueueOutcome_ENQUEUE_OUTCOME_REFUSED EnqueueOutcome = 4
+	// Created with the outcome that the request gave.
+	EnqueueOutcome_ENQUEUE_OUTCOME_ENDED EnqueueOutcome = 5
 )
 
 // Enum value maps for EnqueueOutcome.
@@ -51,6 +53,7 @@ var (
 		2: "ENQUEUE_OUTCOME_SCHEDULED",
 		3: "ENQUEUE_OUTCOME_DUPLICATE",
 		4: "ENQUEUE_OUTCOME_REFUSED",
+		5: "ENQUEUE_OUTCOME_ENDED",
 	}
 	EnqueueOutcome_value = map[string]int32{
 		"ENQUEUE_OUTCOME_UNSPECIFIED": 0,
@@ -58,6 +61,7 @@ var (
 		"ENQUEUE_OUTCOME_SCHEDULED":   2,
 		"ENQUEUE_OUTCOME_DUPLICATE":   3,
 		"ENQUEUE_OUTCOME_REFUSED":     4,
+		"ENQUEUE_OUTCOME_ENDED":       5,
 	}
 )
 
@@ -452,7 +456,8 @@ type EnqueueRequest struct {
 	PayloadJson string `protobuf:"bytes,2,opt,name=payload_json,json=payloadJson,proto3" json:"payload_json,omitempty"`
 	// Makes this an agent job.
 	Agent *AgentConfig `protobuf:"bytes,3,opt,name=agent,proto3" json:"agent,omitempty"`
-	// `critical` or `high`. Anything else: normal.
+	// `critical`, `high`, `normal`, or a digit from `3` to `9` for lower priorities, of which `9` is the lowest. Anything
+	// else: normal.
 	Priority string `protobuf:"bytes,100,opt,name=priority,proto3" json:"priority,omitempty"`
 	// Unique key, 1 to 255 bytes. At most one live job per queue holds a key: from its enqueue until it is completed,
 	// dead, cancelled or deleted. Empty: not unique.
@@ -461,17 +466,19 @@ type EnqueueRequest struct {
 	UniquePeriod int64 `protobuf:"varint,102,opt,name=unique_period,json=uniquePeriod,proto3" json:"unique_period,omitempty"`
 	// Total number of attempts, at most 1,000,000. 0 and 1 both mean one attempt. Absent: 3.
 	MaxRetries *int32 `protobuf:"varint,103,opt,name=max_retries,json=maxRetries,proto3,oneof" json:"max_retries,omitempty"`
-	// Growth of the delay between attempts: `exponential`, `linear`, `fixed` or `none`. Anything else: `exponential`.
-	// Empty: `exponential`.
+	// Growth of the delay between attempts: `exponential`, `linear`, `fixed`, `none`, or with jitter, so that jobs that
+	// failed together do not return together: `full_jitter` (between 0 and the exponential delay) or `equal_jitter`
+	// (between half of it and all of it). Anything else: `exponential`. Empty: `exponential`.
 	RetryBackoff string `protobuf:"bytes,104,opt,name=retry_backoff,json=retryBackoff,proto3" json:"retry_backoff,omitempty"`
 	// Base delay between attempts, for example `5s` or `1m30s`. Empty: `5s`.
 	RetryBaseDelay string `protobuf:"bytes,105,opt,name=retry_base_delay,json=retryBaseDelay,proto3" json:"retry_base_delay,omitempty"`
 	// Maximum delay between attempts, for example `10m`. Empty: `10m`. `0s`: no maximum.
 	RetryMaxDelay string `protobuf:"bytes,106,opt,name=retry_max_delay,json=retryMaxDelay,proto3" json:"retry_max_delay,omitempty"`
-	// Earliest time at which the job can be fetched. If it is given, even in the past, the job starts as `scheduled`.
+	// Earliest time at which the job can be fetched. If it is given, even in the past, the job starts as `scheduled`. See
+	// also `delay_ms`.
 	ScheduledAt *timestamppb.Timestamp `protobuf:"bytes,107,opt,name=scheduled_at,json=scheduledAt,proto3" json:"scheduled_at,omitempty"`
-	// The job dies unless a worker fetches it within this duration, for example `24h`. It counts from the enqueue or, with `scheduled_at`, from
-	// that time. Default: never.
+	// The job dies unless a worker fetches it within this duration, for example `24h`. It counts from the enqueue or, with
+	// `scheduled_at` or `delay_ms`, from that time. Default: never.
 	ExpireAfter string `protobuf:"bytes,108,opt,name=expire_after,json=expireAfter,proto3" json:"expire_after,omitempty"`
 	// Tags as a JSON object, at most 16 KiB. Empty: none.
 	TagsJson string `protobuf:"bytes,109,opt,name=tags_json,json=tagsJson,proto3" json:"tags_json,omitempty"`
@@ -515,7 +522,22 @@ type EnqueueRequest struct {
 	// dependency that no longer exists blocks it permanently. A value that is not a job ID is an error.
 	DependsOn []string `protobuf:"bytes,120,rep,name=depends_on,json=dependsOn,proto3" json:"depends_on,omitempty"`
 	// ID of an open batch that this job joins. An unknown or sealed batch is an error. Empty: none.
-	BatchId       string `protobuf:"bytes,121,opt,name=batch_id,json=batchId,proto3" json:"batch_id,omitempty"`
+	BatchId string `protobuf:"bytes,121,opt,name=batch_id,json=batchId,proto3" json:"batch_id,omitempty"`
+	// Delay in milliseconds before the job can be fetched, 0 to 366 days. Counted by the server's clock. Above 0, the job
+	// starts as `scheduled`. Not allowed together with `scheduled_at`. Default: 0.
+	DelayMs int64 `protobuf:"varint,122,opt,name=delay_ms,json=delayMs,proto3" json:"delay_ms,omitempty"`
+	// Key of this job in its namespace, up to 255 bytes. For 24 hours, an enqueue with the same key adds nothing, and its
+	// response names this job, whatever has become of it and whatever else the request says. Empty: none.
+	IdempotencyKey string `protobuf:"bytes,131,opt,name=idempotency_key,json=idempotencyKey,proto3" json:"idempotency_key,omitempty"`
+	// URL that receives a POST when the job is completed, dead or cancelled: `http://` or `https://`, at most 2,048 bytes.
+	// The request looks like that of a webhook, and is a delivery of the webhook `callbacks`, which the server adds to the
+	// namespace (in other namespaces than `default`: `callbacks-` and the name of the namespace). Its secret signs
+	// callbacks, and each is tried as often as it says, 5 times by default. Empty: none.
+	CallbackUrl string `protobuf:"bytes,132,opt,name=callback_url,json=callbackUrl,proto3" json:"callback_url,omitempty"`
+	// How the job has ended, for jobs that another system has processed. It is stored with this outcome at once; no worker
+	// gets it, and nothing is sent to `callback_url`. Not allowed together with `agent`, `chain`, `depends_on`, `batch_id`,
+	// `unique_key`, `scheduled_at` or `delay_ms`. Absent: the job has not ended.
+	Ending        *JobEnding `protobuf:"bytes,133,opt,name=ending,proto3" json:"ending,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -753,12 +775,113 @@ func (x *EnqueueRequest) GetBatchId() string {
 	return ""
 }
 
+func (x *EnqueueRequest) GetDelayMs() int64 {
+	if x != nil {
+		return x.DelayMs
+	}
+	return 0
+}
+
+func (x *EnqueueRequest) GetIdempotencyKey() string {
+	if x != nil {
+		return x.IdempotencyKey
+	}
+	return ""
+}
+
+func (x *EnqueueRequest) GetCallbackUrl() string {
+	if x != nil {
+		return x.CallbackUrl
+	}
+	return ""
+}
+
+func (x *EnqueueRequest) GetEnding() *JobEnding {
+	if x != nil {
+		return x.Ending
+	}
+	return nil
+}
+
+// Outcome of a job that ended in another system.
+type JobEnding struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// `completed`, `dead` or `cancelled`. Required.
+	State string `protobuf:"bytes,1,opt,name=state,proto3" json:"state,omitempty"`
+	// Result as JSON text, at most 256 KiB. Empty: none. Only for a completed job.
+	ResultJson string `protobuf:"bytes,2,opt,name=result_json,json=resultJson,proto3" json:"result_json,omitempty"`
+	// Why it is dead or cancelled, at most 64 KiB; longer text is cut. Empty: unknown.
+	Error string `protobuf:"bytes,3,opt,name=error,proto3" json:"error,omitempty"`
+	// Number of its attempts, at most 1,000,000.
+	Attempts      uint32 `protobuf:"varint,4,opt,name=attempts,proto3" json:"attempts,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *JobEnding) Reset() {
+	*x = JobEnding{}
+	mi := &file_corvo_v1_worker_proto_msgTypes[5]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *JobEnding) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*JobEnding) ProtoMessage() {}
+
+func (x *JobEnding) ProtoReflect() protoreflect.Message {
+	mi := &file_corvo_v1_worker_proto_msgTypes[5]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use JobEnding.ProtoReflect.Descriptor instead.
+func (*JobEnding) Descriptor() ([]byte, []int) {
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{5}
+}
+
+func (x *JobEnding) GetState() string {
+	if x != nil {
+		return x.State
+	}
+	return ""
+}
+
+func (x *JobEnding) GetResultJson() string {
+	if x != nil {
+		return x.ResultJson
+	}
+	return ""
+}
+
+func (x *JobEnding) GetError() string {
+	if x != nil {
+		return x.Error
+	}
+	return ""
+}
+
+func (x *JobEnding) GetAttempts() uint32 {
+	if x != nil {
+		return x.Attempts
+	}
+	return 0
+}
+
 // Result of an enqueue.
 type EnqueueResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// ID of the new job, or of the job that holds the unique key.
 	JobId string `protobuf:"bytes,1,opt,name=job_id,json=jobId,proto3" json:"job_id,omitempty"`
-	// `pending`, `scheduled` or `duplicate`.
+	// `pending`, `scheduled`, `duplicate` or `ended`.
 	Status string `protobuf:"bytes,2,opt,name=status,proto3" json:"status,omitempty"`
 	// True: another job holds the unique key, and nothing was created.
 	UniqueExisting bool `protobuf:"varint,3,opt,name=unique_existing,json=uniqueExisting,proto3" json:"unique_existing,omitempty"`
@@ -775,7 +898,7 @@ type EnqueueResponse struct {
 
 func (x *EnqueueResponse) Reset() {
 	*x = EnqueueResponse{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[5]
+	mi := &file_corvo_v1_worker_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -787,7 +910,7 @@ func (x *EnqueueResponse) String() string {
 func (*EnqueueResponse) ProtoMessage() {}
 
 func (x *EnqueueResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[5]
+	mi := &file_corvo_v1_worker_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -800,7 +923,7 @@ func (x *EnqueueResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EnqueueResponse.ProtoReflect.Descriptor instead.
 func (*EnqueueResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{5}
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *EnqueueResponse) GetJobId() string {
@@ -863,7 +986,7 @@ type EnqueueBatchRequest struct {
 
 func (x *EnqueueBatchRequest) Reset() {
 	*x = EnqueueBatchRequest{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[6]
+	mi := &file_corvo_v1_worker_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -875,7 +998,7 @@ func (x *EnqueueBatchRequest) String() string {
 func (*EnqueueBatchRequest) ProtoMessage() {}
 
 func (x *EnqueueBatchRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[6]
+	mi := &file_corvo_v1_worker_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -888,7 +1011,7 @@ func (x *EnqueueBatchRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EnqueueBatchRequest.ProtoReflect.Descriptor instead.
 func (*EnqueueBatchRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{6}
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *EnqueueBatchRequest) GetJobs() []*EnqueueRequest {
@@ -932,7 +1055,7 @@ type BatchCallback struct {
 
 func (x *BatchCallback) Reset() {
 	*x = BatchCallback{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[7]
+	mi := &file_corvo_v1_worker_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -944,7 +1067,7 @@ func (x *BatchCallback) String() string {
 func (*BatchCallback) ProtoMessage() {}
 
 func (x *BatchCallback) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[7]
+	mi := &file_corvo_v1_worker_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -957,7 +1080,7 @@ func (x *BatchCallback) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BatchCallback.ProtoReflect.Descriptor instead.
 func (*BatchCallback) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{7}
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *BatchCallback) GetCallbackQueue() string {
@@ -993,7 +1116,7 @@ type EnqueueBatchResponse struct {
 
 func (x *EnqueueBatchResponse) Reset() {
 	*x = EnqueueBatchResponse{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[8]
+	mi := &file_corvo_v1_worker_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1005,7 +1128,7 @@ func (x *EnqueueBatchResponse) String() string {
 func (*EnqueueBatchResponse) ProtoMessage() {}
 
 func (x *EnqueueBatchResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[8]
+	mi := &file_corvo_v1_worker_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1018,7 +1141,7 @@ func (x *EnqueueBatchResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EnqueueBatchResponse.ProtoReflect.Descriptor instead.
 func (*EnqueueBatchResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{8}
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *EnqueueBatchResponse) GetJobIds() []string {
@@ -1071,7 +1194,7 @@ type EnqueuedJob struct {
 
 func (x *EnqueuedJob) Reset() {
 	*x = EnqueuedJob{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[9]
+	mi := &file_corvo_v1_worker_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1083,7 +1206,7 @@ func (x *EnqueuedJob) String() string {
 func (*EnqueuedJob) ProtoMessage() {}
 
 func (x *EnqueuedJob) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[9]
+	mi := &file_corvo_v1_worker_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1096,7 +1219,7 @@ func (x *EnqueuedJob) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EnqueuedJob.ProtoReflect.Descriptor instead.
 func (*EnqueuedJob) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{9}
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *EnqueuedJob) GetId() string {
@@ -1148,7 +1271,7 @@ type EnqueueWebhookRequest struct {
 
 func (x *EnqueueWebhookRequest) Reset() {
 	*x = EnqueueWebhookRequest{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[10]
+	mi := &file_corvo_v1_worker_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1160,7 +1283,7 @@ func (x *EnqueueWebhookRequest) String() string {
 func (*EnqueueWebhookRequest) ProtoMessage() {}
 
 func (x *EnqueueWebhookRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[10]
+	mi := &file_corvo_v1_worker_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1173,7 +1296,7 @@ func (x *EnqueueWebhookRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EnqueueWebhookRequest.ProtoReflect.Descriptor instead.
 func (*EnqueueWebhookRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{10}
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *EnqueueWebhookRequest) GetQueue() string {
@@ -1256,7 +1379,7 @@ type EnqueueWebhookResponse struct {
 
 func (x *EnqueueWebhookResponse) Reset() {
 	*x = EnqueueWebhookResponse{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[11]
+	mi := &file_corvo_v1_worker_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1268,7 +1391,7 @@ func (x *EnqueueWebhookResponse) String() string {
 func (*EnqueueWebhookResponse) ProtoMessage() {}
 
 func (x *EnqueueWebhookResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[11]
+	mi := &file_corvo_v1_worker_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1281,7 +1404,7 @@ func (x *EnqueueWebhookResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EnqueueWebhookResponse.ProtoReflect.Descriptor instead.
 func (*EnqueueWebhookResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{11}
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *EnqueueWebhookResponse) GetJobId() string {
@@ -1335,7 +1458,7 @@ type FetchRequest struct {
 
 func (x *FetchRequest) Reset() {
 	*x = FetchRequest{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[12]
+	mi := &file_corvo_v1_worker_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1347,7 +1470,7 @@ func (x *FetchRequest) String() string {
 func (*FetchRequest) ProtoMessage() {}
 
 func (x *FetchRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[12]
+	mi := &file_corvo_v1_worker_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1360,7 +1483,7 @@ func (x *FetchRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FetchRequest.ProtoReflect.Descriptor instead.
 func (*FetchRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{12}
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *FetchRequest) GetQueues() []string {
@@ -1435,6 +1558,8 @@ type FetchResponse struct {
 	// Note of the person who sent the job back (RejectJobRequest.note). An agent job loses it with its next iteration.
 	// Empty: none.
 	RevisionNote string `protobuf:"bytes,120,opt,name=revision_note,json=revisionNote,proto3" json:"revision_note,omitempty"`
+	// How often workers have released the job (ReleaseRequest), for example to snooze it. Releases are no attempts.
+	Releases uint32 `protobuf:"varint,121,opt,name=releases,proto3" json:"releases,omitempty"`
 	// See EnqueueRequest.traceparent. Empty: none.
 	Traceparent   string `protobuf:"bytes,128,opt,name=traceparent,proto3" json:"traceparent,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -1443,7 +1568,7 @@ type FetchResponse struct {
 
 func (x *FetchResponse) Reset() {
 	*x = FetchResponse{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[13]
+	mi := &file_corvo_v1_worker_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1455,7 +1580,7 @@ func (x *FetchResponse) String() string {
 func (*FetchResponse) ProtoMessage() {}
 
 func (x *FetchResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[13]
+	mi := &file_corvo_v1_worker_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1468,7 +1593,7 @@ func (x *FetchResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FetchResponse.ProtoReflect.Descriptor instead.
 func (*FetchResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{13}
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *FetchResponse) GetFound() bool {
@@ -1555,6 +1680,13 @@ func (x *FetchResponse) GetRevisionNote() string {
 	return ""
 }
 
+func (x *FetchResponse) GetReleases() uint32 {
+	if x != nil {
+		return x.Releases
+	}
+	return 0
+}
+
 func (x *FetchResponse) GetTraceparent() string {
 	if x != nil {
 		return x.Traceparent
@@ -1587,7 +1719,7 @@ type FetchBatchRequest struct {
 
 func (x *FetchBatchRequest) Reset() {
 	*x = FetchBatchRequest{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[14]
+	mi := &file_corvo_v1_worker_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1599,7 +1731,7 @@ func (x *FetchBatchRequest) String() string {
 func (*FetchBatchRequest) ProtoMessage() {}
 
 func (x *FetchBatchRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[14]
+	mi := &file_corvo_v1_worker_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1612,7 +1744,7 @@ func (x *FetchBatchRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FetchBatchRequest.ProtoReflect.Descriptor instead.
 func (*FetchBatchRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{14}
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *FetchBatchRequest) GetQueues() []string {
@@ -1689,6 +1821,8 @@ type FetchBatchJob struct {
 	Fence uint64 `protobuf:"varint,100,opt,name=fence,proto3" json:"fence,omitempty"`
 	// See FetchResponse.revision_note.
 	RevisionNote string `protobuf:"bytes,120,opt,name=revision_note,json=revisionNote,proto3" json:"revision_note,omitempty"`
+	// See FetchResponse.releases.
+	Releases uint32 `protobuf:"varint,121,opt,name=releases,proto3" json:"releases,omitempty"`
 	// See EnqueueRequest.traceparent. Empty: none.
 	Traceparent   string `protobuf:"bytes,128,opt,name=traceparent,proto3" json:"traceparent,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -1697,7 +1831,7 @@ type FetchBatchJob struct {
 
 func (x *FetchBatchJob) Reset() {
 	*x = FetchBatchJob{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[15]
+	mi := &file_corvo_v1_worker_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1709,7 +1843,7 @@ func (x *FetchBatchJob) String() string {
 func (*FetchBatchJob) ProtoMessage() {}
 
 func (x *FetchBatchJob) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[15]
+	mi := &file_corvo_v1_worker_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1722,7 +1856,7 @@ func (x *FetchBatchJob) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FetchBatchJob.ProtoReflect.Descriptor instead.
 func (*FetchBatchJob) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{15}
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *FetchBatchJob) GetJobId() string {
@@ -1802,6 +1936,13 @@ func (x *FetchBatchJob) GetRevisionNote() string {
 	return ""
 }
 
+func (x *FetchBatchJob) GetReleases() uint32 {
+	if x != nil {
+		return x.Releases
+	}
+	return 0
+}
+
 func (x *FetchBatchJob) GetTraceparent() string {
 	if x != nil {
 		return x.Traceparent
@@ -1820,7 +1961,7 @@ type FetchBatchResponse struct {
 
 func (x *FetchBatchResponse) Reset() {
 	*x = FetchBatchResponse{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[16]
+	mi := &file_corvo_v1_worker_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1832,7 +1973,7 @@ func (x *FetchBatchResponse) String() string {
 func (*FetchBatchResponse) ProtoMessage() {}
 
 func (x *FetchBatchResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[16]
+	mi := &file_corvo_v1_worker_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1845,7 +1986,7 @@ func (x *FetchBatchResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FetchBatchResponse.ProtoReflect.Descriptor instead.
 func (*FetchBatchResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{16}
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *FetchBatchResponse) GetJobs() []*FetchBatchJob {
@@ -1880,7 +2021,7 @@ type UsageReport struct {
 
 func (x *UsageReport) Reset() {
 	*x = UsageReport{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[17]
+	mi := &file_corvo_v1_worker_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1892,7 +2033,7 @@ func (x *UsageReport) String() string {
 func (*UsageReport) ProtoMessage() {}
 
 func (x *UsageReport) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[17]
+	mi := &file_corvo_v1_worker_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1905,7 +2046,7 @@ func (x *UsageReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UsageReport.ProtoReflect.Descriptor instead.
 func (*UsageReport) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{17}
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *UsageReport) GetInputTokens() int64 {
@@ -2001,7 +2142,7 @@ type AckRequest struct {
 
 func (x *AckRequest) Reset() {
 	*x = AckRequest{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[18]
+	mi := &file_corvo_v1_worker_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2013,7 +2154,7 @@ func (x *AckRequest) String() string {
 func (*AckRequest) ProtoMessage() {}
 
 func (x *AckRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[18]
+	mi := &file_corvo_v1_worker_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2026,7 +2167,7 @@ func (x *AckRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AckRequest.ProtoReflect.Descriptor instead.
 func (*AckRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{18}
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *AckRequest) GetJobId() string {
@@ -2149,7 +2290,7 @@ type AckResponse struct {
 
 func (x *AckResponse) Reset() {
 	*x = AckResponse{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[19]
+	mi := &file_corvo_v1_worker_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2161,7 +2302,7 @@ func (x *AckResponse) String() string {
 func (*AckResponse) ProtoMessage() {}
 
 func (x *AckResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[19]
+	mi := &file_corvo_v1_worker_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2174,7 +2315,7 @@ func (x *AckResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AckResponse.ProtoReflect.Descriptor instead.
 func (*AckResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{19}
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *AckResponse) GetState() string {
@@ -2227,7 +2368,7 @@ type AckBatchItem struct {
 
 func (x *AckBatchItem) Reset() {
 	*x = AckBatchItem{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[20]
+	mi := &file_corvo_v1_worker_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2239,7 +2380,7 @@ func (x *AckBatchItem) String() string {
 func (*AckBatchItem) ProtoMessage() {}
 
 func (x *AckBatchItem) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[20]
+	mi := &file_corvo_v1_worker_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2252,7 +2393,7 @@ func (x *AckBatchItem) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AckBatchItem.ProtoReflect.Descriptor instead.
 func (*AckBatchItem) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{20}
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *AckBatchItem) GetJobId() string {
@@ -2341,7 +2482,7 @@ type AckBatchRequest struct {
 
 func (x *AckBatchRequest) Reset() {
 	*x = AckBatchRequest{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[21]
+	mi := &file_corvo_v1_worker_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2353,7 +2494,7 @@ func (x *AckBatchRequest) String() string {
 func (*AckBatchRequest) ProtoMessage() {}
 
 func (x *AckBatchRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[21]
+	mi := &file_corvo_v1_worker_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2366,7 +2507,7 @@ func (x *AckBatchRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AckBatchRequest.ProtoReflect.Descriptor instead.
 func (*AckBatchRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{21}
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *AckBatchRequest) GetItems() []*AckBatchItem {
@@ -2403,7 +2544,7 @@ type AckBatchResponse struct {
 
 func (x *AckBatchResponse) Reset() {
 	*x = AckBatchResponse{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[22]
+	mi := &file_corvo_v1_worker_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2415,7 +2556,7 @@ func (x *AckBatchResponse) String() string {
 func (*AckBatchResponse) ProtoMessage() {}
 
 func (x *AckBatchResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[22]
+	mi := &file_corvo_v1_worker_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2428,7 +2569,7 @@ func (x *AckBatchResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AckBatchResponse.ProtoReflect.Descriptor instead.
 func (*AckBatchResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{22}
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *AckBatchResponse) GetAcked() int32 {
@@ -2477,7 +2618,7 @@ type LifecycleStreamRequest struct {
 
 func (x *LifecycleStreamRequest) Reset() {
 	*x = LifecycleStreamRequest{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[23]
+	mi := &file_corvo_v1_worker_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2489,7 +2630,7 @@ func (x *LifecycleStreamRequest) String() string {
 func (*LifecycleStreamRequest) ProtoMessage() {}
 
 func (x *LifecycleStreamRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[23]
+	mi := &file_corvo_v1_worker_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2502,7 +2643,7 @@ func (x *LifecycleStreamRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LifecycleStreamRequest.ProtoReflect.Descriptor instead.
 func (*LifecycleStreamRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{23}
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *LifecycleStreamRequest) GetRequestId() uint64 {
@@ -2635,14 +2776,22 @@ type LifecycleEnqueueItem struct {
 	// See EnqueueRequest.depends_on.
 	DependsOn []string `protobuf:"bytes,120,rep,name=depends_on,json=dependsOn,proto3" json:"depends_on,omitempty"`
 	// See EnqueueRequest.batch_id.
-	BatchId       string `protobuf:"bytes,121,opt,name=batch_id,json=batchId,proto3" json:"batch_id,omitempty"`
+	BatchId string `protobuf:"bytes,121,opt,name=batch_id,json=batchId,proto3" json:"batch_id,omitempty"`
+	// See EnqueueRequest.delay_ms.
+	DelayMs int64 `protobuf:"varint,122,opt,name=delay_ms,json=delayMs,proto3" json:"delay_ms,omitempty"`
+	// See EnqueueRequest.idempotency_key.
+	IdempotencyKey string `protobuf:"bytes,131,opt,name=idempotency_key,json=idempotencyKey,proto3" json:"idempotency_key,omitempty"`
+	// See EnqueueRequest.callback_url.
+	CallbackUrl string `protobuf:"bytes,132,opt,name=callback_url,json=callbackUrl,proto3" json:"callback_url,omitempty"`
+	// See EnqueueRequest.ending.
+	Ending        *JobEnding `protobuf:"bytes,133,opt,name=ending,proto3" json:"ending,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *LifecycleEnqueueItem) Reset() {
 	*x = LifecycleEnqueueItem{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[24]
+	mi := &file_corvo_v1_worker_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2654,7 +2803,7 @@ func (x *LifecycleEnqueueItem) String() string {
 func (*LifecycleEnqueueItem) ProtoMessage() {}
 
 func (x *LifecycleEnqueueItem) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[24]
+	mi := &file_corvo_v1_worker_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2667,7 +2816,7 @@ func (x *LifecycleEnqueueItem) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LifecycleEnqueueItem.ProtoReflect.Descriptor instead.
 func (*LifecycleEnqueueItem) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{24}
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *LifecycleEnqueueItem) GetQueue() string {
@@ -2873,6 +3022,34 @@ func (x *LifecycleEnqueueItem) GetBatchId() string {
 	return ""
 }
 
+func (x *LifecycleEnqueueItem) GetDelayMs() int64 {
+	if x != nil {
+		return x.DelayMs
+	}
+	return 0
+}
+
+func (x *LifecycleEnqueueItem) GetIdempotencyKey() string {
+	if x != nil {
+		return x.IdempotencyKey
+	}
+	return ""
+}
+
+func (x *LifecycleEnqueueItem) GetCallbackUrl() string {
+	if x != nil {
+		return x.CallbackUrl
+	}
+	return ""
+}
+
+func (x *LifecycleEnqueueItem) GetEnding() *JobEnding {
+	if x != nil {
+		return x.Ending
+	}
+	return nil
+}
+
 // Response to one frame.
 type LifecycleStreamResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -2899,7 +3076,7 @@ type LifecycleStreamResponse struct {
 
 func (x *LifecycleStreamResponse) Reset() {
 	*x = LifecycleStreamResponse{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[25]
+	mi := &file_corvo_v1_worker_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2911,7 +3088,7 @@ func (x *LifecycleStreamResponse) String() string {
 func (*LifecycleStreamResponse) ProtoMessage() {}
 
 func (x *LifecycleStreamResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[25]
+	mi := &file_corvo_v1_worker_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2924,7 +3101,7 @@ func (x *LifecycleStreamResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LifecycleStreamResponse.ProtoReflect.Descriptor instead.
 func (*LifecycleStreamResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{25}
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *LifecycleStreamResponse) GetRequestId() uint64 {
@@ -3002,14 +3179,19 @@ type FailRequest struct {
 	RequestId string `protobuf:"bytes,110,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
 	// Dry run: validates the request and returns the same errors, but changes nothing. The response is empty. Default:
 	// false.
-	ValidateOnly  bool `protobuf:"varint,190,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
+	ValidateOnly bool `protobuf:"varint,190,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
+	// Delay before the next attempt in milliseconds, 0 to 366 days. Replaces the back-off of the job. 0: at once. Absent:
+	// the back-off. Not allowed together with `final`.
+	RetryAfterMs *int64 `protobuf:"varint,120,opt,name=retry_after_ms,json=retryAfterMs,proto3,oneof" json:"retry_after_ms,omitempty"`
+	// True: the job is dead now, even if it has attempts left. For errors that a retry cannot mend. Default: false.
+	Final         bool `protobuf:"varint,121,opt,name=final,proto3" json:"final,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *FailRequest) Reset() {
 	*x = FailRequest{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[26]
+	mi := &file_corvo_v1_worker_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3021,7 +3203,7 @@ func (x *FailRequest) String() string {
 func (*FailRequest) ProtoMessage() {}
 
 func (x *FailRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[26]
+	mi := &file_corvo_v1_worker_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3034,7 +3216,7 @@ func (x *FailRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FailRequest.ProtoReflect.Descriptor instead.
 func (*FailRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{26}
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *FailRequest) GetJobId() string {
@@ -3093,6 +3275,20 @@ func (x *FailRequest) GetValidateOnly() bool {
 	return false
 }
 
+func (x *FailRequest) GetRetryAfterMs() int64 {
+	if x != nil && x.RetryAfterMs != nil {
+		return *x.RetryAfterMs
+	}
+	return 0
+}
+
+func (x *FailRequest) GetFinal() bool {
+	if x != nil {
+		return x.Final
+	}
+	return false
+}
+
 // Result of Fail.
 type FailResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -3108,7 +3304,7 @@ type FailResponse struct {
 
 func (x *FailResponse) Reset() {
 	*x = FailResponse{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[27]
+	mi := &file_corvo_v1_worker_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3120,7 +3316,7 @@ func (x *FailResponse) String() string {
 func (*FailResponse) ProtoMessage() {}
 
 func (x *FailResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[27]
+	mi := &file_corvo_v1_worker_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3133,7 +3329,7 @@ func (x *FailResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FailResponse.ProtoReflect.Descriptor instead.
 func (*FailResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{27}
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *FailResponse) GetStatus() string {
@@ -3197,7 +3393,7 @@ type StepRequest struct {
 
 func (x *StepRequest) Reset() {
 	*x = StepRequest{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[28]
+	mi := &file_corvo_v1_worker_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3209,7 +3405,7 @@ func (x *StepRequest) String() string {
 func (*StepRequest) ProtoMessage() {}
 
 func (x *StepRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[28]
+	mi := &file_corvo_v1_worker_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3222,7 +3418,7 @@ func (x *StepRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StepRequest.ProtoReflect.Descriptor instead.
 func (*StepRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{28}
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *StepRequest) GetJobId() string {
@@ -3345,7 +3541,7 @@ type StepResponse struct {
 
 func (x *StepResponse) Reset() {
 	*x = StepResponse{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[29]
+	mi := &file_corvo_v1_worker_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3357,7 +3553,7 @@ func (x *StepResponse) String() string {
 func (*StepResponse) ProtoMessage() {}
 
 func (x *StepResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[29]
+	mi := &file_corvo_v1_worker_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3370,7 +3566,7 @@ func (x *StepResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StepResponse.ProtoReflect.Descriptor instead.
 func (*StepResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{29}
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *StepResponse) GetState() string {
@@ -3415,7 +3611,7 @@ func (x *StepResponse) GetLogIndex() uint64 {
 	return 0
 }
 
-// Returns one job to its queue.
+// Returns one job to its queue, or cancels it.
 type ReleaseRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// ID of the job. Required.
@@ -3432,14 +3628,25 @@ type ReleaseRequest struct {
 	RequestId string `protobuf:"bytes,110,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
 	// Dry run: validates the request and returns the same errors, but changes nothing. The response is empty. Default:
 	// false.
-	ValidateOnly  bool `protobuf:"varint,190,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
+	ValidateOnly bool `protobuf:"varint,190,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
+	// Delay in milliseconds before the job can be fetched again, 0 to 366 days: a snooze. 0: it is next in line. Not
+	// allowed together with `cancel`. Default: 0.
+	DelayMs int64 `protobuf:"varint,120,opt,name=delay_ms,json=delayMs,proto3" json:"delay_ms,omitempty"`
+	// True: cancels the job, because it is no longer needed. Default: false.
+	Cancel bool `protobuf:"varint,121,opt,name=cancel,proto3" json:"cancel,omitempty"`
+	// Why the worker released or cancelled the job, at most 4 KiB; longer text is cut. Stored with the job
+	// (Job.release_reason). Empty: none.
+	Reason string `protobuf:"bytes,122,opt,name=reason,proto3" json:"reason,omitempty"`
+	// True: the attempt counts, and the job goes to the end of its priority, so that others are tried first. Default:
+	// false.
+	CountAttempt  bool `protobuf:"varint,123,opt,name=count_attempt,json=countAttempt,proto3" json:"count_attempt,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ReleaseRequest) Reset() {
 	*x = ReleaseRequest{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[30]
+	mi := &file_corvo_v1_worker_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3451,7 +3658,7 @@ func (x *ReleaseRequest) String() string {
 func (*ReleaseRequest) ProtoMessage() {}
 
 func (x *ReleaseRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[30]
+	mi := &file_corvo_v1_worker_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3464,7 +3671,7 @@ func (x *ReleaseRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReleaseRequest.ProtoReflect.Descriptor instead.
 func (*ReleaseRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{30}
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *ReleaseRequest) GetJobId() string {
@@ -3516,16 +3723,46 @@ func (x *ReleaseRequest) GetValidateOnly() bool {
 	return false
 }
 
-// The job is pending again.
+func (x *ReleaseRequest) GetDelayMs() int64 {
+	if x != nil {
+		return x.DelayMs
+	}
+	return 0
+}
+
+func (x *ReleaseRequest) GetCancel() bool {
+	if x != nil {
+		return x.Cancel
+	}
+	return false
+}
+
+func (x *ReleaseRequest) GetReason() string {
+	if x != nil {
+		return x.Reason
+	}
+	return ""
+}
+
+func (x *ReleaseRequest) GetCountAttempt() bool {
+	if x != nil {
+		return x.CountAttempt
+	}
+	return false
+}
+
+// Result of Release.
 type ReleaseResponse struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// `released` or `cancelled`.
+	Status        string `protobuf:"bytes,1,opt,name=status,proto3" json:"status,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ReleaseResponse) Reset() {
 	*x = ReleaseResponse{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[31]
+	mi := &file_corvo_v1_worker_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3537,7 +3774,7 @@ func (x *ReleaseResponse) String() string {
 func (*ReleaseResponse) ProtoMessage() {}
 
 func (x *ReleaseResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[31]
+	mi := &file_corvo_v1_worker_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3550,7 +3787,14 @@ func (x *ReleaseResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReleaseResponse.ProtoReflect.Descriptor instead.
 func (*ReleaseResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{31}
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{32}
+}
+
+func (x *ReleaseResponse) GetStatus() string {
+	if x != nil {
+		return x.Status
+	}
+	return ""
 }
 
 // Report of a worker on one of its jobs.
@@ -3569,14 +3813,16 @@ type HeartbeatJobUpdate struct {
 	// See AckRequest.worker_id.
 	WorkerId string `protobuf:"bytes,101,opt,name=worker_id,json=workerId,proto3" json:"worker_id,omitempty"`
 	// See AckRequest.attempt.
-	Attempt       uint32 `protobuf:"varint,102,opt,name=attempt,proto3" json:"attempt,omitempty"`
+	Attempt uint32 `protobuf:"varint,102,opt,name=attempt,proto3" json:"attempt,omitempty"`
+	// Lease in seconds from now on, at most 86,400. 0 or less: 60, or the lease given at the fetch if that is longer.
+	LeaseDuration int32 `protobuf:"varint,103,opt,name=lease_duration,json=leaseDuration,proto3" json:"lease_duration,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *HeartbeatJobUpdate) Reset() {
 	*x = HeartbeatJobUpdate{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[32]
+	mi := &file_corvo_v1_worker_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3588,7 +3834,7 @@ func (x *HeartbeatJobUpdate) String() string {
 func (*HeartbeatJobUpdate) ProtoMessage() {}
 
 func (x *HeartbeatJobUpdate) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[32]
+	mi := &file_corvo_v1_worker_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3601,7 +3847,7 @@ func (x *HeartbeatJobUpdate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HeartbeatJobUpdate.ProtoReflect.Descriptor instead.
 func (*HeartbeatJobUpdate) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{32}
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *HeartbeatJobUpdate) GetProgressJson() string {
@@ -3653,6 +3899,13 @@ func (x *HeartbeatJobUpdate) GetAttempt() uint32 {
 	return 0
 }
 
+func (x *HeartbeatJobUpdate) GetLeaseDuration() int32 {
+	if x != nil {
+		return x.LeaseDuration
+	}
+	return 0
+}
+
 // Description of a worker for ListWorkers. The node that receives it keeps it in memory until an hour after the last
 // heartbeat of the worker, for at most 10,000 workers. After a restart it is missing until the next heartbeat.
 type WorkerFacts struct {
@@ -3674,14 +3927,16 @@ type WorkerFacts struct {
 	// the worker ignores `order`.
 	Capabilities []string `protobuf:"bytes,7,rep,name=capabilities,proto3" json:"capabilities,omitempty"`
 	// True: the worker exits now. The server forgets it and ends any order for it. Default: false.
-	Leaving       bool `protobuf:"varint,8,opt,name=leaving,proto3" json:"leaving,omitempty"`
+	Leaving bool `protobuf:"varint,8,opt,name=leaving,proto3" json:"leaving,omitempty"`
+	// Version of the program that uses the SDK, for example `1.9.2`, at most 64 bytes.
+	Version       string `protobuf:"bytes,9,opt,name=version,proto3" json:"version,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *WorkerFacts) Reset() {
 	*x = WorkerFacts{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[33]
+	mi := &file_corvo_v1_worker_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3693,7 +3948,7 @@ func (x *WorkerFacts) String() string {
 func (*WorkerFacts) ProtoMessage() {}
 
 func (x *WorkerFacts) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[33]
+	mi := &file_corvo_v1_worker_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3706,7 +3961,7 @@ func (x *WorkerFacts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WorkerFacts.ProtoReflect.Descriptor instead.
 func (*WorkerFacts) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{33}
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *WorkerFacts) GetWorkerId() string {
@@ -3765,6 +4020,13 @@ func (x *WorkerFacts) GetLeaving() bool {
 	return false
 }
 
+func (x *WorkerFacts) GetVersion() string {
+	if x != nil {
+		return x.Version
+	}
+	return ""
+}
+
 // Extends leases and reports progress.
 type HeartbeatRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -3783,7 +4045,7 @@ type HeartbeatRequest struct {
 
 func (x *HeartbeatRequest) Reset() {
 	*x = HeartbeatRequest{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[34]
+	mi := &file_corvo_v1_worker_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3795,7 +4057,7 @@ func (x *HeartbeatRequest) String() string {
 func (*HeartbeatRequest) ProtoMessage() {}
 
 func (x *HeartbeatRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[34]
+	mi := &file_corvo_v1_worker_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3808,7 +4070,7 @@ func (x *HeartbeatRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HeartbeatRequest.ProtoReflect.Descriptor instead.
 func (*HeartbeatRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{34}
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *HeartbeatRequest) GetJobs() map[string]*HeartbeatJobUpdate {
@@ -3835,8 +4097,7 @@ func (x *HeartbeatRequest) GetValidateOnly() bool {
 // Result for one job.
 type HeartbeatJobResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// `ok`: the lease now ends 60 s from now, or after the lease given at the fetch if that is longer. `cancel`: the
-	// worker must stop processing the job.
+	// `ok`: the lease was extended (HeartbeatJobUpdate.lease_duration). `cancel`: the worker must stop processing the job.
 	Status string `protobuf:"bytes,1,opt,name=status,proto3" json:"status,omitempty"`
 	// With `cancel`: `not_found`, `not_active` or `stale_fence`.
 	Reason string `protobuf:"bytes,100,opt,name=reason,proto3" json:"reason,omitempty"`
@@ -3852,7 +4113,7 @@ type HeartbeatJobResponse struct {
 
 func (x *HeartbeatJobResponse) Reset() {
 	*x = HeartbeatJobResponse{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[35]
+	mi := &file_corvo_v1_worker_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3864,7 +4125,7 @@ func (x *HeartbeatJobResponse) String() string {
 func (*HeartbeatJobResponse) ProtoMessage() {}
 
 func (x *HeartbeatJobResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[35]
+	mi := &file_corvo_v1_worker_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3877,7 +4138,7 @@ func (x *HeartbeatJobResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HeartbeatJobResponse.ProtoReflect.Descriptor instead.
 func (*HeartbeatJobResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{35}
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *HeartbeatJobResponse) GetStatus() string {
@@ -3925,7 +4186,7 @@ type HeartbeatResponse struct {
 
 func (x *HeartbeatResponse) Reset() {
 	*x = HeartbeatResponse{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[36]
+	mi := &file_corvo_v1_worker_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3937,7 +4198,7 @@ func (x *HeartbeatResponse) String() string {
 func (*HeartbeatResponse) ProtoMessage() {}
 
 func (x *HeartbeatResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[36]
+	mi := &file_corvo_v1_worker_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3950,7 +4211,7 @@ func (x *HeartbeatResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HeartbeatResponse.ProtoReflect.Descriptor instead.
 func (*HeartbeatResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{36}
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *HeartbeatResponse) GetJobs() map[string]*HeartbeatJobResponse {
@@ -3993,7 +4254,7 @@ type SubscribeRequest struct {
 
 func (x *SubscribeRequest) Reset() {
 	*x = SubscribeRequest{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[37]
+	mi := &file_corvo_v1_worker_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4005,7 +4266,7 @@ func (x *SubscribeRequest) String() string {
 func (*SubscribeRequest) ProtoMessage() {}
 
 func (x *SubscribeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[37]
+	mi := &file_corvo_v1_worker_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4018,7 +4279,7 @@ func (x *SubscribeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SubscribeRequest.ProtoReflect.Descriptor instead.
 func (*SubscribeRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{37}
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *SubscribeRequest) GetQueues() []string {
@@ -4094,7 +4355,7 @@ type SubscribeEvent struct {
 
 func (x *SubscribeEvent) Reset() {
 	*x = SubscribeEvent{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[38]
+	mi := &file_corvo_v1_worker_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4106,7 +4367,7 @@ func (x *SubscribeEvent) String() string {
 func (*SubscribeEvent) ProtoMessage() {}
 
 func (x *SubscribeEvent) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[38]
+	mi := &file_corvo_v1_worker_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4119,7 +4380,7 @@ func (x *SubscribeEvent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SubscribeEvent.ProtoReflect.Descriptor instead.
 func (*SubscribeEvent) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{38}
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *SubscribeEvent) GetSeq() uint64 {
@@ -4208,7 +4469,7 @@ type GetServerInfoRequest struct {
 
 func (x *GetServerInfoRequest) Reset() {
 	*x = GetServerInfoRequest{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[39]
+	mi := &file_corvo_v1_worker_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4220,7 +4481,7 @@ func (x *GetServerInfoRequest) String() string {
 func (*GetServerInfoRequest) ProtoMessage() {}
 
 func (x *GetServerInfoRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[39]
+	mi := &file_corvo_v1_worker_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4233,7 +4494,7 @@ func (x *GetServerInfoRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetServerInfoRequest.ProtoReflect.Descriptor instead.
 func (*GetServerInfoRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{39}
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{40}
 }
 
 // Versions and limits of the server.
@@ -4251,7 +4512,7 @@ type GetServerInfoResponse struct {
 
 func (x *GetServerInfoResponse) Reset() {
 	*x = GetServerInfoResponse{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[40]
+	mi := &file_corvo_v1_worker_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4263,7 +4524,7 @@ func (x *GetServerInfoResponse) String() string {
 func (*GetServerInfoResponse) ProtoMessage() {}
 
 func (x *GetServerInfoResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[40]
+	mi := &file_corvo_v1_worker_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4276,7 +4537,7 @@ func (x *GetServerInfoResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetServerInfoResponse.ProtoReflect.Descriptor instead.
 func (*GetServerInfoResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{40}
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *GetServerInfoResponse) GetServerVersion() string {
@@ -4317,7 +4578,7 @@ type ErrorDetail struct {
 
 func (x *ErrorDetail) Reset() {
 	*x = ErrorDetail{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[41]
+	mi := &file_corvo_v1_worker_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4329,7 +4590,7 @@ func (x *ErrorDetail) String() string {
 func (*ErrorDetail) ProtoMessage() {}
 
 func (x *ErrorDetail) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[41]
+	mi := &file_corvo_v1_worker_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4342,7 +4603,7 @@ func (x *ErrorDetail) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ErrorDetail.ProtoReflect.Descriptor instead.
 func (*ErrorDetail) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{41}
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *ErrorDetail) GetReason() string {
@@ -4394,8 +4655,7 @@ const file_corvo_v1_worker_proto_rawDesc = "" +
 	" \x01(\bB\x06\x8a\xb5\x18\x02 \x01R\x03raw:\x06\x9a\xb5\x18\x02\b\x01\"c\n" +
 	"\tChainStep\x12!\n" +
 	"\x05queue\x18\x01 \x01(\tB\v\x8a\xb5\x18\a@\x02X\x01`\xff\x01R\x05queue\x12+\n" +
-	"\fpayload_json\x18\x02 \x01(\tB\b\x8a\xb5\x18\x04\b\x018\x01R\vpayloadJson:\x06\x9a\xb5\x18\x02\b\x01\"\xf4\n" +
-	"\n" +
+	"\fpayload_json\x18\x02 \x01(\tB\b\x8a\xb5\x18\x04\b\x018\x01R\vpayloadJson:\x06\x9a\xb5\x18\x02\b\x01\"\xbc\f\n" +
 	"\x0eEnqueueRequest\x12\x1f\n" +
 	"\x05queue\x18\x01 \x01(\tB\t\x8a\xb5\x18\x05X\x01`\xff\x01R\x05queue\x12+\n" +
 	"\fpayload_json\x18\x02 \x01(\tB\b\x8a\xb5\x18\x04\b\x018\x01R\vpayloadJson\x12+\n" +
@@ -4433,9 +4693,20 @@ const file_corvo_v1_worker_proto_rawDesc = "" +
 	"\x8a\xb5\x18\x06\b\x01(\x01@\x05R\x0fchainConfigJson\x12.\n" +
 	"\n" +
 	"depends_on\x18x \x03(\tB\x0f\x8a\xb5\x18\v@\bh\xe8\a\xa2\x01\x03\x98\x01\x05R\tdependsOn\x12#\n" +
-	"\bbatch_id\x18y \x01(\tB\b\x8a\xb5\x18\x04@\x04`@R\abatchId:\x06\x9a\xb5\x18\x02\b\x01B\x0e\n" +
+	"\bbatch_id\x18y \x01(\tB\b\x8a\xb5\x18\x04@\x04`@R\abatchId\x125\n" +
+	"\bdelay_ms\x18z \x01(\x03B\x1a\x8a\xb5\x18\x162\x02msq\x00\x00\x00\x00\x00\x00\x00\x00y\x00\x00\x00 ^s\x1dBR\adelayMs\x121\n" +
+	"\x0fidempotency_key\x18\x83\x01 \x01(\tB\a\x8a\xb5\x18\x03`\xff\x01R\x0eidempotencyKey\x12.\n" +
+	"\fcallback_url\x18\x84\x01 \x01(\tB\n" +
+	"\x8a\xb5\x18\x06`\x80\x10\x98\x01\x04R\vcallbackUrl\x12,\n" +
+	"\x06ending\x18\x85\x01 \x01(\v2\x13.corvo.v1.JobEndingR\x06ending:\x06\x9a\xb5\x18\x02\b\x01B\x0e\n" +
 	"\f_max_retriesB\r\n" +
-	"\v_chain_step\"\xfb\x01\n" +
+	"\v_chain_step\"\xc3\x01\n" +
+	"\tJobEnding\x12;\n" +
+	"\x05state\x18\x01 \x01(\tB%\x8a\xb5\x18!X\x01\x8a\x01\tcompleted\x8a\x01\x04dead\x8a\x01\tcancelledR\x05state\x12'\n" +
+	"\vresult_json\x18\x02 \x01(\tB\x06\x8a\xb5\x18\x02\b\x01R\n" +
+	"resultJson\x12\x1d\n" +
+	"\x05error\x18\x03 \x01(\tB\a\x8a\xb5\x18\x03\xb8\x01\x01R\x05error\x12)\n" +
+	"\battempts\x18\x04 \x01(\rB\r\x8a\xb5\x18\ty\x00\x00\x00\x00\x80\x84.AR\battempts:\x06\x9a\xb5\x18\x02\b\x01\"\xfb\x01\n" +
 	"\x0fEnqueueResponse\x12\x1d\n" +
 	"\x06job_id\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x05jobId\x12\x1e\n" +
 	"\x06status\x18\x02 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x06status\x12/\n" +
@@ -4488,7 +4759,7 @@ const file_corvo_v1_worker_proto_rawDesc = "" +
 	"\x0elease_duration\x18\x04 \x01(\x05B\x19\x8a\xb5\x18\x15\x12\atimeout2\x01sy\x00\x00\x00\x00\x00\x18\xf5@R\rleaseDuration\x12&\n" +
 	"\n" +
 	"request_id\x18n \x01(\tB\a\x8a\xb5\x18\x03`\x80\x01R\trequestId\x12$\n" +
-	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly:\x06\x9a\xb5\x18\x02\b\x01\"\xfc\x03\n" +
+	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly:\x06\x9a\xb5\x18\x02\b\x01\"\x98\x04\n" +
 	"\rFetchResponse\x12\x1c\n" +
 	"\x05found\x18\x01 \x01(\bB\x06\x8a\xb5\x18\x02 \x01R\x05found\x12\x1d\n" +
 	"\x06job_id\x18\x02 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x05jobId\x12\x1c\n" +
@@ -4503,7 +4774,8 @@ const file_corvo_v1_worker_proto_rawDesc = "" +
 	"\x05agent\x18\n" +
 	" \x01(\v2\x14.corvo.v1.AgentStateR\x05agent\x12\x14\n" +
 	"\x05fence\x18d \x01(\x04R\x05fence\x12#\n" +
-	"\rrevision_note\x18x \x01(\tR\frevisionNote\x12!\n" +
+	"\rrevision_note\x18x \x01(\tR\frevisionNote\x12\x1a\n" +
+	"\breleases\x18y \x01(\rR\breleases\x12!\n" +
 	"\vtraceparent\x18\x80\x01 \x01(\tR\vtraceparent:\x06\x9a\xb5\x18\x02\b\x01\"\xb8\x02\n" +
 	"\x11FetchBatchRequest\x12(\n" +
 	"\x06queues\x18\x01 \x03(\tB\x10\x8a\xb5\x18\fX\x01hd\xa2\x01\x05X\x01`\xff\x01R\x06queues\x12$\n" +
@@ -4513,7 +4785,7 @@ const file_corvo_v1_worker_proto_rawDesc = "" +
 	"\x05count\x18\x05 \x01(\x05R\x05count\x12&\n" +
 	"\n" +
 	"request_id\x18n \x01(\tB\a\x8a\xb5\x18\x03`\x80\x01R\trequestId\x12$\n" +
-	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly:\x06\x9a\xb5\x18\x02\b\x01\"\xde\x03\n" +
+	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly:\x06\x9a\xb5\x18\x02\b\x01\"\xfa\x03\n" +
 	"\rFetchBatchJob\x12\x1d\n" +
 	"\x06job_id\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x05jobId\x12\x1c\n" +
 	"\x05queue\x18\x02 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x05queue\x12+\n" +
@@ -4526,7 +4798,8 @@ const file_corvo_v1_worker_proto_rawDesc = "" +
 	"\ttags_json\x18\b \x01(\tB\x06\x8a\xb5\x18\x02\b\x01R\btagsJson\x12*\n" +
 	"\x05agent\x18\t \x01(\v2\x14.corvo.v1.AgentStateR\x05agent\x12\x14\n" +
 	"\x05fence\x18d \x01(\x04R\x05fence\x12#\n" +
-	"\rrevision_note\x18x \x01(\tR\frevisionNote\x12!\n" +
+	"\rrevision_note\x18x \x01(\tR\frevisionNote\x12\x1a\n" +
+	"\breleases\x18y \x01(\rR\breleases\x12!\n" +
 	"\vtraceparent\x18\x80\x01 \x01(\tR\vtraceparent:\x06\x9a\xb5\x18\x02\b\x01\"Q\n" +
 	"\x12FetchBatchResponse\x123\n" +
 	"\x04jobs\x18\x01 \x03(\v2\x17.corvo.v1.FetchBatchJobB\x06\x8a\xb5\x18\x02\x18\x01R\x04jobs:\x06\x9a\xb5\x18\x02\b\x01\"\xa3\x02\n" +
@@ -4601,7 +4874,7 @@ const file_corvo_v1_worker_proto_rawDesc = "" +
 	"\x04acks\x18\a \x03(\v2\x16.corvo.v1.AckBatchItemR\x04acks\x12:\n" +
 	"\benqueues\x18\b \x03(\v2\x1e.corvo.v1.LifecycleEnqueueItemR\benqueues\x12!\n" +
 	"\await_ms\x18d \x01(\rB\b\x8a\xb5\x18\x042\x02msR\x06waitMs\x12\"\n" +
-	"\bretry_id\x18n \x01(\tB\a\x8a\xb5\x18\x03`\x80\x01R\aretryId:\x06\x9a\xb5\x18\x02\b\x01\"\xeb\t\n" +
+	"\bretry_id\x18n \x01(\tB\a\x8a\xb5\x18\x03`\x80\x01R\aretryId:\x06\x9a\xb5\x18\x02\b\x01\"\x8c\v\n" +
 	"\x14LifecycleEnqueueItem\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\tR\x05queue\x12+\n" +
 	"\fpayload_json\x18\x02 \x01(\tB\b\x8a\xb5\x18\x04\b\x018\x01R\vpayloadJson\x12+\n" +
@@ -4639,7 +4912,11 @@ const file_corvo_v1_worker_proto_rawDesc = "" +
 	"\x8a\xb5\x18\x06\b\x01(\x01@\x05R\x0fchainConfigJson\x12%\n" +
 	"\n" +
 	"depends_on\x18x \x03(\tB\x06\x8a\xb5\x18\x02@\bR\tdependsOn\x12!\n" +
-	"\bbatch_id\x18y \x01(\tB\x06\x8a\xb5\x18\x02@\x04R\abatchId:\x06\x9a\xb5\x18\x02\b\x01B\x0e\n" +
+	"\bbatch_id\x18y \x01(\tB\x06\x8a\xb5\x18\x02@\x04R\abatchId\x12#\n" +
+	"\bdelay_ms\x18z \x01(\x03B\b\x8a\xb5\x18\x042\x02msR\adelayMs\x12(\n" +
+	"\x0fidempotency_key\x18\x83\x01 \x01(\tR\x0eidempotencyKey\x12\"\n" +
+	"\fcallback_url\x18\x84\x01 \x01(\tR\vcallbackUrl\x12,\n" +
+	"\x06ending\x18\x85\x01 \x01(\v2\x13.corvo.v1.JobEndingR\x06ending:\x06\x9a\xb5\x18\x02\b\x01B\x0e\n" +
 	"\f_max_retriesB\r\n" +
 	"\v_chain_step\"\xdb\x02\n" +
 	"\x17LifecycleStreamResponse\x12\x1d\n" +
@@ -4652,7 +4929,7 @@ const file_corvo_v1_worker_proto_rawDesc = "" +
 	"\vleader_addr\x18\x06 \x01(\tR\n" +
 	"leaderAddr\x120\n" +
 	"\boutcomes\x18e \x03(\x0e2\x14.corvo.v1.AckOutcomeR\boutcomes\x12C\n" +
-	"\x10enqueue_outcomes\x18f \x03(\x0e2\x18.corvo.v1.EnqueueOutcomeR\x0fenqueueOutcomes:\x06\x9a\xb5\x18\x02\b\x01\"\x9e\x02\n" +
+	"\x10enqueue_outcomes\x18f \x03(\x0e2\x18.corvo.v1.EnqueueOutcomeR\x0fenqueueOutcomes:\x06\x9a\xb5\x18\x02\b\x01\"\x8e\x03\n" +
 	"\vFailRequest\x12\x1d\n" +
 	"\x06job_id\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02X\x01R\x05jobId\x12\x1d\n" +
 	"\x05error\x18\x02 \x01(\tB\a\x8a\xb5\x18\x03\xb8\x01\x01R\x05error\x12%\n" +
@@ -4662,7 +4939,10 @@ const file_corvo_v1_worker_proto_rawDesc = "" +
 	"\aattempt\x18f \x01(\rR\aattempt\x12&\n" +
 	"\n" +
 	"request_id\x18n \x01(\tB\a\x8a\xb5\x18\x03`\x80\x01R\trequestId\x12$\n" +
-	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly:\x06\x9a\xb5\x18\x02\b\x01\"\xb1\x01\n" +
+	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly\x12E\n" +
+	"\x0eretry_after_ms\x18x \x01(\x03B\x1a\x8a\xb5\x18\x162\x02msq\x00\x00\x00\x00\x00\x00\x00\x00y\x00\x00\x00 ^s\x1dBH\x00R\fretryAfterMs\x88\x01\x01\x12\x14\n" +
+	"\x05final\x18y \x01(\bR\x05final:\x06\x9a\xb5\x18\x02\b\x01B\x11\n" +
+	"\x0f_retry_after_ms\"\xb1\x01\n" +
 	"\fFailResponse\x12\x1e\n" +
 	"\x06status\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x06status\x12B\n" +
 	"\x0fnext_attempt_at\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\rnextAttemptAt\x125\n" +
@@ -4693,7 +4973,7 @@ const file_corvo_v1_worker_proto_rawDesc = "" +
 	"holdReason\x12\x1c\n" +
 	"\titeration\x18\x04 \x01(\x05R\titeration\x12<\n" +
 	"\boutcomes\x18e \x03(\x0e2\x18.corvo.v1.EnqueueOutcomeB\x06\x8a\xb5\x18\x02 \x01R\boutcomes\x12$\n" +
-	"\tlog_index\x18\xc0\x01 \x01(\x04B\x06\x8a\xb5\x18\x02 \x01R\blogIndex:\x06\x9a\xb5\x18\x02\b\x01\"\x8e\x02\n" +
+	"\tlog_index\x18\xc0\x01 \x01(\x04B\x06\x8a\xb5\x18\x02 \x01R\blogIndex:\x06\x9a\xb5\x18\x02\b\x01\"\xa3\x03\n" +
 	"\x0eReleaseRequest\x12\x1f\n" +
 	"\x06job_id\x18\x01 \x01(\tB\b\x8a\xb5\x18\x04@\x03X\x01R\x05jobId\x12/\n" +
 	"\x0fcheckpoint_json\x18\x02 \x01(\tB\x06\x8a\xb5\x18\x02\b\x01R\x0echeckpointJson\x12\x14\n" +
@@ -4702,8 +4982,13 @@ const file_corvo_v1_worker_proto_rawDesc = "" +
 	"\aattempt\x18f \x01(\rR\aattempt\x12&\n" +
 	"\n" +
 	"request_id\x18n \x01(\tB\a\x8a\xb5\x18\x03`\x80\x01R\trequestId\x12$\n" +
-	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly:\x06\x9a\xb5\x18\x02\b\x01\"\x11\n" +
-	"\x0fReleaseResponse\"\xa4\x02\n" +
+	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly\x125\n" +
+	"\bdelay_ms\x18x \x01(\x03B\x1a\x8a\xb5\x18\x162\x02msq\x00\x00\x00\x00\x00\x00\x00\x00y\x00\x00\x00 ^s\x1dBR\adelayMs\x12\x16\n" +
+	"\x06cancel\x18y \x01(\bR\x06cancel\x12\x1f\n" +
+	"\x06reason\x18z \x01(\tB\a\x8a\xb5\x18\x03\xb8\x01\x01R\x06reason\x12#\n" +
+	"\rcount_attempt\x18{ \x01(\bR\fcountAttempt:\x06\x9a\xb5\x18\x02\b\x01\"9\n" +
+	"\x0fReleaseResponse\x12\x1e\n" +
+	"\x06status\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x06status:\x06\x9a\xb5\x18\x02\b\x01\"\xdd\x02\n" +
 	"\x12HeartbeatJobUpdate\x12-\n" +
 	"\rprogress_json\x18\x01 \x01(\tB\b\x8a\xb5\x18\x04\b\x01(\x01R\fprogressJson\x121\n" +
 	"\x0fcheckpoint_json\x18\x02 \x01(\tB\b\x8a\xb5\x18\x04\b\x01(\x01R\x0echeckpointJson\x12+\n" +
@@ -4711,7 +4996,8 @@ const file_corvo_v1_worker_proto_rawDesc = "" +
 	"\fstream_delta\x18\x04 \x01(\tR\vstreamDelta\x12\x14\n" +
 	"\x05fence\x18d \x01(\x04R\x05fence\x12$\n" +
 	"\tworker_id\x18e \x01(\tB\a\x8a\xb5\x18\x03`\xff\x01R\bworkerId\x12\x18\n" +
-	"\aattempt\x18f \x01(\rR\aattempt:\x06\x9a\xb5\x18\x02\b\x01\"\xca\x02\n" +
+	"\aattempt\x18f \x01(\rR\aattempt\x127\n" +
+	"\x0elease_duration\x18g \x01(\x05B\x10\x8a\xb5\x18\f2\x01sy\x00\x00\x00\x00\x00\x18\xf5@R\rleaseDuration:\x06\x9a\xb5\x18\x02\b\x01\"\xec\x02\n" +
 	"\vWorkerFacts\x12&\n" +
 	"\tworker_id\x18\x01 \x01(\tB\t\x8a\xb5\x18\x05X\x01`\xff\x01R\bworkerId\x12%\n" +
 	"\bhostname\x18\x02 \x01(\tB\t\x8a\xb5\x18\x05@\t`\xff\x01R\bhostname\x12\x18\n" +
@@ -4722,7 +5008,8 @@ const file_corvo_v1_worker_proto_rawDesc = "" +
 	"\x06queues\x18\x06 \x03(\tB\x0e\x8a\xb5\x18\n" +
 	"hd\xa2\x01\x05X\x01`\xff\x01R\x06queues\x121\n" +
 	"\fcapabilities\x18\a \x03(\tB\r\x8a\xb5\x18\th\b\xa2\x01\x04X\x01`@R\fcapabilities\x12\x18\n" +
-	"\aleaving\x18\b \x01(\bR\aleaving:\x06\x9a\xb5\x18\x02\b\x01\"\x92\x02\n" +
+	"\aleaving\x18\b \x01(\bR\aleaving\x12 \n" +
+	"\aversion\x18\t \x01(\tB\x06\x8a\xb5\x18\x02`@R\aversion:\x06\x9a\xb5\x18\x02\b\x01\"\x92\x02\n" +
 	"\x10HeartbeatRequest\x12J\n" +
 	"\x04jobs\x18\x01 \x03(\v2$.corvo.v1.HeartbeatRequest.JobsEntryB\x10\x8a\xb5\x18\f@\x03J\x06job_idP\x01R\x04jobs\x12-\n" +
 	"\x06worker\x18e \x01(\v2\x15.corvo.v1.WorkerFactsR\x06worker\x12$\n" +
@@ -4770,13 +5057,14 @@ const file_corvo_v1_worker_proto_rawDesc = "" +
 	"\vErrorDetail\x12\x16\n" +
 	"\x06reason\x18\x01 \x01(\tR\x06reason\x12\x14\n" +
 	"\x05field\x18\x02 \x01(\tR\x05field\x12$\n" +
-	"\x0eretry_after_ms\x18\x03 \x01(\rR\fretryAfterMs*\xa9\x01\n" +
+	"\x0eretry_after_ms\x18\x03 \x01(\rR\fretryAfterMs*\xc4\x01\n" +
 	"\x0eEnqueueOutcome\x12\x1f\n" +
 	"\x1bENQUEUE_OUTCOME_UNSPECIFIED\x10\x00\x12\x1b\n" +
 	"\x17ENQUEUE_OUTCOME_PENDING\x10\x01\x12\x1d\n" +
 	"\x19ENQUEUE_OUTCOME_SCHEDULED\x10\x02\x12\x1d\n" +
 	"\x19ENQUEUE_OUTCOME_DUPLICATE\x10\x03\x12\x1b\n" +
-	"\x17ENQUEUE_OUTCOME_REFUSED\x10\x04*\xff\x01\n" +
+	"\x17ENQUEUE_OUTCOME_REFUSED\x10\x04\x12\x19\n" +
+	"\x15ENQUEUE_OUTCOME_ENDED\x10\x05*\xff\x01\n" +
 	"\n" +
 	"AckOutcome\x12\x1b\n" +
 	"\x17ACK_OUTCOME_UNSPECIFIED\x10\x00\x12\x15\n" +
@@ -4787,7 +5075,7 @@ const file_corvo_v1_worker_proto_rawDesc = "" +
 	"\x13ACK_OUTCOME_REFUSED\x10\x05\x12\x19\n" +
 	"\x15ACK_OUTCOME_CONTINUED\x10\x06\x12\x14\n" +
 	"\x10ACK_OUTCOME_HELD\x10\a\x12\x1f\n" +
-	"\x1bACK_OUTCOME_BUDGET_EXCEEDED\x10\b2\xf0\x0f\n" +
+	"\x1bACK_OUTCOME_BUDGET_EXCEEDED\x10\b2\xe6\x0f\n" +
 	"\rWorkerService\x12\x9f\x01\n" +
 	"\aEnqueue\x12\x18.corvo.v1.EnqueueRequest\x1a\x19.corvo.v1.EnqueueResponse\"_\x92\xb5\x18)\b\xc9\x01\x12\x0funique_existing\x18\xc8\x012\x10VALIDATION_ERROR\xa2\xb5\x18\x14\n" +
 	"\aenqueue\x12\x05write\x18\x05 \x02\x82\xd3\xe4\x93\x02\x14:\x01*\"\x0f/api/v1/enqueue\x12\xa6\x01\n" +
@@ -4809,8 +5097,8 @@ const file_corvo_v1_worker_proto_rawDesc = "" +
 	"\x04fail\x12\x05write\x18\x05 \x03\x82\xd3\xe4\x93\x02\x1a:\x01*\"\x15/api/v1/fail/{job_id}\x12\x89\x01\n" +
 	"\x04Step\x12\x15.corvo.v1.StepRequest\x1a\x16.corvo.v1.StepResponse\"R\x92\xb5\x18\x0e2\n" +
 	"STEP_ERROR@\x01\xa2\xb5\x18\x17\n" +
-	"\x04jobs\x12\x05write\x18\x05 \x03*\x04jobs\x82\xd3\xe4\x93\x02\x1f:\x01*\"\x1a/api/v1/jobs/{job_id}/step\x12\x9a\x01\n" +
-	"\aRelease\x12\x18.corvo.v1.ReleaseRequest\x1a\x19.corvo.v1.ReleaseResponse\"Z\x92\xb5\x18\x1b*\breleased2\rRELEASE_ERROR@\x01\xa2\xb5\x18\x14\n" +
+	"\x04jobs\x12\x05write\x18\x05 \x03*\x04jobs\x82\xd3\xe4\x93\x02\x1f:\x01*\"\x1a/api/v1/jobs/{job_id}/step\x12\x90\x01\n" +
+	"\aRelease\x12\x18.corvo.v1.ReleaseRequest\x1a\x19.corvo.v1.ReleaseResponse\"P\x92\xb5\x18\x112\rRELEASE_ERROR@\x01\xa2\xb5\x18\x14\n" +
 	"\arelease\x12\x05write\x18\x05 \x03\x82\xd3\xe4\x93\x02\x1d:\x01*\"\x18/api/v1/release/{job_id}\x12\x92\x01\n" +
 	"\tHeartbeat\x12\x1a.corvo.v1.HeartbeatRequest\x1a\x1b.corvo.v1.HeartbeatResponse\"L\x92\xb5\x18\x122\x10VALIDATION_ERROR\xa2\xb5\x18\x16\n" +
 	"\theartbeat\x12\x05write\x18\x05 \x03\x82\xd3\xe4\x93\x02\x16:\x01*\"\x11/api/v1/heartbeat\x12t\n" +
@@ -4834,7 +5122,7 @@ func file_corvo_v1_worker_proto_rawDescGZIP() []byte {
 }
 
 var file_corvo_v1_worker_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_corvo_v1_worker_proto_msgTypes = make([]protoimpl.MessageInfo, 44)
+var file_corvo_v1_worker_proto_msgTypes = make([]protoimpl.MessageInfo, 45)
 var file_corvo_v1_worker_proto_goTypes = []any{
 	(EnqueueOutcome)(0),             // 0: corvo.v1.EnqueueOutcome
 	(AckOutcome)(0),                 // 1: corvo.v1.AckOutcome
@@ -4843,120 +5131,123 @@ var file_corvo_v1_worker_proto_goTypes = []any{
 	(*Chain)(nil),                   // 4: corvo.v1.Chain
 	(*ChainStep)(nil),               // 5: corvo.v1.ChainStep
 	(*EnqueueRequest)(nil),          // 6: corvo.v1.EnqueueRequest
-	(*EnqueueResponse)(nil),         // 7: corvo.v1.EnqueueResponse
-	(*EnqueueBatchRequest)(nil),     // 8: corvo.v1.EnqueueBatchRequest
-	(*BatchCallback)(nil),           // 9: corvo.v1.BatchCallback
-	(*EnqueueBatchResponse)(nil),    // 10: corvo.v1.EnqueueBatchResponse
-	(*EnqueuedJob)(nil),             // 11: corvo.v1.EnqueuedJob
-	(*EnqueueWebhookRequest)(nil),   // 12: corvo.v1.EnqueueWebhookRequest
-	(*EnqueueWebhookResponse)(nil),  // 13: corvo.v1.EnqueueWebhookResponse
-	(*FetchRequest)(nil),            // 14: corvo.v1.FetchRequest
-	(*FetchResponse)(nil),           // 15: corvo.v1.FetchResponse
-	(*FetchBatchRequest)(nil),       // 16: corvo.v1.FetchBatchRequest
-	(*FetchBatchJob)(nil),           // 17: corvo.v1.FetchBatchJob
-	(*FetchBatchResponse)(nil),      // 18: corvo.v1.FetchBatchResponse
-	(*UsageReport)(nil),             // 19: corvo.v1.UsageReport
-	(*AckRequest)(nil),              // 20: corvo.v1.AckRequest
-	(*AckResponse)(nil),             // 21: corvo.v1.AckResponse
-	(*AckBatchItem)(nil),            // 22: corvo.v1.AckBatchItem
-	(*AckBatchRequest)(nil),         // 23: corvo.v1.AckBatchRequest
-	(*AckBatchResponse)(nil),        // 24: corvo.v1.AckBatchResponse
-	(*LifecycleStreamRequest)(nil),  // 25: corvo.v1.LifecycleStreamRequest
-	(*LifecycleEnqueueItem)(nil),    // 26: corvo.v1.LifecycleEnqueueItem
-	(*LifecycleStreamResponse)(nil), // 27: corvo.v1.LifecycleStreamResponse
-	(*FailRequest)(nil),             // 28: corvo.v1.FailRequest
-	(*FailResponse)(nil),            // 29: corvo.v1.FailResponse
-	(*StepRequest)(nil),             // 30: corvo.v1.StepRequest
-	(*StepResponse)(nil),            // 31: corvo.v1.StepResponse
-	(*ReleaseRequest)(nil),          // 32: corvo.v1.ReleaseRequest
-	(*ReleaseResponse)(nil),         // 33: corvo.v1.ReleaseResponse
-	(*HeartbeatJobUpdate)(nil),      // 34: corvo.v1.HeartbeatJobUpdate
-	(*WorkerFacts)(nil),             // 35: corvo.v1.WorkerFacts
-	(*HeartbeatRequest)(nil),        // 36: corvo.v1.HeartbeatRequest
-	(*HeartbeatJobResponse)(nil),    // 37: corvo.v1.HeartbeatJobResponse
-	(*HeartbeatResponse)(nil),       // 38: corvo.v1.HeartbeatResponse
-	(*SubscribeRequest)(nil),        // 39: corvo.v1.SubscribeRequest
-	(*SubscribeEvent)(nil),          // 40: corvo.v1.SubscribeEvent
-	(*GetServerInfoRequest)(nil),    // 41: corvo.v1.GetServerInfoRequest
-	(*GetServerInfoResponse)(nil),   // 42: corvo.v1.GetServerInfoResponse
-	(*ErrorDetail)(nil),             // 43: corvo.v1.ErrorDetail
-	nil,                             // 44: corvo.v1.HeartbeatRequest.JobsEntry
-	nil,                             // 45: corvo.v1.HeartbeatResponse.JobsEntry
-	(*timestamppb.Timestamp)(nil),   // 46: google.protobuf.Timestamp
+	(*JobEnding)(nil),               // 7: corvo.v1.JobEnding
+	(*EnqueueResponse)(nil),         // 8: corvo.v1.EnqueueResponse
+	(*EnqueueBatchRequest)(nil),     // 9: corvo.v1.EnqueueBatchRequest
+	(*BatchCallback)(nil),           // 10: corvo.v1.BatchCallback
+	(*EnqueueBatchResponse)(nil),    // 11: corvo.v1.EnqueueBatchResponse
+	(*EnqueuedJob)(nil),             // 12: corvo.v1.EnqueuedJob
+	(*EnqueueWebhookRequest)(nil),   // 13: corvo.v1.EnqueueWebhookRequest
+	(*EnqueueWebhookResponse)(nil),  // 14: corvo.v1.EnqueueWebhookResponse
+	(*FetchRequest)(nil),            // 15: corvo.v1.FetchRequest
+	(*FetchResponse)(nil),           // 16: corvo.v1.FetchResponse
+	(*FetchBatchRequest)(nil),       // 17: corvo.v1.FetchBatchRequest
+	(*FetchBatchJob)(nil),           // 18: corvo.v1.FetchBatchJob
+	(*FetchBatchResponse)(nil),      // 19: corvo.v1.FetchBatchResponse
+	(*UsageReport)(nil),             // 20: corvo.v1.UsageReport
+	(*AckRequest)(nil),              // 21: corvo.v1.AckRequest
+	(*AckResponse)(nil),             // 22: corvo.v1.AckResponse
+	(*AckBatchItem)(nil),            // 23: corvo.v1.AckBatchItem
+	(*AckBatchRequest)(nil),         // 24: corvo.v1.AckBatchRequest
+	(*AckBatchResponse)(nil),        // 25: corvo.v1.AckBatchResponse
+	(*LifecycleStreamRequest)(nil),  // 26: corvo.v1.LifecycleStreamRequest
+	(*LifecycleEnqueueItem)(nil),    // 27: corvo.v1.LifecycleEnqueueItem
+	(*LifecycleStreamResponse)(nil), // 28: corvo.v1.LifecycleStreamResponse
+	(*FailRequest)(nil),             // 29: corvo.v1.FailRequest
+	(*FailResponse)(nil),            // 30: corvo.v1.FailResponse
+	(*StepRequest)(nil),             // 31: corvo.v1.StepRequest
+	(*StepResponse)(nil),            // 32: corvo.v1.StepResponse
+	(*ReleaseRequest)(nil),          // 33: corvo.v1.ReleaseRequest
+	(*ReleaseResponse)(nil),         // 34: corvo.v1.ReleaseResponse
+	(*HeartbeatJobUpdate)(nil),      // 35: corvo.v1.HeartbeatJobUpdate
+	(*WorkerFacts)(nil),             // 36: corvo.v1.WorkerFacts
+	(*HeartbeatRequest)(nil),        // 37: corvo.v1.HeartbeatRequest
+	(*HeartbeatJobResponse)(nil),    // 38: corvo.v1.HeartbeatJobResponse
+	(*HeartbeatResponse)(nil),       // 39: corvo.v1.HeartbeatResponse
+	(*SubscribeRequest)(nil),        // 40: corvo.v1.SubscribeRequest
+	(*SubscribeEvent)(nil),          // 41: corvo.v1.SubscribeEvent
+	(*GetServerInfoRequest)(nil),    // 42: corvo.v1.GetServerInfoRequest
+	(*GetServerInfoResponse)(nil),   // 43: corvo.v1.GetServerInfoResponse
+	(*ErrorDetail)(nil),             // 44: corvo.v1.ErrorDetail
+	nil,                             // 45: corvo.v1.HeartbeatRequest.JobsEntry
+	nil,                             // 46: corvo.v1.HeartbeatResponse.JobsEntry
+	(*timestamppb.Timestamp)(nil),   // 47: google.protobuf.Timestamp
 }
 var file_corvo_v1_worker_proto_depIdxs = []int32{
 	5,  // 0: corvo.v1.Chain.steps:type_name -> corvo.v1.ChainStep
 	5,  // 1: corvo.v1.Chain.on_failure:type_name -> corvo.v1.ChainStep
 	5,  // 2: corvo.v1.Chain.on_exit:type_name -> corvo.v1.ChainStep
 	2,  // 3: corvo.v1.EnqueueRequest.agent:type_name -> corvo.v1.AgentConfig
-	46, // 4: corvo.v1.EnqueueRequest.scheduled_at:type_name -> google.protobuf.Timestamp
+	47, // 4: corvo.v1.EnqueueRequest.scheduled_at:type_name -> google.protobuf.Timestamp
 	4,  // 5: corvo.v1.EnqueueRequest.chain:type_name -> corvo.v1.Chain
-	11, // 6: corvo.v1.EnqueueResponse.job:type_name -> corvo.v1.EnqueuedJob
-	6,  // 7: corvo.v1.EnqueueBatchRequest.jobs:type_name -> corvo.v1.EnqueueRequest
-	9,  // 8: corvo.v1.EnqueueBatchRequest.batch:type_name -> corvo.v1.BatchCallback
-	11, // 9: corvo.v1.EnqueueBatchResponse.jobs:type_name -> corvo.v1.EnqueuedJob
-	0,  // 10: corvo.v1.EnqueueBatchResponse.outcomes:type_name -> corvo.v1.EnqueueOutcome
-	46, // 11: corvo.v1.EnqueueWebhookRequest.scheduled_at:type_name -> google.protobuf.Timestamp
-	3,  // 12: corvo.v1.FetchResponse.agent:type_name -> corvo.v1.AgentState
-	3,  // 13: corvo.v1.FetchBatchJob.agent:type_name -> corvo.v1.AgentState
-	17, // 14: corvo.v1.FetchBatchResponse.jobs:type_name -> corvo.v1.FetchBatchJob
-	19, // 15: corvo.v1.AckRequest.usage:type_name -> corvo.v1.UsageReport
-	19, // 16: corvo.v1.AckBatchItem.usage:type_name -> corvo.v1.UsageReport
-	22, // 17: corvo.v1.AckBatchRequest.items:type_name -> corvo.v1.AckBatchItem
-	1,  // 18: corvo.v1.AckBatchResponse.outcomes:type_name -> corvo.v1.AckOutcome
-	22, // 19: corvo.v1.LifecycleStreamRequest.acks:type_name -> corvo.v1.AckBatchItem
-	26, // 20: corvo.v1.LifecycleStreamRequest.enqueues:type_name -> corvo.v1.LifecycleEnqueueItem
-	2,  // 21: corvo.v1.LifecycleEnqueueItem.agent:type_name -> corvo.v1.AgentConfig
-	46, // 22: corvo.v1.LifecycleEnqueueItem.scheduled_at:type_name -> google.protobuf.Timestamp
-	4,  // 23: corvo.v1.LifecycleEnqueueItem.chain:type_name -> corvo.v1.Chain
-	17, // 24: corvo.v1.LifecycleStreamResponse.jobs:type_name -> corvo.v1.FetchBatchJob
-	1,  // 25: corvo.v1.LifecycleStreamResponse.outcomes:type_name -> corvo.v1.AckOutcome
-	0,  // 26: corvo.v1.LifecycleStreamResponse.enqueue_outcomes:type_name -> corvo.v1.EnqueueOutcome
-	46, // 27: corvo.v1.FailResponse.next_attempt_at:type_name -> google.protobuf.Timestamp
-	19, // 28: corvo.v1.StepRequest.usage:type_name -> corvo.v1.UsageReport
-	6,  // 29: corvo.v1.StepRequest.jobs:type_name -> corvo.v1.EnqueueRequest
-	0,  // 30: corvo.v1.StepResponse.outcomes:type_name -> corvo.v1.EnqueueOutcome
-	19, // 31: corvo.v1.HeartbeatJobUpdate.usage:type_name -> corvo.v1.UsageReport
-	44, // 32: corvo.v1.HeartbeatRequest.jobs:type_name -> corvo.v1.HeartbeatRequest.JobsEntry
-	35, // 33: corvo.v1.HeartbeatRequest.worker:type_name -> corvo.v1.WorkerFacts
-	46, // 34: corvo.v1.HeartbeatJobResponse.lease_expires_at:type_name -> google.protobuf.Timestamp
-	45, // 35: corvo.v1.HeartbeatResponse.jobs:type_name -> corvo.v1.HeartbeatResponse.JobsEntry
-	46, // 36: corvo.v1.HeartbeatResponse.lease_expires_at:type_name -> google.protobuf.Timestamp
-	34, // 37: corvo.v1.HeartbeatRequest.JobsEntry.value:type_name -> corvo.v1.HeartbeatJobUpdate
-	37, // 38: corvo.v1.HeartbeatResponse.JobsEntry.value:type_name -> corvo.v1.HeartbeatJobResponse
-	6,  // 39: corvo.v1.WorkerService.Enqueue:input_type -> corvo.v1.EnqueueRequest
-	8,  // 40: corvo.v1.WorkerService.EnqueueBatch:input_type -> corvo.v1.EnqueueBatchRequest
-	12, // 41: corvo.v1.WorkerService.EnqueueWebhook:input_type -> corvo.v1.EnqueueWebhookRequest
-	14, // 42: corvo.v1.WorkerService.Fetch:input_type -> corvo.v1.FetchRequest
-	16, // 43: corvo.v1.WorkerService.FetchBatch:input_type -> corvo.v1.FetchBatchRequest
-	20, // 44: corvo.v1.WorkerService.Ack:input_type -> corvo.v1.AckRequest
-	23, // 45: corvo.v1.WorkerService.AckBatch:input_type -> corvo.v1.AckBatchRequest
-	28, // 46: corvo.v1.WorkerService.Fail:input_type -> corvo.v1.FailRequest
-	30, // 47: corvo.v1.WorkerService.Step:input_type -> corvo.v1.StepRequest
-	32, // 48: corvo.v1.WorkerService.Release:input_type -> corvo.v1.ReleaseRequest
-	36, // 49: corvo.v1.WorkerService.Heartbeat:input_type -> corvo.v1.HeartbeatRequest
-	25, // 50: corvo.v1.WorkerService.StreamLifecycle:input_type -> corvo.v1.LifecycleStreamRequest
-	39, // 51: corvo.v1.WorkerService.Subscribe:input_type -> corvo.v1.SubscribeRequest
-	41, // 52: corvo.v1.WorkerService.GetServerInfo:input_type -> corvo.v1.GetServerInfoRequest
-	7,  // 53: corvo.v1.WorkerService.Enqueue:output_type -> corvo.v1.EnqueueResponse
-	10, // 54: corvo.v1.WorkerService.EnqueueBatch:output_type -> corvo.v1.EnqueueBatchResponse
-	13, // 55: corvo.v1.WorkerService.EnqueueWebhook:output_type -> corvo.v1.EnqueueWebhookResponse
-	15, // 56: corvo.v1.WorkerService.Fetch:output_type -> corvo.v1.FetchResponse
-	18, // 57: corvo.v1.WorkerService.FetchBatch:output_type -> corvo.v1.FetchBatchResponse
-	21, // 58: corvo.v1.WorkerService.Ack:output_type -> corvo.v1.AckResponse
-	24, // 59: corvo.v1.WorkerService.AckBatch:output_type -> corvo.v1.AckBatchResponse
-	29, // 60: corvo.v1.WorkerService.Fail:output_type -> corvo.v1.FailResponse
-	31, // 61: corvo.v1.WorkerService.Step:output_type -> corvo.v1.StepResponse
-	33, // 62: corvo.v1.WorkerService.Release:output_type -> corvo.v1.ReleaseResponse
-	38, // 63: corvo.v1.WorkerService.Heartbeat:output_type -> corvo.v1.HeartbeatResponse
-	27, // 64: corvo.v1.WorkerService.StreamLifecycle:output_type -> corvo.v1.LifecycleStreamResponse
-	40, // 65: corvo.v1.WorkerService.Subscribe:output_type -> corvo.v1.SubscribeEvent
-	42, // 66: corvo.v1.WorkerService.GetServerInfo:output_type -> corvo.v1.GetServerInfoResponse
-	53, // [53:67] is the sub-list for method output_type
-	39, // [39:53] is the sub-list for method input_type
-	39, // [39:39] is the sub-list for extension type_name
-	39, // [39:39] is the sub-list for extension extendee
-	0,  // [0:39] is the sub-list for field type_name
+	7,  // 6: corvo.v1.EnqueueRequest.ending:type_name -> corvo.v1.JobEnding
+	12, // 7: corvo.v1.EnqueueResponse.job:type_name -> corvo.v1.EnqueuedJob
+	6,  // 8: corvo.v1.EnqueueBatchRequest.jobs:type_name -> corvo.v1.EnqueueRequest
+	10, // 9: corvo.v1.EnqueueBatchRequest.batch:type_name -> corvo.v1.BatchCallback
+	12, // 10: corvo.v1.EnqueueBatchResponse.jobs:type_name -> corvo.v1.EnqueuedJob
+	0,  // 11: corvo.v1.EnqueueBatchResponse.outcomes:type_name -> corvo.v1.EnqueueOutcome
+	47, // 12: corvo.v1.EnqueueWebhookRequest.scheduled_at:type_name -> google.protobuf.Timestamp
+	3,  // 13: corvo.v1.FetchResponse.agent:type_name -> corvo.v1.AgentState
+	3,  // 14: corvo.v1.FetchBatchJob.agent:type_name -> corvo.v1.AgentState
+	18, // 15: corvo.v1.FetchBatchResponse.jobs:type_name -> corvo.v1.FetchBatchJob
+	20, // 16: corvo.v1.AckRequest.usage:type_name -> corvo.v1.UsageReport
+	20, // 17: corvo.v1.AckBatchItem.usage:type_name -> corvo.v1.UsageReport
+	23, // 18: corvo.v1.AckBatchRequest.items:type_name -> corvo.v1.AckBatchItem
+	1,  // 19: corvo.v1.AckBatchResponse.outcomes:type_name -> corvo.v1.AckOutcome
+	23, // 20: corvo.v1.LifecycleStreamRequest.acks:type_name -> corvo.v1.AckBatchItem
+	27, // 21: corvo.v1.LifecycleStreamRequest.enqueues:type_name -> corvo.v1.LifecycleEnqueueItem
+	2,  // 22: corvo.v1.LifecycleEnqueueItem.agent:type_name -> corvo.v1.AgentConfig
+	47, // 23: corvo.v1.LifecycleEnqueueItem.scheduled_at:type_name -> google.protobuf.Timestamp
+	4,  // 24: corvo.v1.LifecycleEnqueueItem.chain:type_name -> corvo.v1.Chain
+	7,  // 25: corvo.v1.LifecycleEnqueueItem.ending:type_name -> corvo.v1.JobEnding
+	18, // 26: corvo.v1.LifecycleStreamResponse.jobs:type_name -> corvo.v1.FetchBatchJob
+	1,  // 27: corvo.v1.LifecycleStreamResponse.outcomes:type_name -> corvo.v1.AckOutcome
+	0,  // 28: corvo.v1.LifecycleStreamResponse.enqueue_outcomes:type_name -> corvo.v1.EnqueueOutcome
+	47, // 29: corvo.v1.FailResponse.next_attempt_at:type_name -> google.protobuf.Timestamp
+	20, // 30: corvo.v1.StepRequest.usage:type_name -> corvo.v1.UsageReport
+	6,  // 31: corvo.v1.StepRequest.jobs:type_name -> corvo.v1.EnqueueRequest
+	0,  // 32: corvo.v1.StepResponse.outcomes:type_name -> corvo.v1.EnqueueOutcome
+	20, // 33: corvo.v1.HeartbeatJobUpdate.usage:type_name -> corvo.v1.UsageReport
+	45, // 34: corvo.v1.HeartbeatRequest.jobs:type_name -> corvo.v1.HeartbeatRequest.JobsEntry
+	36, // 35: corvo.v1.HeartbeatRequest.worker:type_name -> corvo.v1.WorkerFacts
+	47, // 36: corvo.v1.HeartbeatJobResponse.lease_expires_at:type_name -> google.protobuf.Timestamp
+	46, // 37: corvo.v1.HeartbeatResponse.jobs:type_name -> corvo.v1.HeartbeatResponse.JobsEntry
+	47, // 38: corvo.v1.HeartbeatResponse.lease_expires_at:type_name -> google.protobuf.Timestamp
+	35, // 39: corvo.v1.HeartbeatRequest.JobsEntry.value:type_name -> corvo.v1.HeartbeatJobUpdate
+	38, // 40: corvo.v1.HeartbeatResponse.JobsEntry.value:type_name -> corvo.v1.HeartbeatJobResponse
+	6,  // 41: corvo.v1.WorkerService.Enqueue:input_type -> corvo.v1.EnqueueRequest
+	9,  // 42: corvo.v1.WorkerService.EnqueueBatch:input_type -> corvo.v1.EnqueueBatchRequest
+	13, // 43: corvo.v1.WorkerService.EnqueueWebhook:input_type -> corvo.v1.EnqueueWebhookRequest
+	15, // 44: corvo.v1.WorkerService.Fetch:input_type -> corvo.v1.FetchRequest
+	17, // 45: corvo.v1.WorkerService.FetchBatch:input_type -> corvo.v1.FetchBatchRequest
+	21, // 46: corvo.v1.WorkerService.Ack:input_type -> corvo.v1.AckRequest
+	24, // 47: corvo.v1.WorkerService.AckBatch:input_type -> corvo.v1.AckBatchRequest
+	29, // 48: corvo.v1.WorkerService.Fail:input_type -> corvo.v1.FailRequest
+	31, // 49: corvo.v1.WorkerService.Step:input_type -> corvo.v1.StepRequest
+	33, // 50: corvo.v1.WorkerService.Release:input_type -> corvo.v1.ReleaseRequest
+	37, // 51: corvo.v1.WorkerService.Heartbeat:input_type -> corvo.v1.HeartbeatRequest
+	26, // 52: corvo.v1.WorkerService.StreamLifecycle:input_type -> corvo.v1.LifecycleStreamRequest
+	40, // 53: corvo.v1.WorkerService.Subscribe:input_type -> corvo.v1.SubscribeRequest
+	42, // 54: corvo.v1.WorkerService.GetServerInfo:input_type -> corvo.v1.GetServerInfoRequest
+	8,  // 55: corvo.v1.WorkerService.Enqueue:output_type -> corvo.v1.EnqueueResponse
+	11, // 56: corvo.v1.WorkerService.EnqueueBatch:output_type -> corvo.v1.EnqueueBatchResponse
+	14, // 57: corvo.v1.WorkerService.EnqueueWebhook:output_type -> corvo.v1.EnqueueWebhookResponse
+	16, // 58: corvo.v1.WorkerService.Fetch:output_type -> corvo.v1.FetchResponse
+	19, // 59: corvo.v1.WorkerService.FetchBatch:output_type -> corvo.v1.FetchBatchResponse
+	22, // 60: corvo.v1.WorkerService.Ack:output_type -> corvo.v1.AckResponse
+	25, // 61: corvo.v1.WorkerService.AckBatch:output_type -> corvo.v1.AckBatchResponse
+	30, // 62: corvo.v1.WorkerService.Fail:output_type -> corvo.v1.FailResponse
+	32, // 63: corvo.v1.WorkerService.Step:output_type -> corvo.v1.StepResponse
+	34, // 64: corvo.v1.WorkerService.Release:output_type -> corvo.v1.ReleaseResponse
+	39, // 65: corvo.v1.WorkerService.Heartbeat:output_type -> corvo.v1.HeartbeatResponse
+	28, // 66: corvo.v1.WorkerService.StreamLifecycle:output_type -> corvo.v1.LifecycleStreamResponse
+	41, // 67: corvo.v1.WorkerService.Subscribe:output_type -> corvo.v1.SubscribeEvent
+	43, // 68: corvo.v1.WorkerService.GetServerInfo:output_type -> corvo.v1.GetServerInfoResponse
+	55, // [55:69] is the sub-list for method output_type
+	41, // [41:55] is the sub-list for method input_type
+	41, // [41:41] is the sub-list for extension type_name
+	41, // [41:41] is the sub-list for extension extendee
+	0,  // [0:41] is the sub-list for field type_name
 }
 
 func init() { file_corvo_v1_worker_proto_init() }
@@ -4965,15 +5256,16 @@ func file_corvo_v1_worker_proto_init() {
 		return
 	}
 	file_corvo_v1_worker_proto_msgTypes[4].OneofWrappers = []any{}
-	file_corvo_v1_worker_proto_msgTypes[10].OneofWrappers = []any{}
-	file_corvo_v1_worker_proto_msgTypes[24].OneofWrappers = []any{}
+	file_corvo_v1_worker_proto_msgTypes[11].OneofWrappers = []any{}
+	file_corvo_v1_worker_proto_msgTypes[25].OneofWrappers = []any{}
+	file_corvo_v1_worker_proto_msgTypes[27].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_corvo_v1_worker_proto_rawDesc), len(file_corvo_v1_worker_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   44,
+			NumMessages:   45,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -65,14 +65,17 @@ type WorkerServiceClient interface {
 	Ack(ctx context.Context, in *AckRequest, opts ...grpc.CallOption) (*AckResponse, error)
 	// Completes many jobs, or ends iterations of agent jobs. Each item succeeds or fails on its own.
 	AckBatch(ctx context.Context, in *AckBatchRequest, opts ...grpc.CallOption) (*AckBatchResponse, error)
-	// Reports a failed attempt. The job is retried after its back-off. Without attempts left, it is dead.
+	// Reports a failed attempt. The job is retried after its back-off or after `retry_after_ms`. Without attempts left, or
+	// with `final`, it is dead.
 	Fail(ctx context.Context, in *FailRequest, opts ...grpc.CallOption) (*FailResponse, error)
 	// Executes one step of a job atomically: acknowledges or keeps the job, stores its result and checkpoint, charges its
 	// usage and adds any number of jobs, by default as its children. Safe to retry with `request_id`. Changes nothing if
 	// the job is not active, if the fence is stale, or if one of the jobs cannot be added.
 	Step(ctx context.Context, in *StepRequest, opts ...grpc.CallOption) (*StepResponse, error)
 	// Returns an active job to its queue without counting the attempt: it is pending again and first in line within its
-	// priority. For workers that shut down. Fails if the job is not active or the given fence is stale.
+	// priority, or scheduled if `delay_ms` is given. With `cancel`, the job ends instead. For workers that shut down, jobs
+	// whose time has not come, and jobs that are no longer needed. Fails if the job is not active or the given fence is
+	// stale.
 	Release(ctx context.Context, in *ReleaseRequest, opts ...grpc.CallOption) (*ReleaseResponse, error)
 	// Extends leases and stores progress and checkpoints. For a job that the caller no longer holds, the response says
 	// `cancel`.
@@ -275,14 +278,17 @@ type WorkerServiceServer interface {
 	Ack(context.Context, *AckRequest) (*AckResponse, error)
 	// Completes many jobs, or ends iterations of agent jobs. Each item succeeds or fails on its own.
 	AckBatch(context.Context, *AckBatchRequest) (*AckBatchResponse, error)
-	// Reports a failed attempt. The job is retried after its back-off. Without attempts left, it is dead.
+	// Reports a failed attempt. The job is retried after its back-off or after `retry_after_ms`. Without attempts left, or
+	// with `final`, it is dead.
 	Fail(context.Context, *FailRequest) (*FailResponse, error)
 	// Executes one step of a job atomically: acknowledges or keeps the job, stores its result and checkpoint, charges its
 	// usage and adds any number of jobs, by default as its children. Safe to retry with `request_id`. Changes nothing if
 	// the job is not active, if the fence is stale, or if one of the jobs cannot be added.
 	Step(context.Context, *StepRequest) (*StepResponse, error)
 	// Returns an active job to its queue without counting the attempt: it is pending again and first in line within its
-	// priority. For workers that shut down. Fails if the job is not active or the given fence is stale.
+	// priority, or scheduled if `delay_ms` is given. With `cancel`, the job ends instead. For workers that shut down, jobs
+	// whose time has not come, and jobs that are no longer needed. Fails if the job is not active or the given fence is
+	// stale.
 	Release(context.Context, *ReleaseRequest) (*ReleaseResponse, error)
 	// Extends leases and stores progress and checkpoints. For a job that the caller no longer holds, the response says
 	// `cancel`.

@@ -21,7 +21,7 @@ from connectrpc.protocol import ProtocolType
 from connectrpc.server import ConnectASGIApplication, ConnectWSGIApplication, DEFAULT_READ_MAX_BYTES, Endpoint, EndpointSync
 from pyqwest import Client, SyncClient
 
-from .auth_pb2 import AssignRoleRequest, AssignRoleResponse, DeleteApiKeyRequest, DeleteApiKeyResponse, DeleteRoleRequest, DeleteRoleResponse, GetAuthStatusRequest, GetAuthStatusResponse, GetSsoSettingsRequest, GetSsoSettingsResponse, ListApiKeysRequest, ListApiKeysResponse, ListAuditLogsRequest, ListAuditLogsResponse, ListKeyRolesRequest, ListKeyRolesResponse, ListRolesRequest, ListRolesResponse, SetApiKeyRequest, SetApiKeyResponse, SetRoleRequest, SetRoleResponse, SetSsoSettingsRequest, SetSsoSettingsResponse, UnassignRoleRequest, UnassignRoleResponse, WhoAmIRequest, WhoAmIResponse
+from .auth_pb2 import AssignRoleRequest, AssignRoleResponse, BeginProviderSignInRequest, BeginProviderSignInResponse, DeleteApiKeyRequest, DeleteApiKeyResponse, DeleteRoleRequest, DeleteRoleResponse, FinishProviderSignInRequest, FinishProviderSignInResponse, GetAuthStatusRequest, GetAuthStatusResponse, GetIdentityProviderRequest, GetIdentityProviderResponse, GetSsoSettingsRequest, GetSsoSettingsResponse, ListApiKeysRequest, ListApiKeysResponse, ListAuditLogsRequest, ListAuditLogsResponse, ListKeyRolesRequest, ListKeyRolesResponse, ListRolesRequest, ListRolesResponse, SetApiKeyRequest, SetApiKeyResponse, SetRoleRequest, SetRoleResponse, SetSsoSettingsRequest, SetSsoSettingsResponse, SignInRequest, SignInResponse, SignOutRequest, SignOutResponse, UnassignRoleRequest, UnassignRoleResponse, WhoAmIRequest, WhoAmIResponse
 
 if TYPE_CHECKING:
     from collections.abc import AsyncGenerator, Iterable, Mapping
@@ -113,19 +113,57 @@ class AuthService(Protocol):
 
     async def get_sso_settings(self, request: GetSsoSettingsRequest, ctx: RequestContext[GetSsoSettingsRequest, GetSsoSettingsResponse], /) -> GetSsoSettingsResponse:
         """
-        Returns the settings for single sign-on. They have no effect yet.
+        Returns the settings for single sign-on that were stored with SetSsoSettings. Those from flags are not included.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
     async def set_sso_settings(self, request: SetSsoSettingsRequest, ctx: RequestContext[SetSsoSettingsRequest, SetSsoSettingsResponse], /) -> SetSsoSettingsResponse:
         """
-        Stores settings for single sign-on. They have no effect yet.
+        Stores settings for single sign-on. They apply at once, on all nodes, and replace the flags of the same meaning. They
+        end all sessions of people who signed in with the previous ones. Only an admin of the namespace `default` may change
+        the provider, the claim of the groups or SAML, because that decides who callers are.
+        """
+        raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
+
+    async def get_identity_provider(self, request: GetIdentityProviderRequest, ctx: RequestContext[GetIdentityProviderRequest, GetIdentityProviderResponse], /) -> GetIdentityProviderResponse:
+        """
+        Returns the identity provider of this server. Programs use it to sign people in, so no credential is needed.
+        """
+        raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
+
+    async def begin_provider_sign_in(self, request: BeginProviderSignInRequest, ctx: RequestContext[BeginProviderSignInRequest, BeginProviderSignInResponse], /) -> BeginProviderSignInResponse:
+        """
+        Begins a sign-in of a browser with the identity provider. The page then opens `provider_url`. The cookie
+        `corvo_sign_in` connects the browser with this sign-in for 10 minutes. Fails with `WRONG_STATE` if the server has no
+        provider, and with `UNAVAILABLE` if the provider does not respond.
+        """
+        raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
+
+    async def finish_provider_sign_in(self, request: FinishProviderSignInRequest, ctx: RequestContext[FinishProviderSignInRequest, FinishProviderSignInResponse], /) -> FinishProviderSignInResponse:
+        """
+        Finishes the sign-in when the provider has sent the browser back to the page. Sets the same cookie as SignIn, for the
+        time of `--oidc-session`. Fails with `UNAUTHENTICATED` if this browser did not begin the sign-in, if it was finished
+        already, or if the provider refuses it.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
     async def list_audit_logs(self, request: ListAuditLogsRequest, ctx: RequestContext[ListAuditLogsRequest, ListAuditLogsResponse], /) -> ListAuditLogsResponse:
         """
         Returns who changed what, newest first. The last 10,000 changes are stored.
+        """
+        raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
+
+    async def sign_in(self, request: SignInRequest, ctx: RequestContext[SignInRequest, SignInResponse], /) -> SignInResponse:
+        """
+        Exchanges an API key or the admin password for a session in a browser: the cookie `corvo_session`, which scripts
+        cannot read. The session ends after 12 hours, with SignOut, and when the key is revoked or the password changes. Calls
+        with this cookie need the header `Connect-Protocol-Version`, which pages of other sites cannot send.
+        """
+        raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
+
+    async def sign_out(self, request: SignOutRequest, ctx: RequestContext[SignOutRequest, SignOutResponse], /) -> SignOutResponse:
+        """
+        Ends the session of the cookie `corvo_session`, on all nodes, and removes the cookie.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -286,6 +324,39 @@ class AuthServiceASGIApplication(ConnectASGIApplication[AuthService]):
                     ),
                     function=svc.set_sso_settings,
                 ),
+                "/corvo.v1.AuthService/GetIdentityProvider": Endpoint.unary(
+                    method=MethodInfo(
+                        name="GetIdentityProvider",
+                        service_name="corvo.v1.AuthService",
+                        input=GetIdentityProviderRequest,
+                        output=GetIdentityProviderResponse,
+                        idempotency_level=IdempotencyLevel.NO_SIDE_EFFECTS,
+                        stream_type=StreamType.UNARY,
+                    ),
+                    function=svc.get_identity_provider,
+                ),
+                "/corvo.v1.AuthService/BeginProviderSignIn": Endpoint.unary(
+                    method=MethodInfo(
+                        name="BeginProviderSignIn",
+                        service_name="corvo.v1.AuthService",
+                        input=BeginProviderSignInRequest,
+                        output=BeginProviderSignInResponse,
+                        idempotency_level=IdempotencyLevel.UNKNOWN,
+                        stream_type=StreamType.UNARY,
+                    ),
+                    function=svc.begin_provider_sign_in,
+                ),
+                "/corvo.v1.AuthService/FinishProviderSignIn": Endpoint.unary(
+                    method=MethodInfo(
+                        name="FinishProviderSignIn",
+                        service_name="corvo.v1.AuthService",
+                        input=FinishProviderSignInRequest,
+                        output=FinishProviderSignInResponse,
+                        idempotency_level=IdempotencyLevel.UNKNOWN,
+                        stream_type=StreamType.UNARY,
+                    ),
+                    function=svc.finish_provider_sign_in,
+                ),
                 "/corvo.v1.AuthService/ListAuditLogs": Endpoint.unary(
                     method=MethodInfo(
                         name="ListAuditLogs",
@@ -296,6 +367,28 @@ class AuthServiceASGIApplication(ConnectASGIApplication[AuthService]):
                         stream_type=StreamType.UNARY,
                     ),
                     function=svc.list_audit_logs,
+                ),
+                "/corvo.v1.AuthService/SignIn": Endpoint.unary(
+                    method=MethodInfo(
+                        name="SignIn",
+                        service_name="corvo.v1.AuthService",
+                        input=SignInRequest,
+                        output=SignInResponse,
+                        idempotency_level=IdempotencyLevel.UNKNOWN,
+                        stream_type=StreamType.UNARY,
+                    ),
+                    function=svc.sign_in,
+                ),
+                "/corvo.v1.AuthService/SignOut": Endpoint.unary(
+                    method=MethodInfo(
+                        name="SignOut",
+                        service_name="corvo.v1.AuthService",
+                        input=SignOutRequest,
+                        output=SignOutResponse,
+                        idempotency_level=IdempotencyLevel.UNKNOWN,
+                        stream_type=StreamType.UNARY,
+                    ),
+                    function=svc.sign_out,
                 ),
             },
             interceptors=interceptors,
@@ -614,7 +707,7 @@ class AuthServiceClient(ConnectClient):
         use_get: bool = False,
     ) -> GetSsoSettingsResponse:
         """
-        Returns the settings for single sign-on. They have no effect yet.
+        Returns the settings for single sign-on that were stored with SetSsoSettings. Those from flags are not included.
         """
         return await self.execute_unary(
             request=request,
@@ -638,7 +731,9 @@ class AuthServiceClient(ConnectClient):
         timeout_ms: int | None = None,
     ) -> SetSsoSettingsResponse:
         """
-        Stores settings for single sign-on. They have no effect yet.
+        Stores settings for single sign-on. They apply at once, on all nodes, and replace the flags of the same meaning. They
+        end all sessions of people who signed in with the previous ones. Only an admin of the namespace `default` may change
+        the provider, the claim of the groups or SAML, because that decides who callers are.
         """
         return await self.execute_unary(
             request=request,
@@ -647,6 +742,81 @@ class AuthServiceClient(ConnectClient):
                 service_name="corvo.v1.AuthService",
                 input=SetSsoSettingsRequest,
                 output=SetSsoSettingsResponse,
+                idempotency_level=IdempotencyLevel.UNKNOWN,
+                stream_type=StreamType.UNARY,
+            ),
+            headers=headers,
+            timeout_ms=timeout_ms,
+        )
+    async def get_identity_provider(
+        self,
+        request: GetIdentityProviderRequest,
+        *,
+        headers: Headers | Mapping[str, str] | None = None, 
+        timeout_ms: int | None = None,
+        use_get: bool = False,
+    ) -> GetIdentityProviderResponse:
+        """
+        Returns the identity provider of this server. Programs use it to sign people in, so no credential is needed.
+        """
+        return await self.execute_unary(
+            request=request,
+            method=MethodInfo(
+                name="GetIdentityProvider",
+                service_name="corvo.v1.AuthService",
+                input=GetIdentityProviderRequest,
+                output=GetIdentityProviderResponse,
+                idempotency_level=IdempotencyLevel.NO_SIDE_EFFECTS,
+                stream_type=StreamType.UNARY,
+            ),
+            headers=headers,
+            timeout_ms=timeout_ms,
+            use_get=use_get,
+        )
+    async def begin_provider_sign_in(
+        self,
+        request: BeginProviderSignInRequest,
+        *,
+        headers: Headers | Mapping[str, str] | None = None, 
+        timeout_ms: int | None = None,
+    ) -> BeginProviderSignInResponse:
+        """
+        Begins a sign-in of a browser with the identity provider. The page then opens `provider_url`. The cookie
+        `corvo_sign_in` connects the browser with this sign-in for 10 minutes. Fails with `WRONG_STATE` if the server has no
+        provider, and with `UNAVAILABLE` if the provider does not respond.
+        """
+        return await self.execute_unary(
+            request=request,
+            method=MethodInfo(
+                name="BeginProviderSignIn",
+                service_name="corvo.v1.AuthService",
+                input=BeginProviderSignInRequest,
+                output=BeginProviderSignInResponse,
+                idempotency_level=IdempotencyLevel.UNKNOWN,
+                stream_type=StreamType.UNARY,
+            ),
+            headers=headers,
+            timeout_ms=timeout_ms,
+        )
+    async def finish_provider_sign_in(
+        self,
+        request: FinishProviderSignInRequest,
+        *,
+        headers: Headers | Mapping[str, str] | None = None, 
+        timeout_ms: int | None = None,
+    ) -> FinishProviderSignInResponse:
+        """
+        Finishes the sign-in when the provider has sent the browser back to the page. Sets the same cookie as SignIn, for the
+        time of `--oidc-session`. Fails with `UNAUTHENTICATED` if this browser did not begin the sign-in, if it was finished
+        already, or if the provider refuses it.
+        """
+        return await self.execute_unary(
+            request=request,
+            method=MethodInfo(
+                name="FinishProviderSignIn",
+                service_name="corvo.v1.AuthService",
+                input=FinishProviderSignInRequest,
+                output=FinishProviderSignInResponse,
                 idempotency_level=IdempotencyLevel.UNKNOWN,
                 stream_type=StreamType.UNARY,
             ),
@@ -677,6 +847,54 @@ class AuthServiceClient(ConnectClient):
             headers=headers,
             timeout_ms=timeout_ms,
             use_get=use_get,
+        )
+    async def sign_in(
+        self,
+        request: SignInRequest,
+        *,
+        headers: Headers | Mapping[str, str] | None = None, 
+        timeout_ms: int | None = None,
+    ) -> SignInResponse:
+        """
+        Exchanges an API key or the admin password for a session in a browser: the cookie `corvo_session`, which scripts
+        cannot read. The session ends after 12 hours, with SignOut, and when the key is revoked or the password changes. Calls
+        with this cookie need the header `Connect-Protocol-Version`, which pages of other sites cannot send.
+        """
+        return await self.execute_unary(
+            request=request,
+            method=MethodInfo(
+                name="SignIn",
+                service_name="corvo.v1.AuthService",
+                input=SignInRequest,
+                output=SignInResponse,
+                idempotency_level=IdempotencyLevel.UNKNOWN,
+                stream_type=StreamType.UNARY,
+            ),
+            headers=headers,
+            timeout_ms=timeout_ms,
+        )
+    async def sign_out(
+        self,
+        request: SignOutRequest,
+        *,
+        headers: Headers | Mapping[str, str] | None = None, 
+        timeout_ms: int | None = None,
+    ) -> SignOutResponse:
+        """
+        Ends the session of the cookie `corvo_session`, on all nodes, and removes the cookie.
+        """
+        return await self.execute_unary(
+            request=request,
+            method=MethodInfo(
+                name="SignOut",
+                service_name="corvo.v1.AuthService",
+                input=SignOutRequest,
+                output=SignOutResponse,
+                idempotency_level=IdempotencyLevel.UNKNOWN,
+                stream_type=StreamType.UNARY,
+            ),
+            headers=headers,
+            timeout_ms=timeout_ms,
         )
 
 class AuthServiceSync(Protocol):
@@ -755,19 +973,57 @@ class AuthServiceSync(Protocol):
 
     def get_sso_settings(self, request: GetSsoSettingsRequest, ctx: RequestContext[GetSsoSettingsRequest, GetSsoSettingsResponse], /) -> GetSsoSettingsResponse:
         """
-        Returns the settings for single sign-on. They have no effect yet.
+        Returns the settings for single sign-on that were stored with SetSsoSettings. Those from flags are not included.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
     def set_sso_settings(self, request: SetSsoSettingsRequest, ctx: RequestContext[SetSsoSettingsRequest, SetSsoSettingsResponse], /) -> SetSsoSettingsResponse:
         """
-        Stores settings for single sign-on. They have no effect yet.
+        Stores settings for single sign-on. They apply at once, on all nodes, and replace the flags of the same meaning. They
+        end all sessions of people who signed in with the previous ones. Only an admin of the namespace `default` may change
+        the provider, the claim of the groups or SAML, because that decides who callers are.
+        """
+        raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
+
+    def get_identity_provider(self, request: GetIdentityProviderRequest, ctx: RequestContext[GetIdentityProviderRequest, GetIdentityProviderResponse], /) -> GetIdentityProviderResponse:
+        """
+        Returns the identity provider of this server. Programs use it to sign people in, so no credential is needed.
+        """
+        raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
+
+    def begin_provider_sign_in(self, request: BeginProviderSignInRequest, ctx: RequestContext[BeginProviderSignInRequest, BeginProviderSignInResponse], /) -> BeginProviderSignInResponse:
+        """
+        Begins a sign-in of a browser with the identity provider. The page then opens `provider_url`. The cookie
+        `corvo_sign_in` connects the browser with this sign-in for 10 minutes. Fails with `WRONG_STATE` if the server has no
+        provider, and with `UNAVAILABLE` if the provider does not respond.
+        """
+        raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
+
+    def finish_provider_sign_in(self, request: FinishProviderSignInRequest, ctx: RequestContext[FinishProviderSignInRequest, FinishProviderSignInResponse], /) -> FinishProviderSignInResponse:
+        """
+        Finishes the sign-in when the provider has sent the browser back to the page. Sets the same cookie as SignIn, for the
+        time of `--oidc-session`. Fails with `UNAUTHENTICATED` if this browser did not begin the sign-in, if it was finished
+        already, or if the provider refuses it.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
     def list_audit_logs(self, request: ListAuditLogsRequest, ctx: RequestContext[ListAuditLogsRequest, ListAuditLogsResponse], /) -> ListAuditLogsResponse:
         """
         Returns who changed what, newest first. The last 10,000 changes are stored.
+        """
+        raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
+
+    def sign_in(self, request: SignInRequest, ctx: RequestContext[SignInRequest, SignInResponse], /) -> SignInResponse:
+        """
+        Exchanges an API key or the admin password for a session in a browser: the cookie `corvo_session`, which scripts
+        cannot read. The session ends after 12 hours, with SignOut, and when the key is revoked or the password changes. Calls
+        with this cookie need the header `Connect-Protocol-Version`, which pages of other sites cannot send.
+        """
+        raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
+
+    def sign_out(self, request: SignOutRequest, ctx: RequestContext[SignOutRequest, SignOutResponse], /) -> SignOutResponse:
+        """
+        Ends the session of the cookie `corvo_session`, on all nodes, and removes the cookie.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -926,6 +1182,39 @@ class AuthServiceWSGIApplication(ConnectWSGIApplication):
                     ),
                     function=service.set_sso_settings,
                 ),
+                "/corvo.v1.AuthService/GetIdentityProvider": EndpointSync.unary(
+                    method=MethodInfo(
+                        name="GetIdentityProvider",
+                        service_name="corvo.v1.AuthService",
+                        input=GetIdentityProviderRequest,
+                        output=GetIdentityProviderResponse,
+                        idempotency_level=IdempotencyLevel.NO_SIDE_EFFECTS,
+                        stream_type=StreamType.UNARY,
+                    ),
+                    function=service.get_identity_provider,
+                ),
+                "/corvo.v1.AuthService/BeginProviderSignIn": EndpointSync.unary(
+                    method=MethodInfo(
+                        name="BeginProviderSignIn",
+                        service_name="corvo.v1.AuthService",
+                        input=BeginProviderSignInRequest,
+                        output=BeginProviderSignInResponse,
+                        idempotency_level=IdempotencyLevel.UNKNOWN,
+                        stream_type=StreamType.UNARY,
+                    ),
+                    function=service.begin_provider_sign_in,
+                ),
+                "/corvo.v1.AuthService/FinishProviderSignIn": EndpointSync.unary(
+                    method=MethodInfo(
+                        name="FinishProviderSignIn",
+                        service_name="corvo.v1.AuthService",
+                        input=FinishProviderSignInRequest,
+                        output=FinishProviderSignInResponse,
+                        idempotency_level=IdempotencyLevel.UNKNOWN,
+                        stream_type=StreamType.UNARY,
+                    ),
+                    function=service.finish_provider_sign_in,
+                ),
                 "/corvo.v1.AuthService/ListAuditLogs": EndpointSync.unary(
                     method=MethodInfo(
                         name="ListAuditLogs",
@@ -936,6 +1225,28 @@ class AuthServiceWSGIApplication(ConnectWSGIApplication):
                         stream_type=StreamType.UNARY,
                     ),
                     function=service.list_audit_logs,
+                ),
+                "/corvo.v1.AuthService/SignIn": EndpointSync.unary(
+                    method=MethodInfo(
+                        name="SignIn",
+                        service_name="corvo.v1.AuthService",
+                        input=SignInRequest,
+                        output=SignInResponse,
+                        idempotency_level=IdempotencyLevel.UNKNOWN,
+                        stream_type=StreamType.UNARY,
+                    ),
+                    function=service.sign_in,
+                ),
+                "/corvo.v1.AuthService/SignOut": EndpointSync.unary(
+                    method=MethodInfo(
+                        name="SignOut",
+                        service_name="corvo.v1.AuthService",
+                        input=SignOutRequest,
+                        output=SignOutResponse,
+                        idempotency_level=IdempotencyLevel.UNKNOWN,
+                        stream_type=StreamType.UNARY,
+                    ),
+                    function=service.sign_out,
                 ),
             },
             interceptors=interceptors,
@@ -1254,7 +1565,7 @@ class AuthServiceClientSync(ConnectClientSync):
         use_get: bool = False,
     ) -> GetSsoSettingsResponse:
         """
-        Returns the settings for single sign-on. They have no effect yet.
+        Returns the settings for single sign-on that were stored with SetSsoSettings. Those from flags are not included.
         """
         return self.execute_unary(
             request=request,
@@ -1278,7 +1589,9 @@ class AuthServiceClientSync(ConnectClientSync):
         timeout_ms: int | None = None,
     ) -> SetSsoSettingsResponse:
         """
-        Stores settings for single sign-on. They have no effect yet.
+        Stores settings for single sign-on. They apply at once, on all nodes, and replace the flags of the same meaning. They
+        end all sessions of people who signed in with the previous ones. Only an admin of the namespace `default` may change
+        the provider, the claim of the groups or SAML, because that decides who callers are.
         """
         return self.execute_unary(
             request=request,
@@ -1287,6 +1600,81 @@ class AuthServiceClientSync(ConnectClientSync):
                 service_name="corvo.v1.AuthService",
                 input=SetSsoSettingsRequest,
                 output=SetSsoSettingsResponse,
+                idempotency_level=IdempotencyLevel.UNKNOWN,
+                stream_type=StreamType.UNARY,
+            ),
+            headers=headers,
+            timeout_ms=timeout_ms,
+        )
+    def get_identity_provider(
+        self,
+        request: GetIdentityProviderRequest,
+        *,
+        headers: Headers | Mapping[str, str] | None = None, 
+        timeout_ms: int | None = None,
+        use_get: bool = False,
+    ) -> GetIdentityProviderResponse:
+        """
+        Returns the identity provider of this server. Programs use it to sign people in, so no credential is needed.
+        """
+        return self.execute_unary(
+            request=request,
+            method=MethodInfo(
+                name="GetIdentityProvider",
+                service_name="corvo.v1.AuthService",
+                input=GetIdentityProviderRequest,
+                output=GetIdentityProviderResponse,
+                idempotency_level=IdempotencyLevel.NO_SIDE_EFFECTS,
+                stream_type=StreamType.UNARY,
+            ),
+            headers=headers,
+            timeout_ms=timeout_ms,
+            use_get=use_get,
+        )
+    def begin_provider_sign_in(
+        self,
+        request: BeginProviderSignInRequest,
+        *,
+        headers: Headers | Mapping[str, str] | None = None, 
+        timeout_ms: int | None = None,
+    ) -> BeginProviderSignInResponse:
+        """
+        Begins a sign-in of a browser with the identity provider. The page then opens `provider_url`. The cookie
+        `corvo_sign_in` connects the browser with this sign-in for 10 minutes. Fails with `WRONG_STATE` if the server has no
+        provider, and with `UNAVAILABLE` if the provider does not respond.
+        """
+        return self.execute_unary(
+            request=request,
+            method=MethodInfo(
+                name="BeginProviderSignIn",
+                service_name="corvo.v1.AuthService",
+                input=BeginProviderSignInRequest,
+                output=BeginProviderSignInResponse,
+                idempotency_level=IdempotencyLevel.UNKNOWN,
+                stream_type=StreamType.UNARY,
+            ),
+            headers=headers,
+            timeout_ms=timeout_ms,
+        )
+    def finish_provider_sign_in(
+        self,
+        request: FinishProviderSignInRequest,
+        *,
+        headers: Headers | Mapping[str, str] | None = None, 
+        timeout_ms: int | None = None,
+    ) -> FinishProviderSignInResponse:
+        """
+        Finishes the sign-in when the provider has sent the browser back to the page. Sets the same cookie as SignIn, for the
+        time of `--oidc-session`. Fails with `UNAUTHENTICATED` if this browser did not begin the sign-in, if it was finished
+        already, or if the provider refuses it.
+        """
+        return self.execute_unary(
+            request=request,
+            method=MethodInfo(
+                name="FinishProviderSignIn",
+                service_name="corvo.v1.AuthService",
+                input=FinishProviderSignInRequest,
+                output=FinishProviderSignInResponse,
                 idempotency_level=IdempotencyLevel.UNKNOWN,
                 stream_type=StreamType.UNARY,
             ),
@@ -1317,4 +1705,52 @@ class AuthServiceClientSync(ConnectClientSync):
             headers=headers,
             timeout_ms=timeout_ms,
             use_get=use_get,
+        )
+    def sign_in(
+        self,
+        request: SignInRequest,
+        *,
+        headers: Headers | Mapping[str, str] | None = None, 
+        timeout_ms: int | None = None,
+    ) -> SignInResponse:
+        """
+        Exchanges an API key or the admin password for a session in a browser: the cookie `corvo_session`, which scripts
+        cannot read. The session ends after 12 hours, with SignOut, and when the key is revoked or the password changes. Calls
+        with this cookie need the header `Connect-Protocol-Version`, which pages of other sites cannot send.
+        """
+        return self.execute_unary(
+            request=request,
+            method=MethodInfo(
+                name="SignIn",
+                service_name="corvo.v1.AuthService",
+                input=SignInRequest,
+                output=SignInResponse,
+                idempotency_level=IdempotencyLevel.UNKNOWN,
+                stream_type=StreamType.UNARY,
+            ),
+            headers=headers,
+            timeout_ms=timeout_ms,
+        )
+    def sign_out(
+        self,
+        request: SignOutRequest,
+        *,
+        headers: Headers | Mapping[str, str] | None = None, 
+        timeout_ms: int | None = None,
+    ) -> SignOutResponse:
+        """
+        Ends the session of the cookie `corvo_session`, on all nodes, and removes the cookie.
+        """
+        return self.execute_unary(
+            request=request,
+            method=MethodInfo(
+                name="SignOut",
+                service_name="corvo.v1.AuthService",
+                input=SignOutRequest,
+                output=SignOutResponse,
+                idempotency_level=IdempotencyLevel.UNKNOWN,
+                stream_type=StreamType.UNARY,
+            ),
+            headers=headers,
+            timeout_ms=timeout_ms,
         )

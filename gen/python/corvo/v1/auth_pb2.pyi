@@ -337,6 +337,7 @@ class ListAuditLogsRequest(_message.Message):
     NAMESPACE_FIELD_NUMBER: _ClassVar[int]
     SINCE_FIELD_NUMBER: _ClassVar[int]
     UNTIL_FIELD_NUMBER: _ClassVar[int]
+    SUBJECT_FIELD_NUMBER: _ClassVar[int]
     MIN_INDEX_FIELD_NUMBER: _ClassVar[int]
     limit: int
     offset: int
@@ -346,8 +347,9 @@ class ListAuditLogsRequest(_message.Message):
     namespace: str
     since: str
     until: str
+    subject: str
     min_index: int
-    def __init__(self, limit: _Optional[int] = ..., offset: _Optional[int] = ..., principal: _Optional[str] = ..., method: _Optional[str] = ..., path_prefix: _Optional[str] = ..., namespace: _Optional[str] = ..., since: _Optional[str] = ..., until: _Optional[str] = ..., min_index: _Optional[int] = ...) -> None: ...
+    def __init__(self, limit: _Optional[int] = ..., offset: _Optional[int] = ..., principal: _Optional[str] = ..., method: _Optional[str] = ..., path_prefix: _Optional[str] = ..., namespace: _Optional[str] = ..., since: _Optional[str] = ..., until: _Optional[str] = ..., subject: _Optional[str] = ..., min_index: _Optional[int] = ...) -> None: ...
 
 class ListAuditLogsResponse(_message.Message):
     __slots__ = ()
@@ -374,6 +376,8 @@ class AuditLog(_message.Message):
     STATUS_CODE_FIELD_NUMBER: _ClassVar[int]
     METADATA_FIELD_NUMBER: _ClassVar[int]
     CREATED_AT_FIELD_NUMBER: _ClassVar[int]
+    SUBJECT_FIELD_NUMBER: _ClassVar[int]
+    NOTE_FIELD_NUMBER: _ClassVar[int]
     id: int
     namespace: str
     principal: str
@@ -383,7 +387,9 @@ class AuditLog(_message.Message):
     status_code: int
     metadata: AuditMetadata
     created_at: str
-    def __init__(self, id: _Optional[int] = ..., namespace: _Optional[str] = ..., principal: _Optional[str] = ..., role: _Optional[str] = ..., method: _Optional[str] = ..., path: _Optional[str] = ..., status_code: _Optional[int] = ..., metadata: _Optional[_Union[AuditMetadata, _Mapping]] = ..., created_at: _Optional[str] = ...) -> None: ...
+    subject: str
+    note: str
+    def __init__(self, id: _Optional[int] = ..., namespace: _Optional[str] = ..., principal: _Optional[str] = ..., role: _Optional[str] = ..., method: _Optional[str] = ..., path: _Optional[str] = ..., status_code: _Optional[int] = ..., metadata: _Optional[_Union[AuditMetadata, _Mapping]] = ..., created_at: _Optional[str] = ..., subject: _Optional[str] = ..., note: _Optional[str] = ...) -> None: ...
 
 class AuditMetadata(_message.Message):
     __slots__ = ()
@@ -392,3 +398,71 @@ class AuditMetadata(_message.Message):
     duration_ms: int
     query: str
     def __init__(self, duration_ms: _Optional[int] = ..., query: _Optional[str] = ...) -> None: ...
+
+class SignInRequest(_message.Message):
+    __slots__ = ()
+    KEY_FIELD_NUMBER: _ClassVar[int]
+    key: str
+    def __init__(self, key: _Optional[str] = ...) -> None: ...
+
+class SignInResponse(_message.Message):
+    __slots__ = ()
+    PRINCIPAL_FIELD_NUMBER: _ClassVar[int]
+    EXPIRES_AT_FIELD_NUMBER: _ClassVar[int]
+    principal: str
+    expires_at: _timestamp_pb2.Timestamp
+    def __init__(self, principal: _Optional[str] = ..., expires_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ...) -> None: ...
+
+class SignOutRequest(_message.Message):
+    __slots__ = ()
+    def __init__(self) -> None: ...
+
+class SignOutResponse(_message.Message):
+    __slots__ = ()
+    STATUS_FIELD_NUMBER: _ClassVar[int]
+    status: str
+    def __init__(self, status: _Optional[str] = ...) -> None: ...
+
+class GetIdentityProviderRequest(_message.Message):
+    __slots__ = ()
+    MIN_INDEX_FIELD_NUMBER: _ClassVar[int]
+    min_index: int
+    def __init__(self, min_index: _Optional[int] = ...) -> None: ...
+
+class GetIdentityProviderResponse(_message.Message):
+    __slots__ = ()
+    ISSUER_URL_FIELD_NUMBER: _ClassVar[int]
+    CLIENT_ID_FIELD_NUMBER: _ClassVar[int]
+    SCOPES_FIELD_NUMBER: _ClassVar[int]
+    LOG_INDEX_FIELD_NUMBER: _ClassVar[int]
+    issuer_url: str
+    client_id: str
+    scopes: str
+    log_index: int
+    def __init__(self, issuer_url: _Optional[str] = ..., client_id: _Optional[str] = ..., scopes: _Optional[str] = ..., log_index: _Optional[int] = ...) -> None: ...
+
+class BeginProviderSignInRequest(_message.Message):
+    __slots__ = ()
+    PAGE_URL_FIELD_NUMBER: _ClassVar[int]
+    page_url: str
+    def __init__(self, page_url: _Optional[str] = ...) -> None: ...
+
+class BeginProviderSignInResponse(_message.Message):
+    __slots__ = ()
+    PROVIDER_URL_FIELD_NUMBER: _ClassVar[int]
+    provider_url: str
+    def __init__(self, provider_url: _Optional[str] = ...) -> None: ...
+
+class FinishProviderSignInRequest(_message.Message):
+    __slots__ = ()
+    PAGE_URL_FIELD_NUMBER: _ClassVar[int]
+    page_url: str
+    def __init__(self, page_url: _Optional[str] = ...) -> None: ...
+
+class FinishProviderSignInResponse(_message.Message):
+    __slots__ = ()
+    PRINCIPAL_FIELD_NUMBER: _ClassVar[int]
+    EXPIRES_AT_FIELD_NUMBER: _ClassVar[int]
+    principal: str
+    expires_at: _timestamp_pb2.Timestamp
+    def __init__(self, principal: _Optional[str] = ..., expires_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ...) -> None: ...

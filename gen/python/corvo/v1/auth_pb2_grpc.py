@@ -102,10 +102,35 @@ class AuthServiceStub:
                 request_serializer=corvo_dot_v1_dot_auth__pb2.SetSsoSettingsRequest.SerializeToString,
                 response_deserializer=corvo_dot_v1_dot_auth__pb2.SetSsoSettingsResponse.FromString,
                 _registered_method=True)
+        self.GetIdentityProvider = channel.unary_unary(
+                '/corvo.v1.AuthService/GetIdentityProvider',
+                request_serializer=corvo_dot_v1_dot_auth__pb2.GetIdentityProviderRequest.SerializeToString,
+                response_deserializer=corvo_dot_v1_dot_auth__pb2.GetIdentityProviderResponse.FromString,
+                _registered_method=True)
+        self.BeginProviderSignIn = channel.unary_unary(
+                '/corvo.v1.AuthService/BeginProviderSignIn',
+                request_serializer=corvo_dot_v1_dot_auth__pb2.BeginProviderSignInRequest.SerializeToString,
+                response_deserializer=corvo_dot_v1_dot_auth__pb2.BeginProviderSignInResponse.FromString,
+                _registered_method=True)
+        self.FinishProviderSignIn = channel.unary_unary(
+                '/corvo.v1.AuthService/FinishProviderSignIn',
+                request_serializer=corvo_dot_v1_dot_auth__pb2.FinishProviderSignInRequest.SerializeToString,
+                response_deserializer=corvo_dot_v1_dot_auth__pb2.FinishProviderSignInResponse.FromString,
+                _registered_method=True)
         self.ListAuditLogs = channel.unary_unary(
                 '/corvo.v1.AuthService/ListAuditLogs',
                 request_serializer=corvo_dot_v1_dot_auth__pb2.ListAuditLogsRequest.SerializeToString,
                 response_deserializer=corvo_dot_v1_dot_auth__pb2.ListAuditLogsResponse.FromString,
+                _registered_method=True)
+        self.SignIn = channel.unary_unary(
+                '/corvo.v1.AuthService/SignIn',
+                request_serializer=corvo_dot_v1_dot_auth__pb2.SignInRequest.SerializeToString,
+                response_deserializer=corvo_dot_v1_dot_auth__pb2.SignInResponse.FromString,
+                _registered_method=True)
+        self.SignOut = channel.unary_unary(
+                '/corvo.v1.AuthService/SignOut',
+                request_serializer=corvo_dot_v1_dot_auth__pb2.SignOutRequest.SerializeToString,
+                response_deserializer=corvo_dot_v1_dot_auth__pb2.SignOutResponse.FromString,
                 _registered_method=True)
 
 
@@ -195,14 +220,41 @@ class AuthServiceServicer:
         raise NotImplementedError('Method not implemented!')
 
     def GetSsoSettings(self, request, context):
-        """Returns the settings for single sign-on. They have no effect yet.
+        """Returns the settings for single sign-on that were stored with SetSsoSettings. Those from flags are not included.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def SetSsoSettings(self, request, context):
-        """Stores settings for single sign-on. They have no effect yet.
+        """Stores settings for single sign-on. They apply at once, on all nodes, and replace the flags of the same meaning. They
+        end all sessions of people who signed in with the previous ones. Only an admin of the namespace `default` may change
+        the provider, the claim of the groups or SAML, because that decides who callers are.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
+    def GetIdentityProvider(self, request, context):
+        """Returns the identity provider of this server. Programs use it to sign people in, so no credential is needed.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
+    def BeginProviderSignIn(self, request, context):
+        """Begins a sign-in of a browser with the identity provider. The page then opens `provider_url`. The cookie
+        `corvo_sign_in` connects the browser with this sign-in for 10 minutes. Fails with `WRONG_STATE` if the server has no
+        provider, and with `UNAVAILABLE` if the provider does not respond.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
+    def FinishProviderSignIn(self, request, context):
+        """Finishes the sign-in when the provider has sent the browser back to the page. Sets the same cookie as SignIn, for the
+        time of `--oidc-session`. Fails with `UNAUTHENTICATED` if this browser did not begin the sign-in, if it was finished
+        already, or if the provider refuses it.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -210,6 +262,22 @@ class AuthServiceServicer:
 
     def ListAuditLogs(self, request, context):
         """Returns who changed what, newest first. The last 10,000 changes are stored.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
+    def SignIn(self, request, context):
+        """Exchanges an API key or the admin password for a session in a browser: the cookie `corvo_session`, which scripts
+        cannot read. The session ends after 12 hours, with SignOut, and when the key is revoked or the password changes. Calls
+        with this cookie need the header `Connect-Protocol-Version`, which pages of other sites cannot send.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
+    def SignOut(self, request, context):
+        """Ends the session of the cookie `corvo_session`, on all nodes, and removes the cookie.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -283,10 +351,35 @@ def add_AuthServiceServicer_to_server(servicer, server):
                     request_deserializer=corvo_dot_v1_dot_auth__pb2.SetSsoSettingsRequest.FromString,
                     response_serializer=corvo_dot_v1_dot_auth__pb2.SetSsoSettingsResponse.SerializeToString,
             ),
+            'GetIdentityProvider': grpc.unary_unary_rpc_method_handler(
+                    servicer.GetIdentityProvider,
+                    request_deserializer=corvo_dot_v1_dot_auth__pb2.GetIdentityProviderRequest.FromString,
+                    response_serializer=corvo_dot_v1_dot_auth__pb2.GetIdentityProviderResponse.SerializeToString,
+            ),
+            'BeginProviderSignIn': grpc.unary_unary_rpc_method_handler(
+                    servicer.BeginProviderSignIn,
+                    request_deserializer=corvo_dot_v1_dot_auth__pb2.BeginProviderSignInRequest.FromString,
+                    response_serializer=corvo_dot_v1_dot_auth__pb2.BeginProviderSignInResponse.SerializeToString,
+            ),
+            'FinishProviderSignIn': grpc.unary_unary_rpc_method_handler(
+                    servicer.FinishProviderSignIn,
+                    request_deserializer=corvo_dot_v1_dot_auth__pb2.FinishProviderSignInRequest.FromString,
+                    response_serializer=corvo_dot_v1_dot_auth__pb2.FinishProviderSignInResponse.SerializeToString,
+            ),
             'ListAuditLogs': grpc.unary_unary_rpc_method_handler(
                     servicer.ListAuditLogs,
                     request_deserializer=corvo_dot_v1_dot_auth__pb2.ListAuditLogsRequest.FromString,
                     response_serializer=corvo_dot_v1_dot_auth__pb2.ListAuditLogsResponse.SerializeToString,
+            ),
+            'SignIn': grpc.unary_unary_rpc_method_handler(
+                    servicer.SignIn,
+                    request_deserializer=corvo_dot_v1_dot_auth__pb2.SignInRequest.FromString,
+                    response_serializer=corvo_dot_v1_dot_auth__pb2.SignInResponse.SerializeToString,
+            ),
+            'SignOut': grpc.unary_unary_rpc_method_handler(
+                    servicer.SignOut,
+                    request_deserializer=corvo_dot_v1_dot_auth__pb2.SignOutRequest.FromString,
+                    response_serializer=corvo_dot_v1_dot_auth__pb2.SignOutResponse.SerializeToString,
             ),
     }
     generic_handler = grpc.method_handlers_generic_handler(
@@ -654,6 +747,87 @@ class AuthService:
             _registered_method=True)
 
     @staticmethod
+    def GetIdentityProvider(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/corvo.v1.AuthService/GetIdentityProvider',
+            corvo_dot_v1_dot_auth__pb2.GetIdentityProviderRequest.SerializeToString,
+            corvo_dot_v1_dot_auth__pb2.GetIdentityProviderResponse.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def BeginProviderSignIn(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/corvo.v1.AuthService/BeginProviderSignIn',
+            corvo_dot_v1_dot_auth__pb2.BeginProviderSignInRequest.SerializeToString,
+            corvo_dot_v1_dot_auth__pb2.BeginProviderSignInResponse.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def FinishProviderSignIn(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/corvo.v1.AuthService/FinishProviderSignIn',
+            corvo_dot_v1_dot_auth__pb2.FinishProviderSignInRequest.SerializeToString,
+            corvo_dot_v1_dot_auth__pb2.FinishProviderSignInResponse.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
     def ListAuditLogs(request,
             target,
             options=(),
@@ -670,6 +844,60 @@ class AuthService:
             '/corvo.v1.AuthService/ListAuditLogs',
             corvo_dot_v1_dot_auth__pb2.ListAuditLogsRequest.SerializeToString,
             corvo_dot_v1_dot_auth__pb2.ListAuditLogsResponse.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def SignIn(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/corvo.v1.AuthService/SignIn',
+            corvo_dot_v1_dot_auth__pb2.SignInRequest.SerializeToString,
+            corvo_dot_v1_dot_auth__pb2.SignInResponse.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def SignOut(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/corvo.v1.AuthService/SignOut',
+            corvo_dot_v1_dot_auth__pb2.SignOutRequest.SerializeToString,
+            corvo_dot_v1_dot_auth__pb2.SignOutResponse.FromString,
             options,
             channel_credentials,
             insecure,

@@ -22,6 +22,9 @@ class BulkRequest(_message.Message):
     ASYNC_FIELD_NUMBER: _ClassVar[int]
     TOKEN_FIELD_NUMBER: _ClassVar[int]
     EXPECTED_COUNT_FIELD_NUMBER: _ClassVar[int]
+    UNCHANGED_FIELD_NUMBER: _ClassVar[int]
+    SPREAD_MS_FIELD_NUMBER: _ClassVar[int]
+    NOTE_FIELD_NUMBER: _ClassVar[int]
     REQUEST_ID_FIELD_NUMBER: _ClassVar[int]
     VALIDATE_ONLY_FIELD_NUMBER: _ClassVar[int]
     action: str
@@ -31,9 +34,12 @@ class BulkRequest(_message.Message):
     priority: str
     token: str
     expected_count: int
+    unchanged: bool
+    spread_ms: int
+    note: str
     request_id: str
     validate_only: bool
-    def __init__(self, action: _Optional[str] = ..., job_ids: _Optional[_Iterable[str]] = ..., filter: _Optional[_Union[_search_pb2.SearchFilter, _Mapping]] = ..., move_to_queue: _Optional[str] = ..., priority: _Optional[str] = ..., token: _Optional[str] = ..., expected_count: _Optional[int] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ..., **kwargs) -> None: ...
+    def __init__(self, action: _Optional[str] = ..., job_ids: _Optional[_Iterable[str]] = ..., filter: _Optional[_Union[_search_pb2.SearchFilter, _Mapping]] = ..., move_to_queue: _Optional[str] = ..., priority: _Optional[str] = ..., token: _Optional[str] = ..., expected_count: _Optional[int] = ..., unchanged: _Optional[bool] = ..., spread_ms: _Optional[int] = ..., note: _Optional[str] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ..., **kwargs) -> None: ...
 
 class BulkResponse(_message.Message):
     __slots__ = ()
@@ -144,6 +150,8 @@ class BulkTask(_message.Message):
     MOVE_TO_QUEUE_FIELD_NUMBER: _ClassVar[int]
     PRIORITY_FIELD_NUMBER: _ClassVar[int]
     PRINCIPAL_FIELD_NUMBER: _ClassVar[int]
+    NOTE_FIELD_NUMBER: _ClassVar[int]
+    SPREAD_MS_FIELD_NUMBER: _ClassVar[int]
     id: str
     status: str
     action: str
@@ -159,7 +167,9 @@ class BulkTask(_message.Message):
     move_to_queue: str
     priority: str
     principal: str
-    def __init__(self, id: _Optional[str] = ..., status: _Optional[str] = ..., action: _Optional[str] = ..., total: _Optional[int] = ..., processed: _Optional[int] = ..., affected: _Optional[int] = ..., errors: _Optional[int] = ..., error: _Optional[str] = ..., created_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., updated_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., finished_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., skipped: _Optional[_Mapping[str, int]] = ..., move_to_queue: _Optional[str] = ..., priority: _Optional[str] = ..., principal: _Optional[str] = ...) -> None: ...
+    note: str
+    spread_ms: int
+    def __init__(self, id: _Optional[str] = ..., status: _Optional[str] = ..., action: _Optional[str] = ..., total: _Optional[int] = ..., processed: _Optional[int] = ..., affected: _Optional[int] = ..., errors: _Optional[int] = ..., error: _Optional[str] = ..., created_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., updated_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., finished_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., skipped: _Optional[_Mapping[str, int]] = ..., move_to_queue: _Optional[str] = ..., priority: _Optional[str] = ..., principal: _Optional[str] = ..., note: _Optional[str] = ..., spread_ms: _Optional[int] = ...) -> None: ...
 
 class ListBulkTasksRequest(_message.Message):
     __slots__ = ()

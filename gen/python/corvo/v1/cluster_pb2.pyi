@@ -1,5 +1,8 @@
+import datetime
+
 from corvo.options.v1 import options_pb2 as _options_pb2
 from google.api import annotations_pb2 as _annotations_pb2
+from google.protobuf import timestamp_pb2 as _timestamp_pb2
 from google.protobuf.internal import containers as _containers
 from google.protobuf import descriptor as _descriptor
 from google.protobuf import message as _message
@@ -39,6 +42,12 @@ class GetClusterStatusResponse(_message.Message):
     LIVE_JOBS_FIELD_NUMBER: _ClassVar[int]
     STATE_BYTES_FIELD_NUMBER: _ClassVar[int]
     SQLITE_MIRROR_FIELD_NUMBER: _ClassVar[int]
+    LEADER_CHANGES_FIELD_NUMBER: _ClassVar[int]
+    SHARDS_FIELD_NUMBER: _ClassVar[int]
+    GROUPS_FIELD_NUMBER: _ClassVar[int]
+    LEADER_SINCE_FIELD_NUMBER: _ClassVar[int]
+    COMMIT_P99_US_FIELD_NUMBER: _ClassVar[int]
+    BACKUP_AT_FIELD_NUMBER: _ClassVar[int]
     LOG_INDEX_FIELD_NUMBER: _ClassVar[int]
     mode: str
     state: str
@@ -63,8 +72,48 @@ class GetClusterStatusResponse(_message.Message):
     live_jobs: int
     state_bytes: int
     sqlite_mirror: SqliteMirror
+    leader_changes: _containers.RepeatedCompositeFieldContainer[LeaderChange]
+    shards: int
+    groups: _containers.RepeatedCompositeFieldContainer[ShardStatus]
+    leader_since: _timestamp_pb2.Timestamp
+    commit_p99_us: int
+    backup_at: _timestamp_pb2.Timestamp
     log_index: int
-    def __init__(self, mode: _Optional[str] = ..., state: _Optional[str] = ..., status: _Optional[str] = ..., leader_id: _Optional[str] = ..., leader_addr: _Optional[str] = ..., node_id: _Optional[str] = ..., applied_index: _Optional[str] = ..., commit_index: _Optional[str] = ..., term: _Optional[int] = ..., raft_nosync: _Optional[bool] = ..., raft_store: _Optional[str] = ..., lifecycle_events: _Optional[bool] = ..., snapshot_threshold: _Optional[int] = ..., apply_max_pending: _Optional[int] = ..., apply_pending_now: _Optional[int] = ..., applied_total: _Optional[int] = ..., overload_total: _Optional[int] = ..., state_hash: _Optional[str] = ..., snapshot: _Optional[_Union[SnapshotInfo, _Mapping]] = ..., nodes: _Optional[_Iterable[_Union[ClusterNode, _Mapping]]] = ..., live_jobs: _Optional[int] = ..., state_bytes: _Optional[int] = ..., sqlite_mirror: _Optional[_Union[SqliteMirror, _Mapping]] = ..., log_index: _Optional[int] = ...) -> None: ...
+    def __init__(self, mode: _Optional[str] = ..., state: _Optional[str] = ..., status: _Optional[str] = ..., leader_id: _Optional[str] = ..., leader_addr: _Optional[str] = ..., node_id: _Optional[str] = ..., applied_index: _Optional[str] = ..., commit_index: _Optional[str] = ..., term: _Optional[int] = ..., raft_nosync: _Optional[bool] = ..., raft_store: _Optional[str] = ..., lifecycle_events: _Optional[bool] = ..., snapshot_threshold: _Optional[int] = ..., apply_max_pending: _Optional[int] = ..., apply_pending_now: _Optional[int] = ..., applied_total: _Optional[int] = ..., overload_total: _Optional[int] = ..., state_hash: _Optional[str] = ..., snapshot: _Optional[_Union[SnapshotInfo, _Mapping]] = ..., nodes: _Optional[_Iterable[_Union[ClusterNode, _Mapping]]] = ..., live_jobs: _Optional[int] = ..., state_bytes: _Optional[int] = ..., sqlite_mirror: _Optional[_Union[SqliteMirror, _Mapping]] = ..., leader_changes: _Optional[_Iterable[_Union[LeaderChange, _Mapping]]] = ..., shards: _Optional[int] = ..., groups: _Optional[_Iterable[_Union[ShardStatus, _Mapping]]] = ..., leader_since: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., commit_p99_us: _Optional[int] = ..., backup_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., log_index: _Optional[int] = ...) -> None: ...
+
+class ShardStatus(_message.Message):
+    __slots__ = ()
+    SHARD_FIELD_NUMBER: _ClassVar[int]
+    STATE_FIELD_NUMBER: _ClassVar[int]
+    APPLIED_INDEX_FIELD_NUMBER: _ClassVar[int]
+    COMMIT_INDEX_FIELD_NUMBER: _ClassVar[int]
+    TERM_FIELD_NUMBER: _ClassVar[int]
+    APPLY_PENDING_NOW_FIELD_NUMBER: _ClassVar[int]
+    APPLIED_TOTAL_FIELD_NUMBER: _ClassVar[int]
+    LIVE_JOBS_FIELD_NUMBER: _ClassVar[int]
+    STATE_BYTES_FIELD_NUMBER: _ClassVar[int]
+    LEADER_ID_FIELD_NUMBER: _ClassVar[int]
+    shard: int
+    state: str
+    applied_index: str
+    commit_index: str
+    term: int
+    apply_pending_now: int
+    applied_total: int
+    live_jobs: int
+    state_bytes: int
+    leader_id: str
+    def __init__(self, shard: _Optional[int] = ..., state: _Optional[str] = ..., applied_index: _Optional[str] = ..., commit_index: _Optional[str] = ..., term: _Optional[int] = ..., apply_pending_now: _Optional[int] = ..., applied_total: _Optional[int] = ..., live_jobs: _Optional[int] = ..., state_bytes: _Optional[int] = ..., leader_id: _Optional[str] = ...) -> None: ...
+
+class LeaderChange(_message.Message):
+    __slots__ = ()
+    LEADER_ID_FIELD_NUMBER: _ClassVar[int]
+    AT_FIELD_NUMBER: _ClassVar[int]
+    GAP_MS_FIELD_NUMBER: _ClassVar[int]
+    leader_id: str
+    at: _timestamp_pb2.Timestamp
+    gap_ms: int
+    def __init__(self, leader_id: _Optional[str] = ..., at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., gap_ms: _Optional[int] = ...) -> None: ...
 
 class SnapshotInfo(_message.Message):
     __slots__ = ()
@@ -106,6 +155,14 @@ class ClusterNode(_message.Message):
     VERSION_FIELD_NUMBER: _ClassVar[int]
     REACHABLE_FIELD_NUMBER: _ClassVar[int]
     LAG_FIELD_NUMBER: _ClassVar[int]
+    APPLIED_INDEX_FIELD_NUMBER: _ClassVar[int]
+    ENTRIES_PER_SECOND_FIELD_NUMBER: _ClassVar[int]
+    ROUND_TRIP_US_FIELD_NUMBER: _ClassVar[int]
+    DISK_FREE_BYTES_FIELD_NUMBER: _ClassVar[int]
+    DISK_BYTES_FIELD_NUMBER: _ClassVar[int]
+    SNAPSHOT_AT_FIELD_NUMBER: _ClassVar[int]
+    CLOCK_OFFSET_MS_FIELD_NUMBER: _ClassVar[int]
+    HEARD_AT_FIELD_NUMBER: _ClassVar[int]
     id: str
     address: str
     voter: bool
@@ -115,7 +172,15 @@ class ClusterNode(_message.Message):
     version: str
     reachable: bool
     lag: int
-    def __init__(self_, id: _Optional[str] = ..., address: _Optional[str] = ..., voter: _Optional[bool] = ..., role: _Optional[str] = ..., self: _Optional[bool] = ..., client_url: _Optional[str] = ..., version: _Optional[str] = ..., reachable: _Optional[bool] = ..., lag: _Optional[int] = ...) -> None: ...
+    applied_index: int
+    entries_per_second: float
+    round_trip_us: int
+    disk_free_bytes: int
+    disk_bytes: int
+    snapshot_at: _timestamp_pb2.Timestamp
+    clock_offset_ms: int
+    heard_at: _timestamp_pb2.Timestamp
+    def __init__(self_, id: _Optional[str] = ..., address: _Optional[str] = ..., voter: _Optional[bool] = ..., role: _Optional[str] = ..., self: _Optional[bool] = ..., client_url: _Optional[str] = ..., version: _Optional[str] = ..., reachable: _Optional[bool] = ..., lag: _Optional[int] = ..., applied_index: _Optional[int] = ..., entries_per_second: _Optional[float] = ..., round_trip_us: _Optional[int] = ..., disk_free_bytes: _Optional[int] = ..., disk_bytes: _Optional[int] = ..., snapshot_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., clock_offset_ms: _Optional[int] = ..., heard_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ...) -> None: ...
 
 class JoinClusterRequest(_message.Message):
     __slots__ = ()
@@ -148,6 +213,7 @@ class JoinClusterResponse(_message.Message):
     CLUSTER_ID_FIELD_NUMBER: _ClassVar[int]
     FOUNDERS_FIELD_NUMBER: _ClassVar[int]
     CLUSTER_KEY_FIELD_NUMBER: _ClassVar[int]
+    PEER_ADDRESSES_FIELD_NUMBER: _ClassVar[int]
     status: str
     added: bool
     node_id: str
@@ -155,7 +221,8 @@ class JoinClusterResponse(_message.Message):
     cluster_id: str
     founders: _containers.RepeatedScalarFieldContainer[int]
     cluster_key: str
-    def __init__(self, status: _Optional[str] = ..., added: _Optional[bool] = ..., node_id: _Optional[str] = ..., addr: _Optional[str] = ..., cluster_id: _Optional[str] = ..., founders: _Optional[_Iterable[int]] = ..., cluster_key: _Optional[str] = ...) -> None: ...
+    peer_addresses: _containers.RepeatedScalarFieldContainer[str]
+    def __init__(self, status: _Optional[str] = ..., added: _Optional[bool] = ..., node_id: _Optional[str] = ..., addr: _Optional[str] = ..., cluster_id: _Optional[str] = ..., founders: _Optional[_Iterable[int]] = ..., cluster_key: _Optional[str] = ..., peer_addresses: _Optional[_Iterable[str]] = ...) -> None: ...
 
 class RemoveNodeRequest(_message.Message):
     __slots__ = ()
@@ -212,6 +279,8 @@ class Worker(_message.Message):
     SLOTS_FIELD_NUMBER: _ClassVar[int]
     ORDER_FIELD_NUMBER: _ClassVar[int]
     CAPABILITIES_FIELD_NUMBER: _ClassVar[int]
+    VERSION_FIELD_NUMBER: _ClassVar[int]
+    JOB_IDS_FIELD_NUMBER: _ClassVar[int]
     id: str
     hostname: str
     queues: str
@@ -223,7 +292,9 @@ class Worker(_message.Message):
     slots: int
     order: str
     capabilities: _containers.RepeatedScalarFieldContainer[str]
-    def __init__(self, id: _Optional[str] = ..., hostname: _Optional[str] = ..., queues: _Optional[str] = ..., last_heartbeat: _Optional[str] = ..., started_at: _Optional[str] = ..., active: _Optional[int] = ..., sdk: _Optional[str] = ..., sdk_version: _Optional[str] = ..., slots: _Optional[int] = ..., order: _Optional[str] = ..., capabilities: _Optional[_Iterable[str]] = ...) -> None: ...
+    version: str
+    job_ids: _containers.RepeatedScalarFieldContainer[str]
+    def __init__(self, id: _Optional[str] = ..., hostname: _Optional[str] = ..., queues: _Optional[str] = ..., last_heartbeat: _Optional[str] = ..., started_at: _Optional[str] = ..., active: _Optional[int] = ..., sdk: _Optional[str] = ..., sdk_version: _Optional[str] = ..., slots: _Optional[int] = ..., order: _Optional[str] = ..., capabilities: _Optional[_Iterable[str]] = ..., version: _Optional[str] = ..., job_ids: _Optional[_Iterable[str]] = ...) -> None: ...
 
 class QuietWorkerRequest(_message.Message):
     __slots__ = ()

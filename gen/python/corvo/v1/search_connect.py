@@ -21,7 +21,7 @@ from connectrpc.protocol import ProtocolType
 from connectrpc.server import ConnectASGIApplication, ConnectWSGIApplication, DEFAULT_READ_MAX_BYTES, Endpoint, EndpointSync
 from pyqwest import Client, SyncClient
 
-from .search_pb2 import RebuildViewRequest, RebuildViewResponse, SearchFulltextRequest, SearchFulltextResponse, SearchJobsRequest, SearchJobsResponse
+from .search_pb2 import CountJobsRequest, CountJobsResponse, RebuildViewRequest, RebuildViewResponse, SearchFulltextRequest, SearchFulltextResponse, SearchJobsRequest, SearchJobsResponse
 
 if TYPE_CHECKING:
     from collections.abc import AsyncGenerator, Iterable, Mapping
@@ -46,6 +46,13 @@ class SearchService(Protocol):
     async def search_jobs(self, request: SearchJobsRequest, ctx: RequestContext[SearchJobsRequest, SearchJobsResponse], /) -> SearchJobsResponse:
         """
         Returns a page of the jobs that match all given conditions.
+        """
+        raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
+
+    async def count_jobs(self, request: CountJobsRequest, ctx: RequestContext[CountJobsRequest, CountJobsResponse], /) -> CountJobsResponse:
+        """
+        Counts the matching jobs by the values of some fields, the most frequent first: for filters, and to suggest values
+        while a user types. After 500 ms, it returns the numbers that it has, with `at_least`.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -88,6 +95,17 @@ class SearchServiceASGIApplication(ConnectASGIApplication[SearchService]):
                         stream_type=StreamType.UNARY,
                     ),
                     function=svc.search_jobs,
+                ),
+                "/corvo.v1.SearchService/CountJobs": Endpoint.unary(
+                    method=MethodInfo(
+                        name="CountJobs",
+                        service_name="corvo.v1.SearchService",
+                        input=CountJobsRequest,
+                        output=CountJobsResponse,
+                        idempotency_level=IdempotencyLevel.NO_SIDE_EFFECTS,
+                        stream_type=StreamType.UNARY,
+                    ),
+                    function=svc.count_jobs,
                 ),
                 "/corvo.v1.SearchService/SearchFulltext": Endpoint.unary(
                     method=MethodInfo(
@@ -179,6 +197,32 @@ class SearchServiceClient(ConnectClient):
             timeout_ms=timeout_ms,
             use_get=use_get,
         )
+    async def count_jobs(
+        self,
+        request: CountJobsRequest,
+        *,
+        headers: Headers | Mapping[str, str] | None = None, 
+        timeout_ms: int | None = None,
+        use_get: bool = False,
+    ) -> CountJobsResponse:
+        """
+        Counts the matching jobs by the values of some fields, the most frequent first: for filters, and to suggest values
+        while a user types. After 500 ms, it returns the numbers that it has, with `at_least`.
+        """
+        return await self.execute_unary(
+            request=request,
+            method=MethodInfo(
+                name="CountJobs",
+                service_name="corvo.v1.SearchService",
+                input=CountJobsRequest,
+                output=CountJobsResponse,
+                idempotency_level=IdempotencyLevel.NO_SIDE_EFFECTS,
+                stream_type=StreamType.UNARY,
+            ),
+            headers=headers,
+            timeout_ms=timeout_ms,
+            use_get=use_get,
+        )
     async def search_fulltext(
         self,
         request: SearchFulltextRequest,
@@ -243,6 +287,13 @@ class SearchServiceSync(Protocol):
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
+    def count_jobs(self, request: CountJobsRequest, ctx: RequestContext[CountJobsRequest, CountJobsResponse], /) -> CountJobsResponse:
+        """
+        Counts the matching jobs by the values of some fields, the most frequent first: for filters, and to suggest values
+        while a user types. After 500 ms, it returns the numbers that it has, with `at_least`.
+        """
+        raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
+
     def search_fulltext(self, request: SearchFulltextRequest, ctx: RequestContext[SearchFulltextRequest, SearchFulltextResponse], /) -> SearchFulltextResponse:
         """
         Returns jobs whose payload or tags contain all words of a text, newest first. If there are none, returns jobs that
@@ -280,6 +331,17 @@ class SearchServiceWSGIApplication(ConnectWSGIApplication):
                         stream_type=StreamType.UNARY,
                     ),
                     function=service.search_jobs,
+                ),
+                "/corvo.v1.SearchService/CountJobs": EndpointSync.unary(
+                    method=MethodInfo(
+                        name="CountJobs",
+                        service_name="corvo.v1.SearchService",
+                        input=CountJobsRequest,
+                        output=CountJobsResponse,
+                        idempotency_level=IdempotencyLevel.NO_SIDE_EFFECTS,
+                        stream_type=StreamType.UNARY,
+                    ),
+                    function=service.count_jobs,
                 ),
                 "/corvo.v1.SearchService/SearchFulltext": EndpointSync.unary(
                     method=MethodInfo(
@@ -364,6 +426,32 @@ class SearchServiceClientSync(ConnectClientSync):
                 service_name="corvo.v1.SearchService",
                 input=SearchJobsRequest,
                 output=SearchJobsResponse,
+                idempotency_level=IdempotencyLevel.NO_SIDE_EFFECTS,
+                stream_type=StreamType.UNARY,
+            ),
+            headers=headers,
+            timeout_ms=timeout_ms,
+            use_get=use_get,
+        )
+    def count_jobs(
+        self,
+        request: CountJobsRequest,
+        *,
+        headers: Headers | Mapping[str, str] | None = None, 
+        timeout_ms: int | None = None,
+        use_get: bool = False,
+    ) -> CountJobsResponse:
+        """
+        Counts the matching jobs by the values of some fields, the most frequent first: for filters, and to suggest values
+        while a user types. After 500 ms, it returns the numbers that it has, with `at_least`.
+        """
+        return self.execute_unary(
+            request=request,
+            method=MethodInfo(
+                name="CountJobs",
+                service_name="corvo.v1.SearchService",
+                input=CountJobsRequest,
+                output=CountJobsResponse,
                 idempotency_level=IdempotencyLevel.NO_SIDE_EFFECTS,
                 stream_type=StreamType.UNARY,
             ),

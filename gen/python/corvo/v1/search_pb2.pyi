@@ -1,7 +1,9 @@
 import datetime
 
 from corvo.options.v1 import options_pb2 as _options_pb2
+from corvo.v1 import explain_pb2 as _explain_pb2
 from corvo.v1 import job_pb2 as _job_pb2
+from corvo.v1 import worker_pb2 as _worker_pb2
 from google.api import annotations_pb2 as _annotations_pb2
 from google.protobuf import timestamp_pb2 as _timestamp_pb2
 from google.protobuf.internal import containers as _containers
@@ -49,6 +51,7 @@ class SearchFilter(_message.Message):
     JOB_ID_PREFIX_FIELD_NUMBER: _ClassVar[int]
     ERROR_GROUP_FIELD_NUMBER: _ClassVar[int]
     QUEUE_PREFIX_FIELD_NUMBER: _ClassVar[int]
+    AGENT_FIELD_NUMBER: _ClassVar[int]
     queue: str
     state: _containers.RepeatedScalarFieldContainer[str]
     priority: str
@@ -77,7 +80,8 @@ class SearchFilter(_message.Message):
     job_id_prefix: str
     error_group: str
     queue_prefix: str
-    def __init__(self, queue: _Optional[str] = ..., state: _Optional[_Iterable[str]] = ..., priority: _Optional[str] = ..., tags: _Optional[_Mapping[str, str]] = ..., payload_contains: _Optional[str] = ..., payload_jq: _Optional[str] = ..., created_after: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., created_before: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., scheduled_after: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., scheduled_before: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., started_after: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., started_before: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., completed_after: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., completed_before: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., expire_after: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., expire_before: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., attempt_min: _Optional[int] = ..., attempt_max: _Optional[int] = ..., unique_key: _Optional[str] = ..., batch_id: _Optional[str] = ..., worker_id: _Optional[str] = ..., parent_id: _Optional[str] = ..., chain_id: _Optional[str] = ..., has_errors: _Optional[bool] = ..., error_contains: _Optional[str] = ..., job_id_prefix: _Optional[str] = ..., error_group: _Optional[str] = ..., queue_prefix: _Optional[str] = ...) -> None: ...
+    agent: bool
+    def __init__(self, queue: _Optional[str] = ..., state: _Optional[_Iterable[str]] = ..., priority: _Optional[str] = ..., tags: _Optional[_Mapping[str, str]] = ..., payload_contains: _Optional[str] = ..., payload_jq: _Optional[str] = ..., created_after: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., created_before: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., scheduled_after: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., scheduled_before: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., started_after: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., started_before: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., completed_after: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., completed_before: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., expire_after: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., expire_before: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., attempt_min: _Optional[int] = ..., attempt_max: _Optional[int] = ..., unique_key: _Optional[str] = ..., batch_id: _Optional[str] = ..., worker_id: _Optional[str] = ..., parent_id: _Optional[str] = ..., chain_id: _Optional[str] = ..., has_errors: _Optional[bool] = ..., error_contains: _Optional[str] = ..., job_id_prefix: _Optional[str] = ..., error_group: _Optional[str] = ..., queue_prefix: _Optional[str] = ..., agent: _Optional[bool] = ...) -> None: ...
 
 class SearchJobsRequest(_message.Message):
     __slots__ = ()
@@ -116,11 +120,13 @@ class SearchJobsRequest(_message.Message):
     JOB_ID_PREFIX_FIELD_NUMBER: _ClassVar[int]
     ERROR_GROUP_FIELD_NUMBER: _ClassVar[int]
     QUEUE_PREFIX_FIELD_NUMBER: _ClassVar[int]
+    AGENT_FIELD_NUMBER: _ClassVar[int]
     SORT_FIELD_NUMBER: _ClassVar[int]
     ORDER_FIELD_NUMBER: _ClassVar[int]
     LIMIT_FIELD_NUMBER: _ClassVar[int]
     CURSOR_FIELD_NUMBER: _ClassVar[int]
     MIN_INDEX_FIELD_NUMBER: _ClassVar[int]
+    WHY_FIELD_NUMBER: _ClassVar[int]
     queue: str
     state: _containers.RepeatedScalarFieldContainer[str]
     priority: str
@@ -149,12 +155,14 @@ class SearchJobsRequest(_message.Message):
     job_id_prefix: str
     error_group: str
     queue_prefix: str
+    agent: bool
     sort: str
     order: str
     limit: int
     cursor: str
     min_index: int
-    def __init__(self, queue: _Optional[str] = ..., state: _Optional[_Iterable[str]] = ..., priority: _Optional[str] = ..., tags: _Optional[_Mapping[str, str]] = ..., payload_contains: _Optional[str] = ..., payload_jq: _Optional[str] = ..., created_after: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., created_before: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., scheduled_after: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., scheduled_before: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., started_after: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., started_before: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., completed_after: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., completed_before: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., expire_after: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., expire_before: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., attempt_min: _Optional[int] = ..., attempt_max: _Optional[int] = ..., unique_key: _Optional[str] = ..., batch_id: _Optional[str] = ..., worker_id: _Optional[str] = ..., parent_id: _Optional[str] = ..., chain_id: _Optional[str] = ..., has_errors: _Optional[bool] = ..., error_contains: _Optional[str] = ..., job_id_prefix: _Optional[str] = ..., error_group: _Optional[str] = ..., queue_prefix: _Optional[str] = ..., sort: _Optional[str] = ..., order: _Optional[str] = ..., limit: _Optional[int] = ..., cursor: _Optional[str] = ..., min_index: _Optional[int] = ...) -> None: ...
+    why: bool
+    def __init__(self, queue: _Optional[str] = ..., state: _Optional[_Iterable[str]] = ..., priority: _Optional[str] = ..., tags: _Optional[_Mapping[str, str]] = ..., payload_contains: _Optional[str] = ..., payload_jq: _Optional[str] = ..., created_after: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., created_before: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., scheduled_after: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., scheduled_before: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., started_after: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., started_before: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., completed_after: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., completed_before: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., expire_after: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., expire_before: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., attempt_min: _Optional[int] = ..., attempt_max: _Optional[int] = ..., unique_key: _Optional[str] = ..., batch_id: _Optional[str] = ..., worker_id: _Optional[str] = ..., parent_id: _Optional[str] = ..., chain_id: _Optional[str] = ..., has_errors: _Optional[bool] = ..., error_contains: _Optional[str] = ..., job_id_prefix: _Optional[str] = ..., error_group: _Optional[str] = ..., queue_prefix: _Optional[str] = ..., agent: _Optional[bool] = ..., sort: _Optional[str] = ..., order: _Optional[str] = ..., limit: _Optional[int] = ..., cursor: _Optional[str] = ..., min_index: _Optional[int] = ..., why: _Optional[bool] = ...) -> None: ...
 
 class SearchJobsResponse(_message.Message):
     __slots__ = ()
@@ -197,6 +205,12 @@ class JobSummary(_message.Message):
     FAILED_AT_FIELD_NUMBER: _ClassVar[int]
     ERROR_GROUP_FIELD_NUMBER: _ClassVar[int]
     LEASE_EXPIRES_AT_FIELD_NUMBER: _ClassVar[int]
+    LAST_ERROR_FIELD_NUMBER: _ClassVar[int]
+    HOLD_REASON_FIELD_NUMBER: _ClassVar[int]
+    HELD_AT_FIELD_NUMBER: _ClassVar[int]
+    COST_USD_FIELD_NUMBER: _ClassVar[int]
+    WHY_FIELD_NUMBER: _ClassVar[int]
+    AGENT_FIELD_NUMBER: _ClassVar[int]
     id: str
     queue: str
     state: _job_pb2.JobState
@@ -218,7 +232,13 @@ class JobSummary(_message.Message):
     failed_at: _timestamp_pb2.Timestamp
     error_group: str
     lease_expires_at: _timestamp_pb2.Timestamp
-    def __init__(self, id: _Optional[str] = ..., queue: _Optional[str] = ..., state: _Optional[_Union[_job_pb2.JobState, str]] = ..., payload_json: _Optional[str] = ..., priority: _Optional[int] = ..., attempt: _Optional[int] = ..., max_retries: _Optional[int] = ..., unique_key: _Optional[str] = ..., batch_id: _Optional[str] = ..., worker_id: _Optional[str] = ..., tags_json: _Optional[str] = ..., parent_id: _Optional[str] = ..., chain_id: _Optional[str] = ..., chain_step: _Optional[int] = ..., scheduled_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., created_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., started_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., completed_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., failed_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., error_group: _Optional[str] = ..., lease_expires_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ...) -> None: ...
+    last_error: str
+    hold_reason: str
+    held_at: _timestamp_pb2.Timestamp
+    cost_usd: float
+    why: _explain_pb2.ExplainReason
+    agent: _worker_pb2.AgentState
+    def __init__(self, id: _Optional[str] = ..., queue: _Optional[str] = ..., state: _Optional[_Union[_job_pb2.JobState, str]] = ..., payload_json: _Optional[str] = ..., priority: _Optional[int] = ..., attempt: _Optional[int] = ..., max_retries: _Optional[int] = ..., unique_key: _Optional[str] = ..., batch_id: _Optional[str] = ..., worker_id: _Optional[str] = ..., tags_json: _Optional[str] = ..., parent_id: _Optional[str] = ..., chain_id: _Optional[str] = ..., chain_step: _Optional[int] = ..., scheduled_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., created_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., started_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., completed_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., failed_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., error_group: _Optional[str] = ..., lease_expires_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., last_error: _Optional[str] = ..., hold_reason: _Optional[str] = ..., held_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., cost_usd: _Optional[float] = ..., why: _Optional[_Union[_explain_pb2.ExplainReason, _Mapping]] = ..., agent: _Optional[_Union[_worker_pb2.AgentState, _Mapping]] = ...) -> None: ...
 
 class SearchFulltextRequest(_message.Message):
     __slots__ = ()
@@ -273,3 +293,39 @@ class RebuildViewResponse(_message.Message):
     jobs: int
     log_index: int
     def __init__(self, status: _Optional[str] = ..., rebuilt: _Optional[bool] = ..., duration_ms: _Optional[int] = ..., jobs: _Optional[int] = ..., log_index: _Optional[int] = ...) -> None: ...
+
+class CountJobsRequest(_message.Message):
+    __slots__ = ()
+    FILTER_FIELD_NUMBER: _ClassVar[int]
+    BY_FIELD_NUMBER: _ClassVar[int]
+    PREFIX_FIELD_NUMBER: _ClassVar[int]
+    LIMIT_FIELD_NUMBER: _ClassVar[int]
+    MIN_INDEX_FIELD_NUMBER: _ClassVar[int]
+    filter: SearchFilter
+    by: _containers.RepeatedScalarFieldContainer[str]
+    prefix: str
+    limit: int
+    min_index: int
+    def __init__(self, filter: _Optional[_Union[SearchFilter, _Mapping]] = ..., by: _Optional[_Iterable[str]] = ..., prefix: _Optional[str] = ..., limit: _Optional[int] = ..., min_index: _Optional[int] = ...) -> None: ...
+
+class CountJobsResponse(_message.Message):
+    __slots__ = ()
+    TOTAL_FIELD_NUMBER: _ClassVar[int]
+    COUNTS_FIELD_NUMBER: _ClassVar[int]
+    AT_LEAST_FIELD_NUMBER: _ClassVar[int]
+    LOG_INDEX_FIELD_NUMBER: _ClassVar[int]
+    total: int
+    counts: _containers.RepeatedCompositeFieldContainer[JobCount]
+    at_least: bool
+    log_index: int
+    def __init__(self, total: _Optional[int] = ..., counts: _Optional[_Iterable[_Union[JobCount, _Mapping]]] = ..., at_least: _Optional[bool] = ..., log_index: _Optional[int] = ...) -> None: ...
+
+class JobCount(_message.Message):
+    __slots__ = ()
+    BY_FIELD_NUMBER: _ClassVar[int]
+    VALUE_FIELD_NUMBER: _ClassVar[int]
+    COUNT_FIELD_NUMBER: _ClassVar[int]
+    by: str
+    value: str
+    count: int
+    def __init__(self, by: _Optional[str] = ..., value: _Optional[str] = ..., count: _Optional[int] = ...) -> None: ...

@@ -42,6 +42,11 @@ class SearchServiceStub:
                 request_serializer=corvo_dot_v1_dot_search__pb2.SearchJobsRequest.SerializeToString,
                 response_deserializer=corvo_dot_v1_dot_search__pb2.SearchJobsResponse.FromString,
                 _registered_method=True)
+        self.CountJobs = channel.unary_unary(
+                '/corvo.v1.SearchService/CountJobs',
+                request_serializer=corvo_dot_v1_dot_search__pb2.CountJobsRequest.SerializeToString,
+                response_deserializer=corvo_dot_v1_dot_search__pb2.CountJobsResponse.FromString,
+                _registered_method=True)
         self.SearchFulltext = channel.unary_unary(
                 '/corvo.v1.SearchService/SearchFulltext',
                 request_serializer=corvo_dot_v1_dot_search__pb2.SearchFulltextRequest.SerializeToString,
@@ -62,6 +67,14 @@ class SearchServiceServicer:
 
     def SearchJobs(self, request, context):
         """Returns a page of the jobs that match all given conditions.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
+    def CountJobs(self, request, context):
+        """Counts the matching jobs by the values of some fields, the most frequent first: for filters, and to suggest values
+        while a user types. After 500 ms, it returns the numbers that it has, with `at_least`.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -91,6 +104,11 @@ def add_SearchServiceServicer_to_server(servicer, server):
                     servicer.SearchJobs,
                     request_deserializer=corvo_dot_v1_dot_search__pb2.SearchJobsRequest.FromString,
                     response_serializer=corvo_dot_v1_dot_search__pb2.SearchJobsResponse.SerializeToString,
+            ),
+            'CountJobs': grpc.unary_unary_rpc_method_handler(
+                    servicer.CountJobs,
+                    request_deserializer=corvo_dot_v1_dot_search__pb2.CountJobsRequest.FromString,
+                    response_serializer=corvo_dot_v1_dot_search__pb2.CountJobsResponse.SerializeToString,
             ),
             'SearchFulltext': grpc.unary_unary_rpc_method_handler(
                     servicer.SearchFulltext,
@@ -133,6 +151,33 @@ class SearchService:
             '/corvo.v1.SearchService/SearchJobs',
             corvo_dot_v1_dot_search__pb2.SearchJobsRequest.SerializeToString,
             corvo_dot_v1_dot_search__pb2.SearchJobsResponse.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def CountJobs(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/corvo.v1.SearchService/CountJobs',
+            corvo_dot_v1_dot_search__pb2.CountJobsRequest.SerializeToString,
+            corvo_dot_v1_dot_search__pb2.CountJobsResponse.FromString,
             options,
             channel_credentials,
             insecure,

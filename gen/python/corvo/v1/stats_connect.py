@@ -21,7 +21,7 @@ from connectrpc.protocol import ProtocolType
 from connectrpc.server import ConnectASGIApplication, ConnectWSGIApplication, DEFAULT_READ_MAX_BYTES, Endpoint, EndpointSync
 from pyqwest import Client, SyncClient
 
-from .stats_pb2 import GetStatsRequest, GetStatsResponse, GetThroughputRequest, GetThroughputResponse, ListErrorGroupsRequest, ListErrorGroupsResponse
+from .stats_pb2 import CompareErrorGroupRequest, CompareErrorGroupResponse, GetStatsRequest, GetStatsResponse, GetThroughputRequest, GetThroughputResponse, ListErrorGroupsRequest, ListErrorGroupsResponse, SetErrorGroupRequest, SetErrorGroupResponse
 
 if TYPE_CHECKING:
     from collections.abc import AsyncGenerator, Iterable, Mapping
@@ -57,6 +57,19 @@ class StatsService(Protocol):
     async def list_error_groups(self, request: ListErrorGroupsRequest, ctx: RequestContext[ListErrorGroupsRequest, ListErrorGroupsResponse], /) -> ListErrorGroupsResponse:
         """
         Returns groups of similar errors, the most recent first.
+        """
+        raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
+
+    async def compare_error_group(self, request: CompareErrorGroupRequest, ctx: RequestContext[CompareErrorGroupRequest, CompareErrorGroupResponse], /) -> CompareErrorGroupResponse:
+        """
+        Compares the jobs of a group with completed jobs of the same queue: values of tags and payloads that are more
+        frequent among those that failed. From up to 500 jobs of each kind, the latest ones.
+        """
+        raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
+
+    async def set_error_group(self, request: SetErrorGroupRequest, ctx: RequestContext[SetErrorGroupRequest, SetErrorGroupResponse], /) -> SetErrorGroupResponse:
+        """
+        Mutes or resolves a group of errors, or sets its note.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -106,6 +119,28 @@ class StatsServiceASGIApplication(ConnectASGIApplication[StatsService]):
                         stream_type=StreamType.UNARY,
                     ),
                     function=svc.list_error_groups,
+                ),
+                "/corvo.v1.StatsService/CompareErrorGroup": Endpoint.unary(
+                    method=MethodInfo(
+                        name="CompareErrorGroup",
+                        service_name="corvo.v1.StatsService",
+                        input=CompareErrorGroupRequest,
+                        output=CompareErrorGroupResponse,
+                        idempotency_level=IdempotencyLevel.NO_SIDE_EFFECTS,
+                        stream_type=StreamType.UNARY,
+                    ),
+                    function=svc.compare_error_group,
+                ),
+                "/corvo.v1.StatsService/SetErrorGroup": Endpoint.unary(
+                    method=MethodInfo(
+                        name="SetErrorGroup",
+                        service_name="corvo.v1.StatsService",
+                        input=SetErrorGroupRequest,
+                        output=SetErrorGroupResponse,
+                        idempotency_level=IdempotencyLevel.UNKNOWN,
+                        stream_type=StreamType.UNARY,
+                    ),
+                    function=svc.set_error_group,
                 ),
             },
             interceptors=interceptors,
@@ -224,6 +259,55 @@ class StatsServiceClient(ConnectClient):
             timeout_ms=timeout_ms,
             use_get=use_get,
         )
+    async def compare_error_group(
+        self,
+        request: CompareErrorGroupRequest,
+        *,
+        headers: Headers | Mapping[str, str] | None = None, 
+        timeout_ms: int | None = None,
+        use_get: bool = False,
+    ) -> CompareErrorGroupResponse:
+        """
+        Compares the jobs of a group with completed jobs of the same queue: values of tags and payloads that are more
+        frequent among those that failed. From up to 500 jobs of each kind, the latest ones.
+        """
+        return await self.execute_unary(
+            request=request,
+            method=MethodInfo(
+                name="CompareErrorGroup",
+                service_name="corvo.v1.StatsService",
+                input=CompareErrorGroupRequest,
+                output=CompareErrorGroupResponse,
+                idempotency_level=IdempotencyLevel.NO_SIDE_EFFECTS,
+                stream_type=StreamType.UNARY,
+            ),
+            headers=headers,
+            timeout_ms=timeout_ms,
+            use_get=use_get,
+        )
+    async def set_error_group(
+        self,
+        request: SetErrorGroupRequest,
+        *,
+        headers: Headers | Mapping[str, str] | None = None, 
+        timeout_ms: int | None = None,
+    ) -> SetErrorGroupResponse:
+        """
+        Mutes or resolves a group of errors, or sets its note.
+        """
+        return await self.execute_unary(
+            request=request,
+            method=MethodInfo(
+                name="SetErrorGroup",
+                service_name="corvo.v1.StatsService",
+                input=SetErrorGroupRequest,
+                output=SetErrorGroupResponse,
+                idempotency_level=IdempotencyLevel.UNKNOWN,
+                stream_type=StreamType.UNARY,
+            ),
+            headers=headers,
+            timeout_ms=timeout_ms,
+        )
 
 class StatsServiceSync(Protocol):
     """
@@ -245,6 +329,19 @@ class StatsServiceSync(Protocol):
     def list_error_groups(self, request: ListErrorGroupsRequest, ctx: RequestContext[ListErrorGroupsRequest, ListErrorGroupsResponse], /) -> ListErrorGroupsResponse:
         """
         Returns groups of similar errors, the most recent first.
+        """
+        raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
+
+    def compare_error_group(self, request: CompareErrorGroupRequest, ctx: RequestContext[CompareErrorGroupRequest, CompareErrorGroupResponse], /) -> CompareErrorGroupResponse:
+        """
+        Compares the jobs of a group with completed jobs of the same queue: values of tags and payloads that are more
+        frequent among those that failed. From up to 500 jobs of each kind, the latest ones.
+        """
+        raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
+
+    def set_error_group(self, request: SetErrorGroupRequest, ctx: RequestContext[SetErrorGroupRequest, SetErrorGroupResponse], /) -> SetErrorGroupResponse:
+        """
+        Mutes or resolves a group of errors, or sets its note.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -292,6 +389,28 @@ class StatsServiceWSGIApplication(ConnectWSGIApplication):
                         stream_type=StreamType.UNARY,
                     ),
                     function=service.list_error_groups,
+                ),
+                "/corvo.v1.StatsService/CompareErrorGroup": EndpointSync.unary(
+                    method=MethodInfo(
+                        name="CompareErrorGroup",
+                        service_name="corvo.v1.StatsService",
+                        input=CompareErrorGroupRequest,
+                        output=CompareErrorGroupResponse,
+                        idempotency_level=IdempotencyLevel.NO_SIDE_EFFECTS,
+                        stream_type=StreamType.UNARY,
+                    ),
+                    function=service.compare_error_group,
+                ),
+                "/corvo.v1.StatsService/SetErrorGroup": EndpointSync.unary(
+                    method=MethodInfo(
+                        name="SetErrorGroup",
+                        service_name="corvo.v1.StatsService",
+                        input=SetErrorGroupRequest,
+                        output=SetErrorGroupResponse,
+                        idempotency_level=IdempotencyLevel.UNKNOWN,
+                        stream_type=StreamType.UNARY,
+                    ),
+                    function=service.set_error_group,
                 ),
             },
             interceptors=interceptors,
@@ -409,4 +528,53 @@ class StatsServiceClientSync(ConnectClientSync):
             headers=headers,
             timeout_ms=timeout_ms,
             use_get=use_get,
+        )
+    def compare_error_group(
+        self,
+        request: CompareErrorGroupRequest,
+        *,
+        headers: Headers | Mapping[str, str] | None = None, 
+        timeout_ms: int | None = None,
+        use_get: bool = False,
+    ) -> CompareErrorGroupResponse:
+        """
+        Compares the jobs of a group with completed jobs of the same queue: values of tags and payloads that are more
+        frequent among those that failed. From up to 500 jobs of each kind, the latest ones.
+        """
+        return self.execute_unary(
+            request=request,
+            method=MethodInfo(
+                name="CompareErrorGroup",
+                service_name="corvo.v1.StatsService",
+                input=CompareErrorGroupRequest,
+                output=CompareErrorGroupResponse,
+                idempotency_level=IdempotencyLevel.NO_SIDE_EFFECTS,
+                stream_type=StreamType.UNARY,
+            ),
+            headers=headers,
+            timeout_ms=timeout_ms,
+            use_get=use_get,
+        )
+    def set_error_group(
+        self,
+        request: SetErrorGroupRequest,
+        *,
+        headers: Headers | Mapping[str, str] | None = None, 
+        timeout_ms: int | None = None,
+    ) -> SetErrorGroupResponse:
+        """
+        Mutes or resolves a group of errors, or sets its note.
+        """
+        return self.execute_unary(
+            request=request,
+            method=MethodInfo(
+                name="SetErrorGroup",
+                service_name="corvo.v1.StatsService",
+                input=SetErrorGroupRequest,
+                output=SetErrorGroupResponse,
+                idempotency_level=IdempotencyLevel.UNKNOWN,
+                stream_type=StreamType.UNARY,
+            ),
+            headers=headers,
+            timeout_ms=timeout_ms,
         )

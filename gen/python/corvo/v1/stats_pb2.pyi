@@ -125,6 +125,9 @@ class ErrorGroup(_message.Message):
     FIRST_AT_FIELD_NUMBER: _ClassVar[int]
     LAST_AT_FIELD_NUMBER: _ClassVar[int]
     LAST_JOB_ID_FIELD_NUMBER: _ClassVar[int]
+    TREND_FIELD_NUMBER: _ClassVar[int]
+    STATE_FIELD_NUMBER: _ClassVar[int]
+    NOTE_FIELD_NUMBER: _ClassVar[int]
     id: str
     queue: str
     words: str
@@ -134,4 +137,59 @@ class ErrorGroup(_message.Message):
     first_at: _timestamp_pb2.Timestamp
     last_at: _timestamp_pb2.Timestamp
     last_job_id: str
-    def __init__(self, id: _Optional[str] = ..., queue: _Optional[str] = ..., words: _Optional[str] = ..., sample: _Optional[str] = ..., failures: _Optional[int] = ..., dead: _Optional[int] = ..., first_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., last_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., last_job_id: _Optional[str] = ...) -> None: ...
+    trend: _containers.RepeatedScalarFieldContainer[int]
+    state: str
+    note: str
+    def __init__(self, id: _Optional[str] = ..., queue: _Optional[str] = ..., words: _Optional[str] = ..., sample: _Optional[str] = ..., failures: _Optional[int] = ..., dead: _Optional[int] = ..., first_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., last_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., last_job_id: _Optional[str] = ..., trend: _Optional[_Iterable[int]] = ..., state: _Optional[str] = ..., note: _Optional[str] = ...) -> None: ...
+
+class CompareErrorGroupRequest(_message.Message):
+    __slots__ = ()
+    ID_FIELD_NUMBER: _ClassVar[int]
+    MIN_INDEX_FIELD_NUMBER: _ClassVar[int]
+    id: str
+    min_index: int
+    def __init__(self, id: _Optional[str] = ..., min_index: _Optional[int] = ...) -> None: ...
+
+class CompareErrorGroupResponse(_message.Message):
+    __slots__ = ()
+    FACTS_FIELD_NUMBER: _ClassVar[int]
+    FAILED_FIELD_NUMBER: _ClassVar[int]
+    COMPLETED_FIELD_NUMBER: _ClassVar[int]
+    LOG_INDEX_FIELD_NUMBER: _ClassVar[int]
+    facts: _containers.RepeatedCompositeFieldContainer[ErrorFact]
+    failed: int
+    completed: int
+    log_index: int
+    def __init__(self, facts: _Optional[_Iterable[_Union[ErrorFact, _Mapping]]] = ..., failed: _Optional[int] = ..., completed: _Optional[int] = ..., log_index: _Optional[int] = ...) -> None: ...
+
+class ErrorFact(_message.Message):
+    __slots__ = ()
+    NAME_FIELD_NUMBER: _ClassVar[int]
+    VALUE_FIELD_NUMBER: _ClassVar[int]
+    FAILED_FIELD_NUMBER: _ClassVar[int]
+    COMPLETED_FIELD_NUMBER: _ClassVar[int]
+    name: str
+    value: str
+    failed: float
+    completed: float
+    def __init__(self, name: _Optional[str] = ..., value: _Optional[str] = ..., failed: _Optional[float] = ..., completed: _Optional[float] = ...) -> None: ...
+
+class SetErrorGroupRequest(_message.Message):
+    __slots__ = ()
+    ID_FIELD_NUMBER: _ClassVar[int]
+    STATE_FIELD_NUMBER: _ClassVar[int]
+    NOTE_FIELD_NUMBER: _ClassVar[int]
+    REQUEST_ID_FIELD_NUMBER: _ClassVar[int]
+    VALIDATE_ONLY_FIELD_NUMBER: _ClassVar[int]
+    id: str
+    state: str
+    note: str
+    request_id: str
+    validate_only: bool
+    def __init__(self, id: _Optional[str] = ..., state: _Optional[str] = ..., note: _Optional[str] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ...) -> None: ...
+
+class SetErrorGroupResponse(_message.Message):
+    __slots__ = ()
+    STATUS_FIELD_NUMBER: _ClassVar[int]
+    status: str
+    def __init__(self, status: _Optional[str] = ...) -> None: ...

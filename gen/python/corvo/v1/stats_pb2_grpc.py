@@ -51,6 +51,16 @@ class StatsServiceStub:
                 request_serializer=corvo_dot_v1_dot_stats__pb2.ListErrorGroupsRequest.SerializeToString,
                 response_deserializer=corvo_dot_v1_dot_stats__pb2.ListErrorGroupsResponse.FromString,
                 _registered_method=True)
+        self.CompareErrorGroup = channel.unary_unary(
+                '/corvo.v1.StatsService/CompareErrorGroup',
+                request_serializer=corvo_dot_v1_dot_stats__pb2.CompareErrorGroupRequest.SerializeToString,
+                response_deserializer=corvo_dot_v1_dot_stats__pb2.CompareErrorGroupResponse.FromString,
+                _registered_method=True)
+        self.SetErrorGroup = channel.unary_unary(
+                '/corvo.v1.StatsService/SetErrorGroup',
+                request_serializer=corvo_dot_v1_dot_stats__pb2.SetErrorGroupRequest.SerializeToString,
+                response_deserializer=corvo_dot_v1_dot_stats__pb2.SetErrorGroupResponse.FromString,
+                _registered_method=True)
 
 
 class StatsServiceServicer:
@@ -79,6 +89,21 @@ class StatsServiceServicer:
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
+    def CompareErrorGroup(self, request, context):
+        """Compares the jobs of a group with completed jobs of the same queue: values of tags and payloads that are more
+        frequent among those that failed. From up to 500 jobs of each kind, the latest ones.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
+    def SetErrorGroup(self, request, context):
+        """Mutes or resolves a group of errors, or sets its note.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
 
 def add_StatsServiceServicer_to_server(servicer, server):
     rpc_method_handlers = {
@@ -96,6 +121,16 @@ def add_StatsServiceServicer_to_server(servicer, server):
                     servicer.ListErrorGroups,
                     request_deserializer=corvo_dot_v1_dot_stats__pb2.ListErrorGroupsRequest.FromString,
                     response_serializer=corvo_dot_v1_dot_stats__pb2.ListErrorGroupsResponse.SerializeToString,
+            ),
+            'CompareErrorGroup': grpc.unary_unary_rpc_method_handler(
+                    servicer.CompareErrorGroup,
+                    request_deserializer=corvo_dot_v1_dot_stats__pb2.CompareErrorGroupRequest.FromString,
+                    response_serializer=corvo_dot_v1_dot_stats__pb2.CompareErrorGroupResponse.SerializeToString,
+            ),
+            'SetErrorGroup': grpc.unary_unary_rpc_method_handler(
+                    servicer.SetErrorGroup,
+                    request_deserializer=corvo_dot_v1_dot_stats__pb2.SetErrorGroupRequest.FromString,
+                    response_serializer=corvo_dot_v1_dot_stats__pb2.SetErrorGroupResponse.SerializeToString,
             ),
     }
     generic_handler = grpc.method_handlers_generic_handler(
@@ -181,6 +216,60 @@ class StatsService:
             '/corvo.v1.StatsService/ListErrorGroups',
             corvo_dot_v1_dot_stats__pb2.ListErrorGroupsRequest.SerializeToString,
             corvo_dot_v1_dot_stats__pb2.ListErrorGroupsResponse.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def CompareErrorGroup(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/corvo.v1.StatsService/CompareErrorGroup',
+            corvo_dot_v1_dot_stats__pb2.CompareErrorGroupRequest.SerializeToString,
+            corvo_dot_v1_dot_stats__pb2.CompareErrorGroupResponse.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def SetErrorGroup(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/corvo.v1.StatsService/SetErrorGroup',
+            corvo_dot_v1_dot_stats__pb2.SetErrorGroupRequest.SerializeToString,
+            corvo_dot_v1_dot_stats__pb2.SetErrorGroupResponse.FromString,
             options,
             channel_credentials,
             insecure,

@@ -92,7 +92,8 @@ class WorkerService(Protocol):
 
     async def fail(self, request: FailRequest, ctx: RequestContext[FailRequest, FailResponse], /) -> FailResponse:
         """
-        Reports a failed attempt. The job is retried after its back-off. Without attempts left, it is dead.
+        Reports a failed attempt. The job is retried after its back-off or after `retry_after_ms`. Without attempts left, or
+        with `final`, it is dead.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -107,7 +108,9 @@ class WorkerService(Protocol):
     async def release(self, request: ReleaseRequest, ctx: RequestContext[ReleaseRequest, ReleaseResponse], /) -> ReleaseResponse:
         """
         Returns an active job to its queue without counting the attempt: it is pending again and first in line within its
-        priority. For workers that shut down. Fails if the job is not active or the given fence is stale.
+        priority, or scheduled if `delay_ms` is given. With `cancel`, the job ends instead. For workers that shut down, jobs
+        whose time has not come, and jobs that are no longer needed. Fails if the job is not active or the given fence is
+        stale.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -524,7 +527,8 @@ class WorkerServiceClient(ConnectClient):
         timeout_ms: int | None = None,
     ) -> FailResponse:
         """
-        Reports a failed attempt. The job is retried after its back-off. Without attempts left, it is dead.
+        Reports a failed attempt. The job is retried after its back-off or after `retry_after_ms`. Without attempts left, or
+        with `final`, it is dead.
         """
         return await self.execute_unary(
             request=request,
@@ -573,7 +577,9 @@ class WorkerServiceClient(ConnectClient):
     ) -> ReleaseResponse:
         """
         Returns an active job to its queue without counting the attempt: it is pending again and first in line within its
-        priority. For workers that shut down. Fails if the job is not active or the given fence is stale.
+        priority, or scheduled if `delay_ms` is given. With `cancel`, the job ends instead. For workers that shut down, jobs
+        whose time has not come, and jobs that are no longer needed. Fails if the job is not active or the given fence is
+        stale.
         """
         return await self.execute_unary(
             request=request,
@@ -742,7 +748,8 @@ class WorkerServiceSync(Protocol):
 
     def fail(self, request: FailRequest, ctx: RequestContext[FailRequest, FailResponse], /) -> FailResponse:
         """
-        Reports a failed attempt. The job is retried after its back-off. Without attempts left, it is dead.
+        Reports a failed attempt. The job is retried after its back-off or after `retry_after_ms`. Without attempts left, or
+        with `final`, it is dead.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -757,7 +764,9 @@ class WorkerServiceSync(Protocol):
     def release(self, request: ReleaseRequest, ctx: RequestContext[ReleaseRequest, ReleaseResponse], /) -> ReleaseResponse:
         """
         Returns an active job to its queue without counting the attempt: it is pending again and first in line within its
-        priority. For workers that shut down. Fails if the job is not active or the given fence is stale.
+        priority, or scheduled if `delay_ms` is given. With `cancel`, the job ends instead. For workers that shut down, jobs
+        whose time has not come, and jobs that are no longer needed. Fails if the job is not active or the given fence is
+        stale.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -1172,7 +1181,8 @@ class WorkerServiceClientSync(ConnectClientSync):
         timeout_ms: int | None = None,
     ) -> FailResponse:
         """
-        Reports a failed attempt. The job is retried after its back-off. Without attempts left, it is dead.
+        Reports a failed attempt. The job is retried after its back-off or after `retry_after_ms`. Without attempts left, or
+        with `final`, it is dead.
         """
         return self.execute_unary(
             request=request,
@@ -1221,7 +1231,9 @@ class WorkerServiceClientSync(ConnectClientSync):
     ) -> ReleaseResponse:
         """
         Returns an active job to its queue without counting the attempt: it is pending again and first in line within its
-        priority. For workers that shut down. Fails if the job is not active or the given fence is stale.
+        priority, or scheduled if `delay_ms` is given. With `cancel`, the job ends instead. For workers that shut down, jobs
+        whose time has not come, and jobs that are no longer needed. Fails if the job is not active or the given fence is
+        stale.
         """
         return self.execute_unary(
             request=request,

@@ -172,7 +172,8 @@ class WorkerServiceServicer:
         raise NotImplementedError('Method not implemented!')
 
     def Fail(self, request, context):
-        """Reports a failed attempt. The job is retried after its back-off. Without attempts left, it is dead.
+        """Reports a failed attempt. The job is retried after its back-off or after `retry_after_ms`. Without attempts left, or
+        with `final`, it is dead.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -189,7 +190,9 @@ class WorkerServiceServicer:
 
     def Release(self, request, context):
         """Returns an active job to its queue without counting the attempt: it is pending again and first in line within its
-        priority. For workers that shut down. Fails if the job is not active or the given fence is stale.
+        priority, or scheduled if `delay_ms` is given. With `cancel`, the job ends instead. For workers that shut down, jobs
+        whose time has not come, and jobs that are no longer needed. Fails if the job is not active or the given fence is
+        stale.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')

@@ -151,7 +151,11 @@ type AuditEntry struct {
 	// Milliseconds.
 	DurationMs uint32 `protobuf:"varint,7,opt,name=duration_ms,json=durationMs,proto3" json:"duration_ms,omitempty"`
 	// Query of the URL.
-	Query         string `protobuf:"bytes,8,opt,name=query,proto3" json:"query,omitempty"`
+	Query string `protobuf:"bytes,8,opt,name=query,proto3" json:"query,omitempty"`
+	// What was changed.
+	Subject string `protobuf:"bytes,9,opt,name=subject,proto3" json:"subject,omitempty"`
+	// Why.
+	Note          string `protobuf:"bytes,10,opt,name=note,proto3" json:"note,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -238,6 +242,20 @@ func (x *AuditEntry) GetDurationMs() uint32 {
 func (x *AuditEntry) GetQuery() string {
 	if x != nil {
 		return x.Query
+	}
+	return ""
+}
+
+func (x *AuditEntry) GetSubject() string {
+	if x != nil {
+		return x.Subject
+	}
+	return ""
+}
+
+func (x *AuditEntry) GetNote() string {
+	if x != nil {
+		return x.Note
 	}
 	return ""
 }
@@ -334,6 +352,61 @@ func (x *AuthSecretCommand) GetSecret() []byte {
 	return nil
 }
 
+// Body of VERB_END_SESSION: a user has signed out.
+type EndSessionCommand struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// ID of the session.
+	Id []byte `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
+	// When it would have ended, in Unix milliseconds.
+	ExpiresAtMs   uint64 `protobuf:"varint,2,opt,name=expires_at_ms,json=expiresAtMs,proto3" json:"expires_at_ms,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *EndSessionCommand) Reset() {
+	*x = EndSessionCommand{}
+	mi := &file_corvo_internal_v1_auth_proto_msgTypes[4]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *EndSessionCommand) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*EndSessionCommand) ProtoMessage() {}
+
+func (x *EndSessionCommand) ProtoReflect() protoreflect.Message {
+	mi := &file_corvo_internal_v1_auth_proto_msgTypes[4]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use EndSessionCommand.ProtoReflect.Descriptor instead.
+func (*EndSessionCommand) Descriptor() ([]byte, []int) {
+	return file_corvo_internal_v1_auth_proto_rawDescGZIP(), []int{4}
+}
+
+func (x *EndSessionCommand) GetId() []byte {
+	if x != nil {
+		return x.Id
+	}
+	return nil
+}
+
+func (x *EndSessionCommand) GetExpiresAtMs() uint64 {
+	if x != nil {
+		return x.ExpiresAtMs
+	}
+	return 0
+}
+
 var File_corvo_internal_v1_auth_proto protoreflect.FileDescriptor
 
 const file_corvo_internal_v1_auth_proto_rawDesc = "" +
@@ -349,7 +422,7 @@ const file_corvo_internal_v1_auth_proto_rawDesc = "" +
 	"\bdisabled\x18\x06 \x01(\bR\bdisabled\x12,\n" +
 	"\rexpires_at_ms\x18\a \x01(\x04B\b\x8a\xb5\x18\x042\x02msR\vexpiresAtMs\x12\x1d\n" +
 	"\n" +
-	"request_id\x18n \x01(\tR\trequestId:\x06\x9a\xb5\x18\x02\b\x01\"\xf2\x01\n" +
+	"request_id\x18n \x01(\tR\trequestId:\x06\x9a\xb5\x18\x02\b\x01\"\xa0\x02\n" +
 	"\n" +
 	"AuditEntry\x12\x1c\n" +
 	"\tnamespace\x18\x01 \x01(\tR\tnamespace\x12\x1c\n" +
@@ -361,12 +434,18 @@ const file_corvo_internal_v1_auth_proto_rawDesc = "" +
 	"statusCode\x12)\n" +
 	"\vduration_ms\x18\a \x01(\rB\b\x8a\xb5\x18\x042\x02msR\n" +
 	"durationMs\x12\x14\n" +
-	"\x05query\x18\b \x01(\tR\x05query:\x06\x9a\xb5\x18\x02\b\x01\"8\n" +
+	"\x05query\x18\b \x01(\tR\x05query\x12\x18\n" +
+	"\asubject\x18\t \x01(\tR\asubject\x12\x12\n" +
+	"\x04note\x18\n" +
+	" \x01(\tR\x04note:\x06\x9a\xb5\x18\x02\b\x01\"8\n" +
 	"\x0fKeysUsedCommand\x12\x1d\n" +
 	"\n" +
 	"key_hashes\x18\x01 \x03(\tR\tkeyHashes:\x06\x9a\xb5\x18\x02\b\x01\"3\n" +
 	"\x11AuthSecretCommand\x12\x16\n" +
-	"\x06secret\x18\x01 \x01(\fR\x06secret:\x06\x9a\xb5\x18\x02\b\x01B5Z3corvo.dev/corvo/gen/go/corvo/internal/v1;internalv1b\x06proto3"
+	"\x06secret\x18\x01 \x01(\fR\x06secret:\x06\x9a\xb5\x18\x02\b\x01\"Y\n" +
+	"\x11EndSessionCommand\x12\x0e\n" +
+	"\x02id\x18\x01 \x01(\fR\x02id\x12,\n" +
+	"\rexpires_at_ms\x18\x02 \x01(\x04B\b\x8a\xb5\x18\x042\x02msR\vexpiresAtMs:\x06\x9a\xb5\x18\x02\b\x01B5Z3corvo.dev/corvo/gen/go/corvo/internal/v1;internalv1b\x06proto3"
 
 var (
 	file_corvo_internal_v1_auth_proto_rawDescOnce sync.Once
@@ -380,12 +459,13 @@ func file_corvo_internal_v1_auth_proto_rawDescGZIP() []byte {
 	return file_corvo_internal_v1_auth_proto_rawDescData
 }
 
-var file_corvo_internal_v1_auth_proto_msgTypes = make([]protoimpl.MessageInfo, 4)
+var file_corvo_internal_v1_auth_proto_msgTypes = make([]protoimpl.MessageInfo, 5)
 var file_corvo_internal_v1_auth_proto_goTypes = []any{
 	(*ApiKeyCommand)(nil),     // 0: corvo.internal.v1.ApiKeyCommand
 	(*AuditEntry)(nil),        // 1: corvo.internal.v1.AuditEntry
 	(*KeysUsedCommand)(nil),   // 2: corvo.internal.v1.KeysUsedCommand
 	(*AuthSecretCommand)(nil), // 3: corvo.internal.v1.AuthSecretCommand
+	(*EndSessionCommand)(nil), // 4: corvo.internal.v1.EndSessionCommand
 }
 var file_corvo_internal_v1_auth_proto_depIdxs = []int32{
 	0, // [0:0] is the sub-list for method output_type
@@ -406,7 +486,7 @@ func file_corvo_internal_v1_auth_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_corvo_internal_v1_auth_proto_rawDesc), len(file_corvo_internal_v1_auth_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   4,
+			NumMessages:   5,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -39,6 +39,16 @@ type BulkStartCommand struct {
 	Blocks [][]byte `protobuf:"bytes,5,rep,name=blocks,proto3" json:"blocks,omitempty"`
 	// Principal that started it. Empty: unknown.
 	Principal string `protobuf:"bytes,6,opt,name=principal,proto3" json:"principal,omitempty"`
+	// Skips jobs that have changed since this log time, in Unix milliseconds. 0: none.
+	UnchangedSinceMs uint64 `protobuf:"varint,7,opt,name=unchanged_since_ms,json=unchangedSinceMs,proto3" json:"unchanged_since_ms,omitempty"`
+	// Time over which the action is spread, in milliseconds.
+	SpreadMs uint64 `protobuf:"varint,8,opt,name=spread_ms,json=spreadMs,proto3" json:"spread_ms,omitempty"`
+	// Why.
+	Note string `protobuf:"bytes,9,opt,name=note,proto3" json:"note,omitempty"`
+	// The log index at that time.
+	UnchangedSinceIndex uint64 `protobuf:"varint,10,opt,name=unchanged_since_index,json=unchangedSinceIndex,proto3" json:"unchanged_since_index,omitempty"`
+	// ID of the task. Empty: the engine chooses it. The parts of a task in several shards have the same.
+	Id string `protobuf:"bytes,11,opt,name=id,proto3" json:"id,omitempty"`
 	// Idempotency key of the public request.
 	RequestId     string `protobuf:"bytes,110,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -113,6 +123,41 @@ func (x *BulkStartCommand) GetBlocks() [][]byte {
 func (x *BulkStartCommand) GetPrincipal() string {
 	if x != nil {
 		return x.Principal
+	}
+	return ""
+}
+
+func (x *BulkStartCommand) GetUnchangedSinceMs() uint64 {
+	if x != nil {
+		return x.UnchangedSinceMs
+	}
+	return 0
+}
+
+func (x *BulkStartCommand) GetSpreadMs() uint64 {
+	if x != nil {
+		return x.SpreadMs
+	}
+	return 0
+}
+
+func (x *BulkStartCommand) GetNote() string {
+	if x != nil {
+		return x.Note
+	}
+	return ""
+}
+
+func (x *BulkStartCommand) GetUnchangedSinceIndex() uint64 {
+	if x != nil {
+		return x.UnchangedSinceIndex
+	}
+	return 0
+}
+
+func (x *BulkStartCommand) GetId() string {
+	if x != nil {
+		return x.Id
 	}
 	return ""
 }
@@ -198,9 +243,17 @@ type BulkTaskText struct {
 	// Number of blocks.
 	Blocks uint32 `protobuf:"varint,7,opt,name=blocks,proto3" json:"blocks,omitempty"`
 	// Queues that the key of the principal is limited to. Empty: all of its namespace.
-	QueueScope    string `protobuf:"bytes,8,opt,name=queue_scope,json=queueScope,proto3" json:"queue_scope,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	QueueScope string `protobuf:"bytes,8,opt,name=queue_scope,json=queueScope,proto3" json:"queue_scope,omitempty"`
+	// See BulkStartCommand.
+	UnchangedSinceMs uint64 `protobuf:"varint,9,opt,name=unchanged_since_ms,json=unchangedSinceMs,proto3" json:"unchanged_since_ms,omitempty"`
+	// See BulkStartCommand.
+	SpreadMs uint64 `protobuf:"varint,10,opt,name=spread_ms,json=spreadMs,proto3" json:"spread_ms,omitempty"`
+	// See BulkStartCommand.
+	Note string `protobuf:"bytes,11,opt,name=note,proto3" json:"note,omitempty"`
+	// See BulkStartCommand.
+	UnchangedSinceIndex uint64 `protobuf:"varint,12,opt,name=unchanged_since_index,json=unchangedSinceIndex,proto3" json:"unchanged_since_index,omitempty"`
+	unknownFields       protoimpl.UnknownFields
+	sizeCache           protoimpl.SizeCache
 }
 
 func (x *BulkTaskText) Reset() {
@@ -289,6 +342,34 @@ func (x *BulkTaskText) GetQueueScope() string {
 	return ""
 }
 
+func (x *BulkTaskText) GetUnchangedSinceMs() uint64 {
+	if x != nil {
+		return x.UnchangedSinceMs
+	}
+	return 0
+}
+
+func (x *BulkTaskText) GetSpreadMs() uint64 {
+	if x != nil {
+		return x.SpreadMs
+	}
+	return 0
+}
+
+func (x *BulkTaskText) GetNote() string {
+	if x != nil {
+		return x.Note
+	}
+	return ""
+}
+
+func (x *BulkTaskText) GetUnchangedSinceIndex() uint64 {
+	if x != nil {
+		return x.UnchangedSinceIndex
+	}
+	return 0
+}
+
 // Some jobs of a task, in the order of their creation.
 type BulkBlock struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -299,7 +380,9 @@ type BulkBlock struct {
 	// Total number of groups.
 	Count uint32 `protobuf:"varint,3,opt,name=count,proto3" json:"count,omitempty"`
 	// One byte per job: 0 not processed, 1 done, 2 not found, 3 wrong state, 4 refused for another reason.
-	Outcomes      []byte `protobuf:"bytes,4,opt,name=outcomes,proto3" json:"outcomes,omitempty"`
+	Outcomes []byte `protobuf:"bytes,4,opt,name=outcomes,proto3" json:"outcomes,omitempty"`
+	// One byte per job: the state in which the preview found it. Only with `unchanged_since_ms`.
+	States        []byte `protobuf:"bytes,5,opt,name=states,proto3" json:"states,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -362,6 +445,13 @@ func (x *BulkBlock) GetOutcomes() []byte {
 	return nil
 }
 
+func (x *BulkBlock) GetStates() []byte {
+	if x != nil {
+		return x.States
+	}
+	return nil
+}
+
 // Executes the action on some jobs.
 type BulkChunkCommand struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -375,9 +465,15 @@ type BulkChunkCommand struct {
 	Items []*BulkItem `protobuf:"bytes,4,rep,name=items,proto3" json:"items,omitempty"`
 	// Set for tasks: skips jobs whose outcome is already known, so that a repeated command has no effect. Not set in logs
 	// of older versions.
-	Once          bool `protobuf:"varint,5,opt,name=once,proto3" json:"once,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Once bool `protobuf:"varint,5,opt,name=once,proto3" json:"once,omitempty"`
+	// See BulkStartCommand.
+	UnchangedSinceMs uint64 `protobuf:"varint,6,opt,name=unchanged_since_ms,json=unchangedSinceMs,proto3" json:"unchanged_since_ms,omitempty"`
+	// See BulkStartCommand.
+	Note string `protobuf:"bytes,7,opt,name=note,proto3" json:"note,omitempty"`
+	// See BulkStartCommand.
+	UnchangedSinceIndex uint64 `protobuf:"varint,8,opt,name=unchanged_since_index,json=unchangedSinceIndex,proto3" json:"unchanged_since_index,omitempty"`
+	unknownFields       protoimpl.UnknownFields
+	sizeCache           protoimpl.SizeCache
 }
 
 func (x *BulkChunkCommand) Reset() {
@@ -445,6 +541,27 @@ func (x *BulkChunkCommand) GetOnce() bool {
 	return false
 }
 
+func (x *BulkChunkCommand) GetUnchangedSinceMs() uint64 {
+	if x != nil {
+		return x.UnchangedSinceMs
+	}
+	return 0
+}
+
+func (x *BulkChunkCommand) GetNote() string {
+	if x != nil {
+		return x.Note
+	}
+	return ""
+}
+
+func (x *BulkChunkCommand) GetUnchangedSinceIndex() uint64 {
+	if x != nil {
+		return x.UnchangedSinceIndex
+	}
+	return 0
+}
+
 // One job of a BulkChunkCommand.
 type BulkItem struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -453,7 +570,9 @@ type BulkItem struct {
 	// Command.flags.
 	Flags uint32 `protobuf:"varint,2,opt,name=flags,proto3" json:"flags,omitempty"`
 	// Body of the command, as for a single job.
-	Body          []byte `protobuf:"bytes,3,opt,name=body,proto3" json:"body,omitempty"`
+	Body []byte `protobuf:"bytes,3,opt,name=body,proto3" json:"body,omitempty"`
+	// Expected state. Only with `unchanged_since_ms`.
+	State         uint32 `protobuf:"varint,4,opt,name=state,proto3" json:"state,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -509,6 +628,13 @@ func (x *BulkItem) GetBody() []byte {
 	return nil
 }
 
+func (x *BulkItem) GetState() uint32 {
+	if x != nil {
+		return x.State
+	}
+	return 0
+}
+
 // Result of a BulkChunkCommand.
 type BulkChunkDone struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -560,19 +686,25 @@ var File_corvo_internal_v1_bulk_proto protoreflect.FileDescriptor
 
 const file_corvo_internal_v1_bulk_proto_rawDesc = "" +
 	"\n" +
-	"\x1ccorvo/internal/v1/bulk.proto\x12\x11corvo.internal.v1\x1a\x1ecorvo/options/v1/options.proto\"\xcf\x01\n" +
+	"\x1ccorvo/internal/v1/bulk.proto\x12\x11corvo.internal.v1\x1a\x1ecorvo/options/v1/options.proto\"\x86\x03\n" +
 	"\x10BulkStartCommand\x12\x16\n" +
 	"\x06action\x18\x01 \x01(\tR\x06action\x12\x14\n" +
 	"\x05queue\x18\x02 \x01(\tR\x05queue\x12\x1a\n" +
 	"\bpriority\x18\x03 \x01(\tR\bpriority\x12\x14\n" +
 	"\x05total\x18\x04 \x01(\x04R\x05total\x12\x16\n" +
 	"\x06blocks\x18\x05 \x03(\fR\x06blocks\x12\x1c\n" +
-	"\tprincipal\x18\x06 \x01(\tR\tprincipal\x12\x1d\n" +
+	"\tprincipal\x18\x06 \x01(\tR\tprincipal\x126\n" +
+	"\x12unchanged_since_ms\x18\a \x01(\x04B\b\x8a\xb5\x18\x042\x02msR\x10unchangedSinceMs\x12%\n" +
+	"\tspread_ms\x18\b \x01(\x04B\b\x8a\xb5\x18\x042\x02msR\bspreadMs\x12\x12\n" +
+	"\x04note\x18\t \x01(\tR\x04note\x122\n" +
+	"\x15unchanged_since_index\x18\n" +
+	" \x01(\x04R\x13unchangedSinceIndex\x12\x0e\n" +
+	"\x02id\x18\v \x01(\tR\x02id\x12\x1d\n" +
 	"\n" +
 	"request_id\x18n \x01(\tR\trequestId:\x06\x9a\xb5\x18\x02\b\x01\"B\n" +
 	"\vBulkStarted\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x1b\n" +
-	"\tlog_index\x18\x02 \x01(\x04R\blogIndex:\x06\x9a\xb5\x18\x02\b\x01\"\xf6\x01\n" +
+	"\tlog_index\x18\x02 \x01(\x04R\blogIndex:\x06\x9a\xb5\x18\x02\b\x01\"\x9d\x03\n" +
 	"\fBulkTaskText\x12\x16\n" +
 	"\x06action\x18\x01 \x01(\tR\x06action\x12\x14\n" +
 	"\x05queue\x18\x02 \x01(\tR\x05queue\x12\x1a\n" +
@@ -583,22 +715,32 @@ const file_corvo_internal_v1_bulk_proto_rawDesc = "" +
 	"\tprincipal\x18\x06 \x01(\tR\tprincipal\x12\x16\n" +
 	"\x06blocks\x18\a \x01(\rR\x06blocks\x12\x1f\n" +
 	"\vqueue_scope\x18\b \x01(\tR\n" +
-	"queueScope:\x06\x9a\xb5\x18\x02\b\x01\"o\n" +
+	"queueScope\x126\n" +
+	"\x12unchanged_since_ms\x18\t \x01(\x04B\b\x8a\xb5\x18\x042\x02msR\x10unchangedSinceMs\x12%\n" +
+	"\tspread_ms\x18\n" +
+	" \x01(\x04B\b\x8a\xb5\x18\x042\x02msR\bspreadMs\x12\x12\n" +
+	"\x04note\x18\v \x01(\tR\x04note\x122\n" +
+	"\x15unchanged_since_index\x18\f \x01(\x04R\x13unchangedSinceIndex:\x06\x9a\xb5\x18\x02\b\x01\"\x87\x01\n" +
 	"\tBulkBlock\x12\x12\n" +
 	"\x04seqs\x18\x01 \x01(\fR\x04seqs\x12\x14\n" +
 	"\x05times\x18\x02 \x01(\fR\x05times\x12\x14\n" +
 	"\x05count\x18\x03 \x01(\rR\x05count\x12\x1a\n" +
-	"\boutcomes\x18\x04 \x01(\fR\boutcomes:\x06\x9a\xb5\x18\x02\b\x01\"\x9f\x01\n" +
+	"\boutcomes\x18\x04 \x01(\fR\boutcomes\x12\x16\n" +
+	"\x06states\x18\x05 \x01(\fR\x06states:\x06\x9a\xb5\x18\x02\b\x01\"\x9f\x02\n" +
 	"\x10BulkChunkCommand\x12\x12\n" +
 	"\x04task\x18\x01 \x01(\x04R\x04task\x12\x14\n" +
 	"\x05block\x18\x02 \x01(\rR\x05block\x12\x12\n" +
 	"\x04verb\x18\x03 \x01(\rR\x04verb\x121\n" +
 	"\x05items\x18\x04 \x03(\v2\x1b.corvo.internal.v1.BulkItemR\x05items\x12\x12\n" +
-	"\x04once\x18\x05 \x01(\bR\x04once:\x06\x9a\xb5\x18\x02\b\x01\"L\n" +
+	"\x04once\x18\x05 \x01(\bR\x04once\x126\n" +
+	"\x12unchanged_since_ms\x18\x06 \x01(\x04B\b\x8a\xb5\x18\x042\x02msR\x10unchangedSinceMs\x12\x12\n" +
+	"\x04note\x18\a \x01(\tR\x04note\x122\n" +
+	"\x15unchanged_since_index\x18\b \x01(\x04R\x13unchangedSinceIndex:\x06\x9a\xb5\x18\x02\b\x01\"b\n" +
 	"\bBulkItem\x12\x0e\n" +
 	"\x02at\x18\x01 \x01(\rR\x02at\x12\x14\n" +
 	"\x05flags\x18\x02 \x01(\rR\x05flags\x12\x12\n" +
-	"\x04body\x18\x03 \x01(\fR\x04body:\x06\x9a\xb5\x18\x02\b\x01\"3\n" +
+	"\x04body\x18\x03 \x01(\fR\x04body\x12\x14\n" +
+	"\x05state\x18\x04 \x01(\rR\x05state:\x06\x9a\xb5\x18\x02\b\x01\"3\n" +
 	"\rBulkChunkDone\x12\x1a\n" +
 	"\boutcomes\x18\x01 \x01(\fR\boutcomes:\x06\x9a\xb5\x18\x02\b\x01B5Z3corvo.dev/corvo/gen/go/corvo/internal/v1;internalv1b\x06proto3"
 

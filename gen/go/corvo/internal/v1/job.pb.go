@@ -62,7 +62,13 @@ type JobDocument struct {
 	// Held by a budget: 1 a daily limit or an average, 2 a per-job limit.
 	BudgetHold uint32 `protobuf:"varint,30,opt,name=budget_hold,json=budgetHold,proto3" json:"budget_hold,omitempty"`
 	// 1: a lease was taken from a worker that had not finished, so the worker may still be running.
-	LeaseLost     uint32 `protobuf:"varint,31,opt,name=lease_lost,json=leaseLost,proto3" json:"lease_lost,omitempty"`
+	LeaseLost uint32 `protobuf:"varint,31,opt,name=lease_lost,json=leaseLost,proto3" json:"lease_lost,omitempty"`
+	// How often workers have released the job.
+	Releases uint32 `protobuf:"varint,32,opt,name=releases,proto3" json:"releases,omitempty"`
+	// Reason of the last release, or of the worker that cancelled it.
+	ReleaseReason []byte `protobuf:"bytes,33,opt,name=release_reason,json=releaseReason,proto3" json:"release_reason,omitempty"`
+	// Since when it is held, in Unix milliseconds. 0: it is not.
+	HeldAtMs      uint64 `protobuf:"varint,40,opt,name=held_at_ms,json=heldAtMs,proto3" json:"held_at_ms,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -223,6 +229,27 @@ func (x *JobDocument) GetLeaseLost() uint32 {
 	return 0
 }
 
+func (x *JobDocument) GetReleases() uint32 {
+	if x != nil {
+		return x.Releases
+	}
+	return 0
+}
+
+func (x *JobDocument) GetReleaseReason() []byte {
+	if x != nil {
+		return x.ReleaseReason
+	}
+	return nil
+}
+
+func (x *JobDocument) GetHeldAtMs() uint64 {
+	if x != nil {
+		return x.HeldAtMs
+	}
+	return 0
+}
+
 // One iteration of an agent job, from its ack.
 type IterationRecord struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -342,7 +369,13 @@ type JobFailure struct {
 	// Stack trace.
 	Backtrace []byte `protobuf:"bytes,3,opt,name=backtrace,proto3" json:"backtrace,omitempty"`
 	// Unix milliseconds.
-	AtMs          uint64 `protobuf:"varint,4,opt,name=at_ms,json=atMs,proto3" json:"at_ms,omitempty"`
+	AtMs uint64 `protobuf:"varint,4,opt,name=at_ms,json=atMs,proto3" json:"at_ms,omitempty"`
+	// The worker that held the job.
+	WorkerId []byte `protobuf:"bytes,5,opt,name=worker_id,json=workerId,proto3" json:"worker_id,omitempty"`
+	// When the attempt started, in Unix milliseconds.
+	StartedAtMs uint64 `protobuf:"varint,6,opt,name=started_at_ms,json=startedAtMs,proto3" json:"started_at_ms,omitempty"`
+	// Version of the worker's program.
+	WorkerVersion []byte `protobuf:"bytes,7,opt,name=worker_version,json=workerVersion,proto3" json:"worker_version,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -403,6 +436,27 @@ func (x *JobFailure) GetAtMs() uint64 {
 		return x.AtMs
 	}
 	return 0
+}
+
+func (x *JobFailure) GetWorkerId() []byte {
+	if x != nil {
+		return x.WorkerId
+	}
+	return nil
+}
+
+func (x *JobFailure) GetStartedAtMs() uint64 {
+	if x != nil {
+		return x.StartedAtMs
+	}
+	return 0
+}
+
+func (x *JobFailure) GetWorkerVersion() []byte {
+	if x != nil {
+		return x.WorkerVersion
+	}
+	return nil
 }
 
 // A finished job: one record of an archive segment.
@@ -608,7 +662,7 @@ var File_corvo_internal_v1_job_proto protoreflect.FileDescriptor
 
 const file_corvo_internal_v1_job_proto_rawDesc = "" +
 	"\n" +
-	"\x1bcorvo/internal/v1/job.proto\x12\x11corvo.internal.v1\x1a\x1ecorvo/options/v1/options.proto\"\xcd\x05\n" +
+	"\x1bcorvo/internal/v1/job.proto\x12\x11corvo.internal.v1\x1a\x1ecorvo/options/v1/options.proto\"\xb8\x06\n" +
 	"\vJobDocument\x12'\n" +
 	"\x0fcheckpoint_json\x18\x01 \x01(\fR\x0echeckpointJson\x12#\n" +
 	"\rprogress_json\x18\x02 \x01(\fR\fprogressJson\x12\x1f\n" +
@@ -632,7 +686,11 @@ const file_corvo_internal_v1_job_proto_rawDesc = "" +
 	"\vbudget_hold\x18\x1e \x01(\rR\n" +
 	"budgetHold\x12\x1d\n" +
 	"\n" +
-	"lease_lost\x18\x1f \x01(\rR\tleaseLost:\x06\x9a\xb5\x18\x02\b\x01\"\xff\x01\n" +
+	"lease_lost\x18\x1f \x01(\rR\tleaseLost\x12\x1a\n" +
+	"\breleases\x18  \x01(\rR\breleases\x12%\n" +
+	"\x0erelease_reason\x18! \x01(\fR\rreleaseReason\x12&\n" +
+	"\n" +
+	"held_at_ms\x18( \x01(\x04B\b\x8a\xb5\x18\x042\x02msR\bheldAtMs:\x06\x9a\xb5\x18\x02\b\x01\"\xff\x01\n" +
 	"\x0fIterationRecord\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\rR\x02id\x12\x1c\n" +
 	"\titeration\x18\x02 \x01(\rR\titeration\x12\x16\n" +
@@ -643,13 +701,16 @@ const file_corvo_internal_v1_job_proto_rawDesc = "" +
 	"\vresult_json\x18\x06 \x01(\fR\n" +
 	"resultJson\x12\x14\n" +
 	"\x05usage\x18\a \x01(\fR\x05usage\x12\x1d\n" +
-	"\x05at_ms\x18\b \x01(\x04B\b\x8a\xb5\x18\x042\x02msR\x04atMs:\x06\x9a\xb5\x18\x02\b\x01\"\x81\x01\n" +
+	"\x05at_ms\x18\b \x01(\x04B\b\x8a\xb5\x18\x042\x02msR\x04atMs:\x06\x9a\xb5\x18\x02\b\x01\"\xf3\x01\n" +
 	"\n" +
 	"JobFailure\x12\x18\n" +
 	"\aattempt\x18\x01 \x01(\rR\aattempt\x12\x14\n" +
 	"\x05error\x18\x02 \x01(\fR\x05error\x12\x1c\n" +
 	"\tbacktrace\x18\x03 \x01(\fR\tbacktrace\x12\x1d\n" +
-	"\x05at_ms\x18\x04 \x01(\x04B\b\x8a\xb5\x18\x042\x02msR\x04atMs:\x06\x9a\xb5\x18\x02\b\x01\"\xc2\x04\n" +
+	"\x05at_ms\x18\x04 \x01(\x04B\b\x8a\xb5\x18\x042\x02msR\x04atMs\x12\x1b\n" +
+	"\tworker_id\x18\x05 \x01(\fR\bworkerId\x12,\n" +
+	"\rstarted_at_ms\x18\x06 \x01(\x04B\b\x8a\xb5\x18\x042\x02msR\vstartedAtMs\x12%\n" +
+	"\x0eworker_version\x18\a \x01(\fR\rworkerVersion:\x06\x9a\xb5\x18\x02\b\x01\"\xc2\x04\n" +
 	"\vArchivedJob\x12\x10\n" +
 	"\x03seq\x18\x01 \x01(\x04R\x03seq\x12'\n" +
 	"\n" +

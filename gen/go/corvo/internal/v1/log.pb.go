@@ -91,6 +91,8 @@ const (
 	Verb_VERB_RUN_SCHEDULE Verb = 38
 	// SetDepthLimitRequest.
 	Verb_VERB_SET_DEPTH_LIMIT Verb = 39
+	// SetErrorGroupRequest.
+	Verb_VERB_SET_ERROR_GROUP Verb = 33
 	// StepRequest.
 	Verb_VERB_STEP Verb = 40
 	// ReleaseRequest.
@@ -171,10 +173,22 @@ const (
 	Verb_VERB_KEYS_USED Verb = 81
 	// AuthSecretCommand.
 	Verb_VERB_AUTH_SECRET Verb = 82
+	// EndSessionCommand.
+	Verb_VERB_END_SESSION Verb = 83
 	// MemberCommand.
 	Verb_VERB_SET_MEMBER Verb = 84
 	// RemoveMemberCommand.
 	Verb_VERB_REMOVE_MEMBER Verb = 85
+	// NotesCommand.
+	Verb_VERB_NOTES Verb = 86
+	// NotesDeliveredCommand.
+	Verb_VERB_NOTES_DELIVERED Verb = 87
+	// BatchPartCommand.
+	Verb_VERB_BATCH_PART Verb = 88
+	// SharedSettingsCommand.
+	Verb_VERB_SHARED_SETTINGS Verb = 89
+	// PutDocumentCommand.
+	Verb_VERB_PUT_DOCUMENT Verb = 90
 )
 
 // Enum value maps for Verb.
@@ -211,6 +225,7 @@ var (
 		37: "VERB_RESUME_SCHEDULE",
 		38: "VERB_RUN_SCHEDULE",
 		39: "VERB_SET_DEPTH_LIMIT",
+		33: "VERB_SET_ERROR_GROUP",
 		40: "VERB_STEP",
 		41: "VERB_RELEASE",
 		42: "VERB_BULK_START",
@@ -251,8 +266,14 @@ var (
 		80: "VERB_AUDIT",
 		81: "VERB_KEYS_USED",
 		82: "VERB_AUTH_SECRET",
+		83: "VERB_END_SESSION",
 		84: "VERB_SET_MEMBER",
 		85: "VERB_REMOVE_MEMBER",
+		86: "VERB_NOTES",
+		87: "VERB_NOTES_DELIVERED",
+		88: "VERB_BATCH_PART",
+		89: "VERB_SHARED_SETTINGS",
+		90: "VERB_PUT_DOCUMENT",
 	}
 	Verb_value = map[string]int32{
 		"VERB_UNSPECIFIED":              0,
@@ -286,6 +307,7 @@ var (
 		"VERB_RESUME_SCHEDULE":          37,
 		"VERB_RUN_SCHEDULE":             38,
 		"VERB_SET_DEPTH_LIMIT":          39,
+		"VERB_SET_ERROR_GROUP":          33,
 		"VERB_STEP":                     40,
 		"VERB_RELEASE":                  41,
 		"VERB_BULK_START":               42,
@@ -326,8 +348,14 @@ var (
 		"VERB_AUDIT":                    80,
 		"VERB_KEYS_USED":                81,
 		"VERB_AUTH_SECRET":              82,
+		"VERB_END_SESSION":              83,
 		"VERB_SET_MEMBER":               84,
 		"VERB_REMOVE_MEMBER":            85,
+		"VERB_NOTES":                    86,
+		"VERB_NOTES_DELIVERED":          87,
+		"VERB_BATCH_PART":               88,
+		"VERB_SHARED_SETTINGS":          89,
+		"VERB_PUT_DOCUMENT":             90,
 	}
 )
 
@@ -356,6 +384,83 @@ func (x Verb) Number() protoreflect.EnumNumber {
 // Deprecated: Use Verb.Descriptor instead.
 func (Verb) EnumDescriptor() ([]byte, []int) {
 	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{0}
+}
+
+// What a note asks for.
+type NoteKind int32
+
+const (
+	// Never written.
+	NoteKind_NOTE_KIND_UNSPECIFIED NoteKind = 0
+	// Adds the job `request`. With `batch_id`, it is the callback of this batch.
+	NoteKind_NOTE_KIND_ADD_JOB NoteKind = 1
+	// The callback of the batch `batch_id` was added as this job.
+	NoteKind_NOTE_KIND_CALLBACK_ADDED NoteKind = 2
+	// A job waits for this job: say when it is completed.
+	NoteKind_NOTE_KIND_WATCH_JOB NoteKind = 3
+	// This job is completed.
+	NoteKind_NOTE_KIND_JOB_COMPLETED NoteKind = 4
+	// Nothing more joins the batch `batch_id`.
+	NoteKind_NOTE_KIND_BATCH_SEALED NoteKind = 5
+	// All members of the batch `batch_id` in the shard that writes this have ended, with these outcomes.
+	NoteKind_NOTE_KIND_PART_ENDED NoteKind = 6
+	// Takes the job `moved`.
+	NoteKind_NOTE_KIND_TAKE_JOB NoteKind = 7
+	// Takes the schedule that `request`, a PutScheduleRequest, puts. `seq` is its serial.
+	NoteKind_NOTE_KIND_TAKE_SCHEDULE NoteKind = 8
+)
+
+// Enum value maps for NoteKind.
+var (
+	NoteKind_name = map[int32]string{
+		0: "NOTE_KIND_UNSPECIFIED",
+		1: "NOTE_KIND_ADD_JOB",
+		2: "NOTE_KIND_CALLBACK_ADDED",
+		3: "NOTE_KIND_WATCH_JOB",
+		4: "NOTE_KIND_JOB_COMPLETED",
+		5: "NOTE_KIND_BATCH_SEALED",
+		6: "NOTE_KIND_PART_ENDED",
+		7: "NOTE_KIND_TAKE_JOB",
+		8: "NOTE_KIND_TAKE_SCHEDULE",
+	}
+	NoteKind_value = map[string]int32{
+		"NOTE_KIND_UNSPECIFIED":    0,
+		"NOTE_KIND_ADD_JOB":        1,
+		"NOTE_KIND_CALLBACK_ADDED": 2,
+		"NOTE_KIND_WATCH_JOB":      3,
+		"NOTE_KIND_JOB_COMPLETED":  4,
+		"NOTE_KIND_BATCH_SEALED":   5,
+		"NOTE_KIND_PART_ENDED":     6,
+		"NOTE_KIND_TAKE_JOB":       7,
+		"NOTE_KIND_TAKE_SCHEDULE":  8,
+	}
+)
+
+func (x NoteKind) Enum() *NoteKind {
+	p := new(NoteKind)
+	*p = x
+	return p
+}
+
+func (x NoteKind) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (NoteKind) Descriptor() protoreflect.EnumDescriptor {
+	return file_corvo_internal_v1_log_proto_enumTypes[1].Descriptor()
+}
+
+func (NoteKind) Type() protoreflect.EnumType {
+	return &file_corvo_internal_v1_log_proto_enumTypes[1]
+}
+
+func (x NoteKind) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use NoteKind.Descriptor instead.
+func (NoteKind) EnumDescriptor() ([]byte, []int) {
+	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{1}
 }
 
 // Payload of one Raft entry: all commands that the leader proposed in one turn of the event loop.
@@ -553,6 +658,571 @@ func (x *Command) GetQueueScope() string {
 	return ""
 }
 
+// Notes of one shard for another, in order.
+type NotesCommand struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Number of the shard that wrote them.
+	Source uint32 `protobuf:"varint,1,opt,name=source,proto3" json:"source,omitempty"`
+	// Number of the first one. Notes between two shards are numbered from 1, and applied once and in order.
+	First uint64 `protobuf:"varint,2,opt,name=first,proto3" json:"first,omitempty"`
+	// Messages of the type Note.
+	Notes         [][]byte `protobuf:"bytes,3,rep,name=notes,proto3" json:"notes,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *NotesCommand) Reset() {
+	*x = NotesCommand{}
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[2]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *NotesCommand) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*NotesCommand) ProtoMessage() {}
+
+func (x *NotesCommand) ProtoReflect() protoreflect.Message {
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[2]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use NotesCommand.ProtoReflect.Descriptor instead.
+func (*NotesCommand) Descriptor() ([]byte, []int) {
+	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{2}
+}
+
+func (x *NotesCommand) GetSource() uint32 {
+	if x != nil {
+		return x.Source
+	}
+	return 0
+}
+
+func (x *NotesCommand) GetFirst() uint64 {
+	if x != nil {
+		return x.First
+	}
+	return 0
+}
+
+func (x *NotesCommand) GetNotes() [][]byte {
+	if x != nil {
+		return x.Notes
+	}
+	return nil
+}
+
+// Another shard has applied notes of this one.
+type NotesDeliveredCommand struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Number of the shard that has applied them.
+	Target uint32 `protobuf:"varint,1,opt,name=target,proto3" json:"target,omitempty"`
+	// Number of the last one.
+	Through       uint64 `protobuf:"varint,2,opt,name=through,proto3" json:"through,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *NotesDeliveredCommand) Reset() {
+	*x = NotesDeliveredCommand{}
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[3]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *NotesDeliveredCommand) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*NotesDeliveredCommand) ProtoMessage() {}
+
+func (x *NotesDeliveredCommand) ProtoReflect() protoreflect.Message {
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[3]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use NotesDeliveredCommand.ProtoReflect.Descriptor instead.
+func (*NotesDeliveredCommand) Descriptor() ([]byte, []int) {
+	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{3}
+}
+
+func (x *NotesDeliveredCommand) GetTarget() uint32 {
+	if x != nil {
+		return x.Target
+	}
+	return 0
+}
+
+func (x *NotesDeliveredCommand) GetThrough() uint64 {
+	if x != nil {
+		return x.Through
+	}
+	return 0
+}
+
+// An effect of one shard on another.
+type Note struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// What to do.
+	Kind NoteKind `protobuf:"varint,1,opt,name=kind,proto3,enum=corvo.internal.v1.NoteKind" json:"kind,omitempty"`
+	// Namespace in which it happens. Empty: `default`.
+	Namespace string `protobuf:"bytes,2,opt,name=namespace,proto3" json:"namespace,omitempty"`
+	// The job: low 40 bits of its creation sequence, as in its ID. For a new job: the whole sequence that it must have. 0: any.
+	Seq uint64 `protobuf:"varint,3,opt,name=seq,proto3" json:"seq,omitempty"`
+	// Creation time, Unix milliseconds.
+	CreatedMs uint64 `protobuf:"varint,4,opt,name=created_ms,json=createdMs,proto3" json:"created_ms,omitempty"`
+	// An EnqueueRequest.
+	Request []byte `protobuf:"bytes,5,opt,name=request,proto3" json:"request,omitempty"`
+	// ID of a batch.
+	BatchId string `protobuf:"bytes,6,opt,name=batch_id,json=batchId,proto3" json:"batch_id,omitempty"`
+	// Members that were completed.
+	Succeeded uint64 `protobuf:"varint,7,opt,name=succeeded,proto3" json:"succeeded,omitempty"`
+	// Members that died.
+	Failed uint64 `protobuf:"varint,8,opt,name=failed,proto3" json:"failed,omitempty"`
+	// Members that were cancelled.
+	Cancelled uint64 `protobuf:"varint,9,opt,name=cancelled,proto3" json:"cancelled,omitempty"`
+	// Members that were deleted.
+	Deleted uint64 `protobuf:"varint,10,opt,name=deleted,proto3" json:"deleted,omitempty"`
+	// Number of the shard that wants an answer, plus one. 0: the one that writes this.
+	Asker uint32 `protobuf:"varint,11,opt,name=asker,proto3" json:"asker,omitempty"`
+	// A job that leaves its shard.
+	Moved         *MovedJob `protobuf:"bytes,12,opt,name=moved,proto3" json:"moved,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Note) Reset() {
+	*x = Note{}
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[4]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Note) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Note) ProtoMessage() {}
+
+func (x *Note) ProtoReflect() protoreflect.Message {
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[4]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Note.ProtoReflect.Descriptor instead.
+func (*Note) Descriptor() ([]byte, []int) {
+	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{4}
+}
+
+func (x *Note) GetKind() NoteKind {
+	if x != nil {
+		return x.Kind
+	}
+	return NoteKind_NOTE_KIND_UNSPECIFIED
+}
+
+func (x *Note) GetNamespace() string {
+	if x != nil {
+		return x.Namespace
+	}
+	return ""
+}
+
+func (x *Note) GetSeq() uint64 {
+	if x != nil {
+		return x.Seq
+	}
+	return 0
+}
+
+func (x *Note) GetCreatedMs() uint64 {
+	if x != nil {
+		return x.CreatedMs
+	}
+	return 0
+}
+
+func (x *Note) GetRequest() []byte {
+	if x != nil {
+		return x.Request
+	}
+	return nil
+}
+
+func (x *Note) GetBatchId() string {
+	if x != nil {
+		return x.BatchId
+	}
+	return ""
+}
+
+func (x *Note) GetSucceeded() uint64 {
+	if x != nil {
+		return x.Succeeded
+	}
+	return 0
+}
+
+func (x *Note) GetFailed() uint64 {
+	if x != nil {
+		return x.Failed
+	}
+	return 0
+}
+
+func (x *Note) GetCancelled() uint64 {
+	if x != nil {
+		return x.Cancelled
+	}
+	return 0
+}
+
+func (x *Note) GetDeleted() uint64 {
+	if x != nil {
+		return x.Deleted
+	}
+	return 0
+}
+
+func (x *Note) GetAsker() uint32 {
+	if x != nil {
+		return x.Asker
+	}
+	return 0
+}
+
+func (x *Note) GetMoved() *MovedJob {
+	if x != nil {
+		return x.Moved
+	}
+	return nil
+}
+
+// A job that goes to a queue of another shard.
+type MovedJob struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// An ArchivedJob. Its state can also be that of a live job.
+	Record []byte `protobuf:"bytes,1,opt,name=record,proto3" json:"record,omitempty"`
+	// Live jobs: its timer, as the engine stores it.
+	DueMs uint64 `protobuf:"varint,2,opt,name=due_ms,json=dueMs,proto3" json:"due_ms,omitempty"`
+	// Number of its priority.
+	Priority uint32 `protobuf:"varint,3,opt,name=priority,proto3" json:"priority,omitempty"`
+	// Maximum number of attempts.
+	MaxRetries uint32 `protobuf:"varint,4,opt,name=max_retries,json=maxRetries,proto3" json:"max_retries,omitempty"`
+	// True: it was fetched, so it does not expire any more.
+	Fetched bool `protobuf:"varint,5,opt,name=fetched,proto3" json:"fetched,omitempty"`
+	// Bits that the engine stores about it.
+	Flags         uint32 `protobuf:"varint,6,opt,name=flags,proto3" json:"flags,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *MovedJob) Reset() {
+	*x = MovedJob{}
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[5]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *MovedJob) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*MovedJob) ProtoMessage() {}
+
+func (x *MovedJob) ProtoReflect() protoreflect.Message {
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[5]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use MovedJob.ProtoReflect.Descriptor instead.
+func (*MovedJob) Descriptor() ([]byte, []int) {
+	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{5}
+}
+
+func (x *MovedJob) GetRecord() []byte {
+	if x != nil {
+		return x.Record
+	}
+	return nil
+}
+
+func (x *MovedJob) GetDueMs() uint64 {
+	if x != nil {
+		return x.DueMs
+	}
+	return 0
+}
+
+func (x *MovedJob) GetPriority() uint32 {
+	if x != nil {
+		return x.Priority
+	}
+	return 0
+}
+
+func (x *MovedJob) GetMaxRetries() uint32 {
+	if x != nil {
+		return x.MaxRetries
+	}
+	return 0
+}
+
+func (x *MovedJob) GetFetched() bool {
+	if x != nil {
+		return x.Fetched
+	}
+	return false
+}
+
+func (x *MovedJob) GetFlags() uint32 {
+	if x != nil {
+		return x.Flags
+	}
+	return 0
+}
+
+// Lets jobs of another shard join a batch. First the shard of the batch executes it, then the other one.
+type BatchPartCommand struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The batch.
+	BatchId string `protobuf:"bytes,1,opt,name=batch_id,json=batchId,proto3" json:"batch_id,omitempty"`
+	// Number of the other shard.
+	Shard         uint32 `protobuf:"varint,2,opt,name=shard,proto3" json:"shard,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *BatchPartCommand) Reset() {
+	*x = BatchPartCommand{}
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[6]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *BatchPartCommand) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*BatchPartCommand) ProtoMessage() {}
+
+func (x *BatchPartCommand) ProtoReflect() protoreflect.Message {
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[6]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use BatchPartCommand.ProtoReflect.Descriptor instead.
+func (*BatchPartCommand) Descriptor() ([]byte, []int) {
+	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{6}
+}
+
+func (x *BatchPartCommand) GetBatchId() string {
+	if x != nil {
+		return x.BatchId
+	}
+	return ""
+}
+
+func (x *BatchPartCommand) GetShard() uint32 {
+	if x != nil {
+		return x.Shard
+	}
+	return 0
+}
+
+// Settings that every shard needs, complete and in the order of their creation. The first shard has the originals.
+type SharedSettingsCommand struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Approval policies and webhooks.
+	Settings []*SharedSetting `protobuf:"bytes,1,rep,name=settings,proto3" json:"settings,omitempty"`
+	// Never lower than in an earlier copy. 0: unknown.
+	Version       uint64 `protobuf:"varint,2,opt,name=version,proto3" json:"version,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SharedSettingsCommand) Reset() {
+	*x = SharedSettingsCommand{}
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[7]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SharedSettingsCommand) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SharedSettingsCommand) ProtoMessage() {}
+
+func (x *SharedSettingsCommand) ProtoReflect() protoreflect.Message {
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[7]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SharedSettingsCommand.ProtoReflect.Descriptor instead.
+func (*SharedSettingsCommand) Descriptor() ([]byte, []int) {
+	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{7}
+}
+
+func (x *SharedSettingsCommand) GetSettings() []*SharedSetting {
+	if x != nil {
+		return x.Settings
+	}
+	return nil
+}
+
+func (x *SharedSettingsCommand) GetVersion() uint64 {
+	if x != nil {
+		return x.Version
+	}
+	return 0
+}
+
+// One of them.
+type SharedSetting struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Number of its kind in the engine.
+	Kind uint32 `protobuf:"varint,1,opt,name=kind,proto3" json:"kind,omitempty"`
+	// Its serial, which is the same in all shards.
+	Serial uint64 `protobuf:"varint,2,opt,name=serial,proto3" json:"serial,omitempty"`
+	// Its namespace. Empty: the whole server.
+	Namespace string `protobuf:"bytes,3,opt,name=namespace,proto3" json:"namespace,omitempty"`
+	// Its key.
+	Name []byte `protobuf:"bytes,4,opt,name=name,proto3" json:"name,omitempty"`
+	// Its text.
+	Content []byte `protobuf:"bytes,5,opt,name=content,proto3" json:"content,omitempty"`
+	// Its byte.
+	Flag uint32 `protobuf:"varint,6,opt,name=flag,proto3" json:"flag,omitempty"`
+	// Its first number, if that is when it was created: Unix milliseconds.
+	CreatedMs     uint64 `protobuf:"varint,7,opt,name=created_ms,json=createdMs,proto3" json:"created_ms,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SharedSetting) Reset() {
+	*x = SharedSetting{}
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[8]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SharedSetting) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SharedSetting) ProtoMessage() {}
+
+func (x *SharedSetting) ProtoReflect() protoreflect.Message {
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[8]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SharedSetting.ProtoReflect.Descriptor instead.
+func (*SharedSetting) Descriptor() ([]byte, []int) {
+	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{8}
+}
+
+func (x *SharedSetting) GetKind() uint32 {
+	if x != nil {
+		return x.Kind
+	}
+	return 0
+}
+
+func (x *SharedSetting) GetSerial() uint64 {
+	if x != nil {
+		return x.Serial
+	}
+	return 0
+}
+
+func (x *SharedSetting) GetNamespace() string {
+	if x != nil {
+		return x.Namespace
+	}
+	return ""
+}
+
+func (x *SharedSetting) GetName() []byte {
+	if x != nil {
+		return x.Name
+	}
+	return nil
+}
+
+func (x *SharedSetting) GetContent() []byte {
+	if x != nil {
+		return x.Content
+	}
+	return nil
+}
+
+func (x *SharedSetting) GetFlag() uint32 {
+	if x != nil {
+		return x.Flag
+	}
+	return 0
+}
+
+func (x *SharedSetting) GetCreatedMs() uint64 {
+	if x != nil {
+		return x.CreatedMs
+	}
+	return 0
+}
+
 // First command of a new leader.
 type LeadershipCommand struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -564,7 +1234,7 @@ type LeadershipCommand struct {
 
 func (x *LeadershipCommand) Reset() {
 	*x = LeadershipCommand{}
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[2]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -576,7 +1246,7 @@ func (x *LeadershipCommand) String() string {
 func (*LeadershipCommand) ProtoMessage() {}
 
 func (x *LeadershipCommand) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[2]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -589,7 +1259,7 @@ func (x *LeadershipCommand) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LeadershipCommand.ProtoReflect.Descriptor instead.
 func (*LeadershipCommand) Descriptor() ([]byte, []int) {
-	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{2}
+	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *LeadershipCommand) GetPauseMs() uint64 {
@@ -614,7 +1284,7 @@ type StateHashCommand struct {
 
 func (x *StateHashCommand) Reset() {
 	*x = StateHashCommand{}
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[3]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -626,7 +1296,7 @@ func (x *StateHashCommand) String() string {
 func (*StateHashCommand) ProtoMessage() {}
 
 func (x *StateHashCommand) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[3]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -639,7 +1309,7 @@ func (x *StateHashCommand) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StateHashCommand.ProtoReflect.Descriptor instead.
 func (*StateHashCommand) Descriptor() ([]byte, []int) {
-	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{3}
+	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *StateHashCommand) GetIndex() uint64 {
@@ -674,7 +1344,7 @@ type PurgeCommand struct {
 
 func (x *PurgeCommand) Reset() {
 	*x = PurgeCommand{}
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[4]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -686,7 +1356,7 @@ func (x *PurgeCommand) String() string {
 func (*PurgeCommand) ProtoMessage() {}
 
 func (x *PurgeCommand) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[4]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -699,7 +1369,7 @@ func (x *PurgeCommand) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PurgeCommand.ProtoReflect.Descriptor instead.
 func (*PurgeCommand) Descriptor() ([]byte, []int) {
-	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{4}
+	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *PurgeCommand) GetEndedBeforeMs() uint64 {
@@ -720,7 +1390,7 @@ type ScheduleSlotsCommand struct {
 
 func (x *ScheduleSlotsCommand) Reset() {
 	*x = ScheduleSlotsCommand{}
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[5]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -732,7 +1402,7 @@ func (x *ScheduleSlotsCommand) String() string {
 func (*ScheduleSlotsCommand) ProtoMessage() {}
 
 func (x *ScheduleSlotsCommand) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[5]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -745,7 +1415,7 @@ func (x *ScheduleSlotsCommand) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScheduleSlotsCommand.ProtoReflect.Descriptor instead.
 func (*ScheduleSlotsCommand) Descriptor() ([]byte, []int) {
-	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{5}
+	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *ScheduleSlotsCommand) GetSlots() []*ScheduleSlots {
@@ -766,7 +1436,7 @@ type ScheduleSlot struct {
 
 func (x *ScheduleSlot) Reset() {
 	*x = ScheduleSlot{}
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[6]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -778,7 +1448,7 @@ func (x *ScheduleSlot) String() string {
 func (*ScheduleSlot) ProtoMessage() {}
 
 func (x *ScheduleSlot) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[6]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -791,7 +1461,7 @@ func (x *ScheduleSlot) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScheduleSlot.ProtoReflect.Descriptor instead.
 func (*ScheduleSlot) Descriptor() ([]byte, []int) {
-	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{6}
+	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *ScheduleSlot) GetAtMs() uint64 {
@@ -824,7 +1494,7 @@ type ScheduleSlots struct {
 
 func (x *ScheduleSlots) Reset() {
 	*x = ScheduleSlots{}
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[7]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -836,7 +1506,7 @@ func (x *ScheduleSlots) String() string {
 func (*ScheduleSlots) ProtoMessage() {}
 
 func (x *ScheduleSlots) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[7]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -849,7 +1519,7 @@ func (x *ScheduleSlots) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScheduleSlots.ProtoReflect.Descriptor instead.
 func (*ScheduleSlots) Descriptor() ([]byte, []int) {
-	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{7}
+	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *ScheduleSlots) GetSerial() uint64 {
@@ -921,7 +1591,7 @@ type FinishedJobCommand struct {
 
 func (x *FinishedJobCommand) Reset() {
 	*x = FinishedJobCommand{}
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[8]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -933,7 +1603,7 @@ func (x *FinishedJobCommand) String() string {
 func (*FinishedJobCommand) ProtoMessage() {}
 
 func (x *FinishedJobCommand) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[8]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -946,7 +1616,7 @@ func (x *FinishedJobCommand) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FinishedJobCommand.ProtoReflect.Descriptor instead.
 func (*FinishedJobCommand) Descriptor() ([]byte, []int) {
-	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{8}
+	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *FinishedJobCommand) GetRequest() []byte {
@@ -1005,7 +1675,7 @@ type FinishedJobFact struct {
 
 func (x *FinishedJobFact) Reset() {
 	*x = FinishedJobFact{}
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[9]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1017,7 +1687,7 @@ func (x *FinishedJobFact) String() string {
 func (*FinishedJobFact) ProtoMessage() {}
 
 func (x *FinishedJobFact) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[9]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1030,7 +1700,7 @@ func (x *FinishedJobFact) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FinishedJobFact.ProtoReflect.Descriptor instead.
 func (*FinishedJobFact) Descriptor() ([]byte, []int) {
-	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{9}
+	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *FinishedJobFact) GetSeq() uint64 {
@@ -1096,7 +1766,52 @@ const file_corvo_internal_v1_log_proto_rawDesc = "" +
 	"\frequest_hash\x18\x05 \x01(\fR\vrequestHash\x12\x12\n" +
 	"\x04body\x18\x06 \x01(\fR\x04body\x12\x1f\n" +
 	"\vqueue_scope\x18\a \x01(\tR\n" +
-	"queueScope:\x06\x9a\xb5\x18\x02\b\x01\"@\n" +
+	"queueScope:\x06\x9a\xb5\x18\x02\b\x01\"Z\n" +
+	"\fNotesCommand\x12\x16\n" +
+	"\x06source\x18\x01 \x01(\rR\x06source\x12\x14\n" +
+	"\x05first\x18\x02 \x01(\x04R\x05first\x12\x14\n" +
+	"\x05notes\x18\x03 \x03(\fR\x05notes:\x06\x9a\xb5\x18\x02\b\x01\"Q\n" +
+	"\x15NotesDeliveredCommand\x12\x16\n" +
+	"\x06target\x18\x01 \x01(\rR\x06target\x12\x18\n" +
+	"\athrough\x18\x02 \x01(\x04R\athrough:\x06\x9a\xb5\x18\x02\b\x01\"\x84\x03\n" +
+	"\x04Note\x12/\n" +
+	"\x04kind\x18\x01 \x01(\x0e2\x1b.corvo.internal.v1.NoteKindR\x04kind\x12\x1c\n" +
+	"\tnamespace\x18\x02 \x01(\tR\tnamespace\x12\x10\n" +
+	"\x03seq\x18\x03 \x01(\x04R\x03seq\x12'\n" +
+	"\n" +
+	"created_ms\x18\x04 \x01(\x04B\b\x8a\xb5\x18\x042\x02msR\tcreatedMs\x12\x18\n" +
+	"\arequest\x18\x05 \x01(\fR\arequest\x12\x19\n" +
+	"\bbatch_id\x18\x06 \x01(\tR\abatchId\x12\x1c\n" +
+	"\tsucceeded\x18\a \x01(\x04R\tsucceeded\x12\x16\n" +
+	"\x06failed\x18\b \x01(\x04R\x06failed\x12\x1c\n" +
+	"\tcancelled\x18\t \x01(\x04R\tcancelled\x12\x18\n" +
+	"\adeleted\x18\n" +
+	" \x01(\x04R\adeleted\x12\x14\n" +
+	"\x05asker\x18\v \x01(\rR\x05asker\x121\n" +
+	"\x05moved\x18\f \x01(\v2\x1b.corvo.internal.v1.MovedJobR\x05moved:\x06\x9a\xb5\x18\x02\b\x01\"\xb8\x01\n" +
+	"\bMovedJob\x12\x16\n" +
+	"\x06record\x18\x01 \x01(\fR\x06record\x12\x1f\n" +
+	"\x06due_ms\x18\x02 \x01(\x04B\b\x8a\xb5\x18\x042\x02msR\x05dueMs\x12\x1a\n" +
+	"\bpriority\x18\x03 \x01(\rR\bpriority\x12\x1f\n" +
+	"\vmax_retries\x18\x04 \x01(\rR\n" +
+	"maxRetries\x12\x18\n" +
+	"\afetched\x18\x05 \x01(\bR\afetched\x12\x14\n" +
+	"\x05flags\x18\x06 \x01(\rR\x05flags:\x06\x9a\xb5\x18\x02\b\x01\"K\n" +
+	"\x10BatchPartCommand\x12\x19\n" +
+	"\bbatch_id\x18\x01 \x01(\tR\abatchId\x12\x14\n" +
+	"\x05shard\x18\x02 \x01(\rR\x05shard:\x06\x9a\xb5\x18\x02\b\x01\"w\n" +
+	"\x15SharedSettingsCommand\x12<\n" +
+	"\bsettings\x18\x01 \x03(\v2 .corvo.internal.v1.SharedSettingR\bsettings\x12\x18\n" +
+	"\aversion\x18\x02 \x01(\x04R\aversion:\x06\x9a\xb5\x18\x02\b\x01\"\xcc\x01\n" +
+	"\rSharedSetting\x12\x12\n" +
+	"\x04kind\x18\x01 \x01(\rR\x04kind\x12\x16\n" +
+	"\x06serial\x18\x02 \x01(\x04R\x06serial\x12\x1c\n" +
+	"\tnamespace\x18\x03 \x01(\tR\tnamespace\x12\x12\n" +
+	"\x04name\x18\x04 \x01(\fR\x04name\x12\x18\n" +
+	"\acontent\x18\x05 \x01(\fR\acontent\x12\x12\n" +
+	"\x04flag\x18\x06 \x01(\rR\x04flag\x12'\n" +
+	"\n" +
+	"created_ms\x18\a \x01(\x04B\b\x8a\xb5\x18\x042\x02msR\tcreatedMs:\x06\x9a\xb5\x18\x02\b\x01\"@\n" +
 	"\x11LeadershipCommand\x12#\n" +
 	"\bpause_ms\x18\x01 \x01(\x04B\b\x8a\xb5\x18\x042\x02msR\apauseMs:\x06\x9a\xb5\x18\x02\b\x01\"h\n" +
 	"\x10StateHashCommand\x12\x14\n" +
@@ -1131,7 +1846,7 @@ const file_corvo_internal_v1_log_proto_rawDesc = "" +
 	"created_ms\x18\x03 \x01(\x04B\b\x8a\xb5\x18\x042\x02msR\tcreatedMs\x12\x14\n" +
 	"\x05queue\x18\x04 \x01(\fR\x05queue\x12\x18\n" +
 	"\asegment\x18\x05 \x01(\rR\asegment\x12\x16\n" +
-	"\x06offset\x18\x06 \x01(\rR\x06offset:\x06\x9a\xb5\x18\x02\b\x01*\xb3\f\n" +
+	"\x06offset\x18\x06 \x01(\rR\x06offset:\x06\x9a\xb5\x18\x02\b\x01*\xd3\r\n" +
 	"\x04Verb\x12\x14\n" +
 	"\x10VERB_UNSPECIFIED\x10\x00\x12\x10\n" +
 	"\fVERB_ENQUEUE\x10\x01\x12\x16\n" +
@@ -1166,7 +1881,8 @@ const file_corvo_internal_v1_log_proto_rawDesc = "" +
 	"\x13VERB_PAUSE_SCHEDULE\x10$\x12\x18\n" +
 	"\x14VERB_RESUME_SCHEDULE\x10%\x12\x15\n" +
 	"\x11VERB_RUN_SCHEDULE\x10&\x12\x18\n" +
-	"\x14VERB_SET_DEPTH_LIMIT\x10'\x12\r\n" +
+	"\x14VERB_SET_DEPTH_LIMIT\x10'\x12\x18\n" +
+	"\x14VERB_SET_ERROR_GROUP\x10!\x12\r\n" +
 	"\tVERB_STEP\x10(\x12\x10\n" +
 	"\fVERB_RELEASE\x10)\x12\x13\n" +
 	"\x0fVERB_BULK_START\x10*\x12\x14\n" +
@@ -1208,9 +1924,26 @@ const file_corvo_internal_v1_log_proto_rawDesc = "" +
 	"\n" +
 	"VERB_AUDIT\x10P\x12\x12\n" +
 	"\x0eVERB_KEYS_USED\x10Q\x12\x14\n" +
-	"\x10VERB_AUTH_SECRET\x10R\x12\x13\n" +
+	"\x10VERB_AUTH_SECRET\x10R\x12\x14\n" +
+	"\x10VERB_END_SESSION\x10S\x12\x13\n" +
 	"\x0fVERB_SET_MEMBER\x10T\x12\x16\n" +
-	"\x12VERB_REMOVE_MEMBER\x10UB5Z3corvo.dev/corvo/gen/go/corvo/internal/v1;internalv1b\x06proto3"
+	"\x12VERB_REMOVE_MEMBER\x10U\x12\x0e\n" +
+	"\n" +
+	"VERB_NOTES\x10V\x12\x18\n" +
+	"\x14VERB_NOTES_DELIVERED\x10W\x12\x13\n" +
+	"\x0fVERB_BATCH_PART\x10X\x12\x18\n" +
+	"\x14VERB_SHARED_SETTINGS\x10Y\x12\x15\n" +
+	"\x11VERB_PUT_DOCUMENT\x10Z*\xfb\x01\n" +
+	"\bNoteKind\x12\x19\n" +
+	"\x15NOTE_KIND_UNSPECIFIED\x10\x00\x12\x15\n" +
+	"\x11NOTE_KIND_ADD_JOB\x10\x01\x12\x1c\n" +
+	"\x18NOTE_KIND_CALLBACK_ADDED\x10\x02\x12\x17\n" +
+	"\x13NOTE_KIND_WATCH_JOB\x10\x03\x12\x1b\n" +
+	"\x17NOTE_KIND_JOB_COMPLETED\x10\x04\x12\x1a\n" +
+	"\x16NOTE_KIND_BATCH_SEALED\x10\x05\x12\x18\n" +
+	"\x14NOTE_KIND_PART_ENDED\x10\x06\x12\x16\n" +
+	"\x12NOTE_KIND_TAKE_JOB\x10\a\x12\x1b\n" +
+	"\x17NOTE_KIND_TAKE_SCHEDULE\x10\bB5Z3corvo.dev/corvo/gen/go/corvo/internal/v1;internalv1b\x06proto3"
 
 var (
 	file_corvo_internal_v1_log_proto_rawDescOnce sync.Once
@@ -1224,32 +1957,43 @@ func file_corvo_internal_v1_log_proto_rawDescGZIP() []byte {
 	return file_corvo_internal_v1_log_proto_rawDescData
 }
 
-var file_corvo_internal_v1_log_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_corvo_internal_v1_log_proto_msgTypes = make([]protoimpl.MessageInfo, 10)
+var file_corvo_internal_v1_log_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
+var file_corvo_internal_v1_log_proto_msgTypes = make([]protoimpl.MessageInfo, 17)
 var file_corvo_internal_v1_log_proto_goTypes = []any{
-	(Verb)(0),                    // 0: corvo.internal.v1.Verb
-	(*LogEntry)(nil),             // 1: corvo.internal.v1.LogEntry
-	(*Command)(nil),              // 2: corvo.internal.v1.Command
-	(*LeadershipCommand)(nil),    // 3: corvo.internal.v1.LeadershipCommand
-	(*StateHashCommand)(nil),     // 4: corvo.internal.v1.StateHashCommand
-	(*PurgeCommand)(nil),         // 5: corvo.internal.v1.PurgeCommand
-	(*ScheduleSlotsCommand)(nil), // 6: corvo.internal.v1.ScheduleSlotsCommand
-	(*ScheduleSlot)(nil),         // 7: corvo.internal.v1.ScheduleSlot
-	(*ScheduleSlots)(nil),        // 8: corvo.internal.v1.ScheduleSlots
-	(*FinishedJobCommand)(nil),   // 9: corvo.internal.v1.FinishedJobCommand
-	(*FinishedJobFact)(nil),      // 10: corvo.internal.v1.FinishedJobFact
+	(Verb)(0),                     // 0: corvo.internal.v1.Verb
+	(NoteKind)(0),                 // 1: corvo.internal.v1.NoteKind
+	(*LogEntry)(nil),              // 2: corvo.internal.v1.LogEntry
+	(*Command)(nil),               // 3: corvo.internal.v1.Command
+	(*NotesCommand)(nil),          // 4: corvo.internal.v1.NotesCommand
+	(*NotesDeliveredCommand)(nil), // 5: corvo.internal.v1.NotesDeliveredCommand
+	(*Note)(nil),                  // 6: corvo.internal.v1.Note
+	(*MovedJob)(nil),              // 7: corvo.internal.v1.MovedJob
+	(*BatchPartCommand)(nil),      // 8: corvo.internal.v1.BatchPartCommand
+	(*SharedSettingsCommand)(nil), // 9: corvo.internal.v1.SharedSettingsCommand
+	(*SharedSetting)(nil),         // 10: corvo.internal.v1.SharedSetting
+	(*LeadershipCommand)(nil),     // 11: corvo.internal.v1.LeadershipCommand
+	(*StateHashCommand)(nil),      // 12: corvo.internal.v1.StateHashCommand
+	(*PurgeCommand)(nil),          // 13: corvo.internal.v1.PurgeCommand
+	(*ScheduleSlotsCommand)(nil),  // 14: corvo.internal.v1.ScheduleSlotsCommand
+	(*ScheduleSlot)(nil),          // 15: corvo.internal.v1.ScheduleSlot
+	(*ScheduleSlots)(nil),         // 16: corvo.internal.v1.ScheduleSlots
+	(*FinishedJobCommand)(nil),    // 17: corvo.internal.v1.FinishedJobCommand
+	(*FinishedJobFact)(nil),       // 18: corvo.internal.v1.FinishedJobFact
 }
 var file_corvo_internal_v1_log_proto_depIdxs = []int32{
-	2,  // 0: corvo.internal.v1.LogEntry.commands:type_name -> corvo.internal.v1.Command
+	3,  // 0: corvo.internal.v1.LogEntry.commands:type_name -> corvo.internal.v1.Command
 	0,  // 1: corvo.internal.v1.Command.verb:type_name -> corvo.internal.v1.Verb
-	8,  // 2: corvo.internal.v1.ScheduleSlotsCommand.slots:type_name -> corvo.internal.v1.ScheduleSlots
-	7,  // 3: corvo.internal.v1.ScheduleSlots.past:type_name -> corvo.internal.v1.ScheduleSlot
-	10, // 4: corvo.internal.v1.FinishedJobCommand.others:type_name -> corvo.internal.v1.FinishedJobFact
-	5,  // [5:5] is the sub-list for method output_type
-	5,  // [5:5] is the sub-list for method input_type
-	5,  // [5:5] is the sub-list for extension type_name
-	5,  // [5:5] is the sub-list for extension extendee
-	0,  // [0:5] is the sub-list for field type_name
+	1,  // 2: corvo.internal.v1.Note.kind:type_name -> corvo.internal.v1.NoteKind
+	7,  // 3: corvo.internal.v1.Note.moved:type_name -> corvo.internal.v1.MovedJob
+	10, // 4: corvo.internal.v1.SharedSettingsCommand.settings:type_name -> corvo.internal.v1.SharedSetting
+	16, // 5: corvo.internal.v1.ScheduleSlotsCommand.slots:type_name -> corvo.internal.v1.ScheduleSlots
+	15, // 6: corvo.internal.v1.ScheduleSlots.past:type_name -> corvo.internal.v1.ScheduleSlot
+	18, // 7: corvo.internal.v1.FinishedJobCommand.others:type_name -> corvo.internal.v1.FinishedJobFact
+	8,  // [8:8] is the sub-list for method output_type
+	8,  // [8:8] is the sub-list for method input_type
+	8,  // [8:8] is the sub-list for extension type_name
+	8,  // [8:8] is the sub-list for extension extendee
+	0,  // [0:8] is the sub-list for field type_name
 }
 
 func init() { file_corvo_internal_v1_log_proto_init() }
@@ -1263,8 +2007,8 @@ func file_corvo_internal_v1_log_proto_init() {
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_corvo_internal_v1_log_proto_rawDesc), len(file_corvo_internal_v1_log_proto_rawDesc)),
-			NumEnums:      1,
-			NumMessages:   10,
+			NumEnums:      2,
+			NumMessages:   17,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -209,7 +209,7 @@ func (x PeerGoodbye_Reason) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use PeerGoodbye_Reason.Descriptor instead.
 func (PeerGoodbye_Reason) EnumDescriptor() ([]byte, []int) {
-	return file_corvo_internal_v1_peer_proto_rawDescGZIP(), []int{1, 0}
+	return file_corvo_internal_v1_peer_proto_rawDescGZIP(), []int{2, 0}
 }
 
 // Says who sends and for whom. The receiver answers with its own PeerHello or with a PeerGoodbye.
@@ -243,8 +243,11 @@ type PeerHello struct {
 	EngineLevel uint32 `protobuf:"varint,13,opt,name=engine_level,json=engineLevel,proto3" json:"engine_level,omitempty"`
 	// Highest engine level that the sender's program can apply.
 	EngineLevelMax uint32 `protobuf:"varint,14,opt,name=engine_level_max,json=engineLevelMax,proto3" json:"engine_level_max,omitempty"`
-	unknownFields  protoimpl.UnknownFields
-	sizeCache      protoimpl.SizeCache
+	// What the receiver has acknowledged, as far as the sender knows. Absent: nothing is known. A receiver whose log ends before it has got an old
+	// copy of its disk, and must not vote.
+	Acknowledged  *PeerAcknowledged `protobuf:"bytes,15,opt,name=acknowledged,proto3" json:"acknowledged,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *PeerHello) Reset() {
@@ -375,6 +378,77 @@ func (x *PeerHello) GetEngineLevelMax() uint32 {
 	return 0
 }
 
+func (x *PeerHello) GetAcknowledged() *PeerAcknowledged {
+	if x != nil {
+		return x.Acknowledged
+	}
+	return nil
+}
+
+// A member has had all entries of a leader's log up to one of them on its disk.
+type PeerAcknowledged struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Term of the leader.
+	Term uint64 `protobuf:"varint,1,opt,name=term,proto3" json:"term,omitempty"`
+	// Index of the last such entry.
+	Index uint64 `protobuf:"varint,2,opt,name=index,proto3" json:"index,omitempty"`
+	// Member ID. 0: the receiver.
+	Member        uint64 `protobuf:"varint,3,opt,name=member,proto3" json:"member,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *PeerAcknowledged) Reset() {
+	*x = PeerAcknowledged{}
+	mi := &file_corvo_internal_v1_peer_proto_msgTypes[1]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *PeerAcknowledged) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*PeerAcknowledged) ProtoMessage() {}
+
+func (x *PeerAcknowledged) ProtoReflect() protoreflect.Message {
+	mi := &file_corvo_internal_v1_peer_proto_msgTypes[1]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use PeerAcknowledged.ProtoReflect.Descriptor instead.
+func (*PeerAcknowledged) Descriptor() ([]byte, []int) {
+	return file_corvo_internal_v1_peer_proto_rawDescGZIP(), []int{1}
+}
+
+func (x *PeerAcknowledged) GetTerm() uint64 {
+	if x != nil {
+		return x.Term
+	}
+	return 0
+}
+
+func (x *PeerAcknowledged) GetIndex() uint64 {
+	if x != nil {
+		return x.Index
+	}
+	return 0
+}
+
+func (x *PeerAcknowledged) GetMember() uint64 {
+	if x != nil {
+		return x.Member
+	}
+	return 0
+}
+
 // Why a connection ends.
 type PeerGoodbye struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -388,7 +462,7 @@ type PeerGoodbye struct {
 
 func (x *PeerGoodbye) Reset() {
 	*x = PeerGoodbye{}
-	mi := &file_corvo_internal_v1_peer_proto_msgTypes[1]
+	mi := &file_corvo_internal_v1_peer_proto_msgTypes[2]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -400,7 +474,7 @@ func (x *PeerGoodbye) String() string {
 func (*PeerGoodbye) ProtoMessage() {}
 
 func (x *PeerGoodbye) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_internal_v1_peer_proto_msgTypes[1]
+	mi := &file_corvo_internal_v1_peer_proto_msgTypes[2]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -413,7 +487,7 @@ func (x *PeerGoodbye) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PeerGoodbye.ProtoReflect.Descriptor instead.
 func (*PeerGoodbye) Descriptor() ([]byte, []int) {
-	return file_corvo_internal_v1_peer_proto_rawDescGZIP(), []int{1}
+	return file_corvo_internal_v1_peer_proto_rawDescGZIP(), []int{2}
 }
 
 func (x *PeerGoodbye) GetReason() PeerGoodbye_Reason {
@@ -447,13 +521,27 @@ type PeerReport struct {
 	DiskFull bool `protobuf:"varint,6,opt,name=disk_full,json=diskFull,proto3" json:"disk_full,omitempty"`
 	// Longest sync of the log since the last report, in microseconds.
 	SlowestSyncUs uint32 `protobuf:"varint,7,opt,name=slowest_sync_us,json=slowestSyncUs,proto3" json:"slowest_sync_us,omitempty"`
+	// From the leader: what each member has acknowledged.
+	Acknowledged []*PeerAcknowledged `protobuf:"bytes,8,rep,name=acknowledged,proto3" json:"acknowledged,omitempty"`
+	// Free space of the disk with its data directory, in bytes.
+	DiskFreeBytes uint64 `protobuf:"varint,10,opt,name=disk_free_bytes,json=diskFreeBytes,proto3" json:"disk_free_bytes,omitempty"`
+	// Size of that disk in bytes.
+	DiskBytes uint64 `protobuf:"varint,11,opt,name=disk_bytes,json=diskBytes,proto3" json:"disk_bytes,omitempty"`
+	// When this report was sent, in microseconds of a clock that only the sender has.
+	SentUs uint64 `protobuf:"varint,12,opt,name=sent_us,json=sentUs,proto3" json:"sent_us,omitempty"`
+	// The last reports of the others, so that they know the round trip.
+	Echoes []*PeerEcho `protobuf:"bytes,13,rep,name=echoes,proto3" json:"echoes,omitempty"`
+	// When the last snapshot was written, in unix milliseconds. 0: none since the start.
+	SnapshotAtMs uint64 `protobuf:"varint,14,opt,name=snapshot_at_ms,json=snapshotAtMs,proto3" json:"snapshot_at_ms,omitempty"`
+	// When the last backup was made, in unix milliseconds. 0: none since the start.
+	BackupAtMs    uint64 `protobuf:"varint,15,opt,name=backup_at_ms,json=backupAtMs,proto3" json:"backup_at_ms,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *PeerReport) Reset() {
 	*x = PeerReport{}
-	mi := &file_corvo_internal_v1_peer_proto_msgTypes[2]
+	mi := &file_corvo_internal_v1_peer_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -465,7 +553,7 @@ func (x *PeerReport) String() string {
 func (*PeerReport) ProtoMessage() {}
 
 func (x *PeerReport) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_internal_v1_peer_proto_msgTypes[2]
+	mi := &file_corvo_internal_v1_peer_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -478,7 +566,7 @@ func (x *PeerReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PeerReport.ProtoReflect.Descriptor instead.
 func (*PeerReport) Descriptor() ([]byte, []int) {
-	return file_corvo_internal_v1_peer_proto_rawDescGZIP(), []int{2}
+	return file_corvo_internal_v1_peer_proto_rawDescGZIP(), []int{3}
 }
 
 func (x *PeerReport) GetWallTimeMs() uint64 {
@@ -530,6 +618,119 @@ func (x *PeerReport) GetSlowestSyncUs() uint32 {
 	return 0
 }
 
+func (x *PeerReport) GetAcknowledged() []*PeerAcknowledged {
+	if x != nil {
+		return x.Acknowledged
+	}
+	return nil
+}
+
+func (x *PeerReport) GetDiskFreeBytes() uint64 {
+	if x != nil {
+		return x.DiskFreeBytes
+	}
+	return 0
+}
+
+func (x *PeerReport) GetDiskBytes() uint64 {
+	if x != nil {
+		return x.DiskBytes
+	}
+	return 0
+}
+
+func (x *PeerReport) GetSentUs() uint64 {
+	if x != nil {
+		return x.SentUs
+	}
+	return 0
+}
+
+func (x *PeerReport) GetEchoes() []*PeerEcho {
+	if x != nil {
+		return x.Echoes
+	}
+	return nil
+}
+
+func (x *PeerReport) GetSnapshotAtMs() uint64 {
+	if x != nil {
+		return x.SnapshotAtMs
+	}
+	return 0
+}
+
+func (x *PeerReport) GetBackupAtMs() uint64 {
+	if x != nil {
+		return x.BackupAtMs
+	}
+	return 0
+}
+
+// A report that has arrived.
+type PeerEcho struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Member ID of its sender.
+	Member uint64 `protobuf:"varint,1,opt,name=member,proto3" json:"member,omitempty"`
+	// Its `sent_us`.
+	SentUs uint64 `protobuf:"varint,2,opt,name=sent_us,json=sentUs,proto3" json:"sent_us,omitempty"`
+	// How long ago it arrived, in microseconds.
+	HeldUs        uint64 `protobuf:"varint,3,opt,name=held_us,json=heldUs,proto3" json:"held_us,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *PeerEcho) Reset() {
+	*x = PeerEcho{}
+	mi := &file_corvo_internal_v1_peer_proto_msgTypes[4]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *PeerEcho) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*PeerEcho) ProtoMessage() {}
+
+func (x *PeerEcho) ProtoReflect() protoreflect.Message {
+	mi := &file_corvo_internal_v1_peer_proto_msgTypes[4]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use PeerEcho.ProtoReflect.Descriptor instead.
+func (*PeerEcho) Descriptor() ([]byte, []int) {
+	return file_corvo_internal_v1_peer_proto_rawDescGZIP(), []int{4}
+}
+
+func (x *PeerEcho) GetMember() uint64 {
+	if x != nil {
+		return x.Member
+	}
+	return 0
+}
+
+func (x *PeerEcho) GetSentUs() uint64 {
+	if x != nil {
+		return x.SentUs
+	}
+	return 0
+}
+
+func (x *PeerEcho) GetHeldUs() uint64 {
+	if x != nil {
+		return x.HeldUs
+	}
+	return 0
+}
+
 // The state after one entry.
 type PeerStateHash struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -543,7 +744,7 @@ type PeerStateHash struct {
 
 func (x *PeerStateHash) Reset() {
 	*x = PeerStateHash{}
-	mi := &file_corvo_internal_v1_peer_proto_msgTypes[3]
+	mi := &file_corvo_internal_v1_peer_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -555,7 +756,7 @@ func (x *PeerStateHash) String() string {
 func (*PeerStateHash) ProtoMessage() {}
 
 func (x *PeerStateHash) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_internal_v1_peer_proto_msgTypes[3]
+	mi := &file_corvo_internal_v1_peer_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -568,7 +769,7 @@ func (x *PeerStateHash) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PeerStateHash.ProtoReflect.Descriptor instead.
 func (*PeerStateHash) Descriptor() ([]byte, []int) {
-	return file_corvo_internal_v1_peer_proto_rawDescGZIP(), []int{3}
+	return file_corvo_internal_v1_peer_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *PeerStateHash) GetIndex() uint64 {
@@ -589,7 +790,7 @@ var File_corvo_internal_v1_peer_proto protoreflect.FileDescriptor
 
 const file_corvo_internal_v1_peer_proto_rawDesc = "" +
 	"\n" +
-	"\x1ccorvo/internal/v1/peer.proto\x12\x11corvo.internal.v1\x1a\x1ecorvo/options/v1/options.proto\"\xb8\x03\n" +
+	"\x1ccorvo/internal/v1/peer.proto\x12\x11corvo.internal.v1\x1a\x1ecorvo/options/v1/options.proto\"\x81\x04\n" +
 	"\tPeerHello\x12\x1a\n" +
 	"\bprotocol\x18\x01 \x01(\rR\bprotocol\x12/\n" +
 	"\x04lane\x18\x02 \x01(\x0e2\x1b.corvo.internal.v1.PeerLaneR\x04lane\x12\x1d\n" +
@@ -608,7 +809,12 @@ const file_corvo_internal_v1_peer_proto_rawDesc = "" +
 	"client_url\x18\v \x01(\tR\tclientUrl\x12\x18\n" +
 	"\aversion\x18\f \x01(\tR\aversion\x12!\n" +
 	"\fengine_level\x18\r \x01(\rR\vengineLevel\x12(\n" +
-	"\x10engine_level_max\x18\x0e \x01(\rR\x0eengineLevelMax\"\xa6\x02\n" +
+	"\x10engine_level_max\x18\x0e \x01(\rR\x0eengineLevelMax\x12G\n" +
+	"\facknowledged\x18\x0f \x01(\v2#.corvo.internal.v1.PeerAcknowledgedR\facknowledged\"T\n" +
+	"\x10PeerAcknowledged\x12\x12\n" +
+	"\x04term\x18\x01 \x01(\x04R\x04term\x12\x14\n" +
+	"\x05index\x18\x02 \x01(\x04R\x05index\x12\x16\n" +
+	"\x06member\x18\x03 \x01(\x04R\x06member\"\xa6\x02\n" +
 	"\vPeerGoodbye\x12=\n" +
 	"\x06reason\x18\x01 \x01(\x0e2%.corvo.internal.v1.PeerGoodbye.ReasonR\x06reason\x12\x18\n" +
 	"\amessage\x18\x02 \x01(\tR\amessage\"\xbd\x01\n" +
@@ -620,7 +826,7 @@ const file_corvo_internal_v1_peer_proto_rawDesc = "" +
 	"\x0eREASON_REMOVED\x10\x04\x12\x14\n" +
 	"\x10REASON_DUPLICATE\x10\x05\x12\x12\n" +
 	"\x0eREASON_TOO_OLD\x10\x06\x12\x13\n" +
-	"\x0fREASON_STOPPING\x10\a\"\xbe\x02\n" +
+	"\x0fREASON_STOPPING\x10\a\"\x82\x05\n" +
 	"\n" +
 	"PeerReport\x12*\n" +
 	"\fwall_time_ms\x18\x01 \x01(\x04B\b\x8a\xb5\x18\x042\x02msR\n" +
@@ -630,7 +836,21 @@ const file_corvo_internal_v1_peer_proto_rawDesc = "" +
 	"\fengine_level\x18\x04 \x01(\rR\vengineLevel\x12(\n" +
 	"\x10engine_level_max\x18\x05 \x01(\rR\x0eengineLevelMax\x12\x1b\n" +
 	"\tdisk_full\x18\x06 \x01(\bR\bdiskFull\x120\n" +
-	"\x0fslowest_sync_us\x18\a \x01(\rB\b\x8a\xb5\x18\x042\x02usR\rslowestSyncUs\"9\n" +
+	"\x0fslowest_sync_us\x18\a \x01(\rB\b\x8a\xb5\x18\x042\x02usR\rslowestSyncUs\x12G\n" +
+	"\facknowledged\x18\b \x03(\v2#.corvo.internal.v1.PeerAcknowledgedR\facknowledged\x12&\n" +
+	"\x0fdisk_free_bytes\x18\n" +
+	" \x01(\x04R\rdiskFreeBytes\x12\x1d\n" +
+	"\n" +
+	"disk_bytes\x18\v \x01(\x04R\tdiskBytes\x12!\n" +
+	"\asent_us\x18\f \x01(\x04B\b\x8a\xb5\x18\x042\x02usR\x06sentUs\x123\n" +
+	"\x06echoes\x18\r \x03(\v2\x1b.corvo.internal.v1.PeerEchoR\x06echoes\x12.\n" +
+	"\x0esnapshot_at_ms\x18\x0e \x01(\x04B\b\x8a\xb5\x18\x042\x02msR\fsnapshotAtMs\x12*\n" +
+	"\fbackup_at_ms\x18\x0f \x01(\x04B\b\x8a\xb5\x18\x042\x02msR\n" +
+	"backupAtMs\"h\n" +
+	"\bPeerEcho\x12\x16\n" +
+	"\x06member\x18\x01 \x01(\x04R\x06member\x12!\n" +
+	"\asent_us\x18\x02 \x01(\x04B\b\x8a\xb5\x18\x042\x02usR\x06sentUs\x12!\n" +
+	"\aheld_us\x18\x03 \x01(\x04B\b\x8a\xb5\x18\x042\x02usR\x06heldUs\"9\n" +
 	"\rPeerStateHash\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12\x12\n" +
 	"\x04hash\x18\x02 \x01(\x06R\x04hash*\x81\x01\n" +
@@ -658,25 +878,30 @@ func file_corvo_internal_v1_peer_proto_rawDescGZIP() []byte {
 }
 
 var file_corvo_internal_v1_peer_proto_enumTypes = make([]protoimpl.EnumInfo, 3)
-var file_corvo_internal_v1_peer_proto_msgTypes = make([]protoimpl.MessageInfo, 4)
+var file_corvo_internal_v1_peer_proto_msgTypes = make([]protoimpl.MessageInfo, 6)
 var file_corvo_internal_v1_peer_proto_goTypes = []any{
-	(PeerFrame)(0),          // 0: corvo.internal.v1.PeerFrame
-	(PeerLane)(0),           // 1: corvo.internal.v1.PeerLane
-	(PeerGoodbye_Reason)(0), // 2: corvo.internal.v1.PeerGoodbye.Reason
-	(*PeerHello)(nil),       // 3: corvo.internal.v1.PeerHello
-	(*PeerGoodbye)(nil),     // 4: corvo.internal.v1.PeerGoodbye
-	(*PeerReport)(nil),      // 5: corvo.internal.v1.PeerReport
-	(*PeerStateHash)(nil),   // 6: corvo.internal.v1.PeerStateHash
+	(PeerFrame)(0),           // 0: corvo.internal.v1.PeerFrame
+	(PeerLane)(0),            // 1: corvo.internal.v1.PeerLane
+	(PeerGoodbye_Reason)(0),  // 2: corvo.internal.v1.PeerGoodbye.Reason
+	(*PeerHello)(nil),        // 3: corvo.internal.v1.PeerHello
+	(*PeerAcknowledged)(nil), // 4: corvo.internal.v1.PeerAcknowledged
+	(*PeerGoodbye)(nil),      // 5: corvo.internal.v1.PeerGoodbye
+	(*PeerReport)(nil),       // 6: corvo.internal.v1.PeerReport
+	(*PeerEcho)(nil),         // 7: corvo.internal.v1.PeerEcho
+	(*PeerStateHash)(nil),    // 8: corvo.internal.v1.PeerStateHash
 }
 var file_corvo_internal_v1_peer_proto_depIdxs = []int32{
 	1, // 0: corvo.internal.v1.PeerHello.lane:type_name -> corvo.internal.v1.PeerLane
-	2, // 1: corvo.internal.v1.PeerGoodbye.reason:type_name -> corvo.internal.v1.PeerGoodbye.Reason
-	6, // 2: corvo.internal.v1.PeerReport.state_hashes:type_name -> corvo.internal.v1.PeerStateHash
-	3, // [3:3] is the sub-list for method output_type
-	3, // [3:3] is the sub-list for method input_type
-	3, // [3:3] is the sub-list for extension type_name
-	3, // [3:3] is the sub-list for extension extendee
-	0, // [0:3] is the sub-list for field type_name
+	4, // 1: corvo.internal.v1.PeerHello.acknowledged:type_name -> corvo.internal.v1.PeerAcknowledged
+	2, // 2: corvo.internal.v1.PeerGoodbye.reason:type_name -> corvo.internal.v1.PeerGoodbye.Reason
+	8, // 3: corvo.internal.v1.PeerReport.state_hashes:type_name -> corvo.internal.v1.PeerStateHash
+	4, // 4: corvo.internal.v1.PeerReport.acknowledged:type_name -> corvo.internal.v1.PeerAcknowledged
+	7, // 5: corvo.internal.v1.PeerReport.echoes:type_name -> corvo.internal.v1.PeerEcho
+	6, // [6:6] is the sub-list for method output_type
+	6, // [6:6] is the sub-list for method input_type
+	6, // [6:6] is the sub-list for extension type_name
+	6, // [6:6] is the sub-list for extension extendee
+	0, // [0:6] is the sub-list for field type_name
 }
 
 func init() { file_corvo_internal_v1_peer_proto_init() }
@@ -690,7 +915,7 @@ func file_corvo_internal_v1_peer_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_corvo_internal_v1_peer_proto_rawDesc), len(file_corvo_internal_v1_peer_proto_rawDesc)),
 			NumEnums:      3,
-			NumMessages:   4,
+			NumMessages:   6,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -24,7 +24,8 @@ const (
 	_ = protoimpl.EnforceVersion(protoimpl.MaxVersion - 20)
 )
 
-// Text of an error group. Its numbers: failures, deaths, first (ms), last (ms), sequence and creation time of the last job.
+// Text of an error group. Its numbers: failures, deaths, first (ms), last (ms), sequence and creation time of the last
+// job, and when its state was set (ms). Its byte: 0 open, 1 muted, 2 resolved.
 type ErrorGroupText struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Name of the queue.
@@ -32,7 +33,9 @@ type ErrorGroupText struct {
 	// Common text of the errors.
 	Words string `protobuf:"bytes,2,opt,name=words,proto3" json:"words,omitempty"`
 	// The first of these jobs.
-	Sample        string `protobuf:"bytes,3,opt,name=sample,proto3" json:"sample,omitempty"`
+	Sample string `protobuf:"bytes,3,opt,name=sample,proto3" json:"sample,omitempty"`
+	// What people noted about it.
+	Note          string `protobuf:"bytes,4,opt,name=note,proto3" json:"note,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -88,15 +91,23 @@ func (x *ErrorGroupText) GetSample() string {
 	return ""
 }
 
+func (x *ErrorGroupText) GetNote() string {
+	if x != nil {
+		return x.Note
+	}
+	return ""
+}
+
 var File_corvo_internal_v1_stats_proto protoreflect.FileDescriptor
 
 const file_corvo_internal_v1_stats_proto_rawDesc = "" +
 	"\n" +
-	"\x1dcorvo/internal/v1/stats.proto\x12\x11corvo.internal.v1\x1a\x1ecorvo/options/v1/options.proto\"\\\n" +
+	"\x1dcorvo/internal/v1/stats.proto\x12\x11corvo.internal.v1\x1a\x1ecorvo/options/v1/options.proto\"p\n" +
 	"\x0eErrorGroupText\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\tR\x05queue\x12\x14\n" +
 	"\x05words\x18\x02 \x01(\tR\x05words\x12\x16\n" +
-	"\x06sample\x18\x03 \x01(\tR\x06sample:\x06\x9a\xb5\x18\x02\b\x01B5Z3corvo.dev/corvo/gen/go/corvo/internal/v1;internalv1b\x06proto3"
+	"\x06sample\x18\x03 \x01(\tR\x06sample\x12\x12\n" +
+	"\x04note\x18\x04 \x01(\tR\x04note:\x06\x9a\xb5\x18\x02\b\x01B5Z3corvo.dev/corvo/gen/go/corvo/internal/v1;internalv1b\x06proto3"
 
 var (
 	file_corvo_internal_v1_stats_proto_rawDescOnce sync.Once

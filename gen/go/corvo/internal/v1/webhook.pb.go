@@ -152,7 +152,9 @@ type WebhookDeliveryText struct {
 	// Worker of the job.
 	WorkerId string `protobuf:"bytes,12,opt,name=worker_id,json=workerId,proto3" json:"worker_id,omitempty"`
 	// Error of the last attempt.
-	LastError     string `protobuf:"bytes,13,opt,name=last_error,json=lastError,proto3" json:"last_error,omitempty"`
+	LastError string `protobuf:"bytes,13,opt,name=last_error,json=lastError,proto3" json:"last_error,omitempty"`
+	// Where it goes, if that is not the URL of the webhook: EnqueueRequest.callback_url.
+	Url           string `protobuf:"bytes,14,opt,name=url,proto3" json:"url,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -274,6 +276,13 @@ func (x *WebhookDeliveryText) GetWorkerId() string {
 func (x *WebhookDeliveryText) GetLastError() string {
 	if x != nil {
 		return x.LastError
+	}
+	return ""
+}
+
+func (x *WebhookDeliveryText) GetUrl() string {
+	if x != nil {
+		return x.Url
 	}
 	return ""
 }
@@ -430,7 +439,7 @@ const file_corvo_internal_v1_webhook_proto_rawDesc = "" +
 	"\n" +
 	"created_ms\x18\x06 \x01(\x04B\b\x8a\xb5\x18\x042\x02msR\tcreatedMs\x12\x1d\n" +
 	"\n" +
-	"last_error\x18\a \x01(\tR\tlastError:\x06\x9a\xb5\x18\x02\b\x01\"\xf8\x02\n" +
+	"last_error\x18\a \x01(\tR\tlastError:\x06\x9a\xb5\x18\x02\b\x01\"\x8a\x03\n" +
 	"\x13WebhookDeliveryText\x12\x10\n" +
 	"\x03seq\x18\x01 \x01(\x04R\x03seq\x12\x12\n" +
 	"\x04type\x18\x02 \x01(\tR\x04type\x12\x17\n" +
@@ -446,7 +455,8 @@ const file_corvo_internal_v1_webhook_proto_rawDesc = "" +
 	"\aattempt\x18\v \x01(\rR\aattempt\x12\x1b\n" +
 	"\tworker_id\x18\f \x01(\tR\bworkerId\x12\x1d\n" +
 	"\n" +
-	"last_error\x18\r \x01(\tR\tlastError:\x06\x9a\xb5\x18\x02\b\x01\"`\n" +
+	"last_error\x18\r \x01(\tR\tlastError\x12\x10\n" +
+	"\x03url\x18\x0e \x01(\tR\x03url:\x06\x9a\xb5\x18\x02\b\x01\"`\n" +
 	"\x17WebhookDeliveredCommand\x12=\n" +
 	"\boutcomes\x18\x01 \x03(\v2!.corvo.internal.v1.WebhookOutcomeR\boutcomes:\x06\x9a\xb5\x18\x02\b\x01\"\xba\x01\n" +
 	"\x0eWebhookOutcome\x12\x1a\n" +

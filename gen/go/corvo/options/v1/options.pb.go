@@ -52,6 +52,10 @@ const (
 	Format_FORMAT_BULK_ACTION Format = 9
 	// A duration from 0 to an hour.
 	Format_FORMAT_SHORT_DURATION Format = 10
+	// URL of an OpenID provider: `https://`, or `http://` for a provider on this machine, without user and query.
+	Format_FORMAT_ISSUER Format = 11
+	// A JSON object with the roles of each member: one text like `operator@acme`, or a list of them.
+	Format_FORMAT_GROUP_ROLES Format = 12
 )
 
 // Enum value maps for Format.
@@ -68,6 +72,8 @@ var (
 		8:  "FORMAT_CONDITION",
 		9:  "FORMAT_BULK_ACTION",
 		10: "FORMAT_SHORT_DURATION",
+		11: "FORMAT_ISSUER",
+		12: "FORMAT_GROUP_ROLES",
 	}
 	Format_value = map[string]int32{
 		"FORMAT_UNSPECIFIED":    0,
@@ -81,6 +87,8 @@ var (
 		"FORMAT_CONDITION":      8,
 		"FORMAT_BULK_ACTION":    9,
 		"FORMAT_SHORT_DURATION": 10,
+		"FORMAT_ISSUER":         11,
+		"FORMAT_GROUP_ROLES":    12,
 	}
 )
 
@@ -620,8 +628,12 @@ type MethodRules struct {
 	// True: an unknown ID and a wrong state return 400 with `error_code`, as in Corvo v0.3. Other methods return 404
 	// `NOT_FOUND` and 409 with `error_code`.
 	RefusedWith_400 bool `protobuf:"varint,10,opt,name=refused_with_400,json=refusedWith400,proto3" json:"refused_with_400,omitempty"`
-	unknownFields   protoimpl.UnknownFields
-	sizeCache       protoimpl.SizeCache
+	// For methods that behave like those of another product: an error has the form `{"error": <message>}`, with the
+	// members that the method adds. This text is the message for a body that cannot be read. The body is read whatever
+	// its Content-Type is, and what follows its first JSON value is ignored. Other HTTP methods of the path get 404.
+	PlainErrors   string `protobuf:"bytes,11,opt,name=plain_errors,json=plainErrors,proto3" json:"plain_errors,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *MethodRules) Reset() {
@@ -722,6 +734,13 @@ func (x *MethodRules) GetRefusedWith_400() bool {
 		return x.RefusedWith_400
 	}
 	return false
+}
+
+func (x *MethodRules) GetPlainErrors() string {
+	if x != nil {
+		return x.PlainErrors
+	}
+	return ""
 }
 
 // Who may call a method, and what data it accesses. Every method needs this option; without it the generators fail.
@@ -977,7 +996,7 @@ const file_corvo_options_v1_options_proto_rawDesc = "" +
 	"\tfree_text\x18\x17 \x01(\bR\bfreeTextB\x06\n" +
 	"\x04_minB\x06\n" +
 	"\x04_maxB\b\n" +
-	"\x06_above\"\xf3\x02\n" +
+	"\x06_above\"\x96\x03\n" +
 	"\vMethodRules\x12%\n" +
 	"\x0esuccess_status\x18\x01 \x01(\x05R\rsuccessStatus\x12\x1d\n" +
 	"\n" +
@@ -992,7 +1011,8 @@ const file_corvo_options_v1_options_proto_rawDesc = "" +
 	"\rbody_optional\x18\b \x01(\bR\fbodyOptional\x12*\n" +
 	"\x11error_code_always\x18\t \x01(\bR\x0ferrorCodeAlways\x12(\n" +
 	"\x10refused_with_400\x18\n" +
-	" \x01(\bR\x0erefusedWith400\"\xe5\x01\n" +
+	" \x01(\bR\x0erefusedWith400\x12!\n" +
+	"\fplain_errors\x18\v \x01(\tR\vplainErrors\"\xe5\x01\n" +
 	"\x06Access\x12\x1a\n" +
 	"\bresource\x18\x01 \x01(\tR\bresource\x12\x16\n" +
 	"\x06action\x18\x02 \x01(\tR\x06action\x120\n" +
@@ -1002,7 +1022,7 @@ const file_corvo_options_v1_options_proto_rawDesc = "" +
 	"\tunlimited\x18\x06 \x01(\bR\tunlimited\x12\x14\n" +
 	"\x05daily\x18\a \x01(\bR\x05daily\"\"\n" +
 	"\fMessageRules\x12\x12\n" +
-	"\x04fast\x18\x01 \x01(\bR\x04fast*\xeb\x01\n" +
+	"\x04fast\x18\x01 \x01(\bR\x04fast*\x96\x02\n" +
 	"\x06Format\x12\x16\n" +
 	"\x12FORMAT_UNSPECIFIED\x10\x00\x12\x13\n" +
 	"\x0fFORMAT_DURATION\x10\x01\x12\x11\n" +
@@ -1016,7 +1036,9 @@ const file_corvo_options_v1_options_proto_rawDesc = "" +
 	"\x10FORMAT_CONDITION\x10\b\x12\x16\n" +
 	"\x12FORMAT_BULK_ACTION\x10\t\x12\x19\n" +
 	"\x15FORMAT_SHORT_DURATION\x10\n" +
-	"*\xbb\x01\n" +
+	"\x12\x11\n" +
+	"\rFORMAT_ISSUER\x10\v\x12\x16\n" +
+	"\x12FORMAT_GROUP_ROLES\x10\f*\xbb\x01\n" +
 	"\x05Names\x12\x15\n" +
 	"\x11NAMES_UNSPECIFIED\x10\x00\x12\x11\n" +
 	"\rNAMES_NOTHING\x10\x01\x12\x0f\n" +

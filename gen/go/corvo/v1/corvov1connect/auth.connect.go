@@ -67,9 +67,22 @@ const (
 	// AuthServiceSetSsoSettingsProcedure is the fully-qualified name of the AuthService's
 	// SetSsoSettings RPC.
 	AuthServiceSetSsoSettingsProcedure = "/corvo.v1.AuthService/SetSsoSettings"
+	// AuthServiceGetIdentityProviderProcedure is the fully-qualified name of the AuthService's
+	// GetIdentityProvider RPC.
+	AuthServiceGetIdentityProviderProcedure = "/corvo.v1.AuthService/GetIdentityProvider"
+	// AuthServiceBeginProviderSignInProcedure is the fully-qualified name of the AuthService's
+	// BeginProviderSignIn RPC.
+	AuthServiceBeginProviderSignInProcedure = "/corvo.v1.AuthService/BeginProviderSignIn"
+	// AuthServiceFinishProviderSignInProcedure is the fully-qualified name of the AuthService's
+	// FinishProviderSignIn RPC.
+	AuthServiceFinishProviderSignInProcedure = "/corvo.v1.AuthService/FinishProviderSignIn"
 	// AuthServiceListAuditLogsProcedure is the fully-qualified name of the AuthService's ListAuditLogs
 	// RPC.
 	AuthServiceListAuditLogsProcedure = "/corvo.v1.AuthService/ListAuditLogs"
+	// AuthServiceSignInProcedure is the fully-qualified name of the AuthService's SignIn RPC.
+	AuthServiceSignInProcedure = "/corvo.v1.AuthService/SignIn"
+	// AuthServiceSignOutProcedure is the fully-qualified name of the AuthService's SignOut RPC.
+	AuthServiceSignOutProcedure = "/corvo.v1.AuthService/SignOut"
 )
 
 // AuthServiceClient is a client for the corvo.v1.AuthService service.
@@ -98,12 +111,30 @@ type AuthServiceClient interface {
 	AssignRole(context.Context, *connect.Request[v1.AssignRoleRequest]) (*connect.Response[v1.AssignRoleResponse], error)
 	// Removes a custom role from a key. A role that the key does not have is a success.
 	UnassignRole(context.Context, *connect.Request[v1.UnassignRoleRequest]) (*connect.Response[v1.UnassignRoleResponse], error)
-	// Returns the settings for single sign-on. They have no effect yet.
+	// Returns the settings for single sign-on that were stored with SetSsoSettings. Those from flags are not included.
 	GetSsoSettings(context.Context, *connect.Request[v1.GetSsoSettingsRequest]) (*connect.Response[v1.GetSsoSettingsResponse], error)
-	// Stores settings for single sign-on. They have no effect yet.
+	// Stores settings for single sign-on. They apply at once, on all nodes, and replace the flags of the same meaning. They
+	// end all sessions of people who signed in with the previous ones. Only an admin of the namespace `default` may change
+	// the provider, the claim of the groups or SAML, because that decides who callers are.
 	SetSsoSettings(context.Context, *connect.Request[v1.SetSsoSettingsRequest]) (*connect.Response[v1.SetSsoSettingsResponse], error)
+	// Returns the identity provider of this server. Programs use it to sign people in, so no credential is needed.
+	GetIdentityProvider(context.Context, *connect.Request[v1.GetIdentityProviderRequest]) (*connect.Response[v1.GetIdentityProviderResponse], error)
+	// Begins a sign-in of a browser with the identity provider. The page then opens `provider_url`. The cookie
+	// `corvo_sign_in` connects the browser with this sign-in for 10 minutes. Fails with `WRONG_STATE` if the server has no
+	// provider, and with `UNAVAILABLE` if the provider does not respond.
+	BeginProviderSignIn(context.Context, *connect.Request[v1.BeginProviderSignInRequest]) (*connect.Response[v1.BeginProviderSignInResponse], error)
+	// Finishes the sign-in when the provider has sent the browser back to the page. Sets the same cookie as SignIn, for the
+	// time of `--oidc-session`. Fails with `UNAUTHENTICATED` if this browser did not begin the sign-in, if it was finished
+	// already, or if the provider refuses it.
+	FinishProviderSignIn(context.Context, *connect.Request[v1.FinishProviderSignInRequest]) (*connect.Response[v1.FinishProviderSignInResponse], error)
 	// Returns who changed what, newest first. The last 10,000 changes are stored.
 	ListAuditLogs(context.Context, *connect.Request[v1.ListAuditLogsRequest]) (*connect.Response[v1.ListAuditLogsResponse], error)
+	// Exchanges an API key or the admin password for a session in a browser: the cookie `corvo_session`, which scripts
+	// cannot read. The session ends after 12 hours, with SignOut, and when the key is revoked or the password changes. Calls
+	// with this cookie need the header `Connect-Protocol-Version`, which pages of other sites cannot send.
+	SignIn(context.Context, *connect.Request[v1.SignInRequest]) (*connect.Response[v1.SignInResponse], error)
+	// Ends the session of the cookie `corvo_session`, on all nodes, and removes the cookie.
+	SignOut(context.Context, *connect.Request[v1.SignOutRequest]) (*connect.Response[v1.SignOutResponse], error)
 }
 
 // NewAuthServiceClient constructs a client for the corvo.v1.AuthService service. By default, it
@@ -201,6 +232,25 @@ func NewAuthServiceClient(httpClient connect.HTTPClient, baseURL string, opts ..
 			connect.WithSchema(authServiceMethods.ByName("SetSsoSettings")),
 			connect.WithClientOptions(opts...),
 		),
+		getIdentityProvider: connect.NewClient[v1.GetIdentityProviderRequest, v1.GetIdentityProviderResponse](
+			httpClient,
+			baseURL+AuthServiceGetIdentityProviderProcedure,
+			connect.WithSchema(authServiceMethods.ByName("GetIdentityProvider")),
+			connect.WithIdempotency(connect.IdempotencyNoSideEffects),
+			connect.WithClientOptions(opts...),
+		),
+		beginProviderSignIn: connect.NewClient[v1.BeginProviderSignInRequest, v1.BeginProviderSignInResponse](
+			httpClient,
+			baseURL+AuthServiceBeginProviderSignInProcedure,
+			connect.WithSchema(authServiceMethods.ByName("BeginProviderSignIn")),
+			connect.WithClientOptions(opts...),
+		),
+		finishProviderSignIn: connect.NewClient[v1.FinishProviderSignInRequest, v1.FinishProviderSignInResponse](
+			httpClient,
+			baseURL+AuthServiceFinishProviderSignInProcedure,
+			connect.WithSchema(authServiceMethods.ByName("FinishProviderSignIn")),
+			connect.WithClientOptions(opts...),
+		),
 		listAuditLogs: connect.NewClient[v1.ListAuditLogsRequest, v1.ListAuditLogsResponse](
 			httpClient,
 			baseURL+AuthServiceListAuditLogsProcedure,
@@ -208,25 +258,42 @@ func NewAuthServiceClient(httpClient connect.HTTPClient, baseURL string, opts ..
 			connect.WithIdempotency(connect.IdempotencyNoSideEffects),
 			connect.WithClientOptions(opts...),
 		),
+		signIn: connect.NewClient[v1.SignInRequest, v1.SignInResponse](
+			httpClient,
+			baseURL+AuthServiceSignInProcedure,
+			connect.WithSchema(authServiceMethods.ByName("SignIn")),
+			connect.WithClientOptions(opts...),
+		),
+		signOut: connect.NewClient[v1.SignOutRequest, v1.SignOutResponse](
+			httpClient,
+			baseURL+AuthServiceSignOutProcedure,
+			connect.WithSchema(authServiceMethods.ByName("SignOut")),
+			connect.WithClientOptions(opts...),
+		),
 	}
 }
 
 // authServiceClient implements AuthServiceClient.
 type authServiceClient struct {
-	getAuthStatus  *connect.Client[v1.GetAuthStatusRequest, v1.GetAuthStatusResponse]
-	whoAmI         *connect.Client[v1.WhoAmIRequest, v1.WhoAmIResponse]
-	listApiKeys    *connect.Client[v1.ListApiKeysRequest, v1.ListApiKeysResponse]
-	setApiKey      *connect.Client[v1.SetApiKeyRequest, v1.SetApiKeyResponse]
-	deleteApiKey   *connect.Client[v1.DeleteApiKeyRequest, v1.DeleteApiKeyResponse]
-	listRoles      *connect.Client[v1.ListRolesRequest, v1.ListRolesResponse]
-	setRole        *connect.Client[v1.SetRoleRequest, v1.SetRoleResponse]
-	deleteRole     *connect.Client[v1.DeleteRoleRequest, v1.DeleteRoleResponse]
-	listKeyRoles   *connect.Client[v1.ListKeyRolesRequest, v1.ListKeyRolesResponse]
-	assignRole     *connect.Client[v1.AssignRoleRequest, v1.AssignRoleResponse]
-	unassignRole   *connect.Client[v1.UnassignRoleRequest, v1.UnassignRoleResponse]
-	getSsoSettings *connect.Client[v1.GetSsoSettingsRequest, v1.GetSsoSettingsResponse]
-	setSsoSettings *connect.Client[v1.SetSsoSettingsRequest, v1.SetSsoSettingsResponse]
-	listAuditLogs  *connect.Client[v1.ListAuditLogsRequest, v1.ListAuditLogsResponse]
+	getAuthStatus        *connect.Client[v1.GetAuthStatusRequest, v1.GetAuthStatusResponse]
+	whoAmI               *connect.Client[v1.WhoAmIRequest, v1.WhoAmIResponse]
+	listApiKeys          *connect.Client[v1.ListApiKeysRequest, v1.ListApiKeysResponse]
+	setApiKey            *connect.Client[v1.SetApiKeyRequest, v1.SetApiKeyResponse]
+	deleteApiKey         *connect.Client[v1.DeleteApiKeyRequest, v1.DeleteApiKeyResponse]
+	listRoles            *connect.Client[v1.ListRolesRequest, v1.ListRolesResponse]
+	setRole              *connect.Client[v1.SetRoleRequest, v1.SetRoleResponse]
+	deleteRole           *connect.Client[v1.DeleteRoleRequest, v1.DeleteRoleResponse]
+	listKeyRoles         *connect.Client[v1.ListKeyRolesRequest, v1.ListKeyRolesResponse]
+	assignRole           *connect.Client[v1.AssignRoleRequest, v1.AssignRoleResponse]
+	unassignRole         *connect.Client[v1.UnassignRoleRequest, v1.UnassignRoleResponse]
+	getSsoSettings       *connect.Client[v1.GetSsoSettingsRequest, v1.GetSsoSettingsResponse]
+	setSsoSettings       *connect.Client[v1.SetSsoSettingsRequest, v1.SetSsoSettingsResponse]
+	getIdentityProvider  *connect.Client[v1.GetIdentityProviderRequest, v1.GetIdentityProviderResponse]
+	beginProviderSignIn  *connect.Client[v1.BeginProviderSignInRequest, v1.BeginProviderSignInResponse]
+	finishProviderSignIn *connect.Client[v1.FinishProviderSignInRequest, v1.FinishProviderSignInResponse]
+	listAuditLogs        *connect.Client[v1.ListAuditLogsRequest, v1.ListAuditLogsResponse]
+	signIn               *connect.Client[v1.SignInRequest, v1.SignInResponse]
+	signOut              *connect.Client[v1.SignOutRequest, v1.SignOutResponse]
 }
 
 // GetAuthStatus calls corvo.v1.AuthService.GetAuthStatus.
@@ -294,9 +361,34 @@ func (c *authServiceClient) SetSsoSettings(ctx context.Context, req *connect.Req
 	return c.setSsoSettings.CallUnary(ctx, req)
 }
 
+// GetIdentityProvider calls corvo.v1.AuthService.GetIdentityProvider.
+func (c *authServiceClient) GetIdentityProvider(ctx context.Context, req *connect.Request[v1.GetIdentityProviderRequest]) (*connect.Response[v1.GetIdentityProviderResponse], error) {
+	return c.getIdentityProvider.CallUnary(ctx, req)
+}
+
+// BeginProviderSignIn calls corvo.v1.AuthService.BeginProviderSignIn.
+func (c *authServiceClient) BeginProviderSignIn(ctx context.Context, req *connect.Request[v1.BeginProviderSignInRequest]) (*connect.Response[v1.BeginProviderSignInResponse], error) {
+	return c.beginProviderSignIn.CallUnary(ctx, req)
+}
+
+// FinishProviderSignIn calls corvo.v1.AuthService.FinishProviderSignIn.
+func (c *authServiceClient) FinishProviderSignIn(ctx context.Context, req *connect.Request[v1.FinishProviderSignInRequest]) (*connect.Response[v1.FinishProviderSignInResponse], error) {
+	return c.finishProviderSignIn.CallUnary(ctx, req)
+}
+
 // ListAuditLogs calls corvo.v1.AuthService.ListAuditLogs.
 func (c *authServiceClient) ListAuditLogs(ctx context.Context, req *connect.Request[v1.ListAuditLogsRequest]) (*connect.Response[v1.ListAuditLogsResponse], error) {
 	return c.listAuditLogs.CallUnary(ctx, req)
+}
+
+// SignIn calls corvo.v1.AuthService.SignIn.
+func (c *authServiceClient) SignIn(ctx context.Context, req *connect.Request[v1.SignInRequest]) (*connect.Response[v1.SignInResponse], error) {
+	return c.signIn.CallUnary(ctx, req)
+}
+
+// SignOut calls corvo.v1.AuthService.SignOut.
+func (c *authServiceClient) SignOut(ctx context.Context, req *connect.Request[v1.SignOutRequest]) (*connect.Response[v1.SignOutResponse], error) {
+	return c.signOut.CallUnary(ctx, req)
 }
 
 // AuthServiceHandler is an implementation of the corvo.v1.AuthService service.
@@ -325,12 +417,30 @@ type AuthServiceHandler interface {
 	AssignRole(context.Context, *connect.Request[v1.AssignRoleRequest]) (*connect.Response[v1.AssignRoleResponse], error)
 	// Removes a custom role from a key. A role that the key does not have is a success.
 	UnassignRole(context.Context, *connect.Request[v1.UnassignRoleRequest]) (*connect.Response[v1.UnassignRoleResponse], error)
-	// Returns the settings for single sign-on. They have no effect yet.
+	// Returns the settings for single sign-on that were stored with SetSsoSettings. Those from flags are not included.
 	GetSsoSettings(context.Context, *connect.Request[v1.GetSsoSettingsRequest]) (*connect.Response[v1.GetSsoSettingsResponse], error)
-	// Stores settings for single sign-on. They have no effect yet.
+	// Stores settings for single sign-on. They apply at once, on all nodes, and replace the flags of the same meaning. They
+	// end all sessions of people who signed in with the previous ones. Only an admin of the namespace `default` may change
+	// the provider, the claim of the groups or SAML, because that decides who callers are.
 	SetSsoSettings(context.Context, *connect.Request[v1.SetSsoSettingsRequest]) (*connect.Response[v1.SetSsoSettingsResponse], error)
+	// Returns the identity provider of this server. Programs use it to sign people in, so no credential is needed.
+	GetIdentityProvider(context.Context, *connect.Request[v1.GetIdentityProviderRequest]) (*connect.Response[v1.GetIdentityProviderResponse], error)
+	// Begins a sign-in of a browser with the identity provider. The page then opens `provider_url`. The cookie
+	// `corvo_sign_in` connects the browser with this sign-in for 10 minutes. Fails with `WRONG_STATE` if the server has no
+	// provider, and with `UNAVAILABLE` if the provider does not respond.
+	BeginProviderSignIn(context.Context, *connect.Request[v1.BeginProviderSignInRequest]) (*connect.Response[v1.BeginProviderSignInResponse], error)
+	// Finishes the sign-in when the provider has sent the browser back to the page. Sets the same cookie as SignIn, for the
+	// time of `--oidc-session`. Fails with `UNAUTHENTICATED` if this browser did not begin the sign-in, if it was finished
+	// already, or if the provider refuses it.
+	FinishProviderSignIn(context.Context, *connect.Request[v1.FinishProviderSignInRequest]) (*connect.Response[v1.FinishProviderSignInResponse], error)
 	// Returns who changed what, newest first. The last 10,000 changes are stored.
 	ListAuditLogs(context.Context, *connect.Request[v1.ListAuditLogsRequest]) (*connect.Response[v1.ListAuditLogsResponse], error)
+	// Exchanges an API key or the admin password for a session in a browser: the cookie `corvo_session`, which scripts
+	// cannot read. The session ends after 12 hours, with SignOut, and when the key is revoked or the password changes. Calls
+	// with this cookie need the header `Connect-Protocol-Version`, which pages of other sites cannot send.
+	SignIn(context.Context, *connect.Request[v1.SignInRequest]) (*connect.Response[v1.SignInResponse], error)
+	// Ends the session of the cookie `corvo_session`, on all nodes, and removes the cookie.
+	SignOut(context.Context, *connect.Request[v1.SignOutRequest]) (*connect.Response[v1.SignOutResponse], error)
 }
 
 // NewAuthServiceHandler builds an HTTP handler from the service implementation. It returns the path
@@ -424,11 +534,42 @@ func NewAuthServiceHandler(svc AuthServiceHandler, opts ...connect.HandlerOption
 		connect.WithSchema(authServiceMethods.ByName("SetSsoSettings")),
 		connect.WithHandlerOptions(opts...),
 	)
+	authServiceGetIdentityProviderHandler := connect.NewUnaryHandler(
+		AuthServiceGetIdentityProviderProcedure,
+		svc.GetIdentityProvider,
+		connect.WithSchema(authServiceMethods.ByName("GetIdentityProvider")),
+		connect.WithIdempotency(connect.IdempotencyNoSideEffects),
+		connect.WithHandlerOptions(opts...),
+	)
+	authServiceBeginProviderSignInHandler := connect.NewUnaryHandler(
+		AuthServiceBeginProviderSignInProcedure,
+		svc.BeginProviderSignIn,
+		connect.WithSchema(authServiceMethods.ByName("BeginProviderSignIn")),
+		connect.WithHandlerOptions(opts...),
+	)
+	authServiceFinishProviderSignInHandler := connect.NewUnaryHandler(
+		AuthServiceFinishProviderSignInProcedure,
+		svc.FinishProviderSignIn,
+		connect.WithSchema(authServiceMethods.ByName("FinishProviderSignIn")),
+		connect.WithHandlerOptions(opts...),
+	)
 	authServiceListAuditLogsHandler := connect.NewUnaryHandler(
 		AuthServiceListAuditLogsProcedure,
 		svc.ListAuditLogs,
 		connect.WithSchema(authServiceMethods.ByName("ListAuditLogs")),
 		connect.WithIdempotency(connect.IdempotencyNoSideEffects),
+		connect.WithHandlerOptions(opts...),
+	)
+	authServiceSignInHandler := connect.NewUnaryHandler(
+		AuthServiceSignInProcedure,
+		svc.SignIn,
+		connect.WithSchema(authServiceMethods.ByName("SignIn")),
+		connect.WithHandlerOptions(opts...),
+	)
+	authServiceSignOutHandler := connect.NewUnaryHandler(
+		AuthServiceSignOutProcedure,
+		svc.SignOut,
+		connect.WithSchema(authServiceMethods.ByName("SignOut")),
 		connect.WithHandlerOptions(opts...),
 	)
 	return "/corvo.v1.AuthService/", http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -459,8 +600,18 @@ func NewAuthServiceHandler(svc AuthServiceHandler, opts ...connect.HandlerOption
 			authServiceGetSsoSettingsHandler.ServeHTTP(w, r)
 		case AuthServiceSetSsoSettingsProcedure:
 			authServiceSetSsoSettingsHandler.ServeHTTP(w, r)
+		case AuthServiceGetIdentityProviderProcedure:
+			authServiceGetIdentityProviderHandler.ServeHTTP(w, r)
+		case AuthServiceBeginProviderSignInProcedure:
+			authServiceBeginProviderSignInHandler.ServeHTTP(w, r)
+		case AuthServiceFinishProviderSignInProcedure:
+			authServiceFinishProviderSignInHandler.ServeHTTP(w, r)
 		case AuthServiceListAuditLogsProcedure:
 			authServiceListAuditLogsHandler.ServeHTTP(w, r)
+		case AuthServiceSignInProcedure:
+			authServiceSignInHandler.ServeHTTP(w, r)
+		case AuthServiceSignOutProcedure:
+			authServiceSignOutHandler.ServeHTTP(w, r)
 		default:
 			http.NotFound(w, r)
 		}
@@ -522,6 +673,26 @@ func (UnimplementedAuthServiceHandler) SetSsoSettings(context.Context, *connect.
 	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("corvo.v1.AuthService.SetSsoSettings is not implemented"))
 }
 
+func (UnimplementedAuthServiceHandler) GetIdentityProvider(context.Context, *connect.Request[v1.GetIdentityProviderRequest]) (*connect.Response[v1.GetIdentityProviderResponse], error) {
+	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("corvo.v1.AuthService.GetIdentityProvider is not implemented"))
+}
+
+func (UnimplementedAuthServiceHandler) BeginProviderSignIn(context.Context, *connect.Request[v1.BeginProviderSignInRequest]) (*connect.Response[v1.BeginProviderSignInResponse], error) {
+	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("corvo.v1.AuthService.BeginProviderSignIn is not implemented"))
+}
+
+func (UnimplementedAuthServiceHandler) FinishProviderSignIn(context.Context, *connect.Request[v1.FinishProviderSignInRequest]) (*connect.Response[v1.FinishProviderSignInResponse], error) {
+	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("corvo.v1.AuthService.FinishProviderSignIn is not implemented"))
+}
+
 func (UnimplementedAuthServiceHandler) ListAuditLogs(context.Context, *connect.Request[v1.ListAuditLogsRequest]) (*connect.Response[v1.ListAuditLogsResponse], error) {
 	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("corvo.v1.AuthService.ListAuditLogs is not implemented"))
+}
+
+func (UnimplementedAuthServiceHandler) SignIn(context.Context, *connect.Request[v1.SignInRequest]) (*connect.Response[v1.SignInResponse], error) {
+	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("corvo.v1.AuthService.SignIn is not implemented"))
+}
+
+func (UnimplementedAuthServiceHandler) SignOut(context.Context, *connect.Request[v1.SignOutRequest]) (*connect.Response[v1.SignOutResponse], error) {
+	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("corvo.v1.AuthService.SignOut is not implemented"))
 }

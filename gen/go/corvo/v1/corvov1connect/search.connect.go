@@ -38,6 +38,8 @@ const (
 	// SearchServiceSearchJobsProcedure is the fully-qualified name of the SearchService's SearchJobs
 	// RPC.
 	SearchServiceSearchJobsProcedure = "/corvo.v1.SearchService/SearchJobs"
+	// SearchServiceCountJobsProcedure is the fully-qualified name of the SearchService's CountJobs RPC.
+	SearchServiceCountJobsProcedure = "/corvo.v1.SearchService/CountJobs"
 	// SearchServiceSearchFulltextProcedure is the fully-qualified name of the SearchService's
 	// SearchFulltext RPC.
 	SearchServiceSearchFulltextProcedure = "/corvo.v1.SearchService/SearchFulltext"
@@ -50,6 +52,9 @@ const (
 type SearchServiceClient interface {
 	// Returns a page of the jobs that match all given conditions.
 	SearchJobs(context.Context, *connect.Request[v1.SearchJobsRequest]) (*connect.Response[v1.SearchJobsResponse], error)
+	// Counts the matching jobs by the values of some fields, the most frequent first: for filters, and to suggest values
+	// while a user types. After 500 ms, it returns the numbers that it has, with `at_least`.
+	CountJobs(context.Context, *connect.Request[v1.CountJobsRequest]) (*connect.Response[v1.CountJobsResponse], error)
 	// Returns jobs whose payload or tags contain all words of a text, newest first. If there are none, returns jobs that
 	// contain the text anywhere in payload, tags or queue name. A text that is more than one word, such as `order_1`,
 	// must occur exactly. The result ends after 1 MiB of payloads, even if `limit` is not reached.
@@ -77,6 +82,13 @@ func NewSearchServiceClient(httpClient connect.HTTPClient, baseURL string, opts 
 			connect.WithIdempotency(connect.IdempotencyNoSideEffects),
 			connect.WithClientOptions(opts...),
 		),
+		countJobs: connect.NewClient[v1.CountJobsRequest, v1.CountJobsResponse](
+			httpClient,
+			baseURL+SearchServiceCountJobsProcedure,
+			connect.WithSchema(searchServiceMethods.ByName("CountJobs")),
+			connect.WithIdempotency(connect.IdempotencyNoSideEffects),
+			connect.WithClientOptions(opts...),
+		),
 		searchFulltext: connect.NewClient[v1.SearchFulltextRequest, v1.SearchFulltextResponse](
 			httpClient,
 			baseURL+SearchServiceSearchFulltextProcedure,
@@ -96,6 +108,7 @@ func NewSearchServiceClient(httpClient connect.HTTPClient, baseURL string, opts 
 // searchServiceClient implements SearchServiceClient.
 type searchServiceClient struct {
 	searchJobs     *connect.Client[v1.SearchJobsRequest, v1.SearchJobsResponse]
+	countJobs      *connect.Client[v1.CountJobsRequest, v1.CountJobsResponse]
 	searchFulltext *connect.Client[v1.SearchFulltextRequest, v1.SearchFulltextResponse]
 	rebuildView    *connect.Client[v1.RebuildViewRequest, v1.RebuildViewResponse]
 }
@@ -103,6 +116,11 @@ type searchServiceClient struct {
 // SearchJobs calls corvo.v1.SearchService.SearchJobs.
 func (c *searchServiceClient) SearchJobs(ctx context.Context, req *connect.Request[v1.SearchJobsRequest]) (*connect.Response[v1.SearchJobsResponse], error) {
 	return c.searchJobs.CallUnary(ctx, req)
+}
+
+// CountJobs calls corvo.v1.SearchService.CountJobs.
+func (c *searchServiceClient) CountJobs(ctx context.Context, req *connect.Request[v1.CountJobsRequest]) (*connect.Response[v1.CountJobsResponse], error) {
+	return c.countJobs.CallUnary(ctx, req)
 }
 
 // SearchFulltext calls corvo.v1.SearchService.SearchFulltext.
@@ -119,6 +137,9 @@ func (c *searchServiceClient) RebuildView(ctx context.Context, req *connect.Requ
 type SearchServiceHandler interface {
 	// Returns a page of the jobs that match all given conditions.
 	SearchJobs(context.Context, *connect.Request[v1.SearchJobsRequest]) (*connect.Response[v1.SearchJobsResponse], error)
+	// Counts the matching jobs by the values of some fields, the most frequent first: for filters, and to suggest values
+	// while a user types. After 500 ms, it returns the numbers that it has, with `at_least`.
+	CountJobs(context.Context, *connect.Request[v1.CountJobsRequest]) (*connect.Response[v1.CountJobsResponse], error)
 	// Returns jobs whose payload or tags contain all words of a text, newest first. If there are none, returns jobs that
 	// contain the text anywhere in payload, tags or queue name. A text that is more than one word, such as `order_1`,
 	// must occur exactly. The result ends after 1 MiB of payloads, even if `limit` is not reached.
@@ -142,6 +163,13 @@ func NewSearchServiceHandler(svc SearchServiceHandler, opts ...connect.HandlerOp
 		connect.WithIdempotency(connect.IdempotencyNoSideEffects),
 		connect.WithHandlerOptions(opts...),
 	)
+	searchServiceCountJobsHandler := connect.NewUnaryHandler(
+		SearchServiceCountJobsProcedure,
+		svc.CountJobs,
+		connect.WithSchema(searchServiceMethods.ByName("CountJobs")),
+		connect.WithIdempotency(connect.IdempotencyNoSideEffects),
+		connect.WithHandlerOptions(opts...),
+	)
 	searchServiceSearchFulltextHandler := connect.NewUnaryHandler(
 		SearchServiceSearchFulltextProcedure,
 		svc.SearchFulltext,
@@ -159,6 +187,8 @@ func NewSearchServiceHandler(svc SearchServiceHandler, opts ...connect.HandlerOp
 		switch r.URL.Path {
 		case SearchServiceSearchJobsProcedure:
 			searchServiceSearchJobsHandler.ServeHTTP(w, r)
+		case SearchServiceCountJobsProcedure:
+			searchServiceCountJobsHandler.ServeHTTP(w, r)
 		case SearchServiceSearchFulltextProcedure:
 			searchServiceSearchFulltextHandler.ServeHTTP(w, r)
 		case SearchServiceRebuildViewProcedure:
@@ -174,6 +204,10 @@ type UnimplementedSearchServiceHandler struct{}
 
 func (UnimplementedSearchServiceHandler) SearchJobs(context.Context, *connect.Request[v1.SearchJobsRequest]) (*connect.Response[v1.SearchJobsResponse], error) {
 	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("corvo.v1.SearchService.SearchJobs is not implemented"))
+}
+
+func (UnimplementedSearchServiceHandler) CountJobs(context.Context, *connect.Request[v1.CountJobsRequest]) (*connect.Response[v1.CountJobsResponse], error) {
+	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("corvo.v1.SearchService.CountJobs is not implemented"))
 }
 
 func (UnimplementedSearchServiceHandler) SearchFulltext(context.Context, *connect.Request[v1.SearchFulltextRequest]) (*connect.Response[v1.SearchFulltextResponse], error) {

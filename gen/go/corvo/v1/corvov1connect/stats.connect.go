@@ -43,6 +43,12 @@ const (
 	// StatsServiceListErrorGroupsProcedure is the fully-qualified name of the StatsService's
 	// ListErrorGroups RPC.
 	StatsServiceListErrorGroupsProcedure = "/corvo.v1.StatsService/ListErrorGroups"
+	// StatsServiceCompareErrorGroupProcedure is the fully-qualified name of the StatsService's
+	// CompareErrorGroup RPC.
+	StatsServiceCompareErrorGroupProcedure = "/corvo.v1.StatsService/CompareErrorGroup"
+	// StatsServiceSetErrorGroupProcedure is the fully-qualified name of the StatsService's
+	// SetErrorGroup RPC.
+	StatsServiceSetErrorGroupProcedure = "/corvo.v1.StatsService/SetErrorGroup"
 )
 
 // StatsServiceClient is a client for the corvo.v1.StatsService service.
@@ -53,6 +59,11 @@ type StatsServiceClient interface {
 	GetStats(context.Context, *connect.Request[v1.GetStatsRequest]) (*connect.Response[v1.GetStatsResponse], error)
 	// Returns groups of similar errors, the most recent first.
 	ListErrorGroups(context.Context, *connect.Request[v1.ListErrorGroupsRequest]) (*connect.Response[v1.ListErrorGroupsResponse], error)
+	// Compares the jobs of a group with completed jobs of the same queue: values of tags and payloads that are more
+	// frequent among those that failed. From up to 500 jobs of each kind, the latest ones.
+	CompareErrorGroup(context.Context, *connect.Request[v1.CompareErrorGroupRequest]) (*connect.Response[v1.CompareErrorGroupResponse], error)
+	// Mutes or resolves a group of errors, or sets its note.
+	SetErrorGroup(context.Context, *connect.Request[v1.SetErrorGroupRequest]) (*connect.Response[v1.SetErrorGroupResponse], error)
 }
 
 // NewStatsServiceClient constructs a client for the corvo.v1.StatsService service. By default, it
@@ -87,14 +98,29 @@ func NewStatsServiceClient(httpClient connect.HTTPClient, baseURL string, opts .
 			connect.WithIdempotency(connect.IdempotencyNoSideEffects),
 			connect.WithClientOptions(opts...),
 		),
+		compareErrorGroup: connect.NewClient[v1.CompareErrorGroupRequest, v1.CompareErrorGroupResponse](
+			httpClient,
+			baseURL+StatsServiceCompareErrorGroupProcedure,
+			connect.WithSchema(statsServiceMethods.ByName("CompareErrorGroup")),
+			connect.WithIdempotency(connect.IdempotencyNoSideEffects),
+			connect.WithClientOptions(opts...),
+		),
+		setErrorGroup: connect.NewClient[v1.SetErrorGroupRequest, v1.SetErrorGroupResponse](
+			httpClient,
+			baseURL+StatsServiceSetErrorGroupProcedure,
+			connect.WithSchema(statsServiceMethods.ByName("SetErrorGroup")),
+			connect.WithClientOptions(opts...),
+		),
 	}
 }
 
 // statsServiceClient implements StatsServiceClient.
 type statsServiceClient struct {
-	getThroughput   *connect.Client[v1.GetThroughputRequest, v1.GetThroughputResponse]
-	getStats        *connect.Client[v1.GetStatsRequest, v1.GetStatsResponse]
-	listErrorGroups *connect.Client[v1.ListErrorGroupsRequest, v1.ListErrorGroupsResponse]
+	getThroughput     *connect.Client[v1.GetThroughputRequest, v1.GetThroughputResponse]
+	getStats          *connect.Client[v1.GetStatsRequest, v1.GetStatsResponse]
+	listErrorGroups   *connect.Client[v1.ListErrorGroupsRequest, v1.ListErrorGroupsResponse]
+	compareErrorGroup *connect.Client[v1.CompareErrorGroupRequest, v1.CompareErrorGroupResponse]
+	setErrorGroup     *connect.Client[v1.SetErrorGroupRequest, v1.SetErrorGroupResponse]
 }
 
 // GetThroughput calls corvo.v1.StatsService.GetThroughput.
@@ -112,6 +138,16 @@ func (c *statsServiceClient) ListErrorGroups(ctx context.Context, req *connect.R
 	return c.listErrorGroups.CallUnary(ctx, req)
 }
 
+// CompareErrorGroup calls corvo.v1.StatsService.CompareErrorGroup.
+func (c *statsServiceClient) CompareErrorGroup(ctx context.Context, req *connect.Request[v1.CompareErrorGroupRequest]) (*connect.Response[v1.CompareErrorGroupResponse], error) {
+	return c.compareErrorGroup.CallUnary(ctx, req)
+}
+
+// SetErrorGroup calls corvo.v1.StatsService.SetErrorGroup.
+func (c *statsServiceClient) SetErrorGroup(ctx context.Context, req *connect.Request[v1.SetErrorGroupRequest]) (*connect.Response[v1.SetErrorGroupResponse], error) {
+	return c.setErrorGroup.CallUnary(ctx, req)
+}
+
 // StatsServiceHandler is an implementation of the corvo.v1.StatsService service.
 type StatsServiceHandler interface {
 	// Returns the number of jobs added, completed and failed in each of the last 60 minutes.
@@ -120,6 +156,11 @@ type StatsServiceHandler interface {
 	GetStats(context.Context, *connect.Request[v1.GetStatsRequest]) (*connect.Response[v1.GetStatsResponse], error)
 	// Returns groups of similar errors, the most recent first.
 	ListErrorGroups(context.Context, *connect.Request[v1.ListErrorGroupsRequest]) (*connect.Response[v1.ListErrorGroupsResponse], error)
+	// Compares the jobs of a group with completed jobs of the same queue: values of tags and payloads that are more
+	// frequent among those that failed. From up to 500 jobs of each kind, the latest ones.
+	CompareErrorGroup(context.Context, *connect.Request[v1.CompareErrorGroupRequest]) (*connect.Response[v1.CompareErrorGroupResponse], error)
+	// Mutes or resolves a group of errors, or sets its note.
+	SetErrorGroup(context.Context, *connect.Request[v1.SetErrorGroupRequest]) (*connect.Response[v1.SetErrorGroupResponse], error)
 }
 
 // NewStatsServiceHandler builds an HTTP handler from the service implementation. It returns the
@@ -150,6 +191,19 @@ func NewStatsServiceHandler(svc StatsServiceHandler, opts ...connect.HandlerOpti
 		connect.WithIdempotency(connect.IdempotencyNoSideEffects),
 		connect.WithHandlerOptions(opts...),
 	)
+	statsServiceCompareErrorGroupHandler := connect.NewUnaryHandler(
+		StatsServiceCompareErrorGroupProcedure,
+		svc.CompareErrorGroup,
+		connect.WithSchema(statsServiceMethods.ByName("CompareErrorGroup")),
+		connect.WithIdempotency(connect.IdempotencyNoSideEffects),
+		connect.WithHandlerOptions(opts...),
+	)
+	statsServiceSetErrorGroupHandler := connect.NewUnaryHandler(
+		StatsServiceSetErrorGroupProcedure,
+		svc.SetErrorGroup,
+		connect.WithSchema(statsServiceMethods.ByName("SetErrorGroup")),
+		connect.WithHandlerOptions(opts...),
+	)
 	return "/corvo.v1.StatsService/", http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		switch r.URL.Path {
 		case StatsServiceGetThroughputProcedure:
@@ -158,6 +212,10 @@ func NewStatsServiceHandler(svc StatsServiceHandler, opts ...connect.HandlerOpti
 			statsServiceGetStatsHandler.ServeHTTP(w, r)
 		case StatsServiceListErrorGroupsProcedure:
 			statsServiceListErrorGroupsHandler.ServeHTTP(w, r)
+		case StatsServiceCompareErrorGroupProcedure:
+			statsServiceCompareErrorGroupHandler.ServeHTTP(w, r)
+		case StatsServiceSetErrorGroupProcedure:
+			statsServiceSetErrorGroupHandler.ServeHTTP(w, r)
 		default:
 			http.NotFound(w, r)
 		}
@@ -177,4 +235,12 @@ func (UnimplementedStatsServiceHandler) GetStats(context.Context, *connect.Reque
 
 func (UnimplementedStatsServiceHandler) ListErrorGroups(context.Context, *connect.Request[v1.ListErrorGroupsRequest]) (*connect.Response[v1.ListErrorGroupsResponse], error) {
 	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("corvo.v1.StatsService.ListErrorGroups is not implemented"))
+}
+
+func (UnimplementedStatsServiceHandler) CompareErrorGroup(context.Context, *connect.Request[v1.CompareErrorGroupRequest]) (*connect.Response[v1.CompareErrorGroupResponse], error) {
+	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("corvo.v1.StatsService.CompareErrorGroup is not implemented"))
+}
+
+func (UnimplementedStatsServiceHandler) SetErrorGroup(context.Context, *connect.Request[v1.SetErrorGroupRequest]) (*connect.Response[v1.SetErrorGroupResponse], error) {
+	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("corvo.v1.StatsService.SetErrorGroup is not implemented"))
 }

@@ -90,14 +90,17 @@ type WorkerServiceClient interface {
 	Ack(context.Context, *connect.Request[v1.AckRequest]) (*connect.Response[v1.AckResponse], error)
 	// Completes many jobs, or ends iterations of agent jobs. Each item succeeds or fails on its own.
 	AckBatch(context.Context, *connect.Request[v1.AckBatchRequest]) (*connect.Response[v1.AckBatchResponse], error)
-	// Reports a failed attempt. The job is retried after its back-off. Without attempts left, it is dead.
+	// Reports a failed attempt. The job is retried after its back-off or after `retry_after_ms`. Without attempts left, or
+	// with `final`, it is dead.
 	Fail(context.Context, *connect.Request[v1.FailRequest]) (*connect.Response[v1.FailResponse], error)
 	// Executes one step of a job atomically: acknowledges or keeps the job, stores its result and checkpoint, charges its
 	// usage and adds any number of jobs, by default as its children. Safe to retry with `request_id`. Changes nothing if
 	// the job is not active, if the fence is stale, or if one of the jobs cannot be added.
 	Step(context.Context, *connect.Request[v1.StepRequest]) (*connect.Response[v1.StepResponse], error)
 	// Returns an active job to its queue without counting the attempt: it is pending again and first in line within its
-	// priority. For workers that shut down. Fails if the job is not active or the given fence is stale.
+	// priority, or scheduled if `delay_ms` is given. With `cancel`, the job ends instead. For workers that shut down, jobs
+	// whose time has not come, and jobs that are no longer needed. Fails if the job is not active or the given fence is
+	// stale.
 	Release(context.Context, *connect.Request[v1.ReleaseRequest]) (*connect.Response[v1.ReleaseResponse], error)
 	// Extends leases and stores progress and checkpoints. For a job that the caller no longer holds, the response says
 	// `cancel`.
@@ -319,14 +322,17 @@ type WorkerServiceHandler interface {
 	Ack(context.Context, *connect.Request[v1.AckRequest]) (*connect.Response[v1.AckResponse], error)
 	// Completes many jobs, or ends iterations of agent jobs. Each item succeeds or fails on its own.
 	AckBatch(context.Context, *connect.Request[v1.AckBatchRequest]) (*connect.Response[v1.AckBatchResponse], error)
-	// Reports a failed attempt. The job is retried after its back-off. Without attempts left, it is dead.
+	// Reports a failed attempt. The job is retried after its back-off or after `retry_after_ms`. Without attempts left, or
+	// with `final`, it is dead.
 	Fail(context.Context, *connect.Request[v1.FailRequest]) (*connect.Response[v1.FailResponse], error)
 	// Executes one step of a job atomically: acknowledges or keeps the job, stores its result and checkpoint, charges its
 	// usage and adds any number of jobs, by default as its children. Safe to retry with `request_id`. Changes nothing if
 	// the job is not active, if the fence is stale, or if one of the jobs cannot be added.
 	Step(context.Context, *connect.Request[v1.StepRequest]) (*connect.Response[v1.StepResponse], error)
 	// Returns an active job to its queue without counting the attempt: it is pending again and first in line within its
-	// priority. For workers that shut down. Fails if the job is not active or the given fence is stale.
+	// priority, or scheduled if `delay_ms` is given. With `cancel`, the job ends instead. For workers that shut down, jobs
+	// whose time has not come, and jobs that are no longer needed. Fails if the job is not active or the given fence is
+	// stale.
 	Release(context.Context, *connect.Request[v1.ReleaseRequest]) (*connect.Response[v1.ReleaseResponse], error)
 	// Extends leases and stores progress and checkpoints. For a job that the caller no longer holds, the response says
 	// `cancel`.

@@ -37,6 +37,8 @@ class AuditEntry(_message.Message):
     STATUS_CODE_FIELD_NUMBER: _ClassVar[int]
     DURATION_MS_FIELD_NUMBER: _ClassVar[int]
     QUERY_FIELD_NUMBER: _ClassVar[int]
+    SUBJECT_FIELD_NUMBER: _ClassVar[int]
+    NOTE_FIELD_NUMBER: _ClassVar[int]
     namespace: str
     principal: str
     role: str
@@ -45,7 +47,9 @@ class AuditEntry(_message.Message):
     status_code: int
     duration_ms: int
     query: str
-    def __init__(self, namespace: _Optional[str] = ..., principal: _Optional[str] = ..., role: _Optional[str] = ..., method: _Optional[str] = ..., path: _Optional[str] = ..., status_code: _Optional[int] = ..., duration_ms: _Optional[int] = ..., query: _Optional[str] = ...) -> None: ...
+    subject: str
+    note: str
+    def __init__(self, namespace: _Optional[str] = ..., principal: _Optional[str] = ..., role: _Optional[str] = ..., method: _Optional[str] = ..., path: _Optional[str] = ..., status_code: _Optional[int] = ..., duration_ms: _Optional[int] = ..., query: _Optional[str] = ..., subject: _Optional[str] = ..., note: _Optional[str] = ...) -> None: ...
 
 class KeysUsedCommand(_message.Message):
     __slots__ = ()
@@ -58,3 +62,11 @@ class AuthSecretCommand(_message.Message):
     SECRET_FIELD_NUMBER: _ClassVar[int]
     secret: bytes
     def __init__(self, secret: _Optional[bytes] = ...) -> None: ...
+
+class EndSessionCommand(_message.Message):
+    __slots__ = ()
+    ID_FIELD_NUMBER: _ClassVar[int]
+    EXPIRES_AT_MS_FIELD_NUMBER: _ClassVar[int]
+    id: bytes
+    expires_at_ms: int
+    def __init__(self, id: _Optional[bytes] = ..., expires_at_ms: _Optional[int] = ...) -> None: ...

@@ -15,6 +15,11 @@ class BulkStartCommand(_message.Message):
     TOTAL_FIELD_NUMBER: _ClassVar[int]
     BLOCKS_FIELD_NUMBER: _ClassVar[int]
     PRINCIPAL_FIELD_NUMBER: _ClassVar[int]
+    UNCHANGED_SINCE_MS_FIELD_NUMBER: _ClassVar[int]
+    SPREAD_MS_FIELD_NUMBER: _ClassVar[int]
+    NOTE_FIELD_NUMBER: _ClassVar[int]
+    UNCHANGED_SINCE_INDEX_FIELD_NUMBER: _ClassVar[int]
+    ID_FIELD_NUMBER: _ClassVar[int]
     REQUEST_ID_FIELD_NUMBER: _ClassVar[int]
     action: str
     queue: str
@@ -22,8 +27,13 @@ class BulkStartCommand(_message.Message):
     total: int
     blocks: _containers.RepeatedScalarFieldContainer[bytes]
     principal: str
+    unchanged_since_ms: int
+    spread_ms: int
+    note: str
+    unchanged_since_index: int
+    id: str
     request_id: str
-    def __init__(self, action: _Optional[str] = ..., queue: _Optional[str] = ..., priority: _Optional[str] = ..., total: _Optional[int] = ..., blocks: _Optional[_Iterable[bytes]] = ..., principal: _Optional[str] = ..., request_id: _Optional[str] = ...) -> None: ...
+    def __init__(self, action: _Optional[str] = ..., queue: _Optional[str] = ..., priority: _Optional[str] = ..., total: _Optional[int] = ..., blocks: _Optional[_Iterable[bytes]] = ..., principal: _Optional[str] = ..., unchanged_since_ms: _Optional[int] = ..., spread_ms: _Optional[int] = ..., note: _Optional[str] = ..., unchanged_since_index: _Optional[int] = ..., id: _Optional[str] = ..., request_id: _Optional[str] = ...) -> None: ...
 
 class BulkStarted(_message.Message):
     __slots__ = ()
@@ -43,6 +53,10 @@ class BulkTaskText(_message.Message):
     PRINCIPAL_FIELD_NUMBER: _ClassVar[int]
     BLOCKS_FIELD_NUMBER: _ClassVar[int]
     QUEUE_SCOPE_FIELD_NUMBER: _ClassVar[int]
+    UNCHANGED_SINCE_MS_FIELD_NUMBER: _ClassVar[int]
+    SPREAD_MS_FIELD_NUMBER: _ClassVar[int]
+    NOTE_FIELD_NUMBER: _ClassVar[int]
+    UNCHANGED_SINCE_INDEX_FIELD_NUMBER: _ClassVar[int]
     action: str
     queue: str
     priority: str
@@ -51,7 +65,11 @@ class BulkTaskText(_message.Message):
     principal: str
     blocks: int
     queue_scope: str
-    def __init__(self, action: _Optional[str] = ..., queue: _Optional[str] = ..., priority: _Optional[str] = ..., total: _Optional[int] = ..., created_ms: _Optional[int] = ..., principal: _Optional[str] = ..., blocks: _Optional[int] = ..., queue_scope: _Optional[str] = ...) -> None: ...
+    unchanged_since_ms: int
+    spread_ms: int
+    note: str
+    unchanged_since_index: int
+    def __init__(self, action: _Optional[str] = ..., queue: _Optional[str] = ..., priority: _Optional[str] = ..., total: _Optional[int] = ..., created_ms: _Optional[int] = ..., principal: _Optional[str] = ..., blocks: _Optional[int] = ..., queue_scope: _Optional[str] = ..., unchanged_since_ms: _Optional[int] = ..., spread_ms: _Optional[int] = ..., note: _Optional[str] = ..., unchanged_since_index: _Optional[int] = ...) -> None: ...
 
 class BulkBlock(_message.Message):
     __slots__ = ()
@@ -59,11 +77,13 @@ class BulkBlock(_message.Message):
     TIMES_FIELD_NUMBER: _ClassVar[int]
     COUNT_FIELD_NUMBER: _ClassVar[int]
     OUTCOMES_FIELD_NUMBER: _ClassVar[int]
+    STATES_FIELD_NUMBER: _ClassVar[int]
     seqs: bytes
     times: bytes
     count: int
     outcomes: bytes
-    def __init__(self, seqs: _Optional[bytes] = ..., times: _Optional[bytes] = ..., count: _Optional[int] = ..., outcomes: _Optional[bytes] = ...) -> None: ...
+    states: bytes
+    def __init__(self, seqs: _Optional[bytes] = ..., times: _Optional[bytes] = ..., count: _Optional[int] = ..., outcomes: _Optional[bytes] = ..., states: _Optional[bytes] = ...) -> None: ...
 
 class BulkChunkCommand(_message.Message):
     __slots__ = ()
@@ -72,22 +92,30 @@ class BulkChunkCommand(_message.Message):
     VERB_FIELD_NUMBER: _ClassVar[int]
     ITEMS_FIELD_NUMBER: _ClassVar[int]
     ONCE_FIELD_NUMBER: _ClassVar[int]
+    UNCHANGED_SINCE_MS_FIELD_NUMBER: _ClassVar[int]
+    NOTE_FIELD_NUMBER: _ClassVar[int]
+    UNCHANGED_SINCE_INDEX_FIELD_NUMBER: _ClassVar[int]
     task: int
     block: int
     verb: int
     items: _containers.RepeatedCompositeFieldContainer[BulkItem]
     once: bool
-    def __init__(self, task: _Optional[int] = ..., block: _Optional[int] = ..., verb: _Optional[int] = ..., items: _Optional[_Iterable[_Union[BulkItem, _Mapping]]] = ..., once: _Optional[bool] = ...) -> None: ...
+    unchanged_since_ms: int
+    note: str
+    unchanged_since_index: int
+    def __init__(self, task: _Optional[int] = ..., block: _Optional[int] = ..., verb: _Optional[int] = ..., items: _Optional[_Iterable[_Union[BulkItem, _Mapping]]] = ..., once: _Optional[bool] = ..., unchanged_since_ms: _Optional[int] = ..., note: _Optional[str] = ..., unchanged_since_index: _Optional[int] = ...) -> None: ...
 
 class BulkItem(_message.Message):
     __slots__ = ()
     AT_FIELD_NUMBER: _ClassVar[int]
     FLAGS_FIELD_NUMBER: _ClassVar[int]
     BODY_FIELD_NUMBER: _ClassVar[int]
+    STATE_FIELD_NUMBER: _ClassVar[int]
     at: int
     flags: int
     body: bytes
-    def __init__(self, at: _Optional[int] = ..., flags: _Optional[int] = ..., body: _Optional[bytes] = ...) -> None: ...
+    state: int
+    def __init__(self, at: _Optional[int] = ..., flags: _Optional[int] = ..., body: _Optional[bytes] = ..., state: _Optional[int] = ...) -> None: ...
 
 class BulkChunkDone(_message.Message):
     __slots__ = ()

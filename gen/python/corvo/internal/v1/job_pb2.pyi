@@ -27,6 +27,9 @@ class JobDocument(_message.Message):
     REVISIONS_FIELD_NUMBER: _ClassVar[int]
     BUDGET_HOLD_FIELD_NUMBER: _ClassVar[int]
     LEASE_LOST_FIELD_NUMBER: _ClassVar[int]
+    RELEASES_FIELD_NUMBER: _ClassVar[int]
+    RELEASE_REASON_FIELD_NUMBER: _ClassVar[int]
+    HELD_AT_MS_FIELD_NUMBER: _ClassVar[int]
     checkpoint_json: bytes
     progress_json: bytes
     result_json: bytes
@@ -45,7 +48,10 @@ class JobDocument(_message.Message):
     revisions: int
     budget_hold: int
     lease_lost: int
-    def __init__(self, checkpoint_json: _Optional[bytes] = ..., progress_json: _Optional[bytes] = ..., result_json: _Optional[bytes] = ..., hold_reason: _Optional[bytes] = ..., failures: _Optional[_Iterable[_Union[JobFailure, _Mapping]]] = ..., failures_total: _Optional[int] = ..., iteration: _Optional[int] = ..., agent_cost_nanos: _Optional[int] = ..., cost_nanos: _Optional[int] = ..., attempts_before: _Optional[int] = ..., iterations_kept: _Optional[int] = ..., iterations_total: _Optional[int] = ..., iteration_bytes: _Optional[int] = ..., iteration_ends_ms: _Optional[int] = ..., revision_note: _Optional[bytes] = ..., revisions: _Optional[int] = ..., budget_hold: _Optional[int] = ..., lease_lost: _Optional[int] = ...) -> None: ...
+    releases: int
+    release_reason: bytes
+    held_at_ms: int
+    def __init__(self, checkpoint_json: _Optional[bytes] = ..., progress_json: _Optional[bytes] = ..., result_json: _Optional[bytes] = ..., hold_reason: _Optional[bytes] = ..., failures: _Optional[_Iterable[_Union[JobFailure, _Mapping]]] = ..., failures_total: _Optional[int] = ..., iteration: _Optional[int] = ..., agent_cost_nanos: _Optional[int] = ..., cost_nanos: _Optional[int] = ..., attempts_before: _Optional[int] = ..., iterations_kept: _Optional[int] = ..., iterations_total: _Optional[int] = ..., iteration_bytes: _Optional[int] = ..., iteration_ends_ms: _Optional[int] = ..., revision_note: _Optional[bytes] = ..., revisions: _Optional[int] = ..., budget_hold: _Optional[int] = ..., lease_lost: _Optional[int] = ..., releases: _Optional[int] = ..., release_reason: _Optional[bytes] = ..., held_at_ms: _Optional[int] = ...) -> None: ...
 
 class IterationRecord(_message.Message):
     __slots__ = ()
@@ -73,11 +79,17 @@ class JobFailure(_message.Message):
     ERROR_FIELD_NUMBER: _ClassVar[int]
     BACKTRACE_FIELD_NUMBER: _ClassVar[int]
     AT_MS_FIELD_NUMBER: _ClassVar[int]
+    WORKER_ID_FIELD_NUMBER: _ClassVar[int]
+    STARTED_AT_MS_FIELD_NUMBER: _ClassVar[int]
+    WORKER_VERSION_FIELD_NUMBER: _ClassVar[int]
     attempt: int
     error: bytes
     backtrace: bytes
     at_ms: int
-    def __init__(self, attempt: _Optional[int] = ..., error: _Optional[bytes] = ..., backtrace: _Optional[bytes] = ..., at_ms: _Optional[int] = ...) -> None: ...
+    worker_id: bytes
+    started_at_ms: int
+    worker_version: bytes
+    def __init__(self, attempt: _Optional[int] = ..., error: _Optional[bytes] = ..., backtrace: _Optional[bytes] = ..., at_ms: _Optional[int] = ..., worker_id: _Optional[bytes] = ..., started_at_ms: _Optional[int] = ..., worker_version: _Optional[bytes] = ...) -> None: ...
 
 class ArchivedJob(_message.Message):
     __slots__ = ()

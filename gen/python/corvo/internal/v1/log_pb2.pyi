@@ -41,6 +41,7 @@ class Verb(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
     VERB_RESUME_SCHEDULE: _ClassVar[Verb]
     VERB_RUN_SCHEDULE: _ClassVar[Verb]
     VERB_SET_DEPTH_LIMIT: _ClassVar[Verb]
+    VERB_SET_ERROR_GROUP: _ClassVar[Verb]
     VERB_STEP: _ClassVar[Verb]
     VERB_RELEASE: _ClassVar[Verb]
     VERB_BULK_START: _ClassVar[Verb]
@@ -81,8 +82,26 @@ class Verb(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
     VERB_AUDIT: _ClassVar[Verb]
     VERB_KEYS_USED: _ClassVar[Verb]
     VERB_AUTH_SECRET: _ClassVar[Verb]
+    VERB_END_SESSION: _ClassVar[Verb]
     VERB_SET_MEMBER: _ClassVar[Verb]
     VERB_REMOVE_MEMBER: _ClassVar[Verb]
+    VERB_NOTES: _ClassVar[Verb]
+    VERB_NOTES_DELIVERED: _ClassVar[Verb]
+    VERB_BATCH_PART: _ClassVar[Verb]
+    VERB_SHARED_SETTINGS: _ClassVar[Verb]
+    VERB_PUT_DOCUMENT: _ClassVar[Verb]
+
+class NoteKind(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
+    __slots__ = ()
+    NOTE_KIND_UNSPECIFIED: _ClassVar[NoteKind]
+    NOTE_KIND_ADD_JOB: _ClassVar[NoteKind]
+    NOTE_KIND_CALLBACK_ADDED: _ClassVar[NoteKind]
+    NOTE_KIND_WATCH_JOB: _ClassVar[NoteKind]
+    NOTE_KIND_JOB_COMPLETED: _ClassVar[NoteKind]
+    NOTE_KIND_BATCH_SEALED: _ClassVar[NoteKind]
+    NOTE_KIND_PART_ENDED: _ClassVar[NoteKind]
+    NOTE_KIND_TAKE_JOB: _ClassVar[NoteKind]
+    NOTE_KIND_TAKE_SCHEDULE: _ClassVar[NoteKind]
 VERB_UNSPECIFIED: Verb
 VERB_ENQUEUE: Verb
 VERB_ENQUEUE_BATCH: Verb
@@ -114,6 +133,7 @@ VERB_PAUSE_SCHEDULE: Verb
 VERB_RESUME_SCHEDULE: Verb
 VERB_RUN_SCHEDULE: Verb
 VERB_SET_DEPTH_LIMIT: Verb
+VERB_SET_ERROR_GROUP: Verb
 VERB_STEP: Verb
 VERB_RELEASE: Verb
 VERB_BULK_START: Verb
@@ -154,8 +174,23 @@ VERB_WEBHOOK_DELIVERED: Verb
 VERB_AUDIT: Verb
 VERB_KEYS_USED: Verb
 VERB_AUTH_SECRET: Verb
+VERB_END_SESSION: Verb
 VERB_SET_MEMBER: Verb
 VERB_REMOVE_MEMBER: Verb
+VERB_NOTES: Verb
+VERB_NOTES_DELIVERED: Verb
+VERB_BATCH_PART: Verb
+VERB_SHARED_SETTINGS: Verb
+VERB_PUT_DOCUMENT: Verb
+NOTE_KIND_UNSPECIFIED: NoteKind
+NOTE_KIND_ADD_JOB: NoteKind
+NOTE_KIND_CALLBACK_ADDED: NoteKind
+NOTE_KIND_WATCH_JOB: NoteKind
+NOTE_KIND_JOB_COMPLETED: NoteKind
+NOTE_KIND_BATCH_SEALED: NoteKind
+NOTE_KIND_PART_ENDED: NoteKind
+NOTE_KIND_TAKE_JOB: NoteKind
+NOTE_KIND_TAKE_SCHEDULE: NoteKind
 
 class LogEntry(_message.Message):
     __slots__ = ()
@@ -190,6 +225,102 @@ class Command(_message.Message):
     body: bytes
     queue_scope: str
     def __init__(self, verb: _Optional[_Union[Verb, str]] = ..., flags: _Optional[int] = ..., namespace: _Optional[str] = ..., principal: _Optional[str] = ..., request_hash: _Optional[bytes] = ..., body: _Optional[bytes] = ..., queue_scope: _Optional[str] = ...) -> None: ...
+
+class NotesCommand(_message.Message):
+    __slots__ = ()
+    SOURCE_FIELD_NUMBER: _ClassVar[int]
+    FIRST_FIELD_NUMBER: _ClassVar[int]
+    NOTES_FIELD_NUMBER: _ClassVar[int]
+    source: int
+    first: int
+    notes: _containers.RepeatedScalarFieldContainer[bytes]
+    def __init__(self, source: _Optional[int] = ..., first: _Optional[int] = ..., notes: _Optional[_Iterable[bytes]] = ...) -> None: ...
+
+class NotesDeliveredCommand(_message.Message):
+    __slots__ = ()
+    TARGET_FIELD_NUMBER: _ClassVar[int]
+    THROUGH_FIELD_NUMBER: _ClassVar[int]
+    target: int
+    through: int
+    def __init__(self, target: _Optional[int] = ..., through: _Optional[int] = ...) -> None: ...
+
+class Note(_message.Message):
+    __slots__ = ()
+    KIND_FIELD_NUMBER: _ClassVar[int]
+    NAMESPACE_FIELD_NUMBER: _ClassVar[int]
+    SEQ_FIELD_NUMBER: _ClassVar[int]
+    CREATED_MS_FIELD_NUMBER: _ClassVar[int]
+    REQUEST_FIELD_NUMBER: _ClassVar[int]
+    BATCH_ID_FIELD_NUMBER: _ClassVar[int]
+    SUCCEEDED_FIELD_NUMBER: _ClassVar[int]
+    FAILED_FIELD_NUMBER: _ClassVar[int]
+    CANCELLED_FIELD_NUMBER: _ClassVar[int]
+    DELETED_FIELD_NUMBER: _ClassVar[int]
+    ASKER_FIELD_NUMBER: _ClassVar[int]
+    MOVED_FIELD_NUMBER: _ClassVar[int]
+    kind: NoteKind
+    namespace: str
+    seq: int
+    created_ms: int
+    request: bytes
+    batch_id: str
+    succeeded: int
+    failed: int
+    cancelled: int
+    deleted: int
+    asker: int
+    moved: MovedJob
+    def __init__(self, kind: _Optional[_Union[NoteKind, str]] = ..., namespace: _Optional[str] = ..., seq: _Optional[int] = ..., created_ms: _Optional[int] = ..., request: _Optional[bytes] = ..., batch_id: _Optional[str] = ..., succeeded: _Optional[int] = ..., failed: _Optional[int] = ..., cancelled: _Optional[int] = ..., deleted: _Optional[int] = ..., asker: _Optional[int] = ..., moved: _Optional[_Union[MovedJob, _Mapping]] = ...) -> None: ...
+
+class MovedJob(_message.Message):
+    __slots__ = ()
+    RECORD_FIELD_NUMBER: _ClassVar[int]
+    DUE_MS_FIELD_NUMBER: _ClassVar[int]
+    PRIORITY_FIELD_NUMBER: _ClassVar[int]
+    MAX_RETRIES_FIELD_NUMBER: _ClassVar[int]
+    FETCHED_FIELD_NUMBER: _ClassVar[int]
+    FLAGS_FIELD_NUMBER: _ClassVar[int]
+    record: bytes
+    due_ms: int
+    priority: int
+    max_retries: int
+    fetched: bool
+    flags: int
+    def __init__(self, record: _Optional[bytes] = ..., due_ms: _Optional[int] = ..., priority: _Optional[int] = ..., max_retries: _Optional[int] = ..., fetched: _Optional[bool] = ..., flags: _Optional[int] = ...) -> None: ...
+
+class BatchPartCommand(_message.Message):
+    __slots__ = ()
+    BATCH_ID_FIELD_NUMBER: _ClassVar[int]
+    SHARD_FIELD_NUMBER: _ClassVar[int]
+    batch_id: str
+    shard: int
+    def __init__(self, batch_id: _Optional[str] = ..., shard: _Optional[int] = ...) -> None: ...
+
+class SharedSettingsCommand(_message.Message):
+    __slots__ = ()
+    SETTINGS_FIELD_NUMBER: _ClassVar[int]
+    VERSION_FIELD_NUMBER: _ClassVar[int]
+    settings: _containers.RepeatedCompositeFieldContainer[SharedSetting]
+    version: int
+    def __init__(self, settings: _Optional[_Iterable[_Union[SharedSetting, _Mapping]]] = ..., version: _Optional[int] = ...) -> None: ...
+
+class SharedSetting(_message.Message):
+    __slots__ = ()
+    KIND_FIELD_NUMBER: _ClassVar[int]
+    SERIAL_FIELD_NUMBER: _ClassVar[int]
+    NAMESPACE_FIELD_NUMBER: _ClassVar[int]
+    NAME_FIELD_NUMBER: _ClassVar[int]
+    CONTENT_FIELD_NUMBER: _ClassVar[int]
+    FLAG_FIELD_NUMBER: _ClassVar[int]
+    CREATED_MS_FIELD_NUMBER: _ClassVar[int]
+    kind: int
+    serial: int
+    namespace: str
+    name: bytes
+    content: bytes
+    flag: int
+    created_ms: int
+    def __init__(self, kind: _Optional[int] = ..., serial: _Optional[int] = ..., namespace: _Optional[str] = ..., name: _Optional[bytes] = ..., content: _Optional[bytes] = ..., flag: _Optional[int] = ..., created_ms: _Optional[int] = ...) -> None: ...
 
 class LeadershipCommand(_message.Message):
     __slots__ = ()

@@ -46,6 +46,7 @@ class PeerHello(_message.Message):
     VERSION_FIELD_NUMBER: _ClassVar[int]
     ENGINE_LEVEL_FIELD_NUMBER: _ClassVar[int]
     ENGINE_LEVEL_MAX_FIELD_NUMBER: _ClassVar[int]
+    ACKNOWLEDGED_FIELD_NUMBER: _ClassVar[int]
     protocol: int
     lane: PeerLane
     cluster_id: str
@@ -60,7 +61,18 @@ class PeerHello(_message.Message):
     version: str
     engine_level: int
     engine_level_max: int
-    def __init__(self, protocol: _Optional[int] = ..., lane: _Optional[_Union[PeerLane, str]] = ..., cluster_id: _Optional[str] = ..., shard: _Optional[int] = ..., shard_count: _Optional[int] = ..., sender: _Optional[int] = ..., receiver: _Optional[int] = ..., boot_id: _Optional[bytes] = ..., name: _Optional[str] = ..., peer_address: _Optional[str] = ..., client_url: _Optional[str] = ..., version: _Optional[str] = ..., engine_level: _Optional[int] = ..., engine_level_max: _Optional[int] = ...) -> None: ...
+    acknowledged: PeerAcknowledged
+    def __init__(self, protocol: _Optional[int] = ..., lane: _Optional[_Union[PeerLane, str]] = ..., cluster_id: _Optional[str] = ..., shard: _Optional[int] = ..., shard_count: _Optional[int] = ..., sender: _Optional[int] = ..., receiver: _Optional[int] = ..., boot_id: _Optional[bytes] = ..., name: _Optional[str] = ..., peer_address: _Optional[str] = ..., client_url: _Optional[str] = ..., version: _Optional[str] = ..., engine_level: _Optional[int] = ..., engine_level_max: _Optional[int] = ..., acknowledged: _Optional[_Union[PeerAcknowledged, _Mapping]] = ...) -> None: ...
+
+class PeerAcknowledged(_message.Message):
+    __slots__ = ()
+    TERM_FIELD_NUMBER: _ClassVar[int]
+    INDEX_FIELD_NUMBER: _ClassVar[int]
+    MEMBER_FIELD_NUMBER: _ClassVar[int]
+    term: int
+    index: int
+    member: int
+    def __init__(self, term: _Optional[int] = ..., index: _Optional[int] = ..., member: _Optional[int] = ...) -> None: ...
 
 class PeerGoodbye(_message.Message):
     __slots__ = ()
@@ -97,6 +109,13 @@ class PeerReport(_message.Message):
     ENGINE_LEVEL_MAX_FIELD_NUMBER: _ClassVar[int]
     DISK_FULL_FIELD_NUMBER: _ClassVar[int]
     SLOWEST_SYNC_US_FIELD_NUMBER: _ClassVar[int]
+    ACKNOWLEDGED_FIELD_NUMBER: _ClassVar[int]
+    DISK_FREE_BYTES_FIELD_NUMBER: _ClassVar[int]
+    DISK_BYTES_FIELD_NUMBER: _ClassVar[int]
+    SENT_US_FIELD_NUMBER: _ClassVar[int]
+    ECHOES_FIELD_NUMBER: _ClassVar[int]
+    SNAPSHOT_AT_MS_FIELD_NUMBER: _ClassVar[int]
+    BACKUP_AT_MS_FIELD_NUMBER: _ClassVar[int]
     wall_time_ms: int
     applied_index: int
     state_hashes: _containers.RepeatedCompositeFieldContainer[PeerStateHash]
@@ -104,7 +123,24 @@ class PeerReport(_message.Message):
     engine_level_max: int
     disk_full: bool
     slowest_sync_us: int
-    def __init__(self, wall_time_ms: _Optional[int] = ..., applied_index: _Optional[int] = ..., state_hashes: _Optional[_Iterable[_Union[PeerStateHash, _Mapping]]] = ..., engine_level: _Optional[int] = ..., engine_level_max: _Optional[int] = ..., disk_full: _Optional[bool] = ..., slowest_sync_us: _Optional[int] = ...) -> None: ...
+    acknowledged: _containers.RepeatedCompositeFieldContainer[PeerAcknowledged]
+    disk_free_bytes: int
+    disk_bytes: int
+    sent_us: int
+    echoes: _containers.RepeatedCompositeFieldContainer[PeerEcho]
+    snapshot_at_ms: int
+    backup_at_ms: int
+    def __init__(self, wall_time_ms: _Optional[int] = ..., applied_index: _Optional[int] = ..., state_hashes: _Optional[_Iterable[_Union[PeerStateHash, _Mapping]]] = ..., engine_level: _Optional[int] = ..., engine_level_max: _Optional[int] = ..., disk_full: _Optional[bool] = ..., slowest_sync_us: _Optional[int] = ..., acknowledged: _Optional[_Iterable[_Union[PeerAcknowledged, _Mapping]]] = ..., disk_free_bytes: _Optional[int] = ..., disk_bytes: _Optional[int] = ..., sent_us: _Optional[int] = ..., echoes: _Optional[_Iterable[_Union[PeerEcho, _Mapping]]] = ..., snapshot_at_ms: _Optional[int] = ..., backup_at_ms: _Optional[int] = ...) -> None: ...
+
+class PeerEcho(_message.Message):
+    __slots__ = ()
+    MEMBER_FIELD_NUMBER: _ClassVar[int]
+    SENT_US_FIELD_NUMBER: _ClassVar[int]
+    HELD_US_FIELD_NUMBER: _ClassVar[int]
+    member: int
+    sent_us: int
+    held_us: int
+    def __init__(self, member: _Optional[int] = ..., sent_us: _Optional[int] = ..., held_us: _Optional[int] = ...) -> None: ...
 
 class PeerStateHash(_message.Message):
     __slots__ = ()

@@ -10,7 +10,9 @@ class ErrorGroupText(_message.Message):
     QUEUE_FIELD_NUMBER: _ClassVar[int]
     WORDS_FIELD_NUMBER: _ClassVar[int]
     SAMPLE_FIELD_NUMBER: _ClassVar[int]
+    NOTE_FIELD_NUMBER: _ClassVar[int]
     queue: str
     words: str
     sample: str
-    def __init__(self, queue: _Optional[str] = ..., words: _Optional[str] = ..., sample: _Optional[str] = ...) -> None: ...
+    note: str
+    def __init__(self, queue: _Optional[str] = ..., words: _Optional[str] = ..., sample: _Optional[str] = ..., note: _Optional[str] = ...) -> None: ...

@@ -40,6 +40,7 @@ class WebhookDeliveryText(_message.Message):
     ATTEMPT_FIELD_NUMBER: _ClassVar[int]
     WORKER_ID_FIELD_NUMBER: _ClassVar[int]
     LAST_ERROR_FIELD_NUMBER: _ClassVar[int]
+    URL_FIELD_NUMBER: _ClassVar[int]
     seq: int
     type: str
     job_seq: int
@@ -53,7 +54,8 @@ class WebhookDeliveryText(_message.Message):
     attempt: int
     worker_id: str
     last_error: str
-    def __init__(self, seq: _Optional[int] = ..., type: _Optional[str] = ..., job_seq: _Optional[int] = ..., job_created_ms: _Optional[int] = ..., queue: _Optional[str] = ..., at_ms: _Optional[int] = ..., index: _Optional[int] = ..., actor: _Optional[str] = ..., reason: _Optional[str] = ..., data_json: _Optional[str] = ..., attempt: _Optional[int] = ..., worker_id: _Optional[str] = ..., last_error: _Optional[str] = ...) -> None: ...
+    url: str
+    def __init__(self, seq: _Optional[int] = ..., type: _Optional[str] = ..., job_seq: _Optional[int] = ..., job_created_ms: _Optional[int] = ..., queue: _Optional[str] = ..., at_ms: _Optional[int] = ..., index: _Optional[int] = ..., actor: _Optional[str] = ..., reason: _Optional[str] = ..., data_json: _Optional[str] = ..., attempt: _Optional[int] = ..., worker_id: _Optional[str] = ..., last_error: _Optional[str] = ..., url: _Optional[str] = ...) -> None: ...
 
 class WebhookDeliveredCommand(_message.Message):
     __slots__ = ()

@@ -21,6 +21,8 @@ class Format(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
     FORMAT_CONDITION: _ClassVar[Format]
     FORMAT_BULK_ACTION: _ClassVar[Format]
     FORMAT_SHORT_DURATION: _ClassVar[Format]
+    FORMAT_ISSUER: _ClassVar[Format]
+    FORMAT_GROUP_ROLES: _ClassVar[Format]
 
 class Names(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
     __slots__ = ()
@@ -66,6 +68,8 @@ FORMAT_TIMEZONE: Format
 FORMAT_CONDITION: Format
 FORMAT_BULK_ACTION: Format
 FORMAT_SHORT_DURATION: Format
+FORMAT_ISSUER: Format
+FORMAT_GROUP_ROLES: Format
 NAMES_UNSPECIFIED: Names
 NAMES_NOTHING: Names
 NAMES_QUEUE: Names
@@ -162,6 +166,7 @@ class MethodRules(_message.Message):
     BODY_OPTIONAL_FIELD_NUMBER: _ClassVar[int]
     ERROR_CODE_ALWAYS_FIELD_NUMBER: _ClassVar[int]
     REFUSED_WITH_400_FIELD_NUMBER: _ClassVar[int]
+    PLAIN_ERRORS_FIELD_NUMBER: _ClassVar[int]
     success_status: int
     flag_field: str
     flagged_status: int
@@ -172,7 +177,8 @@ class MethodRules(_message.Message):
     body_optional: bool
     error_code_always: bool
     refused_with_400: bool
-    def __init__(self, success_status: _Optional[int] = ..., flag_field: _Optional[str] = ..., flagged_status: _Optional[int] = ..., empty_unless: _Optional[str] = ..., status_word: _Optional[str] = ..., error_code: _Optional[str] = ..., raw_body: _Optional[str] = ..., body_optional: _Optional[bool] = ..., error_code_always: _Optional[bool] = ..., refused_with_400: _Optional[bool] = ...) -> None: ...
+    plain_errors: str
+    def __init__(self, success_status: _Optional[int] = ..., flag_field: _Optional[str] = ..., flagged_status: _Optional[int] = ..., empty_unless: _Optional[str] = ..., status_word: _Optional[str] = ..., error_code: _Optional[str] = ..., raw_body: _Optional[str] = ..., body_optional: _Optional[bool] = ..., error_code_always: _Optional[bool] = ..., refused_with_400: _Optional[bool] = ..., plain_errors: _Optional[str] = ...) -> None: ...
 
 class Access(_message.Message):
     __slots__ = ()

@@ -16,7 +16,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file corvo/v1/auth.proto.
  */
 export const file_corvo_v1_auth: GenFile = /*@__PURE__*/
-  fileDesc("ChNjb3J2by92MS9hdXRoLnByb3RvEghjb3J2by52MSIqChRHZXRBdXRoU3RhdHVzUmVxdWVzdBISCgltaW5faW5kZXgYvwEgASgEIm0KFUdldEF1dGhTdGF0dXNSZXNwb25zZRIiChJhZG1pbl9wYXNzd29yZF9zZXQYASABKAhCBoq1GAIYARIUCgRvcGVuGAIgASgIQgaKtRgCGAESGgoJbG9nX2luZGV4GMABIAEoBEIGirUYAiABIiMKDVdob0FtSVJlcXVlc3QSEgoJbWluX2luZGV4GL8BIAEoBCLEAgoOV2hvQW1JUmVzcG9uc2USGQoJcHJpbmNpcGFsGAEgASgJQgaKtRgCGAESGgoKY3JlZGVudGlhbBgCIAEoCUIGirUYAhgBEhQKBHJvbGUYAyABKAlCBoq1GAIYARIVCgVyb2xlcxgEIAMoCUIGirUYAhgBEhsKCW5hbWVzcGFjZRgFIAEoCUIIirUYBBgBQAESGwoLcXVldWVfc2NvcGUYBiABKAlCBoq1GAJAARIuCgpleHBpcmVzX2F0GAcgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIUCgRvcGVuGAggASgIQgaKtRgCGAESMgoMY2FwYWJpbGl0aWVzGAkgAygLMhQuY29ydm8udjEuQ2FwYWJpbGl0eUIGirUYAhgBEhoKCWxvZ19pbmRleBjAASABKARCBoq1GAIgASJnCgpDYXBhYmlsaXR5EhYKBm1ldGhvZBgBIAEoCUIGirUYAhgBEgwKBHJlc3QYAiABKAkSGgoKcGVybWlzc2lvbhgDIAEoCUIGirUYAhgBEhcKB2FsbG93ZWQYBCABKAhCBoq1GAIYASKzAgoGQXBpS2V5EhgKCGtleV9oYXNoGAEgASgJQgaKtRgCGAESFAoEbmFtZRgCIAEoCUIGirUYAhgBEhsKCW5hbWVzcGFjZRgDIAEoCUIIirUYBBgBQAYSFAoEcm9sZRgEIAEoCUIGirUYAhgBEhMKC3F1ZXVlX3Njb3BlGAUgASgJEhcKB2VuYWJsZWQYBiABKAhCBoq1GAIYARI2CgpjcmVhdGVkX2F0GAcgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcEIGirUYAhgBEjAKDGxhc3RfdXNlZF9hdBgIIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASLgoKZXhwaXJlc19hdBgJIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXAiKAoSTGlzdEFwaUtleXNSZXF1ZXN0EhIKCW1pbl9pbmRleBi/ASABKAQiYQoTTGlzdEFwaUtleXNSZXNwb25zZRImCgRrZXlzGAEgAygLMhAuY29ydm8udjEuQXBpS2V5QgaKtRgCGAESGgoJbG9nX2luZGV4GMABIAEoBEIGirUYAiABOgaatRgCCAEiuwMKEFNldEFwaUtleVJlcXVlc3QSFwoEbmFtZRgBIAEoCUIJirUYBVgBYP8BEmMKA2tleRgCIAEoCUJWirUYUpIBDVshLX5dezE2LDI1NX2qAT9rZXkgbXVzdCBiZSAxNiB0byAyNTUgcHJpbnRhYmxlIEFTQ0lJIGNoYXJhY3RlcnMgd2l0aG91dCBzcGFjZXMSgAEKCW5hbWVzcGFjZRgDIAEoCUJtirUYaUAGkgEiW2EtejAtOV0oW2EtejAtOS1dezAsNjF9W2EtejAtOV0pP6oBP25hbWVzcGFjZSBtdXN0IGJlIDEgdG8gNjMgbG93ZXItY2FzZSBsZXR0ZXJzLCBkaWdpdHMgYW5kIGRhc2hlcxIUCgRyb2xlGAQgASgJQgaKtRgCYEASHAoLcXVldWVfc2NvcGUYBSABKAlCB4q1GANggCASGwoKZXhwaXJlc19hdBgGIAEoCUIHirUYA5gBAxIUCgdlbmFibGVkGAcgASgISACIAQESGwoKcmVxdWVzdF9pZBhuIAEoCUIHirUYA2CAARIWCg12YWxpZGF0ZV9vbmx5GL4BIAEoCEIKCghfZW5hYmxlZCJWChFTZXRBcGlLZXlSZXNwb25zZRIWCgZzdGF0dXMYASABKAlCBoq1GAIYARIXCgdhcGlfa2V5GAIgASgJQgaKtRgCGAESEAoIa2V5X2hhc2gYAyABKAkibwoTRGVsZXRlQXBpS2V5UmVxdWVzdBIbCghrZXlfaGFzaBgBIAEoCUIJirUYBVgBYP8BEhsKCnJlcXVlc3RfaWQYbiABKAlCB4q1GANggAESFgoNdmFsaWRhdGVfb25seRi+ASABKAg6Bpq1GAIIASIuChREZWxldGVBcGlLZXlSZXNwb25zZRIWCgZzdGF0dXMYASABKAlCBoq1GAIYASJSCgpQZXJtaXNzaW9uEhoKCHJlc291cmNlGAEgASgJQgiKtRgEWAFgQBIgCgdhY3Rpb25zGAIgAygJQg+KtRgLWAFoZKIBBFgBYEA6Bpq1GAIIASK3AQoEUm9sZRIUCgRuYW1lGAEgASgJQgaKtRgCGAESMQoLcGVybWlzc2lvbnMYAiADKAsyFC5jb3J2by52MS5QZXJtaXNzaW9uQgaKtRgCGAESNgoKY3JlYXRlZF9hdBgDIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXBCBoq1GAIYARIuCgp1cGRhdGVkX2F0GAQgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcCImChBMaXN0Um9sZXNSZXF1ZXN0EhIKCW1pbl9pbmRleBi/ASABKAQiVgoRTGlzdFJvbGVzUmVzcG9uc2USJQoFcm9sZXMYASADKAsyDi5jb3J2by52MS5Sb2xlQgaKtRgCGAESGgoJbG9nX2luZGV4GMABIAEoBEIGirUYAiABIvQBCg5TZXRSb2xlUmVxdWVzdBJwCgRuYW1lGAEgASgJQmKKtRheWAFgQJIBGltBLVphLXowLTldW0EtWmEtejAtOS5fLV0qqgE6bmFtZSBtdXN0IGJlIGxldHRlcnMsIGRpZ2l0cywgZG90cywgZGFzaGVzIGFuZCB1bmRlcnNjb3JlcxIzCgtwZXJtaXNzaW9ucxgCIAMoCzIULmNvcnZvLnYxLlBlcm1pc3Npb25CCIq1GARYAWhkEhsKCnJlcXVlc3RfaWQYbiABKAlCB4q1GANggAESFgoNdmFsaWRhdGVfb25seRi+ASABKAg6Bpq1GAIIASIpCg9TZXRSb2xlUmVzcG9uc2USFgoGc3RhdHVzGAEgASgJQgaKtRgCGAEiaAoRRGVsZXRlUm9sZVJlcXVlc3QSFgoEbmFtZRgBIAEoCUIIirUYBFgBYEASGwoKcmVxdWVzdF9pZBhuIAEoCUIHirUYA2CAARIWCg12YWxpZGF0ZV9vbmx5GL4BIAEoCDoGmrUYAggBIiwKEkRlbGV0ZVJvbGVSZXNwb25zZRIWCgZzdGF0dXMYASABKAlCBoq1GAIYASI7ChNMaXN0S2V5Um9sZXNSZXF1ZXN0EhAKCGtleV9oYXNoGAEgASgJEhIKCW1pbl9pbmRleBi/ASABKAQiYwoUTGlzdEtleVJvbGVzUmVzcG9uc2USGAoIa2V5X2hhc2gYASABKAlCBoq1GAIYARIVCgVyb2xlcxgCIAMoCUIGirUYAhgBEhoKCWxvZ19pbmRleBjAASABKARCBoq1GAIgASKFAQoRQXNzaWduUm9sZVJlcXVlc3QSGwoIa2V5X2hhc2gYASABKAlCCYq1GAVYAWD/ARIWCgRyb2xlGAIgASgJQgiKtRgEWAFgQBIbCgpyZXF1ZXN0X2lkGG4gASgJQgeKtRgDYIABEhYKDXZhbGlkYXRlX29ubHkYvgEgASgIOgaatRgCCAEiLAoSQXNzaWduUm9sZVJlc3BvbnNlEhYKBnN0YXR1cxgBIAEoCUIGirUYAhgBIocBChNVbmFzc2lnblJvbGVSZXF1ZXN0EhsKCGtleV9oYXNoGAEgASgJQgmKtRgFWAFg/wESFgoEcm9sZRgCIAEoCUIIirUYBFgBYEASGwoKcmVxdWVzdF9pZBhuIAEoCUIHirUYA2CAARIWCg12YWxpZGF0ZV9vbmx5GL4BIAEoCDoGmrUYAggBIi4KFFVuYXNzaWduUm9sZVJlc3BvbnNlEhYKBnN0YXR1cxgBIAEoCUIGirUYAhgBIisKFUdldFNzb1NldHRpbmdzUmVxdWVzdBISCgltaW5faW5kZXgYvwEgASgEIqsCChZHZXRTc29TZXR0aW5nc1Jlc3BvbnNlEhgKCHByb3ZpZGVyGAEgASgJQgaKtRgCGAESHwoPb2lkY19pc3N1ZXJfdXJsGAIgASgJQgaKtRgCGAESHgoOb2lkY19jbGllbnRfaWQYAyABKAlCBoq1GAIYARIcCgxzYW1sX2VuYWJsZWQYBCABKAhCBoq1GAIYARIgChBvaWRjX2dyb3VwX2NsYWltGAUgASgJQgaKtRgCGAESKgoYZ3JvdXBfcm9sZV9tYXBwaW5nc19qc29uGAYgASgJQgiKtRgECAEoARIuCgp1cGRhdGVkX2F0GAcgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIaCglsb2dfaW5kZXgYwAEgASgEQgaKtRgCIAEiogIKFVNldFNzb1NldHRpbmdzUmVxdWVzdBIkCghwcm92aWRlchgBIAEoCUISirUYDooBBG9pZGOKAQRzYW1sEiAKD29pZGNfaXNzdWVyX3VybBgCIAEoCUIHirUYA2CAEBIfCg5vaWRjX2NsaWVudF9pZBgDIAEoCUIHirUYA2D/ARIUCgxzYW1sX2VuYWJsZWQYBCABKAgSIQoQb2lkY19ncm91cF9jbGFpbRgFIAEoCUIHirUYA2D/ARIqChhncm91cF9yb2xlX21hcHBpbmdzX2pzb24YBiABKAlCCIq1GAQIASgBEhsKCnJlcXVlc3RfaWQYbiABKAlCB4q1GANggAESFgoNdmFsaWRhdGVfb25seRi+ASABKAg6Bpq1GAIIASIwChZTZXRTc29TZXR0aW5nc1Jlc3BvbnNlEhYKBnN0YXR1cxgBIAEoCUIGirUYAhgBIroBChRMaXN0QXVkaXRMb2dzUmVxdWVzdBINCgVsaW1pdBgBIAEoBRIOCgZvZmZzZXQYAiABKAUSEQoJcHJpbmNpcGFsGAMgASgJEg4KBm1ldGhvZBgEIAEoCRITCgtwYXRoX3ByZWZpeBgFIAEoCRIZCgluYW1lc3BhY2UYBiABKAlCBoq1GAJAARINCgVzaW5jZRgHIAEoCRINCgV1bnRpbBgIIAEoCRISCgltaW5faW5kZXgYvwEgASgEIqkBChVMaXN0QXVkaXRMb2dzUmVzcG9uc2USLgoKYXVkaXRfbG9ncxgBIAMoCzISLmNvcnZvLnYxLkF1ZGl0TG9nQgaKtRgCGAESFQoFdG90YWwYAiABKANCBoq1GAIYARIVCgVsaW1pdBgDIAEoBUIGirUYAhgBEhYKBm9mZnNldBgEIAEoBUIGirUYAhgBEhoKCWxvZ19pbmRleBjAASABKARCBoq1GAIgASL+AQoIQXVkaXRMb2cSEgoCaWQYASABKANCBoq1GAIYARIbCgluYW1lc3BhY2UYAiABKAlCCIq1GAQYAUAGEhkKCXByaW5jaXBhbBgDIAEoCUIGirUYAhgBEhQKBHJvbGUYBCABKAlCBoq1GAIYARIWCgZtZXRob2QYBSABKAlCBoq1GAIYARIUCgRwYXRoGAYgASgJQgaKtRgCGAESGwoLc3RhdHVzX2NvZGUYByABKAVCBoq1GAIYARIpCghtZXRhZGF0YRgIIAEoCzIXLmNvcnZvLnYxLkF1ZGl0TWV0YWRhdGESGgoKY3JlYXRlZF9hdBgJIAEoCUIGirUYAhgBIkcKDUF1ZGl0TWV0YWRhdGESHwoLZHVyYXRpb25fbXMYASABKANCCoq1GAYYATICbXMSFQoFcXVlcnkYAiABKAlCBoq1GAIYATKsEAoLQXV0aFNlcnZpY2UShAEKDUdldEF1dGhTdGF0dXMSHi5jb3J2by52MS5HZXRBdXRoU3RhdHVzUmVxdWVzdBofLmNvcnZvLnYxLkdldEF1dGhTdGF0dXNSZXNwb25zZSIykAIBorUYEAoEYXV0aBIEcmVhZBgDIAGC0+STAhUSEy9hcGkvdjEvYXV0aC9zdGF0dXMSbwoGV2hvQW1JEhcuY29ydm8udjEuV2hvQW1JUmVxdWVzdBoYLmNvcnZvLnYxLldob0FtSVJlc3BvbnNlIjKQAgGitRgQCgRhdXRoEgRyZWFkGAIgAYLT5JMCFRITL2FwaS92MS9hdXRoL3dob2FtaRKUAQoLTGlzdEFwaUtleXMSHC5jb3J2by52MS5MaXN0QXBpS2V5c1JlcXVlc3QaHS5jb3J2by52MS5MaXN0QXBpS2V5c1Jlc3BvbnNlIkiQAgGStRgOMgpBVVRIX0VSUk9SSAGitRgQCgRhdXRoEgRyZWFkGAMgBILT5JMCGWIEa2V5cxIRL2FwaS92MS9hdXRoL2tleXMSiQEKCVNldEFwaUtleRIaLmNvcnZvLnYxLlNldEFwaUtleVJlcXVlc3QaGy5jb3J2by52MS5TZXRBcGlLZXlSZXNwb25zZSJDkrUYDjIKQVVUSF9FUlJPUkgBorUYEQoEYXV0aBIFd3JpdGUYByAEgtPkkwIWOgEqIhEvYXBpL3YxL2F1dGgva2V5cxKTAQoMRGVsZXRlQXBpS2V5Eh0uY29ydm8udjEuRGVsZXRlQXBpS2V5UmVxdWVzdBoeLmNvcnZvLnYxLkRlbGV0ZUFwaUtleVJlc3BvbnNlIkSStRgOMgpBVVRIX0VSUk9SSAGitRgSCgRhdXRoEgZkZWxldGUYByAEgtPkkwIWOgEqKhEvYXBpL3YxL2F1dGgva2V5cxKQAQoJTGlzdFJvbGVzEhouY29ydm8udjEuTGlzdFJvbGVzUmVxdWVzdBobLmNvcnZvLnYxLkxpc3RSb2xlc1Jlc3BvbnNlIkqQAgGStRgOMgpBVVRIX0VSUk9SSAGitRgQCgRhdXRoEgRyZWFkGAMgAYLT5JMCG2IFcm9sZXMSEi9hcGkvdjEvYXV0aC9yb2xlcxKEAQoHU2V0Um9sZRIYLmNvcnZvLnYxLlNldFJvbGVSZXF1ZXN0GhkuY29ydm8udjEuU2V0Um9sZVJlc3BvbnNlIkSStRgOMgpBVVRIX0VSUk9SSAGitRgRCgRhdXRoEgV3cml0ZRgGIAWC0+STAhc6ASoiEi9hcGkvdjEvYXV0aC9yb2xlcxKSAQoKRGVsZXRlUm9sZRIbLmNvcnZvLnYxLkRlbGV0ZVJvbGVSZXF1ZXN0GhwuY29ydm8udjEuRGVsZXRlUm9sZVJlc3BvbnNlIkmStRgOMgpBVVRIX0VSUk9SSAGitRgSCgRhdXRoEgZkZWxldGUYBiAFgtPkkwIbKhkvYXBpL3YxL2F1dGgvcm9sZXMve25hbWV9EqIBCgxMaXN0S2V5Um9sZXMSHS5jb3J2by52MS5MaXN0S2V5Um9sZXNSZXF1ZXN0Gh4uY29ydm8udjEuTGlzdEtleVJvbGVzUmVzcG9uc2UiU5ACAZK1GA4yCkFVVEhfRVJST1JIAaK1GBAKBGF1dGgSBHJlYWQYAyAEgtPkkwIkEiIvYXBpL3YxL2F1dGgva2V5cy97a2V5X2hhc2h9L3JvbGVzEp0BCgpBc3NpZ25Sb2xlEhsuY29ydm8udjEuQXNzaWduUm9sZVJlcXVlc3QaHC5jb3J2by52MS5Bc3NpZ25Sb2xlUmVzcG9uc2UiVJK1GA4yCkFVVEhfRVJST1JIAaK1GBEKBGF1dGgSBXdyaXRlGAcgBILT5JMCJzoBKiIiL2FwaS92MS9hdXRoL2tleXMve2tleV9oYXNofS9yb2xlcxKoAQoMVW5hc3NpZ25Sb2xlEh0uY29ydm8udjEuVW5hc3NpZ25Sb2xlUmVxdWVzdBoeLmNvcnZvLnYxLlVuYXNzaWduUm9sZVJlc3BvbnNlIlmStRgOMgpBVVRIX0VSUk9SSAGitRgSCgRhdXRoEgZkZWxldGUYByAEgtPkkwIrKikvYXBpL3YxL2F1dGgva2V5cy97a2V5X2hhc2h9L3JvbGVzL3tyb2xlfRKeAQoOR2V0U3NvU2V0dGluZ3MSHy5jb3J2by52MS5HZXRTc29TZXR0aW5nc1JlcXVlc3QaIC5jb3J2by52MS5HZXRTc29TZXR0aW5nc1Jlc3BvbnNlIkmQAgGStRgOMgpBVVRIX0VSUk9SSAGitRgUCghzZXR0aW5ncxIEcmVhZBgDIAWC0+STAhYSFC9hcGkvdjEvc2V0dGluZ3Mvc3NvEp8BCg5TZXRTc29TZXR0aW5ncxIfLmNvcnZvLnYxLlNldFNzb1NldHRpbmdzUmVxdWVzdBogLmNvcnZvLnYxLlNldFNzb1NldHRpbmdzUmVzcG9uc2UiSpK1GA4yCkFVVEhfRVJST1JIAaK1GBUKCHNldHRpbmdzEgV3cml0ZRgGIAWC0+STAhk6ASoiFC9hcGkvdjEvc2V0dGluZ3Mvc3NvEokBCg1MaXN0QXVkaXRMb2dzEh4uY29ydm8udjEuTGlzdEF1ZGl0TG9nc1JlcXVlc3QaHy5jb3J2by52MS5MaXN0QXVkaXRMb2dzUmVzcG9uc2UiN5ACAaK1GBYKCmF1ZGl0LWxvZ3MSBHJlYWQYAyAGgtPkkwIUEhIvYXBpL3YxL2F1ZGl0LWxvZ3NCKVonY29ydm8uZGV2L2NvcnZvL2dlbi9nby9jb3J2by92MTtjb3J2b3YxYgZwcm90bzM", [file_corvo_options_v1_options, file_google_api_annotations, file_google_protobuf_timestamp]);
+  fileDesc("ChNjb3J2by92MS9hdXRoLnByb3RvEghjb3J2by52MSIqChRHZXRBdXRoU3RhdHVzUmVxdWVzdBISCgltaW5faW5kZXgYvwEgASgEIm0KFUdldEF1dGhTdGF0dXNSZXNwb25zZRIiChJhZG1pbl9wYXNzd29yZF9zZXQYASABKAhCBoq1GAIYARIUCgRvcGVuGAIgASgIQgaKtRgCGAESGgoJbG9nX2luZGV4GMABIAEoBEIGirUYAiABIiMKDVdob0FtSVJlcXVlc3QSEgoJbWluX2luZGV4GL8BIAEoBCLEAgoOV2hvQW1JUmVzcG9uc2USGQoJcHJpbmNpcGFsGAEgASgJQgaKtRgCGAESGgoKY3JlZGVudGlhbBgCIAEoCUIGirUYAhgBEhQKBHJvbGUYAyABKAlCBoq1GAIYARIVCgVyb2xlcxgEIAMoCUIGirUYAhgBEhsKCW5hbWVzcGFjZRgFIAEoCUIIirUYBBgBQAESGwoLcXVldWVfc2NvcGUYBiABKAlCBoq1GAJAARIuCgpleHBpcmVzX2F0GAcgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIUCgRvcGVuGAggASgIQgaKtRgCGAESMgoMY2FwYWJpbGl0aWVzGAkgAygLMhQuY29ydm8udjEuQ2FwYWJpbGl0eUIGirUYAhgBEhoKCWxvZ19pbmRleBjAASABKARCBoq1GAIgASJnCgpDYXBhYmlsaXR5EhYKBm1ldGhvZBgBIAEoCUIGirUYAhgBEgwKBHJlc3QYAiABKAkSGgoKcGVybWlzc2lvbhgDIAEoCUIGirUYAhgBEhcKB2FsbG93ZWQYBCABKAhCBoq1GAIYASKzAgoGQXBpS2V5EhgKCGtleV9oYXNoGAEgASgJQgaKtRgCGAESFAoEbmFtZRgCIAEoCUIGirUYAhgBEhsKCW5hbWVzcGFjZRgDIAEoCUIIirUYBBgBQAYSFAoEcm9sZRgEIAEoCUIGirUYAhgBEhMKC3F1ZXVlX3Njb3BlGAUgASgJEhcKB2VuYWJsZWQYBiABKAhCBoq1GAIYARI2CgpjcmVhdGVkX2F0GAcgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcEIGirUYAhgBEjAKDGxhc3RfdXNlZF9hdBgIIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASLgoKZXhwaXJlc19hdBgJIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXAiKAoSTGlzdEFwaUtleXNSZXF1ZXN0EhIKCW1pbl9pbmRleBi/ASABKAQiYQoTTGlzdEFwaUtleXNSZXNwb25zZRImCgRrZXlzGAEgAygLMhAuY29ydm8udjEuQXBpS2V5QgaKtRgCGAESGgoJbG9nX2luZGV4GMABIAEoBEIGirUYAiABOgaatRgCCAEiuwMKEFNldEFwaUtleVJlcXVlc3QSFwoEbmFtZRgBIAEoCUIJirUYBVgBYP8BEmMKA2tleRgCIAEoCUJWirUYUpIBDVshLX5dezE2LDI1NX2qAT9rZXkgbXVzdCBiZSAxNiB0byAyNTUgcHJpbnRhYmxlIEFTQ0lJIGNoYXJhY3RlcnMgd2l0aG91dCBzcGFjZXMSgAEKCW5hbWVzcGFjZRgDIAEoCUJtirUYaUAGkgEiW2EtejAtOV0oW2EtejAtOS1dezAsNjF9W2EtejAtOV0pP6oBP25hbWVzcGFjZSBtdXN0IGJlIDEgdG8gNjMgbG93ZXItY2FzZSBsZXR0ZXJzLCBkaWdpdHMgYW5kIGRhc2hlcxIUCgRyb2xlGAQgASgJQgaKtRgCYEASHAoLcXVldWVfc2NvcGUYBSABKAlCB4q1GANggCASGwoKZXhwaXJlc19hdBgGIAEoCUIHirUYA5gBAxIUCgdlbmFibGVkGAcgASgISACIAQESGwoKcmVxdWVzdF9pZBhuIAEoCUIHirUYA2CAARIWCg12YWxpZGF0ZV9vbmx5GL4BIAEoCEIKCghfZW5hYmxlZCJWChFTZXRBcGlLZXlSZXNwb25zZRIWCgZzdGF0dXMYASABKAlCBoq1GAIYARIXCgdhcGlfa2V5GAIgASgJQgaKtRgCGAESEAoIa2V5X2hhc2gYAyABKAkibwoTRGVsZXRlQXBpS2V5UmVxdWVzdBIbCghrZXlfaGFzaBgBIAEoCUIJirUYBVgBYP8BEhsKCnJlcXVlc3RfaWQYbiABKAlCB4q1GANggAESFgoNdmFsaWRhdGVfb25seRi+ASABKAg6Bpq1GAIIASIuChREZWxldGVBcGlLZXlSZXNwb25zZRIWCgZzdGF0dXMYASABKAlCBoq1GAIYASJSCgpQZXJtaXNzaW9uEhoKCHJlc291cmNlGAEgASgJQgiKtRgEWAFgQBIgCgdhY3Rpb25zGAIgAygJQg+KtRgLWAFoZKIBBFgBYEA6Bpq1GAIIASK3AQoEUm9sZRIUCgRuYW1lGAEgASgJQgaKtRgCGAESMQoLcGVybWlzc2lvbnMYAiADKAsyFC5jb3J2by52MS5QZXJtaXNzaW9uQgaKtRgCGAESNgoKY3JlYXRlZF9hdBgDIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXBCBoq1GAIYARIuCgp1cGRhdGVkX2F0GAQgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcCImChBMaXN0Um9sZXNSZXF1ZXN0EhIKCW1pbl9pbmRleBi/ASABKAQiVgoRTGlzdFJvbGVzUmVzcG9uc2USJQoFcm9sZXMYASADKAsyDi5jb3J2by52MS5Sb2xlQgaKtRgCGAESGgoJbG9nX2luZGV4GMABIAEoBEIGirUYAiABIvQBCg5TZXRSb2xlUmVxdWVzdBJwCgRuYW1lGAEgASgJQmKKtRheWAFgQJIBGltBLVphLXowLTldW0EtWmEtejAtOS5fLV0qqgE6bmFtZSBtdXN0IGJlIGxldHRlcnMsIGRpZ2l0cywgZG90cywgZGFzaGVzIGFuZCB1bmRlcnNjb3JlcxIzCgtwZXJtaXNzaW9ucxgCIAMoCzIULmNvcnZvLnYxLlBlcm1pc3Npb25CCIq1GARYAWhkEhsKCnJlcXVlc3RfaWQYbiABKAlCB4q1GANggAESFgoNdmFsaWRhdGVfb25seRi+ASABKAg6Bpq1GAIIASIpCg9TZXRSb2xlUmVzcG9uc2USFgoGc3RhdHVzGAEgASgJQgaKtRgCGAEiaAoRRGVsZXRlUm9sZVJlcXVlc3QSFgoEbmFtZRgBIAEoCUIIirUYBFgBYEASGwoKcmVxdWVzdF9pZBhuIAEoCUIHirUYA2CAARIWCg12YWxpZGF0ZV9vbmx5GL4BIAEoCDoGmrUYAggBIiwKEkRlbGV0ZVJvbGVSZXNwb25zZRIWCgZzdGF0dXMYASABKAlCBoq1GAIYASI7ChNMaXN0S2V5Um9sZXNSZXF1ZXN0EhAKCGtleV9oYXNoGAEgASgJEhIKCW1pbl9pbmRleBi/ASABKAQiYwoUTGlzdEtleVJvbGVzUmVzcG9uc2USGAoIa2V5X2hhc2gYASABKAlCBoq1GAIYARIVCgVyb2xlcxgCIAMoCUIGirUYAhgBEhoKCWxvZ19pbmRleBjAASABKARCBoq1GAIgASKFAQoRQXNzaWduUm9sZVJlcXVlc3QSGwoIa2V5X2hhc2gYASABKAlCCYq1GAVYAWD/ARIWCgRyb2xlGAIgASgJQgiKtRgEWAFgQBIbCgpyZXF1ZXN0X2lkGG4gASgJQgeKtRgDYIABEhYKDXZhbGlkYXRlX29ubHkYvgEgASgIOgaatRgCCAEiLAoSQXNzaWduUm9sZVJlc3BvbnNlEhYKBnN0YXR1cxgBIAEoCUIGirUYAhgBIocBChNVbmFzc2lnblJvbGVSZXF1ZXN0EhsKCGtleV9oYXNoGAEgASgJQgmKtRgFWAFg/wESFgoEcm9sZRgCIAEoCUIIirUYBFgBYEASGwoKcmVxdWVzdF9pZBhuIAEoCUIHirUYA2CAARIWCg12YWxpZGF0ZV9vbmx5GL4BIAEoCDoGmrUYAggBIi4KFFVuYXNzaWduUm9sZVJlc3BvbnNlEhYKBnN0YXR1cxgBIAEoCUIGirUYAhgBIisKFUdldFNzb1NldHRpbmdzUmVxdWVzdBISCgltaW5faW5kZXgYvwEgASgEIqsCChZHZXRTc29TZXR0aW5nc1Jlc3BvbnNlEhgKCHByb3ZpZGVyGAEgASgJQgaKtRgCGAESHwoPb2lkY19pc3N1ZXJfdXJsGAIgASgJQgaKtRgCGAESHgoOb2lkY19jbGllbnRfaWQYAyABKAlCBoq1GAIYARIcCgxzYW1sX2VuYWJsZWQYBCABKAhCBoq1GAIYARIgChBvaWRjX2dyb3VwX2NsYWltGAUgASgJQgaKtRgCGAESKgoYZ3JvdXBfcm9sZV9tYXBwaW5nc19qc29uGAYgASgJQgiKtRgECAEoARIuCgp1cGRhdGVkX2F0GAcgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIaCglsb2dfaW5kZXgYwAEgASgEQgaKtRgCIAEiqAIKFVNldFNzb1NldHRpbmdzUmVxdWVzdBIkCghwcm92aWRlchgBIAEoCUISirUYDooBBG9pZGOKAQRzYW1sEiMKD29pZGNfaXNzdWVyX3VybBgCIAEoCUIKirUYBmCAEJgBCxIfCg5vaWRjX2NsaWVudF9pZBgDIAEoCUIHirUYA2D/ARIUCgxzYW1sX2VuYWJsZWQYBCABKAgSIQoQb2lkY19ncm91cF9jbGFpbRgFIAEoCUIHirUYA2D/ARItChhncm91cF9yb2xlX21hcHBpbmdzX2pzb24YBiABKAlCC4q1GAcIASgBmAEMEhsKCnJlcXVlc3RfaWQYbiABKAlCB4q1GANggAESFgoNdmFsaWRhdGVfb25seRi+ASABKAg6Bpq1GAIIASIwChZTZXRTc29TZXR0aW5nc1Jlc3BvbnNlEhYKBnN0YXR1cxgBIAEoCUIGirUYAhgBItMBChRMaXN0QXVkaXRMb2dzUmVxdWVzdBINCgVsaW1pdBgBIAEoBRIOCgZvZmZzZXQYAiABKAUSEQoJcHJpbmNpcGFsGAMgASgJEg4KBm1ldGhvZBgEIAEoCRITCgtwYXRoX3ByZWZpeBgFIAEoCRIZCgluYW1lc3BhY2UYBiABKAlCBoq1GAJAARINCgVzaW5jZRgHIAEoCRINCgV1bnRpbBgIIAEoCRIXCgdzdWJqZWN0GAkgASgJQgaKtRgCQAESEgoJbWluX2luZGV4GL8BIAEoBCKpAQoVTGlzdEF1ZGl0TG9nc1Jlc3BvbnNlEi4KCmF1ZGl0X2xvZ3MYASADKAsyEi5jb3J2by52MS5BdWRpdExvZ0IGirUYAhgBEhUKBXRvdGFsGAIgASgDQgaKtRgCGAESFQoFbGltaXQYAyABKAVCBoq1GAIYARIWCgZvZmZzZXQYBCABKAVCBoq1GAIYARIaCglsb2dfaW5kZXgYwAEgASgEQgaKtRgCIAEirQIKCEF1ZGl0TG9nEhIKAmlkGAEgASgDQgaKtRgCGAESGwoJbmFtZXNwYWNlGAIgASgJQgiKtRgEGAFABhIZCglwcmluY2lwYWwYAyABKAlCBoq1GAIYARIUCgRyb2xlGAQgASgJQgaKtRgCGAESFgoGbWV0aG9kGAUgASgJQgaKtRgCGAESFAoEcGF0aBgGIAEoCUIGirUYAhgBEhsKC3N0YXR1c19jb2RlGAcgASgFQgaKtRgCGAESKQoIbWV0YWRhdGEYCCABKAsyFy5jb3J2by52MS5BdWRpdE1ldGFkYXRhEhoKCmNyZWF0ZWRfYXQYCSABKAlCBoq1GAIYARIXCgdzdWJqZWN0GAogASgJQgaKtRgCQAESFAoEbm90ZRgLIAEoCUIGirUYAkABIkcKDUF1ZGl0TWV0YWRhdGESHwoLZHVyYXRpb25fbXMYASABKANCCoq1GAYYATICbXMSFQoFcXVlcnkYAiABKAlCBoq1GAIYASIpCg1TaWduSW5SZXF1ZXN0EhgKA2tleRgBIAEoCUILirUYB0ABWAFggCAiWwoOU2lnbkluUmVzcG9uc2USGQoJcHJpbmNpcGFsGAEgASgJQgaKtRgCGAESLgoKZXhwaXJlc19hdBgCIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXAiEAoOU2lnbk91dFJlcXVlc3QiKQoPU2lnbk91dFJlc3BvbnNlEhYKBnN0YXR1cxgBIAEoCUIGirUYAhgBIjAKGkdldElkZW50aXR5UHJvdmlkZXJSZXF1ZXN0EhIKCW1pbl9pbmRleBi/ASABKAQiiAEKG0dldElkZW50aXR5UHJvdmlkZXJSZXNwb25zZRIaCgppc3N1ZXJfdXJsGAEgASgJQgaKtRgCGAESGQoJY2xpZW50X2lkGAIgASgJQgaKtRgCGAESFgoGc2NvcGVzGAMgASgJQgaKtRgCGAESGgoJbG9nX2luZGV4GMABIAEoBEIGirUYAiABIj4KGkJlZ2luUHJvdmlkZXJTaWduSW5SZXF1ZXN0EiAKCHBhZ2VfdXJsGAEgASgJQg6KtRgKQAFYAWCAEJgBBCI7ChtCZWdpblByb3ZpZGVyU2lnbkluUmVzcG9uc2USHAoMcHJvdmlkZXJfdXJsGAEgASgJQgaKtRgCGAEiPwobRmluaXNoUHJvdmlkZXJTaWduSW5SZXF1ZXN0EiAKCHBhZ2VfdXJsGAEgASgJQg6KtRgKQAFYAWCAQJgBBCJpChxGaW5pc2hQcm92aWRlclNpZ25JblJlc3BvbnNlEhkKCXByaW5jaXBhbBgBIAEoCUIGirUYAhgBEi4KCmV4cGlyZXNfYXQYAiABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wMrgWCgtBdXRoU2VydmljZRKEAQoNR2V0QXV0aFN0YXR1cxIeLmNvcnZvLnYxLkdldEF1dGhTdGF0dXNSZXF1ZXN0Gh8uY29ydm8udjEuR2V0QXV0aFN0YXR1c1Jlc3BvbnNlIjKQAgGitRgQCgRhdXRoEgRyZWFkGAMgAYLT5JMCFRITL2FwaS92MS9hdXRoL3N0YXR1cxJvCgZXaG9BbUkSFy5jb3J2by52MS5XaG9BbUlSZXF1ZXN0GhguY29ydm8udjEuV2hvQW1JUmVzcG9uc2UiMpACAaK1GBAKBGF1dGgSBHJlYWQYAiABgtPkkwIVEhMvYXBpL3YxL2F1dGgvd2hvYW1pEpQBCgtMaXN0QXBpS2V5cxIcLmNvcnZvLnYxLkxpc3RBcGlLZXlzUmVxdWVzdBodLmNvcnZvLnYxLkxpc3RBcGlLZXlzUmVzcG9uc2UiSJACAZK1GA4yCkFVVEhfRVJST1JIAaK1GBAKBGF1dGgSBHJlYWQYAyAEgtPkkwIZYgRrZXlzEhEvYXBpL3YxL2F1dGgva2V5cxKJAQoJU2V0QXBpS2V5EhouY29ydm8udjEuU2V0QXBpS2V5UmVxdWVzdBobLmNvcnZvLnYxLlNldEFwaUtleVJlc3BvbnNlIkOStRgOMgpBVVRIX0VSUk9SSAGitRgRCgRhdXRoEgV3cml0ZRgHIASC0+STAhY6ASoiES9hcGkvdjEvYXV0aC9rZXlzEpMBCgxEZWxldGVBcGlLZXkSHS5jb3J2by52MS5EZWxldGVBcGlLZXlSZXF1ZXN0Gh4uY29ydm8udjEuRGVsZXRlQXBpS2V5UmVzcG9uc2UiRJK1GA4yCkFVVEhfRVJST1JIAaK1GBIKBGF1dGgSBmRlbGV0ZRgHIASC0+STAhY6ASoqES9hcGkvdjEvYXV0aC9rZXlzEpABCglMaXN0Um9sZXMSGi5jb3J2by52MS5MaXN0Um9sZXNSZXF1ZXN0GhsuY29ydm8udjEuTGlzdFJvbGVzUmVzcG9uc2UiSpACAZK1GA4yCkFVVEhfRVJST1JIAaK1GBAKBGF1dGgSBHJlYWQYAyABgtPkkwIbYgVyb2xlcxISL2FwaS92MS9hdXRoL3JvbGVzEoQBCgdTZXRSb2xlEhguY29ydm8udjEuU2V0Um9sZVJlcXVlc3QaGS5jb3J2by52MS5TZXRSb2xlUmVzcG9uc2UiRJK1GA4yCkFVVEhfRVJST1JIAaK1GBEKBGF1dGgSBXdyaXRlGAYgBYLT5JMCFzoBKiISL2FwaS92MS9hdXRoL3JvbGVzEpIBCgpEZWxldGVSb2xlEhsuY29ydm8udjEuRGVsZXRlUm9sZVJlcXVlc3QaHC5jb3J2by52MS5EZWxldGVSb2xlUmVzcG9uc2UiSZK1GA4yCkFVVEhfRVJST1JIAaK1GBIKBGF1dGgSBmRlbGV0ZRgGIAWC0+STAhsqGS9hcGkvdjEvYXV0aC9yb2xlcy97bmFtZX0SogEKDExpc3RLZXlSb2xlcxIdLmNvcnZvLnYxLkxpc3RLZXlSb2xlc1JlcXVlc3QaHi5jb3J2by52MS5MaXN0S2V5Um9sZXNSZXNwb25zZSJTkAIBkrUYDjIKQVVUSF9FUlJPUkgBorUYEAoEYXV0aBIEcmVhZBgDIASC0+STAiQSIi9hcGkvdjEvYXV0aC9rZXlzL3trZXlfaGFzaH0vcm9sZXMSnQEKCkFzc2lnblJvbGUSGy5jb3J2by52MS5Bc3NpZ25Sb2xlUmVxdWVzdBocLmNvcnZvLnYxLkFzc2lnblJvbGVSZXNwb25zZSJUkrUYDjIKQVVUSF9FUlJPUkgBorUYEQoEYXV0aBIFd3JpdGUYByAEgtPkkwInOgEqIiIvYXBpL3YxL2F1dGgva2V5cy97a2V5X2hhc2h9L3JvbGVzEqgBCgxVbmFzc2lnblJvbGUSHS5jb3J2by52MS5VbmFzc2lnblJvbGVSZXF1ZXN0Gh4uY29ydm8udjEuVW5hc3NpZ25Sb2xlUmVzcG9uc2UiWZK1GA4yCkFVVEhfRVJST1JIAaK1GBIKBGF1dGgSBmRlbGV0ZRgHIASC0+STAisqKS9hcGkvdjEvYXV0aC9rZXlzL3trZXlfaGFzaH0vcm9sZXMve3JvbGV9Ep4BCg5HZXRTc29TZXR0aW5ncxIfLmNvcnZvLnYxLkdldFNzb1NldHRpbmdzUmVxdWVzdBogLmNvcnZvLnYxLkdldFNzb1NldHRpbmdzUmVzcG9uc2UiSZACAZK1GA4yCkFVVEhfRVJST1JIAaK1GBQKCHNldHRpbmdzEgRyZWFkGAMgBYLT5JMCFhIUL2FwaS92MS9zZXR0aW5ncy9zc28SnwEKDlNldFNzb1NldHRpbmdzEh8uY29ydm8udjEuU2V0U3NvU2V0dGluZ3NSZXF1ZXN0GiAuY29ydm8udjEuU2V0U3NvU2V0dGluZ3NSZXNwb25zZSJKkrUYDjIKQVVUSF9FUlJPUkgBorUYFQoIc2V0dGluZ3MSBXdyaXRlGAYgBYLT5JMCGToBKiIUL2FwaS92MS9zZXR0aW5ncy9zc28SmAEKE0dldElkZW50aXR5UHJvdmlkZXISJC5jb3J2by52MS5HZXRJZGVudGl0eVByb3ZpZGVyUmVxdWVzdBolLmNvcnZvLnYxLkdldElkZW50aXR5UHJvdmlkZXJSZXNwb25zZSI0kAIBorUYEAoEYXV0aBIEcmVhZBgBIAGC0+STAhcSFS9hcGkvdjEvYXV0aC9wcm92aWRlchKvAQoTQmVnaW5Qcm92aWRlclNpZ25JbhIkLmNvcnZvLnYxLkJlZ2luUHJvdmlkZXJTaWduSW5SZXF1ZXN0GiUuY29ydm8udjEuQmVnaW5Qcm92aWRlclNpZ25JblJlc3BvbnNlIkuStRgMMgpBVVRIX0VSUk9SorUYEQoEYXV0aBIFd3JpdGUYASABgtPkkwIgOgEqIhsvYXBpL3YxL2F1dGgvcHJvdmlkZXIvYmVnaW4SswEKFEZpbmlzaFByb3ZpZGVyU2lnbkluEiUuY29ydm8udjEuRmluaXNoUHJvdmlkZXJTaWduSW5SZXF1ZXN0GiYuY29ydm8udjEuRmluaXNoUHJvdmlkZXJTaWduSW5SZXNwb25zZSJMkrUYDDIKQVVUSF9FUlJPUqK1GBEKBGF1dGgSBXdyaXRlGAEgAYLT5JMCIToBKiIcL2FwaS92MS9hdXRoL3Byb3ZpZGVyL2ZpbmlzaBKJAQoNTGlzdEF1ZGl0TG9ncxIeLmNvcnZvLnYxLkxpc3RBdWRpdExvZ3NSZXF1ZXN0Gh8uY29ydm8udjEuTGlzdEF1ZGl0TG9nc1Jlc3BvbnNlIjeQAgGitRgWCgphdWRpdC1sb2dzEgRyZWFkGAMgBoLT5JMCFBISL2FwaS92MS9hdWRpdC1sb2dzEoEBCgZTaWduSW4SFy5jb3J2by52MS5TaWduSW5SZXF1ZXN0GhguY29ydm8udjEuU2lnbkluUmVzcG9uc2UiRJK1GAwyCkFVVEhfRVJST1KitRgRCgRhdXRoEgV3cml0ZRgBIAGC0+STAhk6ASoiFC9hcGkvdjEvYXV0aC9zZXNzaW9uEoIBCgdTaWduT3V0EhguY29ydm8udjEuU2lnbk91dFJlcXVlc3QaGS5jb3J2by52MS5TaWduT3V0UmVzcG9uc2UiQpK1GAwyCkFVVEhfRVJST1KitRgSCgRhdXRoEgZkZWxldGUYASABgtPkkwIWKhQvYXBpL3YxL2F1dGgvc2Vzc2lvbkIpWidjb3J2by5kZXYvY29ydm8vZ2VuL2dvL2NvcnZvL3YxO2NvcnZvdjFiBnByb3RvMw", [file_corvo_options_v1_options, file_google_api_annotations, file_google_protobuf_timestamp]);
 
 /**
  * Request of GetAuthStatus.
@@ -102,14 +102,15 @@ export const WhoAmIRequestSchema: GenMessage<WhoAmIRequest> = /*@__PURE__*/
  */
 export type WhoAmIResponse = Message<"corvo.v1.WhoAmIResponse"> & {
   /**
-   * Name of the key, `admin` for the admin password, `anonymous` on an open server.
+   * Name of the key, `admin` for the admin password, `anonymous` on an open server; with single sign-on, the e-mail
+   * address, user name or ID of the person.
    *
    * @generated from field: string principal = 1;
    */
   principal: string;
 
   /**
-   * `key`, `password` or `none`.
+   * `key`, `password`, `sso` or `none`.
    *
    * @generated from field: string credential = 2;
    */
@@ -144,7 +145,7 @@ export type WhoAmIResponse = Message<"corvo.v1.WhoAmIResponse"> & {
   queueScope: string;
 
   /**
-   * When its key expires. Absent: never.
+   * When its key, token or session of single sign-on expires. Absent: never.
    *
    * @generated from field: google.protobuf.Timestamp expires_at = 7;
    */
@@ -994,21 +995,22 @@ export type GetSsoSettingsResponse = Message<"corvo.v1.GetSsoSettingsResponse"> 
   oidcClientId: string;
 
   /**
-   * True: trust the headers of a SAML proxy.
+   * True: accept the `X-Corvo-SAML` headers of a trusted proxy (`--trusted-proxies`).
    *
    * @generated from field: bool saml_enabled = 4;
    */
   samlEnabled: boolean;
 
   /**
-   * Claim that holds the groups.
+   * Claim of the token that contains the groups, or its path, like `realm_access.roles`. Empty: that of
+   * `--oidc-group-claim`.
    *
    * @generated from field: string oidc_group_claim = 5;
    */
   oidcGroupClaim: string;
 
   /**
-   * Group to role, as a JSON object.
+   * Roles by group, as a JSON object: `{"admins": "admin", "mail": ["operator@acme", "worker"]}`. `@` names a namespace.
    *
    * @generated from field: string group_role_mappings_json = 6;
    */
@@ -1064,21 +1066,22 @@ export type SetSsoSettingsRequest = Message<"corvo.v1.SetSsoSettingsRequest"> & 
   oidcClientId: string;
 
   /**
-   * True: trust the headers of a SAML proxy.
+   * True: accept the `X-Corvo-SAML` headers of a trusted proxy (`--trusted-proxies`).
    *
    * @generated from field: bool saml_enabled = 4;
    */
   samlEnabled: boolean;
 
   /**
-   * Claim that holds the groups.
+   * Claim of the token that contains the groups, or its path, like `realm_access.roles`. Empty: that of
+   * `--oidc-group-claim`.
    *
    * @generated from field: string oidc_group_claim = 5;
    */
   oidcGroupClaim: string;
 
   /**
-   * Group to role, as a JSON object.
+   * Roles by group, as a JSON object: `{"admins": "admin", "mail": ["operator@acme", "worker"]}`. `@` names a namespace.
    *
    * @generated from field: string group_role_mappings_json = 6;
    */
@@ -1188,6 +1191,13 @@ export type ListAuditLogsRequest = Message<"corvo.v1.ListAuditLogsRequest"> & {
    * @generated from field: string until = 8;
    */
   until: string;
+
+  /**
+   * Only changes of the queue, job, key or other object with this name or ID.
+   *
+   * @generated from field: string subject = 9;
+   */
+  subject: string;
 
   /**
    * Minimum log index of the state to read. The server waits up to 5 s for it, then fails with `BEHIND`. 0: no minimum.
@@ -1321,6 +1331,21 @@ export type AuditLog = Message<"corvo.v1.AuditLog"> & {
    * @generated from field: string created_at = 9;
    */
   createdAt: string;
+
+  /**
+   * Name or ID of the changed object: the first field of the request, whichever protocol was used. Empty: the call
+   * concerns no single object.
+   *
+   * @generated from field: string subject = 10;
+   */
+  subject: string;
+
+  /**
+   * Why, as the caller said it in the request, its first 1,024 characters. Empty: nothing was said.
+   *
+   * @generated from field: string note = 11;
+   */
+  note: string;
 };
 
 /**
@@ -1357,6 +1382,246 @@ export type AuditMetadata = Message<"corvo.v1.AuditMetadata"> & {
  */
 export const AuditMetadataSchema: GenMessage<AuditMetadata> = /*@__PURE__*/
   messageDesc(file_corvo_v1_auth, 33);
+
+/**
+ * The credential to exchange.
+ *
+ * @generated from message corvo.v1.SignInRequest
+ */
+export type SignInRequest = Message<"corvo.v1.SignInRequest"> & {
+  /**
+   * An API key or the admin password. Required.
+   *
+   * @generated from field: string key = 1;
+   */
+  key: string;
+};
+
+/**
+ * Describes the message corvo.v1.SignInRequest.
+ * Use `create(SignInRequestSchema)` to create a new message.
+ */
+export const SignInRequestSchema: GenMessage<SignInRequest> = /*@__PURE__*/
+  messageDesc(file_corvo_v1_auth, 34);
+
+/**
+ * Response of SignIn. Without authentication, it sets no cookie.
+ *
+ * @generated from message corvo.v1.SignInResponse
+ */
+export type SignInResponse = Message<"corvo.v1.SignInResponse"> & {
+  /**
+   * Name of the key; `admin` for the admin password, `anonymous` without authentication.
+   *
+   * @generated from field: string principal = 1;
+   */
+  principal: string;
+
+  /**
+   * When the session ends. Absent: the server needs no authentication.
+   *
+   * @generated from field: google.protobuf.Timestamp expires_at = 2;
+   */
+  expiresAt?: Timestamp | undefined;
+};
+
+/**
+ * Describes the message corvo.v1.SignInResponse.
+ * Use `create(SignInResponseSchema)` to create a new message.
+ */
+export const SignInResponseSchema: GenMessage<SignInResponse> = /*@__PURE__*/
+  messageDesc(file_corvo_v1_auth, 35);
+
+/**
+ * Request of SignOut.
+ *
+ * @generated from message corvo.v1.SignOutRequest
+ */
+export type SignOutRequest = Message<"corvo.v1.SignOutRequest"> & {
+};
+
+/**
+ * Describes the message corvo.v1.SignOutRequest.
+ * Use `create(SignOutRequestSchema)` to create a new message.
+ */
+export const SignOutRequestSchema: GenMessage<SignOutRequest> = /*@__PURE__*/
+  messageDesc(file_corvo_v1_auth, 36);
+
+/**
+ * Response of SignOut.
+ *
+ * @generated from message corvo.v1.SignOutResponse
+ */
+export type SignOutResponse = Message<"corvo.v1.SignOutResponse"> & {
+  /**
+   * `signed_out`.
+   *
+   * @generated from field: string status = 1;
+   */
+  status: string;
+};
+
+/**
+ * Describes the message corvo.v1.SignOutResponse.
+ * Use `create(SignOutResponseSchema)` to create a new message.
+ */
+export const SignOutResponseSchema: GenMessage<SignOutResponse> = /*@__PURE__*/
+  messageDesc(file_corvo_v1_auth, 37);
+
+/**
+ * Request of GetIdentityProvider.
+ *
+ * @generated from message corvo.v1.GetIdentityProviderRequest
+ */
+export type GetIdentityProviderRequest = Message<"corvo.v1.GetIdentityProviderRequest"> & {
+  /**
+   * Minimum log index of the state to read. The server waits up to 5 s for it, then fails with `BEHIND`. 0: no minimum.
+   *
+   * @generated from field: uint64 min_index = 191;
+   */
+  minIndex: bigint;
+};
+
+/**
+ * Describes the message corvo.v1.GetIdentityProviderRequest.
+ * Use `create(GetIdentityProviderRequestSchema)` to create a new message.
+ */
+export const GetIdentityProviderRequestSchema: GenMessage<GetIdentityProviderRequest> = /*@__PURE__*/
+  messageDesc(file_corvo_v1_auth, 38);
+
+/**
+ * The identity provider of this server.
+ *
+ * @generated from message corvo.v1.GetIdentityProviderResponse
+ */
+export type GetIdentityProviderResponse = Message<"corvo.v1.GetIdentityProviderResponse"> & {
+  /**
+   * Issuer of the OpenID provider. Empty: the server has none.
+   *
+   * @generated from field: string issuer_url = 1;
+   */
+  issuerUrl: string;
+
+  /**
+   * Client ID of programs without a secret, for the device flow.
+   *
+   * @generated from field: string client_id = 2;
+   */
+  clientId: string;
+
+  /**
+   * Scopes to ask for, separated by spaces.
+   *
+   * @generated from field: string scopes = 3;
+   */
+  scopes: string;
+
+  /**
+   * Log index of the state that was read.
+   *
+   * @generated from field: uint64 log_index = 192;
+   */
+  logIndex: bigint;
+};
+
+/**
+ * Describes the message corvo.v1.GetIdentityProviderResponse.
+ * Use `create(GetIdentityProviderResponseSchema)` to create a new message.
+ */
+export const GetIdentityProviderResponseSchema: GenMessage<GetIdentityProviderResponse> = /*@__PURE__*/
+  messageDesc(file_corvo_v1_auth, 39);
+
+/**
+ * The page that signs in.
+ *
+ * @generated from message corvo.v1.BeginProviderSignInRequest
+ */
+export type BeginProviderSignInRequest = Message<"corvo.v1.BeginProviderSignInRequest"> & {
+  /**
+   * Address of the dashboard, like `https://corvo.example.com/ui/`. The provider sends the browser back to it, so the
+   * provider must know it as a redirect URL. It must be an address of this server that ends with `/ui/`. Required.
+   *
+   * @generated from field: string page_url = 1;
+   */
+  pageUrl: string;
+};
+
+/**
+ * Describes the message corvo.v1.BeginProviderSignInRequest.
+ * Use `create(BeginProviderSignInRequestSchema)` to create a new message.
+ */
+export const BeginProviderSignInRequestSchema: GenMessage<BeginProviderSignInRequest> = /*@__PURE__*/
+  messageDesc(file_corvo_v1_auth, 40);
+
+/**
+ * Where the browser goes next.
+ *
+ * @generated from message corvo.v1.BeginProviderSignInResponse
+ */
+export type BeginProviderSignInResponse = Message<"corvo.v1.BeginProviderSignInResponse"> & {
+  /**
+   * Page of the provider.
+   *
+   * @generated from field: string provider_url = 1;
+   */
+  providerUrl: string;
+};
+
+/**
+ * Describes the message corvo.v1.BeginProviderSignInResponse.
+ * Use `create(BeginProviderSignInResponseSchema)` to create a new message.
+ */
+export const BeginProviderSignInResponseSchema: GenMessage<BeginProviderSignInResponse> = /*@__PURE__*/
+  messageDesc(file_corvo_v1_auth, 41);
+
+/**
+ * The result of the provider.
+ *
+ * @generated from message corvo.v1.FinishProviderSignInRequest
+ */
+export type FinishProviderSignInRequest = Message<"corvo.v1.FinishProviderSignInRequest"> & {
+  /**
+   * Address of the page with the parameters that the provider has added. Required.
+   *
+   * @generated from field: string page_url = 1;
+   */
+  pageUrl: string;
+};
+
+/**
+ * Describes the message corvo.v1.FinishProviderSignInRequest.
+ * Use `create(FinishProviderSignInRequestSchema)` to create a new message.
+ */
+export const FinishProviderSignInRequestSchema: GenMessage<FinishProviderSignInRequest> = /*@__PURE__*/
+  messageDesc(file_corvo_v1_auth, 42);
+
+/**
+ * Who has signed in.
+ *
+ * @generated from message corvo.v1.FinishProviderSignInResponse
+ */
+export type FinishProviderSignInResponse = Message<"corvo.v1.FinishProviderSignInResponse"> & {
+  /**
+   * Name of the person, as in the audit log.
+   *
+   * @generated from field: string principal = 1;
+   */
+  principal: string;
+
+  /**
+   * When the session ends.
+   *
+   * @generated from field: google.protobuf.Timestamp expires_at = 2;
+   */
+  expiresAt?: Timestamp | undefined;
+};
+
+/**
+ * Describes the message corvo.v1.FinishProviderSignInResponse.
+ * Use `create(FinishProviderSignInResponseSchema)` to create a new message.
+ */
+export const FinishProviderSignInResponseSchema: GenMessage<FinishProviderSignInResponse> = /*@__PURE__*/
+  messageDesc(file_corvo_v1_auth, 43);
 
 /**
  * API keys, roles and the audit log. A server without an API key and without an admin password is open: every caller is
@@ -1479,7 +1744,7 @@ export const AuthService: GenService<{
     output: typeof UnassignRoleResponseSchema;
   },
   /**
-   * Returns the settings for single sign-on. They have no effect yet.
+   * Returns the settings for single sign-on that were stored with SetSsoSettings. Those from flags are not included.
    *
    * @generated from rpc corvo.v1.AuthService.GetSsoSettings
    */
@@ -1489,7 +1754,9 @@ export const AuthService: GenService<{
     output: typeof GetSsoSettingsResponseSchema;
   },
   /**
-   * Stores settings for single sign-on. They have no effect yet.
+   * Stores settings for single sign-on. They apply at once, on all nodes, and replace the flags of the same meaning. They
+   * end all sessions of people who signed in with the previous ones. Only an admin of the namespace `default` may change
+   * the provider, the claim of the groups or SAML, because that decides who callers are.
    *
    * @generated from rpc corvo.v1.AuthService.SetSsoSettings
    */
@@ -1497,6 +1764,40 @@ export const AuthService: GenService<{
     methodKind: "unary";
     input: typeof SetSsoSettingsRequestSchema;
     output: typeof SetSsoSettingsResponseSchema;
+  },
+  /**
+   * Returns the identity provider of this server. Programs use it to sign people in, so no credential is needed.
+   *
+   * @generated from rpc corvo.v1.AuthService.GetIdentityProvider
+   */
+  getIdentityProvider: {
+    methodKind: "unary";
+    input: typeof GetIdentityProviderRequestSchema;
+    output: typeof GetIdentityProviderResponseSchema;
+  },
+  /**
+   * Begins a sign-in of a browser with the identity provider. The page then opens `provider_url`. The cookie
+   * `corvo_sign_in` connects the browser with this sign-in for 10 minutes. Fails with `WRONG_STATE` if the server has no
+   * provider, and with `UNAVAILABLE` if the provider does not respond.
+   *
+   * @generated from rpc corvo.v1.AuthService.BeginProviderSignIn
+   */
+  beginProviderSignIn: {
+    methodKind: "unary";
+    input: typeof BeginProviderSignInRequestSchema;
+    output: typeof BeginProviderSignInResponseSchema;
+  },
+  /**
+   * Finishes the sign-in when the provider has sent the browser back to the page. Sets the same cookie as SignIn, for the
+   * time of `--oidc-session`. Fails with `UNAUTHENTICATED` if this browser did not begin the sign-in, if it was finished
+   * already, or if the provider refuses it.
+   *
+   * @generated from rpc corvo.v1.AuthService.FinishProviderSignIn
+   */
+  finishProviderSignIn: {
+    methodKind: "unary";
+    input: typeof FinishProviderSignInRequestSchema;
+    output: typeof FinishProviderSignInResponseSchema;
   },
   /**
    * Returns who changed what, newest first. The last 10,000 changes are stored.
@@ -1507,6 +1808,28 @@ export const AuthService: GenService<{
     methodKind: "unary";
     input: typeof ListAuditLogsRequestSchema;
     output: typeof ListAuditLogsResponseSchema;
+  },
+  /**
+   * Exchanges an API key or the admin password for a session in a browser: the cookie `corvo_session`, which scripts
+   * cannot read. The session ends after 12 hours, with SignOut, and when the key is revoked or the password changes. Calls
+   * with this cookie need the header `Connect-Protocol-Version`, which pages of other sites cannot send.
+   *
+   * @generated from rpc corvo.v1.AuthService.SignIn
+   */
+  signIn: {
+    methodKind: "unary";
+    input: typeof SignInRequestSchema;
+    output: typeof SignInResponseSchema;
+  },
+  /**
+   * Ends the session of the cookie `corvo_session`, on all nodes, and removes the cookie.
+   *
+   * @generated from rpc corvo.v1.AuthService.SignOut
+   */
+  signOut: {
+    methodKind: "unary";
+    input: typeof SignOutRequestSchema;
+    output: typeof SignOutResponseSchema;
   },
 }> = /*@__PURE__*/
   serviceDesc(file_corvo_v1_auth, 0);

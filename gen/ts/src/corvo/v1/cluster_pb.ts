@@ -8,13 +8,15 @@ import type { GenFile, GenMessage, GenService } from "@bufbuild/protobuf/codegen
 import { fileDesc, messageDesc, serviceDesc } from "@bufbuild/protobuf/codegenv2";
 import { file_corvo_options_v1_options } from "../options/v1/options_pb.js";
 import { file_google_api_annotations } from "../../google/api/annotations_pb.js";
+import type { Timestamp } from "@bufbuild/protobuf/wkt";
+import { file_google_protobuf_timestamp } from "@bufbuild/protobuf/wkt";
 import type { Message } from "@bufbuild/protobuf";
 
 /**
  * Describes the file corvo/v1/cluster.proto.
  */
 export const file_corvo_v1_cluster: GenFile = /*@__PURE__*/
-  fileDesc("ChZjb3J2by92MS9jbHVzdGVyLnByb3RvEghjb3J2by52MSItChdHZXRDbHVzdGVyU3RhdHVzUmVxdWVzdBISCgltaW5faW5kZXgYvwEgASgEIo4GChhHZXRDbHVzdGVyU3RhdHVzUmVzcG9uc2USFAoEbW9kZRgBIAEoCUIGirUYAhgBEhUKBXN0YXRlGAIgASgJQgaKtRgCGAESFgoGc3RhdHVzGAMgASgJQgaKtRgCGAESGQoJbGVhZGVyX2lkGAQgASgJQgaKtRgCGAESGwoLbGVhZGVyX2FkZHIYBSABKAlCBoq1GAIYARIXCgdub2RlX2lkGAYgASgJQgaKtRgCGAESHQoNYXBwbGllZF9pbmRleBgHIAEoCUIGirUYAhgBEhwKDGNvbW1pdF9pbmRleBgIIAEoCUIGirUYAhgBEhQKBHRlcm0YCSABKARCBoq1GAIYARIbCgtyYWZ0X25vc3luYxgKIAEoCEIGirUYAhgBEhoKCnJhZnRfc3RvcmUYCyABKAlCBoq1GAIYARIgChBsaWZlY3ljbGVfZXZlbnRzGAwgASgIQgaKtRgCGAESIgoSc25hcHNob3RfdGhyZXNob2xkGA0gASgFQgaKtRgCGAESIQoRYXBwbHlfbWF4X3BlbmRpbmcYDiABKAVCBoq1GAIYARIhChFhcHBseV9wZW5kaW5nX25vdxgPIAEoBUIGirUYAhgBEh0KDWFwcGxpZWRfdG90YWwYECABKANCBoq1GAIYARIeCg5vdmVybG9hZF90b3RhbBgRIAEoA0IGirUYAhgBEhoKCnN0YXRlX2hhc2gYEiABKAlCBoq1GAIYARIwCghzbmFwc2hvdBgTIAEoCzIWLmNvcnZvLnYxLlNuYXBzaG90SW5mb0IGirUYAhgBEiwKBW5vZGVzGBQgAygLMhUuY29ydm8udjEuQ2x1c3Rlck5vZGVCBoq1GAIYARIZCglsaXZlX2pvYnMYFSABKANCBoq1GAIYARIbCgtzdGF0ZV9ieXRlcxgWIAEoA0IGirUYAhgBEjUKDXNxbGl0ZV9taXJyb3IYFyABKAsyFi5jb3J2by52MS5TcWxpdGVNaXJyb3JCBoq1GAIYARIaCglsb2dfaW5kZXgYwAEgASgEQgaKtRgCIAEiZQoMU25hcHNob3RJbmZvEhUKBWNvdW50GAEgASgFQgaKtRgCGAESFAoMbGF0ZXN0X2luZGV4GAIgASgEEhMKC2xhdGVzdF90ZXJtGAMgASgEEhMKC2xhdGVzdF9zaXplGAQgASgEIrgBCgxTcWxpdGVNaXJyb3ISFQoFc3RhdGUYASABKAlCBoq1GAIYARIVCgVhc3luYxgCIAEoCEIGirUYAhgBEhYKBnF1ZXVlZBgDIAEoA0IGirUYAhgBEhcKB2FwcGxpZWQYBCABKANCBoq1GAIYARIXCgdkcm9wcGVkGAUgASgDQgaKtRgCGAESEwoDbGFnGAYgASgDQgaKtRgCGAESGwoLcXVldWVfZGVwdGgYByABKANCBoq1GAIYASK6AQoLQ2x1c3Rlck5vZGUSEgoCaWQYASABKAlCBoq1GAIYARIXCgdhZGRyZXNzGAIgASgJQgaKtRgCGAESFQoFdm90ZXIYAyABKAhCBoq1GAIYARIMCgRyb2xlGAQgASgJEgwKBHNlbGYYBSABKAgSEgoKY2xpZW50X3VybBgGIAEoCRIPCgd2ZXJzaW9uGAcgASgJEhkKCXJlYWNoYWJsZRgIIAEoCEIGirUYAhgBEgsKA2xhZxgJIAEoBCLIAgoSSm9pbkNsdXN0ZXJSZXF1ZXN0EloKB25vZGVfaWQYASABKAlCSYq1GEVAAVgBkgEeW0EtWmEtejAtOV1bQS1aYS16MC05Li1dezAsNjN9qgEdbm9kZV9pZCBhbmQgYWRkciBhcmUgcmVxdWlyZWQSNwoEYWRkchgCIAEoCUIpirUYJVgBYP8BqgEdbm9kZV9pZCBhbmQgYWRkciBhcmUgcmVxdWlyZWQSDQoFc2hhcmQYAyABKAUSEwoLc2hhcmRfY291bnQYBCABKAUSDgoGbWVtYmVyGAUgASgEEhsKCmNsaWVudF91cmwYBiABKAlCB4q1GANg/wESFwoHdmVyc2lvbhgHIAEoCUIGirUYAmBAEhgKEGVuZ2luZV9sZXZlbF9tYXgYCCABKA0SGQoJcHJvYmVfa2V5GAkgASgJQgaKtRgCYEAirgEKE0pvaW5DbHVzdGVyUmVzcG9uc2USFgoGc3RhdHVzGAEgASgJQgaKtRgCGAESFQoFYWRkZWQYAiABKAhCBoq1GAIYARIXCgdub2RlX2lkGAMgASgJQgaKtRgCGAESFAoEYWRkchgEIAEoCUIGirUYAhgBEhIKCmNsdXN0ZXJfaWQYBSABKAkSEAoIZm91bmRlcnMYBiADKAQSEwoLY2x1c3Rlcl9rZXkYByABKAkiLQoRUmVtb3ZlTm9kZVJlcXVlc3QSGAoEbmFtZRgBIAEoCUIKirUYBkABWAFgQCJFChJSZW1vdmVOb2RlUmVzcG9uc2USFgoGc3RhdHVzGAEgASgJQgaKtRgCGAESFwoHbm9kZV9pZBgCIAEoCUIGirUYAhgBIjYKGVRyYW5zZmVyTGVhZGVyc2hpcFJlcXVlc3QSGQoHbm9kZV9pZBgBIAEoCUIIirUYBEABYEAiTwoaVHJhbnNmZXJMZWFkZXJzaGlwUmVzcG9uc2USFgoGc3RhdHVzGAEgASgJQgaKtRgCGAESGQoJbGVhZGVyX2lkGAIgASgJQgaKtRgCGAEiKAoSTGlzdFdvcmtlcnNSZXF1ZXN0EhIKCW1pbl9pbmRleBi/ASABKAQiXAoTTGlzdFdvcmtlcnNSZXNwb25zZRIpCgd3b3JrZXJzGAEgAygLMhAuY29ydm8udjEuV29ya2VyQgaKtRgCGAESGgoJbG9nX2luZGV4GMABIAEoBEIGirUYAiABIvwBCgZXb3JrZXISEgoCaWQYASABKAlCBoq1GAIYARIaCghob3N0bmFtZRgCIAEoCUIIirUYBBgBQAkSGAoGcXVldWVzGAMgASgJQgiKtRgEGAFABRIeCg5sYXN0X2hlYXJ0YmVhdBgEIAEoCUIGirUYAhgBEhoKCnN0YXJ0ZWRfYXQYBSABKAlCBoq1GAIYARIWCgZhY3RpdmUYBiABKANCBoq1GAIYARILCgNzZGsYByABKAkSEwoLc2RrX3ZlcnNpb24YCCABKAkSDQoFc2xvdHMYCSABKAUSDQoFb3JkZXIYCiABKAkSFAoMY2FwYWJpbGl0aWVzGAsgAygJImoKElF1aWV0V29ya2VyUmVxdWVzdBIXCgJpZBgBIAEoCUILirUYB0ABWAFg/wESGwoKcmVxdWVzdF9pZBhuIAEoCUIHirUYA2CAARIWCg12YWxpZGF0ZV9vbmx5GL4BIAEoCDoGmrUYAggBIi0KE1F1aWV0V29ya2VyUmVzcG9uc2USFgoGc3RhdHVzGAEgASgJQgaKtRgCGAEiaQoRU3RvcFdvcmtlclJlcXVlc3QSFwoCaWQYASABKAlCC4q1GAdAAVgBYP8BEhsKCnJlcXVlc3RfaWQYbiABKAlCB4q1GANggAESFgoNdmFsaWRhdGVfb25seRi+ASABKAg6Bpq1GAIIASIsChJTdG9wV29ya2VyUmVzcG9uc2USFgoGc3RhdHVzGAEgASgJQgaKtRgCGAEiawoTUmVzdW1lV29ya2VyUmVxdWVzdBIXCgJpZBgBIAEoCUILirUYB0ABWAFg/wESGwoKcmVxdWVzdF9pZBhuIAEoCUIHirUYA2CAARIWCg12YWxpZGF0ZV9vbmx5GL4BIAEoCDoGmrUYAggBIi4KFFJlc3VtZVdvcmtlclJlc3BvbnNlEhYKBnN0YXR1cxgBIAEoCUIGirUYAhgBMpcJCg5DbHVzdGVyU2VydmljZRKTAQoQR2V0Q2x1c3RlclN0YXR1cxIhLmNvcnZvLnYxLkdldENsdXN0ZXJTdGF0dXNSZXF1ZXN0GiIuY29ydm8udjEuR2V0Q2x1c3RlclN0YXR1c1Jlc3BvbnNlIjiQAgGitRgTCgdjbHVzdGVyEgRyZWFkGAMgAYLT5JMCGBIWL2FwaS92MS9jbHVzdGVyL3N0YXR1cxKTAQoLSm9pbkNsdXN0ZXISHC5jb3J2by52MS5Kb2luQ2x1c3RlclJlcXVlc3QaHS5jb3J2by52MS5Kb2luQ2x1c3RlclJlc3BvbnNlIkeStRgMMgpKT0lOX0VSUk9SorUYFAoHY2x1c3RlchIFd3JpdGUYByAFgtPkkwIZOgEqIhQvYXBpL3YxL2NsdXN0ZXIvam9pbhKFAQoKUmVtb3ZlTm9kZRIbLmNvcnZvLnYxLlJlbW92ZU5vZGVSZXF1ZXN0GhwuY29ydm8udjEuUmVtb3ZlTm9kZVJlc3BvbnNlIjyitRgUCgdjbHVzdGVyEgV3cml0ZRgHIAWC0+STAh4qHC9hcGkvdjEvY2x1c3Rlci9ub2Rlcy97bmFtZX0SogEKElRyYW5zZmVyTGVhZGVyc2hpcBIjLmNvcnZvLnYxLlRyYW5zZmVyTGVhZGVyc2hpcFJlcXVlc3QaJC5jb3J2by52MS5UcmFuc2ZlckxlYWRlcnNoaXBSZXNwb25zZSJBkrUYAkABorUYFAoHY2x1c3RlchIFd3JpdGUYByAFgtPkkwIdOgEqIhgvYXBpL3YxL2NsdXN0ZXIvdHJhbnNmZXIShgEKC0xpc3RXb3JrZXJzEhwuY29ydm8udjEuTGlzdFdvcmtlcnNSZXF1ZXN0Gh0uY29ydm8udjEuTGlzdFdvcmtlcnNSZXNwb25zZSI6kAIBorUYEwoHd29ya2VycxIEcmVhZBgDIASC0+STAhpiB3dvcmtlcnMSDy9hcGkvdjEvd29ya2VycxKJAQoLUXVpZXRXb3JrZXISHC5jb3J2by52MS5RdWlldFdvcmtlclJlcXVlc3QaHS5jb3J2by52MS5RdWlldFdvcmtlclJlc3BvbnNlIj2itRgUCgd3b3JrZXJzEgV3cml0ZRgGIASC0+STAh86ASoiGi9hcGkvdjEvd29ya2Vycy97aWR9L3F1aWV0EoUBCgpTdG9wV29ya2VyEhsuY29ydm8udjEuU3RvcFdvcmtlclJlcXVlc3QaHC5jb3J2by52MS5TdG9wV29ya2VyUmVzcG9uc2UiPKK1GBQKB3dvcmtlcnMSBXdyaXRlGAYgBILT5JMCHjoBKiIZL2FwaS92MS93b3JrZXJzL3tpZH0vc3RvcBKOAQoMUmVzdW1lV29ya2VyEh0uY29ydm8udjEuUmVzdW1lV29ya2VyUmVxdWVzdBoeLmNvcnZvLnYxLlJlc3VtZVdvcmtlclJlc3BvbnNlIj+itRgVCgd3b3JrZXJzEgZyZXN1bWUYBiAEgtPkkwIgOgEqIhsvYXBpL3YxL3dvcmtlcnMve2lkfS9yZXN1bWVCKVonY29ydm8uZGV2L2NvcnZvL2dlbi9nby9jb3J2by92MTtjb3J2b3YxYgZwcm90bzM", [file_corvo_options_v1_options, file_google_api_annotations]);
+  fileDesc("ChZjb3J2by92MS9jbHVzdGVyLnByb3RvEghjb3J2by52MSItChdHZXRDbHVzdGVyU3RhdHVzUmVxdWVzdBISCgltaW5faW5kZXgYvwEgASgEIvcHChhHZXRDbHVzdGVyU3RhdHVzUmVzcG9uc2USFAoEbW9kZRgBIAEoCUIGirUYAhgBEhUKBXN0YXRlGAIgASgJQgaKtRgCGAESFgoGc3RhdHVzGAMgASgJQgaKtRgCGAESGQoJbGVhZGVyX2lkGAQgASgJQgaKtRgCGAESGwoLbGVhZGVyX2FkZHIYBSABKAlCBoq1GAIYARIXCgdub2RlX2lkGAYgASgJQgaKtRgCGAESHQoNYXBwbGllZF9pbmRleBgHIAEoCUIGirUYAhgBEhwKDGNvbW1pdF9pbmRleBgIIAEoCUIGirUYAhgBEhQKBHRlcm0YCSABKARCBoq1GAIYARIbCgtyYWZ0X25vc3luYxgKIAEoCEIGirUYAhgBEhoKCnJhZnRfc3RvcmUYCyABKAlCBoq1GAIYARIgChBsaWZlY3ljbGVfZXZlbnRzGAwgASgIQgaKtRgCGAESIgoSc25hcHNob3RfdGhyZXNob2xkGA0gASgFQgaKtRgCGAESIQoRYXBwbHlfbWF4X3BlbmRpbmcYDiABKAVCBoq1GAIYARIhChFhcHBseV9wZW5kaW5nX25vdxgPIAEoBUIGirUYAhgBEh0KDWFwcGxpZWRfdG90YWwYECABKANCBoq1GAIYARIeCg5vdmVybG9hZF90b3RhbBgRIAEoA0IGirUYAhgBEhoKCnN0YXRlX2hhc2gYEiABKAlCBoq1GAIYARIwCghzbmFwc2hvdBgTIAEoCzIWLmNvcnZvLnYxLlNuYXBzaG90SW5mb0IGirUYAhgBEiwKBW5vZGVzGBQgAygLMhUuY29ydm8udjEuQ2x1c3Rlck5vZGVCBoq1GAIYARIZCglsaXZlX2pvYnMYFSABKANCBoq1GAIYARIbCgtzdGF0ZV9ieXRlcxgWIAEoA0IGirUYAhgBEjUKDXNxbGl0ZV9taXJyb3IYFyABKAsyFi5jb3J2by52MS5TcWxpdGVNaXJyb3JCBoq1GAIYARIuCg5sZWFkZXJfY2hhbmdlcxgYIAMoCzIWLmNvcnZvLnYxLkxlYWRlckNoYW5nZRIOCgZzaGFyZHMYGSABKAUSJQoGZ3JvdXBzGBogAygLMhUuY29ydm8udjEuU2hhcmRTdGF0dXMSMAoMbGVhZGVyX3NpbmNlGBsgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIfCg1jb21taXRfcDk5X3VzGBwgASgDQgiKtRgEMgJ1cxItCgliYWNrdXBfYXQYHSABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEhoKCWxvZ19pbmRleBjAASABKARCBoq1GAIgASKjAgoLU2hhcmRTdGF0dXMSFQoFc2hhcmQYASABKAVCBoq1GAIYARIVCgVzdGF0ZRgCIAEoCUIGirUYAhgBEh0KDWFwcGxpZWRfaW5kZXgYAyABKAlCBoq1GAIYARIcCgxjb21taXRfaW5kZXgYBCABKAlCBoq1GAIYARIUCgR0ZXJtGAUgASgEQgaKtRgCGAESIQoRYXBwbHlfcGVuZGluZ19ub3cYBiABKAVCBoq1GAIYARIdCg1hcHBsaWVkX3RvdGFsGAcgASgDQgaKtRgCGAESGQoJbGl2ZV9qb2JzGAggASgDQgaKtRgCGAESGwoLc3RhdGVfYnl0ZXMYCSABKANCBoq1GAIYARIZCglsZWFkZXJfaWQYCiABKAlCBoq1GAIYASJ1CgxMZWFkZXJDaGFuZ2USGQoJbGVhZGVyX2lkGAEgASgJQgaKtRgCGAESLgoCYXQYAiABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wQgaKtRgCGAESGgoGZ2FwX21zGAMgASgDQgqKtRgGGAEyAm1zImUKDFNuYXBzaG90SW5mbxIVCgVjb3VudBgBIAEoBUIGirUYAhgBEhQKDGxhdGVzdF9pbmRleBgCIAEoBBITCgtsYXRlc3RfdGVybRgDIAEoBBITCgtsYXRlc3Rfc2l6ZRgEIAEoBCK4AQoMU3FsaXRlTWlycm9yEhUKBXN0YXRlGAEgASgJQgaKtRgCGAESFQoFYXN5bmMYAiABKAhCBoq1GAIYARIWCgZxdWV1ZWQYAyABKANCBoq1GAIYARIXCgdhcHBsaWVkGAQgASgDQgaKtRgCGAESFwoHZHJvcHBlZBgFIAEoA0IGirUYAhgBEhMKA2xhZxgGIAEoA0IGirUYAhgBEhsKC3F1ZXVlX2RlcHRoGAcgASgDQgaKtRgCGAEivQMKC0NsdXN0ZXJOb2RlEhIKAmlkGAEgASgJQgaKtRgCGAESFwoHYWRkcmVzcxgCIAEoCUIGirUYAhgBEhUKBXZvdGVyGAMgASgIQgaKtRgCGAESDAoEcm9sZRgEIAEoCRIMCgRzZWxmGAUgASgIEhIKCmNsaWVudF91cmwYBiABKAkSDwoHdmVyc2lvbhgHIAEoCRIZCglyZWFjaGFibGUYCCABKAhCBoq1GAIYARILCgNsYWcYCSABKAQSFQoNYXBwbGllZF9pbmRleBgKIAEoBBIaChJlbnRyaWVzX3Blcl9zZWNvbmQYCyABKAESHwoNcm91bmRfdHJpcF91cxgMIAEoA0IIirUYBDICdXMSFwoPZGlza19mcmVlX2J5dGVzGA4gASgEEhIKCmRpc2tfYnl0ZXMYDyABKAQSLwoLc25hcHNob3RfYXQYECABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEiEKD2Nsb2NrX29mZnNldF9tcxgRIAEoA0IIirUYBDICbXMSLAoIaGVhcmRfYXQYEiABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wIsgCChJKb2luQ2x1c3RlclJlcXVlc3QSWgoHbm9kZV9pZBgBIAEoCUJJirUYRUABWAGSAR5bQS1aYS16MC05XVtBLVphLXowLTkuLV17MCw2M32qAR1ub2RlX2lkIGFuZCBhZGRyIGFyZSByZXF1aXJlZBI3CgRhZGRyGAIgASgJQimKtRglWAFg/wGqAR1ub2RlX2lkIGFuZCBhZGRyIGFyZSByZXF1aXJlZBINCgVzaGFyZBgDIAEoBRITCgtzaGFyZF9jb3VudBgEIAEoBRIOCgZtZW1iZXIYBSABKAQSGwoKY2xpZW50X3VybBgGIAEoCUIHirUYA2D/ARIXCgd2ZXJzaW9uGAcgASgJQgaKtRgCYEASGAoQZW5naW5lX2xldmVsX21heBgIIAEoDRIZCglwcm9iZV9rZXkYCSABKAlCBoq1GAJgQCLGAQoTSm9pbkNsdXN0ZXJSZXNwb25zZRIWCgZzdGF0dXMYASABKAlCBoq1GAIYARIVCgVhZGRlZBgCIAEoCEIGirUYAhgBEhcKB25vZGVfaWQYAyABKAlCBoq1GAIYARIUCgRhZGRyGAQgASgJQgaKtRgCGAESEgoKY2x1c3Rlcl9pZBgFIAEoCRIQCghmb3VuZGVycxgGIAMoBBITCgtjbHVzdGVyX2tleRgHIAEoCRIWCg5wZWVyX2FkZHJlc3NlcxgIIAMoCSItChFSZW1vdmVOb2RlUmVxdWVzdBIYCgRuYW1lGAEgASgJQgqKtRgGQAFYAWBAIkUKElJlbW92ZU5vZGVSZXNwb25zZRIWCgZzdGF0dXMYASABKAlCBoq1GAIYARIXCgdub2RlX2lkGAIgASgJQgaKtRgCGAEiNgoZVHJhbnNmZXJMZWFkZXJzaGlwUmVxdWVzdBIZCgdub2RlX2lkGAEgASgJQgiKtRgEQAFgQCJPChpUcmFuc2ZlckxlYWRlcnNoaXBSZXNwb25zZRIWCgZzdGF0dXMYASABKAlCBoq1GAIYARIZCglsZWFkZXJfaWQYAiABKAlCBoq1GAIYASIoChJMaXN0V29ya2Vyc1JlcXVlc3QSEgoJbWluX2luZGV4GL8BIAEoBCJcChNMaXN0V29ya2Vyc1Jlc3BvbnNlEikKB3dvcmtlcnMYASADKAsyEC5jb3J2by52MS5Xb3JrZXJCBoq1GAIYARIaCglsb2dfaW5kZXgYwAEgASgEQgaKtRgCIAEingIKBldvcmtlchISCgJpZBgBIAEoCUIGirUYAhgBEhoKCGhvc3RuYW1lGAIgASgJQgiKtRgEGAFACRIYCgZxdWV1ZXMYAyABKAlCCIq1GAQYAUAFEh4KDmxhc3RfaGVhcnRiZWF0GAQgASgJQgaKtRgCGAESGgoKc3RhcnRlZF9hdBgFIAEoCUIGirUYAhgBEhYKBmFjdGl2ZRgGIAEoA0IGirUYAhgBEgsKA3NkaxgHIAEoCRITCgtzZGtfdmVyc2lvbhgIIAEoCRINCgVzbG90cxgJIAEoBRINCgVvcmRlchgKIAEoCRIUCgxjYXBhYmlsaXRpZXMYCyADKAkSDwoHdmVyc2lvbhgMIAEoCRIPCgdqb2JfaWRzGA0gAygJImoKElF1aWV0V29ya2VyUmVxdWVzdBIXCgJpZBgBIAEoCUILirUYB0ABWAFg/wESGwoKcmVxdWVzdF9pZBhuIAEoCUIHirUYA2CAARIWCg12YWxpZGF0ZV9vbmx5GL4BIAEoCDoGmrUYAggBIi0KE1F1aWV0V29ya2VyUmVzcG9uc2USFgoGc3RhdHVzGAEgASgJQgaKtRgCGAEiaQoRU3RvcFdvcmtlclJlcXVlc3QSFwoCaWQYASABKAlCC4q1GAdAAVgBYP8BEhsKCnJlcXVlc3RfaWQYbiABKAlCB4q1GANggAESFgoNdmFsaWRhdGVfb25seRi+ASABKAg6Bpq1GAIIASIsChJTdG9wV29ya2VyUmVzcG9uc2USFgoGc3RhdHVzGAEgASgJQgaKtRgCGAEiawoTUmVzdW1lV29ya2VyUmVxdWVzdBIXCgJpZBgBIAEoCUILirUYB0ABWAFg/wESGwoKcmVxdWVzdF9pZBhuIAEoCUIHirUYA2CAARIWCg12YWxpZGF0ZV9vbmx5GL4BIAEoCDoGmrUYAggBIi4KFFJlc3VtZVdvcmtlclJlc3BvbnNlEhYKBnN0YXR1cxgBIAEoCUIGirUYAhgBMpcJCg5DbHVzdGVyU2VydmljZRKTAQoQR2V0Q2x1c3RlclN0YXR1cxIhLmNvcnZvLnYxLkdldENsdXN0ZXJTdGF0dXNSZXF1ZXN0GiIuY29ydm8udjEuR2V0Q2x1c3RlclN0YXR1c1Jlc3BvbnNlIjiQAgGitRgTCgdjbHVzdGVyEgRyZWFkGAMgAYLT5JMCGBIWL2FwaS92MS9jbHVzdGVyL3N0YXR1cxKTAQoLSm9pbkNsdXN0ZXISHC5jb3J2by52MS5Kb2luQ2x1c3RlclJlcXVlc3QaHS5jb3J2by52MS5Kb2luQ2x1c3RlclJlc3BvbnNlIkeStRgMMgpKT0lOX0VSUk9SorUYFAoHY2x1c3RlchIFd3JpdGUYByAFgtPkkwIZOgEqIhQvYXBpL3YxL2NsdXN0ZXIvam9pbhKFAQoKUmVtb3ZlTm9kZRIbLmNvcnZvLnYxLlJlbW92ZU5vZGVSZXF1ZXN0GhwuY29ydm8udjEuUmVtb3ZlTm9kZVJlc3BvbnNlIjyitRgUCgdjbHVzdGVyEgV3cml0ZRgHIAWC0+STAh4qHC9hcGkvdjEvY2x1c3Rlci9ub2Rlcy97bmFtZX0SogEKElRyYW5zZmVyTGVhZGVyc2hpcBIjLmNvcnZvLnYxLlRyYW5zZmVyTGVhZGVyc2hpcFJlcXVlc3QaJC5jb3J2by52MS5UcmFuc2ZlckxlYWRlcnNoaXBSZXNwb25zZSJBkrUYAkABorUYFAoHY2x1c3RlchIFd3JpdGUYByAFgtPkkwIdOgEqIhgvYXBpL3YxL2NsdXN0ZXIvdHJhbnNmZXIShgEKC0xpc3RXb3JrZXJzEhwuY29ydm8udjEuTGlzdFdvcmtlcnNSZXF1ZXN0Gh0uY29ydm8udjEuTGlzdFdvcmtlcnNSZXNwb25zZSI6kAIBorUYEwoHd29ya2VycxIEcmVhZBgDIASC0+STAhpiB3dvcmtlcnMSDy9hcGkvdjEvd29ya2VycxKJAQoLUXVpZXRXb3JrZXISHC5jb3J2by52MS5RdWlldFdvcmtlclJlcXVlc3QaHS5jb3J2by52MS5RdWlldFdvcmtlclJlc3BvbnNlIj2itRgUCgd3b3JrZXJzEgV3cml0ZRgGIASC0+STAh86ASoiGi9hcGkvdjEvd29ya2Vycy97aWR9L3F1aWV0EoUBCgpTdG9wV29ya2VyEhsuY29ydm8udjEuU3RvcFdvcmtlclJlcXVlc3QaHC5jb3J2by52MS5TdG9wV29ya2VyUmVzcG9uc2UiPKK1GBQKB3dvcmtlcnMSBXdyaXRlGAYgBILT5JMCHjoBKiIZL2FwaS92MS93b3JrZXJzL3tpZH0vc3RvcBKOAQoMUmVzdW1lV29ya2VyEh0uY29ydm8udjEuUmVzdW1lV29ya2VyUmVxdWVzdBoeLmNvcnZvLnYxLlJlc3VtZVdvcmtlclJlc3BvbnNlIj+itRgVCgd3b3JrZXJzEgZyZXN1bWUYBiAEgtPkkwIgOgEqIhsvYXBpL3YxL3dvcmtlcnMve2lkfS9yZXN1bWVCKVonY29ydm8uZGV2L2NvcnZvL2dlbi9nby9jb3J2by92MTtjb3J2b3YxYgZwcm90bzM", [file_corvo_options_v1_options, file_google_api_annotations, file_google_protobuf_timestamp]);
 
 /**
  * Request of GetClusterStatus.
@@ -44,7 +46,7 @@ export const GetClusterStatusRequestSchema: GenMessage<GetClusterStatusRequest> 
  */
 export type GetClusterStatusResponse = Message<"corvo.v1.GetClusterStatusResponse"> & {
   /**
-   * `cluster`.
+   * `cluster`. With several shards: `multi-raft`.
    *
    * @generated from field: string mode = 1;
    */
@@ -206,6 +208,49 @@ export type GetClusterStatusResponse = Message<"corvo.v1.GetClusterStatusRespons
   sqliteMirror?: SqliteMirror | undefined;
 
   /**
+   * Changes of the leader that this node has seen since it started, newest first, up to 20.
+   *
+   * @generated from field: repeated corvo.v1.LeaderChange leader_changes = 24;
+   */
+  leaderChanges: LeaderChange[];
+
+  /**
+   * Number of shards. Absent: one.
+   *
+   * @generated from field: int32 shards = 25;
+   */
+  shards: number;
+
+  /**
+   * Each shard, if there are several. The numbers above are then their sums.
+   *
+   * @generated from field: repeated corvo.v1.ShardStatus groups = 26;
+   */
+  groups: ShardStatus[];
+
+  /**
+   * Since when the leader leads, as far as this node has seen it. Absent: there is no leader.
+   *
+   * @generated from field: google.protobuf.Timestamp leader_since = 27;
+   */
+  leaderSince?: Timestamp | undefined;
+
+  /**
+   * Within this time, 99 of 100 log entries of this node were committed, from the first command until they were applied, over the last
+   * 30 to 60 s. In microseconds, to about 10 %. 0: no entry.
+   *
+   * @generated from field: int64 commit_p99_us = 28;
+   */
+  commitP99Us: bigint;
+
+  /**
+   * When the last complete backup of any node was made. Absent: none since the nodes started.
+   *
+   * @generated from field: google.protobuf.Timestamp backup_at = 29;
+   */
+  backupAt?: Timestamp | undefined;
+
+  /**
    * Log index of the state that was read.
    *
    * @generated from field: uint64 log_index = 192;
@@ -219,6 +264,125 @@ export type GetClusterStatusResponse = Message<"corvo.v1.GetClusterStatusRespons
  */
 export const GetClusterStatusResponseSchema: GenMessage<GetClusterStatusResponse> = /*@__PURE__*/
   messageDesc(file_corvo_v1_cluster, 1);
+
+/**
+ * One of several shards: a log of its own with some of the queues.
+ *
+ * @generated from message corvo.v1.ShardStatus
+ */
+export type ShardStatus = Message<"corvo.v1.ShardStatus"> & {
+  /**
+   * Number of the shard, from 0.
+   *
+   * @generated from field: int32 shard = 1;
+   */
+  shard: number;
+
+  /**
+   * As for the node.
+   *
+   * @generated from field: string state = 2;
+   */
+  state: string;
+
+  /**
+   * Last applied log index, in decimal digits.
+   *
+   * @generated from field: string applied_index = 3;
+   */
+  appliedIndex: string;
+
+  /**
+   * Last committed log index, in decimal digits.
+   *
+   * @generated from field: string commit_index = 4;
+   */
+  commitIndex: string;
+
+  /**
+   * Current term.
+   *
+   * @generated from field: uint64 term = 5;
+   */
+  term: bigint;
+
+  /**
+   * Number of commands that wait to be applied.
+   *
+   * @generated from field: int32 apply_pending_now = 6;
+   */
+  applyPendingNow: number;
+
+  /**
+   * Commands applied since the start.
+   *
+   * @generated from field: int64 applied_total = 7;
+   */
+  appliedTotal: bigint;
+
+  /**
+   * Live jobs in memory.
+   *
+   * @generated from field: int64 live_jobs = 8;
+   */
+  liveJobs: bigint;
+
+  /**
+   * Memory of tables and documents in bytes.
+   *
+   * @generated from field: int64 state_bytes = 9;
+   */
+  stateBytes: bigint;
+
+  /**
+   * Name of the node that leads it. Empty: none is known.
+   *
+   * @generated from field: string leader_id = 10;
+   */
+  leaderId: string;
+};
+
+/**
+ * Describes the message corvo.v1.ShardStatus.
+ * Use `create(ShardStatusSchema)` to create a new message.
+ */
+export const ShardStatusSchema: GenMessage<ShardStatus> = /*@__PURE__*/
+  messageDesc(file_corvo_v1_cluster, 2);
+
+/**
+ * Another node became the leader.
+ *
+ * @generated from message corvo.v1.LeaderChange
+ */
+export type LeaderChange = Message<"corvo.v1.LeaderChange"> & {
+  /**
+   * Name of the new leader.
+   *
+   * @generated from field: string leader_id = 1;
+   */
+  leaderId: string;
+
+  /**
+   * When it became the leader.
+   *
+   * @generated from field: google.protobuf.Timestamp at = 2;
+   */
+  at?: Timestamp | undefined;
+
+  /**
+   * How long there was no leader before, in milliseconds.
+   *
+   * @generated from field: int64 gap_ms = 3;
+   */
+  gapMs: bigint;
+};
+
+/**
+ * Describes the message corvo.v1.LeaderChange.
+ * Use `create(LeaderChangeSchema)` to create a new message.
+ */
+export const LeaderChangeSchema: GenMessage<LeaderChange> = /*@__PURE__*/
+  messageDesc(file_corvo_v1_cluster, 3);
 
 /**
  * A snapshot on disk.
@@ -260,7 +424,7 @@ export type SnapshotInfo = Message<"corvo.v1.SnapshotInfo"> & {
  * Use `create(SnapshotInfoSchema)` to create a new message.
  */
 export const SnapshotInfoSchema: GenMessage<SnapshotInfo> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_cluster, 2);
+  messageDesc(file_corvo_v1_cluster, 4);
 
 /**
  * The read view: a SQLite database that follows the log.
@@ -323,7 +487,7 @@ export type SqliteMirror = Message<"corvo.v1.SqliteMirror"> & {
  * Use `create(SqliteMirrorSchema)` to create a new message.
  */
 export const SqliteMirrorSchema: GenMessage<SqliteMirror> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_cluster, 3);
+  messageDesc(file_corvo_v1_cluster, 5);
 
 /**
  * One member of the cluster.
@@ -353,7 +517,8 @@ export type ClusterNode = Message<"corvo.v1.ClusterNode"> & {
   voter: boolean;
 
   /**
-   * State of the node: `Leader`, `Follower` or `Candidate`. Empty: it does not answer.
+   * State of the node: `Leader`, `Follower` or `Candidate`. `Rejoining`: its data were damaged or lost, and it gets them from the others.
+   * Empty: it does not answer.
    *
    * @generated from field: string role = 4;
    */
@@ -393,6 +558,63 @@ export type ClusterNode = Message<"corvo.v1.ClusterNode"> & {
    * @generated from field: uint64 lag = 9;
    */
   lag: bigint;
+
+  /**
+   * Last log index that it has applied, as of its last report. Nodes report every second.
+   *
+   * @generated from field: uint64 applied_index = 10;
+   */
+  appliedIndex: bigint;
+
+  /**
+   * Log entries that it applies per second, over about the last 10 s.
+   *
+   * @generated from field: double entries_per_second = 11;
+   */
+  entriesPerSecond: number;
+
+  /**
+   * Time that a report to it and its answer take on the way, in microseconds, the shortest of the last 8. 0: unknown, or it is the node that
+   * responds.
+   *
+   * @generated from field: int64 round_trip_us = 12;
+   */
+  roundTripUs: bigint;
+
+  /**
+   * Free space of the disk with its data directory, in bytes. 0: unknown.
+   *
+   * @generated from field: uint64 disk_free_bytes = 14;
+   */
+  diskFreeBytes: bigint;
+
+  /**
+   * Size of that disk in bytes. 0: unknown.
+   *
+   * @generated from field: uint64 disk_bytes = 15;
+   */
+  diskBytes: bigint;
+
+  /**
+   * When it wrote its last snapshot. Absent: none since it started.
+   *
+   * @generated from field: google.protobuf.Timestamp snapshot_at = 16;
+   */
+  snapshotAt?: Timestamp | undefined;
+
+  /**
+   * Its clock minus the clock of the node that responds, in milliseconds. Includes the time that its report took.
+   *
+   * @generated from field: int64 clock_offset_ms = 17;
+   */
+  clockOffsetMs: bigint;
+
+  /**
+   * Time of its last report. Absent: none yet, or it is the node that responds.
+   *
+   * @generated from field: google.protobuf.Timestamp heard_at = 18;
+   */
+  heardAt?: Timestamp | undefined;
 };
 
 /**
@@ -400,7 +622,7 @@ export type ClusterNode = Message<"corvo.v1.ClusterNode"> & {
  * Use `create(ClusterNodeSchema)` to create a new message.
  */
 export const ClusterNodeSchema: GenMessage<ClusterNode> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_cluster, 4);
+  messageDesc(file_corvo_v1_cluster, 6);
 
 /**
  * A node that joins.
@@ -477,7 +699,7 @@ export type JoinClusterRequest = Message<"corvo.v1.JoinClusterRequest"> & {
  * Use `create(JoinClusterRequestSchema)` to create a new message.
  */
 export const JoinClusterRequestSchema: GenMessage<JoinClusterRequest> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_cluster, 5);
+  messageDesc(file_corvo_v1_cluster, 7);
 
 /**
  * Result of JoinCluster.
@@ -534,6 +756,13 @@ export type JoinClusterResponse = Message<"corvo.v1.JoinClusterResponse"> & {
    * @generated from field: string cluster_key = 7;
    */
   clusterKey: string;
+
+  /**
+   * `host:port` of the other members, for the node that joins. Empty if the request has no `member`.
+   *
+   * @generated from field: repeated string peer_addresses = 8;
+   */
+  peerAddresses: string[];
 };
 
 /**
@@ -541,7 +770,7 @@ export type JoinClusterResponse = Message<"corvo.v1.JoinClusterResponse"> & {
  * Use `create(JoinClusterResponseSchema)` to create a new message.
  */
 export const JoinClusterResponseSchema: GenMessage<JoinClusterResponse> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_cluster, 6);
+  messageDesc(file_corvo_v1_cluster, 8);
 
 /**
  * Names a node to remove.
@@ -562,7 +791,7 @@ export type RemoveNodeRequest = Message<"corvo.v1.RemoveNodeRequest"> & {
  * Use `create(RemoveNodeRequestSchema)` to create a new message.
  */
 export const RemoveNodeRequestSchema: GenMessage<RemoveNodeRequest> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_cluster, 7);
+  messageDesc(file_corvo_v1_cluster, 9);
 
 /**
  * Result of RemoveNode.
@@ -590,7 +819,7 @@ export type RemoveNodeResponse = Message<"corvo.v1.RemoveNodeResponse"> & {
  * Use `create(RemoveNodeResponseSchema)` to create a new message.
  */
 export const RemoveNodeResponseSchema: GenMessage<RemoveNodeResponse> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_cluster, 8);
+  messageDesc(file_corvo_v1_cluster, 10);
 
 /**
  * Names the next leader.
@@ -611,7 +840,7 @@ export type TransferLeadershipRequest = Message<"corvo.v1.TransferLeadershipRequ
  * Use `create(TransferLeadershipRequestSchema)` to create a new message.
  */
 export const TransferLeadershipRequestSchema: GenMessage<TransferLeadershipRequest> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_cluster, 9);
+  messageDesc(file_corvo_v1_cluster, 11);
 
 /**
  * Result of TransferLeadership.
@@ -639,7 +868,7 @@ export type TransferLeadershipResponse = Message<"corvo.v1.TransferLeadershipRes
  * Use `create(TransferLeadershipResponseSchema)` to create a new message.
  */
 export const TransferLeadershipResponseSchema: GenMessage<TransferLeadershipResponse> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_cluster, 10);
+  messageDesc(file_corvo_v1_cluster, 12);
 
 /**
  * Request of ListWorkers.
@@ -660,7 +889,7 @@ export type ListWorkersRequest = Message<"corvo.v1.ListWorkersRequest"> & {
  * Use `create(ListWorkersRequestSchema)` to create a new message.
  */
 export const ListWorkersRequestSchema: GenMessage<ListWorkersRequest> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_cluster, 11);
+  messageDesc(file_corvo_v1_cluster, 13);
 
 /**
  * All workers.
@@ -688,7 +917,7 @@ export type ListWorkersResponse = Message<"corvo.v1.ListWorkersResponse"> & {
  * Use `create(ListWorkersResponseSchema)` to create a new message.
  */
 export const ListWorkersResponseSchema: GenMessage<ListWorkersResponse> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_cluster, 12);
+  messageDesc(file_corvo_v1_cluster, 14);
 
 /**
  * A worker.
@@ -772,6 +1001,20 @@ export type Worker = Message<"corvo.v1.Worker"> & {
    * @generated from field: repeated string capabilities = 11;
    */
   capabilities: string[];
+
+  /**
+   * Version of its program, from its heartbeats. Empty: not reported.
+   *
+   * @generated from field: string version = 12;
+   */
+  version: string;
+
+  /**
+   * IDs of the jobs that it holds, up to 100.
+   *
+   * @generated from field: repeated string job_ids = 13;
+   */
+  jobIds: string[];
 };
 
 /**
@@ -779,7 +1022,7 @@ export type Worker = Message<"corvo.v1.Worker"> & {
  * Use `create(WorkerSchema)` to create a new message.
  */
 export const WorkerSchema: GenMessage<Worker> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_cluster, 13);
+  messageDesc(file_corvo_v1_cluster, 15);
 
 /**
  * Identifies the worker.
@@ -816,7 +1059,7 @@ export type QuietWorkerRequest = Message<"corvo.v1.QuietWorkerRequest"> & {
  * Use `create(QuietWorkerRequestSchema)` to create a new message.
  */
 export const QuietWorkerRequestSchema: GenMessage<QuietWorkerRequest> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_cluster, 14);
+  messageDesc(file_corvo_v1_cluster, 16);
 
 /**
  * Result of QuietWorker.
@@ -837,7 +1080,7 @@ export type QuietWorkerResponse = Message<"corvo.v1.QuietWorkerResponse"> & {
  * Use `create(QuietWorkerResponseSchema)` to create a new message.
  */
 export const QuietWorkerResponseSchema: GenMessage<QuietWorkerResponse> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_cluster, 15);
+  messageDesc(file_corvo_v1_cluster, 17);
 
 /**
  * Identifies the worker.
@@ -874,7 +1117,7 @@ export type StopWorkerRequest = Message<"corvo.v1.StopWorkerRequest"> & {
  * Use `create(StopWorkerRequestSchema)` to create a new message.
  */
 export const StopWorkerRequestSchema: GenMessage<StopWorkerRequest> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_cluster, 16);
+  messageDesc(file_corvo_v1_cluster, 18);
 
 /**
  * Result of StopWorker.
@@ -895,7 +1138,7 @@ export type StopWorkerResponse = Message<"corvo.v1.StopWorkerResponse"> & {
  * Use `create(StopWorkerResponseSchema)` to create a new message.
  */
 export const StopWorkerResponseSchema: GenMessage<StopWorkerResponse> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_cluster, 17);
+  messageDesc(file_corvo_v1_cluster, 19);
 
 /**
  * Identifies the worker.
@@ -932,7 +1175,7 @@ export type ResumeWorkerRequest = Message<"corvo.v1.ResumeWorkerRequest"> & {
  * Use `create(ResumeWorkerRequestSchema)` to create a new message.
  */
 export const ResumeWorkerRequestSchema: GenMessage<ResumeWorkerRequest> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_cluster, 18);
+  messageDesc(file_corvo_v1_cluster, 20);
 
 /**
  * Result of ResumeWorker.
@@ -953,7 +1196,7 @@ export type ResumeWorkerResponse = Message<"corvo.v1.ResumeWorkerResponse"> & {
  * Use `create(ResumeWorkerResponseSchema)` to create a new message.
  */
 export const ResumeWorkerResponseSchema: GenMessage<ResumeWorkerResponse> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_cluster, 19);
+  messageDesc(file_corvo_v1_cluster, 21);
 
 /**
  * Status of the node, its workers and the cluster.

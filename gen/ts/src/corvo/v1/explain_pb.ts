@@ -257,7 +257,7 @@ export enum ExplainReasonCode {
   IN_LINE = 2,
 
   /**
-   * Its queue is paused. `actor` and `at`: who paused it and when, if known.
+   * Its queue is paused. `actor`, `at` and `detail`: who paused it, when and why, if known.
    *
    * @generated from enum value: EXPLAIN_REASON_CODE_QUEUE_PAUSED = 3;
    */

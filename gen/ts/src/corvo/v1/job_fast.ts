@@ -128,6 +128,8 @@ export class CancelJobRequestReader extends Reader {
   requestIdStart = 0;
   requestIdEnd = 0;
   validateOnly = false;
+  noteStart = 0;
+  noteEnd = 0;
 
   read(buf: Uint8Array, start = 0, end = buf.length): this {
     this.buf = buf;
@@ -139,6 +141,8 @@ export class CancelJobRequestReader extends Reader {
     this.requestIdStart = 0;
     this.requestIdEnd = 0;
     this.validateOnly = false;
+    this.noteStart = 0;
+    this.noteEnd = 0;
     let pos = start;
     while (pos < end) {
       let tag = buf[pos++];
@@ -188,6 +192,21 @@ export class CancelJobRequestReader extends Reader {
           if (this.requestIdEnd !== 0) this.hasUnknown = true;
           this.requestIdStart = pos;
           this.requestIdEnd = pos += n;
+          break;
+        }
+        case 123: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.noteEnd !== 0) this.hasUnknown = true;
+          this.noteStart = pos;
+          this.noteEnd = pos += n;
           break;
         }
         case 190: {
@@ -218,6 +237,7 @@ export const CancelJobRequestTag = {
   jobId: 10,
   requestId: 882,
   validateOnly: 1520,
+  note: 986,
 } as const;
 
 /** What `encodeCancelJobRequest` writes. What is absent or zero is not written. */
@@ -225,12 +245,14 @@ export interface CancelJobRequestInit {
   jobId?: string | Uint8Array;
   requestId?: string | Uint8Array;
   validateOnly?: boolean;
+  note?: string | Uint8Array;
 }
 
 /** Writes the fields of corvo.v1.CancelJobRequest, without a length before them. */
 export function encodeCancelJobRequest(w: Writer, init: CancelJobRequestInit): void {
   if (init.jobId !== undefined && init.jobId.length > 0) putStringOrBytes(w, 10, init.jobId);
   if (init.requestId !== undefined && init.requestId.length > 0) putStringOrBytes(w, 882, init.requestId);
+  if (init.note !== undefined && init.note.length > 0) putStringOrBytes(w, 986, init.note);
   if (init.validateOnly !== undefined && init.validateOnly) putBool(w, 1520, init.validateOnly);
 }
 
@@ -241,6 +263,8 @@ export class HoldJobRequestReader extends Reader {
   requestIdStart = 0;
   requestIdEnd = 0;
   validateOnly = false;
+  noteStart = 0;
+  noteEnd = 0;
 
   read(buf: Uint8Array, start = 0, end = buf.length): this {
     this.buf = buf;
@@ -252,6 +276,8 @@ export class HoldJobRequestReader extends Reader {
     this.requestIdStart = 0;
     this.requestIdEnd = 0;
     this.validateOnly = false;
+    this.noteStart = 0;
+    this.noteEnd = 0;
     let pos = start;
     while (pos < end) {
       let tag = buf[pos++];
@@ -301,6 +327,21 @@ export class HoldJobRequestReader extends Reader {
           if (this.requestIdEnd !== 0) this.hasUnknown = true;
           this.requestIdStart = pos;
           this.requestIdEnd = pos += n;
+          break;
+        }
+        case 123: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.noteEnd !== 0) this.hasUnknown = true;
+          this.noteStart = pos;
+          this.noteEnd = pos += n;
           break;
         }
         case 190: {
@@ -331,6 +372,7 @@ export const HoldJobRequestTag = {
   jobId: 10,
   requestId: 882,
   validateOnly: 1520,
+  note: 986,
 } as const;
 
 /** What `encodeHoldJobRequest` writes. What is absent or zero is not written. */
@@ -338,12 +380,14 @@ export interface HoldJobRequestInit {
   jobId?: string | Uint8Array;
   requestId?: string | Uint8Array;
   validateOnly?: boolean;
+  note?: string | Uint8Array;
 }
 
 /** Writes the fields of corvo.v1.HoldJobRequest, without a length before them. */
 export function encodeHoldJobRequest(w: Writer, init: HoldJobRequestInit): void {
   if (init.jobId !== undefined && init.jobId.length > 0) putStringOrBytes(w, 10, init.jobId);
   if (init.requestId !== undefined && init.requestId.length > 0) putStringOrBytes(w, 882, init.requestId);
+  if (init.note !== undefined && init.note.length > 0) putStringOrBytes(w, 986, init.note);
   if (init.validateOnly !== undefined && init.validateOnly) putBool(w, 1520, init.validateOnly);
 }
 
@@ -354,6 +398,8 @@ export class ApproveJobRequestReader extends Reader {
   requestIdStart = 0;
   requestIdEnd = 0;
   validateOnly = false;
+  noteStart = 0;
+  noteEnd = 0;
 
   read(buf: Uint8Array, start = 0, end = buf.length): this {
     this.buf = buf;
@@ -365,6 +411,8 @@ export class ApproveJobRequestReader extends Reader {
     this.requestIdStart = 0;
     this.requestIdEnd = 0;
     this.validateOnly = false;
+    this.noteStart = 0;
+    this.noteEnd = 0;
     let pos = start;
     while (pos < end) {
       let tag = buf[pos++];
@@ -416,6 +464,21 @@ export class ApproveJobRequestReader extends Reader {
           this.requestIdEnd = pos += n;
           break;
         }
+        case 123: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.noteEnd !== 0) this.hasUnknown = true;
+          this.noteStart = pos;
+          this.noteEnd = pos += n;
+          break;
+        }
         case 190: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
           const b = pos < end ? buf[pos] : 255;
@@ -444,6 +507,7 @@ export const ApproveJobRequestTag = {
   jobId: 10,
   requestId: 882,
   validateOnly: 1520,
+  note: 986,
 } as const;
 
 /** What `encodeApproveJobRequest` writes. What is absent or zero is not written. */
@@ -451,12 +515,14 @@ export interface ApproveJobRequestInit {
   jobId?: string | Uint8Array;
   requestId?: string | Uint8Array;
   validateOnly?: boolean;
+  note?: string | Uint8Array;
 }
 
 /** Writes the fields of corvo.v1.ApproveJobRequest, without a length before them. */
 export function encodeApproveJobRequest(w: Writer, init: ApproveJobRequestInit): void {
   if (init.jobId !== undefined && init.jobId.length > 0) putStringOrBytes(w, 10, init.jobId);
   if (init.requestId !== undefined && init.requestId.length > 0) putStringOrBytes(w, 882, init.requestId);
+  if (init.note !== undefined && init.note.length > 0) putStringOrBytes(w, 986, init.note);
   if (init.validateOnly !== undefined && init.validateOnly) putBool(w, 1520, init.validateOnly);
 }
 

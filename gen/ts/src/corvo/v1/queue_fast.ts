@@ -5,613 +5,8 @@
 /* eslint-disable */
 
 import type { Writer } from "../fast/runtime.js";
-import { beginMessage, endMessage, grown, putBool, putInt32, putInt64OrBigInt, putStringOrBytes, Reader, truncated } from "../fast/runtime.js";
-import type { TimestampInit } from "../../google/protobuf/timestamp_fast.js";
-import { encodeTimestamp } from "../../google/protobuf/timestamp_fast.js";
+import { putBool, putInt32, putStringOrBytes, Reader, truncated } from "../fast/runtime.js";
 
-
-/** Reads corvo.v1.Queue. */
-export class QueueReader extends Reader {
-  nameStart = 0;
-  nameEnd = 0;
-  paused = false;
-  maxConcurrency = 0;
-  rateLimit = 0;
-  rateWindowMs = 0;
-  createdAtStart = 0;
-  createdAtEnd = 0;
-  hasCreatedAt = false;
-  pending = -0;
-  pendingLo = -0;
-  pendingHi = -0;
-  active = -0;
-  activeLo = -0;
-  activeHi = -0;
-  held = -0;
-  heldLo = -0;
-  heldHi = -0;
-  completed = -0;
-  completedLo = -0;
-  completedHi = -0;
-  dead = -0;
-  deadLo = -0;
-  deadHi = -0;
-  scheduled = -0;
-  scheduledLo = -0;
-  scheduledHi = -0;
-  retrying = -0;
-  retryingLo = -0;
-  retryingHi = -0;
-  cancelled = -0;
-  cancelledLo = -0;
-  cancelledHi = -0;
-  enqueued = -0;
-  enqueuedLo = -0;
-  enqueuedHi = -0;
-  failed = -0;
-  failedLo = -0;
-  failedHi = -0;
-  oldestPendingAtStart = 0;
-  oldestPendingAtEnd = 0;
-  hasOldestPendingAt = false;
-  maxDepth = 0;
-
-  read(buf: Uint8Array, start = 0, end = buf.length): this {
-    this.buf = buf;
-    this.start = start;
-    this.end = end;
-    this.hasUnknown = false;
-    this.nameStart = 0;
-    this.nameEnd = 0;
-    this.paused = false;
-    this.maxConcurrency = 0;
-    this.rateLimit = 0;
-    this.rateWindowMs = 0;
-    this.createdAtStart = 0;
-    this.createdAtEnd = 0;
-    this.hasCreatedAt = false;
-    this.pending = 0;
-    this.pendingLo = 0;
-    this.pendingHi = 0;
-    this.active = 0;
-    this.activeLo = 0;
-    this.activeHi = 0;
-    this.held = 0;
-    this.heldLo = 0;
-    this.heldHi = 0;
-    this.completed = 0;
-    this.completedLo = 0;
-    this.completedHi = 0;
-    this.dead = 0;
-    this.deadLo = 0;
-    this.deadHi = 0;
-    this.scheduled = 0;
-    this.scheduledLo = 0;
-    this.scheduledHi = 0;
-    this.retrying = 0;
-    this.retryingLo = 0;
-    this.retryingHi = 0;
-    this.cancelled = 0;
-    this.cancelledLo = 0;
-    this.cancelledHi = 0;
-    this.enqueued = 0;
-    this.enqueuedLo = 0;
-    this.enqueuedHi = 0;
-    this.failed = 0;
-    this.failedLo = 0;
-    this.failedHi = 0;
-    this.oldestPendingAtStart = 0;
-    this.oldestPendingAtEnd = 0;
-    this.hasOldestPendingAt = false;
-    this.maxDepth = 0;
-    let pos = start;
-    while (pos < end) {
-      let tag = buf[pos++];
-      if (tag > 127) {
-        const b = pos < end ? buf[pos] : 128;
-        if (b < 128) {
-          tag = (tag & 127) | (b << 7);
-          pos++;
-        } else {
-          this.pos = pos - 1;
-          tag = this.tag();
-          pos = this.pos;
-        }
-      }
-      if (tag < 128) {
-      switch (tag >>> 3) {
-        case 1: {
-          if ((tag & 7) !== 2) this.odd(tag, pos);
-          let n = pos < end ? buf[pos] : 255;
-          if (n < 128) pos++;
-          else {
-            this.pos = pos;
-            n = this.varint32();
-            pos = this.pos;
-          }
-          if (n > end - pos) truncated(pos);
-          if (this.nameEnd !== 0) this.hasUnknown = true;
-          this.nameStart = pos;
-          this.nameEnd = pos += n;
-          break;
-        }
-        case 2: {
-          if ((tag & 7) !== 0) this.odd(tag, pos);
-          const b = pos < end ? buf[pos] : 255;
-          if (b < 128) {
-            pos++;
-            this.paused = b !== 0;
-          } else {
-            this.pos = pos;
-            this.varint64();
-            this.paused = this.lo !== 0 || this.hi !== 0;
-            pos = this.pos;
-          }
-          break;
-        }
-        case 3: {
-          if ((tag & 7) !== 0) this.odd(tag, pos);
-          const b = pos < end ? buf[pos] : 255;
-          if (b < 128) {
-            pos++;
-            this.maxConcurrency = b;
-          } else {
-            this.pos = pos;
-            this.maxConcurrency = this.varint32() | 0;
-            pos = this.pos;
-          }
-          break;
-        }
-        case 4: {
-          if ((tag & 7) !== 0) this.odd(tag, pos);
-          const b = pos < end ? buf[pos] : 255;
-          if (b < 128) {
-            pos++;
-            this.rateLimit = b;
-          } else {
-            this.pos = pos;
-            this.rateLimit = this.varint32() | 0;
-            pos = this.pos;
-          }
-          break;
-        }
-        case 5: {
-          if ((tag & 7) !== 0) this.odd(tag, pos);
-          const b = pos < end ? buf[pos] : 255;
-          if (b < 128) {
-            pos++;
-            this.rateWindowMs = b;
-          } else {
-            this.pos = pos;
-            this.rateWindowMs = this.varint32() | 0;
-            pos = this.pos;
-          }
-          break;
-        }
-        case 6: {
-          if ((tag & 7) !== 2) this.odd(tag, pos);
-          let n = pos < end ? buf[pos] : 255;
-          if (n < 128) pos++;
-          else {
-            this.pos = pos;
-            n = this.varint32();
-            pos = this.pos;
-          }
-          if (n > end - pos) truncated(pos);
-          if (this.createdAtEnd !== 0) this.hasUnknown = true;
-          this.createdAtStart = pos;
-          this.createdAtEnd = pos += n;
-          this.hasCreatedAt = true;
-          break;
-        }
-        case 7: {
-          if ((tag & 7) !== 0) this.odd(tag, pos);
-          const b = pos < end ? buf[pos] : 255;
-          if (b < 128) {
-            pos++;
-            this.pending = b;
-            this.pendingLo = b;
-            this.pendingHi = 0;
-          } else {
-            this.pos = pos;
-            this.varint64();
-            this.pending = (this.hi | 0) * 4294967296 + this.lo;
-            this.pendingLo = this.lo;
-            this.pendingHi = this.hi;
-            pos = this.pos;
-          }
-          break;
-        }
-        case 8: {
-          if ((tag & 7) !== 0) this.odd(tag, pos);
-          const b = pos < end ? buf[pos] : 255;
-          if (b < 128) {
-            pos++;
-            this.active = b;
-            this.activeLo = b;
-            this.activeHi = 0;
-          } else {
-            this.pos = pos;
-            this.varint64();
-            this.active = (this.hi | 0) * 4294967296 + this.lo;
-            this.activeLo = this.lo;
-            this.activeHi = this.hi;
-            pos = this.pos;
-          }
-          break;
-        }
-        case 9: {
-          if ((tag & 7) !== 0) this.odd(tag, pos);
-          const b = pos < end ? buf[pos] : 255;
-          if (b < 128) {
-            pos++;
-            this.held = b;
-            this.heldLo = b;
-            this.heldHi = 0;
-          } else {
-            this.pos = pos;
-            this.varint64();
-            this.held = (this.hi | 0) * 4294967296 + this.lo;
-            this.heldLo = this.lo;
-            this.heldHi = this.hi;
-            pos = this.pos;
-          }
-          break;
-        }
-        case 10: {
-          if ((tag & 7) !== 0) this.odd(tag, pos);
-          const b = pos < end ? buf[pos] : 255;
-          if (b < 128) {
-            pos++;
-            this.completed = b;
-            this.completedLo = b;
-            this.completedHi = 0;
-          } else {
-            this.pos = pos;
-            this.varint64();
-            this.completed = (this.hi | 0) * 4294967296 + this.lo;
-            this.completedLo = this.lo;
-            this.completedHi = this.hi;
-            pos = this.pos;
-          }
-          break;
-        }
-        case 11: {
-          if ((tag & 7) !== 0) this.odd(tag, pos);
-          const b = pos < end ? buf[pos] : 255;
-          if (b < 128) {
-            pos++;
-            this.dead = b;
-            this.deadLo = b;
-            this.deadHi = 0;
-          } else {
-            this.pos = pos;
-            this.varint64();
-            this.dead = (this.hi | 0) * 4294967296 + this.lo;
-            this.deadLo = this.lo;
-            this.deadHi = this.hi;
-            pos = this.pos;
-          }
-          break;
-        }
-        case 12: {
-          if ((tag & 7) !== 0) this.odd(tag, pos);
-          const b = pos < end ? buf[pos] : 255;
-          if (b < 128) {
-            pos++;
-            this.scheduled = b;
-            this.scheduledLo = b;
-            this.scheduledHi = 0;
-          } else {
-            this.pos = pos;
-            this.varint64();
-            this.scheduled = (this.hi | 0) * 4294967296 + this.lo;
-            this.scheduledLo = this.lo;
-            this.scheduledHi = this.hi;
-            pos = this.pos;
-          }
-          break;
-        }
-        case 13: {
-          if ((tag & 7) !== 0) this.odd(tag, pos);
-          const b = pos < end ? buf[pos] : 255;
-          if (b < 128) {
-            pos++;
-            this.retrying = b;
-            this.retryingLo = b;
-            this.retryingHi = 0;
-          } else {
-            this.pos = pos;
-            this.varint64();
-            this.retrying = (this.hi | 0) * 4294967296 + this.lo;
-            this.retryingLo = this.lo;
-            this.retryingHi = this.hi;
-            pos = this.pos;
-          }
-          break;
-        }
-        case 14: {
-          if ((tag & 7) !== 0) this.odd(tag, pos);
-          const b = pos < end ? buf[pos] : 255;
-          if (b < 128) {
-            pos++;
-            this.cancelled = b;
-            this.cancelledLo = b;
-            this.cancelledHi = 0;
-          } else {
-            this.pos = pos;
-            this.varint64();
-            this.cancelled = (this.hi | 0) * 4294967296 + this.lo;
-            this.cancelledLo = this.lo;
-            this.cancelledHi = this.hi;
-            pos = this.pos;
-          }
-          break;
-        }
-        case 15: {
-          if ((tag & 7) !== 0) this.odd(tag, pos);
-          const b = pos < end ? buf[pos] : 255;
-          if (b < 128) {
-            pos++;
-            this.enqueued = b;
-            this.enqueuedLo = b;
-            this.enqueuedHi = 0;
-          } else {
-            this.pos = pos;
-            this.varint64();
-            this.enqueued = (this.hi | 0) * 4294967296 + this.lo;
-            this.enqueuedLo = this.lo;
-            this.enqueuedHi = this.hi;
-            pos = this.pos;
-          }
-          break;
-        }
-        default:
-          pos = this.unknown(tag, pos);
-      }
-      } else {
-      switch (tag >>> 3) {
-        case 16: {
-          if ((tag & 7) !== 0) this.odd(tag, pos);
-          const b = pos < end ? buf[pos] : 255;
-          if (b < 128) {
-            pos++;
-            this.failed = b;
-            this.failedLo = b;
-            this.failedHi = 0;
-          } else {
-            this.pos = pos;
-            this.varint64();
-            this.failed = (this.hi | 0) * 4294967296 + this.lo;
-            this.failedLo = this.lo;
-            this.failedHi = this.hi;
-            pos = this.pos;
-          }
-          break;
-        }
-        case 17: {
-          if ((tag & 7) !== 2) this.odd(tag, pos);
-          let n = pos < end ? buf[pos] : 255;
-          if (n < 128) pos++;
-          else {
-            this.pos = pos;
-            n = this.varint32();
-            pos = this.pos;
-          }
-          if (n > end - pos) truncated(pos);
-          if (this.oldestPendingAtEnd !== 0) this.hasUnknown = true;
-          this.oldestPendingAtStart = pos;
-          this.oldestPendingAtEnd = pos += n;
-          this.hasOldestPendingAt = true;
-          break;
-        }
-        case 150: {
-          if ((tag & 7) !== 0) this.odd(tag, pos);
-          const b = pos < end ? buf[pos] : 255;
-          if (b < 128) {
-            pos++;
-            this.maxDepth = b;
-          } else {
-            this.pos = pos;
-            this.maxDepth = this.varint32() | 0;
-            pos = this.pos;
-          }
-          break;
-        }
-        default:
-          pos = this.unknown(tag, pos);
-      }
-      }
-    }
-    return this;
-  }
-}
-
-/** Tags of corvo.v1.Queue for the put functions. */
-export const QueueTag = {
-  name: 10,
-  paused: 16,
-  maxConcurrency: 24,
-  rateLimit: 32,
-  rateWindowMs: 40,
-  createdAt: 50,
-  pending: 56,
-  active: 64,
-  held: 72,
-  completed: 80,
-  dead: 88,
-  scheduled: 96,
-  retrying: 104,
-  cancelled: 112,
-  enqueued: 120,
-  failed: 128,
-  oldestPendingAt: 138,
-  maxDepth: 1200,
-} as const;
-
-/** What `encodeQueue` writes. What is absent or zero is not written. */
-export interface QueueInit {
-  name?: string | Uint8Array;
-  paused?: boolean;
-  maxConcurrency?: number;
-  rateLimit?: number;
-  rateWindowMs?: number;
-  createdAt?: TimestampInit;
-  pending?: number | bigint;
-  active?: number | bigint;
-  held?: number | bigint;
-  completed?: number | bigint;
-  dead?: number | bigint;
-  scheduled?: number | bigint;
-  retrying?: number | bigint;
-  cancelled?: number | bigint;
-  enqueued?: number | bigint;
-  failed?: number | bigint;
-  oldestPendingAt?: TimestampInit;
-  maxDepth?: number;
-}
-
-let createdAtOfQueue = 0;
-let oldestPendingAtOfQueue = 0;
-/** Writes the fields of corvo.v1.Queue, without a length before them. */
-export function encodeQueue(w: Writer, init: QueueInit): void {
-  if (init.name !== undefined && init.name.length > 0) putStringOrBytes(w, 10, init.name);
-  if (init.paused !== undefined && init.paused) putBool(w, 16, init.paused);
-  if (init.maxConcurrency !== undefined && init.maxConcurrency !== 0) putInt32(w, 24, init.maxConcurrency);
-  if (init.rateLimit !== undefined && init.rateLimit !== 0) putInt32(w, 32, init.rateLimit);
-  if (init.rateWindowMs !== undefined && init.rateWindowMs !== 0) putInt32(w, 40, init.rateWindowMs);
-  if (init.createdAt !== undefined) {
-    const at = beginMessage(w, 50, createdAtOfQueue);
-    encodeTimestamp(w, init.createdAt);
-    createdAtOfQueue = endMessage(w, at);
-  }
-  if (init.pending !== undefined && init.pending != 0) putInt64OrBigInt(w, 56, init.pending);
-  if (init.active !== undefined && init.active != 0) putInt64OrBigInt(w, 64, init.active);
-  if (init.held !== undefined && init.held != 0) putInt64OrBigInt(w, 72, init.held);
-  if (init.completed !== undefined && init.completed != 0) putInt64OrBigInt(w, 80, init.completed);
-  if (init.dead !== undefined && init.dead != 0) putInt64OrBigInt(w, 88, init.dead);
-  if (init.scheduled !== undefined && init.scheduled != 0) putInt64OrBigInt(w, 96, init.scheduled);
-  if (init.retrying !== undefined && init.retrying != 0) putInt64OrBigInt(w, 104, init.retrying);
-  if (init.cancelled !== undefined && init.cancelled != 0) putInt64OrBigInt(w, 112, init.cancelled);
-  if (init.enqueued !== undefined && init.enqueued != 0) putInt64OrBigInt(w, 120, init.enqueued);
-  if (init.failed !== undefined && init.failed != 0) putInt64OrBigInt(w, 128, init.failed);
-  if (init.oldestPendingAt !== undefined) {
-    const at = beginMessage(w, 138, oldestPendingAtOfQueue);
-    encodeTimestamp(w, init.oldestPendingAt);
-    oldestPendingAtOfQueue = endMessage(w, at);
-  }
-  if (init.maxDepth !== undefined && init.maxDepth !== 0) putInt32(w, 1200, init.maxDepth);
-}
-
-/** Reads corvo.v1.ListQueuesResponse. */
-export class ListQueuesResponseReader extends Reader {
-  queuesCount = 0;
-  queuesStart: Int32Array<ArrayBuffer> = new Int32Array(8);
-  queuesEnd: Int32Array<ArrayBuffer> = new Int32Array(8);
-  logIndex = -0;
-  logIndexLo = -0;
-  logIndexHi = -0;
-
-  read(buf: Uint8Array, start = 0, end = buf.length): this {
-    this.buf = buf;
-    this.start = start;
-    this.end = end;
-    this.hasUnknown = false;
-    this.queuesCount = 0;
-    this.logIndex = 0;
-    this.logIndexLo = 0;
-    this.logIndexHi = 0;
-    let pos = start;
-    while (pos < end) {
-      let tag = buf[pos++];
-      if (tag > 127) {
-        const b = pos < end ? buf[pos] : 128;
-        if (b < 128) {
-          tag = (tag & 127) | (b << 7);
-          pos++;
-        } else {
-          this.pos = pos - 1;
-          tag = this.tag();
-          pos = this.pos;
-        }
-      }
-      if (tag < 128) {
-      switch (tag >>> 3) {
-        case 1: {
-          if ((tag & 7) !== 2) this.odd(tag, pos);
-          let n = pos < end ? buf[pos] : 255;
-          if (n < 128) pos++;
-          else {
-            this.pos = pos;
-            n = this.varint32();
-            pos = this.pos;
-          }
-          if (n > end - pos) truncated(pos);
-          const i = this.queuesCount++;
-          if (i === this.queuesStart.length) {
-            this.queuesStart = grown(this.queuesStart);
-            this.queuesEnd = grown(this.queuesEnd);
-          }
-          this.queuesStart[i] = pos;
-          this.queuesEnd[i] = pos += n;
-          break;
-        }
-        default:
-          pos = this.unknown(tag, pos);
-      }
-      } else {
-      switch (tag >>> 3) {
-        case 192: {
-          if ((tag & 7) !== 0) this.odd(tag, pos);
-          const b = pos < end ? buf[pos] : 255;
-          if (b < 128) {
-            pos++;
-            this.logIndex = b;
-            this.logIndexLo = b;
-            this.logIndexHi = 0;
-          } else {
-            this.pos = pos;
-            this.varint64();
-            this.logIndex = this.hi * 4294967296 + this.lo;
-            this.logIndexLo = this.lo;
-            this.logIndexHi = this.hi;
-            pos = this.pos;
-          }
-          break;
-        }
-        default:
-          pos = this.unknown(tag, pos);
-      }
-      }
-    }
-    return this;
-  }
-}
-
-/** Tags of corvo.v1.ListQueuesResponse for the put functions. */
-export const ListQueuesResponseTag = {
-  queues: 10,
-  logIndex: 1536,
-} as const;
-
-/** What `encodeListQueuesResponse` writes. What is absent or zero is not written. */
-export interface ListQueuesResponseInit {
-  queues?: readonly QueueInit[];
-  logIndex?: number | bigint;
-}
-
-let queuesOfListQueuesResponse = 0;
-/** Writes the fields of corvo.v1.ListQueuesResponse, without a length before them. */
-export function encodeListQueuesResponse(w: Writer, init: ListQueuesResponseInit): void {
-  if (init.queues !== undefined) {
-    for (const one of init.queues) {
-      const at = beginMessage(w, 10, queuesOfListQueuesResponse);
-      encodeQueue(w, one);
-      queuesOfListQueuesResponse = endMessage(w, at);
-    }
-  }
-  if (init.logIndex !== undefined && init.logIndex != 0) putInt64OrBigInt(w, 1536, init.logIndex);
-}
 
 /** Reads corvo.v1.PauseQueueRequest. */
 export class PauseQueueRequestReader extends Reader {
@@ -620,6 +15,8 @@ export class PauseQueueRequestReader extends Reader {
   requestIdStart = 0;
   requestIdEnd = 0;
   validateOnly = false;
+  noteStart = 0;
+  noteEnd = 0;
 
   read(buf: Uint8Array, start = 0, end = buf.length): this {
     this.buf = buf;
@@ -631,6 +28,8 @@ export class PauseQueueRequestReader extends Reader {
     this.requestIdStart = 0;
     this.requestIdEnd = 0;
     this.validateOnly = false;
+    this.noteStart = 0;
+    this.noteEnd = 0;
     let pos = start;
     while (pos < end) {
       let tag = buf[pos++];
@@ -682,6 +81,21 @@ export class PauseQueueRequestReader extends Reader {
           this.requestIdEnd = pos += n;
           break;
         }
+        case 123: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.noteEnd !== 0) this.hasUnknown = true;
+          this.noteStart = pos;
+          this.noteEnd = pos += n;
+          break;
+        }
         case 190: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
           const b = pos < end ? buf[pos] : 255;
@@ -710,6 +124,7 @@ export const PauseQueueRequestTag = {
   name: 10,
   requestId: 882,
   validateOnly: 1520,
+  note: 986,
 } as const;
 
 /** What `encodePauseQueueRequest` writes. What is absent or zero is not written. */
@@ -717,12 +132,14 @@ export interface PauseQueueRequestInit {
   name?: string | Uint8Array;
   requestId?: string | Uint8Array;
   validateOnly?: boolean;
+  note?: string | Uint8Array;
 }
 
 /** Writes the fields of corvo.v1.PauseQueueRequest, without a length before them. */
 export function encodePauseQueueRequest(w: Writer, init: PauseQueueRequestInit): void {
   if (init.name !== undefined && init.name.length > 0) putStringOrBytes(w, 10, init.name);
   if (init.requestId !== undefined && init.requestId.length > 0) putStringOrBytes(w, 882, init.requestId);
+  if (init.note !== undefined && init.note.length > 0) putStringOrBytes(w, 986, init.note);
   if (init.validateOnly !== undefined && init.validateOnly) putBool(w, 1520, init.validateOnly);
 }
 

@@ -7,8 +7,12 @@
 import type { GenFile, GenMessage, GenService } from "@bufbuild/protobuf/codegenv2";
 import { fileDesc, messageDesc, serviceDesc } from "@bufbuild/protobuf/codegenv2";
 import { file_corvo_options_v1_options } from "../options/v1/options_pb.js";
+import type { ExplainReason } from "./explain_pb.js";
+import { file_corvo_v1_explain } from "./explain_pb.js";
 import type { JobState } from "./job_pb.js";
 import { file_corvo_v1_job } from "./job_pb.js";
+import type { AgentState } from "./worker_pb.js";
+import { file_corvo_v1_worker } from "./worker_pb.js";
 import { file_google_api_annotations } from "../../google/api/annotations_pb.js";
 import type { Timestamp } from "@bufbuild/protobuf/wkt";
 import { file_google_protobuf_timestamp } from "@bufbuild/protobuf/wkt";
@@ -18,7 +22,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file corvo/v1/search.proto.
  */
 export const file_corvo_v1_search: GenFile = /*@__PURE__*/
-  fileDesc("ChVjb3J2by92MS9zZWFyY2gucHJvdG8SCGNvcnZvLnYxIqsICgxTZWFyY2hGaWx0ZXISFQoFcXVldWUYASABKAlCBoq1GAJAAhINCgVzdGF0ZRgCIAMoCRIQCghwcmlvcml0eRgDIAEoCRIuCgR0YWdzGAQgAygLMiAuY29ydm8udjEuU2VhcmNoRmlsdGVyLlRhZ3NFbnRyeRIYChBwYXlsb2FkX2NvbnRhaW5zGAUgASgJEhsKCnBheWxvYWRfanEYBiABKAlCB4q1GAOYAQgSMQoNY3JlYXRlZF9hZnRlchgHIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASMgoOY3JlYXRlZF9iZWZvcmUYCCABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEjMKD3NjaGVkdWxlZF9hZnRlchgJIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASNAoQc2NoZWR1bGVkX2JlZm9yZRgKIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASMQoNc3RhcnRlZF9hZnRlchgLIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASMgoOc3RhcnRlZF9iZWZvcmUYDCABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEjMKD2NvbXBsZXRlZF9hZnRlchgNIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASNAoQY29tcGxldGVkX2JlZm9yZRgOIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASMAoMZXhwaXJlX2FmdGVyGA8gASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIxCg1leHBpcmVfYmVmb3JlGBAgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIYCgthdHRlbXB0X21pbhgRIAEoBUgAiAEBEhgKC2F0dGVtcHRfbWF4GBIgASgFSAGIAQESEgoKdW5pcXVlX2tleRgTIAEoCRIYCghiYXRjaF9pZBgUIAEoCUIGirUYAkAEEhEKCXdvcmtlcl9pZBgVIAEoCRIZCglwYXJlbnRfaWQYFiABKAlCBoq1GAJACBIYCghjaGFpbl9pZBgXIAEoCUIGirUYAkAHEhIKCmhhc19lcnJvcnMYGCABKAgSFgoOZXJyb3JfY29udGFpbnMYGSABKAkSHQoNam9iX2lkX3ByZWZpeBgaIAEoCUIGirUYAkABEhMKC2Vycm9yX2dyb3VwGGQgASgJEhwKDHF1ZXVlX3ByZWZpeBhlIAEoCUIGirUYAkACGisKCVRhZ3NFbnRyeRILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAk6AjgBQg4KDF9hdHRlbXB0X21pbkIOCgxfYXR0ZW1wdF9tYXgihQkKEVNlYXJjaEpvYnNSZXF1ZXN0EhUKBXF1ZXVlGAEgASgJQgaKtRgCQAISDQoFc3RhdGUYAiADKAkSEAoIcHJpb3JpdHkYAyABKAkSMwoEdGFncxgEIAMoCzIlLmNvcnZvLnYxLlNlYXJjaEpvYnNSZXF1ZXN0LlRhZ3NFbnRyeRIYChBwYXlsb2FkX2NvbnRhaW5zGAUgASgJEhsKCnBheWxvYWRfanEYBiABKAlCB4q1GAOYAQgSMQoNY3JlYXRlZF9hZnRlchgHIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASMgoOY3JlYXRlZF9iZWZvcmUYCCABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEjMKD3NjaGVkdWxlZF9hZnRlchgJIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASNAoQc2NoZWR1bGVkX2JlZm9yZRgKIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASMQoNc3RhcnRlZF9hZnRlchgLIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASMgoOc3RhcnRlZF9iZWZvcmUYDCABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEjMKD2NvbXBsZXRlZF9hZnRlchgNIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASNAoQY29tcGxldGVkX2JlZm9yZRgOIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASMAoMZXhwaXJlX2FmdGVyGA8gASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIxCg1leHBpcmVfYmVmb3JlGBAgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIYCgthdHRlbXB0X21pbhgRIAEoBUgAiAEBEhgKC2F0dGVtcHRfbWF4GBIgASgFSAGIAQESEgoKdW5pcXVlX2tleRgTIAEoCRIYCghiYXRjaF9pZBgUIAEoCUIGirUYAkAEEhEKCXdvcmtlcl9pZBgVIAEoCRIZCglwYXJlbnRfaWQYFiABKAlCBoq1GAJACBIYCghjaGFpbl9pZBgXIAEoCUIGirUYAkAHEhIKCmhhc19lcnJvcnMYGCABKAgSFgoOZXJyb3JfY29udGFpbnMYGSABKAkSHQoNam9iX2lkX3ByZWZpeBgaIAEoCUIGirUYAkABEhMKC2Vycm9yX2dyb3VwGGQgASgJEhwKDHF1ZXVlX3ByZWZpeBhlIAEoCUIGirUYAkACEgwKBHNvcnQYMiABKAkSDQoFb3JkZXIYMyABKAkSDQoFbGltaXQYNCABKAUSDgoGY3Vyc29yGDUgASgJEhIKCW1pbl9pbmRleBi/ASABKAQaKwoJVGFnc0VudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCToCOAFCDgoMX2F0dGVtcHRfbWluQg4KDF9hdHRlbXB0X21heCLOAQoSU2VhcmNoSm9ic1Jlc3BvbnNlEioKBGpvYnMYASADKAsyFC5jb3J2by52MS5Kb2JTdW1tYXJ5QgaKtRgCGAESFQoFdG90YWwYAiABKANCBoq1GAIYARIOCgZjdXJzb3IYAyABKAkSGAoIaGFzX21vcmUYBCABKAhCBoq1GAIYARIfCgtkdXJhdGlvbl9tcxgFIAEoA0IKirUYBhgBMgJtcxIWCg50b3RhbF9hdF9sZWFzdBhkIAEoCBISCglsb2dfaW5kZXgYwAEgASgEIrsFCgpKb2JTdW1tYXJ5EhQKAmlkGAEgASgJQgiKtRgEGAFAAxIVCgVxdWV1ZRgCIAEoCUIGirUYAhgBEikKBXN0YXRlGAMgASgOMhIuY29ydm8udjEuSm9iU3RhdGVCBoq1GAIYARIeCgxwYXlsb2FkX2pzb24YBCABKAlCCIq1GAQIARgBEhgKCHByaW9yaXR5GAUgASgFQgaKtRgCGAESFwoHYXR0ZW1wdBgGIAEoBUIGirUYAhgBEhsKC21heF9yZXRyaWVzGAcgASgFQgaKtRgCGAESEgoKdW5pcXVlX2tleRgIIAEoCRIQCghiYXRjaF9pZBgJIAEoCRIRCgl3b3JrZXJfaWQYCiABKAkSGQoJdGFnc19qc29uGAsgASgJQgaKtRgCCAESEQoJcGFyZW50X2lkGAwgASgJEhgKCGNoYWluX2lkGA0gASgJQgaKtRgCQAcSFwoKY2hhaW5fc3RlcBgOIAEoBUgAiAEBEjAKDHNjaGVkdWxlZF9hdBgPIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASLgoKY3JlYXRlZF9hdBgQIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASLgoKc3RhcnRlZF9hdBgRIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASMAoMY29tcGxldGVkX2F0GBIgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBItCglmYWlsZWRfYXQYEyABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEhMKC2Vycm9yX2dyb3VwGGQgASgJEjQKEGxlYXNlX2V4cGlyZXNfYXQYZSABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wQg0KC19jaGFpbl9zdGVwIlAKFVNlYXJjaEZ1bGx0ZXh0UmVxdWVzdBIUCgFxGAEgASgJQgmKtRgFWAFg6AcSDQoFbGltaXQYAiABKAkSEgoJbWluX2luZGV4GL8BIAEoBCJyChZTZWFyY2hGdWxsdGV4dFJlc3BvbnNlEhEKAXEYASABKAlCBoq1GAIYARIxCgdyZXN1bHRzGAIgAygLMhguY29ydm8udjEuRnVsbHRleHRSZXN1bHRCBoq1GAIYARISCglsb2dfaW5kZXgYwAEgASgEIs8BCg5GdWxsdGV4dFJlc3VsdBIUCgJpZBgBIAEoCUIIirUYBBgBQAMSFQoFcXVldWUYAiABKAlCBoq1GAIYARIpCgVzdGF0ZRgDIAEoDjISLmNvcnZvLnYxLkpvYlN0YXRlQgaKtRgCGAESFwoHcGF5bG9hZBgEIAEoCUIGirUYAhgBEhQKBHRhZ3MYBSABKAlCBoq1GAIYARI2CgpjcmVhdGVkX2F0GAYgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcEIGirUYAhgBIhQKElJlYnVpbGRWaWV3UmVxdWVzdCKJAQoTUmVidWlsZFZpZXdSZXNwb25zZRIWCgZzdGF0dXMYASABKAlCBoq1GAIYARIXCgdyZWJ1aWx0GAIgASgIQgaKtRgCGAESHwoLZHVyYXRpb25fbXMYAyABKANCCoq1GAYYATICbXMSDAoEam9icxhkIAEoAxISCglsb2dfaW5kZXgYwAEgASgEMu4DCg1TZWFyY2hTZXJ2aWNlEpYBCgpTZWFyY2hKb2JzEhsuY29ydm8udjEuU2VhcmNoSm9ic1JlcXVlc3QaHC5jb3J2by52MS5TZWFyY2hKb2JzUmVzcG9uc2UiTZACAZK1GBQyEFZBTElEQVRJT05fRVJST1JAAaK1GBAKBGpvYnMSBHJlYWQYAyAEgtPkkwIYOgEqIhMvYXBpL3YxL2pvYnMvc2VhcmNoEqMBCg5TZWFyY2hGdWxsdGV4dBIfLmNvcnZvLnYxLlNlYXJjaEZ1bGx0ZXh0UmVxdWVzdBogLmNvcnZvLnYxLlNlYXJjaEZ1bGx0ZXh0UmVzcG9uc2UiTpACAZK1GBIyEFZBTElEQVRJT05fRVJST1KitRgSCgZzZWFyY2gSBHJlYWQYAyAEgtPkkwIZEhcvYXBpL3YxL3NlYXJjaC9mdWxsdGV4dBKdAQoLUmVidWlsZFZpZXcSHC5jb3J2by52MS5SZWJ1aWxkVmlld1JlcXVlc3QaHS5jb3J2by52MS5SZWJ1aWxkVmlld1Jlc3BvbnNlIlGStRgQMg5JTlRFUk5BTF9FUlJPUqK1GBIKBWFkbWluEgV3cml0ZRgGIAWC0+STAiE6ASoiHC9hcGkvdjEvYWRtaW4vcmVidWlsZC1zcWxpdGVCKVonY29ydm8uZGV2L2NvcnZvL2dlbi9nby9jb3J2by92MTtjb3J2b3YxYgZwcm90bzM", [file_corvo_options_v1_options, file_corvo_v1_job, file_google_api_annotations, file_google_protobuf_timestamp]);
+  fileDesc("ChVjb3J2by92MS9zZWFyY2gucHJvdG8SCGNvcnZvLnYxIroICgxTZWFyY2hGaWx0ZXISFQoFcXVldWUYASABKAlCBoq1GAJAAhINCgVzdGF0ZRgCIAMoCRIQCghwcmlvcml0eRgDIAEoCRIuCgR0YWdzGAQgAygLMiAuY29ydm8udjEuU2VhcmNoRmlsdGVyLlRhZ3NFbnRyeRIYChBwYXlsb2FkX2NvbnRhaW5zGAUgASgJEhsKCnBheWxvYWRfanEYBiABKAlCB4q1GAOYAQgSMQoNY3JlYXRlZF9hZnRlchgHIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASMgoOY3JlYXRlZF9iZWZvcmUYCCABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEjMKD3NjaGVkdWxlZF9hZnRlchgJIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASNAoQc2NoZWR1bGVkX2JlZm9yZRgKIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASMQoNc3RhcnRlZF9hZnRlchgLIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASMgoOc3RhcnRlZF9iZWZvcmUYDCABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEjMKD2NvbXBsZXRlZF9hZnRlchgNIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASNAoQY29tcGxldGVkX2JlZm9yZRgOIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASMAoMZXhwaXJlX2FmdGVyGA8gASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIxCg1leHBpcmVfYmVmb3JlGBAgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIYCgthdHRlbXB0X21pbhgRIAEoBUgAiAEBEhgKC2F0dGVtcHRfbWF4GBIgASgFSAGIAQESEgoKdW5pcXVlX2tleRgTIAEoCRIYCghiYXRjaF9pZBgUIAEoCUIGirUYAkAEEhEKCXdvcmtlcl9pZBgVIAEoCRIZCglwYXJlbnRfaWQYFiABKAlCBoq1GAJACBIYCghjaGFpbl9pZBgXIAEoCUIGirUYAkAHEhIKCmhhc19lcnJvcnMYGCABKAgSFgoOZXJyb3JfY29udGFpbnMYGSABKAkSHQoNam9iX2lkX3ByZWZpeBgaIAEoCUIGirUYAkABEhMKC2Vycm9yX2dyb3VwGGQgASgJEhwKDHF1ZXVlX3ByZWZpeBhlIAEoCUIGirUYAkACEg0KBWFnZW50GGYgASgIGisKCVRhZ3NFbnRyeRILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAk6AjgBQg4KDF9hdHRlbXB0X21pbkIOCgxfYXR0ZW1wdF9tYXgiogkKEVNlYXJjaEpvYnNSZXF1ZXN0EhUKBXF1ZXVlGAEgASgJQgaKtRgCQAISDQoFc3RhdGUYAiADKAkSEAoIcHJpb3JpdHkYAyABKAkSMwoEdGFncxgEIAMoCzIlLmNvcnZvLnYxLlNlYXJjaEpvYnNSZXF1ZXN0LlRhZ3NFbnRyeRIYChBwYXlsb2FkX2NvbnRhaW5zGAUgASgJEhsKCnBheWxvYWRfanEYBiABKAlCB4q1GAOYAQgSMQoNY3JlYXRlZF9hZnRlchgHIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASMgoOY3JlYXRlZF9iZWZvcmUYCCABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEjMKD3NjaGVkdWxlZF9hZnRlchgJIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASNAoQc2NoZWR1bGVkX2JlZm9yZRgKIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASMQoNc3RhcnRlZF9hZnRlchgLIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASMgoOc3RhcnRlZF9iZWZvcmUYDCABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEjMKD2NvbXBsZXRlZF9hZnRlchgNIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASNAoQY29tcGxldGVkX2JlZm9yZRgOIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASMAoMZXhwaXJlX2FmdGVyGA8gASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIxCg1leHBpcmVfYmVmb3JlGBAgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIYCgthdHRlbXB0X21pbhgRIAEoBUgAiAEBEhgKC2F0dGVtcHRfbWF4GBIgASgFSAGIAQESEgoKdW5pcXVlX2tleRgTIAEoCRIYCghiYXRjaF9pZBgUIAEoCUIGirUYAkAEEhEKCXdvcmtlcl9pZBgVIAEoCRIZCglwYXJlbnRfaWQYFiABKAlCBoq1GAJACBIYCghjaGFpbl9pZBgXIAEoCUIGirUYAkAHEhIKCmhhc19lcnJvcnMYGCABKAgSFgoOZXJyb3JfY29udGFpbnMYGSABKAkSHQoNam9iX2lkX3ByZWZpeBgaIAEoCUIGirUYAkABEhMKC2Vycm9yX2dyb3VwGGQgASgJEhwKDHF1ZXVlX3ByZWZpeBhlIAEoCUIGirUYAkACEg0KBWFnZW50GGYgASgIEgwKBHNvcnQYMiABKAkSDQoFb3JkZXIYMyABKAkSDQoFbGltaXQYNCABKAUSDgoGY3Vyc29yGDUgASgJEhIKCW1pbl9pbmRleBi/ASABKAQSDAoDd2h5GJYBIAEoCBorCglUYWdzRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4AUIOCgxfYXR0ZW1wdF9taW5CDgoMX2F0dGVtcHRfbWF4Is4BChJTZWFyY2hKb2JzUmVzcG9uc2USKgoEam9icxgBIAMoCzIULmNvcnZvLnYxLkpvYlN1bW1hcnlCBoq1GAIYARIVCgV0b3RhbBgCIAEoA0IGirUYAhgBEg4KBmN1cnNvchgDIAEoCRIYCghoYXNfbW9yZRgEIAEoCEIGirUYAhgBEh8KC2R1cmF0aW9uX21zGAUgASgDQgqKtRgGGAEyAm1zEhYKDnRvdGFsX2F0X2xlYXN0GGQgASgIEhIKCWxvZ19pbmRleBjAASABKAQi7gYKCkpvYlN1bW1hcnkSFAoCaWQYASABKAlCCIq1GAQYAUADEhUKBXF1ZXVlGAIgASgJQgaKtRgCGAESKQoFc3RhdGUYAyABKA4yEi5jb3J2by52MS5Kb2JTdGF0ZUIGirUYAhgBEh4KDHBheWxvYWRfanNvbhgEIAEoCUIIirUYBAgBGAESGAoIcHJpb3JpdHkYBSABKAVCBoq1GAIYARIXCgdhdHRlbXB0GAYgASgFQgaKtRgCGAESGwoLbWF4X3JldHJpZXMYByABKAVCBoq1GAIYARISCgp1bmlxdWVfa2V5GAggASgJEhAKCGJhdGNoX2lkGAkgASgJEhEKCXdvcmtlcl9pZBgKIAEoCRIZCgl0YWdzX2pzb24YCyABKAlCBoq1GAIIARIRCglwYXJlbnRfaWQYDCABKAkSGAoIY2hhaW5faWQYDSABKAlCBoq1GAJABxIXCgpjaGFpbl9zdGVwGA4gASgFSACIAQESMAoMc2NoZWR1bGVkX2F0GA8gASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIuCgpjcmVhdGVkX2F0GBAgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIuCgpzdGFydGVkX2F0GBEgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIwCgxjb21wbGV0ZWRfYXQYEiABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEi0KCWZhaWxlZF9hdBgTIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASEwoLZXJyb3JfZ3JvdXAYZCABKAkSNAoQbGVhc2VfZXhwaXJlc19hdBhlIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASEgoKbGFzdF9lcnJvchhmIAEoCRITCgtob2xkX3JlYXNvbhhnIAEoCRIrCgdoZWxkX2F0GGggASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIQCghjb3N0X3VzZBhpIAEoARIkCgN3aHkYaiABKAsyFy5jb3J2by52MS5FeHBsYWluUmVhc29uEiMKBWFnZW50GGsgASgLMhQuY29ydm8udjEuQWdlbnRTdGF0ZUINCgtfY2hhaW5fc3RlcCJQChVTZWFyY2hGdWxsdGV4dFJlcXVlc3QSFAoBcRgBIAEoCUIJirUYBVgBYOgHEg0KBWxpbWl0GAIgASgJEhIKCW1pbl9pbmRleBi/ASABKAQicgoWU2VhcmNoRnVsbHRleHRSZXNwb25zZRIRCgFxGAEgASgJQgaKtRgCGAESMQoHcmVzdWx0cxgCIAMoCzIYLmNvcnZvLnYxLkZ1bGx0ZXh0UmVzdWx0QgaKtRgCGAESEgoJbG9nX2luZGV4GMABIAEoBCLPAQoORnVsbHRleHRSZXN1bHQSFAoCaWQYASABKAlCCIq1GAQYAUADEhUKBXF1ZXVlGAIgASgJQgaKtRgCGAESKQoFc3RhdGUYAyABKA4yEi5jb3J2by52MS5Kb2JTdGF0ZUIGirUYAhgBEhcKB3BheWxvYWQYBCABKAlCBoq1GAIYARIUCgR0YWdzGAUgASgJQgaKtRgCGAESNgoKY3JlYXRlZF9hdBgGIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXBCBoq1GAIYASIUChJSZWJ1aWxkVmlld1JlcXVlc3QiiQEKE1JlYnVpbGRWaWV3UmVzcG9uc2USFgoGc3RhdHVzGAEgASgJQgaKtRgCGAESFwoHcmVidWlsdBgCIAEoCEIGirUYAhgBEh8KC2R1cmF0aW9uX21zGAMgASgDQgqKtRgGGAEyAm1zEgwKBGpvYnMYZCABKAMSEgoJbG9nX2luZGV4GMABIAEoBCKUAQoQQ291bnRKb2JzUmVxdWVzdBIuCgZmaWx0ZXIYASABKAsyFi5jb3J2by52MS5TZWFyY2hGaWx0ZXJCBoq1GAJQARISCgJieRgCIAMoCUIGirUYAmgIEhkKBnByZWZpeBgDIAEoCUIJirUYBUABYP8BEg0KBWxpbWl0GAQgASgFEhIKCW1pbl9pbmRleBi/ASABKAQifAoRQ291bnRKb2JzUmVzcG9uc2USFQoFdG90YWwYASABKANCBoq1GAIYARIqCgZjb3VudHMYAiADKAsyEi5jb3J2by52MS5Kb2JDb3VudEIGirUYAhgBEhAKCGF0X2xlYXN0GAMgASgIEhIKCWxvZ19pbmRleBjAASABKAQiTAoISm9iQ291bnQSEgoCYnkYASABKAlCBoq1GAIYARIVCgV2YWx1ZRgCIAEoCUIGirUYAhgBEhUKBWNvdW50GAMgASgDQgaKtRgCGAEygwUKDVNlYXJjaFNlcnZpY2USlgEKClNlYXJjaEpvYnMSGy5jb3J2by52MS5TZWFyY2hKb2JzUmVxdWVzdBocLmNvcnZvLnYxLlNlYXJjaEpvYnNSZXNwb25zZSJNkAIBkrUYFDIQVkFMSURBVElPTl9FUlJPUkABorUYEAoEam9icxIEcmVhZBgDIASC0+STAhg6ASoiEy9hcGkvdjEvam9icy9zZWFyY2gSkgEKCUNvdW50Sm9icxIaLmNvcnZvLnYxLkNvdW50Sm9ic1JlcXVlc3QaGy5jb3J2by52MS5Db3VudEpvYnNSZXNwb25zZSJMkAIBkrUYFDIQVkFMSURBVElPTl9FUlJPUkABorUYEAoEam9icxIEcmVhZBgDIASC0+STAhc6ASoiEi9hcGkvdjEvam9icy9jb3VudBKjAQoOU2VhcmNoRnVsbHRleHQSHy5jb3J2by52MS5TZWFyY2hGdWxsdGV4dFJlcXVlc3QaIC5jb3J2by52MS5TZWFyY2hGdWxsdGV4dFJlc3BvbnNlIk6QAgGStRgSMhBWQUxJREFUSU9OX0VSUk9SorUYEgoGc2VhcmNoEgRyZWFkGAMgBILT5JMCGRIXL2FwaS92MS9zZWFyY2gvZnVsbHRleHQSnQEKC1JlYnVpbGRWaWV3EhwuY29ydm8udjEuUmVidWlsZFZpZXdSZXF1ZXN0Gh0uY29ydm8udjEuUmVidWlsZFZpZXdSZXNwb25zZSJRkrUYEDIOSU5URVJOQUxfRVJST1KitRgSCgVhZG1pbhIFd3JpdGUYBiAFgtPkkwIhOgEqIhwvYXBpL3YxL2FkbWluL3JlYnVpbGQtc3FsaXRlQilaJ2NvcnZvLmRldi9jb3J2by9nZW4vZ28vY29ydm8vdjE7Y29ydm92MWIGcHJvdG8z", [file_corvo_options_v1_options, file_corvo_v1_explain, file_corvo_v1_job, file_corvo_v1_worker, file_google_api_annotations, file_google_protobuf_timestamp]);
 
 /**
  * Conditions on jobs. A job must meet all given conditions.
@@ -226,6 +230,13 @@ export type SearchFilter = Message<"corvo.v1.SearchFilter"> & {
    * @generated from field: string queue_prefix = 101;
    */
   queuePrefix: string;
+
+  /**
+   * True: only agent jobs.
+   *
+   * @generated from field: bool agent = 102;
+   */
+  agent: boolean;
 };
 
 /**
@@ -439,6 +450,13 @@ export type SearchJobsRequest = Message<"corvo.v1.SearchJobsRequest"> & {
   queuePrefix: string;
 
   /**
+   * True: only agent jobs.
+   *
+   * @generated from field: bool agent = 102;
+   */
+  agent: boolean;
+
+  /**
    * `created_at`, `priority`, `started_at`, `completed_at` or `attempt`. Anything else: `created_at`. Jobs with equal
    * values are sorted by age.
    *
@@ -476,6 +494,13 @@ export type SearchJobsRequest = Message<"corvo.v1.SearchJobsRequest"> & {
    * @generated from field: uint64 min_index = 191;
    */
   minIndex: bigint;
+
+  /**
+   * True: returns `why` of the first 200 jobs of the page. Default: false.
+   *
+   * @generated from field: bool why = 150;
+   */
+  why: boolean;
 };
 
 /**
@@ -701,6 +726,49 @@ export type JobSummary = Message<"corvo.v1.JobSummary"> & {
    * @generated from field: google.protobuf.Timestamp lease_expires_at = 101;
    */
   leaseExpiresAt?: Timestamp | undefined;
+
+  /**
+   * First line of its last error, up to 256 characters.
+   *
+   * @generated from field: string last_error = 102;
+   */
+  lastError: string;
+
+  /**
+   * Reason for the hold. Only for held jobs.
+   *
+   * @generated from field: string hold_reason = 103;
+   */
+  holdReason: string;
+
+  /**
+   * Since when it is held. Only for held jobs.
+   *
+   * @generated from field: google.protobuf.Timestamp held_at = 104;
+   */
+  heldAt?: Timestamp | undefined;
+
+  /**
+   * Total reported cost in US dollars.
+   *
+   * @generated from field: double cost_usd = 105;
+   */
+  costUsd: number;
+
+  /**
+   * Why the job is not running: the first reason that ExplainJob returns. Only with `SearchJobsRequest.why`, and not for
+   * active and finished jobs.
+   *
+   * @generated from field: corvo.v1.ExplainReason why = 106;
+   */
+  why?: ExplainReason | undefined;
+
+  /**
+   * Limits and progress of an agent job, without its timeout. Absent for other jobs.
+   *
+   * @generated from field: corvo.v1.AgentState agent = 107;
+   */
+  agent?: AgentState | undefined;
 };
 
 /**
@@ -901,6 +969,134 @@ export const RebuildViewResponseSchema: GenMessage<RebuildViewResponse> = /*@__P
   messageDesc(file_corvo_v1_search, 8);
 
 /**
+ * Selects the jobs and the fields to count.
+ *
+ * @generated from message corvo.v1.CountJobsRequest
+ */
+export type CountJobsRequest = Message<"corvo.v1.CountJobsRequest"> & {
+  /**
+   * Jobs that match. Absent: all.
+   *
+   * @generated from field: corvo.v1.SearchFilter filter = 1;
+   */
+  filter?: SearchFilter | undefined;
+
+  /**
+   * Fields to count by, up to 8: `state`, `queue`, `priority`, `error_group`, `worker_id`, `tags.KEY`, `payload.PATH`.
+   * Empty: only the total.
+   *
+   * @generated from field: repeated string by = 2;
+   */
+  by: string[];
+
+  /**
+   * Only values that start with this text.
+   *
+   * @generated from field: string prefix = 3;
+   */
+  prefix: string;
+
+  /**
+   * Maximum number of values of each field, 1 to 100. Anything else: 10.
+   *
+   * @generated from field: int32 limit = 4;
+   */
+  limit: number;
+
+  /**
+   * Minimum log index of the state to search. The server waits up to 5 s for it, then fails with `BEHIND`. 0: includes
+   * all writes before this request, if that takes at most a second.
+   *
+   * @generated from field: uint64 min_index = 191;
+   */
+  minIndex: bigint;
+};
+
+/**
+ * Describes the message corvo.v1.CountJobsRequest.
+ * Use `create(CountJobsRequestSchema)` to create a new message.
+ */
+export const CountJobsRequestSchema: GenMessage<CountJobsRequest> = /*@__PURE__*/
+  messageDesc(file_corvo_v1_search, 9);
+
+/**
+ * Numbers of jobs.
+ *
+ * @generated from message corvo.v1.CountJobsResponse
+ */
+export type CountJobsResponse = Message<"corvo.v1.CountJobsResponse"> & {
+  /**
+   * Number of matching jobs.
+   *
+   * @generated from field: int64 total = 1;
+   */
+  total: bigint;
+
+  /**
+   * Numbers by field, in the order of `by`, then by number.
+   *
+   * @generated from field: repeated corvo.v1.JobCount counts = 2;
+   */
+  counts: JobCount[];
+
+  /**
+   * True: counting was stopped, and all numbers are minimums.
+   *
+   * @generated from field: bool at_least = 3;
+   */
+  atLeast: boolean;
+
+  /**
+   * Log index of the state that was searched.
+   *
+   * @generated from field: uint64 log_index = 192;
+   */
+  logIndex: bigint;
+};
+
+/**
+ * Describes the message corvo.v1.CountJobsResponse.
+ * Use `create(CountJobsResponseSchema)` to create a new message.
+ */
+export const CountJobsResponseSchema: GenMessage<CountJobsResponse> = /*@__PURE__*/
+  messageDesc(file_corvo_v1_search, 10);
+
+/**
+ * Number of jobs with one value of a field.
+ *
+ * @generated from message corvo.v1.JobCount
+ */
+export type JobCount = Message<"corvo.v1.JobCount"> & {
+  /**
+   * The field, as in `CountJobsRequest.by`.
+   *
+   * @generated from field: string by = 1;
+   */
+  by: string;
+
+  /**
+   * Its value as text.
+   *
+   * @generated from field: string value = 2;
+   */
+  value: string;
+
+  /**
+   * Number of jobs.
+   *
+   * @generated from field: int64 count = 3;
+   */
+  count: bigint;
+};
+
+/**
+ * Describes the message corvo.v1.JobCount.
+ * Use `create(JobCountSchema)` to create a new message.
+ */
+export const JobCountSchema: GenMessage<JobCount> = /*@__PURE__*/
+  messageDesc(file_corvo_v1_search, 11);
+
+/**
  * Searches. Every response has the log index of the state that was searched, and callers can require a minimum index. A
  * search waits briefly until the read view contains all earlier writes. A search that takes too long fails with
  * `DEADLINE`. Without a read view (`--read-view=false`), searches fail with `UNSUPPORTED`.
@@ -917,6 +1113,17 @@ export const SearchService: GenService<{
     methodKind: "unary";
     input: typeof SearchJobsRequestSchema;
     output: typeof SearchJobsResponseSchema;
+  },
+  /**
+   * Counts the matching jobs by the values of some fields, the most frequent first: for filters, and to suggest values
+   * while a user types. After 500 ms, it returns the numbers that it has, with `at_least`.
+   *
+   * @generated from rpc corvo.v1.SearchService.CountJobs
+   */
+  countJobs: {
+    methodKind: "unary";
+    input: typeof CountJobsRequestSchema;
+    output: typeof CountJobsResponseSchema;
   },
   /**
    * Returns jobs whose payload or tags contain all words of a text, newest first. If there are none, returns jobs that

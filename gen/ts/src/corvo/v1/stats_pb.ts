@@ -16,7 +16,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file corvo/v1/stats.proto.
  */
 export const file_corvo_v1_stats: GenFile = /*@__PURE__*/
-  fileDesc("ChRjb3J2by92MS9zdGF0cy5wcm90bxIIY29ydm8udjEiKgoUR2V0VGhyb3VnaHB1dFJlcXVlc3QSEgoJbWluX2luZGV4GL8BIAEoBCJgChVHZXRUaHJvdWdocHV0UmVzcG9uc2USMwoHbWludXRlcxgBIAMoCzIaLmNvcnZvLnYxLlRocm91Z2hwdXRNaW51dGVCBoq1GAIYARISCglsb2dfaW5kZXgYwAEgASgEIncKEFRocm91Z2hwdXRNaW51dGUSFgoGbWludXRlGAEgASgJQgaKtRgCGAESGAoIZW5xdWV1ZWQYAiABKANCBoq1GAIYARIZCgljb21wbGV0ZWQYAyABKANCBoq1GAIYARIWCgZmYWlsZWQYBCABKANCBoq1GAIYASKOAQoPR2V0U3RhdHNSZXF1ZXN0EhUKBXF1ZXVlGAEgASgJQgaKtRgCQAISKAoEZnJvbRgCIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASJgoCdG8YAyABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEhIKCW1pbl9pbmRleBi/ASABKAQimgEKEEdldFN0YXRzUmVzcG9uc2USLAoGcG9pbnRzGAEgAygLMhQuY29ydm8udjEuU3RhdHNQb2ludEIGirUYAhgBEh0KCWJvdW5kc19tcxgCIAMoA0IKirUYBhgBMgJtcxIlChFvbGRlc3RfcGVuZGluZ19tcxgDIAEoA0IKirUYBhgBMgJtcxISCglsb2dfaW5kZXgYwAEgASgEIt4CCgpTdGF0c1BvaW50Ei4KAmF0GAEgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcEIGirUYAhgBEhoKB3NlY29uZHMYAiABKAVCCYq1GAUYATIBcxIYCghlbnF1ZXVlZBgDIAEoA0IGirUYAhgBEhcKB3N0YXJ0ZWQYBCABKANCBoq1GAIYARIZCgljb21wbGV0ZWQYBSABKANCBoq1GAIYARIWCgZmYWlsZWQYBiABKANCBoq1GAIYARIUCgRkZWFkGAcgASgDQgaKtRgCGAESGQoJY2FuY2VsbGVkGAggASgDQgaKtRgCGAESDwoHcGVuZGluZxgJIAEoAxIOCgZhY3RpdmUYCiABKAMSDAoEaGVsZBgLIAEoAxIQCghyZXRyeWluZxgMIAEoAxIRCglzY2hlZHVsZWQYDSABKAMSDAoEd2FpdBgOIAMoAxILCgNydW4YDyADKAMiUgoWTGlzdEVycm9yR3JvdXBzUmVxdWVzdBIVCgVxdWV1ZRgBIAEoCUIGirUYAkACEg0KBWxpbWl0GAIgASgFEhIKCW1pbl9pbmRleBi/ASABKAQicgoXTGlzdEVycm9yR3JvdXBzUmVzcG9uc2USLAoGZ3JvdXBzGAEgAygLMhQuY29ydm8udjEuRXJyb3JHcm91cEIGirUYAhgBEhUKBXRvdGFsGAIgASgDQgaKtRgCGAESEgoJbG9nX2luZGV4GMABIAEoBCKIAgoKRXJyb3JHcm91cBIUCgJpZBgBIAEoCUIIirUYBBgBQAESFQoFcXVldWUYAiABKAlCBoq1GAIYARIVCgV3b3JkcxgDIAEoCUIGirUYAhgBEhYKBnNhbXBsZRgEIAEoCUIGirUYAhgBEhgKCGZhaWx1cmVzGAUgASgDQgaKtRgCGAESFAoEZGVhZBgGIAEoA0IGirUYAhgBEiwKCGZpcnN0X2F0GAcgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIrCgdsYXN0X2F0GAggASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBITCgtsYXN0X2pvYl9pZBgJIAEoCTKkAwoMU3RhdHNTZXJ2aWNlEpcBCg1HZXRUaHJvdWdocHV0Eh4uY29ydm8udjEuR2V0VGhyb3VnaHB1dFJlcXVlc3QaHy5jb3J2by52MS5HZXRUaHJvdWdocHV0UmVzcG9uc2UiRZACAaK1GBMKB21ldHJpY3MSBHJlYWQYAyAEgtPkkwIlYgdtaW51dGVzEhovYXBpL3YxL21ldHJpY3MvdGhyb3VnaHB1dBJwCghHZXRTdGF0cxIZLmNvcnZvLnYxLkdldFN0YXRzUmVxdWVzdBoaLmNvcnZvLnYxLkdldFN0YXRzUmVzcG9uc2UiLZACAaK1GBEKBXN0YXRzEgRyZWFkGAMgAoLT5JMCDxINL2FwaS92MS9zdGF0cxKHAQoPTGlzdEVycm9yR3JvdXBzEiAuY29ydm8udjEuTGlzdEVycm9yR3JvdXBzUmVxdWVzdBohLmNvcnZvLnYxLkxpc3RFcnJvckdyb3Vwc1Jlc3BvbnNlIi+QAgGitRgSCgZlcnJvcnMSBHJlYWQYAyAEgtPkkwIQEg4vYXBpL3YxL2Vycm9yc0IpWidjb3J2by5kZXYvY29ydm8vZ2VuL2dvL2NvcnZvL3YxO2NvcnZvdjFiBnByb3RvMw", [file_corvo_options_v1_options, file_google_api_annotations, file_google_protobuf_timestamp]);
+  fileDesc("ChRjb3J2by92MS9zdGF0cy5wcm90bxIIY29ydm8udjEiKgoUR2V0VGhyb3VnaHB1dFJlcXVlc3QSEgoJbWluX2luZGV4GL8BIAEoBCJgChVHZXRUaHJvdWdocHV0UmVzcG9uc2USMwoHbWludXRlcxgBIAMoCzIaLmNvcnZvLnYxLlRocm91Z2hwdXRNaW51dGVCBoq1GAIYARISCglsb2dfaW5kZXgYwAEgASgEIncKEFRocm91Z2hwdXRNaW51dGUSFgoGbWludXRlGAEgASgJQgaKtRgCGAESGAoIZW5xdWV1ZWQYAiABKANCBoq1GAIYARIZCgljb21wbGV0ZWQYAyABKANCBoq1GAIYARIWCgZmYWlsZWQYBCABKANCBoq1GAIYASKOAQoPR2V0U3RhdHNSZXF1ZXN0EhUKBXF1ZXVlGAEgASgJQgaKtRgCQAISKAoEZnJvbRgCIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASJgoCdG8YAyABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEhIKCW1pbl9pbmRleBi/ASABKAQimgEKEEdldFN0YXRzUmVzcG9uc2USLAoGcG9pbnRzGAEgAygLMhQuY29ydm8udjEuU3RhdHNQb2ludEIGirUYAhgBEh0KCWJvdW5kc19tcxgCIAMoA0IKirUYBhgBMgJtcxIlChFvbGRlc3RfcGVuZGluZ19tcxgDIAEoA0IKirUYBhgBMgJtcxISCglsb2dfaW5kZXgYwAEgASgEIt4CCgpTdGF0c1BvaW50Ei4KAmF0GAEgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcEIGirUYAhgBEhoKB3NlY29uZHMYAiABKAVCCYq1GAUYATIBcxIYCghlbnF1ZXVlZBgDIAEoA0IGirUYAhgBEhcKB3N0YXJ0ZWQYBCABKANCBoq1GAIYARIZCgljb21wbGV0ZWQYBSABKANCBoq1GAIYARIWCgZmYWlsZWQYBiABKANCBoq1GAIYARIUCgRkZWFkGAcgASgDQgaKtRgCGAESGQoJY2FuY2VsbGVkGAggASgDQgaKtRgCGAESDwoHcGVuZGluZxgJIAEoAxIOCgZhY3RpdmUYCiABKAMSDAoEaGVsZBgLIAEoAxIQCghyZXRyeWluZxgMIAEoAxIRCglzY2hlZHVsZWQYDSABKAMSDAoEd2FpdBgOIAMoAxILCgNydW4YDyADKAMiUgoWTGlzdEVycm9yR3JvdXBzUmVxdWVzdBIVCgVxdWV1ZRgBIAEoCUIGirUYAkACEg0KBWxpbWl0GAIgASgFEhIKCW1pbl9pbmRleBi/ASABKAQicgoXTGlzdEVycm9yR3JvdXBzUmVzcG9uc2USLAoGZ3JvdXBzGAEgAygLMhQuY29ydm8udjEuRXJyb3JHcm91cEIGirUYAhgBEhUKBXRvdGFsGAIgASgDQgaKtRgCGAESEgoJbG9nX2luZGV4GMABIAEoBCK8AgoKRXJyb3JHcm91cBIUCgJpZBgBIAEoCUIIirUYBBgBQAESFQoFcXVldWUYAiABKAlCBoq1GAIYARIVCgV3b3JkcxgDIAEoCUIGirUYAhgBEhYKBnNhbXBsZRgEIAEoCUIGirUYAhgBEhgKCGZhaWx1cmVzGAUgASgDQgaKtRgCGAESFAoEZGVhZBgGIAEoA0IGirUYAhgBEiwKCGZpcnN0X2F0GAcgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIrCgdsYXN0X2F0GAggASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBITCgtsYXN0X2pvYl9pZBgJIAEoCRINCgV0cmVuZBhkIAMoBRIVCgVzdGF0ZRhlIAEoCUIGirUYAhgBEgwKBG5vdGUYZiABKAkiRAoYQ29tcGFyZUVycm9yR3JvdXBSZXF1ZXN0EhQKAmlkGAEgASgJQgiKtRgEQARYARISCgltaW5faW5kZXgYvwEgASgEIo4BChlDb21wYXJlRXJyb3JHcm91cFJlc3BvbnNlEioKBWZhY3RzGAEgAygLMhMuY29ydm8udjEuRXJyb3JGYWN0QgaKtRgCGAESFgoGZmFpbGVkGAIgASgFQgaKtRgCGAESGQoJY29tcGxldGVkGAMgASgFQgaKtRgCGAESEgoJbG9nX2luZGV4GMABIAEoBCJrCglFcnJvckZhY3QSFAoEbmFtZRgBIAEoCUIGirUYAhgBEhUKBXZhbHVlGAIgASgJQgaKtRgCGAESFgoGZmFpbGVkGAMgASgBQgaKtRgCGAESGQoJY29tcGxldGVkGAQgASgBQgaKtRgCGAEiwQEKFFNldEVycm9yR3JvdXBSZXF1ZXN0EhYKAmlkGAEgASgJQgqKtRgGQARYAWBAEi0KBXN0YXRlGAIgASgJQh6KtRgaigEEb3BlbooBBW11dGVkigEIcmVzb2x2ZWQSHAoEbm90ZRgDIAEoCUIJirUYBUABYIAgSACIAQESGwoKcmVxdWVzdF9pZBhuIAEoCUIHirUYA2CAARIWCg12YWxpZGF0ZV9vbmx5GL4BIAEoCDoGmrUYAggBQgcKBV9ub3RlIi8KFVNldEVycm9yR3JvdXBSZXNwb25zZRIWCgZzdGF0dXMYASABKAlCBoq1GAIYATL3BQoMU3RhdHNTZXJ2aWNlEpcBCg1HZXRUaHJvdWdocHV0Eh4uY29ydm8udjEuR2V0VGhyb3VnaHB1dFJlcXVlc3QaHy5jb3J2by52MS5HZXRUaHJvdWdocHV0UmVzcG9uc2UiRZACAaK1GBMKB21ldHJpY3MSBHJlYWQYAyAEgtPkkwIlYgdtaW51dGVzEhovYXBpL3YxL21ldHJpY3MvdGhyb3VnaHB1dBJwCghHZXRTdGF0cxIZLmNvcnZvLnYxLkdldFN0YXRzUmVxdWVzdBoaLmNvcnZvLnYxLkdldFN0YXRzUmVzcG9uc2UiLZACAaK1GBEKBXN0YXRzEgRyZWFkGAMgAoLT5JMCDxINL2FwaS92MS9zdGF0cxKHAQoPTGlzdEVycm9yR3JvdXBzEiAuY29ydm8udjEuTGlzdEVycm9yR3JvdXBzUmVxdWVzdBohLmNvcnZvLnYxLkxpc3RFcnJvckdyb3Vwc1Jlc3BvbnNlIi+QAgGitRgSCgZlcnJvcnMSBHJlYWQYAyAEgtPkkwIQEg4vYXBpL3YxL2Vycm9ycxKwAQoRQ29tcGFyZUVycm9yR3JvdXASIi5jb3J2by52MS5Db21wYXJlRXJyb3JHcm91cFJlcXVlc3QaIy5jb3J2by52MS5Db21wYXJlRXJyb3JHcm91cFJlc3BvbnNlIlKQAgGStRgSMhBWQUxJREFUSU9OX0VSUk9SorUYEgoGZXJyb3JzEgRyZWFkGAMgBILT5JMCHRIbL2FwaS92MS9lcnJvcnMve2lkfS9jb21wYXJlEp0BCg1TZXRFcnJvckdyb3VwEh4uY29ydm8udjEuU2V0RXJyb3JHcm91cFJlcXVlc3QaHy5jb3J2by52MS5TZXRFcnJvckdyb3VwUmVzcG9uc2UiS5K1GBIyEFZBTElEQVRJT05fRVJST1KitRgTCgZlcnJvcnMSBXdyaXRlGAYgBILT5JMCGDoBKiITL2FwaS92MS9lcnJvcnMve2lkfUIpWidjb3J2by5kZXYvY29ydm8vZ2VuL2dvL2NvcnZvL3YxO2NvcnZvdjFiBnByb3RvMw", [file_corvo_options_v1_options, file_google_api_annotations, file_google_protobuf_timestamp]);
 
 /**
  * Request of GetThroughput.
@@ -452,6 +452,27 @@ export type ErrorGroup = Message<"corvo.v1.ErrorGroup"> & {
    * @generated from field: string last_job_id = 9;
    */
   lastJobId: string;
+
+  /**
+   * Failed attempts in each of the last 48 half hours, oldest first, since this node started. Empty: none.
+   *
+   * @generated from field: repeated int32 trend = 100;
+   */
+  trend: number[];
+
+  /**
+   * `open`, `muted`, `resolved`, or `regressed`: the error occurred again after it was resolved.
+   *
+   * @generated from field: string state = 101;
+   */
+  state: string;
+
+  /**
+   * Note of a person.
+   *
+   * @generated from field: string note = 102;
+   */
+  note: string;
 };
 
 /**
@@ -460,6 +481,190 @@ export type ErrorGroup = Message<"corvo.v1.ErrorGroup"> & {
  */
 export const ErrorGroupSchema: GenMessage<ErrorGroup> = /*@__PURE__*/
   messageDesc(file_corvo_v1_stats, 8);
+
+/**
+ * Identifies the group.
+ *
+ * @generated from message corvo.v1.CompareErrorGroupRequest
+ */
+export type CompareErrorGroupRequest = Message<"corvo.v1.CompareErrorGroupRequest"> & {
+  /**
+   * Its ID. Required.
+   *
+   * @generated from field: string id = 1;
+   */
+  id: string;
+
+  /**
+   * Minimum log index of the state to search. The server waits up to 5 s for it, then fails with `BEHIND`. 0: includes
+   * all writes before this request, if that takes at most a second.
+   *
+   * @generated from field: uint64 min_index = 191;
+   */
+  minIndex: bigint;
+};
+
+/**
+ * Describes the message corvo.v1.CompareErrorGroupRequest.
+ * Use `create(CompareErrorGroupRequestSchema)` to create a new message.
+ */
+export const CompareErrorGroupRequestSchema: GenMessage<CompareErrorGroupRequest> = /*@__PURE__*/
+  messageDesc(file_corvo_v1_stats, 9);
+
+/**
+ * What the jobs of a group have in common.
+ *
+ * @generated from message corvo.v1.CompareErrorGroupResponse
+ */
+export type CompareErrorGroupResponse = Message<"corvo.v1.CompareErrorGroupResponse"> & {
+  /**
+   * The largest differences first, up to 20.
+   *
+   * @generated from field: repeated corvo.v1.ErrorFact facts = 1;
+   */
+  facts: ErrorFact[];
+
+  /**
+   * Number of jobs of the group that were compared.
+   *
+   * @generated from field: int32 failed = 2;
+   */
+  failed: number;
+
+  /**
+   * Number of completed jobs that were compared.
+   *
+   * @generated from field: int32 completed = 3;
+   */
+  completed: number;
+
+  /**
+   * Log index of the state that was searched.
+   *
+   * @generated from field: uint64 log_index = 192;
+   */
+  logIndex: bigint;
+};
+
+/**
+ * Describes the message corvo.v1.CompareErrorGroupResponse.
+ * Use `create(CompareErrorGroupResponseSchema)` to create a new message.
+ */
+export const CompareErrorGroupResponseSchema: GenMessage<CompareErrorGroupResponse> = /*@__PURE__*/
+  messageDesc(file_corvo_v1_stats, 10);
+
+/**
+ * A value that is more frequent among failed jobs.
+ *
+ * @generated from message corvo.v1.ErrorFact
+ */
+export type ErrorFact = Message<"corvo.v1.ErrorFact"> & {
+  /**
+   * The field: `tags.KEY`, `payload.PATH`, `priority`.
+   *
+   * @generated from field: string name = 1;
+   */
+  name: string;
+
+  /**
+   * Its value as text.
+   *
+   * @generated from field: string value = 2;
+   */
+  value: string;
+
+  /**
+   * Share of the failed jobs that have it, 0 to 1.
+   *
+   * @generated from field: double failed = 3;
+   */
+  failed: number;
+
+  /**
+   * Share of the completed jobs that have it, 0 to 1.
+   *
+   * @generated from field: double completed = 4;
+   */
+  completed: number;
+};
+
+/**
+ * Describes the message corvo.v1.ErrorFact.
+ * Use `create(ErrorFactSchema)` to create a new message.
+ */
+export const ErrorFactSchema: GenMessage<ErrorFact> = /*@__PURE__*/
+  messageDesc(file_corvo_v1_stats, 11);
+
+/**
+ * Changes of a group. What is absent stays.
+ *
+ * @generated from message corvo.v1.SetErrorGroupRequest
+ */
+export type SetErrorGroupRequest = Message<"corvo.v1.SetErrorGroupRequest"> & {
+  /**
+   * Its ID. Required.
+   *
+   * @generated from field: string id = 1;
+   */
+  id: string;
+
+  /**
+   * `open`, `muted` or `resolved`. Empty: unchanged.
+   *
+   * @generated from field: string state = 2;
+   */
+  state: string;
+
+  /**
+   * A note, up to 4096 bytes. Absent: unchanged.
+   *
+   * @generated from field: optional string note = 3;
+   */
+  note?: string | undefined;
+
+  /**
+   * Idempotency key, up to 128 bytes. See EnqueueRequest.request_id. Empty: none.
+   *
+   * @generated from field: string request_id = 110;
+   */
+  requestId: string;
+
+  /**
+   * Dry run: validates the request and returns the same errors, but changes nothing. The response is empty. Default:
+   * false.
+   *
+   * @generated from field: bool validate_only = 190;
+   */
+  validateOnly: boolean;
+};
+
+/**
+ * Describes the message corvo.v1.SetErrorGroupRequest.
+ * Use `create(SetErrorGroupRequestSchema)` to create a new message.
+ */
+export const SetErrorGroupRequestSchema: GenMessage<SetErrorGroupRequest> = /*@__PURE__*/
+  messageDesc(file_corvo_v1_stats, 12);
+
+/**
+ * Response of SetErrorGroup.
+ *
+ * @generated from message corvo.v1.SetErrorGroupResponse
+ */
+export type SetErrorGroupResponse = Message<"corvo.v1.SetErrorGroupResponse"> & {
+  /**
+   * `ok`.
+   *
+   * @generated from field: string status = 1;
+   */
+  status: string;
+};
+
+/**
+ * Describes the message corvo.v1.SetErrorGroupResponse.
+ * Use `create(SetErrorGroupResponseSchema)` to create a new message.
+ */
+export const SetErrorGroupResponseSchema: GenMessage<SetErrorGroupResponse> = /*@__PURE__*/
+  messageDesc(file_corvo_v1_stats, 13);
 
 /**
  * Counters of the engine. They are the same on every replica and survive restarts. Resolution: one minute for 24 hours,
@@ -497,6 +702,27 @@ export const StatsService: GenService<{
     methodKind: "unary";
     input: typeof ListErrorGroupsRequestSchema;
     output: typeof ListErrorGroupsResponseSchema;
+  },
+  /**
+   * Compares the jobs of a group with completed jobs of the same queue: values of tags and payloads that are more
+   * frequent among those that failed. From up to 500 jobs of each kind, the latest ones.
+   *
+   * @generated from rpc corvo.v1.StatsService.CompareErrorGroup
+   */
+  compareErrorGroup: {
+    methodKind: "unary";
+    input: typeof CompareErrorGroupRequestSchema;
+    output: typeof CompareErrorGroupResponseSchema;
+  },
+  /**
+   * Mutes or resolves a group of errors, or sets its note.
+   *
+   * @generated from rpc corvo.v1.StatsService.SetErrorGroup
+   */
+  setErrorGroup: {
+    methodKind: "unary";
+    input: typeof SetErrorGroupRequestSchema;
+    output: typeof SetErrorGroupResponseSchema;
   },
 }> = /*@__PURE__*/
   serviceDesc(file_corvo_v1_stats, 0);

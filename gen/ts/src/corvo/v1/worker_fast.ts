@@ -541,6 +541,16 @@ export class EnqueueRequestReader extends Reader {
   dependsOnEnd: Int32Array<ArrayBuffer> = new Int32Array(8);
   batchIdStart = 0;
   batchIdEnd = 0;
+  delayMs = -0;
+  delayMsLo = -0;
+  delayMsHi = -0;
+  idempotencyKeyStart = 0;
+  idempotencyKeyEnd = 0;
+  callbackUrlStart = 0;
+  callbackUrlEnd = 0;
+  endingStart = 0;
+  endingEnd = 0;
+  hasEnding = false;
 
   read(buf: Uint8Array, start = 0, end = buf.length): this {
     this.buf = buf;
@@ -611,6 +621,16 @@ export class EnqueueRequestReader extends Reader {
     this.dependsOnCount = 0;
     this.batchIdStart = 0;
     this.batchIdEnd = 0;
+    this.delayMs = 0;
+    this.delayMsLo = 0;
+    this.delayMsHi = 0;
+    this.idempotencyKeyStart = 0;
+    this.idempotencyKeyEnd = 0;
+    this.callbackUrlStart = 0;
+    this.callbackUrlEnd = 0;
+    this.endingStart = 0;
+    this.endingEnd = 0;
+    this.hasEnding = false;
     let pos = start;
     while (pos < end) {
       let tag = buf[pos++];
@@ -1024,6 +1044,24 @@ export class EnqueueRequestReader extends Reader {
           this.batchIdEnd = pos += n;
           break;
         }
+        case 122: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.delayMs = b;
+            this.delayMsLo = b;
+            this.delayMsHi = 0;
+          } else {
+            this.pos = pos;
+            this.varint64();
+            this.delayMs = (this.hi | 0) * 4294967296 + this.lo;
+            this.delayMsLo = this.lo;
+            this.delayMsHi = this.hi;
+            pos = this.pos;
+          }
+          break;
+        }
         case 128: {
           if ((tag & 7) !== 2) this.odd(tag, pos);
           let n = pos < end ? buf[pos] : 255;
@@ -1070,6 +1108,52 @@ export class EnqueueRequestReader extends Reader {
             this.scheduleSlotMsHi = this.hi;
             pos = this.pos;
           }
+          break;
+        }
+        case 131: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.idempotencyKeyEnd !== 0) this.hasUnknown = true;
+          this.idempotencyKeyStart = pos;
+          this.idempotencyKeyEnd = pos += n;
+          break;
+        }
+        case 132: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.callbackUrlEnd !== 0) this.hasUnknown = true;
+          this.callbackUrlStart = pos;
+          this.callbackUrlEnd = pos += n;
+          break;
+        }
+        case 133: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.endingEnd !== 0) this.hasUnknown = true;
+          this.endingStart = pos;
+          this.endingEnd = pos += n;
+          this.hasEnding = true;
           break;
         }
         case 190: {
@@ -1126,6 +1210,10 @@ export const EnqueueRequestTag = {
   chainConfigJson: 954,
   dependsOn: 962,
   batchId: 970,
+  delayMs: 976,
+  idempotencyKey: 1050,
+  callbackUrl: 1058,
+  ending: 1066,
 } as const;
 
 /** What `encodeEnqueueRequest` writes. What is absent or zero is not written. */
@@ -1159,11 +1247,16 @@ export interface EnqueueRequestInit {
   chainConfigJson?: string | Uint8Array;
   dependsOn?: readonly (string | Uint8Array)[];
   batchId?: string | Uint8Array;
+  delayMs?: number | bigint;
+  idempotencyKey?: string | Uint8Array;
+  callbackUrl?: string | Uint8Array;
+  ending?: JobEndingInit;
 }
 
 let agentOfEnqueueRequest = 0;
 let scheduledAtOfEnqueueRequest = 0;
 let chainOfEnqueueRequest = 0;
+let endingOfEnqueueRequest = 0;
 /** Writes the fields of corvo.v1.EnqueueRequest, without a length before them. */
 export function encodeEnqueueRequest(w: Writer, init: EnqueueRequestInit): void {
   if (init.queue !== undefined && init.queue.length > 0) putStringOrBytes(w, 10, init.queue);
@@ -1203,10 +1296,145 @@ export function encodeEnqueueRequest(w: Writer, init: EnqueueRequestInit): void 
   if (init.chainConfigJson !== undefined && init.chainConfigJson.length > 0) putStringOrBytes(w, 954, init.chainConfigJson);
   if (init.dependsOn !== undefined) for (const one of init.dependsOn) putStringOrBytes(w, 962, one);
   if (init.batchId !== undefined && init.batchId.length > 0) putStringOrBytes(w, 970, init.batchId);
+  if (init.delayMs !== undefined && init.delayMs != 0) putInt64OrBigInt(w, 976, init.delayMs);
   if (init.traceparent !== undefined && init.traceparent.length > 0) putStringOrBytes(w, 1026, init.traceparent);
   if (init.scheduleId !== undefined && init.scheduleId.length > 0) putStringOrBytes(w, 1034, init.scheduleId);
   if (init.scheduleSlotMs !== undefined && init.scheduleSlotMs != 0) putInt64OrBigInt(w, 1040, init.scheduleSlotMs);
+  if (init.idempotencyKey !== undefined && init.idempotencyKey.length > 0) putStringOrBytes(w, 1050, init.idempotencyKey);
+  if (init.callbackUrl !== undefined && init.callbackUrl.length > 0) putStringOrBytes(w, 1058, init.callbackUrl);
+  if (init.ending !== undefined) {
+    const at = beginMessage(w, 1066, endingOfEnqueueRequest);
+    encodeJobEnding(w, init.ending);
+    endingOfEnqueueRequest = endMessage(w, at);
+  }
   if (init.validateOnly !== undefined && init.validateOnly) putBool(w, 1520, init.validateOnly);
+}
+
+/** Reads corvo.v1.JobEnding. */
+export class JobEndingReader extends Reader {
+  stateStart = 0;
+  stateEnd = 0;
+  resultJsonStart = 0;
+  resultJsonEnd = 0;
+  errorStart = 0;
+  errorEnd = 0;
+  attempts = -0;
+
+  read(buf: Uint8Array, start = 0, end = buf.length): this {
+    this.buf = buf;
+    this.start = start;
+    this.end = end;
+    this.hasUnknown = false;
+    this.stateStart = 0;
+    this.stateEnd = 0;
+    this.resultJsonStart = 0;
+    this.resultJsonEnd = 0;
+    this.errorStart = 0;
+    this.errorEnd = 0;
+    this.attempts = 0;
+    let pos = start;
+    while (pos < end) {
+      let tag = buf[pos++];
+      if (tag > 127) {
+        const b = pos < end ? buf[pos] : 128;
+        if (b < 128) {
+          tag = (tag & 127) | (b << 7);
+          pos++;
+        } else {
+          this.pos = pos - 1;
+          tag = this.tag();
+          pos = this.pos;
+        }
+      }
+      switch (tag >>> 3) {
+        case 1: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.stateEnd !== 0) this.hasUnknown = true;
+          this.stateStart = pos;
+          this.stateEnd = pos += n;
+          break;
+        }
+        case 2: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.resultJsonEnd !== 0) this.hasUnknown = true;
+          this.resultJsonStart = pos;
+          this.resultJsonEnd = pos += n;
+          break;
+        }
+        case 3: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.errorEnd !== 0) this.hasUnknown = true;
+          this.errorStart = pos;
+          this.errorEnd = pos += n;
+          break;
+        }
+        case 4: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.attempts = b;
+          } else {
+            this.pos = pos;
+            this.attempts = this.varint32();
+            pos = this.pos;
+          }
+          break;
+        }
+        default:
+          pos = this.unknown(tag, pos);
+      }
+    }
+    return this;
+  }
+}
+
+/** Tags of corvo.v1.JobEnding for the put functions. */
+export const JobEndingTag = {
+  state: 10,
+  resultJson: 18,
+  error: 26,
+  attempts: 32,
+} as const;
+
+/** What `encodeJobEnding` writes. What is absent or zero is not written. */
+export interface JobEndingInit {
+  state?: string | Uint8Array;
+  resultJson?: string | Uint8Array;
+  error?: string | Uint8Array;
+  attempts?: number;
+}
+
+/** Writes the fields of corvo.v1.JobEnding, without a length before them. */
+export function encodeJobEnding(w: Writer, init: JobEndingInit): void {
+  if (init.state !== undefined && init.state.length > 0) putStringOrBytes(w, 10, init.state);
+  if (init.resultJson !== undefined && init.resultJson.length > 0) putStringOrBytes(w, 18, init.resultJson);
+  if (init.error !== undefined && init.error.length > 0) putStringOrBytes(w, 26, init.error);
+  if (init.attempts !== undefined && init.attempts !== 0) putUint32(w, 32, init.attempts);
 }
 
 /** Reads corvo.v1.EnqueueResponse. */
@@ -2161,6 +2389,7 @@ export class FetchResponseReader extends Reader {
   fenceHi = -0;
   revisionNoteStart = 0;
   revisionNoteEnd = 0;
+  releases = -0;
   traceparentStart = 0;
   traceparentEnd = 0;
 
@@ -2191,6 +2420,7 @@ export class FetchResponseReader extends Reader {
     this.fenceHi = 0;
     this.revisionNoteStart = 0;
     this.revisionNoteEnd = 0;
+    this.releases = 0;
     this.traceparentStart = 0;
     this.traceparentEnd = 0;
     let pos = start;
@@ -2391,6 +2621,19 @@ export class FetchResponseReader extends Reader {
           this.revisionNoteEnd = pos += n;
           break;
         }
+        case 121: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.releases = b;
+          } else {
+            this.pos = pos;
+            this.releases = this.varint32();
+            pos = this.pos;
+          }
+          break;
+        }
         case 128: {
           if ((tag & 7) !== 2) this.odd(tag, pos);
           let n = pos < end ? buf[pos] : 255;
@@ -2429,6 +2672,7 @@ export const FetchResponseTag = {
   agent: 82,
   fence: 800,
   revisionNote: 962,
+  releases: 968,
   traceparent: 1026,
 } as const;
 
@@ -2446,6 +2690,7 @@ export interface FetchResponseInit {
   agent?: AgentStateInit;
   fence?: number | bigint;
   revisionNote?: string | Uint8Array;
+  releases?: number;
   traceparent?: string | Uint8Array;
 }
 
@@ -2468,6 +2713,7 @@ export function encodeFetchResponse(w: Writer, init: FetchResponseInit): void {
   }
   if (init.fence !== undefined && init.fence != 0) putInt64OrBigInt(w, 800, init.fence);
   if (init.revisionNote !== undefined && init.revisionNote.length > 0) putStringOrBytes(w, 962, init.revisionNote);
+  if (init.releases !== undefined && init.releases !== 0) putUint32(w, 968, init.releases);
   if (init.traceparent !== undefined && init.traceparent.length > 0) putStringOrBytes(w, 1026, init.traceparent);
 }
 
@@ -2691,6 +2937,7 @@ export class FetchBatchJobReader extends Reader {
   fenceHi = -0;
   revisionNoteStart = 0;
   revisionNoteEnd = 0;
+  releases = -0;
   traceparentStart = 0;
   traceparentEnd = 0;
 
@@ -2720,6 +2967,7 @@ export class FetchBatchJobReader extends Reader {
     this.fenceHi = 0;
     this.revisionNoteStart = 0;
     this.revisionNoteEnd = 0;
+    this.releases = 0;
     this.traceparentStart = 0;
     this.traceparentEnd = 0;
     let pos = start;
@@ -2906,6 +3154,19 @@ export class FetchBatchJobReader extends Reader {
           this.revisionNoteEnd = pos += n;
           break;
         }
+        case 121: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.releases = b;
+          } else {
+            this.pos = pos;
+            this.releases = this.varint32();
+            pos = this.pos;
+          }
+          break;
+        }
         case 128: {
           if ((tag & 7) !== 2) this.odd(tag, pos);
           let n = pos < end ? buf[pos] : 255;
@@ -2943,6 +3204,7 @@ export const FetchBatchJobTag = {
   agent: 74,
   fence: 800,
   revisionNote: 962,
+  releases: 968,
   traceparent: 1026,
 } as const;
 
@@ -2959,6 +3221,7 @@ export interface FetchBatchJobInit {
   agent?: AgentStateInit;
   fence?: number | bigint;
   revisionNote?: string | Uint8Array;
+  releases?: number;
   traceparent?: string | Uint8Array;
 }
 
@@ -2980,6 +3243,7 @@ export function encodeFetchBatchJob(w: Writer, init: FetchBatchJobInit): void {
   }
   if (init.fence !== undefined && init.fence != 0) putInt64OrBigInt(w, 800, init.fence);
   if (init.revisionNote !== undefined && init.revisionNote.length > 0) putStringOrBytes(w, 962, init.revisionNote);
+  if (init.releases !== undefined && init.releases !== 0) putUint32(w, 968, init.releases);
   if (init.traceparent !== undefined && init.traceparent.length > 0) putStringOrBytes(w, 1026, init.traceparent);
 }
 
@@ -4634,6 +4898,16 @@ export class LifecycleEnqueueItemReader extends Reader {
   dependsOnEnd: Int32Array<ArrayBuffer> = new Int32Array(8);
   batchIdStart = 0;
   batchIdEnd = 0;
+  delayMs = -0;
+  delayMsLo = -0;
+  delayMsHi = -0;
+  idempotencyKeyStart = 0;
+  idempotencyKeyEnd = 0;
+  callbackUrlStart = 0;
+  callbackUrlEnd = 0;
+  endingStart = 0;
+  endingEnd = 0;
+  hasEnding = false;
 
   read(buf: Uint8Array, start = 0, end = buf.length): this {
     this.buf = buf;
@@ -4704,6 +4978,16 @@ export class LifecycleEnqueueItemReader extends Reader {
     this.dependsOnCount = 0;
     this.batchIdStart = 0;
     this.batchIdEnd = 0;
+    this.delayMs = 0;
+    this.delayMsLo = 0;
+    this.delayMsHi = 0;
+    this.idempotencyKeyStart = 0;
+    this.idempotencyKeyEnd = 0;
+    this.callbackUrlStart = 0;
+    this.callbackUrlEnd = 0;
+    this.endingStart = 0;
+    this.endingEnd = 0;
+    this.hasEnding = false;
     let pos = start;
     while (pos < end) {
       let tag = buf[pos++];
@@ -5117,6 +5401,24 @@ export class LifecycleEnqueueItemReader extends Reader {
           this.batchIdEnd = pos += n;
           break;
         }
+        case 122: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.delayMs = b;
+            this.delayMsLo = b;
+            this.delayMsHi = 0;
+          } else {
+            this.pos = pos;
+            this.varint64();
+            this.delayMs = (this.hi | 0) * 4294967296 + this.lo;
+            this.delayMsLo = this.lo;
+            this.delayMsHi = this.hi;
+            pos = this.pos;
+          }
+          break;
+        }
         case 128: {
           if ((tag & 7) !== 2) this.odd(tag, pos);
           let n = pos < end ? buf[pos] : 255;
@@ -5163,6 +5465,52 @@ export class LifecycleEnqueueItemReader extends Reader {
             this.scheduleSlotMsHi = this.hi;
             pos = this.pos;
           }
+          break;
+        }
+        case 131: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.idempotencyKeyEnd !== 0) this.hasUnknown = true;
+          this.idempotencyKeyStart = pos;
+          this.idempotencyKeyEnd = pos += n;
+          break;
+        }
+        case 132: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.callbackUrlEnd !== 0) this.hasUnknown = true;
+          this.callbackUrlStart = pos;
+          this.callbackUrlEnd = pos += n;
+          break;
+        }
+        case 133: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.endingEnd !== 0) this.hasUnknown = true;
+          this.endingStart = pos;
+          this.endingEnd = pos += n;
+          this.hasEnding = true;
           break;
         }
         case 190: {
@@ -5219,6 +5567,10 @@ export const LifecycleEnqueueItemTag = {
   chainConfigJson: 954,
   dependsOn: 962,
   batchId: 970,
+  delayMs: 976,
+  idempotencyKey: 1050,
+  callbackUrl: 1058,
+  ending: 1066,
 } as const;
 
 /** What `encodeLifecycleEnqueueItem` writes. What is absent or zero is not written. */
@@ -5252,11 +5604,16 @@ export interface LifecycleEnqueueItemInit {
   chainConfigJson?: string | Uint8Array;
   dependsOn?: readonly (string | Uint8Array)[];
   batchId?: string | Uint8Array;
+  delayMs?: number | bigint;
+  idempotencyKey?: string | Uint8Array;
+  callbackUrl?: string | Uint8Array;
+  ending?: JobEndingInit;
 }
 
 let agentOfLifecycleEnqueueItem = 0;
 let scheduledAtOfLifecycleEnqueueItem = 0;
 let chainOfLifecycleEnqueueItem = 0;
+let endingOfLifecycleEnqueueItem = 0;
 /** Writes the fields of corvo.v1.LifecycleEnqueueItem, without a length before them. */
 export function encodeLifecycleEnqueueItem(w: Writer, init: LifecycleEnqueueItemInit): void {
   if (init.queue !== undefined && init.queue.length > 0) putStringOrBytes(w, 10, init.queue);
@@ -5296,9 +5653,17 @@ export function encodeLifecycleEnqueueItem(w: Writer, init: LifecycleEnqueueItem
   if (init.chainConfigJson !== undefined && init.chainConfigJson.length > 0) putStringOrBytes(w, 954, init.chainConfigJson);
   if (init.dependsOn !== undefined) for (const one of init.dependsOn) putStringOrBytes(w, 962, one);
   if (init.batchId !== undefined && init.batchId.length > 0) putStringOrBytes(w, 970, init.batchId);
+  if (init.delayMs !== undefined && init.delayMs != 0) putInt64OrBigInt(w, 976, init.delayMs);
   if (init.traceparent !== undefined && init.traceparent.length > 0) putStringOrBytes(w, 1026, init.traceparent);
   if (init.scheduleId !== undefined && init.scheduleId.length > 0) putStringOrBytes(w, 1034, init.scheduleId);
   if (init.scheduleSlotMs !== undefined && init.scheduleSlotMs != 0) putInt64OrBigInt(w, 1040, init.scheduleSlotMs);
+  if (init.idempotencyKey !== undefined && init.idempotencyKey.length > 0) putStringOrBytes(w, 1050, init.idempotencyKey);
+  if (init.callbackUrl !== undefined && init.callbackUrl.length > 0) putStringOrBytes(w, 1058, init.callbackUrl);
+  if (init.ending !== undefined) {
+    const at = beginMessage(w, 1066, endingOfLifecycleEnqueueItem);
+    encodeJobEnding(w, init.ending);
+    endingOfLifecycleEnqueueItem = endMessage(w, at);
+  }
   if (init.validateOnly !== undefined && init.validateOnly) putBool(w, 1520, init.validateOnly);
 }
 
@@ -5615,6 +5980,11 @@ export class FailRequestReader extends Reader {
   requestIdStart = 0;
   requestIdEnd = 0;
   validateOnly = false;
+  retryAfterMs = -0;
+  retryAfterMsLo = -0;
+  retryAfterMsHi = -0;
+  hasRetryAfterMs = false;
+  final = false;
 
   read(buf: Uint8Array, start = 0, end = buf.length): this {
     this.buf = buf;
@@ -5636,6 +6006,11 @@ export class FailRequestReader extends Reader {
     this.requestIdStart = 0;
     this.requestIdEnd = 0;
     this.validateOnly = false;
+    this.retryAfterMs = 0;
+    this.retryAfterMsLo = 0;
+    this.retryAfterMsHi = 0;
+    this.hasRetryAfterMs = false;
+    this.final = false;
     let pos = start;
     while (pos < end) {
       let tag = buf[pos++];
@@ -5763,6 +6138,39 @@ export class FailRequestReader extends Reader {
           this.requestIdEnd = pos += n;
           break;
         }
+        case 120: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.retryAfterMs = b;
+            this.retryAfterMsLo = b;
+            this.retryAfterMsHi = 0;
+          } else {
+            this.pos = pos;
+            this.varint64();
+            this.retryAfterMs = (this.hi | 0) * 4294967296 + this.lo;
+            this.retryAfterMsLo = this.lo;
+            this.retryAfterMsHi = this.hi;
+            pos = this.pos;
+          }
+          this.hasRetryAfterMs = true;
+          break;
+        }
+        case 121: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.final = b !== 0;
+          } else {
+            this.pos = pos;
+            this.varint64();
+            this.final = this.lo !== 0 || this.hi !== 0;
+            pos = this.pos;
+          }
+          break;
+        }
         case 190: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
           const b = pos < end ? buf[pos] : 255;
@@ -5796,6 +6204,8 @@ export const FailRequestTag = {
   attempt: 816,
   requestId: 882,
   validateOnly: 1520,
+  retryAfterMs: 960,
+  final: 968,
 } as const;
 
 /** What `encodeFailRequest` writes. What is absent or zero is not written. */
@@ -5808,6 +6218,8 @@ export interface FailRequestInit {
   attempt?: number;
   requestId?: string | Uint8Array;
   validateOnly?: boolean;
+  retryAfterMs?: number | bigint;
+  final?: boolean;
 }
 
 /** Writes the fields of corvo.v1.FailRequest, without a length before them. */
@@ -5819,6 +6231,8 @@ export function encodeFailRequest(w: Writer, init: FailRequestInit): void {
   if (init.workerId !== undefined && init.workerId.length > 0) putStringOrBytes(w, 810, init.workerId);
   if (init.attempt !== undefined && init.attempt !== 0) putUint32(w, 816, init.attempt);
   if (init.requestId !== undefined && init.requestId.length > 0) putStringOrBytes(w, 882, init.requestId);
+  if (init.retryAfterMs !== undefined) putInt64OrBigInt(w, 960, init.retryAfterMs);
+  if (init.final !== undefined && init.final) putBool(w, 968, init.final);
   if (init.validateOnly !== undefined && init.validateOnly) putBool(w, 1520, init.validateOnly);
 }
 
@@ -6536,6 +6950,13 @@ export class ReleaseRequestReader extends Reader {
   requestIdStart = 0;
   requestIdEnd = 0;
   validateOnly = false;
+  delayMs = -0;
+  delayMsLo = -0;
+  delayMsHi = -0;
+  cancel = false;
+  reasonStart = 0;
+  reasonEnd = 0;
+  countAttempt = false;
 
   read(buf: Uint8Array, start = 0, end = buf.length): this {
     this.buf = buf;
@@ -6555,6 +6976,13 @@ export class ReleaseRequestReader extends Reader {
     this.requestIdStart = 0;
     this.requestIdEnd = 0;
     this.validateOnly = false;
+    this.delayMs = 0;
+    this.delayMsLo = 0;
+    this.delayMsHi = 0;
+    this.cancel = false;
+    this.reasonStart = 0;
+    this.reasonEnd = 0;
+    this.countAttempt = false;
     let pos = start;
     while (pos < end) {
       let tag = buf[pos++];
@@ -6667,6 +7095,67 @@ export class ReleaseRequestReader extends Reader {
           this.requestIdEnd = pos += n;
           break;
         }
+        case 120: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.delayMs = b;
+            this.delayMsLo = b;
+            this.delayMsHi = 0;
+          } else {
+            this.pos = pos;
+            this.varint64();
+            this.delayMs = (this.hi | 0) * 4294967296 + this.lo;
+            this.delayMsLo = this.lo;
+            this.delayMsHi = this.hi;
+            pos = this.pos;
+          }
+          break;
+        }
+        case 121: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.cancel = b !== 0;
+          } else {
+            this.pos = pos;
+            this.varint64();
+            this.cancel = this.lo !== 0 || this.hi !== 0;
+            pos = this.pos;
+          }
+          break;
+        }
+        case 122: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.reasonEnd !== 0) this.hasUnknown = true;
+          this.reasonStart = pos;
+          this.reasonEnd = pos += n;
+          break;
+        }
+        case 123: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.countAttempt = b !== 0;
+          } else {
+            this.pos = pos;
+            this.varint64();
+            this.countAttempt = this.lo !== 0 || this.hi !== 0;
+            pos = this.pos;
+          }
+          break;
+        }
         case 190: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
           const b = pos < end ? buf[pos] : 255;
@@ -6699,6 +7188,10 @@ export const ReleaseRequestTag = {
   attempt: 816,
   requestId: 882,
   validateOnly: 1520,
+  delayMs: 960,
+  cancel: 968,
+  reason: 978,
+  countAttempt: 984,
 } as const;
 
 /** What `encodeReleaseRequest` writes. What is absent or zero is not written. */
@@ -6710,6 +7203,10 @@ export interface ReleaseRequestInit {
   attempt?: number;
   requestId?: string | Uint8Array;
   validateOnly?: boolean;
+  delayMs?: number | bigint;
+  cancel?: boolean;
+  reason?: string | Uint8Array;
+  countAttempt?: boolean;
 }
 
 /** Writes the fields of corvo.v1.ReleaseRequest, without a length before them. */
@@ -6720,7 +7217,76 @@ export function encodeReleaseRequest(w: Writer, init: ReleaseRequestInit): void 
   if (init.workerId !== undefined && init.workerId.length > 0) putStringOrBytes(w, 810, init.workerId);
   if (init.attempt !== undefined && init.attempt !== 0) putUint32(w, 816, init.attempt);
   if (init.requestId !== undefined && init.requestId.length > 0) putStringOrBytes(w, 882, init.requestId);
+  if (init.delayMs !== undefined && init.delayMs != 0) putInt64OrBigInt(w, 960, init.delayMs);
+  if (init.cancel !== undefined && init.cancel) putBool(w, 968, init.cancel);
+  if (init.reason !== undefined && init.reason.length > 0) putStringOrBytes(w, 978, init.reason);
+  if (init.countAttempt !== undefined && init.countAttempt) putBool(w, 984, init.countAttempt);
   if (init.validateOnly !== undefined && init.validateOnly) putBool(w, 1520, init.validateOnly);
+}
+
+/** Reads corvo.v1.ReleaseResponse. */
+export class ReleaseResponseReader extends Reader {
+  statusStart = 0;
+  statusEnd = 0;
+
+  read(buf: Uint8Array, start = 0, end = buf.length): this {
+    this.buf = buf;
+    this.start = start;
+    this.end = end;
+    this.hasUnknown = false;
+    this.statusStart = 0;
+    this.statusEnd = 0;
+    let pos = start;
+    while (pos < end) {
+      let tag = buf[pos++];
+      if (tag > 127) {
+        const b = pos < end ? buf[pos] : 128;
+        if (b < 128) {
+          tag = (tag & 127) | (b << 7);
+          pos++;
+        } else {
+          this.pos = pos - 1;
+          tag = this.tag();
+          pos = this.pos;
+        }
+      }
+      switch (tag >>> 3) {
+        case 1: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.statusEnd !== 0) this.hasUnknown = true;
+          this.statusStart = pos;
+          this.statusEnd = pos += n;
+          break;
+        }
+        default:
+          pos = this.unknown(tag, pos);
+      }
+    }
+    return this;
+  }
+}
+
+/** Tags of corvo.v1.ReleaseResponse for the put functions. */
+export const ReleaseResponseTag = {
+  status: 10,
+} as const;
+
+/** What `encodeReleaseResponse` writes. What is absent or zero is not written. */
+export interface ReleaseResponseInit {
+  status?: string | Uint8Array;
+}
+
+/** Writes the fields of corvo.v1.ReleaseResponse, without a length before them. */
+export function encodeReleaseResponse(w: Writer, init: ReleaseResponseInit): void {
+  if (init.status !== undefined && init.status.length > 0) putStringOrBytes(w, 10, init.status);
 }
 
 /** Reads corvo.v1.HeartbeatJobUpdate. */
@@ -6740,6 +7306,7 @@ export class HeartbeatJobUpdateReader extends Reader {
   workerIdStart = 0;
   workerIdEnd = 0;
   attempt = -0;
+  leaseDuration = 0;
 
   read(buf: Uint8Array, start = 0, end = buf.length): this {
     this.buf = buf;
@@ -6761,6 +7328,7 @@ export class HeartbeatJobUpdateReader extends Reader {
     this.workerIdStart = 0;
     this.workerIdEnd = 0;
     this.attempt = 0;
+    this.leaseDuration = 0;
     let pos = start;
     while (pos < end) {
       let tag = buf[pos++];
@@ -6889,6 +7457,19 @@ export class HeartbeatJobUpdateReader extends Reader {
           }
           break;
         }
+        case 103: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.leaseDuration = b;
+          } else {
+            this.pos = pos;
+            this.leaseDuration = this.varint32() | 0;
+            pos = this.pos;
+          }
+          break;
+        }
         default:
           pos = this.unknown(tag, pos);
       }
@@ -6907,6 +7488,7 @@ export const HeartbeatJobUpdateTag = {
   fence: 800,
   workerId: 810,
   attempt: 816,
+  leaseDuration: 824,
 } as const;
 
 /** What `encodeHeartbeatJobUpdate` writes. What is absent or zero is not written. */
@@ -6918,6 +7500,7 @@ export interface HeartbeatJobUpdateInit {
   fence?: number | bigint;
   workerId?: string | Uint8Array;
   attempt?: number;
+  leaseDuration?: number;
 }
 
 let usageOfHeartbeatJobUpdate = 0;
@@ -6934,6 +7517,7 @@ export function encodeHeartbeatJobUpdate(w: Writer, init: HeartbeatJobUpdateInit
   if (init.fence !== undefined && init.fence != 0) putInt64OrBigInt(w, 800, init.fence);
   if (init.workerId !== undefined && init.workerId.length > 0) putStringOrBytes(w, 810, init.workerId);
   if (init.attempt !== undefined && init.attempt !== 0) putUint32(w, 816, init.attempt);
+  if (init.leaseDuration !== undefined && init.leaseDuration !== 0) putInt32(w, 824, init.leaseDuration);
 }
 
 /** Reads corvo.v1.WorkerFacts. */
@@ -6954,6 +7538,8 @@ export class WorkerFactsReader extends Reader {
   capabilitiesStart: Int32Array<ArrayBuffer> = new Int32Array(8);
   capabilitiesEnd: Int32Array<ArrayBuffer> = new Int32Array(8);
   leaving = false;
+  versionStart = 0;
+  versionEnd = 0;
 
   read(buf: Uint8Array, start = 0, end = buf.length): this {
     this.buf = buf;
@@ -6972,6 +7558,8 @@ export class WorkerFactsReader extends Reader {
     this.queuesCount = 0;
     this.capabilitiesCount = 0;
     this.leaving = false;
+    this.versionStart = 0;
+    this.versionEnd = 0;
     let pos = start;
     while (pos < end) {
       let tag = buf[pos++];
@@ -7112,6 +7700,21 @@ export class WorkerFactsReader extends Reader {
           }
           break;
         }
+        case 9: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.versionEnd !== 0) this.hasUnknown = true;
+          this.versionStart = pos;
+          this.versionEnd = pos += n;
+          break;
+        }
         default:
           pos = this.unknown(tag, pos);
       }
@@ -7130,6 +7733,7 @@ export const WorkerFactsTag = {
   queues: 50,
   capabilities: 58,
   leaving: 64,
+  version: 74,
 } as const;
 
 /** What `encodeWorkerFacts` writes. What is absent or zero is not written. */
@@ -7142,6 +7746,7 @@ export interface WorkerFactsInit {
   queues?: readonly (string | Uint8Array)[];
   capabilities?: readonly (string | Uint8Array)[];
   leaving?: boolean;
+  version?: string | Uint8Array;
 }
 
 /** Writes the fields of corvo.v1.WorkerFacts, without a length before them. */
@@ -7154,6 +7759,7 @@ export function encodeWorkerFacts(w: Writer, init: WorkerFactsInit): void {
   if (init.queues !== undefined) for (const one of init.queues) putStringOrBytes(w, 50, one);
   if (init.capabilities !== undefined) for (const one of init.capabilities) putStringOrBytes(w, 58, one);
   if (init.leaving !== undefined && init.leaving) putBool(w, 64, init.leaving);
+  if (init.version !== undefined && init.version.length > 0) putStringOrBytes(w, 74, init.version);
 }
 
 /** Reads corvo.v1.HeartbeatRequest. */

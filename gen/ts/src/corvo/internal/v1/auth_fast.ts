@@ -252,6 +252,10 @@ export class AuditEntryReader extends Reader {
   durationMs = -0;
   queryStart = 0;
   queryEnd = 0;
+  subjectStart = 0;
+  subjectEnd = 0;
+  noteStart = 0;
+  noteEnd = 0;
 
   read(buf: Uint8Array, start = 0, end = buf.length): this {
     this.buf = buf;
@@ -272,6 +276,10 @@ export class AuditEntryReader extends Reader {
     this.durationMs = 0;
     this.queryStart = 0;
     this.queryEnd = 0;
+    this.subjectStart = 0;
+    this.subjectEnd = 0;
+    this.noteStart = 0;
+    this.noteEnd = 0;
     let pos = start;
     while (pos < end) {
       let tag = buf[pos++];
@@ -403,6 +411,36 @@ export class AuditEntryReader extends Reader {
           this.queryEnd = pos += n;
           break;
         }
+        case 9: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.subjectEnd !== 0) this.hasUnknown = true;
+          this.subjectStart = pos;
+          this.subjectEnd = pos += n;
+          break;
+        }
+        case 10: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.noteEnd !== 0) this.hasUnknown = true;
+          this.noteStart = pos;
+          this.noteEnd = pos += n;
+          break;
+        }
         default:
           pos = this.unknown(tag, pos);
       }
@@ -421,6 +459,8 @@ export const AuditEntryTag = {
   statusCode: 48,
   durationMs: 56,
   query: 66,
+  subject: 74,
+  note: 82,
 } as const;
 
 /** What `encodeAuditEntry` writes. What is absent or zero is not written. */
@@ -433,6 +473,8 @@ export interface AuditEntryInit {
   statusCode?: number;
   durationMs?: number;
   query?: string | Uint8Array;
+  subject?: string | Uint8Array;
+  note?: string | Uint8Array;
 }
 
 /** Writes the fields of corvo.internal.v1.AuditEntry, without a length before them. */
@@ -445,6 +487,8 @@ export function encodeAuditEntry(w: Writer, init: AuditEntryInit): void {
   if (init.statusCode !== undefined && init.statusCode !== 0) putUint32(w, 48, init.statusCode);
   if (init.durationMs !== undefined && init.durationMs !== 0) putUint32(w, 56, init.durationMs);
   if (init.query !== undefined && init.query.length > 0) putStringOrBytes(w, 66, init.query);
+  if (init.subject !== undefined && init.subject.length > 0) putStringOrBytes(w, 74, init.subject);
+  if (init.note !== undefined && init.note.length > 0) putStringOrBytes(w, 82, init.note);
 }
 
 /** Reads corvo.internal.v1.KeysUsedCommand. */
@@ -579,4 +623,96 @@ export interface AuthSecretCommandInit {
 /** Writes the fields of corvo.internal.v1.AuthSecretCommand, without a length before them. */
 export function encodeAuthSecretCommand(w: Writer, init: AuthSecretCommandInit): void {
   if (init.secret !== undefined && init.secret.length > 0) putStringOrBytes(w, 10, init.secret);
+}
+
+/** Reads corvo.internal.v1.EndSessionCommand. */
+export class EndSessionCommandReader extends Reader {
+  idStart = 0;
+  idEnd = 0;
+  expiresAtMs = -0;
+  expiresAtMsLo = -0;
+  expiresAtMsHi = -0;
+
+  read(buf: Uint8Array, start = 0, end = buf.length): this {
+    this.buf = buf;
+    this.start = start;
+    this.end = end;
+    this.hasUnknown = false;
+    this.idStart = 0;
+    this.idEnd = 0;
+    this.expiresAtMs = 0;
+    this.expiresAtMsLo = 0;
+    this.expiresAtMsHi = 0;
+    let pos = start;
+    while (pos < end) {
+      let tag = buf[pos++];
+      if (tag > 127) {
+        const b = pos < end ? buf[pos] : 128;
+        if (b < 128) {
+          tag = (tag & 127) | (b << 7);
+          pos++;
+        } else {
+          this.pos = pos - 1;
+          tag = this.tag();
+          pos = this.pos;
+        }
+      }
+      switch (tag >>> 3) {
+        case 1: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.idEnd !== 0) this.hasUnknown = true;
+          this.idStart = pos;
+          this.idEnd = pos += n;
+          break;
+        }
+        case 2: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.expiresAtMs = b;
+            this.expiresAtMsLo = b;
+            this.expiresAtMsHi = 0;
+          } else {
+            this.pos = pos;
+            this.varint64();
+            this.expiresAtMs = this.hi * 4294967296 + this.lo;
+            this.expiresAtMsLo = this.lo;
+            this.expiresAtMsHi = this.hi;
+            pos = this.pos;
+          }
+          break;
+        }
+        default:
+          pos = this.unknown(tag, pos);
+      }
+    }
+    return this;
+  }
+}
+
+/** Tags of corvo.internal.v1.EndSessionCommand for the put functions. */
+export const EndSessionCommandTag = {
+  id: 10,
+  expiresAtMs: 16,
+} as const;
+
+/** What `encodeEndSessionCommand` writes. What is absent or zero is not written. */
+export interface EndSessionCommandInit {
+  id?: string | Uint8Array;
+  expiresAtMs?: number | bigint;
+}
+
+/** Writes the fields of corvo.internal.v1.EndSessionCommand, without a length before them. */
+export function encodeEndSessionCommand(w: Writer, init: EndSessionCommandInit): void {
+  if (init.id !== undefined && init.id.length > 0) putStringOrBytes(w, 10, init.id);
+  if (init.expiresAtMs !== undefined && init.expiresAtMs != 0) putInt64OrBigInt(w, 16, init.expiresAtMs);
 }

@@ -13,7 +13,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file corvo/internal/v1/auth.proto.
  */
 export const file_corvo_internal_v1_auth: GenFile = /*@__PURE__*/
-  fileDesc("Chxjb3J2by9pbnRlcm5hbC92MS9hdXRoLnByb3RvEhFjb3J2by5pbnRlcm5hbC52MSK0AQoNQXBpS2V5Q29tbWFuZBIQCghrZXlfaGFzaBgBIAEoCRIMCgRuYW1lGAIgASgJEhEKCW5hbWVzcGFjZRgDIAEoCRIMCgRyb2xlGAQgASgJEhMKC3F1ZXVlX3Njb3BlGAUgASgJEhAKCGRpc2FibGVkGAYgASgIEh8KDWV4cGlyZXNfYXRfbXMYByABKARCCIq1GAQyAm1zEhIKCnJlcXVlc3RfaWQYbiABKAk6Bpq1GAIIASKpAQoKQXVkaXRFbnRyeRIRCgluYW1lc3BhY2UYASABKAkSEQoJcHJpbmNpcGFsGAIgASgJEgwKBHJvbGUYAyABKAkSDgoGbWV0aG9kGAQgASgJEgwKBHBhdGgYBSABKAkSEwoLc3RhdHVzX2NvZGUYBiABKA0SHQoLZHVyYXRpb25fbXMYByABKA1CCIq1GAQyAm1zEg0KBXF1ZXJ5GAggASgJOgaatRgCCAEiLQoPS2V5c1VzZWRDb21tYW5kEhIKCmtleV9oYXNoZXMYASADKAk6Bpq1GAIIASIrChFBdXRoU2VjcmV0Q29tbWFuZBIOCgZzZWNyZXQYASABKAw6Bpq1GAIIAUI1WjNjb3J2by5kZXYvY29ydm8vZ2VuL2dvL2NvcnZvL2ludGVybmFsL3YxO2ludGVybmFsdjFiBnByb3RvMw", [file_corvo_options_v1_options]);
+  fileDesc("Chxjb3J2by9pbnRlcm5hbC92MS9hdXRoLnByb3RvEhFjb3J2by5pbnRlcm5hbC52MSK0AQoNQXBpS2V5Q29tbWFuZBIQCghrZXlfaGFzaBgBIAEoCRIMCgRuYW1lGAIgASgJEhEKCW5hbWVzcGFjZRgDIAEoCRIMCgRyb2xlGAQgASgJEhMKC3F1ZXVlX3Njb3BlGAUgASgJEhAKCGRpc2FibGVkGAYgASgIEh8KDWV4cGlyZXNfYXRfbXMYByABKARCCIq1GAQyAm1zEhIKCnJlcXVlc3RfaWQYbiABKAk6Bpq1GAIIASLIAQoKQXVkaXRFbnRyeRIRCgluYW1lc3BhY2UYASABKAkSEQoJcHJpbmNpcGFsGAIgASgJEgwKBHJvbGUYAyABKAkSDgoGbWV0aG9kGAQgASgJEgwKBHBhdGgYBSABKAkSEwoLc3RhdHVzX2NvZGUYBiABKA0SHQoLZHVyYXRpb25fbXMYByABKA1CCIq1GAQyAm1zEg0KBXF1ZXJ5GAggASgJEg8KB3N1YmplY3QYCSABKAkSDAoEbm90ZRgKIAEoCToGmrUYAggBIi0KD0tleXNVc2VkQ29tbWFuZBISCgprZXlfaGFzaGVzGAEgAygJOgaatRgCCAEiKwoRQXV0aFNlY3JldENvbW1hbmQSDgoGc2VjcmV0GAEgASgMOgaatRgCCAEiSAoRRW5kU2Vzc2lvbkNvbW1hbmQSCgoCaWQYASABKAwSHwoNZXhwaXJlc19hdF9tcxgCIAEoBEIIirUYBDICbXM6Bpq1GAIIAUI1WjNjb3J2by5kZXYvY29ydm8vZ2VuL2dvL2NvcnZvL2ludGVybmFsL3YxO2ludGVybmFsdjFiBnByb3RvMw", [file_corvo_options_v1_options]);
 
 /**
  * An API key without its secret text: body of VERB_SET_API_KEY, and text of the entity.
@@ -146,6 +146,20 @@ export type AuditEntry = Message<"corvo.internal.v1.AuditEntry"> & {
    * @generated from field: string query = 8;
    */
   query: string;
+
+  /**
+   * What was changed.
+   *
+   * @generated from field: string subject = 9;
+   */
+  subject: string;
+
+  /**
+   * Why.
+   *
+   * @generated from field: string note = 10;
+   */
+  note: string;
 };
 
 /**
@@ -196,4 +210,32 @@ export type AuthSecretCommand = Message<"corvo.internal.v1.AuthSecretCommand"> &
  */
 export const AuthSecretCommandSchema: GenMessage<AuthSecretCommand> = /*@__PURE__*/
   messageDesc(file_corvo_internal_v1_auth, 3);
+
+/**
+ * Body of VERB_END_SESSION: a user has signed out.
+ *
+ * @generated from message corvo.internal.v1.EndSessionCommand
+ */
+export type EndSessionCommand = Message<"corvo.internal.v1.EndSessionCommand"> & {
+  /**
+   * ID of the session.
+   *
+   * @generated from field: bytes id = 1;
+   */
+  id: Uint8Array;
+
+  /**
+   * When it would have ended, in Unix milliseconds.
+   *
+   * @generated from field: uint64 expires_at_ms = 2;
+   */
+  expiresAtMs: bigint;
+};
+
+/**
+ * Describes the message corvo.internal.v1.EndSessionCommand.
+ * Use `create(EndSessionCommandSchema)` to create a new message.
+ */
+export const EndSessionCommandSchema: GenMessage<EndSessionCommand> = /*@__PURE__*/
+  messageDesc(file_corvo_internal_v1_auth, 4);
 

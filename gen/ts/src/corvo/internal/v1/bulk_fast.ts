@@ -24,6 +24,19 @@ export class BulkStartCommandReader extends Reader {
   blocksEnd: Int32Array<ArrayBuffer> = new Int32Array(8);
   principalStart = 0;
   principalEnd = 0;
+  unchangedSinceMs = -0;
+  unchangedSinceMsLo = -0;
+  unchangedSinceMsHi = -0;
+  spreadMs = -0;
+  spreadMsLo = -0;
+  spreadMsHi = -0;
+  noteStart = 0;
+  noteEnd = 0;
+  unchangedSinceIndex = -0;
+  unchangedSinceIndexLo = -0;
+  unchangedSinceIndexHi = -0;
+  idStart = 0;
+  idEnd = 0;
   requestIdStart = 0;
   requestIdEnd = 0;
 
@@ -44,6 +57,19 @@ export class BulkStartCommandReader extends Reader {
     this.blocksCount = 0;
     this.principalStart = 0;
     this.principalEnd = 0;
+    this.unchangedSinceMs = 0;
+    this.unchangedSinceMsLo = 0;
+    this.unchangedSinceMsHi = 0;
+    this.spreadMs = 0;
+    this.spreadMsLo = 0;
+    this.spreadMsHi = 0;
+    this.noteStart = 0;
+    this.noteEnd = 0;
+    this.unchangedSinceIndex = 0;
+    this.unchangedSinceIndexLo = 0;
+    this.unchangedSinceIndexHi = 0;
+    this.idStart = 0;
+    this.idEnd = 0;
     this.requestIdStart = 0;
     this.requestIdEnd = 0;
     let pos = start;
@@ -159,6 +185,90 @@ export class BulkStartCommandReader extends Reader {
           this.principalEnd = pos += n;
           break;
         }
+        case 7: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.unchangedSinceMs = b;
+            this.unchangedSinceMsLo = b;
+            this.unchangedSinceMsHi = 0;
+          } else {
+            this.pos = pos;
+            this.varint64();
+            this.unchangedSinceMs = this.hi * 4294967296 + this.lo;
+            this.unchangedSinceMsLo = this.lo;
+            this.unchangedSinceMsHi = this.hi;
+            pos = this.pos;
+          }
+          break;
+        }
+        case 8: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.spreadMs = b;
+            this.spreadMsLo = b;
+            this.spreadMsHi = 0;
+          } else {
+            this.pos = pos;
+            this.varint64();
+            this.spreadMs = this.hi * 4294967296 + this.lo;
+            this.spreadMsLo = this.lo;
+            this.spreadMsHi = this.hi;
+            pos = this.pos;
+          }
+          break;
+        }
+        case 9: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.noteEnd !== 0) this.hasUnknown = true;
+          this.noteStart = pos;
+          this.noteEnd = pos += n;
+          break;
+        }
+        case 10: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.unchangedSinceIndex = b;
+            this.unchangedSinceIndexLo = b;
+            this.unchangedSinceIndexHi = 0;
+          } else {
+            this.pos = pos;
+            this.varint64();
+            this.unchangedSinceIndex = this.hi * 4294967296 + this.lo;
+            this.unchangedSinceIndexLo = this.lo;
+            this.unchangedSinceIndexHi = this.hi;
+            pos = this.pos;
+          }
+          break;
+        }
+        case 11: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.idEnd !== 0) this.hasUnknown = true;
+          this.idStart = pos;
+          this.idEnd = pos += n;
+          break;
+        }
         default:
           pos = this.unknown(tag, pos);
       }
@@ -196,6 +306,11 @@ export const BulkStartCommandTag = {
   total: 32,
   blocks: 42,
   principal: 50,
+  unchangedSinceMs: 56,
+  spreadMs: 64,
+  note: 74,
+  unchangedSinceIndex: 80,
+  id: 90,
   requestId: 882,
 } as const;
 
@@ -207,6 +322,11 @@ export interface BulkStartCommandInit {
   total?: number | bigint;
   blocks?: readonly (string | Uint8Array)[];
   principal?: string | Uint8Array;
+  unchangedSinceMs?: number | bigint;
+  spreadMs?: number | bigint;
+  note?: string | Uint8Array;
+  unchangedSinceIndex?: number | bigint;
+  id?: string | Uint8Array;
   requestId?: string | Uint8Array;
 }
 
@@ -218,6 +338,11 @@ export function encodeBulkStartCommand(w: Writer, init: BulkStartCommandInit): v
   if (init.total !== undefined && init.total != 0) putInt64OrBigInt(w, 32, init.total);
   if (init.blocks !== undefined) for (const one of init.blocks) putStringOrBytes(w, 42, one);
   if (init.principal !== undefined && init.principal.length > 0) putStringOrBytes(w, 50, init.principal);
+  if (init.unchangedSinceMs !== undefined && init.unchangedSinceMs != 0) putInt64OrBigInt(w, 56, init.unchangedSinceMs);
+  if (init.spreadMs !== undefined && init.spreadMs != 0) putInt64OrBigInt(w, 64, init.spreadMs);
+  if (init.note !== undefined && init.note.length > 0) putStringOrBytes(w, 74, init.note);
+  if (init.unchangedSinceIndex !== undefined && init.unchangedSinceIndex != 0) putInt64OrBigInt(w, 80, init.unchangedSinceIndex);
+  if (init.id !== undefined && init.id.length > 0) putStringOrBytes(w, 90, init.id);
   if (init.requestId !== undefined && init.requestId.length > 0) putStringOrBytes(w, 882, init.requestId);
 }
 
@@ -332,6 +457,17 @@ export class BulkTaskTextReader extends Reader {
   blocks = -0;
   queueScopeStart = 0;
   queueScopeEnd = 0;
+  unchangedSinceMs = -0;
+  unchangedSinceMsLo = -0;
+  unchangedSinceMsHi = -0;
+  spreadMs = -0;
+  spreadMsLo = -0;
+  spreadMsHi = -0;
+  noteStart = 0;
+  noteEnd = 0;
+  unchangedSinceIndex = -0;
+  unchangedSinceIndexLo = -0;
+  unchangedSinceIndexHi = -0;
 
   read(buf: Uint8Array, start = 0, end = buf.length): this {
     this.buf = buf;
@@ -355,6 +491,17 @@ export class BulkTaskTextReader extends Reader {
     this.blocks = 0;
     this.queueScopeStart = 0;
     this.queueScopeEnd = 0;
+    this.unchangedSinceMs = 0;
+    this.unchangedSinceMsLo = 0;
+    this.unchangedSinceMsHi = 0;
+    this.spreadMs = 0;
+    this.spreadMsLo = 0;
+    this.spreadMsHi = 0;
+    this.noteStart = 0;
+    this.noteEnd = 0;
+    this.unchangedSinceIndex = 0;
+    this.unchangedSinceIndexLo = 0;
+    this.unchangedSinceIndexHi = 0;
     let pos = start;
     while (pos < end) {
       let tag = buf[pos++];
@@ -494,6 +641,75 @@ export class BulkTaskTextReader extends Reader {
           this.queueScopeEnd = pos += n;
           break;
         }
+        case 9: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.unchangedSinceMs = b;
+            this.unchangedSinceMsLo = b;
+            this.unchangedSinceMsHi = 0;
+          } else {
+            this.pos = pos;
+            this.varint64();
+            this.unchangedSinceMs = this.hi * 4294967296 + this.lo;
+            this.unchangedSinceMsLo = this.lo;
+            this.unchangedSinceMsHi = this.hi;
+            pos = this.pos;
+          }
+          break;
+        }
+        case 10: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.spreadMs = b;
+            this.spreadMsLo = b;
+            this.spreadMsHi = 0;
+          } else {
+            this.pos = pos;
+            this.varint64();
+            this.spreadMs = this.hi * 4294967296 + this.lo;
+            this.spreadMsLo = this.lo;
+            this.spreadMsHi = this.hi;
+            pos = this.pos;
+          }
+          break;
+        }
+        case 11: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.noteEnd !== 0) this.hasUnknown = true;
+          this.noteStart = pos;
+          this.noteEnd = pos += n;
+          break;
+        }
+        case 12: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.unchangedSinceIndex = b;
+            this.unchangedSinceIndexLo = b;
+            this.unchangedSinceIndexHi = 0;
+          } else {
+            this.pos = pos;
+            this.varint64();
+            this.unchangedSinceIndex = this.hi * 4294967296 + this.lo;
+            this.unchangedSinceIndexLo = this.lo;
+            this.unchangedSinceIndexHi = this.hi;
+            pos = this.pos;
+          }
+          break;
+        }
         default:
           pos = this.unknown(tag, pos);
       }
@@ -512,6 +728,10 @@ export const BulkTaskTextTag = {
   principal: 50,
   blocks: 56,
   queueScope: 66,
+  unchangedSinceMs: 72,
+  spreadMs: 80,
+  note: 90,
+  unchangedSinceIndex: 96,
 } as const;
 
 /** What `encodeBulkTaskText` writes. What is absent or zero is not written. */
@@ -524,6 +744,10 @@ export interface BulkTaskTextInit {
   principal?: string | Uint8Array;
   blocks?: number;
   queueScope?: string | Uint8Array;
+  unchangedSinceMs?: number | bigint;
+  spreadMs?: number | bigint;
+  note?: string | Uint8Array;
+  unchangedSinceIndex?: number | bigint;
 }
 
 /** Writes the fields of corvo.internal.v1.BulkTaskText, without a length before them. */
@@ -536,6 +760,10 @@ export function encodeBulkTaskText(w: Writer, init: BulkTaskTextInit): void {
   if (init.principal !== undefined && init.principal.length > 0) putStringOrBytes(w, 50, init.principal);
   if (init.blocks !== undefined && init.blocks !== 0) putUint32(w, 56, init.blocks);
   if (init.queueScope !== undefined && init.queueScope.length > 0) putStringOrBytes(w, 66, init.queueScope);
+  if (init.unchangedSinceMs !== undefined && init.unchangedSinceMs != 0) putInt64OrBigInt(w, 72, init.unchangedSinceMs);
+  if (init.spreadMs !== undefined && init.spreadMs != 0) putInt64OrBigInt(w, 80, init.spreadMs);
+  if (init.note !== undefined && init.note.length > 0) putStringOrBytes(w, 90, init.note);
+  if (init.unchangedSinceIndex !== undefined && init.unchangedSinceIndex != 0) putInt64OrBigInt(w, 96, init.unchangedSinceIndex);
 }
 
 /** Reads corvo.internal.v1.BulkBlock. */
@@ -547,6 +775,8 @@ export class BulkBlockReader extends Reader {
   count = -0;
   outcomesStart = 0;
   outcomesEnd = 0;
+  statesStart = 0;
+  statesEnd = 0;
 
   read(buf: Uint8Array, start = 0, end = buf.length): this {
     this.buf = buf;
@@ -560,6 +790,8 @@ export class BulkBlockReader extends Reader {
     this.count = 0;
     this.outcomesStart = 0;
     this.outcomesEnd = 0;
+    this.statesStart = 0;
+    this.statesEnd = 0;
     let pos = start;
     while (pos < end) {
       let tag = buf[pos++];
@@ -633,6 +865,21 @@ export class BulkBlockReader extends Reader {
           this.outcomesEnd = pos += n;
           break;
         }
+        case 5: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.statesEnd !== 0) this.hasUnknown = true;
+          this.statesStart = pos;
+          this.statesEnd = pos += n;
+          break;
+        }
         default:
           pos = this.unknown(tag, pos);
       }
@@ -647,6 +894,7 @@ export const BulkBlockTag = {
   times: 18,
   count: 24,
   outcomes: 34,
+  states: 42,
 } as const;
 
 /** What `encodeBulkBlock` writes. What is absent or zero is not written. */
@@ -655,6 +903,7 @@ export interface BulkBlockInit {
   times?: string | Uint8Array;
   count?: number;
   outcomes?: string | Uint8Array;
+  states?: string | Uint8Array;
 }
 
 /** Writes the fields of corvo.internal.v1.BulkBlock, without a length before them. */
@@ -663,6 +912,7 @@ export function encodeBulkBlock(w: Writer, init: BulkBlockInit): void {
   if (init.times !== undefined && init.times.length > 0) putStringOrBytes(w, 18, init.times);
   if (init.count !== undefined && init.count !== 0) putUint32(w, 24, init.count);
   if (init.outcomes !== undefined && init.outcomes.length > 0) putStringOrBytes(w, 34, init.outcomes);
+  if (init.states !== undefined && init.states.length > 0) putStringOrBytes(w, 42, init.states);
 }
 
 /** Reads corvo.internal.v1.BulkChunkCommand. */
@@ -676,6 +926,14 @@ export class BulkChunkCommandReader extends Reader {
   itemsStart: Int32Array<ArrayBuffer> = new Int32Array(8);
   itemsEnd: Int32Array<ArrayBuffer> = new Int32Array(8);
   once = false;
+  unchangedSinceMs = -0;
+  unchangedSinceMsLo = -0;
+  unchangedSinceMsHi = -0;
+  noteStart = 0;
+  noteEnd = 0;
+  unchangedSinceIndex = -0;
+  unchangedSinceIndexLo = -0;
+  unchangedSinceIndexHi = -0;
 
   read(buf: Uint8Array, start = 0, end = buf.length): this {
     this.buf = buf;
@@ -689,6 +947,14 @@ export class BulkChunkCommandReader extends Reader {
     this.verb = 0;
     this.itemsCount = 0;
     this.once = false;
+    this.unchangedSinceMs = 0;
+    this.unchangedSinceMsLo = 0;
+    this.unchangedSinceMsHi = 0;
+    this.noteStart = 0;
+    this.noteEnd = 0;
+    this.unchangedSinceIndex = 0;
+    this.unchangedSinceIndexLo = 0;
+    this.unchangedSinceIndexHi = 0;
     let pos = start;
     while (pos < end) {
       let tag = buf[pos++];
@@ -781,6 +1047,57 @@ export class BulkChunkCommandReader extends Reader {
           }
           break;
         }
+        case 6: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.unchangedSinceMs = b;
+            this.unchangedSinceMsLo = b;
+            this.unchangedSinceMsHi = 0;
+          } else {
+            this.pos = pos;
+            this.varint64();
+            this.unchangedSinceMs = this.hi * 4294967296 + this.lo;
+            this.unchangedSinceMsLo = this.lo;
+            this.unchangedSinceMsHi = this.hi;
+            pos = this.pos;
+          }
+          break;
+        }
+        case 7: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.noteEnd !== 0) this.hasUnknown = true;
+          this.noteStart = pos;
+          this.noteEnd = pos += n;
+          break;
+        }
+        case 8: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.unchangedSinceIndex = b;
+            this.unchangedSinceIndexLo = b;
+            this.unchangedSinceIndexHi = 0;
+          } else {
+            this.pos = pos;
+            this.varint64();
+            this.unchangedSinceIndex = this.hi * 4294967296 + this.lo;
+            this.unchangedSinceIndexLo = this.lo;
+            this.unchangedSinceIndexHi = this.hi;
+            pos = this.pos;
+          }
+          break;
+        }
         default:
           pos = this.unknown(tag, pos);
       }
@@ -796,6 +1113,9 @@ export const BulkChunkCommandTag = {
   verb: 24,
   items: 34,
   once: 40,
+  unchangedSinceMs: 48,
+  note: 58,
+  unchangedSinceIndex: 64,
 } as const;
 
 /** What `encodeBulkChunkCommand` writes. What is absent or zero is not written. */
@@ -805,6 +1125,9 @@ export interface BulkChunkCommandInit {
   verb?: number;
   items?: readonly BulkItemInit[];
   once?: boolean;
+  unchangedSinceMs?: number | bigint;
+  note?: string | Uint8Array;
+  unchangedSinceIndex?: number | bigint;
 }
 
 let itemsOfBulkChunkCommand = 0;
@@ -821,6 +1144,9 @@ export function encodeBulkChunkCommand(w: Writer, init: BulkChunkCommandInit): v
     }
   }
   if (init.once !== undefined && init.once) putBool(w, 40, init.once);
+  if (init.unchangedSinceMs !== undefined && init.unchangedSinceMs != 0) putInt64OrBigInt(w, 48, init.unchangedSinceMs);
+  if (init.note !== undefined && init.note.length > 0) putStringOrBytes(w, 58, init.note);
+  if (init.unchangedSinceIndex !== undefined && init.unchangedSinceIndex != 0) putInt64OrBigInt(w, 64, init.unchangedSinceIndex);
 }
 
 /** Reads corvo.internal.v1.BulkItem. */
@@ -829,6 +1155,7 @@ export class BulkItemReader extends Reader {
   flags = -0;
   bodyStart = 0;
   bodyEnd = 0;
+  state = -0;
 
   read(buf: Uint8Array, start = 0, end = buf.length): this {
     this.buf = buf;
@@ -839,6 +1166,7 @@ export class BulkItemReader extends Reader {
     this.flags = 0;
     this.bodyStart = 0;
     this.bodyEnd = 0;
+    this.state = 0;
     let pos = start;
     while (pos < end) {
       let tag = buf[pos++];
@@ -895,6 +1223,19 @@ export class BulkItemReader extends Reader {
           this.bodyEnd = pos += n;
           break;
         }
+        case 4: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.state = b;
+          } else {
+            this.pos = pos;
+            this.state = this.varint32();
+            pos = this.pos;
+          }
+          break;
+        }
         default:
           pos = this.unknown(tag, pos);
       }
@@ -908,6 +1249,7 @@ export const BulkItemTag = {
   at: 8,
   flags: 16,
   body: 26,
+  state: 32,
 } as const;
 
 /** What `encodeBulkItem` writes. What is absent or zero is not written. */
@@ -915,6 +1257,7 @@ export interface BulkItemInit {
   at?: number;
   flags?: number;
   body?: string | Uint8Array;
+  state?: number;
 }
 
 /** Writes the fields of corvo.internal.v1.BulkItem, without a length before them. */
@@ -922,6 +1265,7 @@ export function encodeBulkItem(w: Writer, init: BulkItemInit): void {
   if (init.at !== undefined && init.at !== 0) putUint32(w, 8, init.at);
   if (init.flags !== undefined && init.flags !== 0) putUint32(w, 16, init.flags);
   if (init.body !== undefined && init.body.length > 0) putStringOrBytes(w, 26, init.body);
+  if (init.state !== undefined && init.state !== 0) putUint32(w, 32, init.state);
 }
 
 /** Reads corvo.internal.v1.BulkChunkDone. */

@@ -13,7 +13,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file corvo/internal/v1/bulk.proto.
  */
 export const file_corvo_internal_v1_bulk: GenFile = /*@__PURE__*/
-  fileDesc("Chxjb3J2by9pbnRlcm5hbC92MS9idWxrLnByb3RvEhFjb3J2by5pbnRlcm5hbC52MSKRAQoQQnVsa1N0YXJ0Q29tbWFuZBIOCgZhY3Rpb24YASABKAkSDQoFcXVldWUYAiABKAkSEAoIcHJpb3JpdHkYAyABKAkSDQoFdG90YWwYBCABKAQSDgoGYmxvY2tzGAUgAygMEhEKCXByaW5jaXBhbBgGIAEoCRISCgpyZXF1ZXN0X2lkGG4gASgJOgaatRgCCAEiNAoLQnVsa1N0YXJ0ZWQSCgoCaWQYASABKAkSEQoJbG9nX2luZGV4GAIgASgEOgaatRgCCAEirAEKDEJ1bGtUYXNrVGV4dBIOCgZhY3Rpb24YASABKAkSDQoFcXVldWUYAiABKAkSEAoIcHJpb3JpdHkYAyABKAkSDQoFdG90YWwYBCABKAQSHAoKY3JlYXRlZF9tcxgFIAEoBEIIirUYBDICbXMSEQoJcHJpbmNpcGFsGAYgASgJEg4KBmJsb2NrcxgHIAEoDRITCgtxdWV1ZV9zY29wZRgIIAEoCToGmrUYAggBIlEKCUJ1bGtCbG9jaxIMCgRzZXFzGAEgASgMEg0KBXRpbWVzGAIgASgMEg0KBWNvdW50GAMgASgNEhAKCG91dGNvbWVzGAQgASgMOgaatRgCCAEifwoQQnVsa0NodW5rQ29tbWFuZBIMCgR0YXNrGAEgASgEEg0KBWJsb2NrGAIgASgNEgwKBHZlcmIYAyABKA0SKgoFaXRlbXMYBCADKAsyGy5jb3J2by5pbnRlcm5hbC52MS5CdWxrSXRlbRIMCgRvbmNlGAUgASgIOgaatRgCCAEiOwoIQnVsa0l0ZW0SCgoCYXQYASABKA0SDQoFZmxhZ3MYAiABKA0SDAoEYm9keRgDIAEoDDoGmrUYAggBIikKDUJ1bGtDaHVua0RvbmUSEAoIb3V0Y29tZXMYASABKAw6Bpq1GAIIAUI1WjNjb3J2by5kZXYvY29ydm8vZ2VuL2dvL2NvcnZvL2ludGVybmFsL3YxO2ludGVybmFsdjFiBnByb3RvMw", [file_corvo_options_v1_options]);
+  fileDesc("Chxjb3J2by9pbnRlcm5hbC92MS9idWxrLnByb3RvEhFjb3J2by5pbnRlcm5hbC52MSKNAgoQQnVsa1N0YXJ0Q29tbWFuZBIOCgZhY3Rpb24YASABKAkSDQoFcXVldWUYAiABKAkSEAoIcHJpb3JpdHkYAyABKAkSDQoFdG90YWwYBCABKAQSDgoGYmxvY2tzGAUgAygMEhEKCXByaW5jaXBhbBgGIAEoCRIkChJ1bmNoYW5nZWRfc2luY2VfbXMYByABKARCCIq1GAQyAm1zEhsKCXNwcmVhZF9tcxgIIAEoBEIIirUYBDICbXMSDAoEbm90ZRgJIAEoCRIdChV1bmNoYW5nZWRfc2luY2VfaW5kZXgYCiABKAQSCgoCaWQYCyABKAkSEgoKcmVxdWVzdF9pZBhuIAEoCToGmrUYAggBIjQKC0J1bGtTdGFydGVkEgoKAmlkGAEgASgJEhEKCWxvZ19pbmRleBgCIAEoBDoGmrUYAggBIpwCCgxCdWxrVGFza1RleHQSDgoGYWN0aW9uGAEgASgJEg0KBXF1ZXVlGAIgASgJEhAKCHByaW9yaXR5GAMgASgJEg0KBXRvdGFsGAQgASgEEhwKCmNyZWF0ZWRfbXMYBSABKARCCIq1GAQyAm1zEhEKCXByaW5jaXBhbBgGIAEoCRIOCgZibG9ja3MYByABKA0SEwoLcXVldWVfc2NvcGUYCCABKAkSJAoSdW5jaGFuZ2VkX3NpbmNlX21zGAkgASgEQgiKtRgEMgJtcxIbCglzcHJlYWRfbXMYCiABKARCCIq1GAQyAm1zEgwKBG5vdGUYCyABKAkSHQoVdW5jaGFuZ2VkX3NpbmNlX2luZGV4GAwgASgEOgaatRgCCAEiYQoJQnVsa0Jsb2NrEgwKBHNlcXMYASABKAwSDQoFdGltZXMYAiABKAwSDQoFY291bnQYAyABKA0SEAoIb3V0Y29tZXMYBCABKAwSDgoGc3RhdGVzGAUgASgMOgaatRgCCAEi0gEKEEJ1bGtDaHVua0NvbW1hbmQSDAoEdGFzaxgBIAEoBBINCgVibG9jaxgCIAEoDRIMCgR2ZXJiGAMgASgNEioKBWl0ZW1zGAQgAygLMhsuY29ydm8uaW50ZXJuYWwudjEuQnVsa0l0ZW0SDAoEb25jZRgFIAEoCBIkChJ1bmNoYW5nZWRfc2luY2VfbXMYBiABKARCCIq1GAQyAm1zEgwKBG5vdGUYByABKAkSHQoVdW5jaGFuZ2VkX3NpbmNlX2luZGV4GAggASgEOgaatRgCCAEiSgoIQnVsa0l0ZW0SCgoCYXQYASABKA0SDQoFZmxhZ3MYAiABKA0SDAoEYm9keRgDIAEoDBINCgVzdGF0ZRgEIAEoDToGmrUYAggBIikKDUJ1bGtDaHVua0RvbmUSEAoIb3V0Y29tZXMYASABKAw6Bpq1GAIIAUI1WjNjb3J2by5kZXYvY29ydm8vZ2VuL2dvL2NvcnZvL2ludGVybmFsL3YxO2ludGVybmFsdjFiBnByb3RvMw", [file_corvo_options_v1_options]);
 
 /**
  * Starts a task. Its jobs are already selected.
@@ -62,6 +62,41 @@ export type BulkStartCommand = Message<"corvo.internal.v1.BulkStartCommand"> & {
    * @generated from field: string principal = 6;
    */
   principal: string;
+
+  /**
+   * Skips jobs that have changed since this log time, in Unix milliseconds. 0: none.
+   *
+   * @generated from field: uint64 unchanged_since_ms = 7;
+   */
+  unchangedSinceMs: bigint;
+
+  /**
+   * Time over which the action is spread, in milliseconds.
+   *
+   * @generated from field: uint64 spread_ms = 8;
+   */
+  spreadMs: bigint;
+
+  /**
+   * Why.
+   *
+   * @generated from field: string note = 9;
+   */
+  note: string;
+
+  /**
+   * The log index at that time.
+   *
+   * @generated from field: uint64 unchanged_since_index = 10;
+   */
+  unchangedSinceIndex: bigint;
+
+  /**
+   * ID of the task. Empty: the engine chooses it. The parts of a task in several shards have the same.
+   *
+   * @generated from field: string id = 11;
+   */
+  id: string;
 
   /**
    * Idempotency key of the public request.
@@ -168,6 +203,34 @@ export type BulkTaskText = Message<"corvo.internal.v1.BulkTaskText"> & {
    * @generated from field: string queue_scope = 8;
    */
   queueScope: string;
+
+  /**
+   * See BulkStartCommand.
+   *
+   * @generated from field: uint64 unchanged_since_ms = 9;
+   */
+  unchangedSinceMs: bigint;
+
+  /**
+   * See BulkStartCommand.
+   *
+   * @generated from field: uint64 spread_ms = 10;
+   */
+  spreadMs: bigint;
+
+  /**
+   * See BulkStartCommand.
+   *
+   * @generated from field: string note = 11;
+   */
+  note: string;
+
+  /**
+   * See BulkStartCommand.
+   *
+   * @generated from field: uint64 unchanged_since_index = 12;
+   */
+  unchangedSinceIndex: bigint;
 };
 
 /**
@@ -210,6 +273,13 @@ export type BulkBlock = Message<"corvo.internal.v1.BulkBlock"> & {
    * @generated from field: bytes outcomes = 4;
    */
   outcomes: Uint8Array;
+
+  /**
+   * One byte per job: the state in which the preview found it. Only with `unchanged_since_ms`.
+   *
+   * @generated from field: bytes states = 5;
+   */
+  states: Uint8Array;
 };
 
 /**
@@ -260,6 +330,27 @@ export type BulkChunkCommand = Message<"corvo.internal.v1.BulkChunkCommand"> & {
    * @generated from field: bool once = 5;
    */
   once: boolean;
+
+  /**
+   * See BulkStartCommand.
+   *
+   * @generated from field: uint64 unchanged_since_ms = 6;
+   */
+  unchangedSinceMs: bigint;
+
+  /**
+   * See BulkStartCommand.
+   *
+   * @generated from field: string note = 7;
+   */
+  note: string;
+
+  /**
+   * See BulkStartCommand.
+   *
+   * @generated from field: uint64 unchanged_since_index = 8;
+   */
+  unchangedSinceIndex: bigint;
 };
 
 /**
@@ -295,6 +386,13 @@ export type BulkItem = Message<"corvo.internal.v1.BulkItem"> & {
    * @generated from field: bytes body = 3;
    */
   body: Uint8Array;
+
+  /**
+   * Expected state. Only with `unchanged_since_ms`.
+   *
+   * @generated from field: uint32 state = 4;
+   */
+  state: number;
 };
 
 /**

@@ -41,6 +41,12 @@ export class JobDocumentReader extends Reader {
   revisions = -0;
   budgetHold = -0;
   leaseLost = -0;
+  releases = -0;
+  releaseReasonStart = 0;
+  releaseReasonEnd = 0;
+  heldAtMs = -0;
+  heldAtMsLo = -0;
+  heldAtMsHi = -0;
 
   read(buf: Uint8Array, start = 0, end = buf.length): this {
     this.buf = buf;
@@ -76,6 +82,12 @@ export class JobDocumentReader extends Reader {
     this.revisions = 0;
     this.budgetHold = 0;
     this.leaseLost = 0;
+    this.releases = 0;
+    this.releaseReasonStart = 0;
+    this.releaseReasonEnd = 0;
+    this.heldAtMs = 0;
+    this.heldAtMsLo = 0;
+    this.heldAtMsHi = 0;
     let pos = start;
     while (pos < end) {
       let tag = buf[pos++];
@@ -362,6 +374,52 @@ export class JobDocumentReader extends Reader {
           }
           break;
         }
+        case 32: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.releases = b;
+          } else {
+            this.pos = pos;
+            this.releases = this.varint32();
+            pos = this.pos;
+          }
+          break;
+        }
+        case 33: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.releaseReasonEnd !== 0) this.hasUnknown = true;
+          this.releaseReasonStart = pos;
+          this.releaseReasonEnd = pos += n;
+          break;
+        }
+        case 40: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.heldAtMs = b;
+            this.heldAtMsLo = b;
+            this.heldAtMsHi = 0;
+          } else {
+            this.pos = pos;
+            this.varint64();
+            this.heldAtMs = this.hi * 4294967296 + this.lo;
+            this.heldAtMsLo = this.lo;
+            this.heldAtMsHi = this.hi;
+            pos = this.pos;
+          }
+          break;
+        }
         default:
           pos = this.unknown(tag, pos);
       }
@@ -391,6 +449,9 @@ export const JobDocumentTag = {
   revisions: 232,
   budgetHold: 240,
   leaseLost: 248,
+  releases: 256,
+  releaseReason: 266,
+  heldAtMs: 320,
 } as const;
 
 /** What `encodeJobDocument` writes. What is absent or zero is not written. */
@@ -413,6 +474,9 @@ export interface JobDocumentInit {
   revisions?: number;
   budgetHold?: number;
   leaseLost?: number;
+  releases?: number;
+  releaseReason?: string | Uint8Array;
+  heldAtMs?: number | bigint;
 }
 
 let failuresOfJobDocument = 0;
@@ -442,6 +506,9 @@ export function encodeJobDocument(w: Writer, init: JobDocumentInit): void {
   if (init.revisions !== undefined && init.revisions !== 0) putUint32(w, 232, init.revisions);
   if (init.budgetHold !== undefined && init.budgetHold !== 0) putUint32(w, 240, init.budgetHold);
   if (init.leaseLost !== undefined && init.leaseLost !== 0) putUint32(w, 248, init.leaseLost);
+  if (init.releases !== undefined && init.releases !== 0) putUint32(w, 256, init.releases);
+  if (init.releaseReason !== undefined && init.releaseReason.length > 0) putStringOrBytes(w, 266, init.releaseReason);
+  if (init.heldAtMs !== undefined && init.heldAtMs != 0) putInt64OrBigInt(w, 320, init.heldAtMs);
 }
 
 /** Reads corvo.internal.v1.IterationRecord. */
@@ -666,6 +733,13 @@ export class JobFailureReader extends Reader {
   atMs = -0;
   atMsLo = -0;
   atMsHi = -0;
+  workerIdStart = 0;
+  workerIdEnd = 0;
+  startedAtMs = -0;
+  startedAtMsLo = -0;
+  startedAtMsHi = -0;
+  workerVersionStart = 0;
+  workerVersionEnd = 0;
 
   read(buf: Uint8Array, start = 0, end = buf.length): this {
     this.buf = buf;
@@ -680,6 +754,13 @@ export class JobFailureReader extends Reader {
     this.atMs = 0;
     this.atMsLo = 0;
     this.atMsHi = 0;
+    this.workerIdStart = 0;
+    this.workerIdEnd = 0;
+    this.startedAtMs = 0;
+    this.startedAtMsLo = 0;
+    this.startedAtMsHi = 0;
+    this.workerVersionStart = 0;
+    this.workerVersionEnd = 0;
     let pos = start;
     while (pos < end) {
       let tag = buf[pos++];
@@ -756,6 +837,54 @@ export class JobFailureReader extends Reader {
           }
           break;
         }
+        case 5: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.workerIdEnd !== 0) this.hasUnknown = true;
+          this.workerIdStart = pos;
+          this.workerIdEnd = pos += n;
+          break;
+        }
+        case 6: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.startedAtMs = b;
+            this.startedAtMsLo = b;
+            this.startedAtMsHi = 0;
+          } else {
+            this.pos = pos;
+            this.varint64();
+            this.startedAtMs = this.hi * 4294967296 + this.lo;
+            this.startedAtMsLo = this.lo;
+            this.startedAtMsHi = this.hi;
+            pos = this.pos;
+          }
+          break;
+        }
+        case 7: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.workerVersionEnd !== 0) this.hasUnknown = true;
+          this.workerVersionStart = pos;
+          this.workerVersionEnd = pos += n;
+          break;
+        }
         default:
           pos = this.unknown(tag, pos);
       }
@@ -770,6 +899,9 @@ export const JobFailureTag = {
   error: 18,
   backtrace: 26,
   atMs: 32,
+  workerId: 42,
+  startedAtMs: 48,
+  workerVersion: 58,
 } as const;
 
 /** What `encodeJobFailure` writes. What is absent or zero is not written. */
@@ -778,6 +910,9 @@ export interface JobFailureInit {
   error?: string | Uint8Array;
   backtrace?: string | Uint8Array;
   atMs?: number | bigint;
+  workerId?: string | Uint8Array;
+  startedAtMs?: number | bigint;
+  workerVersion?: string | Uint8Array;
 }
 
 /** Writes the fields of corvo.internal.v1.JobFailure, without a length before them. */
@@ -786,6 +921,9 @@ export function encodeJobFailure(w: Writer, init: JobFailureInit): void {
   if (init.error !== undefined && init.error.length > 0) putStringOrBytes(w, 18, init.error);
   if (init.backtrace !== undefined && init.backtrace.length > 0) putStringOrBytes(w, 26, init.backtrace);
   if (init.atMs !== undefined && init.atMs != 0) putInt64OrBigInt(w, 32, init.atMs);
+  if (init.workerId !== undefined && init.workerId.length > 0) putStringOrBytes(w, 42, init.workerId);
+  if (init.startedAtMs !== undefined && init.startedAtMs != 0) putInt64OrBigInt(w, 48, init.startedAtMs);
+  if (init.workerVersion !== undefined && init.workerVersion.length > 0) putStringOrBytes(w, 58, init.workerVersion);
 }
 
 /** Reads corvo.internal.v1.ArchivedJob. */

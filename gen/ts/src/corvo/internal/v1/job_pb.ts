@@ -13,7 +13,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file corvo/internal/v1/job.proto.
  */
 export const file_corvo_internal_v1_job: GenFile = /*@__PURE__*/
-  fileDesc("Chtjb3J2by9pbnRlcm5hbC92MS9qb2IucHJvdG8SEWNvcnZvLmludGVybmFsLnYxItYDCgtKb2JEb2N1bWVudBIXCg9jaGVja3BvaW50X2pzb24YASABKAwSFQoNcHJvZ3Jlc3NfanNvbhgCIAEoDBITCgtyZXN1bHRfanNvbhgDIAEoDBITCgtob2xkX3JlYXNvbhgEIAEoDBIvCghmYWlsdXJlcxgFIAMoCzIdLmNvcnZvLmludGVybmFsLnYxLkpvYkZhaWx1cmUSFgoOZmFpbHVyZXNfdG90YWwYBiABKA0SEQoJaXRlcmF0aW9uGBQgASgNEhgKEGFnZW50X2Nvc3RfbmFub3MYFSABKAQSEgoKY29zdF9uYW5vcxgWIAEoBBIXCg9hdHRlbXB0c19iZWZvcmUYFyABKA0SFwoPaXRlcmF0aW9uc19rZXB0GBggASgNEhgKEGl0ZXJhdGlvbnNfdG90YWwYGSABKA0SFwoPaXRlcmF0aW9uX2J5dGVzGBogASgNEiMKEWl0ZXJhdGlvbl9lbmRzX21zGBsgASgEQgiKtRgEMgJtcxIVCg1yZXZpc2lvbl9ub3RlGBwgASgMEhEKCXJldmlzaW9ucxgdIAEoDRITCgtidWRnZXRfaG9sZBgeIAEoDRISCgpsZWFzZV9sb3N0GB8gASgNOgaatRgCCAEiswEKD0l0ZXJhdGlvblJlY29yZBIKCgJpZBgBIAEoDRIRCglpdGVyYXRpb24YAiABKA0SDgoGc3RhdHVzGAMgASgNEhcKD2NoZWNrcG9pbnRfanNvbhgEIAEoDBITCgtob2xkX3JlYXNvbhgFIAEoDBITCgtyZXN1bHRfanNvbhgGIAEoDBINCgV1c2FnZRgHIAEoDBIXCgVhdF9tcxgIIAEoBEIIirUYBDICbXM6Bpq1GAIIASJgCgpKb2JGYWlsdXJlEg8KB2F0dGVtcHQYASABKA0SDQoFZXJyb3IYAiABKAwSEQoJYmFja3RyYWNlGAMgASgMEhcKBWF0X21zGAQgASgEQgiKtRgEMgJtczoGmrUYAggBIpEDCgtBcmNoaXZlZEpvYhILCgNzZXEYASABKAQSHAoKY3JlYXRlZF9tcxgCIAEoBEIIirUYBDICbXMSDQoFc3RhdGUYAyABKA0SDQoFcXVldWUYBCABKAwSDwoHcmVxdWVzdBgFIAEoDBIQCghkb2N1bWVudBgGIAEoDBIPCgdhdHRlbXB0GAcgASgNEhwKCnN0YXJ0ZWRfbXMYCCABKARCCIq1GAQyAm1zEhoKCGVuZGVkX21zGAkgASgEQgiKtRgEMgJtcxIbCglmYWlsZWRfbXMYCiABKARCCIq1GAQyAm1zEhsKCWV4cGlyZV9tcxgLIAEoBEIIirUYBDICbXMSEQoJd29ya2VyX2lkGAwgASgMEhAKCGhvc3RuYW1lGA0gASgMEg0KBWZlbmNlGA4gASgEEhMKC2VuZGVkX2luZGV4GA8gASgEEhEKCW5hbWVzcGFjZRgQIAEoDBIZChFyZXBsYWNlZF9pbl9iYXRjaBgRIAEoCBISCgppdGVyYXRpb25zGBQgAygMOgaatRgCCAFCNVozY29ydm8uZGV2L2NvcnZvL2dlbi9nby9jb3J2by9pbnRlcm5hbC92MTtpbnRlcm5hbHYxYgZwcm90bzM", [file_corvo_options_v1_options]);
+  fileDesc("Chtjb3J2by9pbnRlcm5hbC92MS9qb2IucHJvdG8SEWNvcnZvLmludGVybmFsLnYxIp4ECgtKb2JEb2N1bWVudBIXCg9jaGVja3BvaW50X2pzb24YASABKAwSFQoNcHJvZ3Jlc3NfanNvbhgCIAEoDBITCgtyZXN1bHRfanNvbhgDIAEoDBITCgtob2xkX3JlYXNvbhgEIAEoDBIvCghmYWlsdXJlcxgFIAMoCzIdLmNvcnZvLmludGVybmFsLnYxLkpvYkZhaWx1cmUSFgoOZmFpbHVyZXNfdG90YWwYBiABKA0SEQoJaXRlcmF0aW9uGBQgASgNEhgKEGFnZW50X2Nvc3RfbmFub3MYFSABKAQSEgoKY29zdF9uYW5vcxgWIAEoBBIXCg9hdHRlbXB0c19iZWZvcmUYFyABKA0SFwoPaXRlcmF0aW9uc19rZXB0GBggASgNEhgKEGl0ZXJhdGlvbnNfdG90YWwYGSABKA0SFwoPaXRlcmF0aW9uX2J5dGVzGBogASgNEiMKEWl0ZXJhdGlvbl9lbmRzX21zGBsgASgEQgiKtRgEMgJtcxIVCg1yZXZpc2lvbl9ub3RlGBwgASgMEhEKCXJldmlzaW9ucxgdIAEoDRITCgtidWRnZXRfaG9sZBgeIAEoDRISCgpsZWFzZV9sb3N0GB8gASgNEhAKCHJlbGVhc2VzGCAgASgNEhYKDnJlbGVhc2VfcmVhc29uGCEgASgMEhwKCmhlbGRfYXRfbXMYKCABKARCCIq1GAQyAm1zOgaatRgCCAEiswEKD0l0ZXJhdGlvblJlY29yZBIKCgJpZBgBIAEoDRIRCglpdGVyYXRpb24YAiABKA0SDgoGc3RhdHVzGAMgASgNEhcKD2NoZWNrcG9pbnRfanNvbhgEIAEoDBITCgtob2xkX3JlYXNvbhgFIAEoDBITCgtyZXN1bHRfanNvbhgGIAEoDBINCgV1c2FnZRgHIAEoDBIXCgVhdF9tcxgIIAEoBEIIirUYBDICbXM6Bpq1GAIIASKsAQoKSm9iRmFpbHVyZRIPCgdhdHRlbXB0GAEgASgNEg0KBWVycm9yGAIgASgMEhEKCWJhY2t0cmFjZRgDIAEoDBIXCgVhdF9tcxgEIAEoBEIIirUYBDICbXMSEQoJd29ya2VyX2lkGAUgASgMEh8KDXN0YXJ0ZWRfYXRfbXMYBiABKARCCIq1GAQyAm1zEhYKDndvcmtlcl92ZXJzaW9uGAcgASgMOgaatRgCCAEikQMKC0FyY2hpdmVkSm9iEgsKA3NlcRgBIAEoBBIcCgpjcmVhdGVkX21zGAIgASgEQgiKtRgEMgJtcxINCgVzdGF0ZRgDIAEoDRINCgVxdWV1ZRgEIAEoDBIPCgdyZXF1ZXN0GAUgASgMEhAKCGRvY3VtZW50GAYgASgMEg8KB2F0dGVtcHQYByABKA0SHAoKc3RhcnRlZF9tcxgIIAEoBEIIirUYBDICbXMSGgoIZW5kZWRfbXMYCSABKARCCIq1GAQyAm1zEhsKCWZhaWxlZF9tcxgKIAEoBEIIirUYBDICbXMSGwoJZXhwaXJlX21zGAsgASgEQgiKtRgEMgJtcxIRCgl3b3JrZXJfaWQYDCABKAwSEAoIaG9zdG5hbWUYDSABKAwSDQoFZmVuY2UYDiABKAQSEwoLZW5kZWRfaW5kZXgYDyABKAQSEQoJbmFtZXNwYWNlGBAgASgMEhkKEXJlcGxhY2VkX2luX2JhdGNoGBEgASgIEhIKCml0ZXJhdGlvbnMYFCADKAw6Bpq1GAIIAUI1WjNjb3J2by5kZXYvY29ydm8vZ2VuL2dvL2NvcnZvL2ludGVybmFsL3YxO2ludGVybmFsdjFiBnByb3RvMw", [file_corvo_options_v1_options]);
 
 /**
  * Variable data of a job outside its table row. It is written anew with each change.
@@ -146,6 +146,27 @@ export type JobDocument = Message<"corvo.internal.v1.JobDocument"> & {
    * @generated from field: uint32 lease_lost = 31;
    */
   leaseLost: number;
+
+  /**
+   * How often workers have released the job.
+   *
+   * @generated from field: uint32 releases = 32;
+   */
+  releases: number;
+
+  /**
+   * Reason of the last release, or of the worker that cancelled it.
+   *
+   * @generated from field: bytes release_reason = 33;
+   */
+  releaseReason: Uint8Array;
+
+  /**
+   * Since when it is held, in Unix milliseconds. 0: it is not.
+   *
+   * @generated from field: uint64 held_at_ms = 40;
+   */
+  heldAtMs: bigint;
 };
 
 /**
@@ -258,6 +279,27 @@ export type JobFailure = Message<"corvo.internal.v1.JobFailure"> & {
    * @generated from field: uint64 at_ms = 4;
    */
   atMs: bigint;
+
+  /**
+   * The worker that held the job.
+   *
+   * @generated from field: bytes worker_id = 5;
+   */
+  workerId: Uint8Array;
+
+  /**
+   * When the attempt started, in Unix milliseconds.
+   *
+   * @generated from field: uint64 started_at_ms = 6;
+   */
+  startedAtMs: bigint;
+
+  /**
+   * Version of the worker's program.
+   *
+   * @generated from field: bytes worker_version = 7;
+   */
+  workerVersion: Uint8Array;
 };
 
 /**

@@ -6,7 +6,7 @@
 /* eslint-disable */
 
 import type { Writer } from "../../fast/runtime.js";
-import { beginMessage, endMessage, grown, putInt32, putInt64OrBigInt, putStringOrBytes, putUint32, Reader, truncated } from "../../fast/runtime.js";
+import { beginMessage, endMessage, grown, putBool, putInt32, putInt64OrBigInt, putStringOrBytes, putUint32, Reader, truncated } from "../../fast/runtime.js";
 
 
 /** Reads corvo.internal.v1.LogEntry. */
@@ -392,6 +392,1095 @@ export function encodeCommand(w: Writer, init: CommandInit): void {
   if (init.requestHash !== undefined && init.requestHash.length > 0) putStringOrBytes(w, 42, init.requestHash);
   if (init.body !== undefined && init.body.length > 0) putStringOrBytes(w, 50, init.body);
   if (init.queueScope !== undefined && init.queueScope.length > 0) putStringOrBytes(w, 58, init.queueScope);
+}
+
+/** Reads corvo.internal.v1.NotesCommand. */
+export class NotesCommandReader extends Reader {
+  source = -0;
+  first = -0;
+  firstLo = -0;
+  firstHi = -0;
+  notesCount = 0;
+  notesStart: Int32Array<ArrayBuffer> = new Int32Array(8);
+  notesEnd: Int32Array<ArrayBuffer> = new Int32Array(8);
+
+  read(buf: Uint8Array, start = 0, end = buf.length): this {
+    this.buf = buf;
+    this.start = start;
+    this.end = end;
+    this.hasUnknown = false;
+    this.source = 0;
+    this.first = 0;
+    this.firstLo = 0;
+    this.firstHi = 0;
+    this.notesCount = 0;
+    let pos = start;
+    while (pos < end) {
+      let tag = buf[pos++];
+      if (tag > 127) {
+        const b = pos < end ? buf[pos] : 128;
+        if (b < 128) {
+          tag = (tag & 127) | (b << 7);
+          pos++;
+        } else {
+          this.pos = pos - 1;
+          tag = this.tag();
+          pos = this.pos;
+        }
+      }
+      switch (tag >>> 3) {
+        case 1: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.source = b;
+          } else {
+            this.pos = pos;
+            this.source = this.varint32();
+            pos = this.pos;
+          }
+          break;
+        }
+        case 2: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.first = b;
+            this.firstLo = b;
+            this.firstHi = 0;
+          } else {
+            this.pos = pos;
+            this.varint64();
+            this.first = this.hi * 4294967296 + this.lo;
+            this.firstLo = this.lo;
+            this.firstHi = this.hi;
+            pos = this.pos;
+          }
+          break;
+        }
+        case 3: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          const i = this.notesCount++;
+          if (i === this.notesStart.length) {
+            this.notesStart = grown(this.notesStart);
+            this.notesEnd = grown(this.notesEnd);
+          }
+          this.notesStart[i] = pos;
+          this.notesEnd[i] = pos += n;
+          break;
+        }
+        default:
+          pos = this.unknown(tag, pos);
+      }
+    }
+    return this;
+  }
+}
+
+/** Tags of corvo.internal.v1.NotesCommand for the put functions. */
+export const NotesCommandTag = {
+  source: 8,
+  first: 16,
+  notes: 26,
+} as const;
+
+/** What `encodeNotesCommand` writes. What is absent or zero is not written. */
+export interface NotesCommandInit {
+  source?: number;
+  first?: number | bigint;
+  notes?: readonly (string | Uint8Array)[];
+}
+
+/** Writes the fields of corvo.internal.v1.NotesCommand, without a length before them. */
+export function encodeNotesCommand(w: Writer, init: NotesCommandInit): void {
+  if (init.source !== undefined && init.source !== 0) putUint32(w, 8, init.source);
+  if (init.first !== undefined && init.first != 0) putInt64OrBigInt(w, 16, init.first);
+  if (init.notes !== undefined) for (const one of init.notes) putStringOrBytes(w, 26, one);
+}
+
+/** Reads corvo.internal.v1.NotesDeliveredCommand. */
+export class NotesDeliveredCommandReader extends Reader {
+  target = -0;
+  through = -0;
+  throughLo = -0;
+  throughHi = -0;
+
+  read(buf: Uint8Array, start = 0, end = buf.length): this {
+    this.buf = buf;
+    this.start = start;
+    this.end = end;
+    this.hasUnknown = false;
+    this.target = 0;
+    this.through = 0;
+    this.throughLo = 0;
+    this.throughHi = 0;
+    let pos = start;
+    while (pos < end) {
+      let tag = buf[pos++];
+      if (tag > 127) {
+        const b = pos < end ? buf[pos] : 128;
+        if (b < 128) {
+          tag = (tag & 127) | (b << 7);
+          pos++;
+        } else {
+          this.pos = pos - 1;
+          tag = this.tag();
+          pos = this.pos;
+        }
+      }
+      switch (tag >>> 3) {
+        case 1: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.target = b;
+          } else {
+            this.pos = pos;
+            this.target = this.varint32();
+            pos = this.pos;
+          }
+          break;
+        }
+        case 2: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.through = b;
+            this.throughLo = b;
+            this.throughHi = 0;
+          } else {
+            this.pos = pos;
+            this.varint64();
+            this.through = this.hi * 4294967296 + this.lo;
+            this.throughLo = this.lo;
+            this.throughHi = this.hi;
+            pos = this.pos;
+          }
+          break;
+        }
+        default:
+          pos = this.unknown(tag, pos);
+      }
+    }
+    return this;
+  }
+}
+
+/** Tags of corvo.internal.v1.NotesDeliveredCommand for the put functions. */
+export const NotesDeliveredCommandTag = {
+  target: 8,
+  through: 16,
+} as const;
+
+/** What `encodeNotesDeliveredCommand` writes. What is absent or zero is not written. */
+export interface NotesDeliveredCommandInit {
+  target?: number;
+  through?: number | bigint;
+}
+
+/** Writes the fields of corvo.internal.v1.NotesDeliveredCommand, without a length before them. */
+export function encodeNotesDeliveredCommand(w: Writer, init: NotesDeliveredCommandInit): void {
+  if (init.target !== undefined && init.target !== 0) putUint32(w, 8, init.target);
+  if (init.through !== undefined && init.through != 0) putInt64OrBigInt(w, 16, init.through);
+}
+
+/** Reads corvo.internal.v1.Note. */
+export class NoteReader extends Reader {
+  kind = 0;
+  namespaceStart = 0;
+  namespaceEnd = 0;
+  seq = -0;
+  seqLo = -0;
+  seqHi = -0;
+  createdMs = -0;
+  createdMsLo = -0;
+  createdMsHi = -0;
+  requestStart = 0;
+  requestEnd = 0;
+  batchIdStart = 0;
+  batchIdEnd = 0;
+  succeeded = -0;
+  succeededLo = -0;
+  succeededHi = -0;
+  failed = -0;
+  failedLo = -0;
+  failedHi = -0;
+  cancelled = -0;
+  cancelledLo = -0;
+  cancelledHi = -0;
+  deleted = -0;
+  deletedLo = -0;
+  deletedHi = -0;
+  asker = -0;
+  movedStart = 0;
+  movedEnd = 0;
+  hasMoved = false;
+
+  read(buf: Uint8Array, start = 0, end = buf.length): this {
+    this.buf = buf;
+    this.start = start;
+    this.end = end;
+    this.hasUnknown = false;
+    this.kind = 0;
+    this.namespaceStart = 0;
+    this.namespaceEnd = 0;
+    this.seq = 0;
+    this.seqLo = 0;
+    this.seqHi = 0;
+    this.createdMs = 0;
+    this.createdMsLo = 0;
+    this.createdMsHi = 0;
+    this.requestStart = 0;
+    this.requestEnd = 0;
+    this.batchIdStart = 0;
+    this.batchIdEnd = 0;
+    this.succeeded = 0;
+    this.succeededLo = 0;
+    this.succeededHi = 0;
+    this.failed = 0;
+    this.failedLo = 0;
+    this.failedHi = 0;
+    this.cancelled = 0;
+    this.cancelledLo = 0;
+    this.cancelledHi = 0;
+    this.deleted = 0;
+    this.deletedLo = 0;
+    this.deletedHi = 0;
+    this.asker = 0;
+    this.movedStart = 0;
+    this.movedEnd = 0;
+    this.hasMoved = false;
+    let pos = start;
+    while (pos < end) {
+      let tag = buf[pos++];
+      if (tag > 127) {
+        const b = pos < end ? buf[pos] : 128;
+        if (b < 128) {
+          tag = (tag & 127) | (b << 7);
+          pos++;
+        } else {
+          this.pos = pos - 1;
+          tag = this.tag();
+          pos = this.pos;
+        }
+      }
+      switch (tag >>> 3) {
+        case 1: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.kind = b;
+          } else {
+            this.pos = pos;
+            this.kind = this.varint32() | 0;
+            pos = this.pos;
+          }
+          break;
+        }
+        case 2: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.namespaceEnd !== 0) this.hasUnknown = true;
+          this.namespaceStart = pos;
+          this.namespaceEnd = pos += n;
+          break;
+        }
+        case 3: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.seq = b;
+            this.seqLo = b;
+            this.seqHi = 0;
+          } else {
+            this.pos = pos;
+            this.varint64();
+            this.seq = this.hi * 4294967296 + this.lo;
+            this.seqLo = this.lo;
+            this.seqHi = this.hi;
+            pos = this.pos;
+          }
+          break;
+        }
+        case 4: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.createdMs = b;
+            this.createdMsLo = b;
+            this.createdMsHi = 0;
+          } else {
+            this.pos = pos;
+            this.varint64();
+            this.createdMs = this.hi * 4294967296 + this.lo;
+            this.createdMsLo = this.lo;
+            this.createdMsHi = this.hi;
+            pos = this.pos;
+          }
+          break;
+        }
+        case 5: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.requestEnd !== 0) this.hasUnknown = true;
+          this.requestStart = pos;
+          this.requestEnd = pos += n;
+          break;
+        }
+        case 6: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.batchIdEnd !== 0) this.hasUnknown = true;
+          this.batchIdStart = pos;
+          this.batchIdEnd = pos += n;
+          break;
+        }
+        case 7: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.succeeded = b;
+            this.succeededLo = b;
+            this.succeededHi = 0;
+          } else {
+            this.pos = pos;
+            this.varint64();
+            this.succeeded = this.hi * 4294967296 + this.lo;
+            this.succeededLo = this.lo;
+            this.succeededHi = this.hi;
+            pos = this.pos;
+          }
+          break;
+        }
+        case 8: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.failed = b;
+            this.failedLo = b;
+            this.failedHi = 0;
+          } else {
+            this.pos = pos;
+            this.varint64();
+            this.failed = this.hi * 4294967296 + this.lo;
+            this.failedLo = this.lo;
+            this.failedHi = this.hi;
+            pos = this.pos;
+          }
+          break;
+        }
+        case 9: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.cancelled = b;
+            this.cancelledLo = b;
+            this.cancelledHi = 0;
+          } else {
+            this.pos = pos;
+            this.varint64();
+            this.cancelled = this.hi * 4294967296 + this.lo;
+            this.cancelledLo = this.lo;
+            this.cancelledHi = this.hi;
+            pos = this.pos;
+          }
+          break;
+        }
+        case 10: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.deleted = b;
+            this.deletedLo = b;
+            this.deletedHi = 0;
+          } else {
+            this.pos = pos;
+            this.varint64();
+            this.deleted = this.hi * 4294967296 + this.lo;
+            this.deletedLo = this.lo;
+            this.deletedHi = this.hi;
+            pos = this.pos;
+          }
+          break;
+        }
+        case 11: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.asker = b;
+          } else {
+            this.pos = pos;
+            this.asker = this.varint32();
+            pos = this.pos;
+          }
+          break;
+        }
+        case 12: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.movedEnd !== 0) this.hasUnknown = true;
+          this.movedStart = pos;
+          this.movedEnd = pos += n;
+          this.hasMoved = true;
+          break;
+        }
+        default:
+          pos = this.unknown(tag, pos);
+      }
+    }
+    return this;
+  }
+}
+
+/** Tags of corvo.internal.v1.Note for the put functions. */
+export const NoteTag = {
+  kind: 8,
+  namespace: 18,
+  seq: 24,
+  createdMs: 32,
+  request: 42,
+  batchId: 50,
+  succeeded: 56,
+  failed: 64,
+  cancelled: 72,
+  deleted: 80,
+  asker: 88,
+  moved: 98,
+} as const;
+
+/** What `encodeNote` writes. What is absent or zero is not written. */
+export interface NoteInit {
+  kind?: number;
+  namespace?: string | Uint8Array;
+  seq?: number | bigint;
+  createdMs?: number | bigint;
+  request?: string | Uint8Array;
+  batchId?: string | Uint8Array;
+  succeeded?: number | bigint;
+  failed?: number | bigint;
+  cancelled?: number | bigint;
+  deleted?: number | bigint;
+  asker?: number;
+  moved?: MovedJobInit;
+}
+
+let movedOfNote = 0;
+/** Writes the fields of corvo.internal.v1.Note, without a length before them. */
+export function encodeNote(w: Writer, init: NoteInit): void {
+  if (init.kind !== undefined && init.kind !== 0) putInt32(w, 8, init.kind);
+  if (init.namespace !== undefined && init.namespace.length > 0) putStringOrBytes(w, 18, init.namespace);
+  if (init.seq !== undefined && init.seq != 0) putInt64OrBigInt(w, 24, init.seq);
+  if (init.createdMs !== undefined && init.createdMs != 0) putInt64OrBigInt(w, 32, init.createdMs);
+  if (init.request !== undefined && init.request.length > 0) putStringOrBytes(w, 42, init.request);
+  if (init.batchId !== undefined && init.batchId.length > 0) putStringOrBytes(w, 50, init.batchId);
+  if (init.succeeded !== undefined && init.succeeded != 0) putInt64OrBigInt(w, 56, init.succeeded);
+  if (init.failed !== undefined && init.failed != 0) putInt64OrBigInt(w, 64, init.failed);
+  if (init.cancelled !== undefined && init.cancelled != 0) putInt64OrBigInt(w, 72, init.cancelled);
+  if (init.deleted !== undefined && init.deleted != 0) putInt64OrBigInt(w, 80, init.deleted);
+  if (init.asker !== undefined && init.asker !== 0) putUint32(w, 88, init.asker);
+  if (init.moved !== undefined) {
+    const at = beginMessage(w, 98, movedOfNote);
+    encodeMovedJob(w, init.moved);
+    movedOfNote = endMessage(w, at);
+  }
+}
+
+/** Reads corvo.internal.v1.MovedJob. */
+export class MovedJobReader extends Reader {
+  recordStart = 0;
+  recordEnd = 0;
+  dueMs = -0;
+  dueMsLo = -0;
+  dueMsHi = -0;
+  priority = -0;
+  maxRetries = -0;
+  fetched = false;
+  flags = -0;
+
+  read(buf: Uint8Array, start = 0, end = buf.length): this {
+    this.buf = buf;
+    this.start = start;
+    this.end = end;
+    this.hasUnknown = false;
+    this.recordStart = 0;
+    this.recordEnd = 0;
+    this.dueMs = 0;
+    this.dueMsLo = 0;
+    this.dueMsHi = 0;
+    this.priority = 0;
+    this.maxRetries = 0;
+    this.fetched = false;
+    this.flags = 0;
+    let pos = start;
+    while (pos < end) {
+      let tag = buf[pos++];
+      if (tag > 127) {
+        const b = pos < end ? buf[pos] : 128;
+        if (b < 128) {
+          tag = (tag & 127) | (b << 7);
+          pos++;
+        } else {
+          this.pos = pos - 1;
+          tag = this.tag();
+          pos = this.pos;
+        }
+      }
+      switch (tag >>> 3) {
+        case 1: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.recordEnd !== 0) this.hasUnknown = true;
+          this.recordStart = pos;
+          this.recordEnd = pos += n;
+          break;
+        }
+        case 2: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.dueMs = b;
+            this.dueMsLo = b;
+            this.dueMsHi = 0;
+          } else {
+            this.pos = pos;
+            this.varint64();
+            this.dueMs = this.hi * 4294967296 + this.lo;
+            this.dueMsLo = this.lo;
+            this.dueMsHi = this.hi;
+            pos = this.pos;
+          }
+          break;
+        }
+        case 3: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.priority = b;
+          } else {
+            this.pos = pos;
+            this.priority = this.varint32();
+            pos = this.pos;
+          }
+          break;
+        }
+        case 4: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.maxRetries = b;
+          } else {
+            this.pos = pos;
+            this.maxRetries = this.varint32();
+            pos = this.pos;
+          }
+          break;
+        }
+        case 5: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.fetched = b !== 0;
+          } else {
+            this.pos = pos;
+            this.varint64();
+            this.fetched = this.lo !== 0 || this.hi !== 0;
+            pos = this.pos;
+          }
+          break;
+        }
+        case 6: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.flags = b;
+          } else {
+            this.pos = pos;
+            this.flags = this.varint32();
+            pos = this.pos;
+          }
+          break;
+        }
+        default:
+          pos = this.unknown(tag, pos);
+      }
+    }
+    return this;
+  }
+}
+
+/** Tags of corvo.internal.v1.MovedJob for the put functions. */
+export const MovedJobTag = {
+  record: 10,
+  dueMs: 16,
+  priority: 24,
+  maxRetries: 32,
+  fetched: 40,
+  flags: 48,
+} as const;
+
+/** What `encodeMovedJob` writes. What is absent or zero is not written. */
+export interface MovedJobInit {
+  record?: string | Uint8Array;
+  dueMs?: number | bigint;
+  priority?: number;
+  maxRetries?: number;
+  fetched?: boolean;
+  flags?: number;
+}
+
+/** Writes the fields of corvo.internal.v1.MovedJob, without a length before them. */
+export function encodeMovedJob(w: Writer, init: MovedJobInit): void {
+  if (init.record !== undefined && init.record.length > 0) putStringOrBytes(w, 10, init.record);
+  if (init.dueMs !== undefined && init.dueMs != 0) putInt64OrBigInt(w, 16, init.dueMs);
+  if (init.priority !== undefined && init.priority !== 0) putUint32(w, 24, init.priority);
+  if (init.maxRetries !== undefined && init.maxRetries !== 0) putUint32(w, 32, init.maxRetries);
+  if (init.fetched !== undefined && init.fetched) putBool(w, 40, init.fetched);
+  if (init.flags !== undefined && init.flags !== 0) putUint32(w, 48, init.flags);
+}
+
+/** Reads corvo.internal.v1.BatchPartCommand. */
+export class BatchPartCommandReader extends Reader {
+  batchIdStart = 0;
+  batchIdEnd = 0;
+  shard = -0;
+
+  read(buf: Uint8Array, start = 0, end = buf.length): this {
+    this.buf = buf;
+    this.start = start;
+    this.end = end;
+    this.hasUnknown = false;
+    this.batchIdStart = 0;
+    this.batchIdEnd = 0;
+    this.shard = 0;
+    let pos = start;
+    while (pos < end) {
+      let tag = buf[pos++];
+      if (tag > 127) {
+        const b = pos < end ? buf[pos] : 128;
+        if (b < 128) {
+          tag = (tag & 127) | (b << 7);
+          pos++;
+        } else {
+          this.pos = pos - 1;
+          tag = this.tag();
+          pos = this.pos;
+        }
+      }
+      switch (tag >>> 3) {
+        case 1: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.batchIdEnd !== 0) this.hasUnknown = true;
+          this.batchIdStart = pos;
+          this.batchIdEnd = pos += n;
+          break;
+        }
+        case 2: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.shard = b;
+          } else {
+            this.pos = pos;
+            this.shard = this.varint32();
+            pos = this.pos;
+          }
+          break;
+        }
+        default:
+          pos = this.unknown(tag, pos);
+      }
+    }
+    return this;
+  }
+}
+
+/** Tags of corvo.internal.v1.BatchPartCommand for the put functions. */
+export const BatchPartCommandTag = {
+  batchId: 10,
+  shard: 16,
+} as const;
+
+/** What `encodeBatchPartCommand` writes. What is absent or zero is not written. */
+export interface BatchPartCommandInit {
+  batchId?: string | Uint8Array;
+  shard?: number;
+}
+
+/** Writes the fields of corvo.internal.v1.BatchPartCommand, without a length before them. */
+export function encodeBatchPartCommand(w: Writer, init: BatchPartCommandInit): void {
+  if (init.batchId !== undefined && init.batchId.length > 0) putStringOrBytes(w, 10, init.batchId);
+  if (init.shard !== undefined && init.shard !== 0) putUint32(w, 16, init.shard);
+}
+
+/** Reads corvo.internal.v1.SharedSettingsCommand. */
+export class SharedSettingsCommandReader extends Reader {
+  settingsCount = 0;
+  settingsStart: Int32Array<ArrayBuffer> = new Int32Array(8);
+  settingsEnd: Int32Array<ArrayBuffer> = new Int32Array(8);
+  version = -0;
+  versionLo = -0;
+  versionHi = -0;
+
+  read(buf: Uint8Array, start = 0, end = buf.length): this {
+    this.buf = buf;
+    this.start = start;
+    this.end = end;
+    this.hasUnknown = false;
+    this.settingsCount = 0;
+    this.version = 0;
+    this.versionLo = 0;
+    this.versionHi = 0;
+    let pos = start;
+    while (pos < end) {
+      let tag = buf[pos++];
+      if (tag > 127) {
+        const b = pos < end ? buf[pos] : 128;
+        if (b < 128) {
+          tag = (tag & 127) | (b << 7);
+          pos++;
+        } else {
+          this.pos = pos - 1;
+          tag = this.tag();
+          pos = this.pos;
+        }
+      }
+      switch (tag >>> 3) {
+        case 1: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          const i = this.settingsCount++;
+          if (i === this.settingsStart.length) {
+            this.settingsStart = grown(this.settingsStart);
+            this.settingsEnd = grown(this.settingsEnd);
+          }
+          this.settingsStart[i] = pos;
+          this.settingsEnd[i] = pos += n;
+          break;
+        }
+        case 2: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.version = b;
+            this.versionLo = b;
+            this.versionHi = 0;
+          } else {
+            this.pos = pos;
+            this.varint64();
+            this.version = this.hi * 4294967296 + this.lo;
+            this.versionLo = this.lo;
+            this.versionHi = this.hi;
+            pos = this.pos;
+          }
+          break;
+        }
+        default:
+          pos = this.unknown(tag, pos);
+      }
+    }
+    return this;
+  }
+}
+
+/** Tags of corvo.internal.v1.SharedSettingsCommand for the put functions. */
+export const SharedSettingsCommandTag = {
+  settings: 10,
+  version: 16,
+} as const;
+
+/** What `encodeSharedSettingsCommand` writes. What is absent or zero is not written. */
+export interface SharedSettingsCommandInit {
+  settings?: readonly SharedSettingInit[];
+  version?: number | bigint;
+}
+
+let settingsOfSharedSettingsCommand = 0;
+/** Writes the fields of corvo.internal.v1.SharedSettingsCommand, without a length before them. */
+export function encodeSharedSettingsCommand(w: Writer, init: SharedSettingsCommandInit): void {
+  if (init.settings !== undefined) {
+    for (const one of init.settings) {
+      const at = beginMessage(w, 10, settingsOfSharedSettingsCommand);
+      encodeSharedSetting(w, one);
+      settingsOfSharedSettingsCommand = endMessage(w, at);
+    }
+  }
+  if (init.version !== undefined && init.version != 0) putInt64OrBigInt(w, 16, init.version);
+}
+
+/** Reads corvo.internal.v1.SharedSetting. */
+export class SharedSettingReader extends Reader {
+  kind = -0;
+  serial = -0;
+  serialLo = -0;
+  serialHi = -0;
+  namespaceStart = 0;
+  namespaceEnd = 0;
+  nameStart = 0;
+  nameEnd = 0;
+  contentStart = 0;
+  contentEnd = 0;
+  flag = -0;
+  createdMs = -0;
+  createdMsLo = -0;
+  createdMsHi = -0;
+
+  read(buf: Uint8Array, start = 0, end = buf.length): this {
+    this.buf = buf;
+    this.start = start;
+    this.end = end;
+    this.hasUnknown = false;
+    this.kind = 0;
+    this.serial = 0;
+    this.serialLo = 0;
+    this.serialHi = 0;
+    this.namespaceStart = 0;
+    this.namespaceEnd = 0;
+    this.nameStart = 0;
+    this.nameEnd = 0;
+    this.contentStart = 0;
+    this.contentEnd = 0;
+    this.flag = 0;
+    this.createdMs = 0;
+    this.createdMsLo = 0;
+    this.createdMsHi = 0;
+    let pos = start;
+    while (pos < end) {
+      let tag = buf[pos++];
+      if (tag > 127) {
+        const b = pos < end ? buf[pos] : 128;
+        if (b < 128) {
+          tag = (tag & 127) | (b << 7);
+          pos++;
+        } else {
+          this.pos = pos - 1;
+          tag = this.tag();
+          pos = this.pos;
+        }
+      }
+      switch (tag >>> 3) {
+        case 1: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.kind = b;
+          } else {
+            this.pos = pos;
+            this.kind = this.varint32();
+            pos = this.pos;
+          }
+          break;
+        }
+        case 2: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.serial = b;
+            this.serialLo = b;
+            this.serialHi = 0;
+          } else {
+            this.pos = pos;
+            this.varint64();
+            this.serial = this.hi * 4294967296 + this.lo;
+            this.serialLo = this.lo;
+            this.serialHi = this.hi;
+            pos = this.pos;
+          }
+          break;
+        }
+        case 3: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.namespaceEnd !== 0) this.hasUnknown = true;
+          this.namespaceStart = pos;
+          this.namespaceEnd = pos += n;
+          break;
+        }
+        case 4: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.nameEnd !== 0) this.hasUnknown = true;
+          this.nameStart = pos;
+          this.nameEnd = pos += n;
+          break;
+        }
+        case 5: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.contentEnd !== 0) this.hasUnknown = true;
+          this.contentStart = pos;
+          this.contentEnd = pos += n;
+          break;
+        }
+        case 6: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.flag = b;
+          } else {
+            this.pos = pos;
+            this.flag = this.varint32();
+            pos = this.pos;
+          }
+          break;
+        }
+        case 7: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.createdMs = b;
+            this.createdMsLo = b;
+            this.createdMsHi = 0;
+          } else {
+            this.pos = pos;
+            this.varint64();
+            this.createdMs = this.hi * 4294967296 + this.lo;
+            this.createdMsLo = this.lo;
+            this.createdMsHi = this.hi;
+            pos = this.pos;
+          }
+          break;
+        }
+        default:
+          pos = this.unknown(tag, pos);
+      }
+    }
+    return this;
+  }
+}
+
+/** Tags of corvo.internal.v1.SharedSetting for the put functions. */
+export const SharedSettingTag = {
+  kind: 8,
+  serial: 16,
+  namespace: 26,
+  name: 34,
+  content: 42,
+  flag: 48,
+  createdMs: 56,
+} as const;
+
+/** What `encodeSharedSetting` writes. What is absent or zero is not written. */
+export interface SharedSettingInit {
+  kind?: number;
+  serial?: number | bigint;
+  namespace?: string | Uint8Array;
+  name?: string | Uint8Array;
+  content?: string | Uint8Array;
+  flag?: number;
+  createdMs?: number | bigint;
+}
+
+/** Writes the fields of corvo.internal.v1.SharedSetting, without a length before them. */
+export function encodeSharedSetting(w: Writer, init: SharedSettingInit): void {
+  if (init.kind !== undefined && init.kind !== 0) putUint32(w, 8, init.kind);
+  if (init.serial !== undefined && init.serial != 0) putInt64OrBigInt(w, 16, init.serial);
+  if (init.namespace !== undefined && init.namespace.length > 0) putStringOrBytes(w, 26, init.namespace);
+  if (init.name !== undefined && init.name.length > 0) putStringOrBytes(w, 34, init.name);
+  if (init.content !== undefined && init.content.length > 0) putStringOrBytes(w, 42, init.content);
+  if (init.flag !== undefined && init.flag !== 0) putUint32(w, 48, init.flag);
+  if (init.createdMs !== undefined && init.createdMs != 0) putInt64OrBigInt(w, 56, init.createdMs);
 }
 
 /** Reads corvo.internal.v1.LeadershipCommand. */

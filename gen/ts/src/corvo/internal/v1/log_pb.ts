@@ -14,7 +14,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file corvo/internal/v1/log.proto.
  */
 export const file_corvo_internal_v1_log: GenFile = /*@__PURE__*/
-  fileDesc("Chtjb3J2by9pbnRlcm5hbC92MS9sb2cucHJvdG8SEWNvcnZvLmludGVybmFsLnYxIt0BCghMb2dFbnRyeRIPCgd2ZXJzaW9uGAEgASgNEhQKDGVuZ2luZV9sZXZlbBgCIAEoDRIdCgtsb2dfdGltZV9tcxgDIAEoBEIIirUYBDICbXMSLAoIY29tbWFuZHMYBCADKAsyGi5jb3J2by5pbnRlcm5hbC52MS5Db21tYW5kEh8KDWNsb2NrX3N0ZXBfbXMYBSABKANCCIq1GAQyAm1zEh4KEWZyZWVfbWVtb3J5X2J5dGVzGAYgASgDSACIAQE6Bpq1GAIIAUIUChJfZnJlZV9tZW1vcnlfYnl0ZXMipgEKB0NvbW1hbmQSJQoEdmVyYhgBIAEoDjIXLmNvcnZvLmludGVybmFsLnYxLlZlcmISDQoFZmxhZ3MYAiABKA0SEQoJbmFtZXNwYWNlGAMgASgJEhEKCXByaW5jaXBhbBgEIAEoCRIUCgxyZXF1ZXN0X2hhc2gYBSABKAwSDAoEYm9keRgGIAEoDBITCgtxdWV1ZV9zY29wZRgHIAEoCToGmrUYAggBIjcKEUxlYWRlcnNoaXBDb21tYW5kEhoKCHBhdXNlX21zGAEgASgEQgiKtRgEMgJtczoGmrUYAggBIk4KEFN0YXRlSGFzaENvbW1hbmQSDQoFaW5kZXgYASABKAQSEAoIaGFzaF9sb3cYAiABKA0SEQoJaGFzaF9oaWdoGAMgASgNOgaatRgCCAEiOQoMUHVyZ2VDb21tYW5kEiEKD2VuZGVkX2JlZm9yZV9tcxgBIAEoBEIIirUYBDICbXM6Bpq1GAIIASJPChRTY2hlZHVsZVNsb3RzQ29tbWFuZBIvCgVzbG90cxgBIAMoCzIgLmNvcnZvLmludGVybmFsLnYxLlNjaGVkdWxlU2xvdHM6Bpq1GAIIASIvCgxTY2hlZHVsZVNsb3QSFwoFYXRfbXMYASABKARCCIq1GAQyAm1zOgaatRgCCAEizwEKDVNjaGVkdWxlU2xvdHMSDgoGc2VyaWFsGAEgASgEEhAKCHJldmlzaW9uGAIgASgNEhoKCGFmdGVyX21zGAMgASgEQgiKtRgEMgJtcxItCgRwYXN0GAQgAygLMh8uY29ydm8uaW50ZXJuYWwudjEuU2NoZWR1bGVTbG90EhIKCnBhc3RfdG90YWwYBSABKA0SGgoIdW50aWxfbXMYBiABKARCCIq1GAQyAm1zEhkKB25leHRfbXMYByABKARCCIq1GAQyAm1zOgaatRgCCAEimAEKEkZpbmlzaGVkSm9iQ29tbWFuZBIPCgdyZXF1ZXN0GAEgASgMEhQKDGFyY2hpdmVkX2pvYhgCIAEoDBIPCgdzZWdtZW50GAMgASgNEg4KBm9mZnNldBgEIAEoDRIyCgZvdGhlcnMYBSADKAsyIi5jb3J2by5pbnRlcm5hbC52MS5GaW5pc2hlZEpvYkZhY3Q6Bpq1GAIIASKDAQoPRmluaXNoZWRKb2JGYWN0EgsKA3NlcRgBIAEoBBINCgVzdGF0ZRgCIAEoDRIcCgpjcmVhdGVkX21zGAMgASgEQgiKtRgEMgJtcxINCgVxdWV1ZRgEIAEoDBIPCgdzZWdtZW50GAUgASgNEg4KBm9mZnNldBgGIAEoDToGmrUYAggBKrMMCgRWZXJiEhQKEFZFUkJfVU5TUEVDSUZJRUQQABIQCgxWRVJCX0VOUVVFVUUQARIWChJWRVJCX0VOUVVFVUVfQkFUQ0gQAhIOCgpWRVJCX0ZFVENIEAMSFAoQVkVSQl9GRVRDSF9CQVRDSBAEEgwKCFZFUkJfQUNLEAUSEgoOVkVSQl9BQ0tfQkFUQ0gQBhINCglWRVJCX0ZBSUwQBxISCg5WRVJCX0hFQVJUQkVBVBAIEhIKDlZFUkJfTElGRUNZQ0xFEAkSDgoKVkVSQl9SRVRSWRAKEg8KC1ZFUkJfQ0FOQ0VMEAsSDQoJVkVSQl9IT0xEEAwSEAoMVkVSQl9BUFBST1ZFEA0SDwoLVkVSQl9SRUpFQ1QQDhINCglWRVJCX01PVkUQDxIPCgtWRVJCX0RFTEVURRAQEhQKEFZFUkJfUEFVU0VfUVVFVUUQERIVChFWRVJCX1JFU1VNRV9RVUVVRRASEhQKEFZFUkJfRFJBSU5fUVVFVUUQExIUChBWRVJCX0NMRUFSX1FVRVVFEBQSFgoSVkVSQl9ERVNUUk9ZX1FVRVVFEBUSGAoUVkVSQl9TRVRfQ09OQ1VSUkVOQ1kQFhIVChFWRVJCX1NFVF9USFJPVFRMRRAXEhgKFFZFUkJfUkVNT1ZFX1RIUk9UVExFEBgSFQoRVkVSQl9QVVRfU0NIRURVTEUQIhIYChRWRVJCX0RFTEVURV9TQ0hFRFVMRRAjEhcKE1ZFUkJfUEFVU0VfU0NIRURVTEUQJBIYChRWRVJCX1JFU1VNRV9TQ0hFRFVMRRAlEhUKEVZFUkJfUlVOX1NDSEVEVUxFECYSGAoUVkVSQl9TRVRfREVQVEhfTElNSVQQJxINCglWRVJCX1NURVAQKBIQCgxWRVJCX1JFTEVBU0UQKRITCg9WRVJCX0JVTEtfU1RBUlQQKhIUChBWRVJCX0JVTEtfQ0FOQ0VMECsSGAoUVkVSQl9DSEFOR0VfUFJJT1JJVFkQLBIQCgxWRVJCX1JFUVVFVUUQLRIUChBWRVJCX1NFVF9XRUJIT09LEC8SFwoTVkVSQl9ERUxFVEVfV0VCSE9PSxAwEhoKFlZFUkJfUkVERUxJVkVSX1dFQkhPT0sQMRIVChFWRVJCX1RFU1RfV0VCSE9PSxAyEhUKEVZFUkJfQ1JFQVRFX0JBVENIEBkSEwoPVkVSQl9TRUFMX0JBVENIEBoSDwoLVkVSQl9SRVBMQVkQHBITCg9WRVJCX1NFVF9CVURHRVQQHRIWChJWRVJCX0RFTEVURV9CVURHRVQQHhITCg9WRVJCX1NFVF9QT0xJQ1kQHxIWChJWRVJCX0RFTEVURV9QT0xJQ1kQIBIUChBWRVJCX1NFVF9BUElfS0VZEDMSFwoTVkVSQl9ERUxFVEVfQVBJX0tFWRA0EhEKDVZFUkJfU0VUX1JPTEUQNRIUChBWRVJCX0RFTEVURV9ST0xFEDYSFAoQVkVSQl9BU1NJR05fUk9MRRA3EhYKElZFUkJfVU5BU1NJR05fUk9MRRA4EhkKFVZFUkJfQ1JFQVRFX05BTUVTUEFDRRA5EhkKFVZFUkJfREVMRVRFX05BTUVTUEFDRRA6EiEKHVZFUkJfU0VUX05BTUVTUEFDRV9SQVRFX0xJTUlUEDsSGQoVVkVSQl9TRVRfU1NPX1NFVFRJTkdTEDwSFQoRVkVSQl9RVUlFVF9XT1JLRVIQPRIUChBWRVJCX1NUT1BfV09SS0VSED4SFgoSVkVSQl9SRVNVTUVfV09SS0VSED8SDQoJVkVSQl9USUNLEEASEwoPVkVSQl9MRUFERVJTSElQEEESEwoPVkVSQl9TVEFURV9IQVNIEEISDgoKVkVSQl9QVVJHRRBDEhcKE1ZFUkJfU0NIRURVTEVfU0xPVFMQRBITCg9WRVJCX0JVTEtfQ0hVTksQSBIaChZWRVJCX1dFQkhPT0tfREVMSVZFUkVEEEwSDgoKVkVSQl9BVURJVBBQEhIKDlZFUkJfS0VZU19VU0VEEFESFAoQVkVSQl9BVVRIX1NFQ1JFVBBSEhMKD1ZFUkJfU0VUX01FTUJFUhBUEhYKElZFUkJfUkVNT1ZFX01FTUJFUhBVQjVaM2NvcnZvLmRldi9jb3J2by9nZW4vZ28vY29ydm8vaW50ZXJuYWwvdjE7aW50ZXJuYWx2MWIGcHJvdG8z", [file_corvo_options_v1_options]);
+  fileDesc("Chtjb3J2by9pbnRlcm5hbC92MS9sb2cucHJvdG8SEWNvcnZvLmludGVybmFsLnYxIt0BCghMb2dFbnRyeRIPCgd2ZXJzaW9uGAEgASgNEhQKDGVuZ2luZV9sZXZlbBgCIAEoDRIdCgtsb2dfdGltZV9tcxgDIAEoBEIIirUYBDICbXMSLAoIY29tbWFuZHMYBCADKAsyGi5jb3J2by5pbnRlcm5hbC52MS5Db21tYW5kEh8KDWNsb2NrX3N0ZXBfbXMYBSABKANCCIq1GAQyAm1zEh4KEWZyZWVfbWVtb3J5X2J5dGVzGAYgASgDSACIAQE6Bpq1GAIIAUIUChJfZnJlZV9tZW1vcnlfYnl0ZXMipgEKB0NvbW1hbmQSJQoEdmVyYhgBIAEoDjIXLmNvcnZvLmludGVybmFsLnYxLlZlcmISDQoFZmxhZ3MYAiABKA0SEQoJbmFtZXNwYWNlGAMgASgJEhEKCXByaW5jaXBhbBgEIAEoCRIUCgxyZXF1ZXN0X2hhc2gYBSABKAwSDAoEYm9keRgGIAEoDBITCgtxdWV1ZV9zY29wZRgHIAEoCToGmrUYAggBIkQKDE5vdGVzQ29tbWFuZBIOCgZzb3VyY2UYASABKA0SDQoFZmlyc3QYAiABKAQSDQoFbm90ZXMYAyADKAw6Bpq1GAIIASJAChVOb3Rlc0RlbGl2ZXJlZENvbW1hbmQSDgoGdGFyZ2V0GAEgASgNEg8KB3Rocm91Z2gYAiABKAQ6Bpq1GAIIASKcAgoETm90ZRIpCgRraW5kGAEgASgOMhsuY29ydm8uaW50ZXJuYWwudjEuTm90ZUtpbmQSEQoJbmFtZXNwYWNlGAIgASgJEgsKA3NlcRgDIAEoBBIcCgpjcmVhdGVkX21zGAQgASgEQgiKtRgEMgJtcxIPCgdyZXF1ZXN0GAUgASgMEhAKCGJhdGNoX2lkGAYgASgJEhEKCXN1Y2NlZWRlZBgHIAEoBBIOCgZmYWlsZWQYCCABKAQSEQoJY2FuY2VsbGVkGAkgASgEEg8KB2RlbGV0ZWQYCiABKAQSDQoFYXNrZXIYCyABKA0SKgoFbW92ZWQYDCABKAsyGy5jb3J2by5pbnRlcm5hbC52MS5Nb3ZlZEpvYjoGmrUYAggBIoMBCghNb3ZlZEpvYhIOCgZyZWNvcmQYASABKAwSGAoGZHVlX21zGAIgASgEQgiKtRgEMgJtcxIQCghwcmlvcml0eRgDIAEoDRITCgttYXhfcmV0cmllcxgEIAEoDRIPCgdmZXRjaGVkGAUgASgIEg0KBWZsYWdzGAYgASgNOgaatRgCCAEiOwoQQmF0Y2hQYXJ0Q29tbWFuZBIQCghiYXRjaF9pZBgBIAEoCRINCgVzaGFyZBgCIAEoDToGmrUYAggBImQKFVNoYXJlZFNldHRpbmdzQ29tbWFuZBIyCghzZXR0aW5ncxgBIAMoCzIgLmNvcnZvLmludGVybmFsLnYxLlNoYXJlZFNldHRpbmcSDwoHdmVyc2lvbhgCIAEoBDoGmrUYAggBIpMBCg1TaGFyZWRTZXR0aW5nEgwKBGtpbmQYASABKA0SDgoGc2VyaWFsGAIgASgEEhEKCW5hbWVzcGFjZRgDIAEoCRIMCgRuYW1lGAQgASgMEg8KB2NvbnRlbnQYBSABKAwSDAoEZmxhZxgGIAEoDRIcCgpjcmVhdGVkX21zGAcgASgEQgiKtRgEMgJtczoGmrUYAggBIjcKEUxlYWRlcnNoaXBDb21tYW5kEhoKCHBhdXNlX21zGAEgASgEQgiKtRgEMgJtczoGmrUYAggBIk4KEFN0YXRlSGFzaENvbW1hbmQSDQoFaW5kZXgYASABKAQSEAoIaGFzaF9sb3cYAiABKA0SEQoJaGFzaF9oaWdoGAMgASgNOgaatRgCCAEiOQoMUHVyZ2VDb21tYW5kEiEKD2VuZGVkX2JlZm9yZV9tcxgBIAEoBEIIirUYBDICbXM6Bpq1GAIIASJPChRTY2hlZHVsZVNsb3RzQ29tbWFuZBIvCgVzbG90cxgBIAMoCzIgLmNvcnZvLmludGVybmFsLnYxLlNjaGVkdWxlU2xvdHM6Bpq1GAIIASIvCgxTY2hlZHVsZVNsb3QSFwoFYXRfbXMYASABKARCCIq1GAQyAm1zOgaatRgCCAEizwEKDVNjaGVkdWxlU2xvdHMSDgoGc2VyaWFsGAEgASgEEhAKCHJldmlzaW9uGAIgASgNEhoKCGFmdGVyX21zGAMgASgEQgiKtRgEMgJtcxItCgRwYXN0GAQgAygLMh8uY29ydm8uaW50ZXJuYWwudjEuU2NoZWR1bGVTbG90EhIKCnBhc3RfdG90YWwYBSABKA0SGgoIdW50aWxfbXMYBiABKARCCIq1GAQyAm1zEhkKB25leHRfbXMYByABKARCCIq1GAQyAm1zOgaatRgCCAEimAEKEkZpbmlzaGVkSm9iQ29tbWFuZBIPCgdyZXF1ZXN0GAEgASgMEhQKDGFyY2hpdmVkX2pvYhgCIAEoDBIPCgdzZWdtZW50GAMgASgNEg4KBm9mZnNldBgEIAEoDRIyCgZvdGhlcnMYBSADKAsyIi5jb3J2by5pbnRlcm5hbC52MS5GaW5pc2hlZEpvYkZhY3Q6Bpq1GAIIASKDAQoPRmluaXNoZWRKb2JGYWN0EgsKA3NlcRgBIAEoBBINCgVzdGF0ZRgCIAEoDRIcCgpjcmVhdGVkX21zGAMgASgEQgiKtRgEMgJtcxINCgVxdWV1ZRgEIAEoDBIPCgdzZWdtZW50GAUgASgNEg4KBm9mZnNldBgGIAEoDToGmrUYAggBKtMNCgRWZXJiEhQKEFZFUkJfVU5TUEVDSUZJRUQQABIQCgxWRVJCX0VOUVVFVUUQARIWChJWRVJCX0VOUVVFVUVfQkFUQ0gQAhIOCgpWRVJCX0ZFVENIEAMSFAoQVkVSQl9GRVRDSF9CQVRDSBAEEgwKCFZFUkJfQUNLEAUSEgoOVkVSQl9BQ0tfQkFUQ0gQBhINCglWRVJCX0ZBSUwQBxISCg5WRVJCX0hFQVJUQkVBVBAIEhIKDlZFUkJfTElGRUNZQ0xFEAkSDgoKVkVSQl9SRVRSWRAKEg8KC1ZFUkJfQ0FOQ0VMEAsSDQoJVkVSQl9IT0xEEAwSEAoMVkVSQl9BUFBST1ZFEA0SDwoLVkVSQl9SRUpFQ1QQDhINCglWRVJCX01PVkUQDxIPCgtWRVJCX0RFTEVURRAQEhQKEFZFUkJfUEFVU0VfUVVFVUUQERIVChFWRVJCX1JFU1VNRV9RVUVVRRASEhQKEFZFUkJfRFJBSU5fUVVFVUUQExIUChBWRVJCX0NMRUFSX1FVRVVFEBQSFgoSVkVSQl9ERVNUUk9ZX1FVRVVFEBUSGAoUVkVSQl9TRVRfQ09OQ1VSUkVOQ1kQFhIVChFWRVJCX1NFVF9USFJPVFRMRRAXEhgKFFZFUkJfUkVNT1ZFX1RIUk9UVExFEBgSFQoRVkVSQl9QVVRfU0NIRURVTEUQIhIYChRWRVJCX0RFTEVURV9TQ0hFRFVMRRAjEhcKE1ZFUkJfUEFVU0VfU0NIRURVTEUQJBIYChRWRVJCX1JFU1VNRV9TQ0hFRFVMRRAlEhUKEVZFUkJfUlVOX1NDSEVEVUxFECYSGAoUVkVSQl9TRVRfREVQVEhfTElNSVQQJxIYChRWRVJCX1NFVF9FUlJPUl9HUk9VUBAhEg0KCVZFUkJfU1RFUBAoEhAKDFZFUkJfUkVMRUFTRRApEhMKD1ZFUkJfQlVMS19TVEFSVBAqEhQKEFZFUkJfQlVMS19DQU5DRUwQKxIYChRWRVJCX0NIQU5HRV9QUklPUklUWRAsEhAKDFZFUkJfUkVRVUVVRRAtEhQKEFZFUkJfU0VUX1dFQkhPT0sQLxIXChNWRVJCX0RFTEVURV9XRUJIT09LEDASGgoWVkVSQl9SRURFTElWRVJfV0VCSE9PSxAxEhUKEVZFUkJfVEVTVF9XRUJIT09LEDISFQoRVkVSQl9DUkVBVEVfQkFUQ0gQGRITCg9WRVJCX1NFQUxfQkFUQ0gQGhIPCgtWRVJCX1JFUExBWRAcEhMKD1ZFUkJfU0VUX0JVREdFVBAdEhYKElZFUkJfREVMRVRFX0JVREdFVBAeEhMKD1ZFUkJfU0VUX1BPTElDWRAfEhYKElZFUkJfREVMRVRFX1BPTElDWRAgEhQKEFZFUkJfU0VUX0FQSV9LRVkQMxIXChNWRVJCX0RFTEVURV9BUElfS0VZEDQSEQoNVkVSQl9TRVRfUk9MRRA1EhQKEFZFUkJfREVMRVRFX1JPTEUQNhIUChBWRVJCX0FTU0lHTl9ST0xFEDcSFgoSVkVSQl9VTkFTU0lHTl9ST0xFEDgSGQoVVkVSQl9DUkVBVEVfTkFNRVNQQUNFEDkSGQoVVkVSQl9ERUxFVEVfTkFNRVNQQUNFEDoSIQodVkVSQl9TRVRfTkFNRVNQQUNFX1JBVEVfTElNSVQQOxIZChVWRVJCX1NFVF9TU09fU0VUVElOR1MQPBIVChFWRVJCX1FVSUVUX1dPUktFUhA9EhQKEFZFUkJfU1RPUF9XT1JLRVIQPhIWChJWRVJCX1JFU1VNRV9XT1JLRVIQPxINCglWRVJCX1RJQ0sQQBITCg9WRVJCX0xFQURFUlNISVAQQRITCg9WRVJCX1NUQVRFX0hBU0gQQhIOCgpWRVJCX1BVUkdFEEMSFwoTVkVSQl9TQ0hFRFVMRV9TTE9UUxBEEhMKD1ZFUkJfQlVMS19DSFVOSxBIEhoKFlZFUkJfV0VCSE9PS19ERUxJVkVSRUQQTBIOCgpWRVJCX0FVRElUEFASEgoOVkVSQl9LRVlTX1VTRUQQURIUChBWRVJCX0FVVEhfU0VDUkVUEFISFAoQVkVSQl9FTkRfU0VTU0lPThBTEhMKD1ZFUkJfU0VUX01FTUJFUhBUEhYKElZFUkJfUkVNT1ZFX01FTUJFUhBVEg4KClZFUkJfTk9URVMQVhIYChRWRVJCX05PVEVTX0RFTElWRVJFRBBXEhMKD1ZFUkJfQkFUQ0hfUEFSVBBYEhgKFFZFUkJfU0hBUkVEX1NFVFRJTkdTEFkSFQoRVkVSQl9QVVRfRE9DVU1FTlQQWir7AQoITm90ZUtpbmQSGQoVTk9URV9LSU5EX1VOU1BFQ0lGSUVEEAASFQoRTk9URV9LSU5EX0FERF9KT0IQARIcChhOT1RFX0tJTkRfQ0FMTEJBQ0tfQURERUQQAhIXChNOT1RFX0tJTkRfV0FUQ0hfSk9CEAMSGwoXTk9URV9LSU5EX0pPQl9DT01QTEVURUQQBBIaChZOT1RFX0tJTkRfQkFUQ0hfU0VBTEVEEAUSGAoUTk9URV9LSU5EX1BBUlRfRU5ERUQQBhIWChJOT1RFX0tJTkRfVEFLRV9KT0IQBxIbChdOT1RFX0tJTkRfVEFLRV9TQ0hFRFVMRRAIQjVaM2NvcnZvLmRldi9jb3J2by9nZW4vZ28vY29ydm8vaW50ZXJuYWwvdjE7aW50ZXJuYWx2MWIGcHJvdG8z", [file_corvo_options_v1_options]);
 
 /**
  * Payload of one Raft entry: all commands that the leader proposed in one turn of the event loop.
@@ -140,6 +140,342 @@ export const CommandSchema: GenMessage<Command> = /*@__PURE__*/
   messageDesc(file_corvo_internal_v1_log, 1);
 
 /**
+ * Notes of one shard for another, in order.
+ *
+ * @generated from message corvo.internal.v1.NotesCommand
+ */
+export type NotesCommand = Message<"corvo.internal.v1.NotesCommand"> & {
+  /**
+   * Number of the shard that wrote them.
+   *
+   * @generated from field: uint32 source = 1;
+   */
+  source: number;
+
+  /**
+   * Number of the first one. Notes between two shards are numbered from 1, and applied once and in order.
+   *
+   * @generated from field: uint64 first = 2;
+   */
+  first: bigint;
+
+  /**
+   * Messages of the type Note.
+   *
+   * @generated from field: repeated bytes notes = 3;
+   */
+  notes: Uint8Array[];
+};
+
+/**
+ * Describes the message corvo.internal.v1.NotesCommand.
+ * Use `create(NotesCommandSchema)` to create a new message.
+ */
+export const NotesCommandSchema: GenMessage<NotesCommand> = /*@__PURE__*/
+  messageDesc(file_corvo_internal_v1_log, 2);
+
+/**
+ * Another shard has applied notes of this one.
+ *
+ * @generated from message corvo.internal.v1.NotesDeliveredCommand
+ */
+export type NotesDeliveredCommand = Message<"corvo.internal.v1.NotesDeliveredCommand"> & {
+  /**
+   * Number of the shard that has applied them.
+   *
+   * @generated from field: uint32 target = 1;
+   */
+  target: number;
+
+  /**
+   * Number of the last one.
+   *
+   * @generated from field: uint64 through = 2;
+   */
+  through: bigint;
+};
+
+/**
+ * Describes the message corvo.internal.v1.NotesDeliveredCommand.
+ * Use `create(NotesDeliveredCommandSchema)` to create a new message.
+ */
+export const NotesDeliveredCommandSchema: GenMessage<NotesDeliveredCommand> = /*@__PURE__*/
+  messageDesc(file_corvo_internal_v1_log, 3);
+
+/**
+ * An effect of one shard on another.
+ *
+ * @generated from message corvo.internal.v1.Note
+ */
+export type Note = Message<"corvo.internal.v1.Note"> & {
+  /**
+   * What to do.
+   *
+   * @generated from field: corvo.internal.v1.NoteKind kind = 1;
+   */
+  kind: NoteKind;
+
+  /**
+   * Namespace in which it happens. Empty: `default`.
+   *
+   * @generated from field: string namespace = 2;
+   */
+  namespace: string;
+
+  /**
+   * The job: low 40 bits of its creation sequence, as in its ID. For a new job: the whole sequence that it must have. 0: any.
+   *
+   * @generated from field: uint64 seq = 3;
+   */
+  seq: bigint;
+
+  /**
+   * Creation time, Unix milliseconds.
+   *
+   * @generated from field: uint64 created_ms = 4;
+   */
+  createdMs: bigint;
+
+  /**
+   * An EnqueueRequest.
+   *
+   * @generated from field: bytes request = 5;
+   */
+  request: Uint8Array;
+
+  /**
+   * ID of a batch.
+   *
+   * @generated from field: string batch_id = 6;
+   */
+  batchId: string;
+
+  /**
+   * Members that were completed.
+   *
+   * @generated from field: uint64 succeeded = 7;
+   */
+  succeeded: bigint;
+
+  /**
+   * Members that died.
+   *
+   * @generated from field: uint64 failed = 8;
+   */
+  failed: bigint;
+
+  /**
+   * Members that were cancelled.
+   *
+   * @generated from field: uint64 cancelled = 9;
+   */
+  cancelled: bigint;
+
+  /**
+   * Members that were deleted.
+   *
+   * @generated from field: uint64 deleted = 10;
+   */
+  deleted: bigint;
+
+  /**
+   * Number of the shard that wants an answer, plus one. 0: the one that writes this.
+   *
+   * @generated from field: uint32 asker = 11;
+   */
+  asker: number;
+
+  /**
+   * A job that leaves its shard.
+   *
+   * @generated from field: corvo.internal.v1.MovedJob moved = 12;
+   */
+  moved?: MovedJob | undefined;
+};
+
+/**
+ * Describes the message corvo.internal.v1.Note.
+ * Use `create(NoteSchema)` to create a new message.
+ */
+export const NoteSchema: GenMessage<Note> = /*@__PURE__*/
+  messageDesc(file_corvo_internal_v1_log, 4);
+
+/**
+ * A job that goes to a queue of another shard.
+ *
+ * @generated from message corvo.internal.v1.MovedJob
+ */
+export type MovedJob = Message<"corvo.internal.v1.MovedJob"> & {
+  /**
+   * An ArchivedJob. Its state can also be that of a live job.
+   *
+   * @generated from field: bytes record = 1;
+   */
+  record: Uint8Array;
+
+  /**
+   * Live jobs: its timer, as the engine stores it.
+   *
+   * @generated from field: uint64 due_ms = 2;
+   */
+  dueMs: bigint;
+
+  /**
+   * Number of its priority.
+   *
+   * @generated from field: uint32 priority = 3;
+   */
+  priority: number;
+
+  /**
+   * Maximum number of attempts.
+   *
+   * @generated from field: uint32 max_retries = 4;
+   */
+  maxRetries: number;
+
+  /**
+   * True: it was fetched, so it does not expire any more.
+   *
+   * @generated from field: bool fetched = 5;
+   */
+  fetched: boolean;
+
+  /**
+   * Bits that the engine stores about it.
+   *
+   * @generated from field: uint32 flags = 6;
+   */
+  flags: number;
+};
+
+/**
+ * Describes the message corvo.internal.v1.MovedJob.
+ * Use `create(MovedJobSchema)` to create a new message.
+ */
+export const MovedJobSchema: GenMessage<MovedJob> = /*@__PURE__*/
+  messageDesc(file_corvo_internal_v1_log, 5);
+
+/**
+ * Lets jobs of another shard join a batch. First the shard of the batch executes it, then the other one.
+ *
+ * @generated from message corvo.internal.v1.BatchPartCommand
+ */
+export type BatchPartCommand = Message<"corvo.internal.v1.BatchPartCommand"> & {
+  /**
+   * The batch.
+   *
+   * @generated from field: string batch_id = 1;
+   */
+  batchId: string;
+
+  /**
+   * Number of the other shard.
+   *
+   * @generated from field: uint32 shard = 2;
+   */
+  shard: number;
+};
+
+/**
+ * Describes the message corvo.internal.v1.BatchPartCommand.
+ * Use `create(BatchPartCommandSchema)` to create a new message.
+ */
+export const BatchPartCommandSchema: GenMessage<BatchPartCommand> = /*@__PURE__*/
+  messageDesc(file_corvo_internal_v1_log, 6);
+
+/**
+ * Settings that every shard needs, complete and in the order of their creation. The first shard has the originals.
+ *
+ * @generated from message corvo.internal.v1.SharedSettingsCommand
+ */
+export type SharedSettingsCommand = Message<"corvo.internal.v1.SharedSettingsCommand"> & {
+  /**
+   * Approval policies and webhooks.
+   *
+   * @generated from field: repeated corvo.internal.v1.SharedSetting settings = 1;
+   */
+  settings: SharedSetting[];
+
+  /**
+   * Never lower than in an earlier copy. 0: unknown.
+   *
+   * @generated from field: uint64 version = 2;
+   */
+  version: bigint;
+};
+
+/**
+ * Describes the message corvo.internal.v1.SharedSettingsCommand.
+ * Use `create(SharedSettingsCommandSchema)` to create a new message.
+ */
+export const SharedSettingsCommandSchema: GenMessage<SharedSettingsCommand> = /*@__PURE__*/
+  messageDesc(file_corvo_internal_v1_log, 7);
+
+/**
+ * One of them.
+ *
+ * @generated from message corvo.internal.v1.SharedSetting
+ */
+export type SharedSetting = Message<"corvo.internal.v1.SharedSetting"> & {
+  /**
+   * Number of its kind in the engine.
+   *
+   * @generated from field: uint32 kind = 1;
+   */
+  kind: number;
+
+  /**
+   * Its serial, which is the same in all shards.
+   *
+   * @generated from field: uint64 serial = 2;
+   */
+  serial: bigint;
+
+  /**
+   * Its namespace. Empty: the whole server.
+   *
+   * @generated from field: string namespace = 3;
+   */
+  namespace: string;
+
+  /**
+   * Its key.
+   *
+   * @generated from field: bytes name = 4;
+   */
+  name: Uint8Array;
+
+  /**
+   * Its text.
+   *
+   * @generated from field: bytes content = 5;
+   */
+  content: Uint8Array;
+
+  /**
+   * Its byte.
+   *
+   * @generated from field: uint32 flag = 6;
+   */
+  flag: number;
+
+  /**
+   * Its first number, if that is when it was created: Unix milliseconds.
+   *
+   * @generated from field: uint64 created_ms = 7;
+   */
+  createdMs: bigint;
+};
+
+/**
+ * Describes the message corvo.internal.v1.SharedSetting.
+ * Use `create(SharedSettingSchema)` to create a new message.
+ */
+export const SharedSettingSchema: GenMessage<SharedSetting> = /*@__PURE__*/
+  messageDesc(file_corvo_internal_v1_log, 8);
+
+/**
  * First command of a new leader.
  *
  * @generated from message corvo.internal.v1.LeadershipCommand
@@ -158,7 +494,7 @@ export type LeadershipCommand = Message<"corvo.internal.v1.LeadershipCommand"> &
  * Use `create(LeadershipCommandSchema)` to create a new message.
  */
 export const LeadershipCommandSchema: GenMessage<LeadershipCommand> = /*@__PURE__*/
-  messageDesc(file_corvo_internal_v1_log, 2);
+  messageDesc(file_corvo_internal_v1_log, 9);
 
 /**
  * State hash of the leader. A replica with another hash stops.
@@ -193,7 +529,7 @@ export type StateHashCommand = Message<"corvo.internal.v1.StateHashCommand"> & {
  * Use `create(StateHashCommandSchema)` to create a new message.
  */
 export const StateHashCommandSchema: GenMessage<StateHashCommand> = /*@__PURE__*/
-  messageDesc(file_corvo_internal_v1_log, 3);
+  messageDesc(file_corvo_internal_v1_log, 10);
 
 /**
  * Deletes finished jobs that ended before a time, by whole archive segments.
@@ -214,7 +550,7 @@ export type PurgeCommand = Message<"corvo.internal.v1.PurgeCommand"> & {
  * Use `create(PurgeCommandSchema)` to create a new message.
  */
 export const PurgeCommandSchema: GenMessage<PurgeCommand> = /*@__PURE__*/
-  messageDesc(file_corvo_internal_v1_log, 4);
+  messageDesc(file_corvo_internal_v1_log, 11);
 
 /**
  * Slots of schedules, computed with the leader's time zone data.
@@ -235,7 +571,7 @@ export type ScheduleSlotsCommand = Message<"corvo.internal.v1.ScheduleSlotsComma
  * Use `create(ScheduleSlotsCommandSchema)` to create a new message.
  */
 export const ScheduleSlotsCommandSchema: GenMessage<ScheduleSlotsCommand> = /*@__PURE__*/
-  messageDesc(file_corvo_internal_v1_log, 5);
+  messageDesc(file_corvo_internal_v1_log, 12);
 
 /**
  * One slot.
@@ -256,7 +592,7 @@ export type ScheduleSlot = Message<"corvo.internal.v1.ScheduleSlot"> & {
  * Use `create(ScheduleSlotSchema)` to create a new message.
  */
 export const ScheduleSlotSchema: GenMessage<ScheduleSlot> = /*@__PURE__*/
-  messageDesc(file_corvo_internal_v1_log, 6);
+  messageDesc(file_corvo_internal_v1_log, 13);
 
 /**
  * Slots of one schedule. Ignored if the schedule was deleted or changed in the meantime, or has these slots already.
@@ -319,7 +655,7 @@ export type ScheduleSlots = Message<"corvo.internal.v1.ScheduleSlots"> & {
  * Use `create(ScheduleSlotsSchema)` to create a new message.
  */
 export const ScheduleSlotsSchema: GenMessage<ScheduleSlots> = /*@__PURE__*/
-  messageDesc(file_corvo_internal_v1_log, 7);
+  messageDesc(file_corvo_internal_v1_log, 14);
 
 /**
  * A public request on a finished job, or on jobs that depend on finished jobs. The leader adds what it found in the
@@ -369,7 +705,7 @@ export type FinishedJobCommand = Message<"corvo.internal.v1.FinishedJobCommand">
  * Use `create(FinishedJobCommandSchema)` to create a new message.
  */
 export const FinishedJobCommandSchema: GenMessage<FinishedJobCommand> = /*@__PURE__*/
-  messageDesc(file_corvo_internal_v1_log, 8);
+  messageDesc(file_corvo_internal_v1_log, 15);
 
 /**
  * What the archive contains about a job.
@@ -425,7 +761,7 @@ export type FinishedJobFact = Message<"corvo.internal.v1.FinishedJobFact"> & {
  * Use `create(FinishedJobFactSchema)` to create a new message.
  */
 export const FinishedJobFactSchema: GenMessage<FinishedJobFact> = /*@__PURE__*/
-  messageDesc(file_corvo_internal_v1_log, 9);
+  messageDesc(file_corvo_internal_v1_log, 16);
 
 /**
  * Operations. The body of a public operation is the public request of the same name.
@@ -649,6 +985,13 @@ export enum Verb {
    * @generated from enum value: VERB_SET_DEPTH_LIMIT = 39;
    */
   SET_DEPTH_LIMIT = 39,
+
+  /**
+   * SetErrorGroupRequest.
+   *
+   * @generated from enum value: VERB_SET_ERROR_GROUP = 33;
+   */
+  SET_ERROR_GROUP = 33,
 
   /**
    * StepRequest.
@@ -931,6 +1274,13 @@ export enum Verb {
   AUTH_SECRET = 82,
 
   /**
+   * EndSessionCommand.
+   *
+   * @generated from enum value: VERB_END_SESSION = 83;
+   */
+  END_SESSION = 83,
+
+  /**
    * MemberCommand.
    *
    * @generated from enum value: VERB_SET_MEMBER = 84;
@@ -943,6 +1293,41 @@ export enum Verb {
    * @generated from enum value: VERB_REMOVE_MEMBER = 85;
    */
   REMOVE_MEMBER = 85,
+
+  /**
+   * NotesCommand.
+   *
+   * @generated from enum value: VERB_NOTES = 86;
+   */
+  NOTES = 86,
+
+  /**
+   * NotesDeliveredCommand.
+   *
+   * @generated from enum value: VERB_NOTES_DELIVERED = 87;
+   */
+  NOTES_DELIVERED = 87,
+
+  /**
+   * BatchPartCommand.
+   *
+   * @generated from enum value: VERB_BATCH_PART = 88;
+   */
+  BATCH_PART = 88,
+
+  /**
+   * SharedSettingsCommand.
+   *
+   * @generated from enum value: VERB_SHARED_SETTINGS = 89;
+   */
+  SHARED_SETTINGS = 89,
+
+  /**
+   * PutDocumentCommand.
+   *
+   * @generated from enum value: VERB_PUT_DOCUMENT = 90;
+   */
+  PUT_DOCUMENT = 90,
 }
 
 /**
@@ -950,4 +1335,80 @@ export enum Verb {
  */
 export const VerbSchema: GenEnum<Verb> = /*@__PURE__*/
   enumDesc(file_corvo_internal_v1_log, 0);
+
+/**
+ * What a note asks for.
+ *
+ * @generated from enum corvo.internal.v1.NoteKind
+ */
+export enum NoteKind {
+  /**
+   * Never written.
+   *
+   * @generated from enum value: NOTE_KIND_UNSPECIFIED = 0;
+   */
+  UNSPECIFIED = 0,
+
+  /**
+   * Adds the job `request`. With `batch_id`, it is the callback of this batch.
+   *
+   * @generated from enum value: NOTE_KIND_ADD_JOB = 1;
+   */
+  ADD_JOB = 1,
+
+  /**
+   * The callback of the batch `batch_id` was added as this job.
+   *
+   * @generated from enum value: NOTE_KIND_CALLBACK_ADDED = 2;
+   */
+  CALLBACK_ADDED = 2,
+
+  /**
+   * A job waits for this job: say when it is completed.
+   *
+   * @generated from enum value: NOTE_KIND_WATCH_JOB = 3;
+   */
+  WATCH_JOB = 3,
+
+  /**
+   * This job is completed.
+   *
+   * @generated from enum value: NOTE_KIND_JOB_COMPLETED = 4;
+   */
+  JOB_COMPLETED = 4,
+
+  /**
+   * Nothing more joins the batch `batch_id`.
+   *
+   * @generated from enum value: NOTE_KIND_BATCH_SEALED = 5;
+   */
+  BATCH_SEALED = 5,
+
+  /**
+   * All members of the batch `batch_id` in the shard that writes this have ended, with these outcomes.
+   *
+   * @generated from enum value: NOTE_KIND_PART_ENDED = 6;
+   */
+  PART_ENDED = 6,
+
+  /**
+   * Takes the job `moved`.
+   *
+   * @generated from enum value: NOTE_KIND_TAKE_JOB = 7;
+   */
+  TAKE_JOB = 7,
+
+  /**
+   * Takes the schedule that `request`, a PutScheduleRequest, puts. `seq` is its serial.
+   *
+   * @generated from enum value: NOTE_KIND_TAKE_SCHEDULE = 8;
+   */
+  TAKE_SCHEDULE = 8,
+}
+
+/**
+ * Describes the enum corvo.internal.v1.NoteKind.
+ */
+export const NoteKindSchema: GenEnum<NoteKind> = /*@__PURE__*/
+  enumDesc(file_corvo_internal_v1_log, 1);
 

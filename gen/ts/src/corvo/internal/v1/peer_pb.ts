@@ -14,7 +14,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file corvo/internal/v1/peer.proto.
  */
 export const file_corvo_internal_v1_peer: GenFile = /*@__PURE__*/
-  fileDesc("Chxjb3J2by9pbnRlcm5hbC92MS9wZWVyLnByb3RvEhFjb3J2by5pbnRlcm5hbC52MSKsAgoJUGVlckhlbGxvEhAKCHByb3RvY29sGAEgASgNEikKBGxhbmUYAiABKA4yGy5jb3J2by5pbnRlcm5hbC52MS5QZWVyTGFuZRISCgpjbHVzdGVyX2lkGAMgASgJEg0KBXNoYXJkGAQgASgNEhMKC3NoYXJkX2NvdW50GAUgASgNEg4KBnNlbmRlchgGIAEoBBIQCghyZWNlaXZlchgHIAEoBBIPCgdib290X2lkGAggASgMEgwKBG5hbWUYCSABKAkSFAoMcGVlcl9hZGRyZXNzGAogASgJEhIKCmNsaWVudF91cmwYCyABKAkSDwoHdmVyc2lvbhgMIAEoCRIUCgxlbmdpbmVfbGV2ZWwYDSABKA0SGAoQZW5naW5lX2xldmVsX21heBgOIAEoDSKVAgoLUGVlckdvb2RieWUSNQoGcmVhc29uGAEgASgOMiUuY29ydm8uaW50ZXJuYWwudjEuUGVlckdvb2RieWUuUmVhc29uEg8KB21lc3NhZ2UYAiABKAkivQEKBlJlYXNvbhIWChJSRUFTT05fVU5TUEVDSUZJRUQQABIYChRSRUFTT05fV1JPTkdfQ0xVU1RFUhABEhcKE1JFQVNPTl9XUk9OR19TSEFSRFMQAhIVChFSRUFTT05fTk9UX01FTUJFUhADEhIKDlJFQVNPTl9SRU1PVkVEEAQSFAoQUkVBU09OX0RVUExJQ0FURRAFEhIKDlJFQVNPTl9UT09fT0xEEAYSEwoPUkVBU09OX1NUT1BQSU5HEAci4QEKClBlZXJSZXBvcnQSHgoMd2FsbF90aW1lX21zGAEgASgEQgiKtRgEMgJtcxIVCg1hcHBsaWVkX2luZGV4GAIgASgEEjYKDHN0YXRlX2hhc2hlcxgDIAMoCzIgLmNvcnZvLmludGVybmFsLnYxLlBlZXJTdGF0ZUhhc2gSFAoMZW5naW5lX2xldmVsGAQgASgNEhgKEGVuZ2luZV9sZXZlbF9tYXgYBSABKA0SEQoJZGlza19mdWxsGAYgASgIEiEKD3Nsb3dlc3Rfc3luY191cxgHIAEoDUIIirUYBDICdXMiLAoNUGVlclN0YXRlSGFzaBINCgVpbmRleBgBIAEoBBIMCgRoYXNoGAIgASgGKoEBCglQZWVyRnJhbWUSGgoWUEVFUl9GUkFNRV9VTlNQRUNJRklFRBAAEhQKEFBFRVJfRlJBTUVfSEVMTE8QARIWChJQRUVSX0ZSQU1FX0dPT0RCWUUQAhITCg9QRUVSX0ZSQU1FX1JBRlQQAxIVChFQRUVSX0ZSQU1FX1JFUE9SVBAEKk8KCFBlZXJMYW5lEhkKFVBFRVJfTEFORV9VTlNQRUNJRklFRBAAEhUKEVBFRVJfTEFORV9DT05UUk9MEAESEQoNUEVFUl9MQU5FX0xPRxACQjVaM2NvcnZvLmRldi9jb3J2by9nZW4vZ28vY29ydm8vaW50ZXJuYWwvdjE7aW50ZXJuYWx2MWIGcHJvdG8z", [file_corvo_options_v1_options]);
+  fileDesc("Chxjb3J2by9pbnRlcm5hbC92MS9wZWVyLnByb3RvEhFjb3J2by5pbnRlcm5hbC52MSLnAgoJUGVlckhlbGxvEhAKCHByb3RvY29sGAEgASgNEikKBGxhbmUYAiABKA4yGy5jb3J2by5pbnRlcm5hbC52MS5QZWVyTGFuZRISCgpjbHVzdGVyX2lkGAMgASgJEg0KBXNoYXJkGAQgASgNEhMKC3NoYXJkX2NvdW50GAUgASgNEg4KBnNlbmRlchgGIAEoBBIQCghyZWNlaXZlchgHIAEoBBIPCgdib290X2lkGAggASgMEgwKBG5hbWUYCSABKAkSFAoMcGVlcl9hZGRyZXNzGAogASgJEhIKCmNsaWVudF91cmwYCyABKAkSDwoHdmVyc2lvbhgMIAEoCRIUCgxlbmdpbmVfbGV2ZWwYDSABKA0SGAoQZW5naW5lX2xldmVsX21heBgOIAEoDRI5CgxhY2tub3dsZWRnZWQYDyABKAsyIy5jb3J2by5pbnRlcm5hbC52MS5QZWVyQWNrbm93bGVkZ2VkIj8KEFBlZXJBY2tub3dsZWRnZWQSDAoEdGVybRgBIAEoBBINCgVpbmRleBgCIAEoBBIOCgZtZW1iZXIYAyABKAQilQIKC1BlZXJHb29kYnllEjUKBnJlYXNvbhgBIAEoDjIlLmNvcnZvLmludGVybmFsLnYxLlBlZXJHb29kYnllLlJlYXNvbhIPCgdtZXNzYWdlGAIgASgJIr0BCgZSZWFzb24SFgoSUkVBU09OX1VOU1BFQ0lGSUVEEAASGAoUUkVBU09OX1dST05HX0NMVVNURVIQARIXChNSRUFTT05fV1JPTkdfU0hBUkRTEAISFQoRUkVBU09OX05PVF9NRU1CRVIQAxISCg5SRUFTT05fUkVNT1ZFRBAEEhQKEFJFQVNPTl9EVVBMSUNBVEUQBRISCg5SRUFTT05fVE9PX09MRBAGEhMKD1JFQVNPTl9TVE9QUElORxAHItMDCgpQZWVyUmVwb3J0Eh4KDHdhbGxfdGltZV9tcxgBIAEoBEIIirUYBDICbXMSFQoNYXBwbGllZF9pbmRleBgCIAEoBBI2CgxzdGF0ZV9oYXNoZXMYAyADKAsyIC5jb3J2by5pbnRlcm5hbC52MS5QZWVyU3RhdGVIYXNoEhQKDGVuZ2luZV9sZXZlbBgEIAEoDRIYChBlbmdpbmVfbGV2ZWxfbWF4GAUgASgNEhEKCWRpc2tfZnVsbBgGIAEoCBIhCg9zbG93ZXN0X3N5bmNfdXMYByABKA1CCIq1GAQyAnVzEjkKDGFja25vd2xlZGdlZBgIIAMoCzIjLmNvcnZvLmludGVybmFsLnYxLlBlZXJBY2tub3dsZWRnZWQSFwoPZGlza19mcmVlX2J5dGVzGAogASgEEhIKCmRpc2tfYnl0ZXMYCyABKAQSGQoHc2VudF91cxgMIAEoBEIIirUYBDICdXMSKwoGZWNob2VzGA0gAygLMhsuY29ydm8uaW50ZXJuYWwudjEuUGVlckVjaG8SIAoOc25hcHNob3RfYXRfbXMYDiABKARCCIq1GAQyAm1zEh4KDGJhY2t1cF9hdF9tcxgPIAEoBEIIirUYBDICbXMiUAoIUGVlckVjaG8SDgoGbWVtYmVyGAEgASgEEhkKB3NlbnRfdXMYAiABKARCCIq1GAQyAnVzEhkKB2hlbGRfdXMYAyABKARCCIq1GAQyAnVzIiwKDVBlZXJTdGF0ZUhhc2gSDQoFaW5kZXgYASABKAQSDAoEaGFzaBgCIAEoBiqBAQoJUGVlckZyYW1lEhoKFlBFRVJfRlJBTUVfVU5TUEVDSUZJRUQQABIUChBQRUVSX0ZSQU1FX0hFTExPEAESFgoSUEVFUl9GUkFNRV9HT09EQllFEAISEwoPUEVFUl9GUkFNRV9SQUZUEAMSFQoRUEVFUl9GUkFNRV9SRVBPUlQQBCpPCghQZWVyTGFuZRIZChVQRUVSX0xBTkVfVU5TUEVDSUZJRUQQABIVChFQRUVSX0xBTkVfQ09OVFJPTBABEhEKDVBFRVJfTEFORV9MT0cQAkI1WjNjb3J2by5kZXYvY29ydm8vZ2VuL2dvL2NvcnZvL2ludGVybmFsL3YxO2ludGVybmFsdjFiBnByb3RvMw", [file_corvo_options_v1_options]);
 
 /**
  * Says who sends and for whom. The receiver answers with its own PeerHello or with a PeerGoodbye.
@@ -119,6 +119,14 @@ export type PeerHello = Message<"corvo.internal.v1.PeerHello"> & {
    * @generated from field: uint32 engine_level_max = 14;
    */
   engineLevelMax: number;
+
+  /**
+   * What the receiver has acknowledged, as far as the sender knows. Absent: nothing is known. A receiver whose log ends before it has got an old
+   * copy of its disk, and must not vote.
+   *
+   * @generated from field: corvo.internal.v1.PeerAcknowledged acknowledged = 15;
+   */
+  acknowledged?: PeerAcknowledged | undefined;
 };
 
 /**
@@ -127,6 +135,41 @@ export type PeerHello = Message<"corvo.internal.v1.PeerHello"> & {
  */
 export const PeerHelloSchema: GenMessage<PeerHello> = /*@__PURE__*/
   messageDesc(file_corvo_internal_v1_peer, 0);
+
+/**
+ * A member has had all entries of a leader's log up to one of them on its disk.
+ *
+ * @generated from message corvo.internal.v1.PeerAcknowledged
+ */
+export type PeerAcknowledged = Message<"corvo.internal.v1.PeerAcknowledged"> & {
+  /**
+   * Term of the leader.
+   *
+   * @generated from field: uint64 term = 1;
+   */
+  term: bigint;
+
+  /**
+   * Index of the last such entry.
+   *
+   * @generated from field: uint64 index = 2;
+   */
+  index: bigint;
+
+  /**
+   * Member ID. 0: the receiver.
+   *
+   * @generated from field: uint64 member = 3;
+   */
+  member: bigint;
+};
+
+/**
+ * Describes the message corvo.internal.v1.PeerAcknowledged.
+ * Use `create(PeerAcknowledgedSchema)` to create a new message.
+ */
+export const PeerAcknowledgedSchema: GenMessage<PeerAcknowledged> = /*@__PURE__*/
+  messageDesc(file_corvo_internal_v1_peer, 1);
 
 /**
  * Why a connection ends.
@@ -154,7 +197,7 @@ export type PeerGoodbye = Message<"corvo.internal.v1.PeerGoodbye"> & {
  * Use `create(PeerGoodbyeSchema)` to create a new message.
  */
 export const PeerGoodbyeSchema: GenMessage<PeerGoodbye> = /*@__PURE__*/
-  messageDesc(file_corvo_internal_v1_peer, 1);
+  messageDesc(file_corvo_internal_v1_peer, 2);
 
 /**
  * For programs.
@@ -223,7 +266,7 @@ export enum PeerGoodbye_Reason {
  * Describes the enum corvo.internal.v1.PeerGoodbye.Reason.
  */
 export const PeerGoodbye_ReasonSchema: GenEnum<PeerGoodbye_Reason> = /*@__PURE__*/
-  enumDesc(file_corvo_internal_v1_peer, 1, 0);
+  enumDesc(file_corvo_internal_v1_peer, 2, 0);
 
 /**
  * What a member says about itself every second. It also shows that the connection is alive.
@@ -279,6 +322,55 @@ export type PeerReport = Message<"corvo.internal.v1.PeerReport"> & {
    * @generated from field: uint32 slowest_sync_us = 7;
    */
   slowestSyncUs: number;
+
+  /**
+   * From the leader: what each member has acknowledged.
+   *
+   * @generated from field: repeated corvo.internal.v1.PeerAcknowledged acknowledged = 8;
+   */
+  acknowledged: PeerAcknowledged[];
+
+  /**
+   * Free space of the disk with its data directory, in bytes.
+   *
+   * @generated from field: uint64 disk_free_bytes = 10;
+   */
+  diskFreeBytes: bigint;
+
+  /**
+   * Size of that disk in bytes.
+   *
+   * @generated from field: uint64 disk_bytes = 11;
+   */
+  diskBytes: bigint;
+
+  /**
+   * When this report was sent, in microseconds of a clock that only the sender has.
+   *
+   * @generated from field: uint64 sent_us = 12;
+   */
+  sentUs: bigint;
+
+  /**
+   * The last reports of the others, so that they know the round trip.
+   *
+   * @generated from field: repeated corvo.internal.v1.PeerEcho echoes = 13;
+   */
+  echoes: PeerEcho[];
+
+  /**
+   * When the last snapshot was written, in unix milliseconds. 0: none since the start.
+   *
+   * @generated from field: uint64 snapshot_at_ms = 14;
+   */
+  snapshotAtMs: bigint;
+
+  /**
+   * When the last backup was made, in unix milliseconds. 0: none since the start.
+   *
+   * @generated from field: uint64 backup_at_ms = 15;
+   */
+  backupAtMs: bigint;
 };
 
 /**
@@ -286,7 +378,42 @@ export type PeerReport = Message<"corvo.internal.v1.PeerReport"> & {
  * Use `create(PeerReportSchema)` to create a new message.
  */
 export const PeerReportSchema: GenMessage<PeerReport> = /*@__PURE__*/
-  messageDesc(file_corvo_internal_v1_peer, 2);
+  messageDesc(file_corvo_internal_v1_peer, 3);
+
+/**
+ * A report that has arrived.
+ *
+ * @generated from message corvo.internal.v1.PeerEcho
+ */
+export type PeerEcho = Message<"corvo.internal.v1.PeerEcho"> & {
+  /**
+   * Member ID of its sender.
+   *
+   * @generated from field: uint64 member = 1;
+   */
+  member: bigint;
+
+  /**
+   * Its `sent_us`.
+   *
+   * @generated from field: uint64 sent_us = 2;
+   */
+  sentUs: bigint;
+
+  /**
+   * How long ago it arrived, in microseconds.
+   *
+   * @generated from field: uint64 held_us = 3;
+   */
+  heldUs: bigint;
+};
+
+/**
+ * Describes the message corvo.internal.v1.PeerEcho.
+ * Use `create(PeerEchoSchema)` to create a new message.
+ */
+export const PeerEchoSchema: GenMessage<PeerEcho> = /*@__PURE__*/
+  messageDesc(file_corvo_internal_v1_peer, 4);
 
 /**
  * The state after one entry.
@@ -314,7 +441,7 @@ export type PeerStateHash = Message<"corvo.internal.v1.PeerStateHash"> & {
  * Use `create(PeerStateHashSchema)` to create a new message.
  */
 export const PeerStateHashSchema: GenMessage<PeerStateHash> = /*@__PURE__*/
-  messageDesc(file_corvo_internal_v1_peer, 3);
+  messageDesc(file_corvo_internal_v1_peer, 5);
 
 /**
  * What a frame holds.

@@ -16,6 +16,8 @@ export class ErrorGroupTextReader extends Reader {
   wordsEnd = 0;
   sampleStart = 0;
   sampleEnd = 0;
+  noteStart = 0;
+  noteEnd = 0;
 
   read(buf: Uint8Array, start = 0, end = buf.length): this {
     this.buf = buf;
@@ -28,6 +30,8 @@ export class ErrorGroupTextReader extends Reader {
     this.wordsEnd = 0;
     this.sampleStart = 0;
     this.sampleEnd = 0;
+    this.noteStart = 0;
+    this.noteEnd = 0;
     let pos = start;
     while (pos < end) {
       let tag = buf[pos++];
@@ -88,6 +92,21 @@ export class ErrorGroupTextReader extends Reader {
           this.sampleEnd = pos += n;
           break;
         }
+        case 4: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.noteEnd !== 0) this.hasUnknown = true;
+          this.noteStart = pos;
+          this.noteEnd = pos += n;
+          break;
+        }
         default:
           pos = this.unknown(tag, pos);
       }
@@ -101,6 +120,7 @@ export const ErrorGroupTextTag = {
   queue: 10,
   words: 18,
   sample: 26,
+  note: 34,
 } as const;
 
 /** What `encodeErrorGroupText` writes. What is absent or zero is not written. */
@@ -108,6 +128,7 @@ export interface ErrorGroupTextInit {
   queue?: string | Uint8Array;
   words?: string | Uint8Array;
   sample?: string | Uint8Array;
+  note?: string | Uint8Array;
 }
 
 /** Writes the fields of corvo.internal.v1.ErrorGroupText, without a length before them. */
@@ -115,4 +136,5 @@ export function encodeErrorGroupText(w: Writer, init: ErrorGroupTextInit): void 
   if (init.queue !== undefined && init.queue.length > 0) putStringOrBytes(w, 10, init.queue);
   if (init.words !== undefined && init.words.length > 0) putStringOrBytes(w, 18, init.words);
   if (init.sample !== undefined && init.sample.length > 0) putStringOrBytes(w, 26, init.sample);
+  if (init.note !== undefined && init.note.length > 0) putStringOrBytes(w, 34, init.note);
 }

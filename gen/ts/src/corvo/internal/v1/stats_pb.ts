@@ -13,10 +13,11 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file corvo/internal/v1/stats.proto.
  */
 export const file_corvo_internal_v1_stats: GenFile = /*@__PURE__*/
-  fileDesc("Ch1jb3J2by9pbnRlcm5hbC92MS9zdGF0cy5wcm90bxIRY29ydm8uaW50ZXJuYWwudjEiRgoORXJyb3JHcm91cFRleHQSDQoFcXVldWUYASABKAkSDQoFd29yZHMYAiABKAkSDgoGc2FtcGxlGAMgASgJOgaatRgCCAFCNVozY29ydm8uZGV2L2NvcnZvL2dlbi9nby9jb3J2by9pbnRlcm5hbC92MTtpbnRlcm5hbHYxYgZwcm90bzM", [file_corvo_options_v1_options]);
+  fileDesc("Ch1jb3J2by9pbnRlcm5hbC92MS9zdGF0cy5wcm90bxIRY29ydm8uaW50ZXJuYWwudjEiVAoORXJyb3JHcm91cFRleHQSDQoFcXVldWUYASABKAkSDQoFd29yZHMYAiABKAkSDgoGc2FtcGxlGAMgASgJEgwKBG5vdGUYBCABKAk6Bpq1GAIIAUI1WjNjb3J2by5kZXYvY29ydm8vZ2VuL2dvL2NvcnZvL2ludGVybmFsL3YxO2ludGVybmFsdjFiBnByb3RvMw", [file_corvo_options_v1_options]);
 
 /**
- * Text of an error group. Its numbers: failures, deaths, first (ms), last (ms), sequence and creation time of the last job.
+ * Text of an error group. Its numbers: failures, deaths, first (ms), last (ms), sequence and creation time of the last
+ * job, and when its state was set (ms). Its byte: 0 open, 1 muted, 2 resolved.
  *
  * @generated from message corvo.internal.v1.ErrorGroupText
  */
@@ -41,6 +42,13 @@ export type ErrorGroupText = Message<"corvo.internal.v1.ErrorGroupText"> & {
    * @generated from field: string sample = 3;
    */
   sample: string;
+
+  /**
+   * What people noted about it.
+   *
+   * @generated from field: string note = 4;
+   */
+  note: string;
 };
 
 /**

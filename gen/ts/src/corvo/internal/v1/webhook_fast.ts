@@ -246,6 +246,8 @@ export class WebhookDeliveryTextReader extends Reader {
   workerIdEnd = 0;
   lastErrorStart = 0;
   lastErrorEnd = 0;
+  urlStart = 0;
+  urlEnd = 0;
 
   read(buf: Uint8Array, start = 0, end = buf.length): this {
     this.buf = buf;
@@ -282,6 +284,8 @@ export class WebhookDeliveryTextReader extends Reader {
     this.workerIdEnd = 0;
     this.lastErrorStart = 0;
     this.lastErrorEnd = 0;
+    this.urlStart = 0;
+    this.urlEnd = 0;
     let pos = start;
     while (pos < end) {
       let tag = buf[pos++];
@@ -505,6 +509,21 @@ export class WebhookDeliveryTextReader extends Reader {
           this.lastErrorEnd = pos += n;
           break;
         }
+        case 14: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.urlEnd !== 0) this.hasUnknown = true;
+          this.urlStart = pos;
+          this.urlEnd = pos += n;
+          break;
+        }
         default:
           pos = this.unknown(tag, pos);
       }
@@ -528,6 +547,7 @@ export const WebhookDeliveryTextTag = {
   attempt: 88,
   workerId: 98,
   lastError: 106,
+  url: 114,
 } as const;
 
 /** What `encodeWebhookDeliveryText` writes. What is absent or zero is not written. */
@@ -545,6 +565,7 @@ export interface WebhookDeliveryTextInit {
   attempt?: number;
   workerId?: string | Uint8Array;
   lastError?: string | Uint8Array;
+  url?: string | Uint8Array;
 }
 
 /** Writes the fields of corvo.internal.v1.WebhookDeliveryText, without a length before them. */
@@ -562,6 +583,7 @@ export function encodeWebhookDeliveryText(w: Writer, init: WebhookDeliveryTextIn
   if (init.attempt !== undefined && init.attempt !== 0) putUint32(w, 88, init.attempt);
   if (init.workerId !== undefined && init.workerId.length > 0) putStringOrBytes(w, 98, init.workerId);
   if (init.lastError !== undefined && init.lastError.length > 0) putStringOrBytes(w, 106, init.lastError);
+  if (init.url !== undefined && init.url.length > 0) putStringOrBytes(w, 114, init.url);
 }
 
 /** Reads corvo.internal.v1.WebhookDeliveredCommand. */
