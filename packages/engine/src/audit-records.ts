@@ -9,6 +9,7 @@ export interface AuditQuery {
   principal: string;
   method: string;
   pathPrefix: string;
+  subject: string;
   /** Unix milliseconds, both inclusive. */
   fromMs: number;
   toMs: number;
@@ -31,9 +32,9 @@ const encoder = new TextEncoder();
  * 20,000.
  */
 export function auditRecords({ entities }: State, query: AuditQuery): { total: number; rows: AuditRecord[] } {
-  const [namespace, principal, method, path] = [query.namespace, query.principal, query.method, query.pathPrefix].map(
-    (text) => encoder.encode(text),
-  );
+  const [namespace, principal, method, path, subject] = [
+    ...[query.namespace, query.principal, query.method, query.pathPrefix, query.subject],
+  ].map((text) => encoder.encode(text));
   const is = (wanted: Uint8Array, start: number, end: number): boolean =>
     wanted.length === 0 || sameBytes(reader.buf, start, end, wanted, 0, wanted.length);
   const rows: AuditRecord[] = [];
@@ -45,7 +46,8 @@ export function auditRecords({ entities }: State, query: AuditQuery): { total: n
     if (
       !is(namespace, r.namespaceStart, r.namespaceEnd) ||
       !is(principal, r.principalStart, r.principalEnd) ||
-      !is(method, r.methodStart, r.methodEnd)
+      !is(method, r.methodStart, r.methodEnd) ||
+      !is(subject, r.subjectStart, r.subjectEnd)
     )
       continue;
     if (!is(path, r.pathStart, Math.min(r.pathEnd, r.pathStart + path.length))) continue;

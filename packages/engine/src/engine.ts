@@ -5,9 +5,11 @@ import { ensure, InvariantBroken } from "./invariant.js";
 import { purgeEnded } from "./leader/purge.js";
 import { compactBytesMax, forgetMax, sweepJobsMax } from "./limits.js";
 import { forgetMembers } from "./members/remove-member.js";
+import { agreeOnNotes } from "./notes/agree.js";
 import { Reads } from "./reads/reads.js";
 import { cutState, type SnapshotCut } from "./snapshot/cut.js";
 import { restoreState } from "./snapshot/restore.js";
+import { adoptRecord, keepOwnPart } from "./snapshot/split.js";
 import { textOf } from "./state/command.js";
 import { tooManyNamespaces } from "./state/resolve.js";
 import { type EngineOptions, State } from "./state/state.js";
@@ -15,6 +17,7 @@ import {
   everyTenant,
   namespaceNumber,
   numberedNamespace,
+  tenantNamed,
   tenantOf,
   tenantOfCaller,
   unknownNamespace,
@@ -142,8 +145,7 @@ export class Engine extends Reads {
     const c = s.command;
     try {
       c.set(given.verb, given.flags, given.body, 0, given.body.length);
-      const namespace = encoder.encode(given.namespace);
-      s.tenant = tenantOfCaller(given.flags, namespaceNumber(s, namespace, 0, namespace.length), given.queueScope);
+      s.tenant = tenantNamed(s, given.flags, given.namespace, given.queueScope);
       if (given.requestHash !== undefined && memory.begin(s, given.verb, c.buf, c.start, c.end)) {
         const known = memory.find(s);
         if (known !== -1) return s.remembered.sameHash(known, given.requestHash, 0) ? undefined : reused();
@@ -180,7 +182,7 @@ export class Engine extends Reads {
     s.answering = sink !== undefined;
     const answer = this.answerOf(one, servingBeforeMs);
     s.endedNow = undefined;
-    // Whoever is answered may ask something at once.
+    // A caller may send the next command as soon as it has its response.
     s.tenant = everyTenant;
     if (isRefusal(answer)) sink?.refused(i, answer);
     else sink?.answer(i, answer, s.granted);
@@ -235,6 +237,33 @@ export class Engine extends Reads {
     forgetMembers(s);
     s.hash.mix(97, s.lastFence, s.lastSeq);
     s.hash.keep(s.appliedIndex);
+  }
+
+  /** Call it once for each other shard after logs have lost their ends, before the node serves. */
+  agreeOnNotesOf(source: Engine): void {
+    agreeOnNotes(source.state, this.state);
+  }
+
+  /** Frees at once what was cleared or destroyed, and does what follows from it. */
+  settle(): void {
+    const s = this.state;
+    while (s.garbage.rows > 0 || s.garbage.dying.length > 0) {
+      s.garbage.sweep(s, sweepJobsMax);
+      addFollowersOfSweep(s);
+    }
+  }
+
+  /**
+   * Makes one shard of several of the state of a whole server, which must be settled. Afterwards, `adopt` adds its
+   * finished jobs again.
+   */
+  keepOwnPart(): void {
+    keepOwnPart(this.state);
+  }
+
+  /** Adds a finished job, if its queue is in this shard. `record`: a valid one from the archive of the whole server. */
+  adopt(record: Uint8Array): void {
+    adoptRecord(this.state, record);
   }
 
   /** Call it once after a restore without archive, before the node serves. Drops all finished jobs. */

@@ -66,9 +66,13 @@ export const noteBytesMax = 4096;
 export const webhookPendingMax = 10_000;
 /**
  * The same for all webhooks of a namespace, in equal parts. Each event becomes a delivery for each webhook, so 100 of
- * them would make a million deliveries of one request with 10,000 jobs.
+ * them would make a million deliveries of one request with 10,000 jobs. Callbacks of jobs have the same limit.
  */
 export const webhookPendingOfNamespaceMax = 50_000;
+
+/** Small documents that parts of the server keep: per namespace, and for all namespaces except `default` together. */
+export const documentsMax = 10_000;
+export const documentsTotalMax = 100_000;
 
 /** Maximum number of dead letters per webhook. The oldest are removed. */
 export const webhookDeadMax = 1000;

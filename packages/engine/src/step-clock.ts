@@ -1,3 +1,4 @@
+import { EnqueueRequestReader } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { dayOf } from "./budget/budgets.js";
 import { dayMs } from "./budget/ledger.js";
 import { clockPutBack } from "./schedule/schedule.js";
@@ -5,9 +6,11 @@ import type { State } from "./state/state.js";
 import { EntityKind } from "./tables/entities.js";
 import { JobState } from "./tables/job-table.js";
 
+const request = new EnqueueRequestReader();
+
 /**
  * The leader's clock was set by `ms`, and log time changes with it. Remaining durations stay the same: leases,
- * back-off, expiry, unique keys, remembered requests, throttle windows. Points in time follow the clock: scheduled
+ * back-off, delays, expiry, unique keys, remembered requests, throttle windows. Points in time follow the clock: scheduled
  * jobs, schedules, days.
  */
 export function stepClock(s: State, ms: number): void {
@@ -47,7 +50,7 @@ function moveJobs(s: State, ms: number): void {
     if (jobs.expireMs(row) > 0) {
       // The expiry of a job whose time is to come counts from that time.
       const dueMs = jobs.dueMs(row);
-      const byMs = dueMs > s.logTimeMs - ms ? Math.max(0, s.logTimeMs - dueMs) : ms;
+      const byMs = dueMs > s.logTimeMs - ms && !isDelayed(s, row) ? Math.max(0, s.logTimeMs - dueMs) : ms;
       jobs.setExpireMs(row, moved(jobs.expireMs(row), byMs));
     }
     if (state === JobState.active) jobs.setStartedMs(row, moved(jobs.startedMs(row), ms));
@@ -55,12 +58,21 @@ function moveJobs(s: State, ms: number): void {
     else if (
       state === JobState.retrying ||
       state === JobState.pending ||
-      (state === JobState.held && jobs.dueMs(row) !== 0 && jobs.failedMs(row) !== 0)
+      (state === JobState.scheduled && isDelayed(s, row)) ||
+      (state === JobState.held && jobs.dueMs(row) !== 0 && (jobs.failedMs(row) !== 0 || isDelayed(s, row)))
     )
       jobs.setDueMs(row, moved(jobs.dueMs(row), ms));
   }
   s.due.reorder((row) => jobs.dueMs(row));
   s.expiries.reorder((row) => jobs.expireMs(row));
+}
+
+/** True for a job that waits for a delay and not for a point in time: only a snooze makes a job wait that has run. */
+function isDelayed({ jobs, arena }: State, row: number): boolean {
+  if (jobs.startedMs(row) !== 0) return true;
+  const address = jobs.request(row);
+  const start = arena.start(address);
+  return request.read(arena.memory(address), start, start + arena.length(address)).delayMs > 0;
 }
 
 function moveEntities(s: State, ms: number): void {

@@ -2,8 +2,11 @@ import { type Refusal, Verb } from "@corvo/protocol";
 import { deletePolicy, setPolicy } from "./agent/policies.js";
 import { authVerb } from "./auth/verbs.js";
 import { createBatch, sealBatch } from "./batch/batch.js";
+import { batchPart } from "./batch/parts.js";
 import { deleteBudget, setBudget } from "./budget/budget-set.js";
 import { bulkCancel, bulkChunk, bulkStart } from "./bulk/bulk.js";
+import { putDocument } from "./documents/put.js";
+import { setErrorGroup } from "./errors/set-error-group.js";
 import { approve } from "./job/approve.js";
 import { cancel } from "./job/cancel.js";
 import { changePriority } from "./job/change-priority.js";
@@ -20,6 +23,8 @@ import { stateHash } from "./leader/state-hash.js";
 import { tick } from "./leader/tick.js";
 import { removeMember } from "./members/remove-member.js";
 import { setMember } from "./members/set-member.js";
+import { applyNotes } from "./notes/apply.js";
+import { notesDelivered } from "./notes/delivered.js";
 import { clearQueue } from "./queue/clear.js";
 import { setConcurrency } from "./queue/concurrency.js";
 import { setDepthLimit } from "./queue/depth.js";
@@ -32,6 +37,7 @@ import { setThrottle } from "./queue/throttle.js";
 import { putSchedule } from "./schedule/put.js";
 import { scheduleSlots } from "./schedule/slots.js";
 import { deleteSchedule, pauseSchedule, resumeSchedule, runSchedule } from "./schedule/verbs.js";
+import { copySharedSettings } from "./settings/shared.js";
 import type { Command } from "./state/command.js";
 import type { State } from "./state/state.js";
 import { deleteWebhook } from "./webhook/delete.js";
@@ -103,6 +109,8 @@ export function run(s: State, c: Command, servingBeforeMs: number): Refusal | un
       return setConcurrency(s, c);
     case Verb.SET_THROTTLE:
       return setThrottle(s, c);
+    case Verb.SET_ERROR_GROUP:
+      return setErrorGroup(s, c);
     case Verb.REMOVE_THROTTLE:
       return removeThrottle(s, c);
     case Verb.PUT_SCHEDULE:
@@ -163,6 +171,8 @@ export function run(s: State, c: Command, servingBeforeMs: number): Refusal | un
       return createBatch(s, c);
     case Verb.SEAL_BATCH:
       return sealBatch(s, c);
+    case Verb.PUT_DOCUMENT:
+      return putDocument(s, c);
     case Verb.TICK:
       return void tick(s);
     case Verb.LEADERSHIP:
@@ -175,6 +185,14 @@ export function run(s: State, c: Command, servingBeforeMs: number): Refusal | un
       return setMember(s, c);
     case Verb.REMOVE_MEMBER:
       return void removeMember(s, c);
+    case Verb.NOTES:
+      return applyNotes(s, c);
+    case Verb.NOTES_DELIVERED:
+      return void notesDelivered(s, c);
+    case Verb.BATCH_PART:
+      return batchPart(s, c);
+    case Verb.SHARED_SETTINGS:
+      return void copySharedSettings(s, c);
     default:
       return authVerb(s, c);
   }

@@ -1,7 +1,8 @@
 import { Writer } from "@corvo/gen/corvo/fast/runtime.js";
+import { encodePauseQueueRequest } from "@corvo/gen/corvo/v1/queue_fast.js";
 import { encodeEnqueueRequest, encodeFailRequest, encodeFetchRequest } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { Verb } from "@corvo/protocol";
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import { Bench } from "./kit.js";
 
 function body(write: (w: Writer) => void): Uint8Array {
@@ -41,4 +42,22 @@ test("a snapshot has the newest events, word for word", async () => {
   expect(restored.eventsOf("enqueued")).toBe(0); // counted since this engine was created
   const less = await Bench.prototype.restored.call({ engine, options: { ...bench.options, eventsKept: 100 } } as Bench);
   expect(less.eventsSince(0, 10_000)).toEqual(engine.eventsSince(engine.lastEventSeq - 100, 100));
+});
+
+test("who paused a queue is known without a search through all events, also after a restart", async () => {
+  const bench = new Bench({ eventsKept: 5000 });
+  const enqueue = (queue: string) =>
+    bench.apply({ verb: Verb.ENQUEUE, body: body((w) => encodeEnqueueRequest(w, { queue })) });
+  for (let i = 0; i < 20; i++) {
+    enqueue(`q${i}`);
+    bench.apply({ verb: Verb.PAUSE_QUEUE, body: body((w) => encodePauseQueueRequest(w, { name: `q${i}` })) });
+  }
+  for (let i = 0; i < 500; i++) enqueue("other");
+  for (const engine of [bench.engine, await bench.restored()]) {
+    const read = vi.spyOn(engine.events, "slot");
+    const queues = [...engine.queueActivity(bench.nowMs, () => false)];
+    const paused = queues.filter(({ why }) => why?.message.includes(" is paused at "));
+    expect(paused.length).toBe(20);
+    expect(read.mock.calls.length).toBeLessThan(100);
+  }
 });

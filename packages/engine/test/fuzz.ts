@@ -69,7 +69,7 @@ export class Commands {
         this.ended.push(event.jobSeq);
     }
     this.eventsSeen = engine.lastEventSeq;
-    this.batches = engine.batches({ below: 0, max: 5 }, "open").found.map(({ id }) => id);
+    this.batches = engine.batches({ after: "", max: 5 }, "open").found.map(({ id }) => id);
     this.leased = this.leased.slice(-15);
     this.ended = this.ended.slice(-30);
   }

@@ -80,7 +80,7 @@ test("a tenant reads only its own things, under the names that it uses", () => {
     return {
       queues: reads.queues().map(({ name }) => name),
       chains: reads
-        .chains({ below: 0, max: 9 }, "")
+        .chains({ after: "", max: 9 }, "")
         .found.map((chain) => [chain.id, ...chain.steps.map(({ queue }) => queue)]),
       job: job && [job.queue, job.chainId],
     };
@@ -152,7 +152,7 @@ test("the steps of a chain run in the namespace of its job, whoever added it", (
   acme.enqueue({ queue: "first", chain: { steps: [{ queue: "first" }, { queue: "second" }] }, chainId: "c" });
   acme.ack(acme.fetch("first"));
   expect(bench.engine.queues().map(({ name }) => name)).toEqual(["acme::first", "acme::second"]);
-  expect(bench.engine.chains({ below: 0, max: 9 }, "").found.map(({ id }) => id)).toEqual(["acme::c"]);
+  expect(bench.engine.chains({ after: "", max: 9 }, "").found.map(({ id }) => id)).toEqual(["acme::c"]);
 });
 
 test("a list of chains does not look at all those of others in one go", () => {
@@ -163,10 +163,10 @@ test("a list of chains does not look at all those of others in one go", () => {
   for (let i = 0; i < 10; i++) acme.enqueue({ queue: "first", chain, chainId: `a${i}` });
   const reads = bench.engine.reads({ flags: 0, namespace: "beta" });
   const pages: string[][] = [];
-  for (let below = 0; pages.length === 0 || below !== 0; ) {
-    const { found, next } = reads.chains({ below, max: 1, lookMax: 4 }, "running");
+  for (let after = ""; pages.length === 0 || after !== ""; ) {
+    const { found, next } = reads.chains({ after, max: 1, lookMax: 4 }, "running");
     pages.push(found.map(({ id }) => id));
-    below = next;
+    after = next;
   }
   expect(pages).toEqual([[], [], ["b2"], ["b1"]]);
 });

@@ -32,7 +32,7 @@ const ackOutcomes = [
   "held",
   "budget_exceeded",
 ];
-const enqueueOutcomes = ["", "pending", "scheduled", "duplicate", "refused"];
+const enqueueOutcomes = ["", "pending", "scheduled", "duplicate", "refused", "ended"];
 
 interface WorkerTools {
   bench: Bench;
@@ -158,9 +158,18 @@ export function workerLine(
     case "release":
       return told(
         given(Verb.RELEASE, (w) =>
-          encodeReleaseRequest(w, { jobId: id, checkpointJson: args.get("checkpoint"), ...claim, requestId }),
+          encodeReleaseRequest(w, {
+            jobId: id,
+            checkpointJson: args.get("checkpoint"),
+            delayMs: Number(args.get("delay") ?? 0),
+            cancel: args.has("cancel"),
+            countAttempt: args.has("counted"),
+            reason: args.get("because"),
+            ...claim,
+            requestId,
+          }),
         ),
-        () => "ok",
+        (bytes) => fromBinary(pb.ReleaseResponseSchema, bytes).status,
       );
     case "ack-batch":
       return told(
@@ -179,6 +188,8 @@ export function workerLine(
             jobId: id,
             error: args.get("error"),
             backtrace: args.get("backtrace"),
+            retryAfterMs: args.has("after") ? Number(args.get("after")) : undefined,
+            final: args.has("final"),
             ...claim,
             requestId,
           }),
@@ -206,6 +217,7 @@ export function workerLine(
                     usage: usageOf(args),
                     progressJson: args.get("progress"),
                     checkpointJson: args.get("checkpoint"),
+                    leaseDuration: Number(args.get("lease") ?? 0),
                   },
                 ];
               }),
@@ -263,6 +275,16 @@ export function requestOf(args: Map<string, string>, names: TranscriptNames): En
     queue: args.get("queue"),
     payloadJson: args.get("payload"),
     priority: args.get("priority"),
+    idempotencyKey: args.get("idempotency"),
+    callbackUrl: args.get("callback"),
+    ending: args.has("ended")
+      ? {
+          state: args.get("ended"),
+          resultJson: args.get("result"),
+          error: args.get("error"),
+          attempts: Number(args.get("attempts") ?? 1),
+        }
+      : undefined,
     uniqueKey: args.get("unique"),
     uniquePeriod: args.has("period") ? Number(args.get("period")) : undefined,
     maxRetries: args.has("retries") ? Number(args.get("retries")) : undefined,
@@ -270,6 +292,7 @@ export function requestOf(args: Map<string, string>, names: TranscriptNames): En
     retryBaseDelay: args.get("base"),
     retryMaxDelay: args.get("cap"),
     scheduledAt: at === undefined ? undefined : { seconds: Math.floor(ms / 1000), nanos: (ms % 1000) * 1e6 },
+    delayMs: args.has("delay") ? Number(args.get("delay")) : undefined,
     expireAfter: args.get("expire"),
     tagsJson: args.get("tags"),
     requestId: args.get("id"),
@@ -320,6 +343,7 @@ function leased(r: pb.FetchBatchJob | pb.FetchResponse, names: TranscriptNames):
     parts.push(
       `agent=${r.agent.iteration}/${r.agent.maxIterations}${r.agent.totalCostUsd > 0 ? ` cost=${r.agent.totalCostUsd}` : ""}`,
     );
+  if (r.releases > 0) parts.push(`releases=${r.releases}`);
   if (r.revisionNote !== "") parts.push(`note="${r.revisionNote}"`);
   return parts.join(" ");
 }

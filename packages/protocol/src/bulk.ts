@@ -45,6 +45,7 @@ export function packBulkBlock(
   times: ArrayLike<number>,
   start: number,
   end: number,
+  states?: Uint8Array,
 ): Uint8Array {
   const packed = [seqs, times].map((values) => {
     parts.reset();
@@ -59,12 +60,17 @@ export function packBulkBlock(
     return parts.copy();
   });
   w.reset();
-  encodeBulkBlock(w, { seqs: packed[0], times: packed[1], count: end - start });
+  encodeBulkBlock(w, { seqs: packed[0], times: packed[1], count: end - start, states: states?.subarray(start, end) });
   return w.copy();
 }
 
 /** Decodes the jobs of a BulkBlock with their outcomes. */
-export function readBulkBlock(bytes: Uint8Array): { seqs: number[]; times: number[]; outcomes: Uint8Array } {
+export function readBulkBlock(bytes: Uint8Array): {
+  seqs: number[];
+  times: number[];
+  outcomes: Uint8Array;
+  states: Uint8Array;
+} {
   const r = new BulkBlockReader().read(bytes, 0, bytes.length);
   const unpack = (start: number, end: number): number[] => {
     const values: number[] = [];
@@ -82,7 +88,8 @@ export function readBulkBlock(bytes: Uint8Array): { seqs: number[]; times: numbe
   };
   const outcomes = new Uint8Array(r.count);
   outcomes.set(bytes.subarray(r.outcomesStart, r.outcomesEnd));
-  return { seqs: unpack(r.seqsStart, r.seqsEnd), times: unpack(r.timesStart, r.timesEnd), outcomes };
+  const states = bytes.slice(r.statesStart, r.statesEnd);
+  return { seqs: unpack(r.seqsStart, r.seqsEnd), times: unpack(r.timesStart, r.timesEnd), outcomes, states };
 }
 
 /**

@@ -15,8 +15,7 @@ const unitNumbers = new RegExp(`\\b\\d+(\\.\\d+)?(?= ?(${units.map(anyCase).join
  * and numbers of more than three digits are replaced by their kind in angle brackets.
  */
 export function errorWords(error: string): string {
-  const end = error.search(/[\r\n]/);
-  const words = (end < 0 ? error : error.slice(0, end))
+  const words = firstLine(error)
     .slice(0, inspectedCharsMax)
     .replace(/"[^"]*"|'[^']*'|`[^`]*`/g, "<text>")
     .replace(/[\w.+-]+@[\w-]+(\.[\w-]+)+/g, "<email>")
@@ -47,4 +46,9 @@ export function errorCause(queue: string, words: string): string {
   add(0x1f);
   for (let i = 0; i < words.length; i++) add(words.charCodeAt(i));
   return `${errorCauseVersion}:${high.toString(16).padStart(8, "0")}${low.toString(16).padStart(8, "0")}`;
+}
+
+export function firstLine(text: string): string {
+  const end = text.search(/[\r\n]/);
+  return end < 0 ? text : text.slice(0, end);
 }

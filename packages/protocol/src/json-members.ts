@@ -37,7 +37,7 @@ export interface ByteRange {
 export function jsonMember(buf: Uint8Array, start: number, end: number, name: string, found: ByteRange): boolean {
   let hit = false;
   eachJsonMember(buf, start, end, (keyStart, keyEnd, valueStart, valueEnd) => {
-    if (!nameIs(buf, keyStart, keyEnd, name)) return;
+    if (!isNamed(buf, keyStart, keyEnd, name)) return;
     hit = true;
     found.start = valueStart;
     found.end = valueEnd;
@@ -88,7 +88,8 @@ export function eachJsonItem(
   }
 }
 
-function nameIs(buf: Uint8Array, start: number, end: number, name: string): boolean {
+/** True if the name of a member, as `eachJsonMember` finds it, is this one. */
+export function isNamed(buf: Uint8Array, start: number, end: number, name: string): boolean {
   for (let i = start; i < end; i++) {
     if (buf[i] === 0x5c || buf[i] > 127) return (JSON.parse(`"${textOf(buf, start, end)}"`) as string) === name;
   }

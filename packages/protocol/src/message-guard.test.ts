@@ -30,3 +30,13 @@ test("valid messages pass: maps, packed and other lists, unknown fields", () => 
   );
   expect(partsRefusal(GetStatsResponseSchema, Buffer.concat([packed, Buffer.from([0x10, 1])]))).toBeUndefined();
 });
+
+test("lists in many messages count together", () => {
+  const batch = (jobs: number, steps: number) => {
+    const chain = { steps: Array.from({ length: steps }, () => ({})) };
+    const message = create(EnqueueBatchRequestSchema, { jobs: Array.from({ length: jobs }, () => ({ chain })) });
+    return partsRefusal(EnqueueBatchRequestSchema, toBinary(EnqueueBatchRequestSchema, message))?.message;
+  };
+  expect(batch(10_000, 5)).toBeUndefined();
+  expect(batch(110, 1000)).toBe("the message has more than 500000 values");
+});

@@ -4,6 +4,8 @@ import { limits } from "./limits.js";
 import { isRefusal, type Refusal, refuse } from "./refusal.js";
 
 const { itemsMax, jsonDepthMax, valuesMax } = limits;
+/** A message in a message counts as so many values. */
+const valuesOfMessage = 5;
 
 /** What the decoder finds in a message: its fields by number. */
 interface Shape {
@@ -20,7 +22,7 @@ const shapes = new WeakMap<DescMessage, Shape>();
 
 /**
  * Refuses binary messages with more parts than JSON may have. Each empty part has two bytes on the wire, but an object
- * when protobuf-es decodes it, and nobody else is served meanwhile. Also refuses malformed messages: protobuf-es ignores
+ * when protobuf-es decodes it, and no other call is served meanwhile. Also refuses malformed messages: protobuf-es ignores
  * wrong wire types and reads on after the end of a part, so it would find parts that are not counted here.
  */
 export function partsRefusal(type: DescMessage, bytes: Uint8Array): Refusal | undefined {
@@ -61,7 +63,10 @@ function count({ fields, isEntry }: Shape, bytes: Uint8Array, allowed: number, d
     const found = (items.get(number) ?? 0) + 1;
     if (found > itemsMax) throw tooMany(`a list of more than ${itemsMax} messages`);
     items.set(number, found);
-    if (part.length > 0) left = count(field.inner(), part, left, depth + 1);
+    const inner = field.inner();
+    // Even an empty one takes the decoder about a microsecond.
+    if (!inner.isEntry && (left -= valuesOfMessage - 1) < 0) throw tooMany(`more than ${valuesMax} values`);
+    if (part.length > 0) left = count(inner, part, left, depth + 1);
   }
   return left;
 }

@@ -46,7 +46,9 @@ const table = {
   INVALID_POLICY: { code: "invalid_argument", status: 400 },
   INVALID_STEP_STATUS: { code: "invalid_argument", status: 400 },
   INVALID_WEBHOOK: { code: "invalid_argument", status: 400 },
-  BACKUP_DAMAGED: { code: "invalid_argument", status: 400 },
+  BACKUP_DAMAGED: { code: "invalid_argument", status: 400, restCode: "BACKUP_DAMAGED" },
+  // A node cannot join the cluster, and trying again does not help.
+  JOIN_ERROR: { code: "failed_precondition", status: 400, restCode: "JOIN_ERROR" },
   UNAUTHENTICATED: { code: "unauthenticated", status: 401, restCode: "UNAUTHORIZED" },
   // It belongs to another namespace, or is outside the key's queue scope.
   FORBIDDEN: { code: "permission_denied", status: 403, restCode: "FORBIDDEN" },
@@ -57,7 +59,13 @@ const table = {
   WRONG_STATE: { code: "failed_precondition", status: 409 },
   // A job would depend on a job that is created after it.
   DEPENDENCY_CYCLE: { code: "failed_precondition", status: 409 },
-  SCOPE_CHANGED: { code: "failed_precondition", status: 409 },
+  // The jobs of a bulk operation have changed since its preview.
+  SCOPE_CHANGED: { code: "failed_precondition", status: 409, restCode: "SCOPE_CHANGED" },
+  SHARD_COUNT_MISMATCH: { code: "failed_precondition", status: 409, restCode: "SHARD_COUNT_MISMATCH" },
+  // Only one at a time is possible on each node.
+  BACKUP_RUNNING: { code: "failed_precondition", status: 409, restCode: "BACKUP_RUNNING" },
+  PROFILE_RUNNING: { code: "failed_precondition", status: 409, restCode: "PROFILE_RUNNING" },
+  RESTORE_RUNNING: { code: "failed_precondition", status: 409, restCode: "RESTORE_RUNNING" },
   // Another worker holds the lease.
   STALE_FENCE: { code: "failed_precondition", status: 409, restCode: "STALE_FENCE" },
   // Not 503: the node is well, and a balancer must not take it out because of one reader.
@@ -86,8 +94,12 @@ const table = {
   DISK_FULL: { code: "resource_exhausted", status: 503, restCode: "DISK_FULL" },
   NOT_LEADER: { code: "unavailable", status: 503, restCode: "LEADER_UNAVAILABLE" },
   SHUTTING_DOWN: { code: "unavailable", status: 503, restCode: "SHUTTING_DOWN" },
+  // The chosen node did not become the leader in time.
+  TRANSFER_FAILED: { code: "unavailable", status: 503, restCode: "UNAVAILABLE" },
   UNAVAILABLE: { code: "unavailable", status: 503, restCode: "UNAVAILABLE" },
   VIEW_UNAVAILABLE: { code: "unavailable", status: 503, restCode: "UNAVAILABLE" },
+  // A read took longer than the server allows.
+  DEADLINE: { code: "deadline_exceeded", status: 504, restCode: "DEADLINE" },
   // It is unknown whether the request was executed.
   OUTCOME_UNKNOWN: { code: "unknown", status: 504, restCode: "OUTCOME_UNKNOWN" },
 } as const satisfies Record<string, Answered>;

@@ -19,6 +19,12 @@ export function requestHash(schema: DescMessage, request: Uint8Array): Uint8Arra
   return hash("sha256", scratch.view(), "buffer").subarray(0, requestHashBytes);
 }
 
+/**
+ * Starts the request IDs that nodes give to calls which they hand on. These are needed for seconds, and there are many, so they must not push
+ * out those of clients.
+ */
+export const nodeRequestIdPrefix = "corvo-node-";
+
 /** `request_id`, or `retry_id` in messages where `request_id` is a different field. */
 const requestIdField = 110;
 

@@ -80,8 +80,9 @@ export class ArchiveLookup {
           break;
         end = offset + readHintBytes;
       }
-      const records = await this.readStretch(inFiles.slice(from, to).map(([, place]) => place));
-      for (let i = from; i < to; i++) take(...inFiles[i], records[i - from]);
+      const stretch = this.readStretch(inFiles.slice(from, to).map(([, place]) => place));
+      const records = await this.unlessDropped(first.segment, stretch, []);
+      for (const [i, record] of records.entries()) take(...inFiles[from + i], record);
       from = to;
     }
     return seqs.map((seq) => found.get(seq));
@@ -124,8 +125,11 @@ export class ArchiveLookup {
         else if (segment !== undefined && within(segment, seq)) {
           const firsts = segment.firstSeqs;
           if (block === undefined || firsts === undefined || blockOf(firsts, seq) !== block.number)
-            block = await this.block(segment, seq);
-          offset = block === undefined ? await this.inFooter(segment, seq) : findInBlock(block, seq);
+            block = await this.unlessDropped(number, this.block(segment, seq), undefined);
+          offset =
+            block === undefined
+              ? await this.unlessDropped(number, this.inFooter(segment, seq), -1)
+              : findInBlock(block, seq);
         }
         if (offset >= 0) places.set(seq, { segment: number, offset });
         else remaining.push(seq);
@@ -133,6 +137,16 @@ export class ArchiveLookup {
       missing = remaining;
     }
     return places;
+  }
+
+  /** What was read. A segment may be dropped while it is read: then `none`, whatever the reader met. */
+  private async unlessDropped<T>(segment: number, reading: Promise<T>, none: T): Promise<T> {
+    try {
+      return await reading;
+    } catch (cause) {
+      if (this.of.finished.has(segment) || this.of.tails.has(segment)) throw cause;
+      return none;
+    }
   }
 
   /** The footer block that would contain a sequence. Undefined: none, or the block is damaged. */

@@ -1,6 +1,7 @@
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { setImmediate as turn } from "node:timers/promises";
 import { describe, expect, it } from "vitest";
 import { ArchiveSegments } from "./archive-segments.js";
 import { ArchiveDamaged, archiveRecordOverheadBytes } from "./archive-store.js";
@@ -21,6 +22,7 @@ exerciseArchiveStore(
     await disk.makeDirectory("snapshots/archive");
     return {
       open: () => ArchiveSegments.open({ disk, identity: sampleIdentity, reserveBytes: 65_536 }),
+      turn,
       done: () => rm(root, { recursive: true }),
     };
   },
@@ -30,7 +32,7 @@ exerciseArchiveStore(
   "segments, simulated disk",
   async () => {
     const disk = await made(1);
-    return { open: () => open(disk) };
+    return { open: () => open(disk), turn };
   },
   suite,
 );

@@ -65,6 +65,8 @@ export interface ArchiveExport {
    * segment is dropped.
    */
   records(end: ArchivePlace): AsyncIterable<ArchivedRecord>;
+  /** Number of records in a segment. 0: its file is missing. */
+  recordsIn(segment: number): number;
   /** Keeps all segments until the returned function is called. `dropSegments` waits until then. */
   hold(): () => void;
 }

@@ -32,6 +32,8 @@ export interface BackupMeta {
   archiveEnd: ArchivePlace;
   /** Version of the server that wrote it, for people. */
   serverVersion: string;
+  /** Which shard it is of how many. Undefined: the only one. */
+  place?: { shard: number; shards: number };
 }
 
 export const backupFormat = 1;
@@ -149,6 +151,9 @@ export class BackupEncoder {
   }
 }
 
+/** What a backup is read from: a file, or a part of one. */
+export type BackupFile = Pick<DiskFile, "path" | "size" | "read">;
+
 /** Content of a backup, in order. */
 export type BackupStep =
   | { type: "chunk"; bytes: Uint8Array }
@@ -156,7 +161,7 @@ export type BackupStep =
   | { type: "end"; chunks: number; records: number };
 
 /** Reads the meta record. Throws `BackupDamaged`. */
-export async function openBackup(file: DiskFile): Promise<BackupMeta> {
+export async function openBackup(file: BackupFile): Promise<BackupMeta> {
   return (await begin(file)).meta;
 }
 
@@ -164,7 +169,7 @@ export async function openBackup(file: DiskFile): Promise<BackupMeta> {
  * Reads a backup and checks each part before it returns it. Throws `BackupDamaged`. The backup is complete only after
  * the step `end`.
  */
-export async function* readBackup(file: DiskFile): AsyncIterable<BackupStep> {
+export async function* readBackup(file: BackupFile): AsyncIterable<BackupStep> {
   const { reader, meta, first } = await begin(file);
   let chain = first;
   let chunks = 0;
@@ -227,7 +232,7 @@ function* itemsOf(segment: number, body: Uint8Array, offset: number): Iterable<A
   }
 }
 
-async function begin(file: DiskFile): Promise<{ reader: SegmentReader; meta: BackupMeta; first: number }> {
+async function begin(file: BackupFile): Promise<{ reader: SegmentReader; meta: BackupMeta; first: number }> {
   const head = await file.read(0, segmentHeaderBytes);
   const header = decodeSegmentHeader(head);
   if (typeof header === "string")

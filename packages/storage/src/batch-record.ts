@@ -13,6 +13,8 @@ const fixedBytes = 8;
 const hardStateBytes = 24;
 const baseBytes = 16;
 const entryHeadBytes = 16;
+/** Copying so much costs less than a second buffer in a `writev`. */
+const joinedBytesMax = 4096;
 /** It contains no zero byte, so it shows whether the end of a record reached the disk, whatever its entries contain. */
 const endMark = Uint8Array.of(0x65, 0x6e, 0x64, 0x2e);
 
@@ -26,11 +28,11 @@ export interface LogPosition {
 }
 
 /**
- * Encodes batches for one `writev`: heads into its own buffer, without copying the bytes of the entries. Results are
- * valid until the next call.
+ * Encodes batches for one write: small ones into its own buffer, of large ones only the heads. Results are valid until
+ * the next call.
  */
 export class BatchEncoder {
-  #slab = new Uint8Array(4096);
+  #slab = new Uint8Array(2 * joinedBytesMax);
   #view = new DataView(this.#slab.buffer);
   /** Checksum of the last record: the next link of the hash chain. */
   sum = 0;
@@ -55,7 +57,8 @@ export class BatchEncoder {
   ): Uint8Array[] {
     let count = 0;
     for (const append of appends) count += append.entries.length;
-    this.#reach(recordHeaderBytes + fixedBytes + hardStateBytes + baseBytes + count * entryHeadBytes);
+    const headBytesMax = recordHeaderBytes + fixedBytes + hardStateBytes + baseBytes + count * entryHeadBytes;
+    this.#reach(headBytesMax + joinedBytesMax + endMark.length);
     const view = this.#view;
     let at = recordHeaderBytes;
     view.setUint32(at, count, true);
@@ -72,7 +75,7 @@ export class BatchEncoder {
       putU64(view, at + 8, base.term);
       at += baseBytes;
     }
-    const buffers: Uint8Array[] = [this.#slab];
+    const parts: Uint8Array[] = [];
     let index = lastIndex;
     let first = true;
     let dataBytes = 0;
@@ -85,16 +88,26 @@ export class BatchEncoder {
         putU64(view, at + 8, entry.term);
         at += entryHeadBytes;
         dataBytes += entry.data.length;
-        if (entry.data.length > 0) buffers.push(entry.data);
+        if (entry.data.length > 0) parts.push(entry.data);
       }
     }
-    buffers[0] = this.#slab.subarray(0, at);
-    buffers.push(endMark);
-    let bodySum = checksum(this.#slab.subarray(recordHeaderBytes, at), seed);
+    parts.push(endMark);
+    const buffers = dataBytes > joinedBytesMax ? [this.#slab.subarray(0, at), ...parts] : [this.#join(at, parts)];
+    let bodySum = checksum(buffers[0].subarray(recordHeaderBytes), seed);
     for (let part = 1; part < buffers.length; part++) bodySum = checksum(buffers[part], bodySum);
     this.bytes = at + dataBytes + endMark.length;
     this.sum = putRecordHeader(view, 0, seed, kind, index, this.bytes - recordHeaderBytes, bodySum, chain);
     return buffers;
+  }
+
+  /** Copies the parts behind the heads, which end at `at`. */
+  #join(at: number, parts: readonly Uint8Array[]): Uint8Array {
+    let end = at;
+    for (const part of parts) {
+      this.#slab.set(part, end);
+      end += part.length;
+    }
+    return this.#slab.subarray(0, end);
   }
 
   #reach(bytes: number): void {

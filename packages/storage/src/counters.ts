@@ -14,9 +14,12 @@ export class LogCounters {
   syncMsSum = 0;
   syncMsLast = 0;
   syncMsLongest = 0;
+  /** When the running sync began, in monotonic milliseconds. Undefined: none runs. */
+  syncingSinceMs: number | undefined;
   readonly syncMsCounts: number[] = new Array(syncMsBuckets.length + 1).fill(0);
 
   synced(durationMs: number): void {
+    this.syncingSinceMs = undefined;
     this.syncs++;
     this.syncMsSum += durationMs;
     this.syncMsLast = durationMs;

@@ -1,6 +1,6 @@
 import { archiveDirectory } from "./archive-scan.js";
 import { ArchiveSegments } from "./archive-segments.js";
-import type { ArchiveExport, ArchiveStore } from "./archive-store.js";
+import type { ArchiveDamaged, ArchiveExport, ArchiveStore } from "./archive-store.js";
 import type { LogCounters } from "./counters.js";
 import { type Disk, readWholeFile, writeWholeFile } from "./disk.js";
 import type { FailpointHook } from "./failpoints.js";
@@ -49,6 +49,8 @@ export interface StorageOptions {
   inlineSyncMsMax?: number;
   /** Called once per store when it stops permanently. The node must then exit. */
   onFailure?: (error: Error) => void;
+  /** A reader of the archive has met damage. The store goes on: other records may be intact. */
+  onArchiveDamaged?: (error: ArchiveDamaged) => void;
 }
 
 export interface Storage {
@@ -95,6 +97,7 @@ async function openStores(options: StorageOptions, identity: DirectoryIdentity, 
     failpoint,
     onFailure,
     reserveBytes: options.archiveReserveBytes,
+    onDamaged: options.onArchiveDamaged,
   });
   return {
     log,

@@ -5,6 +5,8 @@ import { type Suite, sampleBytes, seededRandom } from "./exercise.js";
 export interface ArchiveStoreUnderTest {
   /** Opens the same archive again. The caller must call `rewindTo`. */
   open(): Promise<ArchiveStore>;
+  /** Lets the disk go on with its work. */
+  turn(): Promise<void>;
   done?(): Promise<void>;
 }
 
@@ -186,6 +188,27 @@ export function exerciseArchiveStore(name: string, make: () => Promise<ArchiveSt
       await again.rewindTo(keeper.end);
       await keeper.check(again);
       await again.close();
+    });
+
+    on("finds a job or none while its segment is dropped", async (under) => {
+      const store = await fresh(under);
+      const keeper = new PlaceKeeper(400);
+      for (let seq = 1; seq <= 120; seq++) keeper.append(store, seq, sampleBytes(150, seq));
+      await store.sync();
+      for (let number = 1; number < keeper.end.segment; number++) {
+        const lost = keeper.written.filter(({ place }) => place.segment === number);
+        let dropping = true;
+        const dropped = store.dropSegments([number]).finally(() => {
+          dropping = false;
+        });
+        while (dropping) {
+          const all = await store.findMany(lost.map(({ seq }) => seq));
+          for (const [i, found] of all.entries()) if (found !== undefined) assert.deepEqual(found.place, lost[i].place);
+          await under.turn();
+        }
+        await dropped;
+      }
+      await store.close();
     });
 
     on("drops the open segment too; the next record starts a new one", async (under) => {

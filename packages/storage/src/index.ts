@@ -4,12 +4,14 @@ export * from "./archive-store.js";
 export {
   BackupDamaged,
   BackupEncoder,
+  type BackupFile,
   type BackupMeta,
   type BackupStep,
   backupMagic,
   openBackup,
   readBackup,
 } from "./backup-file.js";
+export { endOfParts, partsOfBackup } from "./backup-parts.js";
 export { type CopiedSnapshot, copiedSnapshots, openCopiedSnapshot } from "./copied-snapshots.js";
 export { LogCounters, syncMsBuckets } from "./counters.js";
 export { openStorage, type Storage, type StorageOptions } from "./data-directory.js";

@@ -42,7 +42,7 @@ export class SegmentReader {
   bodyBytesMax = Number.POSITIVE_INFINITY;
 
   constructor(
-    private readonly file: DiskFile,
+    private readonly file: Pick<DiskFile, "path" | "read">,
     readonly seed: number,
     readonly alignment: number,
     public offset: number,

@@ -53,6 +53,8 @@ export const kinds = {
   snapshotChunk: 33,
   /** Snapshot: totals. */
   snapshotEnd: 34,
+  /** Snapshot: its metadata, if another member has sent it. */
+  snapshotReceived: 35,
   /** Backup: its metadata as JSON. */
   backupMeta: 48,
   /** Backup: a chunk of the snapshot. Index: its number from 0. */

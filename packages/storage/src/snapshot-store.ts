@@ -1,7 +1,13 @@
 export interface SnapshotMeta {
   index: number;
-  term: number /** Opaque to storage: membership as raft's wire bytes. */;
+  term: number;
+  /** Opaque to storage: membership as raft's wire bytes. */
   conf: Uint8Array;
+  /**
+   * Another member has sent it. Only such a snapshot may be ahead of the log, which it is about to replace. If this member's own snapshot is
+   * ahead, the log has lost its end. Default: false.
+   */
+  received?: boolean;
 }
 export interface StoredSnapshot extends SnapshotMeta {
   name: string;

@@ -16,6 +16,9 @@ import { type VerifyProblem, type VerifyReport, withRepair } from "./verify-repo
 
 const fromElsewhere = "copy the file from another member of the cluster, where it is identical, or restore a backup";
 
+/** How far the archive is durable. Undefined: no part of it. */
+type SyncedMark = { segment: number; offset: number } | undefined;
+
 export async function checkArchive(
   disk: Disk,
   identity: DirectoryIdentity,
@@ -23,93 +26,93 @@ export async function checkArchive(
   repairer: Repairer | undefined,
 ): Promise<void> {
   const names = (await disk.list(archiveDirectory)).filter((name) => /^\d{10}\.seg$/.test(name));
-  const mark = await readSyncedMark(disk, archiveDirectory, identity);
-  if (typeof mark === "string") {
-    const lost =
-      "nothing: the file only says which part of the archive is durable, and without it all of the archive is checked";
+  const synced = await checkMarks(disk, identity, names, report);
+  for (const name of names) {
+    const file = await disk.open(`${archiveDirectory}/${name}`, "read");
+    try {
+      await checkSegment(file, name, identity, synced, report, repairer);
+    } finally {
+      await file.close();
+    }
+  }
+}
+
+/** Checks the files `synced` and `dropped`, and that the segment exists to which `synced` points. */
+async function checkMarks(
+  disk: Disk,
+  identity: DirectoryIdentity,
+  names: readonly string[],
+  report: VerifyReport,
+): Promise<SyncedMark> {
+  const synced = await readSyncedMark(disk, archiveDirectory, identity);
+  if (typeof synced === "string")
     report.problems.push({
       path: `${archiveDirectory}/synced`,
       offset: 0,
-      what: mark,
-      lost,
+      what: synced,
+      lost: "nothing: the file only says which part of the archive is durable, and without it all of the archive is checked",
       next: "start the server, which writes the file again",
     });
-  }
   const dropped = await readDroppedMark(disk, archiveDirectory, identity);
-  if (typeof dropped === "string") {
-    const lost = "the number of the last segment that retention deleted";
+  if (typeof dropped === "string")
     report.problems.push({
       path: `${archiveDirectory}/dropped`,
       offset: 0,
       what: dropped,
-      lost,
+      lost: "the number of the last segment that retention deleted",
       next: "start the server, which writes the file again when retention deletes the next segment",
     });
-  }
   // Without a readable mark, the whole archive must be intact.
-  const synced = typeof mark === "string" ? { segment: Number.POSITIVE_INFINITY, offset: 0 } : mark;
-  if (typeof mark === "object" && mark.offset > 0 && !names.includes(archiveSegmentName(mark.segment))) {
-    const path = `${archiveDirectory}/${archiveSegmentName(mark.segment)}`;
+  if (typeof synced === "string") return { segment: Number.POSITIVE_INFINITY, offset: 0 };
+  if (synced !== undefined && synced.offset > 0 && !names.includes(archiveSegmentName(synced.segment)))
     report.problems.push({
-      path,
+      path: `${archiveDirectory}/${archiveSegmentName(synced.segment)}`,
       offset: 0,
       what: "the segment is missing",
       lost: "the finished jobs in this segment",
       next: fromElsewhere,
     });
+  return synced;
+}
+
+async function checkSegment(
+  file: DiskFile,
+  name: string,
+  identity: DirectoryIdentity,
+  synced: SyncedMark,
+  report: VerifyReport,
+  repairer: Repairer | undefined,
+): Promise<void> {
+  const path = `${archiveDirectory}/${name}`;
+  const number = Number(name.slice(0, 10));
+  const expected = archiveSegmentIdentity(identity, number);
+  const seed = seedOf(encodeSegmentHeader(expected));
+  const header = headerProblem(await file.read(0, segmentHeaderBytes), expected);
+  const footer = await readFooter(file, seed);
+  // After the mark, a power cut may have left anything, because replay writes it again.
+  const finished = synced !== undefined && number < synced.segment;
+  const limit = number === synced?.segment ? segmentHeaderBytes + synced.offset : finished ? footer?.place : undefined;
+  const scan = await scanArchiveSegment(file, number, identity, limit);
+  report.files.push({ path, kind: "archive", bytes: await file.size(), records: scan.records });
+  if (!finished && limit === undefined) return;
+  const before = `the finished jobs in its first ${scan.records} records are readable`;
+  if (header !== undefined) {
+    const lost = `it is unknown which jobs are lost; ${before}`;
+    report.problems.push({ path, offset: 0, what: header, lost, next: fromElsewhere });
   }
-  for (const name of names) {
-    const path = `${archiveDirectory}/${name}`;
-    const number = Number(name.slice(0, 10));
-    const expected = archiveSegmentIdentity(identity, number);
-    const seed = seedOf(encodeSegmentHeader(expected));
-    const file = await disk.open(path, "read");
-    try {
-      const header = headerProblem(await file.read(0, segmentHeaderBytes), expected);
-      const footer = await readFooter(file, seed);
-      // After the mark, a power cut may have left anything, because replay writes it again.
-      const finished = synced !== undefined && number < synced.segment;
-      const limit =
-        number === synced?.segment ? segmentHeaderBytes + synced.offset : finished ? footer?.place : undefined;
-      const scan = await scanArchiveSegment(file, number, identity, limit);
-      report.files.push({ path, kind: "archive", bytes: await file.size(), records: scan.records });
-      if (!finished && limit === undefined) continue;
-      const before = `the finished jobs in its first ${scan.records} records are readable`;
-      if (header !== undefined)
-        report.problems.push({
-          path,
-          offset: 0,
-          what: header,
-          lost: `it is unknown which jobs are lost; ${before}`,
-          next: fromElsewhere,
-        });
-      if (scan.damage !== undefined) {
-        report.problems.push({
-          path,
-          ...scan.damage,
-          lost: `the finished jobs from this record on; ${before}`,
-          next: fromElsewhere,
-        });
-        continue;
-      }
-      if (!finished) continue; // its footer is written when the engine starts the next segment
-      const what =
-        footer === undefined ? "the footer is missing or truncated" : await footerProblem(file, footer, scan, seed);
-      if (what === undefined) continue;
-      const problem: VerifyProblem = {
-        path,
-        record: scan.records,
-        offset: scan.end,
-        what,
-        lost: "nothing: the footer can be rebuilt from the records",
-        next: withRepair,
-      };
-      report.problems.push(problem);
-      await repairer?.footer(problem, scan, seed);
-    } finally {
-      await file.close();
-    }
+  if (scan.damage !== undefined) {
+    const lost = `the finished jobs from this record on; ${before}`;
+    report.problems.push({ path, ...scan.damage, lost, next: fromElsewhere });
+    return;
   }
+  if (!finished) return; // its footer is written when the engine starts the next segment
+  const what =
+    footer === undefined ? "the footer is missing or truncated" : await footerProblem(file, footer, scan, seed);
+  if (what === undefined) return;
+  const lost = "nothing: the footer can be rebuilt from the records";
+  const problem: VerifyProblem = { path, record: scan.records, offset: scan.end, what, lost, next: withRepair };
+  report.problems.push(problem);
+  await repairer?.footer(problem, scan, seed);
 }
 
 /** The error in the footer to which the end of the segment points. */

@@ -1,8 +1,11 @@
 import { JobDocumentReader, JobFailureReader } from "@corvo/gen/corvo/internal/v1/job_fast.js";
-import { EnqueueRequestReader } from "@corvo/gen/corvo/v1/worker_fast.js";
+import { AgentConfigReader, EnqueueRequestReader } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { errorCause, errorWords, isServerChainId } from "@corvo/protocol";
+import type { AgentFacts } from "./agent.js";
+import { priorityNumber } from "./priorities.js";
 
 const request = new EnqueueRequestReader();
+const agentConfig = new AgentConfigReader();
 const document = new JobDocumentReader();
 const failure = new JobFailureReader();
 const emptyObject = Buffer.from("{}");
@@ -20,11 +23,13 @@ const asked = {
   chain: null as string | null,
   chainStep: null as number | null,
   batch: null as string | null,
+  /** Limits of an agent job. */
+  agent: null as Pick<AgentFacts, "maxIterations" | "maxCostUsd"> | null,
 };
 
 export function factsOfRequest(bytes: Buffer, start: number, end: number): typeof asked {
   const r = request.read(bytes, start, end);
-  asked.priority = priorityOf(bytes, r.priorityStart, r.priorityEnd);
+  asked.priority = priorityNumber(bytes.toString("latin1", r.priorityStart, r.priorityEnd));
   asked.maxRetries = r.hasMaxRetries ? r.maxRetries : 3;
   asked.payload =
     r.payloadJsonEnd > r.payloadJsonStart ? bytes.subarray(r.payloadJsonStart, r.payloadJsonEnd) : emptyObject;
@@ -32,15 +37,13 @@ export function factsOfRequest(bytes: Buffer, start: number, end: number): typeo
   asked.uniqueKey = textOrNull(bytes, r.uniqueKeyStart, r.uniqueKeyEnd);
   asked.parent = textOrNull(bytes, r.parentIdStart, r.parentIdEnd);
   asked.batch = textOrNull(bytes, r.batchIdStart, r.batchIdEnd);
+  if (r.hasAgent) {
+    const { maxIterations, maxCostUsd } = agentConfig.read(bytes, r.agentStart, r.agentEnd);
+    asked.agent = { maxIterations, maxCostUsd };
+  } else asked.agent = null;
   asked.chain = textOrNull(bytes, r.chainIdStart, r.chainIdEnd);
   asked.chainStep = r.hasChainStep ? r.chainStep : null;
   return asked;
-}
-
-function priorityOf(bytes: Buffer, start: number, end: number): number {
-  if (end === start) return 2;
-  const word = bytes.toString("latin1", start, end);
-  return word === "critical" ? 0 : word === "high" ? 1 : 2;
 }
 
 function textOrNull(bytes: Buffer, start: number, end: number): string | null {
@@ -58,25 +61,46 @@ export function fullChain(queue: string, chain: string): string {
 }
 
 /** Separates errors, so that no search matches across two of them. */
-const errorSeparator = "\u001e";
+export const errorSeparator = "\u001e";
 
-/** The errors of a job, and the group of the last one. */
-export function factsOfDocument(
-  bytes: Buffer,
-  start: number,
-  end: number,
-  queue: string,
-): { cause: string | null; errors: string | null } {
-  const d = document.read(bytes, start, end);
-  if (d.failuresCount === 0) return nothing;
-  let errors = "";
-  let last = "";
-  for (let i = 0; i < d.failuresCount; i++) {
-    const f = failure.read(bytes, d.failuresStart[i], d.failuresEnd[i]);
-    last = bytes.toString("utf8", f.errorStart, f.errorEnd);
-    if (errors.length < errorCharsMax) errors = errors === "" ? last : errors + errorSeparator + last;
-  }
-  return { cause: errorCause(queue, errorWords(last)), errors };
+/** Searchable facts of a job's document. */
+export interface DocumentFacts {
+  /** Group of the last error. */
+  readonly cause: string | null;
+  /** Texts of the errors, the last one first. */
+  readonly errors: string | null;
+  /** Reason for the hold. */
+  readonly hold: string | null;
+  /** Reported cost in US dollars. */
+  readonly cost: number | null;
+  /** Progress of an agent job. */
+  readonly agent: Pick<AgentFacts, "iteration" | "totalCostUsd">;
 }
 
-const nothing = { cause: null, errors: null };
+export function factsOfDocument(bytes: Buffer, start: number, end: number, queue: string): DocumentFacts {
+  const d = document.read(bytes, start, end);
+  const hold = textOrNull(bytes, d.holdReasonStart, d.holdReasonEnd);
+  const cost = d.costNanos === 0 ? null : d.costNanos / 1e9;
+  const agent = { iteration: d.iteration, totalCostUsd: d.agentCostNanos / 1e9 };
+  if (d.failuresCount === 0) {
+    const isEmpty = hold === null && cost === null && d.iteration === 0;
+    return isEmpty ? noDocument : { ...noDocument, hold, cost, agent };
+  }
+  let errors = "";
+  let last = "";
+  for (let i = d.failuresCount - 1; i >= 0 && errors.length < errorCharsMax; i--) {
+    const f = failure.read(bytes, d.failuresStart[i], d.failuresEnd[i]);
+    const error = bytes.toString("utf8", f.errorStart, f.errorEnd);
+    if (i === d.failuresCount - 1) errors = last = error;
+    else errors += errorSeparator + error;
+  }
+  return { cause: errorCause(queue, errorWords(last)), errors, hold, cost, agent };
+}
+
+export const noDocument: DocumentFacts = {
+  cause: null,
+  errors: null,
+  hold: null,
+  cost: null,
+  agent: { iteration: 0, totalCostUsd: 0 },
+};

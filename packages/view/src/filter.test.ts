@@ -16,7 +16,7 @@ db.exec(
 /** Which of these texts match the condition, as a column of a job. */
 function found(column: "payload" | "tags" | "errors", texts: readonly string[], { sql, values }: Condition): string[] {
   db.exec("DELETE FROM jobs; DELETE FROM tags");
-  const none = { unique_key: null, parent: null, chain: null, batch: null };
+  const none = { unique_key: null, parent: null, chain: null, batch: null, agent: null };
   for (const [seq, text] of texts.entries()) {
     db.prepare(`INSERT INTO jobs(seq, ${column}) VALUES(?, ?)`).run(seq, text);
     if (column === "tags")
@@ -85,6 +85,11 @@ test.each([
   expect(found("payload", ["{}", payload], jqCondition(expression))).toEqual([payload]);
 });
 
+test("a condition is at most 10,000 characters long", () => {
+  expect(() => jqCondition(`.x == "${"a".repeat(9993)}"`)).toThrow("longer than 10000 characters");
+  expect(values(`.x == "${"a".repeat(9992)}"`, ["1"])).toEqual([]);
+});
+
 test.each([".x", "x == 1", ".x = 1", ".x == 1 and .y == 2", ".x == 01a", "map(.x)", '.x == "\\q"', ".x > null"])(
   "%s is refused",
   (expression) => {
@@ -106,6 +111,15 @@ test.each([
   ["x".repeat(60_000), [`"${"X".repeat(60_001)}"`, `"${"x".repeat(59_999)}"`], [0]],
 ])("payload text %#", (text, payloads, expected) => {
   expect(found("payload", payloads, jsonContains("j.payload", text))).toEqual(expected.map((i) => payloads[i]));
+});
+
+test("a text that nearly matches everywhere is compared as quickly as others", { timeout: 20_000 }, () => {
+  const payloads = Array<string>(50).fill(`"${"a".repeat(260_000)}"`);
+  const [half, long] = ["a".repeat(5000), "a".repeat(9000)];
+  expect(found("payload", payloads, jsonContains("j.payload", `${half}b`))).toEqual([]);
+  expect(found("payload", payloads, jsonContains("j.payload", `${half}b${half}`))).toEqual([]);
+  expect(found("payload", payloads, jsonContains("j.payload", half))).toHaveLength(50);
+  expect(found("payload", payloads, jqCondition(`. | startswith("${long}b")`))).toEqual([]);
 });
 
 test("text in errors is compared as it stands", () => {

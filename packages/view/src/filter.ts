@@ -1,6 +1,7 @@
 import { jobIdSequences } from "@corvo/protocol";
 import { type Condition, jqCondition } from "./jq.js";
 import { jsonContains, textContains } from "./json-text.js";
+import { priorityNumber } from "./priorities.js";
 import { indexedStateCondition, indexedStates } from "./schema.js";
 import { rarePair, tagCondition, tagPair } from "./tags.js";
 
@@ -32,6 +33,7 @@ export interface JobFilter {
   attemptMax?: number;
   uniqueKey?: string;
   batch?: string;
+  agent?: boolean;
   worker?: string;
   parent?: string;
   chain?: string;
@@ -61,6 +63,8 @@ export interface Plan {
   rest: Condition[];
   /** Number of results, if `sources` alone determine them. */
   known: number | undefined;
+  /** Queues and states of the results, under the same condition. */
+  scope?: { queues: readonly QueueFacts[]; states: readonly number[] };
 }
 
 /** Facts about a queue in the view. */
@@ -97,18 +101,8 @@ export function planFilter(
   const states = filter.states?.length
     ? [...new Set(filter.states.map((name) => stateNumbers[name]))].filter((n) => n !== undefined)
     : allStates;
-  if (states.length === 0) return nothing;
-  const named = filter.queue || filter.queuePrefix || filter.onlyQueues;
-  const only = filter.onlyQueues && new Set(filter.onlyQueues);
-  const chosen = named
-    ? queues.filter(
-        (q) =>
-          (!filter.queue || q.name === filter.queue) &&
-          (!filter.queuePrefix || q.name.startsWith(filter.queuePrefix)) &&
-          (!only || only.has(q.name)),
-      )
-    : queues;
-  if (named && chosen.length === 0) return nothing;
+  const chosen = chosenQueues(filter, queues);
+  if (states.length === 0 || chosen?.length === 0) return nothing;
   const rest = conditions(filter);
   if (filter.createdAfter !== undefined || filter.createdBefore !== undefined || filter.idPrefix) {
     const range = createdRange(filter);
@@ -117,60 +111,71 @@ export function planFilter(
     if (!exact) rest.unshift({ sql: "j.created > ? AND j.created < ?", values: [range.after, range.before] });
     rest.unshift({ sql: "j.seq BETWEEN ? AND ?", values: [low, high] });
   }
-  const count = chosen.reduce((sum, q) => sum + states.reduce((part, state) => part + q.counts[state], 0), 0);
-  const simple = rest.length === 0;
+  const inScope = scope(chosen, states);
+  const all = chosen ?? queues;
+  const count = all.reduce((sum, q) => sum + states.reduce((part, state) => part + q.counts[state], 0), 0);
   if (count === 0) return nothing;
-  const inScope = scope(named ? chosen : undefined, states);
+  const rare = rareSource(filter, count);
+  if (rare !== undefined) return { sources: [rare], rest: [...inScope, ...rest], known: undefined };
+  const simple = rest.length === 0;
+  const known = simple ? count : undefined;
+  const facts = simple ? { queues: all, states } : undefined;
+  const sources = scopeSources(all, chosen === undefined, states);
+  if (sources !== undefined) return { sources, rest, known, scope: facts };
+  return { sources: [everyJob], rest: [...inScope, ...rest], known, scope: facts };
+}
 
+/** Undefined: the filter does not restrict the queues. */
+function chosenQueues(filter: JobFilter, queues: readonly QueueFacts[]): readonly QueueFacts[] | undefined {
+  const { queue, queuePrefix, onlyQueues } = filter;
+  if (!queue && !queuePrefix && !onlyQueues) return undefined;
+  const only = onlyQueues && new Set(onlyQueues);
+  return queues.filter(
+    ({ name }) =>
+      (!queue || name === queue) && (!queuePrefix || name.startsWith(queuePrefix)) && (!only || only.has(name)),
+  );
+}
+
+/** The source for a value that few jobs have. `count`: jobs in the queues and states of the filter. Undefined: there is none. */
+function rareSource(filter: JobFilter, count: number): Source | undefined {
   for (const [value, column] of [
     [filter.uniqueKey, "unique_key"],
     [filter.batch, "batch"],
     [filter.parent, "parent"],
     [filter.chain, "chain"],
-  ] as const) {
-    if (value) return { sources: [tagged(rarePair(column, value))], rest: [...inScope, ...rest], known: undefined };
-  }
+  ] as const)
+    if (value) return tagged(rarePair(column, value));
+  if (filter.agent) return tagged(rarePair("agent", ""));
   for (const [value, column, index] of [
     [filter.worker, "worker", "jobs_worker"],
     [filter.cause, "cause", "jobs_cause"],
-  ] as const) {
-    if (!value) continue;
-    return {
-      sources: [
-        { from: `jobs j INDEXED BY ${index}`, seq: "j.seq", condition: { sql: `j.${column} = ?`, values: [value] } },
-      ],
-      rest: [...inScope, ...rest],
-      known: undefined,
-    };
-  }
-  if (filter.tags?.length && count > tagIndexRowsMin) {
-    const [[key, value]] = filter.tags;
-    return { sources: [tagged(tagPair(key, value))], rest: [...inScope, ...rest], known: undefined };
-  }
-  const known = simple ? count : undefined;
-  if (!named && states.length === allStates.length)
-    return { sources: [{ from: "jobs j", seq: "j.seq", condition: always }], rest, known };
-  if (!named && states.every((state) => indexedStates.has(state))) {
-    const sources = states.map((state) => ({
-      from: "jobs j INDEXED BY jobs_state",
-      seq: "j.seq" as const,
-      condition: { sql: `j.state = ${state} AND ${indexedStateCondition("j.state")}`, values: [] },
-    }));
-    return { sources, rest, known };
-  }
-  const parts: Source[] = [];
-  for (const queue of chosen) {
-    for (const state of states) {
-      if (queue.counts[state] === 0) continue;
-      parts.push({
-        from: "jobs j INDEXED BY jobs_queue",
-        seq: "j.seq",
-        condition: { sql: `j.queue = ? AND j.state = ${state}`, values: [queue.serial] },
-      });
-    }
-  }
-  if (parts.length <= sourcesMax) return { sources: parts, rest, known };
-  return { sources: [{ from: "jobs j", seq: "j.seq", condition: always }], rest: [...inScope, ...rest], known };
+  ] as const)
+    if (value) return jobsBy(index, { sql: `j.${column} = ?`, values: [value] });
+  if (filter.tags?.length && count > tagIndexRowsMin) return tagged(tagPair(...filter.tags[0]));
+  return undefined;
+}
+
+/** Sources that contain exactly the jobs in these queues and states. Undefined: they would be too many. */
+function scopeSources(
+  queues: readonly QueueFacts[],
+  isEveryQueue: boolean,
+  states: readonly number[],
+): Source[] | undefined {
+  if (isEveryQueue && states.length === allStates.length) return [everyJob];
+  if (isEveryQueue && states.every((state) => indexedStates.has(state)))
+    return states.map((state) =>
+      jobsBy("jobs_state", { sql: `j.state = ${state} AND ${indexedStateCondition("j.state")}`, values: [] }),
+    );
+  const sources = queues.flatMap(({ serial, counts }) =>
+    states
+      .filter((state) => counts[state] > 0)
+      .map((state) => jobsBy("jobs_queue", { sql: `j.queue = ? AND j.state = ${state}`, values: [serial] })),
+  );
+  return sources.length <= sourcesMax ? sources : undefined;
+}
+
+function jobsBy(index: string, condition: Condition): Source {
+  return { from: `jobs j INDEXED BY ${index}`, seq: "j.seq", condition };
 }
 
 function tagged(pair: string): Source {
@@ -181,7 +186,7 @@ function tagged(pair: string): Source {
   };
 }
 
-const always: Condition = { sql: "1", values: [] };
+const everyJob: Source = { from: "jobs j", seq: "j.seq", condition: { sql: "1", values: [] } };
 
 function scope(chosen: readonly QueueFacts[] | undefined, states: readonly number[]): Condition[] {
   const found: Condition[] = [];
@@ -194,7 +199,7 @@ function scope(chosen: readonly QueueFacts[] | undefined, states: readonly numbe
 function conditions(f: JobFilter): Condition[] {
   const found: Condition[] = [];
   const add = (sql: string, ...values: (string | number)[]): void => void found.push({ sql, values });
-  if (f.priority) add("j.priority = ?", f.priority === "critical" ? 0 : f.priority === "high" ? 1 : 2);
+  if (f.priority) add("j.priority = ?", priorityNumber(f.priority));
   for (const [value, sql] of [
     [f.scheduledAfter, "j.scheduled > ?"],
     [f.scheduledBefore, "j.scheduled < ?"],
@@ -220,6 +225,7 @@ function conditions(f: JobFilter): Condition[] {
     if (value) add(`j.${column} = ?`, value);
   }
   for (const [key, value] of f.tags ?? []) found.push(tagCondition(key, value));
+  if (f.agent) add("j.agent IS NOT NULL");
   if (f.hasErrors) add("j.errors IS NOT NULL");
   if (f.errorContains) found.push(textContains("j.errors", f.errorContains));
   if (f.idPrefix) add(`substr(${idSql}, 1, ?) = ?`, f.idPrefix.length, f.idPrefix);

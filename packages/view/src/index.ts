@@ -1,3 +1,5 @@
+export type { CountQuery } from "./count.js";
+export { cursorAfter } from "./cursor.js";
 export { viewDigest } from "./digest.js";
 export { FairQueue } from "./fair-queue.js";
 export type { JobFilter } from "./filter.js";

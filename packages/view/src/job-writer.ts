@@ -22,9 +22,12 @@ const columns = [
   "chain",
   "chain_step",
   "batch",
+  "agent",
   "tags",
   "cause",
   "errors",
+  "hold",
+  "cost",
   "payload",
 ] as const;
 /** Columns that most jobs do not have. They have a separate statement, which saves a third of the time. */
@@ -38,9 +41,12 @@ const optionalColumns = new Set([
   "chain",
   "chain_step",
   "batch",
+  "agent",
   "tags",
   "cause",
   "errors",
+  "hold",
+  "cost",
 ]);
 const plainColumns = columns.filter((name) => !optionalColumns.has(name));
 /** Number of rows in one statement. */

@@ -37,8 +37,13 @@ export function addNumberFunction(db: Db): void {
   );
 }
 
+/** The patterns above take milliseconds for this length. */
+const expressionCharsMax = 10_000;
+
 /** Translates the forms of spec/rest.md §7 to SQL on the column `payload`. */
 export function jqCondition(expression: string): Condition {
+  if (expression.length > expressionCharsMax)
+    throw new BadCondition(`payload_jq is longer than ${expressionCharsMax} characters`);
   let found = comparison.exec(expression);
   if (found) return compared(jsonPath(found[1]), operators[found[2]], found[3], found[4], found[5]);
   found = call.exec(expression);
@@ -47,7 +52,7 @@ export function jqCondition(expression: string): Condition {
     const text = unquoted(found[3]);
     if (found[2] === "startswith")
       return {
-        sql: "json_type(payload, ?) = 'text' AND instr(json_extract(payload, ?), ?) = 1",
+        sql: "json_type(payload, ?) = 'text' AND has_start(json_extract(payload, ?), ?)",
         values: [at, at, text],
       };
     const element = "SELECT 1 FROM json_each(payload, ?) WHERE type = 'text' AND value = ?";

@@ -1,9 +1,10 @@
+import { includes } from "./includes.js";
 import type { Condition } from "./jq.js";
 import type { Db } from "./schema.js";
 import { lowered } from "./token-set.js";
 
-/** SQLite rejects patterns of more than 50,000 bytes. */
-const patternCharsMax = 10_000;
+/** SQLite compares a pattern anew at each position of a payload, which takes seconds if both are long and alike. */
+const patternCharsMax = 64;
 const escapes: Readonly<Record<string, string>> = { b: "\b", f: "\f", n: "\n", r: "\r", t: "\t" };
 
 /** Replaces each escape in JSON with its character: `"Zu\u00f1iga"` becomes `"Zuñiga"`. */
@@ -17,10 +18,11 @@ export function unescaped(json: string): string {
 /** Adds the SQL functions that `textContains` and `jsonContains` use. */
 export function addTextFunctions(db: Db): void {
   const options = { deterministic: true, directOnly: true };
-  db.function("has_text", options, (text, lower) => Number(lowered(text as string).includes(lower as string)));
+  db.function("has_text", options, (text, lower) => Number(includes(lowered(text as string), lower as string)));
   db.function("json_has_text", options, (json, lower) =>
-    Number(lowered(unescaped(json as string)).includes(lower as string)),
+    Number(includes(lowered(unescaped(json as string)), lower as string)),
   );
+  db.function("has_start", options, (text, start) => Number(String(text).startsWith(start as string)));
 }
 
 /** The column contains the text. Upper and lower case of ASCII letters are equal. */

@@ -1,3 +1,4 @@
+import type { CountQuery } from "./count.js";
 import type { JobFilter } from "./filter.js";
 import type { PageQuery, Selection } from "./search.js";
 import type { FeedPart } from "./store.js";
@@ -28,6 +29,8 @@ export type FromWriter =
 /** Queries for a reading thread. */
 export type ViewQuery =
   | { ask: "page"; query: PageQuery }
+  | { ask: "count"; query: CountQuery }
+  | { ask: "compare"; group: string; queue: string }
   | { ask: "select"; filter: JobFilter; max: number }
   | { ask: "fulltext"; q: string; limit: number; onlyQueues: readonly string[] | undefined };
 

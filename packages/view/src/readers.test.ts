@@ -1,4 +1,4 @@
-import { expect, it } from "vitest";
+import { expect, it, onTestFinished, vi } from "vitest";
 import type { FromReader, ToReader } from "./messages.js";
 import { Readers, type Thread } from "./readers.js";
 import { TooSlow } from "./search.js";
@@ -96,4 +96,16 @@ it("a pause waits for running queries, and the next ones wait for it", async () 
   await pause;
   expect(seen).toEqual([["", ""]]);
   expect(asked()).toEqual(["a3", ""]);
+});
+
+it("a thread has more time for its first query, because it has to start", async () => {
+  vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] });
+  onTestFinished(() => void vi.useRealTimers());
+  const { threads, ask } = readers();
+  const first = ask("acme", "a1");
+  vi.advanceTimersByTime(8000);
+  await Promise.all([first, threads[0].end()]);
+  const second = ask("acme", "a2");
+  vi.advanceTimersByTime(8000);
+  await expect(second).rejects.toBeInstanceOf(TooSlow);
 });

@@ -8,6 +8,8 @@ import { TooSlow } from "./search.js";
 const quickMs = 250;
 /** A thread that has not answered this long after the time limit of its query is terminated. */
 const graceMs = 2_000;
+/** Added for the first query of a thread, which waits until the thread has loaded its code. */
+const startMs = 10_000;
 
 /** Queries wait by kind. `bulk`: may select millions of jobs. */
 type Kind = "quick" | "long" | "bulk";
@@ -50,6 +52,7 @@ export interface Thread {
 interface Reader {
   worker: Thread;
   asked: Asked | undefined;
+  /** Of its last query. Undefined: it has had none. */
   timer: NodeJS.Timeout | undefined;
 }
 
@@ -128,7 +131,8 @@ export class Readers {
     const { question, kind } = asked;
     const timeMs = kind === "quick" ? Math.min(quickMs, asked.timeMs) : asked.timeMs;
     reader.asked = asked;
-    reader.timer = setTimeout(() => this.terminate(reader), asked.timeMs + graceMs);
+    const patienceMs = asked.timeMs + graceMs + (reader.timer === undefined ? startMs : 0);
+    reader.timer = setTimeout(() => this.terminate(reader), patienceMs);
     reader.worker.postMessage({ type: "ask", question, timeMs });
   }
 

@@ -3,7 +3,7 @@ import type BetterSqlite3 from "better-sqlite3";
 export type Db = BetterSqlite3.Database;
 
 /** Incremented with each change of the tables. A file of another version is rebuilt. */
-export const schemaVersion = 7;
+export const schemaVersion = 9;
 
 /**
  * One row per job in any state. `seq` is also the order of creation. Times are Unix milliseconds. There are few
@@ -36,9 +36,12 @@ CREATE TABLE jobs(
   chain TEXT,
   chain_step INTEGER,
   batch TEXT,
+  agent TEXT,
   tags TEXT,
   cause TEXT,
   errors TEXT,
+  hold TEXT,
+  cost REAL,
   payload TEXT NOT NULL
 );
 CREATE TABLE segments(number INTEGER PRIMARY KEY, low INTEGER NOT NULL, high INTEGER NOT NULL);

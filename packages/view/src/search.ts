@@ -1,8 +1,13 @@
 import { create, toBinary } from "@bufbuild/protobuf";
 import type { Timestamp } from "@bufbuild/protobuf/wkt";
-import type { JobState } from "@corvo/gen/corvo/v1/job_pb.js";
+import { JobState } from "@corvo/gen/corvo/v1/job_pb.js";
 import { SearchFulltextResponseSchema, SearchJobsResponseSchema } from "@corvo/gen/corvo/v1/search_pb.js";
-import { formatJobId } from "@corvo/protocol";
+import { firstLine, formatJobId } from "@corvo/protocol";
+import { agentFacts } from "./agent.js";
+import { compareGroup } from "./compare.js";
+import { type CountQuery, Counts } from "./count.js";
+import { type Cursor, orderOf, readCursor, writeCursor } from "./cursor.js";
+import { errorSeparator } from "./facts.js";
 import { type JobFilter, type Plan, planFilter, type QueueFacts } from "./filter.js";
 import { shown as columnsShown, findText, type Row } from "./fulltext.js";
 import { addNumberFunction, type Condition } from "./jq.js";
@@ -28,19 +33,13 @@ export interface Selection {
   /** Sorted by age. */
   seqs: Float64Array;
   created: Float64Array;
+  states: Uint8Array;
   /** Number of jobs by `queue\u0000state`. */
   groups: [queue: string, state: number, count: number][];
   /** True: there are more matching jobs than these. */
   cut: boolean;
 }
 
-/** The order of creation is the order of sequences. */
-const sorts: Record<string, string> = {
-  priority: "j.priority",
-  started_at: "ifnull(j.started, -1)",
-  completed_at: "ifnull(j.completed, -1)",
-  attempt: "j.attempt",
-};
 /**
  * Maximum size of payloads in one page; a page has at least one job. 1,000 jobs can have 256 MB. The main thread encodes
  * a page in one go, so others wait that long.
@@ -76,8 +75,7 @@ export class Searcher {
     const startMs = this.nowMs();
     return this.reading(deadlineMs, (index) => {
       const limit = query.limit >= 1 && query.limit <= 1000 ? query.limit : 50;
-      const sort = sorts[query.sort] ?? "j.seq";
-      const order = query.order === "asc" ? "ASC" : "DESC";
+      const { sort, order } = orderOf(query);
       const cursor = readCursor(query.cursor, sort, order);
       const plan = this.plan(query.filter);
       const places = plan.sources.length === 0 ? [] : this.places(plan, sort, order, cursor, limit + 1);
@@ -98,6 +96,35 @@ export class Searcher {
         }),
       );
     });
+  }
+
+  /** Counts jobs, as a CountJobsResponse. After the time limit, it returns the numbers so far. */
+  count(query: CountQuery, deadlineMs: number): Uint8Array {
+    return this.reading(deadlineMs, (index) => {
+      const plan = this.plan(query.filter);
+      const counts = new Counts(query, this.names);
+      if (counts.takeKnown(plan)) return counts.response(index, false);
+      const { sql: columns, values: paths } = counts.columns;
+      try {
+        for (const source of plan.sources) {
+          const [sql, values] = select(columns, source, plan.rest, "", true);
+          const rows = this.db
+            .prepare(sql)
+            .raw()
+            .iterate(...paths, ...values);
+          for (const row of rows) counts.add(row as unknown[]);
+        }
+      } catch (cause) {
+        if (!(cause instanceof TooSlow)) throw cause;
+        return counts.response(index, true);
+      }
+      return counts.response(index, false);
+    });
+  }
+
+  /** Compares the jobs of a group of errors with completed ones, as a CompareErrorGroupResponse. */
+  compare(group: string, queue: string, deadlineMs: number): Uint8Array {
+    return this.reading(deadlineMs, (index) => compareGroup(this.db, group, queue, index));
   }
 
   /** Returns all matching jobs, oldest first, up to `max`. */
@@ -127,6 +154,7 @@ export class Searcher {
         index,
         seqs: Float64Array.from(rows, (row) => row[0]),
         created: Float64Array.from(rows, (row) => row[1]),
+        states: Uint8Array.from(rows, (row) => row[3]),
         groups: [...groups.values()].sort((a, b) => b[2] - a[2]),
         cut,
       };
@@ -313,6 +341,10 @@ export class Searcher {
       completedAt: timestamp(row.completed),
       failedAt: timestamp(row.failed),
       errorGroup: row.cause ?? "",
+      lastError: firstLine((row.error ?? "").split(errorSeparator, 1)[0]),
+      holdReason: row.state === JobState.HELD ? (row.hold ?? "") : "",
+      costUsd: row.cost ?? 0,
+      agent: row.agent === null ? undefined : agentFacts(row.agent),
     };
   }
 }
@@ -350,38 +382,6 @@ function onePage<Job>(jobs: readonly Job[], limit: number, bytesOf: (job: Job) =
   let bytes = 0;
   const end = jobs.findIndex((job, i) => i === limit || ((bytes += bytesOf(job)) > pageBytesMax && i > 0));
   return end === -1 ? jobs : jobs.slice(0, end);
-}
-
-interface Cursor {
-  key: number;
-  seq: number;
-  /** For cursors of Corvo v0.3. */
-  offset: number | undefined;
-}
-
-function writeCursor(sort: string, order: string, key: number, seq: number): string {
-  return Buffer.from(JSON.stringify({ s: sort, o: order, k: key, q: seq })).toString("base64");
-}
-
-/** Undefined: from the beginning. */
-function readCursor(text: string, sort: string, order: string): Cursor | undefined {
-  if (text === "") return undefined;
-  try {
-    const read = JSON.parse(Buffer.from(text, "base64").toString()) as Record<string, unknown>;
-    if (
-      typeof read.offset === "number" &&
-      Number.isInteger(read.offset) &&
-      read.offset >= 0 &&
-      read.offset <= 1_000_000
-    ) {
-      return { key: 0, seq: 0, offset: read.offset };
-    }
-    if (read.s !== sort || read.o !== order || typeof read.k !== "number" || typeof read.q !== "number")
-      return undefined;
-    return { key: read.k, seq: read.q, offset: undefined };
-  } catch {
-    return undefined;
-  }
 }
 
 function timestamp(ms: number | null): Timestamp | undefined {

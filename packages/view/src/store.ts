@@ -1,7 +1,8 @@
 import { FeedKind, finishedFixedBytes, JobState, liveFixedBytes, queueFixedBytes } from "@corvo/engine";
 import { ArchivedJobReader } from "@corvo/gen/corvo/internal/v1/job_fast.js";
 import type BetterSqlite3 from "better-sqlite3";
-import { factsOfDocument, factsOfRequest, fullChain } from "./facts.js";
+import { agentText } from "./agent.js";
+import { factsOfDocument, factsOfRequest, fullChain, noDocument } from "./facts.js";
 import { JobWriter } from "./job-writer.js";
 import { unescaped } from "./json-text.js";
 import { type Db, fact, makeIndexes, makeTables, setFact, settings } from "./schema.js";
@@ -15,7 +16,7 @@ export interface FeedPart {
   used: number;
 }
 
-const rareColumns = "tags, unique_key, parent, chain, batch";
+const rareColumns = "tags, unique_key, parent, chain, batch, agent";
 const archived = new ArchivedJobReader();
 
 /**
@@ -246,8 +247,10 @@ export class ViewStore {
     const retries = row.retries ?? q.maxRetries;
     const { seq, serial, state, attempt, created, epoch, segment, worker } = row;
     const { uniqueKey: unique_key, parent, chainStep, batch, tags } = q;
+    const agent = q.agent && agentText({ ...q.agent, ...d.agent });
     const chain = q.chain === null ? null : fullChain(queue, q.chain);
-    const entered = tags !== null || unique_key !== null || parent !== null || chain !== null || batch !== null;
+    const entered =
+      tags !== null || unique_key !== null || parent !== null || chain !== null || batch !== null || agent !== null;
     const started = row.started || null;
     const completed = row.completed || null;
     this.written++;
@@ -256,7 +259,7 @@ export class ViewStore {
       !entered &&
       row.scheduled + row.failed + row.expires === 0 &&
       worker === null &&
-      d.errors === null &&
+      d === noDocument &&
       chainStep === null;
     if (plain && seq > this.wordsUpTo) {
       const head = [seq, serial, state, priority, attempt, retries, created];
@@ -266,10 +269,11 @@ export class ViewStore {
     const { scheduled, failed, expires } = row;
     const times = [scheduled || null, started, completed, failed || null, expires || null];
     const head = [seq, serial, state, priority, attempt, retries, created];
-    const rare = [worker, unique_key, parent, chain, chainStep, batch, tags, d.cause, d.errors];
+    const rare = [worker, unique_key, parent, chain, chainStep, batch, agent, tags, d.cause, d.errors, d.hold, d.cost];
     const isNew = this.jobs.put(seq, [...head, ...times, epoch, segment, ...rare, q.payload]);
     if (seq <= this.wordsUpTo && isNew) this.late({ seq, payload: q.payload.toString(), tags });
-    if (entered) for (const pair of pairsOfJob({ unique_key, parent, chain, batch, tags })) this.addPair.run(pair, seq);
+    if (entered)
+      for (const pair of pairsOfJob({ unique_key, parent, chain, batch, agent, tags })) this.addPair.run(pair, seq);
   }
 
   /**
@@ -373,5 +377,3 @@ interface RowFacts {
   segment: number | null;
   worker: string | null;
 }
-
-const noDocument: { cause: string | null; errors: string | null } = { cause: null, errors: null };

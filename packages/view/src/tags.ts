@@ -12,6 +12,8 @@ export interface Rare {
   parent: string | null;
   chain: string | null;
   batch: string | null;
+  /** See `agentText`. */
+  agent: string | null;
   tags: string | null;
 }
 
@@ -30,6 +32,7 @@ export function pairsOfJob(job: Rare): string[] {
   if (job.parent !== null) pairs.push(rarePair("parent", job.parent));
   if (job.chain !== null) pairs.push(rarePair("chain", job.chain));
   if (job.batch !== null) pairs.push(rarePair("batch", job.batch));
+  if (job.agent !== null) pairs.push(rarePair("agent", ""));
   return pairs;
 }
 

@@ -1,4 +1,5 @@
 import type BetterSqlite3 from "better-sqlite3";
+import { quickCharsMax } from "./includes.js";
 import { unescaped } from "./json-text.js";
 import type { Db } from "./schema.js";
 import { gramsOf, hasGram, lowered, TokenSet } from "./token-set.js";
@@ -217,8 +218,11 @@ function wanted(text: string): { needles: Buffer[]; grams: number[] } {
     needles.push(`${index > 0 ? "\n" : ""}${piece}${index + piece.length < lower.length ? "\n" : ""}`);
     grams.push(...gramsOf(Buffer.from(piece)));
   }
-  return { needles: needles.sort((a, b) => b.length - a.length).map((needle) => Buffer.from(needle)), grams };
+  return { needles: needles.sort((a, b) => b.length - a.length).map(startOf), grams };
 }
+
+/** The part of a needle that `includes` finds quickly. */
+const startOf = (needle: string): Buffer => Buffer.from(needle).subarray(0, quickCharsMax);
 
 function enter(pieces: TokenSet, { payload, tags }: Texts): void {
   pieces.add(unescaped(payload));

@@ -1,8 +1,10 @@
-import { chmodSync, mkdirSync, readdirSync, rmSync } from "node:fs";
+import { chmodSync, mkdirSync } from "node:fs";
 import { join } from "node:path";
 import { Worker } from "node:worker_threads";
 import type { ArchivePlace, Engine, ViewFeed } from "@corvo/engine";
 import { failpoint } from "@corvo/protocol";
+import type { CountQuery } from "./count.js";
+import { removeView, viewFiles } from "./files.js";
 import type { JobFilter } from "./filter.js";
 import type { FromWriter, ToWriter, ViewQuery } from "./messages.js";
 import { type Asker, Readers, threadUrl, ViewUnavailable } from "./readers.js";
@@ -297,6 +299,14 @@ export class View {
   async page(query: PageQuery, timeMs: number, by: Asker): Promise<Uint8Array> {
     return (await this.ask({ ask: "page", query: query }, timeMs, by)).bytes!;
   }
+  /** Returns a CountJobsResponse in protobuf, after `timeMs` with the numbers so far. */
+  async count(query: CountQuery, timeMs: number, by: Asker): Promise<Uint8Array> {
+    return (await this.ask({ ask: "count", query }, timeMs, by)).bytes!;
+  }
+  /** Returns a CompareErrorGroupResponse in protobuf. `queue`: the full name of the group's queue. */
+  async compare(group: string, queue: string, timeMs: number, by: Asker): Promise<Uint8Array> {
+    return (await this.ask({ ask: "compare", group, queue }, timeMs, by)).bytes!;
+  }
   /** Returns a SearchFulltextResponse in protobuf. */
   async fulltext(
     q: string,
@@ -377,18 +387,4 @@ export class View {
     await this.callWriter({ type: "close", clean });
     await this.writer.terminate();
   }
-}
-
-/** Newest first. */
-function viewFiles(directory: string): { path: string; number: number }[] {
-  return readdirSync(directory)
-    .flatMap((name) => {
-      const found = /^view-(\d+)\.sqlite$/.exec(name);
-      return found ? [{ path: join(directory, name), number: Number(found[1]) }] : [];
-    })
-    .sort((a, b) => b.number - a.number);
-}
-
-function removeView(path: string): void {
-  for (const end of ["", "-wal", "-shm"]) rmSync(path + end, { force: true });
 }

@@ -159,6 +159,10 @@ function read(): void {
     switch (question.ask) {
       case "page":
         return searcher.page(question.query, deadlineMs);
+      case "count":
+        return searcher.count(question.query, deadlineMs);
+      case "compare":
+        return searcher.compare(question.group, question.queue, deadlineMs);
       case "select":
         return searcher.select(question.filter, question.max, deadlineMs);
       case "fulltext":

@@ -14,7 +14,7 @@ import { answerStatus, type Command, textOf } from "../state/command.js";
 import { queuesOf, quotaExceeded, reachesOwner } from "../state/namespace-quotas.js";
 import { writtenNameFor } from "../state/shown-names.js";
 import type { State } from "../state/state.js";
-import { everyTenant, ownerName, ownerNumber, type Tenant } from "../state/tenant.js";
+import { everyTenant, ownerName, ownerNumber, type Tenant, tenantName } from "../state/tenant.js";
 import { EntityKind } from "../tables/entities.js";
 import { wholeServer } from "../tables/entity-counts.js";
 
@@ -49,7 +49,7 @@ export function setPolicy(s: State, c: Command): Refusal | undefined {
   if (r.nameEnd === r.nameStart) return refuse("INVALID_POLICY", "name is required", { field: "name" });
   const owner = ownerNumber(s.tenant);
   const { own, ofOthers } = s.entities.counts.share(EntityKind.policy, owner);
-  const full = quotaExceeded("policies", ownerName(s, owner), own, policiesMax, ofOthers, policiesTotalMax);
+  const full = quotaExceeded("policies", tenantName(s, s.tenant), own, policiesMax, ofOthers, policiesTotalMax);
   if (full !== undefined) return full;
   const row = s.entities.add(EntityKind.policy, owner, nothing, 0, 0, c.buf, c.start, c.end);
   s.entities.setNum(row, createdMsNum, s.logTimeMs);

@@ -1,6 +1,6 @@
-import { addToCount, countOf } from "../budget/budget-keys.js";
 import { auditRowsMax, auditRowsOfNamespaceMax } from "../limits.js";
 import type { Command } from "../state/command.js";
+import { addToCount, countOf } from "../state/counts.js";
 import type { State } from "../state/state.js";
 import { EntityKind } from "../tables/entities.js";
 

@@ -8,6 +8,7 @@ import { createNamespace } from "./create-namespace.js";
 import { deleteApiKey } from "./delete-api-key.js";
 import { deleteNamespace } from "./delete-namespace.js";
 import { deleteRole } from "./delete-role.js";
+import { endSession } from "./end-session.js";
 import { keysUsed } from "./keys-used.js";
 import { setApiKey } from "./set-api-key.js";
 import { setNamespaceRateLimit } from "./set-namespace-rate-limit.js";
@@ -44,6 +45,8 @@ export function authVerb(s: State, c: Command): Refusal | undefined {
       return void keysUsed(s, c);
     case Verb.AUTH_SECRET:
       return void authSecret(s, c);
+    case Verb.END_SESSION:
+      return void endSession(s, c);
     default:
       return refuse("UNSUPPORTED", `unknown verb ${c.verb}`);
   }

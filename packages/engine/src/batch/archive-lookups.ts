@@ -1,4 +1,5 @@
 import { ArchivedJobReader } from "@corvo/gen/corvo/internal/v1/job_fast.js";
+import { NoteReader, NotesCommandReader } from "@corvo/gen/corvo/internal/v1/log_fast.js";
 import {
   EnqueueBatchRequestReader,
   EnqueueRequestReader,
@@ -6,7 +7,10 @@ import {
   StepRequestReader,
 } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { Verb } from "@corvo/protocol";
+import { NoteKind } from "../notes/kinds.js";
+import { findSeq40, notLive } from "../state/resolve.js";
 import type { State } from "../state/state.js";
+import { everyTenant } from "../state/tenant.js";
 import { dependenciesToLookUp } from "./dependencies.js";
 
 const one = new EnqueueRequestReader();
@@ -14,9 +18,12 @@ const batch = new EnqueueBatchRequestReader();
 const frame = new LifecycleStreamRequestReader();
 const step = new StepRequestReader();
 const archived = new ArchivedJobReader();
+const notes = new NotesCommandReader();
+const note = new NoteReader();
 
 /** See `Engine.dependencies`. */
 export function requestDependencies(s: State, verb: number, body: Uint8Array): number[] | undefined {
+  if (verb === Verb.NOTES) return watchedJobs(s, body);
   if (
     (verb !== Verb.ENQUEUE && verb !== Verb.ENQUEUE_BATCH && verb !== Verb.LIFECYCLE && verb !== Verb.STEP) ||
     !hasTag(body)
@@ -46,6 +53,17 @@ export function requestDependencies(s: State, verb: number, body: Uint8Array): n
     return undefined; // apply refuses it
   }
   return dependent ? [...seqs] : undefined;
+}
+
+/** Finished jobs that another shard asks about. */
+function watchedJobs(s: State, body: Uint8Array): number[] | undefined {
+  const seqs: number[] = [];
+  const r = notes.read(body, 0, body.length);
+  for (let i = 0; i < r.notesCount; i++) {
+    const { kind, createdMs, seq } = note.read(body, r.notesStart[i], r.notesEnd[i]);
+    if (kind === NoteKind.watchJob && findSeq40(s, everyTenant, createdMs, seq) === notLive) seqs.push(s.foundSeq);
+  }
+  return seqs.length === 0 ? undefined : seqs;
 }
 
 /** See `Engine.dependenciesOfRecord`. */

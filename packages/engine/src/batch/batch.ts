@@ -26,6 +26,7 @@ import { EntityKind } from "../tables/entities.js";
 import { EventType } from "../tables/events.js";
 import { JobState } from "../tables/job-table.js";
 import { runContinuations } from "../transitions/run-continuations.js";
+import { reportPart, sealParts } from "./parts.js";
 
 /**
  * Numbers of a batch. Invariant: total = pending + succeeded + failed + cancelled + deleted, and pending is the number
@@ -50,6 +51,13 @@ export const BatchFlag = {
   sealed: 1,
   /** All members have ended, and the callback was added. Happens only once. */
   completed: 2,
+  /** The members of a batch of another shard. See `parts.ts`. */
+  part: 4,
+} as const;
+/** Integers of a batch. */
+export const BatchInt = {
+  /** One bit for each other shard with members that have not all ended. */
+  parts: 0,
 } as const;
 
 const encoder = new TextEncoder();
@@ -89,6 +97,7 @@ export function sealBatch(s: State, c: Command): Refusal | undefined {
     s.entities.setFlag(batch, s.entities.flag(batch) | BatchFlag.sealed);
     const owner = s.entities.namespace(batch);
     s.openBatches.set(owner, (s.openBatches.get(owner) ?? 0) - 1);
+    sealParts(s, batch);
     completeWhenDone(s, batch);
     runContinuations(s);
   }
@@ -118,7 +127,8 @@ export function batchesRestored(s: State): void {
 export function openBatches({ entities: e }: State): Map<number, number> {
   const open = new Map<number, number>();
   for (let row = e.first(EntityKind.batch); row !== -1; row = e.following(row)) {
-    if ((e.flag(row) & BatchFlag.sealed) === 0) open.set(e.namespace(row), (open.get(e.namespace(row)) ?? 0) + 1);
+    if ((e.flag(row) & (BatchFlag.sealed | BatchFlag.part)) === 0)
+      open.set(e.namespace(row), (open.get(e.namespace(row)) ?? 0) + 1);
   }
   return open;
 }
@@ -146,7 +156,7 @@ export function addBatch(s: State, r: CallbackGiven): number {
   if (r.callbackPayloadJsonEnd > r.callbackPayloadJsonStart) {
     putRange(w, BatchFactsTag.callbackPayload, r.buf, r.callbackPayloadJsonStart, r.callbackPayloadJsonEnd);
   }
-  const id = encoder.encode(entityId("batch_", s.logTimeMs, s.entities.lastSerial + 1));
+  const id = encoder.encode(entityId("batch_", s.logTimeMs, s.entities.nextSerial));
   const namespace =
     r.callbackQueueEnd === r.callbackQueueStart
       ? s.tenant.namespace
@@ -211,9 +221,11 @@ function count(s: State, batch: number, number: number, by: number): void {
 /** Adds the callback if the batch is sealed and all members have ended for the first time. */
 export function completeWhenDone(s: State, batch: number): void {
   const flag = s.entities.flag(batch);
-  if (flag !== BatchFlag.sealed || s.entities.num(batch, BatchNumber.pending) !== 0) return;
+  if ((flag & ~BatchFlag.part) !== BatchFlag.sealed || s.entities.num(batch, BatchNumber.pending) !== 0) return;
+  if (s.entities.int4(batch, BatchInt.parts) !== 0) return;
   s.entities.setFlag(batch, flag | BatchFlag.completed);
   s.entities.setNum(batch, BatchNumber.completedMs, s.logTimeMs);
+  if ((flag & BatchFlag.part) !== 0) return reportPart(s, batch);
   facts.read(s.entities.textMemory(batch), s.entities.textStart(batch), s.entities.textEnd(batch));
   const to = s.follow.begin();
   if (facts.callbackQueueEnd > facts.callbackQueueStart) {

@@ -28,8 +28,9 @@ export const ChainNumber = { createdMs: 0, endedMs: 1 } as const;
 /** Integer of a chain: the newest added step. Only the end of that job continues the chain. */
 export const chainCursor = 0;
 /** Low bits of its flag: the state. */
-export const ChainState = { running: 1, completed: 2, exited: 3, failed: 4, cancelled: 5 } as const;
-export const chainStateNames = ["", "running", "completed", "exited", "failed", "cancelled"] as const;
+export const ChainState = { running: 1, completed: 2, exited: 3, failed: 4, cancelled: 5, elsewhere: 6 } as const;
+/** `elsewhere`: the next step is in another shard, which has a record of its own for the chain. */
+export const chainStateNames = ["", "running", "completed", "exited", "failed", "cancelled", "elsewhere"] as const;
 export const chainStateMask = 7;
 /** High bits of its flag: handlers that were added, each at most once. */
 const handled = { exit: 8, failure: 16 } as const;
@@ -55,7 +56,7 @@ export function joinChain(s: State, row: number, r: EnqueueRequestReader): Uint8
   const named = r.chainIdEnd > r.chainIdStart;
   const id = named
     ? r.buf.slice(r.chainIdStart, r.chainIdEnd)
-    : encoder.encode(entityId("chn_", s.logTimeMs, entities.lastSerial + 1));
+    : encoder.encode(entityId("chn_", s.logTimeMs, entities.nextSerial));
   let chain = findEntityOf(s, s.tenant, EntityKind.chain, id, 0, id.length);
   if (chain === -1) {
     w.reset();
@@ -65,7 +66,11 @@ export function joinChain(s: State, row: number, r: EnqueueRequestReader): Uint8
     entities.setNum(chain, ChainNumber.createdMs, s.logTimeMs);
     entities.setInt4(chain, chainCursor, Math.max(0, at));
     entities.setFlag(chain, ChainState.running);
+    // A handler that comes from another shard does not make the chain run again.
+    if (at < 0 && s.shards > 1) setState(s, chain, ChainState.elsewhere);
   } else if (at > entities.int4(chain, chainCursor)) entities.setInt4(chain, chainCursor, at);
+  if (at >= 0 && (entities.flag(chain) & chainStateMask) === ChainState.elsewhere)
+    setState(s, chain, ChainState.running);
   addJob(s, chain, at, s.jobs.seq(row), s.jobs.createdMs(row));
   s.jobs.setFlags(row, s.jobs.flags(row) | JobFlag.chained);
   return named ? undefined : id;
@@ -186,6 +191,14 @@ function setState(s: State, chain: number, state: number): void {
   const { entities } = s;
   entities.setFlag(chain, (entities.flag(chain) & ~chainStateMask) | state);
   entities.setNum(chain, ChainNumber.endedMs, state === ChainState.running ? 0 : s.logTimeMs);
+}
+
+/** The next step of a running chain goes to another shard. */
+export function chainLeaves(s: State, r: EnqueueRequestReader): void {
+  if (!r.hasChain) return;
+  const chain = findEntityOf(s, s.tenant, EntityKind.chain, r.buf, r.chainIdStart, r.chainIdEnd);
+  if (chain !== -1 && (s.entities.flag(chain) & chainStateMask) === ChainState.running)
+    setState(s, chain, ChainState.elsewhere);
 }
 
 /** Sets a bit. True if it was not set before. */

@@ -1,5 +1,7 @@
 import { EnqueueRequestReader } from "@corvo/gen/corvo/v1/worker_fast.js";
-import { jobIdBytes, limits, putJobId, type Refusal, refuse } from "@corvo/protocol";
+import { JobIdReader, jobIdBytes, jobIdSequences, limits, putJobId, type Refusal, refuse } from "@corvo/protocol";
+import { NoteKind } from "../notes/kinds.js";
+import { sendNote } from "../notes/send.js";
 import { visibleRecord } from "../state/archive-record.js";
 import { staleLookup, textOf } from "../state/command.js";
 import { enter, leave } from "../state/lists.js";
@@ -7,6 +9,7 @@ import { tooMany } from "../state/namespace-quotas.js";
 import {
   findJob,
   findOwnEntity,
+  findSeq40,
   isFuture,
   isVisible,
   keptJob,
@@ -25,6 +28,8 @@ import { JobFlag, JobState } from "../tables/job-table.js";
  * leased. Each job on which others depend has a head (kind `dependency`, key: its ID), and each dependency has an edge
  * (kind `dependencyEdge`, key: sequence of the dependent job, serial of the head). The edges of a head are linked in
  * the order of their creation.
+ *
+ * A job of another shard that waits is an edge, too, for all of that shard together: its sequence is −1 − the shard.
  *
  * An edge is removed when the dependency is completed (it then stays met, whatever happens to that job), or when the
  * dependent job ends. Invariant: `waits` of a row is the number of its edges.
@@ -55,6 +60,7 @@ export function dependencyRefusal(s: State, r: EnqueueRequestReader): Refusal | 
       const text = `${limits.dependentsMax} jobs already wait for job "${textOf(r.buf, start, end)}"`;
       return tooMany(text, limits.dependentsMax, field.field, "depend on a job that waits for it");
     }
+    if (isForeign(s, r.buf, start, end)) continue;
     if (isFuture(s, r.buf, start, end)) {
       const text = `job "${textOf(r.buf, start, end)}" does not exist yet; a job can only depend on earlier ones`;
       return refuse("DEPENDENCY_CYCLE", text, field);
@@ -77,6 +83,7 @@ function isMissing(s: State, buf: Uint8Array, start: number, end: number): boole
 /** True if the state of a dependency is not known here, so that the leader must look it up in the archive. */
 export function dependenciesUnknown(s: State, r: EnqueueRequestReader): boolean {
   for (let i = 0; i < r.dependsOnCount; i++) {
+    if (isForeign(s, r.buf, r.dependsOnStart[i], r.dependsOnEnd[i])) continue;
     if (findJob(s, r.buf, r.dependsOnStart[i], r.dependsOnEnd[i]) === notLive && stateOfFinished(s) < 0) return true;
   }
   return false;
@@ -85,7 +92,11 @@ export function dependenciesUnknown(s: State, r: EnqueueRequestReader): boolean 
 /** Collects the sequences of dependencies that are not live, which the leader must look up. */
 export function dependenciesToLookUp(s: State, r: EnqueueRequestReader, into: Set<number>): void {
   for (let i = 0; i < r.dependsOnCount; i++)
-    if (findJob(s, r.buf, r.dependsOnStart[i], r.dependsOnEnd[i]) === notLive) into.add(s.foundSeq);
+    if (
+      !isForeign(s, r.buf, r.dependsOnStart[i], r.dependsOnEnd[i]) &&
+      findJob(s, r.buf, r.dependsOnStart[i], r.dependsOnEnd[i]) === notLive
+    )
+      into.add(s.foundSeq);
 }
 
 /** State of the job that `State.find` did not find live. 0: it does not exist. Below 0: unknown. */
@@ -105,10 +116,15 @@ export function addDependencies(s: State, row: number, r: EnqueueRequestReader):
   for (let i = 0; i < r.dependsOnCount; i++) {
     const start = r.dependsOnStart[i];
     const end = r.dependsOnEnd[i];
-    const other = findJob(s, r.buf, start, end);
-    if (other === notLive && stateOfFinished(s) === JobState.completed) continue;
-    if (!addEdge(s, row, r.buf, start, end)) continue;
+    const foreign = isForeign(s, r.buf, start, end);
+    const other = foreign ? notFound : findJob(s, r.buf, start, end);
+    const finished = other === notLive ? stateOfFinished(s) : 0;
+    if (finished === JobState.completed) continue;
+    const isElsewhere = s.shards > 1 && other < 0 && finished === 0;
+    const isFirst = isElsewhere && headOf(s, s.tenant.namespace, r.buf, start, end) === -1;
+    if (!addEdge(s, s.jobs.seq(row), r.buf, start, end)) continue;
     waits++;
+    if (isFirst) askToWatch(s, r.buf, start, end);
     if (other < 0) continue;
     s.jobs.touch(other);
     s.jobs.setFlags(other, s.jobs.flags(other) | JobFlag.awaited);
@@ -117,11 +133,10 @@ export function addDependencies(s: State, row: number, r: EnqueueRequestReader):
 }
 
 /** False: the edge exists already, because an ID was given twice. */
-function addEdge(s: State, row: number, buf: Uint8Array, start: number, end: number): boolean {
+function addEdge(s: State, seq: number, buf: Uint8Array, start: number, end: number): boolean {
   const { entities, tenant } = s;
   let head = headOf(s, tenant.namespace, buf, start, end);
   if (head === -1) head = entities.add(EntityKind.dependency, tenant.namespace, buf, start, end, buf, 0, 0);
-  const seq = s.jobs.seq(row);
   if (edgeOf(s, seq, head) !== -1) return false;
   const headSerial = entities.serial(head);
   const edge = entities.add(EntityKind.dependencyEdge, tenant.namespace, key, 0, key.length, key, 0, 0);
@@ -159,10 +174,11 @@ export function release(s: State, seq: number, createdMs: number, namespace: num
   if (head === -1) return;
   for (let serial = entities.num(head, HeadNumber.first); serial !== 0; ) {
     const edge = entities.bySerial(serial);
-    const waiting = keptJob(s, entities.num(edge, EdgeNumber.seq));
+    const waiting = entities.num(edge, EdgeNumber.seq);
     serial = entities.num(edge, EdgeNumber.next);
     entities.remove(edge);
-    if (waiting !== -1) waitsForLess(s, waiting);
+    if (waiting < 0) sayCompleted(s, -1 - waiting, namespace, createdMs, seq);
+    else if (keptJob(s, waiting) !== -1) waitsForLess(s, keptJob(s, waiting));
   }
   entities.remove(head);
 }
@@ -230,8 +246,74 @@ export function waitingFor(s: State, namespace: number, other: Uint8Array, max: 
   if (head === -1) return seqs;
   for (let serial = entities.num(head, HeadNumber.first); serial !== 0 && seqs.length < max; ) {
     const edge = entities.bySerial(serial);
-    seqs.push(entities.num(edge, EdgeNumber.seq));
+    const seq = entities.num(edge, EdgeNumber.seq);
+    if (seq > 0) seqs.push(seq);
     serial = entities.num(edge, EdgeNumber.next);
   }
   return seqs;
+}
+
+/** True if jobs wait for this one. */
+export function hasDependents(s: State, seq: number, createdMs: number): boolean {
+  putJobId(id, 0, createdMs, seq);
+  return headOf(s, s.tenant.namespace, id, 0, id.length) !== -1;
+}
+
+const foreignId = new JobIdReader();
+
+/** The ID names another shard, and the job has not moved to this one. */
+function isForeign(s: State, buf: Uint8Array, start: number, end: number): boolean {
+  if (s.shards === 1 || !foreignId.read(buf, start, end) || foreignId.seq40 % s.shards === s.shard) return false;
+  return findJob(s, buf, start, end) < 0;
+}
+
+/** Asks the other shards to say when a job is completed: first the one that its ID names. */
+function askToWatch(s: State, buf: Uint8Array, start: number, end: number): void {
+  if (!foreignId.read(buf, start, end)) return;
+  const { seq40: seq, createdMs } = foreignId;
+  const home = seq % s.shards;
+  const namespace = s.namespaceNames[s.tenant.namespace];
+  sendNote(s, home === s.shard ? (home + 1) % s.shards : home, { kind: NoteKind.watchJob, namespace, seq, createdMs });
+}
+
+function sayCompleted(s: State, shard: number, namespace: number, createdMs: number, seq: number): void {
+  const kind = NoteKind.jobCompleted;
+  sendNote(s, shard, { kind, namespace: s.namespaceNames[namespace], seq: seq % jobIdSequences, createdMs });
+}
+
+/** True if another shard asks about a finished job and the leader has not looked it up. */
+export function watchedStateUnknown(s: State, createdMs: number, seq40: number): boolean {
+  return findSeq40(s, s.tenant, createdMs, seq40) === notLive && stateOfFinished(s) < 0;
+}
+
+/** A job of another shard waits for this one, which may have ended without being completed. */
+export function waitFrom(s: State, namespace: number, other: Uint8Array, shard: number): void {
+  const { tenant } = s;
+  s.tenant = tenantOf(namespace);
+  addEdge(s, -1 - shard, other, 0, other.length);
+  const row = findJob(s, other, 0, other.length);
+  if (row >= 0) s.jobs.setFlags(row, s.jobs.flags(row) | JobFlag.awaited);
+  s.tenant = tenant;
+}
+
+/**
+ * Tells another shard when this job is completed, which may be now. A job that is not here may have moved, so the next
+ * shard gets the question, until all were asked.
+ */
+export function watchFor(s: State, createdMs: number, seq: number, asker: number): void {
+  const row = findSeq40(s, s.tenant, createdMs, seq);
+  const finished = row === notLive ? stateOfFinished(s) : 0;
+  if (finished === JobState.completed) return sayCompleted(s, asker, s.tenant.namespace, createdMs, seq);
+  if (row < 0 && finished === 0) {
+    const next = (s.shard + 1) % s.shards;
+    const namespace = s.namespaceNames[s.tenant.namespace];
+    if (next !== seq % s.shards)
+      sendNote(s, next, { kind: NoteKind.watchJob, namespace, seq, createdMs, asker: asker + 1 });
+    return;
+  }
+  putJobId(id, 0, createdMs, seq);
+  addEdge(s, -1 - asker, id.slice(), 0, id.length);
+  if (row < 0) return;
+  s.jobs.touch(row);
+  s.jobs.setFlags(row, s.jobs.flags(row) | JobFlag.awaited);
 }

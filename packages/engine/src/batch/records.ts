@@ -168,8 +168,8 @@ export function inScope({ inScope: allows }: Tenant, record: BatchRecord | Chain
 
 /** Which rows of a list are wanted. */
 export interface PageQuery {
-  /** Only rows with a lower serial. 0: from the newest. */
-  below: number;
+  /** `next` of the previous page. Empty: from the newest. */
+  after: string;
   max: number;
   /** The page ends after this many rows, even if few of them are wanted. Default: 100,000, about 10 ms. */
   lookMax?: number;
@@ -177,8 +177,8 @@ export interface PageQuery {
 
 export interface Page<R> {
   found: R[];
-  /** `below` of the next page. 0: there are no more rows. */
-  next: number;
+  /** `after` of the next page: the serial of the last row that was looked at. Empty: there are no more rows. */
+  next: string;
 }
 
 /** Entities of the tenant, newest first. `wants` selects them. */
@@ -186,14 +186,15 @@ export function newestFirst<R extends BatchRecord | ChainRecord>(
   { entities }: State,
   tenant: Tenant,
   kind: number,
-  { below, max, lookMax = 100_000 }: PageQuery,
+  { after, max, lookMax = 100_000 }: PageQuery,
   wants: (row: number) => boolean,
   read: (row: number) => R,
 ): Page<R> {
   const found: R[] = [];
+  const below = Number(after);
   const known = below === 0 ? -1 : entities.bySerial(below);
   let row = known === -1 || entities.kind(known) !== kind ? entities.last(kind) : known;
-  let next = 0;
+  let next = "";
   for (let left = lookMax; row !== -1; row = entities.preceding(row)) {
     const serial = entities.serial(row);
     if (below !== 0 && serial >= below) continue;
@@ -202,7 +203,7 @@ export function newestFirst<R extends BatchRecord | ChainRecord>(
     const isShown = record !== undefined && inScope(tenant, record);
     if (left-- === 0 || (isShown && found.length === max)) return { found, next };
     if (isShown) found.push(record);
-    next = serial;
+    next = String(serial);
   }
-  return { found, next: 0 };
+  return { found, next: "" };
 }

@@ -5,11 +5,12 @@ import {
   SetBudgetRequestReader,
   SetBudgetResponseTag,
 } from "@corvo/gen/corvo/v1/budget_fast.js";
-import { entityId, type Refusal, refuse } from "@corvo/protocol";
+import { entityId, isRefusal, type Refusal, refuse } from "@corvo/protocol";
 import { budgetsMax, budgetsOfNamespaceMax } from "../limits.js";
 import { answerStatus, type Command, textOf } from "../state/command.js";
-import { queuesOf, quotaExceeded } from "../state/namespace-quotas.js";
+import { defaultNamespace, queuesOf, quotaExceeded } from "../state/namespace-quotas.js";
 import type { State } from "../state/state.js";
+import type { Tenant } from "../state/tenant.js";
 import { EntityKind, noNamespace } from "../tables/entities.js";
 import {
   budgetKey,
@@ -21,6 +22,7 @@ import {
   Scope,
   targetOf,
 } from "./budget-keys.js";
+import { meantBudget, othersHaveQueues, seesBudget, targetFor } from "./budget-owner.js";
 import {
   BudgetInt,
   BudgetNum,
@@ -39,8 +41,7 @@ import { nanosOf, usdOf } from "./money.js";
 const setReader = new SetBudgetRequestReader();
 const deleteReader = new DeleteBudgetRequestReader();
 const nothing = new Uint8Array(0);
-const star = new TextEncoder().encode("*");
-const decoder = new TextDecoder();
+const encoder = new TextEncoder();
 
 /** Data of a budget. Undefined: no such limit. */
 export interface BudgetRecord {
@@ -78,8 +79,12 @@ export function setBudget(s: State, c: Command): Refusal | undefined {
     });
   const onExceed = onExceedNames.indexOf((textOf(c.buf, r.onExceedStart, r.onExceedEnd) || "hold") as "hold", 1);
   if (onExceed === -1) return refuse("INVALID_BUDGET", "invalid on_exceed", { field: "on_exceed" });
-  const target = scope === Scope.global ? star : c.buf.slice(r.targetStart, r.targetEnd);
-  const namespace = c.buf.slice(r.namespaceStart, r.namespaceEnd);
+  const meant = meantBudget(s, scope, targetGiven(scope, r), textOf(r.buf, r.namespaceStart, r.namespaceEnd));
+  if (isRefusal(meant)) return meant;
+  // What was set before there were other namespaces stays one budget.
+  const owner = meant.ofServer && othersHaveQueues(s) ? defaultNamespace : meant.namespace;
+  const target = encoder.encode(meant.target);
+  const namespace = encoder.encode(owner);
   let spent = 0;
   let alertedDay = 0;
   const old = findBudget(s, scope, target, namespace);
@@ -89,13 +94,11 @@ export function setBudget(s: State, c: Command): Refusal | undefined {
     alertedDay = 0;
     e.remove(old);
   } else {
-    const full = noRoom(s, decoder.decode(namespace));
+    const full = noRoom(s, owner);
     if (full !== undefined) return full;
-    budgetsChanged(s, decoder.decode(namespace), 1);
+    budgetsChanged(s, owner, 1);
     if (scope === Scope.tag) countTagBudgets(s, 1);
-    else
-      spent =
-        scope === Scope.queue ? spentToday(s, target) : spentToday(s, undefined, queuesOf(decoder.decode(namespace)));
+    else spent = scope === Scope.queue ? spentToday(s, target) : spentToday(s, undefined, queuesOf(owner));
   }
   const row = e.add(
     EntityKind.budget,
@@ -120,7 +123,7 @@ export function setBudget(s: State, c: Command): Refusal | undefined {
   releaseLater(s);
   if (!s.answering) return undefined;
   const at = beginMessage(s.out, SetBudgetResponseTag.budget, 100);
-  const { createdMs, resetsMs, ...record } = budgetRecord(s, row, s.logTimeMs);
+  const { createdMs, resetsMs, ...record } = budgetRecord(s, s.tenant, row, s.logTimeMs);
   encodeBudget(s.out, { ...record, createdAt: stamp(createdMs), resetsAt: stamp(resetsMs) });
   endMessage(s.out, at);
   return undefined;
@@ -143,8 +146,12 @@ function noRoom(s: State, namespace: string): Refusal | undefined {
 export function deleteBudget(s: State, c: Command): Refusal | undefined {
   const r = deleteReader.read(c.buf, c.start, c.end);
   const scope = scopeOf(textOf(c.buf, r.scopeStart, r.scopeEnd));
-  const target = scope === Scope.global ? star : c.buf.slice(r.targetStart, r.targetEnd);
-  const row = scope === 0 ? -1 : findBudget(s, scope, target, c.buf.slice(r.namespaceStart, r.namespaceEnd));
+  const meant = meantBudget(s, scope, targetGiven(scope, r), textOf(r.buf, r.namespaceStart, r.namespaceEnd));
+  if (isRefusal(meant)) return meant;
+  if (meant.ofServer && othersHaveQueues(s))
+    return refuse("FORBIDDEN", "the budget is the whole server's: only an admin of default may remove it");
+  const target = encoder.encode(meant.target);
+  const row = scope === 0 ? -1 : findBudget(s, scope, target, encoder.encode(meant.namespace));
   if (row !== -1) {
     budgetsChanged(s, namespaceOfBudget(s, row), -1);
     if (scope === Scope.tag) countTagBudgets(s, -1);
@@ -156,20 +163,24 @@ export function deleteBudget(s: State, c: Command): Refusal | undefined {
   return undefined;
 }
 
+function targetGiven(scope: number, r: SetBudgetRequestReader | DeleteBudgetRequestReader): string {
+  return scope === Scope.global ? "*" : textOf(r.buf, r.targetStart, r.targetEnd);
+}
+
 function stamp(ms: number): { seconds: number; nanos: number } | undefined {
   if (ms === 0) return undefined;
   const seconds = Math.floor(ms / 1000);
   return { seconds, nanos: (ms - seconds * 1000) * 1_000_000 };
 }
 
-function budgetRecord(s: State, row: number, nowMs: number): BudgetRecord {
+function budgetRecord(s: State, tenant: Tenant, row: number, nowMs: number): BudgetRecord {
   const { entities: e } = s;
   const createdMs = e.num(row, BudgetNum.createdMs);
   const limit = (nanos: number): number | undefined => (nanos < 0 ? undefined : usdOf(nanos));
   return {
     id: entityId("budget_", createdMs, e.serial(row)),
     scope: scopeNames[e.int4(row, BudgetInt.scope)],
-    target: targetOf(s, row),
+    target: targetFor(s, tenant, e.int4(row, BudgetInt.scope), targetOf(s, row)),
     dailyUsd: limit(e.num(row, BudgetNum.daily)),
     perJobUsd: limit(e.num(row, BudgetNum.perJob)),
     onExceed: onExceedNames[e.int4(row, BudgetInt.onExceed)],
@@ -181,11 +192,11 @@ function budgetRecord(s: State, row: number, nowMs: number): BudgetRecord {
   };
 }
 
-/** All budgets by scope, then target. For equal ones, that of the whole server comes first. */
-export function budgetRecords(s: State, nowMs: number): BudgetRecord[] {
+/** The tenant's budgets by scope, then target. For equal ones, that of the whole server comes first. */
+export function budgetRecords(s: State, tenant: Tenant, nowMs: number): BudgetRecord[] {
   const records: BudgetRecord[] = [];
   for (let row = s.entities.first(EntityKind.budget); row !== -1; row = s.entities.following(row))
-    records.push(budgetRecord(s, row, nowMs));
+    if (seesBudget(s, tenant, row)) records.push(budgetRecord(s, tenant, row, nowMs));
   const name = ({ scope, target, namespace }: BudgetRecord): string => `${scope}\0${target}\0${namespace}`;
   return records.sort((a, b) => (name(a) < name(b) ? -1 : 1));
 }

@@ -1,6 +1,7 @@
 import { EnqueueRequestReader } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { type Refusal, refuse } from "@corvo/protocol";
 import { budgetJobsMax } from "../limits.js";
+import { addToCount, countOf } from "../state/counts.js";
 import { changeDocument, edit } from "../state/document.js";
 import { BudgetHold, factsOf, JobFacts } from "../state/job-facts.js";
 import { seqKey } from "../state/keys.js";
@@ -12,16 +13,7 @@ import { EntityKind, noNamespace } from "../tables/entities.js";
 import { EventType } from "../tables/events.js";
 import { JobFlag, JobState } from "../tables/job-table.js";
 import type { Queue } from "../tables/queues.js";
-import {
-  addToCount,
-  countOf,
-  findBudget,
-  namespaceOf,
-  namespaceOfBudget,
-  Scope,
-  targetBytesOf,
-  targetOf,
-} from "./budget-keys.js";
+import { findBudget, namespaceOf, namespaceOfBudget, Scope, targetBytesOf, targetOf } from "./budget-keys.js";
 import { averageCost, dayMs } from "./ledger.js";
 import { usdOf } from "./money.js";
 
@@ -175,6 +167,7 @@ export function holdForBudget(s: State, row: number, reason: string, why: number
   change.hold = encoder.encode(reason);
   change.facts = factsOf(s, row, facts);
   facts.budgetHold = why;
+  facts.heldAtMs = s.logTimeMs;
   if (jobs.state(row) === JobState.active) facts.leaseLost = 1;
   facts.iterationEndsMs = 0;
   changeDocument(s, row, change);

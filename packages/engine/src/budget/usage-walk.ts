@@ -2,8 +2,11 @@ import type { State } from "../state/state.js";
 import { EntityKind } from "../tables/entities.js";
 import { Grain, grainMs, nameEnd, UsageNumber } from "./ledger.js";
 
-/** How usage is grouped. Queues of a namespace other than `default` have a prefix with its name. */
-export type UsageGrouping = "queue" | "model" | "provider" | "namespace";
+/**
+ * How usage is grouped. Queues of a namespace other than `default` have a prefix with its name. Hours and days are in UTC,
+ * by their start in RFC 3339.
+ */
+export type UsageGrouping = "queue" | "model" | "provider" | "namespace" | "hour" | "day";
 
 export interface UsageTotals {
   inputTokens: number;
@@ -70,13 +73,15 @@ export class UsageWalk {
     if (this.ofQueue !== undefined && !this.ofQueue(this.nameOf(key, start + 9, "queue"))) return;
     this.add(this.totals, row);
     if (this.by === undefined) return;
-    const name = this.nameOf(key, start + 9, this.by);
+    const { by } = this;
+    const isTime = by === "hour" || by === "day";
+    const name = isTime ? startOf(e.num(row, UsageNumber.startMs), by) : this.nameOf(key, start + 9, by);
     let totals = this.groups.get(name);
     if (totals === undefined) this.groups.set(name, (totals = noUsage()));
     this.add(totals, row);
   }
 
-  private nameOf(key: Uint8Array, names: number, by: UsageGrouping): string {
+  private nameOf(key: Uint8Array, names: number, by: keyof typeof places): string {
     let at = names;
     for (let left: number = places[by]; left > 0; left--) at = nameEnd(key, at);
     const name = decoder.decode(key.subarray(at + 2, nameEnd(key, at)));
@@ -94,6 +99,11 @@ export class UsageWalk {
     to.costNanos += e.num(row, UsageNumber.cost);
     to.count += e.num(row, UsageNumber.count);
   }
+}
+
+function startOf(ms: number, by: "hour" | "day"): string {
+  const stepMs = grainMs[by === "hour" ? Grain.hour : Grain.day];
+  return new Date(Math.floor(ms / stepMs) * stepMs).toISOString().replace(".000", "");
 }
 
 function noUsage(): UsageTotals {

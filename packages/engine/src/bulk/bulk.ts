@@ -19,6 +19,7 @@ import { writtenNameFor } from "../state/shown-names.js";
 import type { State } from "../state/state.js";
 import { everyTenant, type Tenant, tenantOfCaller } from "../state/tenant.js";
 import { EntityKind } from "../tables/entities.js";
+import { hasChanged, type Since } from "./changed.js";
 
 /** Numbers of a task's entity. */
 const N = {
@@ -73,8 +74,9 @@ export function bulkStart(s: State, c: Command): Refusal | undefined {
   if (refusal !== undefined) return refusal;
   if (c.end - c.start > smallBytes && !hasRoomForData(s, namespace)) return tooManyJobs();
   s.change();
-  const serial = entities.lastSerial + 1;
-  const id = `bulk_${(BigInt(s.logTimeMs) * 1_000_000n).toString(36)}_${serial.toString(36)}`;
+  const serial = entities.nextSerial;
+  const given = textOf(c.buf, r.idStart, r.idEnd);
+  const id = given || `bulk_${(BigInt(s.logTimeMs) * 1_000_000n).toString(36)}_${serial.toString(36)}`;
   w.reset();
   encodeBulkTaskText(w, {
     action,
@@ -85,6 +87,10 @@ export function bulkStart(s: State, c: Command): Refusal | undefined {
     principal: textOf(c.buf, r.principalStart, r.principalEnd),
     blocks: r.blocksCount,
     queueScope: s.tenant.queueScope,
+    unchangedSinceMs: r.unchangedSinceMs,
+    unchangedSinceIndex: r.unchangedSinceIndex,
+    spreadMs: r.spreadMs,
+    note: textOf(c.buf, r.noteStart, r.noteEnd),
   });
   const key = encoder.encode(id);
   const task = entities.add(EntityKind.bulkTask, s.tenant.namespace, key, 0, key.length, w.buf, 0, w.pos);
@@ -161,6 +167,8 @@ export function bulkChunk(s: State, c: Command, run: (single: Command) => Refusa
   const places = new Int32Array(count);
   const outcomes = new Uint8Array(count);
   const principal = c;
+  const since = { ms: r.unchangedSinceMs, index: r.unchangedSinceIndex };
+  const note = c.buf.slice(r.noteStart, r.noteEnd);
   const whole = s.command;
   s.answering = false;
   s.command = single; // contains what the leader found about other jobs
@@ -173,8 +181,11 @@ export function bulkChunk(s: State, c: Command, run: (single: Command) => Refusa
       continue;
     }
     try {
+      const { state } = one;
       single.set(verb as Verb, one.flags, one.buf, one.bodyStart, one.bodyEnd);
-      outcomes[i] = outcomeOf(run(single));
+      const before = s.events.lastSeq;
+      outcomes[i] = hasChanged(s, single, state, since) ? BulkOutcome.wrongState : outcomeOf(run(single));
+      if (s.events.lastSeq !== before) s.events.because(note);
     } catch (cause) {
       if ((cause as Error).name !== "WireError") throw cause;
     }
@@ -236,6 +247,7 @@ function record(s: State, serial: number, number: number, places: Int32Array, ou
     times: text.subarray(b.timesStart, b.timesEnd),
     count: b.count,
     outcomes: known,
+    states: text.subarray(b.statesStart, b.statesEnd),
   });
   entities.setText(row, w.buf, 0, w.pos);
   const done = sums[1] + sums[2] + sums[3] + sums[4];
@@ -260,6 +272,12 @@ function endTask(s: State, task: number, state: number): void {
   s.entities.setNum(task, N.endedMs, s.logTimeMs);
   s.entities.setNum(task, N.stepMs, s.logTimeMs);
   s.entities.setDue(task, s.logTimeMs + keptMs);
+}
+
+/** Cancels all tasks: their jobs are in several shards now. */
+export function endTasks(s: State): void {
+  for (let row = s.entities.first(EntityKind.bulkTask); row !== -1; row = s.entities.following(row))
+    if (s.entities.flag(row) === BulkState.running) endTask(s, row, BulkState.cancelled);
 }
 
 function forgetOldest(s: State): boolean {
@@ -312,6 +330,11 @@ export interface BulkTaskRecord {
   priority: string;
   /** Principal that started it. Empty: unknown. */
   principal: string;
+  note: string;
+  /** 0: as fast as possible. */
+  spreadMs: number;
+  /** Skips jobs that have changed since then. */
+  since: Since;
   total: number;
   blocks: number;
   nextBlock: number;
@@ -351,6 +374,9 @@ function taskRecord(s: State, tenant: Tenant, row: number): BulkTaskRecord {
     queue: writtenNameFor(s, tenant, entities.namespace(row), textOf(text, t.queueStart, t.queueEnd)),
     priority: textOf(text, t.priorityStart, t.priorityEnd),
     principal: textOf(text, t.principalStart, t.principalEnd),
+    note: textOf(text, t.noteStart, t.noteEnd),
+    spreadMs: t.spreadMs,
+    since: { ms: t.unchangedSinceMs, index: t.unchangedSinceIndex },
     total: t.total,
     blocks: t.blocks,
     createdMs: t.createdMs,

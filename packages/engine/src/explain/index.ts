@@ -3,6 +3,7 @@ import { nameFor } from "../state/shown-names.js";
 import type { State } from "../state/state.js";
 import type { Tenant } from "../state/tenant.js";
 import { JobState, jobStateNames } from "../tables/job-table.js";
+import type { Queue } from "../tables/queues.js";
 import { budgetSpent, heldByRule, waitsForJobs } from "./of-others.js";
 import { expires, held, retryBackoff, running, scheduled } from "./of-the-job.js";
 import { concurrencyLimit, inLine, noWorker, paused, ready, throttled } from "./of-the-queue.js";
@@ -88,6 +89,37 @@ export function explain(s: State, tenant: Tenant, row: number, clockMs: number, 
     ratePerSecond,
     estimatedStartMs: estimate(asked, reasons, ratePerSecond),
   };
+}
+
+/** What keeps the jobs of a queue from starting, in the same order. */
+const queueFinders = [paused, concurrencyLimit, throttled, noWorker] as const;
+
+/** Why the next job of a queue does not start. Undefined: nothing blocks it, or no job is pending in a queue that works. */
+export function explainQueue(
+  s: State,
+  tenant: Tenant,
+  queue: Queue,
+  clockMs: number,
+  fetchWaits: boolean,
+): Reason | undefined {
+  const reasons: Reason[] = [];
+  const asked: Asked = {
+    s,
+    row: -1,
+    id: "",
+    queue,
+    name: nameFor(tenant, queue),
+    state: JobState.pending,
+    nowMs: Math.max(clockMs, s.logTimeMs),
+    fetchWaits,
+    place: queue.pending === 0 ? 0 : 1,
+    isBrief: true,
+  };
+  for (const find of queue.pending === 0 ? [paused] : queueFinders) {
+    find(asked, reasons);
+    if (reasons.length > 0) return reasons[0];
+  }
+  return undefined;
 }
 
 /** Estimated start at the rate of the last minute. */

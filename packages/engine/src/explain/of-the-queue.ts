@@ -1,8 +1,7 @@
 import { formatJobId } from "@corvo/protocol";
 import { textOf } from "../state/command.js";
-import { EventType } from "../tables/events.js";
 import { JobState } from "../tables/job-table.js";
-import type { Queue } from "../tables/queues.js";
+import { List, type Queue } from "../tables/queues.js";
 import type { Worker } from "../tables/workers.js";
 import { type Asked, listedMax, type Reason, ReasonCode, when } from "./reason.js";
 
@@ -10,26 +9,33 @@ import { type Asked, listedMax, type Reason, ReasonCode, when } from "./reason.j
 const askedAgoMsMax = 75_000;
 /** Maximum number of workers that are checked for earlier fetches from the queue, the most recently seen first. */
 const workersSearched = 1000;
-const pauses: readonly number[] = [EventType.queuePaused, EventType.queueDrained];
+const workersSearchedBriefly = 20;
 
 /** True for states from which a job becomes available without an action, so that reasons of its queue matter. */
 function concerns({ state }: Asked): boolean {
   return state === JobState.pending || state === JobState.scheduled || state === JobState.retrying;
 }
 
+/** Producers choose the names of queues, and operators run this line. Undefined: a terminal cannot show the name. */
+function commandFor(verb: string, queue: string, ...values: number[]): string | undefined {
+  if (/[^\x20-\x7e\xa0-\uffff]/.test(queue)) return undefined;
+  const quoted = /^[\w.:/@%+,-]+$/.test(queue) ? queue : `'${queue.replaceAll("'", `'\\''`)}'`;
+  return ["corvo", verb, ...(queue.startsWith("-") ? ["--"] : []), quoted, ...values].join(" ");
+}
+
 export function paused(asked: Asked, found: Reason[]): void {
   const { s, queue, name } = asked;
   if (!queue.paused || !concerns(asked)) return;
-  const seq = s.events.lastOf(pauses, queue.name);
-  const event = seq === 0 ? undefined : s.events.record(seq);
+  const event = queue.pauseSeq < s.events.firstSeq ? undefined : s.events.record(queue.pauseSeq);
   const by = event === undefined ? "" : `${event.actor === "" ? "" : ` by ${event.actor}`} at ${when(event.atMs)}`;
   found.push({
     code: ReasonCode.queuePaused,
-    message: `queue ${name} is paused${by}`,
+    message: `queue ${name} is paused${by}${event?.reason ? `: ${event.reason}` : ""}`,
     name,
     actor: event?.actor,
     atMs: event?.atMs,
-    remedy: `corvo resume ${name}`,
+    detail: event?.reason,
+    remedy: commandFor("resume", name),
   });
 }
 
@@ -37,7 +43,7 @@ export function concurrencyLimit({ s, queue, name, place }: Asked, found: Reason
   if (place === 0 || queue.concurrencyMax === 0 || queue.active < queue.concurrencyMax) return;
   const jobIds: string[] = [];
   const workers = new Set<string>();
-  for (let row = queue.head[3]; row !== -1 && jobIds.length < listedMax; row = s.jobs.next(row)) {
+  for (let row = queue.head[List.active]; row !== -1 && jobIds.length < listedMax; row = s.jobs.next(row)) {
     jobIds.push(formatJobId(s.jobs.createdMs(row), s.jobs.seq(row)));
     const worker = s.workers.byNumber[s.jobs.worker(row)];
     if (worker !== undefined && worker.idBytes > 0) workers.add(textOf(worker.name, 0, worker.idBytes));
@@ -49,7 +55,7 @@ export function concurrencyLimit({ s, queue, name, place }: Asked, found: Reason
     current: queue.active,
     jobIds,
     workers: [...workers],
-    remedy: `corvo concurrency ${name} ${queue.concurrencyMax * 2}`,
+    remedy: commandFor("concurrency", name, queue.concurrencyMax * 2),
   });
 }
 
@@ -71,8 +77,8 @@ export function noWorker(asked: Asked, found: Reason[]): void {
   const { s, queue, name, nowMs } = asked;
   if (!concerns(asked) || asked.fetchWaits || nowMs - queue.askedMs <= askedAgoMsMax) return;
   let last = s.workers.lastHeard;
-  for (let left = workersSearched; last !== undefined && left > 0 && !fetchesFrom(last, queue); left--)
-    last = last.older;
+  const most = asked.isBrief === true ? workersSearchedBriefly : workersSearched;
+  for (let left = most; last !== undefined && left > 0 && !fetchesFrom(last, queue); left--) last = last.older;
   const known = last !== undefined && fetchesFrom(last, queue) ? last : undefined;
   const worker = known === undefined ? "" : textOf(known.name, 0, known.idBytes);
   const atMs = Math.max(queue.askedMs, known?.heardMs ?? 0);

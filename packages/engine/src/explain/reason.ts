@@ -62,6 +62,8 @@ export interface Asked {
   readonly fetchWaits: boolean;
   /** 1: next in line. 0: not pending. */
   readonly place: number;
+  /** True: for a list of queues, so details that take longer to find are left out. */
+  readonly isBrief?: boolean;
 }
 
 /**

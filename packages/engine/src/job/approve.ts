@@ -19,6 +19,7 @@ export function approve(s: State, c: Command): Refusal | undefined {
   const flags = s.jobs.flags(row);
   if ((flags & JobFlag.overBudget) !== 0) s.jobs.setFlags(row, flags | JobFlag.overruled);
   s.events.add(EventType.approved, s.jobs.seq(row), s.jobs.createdMs(row), releaseHeld(s, row), s.logTimeMs);
+  job.explainEvent(s);
   if (s.answering) answerStatus(s.out, jobStateNames[s.jobs.state(row)]);
   return undefined;
 }

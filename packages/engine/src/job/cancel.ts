@@ -2,9 +2,8 @@ import type { Refusal } from "@corvo/protocol";
 import { answerStatus, type Command } from "../state/command.js";
 import { JobNotFound, job, wrongState } from "../state/named-job.js";
 import type { State } from "../state/state.js";
-import { EventType } from "../tables/events.js";
 import { JobState, jobStateNames } from "../tables/job-table.js";
-import { finish } from "../transitions/finish.js";
+import { cancelJob } from "../transitions/finish.js";
 
 /**
  * Cancels a pending, active, scheduled or retrying job. An active one ends at once; its worker learns of it with its
@@ -17,9 +16,8 @@ export function cancel(s: State, c: Command): Refusal | undefined {
   if (state === 0) return JobNotFound();
   if (row < 0 || state === JobState.held)
     return wrongState(`job "${job.id}" cannot be cancelled from state "${jobStateNames[state]}"`);
-  const seq = s.jobs.seq(row);
-  const createdMs = s.jobs.createdMs(row);
-  s.events.add(EventType.cancelled, seq, createdMs, finish(s, row, JobState.cancelled, undefined), s.logTimeMs);
+  cancelJob(s, row);
+  job.explainEvent(s);
   if (s.answering) answerStatus(s.out, state === JobState.active ? "cancelling" : "cancelled");
   return undefined;
 }

@@ -9,11 +9,10 @@ import { JobNotFound, job, wrongState } from "../state/named-job.js";
 import type { State } from "../state/state.js";
 import { EventType } from "../tables/events.js";
 import { JobState, jobStateNames } from "../tables/job-table.js";
-import { priorityOf } from "../worker/enqueue.js";
+import { priorityName, priorityOf } from "../worker/enqueue.js";
 
 const reader = new ChangeJobPriorityRequestReader();
 const w = new Writer(1024);
-const words = ["critical", "high", "normal"];
 
 /** Changes the priority of a pending or scheduled job. A pending one moves to the end of its new priority. */
 export function changePriority(s: State, c: Command): Refusal | undefined {
@@ -47,6 +46,6 @@ function rewrite(s: State, row: number, priority: number): void {
   const start = arena.start(old);
   w.reset();
   putRaw(w, arena.memory(old), start, start + arena.length(old));
-  putText(w, EnqueueRequestTag.priority, words[priority]);
+  putText(w, EnqueueRequestTag.priority, priorityName(priority));
   replaceRequest(s, row, w);
 }

@@ -3,6 +3,7 @@ import { isRefusal, type Refusal } from "@corvo/protocol";
 import { putIterations, takeIterations } from "../agent/iterations.js";
 import { isLinked } from "../batch/ended.js";
 import { keepHold } from "../budget/budgets.js";
+import { fullNameFor, shardOfName } from "../notes/shard-of.js";
 import { rearchive, record } from "../state/archive-record.js";
 import { answerStatus, type Command } from "../state/command.js";
 import { countJobMemory } from "../state/job-memory.js";
@@ -12,6 +13,7 @@ import { createQueue, queueRefusal, tenantOfJob, tenantOfQueue } from "../state/
 import type { State } from "../state/state.js";
 import { EventType } from "../tables/events.js";
 import { JobFlag } from "../tables/job-table.js";
+import { moveAway } from "./move-away.js";
 
 const reader = new MoveJobRequestReader();
 
@@ -22,6 +24,11 @@ export function move(s: State, c: Command): Refusal | undefined {
   if (refusal !== undefined) return refusal;
   const { row, state } = job;
   if (state === 0) return JobNotFound();
+  if (shardOfName(s, r.buf, r.queueStart, r.queueEnd) !== s.shard) {
+    const refusal = moveAway(s, c, row, fullNameFor(s, r.buf, r.queueStart, r.queueEnd));
+    if (refusal === undefined && s.answering) answerStatus(s.out, "moved");
+    return refusal;
+  }
   if (row >= 0 && isLinked(s, row) && tenantOfQueue(s, r.buf, r.queueStart, r.queueEnd) !== tenantOfJob(s, row))
     return wrongState(`job "${job.id}" is linked to other jobs: it cannot leave its namespace`);
   const target = createQueue(s, c.buf, r.queueStart, r.queueEnd);

@@ -10,7 +10,7 @@ import { type Command, putJobIdField } from "../state/command.js";
 import { JobNotFound, job } from "../state/named-job.js";
 import type { State } from "../state/state.js";
 import { checkpointOf } from "../worker/acknowledge.js";
-import { insert, noMemoryFor } from "../worker/enqueue.js";
+import { insert, noMemoryFor, priorityName } from "../worker/enqueue.js";
 
 const reader = new ReplayJobRequestReader();
 const original = new EnqueueRequestReader();
@@ -49,8 +49,8 @@ export function replay(s: State, c: Command): Refusal | undefined {
   if (q.payloadJsonEnd > q.payloadJsonStart)
     putRange(w, EnqueueRequestTag.payloadJson, bytes, q.payloadJsonStart, q.payloadJsonEnd);
   putRange(w, EnqueueRequestTag.agent, bytes, q.agentStart, q.agentEnd);
-  if (priority === 0 || priority === 1) putText(w, EnqueueRequestTag.priority, priority === 0 ? "critical" : "high");
-  else if (priority === -1 && q.priorityEnd > q.priorityStart)
+  if (priority >= 0) putText(w, EnqueueRequestTag.priority, priorityName(priority));
+  else if (q.priorityEnd > q.priorityStart)
     putRange(w, EnqueueRequestTag.priority, bytes, q.priorityStart, q.priorityEnd);
   if (q.tagsJsonEnd > q.tagsJsonStart) putRange(w, EnqueueRequestTag.tagsJson, bytes, q.tagsJsonStart, q.tagsJsonEnd);
   if (checkpoint.length > 0) putRange(w, EnqueueRequestTag.checkpointJson, checkpoint, 0, checkpoint.length);

@@ -19,6 +19,7 @@ export function onEntityTimer(s: State, row: number): void {
       return;
     case EntityKind.schedule:
       return scheduleDue(s, row);
+    case EntityKind.document:
     case EntityKind.workerOrder:
       return s.entities.remove(row);
     case EntityKind.bulkTask:

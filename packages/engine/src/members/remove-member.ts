@@ -6,7 +6,7 @@ import { memberKey, Standing } from "./records.js";
 
 const reader = new RemoveMemberCommandReader();
 
-/** A member leaves the cluster. Its ID stays known, so that nobody uses it again. An unknown one is a success. */
+/** A member leaves the cluster. Its ID stays known, so that no other member gets it. An unknown one is a success. */
 export function removeMember(s: State, c: Command): void {
   const { id } = reader.read(c.buf, c.start, c.end);
   const key = memberKey(id);

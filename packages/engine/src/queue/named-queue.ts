@@ -26,6 +26,11 @@ export function knownQueue(s: State, c: Command): Queue | Refusal | undefined {
   return queue;
 }
 
+/** Gives the latest event the note of the command as its reason. */
+export function explainEvent(s: State, c: Command): void {
+  s.events.because(c.buf, reader.noteStart, reader.noteEnd);
+}
+
 function readName(s: State, c: Command): Refusal | undefined {
   reader.read(c.buf, c.start, c.end);
   return queueRefusal(s, c.buf, reader.nameStart, reader.nameEnd, "name");

@@ -2,7 +2,7 @@ import { isRefusal, type Refusal } from "@corvo/protocol";
 import { answerStatus, type Command } from "../state/command.js";
 import type { State } from "../state/state.js";
 import { EventType } from "../tables/events.js";
-import { Setting, settledQueue } from "./named-queue.js";
+import { explainEvent, Setting, settledQueue } from "./named-queue.js";
 
 /** Pauses a queue: no jobs are leased, everything else continues. */
 export function pauseQueue(s: State, c: Command): Refusal | undefined {
@@ -16,6 +16,8 @@ export function pause(s: State, c: Command, status: string, event: number): Refu
   queue.paused = true;
   s.hash.mix(Setting.paused, queue.serial, 1);
   s.queueChanged(event, queue);
+  queue.pauseSeq = s.events.lastSeq;
+  explainEvent(s, c);
   if (s.answering) answerStatus(s.out, status);
   return undefined;
 }

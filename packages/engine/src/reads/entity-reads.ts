@@ -17,9 +17,12 @@ import {
 } from "../batch/records.js";
 import { type BudgetRecord, budgetRecords } from "../budget/budget-set.js";
 import { fetchRefusal, hasBudgets } from "../budget/budgets.js";
-import { type UsageRecord, usageSince } from "../budget/ledger.js";
+import { spentToday, type UsageRecord, usageSince } from "../budget/ledger.js";
+import { usdOf } from "../budget/money.js";
 import { type UsageGrouping, UsageWalk } from "../budget/usage-walk.js";
 import { type BulkTaskRecord, bulkBlock, bulkTask, bulkTasks } from "../bulk/bulk.js";
+import { allDocuments, type DocumentRecord, documentNamed } from "../documents/records.js";
+import { jobWithIdempotencyKey } from "../idempotency-key.js";
 import { type MemberRecord, memberRecords } from "../members/records.js";
 import {
   type ScheduleAwaitingSlots,
@@ -29,7 +32,7 @@ import {
   schedulesAwaitingSlots,
 } from "../schedule/records.js";
 import { memoryRefusal } from "../state/memory-share.js";
-import { findEntity, keptJob } from "../state/resolve.js";
+import { findEntity, keptJob, reaches } from "../state/resolve.js";
 import type { State } from "../state/state.js";
 import { namespaceNumber, type Tenant, unknownNamespace } from "../state/tenant.js";
 import { EntityKind } from "../tables/entities.js";
@@ -44,7 +47,7 @@ import {
 } from "../webhook/records.js";
 import { type WorkerOrder, workerOrder } from "../worker/worker-orders.js";
 import { type EntityRecord, entityRecord, entityRecords, entityRecordsOf } from "./entity-records.js";
-import { type WorkerRecord, workerRecords } from "./worker-records.js";
+import { sortedWorkers, type WorkerRecord, workerRecords } from "./worker-records.js";
 
 const encoder = new TextEncoder();
 
@@ -108,9 +111,9 @@ export class EntityReads {
     return row === -1 ? 0 : this.state.entities.serial(row);
   }
 
-  /** All budgets by scope, then target, with their cost on the UTC day of this time. */
+  /** The tenant's budgets by scope, then target, with their cost on the UTC day of this time. */
   budgets(nowMs: number): BudgetRecord[] {
-    return budgetRecords(this.state, Math.max(nowMs, this.state.logTimeMs));
+    return budgetRecords(this.state, this.tenant, Math.max(nowMs, this.state.logTimeMs));
   }
 
   /** Number of jobs that budgets hold. */
@@ -119,21 +122,17 @@ export class EntityReads {
   }
 
   /**
-   * Counts some of the jobs that budgets hold, starting at the hold with this serial (0: the first). Undefined: it no
+   * Counts some of the tenant's jobs that budgets hold, starting at the hold with this serial (0: the first). Undefined: it no
    * longer exists. `next` 0: finished.
    */
-  budgetHoldsFrom(
-    serial: number,
-    rows: number,
-    ofQueue: (queue: string) => boolean,
-  ): { count: number; next: number } | undefined {
+  budgetHoldsFrom(serial: number, rows: number): { count: number; next: number } | undefined {
     const { entities: e, jobs, queues } = this.state;
     let hold = serial === 0 ? e.first(EntityKind.budgetHold) : e.bySerial(serial);
     if (serial !== 0 && hold === -1) return undefined;
     let count = 0;
     for (let left = rows; hold !== -1 && left > 0; left--, hold = e.following(hold)) {
       const row = keptJob(this.state, e.num(hold, 0));
-      if (row !== -1 && ofQueue(queues.of(jobs.queue(row)).name)) count++;
+      if (row !== -1 && reaches(this.tenant, queues.of(jobs.queue(row)))) count++;
     }
     return { count, next: hold === -1 ? 0 : e.serial(hold) };
   }
@@ -141,6 +140,11 @@ export class EntityReads {
   /** The approval policies that the tenant may see, newest first. */
   policies(): PolicyRecord[] {
     return policyRecords(this.state, this.tenant);
+  }
+
+  /** Reported cost on the current UTC day in US dollars, of the queues that `ofQueue` accepts. Undefined: of all. */
+  spentTodayUsd(ofQueue?: (queue: string) => boolean): number {
+    return usdOf(spentToday(this.state, undefined, ofQueue));
   }
 
   /** Totals of the usage ledger since the minute, hour or day that contains this time. */
@@ -198,9 +202,16 @@ export class EntityReads {
     return scheduleRecords(this.state, this.tenant, afterSerial, max);
   }
 
-  /** Workers, sorted by ID. */
+  /**
+   * Workers in any order. `withJobs`: with the IDs of their jobs. There can be 100,000, so pause between them. Each one is
+   * as it is when it is read.
+   */
+  eachWorker(withJobs = false): Iterable<WorkerRecord> {
+    return workerRecords(this.state, this.tenant, withJobs);
+  }
+  /** All workers, sorted by ID. */
   workers(): WorkerRecord[] {
-    return workerRecords(this.state, this.tenant);
+    return sortedWorkers(this.eachWorker());
   }
 
   /** The usage ledger since the minute, hour or day that contains this time, for summing in parts. */
@@ -226,6 +237,26 @@ export class EntityReads {
   /** All entities of a kind with this key. */
   entitiesOf(kind: number, key: string): EntityRecord[] {
     return entityRecordsOf(this.state, kind, key);
+  }
+
+  /** ID of the job that has this idempotency key in the tenant's namespace. */
+  jobWithIdempotencyKey(key: string): string | undefined {
+    return jobWithIdempotencyKey(this.state, this.tenant.namespace, key);
+  }
+
+  /** A document that a part of the server keeps for the tenant's namespace. */
+  document(name: string): DocumentRecord | undefined {
+    return documentNamed(this.state, this.tenant, name);
+  }
+
+  /** The documents of all namespaces whose names begin so, oldest first. */
+  allDocuments(prefix: string): DocumentRecord[] {
+    return allDocuments(this.state, prefix);
+  }
+
+  /** Rises whenever a document is added or removed, for readers with copies. */
+  get documentsVersion(): number {
+    return this.state.entities.counts.changes(EntityKind.document);
   }
 
   /** Rows of the audit log. */

@@ -2,11 +2,12 @@ import { findQueueOf, reaches } from "../state/resolve.js";
 import { writtenNameFor } from "../state/shown-names.js";
 import type { CountRecord } from "../tables/counters.js";
 import { EntityKind } from "../tables/entities.js";
-import type { Queue } from "../tables/queues.js";
+import { priorities, type Queue } from "../tables/queues.js";
 import { headOf } from "../worker/fetch.js";
 import { EntityReads } from "./entity-reads.js";
 import { type QueueRecord, queueRecords } from "./records.js";
-import { type ErrorGroupRecord, errorGroups, type OldestVisitor, oldestJobs } from "./stats.js";
+import { type ErrorGroupRecord, errorGroup, errorGroups, type OldestVisitor, oldestJobs } from "./stats.js";
+import { heldJobs, type MarkedJob, pendingTrend, type QueueActivity, queueActivity } from "./watched.js";
 
 const encoder = new TextEncoder();
 
@@ -31,12 +32,19 @@ export class QueueReads extends EntityReads {
     const row = named === undefined ? -1 : headOf(named);
     return row === -1 ? 0 : this.state.jobs.createdMs(row);
   }
-  /** Groups of similar errors, the most recent first. */
-  errorGroups(): ErrorGroupRecord[] {
-    return errorGroups(this.state);
+  /**
+   * Groups of similar errors, the most recent first, up to `max`, of the queues that `isWanted` accepts by their full
+   * names.
+   */
+  errorGroups(max = Number.POSITIVE_INFINITY, isWanted: (queue: string) => boolean = () => true): ErrorGroupRecord[] {
+    return errorGroups(this.state, max, isWanted);
+  }
+  /** The group with this ID, of any queue. Undefined: it does not exist. */
+  errorGroup(id: string): ErrorGroupRecord | undefined {
+    return errorGroup(this.state, id);
   }
 
-  /** What the tenant calls a queue that someone named so in a thing of this namespace. */
+  /** Name that the tenant has for a queue which an entity of this namespace calls `name`. */
   writtenName(namespace: number, queue: string): string {
     return writtenNameFor(this.state, this.tenant, namespace, queue);
   }
@@ -59,9 +67,34 @@ export class QueueReads extends EntityReads {
     oldestJobs(this.state, visit, queuesMax);
   }
 
-  /** The tenant's queues, sorted by name. */
-  queues(): QueueRecord[] {
+  /** The tenant's queues, the oldest first. There can be 100,000, so pause between them. */
+  eachQueue(): Iterable<QueueRecord> {
     return queueRecords(this.state, this.tenant);
+  }
+  /** All of them, sorted by name. */
+  queues(): QueueRecord[] {
+    return [...this.eachQueue()].sort((a, b) => (a.name < b.name ? -1 : a.name > b.name ? 1 : 0));
+  }
+  /**
+   * The same with what happens in them now, in any order. `fetchWaits`: true if a fetch is waiting for the queue with
+   * this full name.
+   */
+  queueActivity(nowMs: number, fetchWaits: (queue: string) => boolean): Iterable<QueueActivity> {
+    return queueActivity(this.state, this.tenant, nowMs, fetchWaits);
+  }
+  /** Pending jobs of a queue by priority, the highest first. Undefined: the queue does not exist. */
+  pendingByPriority(queue: string): number[] | undefined {
+    const named = this.queueNamed(queue);
+    return named && [...named.count.subarray(0, priorities)];
+  }
+  /** Pending jobs at the start of each of the last `minutes` minutes, oldest first. Empty if the queue does not exist. */
+  pendingTrend(queue: string, nowMs: number, minutes: number): number[] {
+    const named = this.queueNamed(queue);
+    return named === undefined ? [] : pendingTrend(this.state, named, Math.max(nowMs, this.state.logTimeMs), minutes);
+  }
+  /** Held jobs, up to `max`: from each queue those that have been held for the longest time. */
+  heldJobs(max: number): MarkedJob[] {
+    return heldJobs(this.state, this.tenant, max);
   }
   /** Number of queues in namespaces other than `default`. 0: only `default` has data. */
   get namespacedQueues(): number {

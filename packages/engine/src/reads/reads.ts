@@ -4,12 +4,16 @@ import { archivedRecords, type IterationInfo, iterationInfo, liveRecords } from 
 import { recordDependencies, requestDependencies } from "../batch/archive-lookups.js";
 import { stillWaits, waitingFor } from "../batch/dependencies.js";
 import { type Explanation, explain } from "../explain/index.js";
+import { hadForeignJobs } from "../job/move-away.js";
 import { nextTimerMs } from "../leader/tick.js";
+import { type WaitingNotes, waitingNotes } from "../notes/send.js";
+import { sharedSettings } from "../settings/shared.js";
 import { staleLookup } from "../state/command.js";
 import type { Histograms } from "../state/histograms.js";
+import { factsOf, JobFacts } from "../state/job-facts.js";
 import { findJob, findSeq40, isVisible, keptJob, notLive, reaches } from "../state/resolve.js";
 import { nameFor } from "../state/shown-names.js";
-import { namespaceNumber, tenantOfCaller } from "../state/tenant.js";
+import { tenantNamed } from "../state/tenant.js";
 import type { ArchivePlace } from "../tables/archive.js";
 import { EntityKind, entityKindsMax } from "../tables/entities.js";
 import { JobState } from "../tables/job-table.js";
@@ -19,6 +23,7 @@ import { contentDigest } from "./digest.js";
 import { checkInvariants, checkLists } from "./invariants.js";
 import { QueueReads } from "./queue-reads.js";
 import { archivedQueue, archivedRecord, type JobRecord, liveRecord, traceparentOf } from "./records.js";
+import { markOf } from "./watched.js";
 
 const administrative: ReadonlySet<number> = new Set([
   EntityKind.apiKey,
@@ -26,6 +31,7 @@ const administrative: ReadonlySet<number> = new Set([
   EntityKind.namespace,
   EntityKind.audit,
   EntityKind.setting,
+  EntityKind.endedSession,
 ]);
 
 /** Size of the jobs that `liveFrom` reads in one go: about a millisecond. */
@@ -33,6 +39,7 @@ const liveBytesMax = 1024 * 1024;
 
 const encoder = new TextEncoder();
 const jobRequest = new CancelJobRequestReader();
+const facts = new JobFacts();
 
 /**
  * Read access to an engine between two entries: for the leader before it proposes, and for handlers, read view and
@@ -41,9 +48,7 @@ const jobRequest = new CancelJobRequestReader();
 export class Reads extends QueueReads {
   /** What the caller of a command would see: only its own things, under its own names. */
   reads({ flags, namespace, queueScope }: { flags: number; namespace: string; queueScope?: string }): Reads {
-    const name = encoder.encode(namespace);
-    const number = namespaceNumber(this.state, name, 0, name.length);
-    return new Reads(this.state, tenantOfCaller(flags, number, queueScope));
+    return new Reads(this.state, tenantNamed(this.state, flags, namespace, queueScope));
   }
 
   /** Index of the last entry that was applied or skipped. */
@@ -106,6 +111,17 @@ export class Reads extends QueueReads {
     this.state.ready = [];
     return ready.map((queue) => {
       queue.ready = false;
+      return queue.name;
+    });
+  }
+
+  /** Queues that had no pending job and got one since the last call. */
+  takeRefilled(): string[] {
+    const { refilled } = this.state;
+    if (refilled.length === 0) return [];
+    this.state.refilled = [];
+    return refilled.map((queue) => {
+      queue.refilled = false;
       return queue.name;
     });
   }
@@ -194,6 +210,18 @@ export class Reads extends QueueReads {
     const { jobs, pausedMs } = this.state;
     const row = findSeq40(this.state, this.tenant, id.createdMs, id.seq40);
     return row < 0 || jobs.state(row) !== JobState.active ? undefined : jobs.dueMs(row) + pausedMs;
+  }
+
+  /** Differs after every change of a live job, except that its lease is extended. Undefined: the job is not live. */
+  markOfLive(id: { createdMs: number; seq40: number }): string | undefined {
+    const row = findSeq40(this.state, this.tenant, id.createdMs, id.seq40);
+    return row < 0 ? undefined : markOf(this.state, row);
+  }
+
+  /** Since when a job is held, in Unix milliseconds. 0: it is not. */
+  heldSinceMs(id: { createdMs: number; seq40: number }): number {
+    const row = findSeq40(this.state, this.tenant, id.createdMs, id.seq40);
+    return row < 0 || this.state.jobs.state(row) !== JobState.held ? 0 : factsOf(this.state, row, facts).heldAtMs;
   }
 
   /** Queue of a live job, without reading the job. */
@@ -287,6 +315,29 @@ export class Reads extends QueueReads {
   get lastSeq(): number {
     return this.state.lastSeq;
   }
+  /** Number of jobs that were ever added. */
+  get jobsAdded(): number {
+    return Math.floor(this.state.lastSeq / this.state.shards);
+  }
+  /** Effects on other shards that wait for delivery, the oldest first. */
+  waitingNotes(max: number): WaitingNotes[] {
+    return this.state.entities.count(EntityKind.note) === 0 ? [] : waitingNotes(this.state, max);
+  }
+  /** Serials of the oldest and of the newest one. 0: there are none. */
+  get noteSerials(): { oldest: number; newest: number } {
+    const { entities } = this.state;
+    const of = (row: number): number => (row === -1 ? 0 : entities.serial(row));
+    return { oldest: of(entities.first(EntityKind.note)), newest: of(entities.last(EntityKind.note)) };
+  }
+  /** True if this shard has, or had, jobs whose IDs name other shards. */
+  get hadForeignJobs(): boolean {
+    return hadForeignJobs(this.state);
+  }
+  /** A SharedSettingsCommand for the other shards. */
+  sharedSettings(): Uint8Array {
+    return sharedSettings(this.state);
+  }
+
   /** Newest fence. */
   get lastFence(): number {
     return this.state.lastFence;
@@ -295,15 +346,23 @@ export class Reads extends QueueReads {
   get archiveEnd(): ArchivePlace {
     return { ...this.state.archive.next };
   }
+  /** The archive segments, and how many finished jobs each contains at least. */
+  get archiveSegments(): { number: number; jobs: number }[] {
+    return this.state.archive.segments.map(({ number, counts }) => {
+      let jobs = 0;
+      for (const { completed, dead, cancelled } of counts.values()) jobs += completed + dead + cancelled;
+      return { number, jobs };
+    });
+  }
 
   /**
    * True: the engine never had a job, queue, schedule or similar data; at most keys, roles, namespaces and audit rows.
    */
   get unused(): boolean {
-    const { lastSeq, queues, entities } = this.state;
+    const { lastSeq, shards, queues, entities } = this.state;
     let things = 0;
     for (let kind = 1; kind < entityKindsMax; kind++) if (!administrative.has(kind)) things += entities.count(kind);
-    return lastSeq === 0 && queues.size === 0 && things === 0;
+    return lastSeq < shards && queues.size === 0 && things === 0;
   }
 
   /** Throws InvariantBroken if lists are cyclic or other data are inconsistent. For a state from another source. */

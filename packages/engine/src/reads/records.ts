@@ -26,6 +26,11 @@ export interface FailureRecord {
   error: string;
   backtrace: string;
   atMs: number;
+  /** Empty: none. */
+  workerId: string;
+  workerVersion: string;
+  /** 0: unknown. */
+  startedMs: number;
 }
 
 /** All data of a job. Times are Unix milliseconds, 0: none. JSON is text in bytes, empty: none. */
@@ -44,6 +49,10 @@ export interface JobRecord {
   /** 0: no maximum. */
   retryMaxDelayMs: number;
   uniqueKey: string;
+  /** URL that receives a POST when it ends. Empty: none. */
+  callbackUrl: string;
+  /** W3C trace context of its producer. Empty: none. */
+  traceparent: string;
   workerId: string;
   hostname: string;
   /** True: a worker holds the job, or held it when it was cancelled. An empty hostname is then a known value. */
@@ -79,9 +88,15 @@ export interface JobRecord {
     | { maxIterations: number; maxCostUsd: number; iterationTimeout: string; iteration: number; totalCostUsd: number }
     | undefined;
   holdReason: string;
+  /** 0: it is not held. */
+  heldMs: number;
   /** Note of the last rejection or revision. */
   revisionNote: string;
   revisions: number;
+  /** How often workers have released it. */
+  releases: number;
+  /** Why a worker last released or cancelled it. */
+  releaseReason: string;
   /** Total reported cost in US dollars. */
   costUsd: number;
   /** Schedule that added it. Empty: none. */
@@ -225,6 +240,8 @@ function recordOf(shown: Shown, seq: number, createdMs: number, state: number, b
     retryBaseDelayMs: baseDelayMs(r),
     retryMaxDelayMs: maxDelayMs(r),
     uniqueKey: textOf(source, r.uniqueKeyStart, r.uniqueKeyEnd),
+    callbackUrl: textOf(source, r.callbackUrlStart, r.callbackUrlEnd),
+    traceparent: textOf(source, r.traceparentStart, r.traceparentEnd),
     workerId: "",
     hostname: "",
     hasWorker: false,
@@ -259,8 +276,11 @@ function recordOf(shown: Shown, seq: number, createdMs: number, state: number, b
       totalCostUsd: 0,
     },
     holdReason: "",
+    heldMs: 0,
     revisionNote: "",
     revisions: 0,
+    releases: 0,
+    releaseReason: "",
     costUsd: 0,
     scheduleId: textOf(source, r.scheduleIdStart, r.scheduleIdEnd),
     scheduleSlotMs: r.scheduleSlotMs,
@@ -308,8 +328,11 @@ function addDocument(record: JobRecord, bytes: Uint8Array): void {
   record.progress = source.subarray(d.progressJsonStart, d.progressJsonEnd);
   record.result = source.subarray(d.resultJsonStart, d.resultJsonEnd);
   record.holdReason = textOf(source, d.holdReasonStart, d.holdReasonEnd);
+  record.heldMs = d.heldAtMs;
   record.revisionNote = textOf(source, d.revisionNoteStart, d.revisionNoteEnd);
   record.revisions = d.revisions;
+  record.releases = d.releases;
+  record.releaseReason = textOf(source, d.releaseReasonStart, d.releaseReasonEnd);
   record.costUsd = usdOf(d.costNanos);
   if (record.agent !== undefined) {
     record.agent.iteration = Math.max(1, d.iteration);
@@ -323,37 +346,39 @@ function addDocument(record: JobRecord, bytes: Uint8Array): void {
       error: textOf(source, f.errorStart, f.errorEnd),
       backtrace: textOf(source, f.backtraceStart, f.backtraceEnd),
       atMs: f.atMs,
+      workerId: textOf(source, f.workerIdStart, f.workerIdEnd),
+      workerVersion: textOf(source, f.workerVersionStart, f.workerVersionEnd),
+      startedMs: f.startedAtMs,
     });
   }
 }
 
-/** The queues of a tenant, sorted by name. */
-export function queueRecords(s: State, tenant: Tenant): QueueRecord[] {
-  const records: QueueRecord[] = [];
-  for (const q of s.queues.bySerial.values()) {
-    if (!reaches(tenant, q)) continue;
-    const live = q.pending + q.blocked + q.active + q.held + q.retrying + q.scheduled;
-    const next = headOf(q);
-    records.push({
-      name: nameFor(tenant, q),
-      paused: q.paused,
-      maxConcurrency: q.concurrencyMax,
-      maxDepth: q.depthMax,
-      rateLimit: q.throttle?.rate ?? 0,
-      rateWindowMs: q.throttle?.windowMs ?? 0,
-      createdMs: q.createdMs,
-      pending: q.pending + q.blocked,
-      active: q.active,
-      held: q.held,
-      completed: q.completed,
-      dead: q.dead,
-      scheduled: q.scheduled,
-      retrying: q.retrying,
-      cancelled: q.cancelled,
-      enqueued: live + q.completed + q.dead + q.cancelled,
-      failed: q.failed,
-      oldestPendingMs: next === -1 ? 0 : s.jobs.createdMs(next),
-    });
-  }
-  return records.sort((a, b) => (a.name < b.name ? -1 : a.name > b.name ? 1 : 0));
+/** The queues of a tenant, the oldest first. */
+export function* queueRecords(s: State, tenant: Tenant): Generator<QueueRecord> {
+  for (const queue of s.queues.bySerial.values()) if (reaches(tenant, queue)) yield queueRecord(s, tenant, queue);
+}
+
+export function queueRecord(s: State, tenant: Tenant, q: Queue): QueueRecord {
+  const live = q.pending + q.blocked + q.active + q.held + q.retrying + q.scheduled;
+  const next = headOf(q);
+  return {
+    name: nameFor(tenant, q),
+    paused: q.paused,
+    maxConcurrency: q.concurrencyMax,
+    maxDepth: q.depthMax,
+    rateLimit: q.throttle?.rate ?? 0,
+    rateWindowMs: q.throttle?.windowMs ?? 0,
+    createdMs: q.createdMs,
+    pending: q.pending + q.blocked,
+    active: q.active,
+    held: q.held,
+    completed: q.completed,
+    dead: q.dead,
+    scheduled: q.scheduled,
+    retrying: q.retrying,
+    cancelled: q.cancelled,
+    enqueued: live + q.completed + q.dead + q.cancelled,
+    failed: q.failed,
+    oldestPendingMs: next === -1 ? 0 : s.jobs.createdMs(next),
+  };
 }

@@ -1,12 +1,21 @@
-import { putBool, putRange, putText, putUint64 } from "@corvo/gen/corvo/fast/runtime.js";
-import { PutScheduleRequestReader, PutScheduleResponseTag } from "@corvo/gen/corvo/v1/schedule_fast.js";
+import { putBool, putRange, putText, putUint64, Writer } from "@corvo/gen/corvo/fast/runtime.js";
+import type { NoteReader } from "@corvo/gen/corvo/internal/v1/log_fast.js";
+import {
+  PutScheduleRequestReader,
+  PutScheduleRequestTag,
+  PutScheduleResponseTag,
+} from "@corvo/gen/corvo/v1/schedule_fast.js";
 import { EnqueueRequestReader } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { everyMs, type Refusal, refuse } from "@corvo/protocol";
+import { NoteKind } from "../notes/kinds.js";
+import { sendNote } from "../notes/send.js";
+import { fullNameFor, namespaceIn, shardOfFullName } from "../notes/shard-of.js";
 import { type Command, textOf } from "../state/command.js";
 import { memoryRefusal } from "../state/memory-share.js";
 import { shareExceeded } from "../state/namespace-quotas.js";
 import { addEntity, findEntityOf, queueRefusal, tenantOfQueue } from "../state/resolve.js";
 import type { State } from "../state/state.js";
+import { tenantOf } from "../state/tenant.js";
 import { EntityKind } from "../tables/entities.js";
 import { sameBytes } from "../tables/hash-index.js";
 import { checkItem } from "../worker/enqueue.js";
@@ -14,6 +23,7 @@ import { contentOf, dropSlots, Flag, Num, reachesSchedule, scheduleId, setNextRu
 
 const reader = new PutScheduleRequestReader();
 const job = new EnqueueRequestReader();
+const w = new Writer(4096);
 
 /**
  * Adds a schedule, or gives one another content. Clients put their schedules at each start: only a change of what says when it runs lets
@@ -24,7 +34,7 @@ export function putSchedule(s: State, c: Command): Refusal | undefined {
   const refusal = check(s, r);
   if (refusal !== undefined) return refusal;
   const { entities: e } = s;
-  let row = findEntityOf(s, s.tenant, EntityKind.schedule, r.buf, r.nameStart, r.nameEnd);
+  const row = findEntityOf(s, s.tenant, EntityKind.schedule, r.buf, r.nameStart, r.nameEnd);
   const replaced = row !== -1;
   if (replaced && !reachesSchedule(s, s.tenant, row))
     return refuse("FORBIDDEN", "the schedule is for a queue outside the key's queue scope", {
@@ -34,18 +44,59 @@ export function putSchedule(s: State, c: Command): Refusal | undefined {
   const grows = !replaced || r.end - r.start > e.textEnd(row) - e.textStart(row);
   const full = (replaced ? undefined : quotaOf(s, namespace)) ?? (grows ? memoryRefusal(s, namespace) : undefined);
   if (full !== undefined) return full;
-  if (!replaced) {
-    row = addEntity(s, EntityKind.schedule, { buf: r.buf, start: r.nameStart, end: r.nameEnd }, r);
-    e.setNum(row, Num.createdMs, s.logTimeMs);
-    if (r.paused) e.setFlag(row, Flag.paused);
-    startTiming(s, row, r);
-  } else replace(s, row, r);
+  const id = replaced ? scheduleId(s, row) : "";
+  const added = replaced ? row : add(s, r, s.logTimeMs);
+  if (replaced && !leavesShard(s, row, r)) replace(s, row, r);
   if (!s.answering) return undefined;
-  putText(s.out, PutScheduleResponseTag.id, scheduleId(s, row));
+  putText(s.out, PutScheduleResponseTag.id, id || scheduleId(s, added));
   putRange(s.out, PutScheduleResponseTag.name, r.buf, r.nameStart, r.nameEnd);
   if (replaced) putBool(s.out, PutScheduleResponseTag.replaced, true);
   putUint64(s.out, PutScheduleResponseTag.logIndex, s.appliedIndex);
   return undefined;
+}
+
+/** `serial`: that it had in another shard. 0: it is new. */
+function add(s: State, r: PutScheduleRequestReader, createdMs: number, serial = 0): number {
+  const row = addEntity(s, EntityKind.schedule, { buf: r.buf, start: r.nameStart, end: r.nameEnd }, r, serial);
+  s.entities.setNum(row, Num.createdMs, createdMs);
+  if (r.paused) s.entities.setFlag(row, Flag.paused);
+  startTiming(s, row, r);
+  return row;
+}
+
+/** A schedule is where the queue of its jobs is. True: that is another shard now, which gets the schedule. */
+function leavesShard(s: State, row: number, r: PutScheduleRequestReader): boolean {
+  if (s.shards === 1) return false;
+  const { entities: e } = s;
+  const { tenant } = s;
+  s.tenant = tenantOf(e.namespace(row));
+  job.read(r.buf, r.jobStart, r.jobEnd);
+  const queue = fullNameFor(s, r.buf, job.queueStart, job.queueEnd);
+  const name = fullNameFor(s, r.buf, r.nameStart, r.nameEnd);
+  s.tenant = tenant;
+  const shard = shardOfFullName(s, queue);
+  if (shard === s.shard) return false;
+  const paused = r.hasPaused ? r.paused : (e.flag(row) & Flag.paused) !== 0;
+  w.reset();
+  w.ensure(r.end - r.start);
+  w.buf.set(r.buf.subarray(r.start, r.end), 0);
+  w.pos = r.end - r.start;
+  if (!r.hasPaused && paused) putBool(w, PutScheduleRequestTag.paused, true);
+  sendNote(s, shard, {
+    kind: NoteKind.takeSchedule,
+    namespace: namespaceIn(name),
+    request: w.copy(),
+    seq: e.serial(row),
+    createdMs: e.num(row, Num.createdMs),
+  });
+  dropSlots(s, row);
+  e.remove(row);
+  return true;
+}
+
+/** The schedule of a note comes to this shard. */
+export function takeSchedule(s: State, n: NoteReader): void {
+  add(s, reader.read(n.buf, n.requestStart, n.requestEnd), n.createdMs, n.seq);
 }
 
 function quotaOf({ entities, schedulesMax: max }: State, namespace: number): Refusal | undefined {
@@ -108,9 +159,9 @@ function check(s: State, r: PutScheduleRequestReader): Refusal | undefined {
   const refusal = checkItem(s, job.read(r.buf, r.jobStart, r.jobEnd));
   s.tenant = tenant;
   if (refusal !== undefined) return { ...refusal, field: `job.${refusal.field}` };
-  if (job.hasScheduledAt)
-    return refuse("INVALID_VALUE", "the job of a schedule must not have scheduled_at", {
-      field: "job.scheduled_at",
-    });
+  if (job.hasScheduledAt || job.delayMs > 0) {
+    const field = job.hasScheduledAt ? "scheduled_at" : "delay_ms";
+    return refuse("INVALID_VALUE", `the job of a schedule must not have ${field}`, { field: `job.${field}` });
+  }
   return undefined;
 }

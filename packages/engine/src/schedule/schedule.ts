@@ -11,7 +11,7 @@ import { EntityKind } from "../tables/entities.js";
 import { EventType } from "../tables/events.js";
 import { hashNumber } from "../tables/hash-index.js";
 import { JobState } from "../tables/job-table.js";
-import { finish } from "../transitions/finish.js";
+import { cancelJob } from "../transitions/finish.js";
 import { EnqueueOutcome, type Inserted, insert, noMemoryFor } from "../worker/enqueue.js";
 
 /** Numbers of a schedule's entity. Its key is its name; its text is the PutScheduleRequest. */
@@ -101,7 +101,7 @@ export function startTiming(s: State, row: number, r: PutScheduleRequestReader):
   setNextRun(s, row, r);
 }
 
-/** Slots that have come but have no job yet get none. How many passed while nobody served is not known here: they count as one. */
+/** Slots that have come but have no job yet get none. How many passed while no node served is not known here: they count as one. */
 export function dropSlots(s: State, row: number): void {
   const { entities: e } = s;
   if (e.num(row, Num.bufferedMs) !== 0) skipped(s, row);
@@ -224,9 +224,7 @@ export function hasLiveJob(s: State, row: number): boolean {
 function cancelPrevious(s: State, row: number): void {
   const live = keptJob(s, s.entities.num(row, Num.lastSeq));
   if (s.jobs.state(live) === JobState.held) return;
-  const seq = s.jobs.seq(live);
-  const createdMs = s.jobs.createdMs(live);
-  s.events.add(EventType.cancelled, seq, createdMs, finish(s, live, JobState.cancelled, undefined), s.logTimeMs);
+  cancelJob(s, live);
   s.events.because(cancelReason);
 }
 const cancelReason = new TextEncoder().encode("the next slot of its schedule came");
@@ -277,7 +275,9 @@ function addJob(
   e.setNum(row, Num.lastCreatedMs, inserted.createdMs);
   if (!byHand) e.setNum(row, Num.lastSlotMs, slotMs);
   e.setInt4(row, Int.runs, e.int4(row, Int.runs) + 1);
-  const queue = s.queues.of(s.jobs.queue(keptJob(s, inserted.seq)));
+  const live = keptJob(s, inserted.seq);
+  if (live === -1) return inserted; // its queue is in another shard
+  const queue = s.queues.of(s.jobs.queue(live));
   s.events.add(EventType.scheduleFired, inserted.seq, inserted.createdMs, queue, s.logTimeMs);
   const data = {
     schedule: textOf(e.keyOf(row)),

@@ -1,5 +1,5 @@
 import type { State } from "../state/state.js";
-import type { EventExtra, EventQueue, EventsCopy, EventWorker } from "../tables/events.js";
+import { type EventExtra, type EventQueue, type EventsCopy, EventType, type EventWorker } from "../tables/events.js";
 import { type ObjectReader, ObjectType, type ObjectWriter } from "./format.js";
 
 const encoder = new TextEncoder();
@@ -86,6 +86,7 @@ export function readEvents(s: State, r: ObjectReader): void {
     const data = r.raw();
     const reason = r.raw();
     const extra: EventExtra | undefined = data.length + reason.length > 0 ? { data, reason } : undefined;
+    if (type === EventType.queuePaused || type === EventType.queueDrained) notePause(s, queue, firstSeq + i);
     s.events.restore({
       seq: firstSeq + i,
       index,
@@ -100,4 +101,10 @@ export function readEvents(s: State, r: ObjectReader): void {
       extra,
     });
   }
+}
+
+/** A paused queue knows the event that says who paused it. */
+function notePause(s: State, { name }: EventQueue, seq: number): void {
+  const queue = s.queues.byName.get(name);
+  if (queue !== undefined) queue.pauseSeq = seq;
 }

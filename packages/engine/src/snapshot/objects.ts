@@ -56,6 +56,7 @@ export function writeWorker(w: ObjectWriter, worker: Worker): void {
   w.f64(worker.heardMs);
   w.f64(worker.startedMs);
   w.f64(worker.fetchedFence);
+  w.raw(worker.version);
   w.u32(worker.queues.length);
   for (const queue of worker.queues) w.raw(encoder.encode(queue));
   w.end();
@@ -98,6 +99,7 @@ export function readObject(s: State, type: number, bytes: Uint8Array, lists: Num
       worker.heardMs = r.f64();
       worker.startedMs = r.f64();
       worker.fetchedFence = r.f64();
+      worker.version = r.raw();
       for (let left = r.u32(); left > 0; left--) worker.queues.push(decoder.decode(r.raw()));
       s.workers.put(worker);
       break;

@@ -112,6 +112,7 @@ export function revive(s: State, c: Command): Queue {
   jobs.setStartedMs(row, r.startedMs);
   jobs.setFence(row, r.fence);
   jobs.setRevived(row);
+  if (q.callbackUrlEnd > q.callbackUrlStart) jobs.setHasCallback(row);
   jobs.setRequest(row, arena.put(TextKind.request, row, r.buf, r.requestStart, r.requestEnd));
   if (w.pos > 0) jobs.setDocument(row, arena.put(TextKind.document, row, w.buf, 0, w.pos));
   const home = tenantOf(queue.namespace);
@@ -132,12 +133,24 @@ export function revive(s: State, c: Command): Queue {
 /** Moves a finished job to another queue by writing a new record. */
 export function rearchive(s: State, c: Command, target: Queue): void {
   voidRecord(s, c);
-  const r = reader;
   w.reset();
+  putRecord(w, target.nameBytes);
+  const r = reader;
+  const state = r.state as FinishedState;
+  const place = s.archive.append(r.seq, w.view(), r.endedMs, target.serial, countedAs[state]);
+  s.touchQueue(target);
+  target.countFinished(state, 1);
+  s.marks.set(r.seq, MarkKind.moved, place.segment, place.offset);
+  s.hash.mix(18, r.seq, target.serial);
+}
+
+/** Copies the record that was read last, for another queue. */
+export function putRecord(w: Writer, queue: Uint8Array): void {
+  const r = reader;
   putUint64(w, ArchivedJobTag.seq, r.seq);
   putUint64(w, ArchivedJobTag.createdMs, r.createdMs);
   putUint32(w, ArchivedJobTag.state, r.state);
-  putRange(w, ArchivedJobTag.queue, target.nameBytes, 0, target.nameBytes.length);
+  putRange(w, ArchivedJobTag.queue, queue, 0, queue.length);
   putRange(w, ArchivedJobTag.request, r.buf, r.requestStart, r.requestEnd);
   if (r.documentEnd !== 0) putRange(w, ArchivedJobTag.document, r.buf, r.documentStart, r.documentEnd);
   if (r.attempt !== 0) putUint32(w, ArchivedJobTag.attempt, r.attempt);
@@ -152,12 +165,6 @@ export function rearchive(s: State, c: Command, target: Queue): void {
   if (r.replacedInBatch) putBool(w, ArchivedJobTag.replacedInBatch, true);
   for (let i = 0; i < r.iterationsCount; i++)
     putRange(w, ArchivedJobTag.iterations, r.buf, r.iterationsStart[i], r.iterationsEnd[i]);
-  const state = r.state as FinishedState;
-  const place = s.archive.append(r.seq, w.view(), r.endedMs, target.serial, countedAs[state]);
-  s.touchQueue(target);
-  target.countFinished(state, 1);
-  s.marks.set(r.seq, MarkKind.moved, place.segment, place.offset);
-  s.hash.mix(18, r.seq, target.serial);
 }
 
 /** True for the number of a finished state. */

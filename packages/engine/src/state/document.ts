@@ -10,6 +10,7 @@ import {
 import { JobDocumentReader, JobDocumentTag, JobFailureTag } from "@corvo/gen/corvo/internal/v1/job_fast.js";
 import { limits } from "@corvo/protocol";
 import { failureBytesKeptMax } from "../limits.js";
+import type { Worker } from "../tables/workers.js";
 import { copyFacts, type JobFacts, writeFacts } from "./job-facts.js";
 import { replaceDocument } from "./job-memory.js";
 import type { State } from "./state.js";
@@ -52,13 +53,17 @@ export class DocumentEdit {
   /** Text of a failure from the server. Wins over the range. */
   error: Uint8Array | undefined;
   atMs = 0;
+  /** Worker of the failed attempt. Undefined: none. */
+  worker: Worker | undefined;
+  startedMs = 0;
 
   clear(source: Uint8Array): this {
     this.source = source;
     this.checkpointEnd = this.progressEnd = this.resultEnd = 0;
     this.resultObject = this.clearHold = this.failure = this.exitChain = false;
     this.errorStart = this.errorEnd = this.backtraceStart = this.backtraceEnd = 0;
-    this.error = undefined;
+    this.error = this.worker = undefined;
+    this.startedMs = 0;
     this.failuresKeptMax = limits.failuresKeptMax;
     this.hold = undefined;
     this.facts = undefined;
@@ -149,6 +154,10 @@ function writeFailure(w: Writer, change: DocumentEdit): void {
   if (change.backtraceEnd !== 0)
     putRange(w, JobFailureTag.backtrace, change.source, change.backtraceStart, change.backtraceEnd);
   putUint64(w, JobFailureTag.atMs, change.atMs);
+  const { worker, startedMs } = change;
+  if (worker !== undefined && worker.idBytes > 0) putRange(w, JobFailureTag.workerId, worker.name, 0, worker.idBytes);
+  if (startedMs !== 0) putUint64(w, JobFailureTag.startedAtMs, startedMs);
+  if (worker !== undefined && worker.version.length > 0) putBytes(w, JobFailureTag.workerVersion, worker.version);
   endMessage(w, at);
 }
 

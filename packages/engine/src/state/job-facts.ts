@@ -26,6 +26,12 @@ export class JobFacts {
   budgetHold = 0;
   /** 1: a lease was taken from a worker that may still be running. */
   leaseLost = 0;
+  /** How often workers have released the job. */
+  releases = 0;
+  /** Of the last release, or of the worker that cancelled it. Empty: none. */
+  releaseReason: Uint8Array = nothing;
+  /** Since when it is held. 0: it is not. */
+  heldAtMs = 0;
 }
 
 /** Why a budget holds a job. */
@@ -58,11 +64,18 @@ export function factsIn(buf: Uint8Array, start: number, end: number, into: JobFa
   into.iterationsTotal = d.iterationsTotal;
   into.iterationBytes = d.iterationBytes;
   into.iterationEndsMs = d.iterationEndsMs;
-  into.note = d.revisionNoteEnd === d.revisionNoteStart ? nothing : buf.slice(d.revisionNoteStart, d.revisionNoteEnd);
+  into.note = copyOf(buf, d.revisionNoteStart, d.revisionNoteEnd);
   into.revisions = d.revisions;
   into.budgetHold = d.budgetHold;
   into.leaseLost = d.leaseLost;
+  into.releases = d.releases;
+  into.releaseReason = copyOf(buf, d.releaseReasonStart, d.releaseReasonEnd);
+  into.heldAtMs = d.heldAtMs;
   return into;
+}
+
+function copyOf(buf: Uint8Array, start: number, end: number): Uint8Array {
+  return end === start ? nothing : buf.slice(start, end);
 }
 
 export function writeFacts(w: Writer, f: JobFacts): void {
@@ -78,6 +91,9 @@ export function writeFacts(w: Writer, f: JobFacts): void {
   if (f.revisions !== 0) putUint32(w, JobDocumentTag.revisions, f.revisions);
   if (f.budgetHold !== 0) putUint32(w, JobDocumentTag.budgetHold, f.budgetHold);
   if (f.leaseLost !== 0) putUint32(w, JobDocumentTag.leaseLost, f.leaseLost);
+  if (f.releases !== 0) putUint32(w, JobDocumentTag.releases, f.releases);
+  if (f.releaseReason.length !== 0) putBytes(w, JobDocumentTag.releaseReason, f.releaseReason);
+  if (f.heldAtMs !== 0) putUint64(w, JobDocumentTag.heldAtMs, f.heldAtMs);
 }
 
 /** Copies the facts in `d`, without the reason for a hold if `released`. Most documents have none. */
@@ -94,4 +110,8 @@ export function copyFacts(w: Writer, d: JobDocumentReader, released: boolean): v
   if (d.revisions !== 0) putUint32(w, JobDocumentTag.revisions, d.revisions);
   if (d.budgetHold !== 0 && !released) putUint32(w, JobDocumentTag.budgetHold, d.budgetHold);
   if (d.leaseLost !== 0) putUint32(w, JobDocumentTag.leaseLost, d.leaseLost);
+  if (d.releases !== 0) putUint32(w, JobDocumentTag.releases, d.releases);
+  if (d.releaseReasonEnd !== 0)
+    putRange(w, JobDocumentTag.releaseReason, d.buf, d.releaseReasonStart, d.releaseReasonEnd);
+  if (d.heldAtMs !== 0 && !released) putUint64(w, JobDocumentTag.heldAtMs, d.heldAtMs);
 }

@@ -32,6 +32,11 @@ export class NamedJob {
     return undefined;
   }
 
+  /** Gives the latest event the note of the command as its reason. */
+  explainEvent(s: State): void {
+    s.events.because(this.c!.buf, reader.noteStart, reader.noteEnd);
+  }
+
   get id(): string {
     return textOf(this.c!.buf, reader.jobIdStart, reader.jobIdEnd);
   }

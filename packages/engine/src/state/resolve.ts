@@ -34,7 +34,7 @@ export function findJob(s: State, buf: Uint8Array, start: number, end: number, t
 const id = new JobIdReader();
 
 /**
- * The same for a job that a worker claims to have. Nobody reads the archive for it, so the owner of a finished job is not
+ * The same for a job that a worker claims to have. The archive is not read for it, so the owner of a finished job is not
  * known. So that a tenant does not learn when another one's job ends, it gets `notLive` for every job that it cannot see.
  */
 export function findClaimedJob(s: State, buf: Uint8Array, start: number, end: number): number {
@@ -44,8 +44,10 @@ export function findClaimedJob(s: State, buf: Uint8Array, start: number, end: nu
 
 /** The same for the numbers of an ID. */
 export function findSeq40(s: State, tenant: Tenant, createdMs: number, seq40: number): number {
-  let seq = Math.floor(s.lastSeq / jobIdSequences) * jobIdSequences + seq40;
-  if (seq > s.lastSeq) seq -= jobIdSequences;
+  // Other shards, whose jobs can move here, may be ahead.
+  const newest = s.shards === 1 ? s.lastSeq : s.lastSeq + jobIdSequences / 2;
+  let seq = Math.floor(newest / jobIdSequences) * jobIdSequences + seq40;
+  if (seq > newest) seq -= jobIdSequences;
   s.foundSeq = seq;
   s.foundCreatedMs = createdMs;
   if (seq < 1) return notFound;
@@ -268,18 +270,19 @@ export function findEntityAnywhere(s: State, kind: number, buf: Uint8Array, star
   return s.entities.find(kind, wholeServer, buf, start, end);
 }
 
-/** Adds an entity under the name that the tenant gave it. */
+/** Adds an entity under the name that the tenant gave it. `serial`: see `EntityTable.add`. */
 export function addEntity(
   s: State,
   kind: number,
   key: { buf: Uint8Array; start: number; end: number },
   text: { buf: Uint8Array; start: number; end: number },
+  serial = 0,
 ): number {
   take(s, s.tenant, key.buf, key.start, key.end);
   const { start } = name;
   const namespace =
     name.namespace === unknownNamespace ? numberedNamespace(s, key.buf, key.start, start - 2) : name.namespace;
-  return s.entities.add(kind, namespace, key.buf, start, key.end, text.buf, text.start, text.end);
+  return s.entities.add(kind, namespace, key.buf, start, key.end, text.buf, text.start, text.end, serial);
 }
 
 /** The same for a name that is kept: of the tenant's own namespace. */

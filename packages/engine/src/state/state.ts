@@ -1,5 +1,6 @@
 import { Writer } from "@corvo/gen/corvo/fast/runtime.js";
 import { limits } from "@corvo/protocol";
+import { ErrorTrends } from "../errors/trends.js";
 import { Archive, type ArchiveSink } from "../tables/archive.js";
 import { ArchiveMarks } from "../tables/archive-marks.js";
 import { Arena, TextKind, type TextOwners } from "../tables/arena.js";
@@ -48,6 +49,12 @@ export interface EngineOptions {
   requestIdsMax?: number;
   /** Maximum number of 2 MiB segments for the texts of live jobs. Default: 16,384, the highest possible number. */
   textSegmentsMax?: number;
+  /**
+   * Number of this shard, and of all shards. Sequences of jobs and serials of entities have the shard as remainder, so
+   * that their IDs are unique in the whole server and say where to look. The same on all replicas. Default: 0 of 1.
+   */
+  shard?: number;
+  shards?: number;
 }
 
 /** Receives the content of an object before it changes. */
@@ -90,6 +97,7 @@ export class State implements TextOwners {
   /** Statistics by queue and minute. */
   readonly counters = new Counters();
   readonly queueBySerial = (serial: number): Queue | undefined => this.queues.bySerial.get(serial);
+  readonly errorTrends = new ErrorTrends();
   /** Changes for the read view. Undefined: there is no view. */
   readonly feed: ViewFeed | undefined;
 
@@ -110,8 +118,11 @@ export class State implements TextOwners {
   putBackMs = 0;
   /** Total time without a running server. Invariant: serving time = logTimeMs − pausedMs, and never decreases. */
   pausedMs = 0;
-  /** Sequence of the newest job. */
-  lastSeq = 0;
+  /** Sequence of the newest job. Each one is higher by the number of shards. */
+  lastSeq: number;
+  /** Number of this shard, and of all shards. */
+  readonly shard: number;
+  readonly shards: number;
   /** Fence of the newest lease. */
   lastFence = 0;
   /** Rows of cleared lists and destroyed queues. */
@@ -121,6 +132,8 @@ export class State implements TextOwners {
   cut: ObjectCut | undefined;
   /** Queues from which jobs may have become available since the last `takeReady`. */
   ready: Queue[] = [];
+  /** Queues that had no pending job and got one, since the last `takeRefilled`. */
+  refilled: Queue[] = [];
 
   /** Incremented when keys, roles, namespaces or limits change. Not part of the state. */
   authVersion = 1;
@@ -146,7 +159,7 @@ export class State implements TextOwners {
 
   /** Buffer for the response of the current command. */
   readonly out = new Writer(64 * 1024);
-  /** False: nobody needs the response, so verbs do not write it. */
+  /** False: no caller needs the response, so verbs do not write it. */
   answering = false;
   /** Number of jobs leased by the current command. */
   granted = 0;
@@ -156,6 +169,9 @@ export class State implements TextOwners {
 
   constructor(options: EngineOptions) {
     const seed = options.hashSeed ?? 0;
+    this.shard = options.shard ?? 0;
+    this.shards = options.shards ?? 1;
+    this.lastSeq = this.shard;
     this.arena = new Arena(options.textSegmentsMax);
     this.queuesMax = options.queuesMax ?? limits.queuesMax;
     this.schedulesMax = options.schedulesMax ?? limits.schedulesMax;
@@ -164,7 +180,7 @@ export class State implements TextOwners {
     this.locks = new UniqueLocks(this.arena, seed, this.memory);
     this.remembered = new IdempotencyTable(this.arena, seed, options.requestIdsMax ?? limits.requestIdsMax);
     this.outbox = new Outbox(this);
-    this.entities = new EntityTable(this.arena, seed, this.hash, this.memory);
+    this.entities = new EntityTable(this.arena, seed, this.hash, this.memory, this.shard, this.shards);
     this.marks = new ArchiveMarks(seed);
     this.deleted = new DeletedJobs(seed);
     this.archive = new Archive(options.archive, options.archiveRecordOverheadBytes, options.archiveSegmentBytesMax);
@@ -220,6 +236,13 @@ export class State implements TextOwners {
     if (queue.ready) return;
     queue.ready = true;
     this.ready.push(queue);
+  }
+
+  /** Call it when a queue has got its first pending job. */
+  refill(queue: Queue): void {
+    if (queue.refilled) return;
+    queue.refilled = true;
+    this.refilled.push(queue);
   }
 
   holds(kind: number, owner: number, address: number): boolean {

@@ -13,7 +13,15 @@ const groupsMax = 10_000;
 const sampleCharsMax = 500;
 
 /** Numbers of an error group's entity. */
-export const GroupNumber = { failures: 0, dead: 1, firstMs: 2, lastMs: 3, lastSeq: 4, lastCreatedMs: 5 } as const;
+export const GroupNumber = {
+  failures: 0,
+  dead: 1,
+  firstMs: 2,
+  lastMs: 3,
+  lastSeq: 4,
+  lastCreatedMs: 5,
+  setMs: 6,
+} as const;
 
 const w = new Writer(2048);
 const encoder = new TextEncoder();
@@ -21,11 +29,13 @@ const encoder = new TextEncoder();
 /** A job was added. */
 export function countEnqueued(s: State, queue: Queue): void {
   s.counters.count(queue, Counted.enqueued);
+  queue.activity.enqueued.add(s.logTimeMs);
 }
 
 /** Counts a lease. Call it while the job is still pending, because its due time is when it became pending. */
 export function countStarted(s: State, row: number, queue: Queue): void {
   s.counters.count(queue, Counted.started);
+  queue.activity.started.add(s.logTimeMs);
   const ms = Math.max(0, s.logTimeMs - s.jobs.dueMs(row));
   s.counters.waited(queue, ms);
   s.measured.waiting.add(ms);
@@ -43,6 +53,7 @@ export function countEnded(s: State, row: number, queue: Queue, state: FinishedS
     queue,
     state === JobState.completed ? Counted.completed : state === JobState.dead ? Counted.dead : Counted.cancelled,
   );
+  if (state === JobState.completed) queue.activity.completed.add(s.logTimeMs);
 }
 
 /** Counts another event of a job in a queue. */
@@ -62,6 +73,7 @@ export function countFailure(
   died: boolean,
 ): void {
   s.counters.count(queue, Counted.failed);
+  queue.activity.failed.add(s.logTimeMs);
   const error = textOf(buf, start, Math.min(end, start + 4 * sampleCharsMax));
   const words = errorWords(error);
   const key = encoder.encode(errorCause(queue.name, words));
@@ -79,4 +91,5 @@ export function countFailure(
   entities.setNum(row, GroupNumber.lastMs, s.logTimeMs);
   entities.setNum(row, GroupNumber.lastSeq, seq);
   entities.setNum(row, GroupNumber.lastCreatedMs, createdMs);
+  s.errorTrends.add(entities.serial(row), s.logTimeMs);
 }

@@ -13,6 +13,8 @@ export interface Tenant {
   readonly inScope: ((queue: string) => boolean) | undefined;
   /** The text of `inScope`. Empty: all. */
   readonly queueScope: string;
+  /** Name of an `unknownNamespace`. */
+  readonly newName?: string;
 }
 
 export const unknownNamespace = -1;
@@ -36,6 +38,15 @@ export function tenantOfCaller(flags: number, namespace: number, queueScope = ""
   return queueScope === "" ? tenantOf(namespace) : scopedTenant(namespace, queueScope);
 }
 
+/** The same for a read or a dry run, which must not number a new namespace. */
+export function tenantNamed(s: State, flags: number, namespace: string, queueScope?: string): Tenant {
+  const name = encoder.encode(namespace);
+  const number = namespaceNumber(s, name, 0, name.length);
+  const tenant = tenantOfCaller(flags, number, queueScope);
+  return tenant.allNamespaces || number !== unknownNamespace ? tenant : { ...tenant, newName: namespace };
+}
+const encoder = new TextEncoder();
+
 function scopedTenant(namespace: number, queueScope: string): Tenant {
   const key = `${namespace} ${queueScope}`;
   let tenant = scoped.get(key);
@@ -55,9 +66,14 @@ export function ownerNumber({ allNamespaces, namespace }: Tenant): number {
   return allNamespaces ? wholeServer : namespace;
 }
 
+/** Name of the tenant's namespace. Empty: it reaches all. */
+export function tenantName({ namespaceNames }: State, { allNamespaces, namespace, newName }: Tenant): string {
+  return allNamespaces ? "" : (newName ?? namespaceNames[namespace]);
+}
+
 /** Name of an owner. Empty: the whole server. */
 export function ownerName({ namespaceNames }: State, owner: number): string {
-  return owner === wholeServer ? "" : (namespaceNames[owner] ?? "");
+  return owner === wholeServer ? "" : namespaceNames[owner];
 }
 
 const nothing = new Uint8Array(0);

@@ -190,7 +190,7 @@ export class Arena {
   }
 
   /**
-   * Moves up to `budgetBytes` of live texts out of sparse segments, and more while memory is short: nobody may make
+   * Moves up to `budgetBytes` of live texts out of sparse segments, and more while memory is short: no command may make
    * texts take much more memory than they have. Does nothing during a snapshot.
    */
   compact(owners: TextOwners, budgetBytes: number, isShort = false): void {

@@ -237,6 +237,15 @@ export class Counters extends Pages {
     while (this.used > rowsMax) this.drop(this.heads[1] !== -1 ? 1 : 0, queueOf);
   }
 
+  /** Forgets the sums of all queues, because another shard has them. */
+  clearTotals(): void {
+    for (let row = 0; row < this.rows; row++) {
+      if (this.isFree(row) || this.int(row, I.queue) !== 0) continue;
+      this.touch(row);
+      for (let i = Counted.enqueued as number; i < strideBytes / 4; i++) this.setInt(row, i, 0);
+    }
+  }
+
   /** Counters of a queue, or of all queues together, in a period, oldest first. */
   records(queue: Queue | undefined, fromMs: number, toMs: number): CountRecord[] {
     const serial = queue === undefined ? 0 : queue.serial;
@@ -263,6 +272,22 @@ export class Counters extends Pages {
         found.push(this.record(row));
     }
     return found.sort((a, b) => a.atMs - b.atMs);
+  }
+
+  /**
+   * Calls back with the minutes of the last day in which a queue was active, the newest first, and with its number of pending jobs at the
+   * start of each, until `visit` returns false.
+   */
+  pendingBefore(queue: Queue, visit: (minute: number, pending: number) => boolean): void {
+    let last = Number.POSITIVE_INFINITY;
+    for (let row = queue.counts; row !== -1; row = this.int(row, I.before)) {
+      const minute = this.int(row, I.minute);
+      // The row may have been freed and reused.
+      if (this.int(row, I.queue) !== queue.serial || this.int(row, I.span) !== 1 || minute === 0 || minute >= last)
+        return;
+      last = minute;
+      if (!visit(minute, this.int(row, I.depth))) return;
+    }
   }
 
   /**

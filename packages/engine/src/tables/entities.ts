@@ -49,8 +49,8 @@ const Change = { added: 112, removed: 113, text: 114, number: 115, integer: 116,
 export class EntityTable extends Pages {
   /** Entities with a timer, by (time, serial). */
   readonly due = new TimerHeap(this, I.timer);
-  /** Serial of the newest entity. */
-  lastSerial = 0;
+  /** Serial of the newest entity. Each one is higher by the number of shards. */
+  lastSerial: number;
   private readonly index = new HashIndex();
   private readonly heads = new Int32Array(entityKindsMax).fill(-1);
   private readonly tails = new Int32Array(entityKindsMax).fill(-1);
@@ -64,9 +64,17 @@ export class EntityTable extends Pages {
     private readonly seed: number,
     private readonly hash: RollingHash,
     memory: NamespaceMemory,
+    shard: number,
+    private readonly shards: number,
   ) {
     super(120, I.next);
+    this.lastSerial = shard;
     this.counts = new EntityCounts(memory);
+  }
+
+  /** Serial of the entity that will be added next, for IDs. */
+  get nextSerial(): number {
+    return this.lastSerial + this.shards;
   }
 
   override get bytes(): number {
@@ -75,7 +83,7 @@ export class EntityTable extends Pages {
 
   /**
    * A new entity of a namespace (`noNamespace`: of the server as such); its numbers are 0. `key` need not be unique: `find` gives the
-   * oldest, `all` gives all.
+   * oldest, `all` gives all. `given`: its serial, for a copy from another shard.
    */
   add(
     kind: number,
@@ -86,10 +94,11 @@ export class EntityTable extends Pages {
     text: Uint8Array,
     textStart: number,
     textEnd: number,
+    given = 0,
   ): number {
     ensure(kind > 0 && kind < entityKindsMax, `unknown kind ${kind} of entities`);
     const row = this.allocate();
-    const serial = ++this.lastSerial;
+    const serial = given === 0 ? (this.lastSerial += this.shards) : this.accept(given);
     for (let i = 0; i < 10; i++) super.setNum(row, i, 0);
     for (let i = 0; i < 4; i++) this.setInt(row, I.free + i, 0);
     super.setNum(row, F.serial, serial);
@@ -117,6 +126,13 @@ export class EntityTable extends Pages {
       hashBytes(hashBytes(kind + namespace * 64, key, keyStart, keyEnd), text, textStart, textEnd),
     );
     return row;
+  }
+
+  /** Later serials are higher, so that the order of serials stays that of creation. */
+  private accept(serial: number): number {
+    const steps = Math.ceil((serial - this.lastSerial) / this.shards);
+    if (steps > 0) this.lastSerial += steps * this.shards;
+    return serial;
   }
 
   private hook(row: number, kind: number): void {

@@ -12,6 +12,7 @@ const ofNamespaces = new Set<number>([
   EntityKind.child,
   EntityKind.dependency,
   EntityKind.dependencyEdge,
+  EntityKind.document,
   EntityKind.iteration,
   EntityKind.policy,
   EntityKind.queueDepth,
@@ -25,12 +26,14 @@ const ofNamespaces = new Set<number>([
 export class EntityCounts {
   private readonly all = new Int32Array(entityKindsMax);
   private readonly byNamespace = new Map<number, number>();
+  private readonly changed = new Int32Array(entityKindsMax);
 
   constructor(private readonly memory: NamespaceMemory) {}
 
   /** Counts an entity that was added (`by` 1) or will be removed (-1). */
   add(kind: number, namespace: number, by: 1 | -1, bytes: number): void {
     this.all[kind] += by;
+    this.changed[kind]++;
     const owner = kind + namespace * entityKindsMax;
     const count = (this.byNamespace.get(owner) ?? 0) + by;
     if (count === 0) this.byNamespace.delete(owner);
@@ -45,6 +48,11 @@ export class EntityCounts {
 
   of(kind: number): number {
     return this.all[kind];
+  }
+
+  /** Rises whenever one of this kind is added or removed. Not part of the state. */
+  changes(kind: number): number {
+    return this.changed[kind];
   }
 
   /** How many an owner has, and how many all namespaces except `default` have. */

@@ -39,5 +39,11 @@ export const EntityKind = {
   namespaceNumber: 51,
   /** A member of the cluster, or a former one. Key: its ID in decimal digits. Flag: `Standing`. */
   member: 52,
+  /** A session of a browser that has signed out. Key: its ID. Number 0: when it would have ended. */
+  endedSession: 53,
+  /** An effect on another shard. See `notes/send.ts`. */
+  note: 54,
+  /** A small text that a part of the server keeps for a namespace. Key: its name. Numbers: `DocumentNumber`. */
+  document: 58,
 } as const;
 export const entityKindsMax = 64;

@@ -78,7 +78,10 @@ export type EventLog = Pick<
   | "actorAt"
   | "extraAt"
   | "record"
->;
+> & {
+  /** Where a reader continues that has everything up to this number. Undefined: there. */
+  resumeAfter?(seq: number): number;
+};
 
 const nothing = new Uint8Array(0);
 const decoder = new TextDecoder();
@@ -260,15 +263,6 @@ export class Events {
     return this.extras[slot];
   }
 
-  /** Number of the newest event of one of these types about this queue. 0: none is stored. */
-  lastOf(wanted: readonly number[], queue: string): number {
-    for (let seq = this.lastSeq; seq >= this.firstSeq; seq--) {
-      const at = this.slot(seq);
-      if (wanted.includes(this.types[at]) && this.queues[at]?.name === queue) return seq;
-    }
-    return 0;
-  }
-
   /** Events after `seq`, oldest first, at most `max`. If the first number is not `seq + 1`, older events are lost. */
   since(seq: number, max: number): EventRecord[] {
     const found: EventRecord[] = [];
@@ -335,6 +329,13 @@ export class Events {
     if (this.lastSeq === lastSeq) return;
     this.lastSeq = lastSeq;
     this.firstSeq = lastSeq + 1;
+  }
+
+  /** Forgets all events, because another shard has them. */
+  beginAnew(): void {
+    while (this.firstSeq <= this.lastSeq) this.dropOldest();
+    this.lastSeq = this.at = 0;
+    this.firstSeq = 1;
   }
 
   /** Adds one event of a snapshot, oldest first, without gaps. */

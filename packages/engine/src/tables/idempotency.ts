@@ -1,4 +1,4 @@
-import { limits } from "@corvo/protocol";
+import { limits, nodeRequestIdPrefix } from "@corvo/protocol";
 import { type Arena, TextKind } from "./arena.js";
 import { HashIndex, hashBytes, sameBytes } from "./hash-index.js";
 import { Pages } from "./pages.js";
@@ -11,16 +11,22 @@ enum I {
   /** Neighbours in the order of time. */
   next = 3,
   prev = 4,
-  /** The next younger one of its namespace. */
+  /** The next younger one of its share. */
   nextOwn = 5,
   keyBytes = 6,
-  namespace = 7,
+  share = 7,
 }
+
+/** Where the ID starts in a key. */
+const idStart = 3;
+const ofNode = new TextEncoder().encode(nodeRequestIdPrefix);
+/** Above the numbers of all namespaces. */
+const sharesOfNodes = 65_536;
 
 /** Size of the hash of a request. */
 export const requestHashBytes = 16;
 
-/** What a namespace has in the table. */
+/** What a namespace has in the table, with IDs of its clients or with those that nodes gave. */
 interface Share {
   oldest: number;
   newest: number;
@@ -31,8 +37,8 @@ interface Share {
 /**
  * Requests that carried a request ID, with their answers. Text of an entry: key (verb, namespace, ID), hash of the request, answer.
  * An entry goes after `limits.requestIdKeepMs` of log time. When there are more than `limits.requestIdsMax`, or their texts are more than
- * `limits.requestIdBytesKept` (the answer to a fetch holds payloads), the oldest of the namespace that takes most goes: so none pushes
- * out what others need.
+ * `limits.requestIdBytesKept` (the answer to a fetch holds payloads), the oldest of the share that takes most goes: so no namespace pushes
+ * out what others need, and no node what clients need.
  * Invariant: `text` 0 means that the row is free.
  */
 export class IdempotencyTable extends Pages {
@@ -100,7 +106,8 @@ export class IdempotencyTable extends Pages {
     const entry = this.allocate();
     this.setNum(entry, F.atMs, atMs);
     this.setInt(entry, I.keyBytes, keyBytes);
-    this.setInt(entry, I.namespace, namespace);
+    const isOfNode = sameBytes(key, idStart, Math.min(keyBytes, idStart + ofNode.length), ofNode, 0, ofNode.length);
+    this.setInt(entry, I.share, namespace + (isOfNode ? sharesOfNodes : 0));
     this.setInt(entry, I.text, this.arena.put(TextKind.remembered, entry, this.scratch, 0, bytes) | 0);
     this.append(entry);
     this.index.add(hashBytes(this.seed, key, 0, keyBytes), entry);
@@ -113,7 +120,7 @@ export class IdempotencyTable extends Pages {
     this.link(this.newest, I.next, entry);
     if (this.newest === -1) this.oldest = entry;
     this.newest = entry;
-    this.link(this.shares.get(this.int(entry, I.namespace))?.newest ?? -1, I.nextOwn, entry);
+    this.link(this.shares.get(this.int(entry, I.share))?.newest ?? -1, I.nextOwn, entry);
     this.count(entry);
   }
 
@@ -123,14 +130,14 @@ export class IdempotencyTable extends Pages {
     this.setInt(entry, field, to);
   }
 
-  /** The youngest entry is part of what its namespace has. */
+  /** The youngest entry is part of its share. */
   private count(entry: number): void {
-    const namespace = this.int(entry, I.namespace);
+    const number = this.int(entry, I.share);
     const bytes = this.arena.length(this.text(entry));
     this.textBytes += bytes;
-    const share = this.shares.get(namespace);
+    const share = this.shares.get(number);
     if (share === undefined) {
-      this.shares.set(namespace, { oldest: entry, newest: entry, entries: 1, bytes });
+      this.shares.set(number, { oldest: entry, newest: entry, entries: 1, bytes });
       return;
     }
     share.newest = entry;
@@ -138,16 +145,16 @@ export class IdempotencyTable extends Pages {
     share.bytes += bytes;
   }
 
-  /** Of equal ones that of the lower namespace: all replicas must agree. */
+  /** Of equal ones that with the lower number: all replicas must agree. */
   private largestShare(): Share {
     const sizeOf = ({ entries, bytes }: Share): number =>
       Math.max(entries / this.requestIdsMax, bytes / this.textBytesMax);
     let largest = -1;
     let most = -1;
-    for (const [namespace, share] of this.shares) {
+    for (const [number, share] of this.shares) {
       const size = sizeOf(share);
-      if (size < most || (size === most && namespace > largest)) continue;
-      largest = namespace;
+      if (size < most || (size === most && number > largest)) continue;
+      largest = number;
       most = size;
     }
     return this.shares.get(largest)!;
@@ -159,7 +166,7 @@ export class IdempotencyTable extends Pages {
       this.forgetEntry(this.oldest);
   }
 
-  /** Forgets the oldest entry of a namespace. */
+  /** Forgets the oldest entry of a share. */
   private forgetEntry(entry: number): void {
     const text = this.text(entry);
     const at = this.arena.start(text);
@@ -167,12 +174,12 @@ export class IdempotencyTable extends Pages {
     const bytes = this.arena.length(text);
     this.arena.free(text);
     this.textBytes -= bytes;
-    const namespace = this.int(entry, I.namespace);
-    const share = this.shares.get(namespace)!;
+    const number = this.int(entry, I.share);
+    const share = this.shares.get(number)!;
     share.oldest = this.int(entry, I.nextOwn);
     share.entries--;
     share.bytes -= bytes;
-    if (share.entries === 0) this.shares.delete(namespace);
+    if (share.entries === 0) this.shares.delete(number);
     const next = this.int(entry, I.next);
     const prev = this.int(entry, I.prev);
     if (prev === -1) this.oldest = next;

@@ -63,9 +63,11 @@ enum I {
 enum B {
   state = 108,
   priority = 109,
-  revived = 110,
+  history = 110,
   flags = 111,
 }
+/** Bits of the byte `history`, for which `flags` has no room. */
+const History = { revived: 1, callback: 2 } as const;
 /** Fields after the bytes. */
 enum I2 {
   batch = 28,
@@ -335,7 +337,7 @@ export class JobTable extends Pages {
     this.u8[row >>> 10][(row & 1023) * strideBytes + B.state] = value;
   }
 
-  /** 0: critical, 1: high, 2: normal. */
+  /** 0: critical, 1: high, 2: normal, 3 to 9: lower. */
   priority(row: number): number {
     return this.u8[row >>> 10][(row & 1023) * strideBytes + B.priority];
   }
@@ -345,9 +347,17 @@ export class JobTable extends Pages {
 
   /** True: it was finished and runs again. The archive has a record of it, and a mark makes that record void. */
   revived(row: number): boolean {
-    return this.u8[row >>> 10][(row & 1023) * strideBytes + B.revived] !== 0;
+    return (this.u8[row >>> 10][(row & 1023) * strideBytes + B.history] & History.revived) !== 0;
   }
   setRevived(row: number): void {
-    this.u8[row >>> 10][(row & 1023) * strideBytes + B.revived] = 1;
+    this.u8[row >>> 10][(row & 1023) * strideBytes + B.history] |= History.revived;
+  }
+
+  /** True: its request has a `callback_url`. */
+  hasCallback(row: number): boolean {
+    return (this.u8[row >>> 10][(row & 1023) * strideBytes + B.history] & History.callback) !== 0;
+  }
+  setHasCallback(row: number): void {
+    this.u8[row >>> 10][(row & 1023) * strideBytes + B.history] |= History.callback;
   }
 }

@@ -1,3 +1,4 @@
+import { Activity } from "./activity.js";
 import { HashIndex, hashBytes, hashMore, sameBytes } from "./hash-index.js";
 import { JobState } from "./job-table.js";
 import { QueuePositions } from "./queue-positions.js";
@@ -7,11 +8,13 @@ import type { ThrottleLog } from "./throttle-log.js";
 /**
  * Lists of a queue: pending by priority, then one for each other live state, then pending jobs with open dependencies.
  */
-export const listsPerQueue = 8;
+export const listsPerQueue = 15;
 /** The first lists contain pending jobs, one per priority. Jobs are leased only from these. */
-export const priorities = 3;
-/** Number of the last list, which old snapshots and digests do not have. */
-export const blockedList = 7;
+export const priorities = 10;
+/** The lists behind them. */
+export const List = { active: 10, held: 11, retrying: 12, scheduled: 13 } as const;
+/** Pending jobs with open dependencies. */
+export const blockedList = 14;
 
 /** Number of the list for a job in this state with this number of open dependencies. */
 export function listOf(state: number, priority: number, waits: number): number {
@@ -19,13 +22,13 @@ export function listOf(state: number, priority: number, waits: number): number {
     case JobState.pending:
       return waits === 0 ? priority : blockedList;
     case JobState.active:
-      return 3;
+      return List.active;
     case JobState.held:
-      return 4;
+      return List.held;
     case JobState.retrying:
-      return 5;
+      return List.retrying;
     default:
-      return 6; // scheduled
+      return List.scheduled;
   }
 }
 
@@ -79,9 +82,13 @@ export class Queue {
   // The following fields differ between nodes. They are neither in snapshots nor in the state hash.
 
   /** Positions in the pending lists, created on first use. */
-  readonly orders: (QueuePositions | undefined)[] = [undefined, undefined, undefined];
+  readonly orders: (QueuePositions | undefined)[] = new Array(priorities).fill(undefined);
   /** Rate of leases. */
   readonly grants = new RateMeter();
+  /** Created on first use. */
+  private measured: Activity | undefined;
+  /** Number of the event that paused it, which may not be stored any more. 0: unknown. */
+  pauseSeq = 0;
   /** Last fetch from it, in Unix milliseconds. 0: none since this node started. */
   askedMs = 0;
   /** True: it is in the list of queues from which jobs may have become available. */
@@ -90,10 +97,13 @@ export class Queue {
   moveTimes(ms: number): void {
     this.throttle?.move(ms);
     this.grants.move(ms);
+    this.measured?.move(ms);
     if (this.askedMs !== 0) this.askedMs += ms;
   }
   /** Its newest row of counters. -1: none. */
   counts = -1;
+  /** True: it had no pending job and got one, since the last `takeRefilled`. */
+  refilled = false;
   /** True: the read view will get its changes. */
   fed = false;
   /** Serial of the snapshot that already contains it. */
@@ -121,29 +131,41 @@ export class Queue {
     this.bornOffset = given.bornOffset;
   }
 
+  /** Rates of what happens to its jobs. */
+  get activity(): Activity {
+    return (this.measured ??= new Activity());
+  }
+  /** False: nothing has happened to its jobs since this node started. */
+  get wasActive(): boolean {
+    return this.measured !== undefined;
+  }
+
   order(priority: number): QueuePositions {
     return (this.orders[priority] ??= new QueuePositions());
   }
 
   /** Number of jobs that can be leased. */
   get pending(): number {
-    return this.count[0] + this.count[1] + this.count[2];
+    const { count } = this;
+    let jobs = 0;
+    for (let priority = 0; priority < priorities; priority++) jobs += count[priority];
+    return jobs;
   }
   /** Number of pending jobs with open dependencies. */
   get blocked(): number {
     return this.count[blockedList];
   }
   get active(): number {
-    return this.count[3];
+    return this.count[List.active];
   }
   get held(): number {
-    return this.count[4];
+    return this.count[List.held];
   }
   get retrying(): number {
-    return this.count[5];
+    return this.count[List.retrying];
   }
   get scheduled(): number {
-    return this.count[6];
+    return this.count[List.scheduled];
   }
 
   /** True if the queue can lease jobs at this time, apart from having one. */

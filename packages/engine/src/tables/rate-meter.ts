@@ -1,13 +1,13 @@
-const spanMs = 60_000;
-
 /**
- * Measures how often something happens, over about the last minute: older events count less and less. Each node
- * measures for itself.
+ * Measures how often something happens, over about the last minute or another span: older events count less and less.
+ * Each node measures for itself.
  */
 export class RateMeter {
   private value = 0;
   private atMs = 0;
   private sinceMs = 0;
+
+  constructor(private readonly spanMs = 60_000) {}
 
   add(nowMs: number): void {
     if (nowMs > this.atMs) this.fade(nowMs);
@@ -16,9 +16,9 @@ export class RateMeter {
 
   /** Events per second. 0: none, or measured for less than a second. */
   perSecond(nowMs: number): number {
+    if (this.value > 0 && nowMs > this.atMs) this.fade(nowMs);
     if (this.value === 0 || nowMs - this.sinceMs < 1000) return 0;
-    if (nowMs > this.atMs) this.fade(nowMs);
-    return (this.value / (spanMs * (1 - Math.exp((this.sinceMs - nowMs) / spanMs)))) * 1000;
+    return (this.value / (this.spanMs * (1 - Math.exp((this.sinceMs - nowMs) / this.spanMs)))) * 1000;
   }
 
   /** Moves the measured times by this much. */
@@ -29,10 +29,10 @@ export class RateMeter {
   }
 
   private fade(nowMs: number): void {
-    if (this.sinceMs === 0 || nowMs - this.atMs > spanMs * 20) {
+    if (this.sinceMs === 0 || nowMs - this.atMs > this.spanMs * 20) {
       this.sinceMs = nowMs;
       this.value = 0;
-    } else this.value *= Math.exp((this.atMs - nowMs) / spanMs);
+    } else this.value *= Math.exp((this.atMs - nowMs) / this.spanMs);
     this.atMs = nowMs;
   }
 }

@@ -1,4 +1,4 @@
-import { limits } from "@corvo/protocol";
+import { limits, nodeRequestIdPrefix } from "@corvo/protocol";
 import { expect, test } from "vitest";
 import { Dice } from "../../test/dice.js";
 import { Arena, segmentBytes, TextKind } from "./arena.js";
@@ -8,6 +8,7 @@ import { HashIndex } from "./hash-index.js";
 import { IdempotencyTable } from "./idempotency.js";
 import { JobTable, timerField } from "./job-table.js";
 import { LeaseTimers } from "./lease-timers.js";
+import { RateMeter } from "./rate-meter.js";
 import { SequenceIndex } from "./sequence-index.js";
 import { ThrottleLog } from "./throttle-log.js";
 import { TimerHeap } from "./timer-heap.js";
@@ -294,4 +295,25 @@ test("remembered requests: the oldest go when there are too many of them, or the
   expect(known()).toEqual([1, 3]);
   table.forget(limits.requestIdKeepMs + 3, 9);
   expect([known(), table.newest]).toEqual([[3], table.oldest]);
+});
+
+test("remembered requests: IDs that nodes gave to the calls of a namespace do not push out those of its clients", () => {
+  const table = new IdempotencyTable(new Arena(), 7, 10);
+  const keyOf = (id: string): Uint8Array => new TextEncoder().encode(`\0\0\0${id}`);
+  const add = (id: string): void =>
+    table.add(0, keyOf(id), keyOf(id).length, new Uint8Array(16), 0, new Uint8Array(1), 0, 1, 1);
+  const known = (id: string): boolean => table.find(keyOf(id), keyOf(id).length) !== -1;
+  for (const id of ["a", "b", "c"]) add(id);
+  for (let n = 0; n < 100; n++) add(`${nodeRequestIdPrefix}${n}`);
+  expect(["a", "b", "c", `${nodeRequestIdPrefix}99`, `${nodeRequestIdPrefix}92`].map(known)).toEqual([
+    ...[true, true, true],
+    ...[true, false],
+  ]);
+});
+
+test("a rate is a number when it is read after a long pause", () => {
+  const meter = new RateMeter(10_000);
+  meter.add(1000);
+  expect(meter.perSecond(3000)).toBeGreaterThan(0);
+  expect(meter.perSecond(1_000_000)).toBe(0);
 });

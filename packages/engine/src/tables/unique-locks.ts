@@ -20,8 +20,8 @@ enum I {
 const rowBytes = 64;
 
 /**
- * Unique keys in use: (queue, key) → job. A lock ends with its job, or at a given time if the job had a
- * `unique_period`. Locks of a destroyed queue are never found again, because they refer to its serial. Invariant: `key`
+ * Unique keys in use: (queue, key) → job, and idempotency keys: (namespace, key) → job. A lock ends with its job, or at a
+ * given time if the job had a `unique_period`. Locks of a destroyed queue are never found again, because they refer to its serial. Invariant: `key`
  * 0 means that the row is free.
  */
 export class UniqueLocks extends Pages {

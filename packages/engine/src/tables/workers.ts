@@ -8,6 +8,8 @@ export class Worker {
   /** Unix milliseconds. */
   heardMs = 0;
   startedMs = 0;
+  /** Version of its program, from its last heartbeat for a job. Empty: not reported. */
+  version: Uint8Array<ArrayBuffer> = new Uint8Array(0);
   /** Newest fence at its last fetch. Of two hosts with the same ID, the one with the higher fence fetched later. */
   fetchedFence = 0;
   /** Number of rows that refer to it. */

@@ -12,9 +12,11 @@ import { takeLease } from "../state/stale-fence.js";
 import type { State } from "../state/state.js";
 import { countEnded } from "../state/statistics.js";
 import { MarkKind } from "../tables/archive-marks.js";
+import { EventType } from "../tables/events.js";
 import { type FinishedState, JobFlag, JobState } from "../tables/job-table.js";
 import type { Queue } from "../tables/queues.js";
 import { releaseKey } from "../unique-key.js";
+import { callBack } from "../webhook/callbacks.js";
 
 const w = new Writer(64 * 1024);
 /** Names of finished states in counters. */
@@ -24,22 +26,53 @@ export const countedAs = {
   [JobState.cancelled]: "cancelled",
 } as const;
 
+/** Cancels a live job for another caller than its worker, which learns of it with its next heartbeat. */
+export function cancelJob(s: State, row: number): void {
+  const seq = s.jobs.seq(row);
+  const createdMs = s.jobs.createdMs(row);
+  if (s.jobs.state(row) === JobState.active) takeLease(s, row);
+  s.events.add(EventType.cancelled, seq, createdMs, finish(s, row, JobState.cancelled, undefined), s.logTimeMs);
+}
+
 /**
  * Ends a live job: moves all its data to the archive and frees its row. `change`: the document changes of the ending
  * verb.
  */
 export function finish(s: State, row: number, state: FinishedState, change: DocumentEdit | undefined): Queue {
-  const { jobs, arena } = s;
-  if (state === JobState.cancelled && jobs.state(row) === JobState.active) takeLease(s, row);
+  const { jobs } = s;
   const replaced = onJobEnded(s, row, state, change);
   const queue = leave(s, row);
   countEnded(s, row, queue, state);
   const seq = jobs.seq(row);
   w.reset();
-  putNumber(w, ArchivedJobTag.seq, seq);
+  putJob(w, s, row, state, queue.nameBytes, change);
+  putNumber(w, ArchivedJobTag.endedIndex, s.appliedIndex);
+  if (replaced) putBool(w, ArchivedJobTag.replacedInBatch, true);
+  if ((jobs.flags(row) & JobFlag.agent) !== 0) archiveIterations(s, row, w);
+  const place = s.archive.append(seq, w.view(), s.logTimeMs, queue.serial, countedAs[state]);
+  queue.countFinished(state, 1);
+  if (jobs.revived(row)) s.marks.set(seq, MarkKind.moved, place.segment, place.offset);
+  s.hash.mix(state, seq, s.logTimeMs);
+  s.hash.mix(16, place.segment, place.offset);
+  if (jobs.hasCallback(row)) callBack(s, row, state, queue);
+  forget(s, row);
+  return queue;
+}
+
+/** Writes the data of a live job as an ArchivedJob. */
+export function putJob(
+  w: Writer,
+  s: State,
+  row: number,
+  state: number,
+  queue: Uint8Array,
+  change: DocumentEdit | undefined,
+): void {
+  const { jobs, arena } = s;
+  putNumber(w, ArchivedJobTag.seq, jobs.seq(row));
   putNumber(w, ArchivedJobTag.createdMs, jobs.createdMs(row));
   putNumber(w, ArchivedJobTag.state, state);
-  putBytes(w, ArchivedJobTag.queue, queue.nameBytes);
+  putBytes(w, ArchivedJobTag.queue, queue);
   const request = jobs.request(row);
   const start = arena.start(request);
   putRange(w, ArchivedJobTag.request, arena.memory(request), start, start + arena.length(request));
@@ -59,16 +92,6 @@ export function finish(s: State, row: number, state: FinishedState, change: Docu
     putRange(w, ArchivedJobTag.hostname, name, idBytes, name.length);
   }
   if (jobs.fence(row) !== 0) putNumber(w, ArchivedJobTag.fence, jobs.fence(row));
-  putNumber(w, ArchivedJobTag.endedIndex, s.appliedIndex);
-  if (replaced) putBool(w, ArchivedJobTag.replacedInBatch, true);
-  if ((jobs.flags(row) & JobFlag.agent) !== 0) archiveIterations(s, row, w);
-  const place = s.archive.append(seq, w.view(), s.logTimeMs, queue.serial, countedAs[state]);
-  queue.countFinished(state, 1);
-  if (jobs.revived(row)) s.marks.set(seq, MarkKind.moved, place.segment, place.offset);
-  s.hash.mix(state, seq, s.logTimeMs);
-  s.hash.mix(16, place.segment, place.offset);
-  forget(s, row);
-  return queue;
 }
 
 /** Frees all memory of a job, which is in no list any more. */

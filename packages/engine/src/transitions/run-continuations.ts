@@ -1,10 +1,16 @@
 import { EnqueueRequestReader } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { isRefusal } from "@corvo/protocol";
-import { announceBatch, callbackAdded, memberReplaced } from "../batch/batch.js";
+import { announceBatch, callbackAdded, memberEnded, memberReplaced } from "../batch/batch.js";
+import { chainLeaves } from "../batch/chain.js";
 import { release } from "../batch/dependencies.js";
+import { NoteKind } from "../notes/kinds.js";
+import { sendNote } from "../notes/send.js";
+import { shardOfName } from "../notes/shard-of.js";
+import { textOf } from "../state/command.js";
 import { createQueue } from "../state/resolve.js";
 import type { State } from "../state/state.js";
 import { tenantOf } from "../state/tenant.js";
+import { JobState } from "../tables/job-table.js";
 import { insert } from "../worker/enqueue.js";
 
 const reader = new EnqueueRequestReader();
@@ -35,6 +41,7 @@ function add(s: State): void {
     if (batch !== 0) announceBatch(s, batch);
     if (end === start) continue;
     const r = reader.read(w.buf, start, end);
+    if (goesElsewhere(s, r, { batch, member })) continue;
     // A refusal would have no caller, so a new queue is created even if there are too many.
     if (isRefusal(createQueue(s, r.buf, r.queueStart, r.queueEnd, true))) continue;
     s.intoBatch = member;
@@ -45,4 +52,23 @@ function add(s: State): void {
   }
   s.tenant = tenant;
   w.reset();
+}
+
+/** True if the queue of a wanted job is in another shard, which gets a note. `batch`, `member`: see `Wanted`. */
+function goesElsewhere(s: State, r: EnqueueRequestReader, of: { batch: number; member: number }): boolean {
+  if (s.shards === 1) return false;
+  const { namespace } = s.tenant;
+  const shard = shardOfName(s, r.buf, r.queueStart, r.queueEnd);
+  if (shard === s.shard) return false;
+  const batch = of.batch === 0 ? -1 : s.entities.bySerial(of.batch);
+  sendNote(s, shard, {
+    kind: NoteKind.addJob,
+    namespace: s.namespaceNames[namespace],
+    request: r.buf.slice(r.start, r.end),
+    batchId: batch === -1 ? "" : textOf(s.entities.keyOf(batch)),
+  });
+  chainLeaves(s, r);
+  // A batch counts a chain up to the step that leaves its shard.
+  if (of.member !== 0) memberEnded(s, of.member, JobState.completed);
+  return true;
 }

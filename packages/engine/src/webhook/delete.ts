@@ -13,20 +13,23 @@ const reader = new DeleteWebhookRequestReader();
 export function deleteWebhook(s: State, c: Command): Refusal | undefined {
   const r = reader.read(c.buf, c.start, c.end);
   if (r.idEnd === r.idStart) return refuse("REQUIRED", "id is required", { field: "id" });
-  const { entities } = s;
   const row = webhookRow(s, r);
   if (row !== -1) {
-    const serial = entities.serial(row);
-    for (let delivery = entities.first(EntityKind.webhookDelivery); delivery !== -1; ) {
-      const next = entities.following(delivery);
-      if (entities.num(delivery, DeliveryNum.webhook) === serial) entities.remove(delivery);
-      delivery = next;
-    }
-    entities.remove(row);
+    removeWebhook(s, row);
     s.outbox.refresh();
   }
   if (!s.answering) return undefined;
   putText(s.out, DeleteWebhookResponseTag.status, "deleted");
   putText(s.out, DeleteWebhookResponseTag.id, textOf(r.buf, r.idStart, r.idEnd));
   return undefined;
+}
+
+export function removeWebhook({ entities }: State, row: number): void {
+  const serial = entities.serial(row);
+  for (let delivery = entities.first(EntityKind.webhookDelivery); delivery !== -1; ) {
+    const next = entities.following(delivery);
+    if (entities.num(delivery, DeliveryNum.webhook) === serial) entities.remove(delivery);
+    delivery = next;
+  }
+  entities.remove(row);
 }

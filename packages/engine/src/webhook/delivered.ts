@@ -100,6 +100,7 @@ function addError(s: State, delivery: number, error: string): void {
     dataJson: t.buf.slice(t.dataJsonStart, t.dataJsonEnd),
     attempt: t.attempt,
     workerId: textOf(t.buf, t.workerIdStart, t.workerIdEnd),
+    url: textOf(t.buf, t.urlStart, t.urlEnd),
     lastError: error,
   });
   entities.setText(delivery, w.buf, 0, w.pos);

@@ -70,6 +70,8 @@ interface Waiting {
   workerId: string;
   data: Uint8Array;
   reason: Uint8Array;
+  /** Where it goes. Absent: to the URL of the webhook. */
+  url?: string;
 }
 
 const nothing = new Uint8Array(0);
@@ -77,9 +79,9 @@ const encoder = new TextEncoder();
 const config = new WebhookTextReader();
 const w = new Writer(1024);
 
-/** ID of an event. It is the same for all attempts and all webhooks. */
-export function eventId(type: string, atMs: number, seq: number): string {
-  return entityId(type === gapType ? "gap_" : "evt_", atMs, seq);
+/** ID of an event. It is the same for all attempts and all webhooks. Each shard has numbers of its own. */
+export function eventId({ shard, shards }: State, type: string, atMs: number, seq: number): string {
+  return entityId(type === gapType ? "gap_" : "evt_", atMs, seq * shards + shard);
 }
 
 /**
@@ -106,6 +108,7 @@ export class Outbox {
     for (let row = entities.first(EntityKind.webhook); row !== -1; row = entities.following(row)) {
       if (entities.flag(row) === 0) continue;
       config.read(entities.textMemory(row), entities.textStart(row), entities.textEnd(row));
+      if (config.eventsCount === 0) continue; // only for callbacks
       const types = new Uint8Array(eventTypes.length);
       let all = false;
       for (let i = 0; i < config.eventsCount; i++) {
@@ -191,9 +194,7 @@ export class Outbox {
     const { entities } = this.s;
     const row = entities.bySerial(serial);
     if (row === -1) return; // the same command deleted it
-    const full = entities.num(row, WebhookNum.pending) >= pendingMax;
-    if (full || !hasRoomForData(this.s, entities.namespace(row))) {
-      entities.setNum(row, WebhookNum.dropped, entities.num(row, WebhookNum.dropped) + 1);
+    if (!this.hasRoom(row, pendingMax)) {
       if (entities.num(row, WebhookNum.gapFrom) === 0) entities.setNum(row, WebhookNum.gapFrom, event.seq);
       entities.setNum(row, WebhookNum.gapTo, event.seq);
       return;
@@ -221,6 +222,15 @@ export class Outbox {
     this.put(row, event);
   }
 
+  /** True: the webhook may have another pending delivery. If not, it is counted as dropped. */
+  hasRoom(row: number, pendingMax: number): boolean {
+    const { entities } = this.s;
+    if (entities.num(row, WebhookNum.pending) < pendingMax && hasRoomForData(this.s, entities.namespace(row)))
+      return true;
+    entities.setNum(row, WebhookNum.dropped, entities.num(row, WebhookNum.dropped) + 1);
+    return false;
+  }
+
   /** Adds an event for one webhook, regardless of its filter. */
   put(row: number, event: Omit<Waiting, "hooks">): void {
     const { entities, events } = this.s;
@@ -238,8 +248,9 @@ export class Outbox {
       dataJson: event.data,
       attempt: event.attempt,
       workerId: event.workerId,
+      url: event.url,
     });
-    const key = encoder.encode(eventId(event.type, event.atMs, event.seq));
+    const key = encoder.encode(eventId(this.s, event.type, event.atMs, event.seq));
     const made = entities.add(EntityKind.webhookDelivery, entities.namespace(row), key, 0, key.length, w.buf, 0, w.pos);
     entities.setNum(made, DeliveryNum.webhook, entities.serial(row));
     if (event.jobSeq !== 0) entities.setNum(made, DeliveryNum.jobSeq, event.jobSeq);

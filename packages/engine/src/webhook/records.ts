@@ -36,6 +36,8 @@ export interface WebhookRecord {
 export interface WebhookDeliveryRecord {
   serial: number;
   webhook: number;
+  /** Where it goes. Empty: to the URL of the webhook. */
+  url: string;
   eventId: string;
   seq: number;
   index: number;
@@ -102,6 +104,7 @@ export function webhookDelivery(s: State, serial: number): WebhookDeliveryRecord
   return {
     serial,
     webhook: entities.num(row, DeliveryNum.webhook),
+    url: textOf(t.buf, t.urlStart, t.urlEnd),
     eventId: decoder.decode(entities.keyOf(row)),
     seq: t.seq,
     index: t.index,

@@ -44,6 +44,6 @@ export function testWebhook(s: State, c: Command): Refusal | undefined {
   });
   if (!s.answering) return undefined;
   putText(s.out, TestWebhookResponseTag.status, "ok");
-  putText(s.out, TestWebhookResponseTag.eventId, eventId(type, s.logTimeMs, seq));
+  putText(s.out, TestWebhookResponseTag.eventId, eventId(s, type, s.logTimeMs, seq));
   return undefined;
 }

@@ -6,7 +6,7 @@ import { type Command, textOf } from "../state/command.js";
 import { defaultNamespace, quotaExceeded } from "../state/namespace-quotas.js";
 import { findEntityAnywhere, fullNameOf } from "../state/resolve.js";
 import type { State } from "../state/state.js";
-import { ownerName, ownerNumber } from "../state/tenant.js";
+import { ownerNumber, tenantName } from "../state/tenant.js";
 import { EntityKind } from "../tables/entities.js";
 import { webhookRow } from "../webhook-namespace.js";
 import { WebhookNotFound } from "./redeliver.js";
@@ -24,14 +24,14 @@ export function setWebhook(s: State, c: Command): Refusal | undefined {
   const { entities } = s;
   let row = r.idEnd === r.idStart ? -1 : webhookRow(s, r);
   const owner = ownerNumber(s.tenant);
-  const caller = ownerName(s, owner);
+  const caller = tenantName(s, s.tenant);
   // IDs are shared by all namespaces, but callers must not learn whether another one uses an ID.
   const strange =
     row === -1 &&
     r.idEnd !== r.idStart &&
     (findEntityAnywhere(s, EntityKind.webhook, r.buf, r.idStart, r.idEnd) !== -1 || !mayChooseIds(caller));
   if (strange) return WebhookNotFound(textOf(r.buf, r.idStart, r.idEnd));
-  const full = row === -1 ? noRoom(s, owner) : undefined;
+  const full = row === -1 ? noRoom(s, owner, caller) : undefined;
   if (full !== undefined) return full;
   let createdMs = s.logTimeMs;
   let secret = r.hasSecret ? textOf(r.buf, r.secretStart, r.secretEnd) : "";
@@ -63,7 +63,7 @@ export function setWebhook(s: State, c: Command): Refusal | undefined {
   if (row === -1) {
     const id =
       r.idEnd === r.idStart
-        ? encoder.encode(entityId("wh_", s.logTimeMs, entities.lastSerial + 1))
+        ? encoder.encode(entityId("wh_", s.logTimeMs, entities.nextSerial))
         : r.buf.slice(r.idStart, r.idEnd);
     row = entities.add(EntityKind.webhook, owner, id, 0, id.length, w.buf, 0, w.pos);
   } else entities.setText(row, w.buf, 0, w.pos);
@@ -75,9 +75,9 @@ export function setWebhook(s: State, c: Command): Refusal | undefined {
   return undefined;
 }
 
-function noRoom(s: State, owner: number): Refusal | undefined {
+function noRoom(s: State, owner: number, caller: string): Refusal | undefined {
   const { own, ofOthers } = s.entities.counts.share(EntityKind.webhook, owner);
-  return quotaExceeded("webhooks", ownerName(s, owner), own, limits.webhooksMax, ofOthers, limits.webhooksTotalMax);
+  return quotaExceeded("webhooks", caller, own, limits.webhooksMax, ofOthers, limits.webhooksTotalMax);
 }
 
 function mayChooseIds(caller: string): boolean {

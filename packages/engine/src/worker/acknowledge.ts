@@ -250,6 +250,7 @@ function settleIteration(
     return { outcome: AckOutcome.acked, ...result };
   }
   change.hold = reason;
+  facts.heldAtMs = reason === undefined ? 0 : s.logTimeMs;
   const worker = s.workers.byNumber[s.jobs.worker(row)];
   const queue = leave(s, row);
   changeDocument(s, row, change);

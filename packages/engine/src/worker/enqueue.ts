@@ -3,12 +3,16 @@ import { AgentConfigReader, EnqueueRequestReader, EnqueueResponseTag } from "@co
 import { TimestampReader } from "@corvo/gen/google/protobuf/timestamp_fast.js";
 import { durationMs, limits, type Refusal, rangeIs, refuse } from "@corvo/protocol";
 import { hasRelations, linkJob, relationsRefusal } from "../batch/join.js";
+import { heldIdempotencyKey, takeIdempotencyKey } from "../idempotency-key.js";
+import { NoteKind } from "../notes/kinds.js";
+import { sendNote } from "../notes/send.js";
+import { fullNameFor, namespaceIn, shardOfFullName, shardOfName } from "../notes/shard-of.js";
 import { depthRefusal } from "../queue/depth.js";
 import { type Command, putJobIdField } from "../state/command.js";
 import { countJobMemory } from "../state/job-memory.js";
 import { enter } from "../state/lists.js";
 import { memoryRefusal } from "../state/memory-share.js";
-import { createQueue, queueRefusal, tenantOfQueue } from "../state/resolve.js";
+import { createQueue, findQueue, queueRefusal, tenantOfQueue } from "../state/resolve.js";
 import type { State } from "../state/state.js";
 import { countEnqueued } from "../state/statistics.js";
 import { tenantOf, unknownNamespace } from "../state/tenant.js";
@@ -16,10 +20,11 @@ import { TextKind } from "../tables/arena.js";
 import { EventType } from "../tables/events.js";
 import { JobFlag, JobState } from "../tables/job-table.js";
 import { heldLock, takeKey } from "../unique-key.js";
+import { endNew } from "./end-new.js";
 
 /** Numbers of corvo.v1.EnqueueOutcome. */
-export const EnqueueOutcome = { pending: 1, scheduled: 2, duplicate: 3, refused: 4 } as const;
-const statusOf = ["", "pending", "scheduled", "duplicate"];
+export const EnqueueOutcome = { pending: 1, scheduled: 2, duplicate: 3, refused: 4, ended: 5 } as const;
+const statusOf = ["", "pending", "scheduled", "duplicate", "refused", "ended"];
 
 const maxRetriesDefault = 3;
 
@@ -29,7 +34,7 @@ const agent = new AgentConfigReader();
 
 /** Result of a request for a job. */
 export interface Inserted {
-  /** `pending`, `scheduled` or `duplicate`. */
+  /** `pending`, `scheduled`, `duplicate` or `ended`. */
   readonly outcome: number;
   /** Of the new job, or of the holder of its unique key. */
   readonly seq: number;
@@ -59,41 +64,51 @@ export function noMemoryFor(s: State, r: EnqueueRequestReader): Refusal | undefi
 
 /**
  * Adds one job, for the namespace of its queue. Refusals, in order: a queue that the tenant cannot have; others that it cannot join (see
- * `relationsRefusal`); too many queues. Then: a key that is held makes it a duplicate; with `scheduled_at` it waits for that time; else it
- * is pending.
+ * `relationsRefusal`); too many queues. Then: a key that is held makes it a duplicate; with `scheduled_at` or `delay_ms` it waits for that
+ * time; else it is pending. `given`: the ID that it has already, because another shard wanted it.
  */
-export function insert(s: State, r: EnqueueRequestReader): Inserted | Refusal {
+export function insert(s: State, r: EnqueueRequestReader, given?: JobNumbers): Inserted | Refusal {
   const { tenant } = s;
-  if (!tenant.allNamespaces) return add(s, r);
+  if (!tenant.allNamespaces) return add(s, r, given);
   s.tenant = tenantOfQueue(s, r.buf, r.queueStart, r.queueEnd);
   try {
-    return add(s, r);
+    return add(s, r, given);
   } finally {
     s.tenant = tenant;
   }
 }
 
-function add(s: State, r: EnqueueRequestReader): Inserted | Refusal {
+type JobNumbers = Pick<Inserted, "seq" | "createdMs">;
+
+function add(s: State, r: EnqueueRequestReader, given: JobNumbers | undefined): Inserted | Refusal {
   const { jobs } = s;
   const { buf } = r;
   const refusal = checkItem(s, r);
   if (refusal !== undefined) return refusal;
-  const dueMs = r.hasScheduledAt ? timeOf(buf, r.scheduledAtStart, r.scheduledAtEnd) : 0;
+  const dueMs = dueOf(s, r);
   if (r.hasAgent) agent.read(buf, r.agentStart, r.agentEnd);
+  if (s.shards > 1 && isForElsewhere(s, r)) return addElsewhere(s, r, dueMs);
   const joins = hasRelations(s, r);
   const no = joins ? relationsRefusal(s, r) : undefined;
   if (no !== undefined) return no;
+  const again = heldIdempotencyKey(s, r);
+  if (again !== -1)
+    return { outcome: EnqueueOutcome.duplicate, seq: s.locks.seq(again), createdMs: s.locks.createdMs(again) };
   const queue = createQueue(s, buf, r.queueStart, r.queueEnd);
   if ("refused" in queue) return queue;
   if (s.tenant.namespace === unknownNamespace) s.tenant = tenantOf(queue.namespace);
   const unique = r.uniqueKeyEnd > r.uniqueKeyStart;
   const holder = unique ? heldLock(s, queue, r) : -1;
-  if (holder !== -1)
-    return { outcome: EnqueueOutcome.duplicate, seq: s.locks.seq(holder), createdMs: s.locks.createdMs(holder) };
-  const seq = ++s.lastSeq;
+  if (holder !== -1) {
+    const job = { seq: s.locks.seq(holder), createdMs: s.locks.createdMs(holder) };
+    takeIdempotencyKey(s, job, queue.namespace, r);
+    return { outcome: EnqueueOutcome.duplicate, ...job };
+  }
+  const seq = given?.seq ?? (s.lastSeq += s.shards);
   const nowMs = s.logTimeMs;
+  const createdMs = given?.createdMs ?? nowMs;
   const row = jobs.add(seq);
-  jobs.setCreatedMs(row, nowMs);
+  jobs.setCreatedMs(row, createdMs);
   jobs.setPriority(row, priorityOf(buf, r.priorityStart, r.priorityEnd));
   jobs.setMaxRetries(row, r.hasMaxRetries ? r.maxRetries : maxRetriesDefault);
   jobs.setDueMs(row, dueMs);
@@ -101,12 +116,36 @@ function add(s: State, r: EnqueueRequestReader): Inserted | Refusal {
   jobs.setRequest(row, joins ? linkJob(s, row, r) : s.arena.put(TextKind.request, row, buf, r.start, r.end));
   s.sequences.set(seq, row);
   if (r.hasAgent) jobs.setFlags(row, jobs.flags(row) | JobFlag.agent);
+  if (r.callbackUrlEnd > r.callbackUrlStart && !r.hasEnding) jobs.setHasCallback(row);
   if (unique) takeKey(s, row, queue, r);
-  enter(s, row, queue, r.hasScheduledAt ? JobState.scheduled : JobState.pending);
+  takeIdempotencyKey(s, { seq, createdMs }, queue.namespace, r);
+  enter(s, row, queue, dueMs > 0 ? JobState.scheduled : JobState.pending);
   countJobMemory(s, row, 1);
   countEnqueued(s, queue);
-  s.events.add(EventType.enqueued, seq, nowMs, queue, nowMs);
-  return { outcome: r.hasScheduledAt ? EnqueueOutcome.scheduled : EnqueueOutcome.pending, seq, createdMs: nowMs };
+  s.events.add(EventType.enqueued, seq, createdMs, queue, nowMs);
+  if (r.hasEnding) {
+    endNew(s, row, r);
+    return { outcome: EnqueueOutcome.ended, seq, createdMs };
+  }
+  return { outcome: dueMs > 0 ? EnqueueOutcome.scheduled : EnqueueOutcome.pending, seq, createdMs };
+}
+
+/** A new queue of another shard: the server sends all other jobs to their shard itself. */
+function isForElsewhere(s: State, r: EnqueueRequestReader): boolean {
+  if (findQueue(s, r.buf, r.queueStart, r.queueEnd) !== undefined) return false;
+  return shardOfName(s, r.buf, r.queueStart, r.queueEnd) !== s.shard;
+}
+
+/** A step adds a job to a queue of another shard, which gets it as a note. Its ID is known now. */
+function addElsewhere(s: State, r: EnqueueRequestReader, dueMs: number): Inserted {
+  s.change();
+  const seq = (s.lastSeq += s.shards);
+  const createdMs = s.logTimeMs;
+  const queue = fullNameFor(s, r.buf, r.queueStart, r.queueEnd);
+  const request = r.buf.slice(r.start, r.end);
+  const note = { kind: NoteKind.addJob, namespace: namespaceIn(queue), request, seq, createdMs };
+  sendNote(s, shardOfFullName(s, queue), note);
+  return { outcome: dueMs > 0 ? EnqueueOutcome.scheduled : EnqueueOutcome.pending, seq, createdMs };
 }
 
 /** What makes an item impossible whatever else there is. Validation has said most of it before; here it keeps a bad entry from doing harm. */
@@ -124,11 +163,25 @@ export function badMessage(error: unknown): Refusal {
   return refuse("INVALID_MESSAGE", error.message);
 }
 
-/** Only `critical` and `high` are special; everything else is normal. */
+/** Names of the highest priorities. The others are digits. */
+const priorityNames = ["critical", "high", "normal"];
+
+export function priorityName(priority: number): string {
+  return priorityNames[priority] ?? String(priority);
+}
+
+/** `critical`, `high`, or a digit for a priority below normal. Everything else is normal. */
 export function priorityOf(buf: Uint8Array, start: number, end: number): number {
   if (end === start) return 2;
+  if (end === start + 1) return buf[start] > 0x32 && buf[start] <= 0x39 ? buf[start] - 0x30 : 2;
   if (rangeIs(buf, start, end, "critical")) return 0;
   return rangeIs(buf, start, end, "high") ? 1 : 2;
+}
+
+/** When a new job can be fetched; 0: at once. */
+function dueOf(s: State, r: EnqueueRequestReader): number {
+  if (r.hasScheduledAt) return timeOf(r.buf, r.scheduledAtStart, r.scheduledAtEnd);
+  return r.delayMs > 0 ? s.logTimeMs + Math.min(r.delayMs, limits.delayMsMax) : 0;
 }
 
 /** Milliseconds of a Timestamp, rounded up so that no timer is early. */

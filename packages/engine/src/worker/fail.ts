@@ -12,6 +12,7 @@ import { isOtherLease, staleFence } from "../state/stale-fence.js";
 import type { State } from "../state/state.js";
 import { countFailure, countRun } from "../state/statistics.js";
 import { EventType } from "../tables/events.js";
+import { hashNumber } from "../tables/hash-index.js";
 import { JobState, jobStateNames } from "../tables/job-table.js";
 import type { Queue } from "../tables/queues.js";
 import type { Worker } from "../tables/workers.js";
@@ -47,7 +48,8 @@ export function fail(s: State, c: Command): Refusal | undefined {
   change.errorEnd = cutText(c.buf, r.errorStart, r.errorEnd, limits.errorBytesMax);
   change.backtraceStart = r.backtraceStart;
   change.backtraceEnd = cutText(c.buf, r.backtraceStart, r.backtraceEnd, limits.errorBytesMax);
-  const { remaining, nextMs } = failAttempt(s, row, change);
+  const afterMs = r.hasRetryAfterMs ? Math.min(Math.max(r.retryAfterMs, 0), limits.delayMsMax) : undefined;
+  const { remaining, nextMs } = failAttempt(s, row, change, afterMs, r.final);
   if (!s.answering) return undefined;
   putText(s.out, FailResponseTag.status, remaining > 0 ? "retrying" : "dead");
   if (remaining === 0) return undefined;
@@ -66,10 +68,10 @@ interface Failed {
 const facts = new JobFacts();
 
 /**
- * Ends an attempt of an active job: the job waits for its back-off, or is dead if it has no attempts left. Attempts
- * before its current iteration or revision do not count.
+ * Ends an attempt of an active job: the job waits for `afterMs` or its back-off, or is dead if it has no attempts left
+ * or if this failure is `final`. Attempts before its current iteration or revision do not count.
  */
-export function failAttempt(s: State, row: number, change: DocumentEdit): Failed {
+export function failAttempt(s: State, row: number, change: DocumentEdit, afterMs?: number, final = false): Failed {
   const { jobs } = s;
   const attempt = jobs.attempt(row);
   change.failure = true;
@@ -78,9 +80,11 @@ export function failAttempt(s: State, row: number, change: DocumentEdit): Failed
   const seq = jobs.seq(row);
   const createdMs = jobs.createdMs(row);
   const worker = s.workers.byNumber[jobs.worker(row)];
+  change.worker = worker;
+  change.startedMs = jobs.startedMs(row);
   const counted = jobs.document(row) === 0 ? attempt : attempt - factsOf(s, row, facts).attemptsBefore;
-  const remaining = Math.max(0, jobs.maxRetries(row) - counted);
-  const nextMs = s.logTimeMs + (remaining > 0 ? backoffMs(s, row, counted) : 0);
+  const remaining = final ? 0 : Math.max(0, jobs.maxRetries(row) - counted);
+  const nextMs = s.logTimeMs + (remaining > 0 ? (afterMs ?? backoffMs(s, row, counted)) : 0);
   jobs.touch(row);
   jobs.setFailedMs(row, s.logTimeMs);
   s.touchQueue(s.queues.of(jobs.queue(row)));
@@ -135,10 +139,10 @@ function backoffMs(s: State, row: number, attempt: number): number {
   const address = s.jobs.request(row);
   const memory = s.arena.memory(address);
   const start = s.arena.start(address);
-  return delayMs(request.read(memory, start, start + s.arena.length(address)), attempt);
+  return delayMs(request.read(memory, start, start + s.arena.length(address)), attempt, s.jobs.seq(row));
 }
 
-export function delayMs(r: EnqueueRequestReader, attempt: number): number {
+function delayMs(r: EnqueueRequestReader, attempt: number, seq: number): number {
   const base = baseDelayMs(r);
   const cap = maxDelayMs(r);
   const { buf, retryBackoffStart: start, retryBackoffEnd: end } = r;
@@ -148,7 +152,18 @@ export function delayMs(r: EnqueueRequestReader, attempt: number): number {
   else if (rangeIs(buf, start, end, "linear")) delay = base * attempt;
   else delay = base * 2 ** Math.min(attempt - 1, 64);
   if (cap > 0) delay = Math.min(delay, cap);
-  return Math.max(0, Math.min(delay, limits.delayMsMax));
+  delay = Math.max(0, Math.min(delay, limits.delayMsMax));
+  const fixed = rangeIs(buf, start, end, "full_jitter")
+    ? 0
+    : rangeIs(buf, start, end, "equal_jitter")
+      ? Math.floor(delay / 2)
+      : delay;
+  return fixed === delay ? delay : fixed + jitterMs(seq, attempt, delay - fixed);
+}
+
+/** Between 0 and `maxMs` milliseconds, always the same for an attempt of a job. */
+function jitterMs(seq: number, attempt: number, maxMs: number): number {
+  return hashNumber(seq, attempt) % (Math.floor(maxMs) + 1);
 }
 
 /** Base delay of the back-off: milliseconds win over text, and text over the default. */

@@ -35,7 +35,7 @@ import type { State } from "../state/state.js";
 import { countStarted } from "../state/statistics.js";
 import { EventType } from "../tables/events.js";
 import { JobFlag, JobState } from "../tables/job-table.js";
-import type { Queue } from "../tables/queues.js";
+import { priorities, type Queue } from "../tables/queues.js";
 import type { Worker } from "../tables/workers.js";
 
 const encoder = new TextEncoder();
@@ -149,7 +149,9 @@ export function textBytes({ jobs, arena }: State, row: number): number {
 /** The next job in line. */
 export function headOf(queue: Queue): number {
   const { head } = queue;
-  return head[0] !== -1 ? head[0] : head[1] !== -1 ? head[1] : head[2];
+  let priority = 0;
+  while (priority < priorities - 1 && head[priority] === -1) priority++;
+  return head[priority];
 }
 
 function lease(s: State, row: number, queue: Queue, leaseMs: number, worker: Worker | undefined): void {
@@ -282,7 +284,7 @@ let storedIteration = 1;
 let storedCostNanos = 0;
 
 /**
- * Writes the note of a revision and the stored checkpoint. True: there is a checkpoint that is newer than that of the
+ * Writes the note of a revision, the number of releases and the stored checkpoint. True: there is a checkpoint that is newer than that of the
  * request.
  */
 function writeStored(s: State, row: number, shift: number): boolean {
@@ -297,6 +299,7 @@ function writeStored(s: State, row: number, shift: number): boolean {
   storedCostNanos = d.agentCostNanos;
   if (d.revisionNoteEnd > 0)
     putRange(s.out, FetchBatchJobTag.revisionNote, memory, d.revisionNoteStart, d.revisionNoteEnd);
+  if (d.releases !== 0) putUint32(s.out, FetchBatchJobTag.releases, d.releases);
   if (d.checkpointJsonEnd === 0) return false;
   putRange(s.out, FetchBatchJobTag.checkpointJson + shift, memory, d.checkpointJsonStart, d.checkpointJsonEnd);
   return true;

@@ -4,6 +4,7 @@ import {
   HeartbeatJobUpdateReader,
   HeartbeatRequestReader,
   HeartbeatResponseTag,
+  WorkerFactsReader,
 } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { formatJobId, limits, type Refusal, refuse } from "@corvo/protocol";
 import { withinIteration } from "../agent/iteration-timeout.js";
@@ -19,11 +20,13 @@ import { findClaimedJob, findJob, keptJob, notFound } from "../state/resolve.js"
 import { isOtherLease } from "../state/stale-fence.js";
 import type { State } from "../state/state.js";
 import { EventType } from "../tables/events.js";
+import { sameBytes } from "../tables/hash-index.js";
 import { JobFlag, JobState } from "../tables/job-table.js";
-import { finish } from "../transitions/finish.js";
+import { cancelJob } from "../transitions/finish.js";
 
 const reader = new HeartbeatRequestReader();
 const update = new HeartbeatJobUpdateReader();
+const worker = new WorkerFactsReader();
 const report = new UsageReport();
 const facts = new JobFacts();
 const overBudgetText = new TextEncoder().encode("per-job budget exceeded");
@@ -32,7 +35,7 @@ const overBudgetText = new TextEncoder().encode("per-job budget exceeded");
 const leaseMsMin = 60_000;
 
 /**
- * Extends leases to now + max(60 s, the lease given at the fetch), but not beyond the end of an agent's iteration;
+ * Extends leases to now + the given duration, or max(60 s, the lease given at the fetch), but not beyond the end of an agent's iteration;
  * stores progress and checkpoints; records usage. For a job that the caller no longer holds, the response is `cancel`
  * with, in this order: `not_found`, `not_active`, `stale_fence`. Refused as a whole if there is no memory for the data.
  */
@@ -64,8 +67,11 @@ export function heartbeat(s: State, c: Command): Refusal | undefined {
       s.measured.staleFences++;
     } else {
       const seq = s.jobs.seq(row);
-      renewLease(s, row, r.buf, update);
-      if (!isRecorded) recordHeartbeat(s, row);
+      renewLease(s, row, r.buf, update, update.leaseDuration * 1000);
+      if (!isRecorded) {
+        recordHeartbeat(s, row);
+        if (r.hasWorker) recordVersion(s, row, worker.read(r.buf, r.workerStart, r.workerEnd));
+      }
       isRecorded = true;
       overBudget = update.hasUsage && charge(s, row, r.buf, update);
       endsMs = leaseEndsMs(s, overBudget ? keptJob(s, seq) : row);
@@ -97,10 +103,11 @@ export function newsRefusal(s: State, row: number, update: JobNews): Refusal | u
   );
 }
 
-/** Extends the lease of the job and stores the reported data. */
-export function renewLease(s: State, row: number, buf: Uint8Array, update: JobNews): void {
+/** Extends the lease of the job and stores the reported data. `leaseMs` 0 or less: as long as usual. */
+export function renewLease(s: State, row: number, buf: Uint8Array, update: JobNews, leaseMs = 0): void {
   const { jobs } = s;
-  let dueMs = s.servingMs + Math.max(leaseMsMin, jobs.leaseMs(row));
+  const lastsMs = leaseMs > 0 ? Math.min(leaseMs, limits.leaseMsMax) : Math.max(leaseMsMin, jobs.leaseMs(row));
+  let dueMs = s.servingMs + lastsMs;
   if ((jobs.flags(row) & JobFlag.agent) !== 0) dueMs = withinIteration(s, row, dueMs);
   jobs.keep(row);
   jobs.setDueMs(row, dueMs);
@@ -151,9 +158,7 @@ export function charge(s: State, row: number, buf: Uint8Array, update: JobNews):
       BudgetHold.perJob,
     );
   } else if (onExceed === OnExceed.reject) {
-    const seq = jobs.seq(row);
-    const createdMs = jobs.createdMs(row);
-    s.events.add(EventType.cancelled, seq, createdMs, finish(s, row, JobState.cancelled, undefined), s.logTimeMs);
+    cancelJob(s, row);
     s.events.because(overBudgetText);
   }
   return true;
@@ -166,6 +171,14 @@ export function recordHeartbeat(s: State, row: number): void {
   const worker = s.workers.byNumber[number]!;
   s.touchWorker(worker);
   s.workers.heard(worker, s.logTimeMs);
+}
+
+/** A failed attempt names the version of its worker. */
+function recordVersion(s: State, row: number, { buf, versionStart, versionEnd }: WorkerFactsReader): void {
+  const worker = s.workers.byNumber[s.jobs.worker(row)];
+  if (worker === undefined || sameBytes(worker.version, 0, worker.version.length, buf, versionStart, versionEnd))
+    return;
+  worker.version = buf.slice(versionStart, versionEnd);
 }
 
 /** End of the lease by the server's clock, if there is no outage. 0: the job is not leased any more. */

@@ -1,19 +1,25 @@
 import { ReleaseRequestReader } from "@corvo/gen/corvo/v1/worker_fast.js";
-import { type Refusal, refuse } from "@corvo/protocol";
-import { type Command, textOf } from "../state/command.js";
-import { changeDocument, edit } from "../state/document.js";
-import { assign, enterFirst, leave } from "../state/lists.js";
+import { limits, type Refusal, refuse } from "@corvo/protocol";
+import { noteBytesMax } from "../limits.js";
+import { answerStatus, type Command, textOf } from "../state/command.js";
+import { changeDocument, cutText, type DocumentEdit, edit } from "../state/document.js";
+import { factsOf, JobFacts } from "../state/job-facts.js";
+import { assign, enter, enterFirst, leave } from "../state/lists.js";
 import { findClaimedJob, notFound } from "../state/resolve.js";
 import { isOtherLease, staleFence } from "../state/stale-fence.js";
 import type { State } from "../state/state.js";
 import { EventType } from "../tables/events.js";
 import { JobState } from "../tables/job-table.js";
+import type { Queue } from "../tables/queues.js";
+import { finish } from "../transitions/finish.js";
 
 const reader = new ReleaseRequestReader();
+const facts = new JobFacts();
 
 /**
- * Returns a job to its queue: it is pending, first in line within its priority, and the attempt is not counted. Checks,
- * in this order: 1. The job exists. 2. It is active. 3. The fence is not stale.
+ * Returns a job to its queue: it is pending, first in line within its priority, or waits for `delay_ms`. The attempt is
+ * not counted. With `count_attempt` it is, and the job is last in line. With `cancel`, the job ends. Checks, in this order: 1. The job exists. 2. It is active. 3. The fence is
+ * not stale.
  */
 export function release(s: State, c: Command): Refusal | undefined {
   const r = reader.read(c.buf, c.start, c.end);
@@ -24,17 +30,36 @@ export function release(s: State, c: Command): Refusal | undefined {
   if (row === notFound) return refuse("NOT_FOUND", `job ${id()} not found`);
   if (row < 0 || jobs.state(row) !== JobState.active) return refuse("WRONG_STATE", `job ${id()} is not active`);
   if (isOtherLease(s, row, r)) return staleFence(s, id(), r);
-  const change = edit.clear(c.buf);
-  if (r.checkpointJsonEnd > r.checkpointJsonStart) {
-    change.checkpointStart = r.checkpointJsonStart;
-    change.checkpointEnd = r.checkpointJsonEnd;
-  }
+  const seq = jobs.seq(row);
+  const createdMs = jobs.createdMs(row);
+  const change = changeOf(s, row, r);
+  const queue = r.cancel ? finish(s, row, JobState.cancelled, change) : sendBack(s, row, change, r);
+  s.events.add(r.cancel ? EventType.cancelled : EventType.released, seq, createdMs, queue, s.logTimeMs);
+  s.events.because(facts.releaseReason);
+  if (s.answering) answerStatus(s.out, r.cancel ? "cancelled" : "released");
+  return undefined;
+}
+
+/** The new checkpoint, the reason, and the number of releases. */
+function changeOf(s: State, row: number, r: ReleaseRequestReader): DocumentEdit {
+  const change = edit.clear(r.buf);
+  change.checkpointStart = r.checkpointJsonStart;
+  change.checkpointEnd = r.checkpointJsonEnd;
+  change.facts = factsOf(s, row, facts);
+  if (!r.cancel) facts.releases++;
+  facts.releaseReason = r.buf.slice(r.reasonStart, cutText(r.buf, r.reasonStart, r.reasonEnd, noteBytesMax));
+  return change;
+}
+
+function sendBack(s: State, row: number, change: DocumentEdit, { delayMs, countAttempt }: ReleaseRequestReader): Queue {
+  const { jobs } = s;
   const queue = leave(s, row);
   changeDocument(s, row, change);
-  jobs.setDueMs(row, 0);
-  jobs.setAttempt(row, jobs.attempt(row) - 1);
+  if (!countAttempt) jobs.setAttempt(row, jobs.attempt(row) - 1);
   assign(s, row, 0);
-  enterFirst(s, row, queue);
-  s.events.add(EventType.released, jobs.seq(row), jobs.createdMs(row), queue, s.logTimeMs);
-  return undefined;
+  jobs.setDueMs(row, delayMs > 0 ? s.logTimeMs + Math.min(delayMs, limits.delayMsMax) : 0);
+  if (delayMs > 0) enter(s, row, queue, JobState.scheduled);
+  else if (countAttempt) enter(s, row, queue, JobState.pending);
+  else enterFirst(s, row, queue);
+  return queue;
 }

@@ -21,7 +21,7 @@ import { limits } from "../limits.js";
 import type { Refusal } from "../refusal.js";
 import { textOf } from "../utf8.js";
 import { inspectJob, nestedDryRun, normalizeJob, unlessBlank } from "./enqueue.js";
-import { jsonViolation, mustBeUtf8, textViolation, usageViolation } from "./fields.js";
+import { delayViolation, jsonViolation, mustBeUtf8, textViolation, usageViolation } from "./fields.js";
 import {
   admit,
   defaultOptions,
@@ -191,6 +191,7 @@ function inspectRelease(r: ReleaseRequestReader): Violation | undefined {
   const { buf } = r;
   if (r.jobIdEnd === r.jobIdStart) return violation("REQUIRED", "job_id", "job_id is required");
   mustBeUtf8(buf, r.jobIdStart, r.jobIdEnd, "job_id");
+  mustBeUtf8(buf, r.reasonStart, r.reasonEnd, "reason");
   if (blank(buf, r.checkpointJsonStart, r.checkpointJsonEnd)) r.hasUnknown = true;
   return (
     named(
@@ -200,7 +201,9 @@ function inspectRelease(r: ReleaseRequestReader): Violation | undefined {
       jsonViolation(buf, r.checkpointJsonStart, r.checkpointJsonEnd, limits.checkpointBytesMax, "checkpoint_json"),
     ) ??
     holderViolation(r) ??
-    textViolation(buf, r.requestIdStart, r.requestIdEnd, limits.requestIdBytesMax, "request_id")
+    textViolation(buf, r.requestIdStart, r.requestIdEnd, limits.requestIdBytesMax, "request_id") ??
+    delayViolation(r.delayMs, "delay_ms") ??
+    (r.cancel && r.delayMs > 0 ? exclusive("delay_ms", "cancel") : undefined)
   );
 }
 
@@ -271,8 +274,15 @@ function inspectFail(r: FailRequestReader): Violation | undefined {
   if (r.errorEnd - r.errorStart > limits.errorBytesMax || r.backtraceEnd - r.backtraceStart > limits.errorBytesMax)
     r.hasUnknown = true;
   return (
-    holderViolation(r) ?? textViolation(buf, r.requestIdStart, r.requestIdEnd, limits.requestIdBytesMax, "request_id")
+    holderViolation(r) ??
+    textViolation(buf, r.requestIdStart, r.requestIdEnd, limits.requestIdBytesMax, "request_id") ??
+    delayViolation(r.retryAfterMs, "retry_after_ms") ??
+    (r.final && r.hasRetryAfterMs ? exclusive("retry_after_ms", "final") : undefined)
   );
+}
+
+function exclusive(field: string, other: string): Violation {
+  return violation("INVALID_VALUE", field, `${field} is not allowed together with ${other}`);
 }
 
 function cut(text: string): string {

@@ -20,9 +20,9 @@ import {
 
 /** Validates the requests of JobService and QueueService that change something. */
 export const validateRetryJob = ofJob(new fastJob.RetryJobRequestReader(), jobs.RetryJobRequestSchema);
-export const validateCancelJob = ofJob(new fastJob.CancelJobRequestReader(), jobs.CancelJobRequestSchema);
-export const validateHoldJob = ofJob(new fastJob.HoldJobRequestReader(), jobs.HoldJobRequestSchema);
-export const validateApproveJob = ofJob(new fastJob.ApproveJobRequestReader(), jobs.ApproveJobRequestSchema);
+export const validateCancelJob = ofJob(new fastJob.CancelJobRequestReader(), jobs.CancelJobRequestSchema, noteOf);
+export const validateHoldJob = ofJob(new fastJob.HoldJobRequestReader(), jobs.HoldJobRequestSchema, noteOf);
+export const validateApproveJob = ofJob(new fastJob.ApproveJobRequestReader(), jobs.ApproveJobRequestSchema, noteOf);
 export const validateRejectJob: Check = (bytes, options = defaultOptions) =>
   admit(rejection, jobs.RejectJobRequestSchema, bytes, options, inspectRejection, normalizeRejection);
 export const validateRequeueJob = ofJob(new fastJob.RequeueJobRequestReader(), jobs.RequeueJobRequestSchema);
@@ -36,7 +36,11 @@ export const validateMoveJob = ofJob(new fastJob.MoveJobRequestReader(), jobs.Mo
   nameViolation(r.buf, r.queueStart, r.queueEnd, "queue"),
 );
 
-export const validatePauseQueue = ofQueue(new fastQueue.PauseQueueRequestReader(), queues.PauseQueueRequestSchema);
+export const validatePauseQueue = ofQueue(
+  new fastQueue.PauseQueueRequestReader(),
+  queues.PauseQueueRequestSchema,
+  noteOf,
+);
 export const validateResumeQueue = ofQueue(new fastQueue.ResumeQueueRequestReader(), queues.ResumeQueueRequestSchema);
 export const validateDrainQueue = ofQueue(new fastQueue.DrainQueueRequestReader(), queues.DrainQueueRequestSchema);
 export const validateClearQueue = ofQueue(new fastQueue.ClearQueueRequestReader(), queues.ClearQueueRequestSchema);
@@ -103,9 +107,13 @@ function inspectRejection(r: fastJob.RejectJobRequestReader, options: Validation
   return (
     jsonViolation(buf, r.payloadJsonStart, r.payloadJsonEnd, 0, "payload_json") ??
     jsonViolation(buf, r.checkpointJsonStart, r.checkpointJsonEnd, limits.checkpointBytesMax, "checkpoint_json") ??
-    textViolation(buf, r.noteStart, r.noteEnd, noteBytesMax, "note") ??
+    noteOf(r) ??
     textViolation(buf, r.requestIdStart, r.requestIdEnd, limits.requestIdBytesMax, "request_id")
   );
+}
+
+function noteOf({ buf, noteStart, noteEnd }: Reader & { noteStart: number; noteEnd: number }): Violation | undefined {
+  return textViolation(buf, noteStart, noteEnd, noteBytesMax, "note");
 }
 
 function normalizeRejection(message: jobs.RejectJobRequest): void {

@@ -1,6 +1,7 @@
 import { DeleteBudgetRequestReader, SetBudgetRequestReader } from "@corvo/gen/corvo/v1/budget_fast.js";
 import { DeleteBudgetRequestSchema, SetBudgetRequestSchema } from "@corvo/gen/corvo/v1/budget_pb.js";
 import { limits } from "../limits.js";
+import { namespacePattern } from "../namespace-name.js";
 import type { Refusal } from "../refusal.js";
 import { textOf } from "../utf8.js";
 import { mustBeUtf8, textViolation } from "./fields.js";
@@ -21,8 +22,10 @@ export function validateDeleteBudget(bytes: Uint8Array): ValidRequest | Refusal 
   return admit(remove, DeleteBudgetRequestSchema, bytes, defaultOptions, (r) => {
     mustBeUtf8(r.buf, r.scopeStart, r.scopeEnd, "scope");
     mustBeUtf8(r.buf, r.targetStart, r.targetEnd, "target");
-    mustBeUtf8(r.buf, r.namespaceStart, r.namespaceEnd, "namespace");
-    return textViolation(r.buf, r.requestIdStart, r.requestIdEnd, limits.requestIdBytesMax, "request_id");
+    return (
+      namespaceViolation(r) ??
+      textViolation(r.buf, r.requestIdStart, r.requestIdEnd, limits.requestIdBytesMax, "request_id")
+    );
   });
 }
 
@@ -30,7 +33,6 @@ function inspectBudget(r: SetBudgetRequestReader): Violation | undefined {
   const { buf } = r;
   mustBeUtf8(buf, r.scopeStart, r.scopeEnd, "scope");
   mustBeUtf8(buf, r.onExceedStart, r.onExceedEnd, "on_exceed");
-  mustBeUtf8(buf, r.namespaceStart, r.namespaceEnd, "namespace");
   const scope = textOf(buf, r.scopeStart, r.scopeEnd);
   if (scope !== "queue" && scope !== "tag" && scope !== "global")
     return violation("INVALID_BUDGET", "scope", `invalid budget scope: ${JSON.stringify(scope)}`);
@@ -42,11 +44,19 @@ function inspectBudget(r: SetBudgetRequestReader): Violation | undefined {
   if (!r.hasDailyUsd && !r.hasPerJobUsd)
     return violation("INVALID_BUDGET", "daily_usd", "at least one limit is required (daily_usd or per_job_usd)");
   return (
+    namespaceViolation(r) ??
     amountViolation(r.hasDailyUsd, r.dailyUsd, "daily_usd") ??
     amountViolation(r.hasPerJobUsd, r.perJobUsd, "per_job_usd") ??
     textViolation(buf, r.targetStart, r.targetEnd, targetBytesMax, "target") ??
     textViolation(buf, r.requestIdStart, r.requestIdEnd, limits.requestIdBytesMax, "request_id")
   );
+}
+
+function namespaceViolation({ buf, namespaceStart, namespaceEnd }: DeleteBudgetRequestReader | SetBudgetRequestReader) {
+  mustBeUtf8(buf, namespaceStart, namespaceEnd, "namespace");
+  const name = textOf(buf, namespaceStart, namespaceEnd);
+  if (name === "" || namespacePattern.test(name)) return undefined;
+  return violation("INVALID_VALUE", "namespace", `${JSON.stringify(name)} is not the name of a namespace`);
 }
 
 function amountViolation(given: boolean, usd: number, field: string): Violation | undefined {

@@ -145,6 +145,7 @@ describe("enqueue", () => {
     const many = Array.from({ length: limits.dependsOnMax + 1 }, (_, i) => `job_${String(i).padStart(26, "0")}`);
     expect(enqueue({ ...q, dependsOn: many })).toBe("TOO_LARGE depends_on: too many dependencies: 1001 (max 1000)");
     expect(enqueue({ ...q, dependsOn: many.map(() => id) })).toBe("encoded again");
+    expect(enqueue({ ...q, dependsOn: Array(limits.itemsMax + 1).fill(id) })).toContain("too many dependencies: 10001");
     expect(enqueue(steps("mail", "b"))).toBe("as it came");
     expect(enqueue(steps("mail"))).toBe("INVALID_VALUE chain.steps: a chain must have at least 2 steps");
     expect(enqueue(steps())).toBe("INVALID_VALUE chain.steps: a chain must have at least 2 steps");
@@ -278,7 +279,12 @@ describe("webhook", () => {
   });
   test("refusals", () => {
     const says = saysOf(worker.EnqueueWebhookRequestSchema, validation.validateEnqueueWebhook);
+    const unknown = Buffer.alloc(2 * limits.valuesMax + 2, Buffer.from([0x7a, 0]));
+    expect(validation.validateEnqueueWebhook(unknown)).toMatchObject({ reason: "TOO_LARGE" });
     expect(says({})).toBe("REQUIRED queue: queue is required");
+    expect(says({ queue: "q", tags: "a:b,".repeat(4097) })).toBe(
+      "TOO_LARGE tags: tags too large: 16388 characters (max 16384)",
+    );
     expect(says({ queue: "q", payloadJson: "xxxx" }, { ...defaultOptions, payloadBytesMax: 3 })).toBe(
       "PAYLOAD_TOO_LARGE payload_json: payload too large: 4 bytes (max 3)",
     );

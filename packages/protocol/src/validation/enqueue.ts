@@ -8,9 +8,12 @@ import {
 import { isBlank } from "../json-members.js";
 import { limits } from "../limits.js";
 import type { Refusal } from "../refusal.js";
+import { textOf } from "../utf8.js";
+import { endingViolation } from "./ending.js";
 import {
   agentViolation,
   behindNamespace,
+  delayViolation,
   durationViolation,
   jsonViolation,
   nameViolation,
@@ -19,6 +22,7 @@ import {
   tooLarge,
 } from "./fields.js";
 import { callbackViolation, normalizeRelations, relationsViolation } from "./relations.js";
+import { urlViolation } from "./urls.js";
 import {
   admit,
   defaultOptions,
@@ -71,6 +75,8 @@ export function inspectJob(r: EnqueueRequestReader, options: ValidationOptions):
   fault =
     textViolation(buf, r.priorityStart, r.priorityEnd, limits.backoffNameBytesMax, "priority") ??
     textViolation(buf, r.uniqueKeyStart, r.uniqueKeyEnd, limits.uniqueKeyBytesMax, "unique_key") ??
+    textViolation(buf, r.idempotencyKeyStart, r.idempotencyKeyEnd, limits.uniqueKeyBytesMax, "idempotency_key") ??
+    callbackUrlViolation(r) ??
     tooLarge(r.uniquePeriod, limits.delayMsMax / 1000, "unique_period") ??
     tooLarge(r.maxRetries, limits.attemptsMax, "max_retries") ??
     textViolation(buf, r.retryBackoffStart, r.retryBackoffEnd, limits.backoffNameBytesMax, "retry_backoff") ??
@@ -99,11 +105,24 @@ export function inspectJob(r: EnqueueRequestReader, options: ValidationOptions):
     tooLarge(r.expireAfterMs, limits.delayMsMax, "expire_after_ms") ??
     tooLarge(r.retryBaseDelayMs, limits.delayMsMax, "retry_base_delay_ms") ??
     tooLarge(r.retryMaxDelayMs, limits.delayMsMax, "retry_max_delay_ms") ??
+    delayViolation(r.delayMs, "delay_ms") ??
+    (r.delayMs > 0 && r.hasScheduledAt ? bothTimes : undefined) ??
     (r.hasAgent ? agentViolation(r, r.agentStart, r.agentEnd) : undefined) ??
-    relationsViolation(r, options);
+    relationsViolation(r, options) ??
+    endingViolation(r, options);
   if (fault !== undefined && fault.reason === "INVALID_JSON" && hasBlankJson(r)) r.hasUnknown = true;
   return fault;
 }
+
+function callbackUrlViolation({ buf, callbackUrlStart: start, callbackUrlEnd: end }: EnqueueRequestReader) {
+  if (end === start) return undefined;
+  return (
+    textViolation(buf, start, end, limits.webhookUrlBytesMax, "callback_url") ??
+    urlViolation(textOf(buf, start, end), "callback_url", "INVALID_VALUE")
+  );
+}
+
+const bothTimes = violation("INVALID_VALUE", "delay_ms", "only one of delay_ms and scheduled_at is allowed");
 
 /** A job in a list cannot be a dry run of its own. */
 export function nestedDryRun(r: EnqueueRequestReader): Violation | undefined {

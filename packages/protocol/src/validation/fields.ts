@@ -96,6 +96,12 @@ export function tooLarge(value: number, max: number, field: string): Violation |
   return value > max ? violation("TOO_LARGE", field, `${field} too large: ${value} (max ${max})`) : undefined;
 }
 
+/** Checks a delay in milliseconds, from 0 to limits.delayMsMax. */
+export function delayViolation(ms: number, field: string): Violation | undefined {
+  if (ms < 0) return violation("INVALID_VALUE", field, `${field} must be >= 0`);
+  return tooLarge(ms, limits.delayMsMax, field);
+}
+
 /** The reader of the enclosing message. It has unknown fields if a nested message has. */
 interface Parent {
   readonly buf: Uint8Array;

@@ -66,6 +66,10 @@ function factsViolation(r: HeartbeatRequestReader): Violation | undefined {
   const { buf } = r;
   facts.read(buf, r.workerStart, r.workerEnd);
   if (facts.hasUnknown) r.hasUnknown = true;
+  const tooMany =
+    tooLarge(facts.capabilitiesCount, limits.capabilitiesMax, "worker.capabilities") ??
+    tooLarge(facts.queuesCount, limits.fetchQueuesMax, "worker.queues");
+  if (tooMany !== undefined) return tooMany;
   let queueBytes = 0;
   for (let i = 0; i < facts.queuesCount; i++) {
     const fault = nameViolation(buf, facts.queuesStart[i], facts.queuesEnd[i], `worker.queues[${i}]`);
@@ -84,8 +88,6 @@ function factsViolation(r: HeartbeatRequestReader): Violation | undefined {
     if (fault !== undefined) return fault;
   }
   return (
-    tooLarge(facts.capabilitiesCount, limits.capabilitiesMax, "worker.capabilities") ??
-    tooLarge(facts.queuesCount, limits.fetchQueuesMax, "worker.queues") ??
     tooLarge(queueBytes, limits.factsQueuesBytesMax, "worker.queues") ??
     nameViolation(
       buf,
@@ -104,6 +106,7 @@ function factsViolation(r: HeartbeatRequestReader): Violation | undefined {
     ) ??
     textViolation(buf, facts.sdkStart, facts.sdkEnd, limits.sdkBytesMax, "worker.sdk") ??
     textViolation(buf, facts.sdkVersionStart, facts.sdkVersionEnd, limits.sdkBytesMax, "worker.sdk_version") ??
+    textViolation(buf, facts.versionStart, facts.versionEnd, limits.sdkBytesMax, "worker.version") ??
     tooLarge(facts.slots, limits.slotsMax, "worker.slots") ??
     (facts.slots < 0 ? violation("INVALID_VALUE", "worker.slots", "worker.slots must not be negative") : undefined)
   );
@@ -114,6 +117,7 @@ function updateViolation(r: HeartbeatJobUpdateReader, { checkedJson }: Validatio
   mustBeUtf8(buf, r.streamDeltaStart, r.streamDeltaEnd, "stream_delta");
   const usage = r.hasUsage ? usageViolation(r, r.usageStart, r.usageEnd) : undefined;
   const fault =
+    tooLarge(r.leaseDuration, limits.leaseMsMax / 1000, "lease_duration") ??
     jsonObjectViolation(
       buf,
       r.progressJsonStart,

@@ -57,7 +57,7 @@ test.each(methods.map(([desc, validate]) => [desc.name, desc, validate] as const
   (_name, desc: DescMessage, validate) => {
     const differences: string[] = [];
     let refused = 0;
-    const root = (): Message => create(desc, valid[desc.name]);
+    const root = (): Message => create(desc, valid[desc.name] as never);
     for (const [what, message] of requests(desc, root, (all) => all, "")) {
       if (desc === worker.AckBatchRequestSchema && what === "items with too many elements") continue; // that limit is REST's
       const bytes = toBinary(desc, message);
@@ -91,7 +91,7 @@ function* requests(
     };
     const inner = field.fieldKind === "map" ? undefined : field.message;
     const text = (i: number): string => (field.name === "depends_on" ? `job_${`${i}`.padStart(26, "0")}` : "a");
-    const element = (i: number): unknown => (inner === undefined ? text(i) : create(inner, valid[inner.name]));
+    const element = (i: number): unknown => (inner === undefined ? text(i) : create(inner, valid[inner.name] as never));
     if (hasOption(field, fieldOption))
       for (const [what, value] of values(field, getOption(field, fieldOption), element))
         yield [`${path}${field.name} ${what}`, put(value)];

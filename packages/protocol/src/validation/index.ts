@@ -17,6 +17,7 @@ export { validateFetch as checkFetch, validateFetchBatch as checkFetchBatch } fr
 export { FieldLimits } from "./field-limits.js";
 export * from "./frame.js";
 export * from "./heartbeat.js";
+export { hasRawRelations, relationsInSteps } from "./relations-in-steps.js";
 export * from "./schedule.js";
 export * from "./validate-only.js";
 export {

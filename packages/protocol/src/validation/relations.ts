@@ -6,7 +6,8 @@ import {
 } from "@corvo/gen/corvo/v1/worker_fast.js";
 import type { Chain, ChainStep, EnqueueRequest, LifecycleEnqueueItem } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { isJobIdText } from "../ids.js";
-import { eachJsonItem, eachJsonMember, isBlank, jsonMember } from "../json-members.js";
+import { checkJson } from "../json.js";
+import { eachJsonItem, eachJsonMember, isBlank, isNamed, jsonMember } from "../json-members.js";
 import { limits } from "../limits.js";
 import { textOf } from "../utf8.js";
 import { behindNamespace, jsonObjectViolation, jsonViolation, nameViolation, textViolation } from "./fields.js";
@@ -29,7 +30,7 @@ export function relationsViolation(r: EnqueueRequestReader, options: ValidationO
       limits.entityIdBytesMax,
       "chain_id",
     ) ??
-    (r.chainConfigJsonEnd > r.chainConfigJsonStart ? configViolation(r) : undefined) ??
+    (r.chainConfigJsonEnd > r.chainConfigJsonStart ? configViolation(r, options) : undefined) ??
     (r.dependsOnCount > 0 ? dependenciesViolation(r) : undefined) ??
     textViolation(buf, r.batchIdStart, r.batchIdEnd, limits.entityIdBytesMax, "batch_id")
   );
@@ -138,15 +139,21 @@ export function callbackViolation(
 }
 
 /** Checks a chain or dependencies in raw form. `normalizeRelations` converts them to fields. */
-function configViolation(r: EnqueueRequestReader): Violation | undefined {
+function configViolation(r: EnqueueRequestReader, { checkedJson }: ValidationOptions): Violation | undefined {
   const { buf, chainConfigJsonStart: start, chainConfigJsonEnd: end } = r;
-  const fault = jsonObjectViolation(buf, start, end, limits.chainBytesMax, "chain_config_json");
+  const fault = jsonObjectViolation(buf, start, end, limits.chainBytesMax, "chain_config_json", checkedJson);
   if (fault !== undefined) {
     if (isBlank(buf, start, end)) r.hasUnknown = true;
     return fault;
   }
-  if (jsonMember(buf, start, end, "steps", found)) r.hasUnknown = true;
-  if (!jsonMember(buf, start, end, "depends_on", found)) return undefined;
+  found.start = -1;
+  eachJsonMember(buf, start, end, (keyStart, keyEnd, valueStart, valueEnd) => {
+    if (isNamed(buf, keyStart, keyEnd, "steps")) r.hasUnknown = true;
+    if (!isNamed(buf, keyStart, keyEnd, "depends_on")) return;
+    found.start = valueStart;
+    found.end = valueEnd;
+  });
+  if (found.start < 0) return undefined;
   const wrong = idsViolation(buf, found.start, found.end);
   if (wrong === undefined) r.hasUnknown = true;
   return wrong;
@@ -174,6 +181,7 @@ function dependenciesViolation(r: EnqueueRequestReader): Violation | undefined {
     count > limits.dependsOnMax
       ? violation("TOO_LARGE", "depends_on", `too many dependencies: ${count} (max ${limits.dependsOnMax})`)
       : undefined;
+  if (count > limits.itemsMax) return excess; // also if all are the same: reading them takes long
   const seen = new Set<string>();
   for (let i = 0; i < count; i++) {
     const start = behindNamespace(buf, r.dependsOnStart[i], r.dependsOnEnd[i]);
@@ -215,6 +223,11 @@ function stepsOf({ steps, onFailure, onExit }: Chain): ChainStep[] {
  */
 function readConfig(message: EnqueueRequest | LifecycleEnqueueItem): void {
   const buf = new TextEncoder().encode(message.chainConfigJson);
+  if (isBlank(buf, 0, buf.length)) {
+    message.chainConfigJson = "";
+    return;
+  }
+  if (buf.length > limits.chainBytesMax || checkJson(buf, 0, buf.length) !== undefined) return;
   const range = { start: 0, end: 0 };
   const steps: ChainStep[] = [];
   if (jsonMember(buf, 0, buf.length, "steps", range)) {
@@ -238,7 +251,6 @@ function readConfig(message: EnqueueRequest | LifecycleEnqueueItem): void {
     });
   }
   if (message.chain !== undefined || depends) message.chainConfigJson = withoutRelations(buf, depends);
-  if (/^\s*$/.test(message.chainConfigJson)) message.chainConfigJson = "";
 }
 
 function withoutRelations(buf: Uint8Array, depends: boolean): string {

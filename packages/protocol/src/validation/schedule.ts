@@ -90,6 +90,7 @@ function jobViolation(r: fast.PutScheduleRequestReader, options: ValidationOptio
 function tooPrecise(): Violation | undefined {
   if (job.hasScheduledAt)
     return violation("INVALID_VALUE", "scheduled_at", "the job of a schedule must not have scheduled_at");
+  if (job.delayMs > 0) return violation("INVALID_VALUE", "delay_ms", "the job of a schedule must not have delay_ms");
   if (job.dependsOnCount > 0)
     return violation("UNSUPPORTED", "depends_on", "the job of a schedule must not have depends_on");
   return job.requestIdEnd > job.requestIdStart

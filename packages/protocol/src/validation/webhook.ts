@@ -2,6 +2,7 @@ import { create, fromBinary, toBinary } from "@bufbuild/protobuf";
 import { EnqueueRequestSchema, EnqueueWebhookRequestSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { checkJson } from "../json.js";
 import { limits } from "../limits.js";
+import { partsRefusal } from "../message-guard.js";
 import type { Refusal } from "../refusal.js";
 import { unlessBlank, validateEnqueue } from "./enqueue.js";
 import {
@@ -18,6 +19,8 @@ export function validateEnqueueWebhook(
   bytes: Uint8Array,
   options: ValidationOptions = defaultOptions,
 ): ValidRequest | Refusal {
+  const refusal = partsRefusal(EnqueueWebhookRequestSchema, bytes);
+  if (refusal !== undefined) return refusal;
   try {
     const webhook = fromBinary(EnqueueWebhookRequestSchema, bytes, { readUnknownFields: false });
     const max = options.payloadBytesMax;
@@ -25,6 +28,11 @@ export function validateEnqueueWebhook(
     if (max > 0 && given > max)
       return refusalOf(
         violation("PAYLOAD_TOO_LARGE", "payload_json", `payload too large: ${given} bytes (max ${max})`),
+      );
+    const { length } = webhook.tags; // its JSON is longer
+    if (length > limits.tagsBytesMax)
+      return refusalOf(
+        violation("TOO_LARGE", "tags", `tags too large: ${length} characters (max ${limits.tagsBytesMax})`),
       );
     const { queue, priority, uniqueKey, maxRetries, scheduledAt, requestId, validateOnly } = webhook;
     const job = create(EnqueueRequestSchema, {

@@ -4,6 +4,7 @@ import { limits } from "../limits.js";
 import type { Refusal } from "../refusal.js";
 import { textOf } from "../utf8.js";
 import { nameViolation, textViolation } from "./fields.js";
+import { urlViolation } from "./urls.js";
 import { admit, defaultOptions, type ValidRequest, type Violation, violation } from "./validate-request.js";
 
 const setReader = new fast.SetWebhookRequestReader();
@@ -67,7 +68,7 @@ function setViolation(r: fast.SetWebhookRequestReader): Violation | undefined {
     textViolation(r.buf, r.idStart, r.idEnd, limits.webhookIdBytesMax, "id") ??
     (r.urlEnd === r.urlStart ? violation("INVALID_WEBHOOK", "url", "url is required") : undefined) ??
     textViolation(r.buf, r.urlStart, r.urlEnd, limits.webhookUrlBytesMax, "url") ??
-    urlViolation(textOf(r.buf, r.urlStart, r.urlEnd)) ??
+    urlViolation(textOf(r.buf, r.urlStart, r.urlEnd), "url", "INVALID_WEBHOOK") ??
     textViolation(r.buf, r.secretStart, r.secretEnd, limits.webhookSecretBytesMax, "secret") ??
     textViolation(r.buf, r.requestIdStart, r.requestIdEnd, limits.requestIdBytesMax, "request_id");
   if (fault !== undefined) return fault;
@@ -91,22 +92,4 @@ function setViolation(r: fast.SetWebhookRequestReader): Violation | undefined {
     if (long !== undefined) return long;
   }
   return undefined;
-}
-
-/**
- * The messages are those of the specification (rest.md §6.5). A URL with credentials is rejected because lists and logs
- * would show them.
- */
-function urlViolation(text: string): Violation | undefined {
-  if (!/^https?:\/\//i.test(text))
-    return violation("INVALID_WEBHOOK", "url", "url must start with http:// or https://");
-  let url: URL;
-  try {
-    url = new URL(text);
-  } catch {
-    return violation("INVALID_WEBHOOK", "url", `url is invalid: ${JSON.stringify(text)}`);
-  }
-  return url.username !== "" || url.password !== ""
-    ? violation("INVALID_WEBHOOK", "url", "url must not have a user name or password")
-    : undefined;
 }

@@ -116,6 +116,14 @@ describe("heartbeat", () => {
     );
     expect(heartbeat({ jobs: { b: { progressJson: " " } } })).toBe("encoded again");
   });
+  test("lists about the worker are counted before they are read", () => {
+    expect(heartbeat({ worker: { queues: ["", ...Array(limits.fetchQueuesMax).fill("q")] } })).toBe(
+      "TOO_LARGE worker.queues: worker.queues too large: 101 (max 100)",
+    );
+    expect(heartbeat({ worker: { capabilities: ["", ...Array(limits.capabilitiesMax).fill("c")] } })).toContain(
+      "worker.capabilities too large: 9",
+    );
+  });
   test("of a job that is named twice the last update counts, among few and among many", () => {
     const entry = (key: string, init: object) => encode(worker.HeartbeatRequestSchema, { jobs: { [key]: init } });
     for (const n of [0, 5, 40]) {

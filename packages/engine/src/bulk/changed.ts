@@ -1,0 +1,27 @@
+import { ArchivedJobReader } from "@corvo/gen/corvo/internal/v1/job_fast.js";
+import type { Command } from "../state/command.js";
+import { job } from "../state/named-job.js";
+import type { State } from "../state/state.js";
+
+const archived = new ArchivedJobReader();
+
+/** When a preview was made. */
+export interface Since {
+  /** Log time. 0: there was no preview, and no job has changed. */
+  ms: number;
+  index: number;
+}
+
+/**
+ * True if the job of a command has changed since a preview that found it in state `expected`: it has another state, or
+ * has started or ended since.
+ */
+export function hasChanged(s: State, c: Command, expected: number, { ms, index }: Since): boolean {
+  if (ms === 0 || job.find(s, c) !== undefined) return false; // the verb reports what is wrong
+  const { row, state } = job;
+  if (row < 0) {
+    if (!c.hasRecord) return false;
+    return state !== expected || archived.read(c.buf, c.recordStart, c.recordEnd).endedIndex > index;
+  }
+  return state !== expected || s.jobs.startedMs(row) > ms || s.jobs.failedMs(row) > ms;
+}

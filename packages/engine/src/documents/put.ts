@@ -1,0 +1,40 @@
+import { PutDocumentCommandReader } from "@corvo/gen/corvo/internal/v1/document_fast.js";
+import { type Refusal, refuse } from "@corvo/protocol";
+import { documentsMax, documentsTotalMax } from "../limits.js";
+import { type Command, textOf } from "../state/command.js";
+import { memoryRefusal } from "../state/memory-share.js";
+import { quotaExceeded } from "../state/namespace-quotas.js";
+import { findOwnEntity } from "../state/resolve.js";
+import type { State } from "../state/state.js";
+import { tenantName } from "../state/tenant.js";
+import { EntityKind } from "../tables/entities.js";
+
+const reader = new PutDocumentCommandReader();
+
+export const DocumentNumber = { revision: 0, createdMs: 1, updatedMs: 2 } as const;
+
+/** Adds, replaces or deletes a document of the caller's namespace. The server deletes it when its time is over. */
+export function putDocument(s: State, c: Command): Refusal | undefined {
+  const r = reader.read(c.buf, c.start, c.end);
+  const { entities: e, tenant } = s;
+  let row = findOwnEntity(s, tenant, EntityKind.document, r.buf, r.nameStart, r.nameEnd);
+  const revision = row === -1 ? 0 : e.num(row, DocumentNumber.revision);
+  if (r.checked && revision !== r.revision)
+    return refuse("WRONG_STATE", `${textOf(r.buf, r.nameStart, r.nameEnd)} was changed meanwhile`);
+  if (r.textEnd === r.textStart) {
+    if (row !== -1) e.remove(row);
+    return undefined;
+  }
+  if (row === -1) {
+    const { own, ofOthers } = e.counts.share(EntityKind.document, tenant.namespace);
+    const full = quotaExceeded("documents", tenantName(s, tenant), own, documentsMax, ofOthers, documentsTotalMax);
+    const refusal = full ?? memoryRefusal(s, tenant.namespace);
+    if (refusal !== undefined) return refusal;
+    row = e.add(EntityKind.document, tenant.namespace, r.buf, r.nameStart, r.nameEnd, r.buf, r.textStart, r.textEnd);
+    e.setNum(row, DocumentNumber.createdMs, s.logTimeMs);
+  } else e.setText(row, r.buf, r.textStart, r.textEnd);
+  e.setNum(row, DocumentNumber.revision, revision + 1);
+  e.setNum(row, DocumentNumber.updatedMs, s.logTimeMs);
+  e.setDue(row, r.expiresMs);
+  return undefined;
+}

@@ -1,0 +1,50 @@
+import type { State } from "../state/state.js";
+import type { Tenant } from "../state/tenant.js";
+import { EntityKind } from "../tables/entities.js";
+import { DocumentNumber } from "./put.js";
+
+/** A document that a part of the server keeps for a namespace. Times are Unix milliseconds. */
+export interface DocumentRecord {
+  name: string;
+  text: string;
+  /** Number of its namespace; 0: `default`. */
+  namespace: number;
+  /** 1, and one more with each change. */
+  revision: number;
+  createdMs: number;
+  updatedMs: number;
+  /** 0: never. */
+  expiresMs: number;
+}
+
+const decoder = new TextDecoder();
+const encoder = new TextEncoder();
+
+/** The document of the tenant with this name. */
+export function documentNamed(s: State, { namespace }: Tenant, name: string): DocumentRecord | undefined {
+  const key = encoder.encode(name);
+  const row = s.entities.find(EntityKind.document, namespace, key, 0, key.length);
+  return row === -1 ? undefined : documentRecord(s, row);
+}
+
+/** The documents whose names begin so, of all namespaces, oldest first. */
+export function allDocuments(s: State, prefix: string): DocumentRecord[] {
+  const found: DocumentRecord[] = [];
+  for (let row = s.entities.first(EntityKind.document); row !== -1; row = s.entities.following(row)) {
+    const record = documentRecord(s, row);
+    if (record.name.startsWith(prefix)) found.push(record);
+  }
+  return found;
+}
+
+function documentRecord({ entities: e }: State, row: number): DocumentRecord {
+  return {
+    name: decoder.decode(e.keyOf(row)),
+    text: decoder.decode(e.textOf(row)),
+    namespace: e.namespace(row),
+    revision: e.num(row, DocumentNumber.revision),
+    createdMs: e.num(row, DocumentNumber.createdMs),
+    updatedMs: e.num(row, DocumentNumber.updatedMs),
+    expiresMs: e.dueMs(row),
+  };
+}

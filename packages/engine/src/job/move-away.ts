@@ -1,0 +1,155 @@
+import { Writer } from "@corvo/gen/corvo/fast/runtime.js";
+import { ArchivedJobReader } from "@corvo/gen/corvo/internal/v1/job_fast.js";
+import { type MovedJobInit, MovedJobReader, type NoteReader } from "@corvo/gen/corvo/internal/v1/log_fast.js";
+import { EnqueueRequestReader } from "@corvo/gen/corvo/v1/worker_fast.js";
+import { isRefusal, type Refusal, refuse } from "@corvo/protocol";
+import { archiveIterations, reviveIterations } from "../agent/iterations.js";
+import { hasDependents } from "../batch/dependencies.js";
+import { isLinked } from "../batch/ended.js";
+import { keepHold } from "../budget/budgets.js";
+import { NoteKind } from "../notes/kinds.js";
+import { sendNote } from "../notes/send.js";
+import { namespaceIn, shardOfFullName } from "../notes/shard-of.js";
+import { isFinished, putRecord, record, voidRecord } from "../state/archive-record.js";
+import type { Command } from "../state/command.js";
+import { addToCount, countOf } from "../state/counts.js";
+import { countJobMemory } from "../state/job-memory.js";
+import { enter, leave } from "../state/lists.js";
+import { createQueue } from "../state/resolve.js";
+import type { State } from "../state/state.js";
+import { MarkKind } from "../tables/archive-marks.js";
+import { TextKind } from "../tables/arena.js";
+import { EventType } from "../tables/events.js";
+import { JobFlag, JobState } from "../tables/job-table.js";
+import { countedAs, forget, putJob } from "../transitions/finish.js";
+
+const w = new Writer(4096);
+const moved = new MovedJobReader();
+const job = new ArchivedJobReader();
+const request = new EnqueueRequestReader();
+const encoder = new TextEncoder();
+
+/**
+ * Moves the job of a command to a queue of another shard. It keeps its ID, so from then on the shard that its ID names does
+ * not have it. `row` below 0: it is finished, and its record was read last. `queue`: the name in the whole server.
+ */
+export function moveAway(s: State, c: Command, row: number, queue: string): Refusal | undefined {
+  const bound = row < 0 ? boundRecord(s) : boundJob(s, row);
+  if (bound !== undefined)
+    return refuse(
+      "UNSUPPORTED",
+      `moving a job ${bound} to queue "${queue}" of another shard: not supported with several shards yet`,
+      { field: "queue" },
+    );
+  s.change();
+  const name = encoder.encode(queue);
+  const note = row < 0 ? takeRecord(s, c, name) : takeJob(s, row, name);
+  sendNote(s, shardOfFullName(s, queue), { kind: NoteKind.takeJob, namespace: namespaceIn(queue), moved: note });
+  return undefined;
+}
+
+/** What binds a live job to this shard. */
+function boundJob(s: State, row: number): string | undefined {
+  if (s.jobs.state(row) === JobState.active) return "that a worker has";
+  if (isLinked(s, row)) return "that is linked to others";
+  return s.jobs.lock(row) === -1 ? undefined : "with a unique key";
+}
+
+function boundRecord(s: State): string | undefined {
+  return hasDependents(s, record.seq, record.createdMs) ? "that is linked to others" : undefined;
+}
+
+function takeRecord(s: State, c: Command, queue: Uint8Array): MovedJobInit {
+  w.reset();
+  putRecord(w, queue);
+  voidRecord(s, c);
+  s.marks.set(record.seq, MarkKind.revived, c.segment, c.offset);
+  s.feed?.deleted(record.seq);
+  return { record: w.copy() };
+}
+
+function takeJob(s: State, row: number, queue: Uint8Array): MovedJobInit {
+  const { jobs } = s;
+  const seq = jobs.seq(row);
+  const state = jobs.state(row);
+  const flags = jobs.flags(row);
+  w.reset();
+  putJob(w, s, row, state, queue, undefined);
+  if ((flags & JobFlag.agent) !== 0) archiveIterations(s, row, w);
+  const priority = jobs.priority(row);
+  const maxRetries = jobs.maxRetries(row);
+  const note = {
+    record: w.copy(),
+    dueMs: jobs.dueMs(row),
+    priority,
+    maxRetries,
+    fetched: jobs.expireMs(row) < 0,
+    flags,
+  };
+  leave(s, row);
+  s.feed?.deleted(seq);
+  s.hash.mix(23, seq, state);
+  forget(s, row);
+  return note;
+}
+
+/** The job of a note comes to this shard. */
+export function takeMoved(s: State, n: NoteReader): void {
+  const m = moved.read(n.buf, n.movedStart, n.movedEnd);
+  const r = job.read(m.buf, m.recordStart, m.recordEnd);
+  const queue = createQueue(s, r.buf, r.queueStart, r.queueEnd, true);
+  if (isRefusal(queue)) return;
+  if (isFinished(r.state)) {
+    const bytes = r.buf.slice(r.start, r.end);
+    const place = s.archive.append(r.seq, bytes, r.endedMs, queue.serial, countedAs[r.state]);
+    s.touchQueue(queue);
+    queue.countFinished(r.state, 1);
+    s.marks.set(r.seq, MarkKind.moved, place.segment, place.offset);
+    s.hash.mix(18, r.seq, queue.serial);
+  } else {
+    const row = addRow(s, r, m);
+    reviveIterations(s, r, queue.namespace);
+    enter(s, row, queue, r.state);
+    countJobMemory(s, row, 1);
+    if ((m.flags & JobFlag.overBudget) !== 0) keepHold(s, row);
+  }
+  gotForeignJobs(s);
+  s.events.add(EventType.moved, r.seq, r.createdMs, queue, s.logTimeMs);
+}
+
+function addRow(s: State, r: ArchivedJobReader, m: MovedJobReader): number {
+  const { arena, jobs } = s;
+  const row = jobs.add(r.seq);
+  jobs.setCreatedMs(row, r.createdMs);
+  jobs.setPriority(row, m.priority);
+  jobs.setMaxRetries(row, m.maxRetries);
+  jobs.setDueMs(row, m.dueMs);
+  jobs.setExpireMs(row, m.fetched ? -r.expireMs : r.expireMs);
+  jobs.setAttempt(row, r.attempt);
+  jobs.setStartedMs(row, r.startedMs);
+  jobs.setFailedMs(row, r.failedMs);
+  jobs.setFence(row, r.fence);
+  s.lastFence = Math.max(s.lastFence, r.fence);
+  jobs.setFlags(row, m.flags & (JobFlag.agent | JobFlag.hasChildren | JobFlag.overruled));
+  // It was here before.
+  if (s.marks.find(r.seq) !== -1) jobs.setRevived(row);
+  jobs.setRequest(row, arena.put(TextKind.request, row, r.buf, r.requestStart, r.requestEnd));
+  const { callbackUrlStart, callbackUrlEnd } = request.read(r.buf, r.requestStart, r.requestEnd);
+  if (callbackUrlEnd > callbackUrlStart) jobs.setHasCallback(row);
+  if (r.documentEnd > r.documentStart)
+    jobs.setDocument(row, arena.put(TextKind.document, row, r.buf, r.documentStart, r.documentEnd));
+  s.sequences.set(r.seq, row);
+  return row;
+}
+
+const foreignJobs = "jobs of other shards";
+
+/** Call it when this shard gets jobs whose IDs name other shards. */
+export function gotForeignJobs(s: State): void {
+  addToCount(s, foreignJobs, 1);
+}
+
+/** True if this shard ever got such jobs. */
+export function hadForeignJobs(s: State): boolean {
+  return countOf(s, foreignJobs) > 0;
+}

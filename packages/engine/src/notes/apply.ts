@@ -1,0 +1,94 @@
+import { NoteReader, NotesCommandReader } from "@corvo/gen/corvo/internal/v1/log_fast.js";
+import { EnqueueRequestReader } from "@corvo/gen/corvo/v1/worker_fast.js";
+import { isRefusal, type Refusal, refuse } from "@corvo/protocol";
+import { callbackAdded } from "../batch/batch.js";
+import { release, watchedStateUnknown, watchFor } from "../batch/dependencies.js";
+import { batchOf, partEnded, partSealed } from "../batch/parts.js";
+import { takeMoved } from "../job/move-away.js";
+import { takeSchedule } from "../schedule/put.js";
+import { type Command, staleLookup } from "../state/command.js";
+import { addToCount, countOf } from "../state/counts.js";
+import { createQueue } from "../state/resolve.js";
+import type { State } from "../state/state.js";
+import { numberedNamespace, tenantOf } from "../state/tenant.js";
+import { insert } from "../worker/enqueue.js";
+import { NoteKind } from "./kinds.js";
+import { notesFrom, sendNote } from "./send.js";
+
+const reader = new NotesCommandReader();
+const note = new NoteReader();
+const request = new EnqueueRequestReader();
+
+/**
+ * Applies notes of another shard. Those that were applied before are skipped, and a missing one refuses the command, so
+ * each has its effect once and in order, however often they are sent.
+ */
+export function applyNotes(s: State, c: Command): Refusal | undefined {
+  const r = reader.read(c.buf, c.start, c.end);
+  const { source, first, notesCount } = r;
+  const applied = countOf(s, notesFrom(source));
+  if (first > applied + 1) return refuse("WRONG_STATE", `note ${applied + 1} of shard ${source} is missing`);
+  const known = applied + 1 - first;
+  const fresh = Array.from({ length: Math.max(0, notesCount - known) }, (_, i) =>
+    c.buf.slice(r.notesStart[known + i], r.notesEnd[known + i]),
+  );
+  const { tenant } = s;
+  const each = (run: (n: NoteReader) => boolean): boolean =>
+    fresh.every((bytes) => {
+      const n = note.read(bytes, 0, bytes.length);
+      s.tenant = tenantOf(numberedNamespace(s, bytes, n.namespaceStart, n.namespaceEnd));
+      return run(n);
+    });
+  const isKnown = each((n) => n.kind !== NoteKind.watchJob || !watchedStateUnknown(s, n.createdMs, n.seq));
+  if (isKnown)
+    each((n) => {
+      applyNote(s, n, source);
+      return true;
+    });
+  s.tenant = tenant;
+  if (!isKnown) return staleLookup; // the leader must read the archive
+  if (fresh.length > 0) addToCount(s, notesFrom(source), fresh.length);
+  return undefined;
+}
+
+function applyNote(s: State, n: NoteReader, source: number): void {
+  const { namespace } = s.tenant;
+  switch (n.kind) {
+    case NoteKind.addJob:
+      return addJob(s, n, source);
+    case NoteKind.callbackAdded: {
+      const batch = batchOf(s, n);
+      if (batch !== -1) callbackAdded(s, s.entities.serial(batch), n.seq, n.createdMs);
+      return;
+    }
+    case NoteKind.watchJob:
+      return watchFor(s, n.createdMs, n.seq, n.asker === 0 ? source : n.asker - 1);
+    case NoteKind.jobCompleted:
+      return release(s, n.seq, n.createdMs, namespace);
+    case NoteKind.batchSealed:
+      return partSealed(s, n);
+    case NoteKind.partEnded:
+      return partEnded(s, n, source);
+    case NoteKind.takeJob:
+      return takeMoved(s, n);
+    case NoteKind.takeSchedule:
+      return takeSchedule(s, n);
+  }
+}
+
+/**
+ * A job that something in the other shard asks for: the callback of a batch, the next step of a chain, or a job of a
+ * step, whose ID its worker knows already.
+ */
+function addJob(s: State, n: NoteReader, source: number): void {
+  const r = request.read(n.buf, n.requestStart, n.requestEnd);
+  // A refusal would have no caller, so a new queue is created even if there are too many.
+  if (isRefusal(createQueue(s, r.buf, r.queueStart, r.queueEnd, true))) return;
+  const { buf, batchIdStart, batchIdEnd } = n;
+  const batchId = new TextDecoder().decode(buf.subarray(batchIdStart, batchIdEnd));
+  const namespace = s.namespaceNames[s.tenant.namespace];
+  const added = insert(s, r, n.seq === 0 ? undefined : n);
+  if (batchId === "" || isRefusal(added)) return;
+  const { seq, createdMs } = added;
+  sendNote(s, source, { kind: NoteKind.callbackAdded, namespace, batchId, seq, createdMs });
+}

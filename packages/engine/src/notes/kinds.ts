@@ -1,0 +1,11 @@
+/** Numbers of corvo.internal.v1.NoteKind. */
+export const NoteKind = {
+  addJob: 1,
+  callbackAdded: 2,
+  watchJob: 3,
+  jobCompleted: 4,
+  batchSealed: 5,
+  partEnded: 6,
+  takeJob: 7,
+  takeSchedule: 8,
+} as const;

@@ -1,0 +1,306 @@
+import { ChainJobReader } from "@corvo/gen/corvo/internal/v1/batch_fast.js";
+import { ArchivedJobReader } from "@corvo/gen/corvo/internal/v1/job_fast.js";
+import { ErrorGroupTextReader } from "@corvo/gen/corvo/internal/v1/stats_fast.js";
+import { EnqueueRequestReader } from "@corvo/gen/corvo/v1/worker_fast.js";
+import { JobIdReader } from "@corvo/protocol";
+import { BatchFlag, BatchInt, BatchNumber, batchesRestored } from "../batch/batch.js";
+import { chainCursor, chainFacts } from "../batch/chain.js";
+import { FamilyNumber } from "../batch/children.js";
+import { EdgeNumber, HeadNumber, removeDependencies, waitFrom } from "../batch/dependencies.js";
+import { budgetsChanged, namespaceOfBudget, targetOf } from "../budget/budget-keys.js";
+import { nameEnd } from "../budget/ledger.js";
+import { endTasks } from "../bulk/bulk.js";
+import { gotForeignJobs } from "../job/move-away.js";
+import { fullNameFor, shardOfFullName } from "../notes/shard-of.js";
+import { forgetDepthLimit } from "../queue/depth.js";
+import { contentOf, schedulesRestored } from "../schedule/schedule.js";
+import { isFinished } from "../state/archive-record.js";
+import { textOf } from "../state/command.js";
+import { leave } from "../state/lists.js";
+import { findOwnEntity, findQueueByFullName, findSeq40, keptJob, tenantOfJob } from "../state/resolve.js";
+import type { State } from "../state/state.js";
+import { everyTenant, tenantOf } from "../state/tenant.js";
+import { EntityKind } from "../tables/entities.js";
+import { JobFlag } from "../tables/job-table.js";
+import { countedAs, forget } from "../transitions/finish.js";
+
+/**
+ * A server without shards becomes one with several: each shard begins with the whole state, and keeps what belongs to its
+ * queues. The first one also keeps what belongs to the server. IDs stay as they are, so most jobs have IDs that name
+ * other shards. What links jobs of several shards gets the parts that it would have had (see `notes/`).
+ */
+export function keepOwnPart(s: State): void {
+  const { entities, shard } = s;
+  endTasks(s);
+  const owners = new Owners(s);
+  const counts = countMembers(s, owners);
+  const waits = waitsBetweenShards(s, owners);
+  const others = entitiesOfOthers(s, owners);
+  s.awaited.clear();
+  removeOthersJobs(s, owners);
+  for (const { namespace, id, asker } of waits) waitFrom(s, namespace, id, asker);
+  for (const row of others) {
+    if (shard === 0 && entities.kind(row) === EntityKind.budget) budgetsChanged(s, namespaceOfBudget(s, row), -1);
+    entities.remove(row);
+  }
+  keepCounted(s, EntityKind.batch, counts, keepBatch);
+  keepCounted(s, EntityKind.child, counts, keepFamily);
+  removeOthersQueues(s, owners);
+  if (shard !== 0) {
+    // The numbers of budgets are settings, which only the first shard has kept.
+    for (let row = entities.first(EntityKind.budget); row !== -1; row = entities.following(row))
+      budgetsChanged(s, namespaceOfBudget(s, row), 1);
+    s.counters.clearTotals();
+    s.events.beginAnew();
+  }
+  s.lastSeq = ofShard(s, s.lastSeq);
+  entities.lastSerial = ofShard(s, entities.lastSerial);
+  gotForeignJobs(s);
+  batchesRestored(s);
+  schedulesRestored(s);
+  forgetArchive(s);
+}
+
+/** The next number that belongs to this shard. */
+function ofShard({ shard, shards }: State, number: number): number {
+  return number + ((shard - (number % shards) + shards) % shards);
+}
+
+function entitiesOfOthers({ entities, shard }: State, owners: Owners): number[] {
+  const found: number[] = [];
+  for (const kind of Object.values(EntityKind)) {
+    if (staying.has(kind)) continue;
+    for (let row = entities.first(kind); row !== -1; row = entities.following(row))
+      if (owners.ofEntity(kind, row) !== shard) found.push(row);
+  }
+  return found;
+}
+
+const request = new EnqueueRequestReader();
+const group = new ErrorGroupTextReader();
+const chainJob = new ChainJobReader();
+const jobId = new JobIdReader();
+const record = new ArchivedJobReader();
+
+/** Kinds that follow a job or a queue, that all shards have, or that are counted. */
+const staying: ReadonlySet<number> = new Set([
+  EntityKind.batch,
+  EntityKind.budgetHold,
+  EntityKind.child,
+  EntityKind.dependency,
+  EntityKind.dependencyEdge,
+  EntityKind.iteration,
+  EntityKind.namespaceNumber,
+  EntityKind.policy,
+  EntityKind.queueDepth,
+  EntityKind.webhook,
+]);
+
+/** Says to which shard something belongs. */
+class Owners {
+  /** By number of the queue. */
+  private readonly queues = new Map<number, number>();
+
+  constructor(private readonly s: State) {
+    for (const queue of s.queues.bySerial.values()) this.queues.set(queue.number, shardOfFullName(s, queue.name));
+  }
+
+  ofQueue(number: number): number {
+    return this.queues.get(number) ?? 0;
+  }
+  ofJob(row: number): number {
+    return this.ofQueue(this.s.jobs.queue(row));
+  }
+
+  ofEntity(kind: number, row: number): number {
+    const { s } = this;
+    const { entities } = s;
+    switch (kind) {
+      case EntityKind.chain:
+        return this.ofChain(row);
+      case EntityKind.schedule:
+        return this.ofSchedule(row);
+      case EntityKind.budget:
+        return shardOfFullName(s, targetOf(s, row));
+      case EntityKind.usage: {
+        const key = entities.keyOf(row);
+        const queue = textOf(key.subarray(11, nameEnd(key, 9)));
+        return queue === "" ? 0 : shardOfFullName(s, queue);
+      }
+      case EntityKind.fingerprint: {
+        const text = entities.textOf(row);
+        const { queueStart, queueEnd } = group.read(text, 0, text.length);
+        return shardOfFullName(s, textOf(text.subarray(queueStart, queueEnd)));
+      }
+      default:
+        return 0;
+    }
+  }
+
+  /** That of its newest step, if it has not ended. */
+  private ofChain(chain: number): number {
+    const { s } = this;
+    const facts = chainFacts(s, chain);
+    let shard = 0;
+    for (let i = 0; i < facts.jobsCount; i++) {
+      const { step, seq } = chainJob.read(facts.buf, facts.jobsStart[i], facts.jobsEnd[i]);
+      const row = keptJob(s, seq);
+      if (row !== -1 && step === s.entities.int4(chain, chainCursor) + 2) shard = this.ofJob(row);
+    }
+    return shard;
+  }
+
+  private ofSchedule(row: number): number {
+    const { s } = this;
+    const { buf, jobStart, jobEnd } = contentOf(s, row);
+    request.read(buf, jobStart, jobEnd);
+    s.tenant = tenantOf(s.entities.namespace(row));
+    const queue = fullNameFor(s, buf, request.queueStart, request.queueEnd);
+    s.tenant = everyTenant;
+    return shardOfFullName(s, queue);
+  }
+}
+
+function* liveRows({ jobs }: State): Generator<number> {
+  for (let row = 0; row < jobs.rows; row++) if (jobs.state(row) !== 0) yield row;
+}
+
+/** Live members of batches and live children of parents by shard. Keys: serials of their entities. */
+function countMembers(s: State, owners: Owners): Map<number, Int32Array> {
+  const counts = new Map<number, Int32Array>();
+  const count = (serial: number, row: number): void => {
+    const known = counts.get(serial) ?? new Int32Array(s.shards);
+    known[owners.ofJob(row)]++;
+    counts.set(serial, known);
+  };
+  for (const row of liveRows(s)) {
+    if (s.jobs.batch(row) !== 0) count(s.jobs.batch(row), row);
+    if ((s.jobs.flags(row) & JobFlag.hasParent) === 0) continue;
+    const r = requestOf(s, row);
+    const family = findOwnEntity(s, tenantOfJob(s, row), EntityKind.child, r.buf, r.parentIdStart, r.parentIdEnd);
+    if (family !== -1) count(s.entities.serial(family), row);
+  }
+  return counts;
+}
+
+function requestOf({ arena, jobs }: State, row: number): EnqueueRequestReader {
+  const address = jobs.request(row);
+  const start = arena.start(address);
+  return request.read(arena.memory(address), start, start + arena.length(address));
+}
+
+/** Keeps the own part of what counts jobs of several shards. */
+function keepCounted(
+  s: State,
+  kind: number,
+  counts: ReadonlyMap<number, Int32Array>,
+  keep: (s: State, row: number, live: Int32Array) => boolean,
+): void {
+  const { entities } = s;
+  for (let row = entities.first(kind); row !== -1; ) {
+    const next = entities.following(row);
+    if (!keep(s, row, counts.get(entities.serial(row)) ?? new Int32Array(s.shards))) entities.remove(row);
+    row = next;
+  }
+}
+
+/** The batch itself stays in the shard that its ID names; others have a part if they have live members. */
+function keepBatch(s: State, batch: number, pending: Int32Array): boolean {
+  const { entities: e, shard, shards } = s;
+  const home = e.serial(batch) % shards;
+  if (shard === home) {
+    let parts = 0;
+    for (let other = 0; other < shards; other++) if (other !== home && pending[other] > 0) parts |= 1 << other;
+    const elsewhere = pending.reduce((sum, count) => sum + count, 0) - pending[home];
+    e.setInt4(batch, BatchInt.parts, parts);
+    e.setNum(batch, BatchNumber.total, e.num(batch, BatchNumber.total) - elsewhere);
+    e.setNum(batch, BatchNumber.pending, pending[home]);
+    return true;
+  }
+  if (pending[shard] === 0) return false;
+  e.setFlag(batch, (e.flag(batch) & BatchFlag.sealed) | BatchFlag.part);
+  for (const number of [BatchNumber.succeeded, BatchNumber.failed, BatchNumber.cancelled, BatchNumber.deleted])
+    e.setNum(batch, number, 0);
+  e.setNum(batch, BatchNumber.total, pending[shard]);
+  e.setNum(batch, BatchNumber.pending, pending[shard]);
+  return true;
+}
+
+/** The first shard counts the children that have ended. */
+function keepFamily({ entities: e, shard }: State, family: number, pending: Int32Array): boolean {
+  const own = pending[shard];
+  if (shard !== 0 && own === 0) return false;
+  const ended = e.num(family, FamilyNumber.total) - e.num(family, FamilyNumber.pending);
+  if (shard !== 0)
+    for (const number of [FamilyNumber.succeeded, FamilyNumber.failed, FamilyNumber.cancelled, FamilyNumber.deleted])
+      e.setNum(family, number, 0);
+  e.setNum(family, FamilyNumber.total, own + (shard === 0 ? ended : 0));
+  e.setNum(family, FamilyNumber.pending, own);
+  return true;
+}
+
+interface Wait {
+  namespace: number;
+  /** Of the job for which others wait. */
+  id: Uint8Array;
+  asker: number;
+}
+
+/** Jobs of other shards that wait for one of this shard, or for one that has ended and may run again in any of them. */
+function waitsBetweenShards(s: State, owners: Owners): Wait[] {
+  const { entities: e } = s;
+  const found: Wait[] = [];
+  for (let head = e.first(EntityKind.dependency); head !== -1; head = e.following(head)) {
+    const id = e.keyOf(head).slice();
+    if (!jobId.read(id, 0, id.length)) continue;
+    const row = findSeq40(s, everyTenant, jobId.createdMs, jobId.seq40);
+    if (row >= 0 && owners.ofJob(row) !== s.shard) continue;
+    const askers = new Set<number>();
+    for (let serial = e.num(head, HeadNumber.first); serial !== 0; ) {
+      const edge = e.bySerial(serial);
+      const waiting = keptJob(s, e.num(edge, EdgeNumber.seq));
+      if (waiting !== -1) askers.add(owners.ofJob(waiting));
+      serial = e.num(edge, EdgeNumber.next);
+    }
+    askers.delete(s.shard);
+    for (const asker of askers) found.push({ namespace: e.namespace(head), id, asker });
+  }
+  return found;
+}
+
+function removeOthersJobs(s: State, owners: Owners): void {
+  for (const row of liveRows(s)) {
+    if (owners.ofJob(row) === s.shard) continue;
+    if (s.jobs.waits(row) !== 0) removeDependencies(s, row);
+    leave(s, row);
+    forget(s, row);
+  }
+}
+
+function removeOthersQueues(s: State, owners: Owners): void {
+  for (const queue of [...s.queues.bySerial.values()]) {
+    queue.completed = queue.dead = queue.cancelled = 0; // the records are counted again
+    if (owners.ofQueue(queue.number) === s.shard) continue;
+    forgetDepthLimit(s, queue);
+    s.queues.destroy(queue);
+    s.queues.recycle(queue);
+  }
+}
+
+/** Finished jobs are added again by `adopt`, in later segments than those in which queues were born. */
+function forgetArchive(s: State): void {
+  s.archive.segments = [];
+  s.archive.next.segment++;
+  s.archive.next.offset = 0;
+  s.marks.dropThrough(Number.MAX_SAFE_INTEGER);
+  s.deleted.dropThrough(Number.MAX_SAFE_INTEGER);
+}
+
+/** Adds a finished job from the archive of the whole server, if its queue is in this shard. */
+export function adoptRecord(s: State, bytes: Uint8Array): void {
+  const r = record.read(bytes, 0, bytes.length);
+  const queue = findQueueByFullName(s, bytes, r.queueStart, r.queueEnd);
+  if (queue === undefined || !isFinished(r.state)) return;
+  s.archive.append(r.seq, bytes, r.endedMs, queue.serial, countedAs[r.state]);
+  queue.countFinished(r.state, 1);
+}

@@ -1,0 +1,269 @@
+import { Writer } from "@corvo/gen/corvo/fast/runtime.js";
+import {
+  encodeBatchPartCommand,
+  encodeNotesCommand,
+  encodeNotesDeliveredCommand,
+} from "@corvo/gen/corvo/internal/v1/log_fast.js";
+import { encodeCreateBatchRequest, encodeSealBatchRequest } from "@corvo/gen/corvo/v1/batch_fast.js";
+import { encodeMoveJobRequest, encodeRetryJobRequest } from "@corvo/gen/corvo/v1/job_fast.js";
+import { encodePutScheduleRequest, encodeRunScheduleRequest } from "@corvo/gen/corvo/v1/schedule_fast.js";
+import {
+  type EnqueueRequestInit,
+  EnqueueResponseReader,
+  encodeAckRequest,
+  encodeEnqueueRequest,
+  encodeFetchRequest,
+  encodeStepRequest,
+  FetchResponseReader,
+} from "@corvo/gen/corvo/v1/worker_fast.js";
+import { shardOfQueue, Verb } from "@corvo/protocol";
+import { expect, test } from "vitest";
+import { type Answer, Bench } from "./kit.js";
+
+/** Two shards that send each other notes, and networks that lose, double and reorder them. */
+
+const body = <T>(encode: (w: Writer, init: T) => void, init: T): Uint8Array => {
+  const w = new Writer(256);
+  encode(w, init);
+  return w.copy();
+};
+const shardOf = (queue: string): number => shardOfQueue(Buffer.from(queue), 2);
+/** Queues of shard 0 and of shard 1. */
+const [here, there] = [0, 1].map((shard) => ["a", "b", "c", "d"].find((queue) => shardOf(queue) === shard)!);
+
+class Pair {
+  readonly shards = [0, 1].map((shard) => new Bench({ shard, shards: 2 }));
+
+  enqueue(init: EnqueueRequestInit & { queue: string }): string {
+    const { bytes, refusal } = this.shards[shardOf(init.queue)].apply({
+      verb: Verb.ENQUEUE,
+      namespace: "",
+      body: body(encodeEnqueueRequest, init),
+    });
+    if (bytes === undefined) throw new Error(refusal?.message);
+    const r = new EnqueueResponseReader().read(bytes, 0, bytes.length);
+    return Buffer.from(bytes.subarray(r.jobIdStart, r.jobIdEnd)).toString();
+  }
+
+  /** Leases the next job of a queue. Undefined: there is none. */
+  fetch(queue: string): { jobId: string; fence: number; payload: string } | undefined {
+    const shard = this.shards[shardOf(queue)];
+    const { bytes = new Uint8Array(0) } = shard.apply({
+      verb: Verb.FETCH,
+      namespace: "",
+      body: body(encodeFetchRequest, { queues: [queue], workerId: "w", hostname: "h" }),
+    });
+    const r = new FetchResponseReader().read(bytes, 0, bytes.length);
+    const text = (start: number, end: number): string => Buffer.from(bytes.subarray(start, end)).toString();
+    if (!r.found) return undefined;
+    const payload = text(r.payloadJsonStart, r.payloadJsonEnd);
+    return { jobId: text(r.jobIdStart, r.jobIdEnd), fence: r.fence, payload };
+  }
+
+  /** Completes the next job of a queue. Returns its payload; undefined: there is none. */
+  work(queue: string): string | undefined {
+    const job = this.fetch(queue);
+    if (job === undefined) return undefined;
+    const { jobId, fence, payload } = job;
+    this.run(queue, Verb.ACK, body(encodeAckRequest, { jobId, fence }));
+    return payload;
+  }
+
+  /** Runs a command in the shard of a queue. */
+  run(queue: string, verb: Verb, bytes: Uint8Array): Answer {
+    return this.shards[shardOf(queue)].apply({ verb, namespace: "", body: bytes });
+  }
+
+  /** Sends the waiting notes of each shard, and forgets them, until none are left. */
+  deliver(): void {
+    for (
+      let source = 0;
+      source < 2;
+      source = this.shards.some(({ engine }) => engine.waitingNotes(1).length > 0) ? 0 : 2
+    )
+      for (; source < 2; source++)
+        for (const { target, first, notes } of this.shards[source].engine.waitingNotes(3)) {
+          expect(this.send(source, target, first, notes)).toBeUndefined();
+          const through = first + notes.length - 1;
+          const delivered = body(encodeNotesDeliveredCommand, { target, through });
+          this.shards[source].apply({ verb: Verb.NOTES_DELIVERED, body: delivered });
+        }
+    for (const { engine } of this.shards) engine.checkInvariants();
+  }
+
+  send(source: number, target: number, first: number, notes: Uint8Array[]): string | undefined {
+    const command = { verb: Verb.NOTES, body: body(encodeNotesCommand, { source, first, notes }) };
+    return this.shards[target].apply(command).refusal?.message;
+  }
+}
+
+test("IDs and queues of two shards never meet", () => {
+  const pair = new Pair();
+  const ids = Array.from({ length: 6 }, (_, i) => pair.enqueue({ queue: i % 2 === 0 ? here : there }));
+  expect(new Set(ids).size).toBe(6);
+  expect(ids.map((id) => Number.parseInt(id.slice(-10), 16) % 2)).toEqual([0, 1, 0, 1, 0, 1]);
+});
+
+test("a chain goes from shard to shard and back, each step once", () => {
+  const pair = new Pair();
+  const steps = [here, there, here, there].map((queue, n) => ({ queue, payloadJson: `{"n":${n}}` }));
+  pair.enqueue({
+    queue: here,
+    payloadJson: '{"n":0}',
+    chain: { steps, onExit: { queue: here, payloadJson: '{"n":9}' } },
+  });
+  for (const [n, { queue }] of steps.entries()) {
+    expect(JSON.parse(pair.work(queue) ?? "{}")).toMatchObject({ n });
+    pair.deliver();
+  }
+  expect(JSON.parse(pair.work(here) ?? "{}")).toMatchObject({ n: 9 });
+  pair.deliver();
+  expect([pair.work(here), pair.work(there)]).toEqual([undefined, undefined]);
+  const states = pair.shards.map(({ engine }) =>
+    engine.chains({ after: "", max: 9 }, "").found.map(({ state }) => state),
+  );
+  expect(states).toEqual([["elsewhere"], ["completed"]]);
+});
+
+test("a job waits for one of another shard, whether that runs, is completed or dies first", () => {
+  const pair = new Pair();
+  const running = pair.enqueue({ queue: there });
+  pair.enqueue({ queue: here, dependsOn: [running], payloadJson: "1" });
+  pair.enqueue({ queue: here, dependsOn: [running], payloadJson: "2" });
+  pair.deliver();
+  expect(pair.work(here)).toBeUndefined();
+  pair.work(there);
+  expect(pair.work(here)).toBeUndefined();
+  pair.deliver();
+  expect([pair.work(here), pair.work(here)]).toEqual(["1", "2"]);
+  pair.enqueue({ queue: here, dependsOn: [running], payloadJson: "3" });
+  pair.deliver(); // the archive says that it is completed
+  expect(pair.work(here)).toBe("3");
+});
+
+test("a batch with members in both shards ends when all have ended, and its callback comes once", () => {
+  const pair = new Pair();
+  const [home] = pair.shards;
+  const create = body(encodeCreateBatchRequest, { callbackQueue: there, callbackPayloadJson: '"done"' });
+  home.apply({ verb: Verb.CREATE_BATCH, namespace: "", body: create });
+  const [{ id: batchId }] = home.engine.batches({ after: "", max: 1 }, "").found;
+  for (const shard of pair.shards)
+    shard.apply({ verb: Verb.BATCH_PART, namespace: "", body: body(encodeBatchPartCommand, { batchId, shard: 1 }) });
+  for (const queue of [here, there, there]) pair.enqueue({ queue, batchId });
+  const seal = { verb: Verb.SEAL_BATCH, namespace: "", body: body(encodeSealBatchRequest, { batchId }) };
+  home.apply(seal);
+  const late = { verb: Verb.BATCH_PART, namespace: "", body: body(encodeBatchPartCommand, { batchId, shard: 1 }) };
+  expect(home.apply(late).refusal?.reason).toBe("WRONG_STATE");
+  pair.deliver();
+  expect(() => pair.enqueue({ queue: there, batchId })).toThrow("is sealed");
+  pair.work(here);
+  pair.work(there);
+  pair.deliver();
+  expect(home.engine.batch(batchId)?.state).toBe("running");
+  pair.work(there);
+  pair.deliver();
+  expect(home.engine.batch(batchId)).toMatchObject({ state: "completed", total: 3, succeeded: 3, pending: 0 });
+  expect(home.engine.batch(batchId)?.callbackJobId).toMatch(/^job_/);
+  expect([pair.work(there), pair.work(there)]).toEqual(['"done"', undefined]);
+});
+
+test("a job moves to another shard and back with its ID, while it waits and after it has ended", () => {
+  const pair = new Pair();
+  const jobId = pair.enqueue({ queue: here, payloadJson: "1", priority: "high", maxRetries: 7 });
+  const move = (from: string, queue: string) => {
+    const { refusal } = pair.run(from, Verb.MOVE, body(encodeMoveJobRequest, { jobId, queue }));
+    pair.deliver();
+    return refusal?.message;
+  };
+  expect(move(here, there)).toBeUndefined();
+  pair.enqueue({ queue: here, payloadJson: "2", dependsOn: [jobId] }); // its ID still names the first shard
+  pair.deliver();
+  expect([pair.fetch(here), pair.work(there)]).toEqual([undefined, "1"]);
+  pair.deliver();
+  expect(pair.work(here)).toBe("2");
+  expect(move(there, here)).toBeUndefined();
+  const completed = pair.shards.map(({ engine }) => engine.queues().reduce((sum, queue) => sum + queue.completed, 0));
+  expect(completed).toEqual([2, 0]);
+  pair.run(here, Verb.RETRY, body(encodeRetryJobRequest, { jobId }));
+  expect(move(here, there)).toBeUndefined();
+  expect(pair.fetch(there)).toMatchObject({ jobId, payload: "1" });
+  expect(move(there, here)).toContain("moving a job that a worker has to queue");
+});
+
+test("a step adds jobs to another shard, and knows their IDs at once", () => {
+  const pair = new Pair();
+  pair.enqueue({ queue: here });
+  const { jobId, fence } = pair.fetch(here)!;
+  const jobs = [{ queue: there, payloadJson: "1" }];
+  const { bytes } = pair.run(here, Verb.STEP, body(encodeStepRequest, { jobId, fence, jobs }));
+  pair.deliver();
+  const child = pair.fetch(there);
+  expect(child?.payload).toBe("1");
+  expect(Buffer.from(bytes!).toString()).toContain(child?.jobId);
+  expect(pair.shards[1].engine.children(jobId)).toMatchObject({ total: 1, pending: 1 });
+});
+
+test("a schedule goes with the queue of its jobs and keeps its ID", () => {
+  const pair = new Pair();
+  const put = (queue: string) =>
+    pair.run(here, Verb.PUT_SCHEDULE, body(encodePutScheduleRequest, { name: "n", cron: "@every 1h", job: { queue } }));
+  put(here);
+  const { id } = pair.shards[0].engine.schedule("n")!;
+  put(there);
+  pair.deliver();
+  expect(pair.shards.map(({ engine }) => engine.schedule("n")?.id)).toEqual([undefined, id]);
+  pair.run(there, Verb.RUN_SCHEDULE, body(encodeRunScheduleRequest, { name: "n" }));
+  expect(pair.fetch(there)).toBeDefined();
+});
+
+test("lost, doubled and reordered notes change nothing", () => {
+  const pair = new Pair();
+  const chain = { steps: [{ queue: here }, { queue: there }] };
+  for (let i = 0; i < 3; i++) pair.enqueue({ queue: here, chain });
+  for (let i = 0; i < 3; i++) pair.work(here);
+  const [{ first, notes }] = pair.shards[0].engine.waitingNotes(9);
+  expect([first, notes.length]).toEqual([1, 3]);
+  expect(pair.send(0, 1, 2, notes.slice(1))).toBe("note 1 of shard 0 is missing");
+  expect(pair.send(0, 1, 1, notes.slice(0, 2))).toBeUndefined();
+  expect(pair.send(0, 1, 1, notes.slice(0, 2))).toBeUndefined();
+  expect(pair.send(0, 1, 1, notes)).toBeUndefined();
+  expect(pair.shards[1].engine.queues()[0].pending).toBe(3);
+  pair.deliver();
+  expect(pair.shards[1].engine.queues()[0].pending).toBe(3);
+});
+
+test("large notes go a few at a time, and none is too large to go", () => {
+  const pair = new Pair();
+  const add = (mib: number): void => {
+    const steps = [{ queue: here }, { queue: there, payloadJson: `"${"x".repeat(mib * 1024 * 1024)}"` }];
+    pair.enqueue({ queue: here, chain: { steps } });
+    pair.work(here);
+  };
+  for (const mib of [0.6, 0.6, 0.6, 2]) add(mib);
+  expect(pair.shards[0].engine.waitingNotes(1000)[0].notes).toHaveLength(2);
+  pair.deliver();
+  expect(pair.shards[1].engine.queues()[0].pending).toBe(4);
+});
+
+test.each([
+  ["source", 2, 3],
+  ["target", 3, 2],
+])("notes go on after the log of their %s has lost its end", (_, sent, applied) => {
+  const chain = { steps: [{ queue: here }, { queue: there }] };
+  const [sources, targets] = [sent, applied].map((chains) => {
+    const pair = new Pair();
+    for (let i = 0; i < chains; i++) pair.enqueue({ queue: here, chain });
+    while (pair.work(here) !== undefined);
+    pair.deliver();
+    return pair.shards;
+  });
+  const pair = new Pair();
+  pair.shards.splice(0, 2, sources[0], targets[1]);
+  const [source, target] = pair.shards.map(({ engine }) => engine);
+  target.agreeOnNotesOf(source);
+  source.agreeOnNotesOf(target);
+  pair.enqueue({ queue: here, chain });
+  pair.work(here);
+  pair.deliver();
+  expect(target.queues()[0].pending).toBe(applied + 1);
+});

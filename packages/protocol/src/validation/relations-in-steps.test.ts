@@ -1,0 +1,35 @@
+import { EnqueueBatchRequestSchema, LifecycleStreamRequestSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
+import { expect, test } from "vitest";
+import { isRefusal } from "../refusal.js";
+import { checkEnqueueBatch } from "./index.js";
+import { hasRawRelations, relationsInSteps } from "./relations-in-steps.js";
+import { encode } from "./testing.js";
+
+const steps = `{"steps":[{"queue":"a"},{"queue":"b","payload":[${"1,".repeat(30_000)}1]}],"x":1}`;
+const raw = { queue: "q", chainConfigJson: steps };
+
+test.each([
+  ["chains", [raw, { queue: "q" }, raw, raw]],
+  ["a chain that is no JSON", [{ queue: "q", chainConfigJson: steps.slice(0, -1) }, raw]],
+  ["a chain that is no JSON, behind another", [raw, { queue: "q", chainConfigJson: steps.slice(0, -1) }]],
+  ["a chain that is too long", [{ queue: "q", chainConfigJson: `{"x":"${"x".repeat(300_000)}"}` }, raw]],
+  ["a blank chain", [raw, { queue: "q", chainConfigJson: " ".repeat(300_000) }]],
+])("%s are the same to the validation when they were converted in steps", (_name, jobs) => {
+  const request = encode(EnqueueBatchRequestSchema, { jobs: [...jobs, raw, raw] });
+  expect(hasRawRelations(EnqueueBatchRequestSchema, request)).toBe(true);
+  const all = relationsInSteps(EnqueueBatchRequestSchema, request);
+  let count = 0;
+  let step = all.next();
+  for (; step.done !== true; step = all.next()) count++;
+  expect(count).toBeGreaterThan(1);
+  const [expected, found] = [checkEnqueueBatch(request), checkEnqueueBatch(step.value as Uint8Array)];
+  if (isRefusal(expected)) expect(found).toEqual(expected);
+  else expect(Buffer.compare((found as typeof expected).body, expected.body)).toBe(0);
+});
+
+test("only lists of jobs with a chain as text are converted", () => {
+  const frame = encode(LifecycleStreamRequestSchema, { enqueues: [{ queue: "q" }, raw] });
+  expect(hasRawRelations(LifecycleStreamRequestSchema, frame)).toBe(true);
+  expect(hasRawRelations(EnqueueBatchRequestSchema, encode(EnqueueBatchRequestSchema, { jobs: [{}] }))).toBe(false);
+  expect(hasRawRelations(EnqueueBatchRequestSchema, Buffer.from("0a05", "hex"))).toBe(false);
+});

@@ -1,0 +1,36 @@
+import type { BackupFile } from "./backup-file.js";
+
+/**
+ * A backup of several shards contains one backup for each, one after the other, and then a line with their sizes. A
+ * backup of one shard has no such line.
+ */
+const lineBytesMax = 512;
+const lastLine = /CORVOPARTS((?: \d{1,15}){2,16})\n$/;
+
+export function endOfParts(sizes: readonly number[]): Uint8Array {
+  return Buffer.from(`CORVOPARTS ${sizes.join(" ")}\n`);
+}
+
+/** The backups of all shards in a file. Each one is checked when it is read. */
+export async function partsOfBackup(file: BackupFile): Promise<BackupFile[]> {
+  const size = await file.size();
+  const end = await file.read(Math.max(0, size - lineBytesMax), Math.min(size, lineBytesMax));
+  const found = lastLine.exec(Buffer.from(end).toString("latin1"));
+  if (found === null) return [file];
+  const parts: BackupFile[] = [];
+  let start = 0;
+  for (const bytes of found[1].trim().split(" ").map(Number)) {
+    parts.push(part(file, start, bytes));
+    start += bytes;
+  }
+  // Otherwise the first part reports what is wrong.
+  return start + found[0].length === size ? parts : [file];
+}
+
+function part(file: BackupFile, start: number, bytes: number): BackupFile {
+  return {
+    path: file.path,
+    size: () => Promise.resolve(bytes),
+    read: (position, length) => file.read(start + position, Math.max(0, Math.min(length, bytes - position))),
+  };
+}

@@ -1,0 +1,69 @@
+import { create, toBinary } from "@bufbuild/protobuf";
+import { JobState } from "@corvo/engine";
+import { CompareErrorGroupResponseSchema } from "@corvo/gen/corvo/v1/stats_pb.js";
+import { priorityName } from "./priorities.js";
+import type { Db } from "./schema.js";
+
+/** Jobs of each kind that are compared. */
+const jobsMax = 500;
+const factsMax = 20;
+/** Smaller differences are chance. */
+const differenceMin = 0.2;
+/** Of one job. */
+const valuesMax = 200;
+const depthMax = 4;
+const valueCharsMax = 128;
+
+interface Row {
+  priority: number;
+  tags: string | null;
+  payload: string;
+}
+
+/** Compares the latest jobs of a group of errors with completed ones of the queue, as a CompareErrorGroupResponse. */
+export function compareGroup(db: Db, group: string, queue: string, index: number): Uint8Array {
+  const rows = (where: string, ...values: string[]): Row[] =>
+    db
+      .prepare(
+        `SELECT j.priority, j.tags, j.payload FROM jobs j ${where} AND in_time() ORDER BY j.seq DESC LIMIT ${jobsMax}`,
+      )
+      .all(...values) as Row[];
+  const failed = rows("INDEXED BY jobs_cause WHERE j.cause = ?", group);
+  const completed = rows(
+    `INDEXED BY jobs_queue WHERE j.queue = (SELECT serial FROM queues WHERE name = ?) AND j.state = ${JobState.completed}`,
+    queue,
+  );
+  const [inFailed, inCompleted] = [sharesOf(failed), sharesOf(completed)];
+  const facts = [...inFailed]
+    .map(([key, share]) => ({ key, failed: share, completed: inCompleted.get(key) ?? 0 }))
+    .filter((one) => one.failed - one.completed >= differenceMin)
+    .sort((a, b) => b.failed - b.completed - (a.failed - a.completed) || (a.key < b.key ? -1 : 1))
+    .slice(0, factsMax)
+    .map(({ key, ...shares }) => {
+      const [name, value] = JSON.parse(key) as [string, string];
+      return { name, value, ...shares };
+    });
+  const response = { facts, failed: failed.length, completed: completed.length, logIndex: BigInt(index) };
+  return toBinary(CompareErrorGroupResponseSchema, create(CompareErrorGroupResponseSchema, response));
+}
+
+/** Share of the jobs that have a value, by name and value. */
+function sharesOf(rows: readonly Row[]): Map<string, number> {
+  const shares = new Map<string, number>();
+  for (const { priority, tags, payload } of rows) {
+    const found = new Set([JSON.stringify(["priority", priorityName(priority)])]);
+    gather(found, "tags", JSON.parse(tags ?? "{}"), 0);
+    gather(found, "payload", JSON.parse(payload), 0);
+    for (const key of found) shares.set(key, (shares.get(key) ?? 0) + 1 / rows.length);
+  }
+  return shares;
+}
+
+function gather(found: Set<string>, name: string, value: unknown, depth: number): void {
+  if (found.size >= valuesMax || value === null) return;
+  if (typeof value !== "object") {
+    const text = String(value);
+    if (text.length <= valueCharsMax) found.add(JSON.stringify([name, text]));
+  } else if (!Array.isArray(value) && depth < depthMax)
+    for (const [key, member] of Object.entries(value)) gather(found, `${name}.${key}`, member, depth + 1);
+}

@@ -1,0 +1,113 @@
+import { create, toBinary } from "@bufbuild/protobuf";
+import { jobStateNames } from "@corvo/engine";
+import { CountJobsResponseSchema } from "@corvo/gen/corvo/v1/search_pb.js";
+import type { JobFilter, Plan } from "./filter.js";
+import { priorityName } from "./priorities.js";
+
+/** A field to count by. */
+export interface CountedField {
+  /** As in CountJobsRequest. */
+  name: string;
+  /** Only values that start with this text. */
+  prefix: string;
+}
+
+export interface CountQuery {
+  filter: JobFilter;
+  by: readonly CountedField[];
+  /** Maximum number of values of each field. */
+  limit: number;
+}
+
+/** Further values of a field are not counted, only those that were found first. */
+const valuesMax = 10_000;
+
+/** Columns that the database returns for a field. Values in JSON are returned as JSON, because numbers can be long. */
+function columnsOf(name: string): { sql: string; values: string[] } {
+  const simple = {
+    state: "j.state",
+    queue: "j.queue",
+    priority: "j.priority",
+    error_group: "j.cause",
+    worker_id: "j.worker",
+  };
+  if (Object.hasOwn(simple, name)) return { sql: simple[name as keyof typeof simple], values: [] };
+  const at = name.indexOf(".");
+  const key = name.slice(at + 1);
+  const nested = `$${key
+    .split(".")
+    .map((part) => `.${JSON.stringify(part)}`)
+    .join("")}`;
+  if (name.startsWith("payload.")) return { sql: "j.payload -> ?", values: [nested] };
+  // A dot in a key that does not exist as such separates nested members.
+  return { sql: "coalesce(j.tags -> ?, j.tags -> ?)", values: [`$.${JSON.stringify(key)}`, nested] };
+}
+
+/** The value as text. Undefined: the job has none, or it is no scalar. */
+function textOf(name: string, value: unknown, queues: ReadonlyMap<number, string>): string | undefined {
+  if (value === null) return undefined;
+  if (name === "state") return jobStateNames[value as number];
+  if (name === "queue") return queues.get(value as number);
+  if (name === "priority") return priorityName(value as number);
+  const text = String(value);
+  if (!name.includes(".")) return text;
+  if (text === "null" || text.startsWith("{") || text.startsWith("[")) return undefined;
+  return text.startsWith('"') ? (JSON.parse(text) as string) : text;
+}
+
+/** Numbers of jobs by the values of some fields. */
+export class Counts {
+  private total = 0;
+  private readonly found: Map<string, number>[];
+
+  constructor(
+    private readonly query: CountQuery,
+    private readonly queues: ReadonlyMap<number, string>,
+  ) {
+    this.found = query.by.map(() => new Map());
+  }
+
+  /** SQL columns for `add`, with their values. */
+  get columns(): { sql: string; values: string[] } {
+    const columns = this.query.by.map(({ name }) => columnsOf(name));
+    return {
+      sql: ["1", ...columns.map(({ sql }) => sql)].join(", "),
+      values: columns.flatMap(({ values }) => values),
+    };
+  }
+
+  /** True: the numbers of the queues are enough. They are added. */
+  takeKnown({ scope }: Plan): boolean {
+    const { by } = this.query;
+    if (scope === undefined || by.some(({ name }) => name !== "state" && name !== "queue")) return false;
+    for (const { serial, counts } of scope.queues)
+      for (const state of scope.states)
+        if (counts[state] > 0)
+          this.add([1, ...by.map(({ name }) => (name === "state" ? state : serial))], counts[state]);
+    return true;
+  }
+
+  /** Counts a row with `columns`. */
+  add(row: readonly unknown[], jobs = 1): void {
+    this.total += jobs;
+    for (const [i, { name, prefix }] of this.query.by.entries()) {
+      const value = textOf(name, row[i + 1], this.queues);
+      const counts = this.found[i];
+      if (value === undefined || !value.startsWith(prefix)) continue;
+      const known = counts.get(value);
+      if (known !== undefined || counts.size < valuesMax) counts.set(value, (known ?? 0) + jobs);
+    }
+  }
+
+  /** A CountJobsResponse in protobuf. */
+  response(index: number, atLeast: boolean): Uint8Array {
+    const counts = this.query.by.flatMap(({ name }, i) =>
+      [...this.found[i]]
+        .sort((a, b) => b[1] - a[1] || (a[0] < b[0] ? -1 : 1))
+        .slice(0, this.query.limit)
+        .map(([value, count]) => ({ by: name, value, count: BigInt(count) })),
+    );
+    const response = { total: BigInt(this.total), counts, atLeast, logIndex: BigInt(index) };
+    return toBinary(CountJobsResponseSchema, create(CountJobsResponseSchema, response));
+  }
+}

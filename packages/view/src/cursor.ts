@@ -1,0 +1,51 @@
+/** Where a page starts. */
+export interface Cursor {
+  key: number;
+  seq: number;
+  /** For cursors of Corvo v0.3. */
+  offset: number | undefined;
+}
+
+/** The order of creation is the order of sequences. */
+const sorts: Record<string, string> = {
+  priority: "j.priority",
+  started_at: "ifnull(j.started, -1)",
+  completed_at: "ifnull(j.completed, -1)",
+  attempt: "j.attempt",
+};
+
+/** The SQL expression and the direction by which a search sorts. */
+export function orderOf(query: { sort: string; order: string }): { sort: string; order: "ASC" | "DESC" } {
+  return { sort: sorts[query.sort] ?? "j.seq", order: query.order === "asc" ? "ASC" : "DESC" };
+}
+
+/** The cursor of a page that ends with this job. `key`: the value by which the search sorts. */
+export function cursorAfter(query: { sort: string; order: string }, seq: number, key: number): string {
+  const { sort, order } = orderOf(query);
+  return writeCursor(sort, order, sort === "j.seq" ? seq : key, seq);
+}
+
+export function writeCursor(sort: string, order: string, key: number, seq: number): string {
+  return Buffer.from(JSON.stringify({ s: sort, o: order, k: key, q: seq })).toString("base64");
+}
+
+/** Undefined: from the beginning. */
+export function readCursor(text: string, sort: string, order: string): Cursor | undefined {
+  if (text === "") return undefined;
+  try {
+    const read = JSON.parse(Buffer.from(text, "base64").toString()) as Record<string, unknown>;
+    if (
+      typeof read.offset === "number" &&
+      Number.isInteger(read.offset) &&
+      read.offset >= 0 &&
+      read.offset <= 1_000_000
+    ) {
+      return { key: 0, seq: 0, offset: read.offset };
+    }
+    if (read.s !== sort || read.o !== order || typeof read.k !== "number" || typeof read.q !== "number")
+      return undefined;
+    return { key: read.k, seq: read.q, offset: undefined };
+  } catch {
+    return undefined;
+  }
+}

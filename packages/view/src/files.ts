@@ -1,0 +1,16 @@
+import { readdirSync, rmSync } from "node:fs";
+import { join } from "node:path";
+
+/** The files of views in a directory, newest first. */
+export function viewFiles(directory: string): { path: string; number: number }[] {
+  return readdirSync(directory)
+    .flatMap((name) => {
+      const found = /^view-(\d+)\.sqlite$/.exec(name);
+      return found ? [{ path: join(directory, name), number: Number(found[1]) }] : [];
+    })
+    .sort((a, b) => b.number - a.number);
+}
+
+export function removeView(path: string): void {
+  for (const end of ["", "-wal", "-shm"]) rmSync(path + end, { force: true });
+}
