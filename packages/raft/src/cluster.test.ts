@@ -25,6 +25,41 @@ describe("three members", () => {
     expect(leader.node?.status().progress.map(({ id }) => id)).toEqual(ids);
   });
 
+  test("a follower acknowledges new entries before it applies earlier ones", async () => {
+    const cluster = await Cluster.started(ids);
+    const leader = await cluster.leader();
+    const follower = cluster.machines.find((machine) => machine !== leader) as Machine;
+    propose(leader, "a");
+    await cluster.clock.until(() => leader.state.length === 1);
+    const done: string[] = [];
+    cluster.network.onFrame = (from) => {
+      if (from === follower.id) done.push("acknowledged");
+    };
+    cluster.onCommitted = (machine) => {
+      if (machine === follower) done.push("applied");
+    };
+    propose(leader, "b"); // tells the follower that `a` is committed
+    await cluster.clock.until(() => done.length >= 2);
+    expect(done.slice(0, 2)).toEqual(["acknowledged", "applied"]);
+    await everywhere(cluster, ["a", "b"]);
+  });
+
+  test("a leader sends an entry before it writes it, so that all disks work at the same time", async () => {
+    const cluster = await Cluster.started(ids);
+    const leader = await cluster.leader();
+    propose(leader, "a");
+    await everywhere(cluster, ["a"]);
+    const writes = () => leader.log?.appends ?? 0;
+    const before = writes();
+    const writesWhenSent: number[] = [];
+    cluster.network.onFrame = (from) => {
+      if (from === leader.id) writesWhenSent.push(writes());
+    };
+    propose(leader, "b");
+    expect(writesWhenSent).toEqual([before, before]); // one frame to each follower, in the same turn
+    expect(writes()).toBe(before + 1);
+  });
+
   test("a follower takes no proposal", async () => {
     const cluster = await Cluster.started(ids);
     const leader = await cluster.leader();
@@ -226,12 +261,24 @@ describe("followers that lag", () => {
       await cluster.clock.advance(2);
     }
     slow.crash();
-    slow.saved = { meta: leader.cut(), state: leader.state.slice() };
+    slow.saved = { meta: { ...leader.cut(), received: true }, state: leader.state.slice() };
     await slow.start();
     expect(slow.state).toEqual(values);
     cluster.network.heal();
     propose(leader, "after");
     await everywhere(cluster, [...values, "after"]);
+  });
+
+  test("a member whose log ends before its own snapshot does not start: it has forgotten entries, and perhaps its vote", async () => {
+    const cluster = await Cluster.started(ids);
+    const leader = await cluster.leader();
+    for (const value of ["a", "b", "c", "d"]) propose(leader, value);
+    await everywhere(cluster, ["a", "b", "c", "d"]);
+    const follower = cluster.machines.find((machine) => machine !== leader) as Machine;
+    follower.cut();
+    follower.crash();
+    follower.disk.entries.splice(-2);
+    await expect(follower.start()).rejects.toThrow("the log has lost committed entries");
   });
 });
 

@@ -66,6 +66,12 @@ export function keptEntries(message: Uint8Array): EntryPlace[] {
   });
 }
 
+/** True: an append message without entries, which tells the follower how far the log is committed. */
+export function hasNoEntries(message: Uint8Array): boolean {
+  const view = new DataView(message.buffer, message.byteOffset, message.byteLength);
+  return view.getUint32(4, true) === 0 && view.getUint32(messageHeaderBytes, true) === 0;
+}
+
 export function encodeFrame(message: Uint8Array, payloads: readonly Uint8Array[] = []): Uint8Array {
   let size = prefixBytes + message.length;
   for (const payload of payloads) size += payload.length;

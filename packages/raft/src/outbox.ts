@@ -1,9 +1,12 @@
 import type { LoggedEntry } from "@corvo/storage";
 import { type Message, MessageType } from "./contract.js";
 import { decodeConf } from "./layout.js";
-import { type EntryPlace, encodeFrame, keptEntries, snapshotIndexOf, withSnapshot } from "./message.js";
+import { type EntryPlace, encodeFrame, hasNoEntries, keptEntries, snapshotIndexOf, withSnapshot } from "./message.js";
 import type { ResolvedOptions, SnapshotWanted } from "./options.js";
 import type { PayloadCache } from "./payloads.js";
+
+/** How long a follower may not hear that entries are committed, if nothing else is sent to it. */
+const commitDelayMs = 5;
 
 /**
  * Turns messages of the core into frames: adds the payloads from the cache or, for slow followers, from the log. A
@@ -12,6 +15,9 @@ import type { PayloadCache } from "./payloads.js";
 export class Outbox {
   /** Followers whose append messages wait for the log. */
   readonly #waiting = new Map<number, Promise<void>>();
+  /** Append messages without entries, by follower. The next message to it makes them unnecessary, or takes them along. */
+  readonly #commits = new Map<number, Message>();
+  #cancelCommits: (() => void) | undefined;
 
   constructor(
     readonly options: ResolvedOptions,
@@ -26,13 +32,41 @@ export class Outbox {
 
   send(messages: readonly Message[]): void {
     for (const message of messages) {
-      if (message.type === MessageType.Append) this.#append(message);
-      else if (message.type === MessageType.Snapshot) this.#offer(message);
-      else this.options.network?.send(message.to, encodeFrame(message.bytes));
+      if (message.type === MessageType.Append) {
+        if (hasNoEntries(message.bytes)) this.#commitSoon(message);
+        else this.#append(message);
+      } else if (message.type === MessageType.Snapshot) this.#offer(message);
+      else {
+        this.#sendCommit(message.to);
+        this.options.network?.send(message.to, encodeFrame(message.bytes));
+      }
     }
   }
 
+  stop(): void {
+    this.#cancelCommits?.();
+    this.#cancelCommits = undefined;
+    this.#commits.clear();
+  }
+
+  /** While requests come one after the other, the next entry follows at once and tells the same. */
+  #commitSoon(message: Message): void {
+    this.#commits.set(message.to, message);
+    this.#cancelCommits ??= this.options.clock.after(commitDelayMs, () => {
+      for (const to of [...this.#commits.keys()]) this.#sendCommit(to);
+    });
+  }
+
+  #sendCommit(to: number): void {
+    const message = this.#commits.get(to);
+    if (message === undefined) return;
+    this.#commits.delete(to);
+    this.#append(message);
+  }
+
   #append(message: Message): void {
+    this.#commits.delete(message.to);
+    if (this.#commits.size === 0) this.stop();
     const places = keptEntries(message.bytes);
     const payloads = this.#cached(places);
     const before = this.#waiting.get(message.to);

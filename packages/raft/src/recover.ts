@@ -79,7 +79,7 @@ async function found({ log, members }: ResolvedOptions): Promise<void> {
 }
 
 /** The initial state: the snapshot or the founding members. After this call the log continues it without a gap. */
-async function baseOf({ id, log, snapshot, onLog }: ResolvedOptions): Promise<Base> {
+async function baseOf({ log, snapshot, onLog }: ResolvedOptions): Promise<Base> {
   if (snapshot === undefined) {
     const entry = log.firstIndex === foundingIndex ? await readOne(log, foundingIndex) : undefined;
     if (entry === undefined || entry.type !== foundingEntryType)
@@ -92,15 +92,14 @@ async function baseOf({ id, log, snapshot, onLog }: ResolvedOptions): Promise<Ba
   const base = { index, term, conf: decodeConf(snapshot.conf) };
   const held = index >= log.firstIndex && index <= log.lastIndex ? await readOne(log, index) : undefined;
   if (index > log.lastIndex || (held !== undefined && held.term !== term)) {
-    const isEmpty = log.lastIndex < log.firstIndex;
     const what =
       held === undefined ? `the log ends at index ${log.lastIndex}` : `entry ${index} of the log has term ${held.term}`;
     const why = `${what}, but the newest snapshot has index ${index} and term ${term}`;
-    // A member without peers cannot have received a snapshot. It cut this one itself, from entries that are missing in
-    // its log.
-    if (!isEmpty && isAlone(base.conf, id)) throw new RecoveryError(`${why}: the log has lost committed entries`);
-    // A received snapshot is durable, but the node crashed before it reset the log.
-    if (!isEmpty) onLog(2, `${why}: the snapshot was received and replaces the log`);
+    // A new log follows a restored snapshot. A received snapshot replaces the log; the node ended before it did so. Any other snapshot was
+    // cut from entries that the log had: the member has forgotten them, and perhaps its vote.
+    const isNew = log.lastIndex === 0 && log.found.hardState === undefined;
+    if (!isNew && snapshot.received !== true) throw new RecoveryError(`${why}: the log has lost committed entries`);
+    if (!isNew) onLog(2, `${why}: the snapshot was received and replaces the log`);
     await log.resetTo(index, term);
     return base;
   }

@@ -7,13 +7,15 @@ import type { WasmRaftCore } from "./core.js";
 const unreportedEntriesMax = 256;
 const unreportedBytesMax = 16 * 1024 * 1024;
 
+type WrittenEntry = LoggedEntry & Entry;
+
 /** Entries proposed since the last call of the core. */
 interface Run {
   readonly term: number;
   last: number;
   commit: number;
   /** Entries that are being written, oldest first. */
-  readonly inFlight: LoggedEntry[];
+  readonly inFlight: WrittenEntry[];
   inFlightBytes: number;
   written: Promise<void>;
   /** Sizes of committed entries that the core does not know yet. */
@@ -57,7 +59,7 @@ export class Standalone {
     const run = this.#run;
     if (run === undefined) return askCore;
     if (run.inFlight.length > 0 && run.inFlightBytes + data.length > this.uncommittedBytesMax) return undefined;
-    const entry = { index: ++run.last, term: run.term, type: 0, data };
+    const entry = { index: ++run.last, term: run.term, type: 0, size: data.length, data };
     run.inFlight.push(entry);
     run.inFlightBytes += data.length;
     run.written = this.appends.write([entry]);
@@ -101,15 +103,16 @@ export class Standalone {
 
   #durable(run: Run): void {
     if (this.#run !== run) return;
-    const entry = run.inFlight.shift() as LoggedEntry;
-    const size = entry.data.length;
+    const entry = run.inFlight.shift() as WrittenEntry;
+    const { index, size } = entry;
+    const { term, vote } = this.appends.hardState;
     run.inFlightBytes -= size;
-    run.commit = entry.index;
-    this.appends.hardState = { ...this.appends.hardState, commit: entry.index };
+    run.commit = index;
+    this.appends.hardState = { term, vote, commit: index };
     run.unreported.push(size);
     run.unreportedBytes += size;
     try {
-      this.host.committed({ ...entry, size });
+      this.host.committed(entry);
       // The host may have asked the core in the meantime.
       if (
         this.#run === run &&

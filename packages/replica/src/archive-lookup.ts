@@ -17,7 +17,7 @@ export interface FinishedJobs {
   find(seq: number): Promise<FinishedJob | undefined>;
 }
 
-export function finishedJobs(archive: ArchiveStore): FinishedJobs {
+export function finishedJobs(archive: Pick<ArchiveStore, "find">): FinishedJobs {
   return { find: (seq) => archive.find(seq) };
 }
 

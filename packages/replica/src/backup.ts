@@ -8,9 +8,9 @@ import {
   archiveSegmentBytesMax,
   BackupDamaged,
   BackupEncoder,
+  type BackupFile,
   type BackupMeta,
   type BackupStep,
-  type DiskFile,
   openBackup,
   readBackup,
   type SnapshotStore,
@@ -32,6 +32,11 @@ export class BackupImpossible extends Error {
   override name = "BackupImpossible";
 }
 
+/** The backup is sound, but cannot become a server with so many shards. */
+export class RestoreImpossible extends Error {
+  override name = "RestoreImpossible";
+}
+
 /**
  * Streams a backup of the current state while the node works: cuts a snapshot (or uses the newest one if nothing has
  * changed), reads its file, then the archive up to its end at that time. A slow reader only delays the deletion of old
@@ -39,7 +44,7 @@ export class BackupImpossible extends Error {
  */
 export async function* writeBackup(
   source: BackupSource,
-  made: { nowMs: number; serverVersion: string },
+  made: { nowMs: number; serverVersion: string; place?: BackupMeta["place"] },
 ): AsyncGenerator<Uint8Array> {
   const { engine, snapshotter, snapshots, archive } = source;
   const release = archive.hold();
@@ -65,6 +70,7 @@ export async function* writeBackup(
           createdMs: made.nowMs,
           archiveEnd,
           serverVersion: made.serverVersion,
+          place: made.place,
         };
         encoder = new BackupEncoder(meta, Buffer.from(salt).toString("hex"));
         yield* encoder.begin();
@@ -89,10 +95,12 @@ export interface BackupContent {
   steps(): AsyncIterable<BackupStep>;
   /** The finished jobs are missing, so the restored node starts without them. */
   withoutFinished?: boolean;
+  /** Which shard it is of how many. Undefined: the only one. */
+  place?: { shard: number; shards: number };
 }
 
-export function backupFile(file: DiskFile): BackupContent {
-  return { meta: () => openBackup(file), steps: () => readBackup(file) };
+export function backupFile(file: BackupFile, place?: BackupContent["place"]): BackupContent {
+  return { meta: () => openBackup(file), steps: () => readBackup(file), place };
 }
 
 export interface RestoredBackup {
@@ -115,6 +123,10 @@ export async function examineBackup(
   const meta = await backup.meta();
   if (cluster !== undefined && cluster !== meta.clusterId)
     throw new BackupDamaged(0, `it belongs to cluster ${meta.clusterId}, not to ${cluster}`);
+  const { place } = meta;
+  // Each part ends like a whole backup, so a file that was cut between two parts has no other damage.
+  const isMisplaced = place && (place.shard !== backup.place?.shard || place.shards !== backup.place?.shards);
+  if (isMisplaced) throw new BackupDamaged(0, `the parts of its ${place.shards} shards are incomplete or out of order`);
   let finishedJobs = 0;
   const reader = new ArchivedJobReader();
   for await (const step of backup.steps()) {
@@ -126,7 +138,7 @@ export async function examineBackup(
       throw new BackupDamaged(place.offset, `a finished job has the sequence ${job.seq}, expected ${seq}`);
   }
   const engine = await asBackupAsync(async () => {
-    const restored = await Engine.restore(engineOptions, chunksOf(backup));
+    const restored = await Engine.restore({ ...engineOptions, ...backup.place }, chunksOf(backup));
     restored.examine();
     return restored;
   });
@@ -171,23 +183,78 @@ export async function restoreBackup(
     }
     await archive.sync();
     if (backup.withoutFinished) engine.restoredWithoutArchive();
-    engine.restoredFromBackup();
-    const cut = engine.cut();
-    const writer = await storage.snapshots.create({
-      index: engine.appliedIndex,
-      term: engine.appliedTerm,
-      conf: encodeConf(confOf(1)),
-    });
-    try {
-      for (let chunk = cut.next(); chunk; chunk = cut.next()) await writer.write(chunk);
-      await writer.finish();
-    } finally {
-      cut.release();
-    }
+    await writeRestored(engine, storage);
   } finally {
     await storage.close();
   }
   return found;
+}
+
+/**
+ * Restores a backup of one shard into several, which keeps all IDs. `open`: gives the empty directory of each. Its state
+ * is read into memory twice at a time.
+ */
+export async function divideBackup(
+  backup: BackupContent,
+  shards: number,
+  open: (shard: number) => Promise<Storage>,
+  cluster?: string,
+): Promise<RestoredBackup> {
+  const { engine, ...found } = await examineBackup(backup, cluster);
+  const wide = engine.budgets(engine.logTimeMs).find(({ scope }) => scope !== "queue");
+  if (wide !== undefined)
+    throw new RestoreImpossible(`it has a ${wide.scope} budget, which several shards do not support yet`);
+  engine.settle();
+  for (let shard = 0; shard < shards; shard++) {
+    const storage = await open(shard);
+    try {
+      const { archive } = storage;
+      await archive.rewindTo({ segment: 0, offset: 0 });
+      const sink = { append: archive.append.bind(archive), drop: unexpected };
+      const part = await Engine.restore({ ...engineOptions, archive: sink, shard, shards }, chunksOfCut(engine));
+      part.keepOwnPart();
+      let unsynced = 0;
+      for await (const step of backup.steps()) {
+        if (step.type !== "record" || !engine.ownsArchived(step.record.bytes, step.record.place)) continue;
+        part.adopt(step.record.bytes);
+        unsynced += step.record.bytes.length;
+        if (unsynced < syncBytes) continue;
+        unsynced = 0;
+        await archive.sync();
+      }
+      await archive.sync();
+      await writeRestored(part, storage);
+    } finally {
+      await storage.close();
+    }
+  }
+  return found;
+}
+
+async function* chunksOfCut(engine: Engine): AsyncIterable<Uint8Array> {
+  const cut = engine.cut();
+  try {
+    for (let chunk = cut.next(); chunk; chunk = cut.next()) yield chunk.slice();
+  } finally {
+    cut.release();
+  }
+}
+
+/** Writes the state from which the restored server starts. */
+async function writeRestored(engine: Engine, storage: Storage): Promise<void> {
+  engine.restoredFromBackup();
+  const cut = engine.cut();
+  const writer = await storage.snapshots.create({
+    index: engine.appliedIndex,
+    term: engine.appliedTerm,
+    conf: encodeConf(confOf(1)),
+  });
+  try {
+    for (let chunk = cut.next(); chunk; chunk = cut.next()) await writer.write(chunk);
+    await writer.finish();
+  } finally {
+    cut.release();
+  }
 }
 
 const syncBytes = 16 * 1024 * 1024;

@@ -32,6 +32,16 @@ export interface Reply {
   refused(refusal: Refusal): void;
 }
 
+/** Brings commands to the leader when it may be another node: for a server of which each node leads some shards. */
+export interface Router {
+  submit(command: Command, reply: Reply): void;
+  dryRun(command: Command): Promise<Refusal | undefined>;
+  /** Number of commands that wait for another node. */
+  readonly pending: number;
+  /** Called after this node has applied entries, also those without commands. */
+  applied(): void;
+}
+
 /** The callers of the commands in one entry, in the order of the commands. */
 export class Batch {
   readonly replies: (Reply | undefined)[] = [];
@@ -47,6 +57,10 @@ export class Batch {
 
 export const notLeader = (): Refusal =>
   refuse("NOT_LEADER", "this node is not the leader; try again", { retryAfterMs: 100 });
+export const unreadableJob = (): Refusal =>
+  refuse("UNAVAILABLE", "this node cannot read a finished job, and another one takes over; try again", {
+    retryAfterMs: 1000,
+  });
 export const shuttingDown = (): Refusal =>
   refuse("SHUTTING_DOWN", "the server is shutting down", { retryAfterMs: 1000 });
 export const outcomeUnknown = (): Refusal =>

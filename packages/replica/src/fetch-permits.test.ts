@@ -1,4 +1,4 @@
-import { isRefusal } from "@corvo/protocol";
+import { isRefusal, refuse } from "@corvo/protocol";
 import { expect, test } from "vitest";
 import type { Reply } from "./commands.js";
 import { FetchPermits } from "./fetch-permits.js";
@@ -24,7 +24,7 @@ test("a queue has so many permits, whichever way they are given back, and queues
   const third = permits.take("q", reply);
   expect(isRefusal(third)).toBe(false);
   expect(isRefusal(permits.take("q", silent))).toBe(true);
-  second.refused({ code: "unavailable", reason: "NOT_LEADER", message: "" });
+  second.refused(refuse("NOT_LEADER", ""));
   (third as Reply).answer(new Uint8Array(0), 0);
   expect(said).toEqual(["granted 1", "NOT_LEADER", "granted 0"]);
   for (let i = 0; i < 2; i++) expect(isRefusal(permits.take("q", silent))).toBe(false);

@@ -1,9 +1,6 @@
 import type { Engine } from "@corvo/engine";
-import type { Clock } from "@corvo/protocol";
 import type { FetchWaiters } from "./fetch-waiters.js";
-
-/** Longest delay of a timer, about 23 days. */
-const timerMsMax = 2_000_000_000;
+import type { LogClock } from "./log-clock.js";
 
 /** Wakes waiting fetches when jobs become available, also when the throttle of a queue ends. */
 export class FetchWaker {
@@ -13,7 +10,7 @@ export class FetchWaker {
   constructor(
     private readonly engine: Engine,
     private readonly waiters: FetchWaiters,
-    private readonly clock: Clock,
+    private readonly clock: LogClock,
   ) {}
 
   /** Call it after entries were applied. Wakes as many waiting fetches of each queue as it has jobs for. */
@@ -31,7 +28,7 @@ export class FetchWaker {
       const timer = this.throttled.get(queue);
       if (timer && timer.untilMs <= untilMs) continue;
       timer?.cancel();
-      const cancel = this.clock.after(Math.min(untilMs - nowMs, timerMsMax), () => {
+      const cancel = this.clock.at(untilMs, () => {
         this.throttled.delete(queue);
         this.wake(queue);
       });

@@ -57,8 +57,14 @@ export class LogClock implements Clock {
   soon(run: () => void): void {
     this.clock.soon(run);
   }
+  /** Calls `run` once when log time has reached `atMs`, or earlier if that is more than 23 days away. */
+  at(atMs: number, run: () => void): () => void {
+    return this.clock.after(Math.min(atMs - this.nowMs(), timerMsMax), run);
+  }
 }
 
+/** Longest delay of a timer, about 23 days. */
+const timerMsMax = 2_000_000_000;
 /** Time services set a clock that is off by more than this, and slew it otherwise. */
 const stepMinMs = 100;
 /** Maximum difference in speed between log time and monotonic time. */

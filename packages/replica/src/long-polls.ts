@@ -1,9 +1,10 @@
 import type { Engine } from "@corvo/engine";
-import { type Clock, isRefusal, type Refusal } from "@corvo/protocol";
+import { isRefusal, type Refusal } from "@corvo/protocol";
 import type { Command, Reply } from "./commands.js";
 import type { FetchPermits } from "./fetch-permits.js";
 import type { FetchWaiters, WaitingFetch } from "./fetch-waiters.js";
 import { FetchWaker } from "./fetch-waker.js";
+import type { LogClock } from "./log-clock.js";
 
 /** Methods of the replica for long polls. */
 interface Host {
@@ -24,7 +25,7 @@ export class LongPolls {
   constructor(
     private readonly engine: Engine,
     private readonly waiters: FetchWaiters,
-    private readonly clock: Clock,
+    private readonly clock: LogClock,
     /** Undefined: fetches are not limited. */
     private readonly permits: FetchPermits | undefined,
     private readonly host: Host,
@@ -65,6 +66,22 @@ export class LongPolls {
       onSleep(this.waiters.sleep(queues, leftMs, attempt));
     };
     attempt(waitMs <= 0);
+  }
+
+  /** Number of jobs that a fetch from these queues could lease now. */
+  available(queues: readonly string[]): number {
+    return this.engine.fetchable(queues, this.clock.nowMs());
+  }
+
+  /** Why a fetch from these queues would be refused now, whatever jobs they have. Undefined: it would not. */
+  refusal(queues: readonly string[]): Refusal | undefined {
+    return this.host.notServing() ?? this.engine.refusesFetch(queues, this.clock.nowMs());
+  }
+
+  /** Calls `wake` once: when these queues may have a job, or after `waitMs`. For a fetch from several shards. */
+  wait(queues: readonly string[], waitMs: number, wake: (byDeadline: boolean) => void): WaitingFetch {
+    this.waker.watchThrottles(queues);
+    return this.waiters.sleep(queues, this.ended ? 0 : waitMs, wake);
   }
 
   /** Call it after entries were applied. */

@@ -1,7 +1,8 @@
 import type { Engine } from "@corvo/engine";
 import { commandFlags, mayNeedArchive, type Refusal } from "@corvo/protocol";
+import { ArchiveDamaged } from "@corvo/storage";
 import { type FinishedJobs, finishedCommand, finishedFacts } from "./archive-lookup.js";
-import type { Command, Reply } from "./commands.js";
+import { type Command, outcomeUnknown, type Reply, unreadableJob } from "./commands.js";
 
 /** How often a job may change during its lookup before the caller gets an error. */
 const triesMax = 5;
@@ -11,6 +12,8 @@ interface Host {
   add(command: Command, reply: Reply): void;
   /** Why commands are refused now. Undefined: the replica serves. */
   notServing(): Refusal | undefined;
+  /** Whether other members can serve the command. */
+  hasOthers(): boolean;
   fail(cause: unknown): void;
 }
 
@@ -42,8 +45,22 @@ export class LookupSubmitter {
     return dependsOn === false ? undefined : this.engine.dependencies(verb, body);
   }
 
-  /** Returns the command with the archived records that it needs. The caller must not change `body` in the meantime. */
-  async complete(command: Command): Promise<Command> {
+  /** Why this command would be refused now, or undefined. The caller must not change `body` in the meantime. */
+  async dryRun(command: Command, nowMs: () => number): Promise<Refusal | undefined> {
+    for (let tries = 0; ; tries++) {
+      const reason = this.host.notServing();
+      if (reason !== undefined) return reason;
+      try {
+        const refusal = this.engine.dryRun(await this.complete(command), nowMs());
+        if (refusal === undefined || !this.engine.isStaleLookup(refusal) || tries >= triesMax) return refusal;
+      } catch (cause) {
+        return this.failed(cause) ?? outcomeUnknown();
+      }
+    }
+  }
+
+  /** Returns the command with the archived records that it needs. */
+  private async complete(command: Command): Promise<Command> {
     const others = this.dependencies(command);
     if (others !== undefined) return this.withFacts(command, others);
     const seq = this.finishedJob(command);
@@ -72,8 +89,18 @@ export class LookupSubmitter {
         if (refusal === undefined) this.host.add(complete, retrying);
         else reply.refused(refusal);
       },
-      (cause) => this.host.fail(cause),
+      (cause) => {
+        const refusal = this.failed(cause);
+        if (refusal !== undefined) reply.refused(refusal);
+      },
     );
+  }
+
+  /** The archive could not be read. Undefined: this node stops, because no other node has the record. */
+  private failed(cause: unknown): Refusal | undefined {
+    if (this.host.hasOthers() && cause instanceof ArchiveDamaged) return unreadableJob();
+    this.host.fail(cause);
+    return undefined;
   }
 
   /** A reply that repeats the lookup if a job ended or ran again between the lookup and the entry. */

@@ -39,6 +39,9 @@ export interface OpenReplicaOptions extends ReplicaOptions {
   archiveSegmentBytesMax?: number;
   /** Secret seed of hash tables, so that clients cannot choose colliding keys. */
   hashSeed: number;
+  /** Number of this shard, and of all shards of the server. They never change for a data directory. Default: 0 of 1. */
+  shard?: number;
+  shards?: number;
   /** Network to the other members. Absent: this member has no peers. */
   network?: Network;
   /** Number of entries that are kept for slow members in addition to snapshots. Default: that of the Raft package. */
@@ -172,6 +175,8 @@ async function restore(
     archiveSegmentBytesMax: options.archiveSegmentBytesMax ?? archiveSegmentBytesMax,
     eventsKept: options.eventsKept,
     hashSeed: options.hashSeed,
+    shard: options.shard,
+    shards: options.shards,
     viewFeed: options.viewFeed,
   };
   for (const snapshot of await options.snapshots.list()) {

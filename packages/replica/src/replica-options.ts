@@ -1,9 +1,12 @@
 import type { Clock } from "@corvo/protocol";
 import type { Calendar } from "./cron-scheduler.js";
+import type { LogClock } from "./log-clock.js";
 
 /** Options of a replica. */
 export interface ReplicaOptions {
   clock: Clock;
+  /** Time of the log. Default: follows `clock`. */
+  logClock?: LogClock;
   /**
    * Maximum number of commands that wait to be applied. More are refused as OVERLOADED. Default: 16,384, as in
    * `--raft-max-pending` of v0.3.
@@ -27,7 +30,7 @@ export interface ReplicaOptions {
   diskPressure: () => boolean;
   /** Computes the slots of cron expressions. Without it, schedules with a cron expression do not run. */
   calendar?: Calendar;
-  /** Storage, consensus or engine failed. The process must exit without responding to anyone. */
+  /** Storage, consensus or engine failed. The process must exit without responding to any caller. */
   onFatal: (cause: unknown) => void;
 }
 

@@ -6,8 +6,8 @@ import { Capacity } from "./capacity.js";
 import { HandOver } from "./cluster/hand-over.js";
 import { InFlight } from "./cluster/in-flight.js";
 import { Leadership } from "./cluster/leadership.js";
-import type { Command, Reply } from "./commands.js";
-import { Batch, notLeader, outcomeUnknown, overloaded, shuttingDown } from "./commands.js";
+import type { Command, Reply, Router } from "./commands.js";
+import { Batch, notLeader, overloaded, shuttingDown } from "./commands.js";
 import { CronScheduler } from "./cron-scheduler.js";
 import { FairShare } from "./fair-share.js";
 import { FetchPermits } from "./fetch-permits.js";
@@ -31,10 +31,12 @@ export class Replica {
   readonly counters = newCounters();
   /** Called after each entry with its index. The server publishes events and metrics from it. */
   onApplied: ((index: number, commands: number, waitedMs: number, applyMs: number) => void) | undefined;
-  /** Called when the leader or the members of the cluster have changed, and when this node begins to serve. */
+  /** Called when the leader or the members have changed, and when this node begins to serve. */
   onMembership: (() => void) | undefined;
+  /** Undefined: this node executes commands only while it leads. */
+  router: Router | undefined;
   readonly waiters: FetchWaiters;
-  private readonly longPolls: LongPolls;
+  readonly longPolls: LongPolls;
   private readonly capacity: Capacity;
   private readonly lookups: LookupSubmitter;
   private readonly clock: LogClock;
@@ -61,7 +63,7 @@ export class Replica {
     finished: FinishedJobs,
     private readonly options: ReplicaOptions,
   ) {
-    const clock = new LogClock(options.clock);
+    const clock = options.logClock ?? new LogClock(options.clock);
     this.clock = clock;
     this.inFlight = new InFlight(clock);
     const add = (command: Command, reply: Reply | undefined): void => this.add(command, reply);
@@ -75,14 +77,15 @@ export class Replica {
     const permits = options.fetchesInFlightMax ? new FetchPermits(options.fetchesInFlightMax) : undefined;
     this.longPolls = new LongPolls(engine, this.waiters, clock, permits, {
       submit: (command, reply) => this.submit(command, reply),
-      notServing: () => this.notServing(),
-      hasPending: () => !this.isIdle,
+      notServing: () => (this.router && !this.stopping ? undefined : this.notServing()),
+      hasPending: () => !this.isIdle || (this.router?.pending ?? 0) > 0,
       overloaded: () => void this.counters.overloaded++,
     });
     this.capacity = new Capacity(engine, options.memoryBytesMax, options.diskPressure);
     this.lookups = new LookupSubmitter(engine, finished, {
       add,
       notServing: () => this.notServing(),
+      hasOthers: () => (this.raft?.members.voters.length ?? 0) > 1,
       fail: (cause) => this.stopNow(cause),
     });
     this.ticker = new Ticker(
@@ -147,9 +150,14 @@ export class Replica {
 
   /** Executes a command. `reply` is called exactly once, later. */
   submit(command: Command, reply: Reply): void {
-    const reason = this.notServing();
+    if (this.router === undefined) this.execute(command, reply);
+    else this.router.submit(command, reply);
+  }
+
+  /** The same on the leader alone. */
+  execute(command: Command, reply: Reply): void {
+    const reason = this.notServing() ?? this.closed;
     if (reason !== undefined) return reply.refused(reason);
-    if (this.closed) return reply.refused(this.closed);
     // One client may fill half of the queue.
     const waiting = Math.max(this.pending, 2 * this.fair.waitingOf(command.client));
     if (waiting >= this.options.pendingMax) {
@@ -159,22 +167,14 @@ export class Replica {
     this.lookups.submit(command, reply);
   }
 
-  /**
-   * Why this command would be refused now, or undefined. It is not proposed and changes nothing. The caller must not
-   * change `body` in the meantime.
-   */
-  async dryRun(command: Command): Promise<Refusal | undefined> {
-    for (let tries = 0; ; tries++) {
-      const reason = this.notServing();
-      if (reason !== undefined) return reason;
-      try {
-        const refusal = this.engine.dryRun(await this.lookups.complete(command), this.clock.nowMs());
-        if (refusal === undefined || !this.engine.isStaleLookup(refusal) || tries >= 5) return refusal;
-      } catch (cause) {
-        this.stopNow(cause);
-        return outcomeUnknown();
-      }
-    }
+  /** Why this command would be refused now, or undefined. The caller must not change `body` in the meantime. */
+  dryRun(command: Command): Promise<Refusal | undefined> {
+    return this.router === undefined ? this.check(command) : this.router.dryRun(command);
+  }
+
+  /** The same on the leader alone. */
+  check(command: Command): Promise<Refusal | undefined> {
+    return this.lookups.dryRun(command, () => this.clock.nowMs());
   }
 
   /** Executes a command. Returns a copy of the response or the refusal; never rejects. */
@@ -197,6 +197,7 @@ export class Replica {
     } catch (cause) {
       return this.stopNow(cause);
     }
+    this.router?.applied();
     this.longPolls.wakeReady();
     if (this.membersVersion !== this.engine.membersVersion) this.membershipChanged();
     if (this.engine.appliedTerm === this.raft?.term) this.leadership.propose();
@@ -218,10 +219,7 @@ export class Replica {
     else this.stopServing();
   }
 
-  /**
-   * Ends all waiting fetches with an empty response, and lets none wait any more: the node is shutting down, and
-   * callers should use another one.
-   */
+  /** Ends all waiting fetches with an empty response, and lets none wait any more: the node is shutting down. */
   endLongPolls(): void {
     this.longPolls.end();
   }

@@ -31,6 +31,8 @@ export interface SnapshotterOptions {
  */
 export class Snapshotter {
   latest: StoredSnapshot | undefined;
+  /** When the latest was written, in Unix milliseconds. 0: before the start. */
+  latestMs = 0;
   kept = 0;
   private running: Promise<void> | undefined;
   private lastIndex: number;
@@ -82,6 +84,12 @@ export class Snapshotter {
     return this.running;
   }
 
+  /** The latest snapshot cannot be read any more: the next call of `cut` writes a new one. */
+  forgetLatest(): void {
+    this.latest = undefined;
+    this.lastIndex = 0;
+  }
+
   /** Cuts no more snapshots. Resolves after a running one has finished. */
   stop(): Promise<void> {
     this.cancelFirst();
@@ -117,6 +125,7 @@ export class Snapshotter {
         failpoint("archive-sync-after");
         failpoint("snapshot-before-finish");
         this.latest = await writer.finish();
+        this.latestMs = this.o.clock.nowMs();
         failpoint("snapshot-after-finish");
       } catch (cause) {
         await writer.abort().catch(() => {

@@ -1,7 +1,14 @@
 import { type Engine, snapshotArchiveEnd } from "@corvo/engine";
 import { ArchivedJobReader } from "@corvo/gen/corvo/internal/v1/job_fast.js";
 import type { RaftNode } from "@corvo/raft";
-import type { ArchivePlace, ArchiveStore, SnapshotMeta, SnapshotStore } from "@corvo/storage";
+import {
+  type ArchivePlace,
+  type ArchiveStore,
+  SnapshotDamaged,
+  type SnapshotMeta,
+  type SnapshotStore,
+  type StoredSnapshot,
+} from "@corvo/storage";
 import type { Snapshotter } from "./snapshotter.js";
 
 /** Data for a member that is further behind than the logs of the others reach. */
@@ -35,12 +42,12 @@ export async function offerSnapshot(
   index: number,
   archiveEnd: ArchivePlace,
 ): Promise<SnapshotTransfer | undefined> {
-  const { snapshotter, snapshots, archive } = source;
+  const { snapshotter, archive } = source;
   await snapshotter.settled();
   if ((snapshotter.latest?.index ?? 0) < index) await snapshotter.cut();
   const snapshot = snapshotter.latest;
   if (snapshot === undefined || snapshot.index < index) return undefined;
-  const chunks = snapshots.read(snapshot)[Symbol.asyncIterator]();
+  const chunks = chunksOf(source, snapshot);
   const first = await chunks.next();
   if (first.done) throw new Error(`${snapshot.name} is empty`);
   const until = snapshotArchiveEnd(first.value);
@@ -50,6 +57,16 @@ export async function offerSnapshot(
     records: archive.recordsBetween(archiveEnd, until),
     chunks: behind(first.value, chunks),
   };
+}
+
+/** If the snapshot turns out to be damaged, the next member gets a new one. */
+async function* chunksOf({ snapshots, snapshotter }: TransferSource, snapshot: StoredSnapshot) {
+  try {
+    yield* snapshots.read(snapshot);
+  } catch (cause) {
+    if (cause instanceof SnapshotDamaged && snapshotter.latest === snapshot) snapshotter.forgetLatest();
+    throw cause;
+  }
 }
 
 async function* behind(first: Uint8Array, rest: AsyncIterator<Uint8Array>): AsyncIterable<Uint8Array> {
@@ -85,7 +102,7 @@ export async function takeSnapshot(
     await archive.sync();
   }
   await archive.sync();
-  const writer = await snapshots.create(transfer.meta);
+  const writer = await snapshots.create({ ...transfer.meta, received: true });
   try {
     for await (const chunk of transfer.chunks) await writer.write(chunk);
     await writer.finish();

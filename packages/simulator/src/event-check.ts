@@ -23,7 +23,7 @@ const after: Readonly<Record<string, readonly string[] | "gone" | undefined>> = 
   approved: ["pending", "scheduled", "retrying"],
   rejected: ["rejected"], // followed by dead
   promoted: ["pending"],
-  released: ["pending"],
+  released: ["pending", "scheduled"],
   continued: ["pending"],
   revised: ["pending", "scheduled", "retrying"],
   expired: ["expired"], // followed by dead

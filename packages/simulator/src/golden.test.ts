@@ -15,7 +15,7 @@ const folder = new URL("../testdata/", import.meta.url);
 const current = `level-${engineLevel}.json`;
 const programs = 3;
 const steps = 120;
-const firstSeed = 2_106;
+const firstSeed = 2_021;
 
 function golden(): GoldenLog[] {
   if (process.env.RECORD_GOLDEN === "1") {

@@ -26,7 +26,7 @@ function keptBy(verb: string): Mistake {
 
 /** Models with one injected bug each. A check that does not detect a bug proves nothing about the engine. */
 export const planted: Record<string, InjectedBug> = {
-  "a lease that ends a millisecond early": foundBy(2, ({ state }, command, run) => {
+  "a lease that ends a millisecond early": foundBy(7, ({ state }, command, run) => {
     if (command.verb !== "tick") return run(command);
     state.pausedMs--;
     const outcome = run(command);
@@ -34,38 +34,38 @@ export const planted: Record<string, InjectedBug> = {
     return outcome;
   }),
   "an ack that keeps the unique key": foundBy(5, keptBy("ack")),
-  "a cancelled job that keeps the unique key": foundBy(23, keptBy("cancel")),
-  "fences that are not checked": foundBy(6, (_model, command, run) =>
+  "a cancelled job that keeps the unique key": foundBy(35, keptBy("cancel")),
+  "fences that are not checked": foundBy(11, (_model, command, run) =>
     run(command.verb === "fail" ? { ...command, fence: 0 } : command),
   ),
-  "a retry that keeps the attempts": foundBy(4, ({ state }, command, run) => {
+  "a retry that keeps the attempts": foundBy(10, ({ state }, command, run) => {
     const job = command.verb === "retry" ? state.jobs.get(command.jobId) : undefined;
     const attempt = job?.attempt;
     const outcome = run(command);
     if (job && attempt !== undefined) job.attempt = attempt;
     return outcome;
   }),
-  "an approved job that jumps the queue": foundBy(3, ({ state }, command, run) => {
+  "an approved job that jumps the queue": foundBy(16, ({ state }, command, run) => {
     const outcome = run(command);
     const job = command.verb === "approve" && outcome.kind === "done" ? state.jobs.get(command.jobId) : undefined;
     const line = job && state.queue(job.queue).lines[job.priority];
     if (line) line.unshift(...line.splice(-1));
     return outcome;
   }),
-  "an iteration that is counted although it is held for a person": foundBy(20, ({ state }, command, run) => {
+  "an iteration that is counted although it is held for a person": foundBy(15, ({ state }, command, run) => {
     const job = command.verb === "ack" && command.agentStatus === "hold" ? state.jobs.get(command.jobId) : undefined;
     const outcome = run(command);
     if (job && outcome.kind === "acked") job.iteration++;
     return outcome;
   }),
-  "a budget for all that looks at one queue only": foundBy(3, ({ state }, command, run) => {
+  "a budget for all that looks at one queue only": foundBy(1, ({ state }, command, run) => {
     const reports = command.verb === "setBudget" && command.scope === "global" ? state.reports.splice(0) : [];
     state.reports.push(...reports.filter(({ queue }) => queue === "a"));
     const outcome = run(command);
     if (reports.length > 0) state.reports.splice(0, state.reports.length, ...reports);
     return outcome;
   }),
-  "attempts of earlier iterations that count": foundBy(9, ({ state }, command, run) => {
+  "attempts of earlier iterations that count": foundBy(16, ({ state }, command, run) => {
     if (command.verb === "fail") for (const job of state.jobs.values()) job.attemptsBefore = 0;
     return run(command);
   }),
@@ -75,7 +75,7 @@ export const planted: Record<string, InjectedBug> = {
     if (job) job.attempt = 0;
     return outcome;
   }),
-  "held jobs that count as waiting ones": foundBy(31, ({ state }, command, run) => {
+  "held jobs that count as waiting ones": foundBy(13, ({ state }, command, run) => {
     const held = [...state.jobs.values()].filter((job) => job.state === "held");
     if (command.verb !== "enqueue") return run(command);
     for (const job of held) job.state = "retrying";
@@ -91,19 +91,19 @@ export const planted: Record<string, InjectedBug> = {
         if (before.has(command.jobId)) batch.fates.set(command.jobId, before.get(command.jobId)!);
     return outcome;
   }),
-  "a callback for each time that a batch is done": foundBy(23, ({ state }, command, run) => {
+  "a callback for each time that a batch is done": foundBy(34, ({ state }, command, run) => {
     if (command.verb === "retry")
       for (const batch of state.batches.values()) if (batch.fates.has(command.jobId)) batch.completedMs = undefined;
     return run(command);
   }),
-  "a chain that goes on twice": foundBy(30, ({ state }, command, run) => {
+  "a chain that goes on twice": foundBy(10, ({ state }, command, run) => {
     const outcome = run(command);
     const job = command.verb === "retry" && outcome.kind === "done" ? state.jobs.get(command.jobId) : undefined;
     for (const chain of state.chains)
       if (job && chain.id === job.chainId && (job.chainStep ?? 0) >= 0) chain.cursor = job.chainStep ?? 0;
     return outcome;
   }),
-  "a named chain that goes on from each of its jobs": foundBy(96, ({ state }, command, run) => {
+  "a named chain that goes on from each of its jobs": foundBy(13, ({ state }, command, run) => {
     const job = command.verb === "ack" ? state.jobs.get(command.jobId) : undefined;
     const chain = job?.chainId === "mine" ? state.chains.find(({ id }) => id === "mine") : undefined;
     if (chain && job?.chainStep !== undefined && job.chainStep >= 0) chain.cursor = job.chainStep;
@@ -115,12 +115,12 @@ export const planted: Record<string, InjectedBug> = {
       for (const job of state.jobs.values()) if (job.dependsOn.includes(command.jobId)) job.met.add(command.jobId);
     return outcome;
   }),
-  "children that are not counted when they are deleted": foundBy(2, ({ state }, command, run) => {
+  "children that are not counted when they are deleted": foundBy(8, ({ state }, command, run) => {
     const outcome = run(command);
     if (command.verb === "delete") for (const { fates } of state.families.values()) fates.delete(command.jobId);
     return outcome;
   }),
-  "a bulk action that takes jobs from the wrong state": foundBy(8, ({ state }, command, run) => {
+  "a bulk action that takes jobs from the wrong state": foundBy(16, ({ state }, command, run) => {
     const held =
       command.verb === "bulk" && command.action === "retry"
         ? [...state.jobs.values()].filter((job) => job.state === "held")
@@ -130,7 +130,7 @@ export const planted: Record<string, InjectedBug> = {
     for (const job of held) if (job.state === "dead") job.state = "held";
     return outcome;
   }),
-  "a bulk task whose jobs have another turn when a step comes twice": foundBy(6, ({ state }, command, run) => {
+  "a bulk task whose jobs have another turn when a step comes twice": foundBy(17, ({ state }, command, run) => {
     const task =
       command.verb === "bulk" && command.of
         ? state.bulkTasks.find(({ id }) => serialOfTask(id) === command.of?.serial)
@@ -140,14 +140,14 @@ export const planted: Record<string, InjectedBug> = {
     if (words?.includes("waiting")) words.fill("waiting");
     return run(command);
   }),
-  "a bulk task that goes on after it was cancelled": foundBy(16, ({ state }, command, run) => {
+  "a bulk task that goes on after it was cancelled": foundBy(3, ({ state }, command, run) => {
     const task = command.verb === "cancelBulkTask" ? state.bulkTasks.find(({ id }) => id === command.id) : undefined;
     const ran = task?.state === "running";
     const outcome = run(command);
     if (task && ran) Object.assign(task, { state: "running", endedMs: undefined });
     return outcome;
   }),
-  "a bulk task that is kept for an hour only": foundBy(4, ({ state }, command, run) => {
+  "a bulk task that is kept for an hour only": foundBy(2, ({ state }, command, run) => {
     const outcome = run(command);
     for (const task of [...state.bulkTasks])
       if ((task.endedMs ?? Infinity) + 3_600_000 <= state.nowMs)
@@ -157,14 +157,14 @@ export const planted: Record<string, InjectedBug> = {
   "request ids that are the same in all namespaces": foundBy(2, (_model, { namespace: _namespace, ...command }, run) =>
     run(command as Command),
   ),
-  "items whose request ids are the same in all namespaces": foundBy(2, ({ state }, command, run) => {
+  "items whose request ids are the same in all namespaces": foundBy(19, ({ state }, command, run) => {
     const key = state.itemKey;
     state.itemKey = ({ id }) => id;
     const outcome = run(command);
     state.itemKey = key;
     return outcome;
   }),
-  "a chain that goes on although its step said exit": foundBy(15, (_model, command, run) => {
+  "a chain that goes on although its step said exit": foundBy(21, (_model, command, run) => {
     if (command.verb === "ack")
       return run({
         ...command,
@@ -179,7 +179,7 @@ export const planted: Record<string, InjectedBug> = {
         : command,
     ),
   ),
-  "missed slots that are made up for although they are to pass": foundBy(3, (_model, command, run) =>
+  "missed slots that are made up for although they are to pass": foundBy(4, (_model, command, run) =>
     run(command.verb === "putSchedule" && command.catchUp === "none" ? { ...command, catchUp: "last" } : command),
   ),
   "a schedule whose slots count anew when it is put again": foundBy(1, ({ state }, command, run) => {

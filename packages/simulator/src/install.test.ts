@@ -283,6 +283,17 @@ test("a member that is behind by more than the others' logs hold gets a snapshot
   await group.agree(completed);
 });
 
+test("a snapshot that is damaged on the leader's disk is replaced by a new one", async () => {
+  const { group, completed, late } = await behind(3);
+  const leader = await group.leader();
+  const file = await leader.disk.open(`snapshots/${leader.opened!.snapshotter.latest!.name}`, "write");
+  await file.write([new Uint8Array(64).fill(0x5a)], (await file.size()) >> 1);
+  await file.close();
+  group.network.heal();
+  await group.clock.until(() => group.installed > 0 && late.opened !== undefined);
+  await group.agree(completed);
+});
+
 /**
  * Runs an installation until the n-th disk operation of the late member, stops it there, and starts it again.
  * Undefined: there were fewer operations.

@@ -1,5 +1,5 @@
 import { BudgetInvariants } from "./budget-invariants.js";
-import { type JobHistory, unknownJob } from "./job-history.js";
+import { type JobHistory, sendBack, unknownJob } from "./job-history.js";
 import { single } from "./model/bulk.js";
 import type {
   AckItem,
@@ -62,7 +62,7 @@ export class Invariants {
     this.#requests.shift(ms);
     for (const one of this.#held.values()) if (one.untilMs !== undefined) one.untilMs += ms;
     for (const queue of this.#queues.values()) queue.grantsMs = queue.grantsMs.map((at) => at + ms);
-    for (const job of this.#jobs.values()) if (job.attempt > 0 && job.dueMs !== 0) job.dueMs += ms;
+    for (const job of this.#jobs.values()) if ((job.attempt > 0 || job.delayed) && job.dueMs !== 0) job.dueMs += ms;
   }
 
   /**
@@ -116,7 +116,7 @@ export class Invariants {
         if (outcome.kind === "ackedBatch") this.#completedAll(command.items, outcome.statuses);
         break;
       case "fail":
-        this.#failed(command.jobId, command.fence ?? 0, outcome);
+        this.#failed(command.jobId, command.fence ?? 0, outcome, command.final ?? false);
         break;
       case "step":
         if (outcome.kind !== "stepped") break;
@@ -124,11 +124,10 @@ export class Invariants {
         if (command.keep) this.#renewed(command.jobId, { fence: command.fence }, false);
         else this.#acknowledged({ jobId: command.jobId, fence: command.fence }, "completed");
         break;
-      case "release": {
-        const job = this.#lease(command.jobId, command.fence ?? 0);
-        Object.assign(job, { active: false, attempt: job.attempt - 1 });
+      case "release":
+        sendBack(this.#lease(command.jobId, command.fence ?? 0), command, this.#nowMs);
+        if (command.cancel) this.#operated({ verb: "cancel", jobId: command.jobId });
         break;
-      }
       case "replay":
         if (outcome.kind === "enqueued") {
           const { queue, tags } = this.#jobs.get(command.jobId)!;
@@ -183,7 +182,8 @@ export class Invariants {
   }
 
   #added(given: NewJob, jobId: string, status: string, batch?: string): void {
-    const { queue, uniqueKey, uniquePeriodSeconds, maxRetries, scheduledAtMs, tags } = given;
+    if (this.#requests.isRepeated(given, jobId, this.#nowMs)) return;
+    const { queue, uniqueKey, uniquePeriodSeconds, maxRetries, scheduledAtMs, delayMs, tags } = given;
     const key = uniqueKey ? `${queue} ${uniqueKey}` : undefined;
     const holder = key ? this.#held.get(key) : undefined;
     if (status === "duplicate") {
@@ -204,7 +204,8 @@ export class Invariants {
       keyMs,
       tags: tags ?? "",
       max: Math.max(1, maxRetries ?? 3),
-      dueMs: scheduledAtMs ?? 0,
+      dueMs: scheduledAtMs ?? (delayMs ? this.#nowMs + delayMs : 0),
+      delayed: scheduledAtMs === undefined,
     });
     if (key) this.#held.set(key, { jobId });
   }
@@ -320,12 +321,12 @@ export class Invariants {
       this.#held.set(job.key, { jobId, untilMs: this.#nowMs + job.keyMs });
   }
 
-  #failed(jobId: string, fence: number, outcome: Outcome): void {
+  #failed(jobId: string, fence: number, outcome: Outcome, final: boolean): void {
     const job = this.#lease(jobId, fence);
     if (outcome.kind !== "failed") return;
     const dead = outcome.status === "dead";
     assert(
-      dead === job.attempt - job.before >= job.max,
+      dead === (final || job.attempt - job.before >= job.max),
       `J7: ${jobId} is ${outcome.status} after attempt ${job.attempt} of ${job.max}`,
     );
     assert(dead || (outcome.nextAttemptMs ?? 0) >= this.#nowMs, `J7: ${jobId}: next attempt in the past`);
@@ -333,11 +334,12 @@ export class Invariants {
     if (dead) this.#releaseKey(jobId);
   }
 
-  #renewed(jobId: string, { fence, usage }: HeartbeatUpdate, budgetExceeded: boolean): void {
+  #renewed(jobId: string, { fence, usage, leaseSeconds }: HeartbeatUpdate, budgetExceeded: boolean): void {
     const job = this.#lease(jobId, fence ?? 0);
     this.#budgets.reported(job, usage, this.#nowMs);
     if (budgetExceeded) Object.assign(job, { active: false, maybe: true, dueMs: 0 });
-    job.leaseEndsMs = Math.min(this.#servingMs + Math.max(60_000, job.leaseMs), job.iterationEndsMs);
+    const leaseMs = leaseSeconds ? leaseSeconds * 1_000 : Math.max(60_000, job.leaseMs);
+    job.leaseEndsMs = Math.min(this.#servingMs + leaseMs, job.iterationEndsMs);
   }
 
   /** A successful operation of an operator. */

@@ -20,7 +20,7 @@ export interface JobHistory {
   max: number;
   fence: number;
   active: boolean;
-  /** True: it has ended, and nobody retried it. */
+  /** True: it has ended, and was not retried. */
   done: boolean;
   leaseMs: number;
   /** In serving time. */
@@ -29,6 +29,8 @@ export interface JobHistory {
   iterationEndsMs: number;
   /** Log time before which it must not be leased. */
   dueMs: number;
+  /** True: `dueMs` counts from a delay. */
+  delayed: boolean;
   /** Same, for a held job after its release. */
   heldDueMs: number;
 }
@@ -51,5 +53,16 @@ export const unknownJob: JobHistory = {
   leaseEndsMs: 0,
   iterationEndsMs: Infinity,
   dueMs: 0,
+  delayed: false,
   heldDueMs: 0,
 };
+
+/** Its worker released it. The attempt does not count, unless the worker says so. */
+export function sendBack(
+  job: JobHistory,
+  { delayMs, countAttempt }: { delayMs?: number; countAttempt?: boolean },
+  nowMs: number,
+): void {
+  const dueMs = delayMs ? nowMs + delayMs : 0;
+  Object.assign(job, { active: false, attempt: job.attempt - (countAttempt ? 0 : 1), dueMs, delayed: true });
+}

@@ -60,6 +60,8 @@ export function plainJob(record: EngineJob, iterations: readonly IterationInfo[]
     holdReason: record.holdReason,
     note: record.revisionNote,
     revisions: record.revisions,
+    releases: record.releases,
+    releaseReason: record.releaseReason,
     costUsd: record.costUsd,
     iterations: iterations.map((one) => ({
       ...{

@@ -4,7 +4,7 @@ import type { AckSpec, BatchSpec, FenceSpec, JobSpec, JobToAdd } from "./spec.js
 
 export const queues = ["a", "b", "mail"] as const;
 const keys = ["k1", "k2"] as const;
-export const priorities = ["critical", "high", "normal", "low", "High"] as const;
+export const priorities = ["critical", "high", "normal", "low", "High", "2", "3", "9"] as const;
 export const payloads = [
   "",
   '{"n":1}',
@@ -56,8 +56,20 @@ export function randomJob(rng: Rng): JobToAdd {
     job.uniqueKey = rng.pick(keys);
     if (rng.oneIn(2)) job.uniquePeriodSeconds = rng.pick([-5, 0, 1, 10, 4_000]);
   }
+  if (rng.oneIn(6)) job.idempotencyKey = rng.pick(keys);
+  if (rng.oneIn(9)) job.callbackUrl = "https://example.com/ended";
   if (rng.oneIn(2)) job.maxRetries = rng.pick([0, 1, 2, 2, 5, 1_000_000]);
-  if (rng.oneIn(2)) job.backoff = rng.pick(["none", "fixed", "linear", "exponential", "Fixed", "whatever"]);
+  if (rng.oneIn(2))
+    job.backoff = rng.pick([
+      "none",
+      "fixed",
+      "linear",
+      "exponential",
+      "Fixed",
+      "whatever",
+      "full_jitter",
+      "equal_jitter",
+    ]);
   if (rng.oneIn(3)) job.retryBaseDelay = rng.pick(["", "0s", "0", "1ms", "1us", "1s", "1m30s", "2h", "1.5s", "9000h"]);
   if (rng.oneIn(4)) job.retryMaxDelay = rng.pick(["", "0s", "1ms", "3s", "1h"]);
   if (rng.oneIn(8)) job.retryBaseDelayMs = rng.pick([0, 7, 1_000]);
@@ -67,6 +79,7 @@ export function randomJob(rng: Rng): JobToAdd {
   if (rng.oneIn(3))
     job.tags = rng.pick(['{"tenant":"t1"}', '{"tenant":"t2","risk":"high"}', '{"tenant":1,"risk":"high"}', "[]"]);
   if (rng.oneIn(5)) job.checkpoint = '{"cp":0}';
+  if (rng.oneIn(10)) job.delayMs = rng.pick([0, 1, 1_000, 30_000]);
   const parent = rng.below(8);
   if (parent === 0) job.parentId = "job_parent";
   if (parent === 1) job.childOf = randomJobSpec(rng);

@@ -51,6 +51,7 @@ export function randomSchedule(rng: Rng, job: JobToAdd): ScheduleSpec | { do: "q
     job: {
       ...job,
       after: undefined,
+      delayMs: undefined,
       uniqueKey: rng.oneIn(6) ? "of a schedule" : undefined,
       queue: rng.oneIn(30) ? "" : job.queue,
     },

@@ -170,6 +170,7 @@ function bareSpec(rng: Rng, kind: keyof typeof kinds): Spec {
         fence: randomFence(rng),
         error: rng.pick(["", "boom", "größer"]),
         backtrace: rng.oneIn(2) ? "at line 1" : "",
+        ...rng.pick([{}, {}, {}, { final: true }, { retryAfterMs: 0 }, { retryAfterMs: 1_500 }]),
       };
     case "step":
       return {
@@ -186,6 +187,8 @@ function bareSpec(rng: Rng, kind: keyof typeof kinds): Spec {
         job: randomLeased(rng),
         fence: randomFence(rng),
         checkpoint: rng.oneIn(3) ? '{"cp":"back"}' : "",
+        reason: rng.oneIn(3) ? "später" : "",
+        ...rng.pick([{}, {}, { countAttempt: true }, { cancel: true }, { delayMs: 1 }, { delayMs: 30_000 }]),
       };
     case "heartbeat":
       return {
@@ -196,6 +199,7 @@ function bareSpec(rng: Rng, kind: keyof typeof kinds): Spec {
           progress: rng.oneIn(2) ? rng.pick(jsonObjects) : "",
           checkpoint: rng.oneIn(2) ? rng.pick(jsonObjects) : "",
           usage: randomUsage(rng),
+          leaseSeconds: rng.pick([0, 0, 1, 300]),
         })),
       };
     case "revise":

@@ -1,8 +1,10 @@
 import type { Command, NewJob, Outcome } from "./model/command.js";
+import { idempotencyLock } from "./model/state.js";
 
 /** J3: a repeated request ID gets the response of the first request, and executes nothing. */
 export class RequestInvariants {
   readonly #requests = new Map<string, { hash: string; answer: string; atMs: number }>();
+  readonly #keys = new Map<string, { jobId: string; atMs: number }>();
   readonly #items = new Map<string, { hash: string; jobId: string; atMs: number }>();
 
   /** True if the server must return the first response, which this checks. */
@@ -51,9 +53,22 @@ export class RequestInvariants {
     return true;
   }
 
+  /** True if another job has the idempotency key of this one, which must then be the answer. */
+  isRepeated({ queue, idempotencyKey }: NewJob, jobId: string, nowMs: number): boolean {
+    if (!idempotencyKey) return false;
+    const key = idempotencyLock(queue, idempotencyKey);
+    const known = this.#keys.get(key);
+    if (known === undefined || nowMs - known.atMs >= 86_400_000) {
+      this.#keys.set(key, { jobId, atMs: nowMs });
+      return false;
+    }
+    assert(known.jobId === jobId, `J8: ${jobId} was added although ${known.jobId} has its idempotency key`);
+    return true;
+  }
+
   /** The clock was set. */
   shift(ms: number): void {
-    for (const one of [...this.#requests.values(), ...this.#items.values()]) one.atMs += ms;
+    for (const one of [...this.#requests.values(), ...this.#items.values(), ...this.#keys.values()]) one.atMs += ms;
   }
 }
 

@@ -28,8 +28,9 @@ function forged(id: string): string {
 export function resolve(spec: Spec, past: Past, validate = validated): Command {
   if (spec.do === "again") return past.sent.at(-1 - (spec.n % Math.max(1, past.sent.length))) ?? { verb: "tick" };
   const command = validate(bareCommand(spec, past), spec.namespace ?? "", past.model);
-  // A policy concerns all namespaces.
-  if (command.verb === "setPolicy") command.allNamespaces = true;
+  // A policy concerns all namespaces, and so does a budget that no namespace sets for itself.
+  const isBudget = command.verb === "setBudget" || command.verb === "deleteBudget";
+  if (command.verb === "setPolicy" || (isBudget && command.namespace === undefined)) command.allNamespaces = true;
   return spec.requestId ? { ...command, requestId: requestIdOf(spec.requestId, command) } : command;
 }
 
@@ -76,7 +77,11 @@ function bareCommand(spec: Exclude<Spec, { do: "again" }>, { model, nowMs, seen 
   switch (spec.do) {
     case "enqueue": {
       const scheduledAtMs = spec.scheduledInMs === undefined ? undefined : nowMs + spec.scheduledInMs;
-      return { verb: "enqueue", job: { ...jobOf(spec.job), scheduledAtMs } };
+      const job = jobOf(spec.job);
+      return {
+        verb: "enqueue",
+        job: { ...job, scheduledAtMs, delayMs: scheduledAtMs === undefined ? job.delayMs : 0 },
+      };
     }
     case "enqueueBatch":
       return { verb: "enqueueBatch", jobs: spec.jobs.map(jobOf), batch: spec.batch };
@@ -93,8 +98,9 @@ function bareCommand(spec: Exclude<Spec, { do: "again" }>, { model, nowMs, seen 
     case "ackBatch":
       return { verb: "ackBatch", items: spec.items.map(ackOf), keepAbsentResult: spec.keepAbsentResult };
     case "fail": {
+      const { error, backtrace, retryAfterMs, final } = spec;
       const jobId = idOf(spec.job);
-      return { verb: "fail", jobId, fence: fenceOf(jobId, spec.fence), error: spec.error, backtrace: spec.backtrace };
+      return { verb: "fail", jobId, fence: fenceOf(jobId, spec.fence), error, backtrace, retryAfterMs, final };
     }
     case "step": {
       const { keep, checkpoint, jobs, keepAbsentResult } = spec;
@@ -111,16 +117,18 @@ function bareCommand(spec: Exclude<Spec, { do: "again" }>, { model, nowMs, seen 
       };
     }
     case "release": {
+      const { checkpoint, delayMs, cancel, reason, countAttempt } = spec;
       const jobId = idOf(spec.job);
-      return { verb: "release", jobId, fence: fenceOf(jobId, spec.fence), checkpoint: spec.checkpoint };
+      const fence = fenceOf(jobId, spec.fence);
+      return { verb: "release", jobId, fence, checkpoint, delayMs, cancel, reason, countAttempt };
     }
     case "heartbeat":
       return {
         verb: "heartbeat",
         jobs: Object.fromEntries(
-          spec.jobs.map(({ job, fence, progress, checkpoint, usage }) => {
+          spec.jobs.map(({ job, fence, progress, checkpoint, usage, leaseSeconds }) => {
             const jobId = idOf(job);
-            return [jobId, { fence: fenceOf(jobId, fence), progress, checkpoint, usage }];
+            return [jobId, { fence: fenceOf(jobId, fence), progress, checkpoint, usage, leaseSeconds }];
           }),
         ),
       };

@@ -60,6 +60,8 @@ const optional = new Set([
   "payload",
   "priority",
   "uniqueKey",
+  "idempotencyKey",
+  "callbackUrl",
   "uniquePeriodSeconds",
   "maxRetries",
   "backoff",

@@ -72,12 +72,36 @@ export type Spec = { requestId?: string; namespace?: string } & (
   | { do: "fetchBatch"; from: FetchFrom; count: number }
   | { do: "ack"; item: AckSpec; keepAbsentResult: boolean }
   | { do: "ackBatch"; items: AckSpec[]; keepAbsentResult: boolean }
-  | { do: "fail"; job: JobSpec; fence: FenceSpec; error: string; backtrace: string }
+  | {
+      do: "fail";
+      job: JobSpec;
+      fence: FenceSpec;
+      error: string;
+      backtrace: string;
+      retryAfterMs?: number;
+      final?: boolean;
+    }
   | { do: "step"; item: AckSpec; keep: boolean; checkpoint: string; jobs: JobToAdd[]; keepAbsentResult: boolean }
-  | { do: "release"; job: JobSpec; fence: FenceSpec; checkpoint: string }
+  | {
+      do: "release";
+      job: JobSpec;
+      fence: FenceSpec;
+      checkpoint: string;
+      delayMs?: number;
+      cancel?: boolean;
+      reason?: string;
+      countAttempt?: boolean;
+    }
   | {
       do: "heartbeat";
-      jobs: { job: JobSpec; fence: FenceSpec; progress: string; checkpoint: string; usage?: UsageReport }[];
+      jobs: {
+        job: JobSpec;
+        fence: FenceSpec;
+        progress: string;
+        checkpoint: string;
+        usage?: UsageReport;
+        leaseSeconds?: number;
+      }[];
     }
   | { do: "revise"; job: JobSpec; payload: string; checkpoint: string; note: string }
   | { do: "replay"; job: JobSpec; from: number }

@@ -125,17 +125,22 @@ export class Subject {
       }));
   }
 
+  /** The webhook for all events. Callbacks of jobs have one of their own. */
+  get #webhook(): number {
+    return this.#engine.webhooks().find(({ events }) => events.length > 0)!.serial;
+  }
+
   /** Numbers of the pending events of the webhook, and of its dead letters. */
   deliveries(): { pending: number[]; dead: number[] } {
-    const [hook] = this.#engine.webhooks();
     const of = (dead: boolean): number[] =>
-      this.#engine.webhookDeliveries(hook.serial, dead, Number.POSITIVE_INFINITY).map(({ seq }) => seq);
+      this.#engine.webhookDeliveries(this.#webhook, dead, Number.POSITIVE_INFINITY).map(({ seq }) => seq);
     return { pending: of(false), dead: of(true) };
   }
 
   /** Serials of the pending deliveries, in order. */
   deliverySerials(): number[] {
-    return this.#engine.webhookPending(0).map(({ serial }) => serial);
+    const pending = this.#engine.webhookPending(0).filter(({ webhook }) => webhook === this.#webhook);
+    return pending.map(({ serial }) => serial);
   }
 
   stateHash(): WireCommand {
@@ -213,7 +218,7 @@ export class Subject {
 
   /** Oldest first, like all lists below. */
   batches(): BatchRecord[] {
-    const all = this.#engine.batches({ below: 0, max: Number.POSITIVE_INFINITY }, "");
+    const all = this.#engine.batches({ after: "", max: Number.POSITIVE_INFINITY }, "");
     return all.found.reverse().map(({ serial: _, callbackPayload, completedMs, ...rest }) => {
       const ended = rest.state === "completed";
       return { ...rest, callbackPayload: text.decode(callbackPayload), completedMs: ended ? completedMs : undefined };
@@ -222,7 +227,7 @@ export class Subject {
 
   chains(): ChainRecord[] {
     return this.#engine
-      .chains({ below: 0, max: Number.POSITIVE_INFINITY }, "")
+      .chains({ after: "", max: Number.POSITIVE_INFINITY }, "")
       .found.reverse()
       .map(({ serial: _, id, endedMs, ...rest }) => ({ id: chainIdOf(id), ...rest, endedMs: given(endedMs) }));
   }

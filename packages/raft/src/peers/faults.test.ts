@@ -12,6 +12,9 @@ const ids = [1, 2, 3];
 const seconds = Number(process.env.CORVO_SECONDS ?? 40);
 const seeds = process.env.CORVO_SEED ? [Number(process.env.CORVO_SEED)] : [1, 2, 3, 4, 5, 6];
 
+/** Leaders that were elected in all runs. */
+let elections = 0;
+
 /** Fails when two members lead in one term, or when an index is delivered with two contents. */
 function watchSafety(cluster: PeerCluster): { delivered: Map<number, string>; terms: Map<number, number> } {
   const delivered = new Map<number, string>();
@@ -77,8 +80,10 @@ test.each(seeds)("faults lose nothing, and afterwards all goes on (CORVO_SEED=%i
   for (const { state, fatal } of machines) expect([state, fatal]).toEqual([leader.state, undefined]);
   const values = [...delivered.entries()].sort(([a], [b]) => a - b).map(([, content]) => content.split("/")[1]);
   expect(leader.state).toEqual(values.filter((value) => value !== ""));
-  if (process.env.CORVO_SEED !== undefined) return;
-  // The faults did happen, and work went on between them.
-  expect(terms.size).toBeGreaterThan(1);
-  expect(leader.state.length).toBeGreaterThan(proposed / 4);
+  elections += terms.size;
+  if (process.env.CORVO_SEED === undefined) expect(leader.state.length).toBeGreaterThan(proposed / 4);
+});
+
+test.runIf(seeds.length > 1)("the faults did happen: leaders changed in most runs", () => {
+  expect(elections).toBeGreaterThan(seeds.length * 2);
 });

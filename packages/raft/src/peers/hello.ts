@@ -31,6 +31,14 @@ export interface Self {
   readonly engineLevel: number;
   /** Highest engine level that this program can apply. */
   readonly engineLevelMax: number;
+  /** What a member has acknowledged, as far as this one knows. */
+  acknowledgedBy?(member: number): Acknowledged | undefined;
+}
+
+/** A member has had all entries of the log of this term's leader up to this index. */
+export interface Acknowledged {
+  term: number;
+  index: number;
 }
 
 /** What is known here about the sender of a PeerHello. */
@@ -41,8 +49,11 @@ export interface Standing {
 }
 
 /** Throws a RangeError when `self` does not fit into the frame. */
-export function encodeHello({ id, ...self }: Self, lane: OpenLane, receiver: number): Uint8Array {
-  const hello = { ...self, protocol: peerProtocol, lane, sender: BigInt(id), receiver: BigInt(receiver) };
+export function encodeHello(from: Self, lane: OpenLane, receiver: number): Uint8Array {
+  const { id, acknowledgedBy: _, ...self } = from;
+  const known = from.acknowledgedBy?.(receiver);
+  const acknowledged = known && { term: BigInt(known.term), index: BigInt(known.index) };
+  const hello = { ...self, protocol: peerProtocol, lane, sender: BigInt(id), receiver: BigInt(receiver), acknowledged };
   const bytes = toBinary(PeerHelloSchema, create(PeerHelloSchema, hello));
   if (bytes.length > bodyBytesMax.hello)
     throw new RangeError(

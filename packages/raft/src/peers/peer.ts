@@ -22,6 +22,10 @@ export class Peer {
   get lanes(): Lane[] {
     return [...this.#dialers.flatMap(({ lane }) => lane ?? []), ...this.#accepted.values()];
   }
+  /** The member could connect with this one. */
+  get hasCalled(): boolean {
+    return this.#accepted.size > 0;
+  }
   /** When the member was last heard, in monotonic milliseconds; 0: never. */
   get heardMs(): number {
     return this.lanes.reduce((latest, { heardMs }) => Math.max(latest, heardMs), this.#heardMs);

@@ -125,6 +125,11 @@ export class Peers implements Network {
     return (this.#peers.get(id)?.lanes.length ?? 0) > 0;
   }
 
+  /** Whether a connection that the member has opened is open. */
+  isCalledBy(id: number): boolean {
+    return this.#peers.get(id)?.hasCalled === true;
+  }
+
   /** Says goodbye to everybody and closes the port. */
   async close(): Promise<void> {
     this.#closed = true;

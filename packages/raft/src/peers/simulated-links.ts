@@ -157,7 +157,7 @@ class End implements Link {
     events?.closed(refused);
   }
 
-  /** Nothing comes or goes any more, and nobody is told. */
+  /** Nothing comes or goes any more, and neither side is told. */
   drop(): void {
     this.#closed = true;
     this.#dropped = true;

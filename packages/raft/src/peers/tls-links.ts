@@ -16,6 +16,8 @@ export interface TlsLinksOptions {
   credentials: SharedKeys | Certificates;
   /** A connection failed, mostly because the other side has another key or certificate, or does not listen. */
   onError?: (address: string, error: Error) => void;
+  /** A node has connected with a key that is not known here. */
+  onUnknownKey?: (host: string) => void;
 }
 
 /**
@@ -99,7 +101,7 @@ export class TlsLinks implements Links {
       handshakeTimeout: handshakeTimeoutMs,
       ALPNCallback: ({ protocols }) => protocols.find((name) => name === linkProtocol || this.#others.has(name)),
       ...(this.#keys.length > 0
-        ? { pskCallback: (_: tls.TLSSocket, identity: string) => this.#keyOf(identity) }
+        ? { pskCallback: (socket: tls.TLSSocket, identity: string) => this.#keyOf(identity, socket) }
         : { requestCert: true, rejectUnauthorized: true }),
     });
     server.maxConnections = connectionsMax;
@@ -124,8 +126,10 @@ export class TlsLinks implements Links {
     return listenerOf(server);
   }
 
-  #keyOf(identity: string): Buffer | null {
-    return this.#keys.find((key) => key.identity === identity)?.psk ?? null;
+  #keyOf(identity: string, socket: tls.TLSSocket): Buffer | null {
+    const known = this.#keys.find((key) => key.identity === identity);
+    if (known === undefined) this.#options.onUnknownKey?.(socket.remoteAddress ?? "unknown");
+    return known?.psk ?? null;
   }
 
   #neverConnected(address: string, events: LinkEvents): Link {

@@ -163,7 +163,7 @@ export class Cluster {
       if (to?.node === undefined || this.network.isCut(from.id, wanted.to))
         return from.node?.reportSnapshot(wanted.to, false);
       const before = to.saved;
-      to.saved = { meta, state };
+      to.saved = { meta: { ...meta, received: true }, state };
       const node = to.node;
       const taken = await node.installSnapshot(frame);
       if (!taken && to.node === node) to.saved = before;

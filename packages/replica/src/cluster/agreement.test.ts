@@ -8,7 +8,7 @@ function memberOf(voters: number[], role = "follower") {
   const stopped: string[] = [];
   const replica = {
     engine: { hashMarks: () => [{ index: 1024, low: 7, high: 0 }] },
-    stopNow: (cause: Error) => stopped.push(cause.message),
+    stopNow: ({ name, message }: Error) => stopped.push(`${name}: ${message}`),
   } as unknown as Replica;
   const raft = { id: 1, role, members: confOf(...voters) } as unknown as RaftNode;
   const agreement = new Agreement({ replica, raft });
@@ -21,7 +21,7 @@ test("a member stops when a majority has another state, and goes on when only on
   report(2, 8);
   expect(stopped).toEqual([]);
   report(3, 8);
-  expect(stopped).toEqual(["the state after index 1024 differs from that of a majority"]);
+  expect(stopped).toEqual(["StateDiffers: the state after index 1024 differs from that of a majority"]);
 });
 
 test("a wrong leader stops no follower that agrees with the others", () => {
@@ -36,7 +36,9 @@ test("a leader stops when no majority can have its state", () => {
   report(2, 8);
   expect(stopped).toEqual([]);
   report(3, 9);
-  expect(stopped).toEqual(["no majority of the members has the same state as this one after index 1024"]);
+  expect(stopped).toEqual([
+    "InvariantBroken: no majority of the members has the same state as this one after index 1024",
+  ]);
   const two = memberOf([1, 2], "leader");
   two.report(2, 8);
   expect(two.stopped).toHaveLength(1);

@@ -8,6 +8,11 @@ export interface StateHash {
   hash: bigint;
 }
 
+/** The state of this member is wrong: it differs from that of a majority. */
+export class StateDiffers extends Error {
+  override name = "StateDiffers";
+}
+
 /**
  * Compares the state of this member with those of the others after every 1,024th entry. A member whose state differs from
  * that of a majority stops. The leader also stops if no majority can agree with it.
@@ -31,21 +36,22 @@ export class Agreement {
     this.reported.set(from, new Map(hashes.map(({ index, hash }) => [index, hash])));
     for (const { index, hash } of this.hashes()) {
       const fault = this.faultAt(index, hash);
-      if (fault !== undefined) return this.options.replica.stopNow(new InvariantBroken(fault));
+      if (fault !== undefined) return this.options.replica.stopNow(fault);
     }
   }
 
-  private faultAt(index: bigint, own: bigint): string | undefined {
+  private faultAt(index: bigint, own: bigint): Error | undefined {
     const { raft } = this.options;
     const { voters } = raft.members;
     const others = voters.flatMap((id) => (id === raft.id ? [] : (this.reported.get(id)?.get(index) ?? [])));
     const countOf = (hash: bigint) => others.filter((other) => other === hash).length;
     const most = Math.max(0, ...others.filter((hash) => hash !== own).map(countOf));
-    if (most * 2 > voters.length) return `the state after index ${index} differs from that of a majority`;
+    if (most * 2 > voters.length)
+      return new StateDiffers(`the state after index ${index} differs from that of a majority`);
     const votes = voters.includes(raft.id) ? 1 : 0;
     const silent = voters.length - others.length - votes;
     if (raft.role === "leader" && (countOf(own) + votes + silent) * 2 <= voters.length)
-      return `no majority of the members has the same state as this one after index ${index}`;
+      return new InvariantBroken(`no majority of the members has the same state as this one after index ${index}`);
     return undefined;
   }
 }

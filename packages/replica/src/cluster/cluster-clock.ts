@@ -7,7 +7,7 @@ const forgetMs = 60_000;
 
 /**
  * A clock whose wall time is the median of the members' wall clocks. So one wrong clock does not become the time of the
- * log when its node leads, or when somebody sets it. With fewer than three members it is the clock of this node.
+ * log when its node leads, or when an operator sets it. With fewer than three members it is the clock of this node.
  */
 export class ClusterClock implements Clock {
   /** Wall time minus this node's monotonic time, by member. */

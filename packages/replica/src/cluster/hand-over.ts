@@ -39,16 +39,15 @@ export class HandOver {
   }
 
   /**
-   * Waits until entries in flight are committed, then calls `transfer`. False: nobody took leadership, and this node
-   * goes on with the commands that gathered.
+   * Waits until entries in flight are committed, then calls `transfer`. On a slow disk they take longer: then the next leader decides about
+   * them. False: no member took leadership, and this node goes on with the commands that gathered.
    */
   async run(transfer: () => void): Promise<boolean> {
     const { clock, inFlight, leadership } = this;
     this.held = [];
-    if (await waitUntil(clock, () => inFlight.length === 0 || !leadership.leads, commitMs)) {
-      if (leadership.leads) transfer();
-      await waitUntil(clock, () => !leadership.leads, transferMs);
-    }
+    await waitUntil(clock, () => inFlight.length === 0 || !leadership.leads, commitMs);
+    if (leadership.leads) transfer();
+    await waitUntil(clock, () => !leadership.leads, transferMs);
     for (const { command, reply } of this.takeHeld()) this.add(command, reply);
     return !leadership.leads;
   }

@@ -56,7 +56,7 @@ export class InFlight {
     };
   }
 
-  /** Nobody will decide about the entries up to this term. */
+  /** No leader will decide about the entries up to this term. */
   giveUp(term = Number.POSITIVE_INFINITY): void {
     while (this.flights.length > 0 && this.flights[0].term <= term) this.take().batch.refuseAll(outcomeUnknown());
   }

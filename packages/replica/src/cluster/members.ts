@@ -6,6 +6,7 @@ import { ConfChangeType, type RaftNode } from "@corvo/raft";
 import { notLeader } from "../commands.js";
 import { internalCommand } from "../internal-commands.js";
 import type { Replica } from "../replica.js";
+import { waitUntil } from "../wait-until.js";
 import { CatchUp } from "./catch-up.js";
 import { nextChange } from "./next-change.js";
 
@@ -29,6 +30,8 @@ export interface Member extends MemberFacts {
    * that makes it a voter still needs a majority of the former voters.
    */
   voter: boolean;
+  /** True: it takes the place of a former ID under the same name, whose data were damaged or lost, and does not vote yet. */
+  rejoining: boolean;
 }
 
 export interface MembersOptions {
@@ -46,6 +49,9 @@ const heartbeatsMs = 500;
 /** A new ID takes the place of a member that was silent for so long. */
 const replaceableMs = 10_000;
 const checkMs = 250;
+/** A follower under load is a few entries behind. */
+const behindMsMax = 1000;
+const entriesBehindMax = 1000;
 
 /**
  * The members of the cluster, as of the last applied entry. The leader makes the Raft group follow them. Everything is
@@ -74,7 +80,8 @@ export class Members {
     return this.records()
       .filter((one) => !this.isGone(one))
       .map(({ id, name, peerAddress, clientUrl, version }) => {
-        return { id, name, peerAddress, clientUrl, version, voter: votes(id) };
+        const rejoining = !votes(id) && this.replacedVoter(name) !== undefined;
+        return { id, name, peerAddress, clientUrl, version, voter: votes(id), rejoining };
       });
   }
 
@@ -131,6 +138,47 @@ export class Members {
   }
 
   /**
+   * The member `former` has damaged data and takes its own place with a new ID, on the leader. Refused while another member does so, and
+   * unless the others that answer are a majority of the voters and have the whole log. A member that still took part asks again when it has
+   * fallen silent, and only then gives its data away. NOT_FOUND: it is no member any more.
+   */
+  async rejoin(former: number, member: MemberFacts): Promise<Refusal | undefined> {
+    const { replica, raft } = this.options;
+    if (!replica.serving) return notLeader();
+    const records = this.records();
+    const known = records.find(({ id }) => id === member.id);
+    // The answer was lost, or it asks again. One that votes has started since: it got an old copy of its disk, and has forgotten its votes.
+    if (known?.standing === Standing.member && !raft.members.voters.includes(member.id))
+      return this.mustKeepData(former);
+    const old = records.find(({ id, standing }) => id === former && standing === Standing.member);
+    if (known !== undefined || old === undefined)
+      return refuse("NOT_FOUND", `the node ${member.name} was removed from its cluster or replaced`, { field: "name" });
+    const other = this.replacedVoter();
+    if (other !== undefined && other.name !== old.name)
+      return refuse("UNAVAILABLE", `${other.name} is joining again; one node can do so at a time`, { field: "name" });
+    const { voters } = raft.members;
+    const answering = voters.filter((id) => id !== former && (id === raft.id || this.answers(id)));
+    if (voters.includes(former) && answering.length * 2 <= voters.length)
+      return refuse("UNAVAILABLE", `without this node, only ${answering.length} of ${voters.length} voters answer`, {
+        field: "name",
+      });
+    return (await this.mustKeepData(former)) ?? this.set({ ...member, name: old.name });
+  }
+
+  /** Refused while no majority of the voters has everything that is committed without this one. */
+  private async mustKeepData(voter: number): Promise<Refusal | undefined> {
+    const { raft, clock } = this.options;
+    const { voters } = raft.members;
+    const { commitIndex } = raft;
+    const holds = ({ id, match }: { id: number; match: number }) =>
+      id !== voter && voters.includes(id) && match >= commitIndex;
+    const others = () => raft.status().progress.filter(holds).length;
+    if (!voters.includes(voter) || (await waitUntil(clock, () => others() * 2 > voters.length, behindMsMax)))
+      return undefined;
+    return refuse("UNAVAILABLE", "the other nodes do not have all data yet", { field: "name" });
+  }
+
+  /**
    * Removes a member, on the leader. Refused if the voters that remain and answer are no majority. Resolves when the
    * removal is logged; the group then changes by itself.
    */
@@ -148,7 +196,7 @@ export class Members {
   }
 
   /**
-   * Hands leadership to the member with this name, or to the voter with the longest log. False: nobody took it within
+   * Hands leadership to the member with this name, or to the voter with the longest log. False: no member took it within
    * 2 s, and this node goes on.
    */
   async handOver(to?: string): Promise<boolean> {
@@ -157,6 +205,13 @@ export class Members {
     const heir = to === undefined ? this.longestLog() : this.all().find(({ name, voter }) => voter && name === to)?.id;
     if (heir === undefined || heir === raft.id || !replica.serving) return false;
     return replica.handOver(() => raft.transferLeader(heir));
+  }
+
+  /** On the leader: whether a member has almost the whole log, so that it could lead at once. */
+  isCurrent(id: number): boolean {
+    const { raft } = this.options;
+    const match = raft.status().progress.find((one) => one.id === id)?.match ?? 0;
+    return raft.lastIndex - match <= entriesBehindMax;
   }
 
   /** Stops timers. */
@@ -186,13 +241,26 @@ export class Members {
     return (answering.length > 0 ? answering : others).sort((a, b) => b.match - a.match)[0]?.id;
   }
 
+  private answers(id: number): boolean {
+    const { clock, heardMs } = this.options;
+    return heardMs(id) > 0 && clock.monotonicMs() - heardMs(id) < answeringMs;
+  }
+
+  /** A voter whose place another ID is taking. `name`: only one with this name. */
+  private replacedVoter(name?: string): MemberRecord | undefined {
+    const { voters } = this.options.raft.members;
+    return this.records().find(
+      (one) =>
+        one.standing === Standing.replaced && voters.includes(one.id) && (name === undefined || one.name === name),
+    );
+  }
+
   private mustStay({ id, name }: MemberRecord): Refusal | undefined {
-    const { raft, clock, heardMs } = this.options;
+    const { raft } = this.options;
     if (!raft.members.voters.includes(id)) return undefined;
     const former = new Set(this.records().flatMap((one) => (one.standing === Standing.member ? [] : one.id)));
     const left = raft.members.voters.filter((one) => one !== id && !former.has(one));
-    const answers = (one: number) => heardMs(one) > 0 && clock.monotonicMs() - heardMs(one) < answeringMs;
-    const answering = left.filter((one) => one === raft.id || answers(one));
+    const answering = left.filter((one) => one === raft.id || this.answers(one));
     if (answering.length * 2 > left.length) return undefined;
     const why =
       left.length === 0

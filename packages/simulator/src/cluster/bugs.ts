@@ -5,10 +5,10 @@ import { type DiskFile, SimulatedDisk, type SimulatedDiskOptions } from "@corvo/
  * find a bug prove nothing.
  */
 export const bugs = {
-  "answers before the sync": 2,
+  "answers before the sync": 6,
   "copies without finished jobs": 3,
-  "lost commands reported as failed": 8,
-  "commands sent again under another ID": 11,
+  "lost commands reported as failed": 44,
+  "commands sent again under another ID": 20,
   "reads without a majority": 1,
 };
 /** Two votes in one term need a power cut in the right millisecond: `votes.test.ts` aims at it. */

@@ -21,6 +21,8 @@ export interface ClusterOptions {
   eventsKept?: number;
   /** Longest duration of a sync. Default 0. */
   syncMsMax?: number;
+  /** Snapshots may be damaged: a member then uses the one before. */
+  damagesSnapshots?: boolean;
   /** A planted bug, which the checks must find. */
   bug?: Bug;
 }

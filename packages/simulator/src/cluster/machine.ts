@@ -1,6 +1,14 @@
 import type { Clock } from "@corvo/protocol";
 import { Peers, type Self, type SnapshotWanted, Watch } from "@corvo/raft";
-import { Agreement, ClusterClock, type MemberFacts, Members, type OpenedReplica, openReplica } from "@corvo/replica";
+import {
+  Acknowledgements,
+  Agreement,
+  ClusterClock,
+  type MemberFacts,
+  Members,
+  type OpenedReplica,
+  openReplica,
+} from "@corvo/replica";
 import { openStorage, type SimulatedDisk, type Storage } from "@corvo/storage";
 import { SimulatedNode } from "../node.js";
 import { archiveSegmentBytesMax } from "../subject.js";
@@ -18,6 +26,7 @@ export interface Process {
   watch: Watch;
   members: Members;
   agreement: Agreement;
+  acknowledgements: Acknowledgements;
 }
 
 /**
@@ -87,6 +96,7 @@ export class Machine {
       segmentBytes: 16 * 1024,
       archiveReserveBytes: 4 * 1024,
       monotonicMs: () => world.nowMs,
+      inlineSyncMsMax: options.syncMsMax ? 0 : 1, // on a fast disk, small records are synced on the calling thread
       onFailure: end,
     });
     let opened: OpenedReplica | undefined;
@@ -99,13 +109,20 @@ export class Machine {
         appliedIndex: BigInt(opened?.raft.appliedIndex ?? 0),
         wallTimeMs: BigInt(this.wallMs()),
         stateHashes: this.process?.agreement.hashes(),
+        acknowledged: this.process?.acknowledgements.report(),
       }),
-      onReport: (from, { stateHashes, wallTimeMs }) => {
+      onReport: (from, { stateHashes, wallTimeMs, acknowledged }) => {
+        this.process?.acknowledgements.heard(acknowledged);
         clock.heard(from, Number(wallTimeMs));
         this.process?.agreement.compare(from, stateHashes);
       },
       hasLeader: () => (opened?.raft.leaderId ?? 0) !== 0,
-      onHello: ({ sender, name, peerAddress, clientUrl, version }) => {
+      onHello: ({ sender, name, peerAddress, clientUrl, version, acknowledged }) => {
+        try {
+          this.process?.acknowledgements.assertHeld(acknowledged);
+        } catch (cause) {
+          return this.process?.opened.replica.stopNow(cause);
+        }
         const facts = { id: Number(sender), name, peerAddress, clientUrl, version };
         heard.set(facts.id, facts);
         this.process?.members.announce(facts);
@@ -135,7 +152,7 @@ export class Machine {
       memoryBytesMax: 1e9,
       stateHashEntries: 5,
       diskPressure: () => storage.space.pressure !== "none",
-      onDamagedSnapshot: end,
+      onDamagedSnapshot: options.damagesSnapshots ? () => {} : end,
       onFatal: end,
       onSnapshotWanted: (wanted: SnapshotWanted) => void this.cluster.copy(this, wanted),
     });
@@ -152,8 +169,9 @@ export class Machine {
     const node = new SimulatedNode(storage, opened);
     replica.onApplied = (index) => this.cluster.applied(this, index, replica.engine);
     const agreement = new Agreement({ replica, raft });
+    const acknowledgements = new Acknowledgements(raft);
     const watch = new Watch(clock, raft, peers);
-    this.process = { storage, opened, node, over, peers, members, agreement, watch };
+    this.process = { storage, opened, node, over, peers, members, agreement, acknowledgements, watch };
     this.follow();
     for (const facts of [this.facts, ...heard.values()]) members.announce(facts);
   }
@@ -221,6 +239,7 @@ export class Machine {
     return {
       ...{ clusterId, shard: 0, shardCount: 1, id, bootId, name, peerAddress, clientUrl, version },
       ...{ engineLevel: 1, engineLevelMax: 1 },
+      acknowledgedBy: (member) => this.process?.acknowledgements.by(member),
     };
   }
 }

@@ -15,6 +15,8 @@ const clusterOf = async (count: number, options: Partial<ClusterOptions> = {}) =
   await cluster.form(count);
   return cluster;
 };
+/** Disks that are not fast: nothing is synced on the calling thread, so tests can make a sync take any time. */
+const slowDisks = { syncMsMax: 1 };
 const wait = (cluster: Cluster, ms: number) => cluster.world.run(() => false, ms);
 const followerOf = (cluster: Cluster): Machine => cluster.running.find(({ serves }) => !serves) as Machine;
 const remove = async (cluster: Cluster, name: string) =>
@@ -85,12 +87,60 @@ test("a member that lost its disk joins again under its name and takes its old p
   expect(opened.raft.members.voters).not.toContain(old.id);
   expect([...members.removed()]).toEqual([old.id]);
   expect(await cluster.world.await(members.join(old.facts))).toMatchObject({ reason: "ALREADY_EXISTS" });
+  expect(await cluster.world.await(members.rejoin(old.id, again.facts))).toMatchObject({ reason: "NOT_FOUND" });
   expect(await cluster.world.await(members.join({ ...old.facts, name: "n9" }))).toMatchObject({
     reason: "WRONG_STATE",
     message: `member ${old.id} was removed, and its ID is not used again`,
   });
   await agree(cluster);
   healthy(cluster);
+});
+
+test("members with damaged data take their own places, one at a time, and only if the others are a majority", async () => {
+  const cluster = await clusterOf(3);
+  await wait(cluster, 2000);
+  const { members } = (await cluster.serving()).process!;
+  const [one, other] = cluster.running.filter(({ serves }) => !serves);
+  const rejoin = (former: number, { facts }: Machine) => cluster.world.await(members.rejoin(former, facts));
+  one.end("kill");
+  const again = cluster.add(one.name);
+  await wait(cluster, 4000);
+  expect(await rejoin(other.id, cluster.add(other.name))).toMatchObject({
+    message: "without this node, only 1 of 3 voters answer",
+  });
+  for (const _ of ["", "the answer was lost"]) expect(await rejoin(one.id, again)).toBeUndefined();
+  expect(members.all().find(({ name }) => name === one.name)).toMatchObject({ voter: false, rejoining: true });
+  expect(await rejoin(other.id, cluster.add(other.name))).toMatchObject({
+    message: `${one.name} is joining again; one node can do so at a time`,
+  });
+  expect(await rejoin(one.id, cluster.add(one.name))).toMatchObject({ reason: "NOT_FOUND" });
+});
+
+test("a member whose data are damaged again before it votes joins once more", async () => {
+  const cluster = await clusterOf(3);
+  await wait(cluster, 2000);
+  const { members } = (await cluster.serving()).process!;
+  const one = followerOf(cluster);
+  one.end("kill");
+  const again = cluster.add(one.name);
+  expect(await cluster.world.await(members.rejoin(one.id, again.facts))).toBeUndefined();
+  await wait(cluster, 2000);
+  expect(await cluster.world.await(members.rejoin(again.id, cluster.add(one.name).facts))).toBeUndefined();
+});
+
+test("a member keeps damaged data as long as the others do not have everything that it has acknowledged", async () => {
+  const cluster = await clusterOf(3, slowDisks);
+  await wait(cluster, 2000);
+  const { members } = (await cluster.serving()).process!;
+  const [one, other] = cluster.running.filter(({ serves }) => !serves);
+  const again = cluster.add(one.name);
+  const rejoin = () => cluster.world.await(members.rejoin(one.id, again.facts));
+  other.disk.delay = ({ kind }) => (kind === "sync" ? cluster.world.sleep(5000) : undefined);
+  await work(cluster, 30);
+  expect(await rejoin()).toMatchObject({ message: "the other nodes do not have all data yet" });
+  other.disk.delay = undefined;
+  await wait(cluster, 10_000);
+  expect(await rejoin()).toBeUndefined();
 });
 
 test("a name is taken as long as its member answers, and free after 10 s of silence", async () => {
@@ -165,6 +215,18 @@ test("a hand-over loses no command: those that wait go to the next leader", asyn
   const next = await cluster.serving();
   expect(next).not.toBe(old);
   expect(await cluster.world.await(old.process!.members.whenLeader(1000))).toMatchObject({ name: next.name });
+});
+
+test("a leader hands over although its disk is too slow to finish the entries in flight", async () => {
+  const cluster = await clusterOf(3, slowDisks);
+  const old = await cluster.serving();
+  const { members, opened } = old.process!;
+  old.disk.delay = ({ kind }) => (kind === "sync" ? cluster.world.sleep(1500) : undefined);
+  const before = opened.replica.call(pause("before"));
+  await wait(cluster, 10);
+  expect(await cluster.world.await(members.handOver())).toBe(true);
+  expect(await cluster.serving()).not.toBe(old);
+  expect(await cluster.world.await(before)).toBeInstanceOf(Uint8Array);
 });
 
 test("a hand-over goes to a voter that runs", async () => {

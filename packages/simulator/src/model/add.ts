@@ -1,8 +1,11 @@
 import type { ChainSpec, EnqueueStatus, NewJob } from "./command.js";
 import { durationMs } from "./duration.js";
 import type { Schedule } from "./schedules.js";
-import { type Job, lockName, priorityOf, type State } from "./state.js";
+import { idempotencyLock, type Job, lockName, priorityOf, type State } from "./state.js";
 import { type Chain, familyOf, joinChain } from "./workflows.js";
+
+/** How long a job keeps its idempotency key, whatever becomes of it. */
+const idempotencyMs = 86_400_000;
 
 /** A chain or schedule that adds a job. */
 interface Maker {
@@ -34,14 +37,21 @@ export function addItem(
 
 /** `jobs.md` §2.5, §6. If another job holds the unique key, nothing is created and the response names that job. */
 export function addJob(state: State, given: NewJob, of?: Maker): { jobId: string; status: EnqueueStatus } {
+  const again = given.idempotencyKey ? idempotencyLock(given.queue, given.idempotencyKey) : "";
+  const first = state.holder(again);
+  if (first) return { jobId: first, status: "duplicate" };
   const lock = given.uniqueKey ? lockName(given.queue, given.uniqueKey) : "";
   const holder = state.holder(lock);
-  if (holder) return { jobId: holder, status: "duplicate" };
+  if (holder) {
+    if (again) state.locks.set(again, { jobId: holder, untilMs: state.nowMs + idempotencyMs });
+    return { jobId: holder, status: "duplicate" };
+  }
   const queue = state.queue(given.queue);
   const seq = ++state.jobsCreated;
   const expireAfterMs = delayMs(given.expireAfterMs, given.expireAfter, undefined);
   // Never early: fractions of a millisecond are rounded up.
-  const dueMs = given.scheduledAtMs === undefined ? undefined : Math.ceil(given.scheduledAtMs);
+  const delayed = given.delayMs ? state.nowMs + given.delayMs : undefined;
+  const dueMs = given.scheduledAtMs === undefined ? delayed : Math.ceil(given.scheduledAtMs);
   const job: Job = {
     id: jobId(state.nowMs, seq),
     seq,
@@ -84,6 +94,9 @@ export function addJob(state: State, given: NewJob, of?: Maker): { jobId: string
     iterationsTotal: 0,
     note: "",
     revisions: 0,
+    releases: 0,
+    releaseReason: "",
+    delayed: delayed !== undefined,
     overruled: false,
     holdReason: "",
     batchId: given.batchId ?? "",
@@ -101,6 +114,7 @@ export function addJob(state: State, given: NewJob, of?: Maker): { jobId: string
   state.jobs.set(job.id, job);
   join(state, job, given);
   if (lock) state.locks.set(lock, { jobId: job.id });
+  if (again) state.locks.set(again, { jobId: job.id, untilMs: state.nowMs + idempotencyMs });
   if (job.dueMs === undefined) state.makePending(job);
   return { jobId: job.id, status: job.state as "pending" | "scheduled" };
 }

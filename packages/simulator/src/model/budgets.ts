@@ -255,7 +255,9 @@ export function setBudget(state: State, command: Extract<Command, { verb: "setBu
   if (old) state.budgets.splice(state.budgets.indexOf(old), 1);
   state.budgets.push(budget);
   releaseSoon(state);
-  return { kind: "budget", budget: budgetRecord(state, budget) };
+  const record = budgetRecord(state, budget);
+  const shown = state.allNamespaces || scope !== "queue" ? target : ownNameOf(target);
+  return { kind: "budget", budget: { ...record, target: shown } };
 }
 
 function budgetOf(

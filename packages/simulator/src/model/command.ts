@@ -37,10 +37,12 @@ export interface NewJob {
   queue: string;
   payload?: string;
   agent?: Agent;
-  /** `critical` or `high`. Anything else: normal. */
+  /** `critical`, `high` or a digit from 3 to 9. Anything else: normal. */
   priority?: string;
   uniqueKey?: string;
   uniquePeriodSeconds?: number;
+  idempotencyKey?: string;
+  callbackUrl?: string;
   maxRetries?: number;
   backoff?: string;
   /** A duration like `5s`. The `…Ms` field wins if it is above 0. */
@@ -52,6 +54,8 @@ export interface NewJob {
   expireAfterMs?: number;
   /** Unix milliseconds, possibly with a fraction, because the wire format has nanoseconds. */
   scheduledAtMs?: number;
+  /** Instead of `scheduledAtMs`. 0: none. */
+  delayMs?: number;
   tags?: string;
   checkpoint?: string;
   parentId?: string;
@@ -111,6 +115,8 @@ export interface FetchFrom {
 }
 
 export interface HeartbeatUpdate {
+  /** 0: as long as usual. */
+  leaseSeconds?: number;
   progress?: string;
   checkpoint?: string;
   fence?: number;
@@ -178,7 +184,16 @@ export type Command = { requestId?: RequestId; namespace?: string; allNamespaces
   /** `keepAbsentResult`: an absent result stays absent (REST); otherwise it becomes `{}`. */
   | ({ verb: "ack"; keepAbsentResult?: boolean } & AckItem)
   | { verb: "ackBatch"; items: AckItem[]; keepAbsentResult?: boolean }
-  | { verb: "fail"; jobId: string; error: string; backtrace: string; fence?: number }
+  | {
+      verb: "fail";
+      jobId: string;
+      error: string;
+      backtrace: string;
+      fence?: number;
+      /** Instead of the back-off. */
+      retryAfterMs?: number;
+      final?: boolean;
+    }
   /** `keep`: the worker keeps the job. Its new jobs have no request IDs. */
   | {
       verb: "step";
@@ -190,7 +205,16 @@ export type Command = { requestId?: RequestId; namespace?: string; allNamespaces
       fence?: number;
       keepAbsentResult?: boolean;
     }
-  | { verb: "release"; jobId: string; checkpoint?: string; fence?: number }
+  | {
+      verb: "release";
+      jobId: string;
+      checkpoint?: string;
+      fence?: number;
+      delayMs?: number;
+      cancel?: boolean;
+      reason?: string;
+      countAttempt?: boolean;
+    }
   | { verb: "heartbeat"; jobs: Record<string, HeartbeatUpdate> }
   | ({ verb: "lifecycle"; correlation: number; fetchCount: number; acks: AckItem[]; enqueues: NewJob[] } & FetchFrom)
   | { verb: JobVerb; jobId: string }
@@ -271,6 +295,7 @@ export interface Grant {
   tags: string;
   agent?: Agent & { iteration: number; totalCostUsd: number };
   note: string;
+  releases: number;
   fence: number;
 }
 
@@ -301,7 +326,7 @@ export type Outcome =
   | { kind: "ackedBatch"; acked: number; statuses: AckStatus[] }
   | { kind: "failed"; status: "retrying" | "dead"; nextAttemptMs?: number; attemptsRemaining: number }
   | { kind: "stepped"; state: string; jobIds: string[]; statuses: EnqueueStatus[]; logIndex: number }
-  | { kind: "released" }
+  | { kind: "released"; status: "released" | "cancelled" }
   | { kind: "beaten"; jobs: Record<string, { status: "ok" | "cancel"; reason: string; budgetExceeded: boolean }> }
   | { kind: "budget"; budget: BudgetRecord }
   | { kind: "policy"; name: string; mode: string; enabled: boolean }

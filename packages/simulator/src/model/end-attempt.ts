@@ -11,16 +11,22 @@ export function accepted(status: AckStatus): boolean {
 }
 
 /** Returns the number of remaining attempts. 0: the job is dead. */
-export function failAttempt(state: State, job: Job, error: string, backtrace: string): number {
+export function failAttempt(
+  state: State,
+  job: Job,
+  error: string,
+  backtrace: string,
+  { retryAfterMs, final }: { retryAfterMs?: number; final?: boolean } = {},
+): number {
   state.noteFailure(job, error, backtrace);
   state.queue(job.queue).failed++;
-  const remaining = Math.max(0, job.maxRetries - (job.attempt - job.attemptsBefore));
+  const remaining = final ? 0 : Math.max(0, job.maxRetries - (job.attempt - job.attemptsBefore));
   if (remaining === 0) state.die(job, error);
   else {
     state.endLease(job);
     job.state = "retrying";
     job.failedMs = state.nowMs;
-    job.dueMs = state.nowMs + backoffMs(job);
+    job.dueMs = state.nowMs + (retryAfterMs ?? backoffMs(state, job));
   }
   return remaining;
 }
@@ -81,10 +87,14 @@ export function acknowledge(state: State, item: AckItem, keepAbsentResult: boole
   return { status, agent: job.agent && { state: job.state, holdReason: job.holdReason, iteration: job.iteration } };
 }
 
-function backoffMs(job: Job): number {
+function backoffMs(state: State, job: Job): number {
   const { retryBaseDelayMs: base, retryMaxDelayMs: max } = job;
   const attempt = job.attempt - job.attemptsBefore;
   const delay =
     { none: 0, fixed: base, linear: base * attempt }[job.backoff] ?? (base === 0 ? 0 : base * 2 ** (attempt - 1));
-  return Math.min(delay, max > 0 ? max : Infinity, delayMsMax);
+  const most = Math.min(delay, max > 0 ? max : Infinity, delayMsMax);
+  if (job.backoff === "full_jitter") return state.jitterMs(job.seq, attempt, most);
+  if (job.backoff !== "equal_jitter") return most;
+  const least = Math.floor(most / 2);
+  return least + state.jitterMs(job.seq, attempt, most - least);
 }

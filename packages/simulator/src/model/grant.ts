@@ -45,6 +45,7 @@ export function grant(state: State, from: FetchFrom, countMax: number): Grant[] 
       const agent = job.agent && { ...job.agent, iteration: job.iteration, totalCostUsd: job.agentCostNanos / 1e9 };
       grants.push({
         note: job.note,
+        releases: job.releases,
         jobId: id,
         queue: name,
         payload,

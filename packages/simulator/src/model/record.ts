@@ -62,6 +62,8 @@ export interface JobRecord {
   holdReason: string;
   note: string;
   revisions: number;
+  releases: number;
+  releaseReason: string;
   costUsd: number;
   iterations: IterationRecord[];
   batchId: string;

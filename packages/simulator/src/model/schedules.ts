@@ -95,7 +95,7 @@ function begin(state: State, schedule: Schedule): void {
   lookAhead(schedule);
 }
 
-/** Slots that have come but have no job yet never get one. How many passed while nobody served is not known: they count as one. */
+/** Slots that have come but have no job yet never get one. How many passed while no node served is not known: they count as one. */
 function dropSlots(state: State, schedule: Schedule): void {
   const { nextMs = Infinity, asks, bufferedMs } = schedule;
   if (bufferedMs !== undefined) schedule.skipped++;

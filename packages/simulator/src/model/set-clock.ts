@@ -11,11 +11,11 @@ export function setClock(state: State, ms: number): void {
   for (const job of state.jobs.values()) {
     if (ended(job)) continue;
     if (job.expireMs !== undefined && !job.expiryOver) {
-      const toCome = job.dueMs !== undefined && job.dueMs > beforeMs;
+      const toCome = !job.delayed && job.dueMs !== undefined && job.dueMs > beforeMs;
       job.expireMs += toCome ? Math.max(0, state.nowMs - job.dueMs!) : ms;
     }
-    if (job.dueMs !== undefined && (job.state === "retrying" || (job.state === "held" && job.failedMs !== undefined)))
-      job.dueMs += ms;
+    const retries = job.state === "retrying" || (job.state === "held" && job.failedMs !== undefined);
+    if (job.dueMs !== undefined && (retries || (job.delayed && job.state !== "active"))) job.dueMs += ms;
     if (job.state === "active") job.startedMs! += ms;
   }
   for (const queue of state.queues.values()) queue.grantsMs = queue.grantsMs.map((at) => at + ms);

@@ -36,6 +36,8 @@ export function jobRecord(state: State, job: Job): JobRecord {
     holdReason: job.holdReason,
     note: job.note,
     revisions: job.revisions,
+    releases: job.releases,
+    releaseReason: job.releaseReason,
     costUsd: job.costNanos / 1e9,
     iterations: iterationRecords(job),
     batchId: job.batchId,

@@ -34,7 +34,8 @@ export interface Job {
   queue: string;
   state: JobState;
   payload: string;
-  priority: 0 | 1 | 2;
+  /** 0: highest, 9: lowest. */
+  priority: number;
   attempt: number;
   maxRetries: number;
   backoff: string;
@@ -84,6 +85,10 @@ export interface Job {
   /** Note of a person. */
   note: string;
   revisions: number;
+  releases: number;
+  releaseReason: string;
+  /** `dueMs` counts from a delay, so it moves when the clock is set. */
+  delayed: boolean;
   /** A budget holds it: a daily limit or an average, or its own cost. Set ⇔ it is in `budgetHeld`. */
   budgetHold?: "spent" | "perJob";
   /** True: a person approved it although a budget held it. */
@@ -126,7 +131,7 @@ export interface Queue {
    * Pending jobs per priority, next in line first. A job is in exactly one of them ⇔ its state is pending and all
    * dependencies are met.
    */
-  lines: [Job[], Job[], Job[]];
+  lines: Job[][];
   /** Log times of fetches while a throttle was set, oldest first. */
   grantsMs: number[];
 }
@@ -226,7 +231,7 @@ export class State {
         rateWindowMs: 0,
         createdMs: this.nowMs,
         failed: 0,
-        lines: [[], [], []],
+        lines: Array.from({ length: 10 }, () => []),
         grantsMs: [],
       };
       this.queues.set(name, queue);
@@ -348,12 +353,17 @@ export interface IdempotencyRecord<T> {
   atMs: number;
 }
 
-export function priorityOf(word: string | undefined): 0 | 1 | 2 {
-  return word === "critical" ? 0 : word === "high" ? 1 : 2;
+export function priorityOf(word = ""): number {
+  return word === "critical" ? 0 : word === "high" ? 1 : /^[3-9]$/.test(word) ? Number(word) : 2;
 }
 
 export function lockName(queue: string, key: string): string {
   return JSON.stringify([queue, key]);
+}
+
+/** Jobs of one namespace share their idempotency keys. */
+export function idempotencyLock(queue: string, key: string): string {
+  return JSON.stringify([queue.includes("::") ? queue.split("::")[0] : "", "idempotency", key]);
 }
 
 /** True if the queue can lease jobs, apart from having one. `jobs.md` §4.1. */
@@ -365,5 +375,5 @@ export function open(state: State, queue: Queue): boolean {
 }
 
 export function head(queue: Queue): Job | undefined {
-  return queue.lines[0][0] ?? queue.lines[1][0] ?? queue.lines[2][0];
+  return queue.lines.find((line) => line.length > 0)?.[0];
 }

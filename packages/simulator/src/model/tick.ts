@@ -5,9 +5,9 @@ import { scheduleDue, scheduleDueMs } from "./schedules.js";
 import type { Job, State } from "./state.js";
 
 /**
- * Effects of time, however late the tick is. First leases end and due jobs are promoted, in the order of their times;
- * then old jobs expire. At the same time, this order applies; leases are sorted by fence, others by age. Timers are
- * never early: a lease or an expiry ends after its time, a due job is due at its time.
+ * Effects of time in the order of their times, however late the tick is. At the same time, leases end first, then due
+ * jobs are promoted, then old jobs expire; leases are sorted by fence, others by age. Timers are never early: a lease or
+ * an expiry ends after its time, a due job is due at its time.
  */
 export function tick(state: State): void {
   for (;;) {
@@ -104,6 +104,5 @@ function firesMs({ atMs, kind }: Timer): number {
 
 function inOrder(a: Timer, b: Timer): number {
   const byKind = kinds.indexOf(a.kind) - kinds.indexOf(b.kind);
-  if ((a.kind === "expiry") !== (b.kind === "expiry")) return byKind;
   return a.atMs - b.atMs || byKind || (a.kind === "lease" ? a.job.fence - b.job.fence : a.job.seq - b.job.seq);
 }

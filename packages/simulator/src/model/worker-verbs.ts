@@ -110,7 +110,7 @@ export function fail(state: State, command: Of<"fail">): Outcome {
   const status = leaseStatus(job, command.fence);
   if (!job || status !== "acked")
     return leaseRefusal(status, command.jobId, `job ${command.jobId} is not active (state=${job?.state})`);
-  const remaining = failAttempt(state, job, command.error, command.backtrace);
+  const remaining = failAttempt(state, job, command.error, command.backtrace, command);
   return remaining === 0
     ? { kind: "failed", status: "dead", attemptsRemaining: 0 }
     : { kind: "failed", status: "retrying", nextAttemptMs: job.dueMs, attemptsRemaining: remaining };
@@ -159,8 +159,9 @@ export function step(state: State, command: Of<"step">): Outcome {
 }
 
 /**
- * Returns a job to the front of its queue without counting the attempt. The name of the worker stays only in the
- * history of the job.
+ * Returns a job to the front of its queue without counting the attempt, or makes it wait; or counts the attempt and
+ * returns it to the end. The name of the worker stays
+ * only in the history of the job, unless the worker cancels it.
  */
 export function release(state: State, command: Of<"release">): Outcome {
   const job = state.jobs.get(command.jobId);
@@ -176,11 +177,28 @@ export function release(state: State, command: Of<"release">): Outcome {
     };
   if (!job || status !== "acked") return { kind: "refused", code: "failed_precondition", reason: "STALE_FENCE" };
   if (command.checkpoint) job.checkpoint = command.checkpoint;
-  job.attempt--;
-  job.state = "pending";
+  job.releaseReason = command.reason ?? "";
+  if (command.cancel) {
+    job.state = "cancelled";
+    job.leaseEndsServingMs = undefined;
+    job.cancelledMs = state.nowMs;
+    state.ended(job, "cancelled");
+    return { kind: "released", status: "cancelled" };
+  }
+  job.releases++;
+  if (!command.countAttempt) job.attempt--;
   state.endLease(job);
-  state.queue(job.queue).lines[job.priority].unshift(job);
-  return { kind: "released" };
+  if (command.delayMs) {
+    job.state = "scheduled";
+    job.dueMs = state.nowMs + command.delayMs;
+    job.delayed = true;
+  } else {
+    job.state = "pending";
+    const line = state.queue(job.queue).lines[job.priority];
+    if (command.countAttempt) line.push(job);
+    else line.unshift(job);
+  }
+  return { kind: "released", status: "released" };
 }
 
 /** `jobs.md` §8. The lease is 60 s, or the lease given at the fetch if that is longer. */
@@ -195,8 +213,9 @@ export function heartbeat(state: State, command: Of<"heartbeat">): Outcome {
       continue;
     }
     answers[jobId] = { status: "ok", reason: "", budgetExceeded: false };
+    const { leaseSeconds = 0 } = update;
     job.leaseEndsServingMs = Math.min(
-      state.servingMs + Math.max(leaseMsDefault, job.leaseMs),
+      state.servingMs + (leaseSeconds > 0 ? leaseSeconds * 1_000 : Math.max(leaseMsDefault, job.leaseMs)),
       job.iterationEndsServingMs ?? Infinity,
     );
     if (update.progress) job.progress = update.progress;
@@ -232,7 +251,14 @@ export function replay(state: State, command: Of<"replay">): Outcome {
   if ("kind" in found) return found;
   const { job, checkpoint } = found;
   const { queue, payload, tags, agent } = job;
-  const again = { queue, payload, tags, agent, checkpoint, priority: ["critical", "high", "normal"][job.priority] };
+  const again = {
+    queue,
+    payload,
+    tags,
+    agent,
+    checkpoint,
+    priority: ["critical", "high", "normal"][job.priority] ?? `${job.priority}`,
+  };
   const refusal = full(state, again);
   if (refusal) return refusal;
   const added = addJob(state, again);

@@ -88,8 +88,10 @@ export function decodeAnswer(verb: Verb, bytes: Uint8Array): Outcome {
       return { kind: "stepped", state, jobIds, statuses: outcomes.map(enqueueStatus), logIndex: Number(logIndex) };
     }
     case "release":
-      fromBinary(worker.ReleaseResponseSchema, bytes);
-      return { kind: "released" };
+      return {
+        kind: "released",
+        status: fromBinary(worker.ReleaseResponseSchema, bytes).status as "released" | "cancelled",
+      };
     case "heartbeat": {
       const { jobs } = fromBinary(worker.HeartbeatResponseSchema, bytes);
       const answers = Object.entries(jobs).map(
@@ -181,6 +183,7 @@ function grantOf(from: worker.FetchBatchJob | worker.FetchResponse): Grant {
     agent,
     fence,
     revisionNote,
+    releases,
   } = from;
   return {
     jobId,
@@ -199,6 +202,7 @@ function grantOf(from: worker.FetchBatchJob | worker.FetchResponse): Grant {
       totalCostUsd: agent.totalCostUsd,
     },
     note: revisionNote,
+    releases,
     fence: Number(fence),
   };
 }

@@ -84,8 +84,23 @@ export const bodies: Record<Exclude<Verb, "tick" | "bulk" | "bulkStart">, BodyCo
   ),
   fail: codec(
     worker.FailRequestSchema,
-    ({ jobId, error, backtrace, fence }: Of<"fail">) => ({ jobId, error, backtrace, fence: BigInt(fence ?? 0) }),
-    ({ jobId, error, backtrace, fence }) => ({ verb: "fail", jobId, error, backtrace, fence: Number(fence) }),
+    ({ jobId, error, backtrace, fence, retryAfterMs, final }: Of<"fail">) => ({
+      jobId,
+      error,
+      backtrace,
+      fence: BigInt(fence ?? 0),
+      retryAfterMs: retryAfterMs === undefined ? undefined : BigInt(retryAfterMs),
+      final,
+    }),
+    ({ jobId, error, backtrace, fence, retryAfterMs, final }) => ({
+      verb: "fail",
+      jobId,
+      error,
+      backtrace,
+      fence: Number(fence),
+      retryAfterMs: retryAfterMs === undefined ? undefined : Number(retryAfterMs),
+      final,
+    }),
   ),
   step: codec(
     worker.StepRequestSchema,
@@ -110,12 +125,24 @@ export const bodies: Record<Exclude<Verb, "tick" | "bulk" | "bulkStart">, BodyCo
   ),
   release: codec(
     worker.ReleaseRequestSchema,
-    ({ jobId, checkpoint, fence }: Of<"release">) => ({ jobId, checkpointJson: checkpoint, fence: BigInt(fence ?? 0) }),
-    ({ jobId, checkpointJson, fence }) => ({
+    ({ jobId, checkpoint, fence, delayMs, cancel, reason, countAttempt }: Of<"release">) => ({
+      jobId,
+      checkpointJson: checkpoint,
+      fence: BigInt(fence ?? 0),
+      delayMs: BigInt(delayMs ?? 0),
+      cancel,
+      reason,
+      countAttempt,
+    }),
+    ({ jobId, checkpointJson, fence, delayMs, cancel, reason, countAttempt }) => ({
       verb: "release",
       jobId,
       checkpoint: checkpointJson,
       fence: Number(fence),
+      delayMs: Number(delayMs),
+      cancel,
+      reason,
+      countAttempt,
     }),
   ),
   heartbeat: codec(
@@ -334,10 +361,13 @@ function usageOf(usage: worker.UsageReport | undefined): UsageReport | undefined
   return usage && { costUsd: usage.costUsd, inputTokens: Number(usage.inputTokens), model: usage.model };
 }
 
-function updateInit({ progress, checkpoint, fence, usage }: HeartbeatUpdate) {
-  return { progressJson: progress, checkpointJson: checkpoint, fence: BigInt(fence ?? 0), usage: usageInit(usage) };
+function updateInit({ progress, checkpoint, fence, usage, leaseSeconds }: HeartbeatUpdate) {
+  const texts = { progressJson: progress, checkpointJson: checkpoint };
+  return { ...texts, fence: BigInt(fence ?? 0), usage: usageInit(usage), leaseDuration: leaseSeconds };
 }
 
-function update({ progressJson, checkpointJson, fence, usage }: worker.HeartbeatJobUpdate): HeartbeatUpdate {
-  return { progress: progressJson, checkpoint: checkpointJson, fence: Number(fence), usage: usageOf(usage) };
+function update(message: worker.HeartbeatJobUpdate): HeartbeatUpdate {
+  const { progressJson, checkpointJson, fence, usage, leaseDuration } = message;
+  const texts = { progress: progressJson, checkpoint: checkpointJson };
+  return { ...texts, fence: Number(fence), usage: usageOf(usage), leaseSeconds: leaseDuration };
 }

@@ -10,6 +10,8 @@ export function enqueueInit(given: NewJob) {
     priority: given.priority,
     uniqueKey: given.uniqueKey,
     uniquePeriod: BigInt(given.uniquePeriodSeconds ?? 0),
+    idempotencyKey: given.idempotencyKey,
+    callbackUrl: given.callbackUrl,
     maxRetries: given.maxRetries,
     retryBackoff: given.backoff,
     retryBaseDelay: given.retryBaseDelay,
@@ -28,6 +30,7 @@ export function enqueueInit(given: NewJob) {
     expireAfterMs: BigInt(given.expireAfterMs ?? 0),
     retryBaseDelayMs: BigInt(given.retryBaseDelayMs ?? 0),
     retryMaxDelayMs: BigInt(given.retryMaxDelayMs ?? 0),
+    delayMs: BigInt(given.delayMs ?? 0),
   };
 }
 
@@ -55,6 +58,8 @@ export function newJob(message: worker.EnqueueRequest | worker.LifecycleEnqueueI
     priority: message.priority,
     uniqueKey: message.uniqueKey,
     uniquePeriodSeconds: Number(message.uniquePeriod),
+    idempotencyKey: message.idempotencyKey,
+    callbackUrl: message.callbackUrl,
     maxRetries: message.maxRetries,
     backoff: message.retryBackoff,
     retryBaseDelay: message.retryBaseDelay,
@@ -71,6 +76,7 @@ export function newJob(message: worker.EnqueueRequest | worker.LifecycleEnqueueI
     expireAfterMs: Number(message.expireAfterMs),
     retryBaseDelayMs: Number(message.retryBaseDelayMs),
     retryMaxDelayMs: Number(message.retryMaxDelayMs),
+    delayMs: Number(message.delayMs),
   };
 }
 
