@@ -9,7 +9,7 @@ import {
 import { OpenLimit } from "./core/open-limit.js";
 import { transportLimits } from "./limits.js";
 import type { Call, MessageSink, Route } from "./rpc.js";
-import { RpcError } from "./rpc.js";
+import { refused } from "./rpc.js";
 
 /** `grpc.health.v1`, which load balancers and orchestrators call. */
 export interface HealthService {
@@ -79,7 +79,7 @@ export function createHealth(
             const name = serviceOf(request);
             const status = states.get(name);
             if (status === undefined)
-              throw new RpcError("not_found", "NOT_FOUND", `unknown service ${JSON.stringify(name)}`, {
+              throw refused("NOT_FOUND", `unknown service ${JSON.stringify(name)}`, {
                 field: "service",
               });
             return answer(status);
@@ -118,6 +118,6 @@ function serviceOf(request: Uint8Array): string {
   try {
     return fromBinary(HealthCheckRequestSchema, request, { readUnknownFields: false }).service;
   } catch {
-    throw new RpcError("invalid_argument", "INVALID_MESSAGE", "the message must be a HealthCheckRequest");
+    throw refused("INVALID_MESSAGE", "the message must be a HealthCheckRequest");
   }
 }

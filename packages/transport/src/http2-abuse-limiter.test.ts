@@ -13,7 +13,7 @@ test.each([
   (destroyed, expected) => {
     let pings = 0;
     const session = Object.assign(new EventEmitter(), { destroyed: false, ping: () => ++pings > 0 });
-    const guard = new Http2AbuseLimiter(transportLimits, () => {});
+    const guard = new Http2AbuseLimiter(transportLimits, {});
     guard.add(
       session as unknown as ServerHttp2Session,
       { emitter: () => {}, socket: { bytesRead: 1 } } as unknown as SocketGuard,

@@ -49,7 +49,7 @@ export class Http2AbuseLimiter {
   constructor(
     readonly limits: TransportLimits,
     readonly observe: Observer,
-    /** Streams on connections whose callers nobody knows. */
+    /** Streams on connections without a valid credential. */
     private readonly anonymous = new SharedLimit(limits.anonymousStreamsMax),
     private readonly namesOf: (peer: string) => readonly string[] = () => [],
   ) {}

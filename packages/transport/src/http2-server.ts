@@ -13,6 +13,7 @@ import { pathOf, reportHttp2 } from "./core/answered.js";
 import { ConnectionGuard, type SocketGuard, setGuard } from "./core/connection-guard.js";
 import type { ServerContext } from "./core/context.js";
 import type { Cors } from "./core/cors.js";
+import { keepSession } from "./core/native-session.js";
 import { requestIdHeader, requestIdOf } from "./core/request-id.js";
 import { SharedLimit } from "./core/shared-limit.js";
 import type { UnreadAnswers } from "./core/unread-answers.js";
@@ -99,6 +100,7 @@ export class Http2Server {
   }
 
   private stream(stream: ServerHttp2Stream, header: IncomingHttpHeaders, rawHeaders: string[]): void {
+    keepSession(stream);
     const guard = this.abuse.stream(stream);
     if (guard !== undefined) return this.request(stream, header, rawHeaders, guard, false);
     stream.on("error", () => {});
@@ -157,13 +159,14 @@ function responseOn(stream: ServerHttp2Stream, guard: ConnectionGuard): ServerRe
     if (!stream.closed) respond.apply(stream, values);
   };
   const response = new CompatResponse(stream) as ServerResponse;
-  // Node does not report the end of a HEAD request that was reset before its answer.
-  let closed = false;
+  // Node sets this only for HTTP/1.1. A handler that has waited needs it, because it may have missed `close`.
+  response.destroyed = false;
   response.once("close", () => {
-    closed = true;
+    response.destroyed = true;
   });
+  // Node does not report the end of a HEAD request that was reset before its answer.
   stream.once("close", () => {
-    if (!closed) response.emit("close");
+    if (!response.destroyed) response.emit("close");
   });
   guard.method(response, "writeHead");
   return response;

@@ -8,6 +8,7 @@ export { noteCaller, peerOf } from "./core/connection-guard.js";
 export type { AnsweredRequest, Authenticate, Observer, OnError } from "./core/context.js";
 export { outOfBudget } from "./core/envelope.js";
 export { invalidJson, JsonCursor, openBrace, openBracket } from "./core/json-cursor.js";
+export { keepSession } from "./core/native-session.js";
 export { OpenLimit } from "./core/open-limit.js";
 export { SharedLimit } from "./core/shared-limit.js";
 export { timeoutMs } from "./core/timeout.js";

@@ -31,8 +31,6 @@ export interface TransportLimits {
   messageBytesMax: number;
   /** The same for callers without a credential. 64 KiB: they can only ask for health, reflection and the version. */
   anonymousMessageBytesMax: number;
-  /** Bytes of one JSON message over connect-node, where its depth is not checked before it is parsed. 1 MiB. */
-  connectJsonBytesMax: number;
   /**
    * Maximum size of one value in a long JSON message of Connect and gRPC, for example a job or a payload, because it is
    * decoded at once. 4 MiB.
@@ -119,7 +117,6 @@ export const transportLimits: TransportLimits = {
   headersMax: 128,
   messageBytesMax: 16 * 1024 * 1024,
   anonymousMessageBytesMax: 64 * 1024,
-  connectJsonBytesMax: 1024 * 1024,
   jsonValueBytesMax: 4 * 1024 * 1024,
   bufferedBytesMax: 256 * 1024 * 1024,
   sendBufferBytes: 256 * 1024,

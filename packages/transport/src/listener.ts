@@ -2,6 +2,7 @@ import type { AddressInfo, Socket } from "node:net";
 import type { Registry } from "@bufbuild/protobuf";
 import type { NodeHandler } from "./connect/drain-request.js";
 import { Budget } from "./core/budget.js";
+import { Codecs } from "./core/codec.js";
 import { ConnectionGuard, setGuard } from "./core/connection-guard.js";
 import { type Authenticate, type Observer, type OnError, OpenCalls, type ServerContext } from "./core/context.js";
 import { Cors } from "./core/cors.js";
@@ -225,6 +226,7 @@ function contextOf(options: ListenerOptions): ServerContext {
     observe: options.observe ?? {},
     placement: options.placement,
     registry: options.registry,
+    codecs: new Codecs(options.registry, limits.jsonValueBytesMax),
     compression: options.compression ?? false,
     budget: options.budget ?? new Budget(limits.bufferedBytesMax),
     open: new OpenCalls(),

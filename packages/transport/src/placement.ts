@@ -5,7 +5,7 @@ import type { IncomingRequest } from "./router.js";
 export interface Placement {
   /** False: this node serves every request. A field, because each request reads it. */
   readonly active: boolean;
-  /** True: this node serves the request, and needs to ask nobody. */
+  /** True: this node serves the request, and needs to ask no other node. */
   isHere(request: Pick<IncomingRequest, "verb" | "path" | "header">): boolean;
   /** For all others: waits until it is known which node serves the request. True: this one. */
   decide(request: IncomingRequest): Promise<boolean>;

@@ -53,7 +53,11 @@ export class Port {
     });
     if (server instanceof tls.Server) {
       server.on("connection", (socket: Socket) => this.prove(socket));
-      server.on("tlsClientError", (_, socket) => socket.destroy()); // after a timeout, Node leaves it open
+      server.on("tlsClientError", ({ code }: NodeJS.ErrnoException, socket) => {
+        const plain = this.unproven.get(clientOf(socket));
+        if (code === "ERR_SSL_HTTP_REQUEST" && plain !== undefined) answerPlain(plain);
+        else socket.destroy(); // after a timeout, Node leaves it open
+      });
     }
     server.on("drop", (data) => this.user?.dropped(data?.remoteAddress ?? ""));
     server.on("error", (cause) => this.user?.failed(cause));
@@ -136,6 +140,18 @@ export class Port {
 const clientOf = ({ remoteAddress, remotePort }: Socket): string => `${remoteAddress} ${remotePort}`;
 
 const contextOf = ({ cert, key, clientCa }: PortTls): tls.SecureContextOptions => ({ cert, key, ca: clientCa });
+
+/** For REST, `error`; for Connect, `code` and `message`. */
+const httpsNeeded = "this port speaks HTTPS; use a URL that begins with https://";
+const plainBody = JSON.stringify({ error: httpsNeeded, code: "failed_precondition", message: httpsNeeded });
+
+/** A client has sent a request without TLS. */
+function answerPlain(socket: Socket): void {
+  const head = ["HTTP/1.1 400 Bad Request", "Content-Type: application/json", "Connection: close"];
+  socket.setTimeout(plainTimeoutMs, closeSocket);
+  socket.end(`${head.join("\r\n")}\r\nContent-Length: ${plainBody.length}\r\n\r\n${plainBody}`);
+}
+const plainTimeoutMs = 1000;
 
 function closeSocket(this: Socket): void {
   this.destroy();

@@ -11,7 +11,7 @@ import { ServerReflection as V1Alpha } from "@corvo/gen/grpc/reflection/v1alpha/
 import { OpenLimit } from "./core/open-limit.js";
 import { transportLimits } from "./limits.js";
 import type { BidiHandler, Route } from "./rpc.js";
-import { RpcError } from "./rpc.js";
+import { refused } from "./rpc.js";
 
 /** gRPC's number of `not_found`. */
 const notFound = 5;
@@ -45,7 +45,7 @@ function readRequest(bytes: Uint8Array): ServerReflectionRequest {
   try {
     return fromBinary(ServerReflectionRequestSchema, bytes, { readUnknownFields: false });
   } catch {
-    throw new RpcError("invalid_argument", "INVALID_MESSAGE", "the message must be a ServerReflectionRequest");
+    throw refused("INVALID_MESSAGE", "the message must be a ServerReflectionRequest");
   }
 }
 
@@ -92,7 +92,7 @@ class DescriptorIndex {
         };
         break;
       default:
-        throw new RpcError("invalid_argument", "REQUIRED", "the request is empty", { field: "message_request" });
+        throw refused("REQUIRED", "the request is empty", { field: "message_request" });
     }
     return create(ServerReflectionResponseSchema, {
       validHost: request.host,

@@ -1,4 +1,5 @@
 import type { DescMethod } from "@bufbuild/protobuf";
+import { type Reason, reasons } from "@corvo/protocol";
 
 /** Codes of Connect and gRPC, in lower snake case. */
 export type RpcCode = string;
@@ -22,6 +23,8 @@ export class RpcError extends Error {
       restRetryAfter?: string;
       /** For REST: overrides the status that follows from `code`. */
       restStatus?: number;
+      /** For REST methods with `plain_errors`: more members of the response. */
+      restMembers?: Readonly<Record<string, unknown>>;
       cause?: unknown;
       /** Additional encoded details: type name without prefix, and message as bytes. They follow the `ErrorDetail`. */
       details?: readonly { type: string; value: Uint8Array }[];
@@ -30,6 +33,11 @@ export class RpcError extends Error {
     super(message, { cause: more.cause });
     this.name = "RpcError";
   }
+}
+
+/** An error with a reason. Its code in Connect and gRPC, and its status in REST, follow from the reason. */
+export function refused(reason: Reason, message: string, more?: RpcError["more"]): RpcError {
+  return new RpcError(reasons[reason].code, reason, message, more);
 }
 
 /** One call, in any protocol. All data are created on demand. */

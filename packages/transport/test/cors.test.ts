@@ -40,7 +40,7 @@ describe.each([{ hot: true }, { hot: false }])("pages of listed origins may call
         expect(headers["access-control-allow-origin"]).toBe("https://x");
         expect(headers["access-control-expose-headers"]).toContain("Grpc-Status");
       }
-      for (const more of [{}, { origin: "https://y" }])
+      for (const more of [{}, { origin: "https://y" }] as Record<string, string>[])
         expect(
           (await call("POST", { ...more, "content-type": type }, enqueueBytes("q", "{}"))).headers,
         ).not.toHaveProperty("access-control-allow-origin");

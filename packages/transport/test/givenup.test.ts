@@ -14,7 +14,7 @@ import {
   RST_STREAM,
   WINDOW_UPDATE,
 } from "./frames.js";
-import { enqueueBytes, type Served, serve } from "./harness.js";
+import { enqueueBytes, frameBytes, type Served, serve } from "./harness.js";
 import { timed, until } from "./healthy.js";
 import { RawHttp1, request1 } from "./http1.js";
 
@@ -278,6 +278,21 @@ describe.each([{ hot: true }, { hot: false }])("a request given up at its limit,
     expect(
       await http2Call(served.port, "application/grpc", envelope(gzipSync(ok), 1), { "grpc-encoding": "gzip" }),
     ).toBe("ok");
+  });
+
+  it("all compressed messages of one chunk are answered", async () => {
+    served = await serve({ hot, compression: true });
+    const session = connectHttp2(served.url);
+    const stream = session.request({
+      ":method": "POST",
+      ":path": "/corvo.v1.WorkerService/StreamLifecycle",
+      "content-type": "application/grpc",
+      "grpc-encoding": "gzip",
+    });
+    const frames = [1n, 2n, 3n].map((id) => frameBytes(id));
+    stream.end(Buffer.concat(frames.map((one) => envelope(gzipSync(one), 1))));
+    expect(Buffer.concat(await stream.toArray())).toEqual(Buffer.concat(frames.map((one) => envelope(one))));
+    session.destroy();
   });
 });
 

@@ -196,7 +196,6 @@ export const cases: Case[] = [
     type: "application/json",
     body: Buffer.from([0x7b, 0x22, 0xff, 0x22, 0x7d]),
     code: "invalid_argument",
-    slow: "invalid_argument",
   },
   { name: "an empty body where JSON is due", path: enqueue, type: "application/json", code: "invalid_argument" },
   {
@@ -205,7 +204,6 @@ export const cases: Case[] = [
     type: "application/json",
     body: Buffer.from(`{"x":${"[".repeat(100_000)}${"]".repeat(100_000)}}`),
     code: "invalid_argument",
-    slow: "ok",
   },
   {
     name: "JSON of eight million brackets",
@@ -213,7 +211,6 @@ export const cases: Case[] = [
     type: "application/json",
     body: Buffer.alloc(8_000_000, "["),
     code: "invalid_argument",
-    slow: "resource_exhausted",
   },
   {
     name: "JSON of a million values",
@@ -221,7 +218,6 @@ export const cases: Case[] = [
     type: "application/json",
     body: Buffer.from(`{"x":[${"1,".repeat(1_000_000)}1]}`),
     code: "invalid_argument",
-    slow: "resource_exhausted",
   },
   {
     name: "JSON in a stream that is none",

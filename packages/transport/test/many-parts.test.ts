@@ -39,19 +39,16 @@ async function send(contentType: string, body: Buffer, headers: Record<string, s
 
 const tooMany = /more than 10000 messages/;
 
-test.each([
+test.each<[string, string, (message: Buffer) => Buffer, Record<string, string>]>([
   ["Connect", "application/proto", (m: Buffer) => m, {}],
   ["Connect with gzip", "application/proto", gzipSync, { "content-encoding": "gzip" }],
   ["gRPC-Web", "application/grpc-web+proto", (m: Buffer) => inEnvelope(0, m), {}],
-  ...[1, 5].map(
-    (flag) =>
-      [
-        `gRPC-Web with gzip and flag ${flag}`,
-        "application/grpc-web+proto",
-        (m: Buffer) => inEnvelope(flag, gzipSync(m)),
-        { "grpc-encoding": "gzip" },
-      ] as const,
-  ),
+  ...[1, 5].map((flag): [string, string, (message: Buffer) => Buffer, Record<string, string>] => [
+    `gRPC-Web with gzip and flag ${flag}`,
+    "application/grpc-web+proto",
+    (m: Buffer) => inEnvelope(flag, gzipSync(m)),
+    { "grpc-encoding": "gzip" },
+  ]),
 ])("%s: connect-node does not decode a message with too many parts", async (_, type, wrap, headers) => {
   const refused = await send(type, wrap(jobs(500_000)), headers);
   expect(decodeURIComponent(refused.text)).toMatch(tooMany);

@@ -24,7 +24,7 @@ const upload: NodeHandler = async (req, res) => {
     for await (const chunk of req) bytes += (chunk as Buffer).length;
     answer(200);
   } catch (cause) {
-    if (cause instanceof RpcError) answer(restError(cause, { verb: "POST", errorCode: "" }).status);
+    if (cause instanceof RpcError) answer(restError(cause, { errorCode: "" }).status);
   }
 };
 

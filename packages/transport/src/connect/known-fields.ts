@@ -3,7 +3,7 @@ import { BinaryReader, WireType } from "@bufbuild/protobuf/wire";
 import { optionOf } from "../options.js";
 import { extensions } from "../rest/plan.js";
 import type { RestFieldRules } from "../rest/rules.js";
-import { RpcError } from "../rpc.js";
+import { RpcError, refused } from "../rpc.js";
 
 /** Fields of a request with `known_only`, by number: their names, and the numbers of the fields of their messages. */
 type KnownOnly = ReadonlyMap<number, { name: string; known: ReadonlySet<number> }>;
@@ -22,7 +22,7 @@ export function checkKnownFields(type: DescMessage, bytes: Uint8Array): void {
     for (const [inner] of partsOf(part)) {
       if (rule.known.has(inner)) continue;
       const { name } = rule;
-      throw new RpcError("invalid_argument", "INVALID_VALUE", `the ${name} has an unknown condition: field ${inner}`, {
+      throw refused("INVALID_VALUE", `the ${name} has an unknown condition: field ${inner}`, {
         field: name,
       });
     }

@@ -3,17 +3,18 @@ import { createContextKey } from "@connectrpc/connect";
 import type { BudgetPart } from "../core/budget.js";
 import { httpStatus } from "../core/codes.js";
 import { isAnonymous, noteCaller } from "../core/connection-guard.js";
-import { rpcType } from "../core/content-type.js";
 import type { ServerContext } from "../core/context.js";
 import { messageTooLarge, outOfBudget } from "../core/envelope.js";
 import { toConnectError, toRpcError } from "../core/error-wire.js";
 import { requestIdHeader } from "../core/request-id.js";
 import { methodPath, type Route, RpcError } from "../rpc.js";
+import type { MessageFormat } from "./adapt-request.js";
 import { ConnectCall } from "./call.js";
+import { checkMessage } from "./check-message.js";
 import type { NodeRequest, NodeResponse } from "./drain-request.js";
-import { WholeMessages } from "./whole-messages.js";
+import { decompress, WholeMessages } from "./whole-messages.js";
 
-/** A chunk can contain thousands of empty messages. Without a pause between them, connect-node serves nobody else. */
+/** A chunk can contain thousands of empty messages. Without a pause between them, connect-node serves no other call. */
 const messagesPerTurn = 100;
 
 export const requestKey = createContextKey<ConnectRequest | undefined>(undefined);
@@ -36,7 +37,7 @@ export class ConnectRequest {
     private readonly route: Route,
     private readonly request: NodeRequest,
     response: NodeResponse,
-    private readonly bodyBytesMax: number,
+    readonly format: MessageFormat,
   ) {
     this.call = new ConnectCall(lane, route, request);
     this.id = String(response.getHeader(requestIdHeader));
@@ -55,11 +56,36 @@ export class ConnectRequest {
     return this.#admitted;
   }
 
+  /** The message of a GET request, which is in its URL. It is checked at once, so it must be short. */
+  async messageOf(query: URLSearchParams): Promise<Uint8Array> {
+    const given = Buffer.from(query.get("message") ?? "", query.get("base64") === "1" ? "base64" : "utf8");
+    const bytesMax = this.lane.limits.anonymousMessageBytesMax;
+    const message = this.format.gzip ? await decompress(given, bytesMax, (bytes) => this.#grow(bytes)) : given;
+    this.#check(message);
+    return message;
+  }
+
+  get #messageBytesMax(): number {
+    const { messageBytesMax, anonymousMessageBytesMax } = this.lane.limits;
+    return isAnonymous(this.call.principal) ? anonymousMessageBytesMax : messageBytesMax;
+  }
+
+  #check(message: Uint8Array): void {
+    // The codec of JSON does it.
+    if (!this.format.type.json) checkMessage(this.route.method.input, message);
+  }
+
   /** Sets the memory that the request needs. Throws if all requests together need too much. */
   holds(bytes: number): void {
     this.#held = this.#closed ? 0 : bytes;
     this.#memory ??= this.lane.budget.part(this.call.principal, this.call.peer);
     if (!this.#memory.set(this.#held)) throw outOfBudget();
+  }
+
+  #grow(bytes: number): void {
+    // A closed request is not counted any more.
+    if (this.#closed) throw canceled();
+    this.holds(this.#held + bytes);
   }
 
   async #authenticate(): Promise<void> {
@@ -76,22 +102,12 @@ export class ConnectRequest {
     }
   }
 
-  #receive(more: number): void {
-    const bytes = this.#held + more;
-    const { anonymousMessageBytesMax } = this.lane.limits;
-    // connect-node decodes a message at once, and nobody else is served meanwhile.
-    if (bytes > anonymousMessageBytesMax && isAnonymous(this.call.principal))
-      throw messageTooLarge(bytes, anonymousMessageBytesMax);
-    this.holds(bytes);
-  }
-
   /** connect-node reads the body through this method. */
   #readBody(request: NodeRequest): void {
-    const { call, lane, route } = this;
+    const { call, format, lane, route } = this;
+    const { enveloped } = format.type;
     const declared = Number(request.headers["content-length"] ?? 0);
-    const { enveloped = false, json = false } = rpcType(request.headers["content-type"]) ?? {};
-    const encoding = request.headers["content-encoding"];
-    const messages = new WholeMessages(route.method.input, { enveloped, encoding, messageBytesMax: this.bodyBytesMax });
+    let messages: WholeMessages | undefined;
     const ready: Uint8Array[] = [];
     let ended = false;
     let served = 0;
@@ -103,20 +119,27 @@ export class ConnectRequest {
       chunks.next = async () => {
         try {
           await this.admit();
-          if (declared > this.bodyBytesMax && !enveloped) throw messageTooLarge(declared, this.bodyBytesMax);
+          messages ??= new WholeMessages({
+            enveloped,
+            gzip: format.gzip,
+            messageBytesMax: this.#messageBytesMax,
+            check: (message) => this.#check(message),
+            grow: (bytes) => this.#grow(bytes),
+          });
+          if (declared > this.#messageBytesMax && !enveloped) throw messageTooLarge(declared, this.#messageBytesMax);
+          if (ready.length === 0 && messages.hasMore) ready.push(...(await messages.more()));
           while (ready.length === 0 && !ended) {
             const chunk = await next();
             ended = chunk.done === true;
             const part = ended ? undefined : (chunk.value as Buffer);
-            if (part !== undefined) this.#receive(part.length);
-            if (!json) ready.push(...(await messages.take(part)));
-            else if (part !== undefined) ready.push(part);
+            if (part !== undefined) this.holds(this.#held + part.length);
+            ready.push(...(await messages.take(part)));
           }
           if (++served % messagesPerTurn === 0) await nextTurn();
           const value = ready.shift();
           return value === undefined ? { done: true, value } : { done: false, value };
         } catch (caught) {
-          const thrown = isCallerGone(caught) ? new RpcError("canceled", "", "canceled by the caller") : caught;
+          const thrown = isCallerGone(caught) ? canceled() : caught;
           if (!(thrown instanceof RpcError)) throw thrown;
           // connect-node does not end an iterator that throws.
           await chunks.return?.();
@@ -136,6 +159,8 @@ export class ConnectRequest {
     };
   }
 }
+
+const canceled = (): RpcError => new RpcError("canceled", "", "canceled by the caller");
 
 /** Errors of Node for a request that ended before its body. */
 function isCallerGone(thrown: unknown): boolean {

@@ -1,31 +1,89 @@
-import { EnqueueBatchRequestSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
-import { expect, test } from "vitest";
-import { WholeMessages } from "./whole-messages.js";
+import { gzipSync } from "node:zlib";
+import { fromBinary } from "@bufbuild/protobuf";
+import { BytesValueSchema } from "@bufbuild/protobuf/wkt";
+import { expect, test, vi } from "vitest";
+import { outOfBudget } from "../core/envelope.js";
+import { WholeMessages, type WholeMessagesOptions } from "./whole-messages.js";
 
-const messages = [Buffer.from([0x0a, 0]), Buffer.alloc(0), Buffer.from([0x0a, 2, 0x0a, 0])];
-const body = Buffer.concat(messages.flatMap((one) => [Buffer.from([0, 0, 0, 0, one.length]), one]));
+const options: WholeMessagesOptions = {
+  enveloped: true,
+  gzip: false,
+  messageBytesMax: 300,
+  check: () => {},
+  grow: () => {},
+};
+const envelope = (message: Uint8Array, flags = 0): Buffer =>
+  Buffer.concat([Buffer.from([flags, 0, 0, message.length >> 8, message.length]), message]);
 
-test.each([1, 2, 3, 5, 7, 100])("a body in chunks of %i bytes passes whole message by whole message", async (size) => {
-  const options = { enveloped: true, encoding: undefined, messageBytesMax: 100 };
-  const whole = new WholeMessages(EnqueueBatchRequestSchema, options);
+/** Messages in envelopes, as connect-node reads them. */
+function messagesIn(passed: readonly Uint8Array[]): Buffer[] {
+  const bytes = Buffer.concat(passed);
+  const messages: Buffer[] = [];
+  for (let at = 0; at < bytes.length; ) {
+    const end = at + 5 + bytes.readUInt32BE(at + 1);
+    expect(bytes[at]).toBe(0);
+    messages.push(Buffer.from(fromBinary(BytesValueSchema, bytes.subarray(at + 5, end)).value));
+    at = end;
+  }
+  return messages;
+}
+
+test.each([1, 2, 3, 5, 7, 1000])("a body in chunks of %i bytes passes whole message by whole message", async (size) => {
+  const messages = [Buffer.from([0x0a, 0]), Buffer.alloc(0), Buffer.alloc(200, 7)];
+  const body = Buffer.concat(messages.map((one) => envelope(one)));
+  const checked: number[] = [];
+  const whole = new WholeMessages({ ...options, check: (message) => void checked.push(message.length) });
   const passed: Uint8Array[] = [];
   for (let at = 0; at < body.length; at += size) passed.push(...(await whole.take(body.subarray(at, at + size))));
-  expect(passed.map(({ length }) => length)).toEqual([7, 5, 9]);
-  expect(Buffer.concat(passed)).toEqual(body);
+  expect(messagesIn(passed)).toEqual(messages);
+  expect(checked).toEqual([2, 0, 200]);
   expect(await whole.take(undefined)).toEqual([]);
 });
 
-test("what is cut or too long passes, so that connect-node reports it", async () => {
-  const options = { enveloped: true, encoding: undefined, messageBytesMax: 3 };
-  const whole = new WholeMessages(EnqueueBatchRequestSchema, options);
-  const [cut, long] = [body.subarray(0, 6), Buffer.from([0, 0, 0, 0, 4, 1])];
+test("a body without envelopes is one message", async () => {
+  const whole = new WholeMessages({ ...options, enveloped: false, gzip: true });
+  const body = gzipSync("hello");
+  expect(await whole.take(body.subarray(0, 9))).toEqual([]);
+  expect(await whole.take(body.subarray(9))).toEqual([]);
+  const passed = Buffer.concat(await whole.take(undefined));
+  expect(Buffer.from(fromBinary(BytesValueSchema, passed).value).toString()).toBe("hello");
+});
+
+test("compressed messages pass decompressed, and unchanged if the headers name no compression", async () => {
+  const compressed = envelope(gzipSync("hello"), 1);
+  expect(messagesIn(await new WholeMessages({ ...options, gzip: true }).take(compressed)).join()).toBe("hello");
+  expect(await new WholeMessages(options).take(compressed)).toEqual([compressed]);
+});
+
+test("an incomplete message passes, so that connect-node reports it", async () => {
+  const whole = new WholeMessages(options);
+  const cut = envelope(Buffer.alloc(9)).subarray(0, 8);
   expect(await whole.take(cut)).toEqual([]);
   expect(await whole.take(undefined)).toEqual([cut]);
-  for (const [enveloped, part] of [
-    [true, long],
-    [false, long],
-  ] as const) {
-    const refused = new WholeMessages(EnqueueBatchRequestSchema, { ...options, enveloped });
-    expect([await refused.take(part), await refused.take(cut)]).toEqual([[part], [cut]]);
-  }
+});
+
+test.each([
+  ["a message", { enveloped: true }, envelope(Buffer.alloc(301))],
+  ["a body", { enveloped: false }, Buffer.alloc(301)],
+  ["a decompressed message", { gzip: true }, envelope(gzipSync(Buffer.alloc(301)), 1)],
+])("%s above the limit is refused", async (_, more, body) => {
+  await expect(new WholeMessages({ ...options, ...more }).take(body)).rejects.toMatchObject({
+    code: "resource_exhausted",
+  });
+});
+
+test("compressed messages of one chunk are decompressed one at a time", async () => {
+  const whole = new WholeMessages({ ...options, gzip: true });
+  const chunk = Buffer.concat(["one", "two"].map((text) => envelope(gzipSync(text), 1)));
+  expect([messagesIn(await whole.take(chunk)).join(), whole.hasMore]).toEqual(["one", true]);
+  expect([messagesIn(await whole.more()).join(), whole.hasMore]).toEqual(["two", false]);
+});
+
+test("decompression ends when there is no more room", async () => {
+  const grow = vi.fn((_bytes: number) => {
+    throw outOfBudget();
+  });
+  const whole = new WholeMessages({ ...options, gzip: true, messageBytesMax: 2 ** 20, grow });
+  await expect(whole.take(envelope(gzipSync(Buffer.alloc(2 ** 20)), 1))).rejects.toThrow(outOfBudget().message);
+  expect(grow.mock.calls[0][0]).toBeLessThan(2 ** 18);
 });

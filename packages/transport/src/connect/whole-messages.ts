@@ -1,62 +1,76 @@
-import { promisify } from "node:util";
-import { gunzip } from "node:zlib";
-import type { DescMessage } from "@bufbuild/protobuf";
-import { partsRefusal } from "@corvo/protocol";
-import { envelopeBytes } from "../core/envelope.js";
+import { createGunzip } from "node:zlib";
+import { envelopeBytes, messageTooLarge } from "../core/envelope.js";
 import { RpcError } from "../rpc.js";
-import { checkKnownFields } from "./known-fields.js";
+import { bytesValueHead } from "./message-bytes.js";
 
-const unzip = promisify(gunzip);
 const compressedFlag = 1;
 
+export interface WholeMessagesOptions {
+  enveloped: boolean;
+  /** True: messages can be compressed with gzip. */
+  gzip: boolean;
+  messageBytesMax: number;
+  /** Throws if a message is not allowed. */
+  check: (message: Uint8Array) => void;
+  /** Counts bytes that decompression has added. Throws if there is no room for them. */
+  grow: (bytes: number) => void;
+}
+
 /**
- * Holds the bytes of a body back until a message is whole and checked, because connect-node decodes it at once. Lengths
- * that are not allowed pass: connect-node refuses them. It ignores unknown flags, so a message with them is checked too.
+ * Holds the bytes of a body back until a message is whole, decompresses and checks it, and passes it to connect-node as a
+ * BytesValue. What is incomplete passes unchanged, and connect-node reports it.
  */
 export class WholeMessages {
   #parts: Buffer[] = [];
   #held = 0;
   /** Bytes that are needed before there is something to check. */
   #wanted = envelopeBytes;
-  /** True: a message is too long, which connect-node reports. */
-  #isRefused = false;
 
-  /** `encoding`: of the body, for messages without envelopes. */
-  constructor(
-    private readonly type: DescMessage,
-    private readonly options: { enveloped: boolean; encoding: string | undefined; messageBytesMax: number },
-  ) {}
+  constructor(private readonly options: WholeMessagesOptions) {}
 
-  /** Returns what may pass. Throws if a message has too many parts. Undefined: the body has ended. */
+  /** Returns what may pass. Undefined: the body has ended. */
   async take(chunk: Buffer | undefined): Promise<Uint8Array[]> {
     if (chunk !== undefined) {
       this.#parts.push(chunk);
       this.#held += chunk.length;
     }
-    const { enveloped, encoding, messageBytesMax } = this.options;
-    this.#isRefused ||= !enveloped && this.#held > messageBytesMax;
-    if (this.#isRefused) return this.#release(this.#held);
-    if (enveloped) return chunk === undefined ? this.#release(this.#held) : this.#envelopes();
+    const { enveloped, gzip, messageBytesMax } = this.options;
+    if (enveloped) return chunk === undefined ? this.#release(this.#held) : this.more();
+    if (this.#held > messageBytesMax) throw messageTooLarge(this.#held, messageBytesMax);
     if (chunk !== undefined) return [];
-    const body = this.#release(this.#held);
-    if (body.length > 0) await this.#check(body[0]!, encoding === "gzip");
-    return body;
+    const [body] = this.#release(this.#held);
+    if (body === undefined) return [];
+    const message = await this.#checked(body, gzip);
+    return [bytesValueHead(message.length), message];
   }
 
-  async #envelopes(): Promise<Uint8Array[]> {
+  /** True: call `more` before the next `take`. */
+  get hasMore(): boolean {
+    return this.options.enveloped && this.#held >= this.#wanted;
+  }
+
+  /** The next messages that are held. Only one is decompressed at a time: a chunk can grow a thousandfold. */
+  async more(): Promise<Uint8Array[]> {
+    const { gzip, messageBytesMax } = this.options;
     const passed: Uint8Array[] = [];
     while (this.#held >= this.#wanted) {
       if (this.#wanted === envelopeBytes) {
         const length = this.#joined().readUInt32BE(1);
-        this.#isRefused = length > this.options.messageBytesMax;
-        if (this.#isRefused) return [...passed, ...this.#release(this.#held)];
+        if (length > messageBytesMax) throw messageTooLarge(length, messageBytesMax);
         this.#wanted += length;
         if (length > 0) continue;
       }
-      const [message] = this.#release(this.#wanted);
+      const envelope = this.#release(this.#wanted)[0]!;
       this.#wanted = envelopeBytes;
-      await this.#check(message!.subarray(envelopeBytes), (message![0]! & compressedFlag) !== 0);
-      passed.push(message!);
+      const flags = envelope[0]!;
+      const isCompressed = (flags & compressedFlag) !== 0;
+      // connect-node refuses compressed messages if the headers name no compression.
+      if (isCompressed && !gzip) passed.push(envelope);
+      else {
+        const message = await this.#checked(envelope.subarray(envelopeBytes), isCompressed);
+        passed.push(...enveloped(flags & ~compressedFlag, message));
+        if (isCompressed) break;
+      }
     }
     return passed;
   }
@@ -75,13 +89,41 @@ export class WholeMessages {
     return this.#parts[0]!;
   }
 
-  async #check(message: Uint8Array, isCompressed: boolean): Promise<void> {
-    const options = { maxOutputLength: this.options.messageBytesMax };
-    // connect-node refuses what cannot be decompressed.
-    const whole = isCompressed ? await unzip(message, options).catch(() => undefined) : message;
-    if (whole === undefined) return;
-    const refusal = partsRefusal(this.type, whole);
-    if (refusal) throw new RpcError(refusal.code, refusal.reason, refusal.message);
-    checkKnownFields(this.type, whole);
+  async #checked(message: Uint8Array, isCompressed: boolean): Promise<Uint8Array> {
+    const whole = isCompressed ? await decompress(message, this.options.messageBytesMax, this.options.grow) : message;
+    this.options.check(whole);
+    return whole;
   }
+}
+
+/** Throws an RpcError for what is no gzip, or is longer than `bytesMax`. `grow`: see `WholeMessagesOptions`. */
+export async function decompress(
+  message: Uint8Array,
+  bytesMax: number,
+  grow: WholeMessagesOptions["grow"],
+): Promise<Uint8Array> {
+  if (message.length === 0) return message;
+  const parts: Buffer[] = [];
+  let bytes = 0;
+  try {
+    for await (const part of createGunzip().end(message) as AsyncIterable<Buffer>) {
+      bytes += part.length;
+      if (bytes > bytesMax)
+        throw new RpcError("resource_exhausted", "", `message is larger than ${bytesMax} bytes after decompression`);
+      grow(part.length);
+      parts.push(part);
+    }
+  } catch (cause) {
+    throw cause instanceof RpcError ? cause : new RpcError("invalid_argument", "", "decompression failed");
+  }
+  return Buffer.concat(parts);
+}
+
+function enveloped(flags: number, message: Uint8Array): Uint8Array[] {
+  const head = bytesValueHead(message.length);
+  const start = Buffer.alloc(envelopeBytes + head.length);
+  start[0] = flags;
+  start.writeUInt32BE(head.length + message.length, 1);
+  start.set(head, envelopeBytes);
+  return message.length === 0 ? [start] : [start, message];
 }

@@ -24,7 +24,7 @@ export class Budget {
   }
 }
 
-/** What one request or connection holds of the budget. Whoever made it sets it to 0 in the end. */
+/** What one request or connection holds of the budget. The code that made it sets it to 0 in the end. */
 export class BudgetPart {
   #bytes = 0;
 

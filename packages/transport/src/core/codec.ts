@@ -7,10 +7,12 @@ import {
   toBinary,
   toJsonString,
 } from "@bufbuild/protobuf";
-import { RpcError } from "../rpc.js";
+import { type Call, RpcError, refused } from "../rpc.js";
 import { type JsonExcess, jsonDepthMax, jsonExcess, jsonItemsMax, jsonValuesMax } from "./json-guard.js";
+import { jsonSteps } from "./json-steps.js";
 import { type DecodePart, decodeInParts, shortJsonBytesMax } from "./long-json.js";
 import { rejectUnknownFields, strictFields } from "./reject-unknown-fields.js";
+import { inTurns } from "./turn.js";
 
 const excessText: Record<JsonExcess, string> = {
   depth: `JSON deeper than ${jsonDepthMax}`,
@@ -22,11 +24,21 @@ const excessText: Record<JsonExcess, string> = {
 export interface MessageCodec {
   /** A promise for long texts, which are decoded in parts. */
   request(wire: Uint8Array): Uint8Array | Promise<Uint8Array>;
+  /** One of many responses, converted at once. */
   answer(binary: Uint8Array): Uint8Array;
+  /** The only response. A promise for long messages, which are converted step by step while the caller waits. */
+  onlyAnswer(binary: Uint8Array, call: Pick<Call, "aborted">): Uint8Array | Promise<Uint8Array>;
 }
 
 /** Binary on both sides, without conversion. */
-export const binaryCodec: MessageCodec = { request: (wire) => wire, answer: (binary) => binary };
+export const binaryCodec: MessageCodec = {
+  request: (wire) => wire,
+  answer: (binary) => binary,
+  onlyAnswer: (binary) => binary,
+};
+
+/** Messages up to this size become JSON in about a millisecond. */
+const shortAnswerBytesMax = 64 * 1024;
 
 const utf8 = new TextDecoder("utf-8", { fatal: true });
 
@@ -35,6 +47,8 @@ const utf8 = new TextDecoder("utf-8", { fatal: true });
  * lowerCamelCase.
  */
 export function jsonCodec(method: DescMethod, registry: Registry | undefined, valueBytesMax?: number): MessageCodec {
+  const answer = (binary: Uint8Array): Uint8Array =>
+    Buffer.from(toJsonString(method.output, fromBinary(method.output, binary), { registry }), "utf8");
   const strict = strictFields(method.input);
   const decode: DecodePart = (wire, firstItem) => {
     const excess = jsonExcess(wire);
@@ -51,8 +65,13 @@ export function jsonCodec(method: DescMethod, registry: Registry | undefined, va
   return {
     request: (wire) =>
       wire.length <= shortJsonBytesMax ? decode(wire, 0) : decodeInParts(method.input, wire, decode, valueBytesMax),
-    answer(binary) {
-      return Buffer.from(toJsonString(method.output, fromBinary(method.output, binary), { registry }), "utf8");
+    answer,
+    onlyAnswer(binary, call) {
+      if (binary.length <= shortAnswerBytesMax) return answer(binary);
+      return inTurns(jsonSteps(method.output, binary, registry), () => !call.aborted).then((json) => {
+        if (json === undefined) throw new RpcError("canceled", "", "canceled by the caller");
+        return json;
+      });
     },
   };
 }
@@ -61,5 +80,21 @@ export function jsonCodec(method: DescMethod, registry: Registry | undefined, va
 export function unreadable(cause: unknown): RpcError {
   if (cause instanceof RpcError) return cause;
   const message = `cannot read the message: ${cause instanceof Error ? cause.message.slice(0, 200) : "invalid JSON"}`;
-  return new RpcError("invalid_argument", "PARSE_ERROR", message);
+  return refused("INVALID_MESSAGE", message);
+}
+
+/** The codecs of all methods, created when they are first needed. */
+export class Codecs {
+  readonly #json = new Map<DescMethod, MessageCodec>();
+  constructor(
+    private readonly registry: Registry | undefined,
+    private readonly valueBytesMax: number,
+  ) {}
+
+  of(method: DescMethod, json: boolean): MessageCodec {
+    if (!json) return binaryCodec;
+    let codec = this.#json.get(method);
+    if (codec === undefined) this.#json.set(method, (codec = jsonCodec(method, this.registry, this.valueBytesMax)));
+    return codec;
+  }
 }

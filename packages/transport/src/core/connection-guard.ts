@@ -30,8 +30,8 @@ export function noteCaller(request: object, principal: unknown): void {
 
 /** Address of the client: of the other side of the connection or, for a request that another node has handed on, of that node's client. */
 export function peerOf(request: { socket?: { remoteAddress?: string | undefined } | null }): string {
-  const guard = (request as { stream?: Guarded }).stream?.[guardOf];
-  return guard?.peer ?? request.socket?.remoteAddress ?? "";
+  const { stream, socket } = request as { stream?: Guarded; socket?: Guarded };
+  return (stream ?? socket)?.[guardOf]?.peer ?? request.socket?.remoteAddress ?? "";
 }
 
 /** What `Authenticate` returns for a call that needs no credential has `anonymous: true`. */
@@ -47,9 +47,9 @@ export type ConnectionFailed = (cause: unknown, where: string, peer: string) => 
  * method, is reported and closes this connection. Otherwise it would end the process.
  */
 export class ConnectionGuard<Connection extends Duplex = Duplex> {
-  /** Somebody on it has shown a credential, or needs none for anything. */
+  /** A caller on it has shown a credential, or needs none for anything. */
   known = false;
-  /** Whoever has shown the last credential on it. */
+  /** The caller with the last credential on it. */
   caller: unknown;
   readonly #emit: EventEmitter["emit"];
 

@@ -3,6 +3,7 @@ import type { TransportLimits } from "../limits.js";
 import type { Placement } from "../placement.js";
 import type { Call, Route, RpcCode, RpcError } from "../rpc.js";
 import type { Budget } from "./budget.js";
+import type { Codecs } from "./codec.js";
 
 /** Authenticates a caller by its request headers. Returns the principal, or returns or throws an RpcError. */
 export type Authenticate = (
@@ -61,6 +62,7 @@ export interface ServerContext {
   readonly observe: Observer;
   readonly placement: Placement | undefined;
   readonly registry: Registry | undefined;
+  readonly codecs: Codecs;
   /** True: gzip is supported in both directions. */
   readonly compression: boolean;
   readonly budget: Budget;

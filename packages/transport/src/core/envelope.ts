@@ -1,4 +1,4 @@
-import { RpcError } from "../rpc.js";
+import { RpcError, refused } from "../rpc.js";
 import { BodyBuffer, chunkOverheadBytes, empty } from "./body-buffer.js";
 
 /**
@@ -122,7 +122,7 @@ export class EnvelopeReader {
   }
 }
 
-/** Knows where messages end in a stream of envelopes that someone else reads. */
+/** Knows where messages end in a stream of envelopes that other code reads. */
 export class MessageEnds {
   #header = 0;
   #left = 0;
@@ -158,7 +158,7 @@ export function messageTooLarge(bytes: number, bytesMax: number): RpcError {
   return new RpcError("resource_exhausted", "", `message size ${bytes} is larger than the limit of ${bytesMax} bytes`);
 }
 export function outOfBudget(): RpcError {
-  return new RpcError("resource_exhausted", "OVERLOADED", "the server is receiving too many incomplete requests", {
+  return refused("OVERLOADED", "the server is receiving too many incomplete requests", {
     retryAfterMs: 1000,
   });
 }

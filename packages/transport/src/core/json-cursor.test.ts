@@ -26,7 +26,22 @@ it.each(['{"a" 1}', '{"a":1,}', "{1:2}", '{"a":1 "b":2}', "[]", '{"a":1'])("has 
 
 it.each(["[]", "{}", '"a",', "1,"])("lets others have their turn in a long list of %s", async (item) => {
   const separator = item.endsWith(",") ? "" : ",";
-  const text = Buffer.from(`[${(item + separator).repeat(8_000_000 / (item + separator).length)}1]`);
+  const text = `[${(item + separator).repeat(8_000_000 / (item + separator).length)}1]`;
+  expect(await turnsDuringSkip(text)).toBeGreaterThan(3);
+});
+
+it("lets others have their turn in a long string of escaped quotes", async () => {
+  expect(await turnsDuringSkip(`"${'\\"'.repeat(4_000_000)}"`)).toBeGreaterThan(3);
+});
+
+it("refuses names and numbers that take long to read", async () => {
+  for (const name of ["a".repeat(100_000), '\\"'.repeat(20_000)])
+    expect(() => cursor(`{"${name}":1}`).members().next()).toThrow("invalid JSON");
+  await expect(cursor(`[${"1".repeat(100_000)}]`).skip(new Turn())).rejects.toThrow("invalid JSON");
+});
+
+async function turnsDuringSkip(text: string): Promise<number> {
+  const at = cursor(text);
   let turns = 0;
   let over = false;
   const count = (): void => {
@@ -34,7 +49,8 @@ it.each(["[]", "{}", '"a",', "1,"])("lets others have their turn in a long list 
     if (!over) setImmediate(count);
   };
   count();
-  await new JsonCursor(text).skip(new Turn());
+  await at.skip(new Turn());
   over = true;
-  expect(turns).toBeGreaterThan(3);
-});
+  expect(at.at).toBe(text.length);
+  return turns;
+}

@@ -1,5 +1,5 @@
 import type { ScanJson } from "../rest/json-reader.js";
-import { RpcError } from "../rpc.js";
+import { type RpcError, refused } from "../rpc.js";
 import type { Turn } from "./turn.js";
 
 const quote = 0x22;
@@ -11,9 +11,9 @@ const closeBracket = 0x5d;
 export const openBrace = 0x7b;
 const closeBrace = 0x7d;
 
-/** White space between two tokens. */
-const spaceBytesMax = 64 * 1024;
-/** Tokens that are passed over between two looks at the clock. */
+/** White space between two tokens, a number, or the name of a member. */
+const tokenBytesMax = 64 * 1024;
+/** Tokens, or quotes in a string, that are passed over between two looks at the clock. */
 const skipTokens = 10_000;
 
 /** A place in a long JSON text. Nothing is made of the text but what is asked for. */
@@ -28,7 +28,7 @@ export class JsonCursor {
   /** The next byte that is not white space. */
   peek(): number | undefined {
     const { text } = this;
-    const last = this.at + spaceBytesMax;
+    const last = this.at + tokenBytesMax;
     for (let byte = text[this.at]; ; byte = text[++this.at]) {
       if (byte !== 0x20 && byte !== 0x0a && byte !== 0x0d && byte !== 0x09) return byte;
       if (this.at === last) throw invalidJson();
@@ -44,7 +44,8 @@ export class JsonCursor {
       if (this.peek() !== quote) throw invalidJson();
       const start = this.at + 1;
       this.nameAt = this.at;
-      this.skipString();
+      this.at++;
+      if (!this.endString() || this.at - start > tokenBytesMax) throw invalidJson();
       const name = this.text.toString("latin1", start, Math.min(this.at - 1, start + 100));
       if (this.peek() !== colon) throw invalidJson();
       this.at++;
@@ -97,8 +98,10 @@ export class JsonCursor {
     this.peek();
     for (let depth = 0, tokens = 1; ; tokens++) {
       const kind = kinds[text[this.at] ?? comma];
-      if (kind === Kind.string) this.skipString();
-      else if (kind === Kind.word) while (kinds[text[this.at]] === Kind.word) this.at++;
+      if (kind === Kind.string) {
+        this.at++;
+        while (!this.endString()) await turn.end();
+      } else if (kind === Kind.word) this.skipWord();
       else if (kind === Kind.other || (depth === 0 && kind !== Kind.open)) throw invalidJson();
       else {
         if (kind === Kind.open) depth++;
@@ -111,18 +114,23 @@ export class JsonCursor {
     }
   }
 
-  private skipString(): void {
+  /** In a string: moves behind its end. False: many quotes belong to it, and it goes on here. */
+  private endString(): boolean {
     const { text } = this;
-    for (let from = this.at + 1; ; ) {
-      const end = text.indexOf(quote, from);
+    for (let quotes = 0; quotes < skipTokens; quotes++) {
+      const end = text.indexOf(quote, this.at);
       if (end < 0) throw invalidJson();
       let first = end;
-      while (text[first - 1] === backslash && first > from) first--;
-      from = end + 1;
-      if ((end - first) % 2 === 1) continue;
-      this.at = from;
-      return;
+      while (text[first - 1] === backslash && first > this.at) first--;
+      this.at = end + 1;
+      if ((end - first) % 2 === 0) return true;
     }
+    return false;
+  }
+
+  private skipWord(): void {
+    const last = this.at + tokenBytesMax;
+    while (kinds[this.text[this.at]] === Kind.word) if (++this.at === last) throw invalidJson();
   }
 }
 
@@ -147,8 +155,5 @@ for (const [kind, bytes] of [
   for (const byte of Buffer.from(bytes)) kinds[byte] = kind;
 
 export function invalidJson(): RpcError {
-  return new RpcError("invalid_argument", "INVALID_MESSAGE", "invalid JSON", {
-    restStatus: 400,
-    restCode: "PARSE_ERROR",
-  });
+  return refused("INVALID_MESSAGE", "invalid JSON");
 }

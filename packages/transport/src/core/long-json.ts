@@ -1,5 +1,5 @@
 import type { DescMessage } from "@bufbuild/protobuf";
-import { RpcError } from "../rpc.js";
+import { type RpcError, refused } from "../rpc.js";
 import { JsonCursor, openBracket } from "./json-cursor.js";
 import { jsonItemsMax, jsonValuesMax } from "./json-guard.js";
 import { Turn } from "./turn.js";
@@ -33,8 +33,7 @@ export async function decodeInParts(
     if (++members > jsonItemsMax) throw tooMuch(`an object of more than ${jsonItemsMax} members`);
     const { nameAt, at } = cursor;
     if (lists.has(name) && text[at] === openBracket) {
-      if (seen.has(name))
-        throw new RpcError("invalid_argument", "INVALID_JSON", `invalid JSON: ${name} is given twice`);
+      if (seen.has(name)) throw refused("INVALID_JSON", `invalid JSON: ${name} is given twice`);
       seen.add(name);
       await eachPiece(cursor, turn, valueBytesMax, (start, end, first) =>
         parts.push(
@@ -51,8 +50,7 @@ export async function decodeInParts(
     }
     await turn.end();
   }
-  if (cursor.peek() !== undefined)
-    throw new RpcError("invalid_argument", "INVALID_JSON", "invalid JSON: text after its end");
+  if (cursor.peek() !== undefined) throw refused("INVALID_JSON", "invalid JSON: text after its end");
   return Buffer.concat(parts);
 }
 
@@ -93,7 +91,7 @@ async function eachPiece(
 }
 
 function tooMuch(what: string): RpcError {
-  return new RpcError("invalid_argument", "TOO_LARGE", `JSON with ${what}`);
+  return refused("TOO_LARGE", `JSON with ${what}`);
 }
 
 function checkLength(bytes: number, bytesMax: number): void {

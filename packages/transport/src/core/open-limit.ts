@@ -1,4 +1,4 @@
-import { type Call, RpcError } from "../rpc.js";
+import { type Call, refused } from "../rpc.js";
 import type { ClientNames } from "./budget.js";
 import { SharedLimit } from "./shared-limit.js";
 
@@ -23,7 +23,7 @@ export class OpenLimit {
     const client = this.namesOf(principal, peer);
     if (!this.#limit.add(client, 1)) {
       this.refused++;
-      throw new RpcError("resource_exhausted", this.reason, `too many ${this.what}`, { retryAfterMs: 1000 });
+      throw refused(this.reason, `too many ${this.what}`, { retryAfterMs: 1000 });
     }
     let open = true;
     return () => {

@@ -2,7 +2,7 @@ import type { DescField, DescMessage } from "@bufbuild/protobuf";
 import { optionOf } from "../options.js";
 import { extensions } from "../rest/plan.js";
 import type { RestFieldRules } from "../rest/rules.js";
-import { RpcError } from "../rpc.js";
+import { refused } from "../rpc.js";
 
 /** Fields of a message that reject unknown members (`known_only`), by both spellings of their names. */
 type StrictFields = ReadonlyMap<string, StrictField>;
@@ -61,7 +61,7 @@ function within({ known, inner }: StrictField, json: unknown, path: string): voi
   const stranger = known && Object.keys(json).find((key) => !known.has(key));
   if (stranger !== undefined) {
     const field = path + stranger.slice(0, 100);
-    throw new RpcError("invalid_argument", "INVALID_VALUE", `invalid JSON: ${field} is not known`, { field });
+    throw refused("INVALID_VALUE", `invalid JSON: ${field} is not known`, { field });
   }
   if (inner !== undefined) rejectUnknownFields(inner, json, path);
 }

@@ -1,13 +1,12 @@
 import type { TransportLimits } from "../limits.js";
-import { RpcError } from "../rpc.js";
+import { type RpcError, refused } from "../rpc.js";
 import type { MessageEnds } from "./envelope.js";
 
 type BodyLimits = Pick<TransportLimits, "requestTimeoutMs" | "requestProgressBytes">;
 
 /** A body does not come, or so slowly that it could go on for ever. */
 export function bodyStalled({ requestTimeoutMs, requestProgressBytes }: BodyLimits): RpcError {
-  return new RpcError(
-    "deadline_exceeded",
+  return refused(
     "REQUEST_TIMEOUT",
     `the rest of the request did not arrive: fewer than ${requestProgressBytes} bytes came within ${requestTimeoutMs / 1000} s`,
   );

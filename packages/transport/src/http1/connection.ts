@@ -125,11 +125,8 @@ export class BufferedConnection {
 
   readonly #onData = (chunk: Buffer): void => {
     const held = this.#held === undefined ? chunk : Buffer.concat([this.#held, chunk]);
-    const fits = this.#hold(held);
-    if (this.#busy) this.#ahead(held, fits);
-    // Node handles requests above the limits, because it rejects them with a message.
-    else if (fits) this.#serve(held);
-    else this.#leave();
+    if (this.#busy) this.#ahead(held, this.#hold(held));
+    else this.#serve(held);
   };
 
   /** Requests that arrive before the response to the current one. Node serves them afterwards. */
@@ -146,11 +143,15 @@ export class BufferedConnection {
     this.socket.destroy();
   }
 
+  /** Only bytes that wait count towards the memory of all connections: most requests are complete. */
   #serve(bytes: Buffer): void {
+    this.#held = bytes;
     const head = readHead(bytes);
     if (head === "unusual") return this.#leave();
     const end = head === "unfinished" ? Number.POSITIVE_INFINITY : head.bytes + head.bodyBytes;
     if (head === "unfinished" || bytes.length < end) {
+      // Node handles requests above the limits, because it rejects them with a message.
+      if (!this.#hold(bytes)) return this.#leave();
       if (!this.#begun) this.#sinceMs = performance.now();
       this.#begun = true;
       return;
@@ -227,10 +228,11 @@ export class BufferedConnection {
 /** Like Node: smaller bodies are written together with their head. */
 const oneWriteBytesMax = 8 * 1024;
 
-const notInHeaders = /[^\t\x20-\x7e\x80-\xff]/g;
+const notInHeader = /[^\t\x20-\x7e\x80-\xff]/;
+const allNotInHeader = new RegExp(notInHeader, "g");
 /** Removes line breaks from a header value. */
 function inHeader(value: string): string {
-  return value.search(notInHeaders) < 0 ? value : value.replace(notInHeaders, "?");
+  return notInHeader.test(value) ? value.replace(allNotInHeader, "?") : value;
 }
 
 let date = "";

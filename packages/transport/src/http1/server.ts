@@ -7,6 +7,7 @@ import type { Cors } from "../core/cors.js";
 import { requestIdHeader, requestIdOf } from "../core/request-id.js";
 import type { UnreadAnswers } from "../core/unread-answers.js";
 import { Http1Exchange } from "../native/exchange.js";
+import type { Placement } from "../placement.js";
 import { type Router, refuse } from "../router.js";
 
 interface Connection {
@@ -16,6 +17,8 @@ interface Connection {
    * carries every response into the old generation (10 ms scavenges instead of 0.2 ms).
    */
   readonly responses: ServerResponse[];
+  /** Path of the last request that this node did not serve itself. */
+  elsewhere?: string;
 }
 
 /** Serves HTTP/1.1 connections with Node's parser. */
@@ -33,7 +36,7 @@ export class Http1Server {
     this.server = createServer({
       maxHeaderSize: limits.headerBytesMax,
       headersTimeout: limits.headersTimeoutMs,
-      // Whoever reads a body ends it when it stalls; one that moves may take its time.
+      // The reader of a body ends it when it stalls. One that makes progress may take long.
       requestTimeout: 0,
       keepAliveTimeout: limits.idleTimeoutMs,
       connectionsCheckingInterval: Math.max(50, Math.min(1000, limits.headersTimeoutMs / 4)),
@@ -44,7 +47,7 @@ export class Http1Server {
     // Node starts its watch over slow requests when a server listens; this one is handed its connections.
     this.server.emit("listening");
     this.server.on("request", (req, res) => this.request(req, res));
-    // Whoever reads the body sends the 100.
+    // The reader of the body sends the 100.
     this.server.on("checkContinue", (req, res) => this.request(req, res));
   }
 
@@ -95,7 +98,8 @@ export class Http1Server {
     }
   }
 
-  private serve({ guard, responses }: Connection, req: IncomingMessage, res: ServerResponse): void {
+  private serve(connection: Connection, req: IncomingMessage, res: ServerResponse): void {
+    const { guard, responses } = connection;
     const { limits, observe, closing } = this.context;
     if (responses.length >= limits.pipelinedRequestsMax) {
       observe.abuse?.("pipelining", guard.peer);
@@ -116,8 +120,10 @@ export class Http1Server {
     const exchange = (): Http1Exchange => new Http1Exchange(req, res, guard, limits);
     // Node drops headers beyond its count without a word; a dropped one could be the one that forbids.
     if (req.rawHeaders.length > 2 * limits.headersMax) return refuse(exchange(), 431, { connection: "close" });
+    const path = pathOf(req.url ?? "");
+    if (this.isHereAgain(connection, { path, verb, header: req.headers })) res.shouldKeepAlive = false;
     this.router.route({
-      path: pathOf(req.url ?? ""),
+      path,
       verb,
       header: req.headers,
       http2: false,
@@ -132,5 +138,14 @@ export class Http1Server {
         handler(req, res);
       },
     });
+  }
+
+  /** This node has become the leader. The client's next connection is served without Node's parser, which costs less. */
+  private isHereAgain(connection: Connection, request: Parameters<Placement["isHere"]>[0]): boolean {
+    const { placement } = this.context;
+    if (placement?.active !== true) return false;
+    if (placement.isHere(request)) return connection.elsewhere === request.path;
+    connection.elsewhere = request.path;
+    return false;
   }
 }

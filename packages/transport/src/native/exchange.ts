@@ -63,7 +63,7 @@ const ignoreError = (): void => {
 
 /**
  * A stream that ends normally is closed before Node is notified of its last write. Node then creates an error with a
- * stack trace that nobody reads, which takes an eighth of a unary call. With an existing error it does not.
+ * stack trace that is never read, which takes an eighth of a unary call. With an existing error it does not.
  */
 function spareError(stream: ServerHttp2Stream): void {
   const state = (stream as unknown as { _writableState?: { errored: Error | null } })._writableState;
@@ -196,11 +196,11 @@ const oneWriteBytesMax = 8 * 1024;
 
 /**
  * Tells a caller to stop sending, but only after END_STREAM was sent: an earlier reset would overtake body and
- * trailers.
+ * trailers. `stream`: that of a response, which has none any more after a reset.
  */
-export function closeAfterEndStream(stream: ServerHttp2Stream): void {
+export function closeAfterEndStream(stream: ServerHttp2Stream | undefined): void {
   const look = (): void => {
-    if (stream.destroyed) return;
+    if (stream === undefined || stream.destroyed) return;
     if (stream.state.localClose === 1) stream.close(constants.NGHTTP2_NO_ERROR);
     else setTimeout(look, 10).unref();
   };

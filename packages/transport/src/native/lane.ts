@@ -1,6 +1,5 @@
 import type { IncomingHttpHeaders } from "node:http2";
 import { MethodOptions_IdempotencyLevel } from "@bufbuild/protobuf/wkt";
-import { binaryCodec, jsonCodec, type MessageCodec } from "../core/codec.js";
 import { acceptPost, type RpcType, rpcType } from "../core/content-type.js";
 import type { ServerContext } from "../core/context.js";
 import type { Route } from "../rpc.js";
@@ -46,24 +45,13 @@ export function admit(route: Route, verb: string, header: IncomingHttpHeaders, h
 
 /** Serves the requests that `admit` assigns to it. */
 export class NativeLane {
-  readonly #json = new Map<Route, MessageCodec>();
   constructor(readonly context: ServerContext) {}
 
   serve(route: Route, path: string, type: RpcType, exchange: Exchange): void {
-    const codec = type.json ? this.#jsonCodec(route) : binaryCodec;
+    const codec = this.context.codecs.of(route.method, type.json);
     const call = type.enveloped
       ? new StreamCall(this.context, route, exchange, type, codec)
       : new UnaryCall(this.context, route, exchange, type, codec);
     call.start(path);
-  }
-
-  #jsonCodec(route: Route): MessageCodec {
-    let codec = this.#json.get(route);
-    if (codec === undefined)
-      this.#json.set(
-        route,
-        (codec = jsonCodec(route.method, this.context.registry, this.context.limits.jsonValueBytesMax)),
-      );
-    return codec;
   }
 }

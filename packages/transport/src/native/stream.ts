@@ -6,7 +6,7 @@ import type { ServerContext } from "../core/context.js";
 import { EnvelopeReader, endStreamFlag, outOfBudget } from "../core/envelope.js";
 import { EnvelopeWriter } from "../core/envelope-writer.js";
 import { connectErrorJson, grpcErrorTrailers } from "../core/error-wire.js";
-import { type BidiStream, type MessageSink, type Route, RpcError } from "../rpc.js";
+import { type BidiStream, type MessageSink, type Route, RpcError, refused } from "../rpc.js";
 import { addMetadata, isPromise, NativeCall } from "./call.js";
 import type { Exchange } from "./exchange.js";
 import { checkVersion } from "./unary.js";
@@ -183,7 +183,15 @@ export class StreamCall extends NativeCall implements MessageSink {
 
   #answer(bytes: Uint8Array): void {
     if (this.finished) return;
-    this.send(bytes);
+    const answer = this.codec.onlyAnswer(bytes, this);
+    if (isPromise(answer)) this.after(answer, (message) => this.#only(message));
+    else this.#only(answer);
+  }
+
+  #only(message: Uint8Array): void {
+    if (this.finished) return;
+    this.#out.add(message);
+    void this.#added(1);
     this.#end(undefined);
   }
 
@@ -344,6 +352,6 @@ export class StreamCall extends NativeCall implements MessageSink {
 
   shutdown(): void {
     if (this.route.handler.kind === "unary") return;
-    this.fail(new RpcError("unavailable", "SHUTTING_DOWN", "the server is shutting down", { retryAfterMs: 100 }));
+    this.fail(refused("SHUTTING_DOWN", "the server is shutting down", { retryAfterMs: 100 }));
   }
 }

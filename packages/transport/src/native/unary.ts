@@ -98,7 +98,14 @@ export class UnaryCall extends NativeCall {
   }
 
   #answer(bytes: Uint8Array): void {
-    if (!this.finished) this.#send("ok", 200, this.type.contentType, this.codec.answer(bytes));
+    if (this.finished) return;
+    const answer = this.codec.onlyAnswer(bytes, this);
+    if (isPromise(answer)) this.after(answer, (body) => this.#ok(body));
+    else this.#ok(answer);
+  }
+
+  #ok(body: Uint8Array): void {
+    if (!this.finished) this.#send("ok", 200, this.type.contentType, body);
   }
 
   protected refuse(error: RpcError): void {

@@ -16,15 +16,24 @@ const valueBytesMax = 1024 * 1024;
 const short = new JsonToProto(scanJsonValue);
 type Schema = Parameters<typeof planOf>[0];
 
-async function long(schema: Schema, text: string | Buffer): Promise<Uint8Array> {
-  const decoder = new LongJsonToProto(scanJsonValue, valueBytesMax);
+class Decoder extends LongJsonToProto {
+  get bytesRead(): number {
+    return this.pos;
+  }
+}
+
+async function long(
+  schema: Schema,
+  text: string | Buffer,
+  decoder = new Decoder(scanJsonValue, valueBytesMax),
+): Promise<Uint8Array> {
   decoder.begin();
   return (await inTurns(decoder.steps(planOf(schema), Buffer.from(text)), () => true)) as Uint8Array;
 }
 
-/** The error, and how often other tasks ran before it. */
-async function refused(schema: Schema, text: string | Buffer): Promise<{ error: string; code: string | undefined }> {
-  const { message, more } = await long(schema, text).then(
+/** The error and its code for REST. */
+async function refused(schema: Schema, text: string | Buffer, decoder?: Decoder) {
+  const { message, more } = await long(schema, text, decoder).then(
     () => ({ message: "accepted", more: {} }) as BodyError,
     (e: BodyError) => e,
   );
@@ -43,7 +52,7 @@ test.each<[Schema, string]>([
 ])("%s makes the same message of %s", async (schema, text) => {
   short.begin();
   short.body(planOf(schema), Buffer.from(text));
-  expect(Buffer.from(await long(schema, text)).toString("hex")).toBe(short.take().toString("hex"));
+  expect(Buffer.from(await long(schema, text)).toString("hex")).toBe(Buffer.from(short.take()).toString("hex"));
 });
 
 test.each([
@@ -110,11 +119,9 @@ describe("16 MiB", () => {
       "invalid JSON: jobs[0].max_retries has too many digits",
     ],
   ])("of %s are refused where it shows", async (_name, body, error) => {
-    const before = process.cpuUsage();
-    expect((await refused(EnqueueBatchRequestSchema, body)).error).toBe(error);
-    const { user, system } = process.cpuUsage(before);
-    // Reading all of them takes hundreds of milliseconds of CPU time.
-    expect((user + system) / 1000).toBeLessThan(100);
+    const decoder = new Decoder(scanJsonValue, valueBytesMax);
+    expect((await refused(EnqueueBatchRequestSchema, body, decoder)).error).toBe(error);
+    expect(decoder.bytesRead).toBeLessThan(2 * valueBytesMax);
   });
 
   test("that are accepted give others their turn", async () => {

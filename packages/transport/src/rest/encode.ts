@@ -1,29 +1,28 @@
-import { finite, JsonOut } from "./json-out.js";
+import { ProtoValues } from "./encode-values.js";
 import type { FieldPlan, MessagePlan } from "./plan.js";
 import { Kind } from "./plan.js";
 
 /** Numbers stored per field of an open message. */
-const slotsPerField = 4;
-const COUNT = 0;
-const START = 1;
-const END = 2;
-const FIRST = 3;
+export const slotsPerField = 4;
+export const COUNT = 0;
+export const START = 1;
+export const END = 2;
+export const FIRST = 3;
 
 /**
  * Converts a protobuf response to JSON: fields in the order of the proto with their REST names, without zero values
  * (except `always`), 64-bit integers as exact numbers, JSON texts inline without white space. Responses come from our
  * own handlers, so malformed bytes throw. One instance serves all responses in turn.
  */
-export class ProtoToJson {
-  private buf: Uint8Array = new Uint8Array(0);
-  private readonly out = new JsonOut(65_536);
+export class ProtoToJson extends ProtoValues {
   /**
    * Content of the open messages. Per field: the number of values, the position of the last value, and that of the
    * first tag.
    */
-  private slots = new Int32Array(1024);
-  private top = 0;
-  private pos = 0;
+  protected slots = new Int32Array(1024);
+  protected top = 0;
+  /** Start of the value that ends at `pos`. */
+  protected from = 0;
 
   /** Reads the structure of a message. Call `flag` or `write` afterwards. */
   open(plan: MessagePlan, bytes: Uint8Array): void {
@@ -81,7 +80,7 @@ export class ProtoToJson {
    * Reads the fields of a message into slots. Returns the index of its first slot. The caller frees the slots by
    * setting `top` to it.
    */
-  private scan(plan: MessagePlan, start: number, end: number): number {
+  protected scan(plan: MessagePlan, start: number, end: number): number {
     const base = this.top;
     const top = base + plan.fields.length * slotsPerField;
     if (top > this.slots.length) {
@@ -118,38 +117,22 @@ export class ProtoToJson {
     return base;
   }
 
-  /** An unsigned varint up to 2^53, which is enough for tags, lengths and most values. */
-  private varint(end: number): number {
-    const { buf } = this;
-    let pos = this.pos;
-    let value = 0;
-    let unit = 1;
-    for (;;) {
-      if (pos >= end || unit > 2 ** 49) throw new Error("a response contains an invalid number");
-      const b = buf[pos++];
-      value += (b & 0x7f) * unit;
-      if (b < 0x80) break;
-      unit *= 128;
-    }
-    this.pos = pos;
-    return value;
-  }
-
-  private skipVarint(end: number): void {
-    const { buf } = this;
-    const stop = Math.min(end, this.pos + 10);
-    while (this.pos < stop) if (buf[this.pos++] < 0x80) return;
-    throw new Error("a response contains an invalid number");
-  }
-
   // Objects
 
   /** Writes the message whose slots begin at `base`. `end`: end of its bytes. */
   private object(plan: MessagePlan, base: number, end: number): void {
-    const { out } = this;
-    const start = out.pos;
+    const start = this.out.pos;
     const { shown } = plan;
-    for (let i = 0; i < shown.length; i++) this.member(shown[i], base, end);
+    for (let i = 0; i < shown.length; i++) {
+      const field = shown[i];
+      if (this.key(field, base)) this.value(field, base + field.index * slotsPerField, end);
+    }
+    this.closeObject(start);
+  }
+
+  /** Ends an object whose output begins at `start`. */
+  protected closeObject(start: number): void {
+    const { out } = this;
     out.ensure(2);
     if (out.pos === start) out.pos += 2;
     else out.pos++;
@@ -158,21 +141,22 @@ export class ProtoToJson {
     out.buf[out.pos - 1] = 0x7d;
   }
 
-  private member(field: FieldPlan, base: number, end: number): void {
+  /** Writes the key of a member if it is shown. True: its value must follow. */
+  protected key(field: FieldPlan, base: number): boolean {
     const { out, slots } = this;
     const slot = base + field.index * slotsPerField;
     if (slots[slot + COUNT] === 0) {
-      if (!field.always) return;
+      if (!field.always) return false;
       out.put(field.keyOut, 0, field.keyOut.length);
       this.absent(field);
-      return;
+      return false;
     }
-    if (!field.always && field.zeroIsAbsent && this.isZero(field, slots[slot + START], slots[slot + END])) return;
+    if (!field.always && field.zeroIsAbsent && this.isZero(field, slots[slot + START], slots[slot + END])) return false;
     out.put(field.keyOut, 0, field.keyOut.length);
-    this.value(field, slot, end);
+    return true;
   }
 
-  private value(field: FieldPlan, slot: number, end: number): void {
+  protected value(field: FieldPlan, slot: number, end: number): void {
     const { slots } = this;
     const count = slots[slot + COUNT];
     if (field.repeated) this.list(field, slots[slot + FIRST], end, count);
@@ -182,19 +166,12 @@ export class ProtoToJson {
   }
 
   /** Writes the JSON of an absent value. */
-  private absent(field: FieldPlan): void {
+  protected absent(field: FieldPlan): void {
     if (field.kind === Kind.message && !field.repeated && field.message !== undefined) this.nested(field.message, 0, 0);
     else this.out.put(field.zeroOut, 0, field.zeroOut.length);
   }
 
-  private isZero(field: FieldPlan, from: number, to: number): boolean {
-    if (field.wireType === 2) return from === to;
-    const bits = field.wireType === 0 ? 0x7f : 0xff;
-    for (let i = from; i < to; i++) if ((this.buf[i] & bits) !== 0) return false;
-    return true;
-  }
-
-  private nested(plan: MessagePlan, start: number, end: number): void {
+  protected nested(plan: MessagePlan, start: number, end: number): void {
     const base = this.scan(plan, start, end);
     this.object(plan, base, end);
     this.top = base;
@@ -219,24 +196,27 @@ export class ProtoToJson {
     run: (from: number, to: number, wire: number) => void,
   ): void {
     let pos = first;
-    let left = count;
-    while (left > 0) {
+    for (let left = count; left > 0; left--) {
       this.pos = pos;
+      const wire = this.next(field, end);
+      pos = this.pos;
+      run(this.from, pos, wire);
+    }
+  }
+
+  /** Moves `from` and `pos` to start and end of the next value of a field. Returns its wire type. */
+  protected next(field: FieldPlan, end: number): number {
+    for (;;) {
       const tag = this.varint(end);
       const wire = tag & 7;
-      let from = this.pos;
+      this.from = this.pos;
       if (wire === 0) this.skipVarint(end);
       else if (wire === 2) {
         const length = this.varint(end);
-        from = this.pos;
-        this.pos = from + length;
+        this.from = this.pos;
+        this.pos += length;
       } else this.pos += wire === 1 ? 8 : 4;
-      const to = this.pos;
-      pos = to;
-      if (tag >>> 3 === field.number && (wire === field.wireType || (field.packed && wire === 2))) {
-        run(from, to, wire);
-        left--;
-      }
+      if (tag >>> 3 === field.number && (wire === field.wireType || (field.packed && wire === 2))) return wire;
     }
   }
 
@@ -268,128 +248,55 @@ export class ProtoToJson {
 
   private map(field: FieldPlan, first: number, end: number, count: number): void {
     const { out } = this;
-    const key = field.key as FieldPlan;
-    const value = field.value as FieldPlan;
-    out.ensure(2);
+    out.ensure(1);
     out.buf[out.pos++] = 0x7b;
     let comma = false;
     this.each(field, first, end, count, (from, to) => {
-      let keyFrom = 0;
-      let keyTo = 0;
-      let valueFrom = -1;
-      let valueTo = -1;
-      this.pos = from;
-      while (this.pos < to) {
-        const tag = this.varint(to);
-        const wire = tag & 7;
-        let start = this.pos;
-        if (wire === 0) this.skipVarint(to);
-        else if (wire === 2) {
-          const length = this.varint(to);
-          start = this.pos;
-          this.pos = start + length;
-        } else this.pos += wire === 1 ? 8 : 4;
-        if (tag === key.tag) [keyFrom, keyTo] = [start, this.pos];
-        else if (tag === value.tag) [valueFrom, valueTo] = [start, this.pos];
-      }
-      out.ensure(2);
+      out.ensure(1);
       if (comma) out.buf[out.pos++] = 0x2c;
       comma = true;
-      if (key.kind === Kind.string) this.out.string(this.buf, keyFrom, keyTo);
-      else {
-        out.buf[out.pos++] = 0x22;
-        if (keyTo > 0) this.single(key, keyFrom, keyTo);
-        else this.out.put(key.zeroOut, 0, key.zeroOut.length);
-        out.ensure(1);
-        out.buf[out.pos++] = 0x22;
-      }
-      out.ensure(1);
-      out.buf[out.pos++] = 0x3a;
-      if (valueFrom < 0) this.absent(value);
-      else this.single(value, valueFrom, valueTo);
+      this.entry(field, from, to);
     });
     out.ensure(1);
     out.buf[out.pos++] = 0x7d;
   }
 
-  // Values
-
-  private single(field: FieldPlan, from: number, to: number) {
-    switch (field.kind) {
-      case Kind.string:
-        return this.out.string(this.buf, from, to);
-      case Kind.json:
-        return from === to ? this.out.put(field.zeroOut, 0, field.zeroOut.length) : this.out.json(this.buf, from, to);
-      case Kind.message:
-        return this.nested(field.message as MessagePlan, from, to);
-      case Kind.bool:
-        return this.isZero(field, from, to) ? this.out.literal("false") : this.out.literal("true");
-      case Kind.timestamp:
-        return this.time(from, to);
-      case Kind.enum: {
-        const number = Number(BigInt.asIntN(32, this.big(from)));
-        const word = field.words?.get(number);
-        return word === undefined ? this.out.literal(String(number)) : this.out.put(word, 0, word.length);
-      }
-      case Kind.bytes:
-        return this.out.literal(JSON.stringify(Buffer.from(this.buf.subarray(from, to)).toString("base64")));
-      default:
-        return this.number(field.kind, from, to);
-    }
-  }
-
-  private number(kind: Kind, from: number, to: number) {
-    const view = Buffer.from(this.buf.buffer, this.buf.byteOffset + from, to - from);
-    switch (kind) {
-      case Kind.float:
-        return this.out.literal(finite(view.readFloatLE(0), true));
-      case Kind.double:
-        return this.out.literal(finite(view.readDoubleLE(0), false));
-      case Kind.fixed32:
-        return this.out.literal(String(view.readUInt32LE(0)));
-      case Kind.sfixed32:
-        return this.out.literal(String(view.readInt32LE(0)));
-      case Kind.fixed64:
-        return this.out.literal(String(view.readBigUInt64LE(0)));
-      case Kind.sfixed64:
-        return this.out.literal(String(view.readBigInt64LE(0)));
-    }
-    if (to - from <= 4 && kind !== Kind.sint32 && kind !== Kind.sint64) {
-      this.pos = from;
-      return this.out.whole(this.varint(to));
-    }
-    const big = this.big(from);
-    if (kind === Kind.uint64) this.out.literal(String(big));
-    else if (kind === Kind.uint32) this.out.literal(String(BigInt.asUintN(32, big)));
-    else if (kind === Kind.int64) this.out.literal(String(BigInt.asIntN(64, big)));
-    else if (kind === Kind.int32) this.out.literal(String(BigInt.asIntN(32, big)));
-    else this.out.literal(String((big >> 1n) ^ -(big & 1n)));
-  }
-
-  /** A varint of up to 64 bits. */
-  private big(from: number): bigint {
-    let value = 0n;
-    let shift = 0n;
-    for (let i = from; ; i++) {
-      value |= BigInt(this.buf[i] & 0x7f) << shift;
-      if (this.buf[i] < 0x80) return BigInt.asUintN(64, value);
-      shift += 7n;
-    }
-  }
-
-  private time(from: number, to: number): void {
-    let seconds = 0;
-    let nanos = 0;
+  /** Writes one entry of a map. */
+  protected entry(field: FieldPlan, from: number, to: number): void {
+    const { out } = this;
+    const key = field.key as FieldPlan;
+    const value = field.value as FieldPlan;
+    let keyFrom = 0;
+    let keyTo = 0;
+    let valueFrom = -1;
+    let valueTo = -1;
     this.pos = from;
     while (this.pos < to) {
       const tag = this.varint(to);
-      const start = this.pos;
-      this.skipVarint(to);
-      const value = Number(BigInt.asIntN(64, this.big(start)));
-      if (tag === 8) seconds = value;
-      else if (tag === 16) nanos = value;
+      const wire = tag & 7;
+      let start = this.pos;
+      if (wire === 0) this.skipVarint(to);
+      else if (wire === 2) {
+        const length = this.varint(to);
+        start = this.pos;
+        this.pos = start + length;
+      } else this.pos += wire === 1 ? 8 : 4;
+      if (tag === key.tag) [keyFrom, keyTo] = [start, this.pos];
+      else if (tag === value.tag) [valueFrom, valueTo] = [start, this.pos];
     }
-    this.out.time(seconds, nanos);
+    if (key.kind === Kind.string) this.out.string(this.buf, keyFrom, keyTo);
+    else {
+      out.ensure(2);
+      out.buf[out.pos++] = 0x22;
+      if (keyTo > 0) this.single(key, keyFrom, keyTo);
+      else this.out.put(key.zeroOut, 0, key.zeroOut.length);
+      out.ensure(1);
+      out.buf[out.pos++] = 0x22;
+    }
+    out.ensure(1);
+    out.buf[out.pos++] = 0x3a;
+    if (valueFrom < 0) this.absent(value);
+    else this.single(value, valueFrom, valueTo);
   }
 }
 

@@ -89,5 +89,16 @@ export function errorText(e: RestError): string {
     detail: e.detail,
     retry_after_ms: e.retryAfterMs === undefined ? undefined : Math.ceil(e.retryAfterMs),
   };
+  return jsonLine(body);
+}
+
+/** The same for a method with `plain_errors`. `unreadable`: the message for a request that cannot be read. */
+export function plainErrorText(thrown: unknown, { status, error }: RestError, unreadable: string): string {
+  const isUnreadable = thrown instanceof BodyError && status === 400;
+  const members = thrown instanceof RpcError ? thrown.more.restMembers : undefined;
+  return jsonLine({ error: isUnreadable ? unreadable : error, ...members });
+}
+
+function jsonLine(body: object): string {
   return `${JSON.stringify(body).replaceAll("<", "\\u003c").replaceAll(">", "\\u003e").replaceAll("&", "\\u0026")}\n`;
 }

@@ -9,13 +9,15 @@ import { sendContinue } from "../core/continue.js";
 import { drain } from "../core/drain.js";
 import { outOfBudget } from "../core/envelope.js";
 import { requestIdHeader } from "../core/request-id.js";
+import { inTurns } from "../core/turn.js";
 import { BufferedRequest, type BufferedResponse } from "../http1/messages.js";
 import { closeAfterEndStream } from "../native/exchange.js";
 import type { Call } from "../rpc.js";
 import { RpcError } from "../rpc.js";
 import { hasList } from "./body-start.js";
 import type { ProtoToJson } from "./encode.js";
-import { errorText, restError } from "./errors.js";
+import { LongProtoToJson } from "./encode-long.js";
+import { errorText, plainErrorText, restError } from "./errors.js";
 import type { RestContext } from "./handler.js";
 import { dryRunHeader, seenHeader, serverTiming } from "./headers.js";
 import { announcedBytes, BodyReceiver } from "./receive-body.js";
@@ -114,7 +116,10 @@ export class Exchange extends OpenCall implements Call {
       const who = authenticate?.((name) => this.header(name), this.context.pathOf(this.route), this.peer, this);
       if (!(who instanceof Promise)) return this.admit(who);
       req.pause();
-      return who.then((principal) => this.admit(principal));
+      return who.then((principal) => {
+        req.resume(); // takes effect in the next turn, after `admit`
+        return this.admit(principal);
+      });
     });
   }
 
@@ -141,7 +146,7 @@ export class Exchange extends OpenCall implements Call {
     const { limits } = context;
     const rules = {
       bytesMax: route.body === "raw" ? context.rawBodyBytesMax : limits.messageBytesMax,
-      mustBeJson: route.body === "json",
+      mustBeJson: route.body === "json" && route.plainErrors === undefined,
     };
     if (route.body === "none" || announcedBytes(req, rules) === 0) {
       req.resume();
@@ -185,34 +190,44 @@ export class Exchange extends OpenCall implements Call {
     if (this.over) return;
     this.checkedRequest = request;
     const answer = this.route.handler.handle(this, request);
-    if (!(answer instanceof Promise)) return this.answer(answer);
-    return answer.then((bytes) =>
-      bytes.length <= shortAnswerBytesMax ? this.answer(bytes) : nextTurn().then(() => this.answer(bytes)),
-    );
+    return answer instanceof Promise ? answer.then((bytes) => this.answer(bytes)) : this.answer(answer);
   }
 
   // The end
 
-  private answer(bytes: Uint8Array) {
+  private answer(bytes: Uint8Array): void | Promise<void> {
     if (this.over) return;
     const { route } = this;
     // Nothing was done: the answer must not have the words for it.
     if (bytes.length === 0 && route.emptyUnless === undefined && this.extra?.includes(dryRunHeader))
       return this.send(route.successStatus, "{}\n", "ok");
     if (route.fixedAnswer !== undefined) return this.send(route.successStatus, route.fixedAnswer, "ok");
-    const encoder: ProtoToJson = this.context.encoder;
-    let status = route.successStatus;
+    if (bytes.length > shortAnswerBytesMax) return this.longAnswer(bytes);
+    const { encoder } = this.context;
+    let status: number;
     let body: string | Buffer;
     try {
       encoder.open(route.output, bytes);
-      if (route.emptyUnless !== undefined && !encoder.flag(route.emptyUnless)) return this.send(204, "", "ok");
-      if (route.flag !== undefined && encoder.flag(route.flag)) status = route.flaggedStatus;
+      status = statusOf(route, encoder);
+      if (status === 204) return this.send(204, "", "ok");
       encoder.write(route.output, route.responseBody);
       body = encoder.length <= textBytesMax ? encoder.takeText() : encoder.takeBytes();
     } catch (e) {
       return this.fail(e);
     }
     this.send(status, body, "ok");
+  }
+
+  /** Converts the response step by step, starting in a turn of its own: the engine may have worked for long in this one. */
+  private async longAnswer(bytes: Uint8Array): Promise<void> {
+    const { route } = this;
+    await nextTurn();
+    const encoder = new LongProtoToJson();
+    encoder.open(route.output, bytes);
+    const status = statusOf(route, encoder);
+    if (status === 204) return this.send(204, "", "ok");
+    const body = await inTurns(encoder.steps(route.output, route.responseBody), () => !this.over);
+    if (body !== undefined && !this.over) this.send(status, body, "ok");
   }
 
   private fail(thrown: unknown): void {
@@ -225,7 +240,9 @@ export class Exchange extends OpenCall implements Call {
       context.onError(cause, `${route.verb} ${route.template}`, String(this.res.getHeader(requestIdHeader)));
     if (e.retryAfter !== undefined) this.addHeader("Retry-After", e.retryAfter);
     if (e.retryAfterMs !== undefined) this.addHeader("Retry-After", (e.retryAfterMs / 1000).toFixed(3));
-    this.send(e.status, errorText(e), refusal?.code ?? "internal");
+    const { plainErrors } = route;
+    const text = plainErrors === undefined ? errorText(e) : plainErrorText(thrown, e, plainErrors);
+    this.send(e.status, text, refusal?.code ?? "internal");
     this.discard();
   }
 
@@ -237,7 +254,8 @@ export class Exchange extends OpenCall implements Call {
     const headers = ["Server-Timing", serverTiming(durationMs)];
     if (status !== 204) {
       const length = text === undefined ? body.length : latin1 ? text.length : Buffer.byteLength(text);
-      headers.push("Content-Type", "application/json", "Content-Length", String(length));
+      const type = this.route.plainErrors === undefined ? "application/json" : "application/json; charset=utf-8";
+      headers.push("Content-Type", type, "Content-Length", String(length));
     }
     if (this.extra !== undefined) headers.push(...this.extra);
     if (this.admitted && context.seen !== undefined && this.extra?.includes(seenHeader) !== true)
@@ -298,9 +316,15 @@ export class Exchange extends OpenCall implements Call {
   }
 }
 
+/** HTTP status of the response that the encoder has opened. */
+function statusOf(route: RestRoute, encoder: ProtoToJson): number {
+  if (route.emptyUnless !== undefined && !encoder.flag(route.emptyUnless)) return 204;
+  return route.flag !== undefined && encoder.flag(route.flag) ? route.flaggedStatus : route.successStatus;
+}
+
 const nothing = new Uint8Array(0);
 
-/** Longer responses are encoded in a turn of their own, because the engine may have worked for long in this one. */
+/** Longer responses are converted in steps. */
 const shortAnswerBytesMax = 65_536;
 
 /** Responses up to this size are sent as one string with their header, longer ones as bytes. */

@@ -240,7 +240,7 @@ describe("HTTP/1.1 on a raw socket", () => {
     for (const [header, parts] of ways) {
       const socket = server.raw();
       socket.write(`POST /api/v1/enqueue HTTP/1.1\r\nhost: x\r\n${header}\r\nconnection: close\r\n\r\n`);
-      for (const part of parts) await new Promise((done) => socket.write(part, done));
+      for (const part of parts) await new Promise<void>((done) => socket.write(part, () => done()));
       expect(answerOf(await socket.answer())[0]).toBe("201");
       expect(seen?.request).toEqual({ queue: "mail", payload_json: '{"é":"😀"}' });
     }

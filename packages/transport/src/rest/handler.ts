@@ -144,7 +144,7 @@ export function createRestHandler(options: RestOptions): RestHandler {
     handle(req, res) {
       const match = serve(req, res, false);
       if (match === true) return true;
-      if (req.method !== "OPTIONS" && match === undefined) return false;
+      if (req.method !== "OPTIONS" && (match === undefined || match.isForeign)) return false;
       req.resume();
       if (req.method === "OPTIONS") plain(res, 200, nowMs());
       else plain(res, 405, nowMs(), "Allow", `${match?.allow}, OPTIONS`);

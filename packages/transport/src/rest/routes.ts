@@ -35,6 +35,11 @@ export interface RestRoute {
   readonly fixedAnswer: string | undefined;
   readonly errorCode: string;
   readonly refusedWith400: boolean;
+  /**
+   * Set: it behaves like a method of another product (see `plain_errors`). This is the message for a request that cannot
+   * be read.
+   */
+  readonly plainErrors: string | undefined;
   /** Route for a body that has a list with this name (see RestOptions.lists). */
   list?: { member: string; route: RestRoute };
 }
@@ -44,6 +49,8 @@ export interface RestMatch {
   readonly verbs: ReadonlyMap<string, RestRoute>;
   /** `GET, POST`. */
   readonly allow: string;
+  /** True: other HTTP methods of this path do not exist, as in the other product. */
+  readonly isForeign: boolean;
   /** Percent-encoded, in the order of the path. */
   readonly values: readonly string[];
 }
@@ -66,7 +73,7 @@ export class RestTable {
     if (path.charCodeAt(0) !== 0x2f) return undefined;
     const values: string[] = [];
     const found = find(this.root, path, 1, values);
-    return found && { verbs: found.verbs, allow: found.allow, values };
+    return found && { verbs: found.verbs, allow: found.allow, isForeign: found.isForeign, values };
   }
 
   private add(route: RestRoute, binding: RestBinding): void {
@@ -82,6 +89,7 @@ export class RestTable {
     if (leaf.verbs.has(route.verb)) throw new Error(`two methods for ${route.verb} ${route.template}`);
     leaf.verbs.set(route.verb, route);
     leaf.allow = [...leaf.verbs.keys()].join(", ");
+    leaf.isForeign ||= route.plainErrors !== undefined;
     this.routes.push(route);
   }
 }
@@ -89,6 +97,7 @@ export class RestTable {
 class Leaf implements RestMatch {
   readonly verbs = new Map<string, RestRoute>();
   allow = "";
+  isForeign = false;
   readonly values: readonly string[] = [];
 }
 
@@ -161,5 +170,6 @@ function restRoute(route: Route, binding: RestBinding): RestRoute {
     fixedAnswer: rules.statusWord === "" ? undefined : `${JSON.stringify({ status: rules.statusWord })}\n`,
     errorCode: rules.errorCode,
     refusedWith400: rules.refusedWith400,
+    plainErrors: rules.plainErrors || undefined,
   };
 }

@@ -34,6 +34,7 @@ export interface RestMethodRules {
   bodyOptional: boolean;
   errorCodeAlways: boolean;
   refusedWith400: boolean;
+  plainErrors: string;
 }
 
 /** `corvo.options.v1.FieldRules` without the limits, which do not affect the format. */
@@ -95,6 +96,7 @@ const noMethodRules: RestMethodRules = {
   bodyOptional: false,
   errorCodeAlways: false,
   refusedWith400: false,
+  plainErrors: "",
 };
 const noFieldRules: RestFieldRules = {
   jsonText: false,

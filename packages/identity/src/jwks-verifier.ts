@@ -1,0 +1,100 @@
+import { errors, type JWTPayload, jwtVerify } from "jose";
+import { RemoteKeys, type RemoteKeysOptions } from "./remote-keys.js";
+import { scopesOf, TokenRefused, type TokenVerifier, type VerifiedToken, VerifierUnavailable } from "./token.js";
+
+export interface JwksVerifierOptions extends RemoteKeysOptions {
+  /** Accepted values of `iss`, at least one. */
+  issuers: readonly string[];
+  /** Accepted values of `aud`. Empty: any audience. */
+  audiences: readonly string[];
+  /** Accepted signature algorithms; only those with public keys. Default: all of `publicKeyAlgorithms`. */
+  algorithms?: readonly string[];
+  /** Tolerated difference of the clocks in ms, for `exp`, `nbf` and `iat`. Default: 60 seconds. */
+  clockSkewMs?: number;
+  /** Accept tokens without `exp`. Default: false. */
+  allowEndless?: boolean;
+  /** Maximum length of a token in bytes. Default: 16 KiB. */
+  maxTokenBytes?: number;
+}
+
+/** No `none`, and no HS256: with a published key as its secret, everybody could sign. */
+export const publicKeyAlgorithms: readonly string[] = [
+  ...["RS256", "RS384", "RS512", "PS256", "PS384", "PS512"],
+  ...["ES256", "ES384", "ES512", "EdDSA", "Ed25519"],
+];
+
+/** Checks JWTs with the keys that their provider publishes as a JSON Web Key Set. */
+export class JwksVerifier implements TokenVerifier {
+  private readonly keys: RemoteKeys;
+
+  constructor(private readonly options: JwksVerifierOptions) {
+    const wrong = options.algorithms?.find((name) => !publicKeyAlgorithms.includes(name));
+    if (wrong !== undefined)
+      throw new Error(`algorithm "${wrong}" is not supported; use ${publicKeyAlgorithms.join(", ")}`);
+    if (options.issuers.length === 0) throw new Error("issuers must not be empty");
+    this.keys = new RemoteKeys(options);
+  }
+
+  async verify(token: string): Promise<VerifiedToken> {
+    const { maxTokenBytes = 16_384 } = this.options;
+    if (token.length > maxTokenBytes) throw new TokenRefused(`the token has more than ${maxTokenBytes} bytes`);
+    const claims = await this.claimsOf(token);
+    if (claims.sub === undefined || claims.sub === "") throw new TokenRefused("the token names no subject (sub)", true);
+    return {
+      issuer: claims.iss!,
+      subject: claims.sub,
+      scopes: scopesOf(claims),
+      claims,
+      expiresMs: claims.exp === undefined ? undefined : claims.exp * 1000,
+    };
+  }
+
+  private async claimsOf(token: string): Promise<JWTPayload> {
+    const { issuers, audiences, algorithms = publicKeyAlgorithms, clockSkewMs = 60_000, nowMs } = this.options;
+    const now = nowMs();
+    try {
+      const { payload } = await jwtVerify(token, this.keys.find, {
+        issuer: [...issuers],
+        ...(audiences.length > 0 && { audience: [...audiences] }),
+        algorithms: [...algorithms],
+        clockTolerance: clockSkewMs / 1000,
+        currentDate: new Date(now),
+        requiredClaims: this.options.allowEndless ? [] : ["exp"],
+      });
+      if (payload.iat !== undefined && payload.iat * 1000 > now + clockSkewMs)
+        throw new TokenRefused("the token was issued in the future (iat); compare the clocks", true);
+      // Logout tokens have the same issuer, audience and keys as ID tokens.
+      if (payload.events !== undefined) throw new TokenRefused("the token reports an event and signs nobody in", true);
+      return payload;
+    } catch (error) {
+      if (error instanceof TokenRefused || error instanceof VerifierUnavailable) throw error;
+      throw new TokenRefused(this.reasonOf(error), isAboutClaims(error));
+    }
+  }
+
+  /** The reason for people. Messages of `jose` are not used: later versions may quote the token. */
+  private reasonOf(error: unknown): string {
+    const { issuers, audiences, algorithms = publicKeyAlgorithms } = this.options;
+    if (error instanceof errors.JWTExpired) return "the token has expired";
+    if (error instanceof errors.JOSEAlgNotAllowed)
+      return `the token's algorithm is not allowed; use ${algorithms.join(", ")}`;
+    if (error instanceof errors.JWSSignatureVerificationFailed) return "the token's signature is wrong";
+    if (error instanceof errors.JWKSMultipleMatchingKeys) return "the token does not say which key signed it (kid)";
+    if (!(error instanceof errors.JWTClaimValidationFailed)) return "the token is not a signed JWT";
+    switch (error.claim) {
+      case "iss":
+        return `the token's issuer (iss) must be ${issuers.join(" or ")}`;
+      case "aud":
+        return `the token's audience (aud) must include ${audiences.join(" or ")}`;
+      case "nbf":
+        return "the token is not valid yet (nbf); compare the clocks";
+      default:
+        return `the token's claim "${error.claim}" is ${error.reason === "missing" ? "missing" : "not valid"}`;
+    }
+  }
+}
+
+/** The signature is checked before the claims. */
+function isAboutClaims(error: unknown): boolean {
+  return error instanceof errors.JWTExpired || error instanceof errors.JWTClaimValidationFailed;
+}

@@ -1,0 +1,132 @@
+import { createLocalJWKSet, errors, type JSONWebKeySet, type JWTVerifyGetKey } from "jose";
+import { TokenRefused, VerifierUnavailable } from "./token.js";
+
+export interface RemoteKeysOptions {
+  /** URL of the JSON Web Key Set, or a function that finds it, for example by OpenID discovery. */
+  jwksUrl: string | (() => Promise<string>);
+  /** Unix milliseconds. */
+  nowMs: () => number;
+  /** Age in ms at which the keys are read again. Default: 5 minutes. */
+  maxAgeMs?: number;
+  /** Minimum time in ms between two reads because of an unknown key. Default: 10 seconds. */
+  minIntervalMs?: number;
+  /** How long in ms keys stay valid if newer ones cannot be read. Default: 24 hours. */
+  usableMs?: number;
+  /** Timeout of one read in ms. Default: 5 seconds. */
+  timeoutMs?: number;
+}
+
+const maxBytes = 1024 * 1024;
+/** Minimum time between two reads, also after a failure. */
+const retryMs = 1000;
+type PublishedKeys = ReturnType<typeof createLocalJWKSet>;
+
+/**
+ * Public keys of a provider. Reads them again when they are old, and when a token names an unknown key, because the
+ * provider may have rotated them. Tokens with invented keys cause at most one read per interval.
+ */
+export class RemoteKeys {
+  private keys: PublishedKeys | undefined;
+  private readMs = 0;
+  private triedMs = Number.NEGATIVE_INFINITY;
+  /** When a token last named an unknown key, and the keys were read for it. */
+  private soughtMs = Number.NEGATIVE_INFINITY;
+  /** Why the last read failed. */
+  private failure: string | undefined;
+  private reading: Promise<void> | undefined;
+
+  constructor(private readonly options: RemoteKeysOptions) {}
+
+  /** The key that signed a token, for `jwtVerify`. */
+  readonly find: JWTVerifyGetKey = async (header, token) => {
+    const known = await this.current();
+    try {
+      return await known(header, token);
+    } catch (error) {
+      if (!(error instanceof errors.JWKSNoMatchingKey)) throw error;
+    }
+    await this.seek();
+    if (this.failure !== undefined) throw this.unavailable();
+    try {
+      return await this.keys!(header, token);
+    } catch (error) {
+      if (!(error instanceof errors.JWKSNoMatchingKey)) throw error;
+      throw new TokenRefused("the token is signed with a key that its provider does not publish");
+    }
+  };
+
+  private async current(): Promise<PublishedKeys> {
+    const { maxAgeMs = 300_000, usableMs = 86_400_000, nowMs } = this.options;
+    const age = nowMs() - this.readMs;
+    if (this.keys === undefined || age > maxAgeMs) {
+      const refreshed = this.refresh();
+      // A provider that does not respond delays only the first call.
+      if (this.keys === undefined || age > usableMs || this.failure === undefined) await refreshed;
+    }
+    if (this.keys === undefined || nowMs() - this.readMs > usableMs) throw this.unavailable();
+    return this.keys;
+  }
+
+  private unavailable(): VerifierUnavailable {
+    return new VerifierUnavailable(`the keys of the identity provider cannot be read: ${this.failure}`);
+  }
+
+  /** The keys may have been replaced. Other reads do not count for the interval, or a new key would have to wait for it. */
+  private seek(): Promise<void> {
+    const { minIntervalMs = 10_000, nowMs } = this.options;
+    const isFresh = nowMs() - this.soughtMs < minIntervalMs || nowMs() - this.readMs < retryMs;
+    if (this.failure === undefined && isFresh) return this.reading ?? Promise.resolve();
+    this.soughtMs = nowMs();
+    return this.refresh();
+  }
+
+  /** Reads the keys, unless that failed a moment ago. Never fails: see `failure`. */
+  private refresh(): Promise<void> {
+    const { nowMs } = this.options;
+    if (this.reading === undefined && (this.failure === undefined || nowMs() - this.triedMs >= retryMs)) {
+      this.triedMs = nowMs();
+      this.reading = this.read()
+        .then((keys) => {
+          this.keys = createLocalJWKSet(keys);
+          this.readMs = nowMs();
+          this.failure = undefined;
+        })
+        .catch((error: unknown) => {
+          this.failure = reasonOf(error);
+        })
+        .finally(() => {
+          this.reading = undefined;
+        });
+    }
+    return this.reading ?? Promise.resolve();
+  }
+
+  private async read(): Promise<JSONWebKeySet> {
+    const { jwksUrl, timeoutMs = 5000 } = this.options;
+    const url = typeof jwksUrl === "string" ? jwksUrl : await jwksUrl();
+    const response = await fetch(url, {
+      headers: { accept: "application/json, application/jwk-set+json" },
+      redirect: "error",
+      signal: AbortSignal.timeout(timeoutMs),
+    });
+    if (response.status !== 200) throw new Error(`${url} answered with status ${response.status}`);
+    return JSON.parse(await textOf(response, url));
+  }
+}
+
+async function textOf(response: Response, url: string): Promise<string> {
+  const chunks: Uint8Array[] = [];
+  let size = 0;
+  for await (const chunk of response.body ?? []) {
+    size += chunk.length;
+    if (size > maxBytes) throw new Error(`${url} answered with more than ${maxBytes} bytes`);
+    chunks.push(chunk);
+  }
+  return Buffer.concat(chunks).toString("utf8");
+}
+
+/** `fetch` hides why a connection failed in `cause`. */
+function reasonOf(error: unknown): string {
+  const { message, cause } = error as Error;
+  return cause instanceof Error ? `${message} (${cause.message || (cause as NodeJS.ErrnoException).code})` : message;
+}
