@@ -215,4 +215,15 @@ test.each(["0 0 31 2 *", "0 0 30 2 *", "0 0 31 4,6,9,11 *", "30 15 2 30 2 *"])(
 
 test("a date that comes seldom is a date", () => {
   expect(calendarFault("0 0 29 2 *", "")).toBeUndefined();
+  expect(calendar.next("0 0 29 2 +1", "", Date.parse("2026-01-01"))).toBe(Date.parse("2044-02-29"));
+  expect(calendar.next("0 0 29 2 +1", "", Date.parse("2072-03-01"))).toBe(Date.parse("2112-02-29"));
+});
+
+test("an expression is refused without a search through centuries", { timeout: 20_000 }, () => {
+  const hard = ["5W * +6", "LW * +0", "1W * +1#5", "31W 2 *"];
+  for (let i = 0; i < 100; i++) {
+    const cron = `${i % 60} ${i % 24} ${hard[i % hard.length]}`;
+    expect(calendarFault(cron, "Europe/Madrid")?.text).toBe(`invalid cron: no date matches ${JSON.stringify(cron)}`);
+  }
+  expect(calendarFault("0 0 0 5W * +6 2024-9999", "")?.text).toMatch(/^invalid cron: .*5 or 6 parts/);
 });

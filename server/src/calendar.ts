@@ -25,6 +25,22 @@ interface Runs {
 
 const known = new Map<string, Known>();
 
+/** Without years: a search through thousands of them would take seconds. */
+const form = { mode: "5-or-6-parts", fixedTimeRule: "no-wildcard" } as const;
+
+const never: Runs = { after: () => undefined, *back() {} };
+
+/**
+ * Whether any date matches. Weekdays repeat after 28 years, but croner searches 400, which takes a fifth of a second for
+ * expressions like `0 0 5W * +6`.
+ */
+function comes(expression: string): boolean {
+  const fields = expression.trim().split(/\s+/);
+  if (fields.length === 1) return true; // `@yearly`
+  const inYears = [...(fields.length === 5 ? ["0"] : []), ...fields, "2001-2028"].join(" ");
+  return new Cron(inYears, { mode: "7-part", timezone: "UTC", paused: true }).nextRun(new Date("2000-12-31")) !== null;
+}
+
 function parsed(expression: string, timezone: string): Known {
   const key = `${timezone} ${expression}`;
   const found = known.get(key);
@@ -34,9 +50,8 @@ function parsed(expression: string, timezone: string): Known {
     return found;
   }
   const zone = timezone || "UTC";
-  const runs = new CronPattern(expression, zone, { fixedTimeRule: "no-wildcard" }).isFixedTime
-    ? fixedRuns(expression, zone)
-    : intervalRuns(expression, zone);
+  const { isFixedTime } = new CronPattern(expression, zone, form);
+  const runs = !comes(expression) ? never : isFixedTime ? fixedRuns(expression, zone) : intervalRuns(expression, zone);
   const made = { runs, fromMs: 0, nextMs: -1 };
   runs.after(0); // throws if the time zone does not exist
   known.set(key, made);
@@ -46,7 +61,7 @@ function parsed(expression: string, timezone: string): Known {
 
 /** Times without `*` or step in hours, minutes and seconds. Each runs once: the first time if it occurs twice, when the gap ends if it does not occur. */
 function fixedRuns(expression: string, zone: string): Runs {
-  const local = new Cron(expression, { timezone: "UTC", paused: true });
+  const local = new Cron(expression, { ...form, timezone: "UTC", paused: true });
   return {
     after(atMs) {
       for (let time = local.nextRun(new Date(atMs + offsetMs(zone, atMs))); time !== null; time = local.nextRun(time)) {
@@ -67,7 +82,7 @@ function fixedRuns(expression: string, zone: string): Runs {
 
 /** Expressions with a wildcard or a step run whenever the zone's clocks show a time that matches. */
 function intervalRuns(expression: string, zone: string): Runs {
-  const cron = new Cron(expression, { timezone: zone, paused: true, fixedTimeRule: "no-wildcard" });
+  const cron = new Cron(expression, { ...form, timezone: zone, paused: true });
   return {
     after: (atMs) => cron.nextRun(new Date(atMs))?.getTime(),
     back: (fromMs) => backwards(cron, fromMs),

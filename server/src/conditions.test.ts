@@ -13,7 +13,8 @@ function observed() {
     counters: { overloaded: 7 },
   };
   const view = { overflows: 1, lag: 900 };
-  return { lines, replica, view, conditions: new Conditions({ replica, view }, log) };
+  const clock = { offsetMs: 0 };
+  return { lines, replica, view, clock, conditions: new Conditions({ replica, view, clock }, log) };
 }
 
 it("the runbook's messages are logged when their conditions begin, and every ten seconds while they last", () => {
@@ -52,4 +53,15 @@ it("work that is due and not done is an error, but not right after the process w
   replica.overdueMs = { leases: 0, scheduled: 9000 };
   for (let i = 0; i < 3; i++) conditions.check();
   expect(lines).toEqual([expect.stringMatching(/^promote scheduled jobs \{"error":"overdue for 9 s/)]);
+});
+
+it("a clock that differs from those of the other nodes is a warning, once an hour", () => {
+  const { lines, clock, conditions } = observed();
+  clock.offsetMs = -900;
+  conditions.check();
+  conditions.check();
+  expect(lines).toEqual([]);
+  clock.offsetMs = -61_000;
+  for (let second = 0; second < 3601; second++) conditions.check();
+  expect(lines).toEqual([expect.stringMatching(/^the clock of this node differs .*"seconds":-61,/)]);
 });

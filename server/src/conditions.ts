@@ -1,16 +1,22 @@
-import type { Replica } from "@corvo/replica";
+import type { ClusterClock, Replica } from "@corvo/replica";
 import type { View } from "@corvo/view";
 import type { Log } from "./log.js";
 
 export interface Observed {
   replica: Pick<Replica, "overdueMs" | "pending"> & { counters: Pick<Replica["counters"], "overloaded"> };
   view: Pick<View, "overflows" | "lag"> | undefined;
+  /** Undefined: this node is alone. */
+  clock?: Pick<ClusterClock, "offsetMs"> | undefined;
 }
 
 /** Due work that is later than this is reported. */
 const lateMs = 5000;
+/** A clock that a time service keeps differs by less. */
+const clockOffsetMsMax = 1000;
 /** A lasting condition is reported again after this number of checks. */
 const checksPerReport = 10;
+/** The same, if it does no harm by itself. */
+const checksPerReminder = 3600;
 
 /**
  * Logs conditions for alerts, with the messages of the runbook. `check` runs every second. A condition is logged when
@@ -30,6 +36,7 @@ export class Conditions {
   }
 
   check(): void {
+    this.checkClock();
     const { replica, view } = this.observed;
     const { overloaded } = replica.counters;
     this.when(overloaded > this.overloaded, "raft apply overloaded", "warn", () => {
@@ -55,17 +62,26 @@ export class Conditions {
     this.when(scheduled > lateMs, "promote scheduled jobs", "error", () => late(scheduled), 1);
   }
 
+  /** The time of the log follows most clocks, so this harms only what reads this node's clock, like its log lines. */
+  private checkClock(): void {
+    const offsetMs = this.observed.clock?.offsetMs ?? 0;
+    const facts = () => ({ seconds: offsetMs / 1000, hint: "set it, for example with a time service like chrony" });
+    const message = "the clock of this node differs from those of the other nodes";
+    this.when(Math.abs(offsetMs) > clockOffsetMsMax, message, "warn", facts, 1, checksPerReminder);
+  }
+
   private when(
     present: boolean,
     message: string,
     level: "warn" | "error",
     facts: () => Record<string, unknown>,
     firstReport = 0,
+    interval = checksPerReport,
   ): void {
     if (!present) return void this.checks.delete(message);
     const checks = this.checks.get(message) ?? 0;
     this.checks.set(message, checks + 1);
-    if (checks % checksPerReport === firstReport) this.log[level](message, facts());
+    if (checks % interval === firstReport) this.log[level](message, facts());
   }
 }
 

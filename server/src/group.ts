@@ -1,17 +1,24 @@
-import type { OpenedReplica, Replica, Snapshotter } from "@corvo/replica";
-import type { ArchiveStore, Storage } from "@corvo/storage";
+import type { OpenedReplica } from "@corvo/replica";
+import type { Storage } from "@corvo/storage";
 import type { ClientNames } from "@corvo/transport";
 import type { View } from "@corvo/view";
 import { limitNames } from "./auth/principal.js";
 import { ProtectedMode } from "./auth/protected-mode.js";
 import type { Cluster } from "./cluster/cluster.js";
 import type { Membership } from "./cluster/membership.js";
+import { NodeReports } from "./cluster/node-reports.js";
+import { CodeqAccess } from "./codeq/access.js";
+import { CodeqMetrics } from "./codeq/metrics.js";
 import { EventHub } from "./events/event-hub.js";
 import { Guard } from "./interceptors/authorize.js";
 import type { Log } from "./log.js";
+import { RecentTimes } from "./metrics/recent-times.js";
 import type { StreamCounters } from "./native/lifecycle.js";
 import { type OpenLimits, openLimits } from "./open-limits.js";
 import { ReadTurns } from "./read-turns.js";
+import { asOne } from "./shards/as-one.js";
+import { inShard, optionsOfShard } from "./shards/directory.js";
+import type { ArchiveAccess, ReplicaAccess, ViewAccess } from "./shards/interfaces.js";
 import { nodeClock } from "./startup/node-platform.js";
 import type { ServerOptions } from "./startup/options.js";
 import { startReplica } from "./startup/replica.js";
@@ -19,23 +26,42 @@ import { openView } from "./startup/view.js";
 import { WorkerOrders } from "./workers/worker-orders.js";
 import { WorkerRegistry } from "./workers/worker-registry.js";
 
-/** A replica of the data, with everything that its services share. */
+/** One log with its data. Most servers have one shard, which contains everything. */
+export interface Shard extends Pick<OpenedReplica, "replica" | "raft" | "snapshotter"> {
+  readonly stores: Storage;
+  /** Undefined: the server runs without a read view. */
+  readonly view: View | undefined;
+  /** This node in the cluster's group of this shard. Undefined: it cannot have any others. */
+  readonly membership: Membership | undefined;
+  close(): Promise<void>;
+}
+
+/** The data of this server, with everything that its services share. */
 export interface Group {
   readonly options: ServerOptions;
   readonly log: Log;
-  readonly stores: Storage;
-  readonly archive: ArchiveStore;
-  readonly replica: Replica;
-  readonly raft: OpenedReplica["raft"];
-  readonly snapshotter: Snapshotter;
-  /** Undefined: the server runs without a read view. */
-  readonly view: View | undefined;
+  readonly shards: readonly Shard[];
+  /** Those of the only shard, or of all as one. */
+  readonly archive: ArchiveAccess;
+  readonly replica: ReplicaAccess;
+  readonly view: ViewAccess | undefined;
+  /** Call it after each entry that a shard has applied, before its events are read. */
+  applied(shard: number): void;
+  /** Stops the delivery of notes between shards until the result is called. */
+  holdNotes(): Promise<() => void>;
   /** Sends events to their subscribers. */
   readonly events: EventHub;
   /** Decides which member serves a request. Undefined: this node cannot have any others. */
   readonly cluster?: Cluster;
-  /** The same object, for what concerns the members themselves. */
+  /** Its first shard, for what concerns the members themselves. */
   readonly membership?: Membership;
+  /** What each node has reported about itself. */
+  readonly reports: NodeReports;
+  /** How long log entries took until they were applied, in milliseconds. */
+  readonly commitTimes: RecentTimes;
+  /** Authenticates clients of codeQ. */
+  readonly codeq: CodeqAccess;
+  readonly codeqMetrics: CodeqMetrics;
   /** Identities and permissions. */
   readonly guard: Guard;
   /** Names under which shared limits count a caller. */
@@ -49,6 +75,8 @@ export interface Group {
   readonly workerOrders: WorkerOrders;
   /** Counters of all lifecycle streams. */
   readonly streams: StreamCounters;
+  /** Time in Unix milliseconds, as keys, budgets and schedules see it. Only tests have another than the real one. */
+  nowMs(): number;
   /**
    * Restored data are ready: new connections wait for the server that starts with them. Send the response when this
    * resolves.
@@ -58,44 +86,88 @@ export interface Group {
 }
 
 export interface GroupOptions {
-  stores: Storage;
+  /** Of each shard. */
+  stores: readonly Storage[];
   core: WebAssembly.Module;
   options: ServerOptions;
   log: Log;
-  /** Undefined: this node cannot have any other members. */
-  membership?: Membership;
-  onFatal: (cause: unknown) => void;
+  /** Of each shard. None: this node cannot have any other members. */
+  memberships?: readonly Membership[];
+  onFatal: (cause: unknown, shard: number) => void;
   restored: () => Promise<void>;
 }
 
 export async function openGroup(given: GroupOptions): Promise<Group> {
-  const { stores, core, options, log, membership, onFatal, restored } = given;
-  const opened = await startReplica(stores, core, options, log, onFatal, membership);
-  const { replica, raft, snapshotter } = opened;
+  const { options, log, restored } = given;
+  const [membership] = given.memberships ?? [];
+  const shards: Shard[] = [];
+  const close = async (): Promise<void> => {
+    await Promise.all(shards.map((shard) => shard.close()));
+  };
   try {
-    const view = await openView(options, log, stores, opened);
+    for (const [shard, stores] of given.stores.entries())
+      shards.push(await inShard(shard, openShard(given, stores, given.memberships?.[shard])));
+    const { replica, archive, view, cluster, applied, holdNotes, stop } = await asOne(shards, options);
     const clientNames = limitNames(options.trustedProxies);
     const workers = new WorkerRegistry(nodeClock.nowMs);
+    const reports = membership?.reports ?? new NodeReports(options.dataDir);
+    reports.snapshotMs = () => Math.max(...shards.map(({ snapshotter }) => snapshotter.latestMs));
+    const guard = createGuard(replica, options, log);
+    const codeqMetrics = new CodeqMetrics(replica);
     return {
       options,
       log,
-      stores,
-      archive: stores.archive,
+      shards,
+      archive,
       replica,
-      raft,
-      snapshotter,
       view,
+      applied,
+      holdNotes,
       events: new EventHub(replica.engine.events),
-      cluster: membership,
+      cluster,
       membership,
-      guard: createGuard(replica, options, log),
+      reports,
+      commitTimes: new RecentTimes(),
+      codeq: new CodeqAccess(options.codeq, nowOf(options), guard, codeqMetrics),
+      codeqMetrics,
+      guard,
       clientNames,
       open: openLimits(options, clientNames),
       readTurns: new ReadTurns(clientNames),
       workers,
       workerOrders: new WorkerOrders(replica, workers),
       streams: { open: 0, opened: 0, framesInFlight: 0, frames: 0, idleFetches: 0, overloaded: 0 },
+      nowMs: nowOf(options),
       restored,
+      async close() {
+        stop();
+        await close();
+      },
+    };
+  } catch (cause) {
+    await close();
+    throw cause;
+  }
+}
+
+async function openShard(
+  { core, options, log, onFatal }: GroupOptions,
+  stores: Storage,
+  membership: Membership | undefined,
+): Promise<Shard> {
+  const { shard } = stores.identity;
+  const own = optionsOfShard(options, shard);
+  const opened = await startReplica(stores, core, own, log, (cause) => onFatal(cause, shard), membership);
+  const { replica, raft, snapshotter } = opened;
+  try {
+    const view = await openView(own, log, stores, opened);
+    return {
+      stores,
+      replica,
+      raft,
+      snapshotter,
+      view,
+      membership,
       async close() {
         await opened.stop();
         await view?.stop();
@@ -107,16 +179,21 @@ export async function openGroup(given: GroupOptions): Promise<Group> {
   }
 }
 
-function createGuard(replica: Replica, options: ServerOptions, log: Log): Guard {
+function nowOf({ virtualClock }: ServerOptions): () => number {
+  return () => (virtualClock ?? nodeClock).nowMs();
+}
+
+function createGuard(replica: ReplicaAccess, options: ServerOptions, log: Log): Guard {
   return new Guard({
     replica,
     adminPassword: options.adminPassword,
+    sso: options.sso,
     limits: options.rateLimits,
     trustedProxies: options.trustedProxies,
     protectedMode: options.insecureOpen ? undefined : new ProtectedMode(options.trustedProxies, options.corsOrigins),
     onBlocked: (client, blockMs) =>
       log.warn("address blocked after wrong credentials", { client, seconds: blockMs / 1000 }),
-    nowMs: () => nodeClock.nowMs(),
+    nowMs: nowOf(options),
     onError: (cause, where) => log.error("internal error", { where, error: cause as Error }),
     onDenied: (who, what, why) =>
       log.info("permission denied", { principal: who.name, namespace: who.namespace, what, why }),

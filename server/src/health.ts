@@ -1,6 +1,6 @@
-import { statfs } from "node:fs/promises";
 import { isReachable } from "./cluster/status.js";
 import type { Group } from "./group.js";
+import { freeBytesOf } from "./startup/free-space.js";
 
 /** What decides about the health of a node. */
 export type Observed = Pick<Group, "replica" | "membership" | "options">;
@@ -12,11 +12,14 @@ export type Observed = Pick<Group, "replica" | "membership" | "options">;
 export type NodeStatus = "starting" | "no_leader" | "copying" | "read_only" | "degraded" | "healthy";
 
 export function nodeStatus({ replica, membership }: Pick<Group, "replica" | "membership">): NodeStatus {
-  if (membership?.receivesCopy) return "copying";
+  const groups = membership?.inAllShards ?? [];
+  if (groups.some(({ receivesCopy }) => receivesCopy)) return "copying";
   if (!replica.serving && !membership?.hasPeers) return "starting";
   if (!replica.serving && membership?.leader === undefined) return "no_leader";
   if (replica.refusesNewWork()) return "read_only";
-  const isWhole = membership?.members.all().every(({ id }) => isReachable(membership, id)) !== false;
+  const isWhole = groups.every(
+    (one) => !(one.hasPeers && one.leader === undefined) && one.members.all().every(({ id }) => isReachable(one, id)),
+  );
   return isWhole ? "healthy" : "degraded";
 }
 
@@ -28,10 +31,16 @@ export function whyNotReady(group: Pick<Group, "replica" | "membership">): strin
     case "no_leader":
       return "the cluster has no leader";
     case "copying":
-      return "the node is getting its data from the leader";
+      return noRoom(group) ?? "the node is getting its data from the leader";
   }
+  if (group.membership?.isForming) return "the cluster waits for the nodes of --expect";
+  if (group.membership?.inAllShards.some(({ isBehind }) => isBehind)) return "the node is behind the leader";
   return undefined;
 }
+
+/** Why this node cannot take a copy of the leader's data. */
+const noRoom = ({ membership }: Pick<Group, "membership">): string | undefined =>
+  membership?.inAllShards.map(({ copies }) => copies?.noRoom).find((why) => why !== undefined);
 
 /**
  * Response of `/healthz`, always with status 200. `status` is only `ok` while storage accepts writes. `disk_full`
@@ -48,10 +57,9 @@ export async function health(group: Observed): Promise<Record<string, unknown>> 
     leader,
     reason,
   });
-  if (node !== "healthy" && node !== "degraded") return say(node, replica.refusesNewWork()?.message);
+  if (node !== "healthy" && node !== "degraded") return say(node, noRoom(group) ?? replica.refusesNewWork()?.message);
   try {
-    const { bfree, bavail, bsize } = await statfs(dataDir);
-    const freeBytes = bsize * (process.getuid?.() === 0 ? bfree : bavail); // root may use the reserved blocks
+    const freeBytes = await freeBytesOf(dataDir);
     if (freeBytes >= logSegmentBytes) return say("ok");
     return say(
       "disk_full",

@@ -1,5 +1,4 @@
 import { monitorEventLoopDelay, PerformanceObserver } from "node:perf_hooks";
-import type { Replica } from "@corvo/replica";
 import {
   errorText,
   type NodeRequest as IncomingMessage,
@@ -15,6 +14,8 @@ import { eventViewOf } from "./auth/names.js";
 import type { Principal } from "./auth/principal.js";
 import { progressTask, serveBulkProgress } from "./bulk/sse.js";
 import type { Membership } from "./cluster/membership.js";
+import type { CodeqMetrics } from "./codeq/metrics.js";
+import { type Dashboard, isPage } from "./dashboard.js";
 import type { EventHub } from "./events/event-hub.js";
 import { serveEvents } from "./events/sse.js";
 import { health, whyNotReady } from "./health.js";
@@ -22,15 +23,17 @@ import type { Guard } from "./interceptors/authorize.js";
 import type { Metrics } from "./metrics/metrics.js";
 import type { OpenLimits } from "./open-limits.js";
 import type { ReadTurns } from "./read-turns.js";
+import type { ReplicaAccess } from "./shards/interfaces.js";
 import type { ServerOptions } from "./startup/options.js";
 import { serverVersion } from "./version.js";
 
 export interface HttpContext {
-  replica: Replica;
+  replica: ReplicaAccess;
   /** Undefined: this node cannot have other members. */
   membership?: Membership;
   options: ServerOptions;
   metrics: Metrics;
+  codeqMetrics: CodeqMetrics;
   events: EventHub;
   open: OpenLimits;
   readTurns: ReadTurns;
@@ -38,6 +41,8 @@ export interface HttpContext {
   rest: (req: IncomingMessage, res: ServerResponse) => boolean;
   /** Bytes of /openapi.json and /docs. Undefined: not served. */
   docs: { openapi: Uint8Array; page: Uint8Array } | undefined;
+  /** The pages below /ui. Undefined: not built. */
+  dashboard: Dashboard | undefined;
   /** Checks access below /api/ and /debug/. */
   guard: Guard;
   /** False during start and stop. */
@@ -46,8 +51,72 @@ export interface HttpContext {
 
 /** Handles all requests except RPC: probes, metrics, documents, REST. */
 export function httpHandler(context: HttpContext): NodeHandler {
+  const routes = textRoutes(context);
+  const streams = streamRoutes(context);
+  const { producer, worker } = context.options.codeq;
+  /** Scrapers of codeQ send no credential. Without tokens of codeQ, its metrics need one like those of Corvo. */
+  const ofCodeq = producer !== undefined || worker !== undefined;
+  /** For unknown paths, any valid credential suffices. */
+  const admit = (req: IncomingMessage, name: string | undefined): Admitted | Promise<Admitted> => {
+    const peer = peerOf(req);
+    return name === undefined
+      ? context.guard.admit(headerOf(req), peer, undefined)
+      : context.guard.http(headerOf(req), name, peer);
+  };
+  return (req, res) => {
+    const startMs = performance.now();
+    context.metrics.inProgress(1);
+    res.once("close", () => context.metrics.inProgress(-1));
+    const url = req.url ?? "/";
+    const query = url.indexOf("?");
+    const path = query < 0 ? url : url.slice(0, query);
+    const route = Object.hasOwn(routes, path) ? routes[path] : pageRoute(context.dashboard, path, req);
+    const name = progressTask(path) === undefined ? path : bulkProgress;
+    const stream = Object.hasOwn(streams, name) ? streams[name] : undefined;
+    if (!route && !stream && context.rest(req, res)) return; // counts the request itself
+    const method = req.method ?? "";
+    res.once("close", () =>
+      context.metrics.requestEnded(
+        methods.has(method) ? method : "other",
+        route || stream ? (isPage(path) ? "/ui" : name) : "unknown",
+        res.statusCode,
+        performance.now() - startMs,
+      ),
+    );
+    const send: Send = (status, type, body, headers) => write(res, startMs, status, type, body, headers);
+    const serve = (asked: Admitted | undefined): void => {
+      if (asked !== undefined && !(asked instanceof RpcError)) noteCaller(req, asked);
+      if (asked instanceof RpcError) sendRefusal(send, asked);
+      else if (!route && !stream) send(404, "text/plain; charset=utf-8", Buffer.from("404 page not found\n"));
+      else if (method === "OPTIONS") send(200, "text/plain", nothing);
+      else if (method !== "GET") send(405, "text/plain", nothing, { allow: "GET, OPTIONS" });
+      else if (stream) {
+        try {
+          res.once("close", context.open.eventStreams.enter({ principal: asked, peer: peerOf(req) }));
+        } catch (tooMany) {
+          return sendRefusal(send, tooMany as RpcError);
+        }
+        res.once(
+          "close",
+          context.guard.watch(asked as Principal, name, () => res.destroy()),
+        );
+        stream(req, res, startMs, asked as Principal, path);
+      } else if (route && asked === undefined) answer(route, send);
+      // Metrics of many queues take long, so callers take turns as with other reads.
+      else if (route)
+        void context.readTurns.next({ principal: asked, peer: peerOf(req) }).then(() => answer(route, send));
+    };
+    const needed = method !== "OPTIONS" && (isGuarded(path) || (path === "/metrics" && !ofCodeq));
+    const asked = needed ? admit(req, route || stream ? name : undefined) : undefined;
+    if (asked instanceof Promise) void asked.then((settled) => res.destroyed || serve(settled));
+    else serve(asked);
+  };
+}
+
+/** Probes, metrics and documents, by path. */
+function textRoutes(context: HttpContext): Record<string, TextRoute> {
   const runtime = runtimeFacts();
-  const routes: Record<string, (send: Send) => void | Promise<void>> = {
+  const routes: Record<string, TextRoute> = {
     "/healthz": async (send) => sendJson(send, 200, await health(context)),
     // Succeeds if the event loop runs. If it depended on anything else, a supervisor would restart a node that only
     // waits.
@@ -61,75 +130,37 @@ export function httpHandler(context: HttpContext): NodeHandler {
       const text = await context.metrics.registry.metrics();
       send(200, "text/plain; version=0.0.4; charset=utf-8", Buffer.from(text));
     },
+    "/metrics": async (send) =>
+      send(200, "text/plain; version=0.0.4; charset=utf-8", Buffer.from(await context.codeqMetrics.text())),
     "/api/v1/debug/runtime": (send) => sendJson(send, 200, runtime()),
-    "/": (send) => send(200, "text/plain; charset=utf-8", Buffer.from(rootText(""))),
   };
   if (context.docs) {
     const { openapi, page } = context.docs;
     routes["/openapi.json"] = (send) =>
       send(200, "application/json", openapi, { "cache-control": "public, max-age=300" });
-    // Browsers are redirected to the documentation; curl gets a line of text.
-    routes["/"] = (send) =>
-      send(302, "text/plain; charset=utf-8", Buffer.from(rootText("/docs /openapi.json ")), { location: "/docs" });
     routes["/docs"] = (send) => send(200, "text/html; charset=utf-8", page, { "cache-control": "public, max-age=300" });
   }
-  /** Routes that write their response themselves, without a time limit. */
-  const streams: Record<string, Stream> = {
+  const names = `${context.dashboard ? "/ui/ " : ""}${context.docs ? "/docs /openapi.json " : ""}`;
+  // Browsers are redirected to the first page that there is; curl gets a line of text.
+  const first = context.dashboard ? "ui/" : context.docs && "docs";
+  routes["/"] = (send) =>
+    send(
+      first ? 302 : 200,
+      "text/plain; charset=utf-8",
+      Buffer.from(rootText(names)),
+      first ? { location: first } : {},
+    );
+  return routes;
+}
+
+/** Routes that write their response themselves, without a time limit. */
+function streamRoutes(context: HttpContext): Record<string, Stream> {
+  return {
     "/api/v1/events": (req, res, startMs, principal) => {
       serveEvents(context.events, req, res, startMs, context.replica.engine.appliedIndex, eventViewOf(principal));
     },
     [bulkProgress]: (req, res, startMs, principal, path) =>
       serveBulkProgress(context, progressTask(path) ?? "", req, res, startMs, principal),
-  };
-  /** For unknown paths, any valid credential suffices. */
-  const admit = (req: IncomingMessage, name: string | undefined): Principal | RpcError => {
-    const peer = peerOf(req);
-    return name === undefined
-      ? context.guard.admit(headerOf(req), peer, undefined)
-      : context.guard.http(headerOf(req), name, peer);
-  };
-  return (req, res) => {
-    const startMs = performance.now();
-    context.metrics.inProgress(1);
-    res.once("close", () => context.metrics.inProgress(-1));
-    const url = req.url ?? "/";
-    const query = url.indexOf("?");
-    const path = query < 0 ? url : url.slice(0, query);
-    const route = Object.hasOwn(routes, path) ? routes[path] : undefined;
-    const name = progressTask(path) === undefined ? path : bulkProgress;
-    const stream = Object.hasOwn(streams, name) ? streams[name] : undefined;
-    if (!route && !stream && context.rest(req, res)) return; // counts the request itself
-    const method = req.method ?? "";
-    res.once("close", () =>
-      context.metrics.requestEnded(
-        methods.has(method) ? method : "other",
-        route || stream ? name : "unknown",
-        res.statusCode,
-        performance.now() - startMs,
-      ),
-    );
-    const send: Send = (status, type, body, headers) => write(res, startMs, status, type, body, headers);
-    const asked = method !== "OPTIONS" && isGuarded(path) ? admit(req, route || stream ? name : undefined) : undefined;
-    if (asked !== undefined && !(asked instanceof RpcError)) noteCaller(req, asked);
-    if (asked instanceof RpcError) sendRefusal(send, asked);
-    else if (!route && !stream) send(404, "text/plain; charset=utf-8", Buffer.from("404 page not found\n"));
-    else if (method === "OPTIONS") send(200, "text/plain", nothing);
-    else if (method !== "GET") send(405, "text/plain", nothing, { allow: "GET, OPTIONS" });
-    else if (stream) {
-      try {
-        res.once("close", context.open.eventStreams.enter({ principal: asked, peer: peerOf(req) }));
-      } catch (tooMany) {
-        return sendRefusal(send, tooMany as RpcError);
-      }
-      res.once(
-        "close",
-        context.guard.watch(asked as Principal, name, () => res.destroy()),
-      );
-      stream(req, res, startMs, asked as Principal, path);
-    } else if (route && asked === undefined) answer(route, send);
-    // Metrics of many queues take long, so callers take turns as with other reads.
-    else if (route)
-      void context.readTurns.next({ principal: asked, peer: peerOf(req) }).then(() => answer(route, send));
   };
 }
 
@@ -156,10 +187,23 @@ function sendRefusal(send: Send, refusal: RpcError): void {
 }
 
 /** A failed scrape must get a response. */
-function answer(route: (send: Send) => void | Promise<void>, send: Send): void {
+function answer(route: TextRoute, send: Send): void {
   Promise.resolve(route(send)).catch((cause: Error) =>
     send(500, "text/plain; charset=utf-8", Buffer.from(`${cause.message}\n`)),
   );
+}
+
+/** Undefined: the path does not belong to the dashboard. */
+function pageRoute(
+  dashboard: Dashboard | undefined,
+  path: string,
+  req: IncomingMessage,
+): ((send: Send) => Promise<void>) | undefined {
+  if (dashboard === undefined || !isPage(path)) return undefined;
+  return async (send) => {
+    const { status, type, headers, body } = await dashboard.get(path, headerOf(req)("accept-encoding") ?? "");
+    send(status, type, body, headers);
+  };
 }
 
 const nothing = new Uint8Array(0);
@@ -169,7 +213,9 @@ const rootText = (docs: string): string =>
 /** Labels in metrics. Other methods share one label. */
 const methods = new Set(["GET", "HEAD", "POST", "PUT", "DELETE", "OPTIONS", "PATCH"]);
 
+type Admitted = Principal | RpcError;
 type Stream = (req: IncomingMessage, res: ServerResponse, startMs: number, principal: Principal, path: string) => void;
+type TextRoute = (send: Send) => void | Promise<void>;
 
 type Send = (status: number, type: string, body: Uint8Array, headers?: Record<string, string>) => void;
 
@@ -206,8 +252,8 @@ function runtimeFacts(): () => Record<string, number> {
     if (pauses.length > 1000) pauses.splice(0, pauses.length - 1000);
   }).observe({ entryTypes: ["gc"] });
   const loop = monitorEventLoopDelay({ resolution: 5 });
-  loop.enable();
   return () => {
+    loop.enable(); // by the first request, because it needs 200 timers per second
     const longestMs = Math.max(0, loop.max / 1e6 - 5);
     loop.reset();
     const memory = process.memoryUsage();
@@ -219,7 +265,7 @@ function runtimeFacts(): () => Record<string, number> {
       heap_inuse_bytes: memory.rss,
       stack_inuse_bytes: 0,
       gc_pause_p99_ns: Math.round((sorted[Math.floor(sorted.length * 0.99)] ?? 0) * 1e6),
-      // Longest delay of the event loop since the last request.
+      // Longest delay of the event loop since the last request. 0 for the first one.
       event_loop_delay_max_ns: Math.round(longestMs * 1e6),
       cpu_user_ns: cpu.user * 1000,
       cpu_sys_ns: cpu.system * 1000,

@@ -55,6 +55,10 @@ export function openLog(level: (typeof levels)[number], format: "text" | "json")
  */
 function dropLines(): void {}
 
+/** What JSON leaves as it is, but terminals obey: control characters, marks that change the direction, other line ends. */
+const unsafe = /[\u007f-\u009f\u200e\u200f\u2028-\u202e\u2066-\u2069]/g;
+
 function quote(value: string): string {
-  return /^[\w./:@+[\]-]+$/.test(value) ? value : JSON.stringify(value);
+  if (/^[\w./:@+[\]-]+$/.test(value)) return value;
+  return JSON.stringify(value).replace(unsafe, (one) => `\\u${one.charCodeAt(0).toString(16).padStart(4, "0")}`);
 }

@@ -1,3 +1,5 @@
+import { OperationService } from "@corvo/gen/codeq/v1/operation_pb.js";
+import { SubscriptionService } from "@corvo/gen/codeq/v1/subscription_pb.js";
 import { AdminService } from "@corvo/gen/corvo/v1/admin_pb.js";
 import { AgentService } from "@corvo/gen/corvo/v1/agent_pb.js";
 import { AuthService } from "@corvo/gen/corvo/v1/auth_pb.js";
@@ -5,9 +7,11 @@ import { BatchService } from "@corvo/gen/corvo/v1/batch_pb.js";
 import { BudgetService } from "@corvo/gen/corvo/v1/budget_pb.js";
 import { BulkService } from "@corvo/gen/corvo/v1/bulk_pb.js";
 import { ClusterService } from "@corvo/gen/corvo/v1/cluster_pb.js";
+import { DevService } from "@corvo/gen/corvo/v1/dev_pb.js";
 import { EventService } from "@corvo/gen/corvo/v1/event_pb.js";
 import { ExplainService } from "@corvo/gen/corvo/v1/explain_pb.js";
 import { JobService } from "@corvo/gen/corvo/v1/job_pb.js";
+import { LiveService } from "@corvo/gen/corvo/v1/live_pb.js";
 import { NamespaceService } from "@corvo/gen/corvo/v1/namespace_pb.js";
 import { QueueService } from "@corvo/gen/corvo/v1/queue_pb.js";
 import { ScheduleService } from "@corvo/gen/corvo/v1/schedule_pb.js";
@@ -15,7 +19,14 @@ import { SearchService } from "@corvo/gen/corvo/v1/search_pb.js";
 import { StatsService } from "@corvo/gen/corvo/v1/stats_pb.js";
 import { WebhookService } from "@corvo/gen/corvo/v1/webhook_pb.js";
 import { WorkerService } from "@corvo/gen/corvo/v1/worker_pb.js";
+import { ProducerStream } from "@corvo/gen/producerpb/producer_pb.js";
+import { WorkerStream } from "@corvo/gen/workerpb/worker_pb.js";
 import type { Route } from "@corvo/transport";
+import { operationService } from "./codeq/operations.js";
+import { producerStream } from "./codeq/streams/producer.js";
+import { workerStream } from "./codeq/streams/worker.js";
+import { subscriptionService } from "./codeq/subscriptions.js";
+import { taskRoutes } from "./codeq/tasks.js";
 import type { Group } from "./group.js";
 import { audit } from "./interceptors/audit.js";
 import { fieldLimits } from "./interceptors/field-limits.js";
@@ -30,9 +41,11 @@ import { batchService } from "./services/batch.js";
 import { budgetService } from "./services/budget.js";
 import { bulkService } from "./services/bulk.js";
 import { clusterService } from "./services/cluster.js";
+import { devService } from "./services/dev.js";
 import { eventService } from "./services/event.js";
 import { explainService } from "./services/explain.js";
 import { jobService } from "./services/job.js";
+import { liveService } from "./services/live.js";
 import { namespaceService } from "./services/namespace.js";
 import { queueService } from "./services/queue.js";
 import { scheduleService } from "./services/schedule.js";
@@ -47,6 +60,7 @@ export function publicRoutes(group: Group, traces: Tracing | undefined): Route[]
   const tracing = traces === undefined ? [] : [traces.interceptor];
   const interceptors = [audit(group.guard.audit), ...tracing, logIndex(group), fieldLimits, readTurns(group)];
   const native = nativeRoutes(group);
+  const live = liveService(group);
   return [
     ...(traces?.wrap(native) ?? native),
     ...methodRoutes(WorkerService, workerMethods(group), tracing),
@@ -59,6 +73,8 @@ export function publicRoutes(group: Group, traces: Tracing | undefined): Route[]
     ...serviceRoutes(StatsService, statsService(group), interceptors),
     ...serviceRoutes(EventService, eventService(group), interceptors),
     ...serviceRoutes(ExplainService, explainService(group), interceptors),
+    live.watch,
+    ...methodRoutes(LiveService, live.poll, interceptors),
     ...serviceRoutes(WebhookService, webhookService(group), interceptors),
     ...serviceRoutes(AgentService, agentService(group), interceptors),
     ...serviceRoutes(BudgetService, budgetService(group), interceptors),
@@ -66,6 +82,12 @@ export function publicRoutes(group: Group, traces: Tracing | undefined): Route[]
     ...serviceRoutes(AuthService, authService(group), interceptors),
     ...serviceRoutes(NamespaceService, namespaceService(group), interceptors),
     ...serviceRoutes(AdminService, adminService(group), interceptors),
+    ...serviceRoutes(DevService, devService(group), interceptors),
+    ...taskRoutes(group),
+    { method: ProducerStream.method.stream, handler: producerStream(group), hot: true },
+    { method: WorkerStream.method.stream, handler: workerStream(group), hot: true },
+    ...serviceRoutes(SubscriptionService, subscriptionService(group), interceptors),
+    ...serviceRoutes(OperationService, operationService(group), interceptors),
   ];
 }
 

@@ -1,11 +1,11 @@
 import { statfs } from "node:fs/promises";
 import { constants, type IntervalHistogram, monitorEventLoopDelay, PerformanceObserver } from "node:perf_hooks";
-import type { Replica } from "@corvo/replica";
 import { Counter, Gauge, type Metric, type Registry } from "prom-client";
 import type { Wait } from "./admin/pprof-waits.js";
+import type { ReplicaAccess } from "./shards/interfaces.js";
 
-/** Resolution of the measured event loop delay: 100 timers per second. */
-const loopResolutionMs = 10;
+/** Resolution of the measured event loop delay: 50 timers per second. Stalls that last longer are always seen. */
+const loopResolutionMs = 20;
 const loopQuantiles = [0.5, 0.9, 0.99, 1];
 const delaySeconds = (ns: number): number => Math.max(0, ns / 1e9 - loopResolutionMs / 1000);
 
@@ -18,7 +18,7 @@ const gcKinds = {
 
 /** Metrics of the process, its event loop, its disk and the scheduler. */
 export class NodeMetrics {
-  private gcPauseNs = 0;
+  private gcPauseSeconds = 0;
   private readonly gcPauses = new Map<number, Wait>(
     Object.entries(gcKinds).map(([kind, cause]) => [Number(kind), { cause, count: 0, seconds: 0 }]),
   );
@@ -29,12 +29,12 @@ export class NodeMetrics {
 
   constructor(
     private readonly registry: Registry,
-    private readonly replica: Replica,
+    private readonly replica: ReplicaAccess,
     private readonly dataDir: string,
   ) {
     this.gc = new PerformanceObserver((list) => {
       for (const { duration, detail } of list.getEntries() as (PerformanceEntry & { detail?: { kind?: number } })[]) {
-        this.gcPauseNs = Math.round(duration * 1e6);
+        this.gcPauseSeconds = duration / 1000;
         const pauses = this.gcPauses.get(detail?.kind ?? 0);
         if (pauses === undefined) continue;
         pauses.count++;
@@ -102,7 +102,7 @@ export class NodeMetrics {
       "Resident memory outside the heap.",
       () => memoryUsage().rss - memoryUsage().heapTotal,
     );
-    this.gauge("corvo_process_gc_pause_ns", "Duration of the last garbage collection.", () => this.gcPauseNs);
+    this.gauge("corvo_process_gc_pause_seconds", "Duration of the last garbage collection.", () => this.gcPauseSeconds);
   }
 
   private diskSeries(): void {

@@ -4,6 +4,8 @@ import { tenantOf } from "./open-limits.js";
 
 /** After this time of reads, other work has its turn. One read may take longer. */
 const turnMs = 5;
+/** After this time, a long read waits for its next turn. */
+const stepMs = 2;
 
 /**
  * Lets reads run one after another, with pauses for other work. Clients take turns. Otherwise, many large reads of one
@@ -38,5 +40,30 @@ export class ReadTurns {
       sinceMs = performance.now();
     }
     this.#running = false;
+  }
+}
+
+/** A read that takes several turns: call `end` after each small part of it. */
+export class LongRead {
+  private beforeMs = 0;
+  private sinceMs = performance.now();
+
+  constructor(
+    private readonly turns: ReadTurns,
+    private readonly call: Pick<Call, "principal" | "peer">,
+  ) {}
+
+  /** How long it has run, without its pauses, in milliseconds. */
+  get ranMs(): number {
+    return this.beforeMs + performance.now() - this.sinceMs;
+  }
+
+  /** Undefined: the turn is not over. */
+  end(): Promise<void> | undefined {
+    if (performance.now() - this.sinceMs < stepMs) return undefined;
+    this.beforeMs = this.ranMs;
+    return this.turns.next(this.call).then(() => {
+      this.sinceMs = performance.now();
+    });
   }
 }

@@ -2,12 +2,14 @@ import type { AddressInfo } from "node:net";
 import { constants } from "node:os";
 import { lockDirectory } from "@corvo/storage";
 import type { Port } from "@corvo/transport";
-import { StateReplaced } from "./cluster/membership.js";
-import { findCluster, mayHavePeers, openMembership } from "./cluster/place.js";
+import { type Membership, MustReopen } from "./cluster/membership.js";
+import { mayHavePeers, mendAtStart } from "./cluster/place.js";
 import { openGroup } from "./group.js";
 import { type Log, openLog } from "./log.js";
+import { optionsOfShard, shardOfFailure } from "./shards/directory.js";
+import { findClusters, openMemberships, whenMustReopen, whenReady } from "./shards/memberships.js";
 import { assertAddressFree } from "./startup/address-free.js";
-import { announceReady, announceStart } from "./startup/announce.js";
+import { announceReady, announceStart, urlOf } from "./startup/announce.js";
 import { answerEarly } from "./startup/answer-early.js";
 import { Closers } from "./startup/closers.js";
 import { killAtFailpoint } from "./startup/failpoints.js";
@@ -22,6 +24,7 @@ import { startFailure } from "./startup/start-failure.js";
 import { activateRestored, closeStores, openStores } from "./startup/stores.js";
 import { startTimers } from "./startup/timers.js";
 import { tuneV8 } from "./startup/tune-v8.js";
+import { withVirtualClock } from "./startup/virtual-clock.js";
 import { onUncaught } from "./uncaught.js";
 
 /** A server that runs in this process. */
@@ -40,8 +43,16 @@ export interface RunningServer {
   connectionFailed(cause: unknown, where: string, peer?: string): void;
 }
 
+/** What `corvo dev` wants of a server, beyond its flags. */
+export interface RunOptions {
+  /** Called with the URL when the server serves for the first time. */
+  ready?: (url: string) => void;
+  /** True: time stands still until DevService.AdvanceClock moves it. */
+  virtualClock?: boolean;
+}
+
 /** `corvo server`: runs until SIGTERM or SIGINT. Resolves with the exit code. */
-export async function runServer(given: GivenFlags): Promise<number> {
+export async function runServer(given: GivenFlags, { ready, virtualClock }: RunOptions = {}): Promise<number> {
   let options: ServerOptions;
   try {
     options = resolveServerOptions(given, process.env);
@@ -51,6 +62,7 @@ export async function runServer(given: GivenFlags): Promise<number> {
     process.stderr.write("hint:  corvo server --help\n");
     return 2;
   }
+  if (virtualClock) options = withVirtualClock(options);
   const log = openLog(options.logLevel, options.logFormat);
   tuneV8();
   killAtFailpoint(process.env.CORVO_FAILPOINT);
@@ -70,6 +82,7 @@ export async function runServer(given: GivenFlags): Promise<number> {
       process.stderr.write(`error: ${message}\nhint:  ${hint}\n`);
       return 1;
     }
+    if (port === undefined) ready?.(urlOf(server.address, options));
     const why = await Promise.race([signalled, server.failed.then(() => "failed" as const), server.restart]);
     if (why === "failed") return 1;
     if (typeof why === "string") log.info("received shutdown signal", { signal: why });
@@ -83,13 +96,14 @@ export async function runServer(given: GivenFlags): Promise<number> {
 
 /**
  * Starts a server. Resolves when it serves. `given`: port of the previous server in this process. `signal`: ends the
- * attempts to join a cluster.
+ * attempts to join a cluster. `damaged`: the data could not be used, and other members have them.
  */
 export async function startServer(
   options: ServerOptions,
   log: Log,
   given?: Port,
   signal = new AbortController().signal,
+  damaged = false,
 ): Promise<RunningServer> {
   announceStart(options, log);
   if (given === undefined) await assertAddressFree(options);
@@ -97,6 +111,10 @@ export async function startServer(
   const failure = new FatalFailure(log);
   const restart = new Restart();
   let port = given;
+  let memberships: readonly Membership[] = []; // by shard; none: this node cannot have other members
+  const onFatal = (cause: unknown, shard: number): void => {
+    if (!memberships[shard]?.mender.mend(cause)) failure.report(cause);
+  };
   try {
     // Before anything else, because another server may be restoring a backup in this directory.
     closers.add({ close: await lockDirectory(options.dataDir) });
@@ -105,33 +123,38 @@ export async function startServer(
     const isMember = await mayHavePeers(options);
     if (isMember) port ??= await openPort(options, log);
     const early = port && isMember ? closers.add(answerEarly(port, options, log)) : undefined;
-    const found = port && early && (await findCluster(options, port.address.port, log, signal, early));
-    const stores = await openStores(options, log, failure.report, found);
+    const found = port && early && (await findClusters(options, port.address.port, log, signal, early, damaged));
+    const stores = await openStores(options, log, failure.report, found, (shard, cause) =>
+      memberships[shard]?.mender.archiveDamaged(cause),
+    );
     closers.add({ close: () => closeStores(stores) });
-    const membership =
-      port && isMember
-        ? closers.add(await openMembership(found, stores, options, port.address.port, log, failure.report))
-        : undefined;
+    if (port && found)
+      memberships = await openMemberships(found, stores, options, port.address.port, log, failure.report);
+    for (const one of memberships) closers.add(one);
     const core = await compiled;
     const group = closers.add(
-      await openGroup({ stores, core, options, log, membership, onFatal: failure.report, restored: restart.request }),
+      await openGroup({ stores, core, options, log, memberships, onFatal, restored: restart.request }),
     );
-    await membership?.whenReady();
+    await whenReady(memberships);
     const observers = closers.add(await observe(group));
     closers.add(startTimers(group));
     void early?.close();
     const { address, connectionFailed } = closers.add(await listen(group, observers, restart, port));
-    void membership?.replaced.then(restart.request);
+    void whenMustReopen(memberships).then(restart.request);
     announceReady(address, group.guard.directory.open, options, log);
     const { requested } = restart;
     const stop = async (): Promise<void> => {
-      await membership?.leave();
-      await closers.close();
+      await Promise.all(memberships.map((one) => one.leave()));
+      await closers.close().catch((cause) => {
+        if (!memberships.some(({ mender }) => mender.hasStopped)) throw cause;
+      });
     };
     return { address, failed: failure.happened, restart: requested, connectionFailed, stop };
   } catch (cause) {
     await closers.close().catch(() => {}); // the first error is thrown
-    if (cause instanceof StateReplaced) return startServer(options, log, port, signal);
+    if (cause instanceof MustReopen) return startServer(options, log, port, signal);
+    if (port && (await mendAtStart(cause, optionsOfShard(options, shardOfFailure(cause)), log)))
+      return startServer(options, log, port, signal, true);
     await port?.close();
     throw cause;
   }

@@ -11,6 +11,7 @@ import {
   targetOf,
   transports,
 } from "./call-any.js";
+import { steady } from "./everything.js";
 import { serve, type TestServer } from "./harness.js";
 
 /**
@@ -183,7 +184,7 @@ describe.each(transports)("%s", (transport) => {
     const stateOf = async (): Promise<unknown> => {
       const admin = keys.get("admin@acme")!;
       const all = await Promise.all(Object.values(jobs).map((id) => rest("GET", `/jobs/${id}`, admin)));
-      return [all.map((one) => one.json), (await rest("GET", "/queues", admin)).json];
+      return steady([all.map((one) => one.json), (await rest("GET", "/queues", admin)).json]);
     };
 
     it.each(["admin@umbrella", "operator@umbrella", "operator@default", "readonly@default"])(

@@ -52,4 +52,19 @@ describe("the audit log", () => {
         new RegExp(`^${field} must be a date such as `),
       );
   });
+
+  it("has imports of jobs, but no refused ones and no dry runs", async () => {
+    const key = await newKey({ name: "importer", role: "operator" });
+    const backup = { jobs: [{ queue: "imported", payload: 1 }] };
+    const statuses = [];
+    for (const [path, body] of [
+      ["/admin/restore?format=json", backup],
+      ["/admin/restore?format=json&validate_only=true", backup],
+      ["/admin/restore?format=json", { jobs: [{ payload: 1 }] }],
+    ] as const)
+      statuses.push((await call("POST", path, body, as(key))).status);
+    expect(statuses).toEqual([200, 200, 400]);
+    const { json } = await call("GET", "/audit-logs?principal=importer", undefined, admin);
+    expect(json.audit_logs).toMatchObject([{ path: "/api/v1/admin/restore", status_code: 200 }]);
+  });
 });

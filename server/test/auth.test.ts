@@ -31,8 +31,8 @@ describe("credentials", () => {
       { "X-API-Key": key },
       { Authorization: `Bearer ${key}` },
       { Cookie: `a=b; corvo_api_key=${key}` },
-    ]) {
-      expect((await call("GET", "/queues", undefined, headers as Record<string, string>)).status).toBe(200);
+    ] as Record<string, string>[]) {
+      expect((await call("GET", "/queues", undefined, headers)).status).toBe(200);
     }
   });
 

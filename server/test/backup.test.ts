@@ -5,6 +5,7 @@ import { BackupEncoder, type BackupMeta, nodeDisk, openBackup, readBackup } from
 import { expect, it } from "vitest";
 import { headerFields } from "../../packages/engine/src/snapshot/format.js";
 import { examineBackupFile, restoreDirectory } from "../src/index.js";
+import { steady } from "./everything.js";
 import { serve, type TestServer, temporaryDirectory } from "./harness.js";
 
 /** Jobs in every state, with history, and queues with settings. */
@@ -57,7 +58,7 @@ async function everything(server: TestServer, ids: Record<string, string>) {
     delete job.lease_expires_at; // serving time continues from its saved value
     jobs[state] = job;
   }
-  return { jobs, queues: (await server.rest.get("queues")).json };
+  return { jobs, queues: steady((await server.rest.get("queues")).json) };
 }
 
 it("a backup made while the node works is restored to the same content, offline and over HTTP", async () => {
@@ -230,7 +231,7 @@ it("Corvo's JSON: all jobs, with and without documents; every one comes back as 
     result: { sent: true },
     checkpoint: null,
   });
-  expect(json.queues.map((queue: { name: string }) => queue.name)).toEqual(["mail", "slow", "work"]);
+  expect(json.queues.map((queue: { name: string }) => queue.name).sort()).toEqual(["mail", "slow", "work"]);
   const target = await serve();
   const answer = await target.rest.post("admin/restore", json);
   expect(answer.json).toEqual({ status: "ok", restored_jobs: 8, namespace: "default" });

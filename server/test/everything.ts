@@ -113,7 +113,19 @@ const lists = [
   "cluster/events?limit=1000",
 ];
 /** Fields that depend on the time of the request. */
-const volatile = new Set(["lease_expires_at", "last_used_at", "log_index", "duration_ms", "from", "to"]);
+const volatile = new Set([
+  ...["lease_expires_at", "last_used_at", "log_index", "duration_ms", "from", "to"],
+  ...["in_per_second", "out_per_second", "why", "trend"],
+]);
+
+/** A response without the fields that depend on the time of the request. */
+export function steady<T>(response: T): T {
+  return JSON.parse(
+    JSON.stringify(response, (key, value) =>
+      volatile.has(key) || (key === "workers" && typeof value === "number") ? undefined : value,
+    ),
+  );
+}
 
 /** Reads everything that the API returns about the state: every list, every job with its relations, and searches. */
 export async function readEverything(rest: Rest, jobs: Record<string, string>): Promise<Record<string, unknown>> {
@@ -124,5 +136,5 @@ export async function readEverything(rest: Rest, jobs: Record<string, string>): 
       all[`${name}${part}`] = await done(rest, "GET", `jobs/${id}${part}`);
   }
   all.search = await done(rest, "POST", "jobs/search", { limit: 100, sort: "created_at" });
-  return JSON.parse(JSON.stringify(all, (key, value) => (volatile.has(key) ? undefined : value)));
+  return steady(all);
 }

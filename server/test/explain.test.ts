@@ -116,3 +116,13 @@ describe("GET /api/v1/jobs/{id}/explain", () => {
     expect(new Date(at).getTime() - Date.now()).toBeLessThan((place / rate) * 1000 * 1.2);
   });
 });
+
+it.each([
+  ["it's; $(id)", `corvo resume 'it'\\''s; $(id)'`],
+  ["--server=evil", "corvo resume -- '--server=evil'"],
+  ["a\u0003id", ""],
+])("the remedy for the queue %j runs nothing else", async (queue, remedy) => {
+  const id = await server.rest.add(queue);
+  await server.rest.post(`queues/${encodeURIComponent(queue)}/pause`);
+  expect({ remedy: "", ...(await explain(id)).reasons[0] }).toMatchObject({ code: "queue_paused", remedy });
+});

@@ -9,6 +9,7 @@ import { resolveServerOptions } from "../src/index.js";
 import { fetchHandler } from "../src/native/fetch.js";
 import { openLimits } from "../src/open-limits.js";
 import { WorkerOrders } from "../src/workers/worker-orders.js";
+import type { WorkerRegistry } from "../src/workers/worker-registry.js";
 
 /** What the handler hands to the replica, to be driven by hand. */
 interface Wait {
@@ -43,30 +44,46 @@ function callThatMayLeave(): { call: Call; leave(): void } {
   };
 }
 
-it("a caller that leaves while an attempt is on its way does not sleep again", async () => {
+function startFetch(workerId = "", engine = {}) {
   let wait: Wait | undefined;
   const replica = {
-    engine: {},
+    engine,
     fetch: (_command: unknown, _queues: unknown, _ms: number, reply: Wait["reply"], sleeps: Wait["sleeps"]) =>
       (wait = { reply, sleeps }),
   };
-  const workerOrders = new WorkerOrders(replica as unknown as Replica);
+  const registry = { waits: () => () => {} } as unknown as WorkerRegistry;
+  const workerOrders = new WorkerOrders(replica as unknown as Replica, registry);
   const options = resolveServerOptions({}, {});
   const open = openLimits(options, () => []);
   const context = { replica, workerOrders, options, open } as unknown as Group;
   const handler = fetchHandler(
     context,
     commandRule(Verb.FETCH),
-    () => ({ queues: ["q"], leaseSeconds: 30, workerId: "" }),
+    () => ({ queues: ["q"], leaseSeconds: 30, workerId, hostname: "" }),
     new Uint8Array(0),
   );
   const { call, leave } = callThatMayLeave();
   const answer = handler.handle(call, toBinary(FetchRequestSchema, create(FetchRequestSchema, { queues: ["q"] })));
+  return { wait, leave, answer };
+}
+
+it("a caller that leaves while an attempt is on its way does not sleep again", async () => {
+  const { wait, leave, answer } = startFetch();
   let cancelled = 0;
   const sleeper = { cancel: () => void cancelled++ };
   wait?.sleeps(sleeper); // sleeps, is woken by a job, and another fetch takes that job first
   leave();
   wait?.sleeps(sleeper);
   expect(cancelled).toBeGreaterThanOrEqual(2);
+  expect(await answer).toHaveLength(0);
+});
+
+it("a fetch does not wait for jobs if its worker was told to be quiet while it was in the log", async () => {
+  let order = "";
+  const { wait, answer } = startFetch("w", { workerOrder: () => order });
+  order = "quiet";
+  let cancelled = 0;
+  wait?.sleeps({ cancel: () => void cancelled++ });
+  expect(cancelled).toBe(1);
   expect(await answer).toHaveLength(0);
 });

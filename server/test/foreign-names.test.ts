@@ -3,9 +3,10 @@ import { type Access, methodPath, Names, namesOf, restExtensions } from "@corvo/
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { accesses } from "./all-methods.js";
 import { callAny, type Target, type TransportName, targetOf, transports } from "./call-any.js";
+import { steady } from "./everything.js";
 import { serve, type TestServer } from "./harness.js";
 
-/** Names and IDs of `acme` in every string field of every method, whatever the field is for: nobody else sees or changes what they name. */
+/** Names and IDs of `acme` in every string field of every method, whatever the field is for: callers of other namespaces neither see nor change what they name. */
 const password = "the password of the walk";
 const marker = "zz-secret";
 let server: TestServer;
@@ -45,7 +46,7 @@ afterAll(() => server.stop());
 /** All that `acme` has, as it sees it. */
 async function ofAcme(): Promise<unknown> {
   const lists = ["queues", "webhooks", "approval-policies", "schedules", "budgets", "workers", `batch/${entities[0]}`];
-  return Promise.all([...jobs.map((id) => `jobs/${id}`), ...lists].map((path) => get(path)));
+  return steady(await Promise.all([...jobs.map((id) => `jobs/${id}`), ...lists].map((path) => get(path))));
 }
 
 /** The string fields of a request, those of messages in it included. */
@@ -85,7 +86,10 @@ it.each([...transports.map((transport) => [transport, "beta"] as const), ["conne
           const fill = (one: DescField): unknown => (one === field ? name : usual(one));
           const outcome = await callAny(target, transport, access, keys[namespace], fill, 50);
           // What callers themselves sent may come back to them, now and later.
-          const said = (outcome?.said ?? "").replaceAll(`acme::${marker}`, "");
+          // EnqueueWebhook reads `acme::x` in `tags` as the tag `acme` with the value `:x`.
+          const tag = `"acme":":${marker}"`;
+          const sent = [`acme::${marker}`, encodeURIComponent(`acme::${marker}`), tag, tag.replaceAll('"', '\\"')];
+          const said = sent.reduce((text, one) => text.replaceAll(one, ""), outcome?.said ?? "");
           const told = secrets.filter((one) => said.includes(one));
           expect([access.method.name, field.name, name, told]).toEqual([access.method.name, field.name, name, []]);
         }

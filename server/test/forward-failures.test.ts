@@ -29,15 +29,15 @@ const losses: [string, (lost: Member) => unknown][] = [
 ];
 const protocols: Protocol[] = ["connect", "connect json", "grpc", "grpc-web"];
 
-test.each(losses)("calls with a request ID go on at the next leader when the first one %s", async (_, lose) => {
+test.each(losses)("calls go on at the next leader when the first one %s", async (_, lose) => {
   const next = await leading();
   const calls = [
-    ...protocols.map(async (protocol) => {
+    ...[...protocols, ...protocols].map(async (protocol, i) => {
       const { worker } = clients(follower.clientUrl, protocol);
-      return (await worker.fetch({ queues: ["mail"], requestId: protocol })).jobId;
+      return (await worker.fetch({ queues: ["mail"], requestId: i < protocols.length ? protocol : "" })).jobId;
     }),
-    ...[{ request_id: "rest" }, {}].map(async (more, i) => {
-      const headers = i === 0 ? undefined : { "idempotency-key": "header" };
+    ...[{ request_id: "rest" }, {}, {}].map(async (more, i) => {
+      const headers = i === 1 ? { "idempotency-key": "header" } : undefined;
       const { json } = await new Rest(follower.port).post("fetch", { queues: ["mail"], ...more }, headers);
       return json.job_id as string;
     }),
@@ -48,21 +48,6 @@ test.each(losses)("calls with a request ID go on at the next leader when the fir
   follower.cluster.leader = next;
   const made = await Promise.all(calls.map(() => new Rest(next.port).post("enqueue", { queue: "mail" })));
   expect((await Promise.all(calls)).sort()).toEqual(made.map(({ json }) => json.job_id).sort());
-});
-
-test("without a request ID, the outcome of a call is unknown when its leader is killed", async () => {
-  const next = await leading();
-  const calls = protocols.map((protocol) =>
-    expect(clients(follower.clientUrl, protocol).worker.fetch({ queues: ["mail"] })).rejects.toThrow(
-      "[unknown] the leader was lost before it answered",
-    ),
-  );
-  const rest = new Rest(follower.port).post("fetch", { queues: ["mail"] });
-  await whenWaiting(leader, calls.length + 1);
-  follower.cluster.leader = next;
-  await leader.leave();
-  await Promise.all(calls);
-  expect([(await rest).status, (await rest).json.code]).toEqual([504, "OUTCOME_UNKNOWN"]);
 });
 
 test("a node that does not lead any more sends a call back, and the next leader gets it", async () => {

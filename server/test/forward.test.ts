@@ -4,9 +4,10 @@ import { methodPath } from "@corvo/transport";
 import { beforeAll, describe, expect, test } from "vitest";
 import { accesses } from "./all-methods.js";
 import { callAny, lettingInMs, targetOf, transports } from "./call-any.js";
+import { testTokens } from "./codeq-server.js";
 import { clients, type Protocol } from "./harness.js";
 import { Stream } from "./lifecycle-stream.js";
-import { type Member, pair } from "./members.js";
+import { type Member, member, pair } from "./members.js";
 import { Rest } from "./rest.js";
 
 let leader: Member;
@@ -151,4 +152,57 @@ test("a long answer comes as fast as its client reads, and leaves no listener be
   }
   process.off("warning", warn);
   expect(warnings).toEqual([]);
+});
+
+test("a follower reads a long body only if its caller may send it", async () => {
+  const secured = await pair({ "admin-password": "the password of an admin" });
+  const post = (path: string, key: string, headers: Record<string, string | number>) => {
+    const call = request({
+      port: secured.follower.port,
+      path,
+      method: "POST",
+      headers: { "content-type": "application/json", "x-api-key": key, ...headers },
+    });
+    let isAsked = false;
+    const body = Buffer.from(JSON.stringify({ queue: "long", payload: "x".repeat(100_000) }));
+    call.on("continue", () => {
+      isAsked = true;
+      call.end(body);
+    });
+    if (headers.expect === undefined) call.end(body);
+    const status = once(call, "response").then(([{ statusCode }]) => {
+      call.destroy();
+      return statusCode;
+    });
+    return status.then((code) => [code, isAsked]);
+  };
+  const asks = { expect: "100-continue", "content-length": 100_029 };
+  const [enqueue, signIn] = ["/api/v1/enqueue", "/api/v1/auth/session"];
+  expect(await post(enqueue, "the password of an admin", asks)).toEqual([201, true]);
+  expect(await post(enqueue, "a wrong one", asks)).toEqual([401, false]);
+  expect(await post(signIn, "", asks)).toEqual([429, false]);
+  // Their length is known when they are too long.
+  expect(await post(enqueue, "the password of an admin", { "transfer-encoding": "chunked" })).toEqual([201, false]);
+  expect(await post(enqueue, "a wrong one", { "transfer-encoding": "chunked" })).toEqual([401, false]);
+});
+
+test("a follower reads a long task with a token that only the settings of codeQ know", async () => {
+  const { follower } = await pair({ "admin-password": "the password of an admin" }, testTokens);
+  const add = async (token: string) => {
+    const task = { command: "long", payload: "x".repeat(100_000) };
+    const headers = { authorization: `Bearer ${token}` };
+    return (await new Rest(follower.port).call("POST", "/v1/codeq/tasks", task, headers)).status;
+  };
+  expect([await add("producer"), await add("invented")]).toEqual([202, 401]);
+});
+
+test("a node that has become the leader has clients connect again: new connections cost it less", async () => {
+  const node = await member();
+  node.cluster.leader = leader;
+  const rest = new Rest(node.port);
+  const connection = async () => (await rest.post("enqueue", { queue: "mail" })).headers.connection;
+  expect(await connection()).toBe("keep-alive");
+  node.cluster.leads = true;
+  node.cluster.leader = node;
+  expect([await connection(), await connection(), await connection()]).toEqual(["close", "keep-alive", "keep-alive"]);
 });

@@ -182,6 +182,18 @@ it("two callers with the same request id get two keys", async () => {
   expect(keys.size).toBe(1); // the others learn that the ID is in use, but not the key
 });
 
+it("the admin of a namespace cannot guess the keys of others by choosing its own", async () => {
+  const acme = await newKey({ role: "admin", namespace: "guessers" });
+  const own = await newKey({ namespace: "guessers", key: "the-first-own-key" });
+  const choose = (key: string) => post("auth/keys", { name: "n", key, validate_only: true }, acme.key);
+  const answers: number[] = [];
+  for (let i = 0; i < 25; i++) answers.push((await choose(`a-guess-of-a-key-${i}`)).status);
+  expect(answers.indexOf(429)).toBe(20);
+  expect((await choose(own.key)).status).toBe(200);
+  expect((await post("auth/keys", { name: "n", validate_only: true }, acme.key)).status).toBe(200);
+  expect((await post("auth/keys", { name: "n", key: "a-guess-of-a-key-30" }, password)).status).toBe(200);
+});
+
 it("a key of one's own has at least 16 characters", async () => {
   const short = "key must be 16 to 255 printable ASCII characters without spaces";
   for (const key of ["a", "123456789012345"])

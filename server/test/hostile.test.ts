@@ -249,7 +249,7 @@ describe("malformed input changes nothing and is answered at once", () => {
         expect(answer.body, `${path} ${bytes.toString("hex")} seed ${seed}`).not.toMatch(/"?job_?[iI]d"?:\s*"job_/);
       // Some are valid requests by chance: a heartbeat without a job, or pausing a queue with a random name.
       const after = await stateNow();
-      if (answer.status >= 400)
+      if (Number(answer.status) >= 400)
         expect(after, `${path} ${bytes.toString("hex")} seed ${seed}: again with CORVO_SEED=${seed}`).toEqual(before);
       before = after;
     }

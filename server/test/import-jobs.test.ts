@@ -10,6 +10,8 @@ afterAll(() => server.stop());
 const restore = async (text: string) => (await server.rest.post("admin/restore?format=json", Buffer.from(text))).json;
 const pending = async (queue: string): Promise<number | undefined> =>
   (await server.rest.get("queues")).json.find((one: { name: string }) => one.name === queue)?.pending;
+const logIndex = async (): Promise<number> =>
+  Number((await fetch(`${server.url}/api/v1/queues`)).headers.get("corvo-log-index"));
 
 it("takes many jobs, whatever stands around them", async () => {
   const jobs = Array.from({ length: 1200 }, (_, i) => `{"id":"x","queue":"many","result":[[],{}],"payload":${i}}`);
@@ -47,4 +49,12 @@ it.each(["[],", "{},", '{"a":1},'])("millions of %s are passed over or refused a
   const list = item.repeat(8_000_000 / item.length) + item.slice(0, -1);
   expect(await restore(`{"x":[${list}],"jobs":[]}`)).toMatchObject({ restored_jobs: 0 });
   expect((await restore(`{"jobs":[${list}]}`)).error).toMatch(/must be an object|queue is required/);
+});
+
+it("splits jobs with long chains into several commands", async () => {
+  const chain = `{"steps":[{"queue":"next","payload":"${"x".repeat(200_000)}"}]}`;
+  const jobs = Array.from({ length: 40 }, () => `{"queue":"chained","chain_config":${chain}}`);
+  const before = await logIndex();
+  expect(await restore(`{"jobs":[${jobs.join(",")}]}`)).toMatchObject({ restored_jobs: 40 });
+  expect((await logIndex()) - before).toBeGreaterThanOrEqual(8);
 });

@@ -217,7 +217,7 @@ describe("pacing and waiting", () => {
   it("frames are spaced by --stream-max-fps, and a stream that sends bad frames is slowed down, never closed", async () => {
     const slow = await serve({ "stream-max-fps": "100", "idle-fetch-sleep": "0s" });
     const stream = new Stream(slow.rpc.worker);
-    const time = async (frames: Frame[]): Promise<number> => {
+    const time = async (frames: Parameters<Stream["ask"]>[0][]): Promise<number> => {
       const from = performance.now();
       for (const frame of frames) await stream.ask(frame);
       return performance.now() - from;

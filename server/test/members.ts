@@ -73,12 +73,12 @@ export interface Member {
 const key = new Uint8Array(32).fill(7);
 
 /** A server with a peer port. It has its own data: whose state answered shows which member served a call. */
-export async function member(flags: Record<string, string> = {}): Promise<Member> {
+export async function member(flags: Record<string, string> = {}, env: Record<string, string> = {}): Promise<Member> {
   const lines: string[] = [];
   const say = (message: string, facts = {}): void => void lines.push(`${message} ${JSON.stringify(facts)}`);
   const log: Log = { debug: say, info: say, warn: say, error: say };
   const given = { bind: "127.0.0.1:0", "data-dir": temporaryDirectory(), "shutdown-timeout": "1s", ...flags };
-  const options = resolveServerOptions(given, {});
+  const options = resolveServerOptions(given, env);
   const onFatal = (cause: unknown): void => void lines.push(`fatal ${cause}`);
   const close: (() => unknown)[] = [await lockDirectory(options.dataDir)];
   const stores = await openStores(options, log, onFatal);
@@ -107,14 +107,17 @@ export async function member(flags: Record<string, string> = {}): Promise<Member
   const { port } = listening.address;
   const stepDown = (): void => {
     cluster.leads = false;
-    group.replica.roleChanged(false);
+    group.shards[0].replica.roleChanged(false);
   };
   return { stepDown, port, clientUrl: `http://127.0.0.1:${port}`, peerAddress: peers.address, cluster, lines, leave };
 }
 
 /** A leader and a follower that knows it. */
-export async function pair(flags: Record<string, string> = {}): Promise<{ leader: Member; follower: Member }> {
-  const [leader, follower] = [await member(flags), await member(flags)];
+export async function pair(
+  flags: Record<string, string> = {},
+  env: Record<string, string> = {},
+): Promise<{ leader: Member; follower: Member }> {
+  const [leader, follower] = [await member(flags, env), await member(flags, env)];
   leader.cluster.leads = true;
   follower.stepDown();
   leader.cluster.leader = follower.cluster.leader = leader;

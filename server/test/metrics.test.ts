@@ -10,7 +10,7 @@ corvo_sqlite_mirror_lag_updates corvo_sqlite_mirror_dropped_total corvo_raft_app
 corvo_raft_apply_overload_total corvo_raft_fetch_overload_total corvo_raft_applied_total corvo_raft_state corvo_raft_applied_index
 corvo_raft_commit_index corvo_raft_snapshot_latest_index corvo_raft_queue_time_seconds corvo_raft_apply_time_seconds corvo_queues_total
 corvo_queue_jobs corvo_jobs corvo_workers_registered corvo_workers_active corvo_process_goroutines corvo_process_heap_inuse_bytes
-corvo_process_stack_inuse_bytes corvo_process_gc_pause_ns corvo_scheduler_promote_total corvo_scheduler_reclaim_total
+corvo_process_stack_inuse_bytes corvo_process_gc_pause_seconds corvo_scheduler_promote_total corvo_scheduler_reclaim_total
 corvo_scheduler_expire_total corvo_scheduler_purge_total corvo_scheduler_promote_errors_total corvo_scheduler_reclaim_errors_total
 corvo_scheduler_expire_errors_total corvo_scheduler_purge_errors_total corvo_scheduler_last_promote_seconds
 corvo_scheduler_last_reclaim_seconds corvo_scheduler_last_expire_seconds corvo_scheduler_last_purge_seconds corvo_http_requests_total
@@ -34,32 +34,41 @@ it("every name is there, with help and type, and lines are well formed", async (
   const { text } = await scrape(server);
   for (const name of names) {
     expect(text).toContain(`# HELP ${name} `);
-    expect(text).toMatch(new RegExp(`^# TYPE ${name} (counter|gauge|histogram|summary)$`, "m"));
+    expect(text).toMatch(new RegExp(`^# TYPE ${name} (counter|gauge|histogram|summary|untyped)$`, "m"));
   }
   for (const line of text.split("\n").filter((each) => each !== ""))
     expect(line).toMatch(/^(# (HELP|TYPE) |[a-z_]+(\{([a-z]+="([^"\\\n]|\\.)*",?)+\})? (NaN|[+-]?(Inf|[\d.e+-]+))$)/);
   await server.stop();
 });
 
-/** Names of Corvo v0.3, which dashboards use. */
-const irregular = ["corvo_queues_total", "corvo_process_gc_pause_ns"];
+const abbreviations = "s|ms|us|ns|sec|b|kb|mb|gb|tb|pb|m|h|d";
+const otherUnits = "minutes|hours|days|weeks|bits|(pico|nano|micro|milli|kilo|kibi|mega|giga|gibi|tera)(seconds|bytes)";
 
-it("names and labels keep to Prometheus's conventions", async () => {
+/** The rules of promlint, which `promtool check metrics` applies. */
+function* lint(text: string): Generator<string> {
+  const seen = new Set<string>();
+  for (const [, name, type] of text.matchAll(/^# TYPE (\S+) (\S+)$/gm)) {
+    if (seen.has(name)) yield `${name}: declared twice`;
+    seen.add(name);
+    if (!new RegExp(`^# HELP ${name} \\S`, "m").test(text)) yield `${name}: no help`;
+    if (type !== "untyped" && (type === "counter") !== name.endsWith("_total")) yield `${name}: only counters: _total`;
+    if (new RegExp(`_(${abbreviations}|${otherUnits})(_|$)`).test(name)) yield `${name}: seconds and bytes only`;
+    if (new RegExp(`_${type}(_|$)`).test(name)) yield `${name}: type in the name`;
+    if (/_(count|sum|bucket)$/.test(name)) yield `${name}: reserved end`;
+    if (/[a-z][A-Z]|:/.test(name)) yield `${name}: not in snake_case`;
+    const labels = text.match(new RegExp(`^${name}\\{.*$`, "gm"))?.join("\n") ?? "";
+    if (type !== "summary" && labels.includes("quantile=")) yield `${name}: quantiles are those of summaries`;
+    if (type !== "histogram" && /[{,]le=/.test(labels)) yield `${name}: le is the label of histograms`;
+    if (/[{,]\w*[a-z][A-Z]\w*="/.test(labels)) yield `${name}: label not in snake_case`;
+  }
+}
+
+it("promlint finds nothing", async () => {
   const server = await serve();
   await server.rest.add("mail");
-  const { text } = await scrape(server);
-  const wrong: string[] = [];
-  for (const [, name, type] of text.matchAll(/^# TYPE (\S+) (\S+)$/gm)) {
-    if (irregular.includes(name)) continue;
-    if ((type === "counter") !== name.endsWith("_total")) wrong.push(`${name}: _total is the end of counters`);
-    if (/_(ns|us|ms|s|sec|m|h|kb|mb|gb|milliseconds|minutes|hours|kilobytes|megabytes)(_|$)/.test(name))
-      wrong.push(`${name}: seconds and bytes only`);
-    if (/_(count|sum|bucket|info|gauge|counter|histogram)$/.test(name)) wrong.push(`${name}: reserved end`);
-    const labels = text.match(new RegExp(`^${name}\\{.*$`, "gm"))?.join("\n") ?? "";
-    if (type !== "summary" && labels.includes("quantile=")) wrong.push(`${name}: quantiles are those of summaries`);
-    if (type !== "histogram" && /[{,]le=/.test(labels)) wrong.push(`${name}: le is the label of histograms`);
-  }
-  expect(wrong).toEqual([]);
+  expect([...lint((await scrape(server)).text)]).toEqual([]);
+  const wrong = '# TYPE a_ns gauge\n# HELP a_total x\n# TYPE a_total gauge\na_total{quantile="1"} 1\n';
+  expect([...lint(wrong)]).toHaveLength(4);
   await server.stop();
 });
 

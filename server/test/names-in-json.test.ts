@@ -45,7 +45,8 @@ describe.each(transports)("names inside JSON text, over %s", (transport) => {
           .job_id;
       }
       const answer = await callAny(target, transport, access, key, (field) => {
-        if (field.message !== undefined) return ["chain", "agent", "usage"].includes(field.name) ? null : undefined;
+        if (field.message !== undefined)
+          return ["chain", "agent", "usage", "ending"].includes(field.name) ? null : undefined;
         const names = namesOf(field, restExtensions);
         if (names === Names.json) return chain;
         if (names === Names.queue) return own;

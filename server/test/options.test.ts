@@ -2,6 +2,7 @@ import { mkdirSync, writeFileSync } from "node:fs";
 import { totalmem } from "node:os";
 import { join } from "node:path";
 import { beforeAll, describe, expect, it } from "vitest";
+import { codeqDefaults } from "../src/codeq/settings.js";
 import { type GivenFlags, OptionError, resolveServerOptions, serverFlags } from "../src/index.js";
 import { environmentName } from "../src/startup/flag.js";
 import { temporaryDirectory } from "./harness.js";
@@ -35,8 +36,10 @@ describe("settings", () => {
       port: 8080,
       dataDir: "data",
       nodeId: "node-1",
+      shards: 1,
       cluster: {
         founds: true,
+        expect: 0,
         peerBind: { host: "", port: 9000 },
         peerPortGiven: false,
         peerAddress: "",
@@ -69,6 +72,19 @@ describe("settings", () => {
       shutdownTimeoutMs: 500,
       keyUseIntervalMs: 30_000,
       adminPassword: "",
+      sso: {
+        issuer: "",
+        clientId: "",
+        clientSecret: "",
+        cliClientId: "",
+        audiences: [],
+        scopes: "openid profile email",
+        groupClaim: "groups",
+        groupRoles: {},
+        defaultRole: "readonly",
+        sessionMs: 8 * 3_600_000,
+        samlHeaders: false,
+      },
       insecureOpen: false,
       corsOrigins: [],
       trustedProxies: undefined,
@@ -79,7 +95,38 @@ describe("settings", () => {
       rateLimits: { enabled: true, everybody: false, readRps: 2000, readBurst: 4000, writeRps: 1000, writeBurst: 2000 },
       logLevel: "info",
       logFormat: "text",
+      codeq: {
+        ...codeqDefaults,
+        workerStream: { host: "", port: 9091, required: false },
+        producerStream: { host: "", port: 9092, required: false },
+      },
       notices: [],
+    });
+  });
+
+  it.each([
+    [{ "oidc-issuer-url": "http://id.example" }, '--oidc-issuer-url: "http://id.example" is not a URL like https:'],
+    [{ "oidc-issuer-url": "https://id.example" }, "--oidc-client-id: is needed, because --oidc-issuer-url is given"],
+    [{ "oidc-client-id": "corvo" }, "--oidc-issuer-url: is needed, because --oidc-client-id is given"],
+    [{ "oidc-group-roles": "ops" }, '--oidc-group-roles: "ops" is not a group and its role, like admins=admin'],
+    [
+      { "oidc-group-roles": "ops=admin@A" },
+      '--oidc-group-roles: "admin@A" is not a role like operator, or operator@acme',
+    ],
+    [{ "oidc-group-roles": '{"ops":1}' }, '--oidc-group-roles: the roles of the group "ops" must be texts'],
+    [{ "oidc-scopes": "email" }, "--oidc-scopes: must contain openid"],
+    [{ "saml-header-auth": "true" }, "--saml-header-auth: needs --trusted-proxies"],
+  ])("single sign-on: %j is refused", (given, why) => expect(complaint(given)).toContain(why));
+
+  it("reads the roles of groups in both forms", () => {
+    const roles = (text: string) => resolveServerOptions({ "oidc-group-roles": text }, {}).sso.groupRoles;
+    expect(roles("ops=admin, ops=worker@acme,a=b=readonly")).toEqual({
+      ops: ["admin", "worker@acme"],
+      "a=b": ["readonly"],
+    });
+    expect(roles('{"cn=ops,dc=x":["admin"],"all":"readonly"}')).toEqual({
+      "cn=ops,dc=x": ["admin"],
+      all: ["readonly"],
     });
   });
 
@@ -138,7 +185,7 @@ describe("a wrong value is named with its flag", () => {
     ["node-id", "x".repeat(65), /1 to 64/],
     ["durable", "maybe", /"maybe" is not true or false/],
     ["raft-store", "sqlite", /"sqlite" is not supported; use segments, level/],
-    ["raft-shards", "4", /at most 1/],
+    ["raft-shards", "17", /at most 16/],
     ["raft-bind", "9000", /not host:port/],
     ["raft-bind", ":0", /needs a port that the other nodes know/],
     ["raft-advertise", ":9000", /other nodes need both/],
@@ -169,6 +216,14 @@ describe("a wrong value is named with its flag", () => {
   it.each(cases.filter(([, value]) => value !== ""))("the same from the environment: %s %j", (flag, value, why) => {
     const of = serverFlags.find((each) => each.name === flag);
     expect(complaint({}, { [environmentName(of as (typeof serverFlags)[number])]: value })).toMatch(why);
+  });
+
+  it("the ports of all shards for other nodes", () => {
+    const four = { "raft-shards": "4" };
+    expect(complaint({ ...four, "raft-bind": ":65533" })).toMatch(/^--raft-bind: .* the highest is 65535/);
+    expect(complaint({ ...four, "raft-bind": ":9000", bind: ":9003" })).toContain("9000 to 9003, and --bind has one");
+    resolve({ ...four, "raft-bind": ":9000", bind: ":9004" });
+    resolve({ ...four, bind: ":9003" }); // without other nodes they do not open
   });
 
   it("every flag that takes no free text refuses nonsense", () => {
@@ -235,6 +290,7 @@ describe("where a value comes from", () => {
       "cluster-key": "5".repeat(64),
       discover: "", // dns needs other flags, too
       expect: "5",
+      "raft-shards": "4",
       "events-kept": "2048",
       "cors-origins": "https://a.example",
       "trusted-proxies": "10.0.0.0/8",
@@ -242,6 +298,13 @@ describe("where a value comes from", () => {
       "tls-cert": "",
       "tls-key": "",
       "tls-client-ca": "",
+      // Need each other.
+      "oidc-issuer-url": "",
+      "oidc-client-id": "",
+      "saml-header-auth": "false",
+      "oidc-scopes": "openid",
+      "oidc-group-roles": "ops=admin",
+      "oidc-session": "1h",
     };
     for (const flag of serverFlags) {
       const value = special[flag.name] ?? flag.oneOf?.[0] ?? (flag.max === 1 ? "1" : values[flag.kind]);

@@ -57,7 +57,7 @@ it("what the slots of a schedule add is added for who put it, whatever the reque
   // Runs by hand belong to the caller.
   const run = await server.rest.post("schedules/each/run", {}, admin);
   expect((await events("schedule_fired")).find(({ job_id }) => job_id === run.json.job_id)?.actor).toBe("admin");
-  // A schedule replaced by another caller belongs to that caller. Slots during a pause belong to nobody.
+  // A schedule replaced by another caller belongs to that caller. Slots during a pause have no owner.
   await server.rest.call("PUT", "schedules/each", { cron: "@every 1h", job: { queue: "slots" } }, admin);
   expect((await server.rest.get("schedules/each", admin)).json.principal).toBe("admin");
 });

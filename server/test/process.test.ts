@@ -1,4 +1,5 @@
 import { afterAll, describe, expect, it } from "vitest";
+import { steady } from "./everything.js";
 import { clients, temporaryDirectory } from "./harness.js";
 import { startProcess } from "./process.js";
 import { Rest } from "./rest.js";
@@ -45,7 +46,7 @@ describe("a restart", () => {
         ...job,
         lease_expires_at: typeof job.lease_expires_at,
       })),
-      (await rest.get("queues")).json,
+      steady((await rest.get("queues")).json),
       (await rest.get("workers")).json.map(({ id, hostname, queues }: Record<string, unknown>) => [
         id,
         hostname,

@@ -12,7 +12,7 @@ export class ServerProcess {
   readonly startedMs = performance.now();
   /** Exit code, or the signal that ended it. */
   readonly exit: Promise<number | NodeJS.Signals>;
-  private seen = (): void => {};
+  private waiting: (() => void)[] = [];
 
   constructor(
     readonly child: ChildProcess,
@@ -52,9 +52,14 @@ export class ServerProcess {
           `the server ended (${this.child.exitCode ?? this.child.signalCode}) without a line ${fits}:\n${this.lines.join("\n")}`,
         );
       await new Promise<void>((resolve) => {
-        this.seen = resolve;
+        this.waiting.push(resolve);
       });
     }
+  }
+
+  /** There is another line, or the process has ended. */
+  private seen(): void {
+    for (const look of this.waiting.splice(0)) look();
   }
 
   signal(name: NodeJS.Signals): Promise<number | NodeJS.Signals> {

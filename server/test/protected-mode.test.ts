@@ -97,6 +97,11 @@ describe("without a credential", () => {
       "came through a proxy (x-forwarded-for)",
     );
     expect(mode({ "x-forwarded-for": "127.0.0.1" }, "10.0.0.2", "10.0.0.0/8")).toBeUndefined();
+    for (const name of ["forwarded", "x-real-ip", "via"])
+      expect(mode({ [name]: "192.0.2.1" }, "127.0.0.1", "127.0.0.1")).toBe(`came through a proxy (${name})`);
+    expect(mode({ "x-forwarded-for": "unknown" }, "127.0.0.1", "127.0.0.1")).toBe(
+      "came through a proxy (x-forwarded-for)",
+    );
     expect(mode({ "x-forwarded-for": "" }, "10.0.0.2", "10.0.0.0/8")).toBe("came through a proxy (x-forwarded-for)");
     expect(mode({}, "10.0.0.2", "10.0.0.0/8")).toBe("came through a proxy (10.0.0.2)");
   });

@@ -38,6 +38,7 @@ for (const file of readdirSync(folder).filter((name) => name.endsWith("_pb.ts"))
 /** Without these fields, the request is rejected before anything is read. */
 const needed: Record<string, object> = {
   SearchFulltext: { q: "x" },
+  CompareErrorGroup: { id: "none" },
   PreviewBulk: { action: "cancel", filter: { queue: "x" } },
 };
 

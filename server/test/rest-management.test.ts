@@ -339,6 +339,7 @@ describe("workers", () => {
       last_heartbeat: expect.any(String),
       started_at: expect.any(String),
       active: 1,
+      job_ids: [expect.any(String)],
     });
   });
 });

@@ -185,7 +185,7 @@ describe("documents", () => {
 
   it("the bare address leads there, and says what there is", async () => {
     const { status, headers, text } = await rest.get("/");
-    expect([status, headers.location]).toEqual([302, "/docs"]);
+    expect([status, headers.location]).toEqual([302, "ui/"]);
     for (const path of text.match(/\/\S+/g) ?? [])
       if (path !== "/api/v1") expect([path, (await rest.get(path)).status]).toEqual([path, 200]);
     expect(text).toMatch(/^Corvo \d.*\/docs .*\/readyz/);
@@ -199,7 +199,7 @@ describe("documents", () => {
         "404 page not found\n",
       ]);
     const root = await plain.rest.get("/");
-    expect([root.status, root.text.includes("docs")]).toEqual([200, false]);
+    expect([root.status, root.text.includes("docs")]).toEqual([302, false]);
     await plain.stop();
   });
 });
@@ -240,7 +240,9 @@ describe("GET /metrics", () => {
     ].map((what) => `corvo_raft_${what}`),
     ...["queue_time_seconds", "apply_time_seconds"].map((what) => `corvo_raft_${what}`),
     ...["corvo_queues_total", "corvo_queue_jobs", "corvo_jobs", "corvo_workers_registered", "corvo_workers_active"],
-    ...["goroutines", "heap_inuse_bytes", "stack_inuse_bytes", "gc_pause_ns"].map((what) => `corvo_process_${what}`),
+    ...["goroutines", "heap_inuse_bytes", "stack_inuse_bytes", "gc_pause_seconds"].map(
+      (what) => `corvo_process_${what}`,
+    ),
     ...["promote", "reclaim", "expire", "purge"].flatMap((task) => [
       `corvo_scheduler_${task}_total`,
       `corvo_scheduler_${task}_errors_total`,
@@ -256,7 +258,7 @@ describe("GET /metrics", () => {
     expect(headers["content-type"]).toBe("text/plain; version=0.0.4; charset=utf-8");
     for (const name of names) {
       expect(text).toMatch(new RegExp(`^# HELP ${name} .`, "m"));
-      expect(text).toMatch(new RegExp(`^# TYPE ${name} (counter|gauge|histogram)$`, "m"));
+      expect(text).toMatch(new RegExp(`^# TYPE ${name} (counter|gauge|histogram|untyped)$`, "m"));
     }
     const bounds = [...text.matchAll(/^corvo_raft_queue_time_seconds_bucket\{le="([^"]+)"\}/gm)].map((match) =>
       Number(match[1].replace("+Inf", "Infinity")),

@@ -220,9 +220,11 @@ describe("POST /fail/{job_id}", () => {
     const job = await rest.job(id);
     expect(job.state).toBe("dead");
     expect(job.failed_at).toBeDefined();
+    const times = { started_at: expect.any(String), created_at: expect.any(String) };
+    const ofWorker = { job_id: id, worker_id: "w1", ...times };
     expect(job.errors).toEqual([
-      { id: 1, job_id: id, attempt: 1, error: "boom", backtrace: "at line 1", created_at: expect.any(String) },
-      { id: 2, job_id: id, attempt: 2, error: "boom again", created_at: expect.any(String) },
+      { id: 1, attempt: 1, error: "boom", backtrace: "at line 1", ...ofWorker },
+      { id: 2, attempt: 2, error: "boom again", ...ofWorker },
     ]);
   });
 

@@ -14,7 +14,10 @@ export interface Answer {
  */
 export class Rest {
   private readonly agent = new Agent({ keepAlive: true, maxSockets: 64 });
-  constructor(readonly port: number) {}
+  constructor(
+    readonly port: number,
+    readonly host = "127.0.0.1",
+  ) {}
 
   call(
     method: string,
@@ -32,7 +35,7 @@ export class Rest {
     const answer = new Promise<Answer>((resolve, reject) => {
       const request = httpRequest({
         agent: this.agent,
-        host: "127.0.0.1",
+        host: this.host,
         port: this.port,
         path: path.startsWith("/") ? path : `/api/v1/${path}`,
         method,

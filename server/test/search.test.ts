@@ -321,3 +321,44 @@ describe("the view itself", () => {
     await without.stop();
   });
 });
+
+describe("POST /jobs/count", () => {
+  const count = async (body: object) => {
+    const answer = await rest.post("jobs/count", body);
+    expect(answer.status, answer.text).toBe(200);
+    const counts = answer.json.counts as { by: string; value: string; count: number }[];
+    return [answer.json.total, counts.map(({ by, value, count: jobs }) => `${by}=${value} ${jobs}`).join(", ")];
+  };
+
+  it.each<[object, [number, string]]>([
+    [{}, [5, ""]],
+    [{ by: ["queue"] }, [5, "queue=mail 3, queue=report.daily 1, queue=report.weekly 1"]],
+    [{ by: ["queue"], prefix: "report.", limit: 1 }, [5, "queue=report.daily 1"]],
+    [{ by: ["state"], filter: { queue: "mail" } }, [3, "state=pending 2, state=scheduled 1"]],
+    [{ by: ["priority", "tags.tenant"] }, [5, "priority=normal 4, priority=high 1, tags.tenant=acme 2"]],
+    [{ by: ["tags.on.call", "payload.user.id"] }, [5, "tags.on.call=yes 1, payload.user.id=42 1, payload.user.id=7 1"]],
+    [{ by: ["payload.flag", "payload.user", "payload.empty"] }, [5, "payload.flag=true 1"]],
+  ])("%o", async (body, expected) => {
+    expect(await count(body)).toEqual(expected);
+  });
+
+  it("rejects unknown fields and conditions", async () => {
+    expect((await rest.post("jobs/count", { by: ["colour"] })).json.error).toContain('counted by "colour"');
+    expect((await rest.post("jobs/count", { filter: { colour: "red" } })).status).toBe(400);
+  });
+
+  it("rejects more tags than a search can have", async () => {
+    const tags = Object.fromEntries(Array.from({ length: 1500 }, (_, i) => [`t${i}`, "v"]));
+    const { status, json } = await rest.post("jobs/search", { tags });
+    expect([status, json.field]).toEqual([400, "tags"]);
+  });
+});
+
+it("says of each job why it does not run, if asked", async () => {
+  const { jobs } = await search({ why: true, queue: "mail" });
+  const codes = Object.fromEntries(
+    jobs.map((job: { id: string; why?: { code: string } }) => [names([job]), job.why?.code]),
+  );
+  expect(codes).toEqual({ a: "no_worker", b: "no_worker", c: "scheduled" });
+  expect((await search({ queue: "mail" })).jobs[0].why).toBeUndefined();
+});

@@ -212,3 +212,15 @@ test.each([
   else expect(failure.message).toMatch(message);
   expect(failure.hint).toMatch(hint);
 });
+
+test("a port of a shard that is in use is one of --raft-bind", () => {
+  const cluster = { peerBind: { host: "", port: 9000 } } as never;
+  const hintFor = (port: number) =>
+    startFailure(system("EADDRINUSE", { syscall: "listen", address: "::", port }), { dataDir: "d", cluster, shards: 4 })
+      .hint;
+  expect([9000, 9003, 9004].map((port) => /--\S+$/.exec(hintFor(port))?.[0])).toEqual([
+    "--raft-bind",
+    "--raft-bind",
+    "--bind",
+  ]);
+});

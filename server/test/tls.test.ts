@@ -43,7 +43,8 @@ describe.skipIf(!hasOpenssl)("the HTTP port with TLS", () => {
       plain.on("data", (part) => parts.push(part)).on("error", () => {});
       plain.on("close", () => resolve(parts));
     });
-    expect(Buffer.concat(heard).toString("latin1")).not.toContain("HTTP/1.1 200");
+    const answer = Buffer.concat(heard).toString("latin1");
+    expect(answer).toMatch(/^HTTP\/1\.1 400 .*"error":"this port speaks HTTPS; use a URL that begins with https:/s);
     expect(server.lines.find((line) => line.includes("corvo server ready"))).toContain("url=https://127.0.0.1:");
   });
 

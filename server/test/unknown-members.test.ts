@@ -1,4 +1,4 @@
-import { connect, constants } from "node:http2";
+import { connect } from "node:http2";
 import { gzipSync } from "node:zlib";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { envelope } from "../../packages/transport/test/frames.js";
@@ -35,7 +35,7 @@ function post2(path: string, type: string, bytes: Uint8Array, more: Record<strin
   return new Promise((resolve, reject) => {
     stream.once("error", reject);
     stream.once("close", () => {
-      session.close(constants.NGHTTP2_NO_ERROR);
+      session.close();
       resolve(said + Buffer.concat(chunks).toString());
     });
   });

@@ -1,4 +1,5 @@
 import { beforeAll, expect, it } from "vitest";
+import { steady } from "./everything.js";
 import { serve, type TestServer } from "./harness.js";
 import type { Rest } from "./rest.js";
 
@@ -11,7 +12,7 @@ beforeAll(async () => {
 
 /** Everything that a caller can read. */
 const seen = async (): Promise<unknown> => [
-  (await rest.get("queues")).json,
+  steady((await rest.get("queues")).json),
   (await rest.get("workers")).json,
   (await rest.get("cluster/status")).json.live_jobs,
 ];

@@ -375,6 +375,15 @@ describe("where deliveries may go", () => {
     poster.close();
   });
 
+  it("reports what cannot be sent as a failure: a user name without an encoding, a line break in a header", async () => {
+    const client = new WebhookClient({ allowPrivate: true, timeoutMs });
+    const body = Buffer.from("{}");
+    const failed = { status: 0, error: expect.stringMatching(/./) };
+    expect(await client.post("http://%ff@127.0.0.1:9/", {}, body)).toEqual(failed);
+    expect(await client.post("http://127.0.0.1:9/", { tracestate: "a\nb" }, body)).toEqual(failed);
+    client.close();
+  });
+
   it("waits longer after each failure, never the same for all", () => {
     expect(backoffMs(1, 0.5)).toBe(200);
     expect(backoffMs(3, 0.5)).toBe(1800);

@@ -243,6 +243,7 @@ test("the table forgets after an hour, and the longest silent one above its limi
       hostname: "",
       sdk: "",
       sdkVersion: "",
+      version: "",
       slots: 0,
       queues: [],
       capabilities: [],

@@ -1,7 +1,8 @@
 import { failpoint } from "@corvo/protocol";
 import { writeBackup } from "@corvo/replica";
-import { RpcError } from "@corvo/transport";
-import type { Group } from "../group.js";
+import { endOfParts } from "@corvo/storage";
+import { refused } from "@corvo/transport";
+import type { Group, Shard } from "../group.js";
 import { nodeRandom } from "../startup/node-platform.js";
 import { serverVersion } from "../version.js";
 import { OneAtATime } from "./one-at-a-time.js";
@@ -12,33 +13,59 @@ const backups = new WeakMap<Group, OneAtATime>();
 
 /** Streams the archive of all data. Without an error, it always contains its end record. */
 export async function* backupArchive(context: Group): AsyncGenerator<Uint8Array> {
-  const { replica, snapshotter, stores, log } = context;
+  const { log, shards } = context;
   let gate = backups.get(context);
   if (!gate) backups.set(context, (gate = new OneAtATime("BACKUP_RUNNING", "a backup")));
   const leave = gate.enter();
   const startMs = performance.now();
-  let bytes = 0;
+  const parts = shards.map((one, shard) => {
+    const place = shards.length === 1 ? undefined : { shard, shards: shards.length };
+    return writeBackup(sourceOf(one), { nowMs: Date.now(), serverVersion, place });
+  });
+  const sizes: number[] = [];
   try {
-    const source = {
-      engine: replica.engine,
-      snapshotter,
-      snapshots: stores.snapshots,
-      archive: stores.archive,
-      clusterId: stores.identity.clusterId,
-      random: nodeRandom,
-    };
-    for await (const part of writeBackup(source, { nowMs: Date.now(), serverVersion })) {
-      bytes += part.length;
-      for (let at = 0; at < part.length; at += pieceBytesMax) {
-        failpoint("backup-piece");
-        yield part.subarray(at, at + pieceBytesMax);
+    const begun = await cutTogether(context, parts);
+    for (const [i, part] of parts.entries()) {
+      sizes.push(0);
+      for (let next = begun[i]; !next.done; next = await part.next()) {
+        const { value } = next;
+        sizes[i] += value.length;
+        for (let at = 0; at < value.length; at += pieceBytesMax) {
+          failpoint("backup-piece");
+          yield value.subarray(at, at + pieceBytesMax);
+        }
       }
     }
+    if (sizes.length > 1) yield endOfParts(sizes);
+    context.reports.backupMs = Date.now();
+    const bytes = sizes.reduce((sum, size) => sum + size, 0);
     log.info("backup made", { bytes, duration_ms: Math.round(performance.now() - startMs) });
   } catch (cause) {
     if ((cause as Error).name !== "BackupImpossible") throw cause;
-    throw new RpcError("resource_exhausted", "DISK_FULL", (cause as Error).message);
+    throw refused("DISK_FULL", (cause as Error).message);
   } finally {
+    await Promise.all(parts.map((part) => part.return(undefined)));
     leave();
+  }
+}
+
+function sourceOf({ replica, snapshotter, stores }: Shard): Parameters<typeof writeBackup>[0] {
+  const { snapshots, archive, identity } = stores;
+  return { engine: replica.engine, snapshotter, snapshots, archive, clusterId: identity.clusterId, random: nodeRandom };
+}
+
+/**
+ * Takes the snapshots of all shards. No notes are delivered meanwhile: otherwise one could be in the snapshot of neither
+ * shard, or of the target alone.
+ */
+async function cutTogether(
+  { holdNotes }: Group,
+  parts: readonly AsyncGenerator<Uint8Array>[],
+): Promise<IteratorResult<Uint8Array>[]> {
+  const release = await holdNotes();
+  try {
+    return await Promise.all(parts.map((part) => part.next()));
+  } finally {
+    release();
   }
 }

@@ -5,7 +5,8 @@ import { copiedContent, restoreBackup } from "@corvo/replica";
 import { BackupDamaged, copiedSnapshots, lockFile, nodeDisk, SnapshotDamaged } from "@corvo/storage";
 import type { Log } from "../log.js";
 import type { ServerOptions } from "../startup/options.js";
-import { applyPendingRestore, openFresh, previousData, staging, writeSynced } from "./restore.js";
+import { applyPendingRestore, previousData, staging, writeSynced } from "./restore.js";
+import { openFresh } from "./restore-parts.js";
 
 /**
  * Runs at start: a data directory that contains only copied snapshots becomes that of a new cluster, restored from the

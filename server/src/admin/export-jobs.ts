@@ -22,10 +22,9 @@ export async function* exportJobs(
   const who = caller.principal instanceof Principal ? caller.principal : undefined;
   if (who !== undefined && !who.overAll && namespace !== who.namespace)
     throw forbidden(`only the namespace ${who.namespace} is yours`);
-  const reads = context.replica.engine.reads({ flags: 0, namespace: namespace === defaultNamespace ? "" : namespace });
-  const { archive } = context.stores;
+  const owner = { flags: 0, namespace: namespace === defaultNamespace ? "" : namespace };
   const leave = context.open.exports.enter(caller);
-  const release = archive.hold();
+  const releases = context.shards.map(({ stores }) => stores.archive.hold());
   try {
     const parts = [
       `{"namespace":${JSON.stringify(namespace)},"created_at":${JSON.stringify(goTime(Date.now()))},"jobs":[`,
@@ -43,31 +42,42 @@ export async function* exportJobs(
       bytes = 0;
       return Buffer.from(parts.splice(0).join(""));
     };
-    for (let row: number | undefined = 0; row !== undefined; ) {
-      const slice = reads.liveFrom(row, sliceJobs);
-      for (const job of slice.jobs) {
-        if (seen.has(job.seq)) continue;
-        seen.add(job.seq);
-        add(job);
+    for (const { replica, stores } of context.shards) {
+      const reads = replica.engine.reads(owner);
+      for (let row: number | undefined = 0; row !== undefined; ) {
+        const slice = reads.liveFrom(row, sliceJobs);
+        for (const job of slice.jobs) {
+          if (seen.has(job.seq)) continue;
+          seen.add(job.seq);
+          add(job);
+        }
+        row = slice.next;
+        if (bytes > pieceBytes) yield take();
+        await context.readTurns.next(caller);
       }
-      row = slice.next;
-      if (bytes > pieceBytes) yield take();
+      let read = 0;
+      for await (const { seq, bytes: record, place } of stores.archive.records(reads.archiveEnd)) {
+        if (++read % sliceJobs === 0) await context.readTurns.next(caller);
+        if (seen.has(seq)) continue;
+        const job = reads.readArchived(record, place);
+        if (job === undefined) continue;
+        seen.add(seq);
+        add(job);
+        if (bytes > pieceBytes) yield take();
+      }
+    }
+    parts.push('],"queues":[');
+    let queues = 0;
+    for (const queue of context.replica.engine.reads(owner).eachQueue()) {
+      parts.push(queues === 0 ? queueText(queue) : `,${queueText(queue)}`);
+      if (++queues % sliceJobs !== 0) continue;
+      yield take();
       await context.readTurns.next(caller);
     }
-    let read = 0;
-    for await (const { seq, bytes: record, place } of archive.records(reads.archiveEnd)) {
-      if (++read % sliceJobs === 0) await context.readTurns.next(caller);
-      if (seen.has(seq)) continue;
-      const job = reads.readArchived(record, place);
-      if (job === undefined) continue;
-      seen.add(seq);
-      add(job);
-      if (bytes > pieceBytes) yield take();
-    }
-    parts.push(`],"queues":[${reads.queues().map(queueText).join(",")}],"meta":{"format":1}}\n`);
+    parts.push('],"meta":{"format":1}}\n');
     yield take();
   } finally {
-    release();
+    for (const release of releases) release();
     leave();
   }
 }

@@ -13,6 +13,7 @@ import {
   outOfBudget,
   peerOf,
   RpcError,
+  refused,
   restError,
   serverTiming,
 } from "@corvo/transport";
@@ -129,10 +130,10 @@ const places: Record<string, Place> = {
       if (format === "archive")
         return stream(call, "application/vnd.corvo.backup", "corvo.backup", backupArchive(context));
       if (format !== "json" && format !== "")
-        throw new RpcError("invalid_argument", "INVALID_VALUE", "format must be json or archive", { field: "format" });
+        throw refused("INVALID_VALUE", "format must be json or archive", { field: "format" });
       const jobs = exportJobs(context, namespace || "default", {
         principal: call.who,
-        peer: call.req.socket?.remoteAddress ?? "",
+        peer: peerOf(call.req),
       });
       const complete = format === "" && namespace === "" && context.maySaveAll(call.who);
       return stream(
@@ -187,7 +188,10 @@ async function serve(context: AdminHttp, place: Place, call: Request): Promise<v
   call.who = principalOf(who);
   if (place.verb === "POST")
     call.res.once("close", () => {
-      if (!call.restored) context.audit(who, call.res.statusCode, call.startMs); // otherwise the log has been closed
+      const { statusCode } = call.res;
+      // After a restore, the log has been closed. Refused requests and dry runs change nothing.
+      const changes = !call.restored && (statusCode < 400 || statusCode >= 500);
+      if (changes && call.query.get("validate_only") !== "true") context.audit(who, statusCode, call.startMs);
     });
   await place.serve(context, call);
 }

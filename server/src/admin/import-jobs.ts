@@ -2,11 +2,10 @@ import { create, type MessageInitShape, toBinary } from "@bufbuild/protobuf";
 import { timestampFromMs } from "@bufbuild/protobuf/wkt";
 import { jobStateNames } from "@corvo/engine";
 import { EnqueueBatchRequestSchema, type EnqueueRequestSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
-import { checkEnqueueBatch, isJobIdText, isRefusal, scanJsonValue, Verb } from "@corvo/protocol";
+import { checkEnqueueBatch, isJobIdText, isRefusal, namespacePattern, scanJsonValue, Verb } from "@corvo/protocol";
 import type { Command } from "@corvo/replica";
-import { invalidJson, JsonCursor, openBrace, openBracket, RpcError, Turn } from "@corvo/transport";
+import { invalidJson, JsonCursor, openBrace, openBracket, type RpcError, refused, Turn } from "@corvo/transport";
 import { defaultNamespace, type Principal } from "../auth/principal.js";
-import { namespacePattern } from "../auth/principals.js";
 import { forbidden } from "../auth/refusals.js";
 import type { Group } from "../group.js";
 import { toRpcError } from "../rpc/context.js";
@@ -134,12 +133,18 @@ async function enqueue({ replica }: Group, command: Command): Promise<void> {
 }
 
 function sizeOf(job: Job): number {
-  return (job.payloadJson?.length ?? 0) + (job.tagsJson?.length ?? 0) + (job.checkpointJson?.length ?? 0) + 200;
+  return (
+    (job.payloadJson?.length ?? 0) +
+    (job.tagsJson?.length ?? 0) +
+    (job.checkpointJson?.length ?? 0) +
+    (job.chainConfigJson?.length ?? 0) +
+    200
+  );
 }
 
 /**
  * The job at the cursor, which moves behind it. Documents stay the text that they are. Undefined: `states` are given, and it had another one; a
- * job that somebody wrote by hand without a state is pending.
+ * job that was written by hand without a state is pending.
  */
 function jobOf(cursor: JsonCursor, i: number, states: readonly string[]): Job | undefined {
   if (cursor.peek() !== openBrace) throw invalid(`jobs[${i}] must be an object`, `jobs[${i}]`);
@@ -216,9 +221,7 @@ function withoutInvalidIds(chainConfig: string): string {
 }
 
 function invalid(message: string, field: string): RpcError {
-  return new RpcError("invalid_argument", "INVALID_VALUE", message, {
+  return refused("INVALID_VALUE", message, {
     field,
-    restStatus: 400,
-    restCode: "VALIDATION_ERROR",
   });
 }

@@ -1,20 +1,17 @@
-import { RpcError } from "@corvo/transport";
+import type { Reason } from "@corvo/protocol";
+import { refused } from "@corvo/transport";
 
 /** Allows one caller at a time; others get an error. */
 export class OneAtATime {
   private busy = false;
 
   constructor(
-    private readonly reason: string,
+    private readonly reason: Extract<Reason, `${string}_RUNNING`>,
     private readonly what: string,
   ) {}
 
   enter(): () => void {
-    if (this.busy)
-      throw new RpcError("failed_precondition", this.reason, `${this.what} is already running; try again later`, {
-        restStatus: 409,
-        restCode: this.reason,
-      });
+    if (this.busy) throw refused(this.reason, `${this.what} is already running; try again later`);
     this.busy = true;
     return () => {
       this.busy = false;

@@ -1,6 +1,6 @@
 import { type HeapProfiler, type Profiler, Session } from "node:inspector";
 import { getHeapSnapshot } from "node:v8";
-import { RpcError } from "@corvo/transport";
+import { refused } from "@corvo/transport";
 import { OneAtATime } from "./one-at-a-time.js";
 import { type Frame, PprofBuilder } from "./pprof.js";
 
@@ -14,12 +14,7 @@ type Gone = (run: () => void) => void;
 export async function* captureProfile(kind: string, seconds: number, gone: Gone): AsyncGenerator<Uint8Array> {
   const wanted = kind === "" ? "cpu" : kind;
   if (wanted !== "cpu" && wanted !== "heap" && wanted !== "snapshot") {
-    throw new RpcError(
-      "invalid_argument",
-      "INVALID_VALUE",
-      `kind must be cpu, heap or snapshot, not "${kind.slice(0, 32)}"`,
-      { field: "kind" },
-    );
+    throw refused("INVALID_VALUE", `kind must be cpu, heap or snapshot, not "${kind.slice(0, 32)}"`, { field: "kind" });
   }
   const durationMs = durationOf(seconds, 5);
   const leave = gate.enter();
@@ -62,7 +57,7 @@ export async function* pprofHeap(seconds: number, gone: Gone): AsyncGenerator<Ui
 
 function durationOf(seconds: number, secondsDefault: number): number {
   if (!Number.isInteger(seconds) || seconds < 0 || seconds > secondsMax) {
-    throw new RpcError("invalid_argument", "INVALID_VALUE", `seconds must be a whole number from 1 to ${secondsMax}`, {
+    throw refused("INVALID_VALUE", `seconds must be a whole number from 1 to ${secondsMax}`, {
       field: "seconds",
     });
   }

@@ -1,5 +1,5 @@
 import { backupMagic } from "@corvo/storage";
-import { BodyBuffer, type NodeRequest, RpcError } from "@corvo/transport";
+import { BodyBuffer, type NodeRequest, type RpcError, refused } from "@corvo/transport";
 import type { Group } from "../group.js";
 import { ArchiveInJson } from "./complete-backup.js";
 import { asRefusal, IncomingBackup } from "./restore.js";
@@ -69,10 +69,7 @@ function bufferOf(bytes: Uint8Array): Buffer {
 
 function contentOf(first: Buffer, jobsOnly: boolean): { read: ReadArchive; rest: Buffer } | "jobs" | "more" {
   if (first.length >= 2 && first[0] === 0x1f && first[1] === 0x8b)
-    throw new RpcError("invalid_argument", "INVALID_MESSAGE", "the file is compressed: restore the output of gunzip", {
-      restStatus: 400,
-      restCode: "PARSE_ERROR",
-    });
+    throw refused("INVALID_MESSAGE", "the file is compressed: restore the output of gunzip");
   const begin = first.toString("latin1", 0, backupMagic.length);
   if (begin === backupMagic) return { read: (part) => [part], rest: first };
   if (backupMagic.startsWith(begin)) return "more";
@@ -82,11 +79,6 @@ function contentOf(first: Buffer, jobsOnly: boolean): { read: ReadArchive; rest:
 }
 
 const tooLarge = (): RpcError =>
-  new RpcError(
-    "invalid_argument",
-    "TOO_LARGE",
-    "jobs as JSON may have 64 MiB; restore them in parts, or make the backup with format=archive",
-    {
-      restStatus: 413,
-    },
-  );
+  refused("TOO_LARGE", "jobs as JSON may have 64 MiB; restore them in parts, or make the backup with format=archive", {
+    restStatus: 413,
+  });

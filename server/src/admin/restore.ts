@@ -3,7 +3,7 @@ import { type FileHandle, mkdir, mkdtemp, open, readdir, rename, rm, statfs, wri
 import { tmpdir } from "node:os";
 import { basename, dirname, join, resolve } from "node:path";
 import { failpoint, refuse } from "@corvo/protocol";
-import { backupFile, examineBackup, type RestoredBackup, restoreBackup } from "@corvo/replica";
+import { type RestoredBackup, RestoreImpossible } from "@corvo/replica";
 import {
   BackupDamaged,
   DataDirectoryError,
@@ -12,16 +12,14 @@ import {
   lockDirectory,
   lockFile,
   nodeDisk,
-  openStorage,
-  type Storage,
 } from "@corvo/storage";
-import { RpcError } from "@corvo/transport";
+import { type RpcError, refused } from "@corvo/transport";
 import type { Group } from "../group.js";
 import type { Log } from "../log.js";
 import { killAtFailpoint } from "../startup/failpoints.js";
-import { nodeRandom } from "../startup/node-platform.js";
 import { ArchiveInJson } from "./complete-backup.js";
 import { OneAtATime } from "./one-at-a-time.js";
+import { examine, type RestoreRequest, restoreInto } from "./restore-parts.js";
 
 /**
  * Restoring while the server runs: the archive is received into `restore/` in the data directory and converted to a
@@ -49,8 +47,7 @@ export class IncomingBackup {
   /** `bytes`: size of the archive, if known. */
   static async begin(context: Group, bytes = 0): Promise<IncomingBackup> {
     if (context.membership?.hasPeers)
-      throw new RpcError(
-        "failed_precondition",
+      throw refused(
         "WRONG_STATE",
         "a cluster of several nodes cannot be replaced by a backup. Stop all nodes, run corvo restore FILE --data-dir DIR for one of them, and let the others join it with empty data directories",
       );
@@ -94,13 +91,10 @@ export class IncomingBackup {
       const file = await nodeDisk(dir).open("archive", "read");
       let found: RestoredBackup;
       try {
-        if (request.validateOnly) return await examineBackup(backupFile(file), request.cluster);
+        if (request.validateOnly) return await examine(file, request.cluster);
         await assertRoom(context, this.at);
-        found = await restoreBackup(
-          backupFile(file),
-          () => openFresh(join(dir, "data"), context.options.logBackend),
-          request.cluster,
-        );
+        const { logBackend, shards } = context.options;
+        found = await restoreInto(join(dir, "data"), file, { cluster: request.cluster, logBackend, shards });
       } finally {
         await file.close();
       }
@@ -147,25 +141,23 @@ export class IncomingBackup {
 const mebibytes = (bytes: number): string => `${Math.ceil(bytes / 1048576)} MiB`;
 
 /** Throws if a restore would use the space that the running server needs for its log. */
-async function assertRoom({ options, stores }: Group, bytes: number): Promise<void> {
+async function assertRoom({ options, shards }: Group, bytes: number): Promise<void> {
   const { bavail, bsize } = await statfs(resolve(options.dataDir));
   const needed = bytes + 4 * options.logSegmentBytes;
-  if (stores.space.pressure !== "none" || bavail * bsize < needed)
+  if (shards.some(({ stores }) => stores.space.pressure !== "none") || bavail * bsize < needed)
     throw noRoom(`: ${mebibytes(bavail * bsize)} are free, and ${mebibytes(needed)} are needed`);
 }
 
 const noRoom = (why = ""): RpcError =>
-  new RpcError("resource_exhausted", "DISK_FULL", `the disk has no room for the backup and the restored data${why}`);
+  refused("DISK_FULL", `the disk has no room for the backup and the restored data${why}`);
 
 /** Converts an error of a backup to a refusal. */
 export function asRefusal(cause: unknown): unknown {
   if (cause instanceof DiskFull || ["ENOSPC", "EDQUOT"].includes((cause as { code?: string }).code ?? ""))
     return noRoom();
+  if (cause instanceof RestoreImpossible) return refused("UNSUPPORTED", cause.message);
   if (!(cause instanceof BackupDamaged)) return cause;
-  return new RpcError("invalid_argument", "BACKUP_DAMAGED", cause.message, {
-    restStatus: 400,
-    restCode: "BACKUP_DAMAGED",
-  });
+  return refused("BACKUP_DAMAGED", cause.message);
 }
 
 /**
@@ -174,7 +166,7 @@ export function asRefusal(cause: unknown): unknown {
 export async function restoreDirectory(
   path: string,
   dataDir: string,
-  request: { cluster?: string; logBackend?: "segments" | "level" } = {},
+  request: RestoreRequest = {},
 ): Promise<RestoredBackup> {
   killAtFailpoint(process.env.CORVO_FAILPOINT);
   const target = resolve(dataDir);
@@ -184,9 +176,7 @@ export async function restoreDirectory(
   try {
     // left by a restore that was killed
     for (const name of await readdir(made)) if (name !== lockFile) await rm(join(made, name), { recursive: true });
-    const restore = (file: DiskFile): Promise<RestoredBackup> =>
-      restoreBackup(backupFile(file), () => openFresh(made, request.logBackend ?? "segments"), request.cluster);
-    const found = await withArchive(path, `${made}-archive`, restore);
+    const found = await withArchive(path, `${made}-archive`, (file) => restoreInto(made, file, request));
     failpoint("restore-before-rename");
     await takePlace(made, target);
     failpoint("restore-after-rename");
@@ -228,10 +218,7 @@ async function takePlace(made: string, target: string): Promise<void> {
 export async function examineBackupFile(path: string): Promise<RestoredBackup> {
   const scratch = await mkdtemp(join(tmpdir(), "corvo-verify-"));
   try {
-    const { engine: _, ...found } = await withArchive(path, join(scratch, "archive"), (file) =>
-      examineBackup(backupFile(file)),
-    );
-    return found;
+    return await withArchive(path, join(scratch, "archive"), (file) => examine(file));
   } finally {
     await rm(scratch, { recursive: true, force: true });
   }
@@ -279,18 +266,6 @@ async function unpackArchive(path: string, reader: ArchiveInJson, start: number,
 function openForReading(path: string): Promise<DiskFile> {
   const full = resolve(path);
   return nodeDisk(dirname(full)).open(basename(full), "read");
-}
-
-export function openFresh(root: string, logBackend: "segments" | "level"): Promise<Storage> {
-  return openStorage({
-    disk: nodeDisk(root),
-    random: nodeRandom,
-    logBackend,
-    levelPath: `${root}/log-level`,
-    durable: true,
-    monotonicMs: () => performance.now(),
-    archiveReserveBytes: 0,
-  });
 }
 
 /**

@@ -44,7 +44,7 @@ export function plainAddress(address: string): string {
  */
 export function clientAddress(header: Headers, peer: string, trustedProxies: BlockList | undefined): string {
   if (trustedProxies === undefined || !isIn(trustedProxies, peer)) return peer;
-  const hops = (header("x-forwarded-for") ?? "").split(",").map((hop) => plainAddress(hop.trim()));
+  const hops = hopsOf(header);
   let client = peer;
   while (hops.length > 0) {
     const hop = hops.pop()!;
@@ -53,6 +53,15 @@ export function clientAddress(header: Headers, peer: string, trustedProxies: Blo
     if (!isIn(trustedProxies, hop)) break;
   }
   return client;
+}
+
+/** Whether a proxy has said from where a request came, in the one header that counts here. */
+export function namesClient(header: Headers): boolean {
+  return isIP(hopsOf(header).pop()!) !== 0;
+}
+
+function hopsOf(header: Headers): string[] {
+  return (header("x-forwarded-for") ?? "").split(",").map((hop) => plainAddress(hop.trim()));
 }
 
 /**

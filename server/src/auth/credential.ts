@@ -1,5 +1,10 @@
 import { otherOrigin } from "./page-origin.js";
 
+/** Cookie of browsers that have signed in. */
+export const sessionCookie = "corvo_session";
+/** Cookie of browsers that are about to sign in with the identity provider. */
+export const signInCookie = "corvo_sign_in";
+
 /**
  * spec/rest.md §2.1: the first credential that is not empty. Browsers send cookies with requests of any page, so a
  * cookie counts only for pages of this server.
@@ -7,13 +12,27 @@ import { otherOrigin } from "./page-origin.js";
 export function credentialOf(header: (name: string) => string | undefined): string {
   const key = header("x-api-key");
   if (key !== undefined && key.trim() !== "") return key;
-  const bearer = /^bearer\s+(\S.*)$/i.exec(header("authorization") ?? "");
+  const authorization = header("authorization");
+  const bearer = authorization === undefined ? null : /^bearer\s+(\S.*)$/i.exec(authorization);
   if (bearer !== null) return bearer[1];
+  return cookieOf(header, "corvo_api_key");
+}
+
+/**
+ * The session of a browser. Empty: none, or the request may come from a page of another site: those cannot send the
+ * header of Connect.
+ */
+export function sessionOf(header: (name: string) => string | undefined): string {
+  return header("connect-protocol-version") === undefined ? "" : cookieOf(header, sessionCookie);
+}
+
+/** Empty: there is no such cookie, or the request comes from a page of another site. */
+export function cookieOf(header: (name: string) => string | undefined, name: string): string {
   const cookies = header("cookie");
   if (cookies === undefined || otherOrigin(header) !== undefined) return "";
   for (const one of cookies.split(";")) {
     const at = one.indexOf("=");
-    if (at > 0 && one.slice(0, at).trim() === "corvo_api_key") return one.slice(at + 1).trim();
+    if (at > 0 && one.slice(0, at).trim() === name) return one.slice(at + 1).trim();
   }
   return "";
 }

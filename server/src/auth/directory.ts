@@ -1,9 +1,10 @@
 import { createHmac, timingSafeEqual } from "node:crypto";
 import { fromBinary } from "@bufbuild/protobuf";
-import { type Engine, EntityKind, KeyNumber, NamespaceNumber, RoleNumber, Settings } from "@corvo/engine";
+import { EntityKind, KeyNumber, NamespaceNumber, RoleNumber, Settings } from "@corvo/engine";
 import { type ApiKeyCommand, ApiKeyCommandSchema } from "@corvo/gen/corvo/internal/v1/auth_pb.js";
 import { type SetRoleRequest, SetRoleRequestSchema } from "@corvo/gen/corvo/v1/auth_pb.js";
-import { RpcError } from "@corvo/transport";
+import { type RpcError, refused } from "@corvo/transport";
+import type { EngineAccess } from "../shards/interfaces.js";
 import { defaultNamespace, Identity } from "./principal.js";
 import type { Limits } from "./rate-limit.js";
 import { type Grant, isBuiltIn } from "./roles.js";
@@ -34,7 +35,7 @@ export interface NamespaceRecord {
 export const limitNames = ["readRps", "readBurst", "writeRps", "writeBurst"] as const;
 
 export function unauthenticated(message: string): RpcError {
-  return new RpcError("unauthenticated", "UNAUTHENTICATED", message, { restCode: "UNAUTHORIZED" });
+  return refused("UNAUTHENTICATED", message);
 }
 
 /**
@@ -54,16 +55,18 @@ export class Directory {
   /** Namespaces that were not created but have a key or a queue. Cached until keys change. */
   private readonly used = new Set<string>();
   private readonly password: Identity | undefined;
-  private readonly passwordDigest: Uint8Array;
+  private readonly passwordDigest: Buffer;
   private readonly anonymous = new Identity("none", "");
   /** Called after identities have changed. */
   onChanged: () => void = () => {};
 
   constructor(
-    private readonly engine: Engine,
+    private readonly engine: EngineAccess,
     adminPassword: string,
     /** Unix milliseconds. */
     private readonly nowMs: () => number,
+    /** True: callers can also sign in elsewhere, so they always have to. */
+    private readonly closed: boolean,
   ) {
     this.anonymous.role = "admin";
     this.passwordDigest = digest(adminPassword);
@@ -73,13 +76,27 @@ export class Directory {
     this.password.role = "admin";
   }
 
-  /** True if no authentication is required: there is no admin password, and there never was an enabled key. */
+  /**
+   * True if no authentication is required: there is neither an admin password nor single sign-on, and there never was an
+   * enabled key.
+   */
   get open(): boolean {
     this.refresh();
-    return this.password === undefined && !this.hasKeys;
+    return this.needsNothing;
+  }
+  private get needsNothing(): boolean {
+    return this.password === undefined && !this.hasKeys && !this.closed;
   }
   get passwordSet(): boolean {
     return this.password !== undefined;
+  }
+  /** Who uses the admin password. Undefined: there is none. */
+  get passwordIdentity(): Identity | undefined {
+    return this.password;
+  }
+  /** Differs for each password. */
+  get passwordMark(): string {
+    return this.passwordDigest.toString("hex");
   }
 
   /**
@@ -92,7 +109,7 @@ export class Directory {
     if (known !== undefined) return this.valid(known);
     const text = credential.trim();
     if (this.password !== undefined && timingSafeEqual(digest(text), this.passwordDigest)) return this.password;
-    if (this.password === undefined && !this.hasKeys) return this.anonymous;
+    if (this.needsNothing) return this.anonymous;
     if (text === "") return unauthenticated("missing API key");
     const identity = this.secret === undefined ? undefined : this.byHash.get(this.hashOf(text));
     if (identity === undefined || identity.gone !== undefined) return unauthenticated("invalid API key");
@@ -103,12 +120,13 @@ export class Directory {
   /** Returns the identity, or why it may not make calls now. */
   valid(identity: Identity): Identity | RpcError {
     if (this.version !== this.engine.authVersion) this.refresh();
-    if (identity === this.anonymous && (this.password !== undefined || this.hasKeys))
-      return unauthenticated("missing API key");
+    if (identity === this.anonymous && !this.needsNothing) return unauthenticated("missing API key");
     if (identity.gone !== undefined) return identity.gone;
-    return identity.expiresAtMs !== 0 && identity.expiresAtMs <= this.nowMs()
-      ? unauthenticated("expired API key")
-      : identity;
+    const isPerson = identity.credential === "sso";
+    if (identity.expiresAtMs !== 0 && identity.expiresAtMs <= this.nowMs())
+      return unauthenticated(isPerson ? "the token has expired; sign in again" : "expired API key");
+    if (isPerson && identity.grantsVersion !== this.version) this.setGrants(identity);
+    return identity;
   }
 
   /** Decodes all changes. Existing identities are updated. */
@@ -170,6 +188,7 @@ export class Directory {
   private setGrants(identity: Identity): void {
     const custom = isBuiltIn(identity.role) ? identity.roles : [identity.role, ...identity.roles];
     identity.grants = custom.flatMap((name) => this.permissions.get(name) ?? []);
+    identity.grantsVersion = this.version;
     identity.changed();
   }
 
@@ -254,7 +273,10 @@ export class Directory {
     return this.mac(key).toString("hex");
   }
 
-  /** Also used for generated keys, which must be the same when a request is repeated. */
+  /**
+   * Also for sessions, and for generated keys, which must be the same when a request is repeated. Their texts contain a
+   * space, which keys cannot, so the hash of a chosen key never reveals them.
+   */
   mac(text: string): Buffer {
     if (this.secret === undefined) throw new Error("the server has no secret yet");
     return createHmac("sha256", this.secret).update(text).digest();

@@ -1,6 +1,6 @@
 import { scopeWithin } from "@corvo/protocol";
 import type { Access } from "@corvo/transport";
-import { RpcError } from "@corvo/transport";
+import { refused } from "@corvo/transport";
 import type { Directory } from "./directory.js";
 import type { Identity, Principal } from "./principal.js";
 import { forbidden } from "./refusals.js";
@@ -32,8 +32,7 @@ export class Granting {
     const custom = this.directory.roles().filter(({ request }) => roles.includes(request.name));
     const missing = roles.find((role) => !isBuiltIn(role) && !custom.some(({ request }) => request.name === role));
     // The role could get permissions later, from another caller.
-    if (missing !== undefined)
-      throw new RpcError("not_found", "NOT_FOUND", `role "${missing}" not found`, { field: "role" });
+    if (missing !== undefined) throw refused("NOT_FOUND", `role "${missing}" not found`, { field: "role" });
     const permissions = custom.flatMap(({ request }) => request.permissions);
     this.methods(identity, (access) => roles.some((role) => allows(access, role, permissions)));
   }
@@ -43,7 +42,8 @@ export class Granting {
     if (!who.overAll && key.namespace !== who.namespace)
       throw forbidden(`only the namespace ${who.namespace} is yours`);
     if (!scopeWithin(key.queueScope, who.identity.queueScope)) throw forbidden("queue_scope is wider than your own");
-    const { expiresAtMs } = who.identity;
+    // People stay after their token has ended.
+    const expiresAtMs = who.identity.credential === "sso" ? 0 : who.identity.expiresAtMs;
     if (expiresAtMs !== 0 && (key.expiresAtMs === 0 || key.expiresAtMs > expiresAtMs))
       throw forbidden(`expires_at must not be later than that of your own key, ${new Date(expiresAtMs).toISOString()}`);
   }

@@ -1,4 +1,4 @@
-import { RpcError } from "@corvo/transport";
+import { type RpcError, refused } from "@corvo/transport";
 import type { EventView } from "../events/filter.js";
 import type { Principal } from "./principal.js";
 
@@ -32,7 +32,7 @@ export function fullName(principal: Principal | undefined, queue: string): strin
 }
 
 function denied(message: string): RpcError {
-  return new RpcError("permission_denied", "FORBIDDEN", message, { restCode: "FORBIDDEN" });
+  return refused("FORBIDDEN", message);
 }
 
 /** The filter for event streams. Undefined: all events, unchanged. */

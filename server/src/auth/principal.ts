@@ -4,6 +4,7 @@ import type { Call, ClientNames, RpcError } from "@corvo/transport";
 import { clientNetwork, isIn } from "./addresses.js";
 import type { HttpAccess } from "./http-access.js";
 import { allows, type Grant } from "./roles.js";
+import type { Session } from "./sessions.js";
 
 /** Namespace of all callers without another one. */
 export const defaultNamespace = "default";
@@ -26,13 +27,17 @@ export class Identity {
   gone: RpcError | undefined;
   /** Used since the last record of its use. */
   used = false;
+  /** Version of the directory that gave it the permissions of its custom roles. */
+  grantsVersion = -1;
   private known = new Map<HttpAccess, boolean>();
 
   constructor(
     /** `none`: the server has no credentials. Undefined: it was not asked for any. */
-    readonly credential: "key" | "password" | "none" | undefined,
-    /** Hash of the key. Empty: not a key. */
+    readonly credential: "key" | "password" | "sso" | "none" | undefined,
+    /** Hash of the key, or the person of `sso`. Empty: neither. */
     readonly keyHash: string,
+    /** The settings of single sign-on that gave it its roles. It ends when they change. */
+    readonly ssoSettings?: object,
   ) {}
 
   setScope(queueScope: string): void {
@@ -47,7 +52,9 @@ export class Identity {
 
   may(access: HttpAccess): boolean {
     let answer = this.known.get(access);
-    if (answer === undefined) this.known.set(access, (answer = allows(access, this.role, this.grants)));
+    if (answer !== undefined) return answer;
+    answer = [this.role, ...this.roles].some((role) => allows(access, role, this.grants));
+    this.known.set(access, answer);
     return answer;
   }
 }
@@ -62,9 +69,11 @@ export class Principal {
   constructor(
     readonly identity: Identity,
     readonly namespace: string,
+    /** Undefined: the credential came with the call. */
+    readonly session?: Session,
   ) {
     const { credential, keyHash } = identity;
-    if (credential === "key" || credential === "password")
+    if (credential === "key" || credential === "password" || credential === "sso")
       this.limitNames = [`namespace ${namespace}`, `${credential} ${keyHash}`];
     this.prefix = namespace === defaultNamespace ? "" : `${namespace}::`;
   }
@@ -96,9 +105,18 @@ export class Principal {
   }
 }
 
-/** A call's principal; calls that nobody authenticated (tests without a guard) have none. */
+/** A call's principal; calls without authentication (tests without a guard) have none. */
 export function principalOf(call: Call): Principal | undefined {
   return call.principal instanceof Principal ? call.principal : undefined;
+}
+
+/** A call with the access that its caller has now. Keys can change while a long read runs. */
+export function withAccessOfNow(call: Call): Call {
+  const who = principalOf(call);
+  if (who === undefined) return call;
+  const identity = Object.assign(Object.create(Identity.prototype), who.identity) as Identity;
+  const principal = new Principal(identity, who.namespace);
+  return Object.create(call, { principal: { value: principal }, peer: { value: call.peer } }) as Call;
 }
 
 /**

@@ -1,8 +1,7 @@
-import { RpcError } from "@corvo/transport";
+import { namespacePattern } from "@corvo/protocol";
+import { type RpcError, refused } from "@corvo/transport";
 import { type Identity, Principal } from "./principal.js";
 import { forbidden } from "./refusals.js";
-
-export const namespacePattern = /^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$/;
 
 /** Of one identity; more are created for each call. */
 const principalsMax = 1000;
@@ -21,12 +20,14 @@ export class Principals {
       if (own !== undefined) return own;
     } else {
       if (!new Principal(identity, identity.namespace).overAll)
-        return forbidden(`the key belongs to the namespace ${identity.namespace}`);
+        return forbidden(
+          identity.credential === "sso"
+            ? `${identity.name} has no role in the namespace ${namespace}`
+            : `the key belongs to the namespace ${identity.namespace}`,
+        );
       if (own !== undefined) return own;
       if (!namespacePattern.test(namespace))
-        return new RpcError("invalid_argument", "INVALID_VALUE", "X-Corvo-Namespace is not a valid namespace", {
-          restCode: "VALIDATION_ERROR",
-        });
+        return refused("INVALID_VALUE", "X-Corvo-Namespace is not a valid namespace");
     }
     const principal = new Principal(identity, namespace);
     if (byNamespace.size < principalsMax) byNamespace.set(namespace, principal);

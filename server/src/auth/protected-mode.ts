@@ -1,6 +1,6 @@
 import type { BlockList } from "node:net";
-import { RpcError } from "@corvo/transport";
-import { clientAddress, isIn, isLoopback, plainAddress } from "./addresses.js";
+import { type RpcError, refused } from "@corvo/transport";
+import { clientAddress, isIn, isLoopback, namesClient, plainAddress } from "./addresses.js";
 import { otherOrigin } from "./page-origin.js";
 
 type Headers = (name: string) => string | undefined;
@@ -26,12 +26,10 @@ export class ProtectedMode {
   refusal(header: Headers, peer: string): RpcError | undefined {
     const source = this.source(header, peer);
     if (source === undefined) return undefined;
-    return new RpcError(
-      "permission_denied",
+    return refused(
       "PROTECTED_MODE",
       `this server has no key and no admin password yet, so it only accepts requests from programs on its own machine, and this request ${source}. ` +
         "Create a key on that machine (corvo keys create admin --role admin) and send it, or start the server with --insecure-open",
-      { restCode: "PROTECTED_MODE" },
     );
   }
 
@@ -40,7 +38,7 @@ export class ProtectedMode {
     if (!isLoopback(peer) && !this.isTrusted(peer)) return `comes from ${plainAddress(peer) || "an unknown address"}`;
     const forwarding = forwardingHeaders.find((name) => header(name) !== undefined);
     const client = forwarding === undefined ? peer : clientAddress(header, peer, this.trustedProxies);
-    if (!isLoopback(client) || (forwarding !== undefined && !this.isTrusted(peer)))
+    if (!isLoopback(client) || (forwarding !== undefined && !(this.isTrusted(peer) && namesClient(header))))
       return `came through a proxy (${forwarding ?? plainAddress(peer)})`;
     const host = header("host");
     if (host !== undefined && host !== this.localHost) {

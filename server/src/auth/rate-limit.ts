@@ -1,4 +1,4 @@
-import { RpcError } from "@corvo/transport";
+import { type RpcError, refused } from "@corvo/transport";
 
 /** Calls per second and concurrent calls, for reads and for writes. */
 export interface Limits {
@@ -34,6 +34,7 @@ class Client {
 
 /** Idle clients are removed after this time. Their buckets are full long before. */
 const idleMs = 10 * 60_000;
+/** Above this, the client that came first is removed. If it still calls, it begins with full buckets. */
 const clientsMax = 100_000;
 
 /** Token buckets per client and kind of call (spec/rest.md §3). */
@@ -49,7 +50,7 @@ export class RateLimiter {
     if (nowMs - this.sweptMs > idleMs) this.sweep(nowMs);
     let one = this.clients.get(client);
     if (one === undefined) {
-      if (this.clients.size >= clientsMax) this.sweep(nowMs);
+      if (this.clients.size >= clientsMax) this.clients.delete(this.clients.keys().next().value!);
       this.clients.set(client, (one = new Client()));
     }
     one.usedMs = nowMs;
@@ -62,8 +63,7 @@ export class RateLimiter {
 
   private sweep(nowMs: number): void {
     this.sweptMs = nowMs;
-    for (const [key, client] of this.clients)
-      if (nowMs - client.usedMs > idleMs || this.clients.size >= clientsMax) this.clients.delete(key);
+    for (const [key, client] of this.clients) if (nowMs - client.usedMs > idleMs) this.clients.delete(key);
   }
 }
 
@@ -73,7 +73,7 @@ export class RateLimiter {
  */
 export function rateLimited(waitMs: number, message = "rate limit exceeded", restRetryAfter = "1"): RpcError {
   const ms = Math.max(1, Math.min(Math.ceil(waitMs), 3_600_000));
-  return new RpcError("resource_exhausted", "RATE_LIMITED", message, {
+  return refused("RATE_LIMITED", message, {
     retryAfterMs: ms,
     restRetryAfter,
     details: [{ type: "google.rpc.RetryInfo", value: retryInfo(ms) }],

@@ -1,10 +1,10 @@
-import { RpcError, restError } from "@corvo/transport";
+import { type RpcError, refused, restError } from "@corvo/transport";
 
 /** Header with which callers require that the namespace exists. */
 export const mustExistHeader = "x-corvo-namespace-must-exist";
 
 export function noNamespace(name: string): RpcError {
-  return new RpcError("not_found", "NOT_FOUND", `namespace "${name}" not found`, {
+  return refused("NOT_FOUND", `namespace "${name}" not found`, {
     field: "namespace",
     restStatus: 404,
     restCode: "NOT_FOUND",
@@ -12,10 +12,18 @@ export function noNamespace(name: string): RpcError {
 }
 
 export function forbidden(message: string): RpcError {
-  return new RpcError("permission_denied", "FORBIDDEN", message, { restCode: "FORBIDDEN" });
+  return refused("FORBIDDEN", message);
 }
 
 /** HTTP status of REST for an error. */
 export function restStatusOf(thrown: unknown): number {
   return restError(thrown, { errorCode: "" }).status;
+}
+
+/**
+ * Ends a call that has lasted longer than its token. Clients give up at `UNAUTHENTICATED`. After this error they call
+ * again, with the token that they have by now, and are refused if it is still the old one.
+ */
+export function tokenOutlived(): RpcError {
+  return refused("OUTCOME_UNKNOWN", "the token has expired during the call; repeat it with a new one");
 }

@@ -4,7 +4,7 @@ import { clientNetwork } from "./addresses.js";
 import { Bucket, rateLimited } from "./rate-limit.js";
 
 /** Number of different wrong credentials that a client may send at once, and per second after that. */
-const guesses = { burst: 20, rps: 10 / 60 };
+export const guesses = { burst: 20, rps: 10 / 60 };
 /**
  * Same for all wrong credentials, including repeated ones. It is higher, so that a few workers with a deleted key do
  * not block others with the same address.

@@ -1,7 +1,7 @@
 import type { BulkRequest } from "@corvo/gen/corvo/v1/bulk_pb.js";
 import type { SearchFilter } from "@corvo/gen/corvo/v1/search_pb.js";
 import { bulkActions } from "@corvo/protocol";
-import { type Call, RpcError } from "@corvo/transport";
+import { type Call, type RpcError, refused } from "@corvo/transport";
 import { jqCondition } from "@corvo/view";
 import { principalOf } from "../auth/principal.js";
 import type { Group } from "../group.js";
@@ -18,7 +18,7 @@ const selectMsMax = 30_000;
 
 export interface BulkContext extends Group {
   previews: Previews;
-  runner: BulkRunner;
+  runner: Pick<BulkRunner, "wake">;
 }
 
 /** The same for callers who can see the same jobs. */
@@ -29,12 +29,13 @@ export function whoSeesThis(call: Call): string {
 
 export async function choose(group: BulkContext, call: Call, request: BulkRequest): Promise<Chosen> {
   if (request.jobIds.length > bulkJobsMax)
-    throw new RpcError("invalid_argument", "TOO_LARGE", `more than ${bulkJobsMax} jobs`, { field: "job_ids" });
+    throw refused("TOO_LARGE", `more than ${bulkJobsMax} jobs`, { field: "job_ids" });
   if (request.jobIds.length > 0) return chosenByIds(call, readsOf(group, call), group.archive, request.jobIds);
   if (request.token !== "") {
     const selection = group.previews.find(request.token, whoSeesThis(call), Date.now());
     if (selection === undefined) throw scopeChanged("the preview has expired; create a new one");
-    return { seqs: selection.seqs, times: selection.created, unknown: 0 };
+    const { seqs, created: times, states, atMs, index } = selection;
+    return { seqs, times, unknown: 0, ...(request.unchanged && { states, since: { ms: atMs, index } }) };
   }
   if (request.filter === undefined) return { seqs: [], times: [], unknown: 0 };
   const selection = await select(group, call, request.filter);
@@ -52,7 +53,7 @@ export async function select(group: BulkContext, call: Call, given: SearchFilter
     view.select({ ...filter, ...within(group, call) }, bulkJobsMax, selectMsMax, by),
   );
   if (selection.cut)
-    throw new RpcError("invalid_argument", "TOO_LARGE", `more than ${bulkJobsMax} jobs match; narrow the filter`, {
+    throw refused("TOO_LARGE", `more than ${bulkJobsMax} jobs match; narrow the filter`, {
       field: "filter",
     });
   return selection;
@@ -76,16 +77,16 @@ export function checkCondition(payloadJq: string): void {
 }
 
 function required(message: string, field: string, restCode = "VALIDATION_ERROR"): RpcError {
-  return new RpcError("invalid_argument", "REQUIRED", message, { field, restCode });
+  return refused("REQUIRED", message, { field, restCode });
 }
 
 export function unknownAction(action: string): RpcError {
-  return new RpcError("invalid_argument", "INVALID_VALUE", `unknown bulk action: "${action}"`, {
+  return refused("INVALID_VALUE", `unknown bulk action: "${action}"`, {
     field: "action",
     restCode: "BULK_ERROR",
   });
 }
 
 export function scopeChanged(message: string): RpcError {
-  return new RpcError("failed_precondition", "SCOPE_CHANGED", message, { restStatus: 409, restCode: "SCOPE_CHANGED" });
+  return refused("SCOPE_CHANGED", message);
 }

@@ -1,10 +1,11 @@
+import type { BulkTaskRecord } from "@corvo/engine";
 import { Writer } from "@corvo/gen/corvo/fast/runtime.js";
 import { BulkChunkDoneReader, encodeBulkChunkCommand } from "@corvo/gen/corvo/internal/v1/bulk_fast.js";
 import { encodeFinishedJobCommand } from "@corvo/gen/corvo/internal/v1/log_fast.js";
 import { bulkBlockJobs, bulkRequestBody, commandFlags, isRefusal, mayNeedArchive, Verb } from "@corvo/protocol";
-import { finishedFacts, finishedJobs, type Replica } from "@corvo/replica";
-import type { ArchiveStore } from "@corvo/storage";
+import { finishedFacts, finishedJobs } from "@corvo/replica";
 import { type Caller, toRpcError } from "../rpc/context.js";
+import type { ArchiveAccess, ReplicaAccess } from "../shards/interfaces.js";
 
 /** Size of one command, which contains the records of finished jobs. */
 const chunkBytesMax = 2 * 1024 * 1024;
@@ -27,6 +28,10 @@ export interface BulkWork {
   /** 0: no task. */
   task: number;
   block: number;
+  /** Expected states, and since when jobs may not have changed. Undefined: not checked. */
+  states?: Uint8Array;
+  since?: BulkTaskRecord["since"];
+  note: string;
   /** For whom it runs. The engine runs a task for the caller who started it. */
   caller: Caller;
 }
@@ -36,8 +41,8 @@ export interface BulkWork {
  * result of `itemsOf`, possibly from before other changes; outdated records are read again.
  */
 export async function runChunk(
-  replica: Replica,
-  archive: ArchiveStore,
+  replica: ReplicaAccess,
+  archive: ArchiveAccess,
   work: BulkWork,
   prepared?: Promise<Item[]>,
 ): Promise<Map<number, number>> {
@@ -73,8 +78,8 @@ export interface Item {
 
 /** The request for each job. For finished jobs, with their archive records. */
 export async function itemsOf(
-  replica: Replica,
-  archive: ArchiveStore,
+  replica: ReplicaAccess,
+  archive: ArchiveAccess,
   work: BulkWork,
   places: readonly number[] = work.places,
 ): Promise<Item[]> {
@@ -114,8 +119,8 @@ type Facts = Awaited<ReturnType<typeof finishedFacts>>;
 
 /** Jobs that run again may have dependencies in the archive. Returns their states, by the positions of the records. */
 async function factsForAll(
-  replica: Replica,
-  archive: ArchiveStore,
+  replica: ReplicaAccess,
+  archive: ArchiveAccess,
   verb: Verb,
   records: readonly ({ bytes: Uint8Array } | undefined)[],
 ): Promise<Facts[]> {
@@ -131,14 +136,17 @@ async function factsForAll(
   return facts;
 }
 
-async function send(replica: Replica, work: BulkWork, items: readonly Item[]): Promise<Uint8Array> {
+async function send(replica: ReplicaAccess, work: BulkWork, items: readonly Item[]): Promise<Uint8Array> {
   const w = new Writer(64 * 1024);
   encodeBulkChunkCommand(w, {
     task: work.task,
     block: work.block,
     verb: work.verb,
-    items: [...items],
+    items: items.map((item) => ({ ...item, state: work.states?.[item.at] })),
     once: work.task !== 0,
+    unchangedSinceMs: work.since?.ms,
+    unchangedSinceIndex: work.since?.index,
+    note: work.note,
   });
   const answer = await replica.call({
     verb: Verb.BULK_CHUNK,

@@ -1,8 +1,7 @@
-import type { Selection } from "@corvo/view";
 import { expect, test } from "vitest";
-import { Previews } from "./previews.js";
+import { type Previewed, Previews } from "./previews.js";
 
-const selection = (jobs: number): Selection => ({ seqs: { length: jobs } }) as unknown as Selection;
+const selection = (jobs: number): Previewed => ({ seqs: { length: jobs }, atMs: 0 }) as unknown as Previewed;
 
 test("a token is for its owner, for fifteen minutes", () => {
   const previews = new Previews();

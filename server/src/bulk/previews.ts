@@ -7,8 +7,14 @@ export const previewMs = 15 * 60_000;
 const jobsMax = 4_000_000;
 const previewsMax = 100;
 
+/** The jobs that a preview has found. */
+export interface Previewed extends Selection {
+  /** Log time before the search. */
+  atMs: number;
+}
+
 interface Preview {
-  selection: Selection;
+  selection: Previewed;
   untilMs: number;
   /** Callers with the same owner see the same jobs and may use it. */
   owner: string;
@@ -22,7 +28,7 @@ export class Previews {
    * Above the limit, removes the oldest preview of the owner with the most, so that one owner cannot displace the
    * previews of others.
    */
-  keep(selection: Selection, owner: string, nowMs: number): string {
+  keep(selection: Previewed, owner: string, nowMs: number): string {
     for (const [token, one] of this.held) if (one.untilMs <= nowMs) this.held.delete(token);
     const token = `plan_${randomBytes(12).toString("hex")}`;
     this.held.set(token, { selection, untilMs: nowMs + previewMs, owner });
@@ -48,7 +54,7 @@ export class Previews {
   }
 
   /** Undefined: the preview does not exist, has expired, or belongs to another owner. */
-  find(token: string, owner: string, nowMs: number): Selection | undefined {
+  find(token: string, owner: string, nowMs: number): Previewed | undefined {
     const one = this.held.get(token);
     return one === undefined || one.untilMs <= nowMs || one.owner !== owner ? undefined : one.selection;
   }

@@ -1,7 +1,8 @@
 import type { MessageInitShape } from "@bufbuild/protobuf";
-import { BulkState, type BulkTaskRecord, bulkStateNames, type Reads } from "@corvo/engine";
+import { BulkState, type BulkTaskRecord, bulkStateNames } from "@corvo/engine";
 import type { BulkTaskSchema } from "@corvo/gen/corvo/v1/bulk_pb.js";
 import { timestamp } from "../rpc/messages.js";
+import type { ReadAccess } from "../shards/interfaces.js";
 
 const stepMs = 100;
 
@@ -12,7 +13,7 @@ export interface Progress {
 
 /** Reports a task until it has ended, at most ten times a second. */
 export async function* progressOf(
-  reads: Reads,
+  reads: ReadAccess,
   id: string,
   call: { readonly aborted: boolean },
 ): AsyncGenerator<Progress> {
@@ -53,5 +54,7 @@ export function taskMessage(task: BulkTaskRecord): MessageInitShape<typeof BulkT
     moveToQueue: task.queue,
     priority: task.priority,
     principal: task.principal,
+    note: task.note,
+    spreadMs: BigInt(task.spreadMs),
   };
 }

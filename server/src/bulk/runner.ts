@@ -1,12 +1,13 @@
 import { BulkState, type BulkTaskRecord } from "@corvo/engine";
 import { bulkActions, commandFlags, failpoint, readBulkBlock } from "@corvo/protocol";
-import type { Replica } from "@corvo/replica";
-import type { ArchiveStore } from "@corvo/storage";
 import type { Log } from "../log.js";
+import type { ArchiveAccess, ReplicaAccess } from "../shards/interfaces.js";
 import { type BulkWork, type Item, itemsOf, runChunk } from "./chunks.js";
 
 /** Delay after a step that failed or changed nothing. */
 const againMs = 500;
+/** Jobs of a spread task start in steps of this duration. */
+const spreadStepMs = 1000;
 
 /** A block that is prepared in advance. */
 interface Ahead {
@@ -23,8 +24,8 @@ export class BulkRunner {
   private stopped = false;
 
   constructor(
-    private readonly replica: Replica,
-    private readonly archive: ArchiveStore,
+    private readonly replica: ReplicaAccess,
+    private readonly archive: ArchiveAccess,
     private readonly log: Log,
   ) {}
 
@@ -47,8 +48,14 @@ export class BulkRunner {
     for (;;) {
       const task = this.replica.engine.bulkTask(id);
       if (this.stopped || task === undefined || task.state !== BulkState.running) return;
+      const room = roomOf(task);
+      if (room <= 0) {
+        await new Promise((resolve) => setTimeout(resolve, spreadStepMs));
+        continue;
+      }
       try {
-        ahead = await this.step(task, ahead);
+        if (task.spreadMs === 0) ahead = await this.step(task, ahead);
+        else await this.part(task, room);
       } catch (cause) {
         ahead = undefined;
         if (this.stopped) return;
@@ -87,8 +94,15 @@ export class BulkRunner {
     return { block: block + 1, items };
   }
 
+  /** Executes the next jobs of a spread task. */
+  private async part(task: BulkTaskRecord, jobs: number): Promise<void> {
+    const work = this.workOf(task, task.nextBlock);
+    work.places.length = Math.min(work.places.length, jobs);
+    await runChunk(this.replica, this.archive, work);
+  }
+
   private workOf(task: BulkTaskRecord, block: number): BulkWork {
-    const { seqs, times, outcomes } = readBulkBlock(this.replica.engine.bulkBlock(task.serial, block));
+    const { seqs, times, outcomes, states } = readBulkBlock(this.replica.engine.bulkBlock(task.serial, block));
     return {
       verb: bulkActions[task.action],
       more: task.action === "move" ? task.queue : task.action === "change_priority" ? task.priority : "",
@@ -97,7 +111,17 @@ export class BulkRunner {
       places: seqs.map((_, at) => at).filter((at) => outcomes[at] === 0),
       task: task.serial,
       block,
+      states,
+      since: task.since,
+      note: task.note,
       caller: { flags: commandFlags.allNamespaces, namespace: "", principal: task.principal },
     };
   }
+}
+
+/** How many further jobs of a task may be processed now. */
+function roomOf({ spreadMs, createdMs, total, processed }: BulkTaskRecord): number {
+  if (spreadMs === 0) return total;
+  const share = Math.min(1, (Date.now() - createdMs + spreadStepMs) / spreadMs);
+  return Math.ceil(share * total) - processed;
 }

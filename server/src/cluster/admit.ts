@@ -2,9 +2,12 @@ import type { MessageInitShape } from "@bufbuild/protobuf";
 import type { JoinClusterRequest, JoinClusterResponseSchema } from "@corvo/gen/corvo/v1/cluster_pb.js";
 import { engineLevel, isRefusal } from "@corvo/protocol";
 import type { MemberFacts } from "@corvo/replica";
-import { RpcError } from "@corvo/transport";
+import { RpcError, refused } from "@corvo/transport";
 import { toRpcError } from "../rpc/context.js";
-import { adopt } from "./adopt.js";
+import { addressOfShard } from "../shards/directory.js";
+import { type Adoption, adopt } from "./adopt.js";
+import { addressesWithout } from "./cluster-file.js";
+import { addMember } from "./in-all-shards.js";
 import type { Membership } from "./membership.js";
 import { probe } from "./probe.js";
 
@@ -22,26 +25,33 @@ export async function admit(
     throw joinError(
       "this node has no port for other nodes; restart it with --raft-bind, for example --raft-bind :9000",
     );
-  assertFits(request);
+  assertFits(request, membership.options.shards);
   if (request.member === 0n) return await addWaiting(membership, nodeId, addr);
   const key = Buffer.from(request.probeKey, "hex");
   if (key.length !== 32) throw joinError("probe_key must have 64 hexadecimal digits");
-  const why = await probe(addr, key);
-  if (why !== undefined)
-    throw joinError(
-      `node ${nodeId} cannot be reached at ${addr}: ${why}. Start it with --raft-advertise and an address that the other nodes reach`,
-    );
+  await assertAnswers(request, key);
   await assertReachable(membership, request, host);
   const member = { id: Number(request.member), name: nodeId, peerAddress: addr, clientUrl, version };
   const added = await add(membership, member);
-  const { clusterId, founders } = membership.file;
+  const { clusterId, founders, key: clusterKey, others } = await introduction(membership, member);
   const answer = { status: "ok", added, nodeId, addr };
-  return { ...answer, clusterId, founders: founders.map(BigInt), clusterKey: membership.keyForNew };
+  return { ...answer, clusterId, founders: founders.map(BigInt), clusterKey, peerAddresses: [...others] };
+}
+
+/**
+ * What a new member must know from its first moment: if its data are damaged, it asks the others for theirs. So does this node, which must
+ * have noted the new one before that can be all that is left.
+ */
+async function introduction({ members, kept, keyForNew }: Membership, added: MemberFacts): Promise<Adoption> {
+  const all = members.all();
+  await kept.noteMembers(all);
+  const { clusterId, founders } = kept.content;
+  return { clusterId, founders, key: keyForNew, others: addressesWithout(added.id, all) };
 }
 
 /** False: it was a member already. */
-async function add({ members }: Membership, member: MemberFacts): Promise<boolean> {
-  const joined = await members.join(member);
+async function add(membership: Membership, member: MemberFacts): Promise<boolean> {
+  const joined = await addMember(membership, member);
   if (isRefusal(joined)) throw toRpcError(joined);
   return joined.added;
 }
@@ -53,9 +63,9 @@ async function addWaiting(membership: Membership, nodeId: string, addr: string) 
   try {
     await adopt(addr, membership.options, async (node) => {
       if (node.name !== nodeId) throw joinError(`the node at ${addr} has the name ${node.name}, not ${nodeId}`);
+      assertShards(node.shards ?? 1, membership.options.shards);
       answer.added = await add(membership, node);
-      const { clusterId, founders } = membership.file;
-      return { clusterId, founders, key: membership.keyForNew };
+      return await introduction(membership, node);
     });
   } catch (cause) {
     if (cause instanceof RpcError) throw cause;
@@ -66,18 +76,32 @@ async function addWaiting(membership: Membership, nodeId: string, addr: string) 
   return answer;
 }
 
-function assertFits({ nodeId, shardCount, shard, engineLevelMax, member }: JoinClusterRequest): void {
-  if (shardCount > 1 || shard !== 0)
-    throw new RpcError(
-      "failed_precondition",
+/** The new node can be reached at the port of each shard. */
+async function assertAnswers({ nodeId, addr, shardCount }: JoinClusterRequest, key: Buffer): Promise<void> {
+  const ports = Array.from({ length: shardCount || 1 }, (_, shard) =>
+    shard === 0 ? addr : addressOfShard(addr, shard),
+  );
+  const faults = await Promise.all(ports.map((port) => probe(port, key)));
+  const at = faults.findIndex((why) => why !== undefined);
+  if (at === -1) return;
+  const ofShard = at === 0 ? "" : `, the port of shard ${at}`;
+  throw joinError(
+    `node ${nodeId} cannot be reached at ${ports[at]}${ofShard}: ${faults[at]}. Start it with --raft-advertise and an address that the other nodes reach`,
+  );
+}
+
+function assertShards(given: number, shards: number): void {
+  if (given !== shards)
+    throw refused(
       "SHARD_COUNT_MISMATCH",
-      "shard_count mismatch: this cluster has 1 shard",
-      {
-        field: "shard_count",
-        restStatus: 409,
-        restCode: "SHARD_COUNT_MISMATCH",
-      },
+      `shard_count mismatch: this cluster has ${shards === 1 ? "1 shard" : `${shards} shards`}`,
+      { field: "shard_count" },
     );
+}
+
+function assertFits({ nodeId, shardCount, shard, engineLevelMax, member }: JoinClusterRequest, shards: number): void {
+  // A node that waits says it itself.
+  if (member !== 0n || shardCount !== 0) assertShards(shard === 0 ? shardCount || 1 : 0, shards);
   if (engineLevelMax !== 0 && engineLevelMax < engineLevel)
     throw joinError(`node ${nodeId} runs a program that is too old for this cluster; upgrade it first`);
   if (member > BigInt(Number.MAX_SAFE_INTEGER)) throw joinError("member must be at most 2^53 - 1");
@@ -90,8 +114,16 @@ function assertFits({ nodeId, shardCount, shard, engineLevelMax, member }: JoinC
 async function assertReachable(membership: Membership, { nodeId, addr }: JoinClusterRequest, host: string) {
   const members = membership.members.all();
   if (isLoopback(addr) === members.every(({ peerAddress }) => isLoopback(peerAddress))) return;
-  if (members.length === 1 && !isLoopback(addr) && host !== "" && !isLoopback(host) && (await membership.moveTo(host)))
+  if (
+    members.length === 1 &&
+    !isLoopback(addr) &&
+    host !== "" &&
+    !isLoopback(host) &&
+    (await membership.moveTo(host))
+  ) {
+    for (const one of membership.inOtherShards) await one.moveTo(host);
     return;
+  }
   const local = isLoopback(addr)
     ? { name: nodeId, peerAddress: addr }
     : members.find(({ peerAddress }) => isLoopback(peerAddress));
@@ -103,5 +135,4 @@ async function assertReachable(membership: Membership, { nodeId, addr }: JoinClu
 
 const isLoopback = (address: string): boolean => /^(127\.|localhost(:|$)|\[::1\])/.test(address);
 
-const joinError = (message: string): RpcError =>
-  new RpcError("failed_precondition", "JOIN_ERROR", message, { restStatus: 400, restCode: "JOIN_ERROR" });
+const joinError = (message: string): RpcError => refused("JOIN_ERROR", message);

@@ -21,7 +21,10 @@ const wellKnownKey = createHash("sha256").update("a corvo node without a cluster
 const keysOf = ({ cluster }: ServerOptions) => (cluster.keys.length > 0 ? cluster.keys : [wellKnownKey]);
 
 /** What the leader tells the node that it has added. */
-type Adoption = Pick<ClusterFile, "clusterId" | "founders" | "key">;
+export type Adoption = Required<Pick<ClusterFile, "clusterId" | "founders" | "key" | "others">>;
+
+/** What a waiting node says about itself. `shards` undefined: it has one. */
+type WaitingNode = MemberFacts & { shards?: number };
 
 /** A node of `--bootstrap=false` without `--join` waits here until `corvo cluster add` names it. */
 export async function waitToBeAdded(
@@ -40,7 +43,8 @@ export async function waitToBeAdded(
         const readLine = lineReader(socket);
         const peerAddress = await readLine();
         const clientUrl = options.cluster.clientUrl || defaultClientUrl(options, peerAddress, port);
-        socket.write(line({ id: member, name: options.nodeId, peerAddress, clientUrl, version: serverVersion }));
+        const node = { id: member, name: options.nodeId, peerAddress, clientUrl, version: serverVersion };
+        socket.write(line({ ...node, shards: options.shards } satisfies WaitingNode));
         resolve({ ...(JSON.parse(await readLine()) as Adoption), member, peerAddress });
         socket.end();
       } catch (cause) {
@@ -71,7 +75,7 @@ export async function waitToBeAdded(
 export async function adopt(
   address: string,
   options: ServerOptions,
-  add: (node: MemberFacts) => Promise<Adoption>,
+  add: (node: WaitingNode) => Promise<Adoption>,
 ): Promise<void> {
   const socket = new TlsLinks({ credentials: { keys: keysOf(options) } }).connect(address, protocol);
   if (socket === undefined) throw new Error("this is not an address like host:9000");
@@ -79,7 +83,7 @@ export async function adopt(
   try {
     await once(socket, "secureConnect");
     socket.write(line(address));
-    const node = JSON.parse(await lineReader(socket)()) as MemberFacts;
+    const node = JSON.parse(await lineReader(socket)()) as WaitingNode;
     const adoption = await add(node);
     await new Promise<void>((resolve) => socket.end(line(adoption), resolve));
   } finally {

@@ -7,7 +7,7 @@ import type { PeerHttp } from "./peer-http.js";
 /** Answers up to this size are held until they are complete, so that the call can be repeated when the leader ends. */
 const heldBytesMax = 64 * 1024;
 
-/** An answer of the leader. `unsent`: it got no call. `refused`: it did not execute the call. `lost`: nobody knows. */
+/** An answer of the leader. `unsent`: it got no call. `refused`: it did not execute the call. `lost`: unknown. */
 export type Outcome = Answer | "unsent" | "refused" | "lost";
 
 /** Sends a complete request to the leader. Aborting `gone` cancels it there. Never rejects. */

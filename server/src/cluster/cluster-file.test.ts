@@ -1,8 +1,8 @@
-import { mkdtempSync, rmSync, statSync, writeFileSync } from "node:fs";
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, statSync, truncateSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { readClusterFile, writeClusterFile } from "./cluster-file.js";
+import { clusterFileNames, KeptClusterFile, readClusterFile, writeClusterFile } from "./cluster-file.js";
 
 let dir: string;
 beforeEach(() => {
@@ -17,13 +17,44 @@ test("only the server's user reads the key", async () => {
   writeFileSync(join(dir, "cluster.json.tmp"), "left by a crash", { mode: 0o644 });
   await writeClusterFile(dir, file);
   expect(await readClusterFile(dir)).toEqual(file);
-  expect(statSync(join(dir, "cluster.json")).mode & 0o777).toBe(0o600);
+  for (const name of clusterFileNames) expect(statSync(join(dir, name)).mode & 0o777).toBe(0o600);
 });
 
-test.each(["", "{}", "null", JSON.stringify({ ...file, member: 0 }), JSON.stringify({ ...file, key: "short" })])(
-  "a damaged file is an error that names it: %s",
-  async (text) => {
-    writeFileSync(join(dir, "cluster.json"), text);
-    await expect(readClusterFile(dir)).rejects.toThrow(/cluster\.json is damaged/);
-  },
-);
+const damages: Record<string, (path: string) => void> = {
+  deleted: (path) => rmSync(path),
+  cut: (path) => truncateSync(path, 40),
+  "of another member": (path) => writeFileSync(path, readFileSync(path, "utf8").replace('"member": 5', '"member": 6')),
+};
+
+test.each(Object.keys(damages))("one copy that is %s is written again", async (damage) => {
+  await writeClusterFile(dir, file);
+  const [whole] = clusterFileNames.map((name) => readFileSync(join(dir, name), "utf8"));
+  for (const name of clusterFileNames) {
+    damages[damage](join(dir, name));
+    expect(await readClusterFile(dir)).toEqual(file);
+    expect(readFileSync(join(dir, name), "utf8")).toBe(whole);
+  }
+});
+
+test("two damaged copies are an error that names the file", async () => {
+  for (const name of clusterFileNames) writeFileSync(join(dir, name), "{}");
+  await expect(readClusterFile(dir)).rejects.toThrow(/cluster\.json is damaged/);
+});
+
+test("the file of an older version has no checksum and no copy", async () => {
+  writeFileSync(join(dir, "cluster.json"), JSON.stringify(file));
+  expect(await readClusterFile(dir)).toEqual(file);
+  for (const name of clusterFileNames) expect(readFileSync(join(dir, name), "utf8")).toContain("checksum");
+  rmSync(join(dir, "cluster.json.copy"));
+  writeFileSync(join(dir, "cluster.json"), JSON.stringify({ ...file, clusterId: "?" }));
+  await expect(readClusterFile(dir)).rejects.toThrow(/cluster\.json is damaged/);
+});
+
+test("a running member notes where the others are; if that fails, it tries again", async () => {
+  const all = [5, 6, 7].map((id) => ({ id, peerAddress: `host-${id}:9000` }));
+  const kept = new KeptClusterFile(join(dir, "later"), file);
+  await expect(kept.noteMembers(all)).rejects.toThrow(/ENOENT/);
+  mkdirSync(join(dir, "later"));
+  await kept.noteMembers(all);
+  expect((await readClusterFile(join(dir, "later")))?.others).toEqual(["host-6:9000", "host-7:9000"]);
+});

@@ -1,8 +1,12 @@
+import { createHash } from "node:crypto";
 import { chmod, open, readFile, rename } from "node:fs/promises";
 import { join, resolve } from "node:path";
 
 /** Only members of a cluster have it in their data directory. */
 export const clusterFileName = "cluster.json";
+/** Without this file a member could not ask the others for help, so it has a second copy. */
+const copyName = "cluster.json.copy";
+export const clusterFileNames: readonly string[] = [clusterFileName, copyName];
 
 /** What a member must know before it opens its data or talks to the others. */
 export interface ClusterFile {
@@ -18,41 +22,96 @@ export interface ClusterFile {
   peerAddress: string;
   /** `--raft-bind` when that address was found. Undefined: an older version wrote the file. */
   peerBind?: string;
+  /** `host:port` of the other members. */
+  others?: readonly string[];
+  /** This member has had data. Without them it has forgotten what it acknowledged, so it needs a new ID. */
+  hasData?: boolean;
+  /** The start of the machine in which this member last ran with `--durable=false`. Undefined: its log was synced. */
+  unsynced?: string;
+  /** This member is joining again, because its data are damaged. */
+  rejoin?: Rejoin;
+  /** When it joined again because of damaged data, in Unix milliseconds. */
+  rejoinedMs?: readonly number[];
 }
 
-/** Undefined: the node has never had a peer port. */
+export interface Rejoin {
+  /** The damage, for people. */
+  reason: string;
+  /** Its next Raft ID. It stays the same until the leader has answered. */
+  member: number;
+  /** True: a start would not notice the damage, and must not use the data. */
+  hidden: boolean;
+}
+
+/** Undefined: the node has never had a peer port. If one of the two copies is damaged or missing, writes it again. */
 export async function readClusterFile(dataDir: string): Promise<ClusterFile | undefined> {
-  const path = join(resolve(dataDir), clusterFileName);
-  let text: string;
-  try {
-    text = await readFile(path, "utf8");
-  } catch (cause) {
-    if ((cause as NodeJS.ErrnoException).code === "ENOENT") return undefined;
-    throw cause;
-  }
-  try {
-    const file = JSON.parse(text) as ClusterFile;
-    if (isWhole(file)) return file;
-  } catch {
-    // Reported below.
-  }
-  throw new Error(`${path} is damaged; stop this node, delete its data directory and let it join again`);
+  const root = resolve(dataDir);
+  const texts = await Promise.all(clusterFileNames.map((name) => readIfExists(join(root, name))));
+  if (texts.every((text) => text === undefined)) return undefined;
+  const file = texts.map(decode).find((one) => one !== undefined) ?? decodeOld(texts);
+  if (file === undefined)
+    throw new Error(
+      `${join(root, clusterFileName)} is damaged; stop this node, delete its data directory and let it join again`,
+    );
+  if (texts.some((text) => text !== encode(file))) await writeClusterFile(dataDir, file);
+  return file;
 }
-
-const isWhole = ({ clusterId, member, founders, key, peerAddress }: ClusterFile): boolean =>
-  /^[0-9a-f]{32}$/.test(clusterId) &&
-  [member, ...founders].every((id) => Number.isSafeInteger(id) && id > 0) &&
-  founders.length > 0 &&
-  /^([0-9a-f]{64})?$/.test(key) &&
-  typeof peerAddress === "string";
 
 /** Replaces the file as a whole. Only the server's user may read it. */
 export async function writeClusterFile(dataDir: string, file: ClusterFile): Promise<void> {
   const root = resolve(dataDir);
-  const path = join(root, clusterFileName);
+  for (const name of clusterFileNames) await replaceFile(root, name, encode(file));
+}
+
+function encode(file: ClusterFile): string {
+  return `${JSON.stringify({ ...file, checksum: checksumOf(file) }, null, 2)}\n`;
+}
+
+function decode(text: string | undefined): ClusterFile | undefined {
+  if (text === undefined) return undefined;
+  try {
+    const { checksum, ...file } = JSON.parse(text) as ClusterFile & { checksum: string };
+    return checksum === checksumOf(file) ? file : undefined;
+  } catch {
+    return undefined;
+  }
+}
+
+/** Older versions wrote only the first file, and no checksum. */
+function decodeOld([text, copy]: readonly (string | undefined)[]): ClusterFile | undefined {
+  if (text === undefined || copy !== undefined) return undefined;
+  try {
+    const file = JSON.parse(text) as ClusterFile;
+    return !("checksum" in file) && isWhole(file) ? file : undefined;
+  } catch {
+    return undefined;
+  }
+}
+
+const isWhole = ({ clusterId, member, founders, key, peerAddress }: ClusterFile): boolean =>
+  /^[0-9a-f]{32}$/.test(clusterId) &&
+  founders.length > 0 &&
+  [member, ...founders].every((id) => Number.isSafeInteger(id) && id > 0) &&
+  /^([0-9a-f]{64})?$/.test(key) &&
+  typeof peerAddress === "string";
+
+const checksumOf = (file: ClusterFile): string =>
+  createHash("sha256").update(JSON.stringify(file)).digest("hex").slice(0, 16);
+
+async function readIfExists(path: string): Promise<string | undefined> {
+  try {
+    return await readFile(path, "utf8");
+  } catch (cause) {
+    if ((cause as NodeJS.ErrnoException).code === "ENOENT") return undefined;
+    throw cause;
+  }
+}
+
+async function replaceFile(root: string, name: string, text: string): Promise<void> {
+  const path = join(root, name);
   const made = await open(`${path}.tmp`, "w", 0o600);
   try {
-    await made.writeFile(`${JSON.stringify(file, null, 2)}\n`);
+    await made.writeFile(text);
     await made.sync();
   } finally {
     await made.close();
@@ -64,5 +123,49 @@ export async function writeClusterFile(dataDir: string, file: ClusterFile): Prom
     await directory.sync();
   } finally {
     await directory.close();
+  }
+}
+
+type Place = { readonly id: number; readonly peerAddress: string };
+
+/** Addresses of these members, except for one. */
+export const addressesWithout = (member: number, all: readonly Place[]): readonly string[] =>
+  all.flatMap(({ id, peerAddress }) => (id === member ? [] : peerAddress));
+
+/** The file of a running member. Changes are written one after the other. */
+export class KeptClusterFile {
+  private written: Promise<void> = Promise.resolve();
+  /** The addresses in `others`, and when they are on disk. Undefined: they could not be written. */
+  private noted: { others: string; written: Promise<void> } | undefined;
+
+  constructor(
+    private readonly dataDir: string,
+    public content: ClusterFile,
+  ) {
+    this.noted = { others: (content.others ?? []).join(), written: this.written };
+  }
+
+  change(changes: Partial<ClusterFile>): Promise<void> {
+    this.content = { ...this.content, ...changes };
+    const writing = this.written.then(() => writeClusterFile(this.dataDir, this.content));
+    this.written = writing.catch(() => {}); // the caller got the error
+    return writing;
+  }
+
+  /** Notes where the others are, for the case that this node cannot read its data any more. Resolves when that is on disk. */
+  noteMembers(all: readonly Place[]): Promise<void> {
+    const others = addressesWithout(this.content.member, all);
+    if (this.noted?.others === others.join()) return this.noted.written;
+    const written = this.change({ others });
+    this.noted = { others: others.join(), written };
+    written.catch(() => {
+      this.noted = undefined; // the next call tries again
+    });
+    return written;
+  }
+
+  /** Resolves when all changes are written. */
+  settled(): Promise<void> {
+    return this.written;
   }
 }

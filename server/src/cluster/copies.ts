@@ -3,13 +3,18 @@ import type { ClientHttp2Stream, IncomingHttpHeaders, ServerHttp2Stream } from "
 import { pipeline } from "node:stream/promises";
 import { decodeConf, type SnapshotWanted } from "@corvo/raft";
 import type { OpenedReplica } from "@corvo/replica";
-import type { ArchivePlace } from "@corvo/storage";
+import type { ArchivePlace, ArchiveStore } from "@corvo/storage";
 import type { Log } from "../log.js";
 import { decodeCopy, encodeCopy } from "./copy-format.js";
 import type { PeerHttp } from "./peer-http.js";
 
 const path = "/peer/copy";
 const endHeader = "corvo-archive-end";
+/** Sizes of the leader's snapshot and of its finished jobs, in bytes. */
+const snapshotHeader = "corvo-snapshot-bytes";
+const archiveHeader = "corvo-archive-bytes";
+/** The log of the member goes on meanwhile. */
+const spareBytes = 64 * 1024 * 1024;
 /** A copy without progress for so long has failed. */
 const idleMs = 30_000;
 
@@ -22,6 +27,8 @@ export class Copies {
   /** Members that are receiving a copy from this one. */
   private readonly sending = new Set<number>();
   private receives = false;
+  /** Why this member cannot take a copy now. Undefined: it can. */
+  noRoom: string | undefined;
   /** Copies that members have taken from this one. */
   sent = 0;
 
@@ -29,6 +36,7 @@ export class Copies {
     private readonly http: PeerHttp,
     private readonly opened: OpenedReplica,
     private readonly log: Log,
+    private readonly disk: { archive: Pick<ArchiveStore, "bytes">; freeBytes: () => Promise<number> },
   ) {}
 
   /** True: this member is receiving a copy. */
@@ -38,15 +46,36 @@ export class Copies {
 
   /**
    * Accepts copies. `received` is called when all bytes are there, `replaced` after that, also if the copy has failed: this replica applies
-   * no more entries, so it must be opened again.
+   * no more entries, so it must be opened again. Without room on the disk, this one goes on, and the leader asks again.
    */
   accept(received: () => void, replaced: () => void): void {
-    this.http.on(path, (stream) => {
+    this.http.on(path, (stream, headers) => {
       stream.on("error", () => {}); // the reader gets it, too
       if (this.receives) return stream.respond({ ":status": 409 }, { endStream: true });
       this.receives = true;
-      void this.receive(stream, received).finally(replaced);
+      void this.hasRoom(headers).then((hasRoom) => {
+        if (hasRoom) return void this.receive(stream, received).finally(replaced);
+        this.receives = false;
+        if (!stream.destroyed) stream.respond({ ":status": 507 }, { endStream: true });
+      });
     });
+  }
+
+  private async hasRoom(headers: IncomingHttpHeaders): Promise<boolean> {
+    const finished = Math.max(0, Number(headers[archiveHeader] ?? 0) - this.disk.archive.bytes);
+    const needed = Number(headers[snapshotHeader] ?? 0) + finished + spareBytes;
+    const free = await this.disk.freeBytes().catch(() => needed); // writing shows what is wrong
+    const before = this.noRoom;
+    this.noRoom =
+      free >= needed
+        ? undefined
+        : `the disk has no room for the leader's data: ${mib(needed)} are needed, ${mib(free)} are free`;
+    if (this.noRoom !== undefined && before === undefined)
+      this.log.warn("this node waits until its disk has room for the leader's data", {
+        reason: this.noRoom,
+        hint: "free some space; old damaged data in before-* may be deleted while the other nodes run",
+      });
+    return this.noRoom === undefined;
   }
 
   /** Sends the state that a member needs. Tells Raft how it went. */
@@ -69,7 +98,11 @@ export class Copies {
   }
 
   private async sendTo(to: number, address: string, index: number, frame: SnapshotWanted["frame"]): Promise<boolean> {
-    const stream = this.http.request(address, { ":method": "POST", ":path": path }, { endStream: false });
+    const sizes = {
+      [snapshotHeader]: this.opened.snapshotter.latest?.bytes ?? 0,
+      [archiveHeader]: this.disk.archive.bytes,
+    };
+    const stream = this.http.request(address, { ":method": "POST", ":path": path, ...sizes }, { endStream: false });
     stream.setTimeout(idleMs, () => stream.destroy(new Error(`no progress for ${idleMs / 1000} s`)));
     try {
       const headers = await responseOf(stream);
@@ -109,13 +142,15 @@ export class Copies {
         ms: Math.round(performance.now() - startMs),
       });
       stream.end(taken ? "yes" : "no");
-      await once(stream, "close");
+      if (!stream.destroyed) await once(stream, "close"); // the leader may be gone
     } catch (cause) {
       this.log.warn("a copy of the state did not arrive", { error: (cause as Error).message });
       stream.destroy();
     }
   }
 }
+
+const mib = (bytes: number): string => `${Math.ceil(bytes / 1024 / 1024)} MiB`;
 
 /** Rejects if the stream ends before. */
 function responseOf(stream: ClientHttp2Stream): Promise<IncomingHttpHeaders> {

@@ -16,7 +16,7 @@ const cluster = {
   whenLeader: () => new Promise<undefined>((resolve) => waiting.push(() => resolve(undefined))),
 } as unknown as Cluster;
 /** Forwards each call. Returns its port. */
-async function follower(cluster: Cluster): Promise<number> {
+async function follower(cluster: Cluster, mayRepeat = true): Promise<number> {
   const listener = new Listener({
     routes: [],
     http: () => {},
@@ -28,7 +28,14 @@ async function follower(cluster: Cluster): Promise<number> {
       isHere: () => false,
       decide: () => Promise.resolve(false),
       forward: (req, res) =>
-        void forwardCall(cluster, budget, 1000, { req, res, isRpc: false, mayRepeat: () => true, count: () => {} }),
+        void forwardCall(cluster, budget, 1000, {
+          req,
+          res,
+          isRpc: false,
+          admit: async () => {},
+          repeatable: (body) => ({ headers: {}, body, mayRepeat: () => mayRepeat }),
+          count: () => {},
+        }),
     },
   });
   ends.push(() => listener.close({ graceMs: 100 }));
@@ -68,3 +75,24 @@ test("a call ends when connections to the leader find nobody who answers", async
   expect([answer.status, answer.json.code]).toEqual([503, "LEADER_UNAVAILABLE"]);
   rest.close();
 }, 15_000);
+
+test.each([true, false])("a leader is lost while it executes a call: it may be repeated: %s", async (mayRepeat) => {
+  const links = new TlsLinks({ credentials: { keys: [new Uint8Array(32)] } });
+  const http = new PeerHttp(links);
+  const listener = await links.listen("127.0.0.1:0", () => ({ bytes() {}, closed() {} }));
+  ends.push(
+    () => listener.close(),
+    () => http.close(),
+  );
+  let calls = 0;
+  http.on("/", (stream) => {
+    stream.on("error", () => {});
+    if (++calls === 1) stream.session?.destroy();
+    else stream.respond({ ":status": 201 }, { endStream: true });
+  });
+  const leader = { peerAddress: listener.address };
+  const rest = new Rest(await follower({ http, whenLeader: async () => leader } as unknown as Cluster, mayRepeat));
+  const { status, json } = await rest.post("a", "x");
+  expect([status, json?.code, calls]).toEqual(mayRepeat ? [201, undefined, 2] : [504, "OUTCOME_UNKNOWN", 1]);
+  rest.close();
+});

@@ -7,15 +7,19 @@ import {
   outOfBudget,
   peerOf,
   RpcError,
+  refused,
   transportLimits,
 } from "@corvo/transport";
 import { askLeader } from "./ask-leader.js";
 import type { Cluster } from "./cluster.js";
 import { passOn } from "./forward-answer.js";
 import { requestHeaders, withTimeLeft } from "./forward-headers.js";
+import type { Repeatable } from "./repeatable.js";
 
 /** Time between two tries: the others may not know yet that the leader is gone. */
 const pauseMs = 25;
+/** A longer body is read only if its caller may send it. */
+const shortBodyBytesMax = transportLimits.anonymousMessageBytesMax;
 /** Messages of gRPC have an envelope, and JSON needs more bytes than the message. The leader knows the exact limit. */
 const bodyBytesMax = 2 * transportLimits.messageBytesMax;
 
@@ -24,8 +28,10 @@ export interface ForwardedCall {
   res: NodeResponse;
   /** The path is that of a method. */
   isRpc: boolean;
-  /** Whether it may be sent again although it may have been executed. */
-  mayRepeat: (body: Uint8Array) => boolean;
+  /** Throws if its caller may not send a long request. */
+  admit: () => Promise<void>;
+  /** How it goes to the leader. */
+  repeatable: (body: Uint8Array) => Repeatable;
   count: CountForwarded;
 }
 
@@ -42,7 +48,7 @@ export async function forwardCall(cluster: Cluster, budget: Budget, waitMs: numb
     gone.abort();
   });
   try {
-    const body = await readBody(req, (bytes) => memory.set(bytes));
+    const body = await readBody(call, (bytes) => memory.set(bytes));
     await askLeaders(cluster, waitMs, call, body, gone.signal);
   } catch (thrown) {
     if (gone.signal.aborted) return;
@@ -54,11 +60,13 @@ export async function forwardCall(cluster: Cluster, budget: Budget, waitMs: numb
 async function askLeaders(
   cluster: Cluster,
   waitMs: number,
-  { req, res, mayRepeat, count }: ForwardedCall,
-  body: Uint8Array,
+  { req, res, repeatable, count }: ForwardedCall,
+  given: Uint8Array,
   gone: AbortSignal,
 ): Promise<void> {
-  const headers = requestHeaders(req, res);
+  const { headers: added, body, mayRepeat } = repeatable(given);
+  const headers = { ...requestHeaders(req, res), ...added };
+  if (headers["content-length"] !== undefined) headers["content-length"] = body.length;
   const startMs = performance.now();
   let untilMs = startMs + waitMs;
   let isLost = false;
@@ -79,7 +87,7 @@ async function askLeaders(
     }
     if (answer !== "unsent") untilMs += performance.now() - askedMs; // a fetch may have waited for a job for long
     isLost ||= answer === "lost";
-    if (answer === "lost" && !mayRepeat(body)) {
+    if (answer === "lost" && !mayRepeat()) {
       count("unknown");
       throw outcomeUnknown();
     }
@@ -88,25 +96,27 @@ async function askLeaders(
   }
 }
 
-async function readBody(req: NodeRequest, hold: (bytes: number) => boolean): Promise<Buffer> {
+async function readBody({ req, admit }: ForwardedCall, hold: (bytes: number) => boolean): Promise<Buffer> {
   const parts: Buffer[] = [];
   let bytes = 0;
+  let isLong = Number(req.headers["content-length"] ?? 0) > shortBodyBytesMax;
+  if (isLong) await admit();
   for await (const part of req as AsyncIterable<Buffer>) {
     parts.push(part);
     bytes += part.length;
     if (bytes > bodyBytesMax)
       throw new RpcError("resource_exhausted", "", `the request has more than ${bodyBytesMax} bytes`);
     if (!hold(bytes)) throw outOfBudget();
+    if (!isLong && bytes > shortBodyBytesMax) {
+      isLong = true;
+      await admit();
+    }
   }
   return parts.length === 1 ? parts[0] : Buffer.concat(parts);
 }
 
 const leaderUnavailable = (): RpcError =>
-  new RpcError("unavailable", "NOT_LEADER", "the cluster has no leader at present; try again", { retryAfterMs: 100 });
+  refused("NOT_LEADER", "the cluster has no leader at present; try again", { retryAfterMs: 100 });
 
 const outcomeUnknown = (): RpcError =>
-  new RpcError(
-    "unknown",
-    "OUTCOME_UNKNOWN",
-    "the leader was lost before it answered; it is unknown whether the call was executed. With a request_id, calls are repeated",
-  );
+  refused("OUTCOME_UNKNOWN", "the leader was lost before it answered; it is unknown whether the call was executed");

@@ -1,5 +1,9 @@
-import { create, toBinary } from "@bufbuild/protobuf";
-import { EnqueueRequestSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
+import { create, type MessageInitShape, toBinary } from "@bufbuild/protobuf";
+import {
+  EnqueueRequestSchema,
+  type HeartbeatJobUpdateSchema,
+  HeartbeatRequestSchema,
+} from "@corvo/gen/corvo/v1/worker_pb.js";
 import { scanJsonValue } from "@corvo/protocol";
 import { createRestHandler, type Route } from "@corvo/transport";
 import { expect, test } from "vitest";
@@ -29,28 +33,48 @@ test("each node answers for itself, and the leader everything else", () => {
   expect(rules.kindOf({ ...stream, header: { ...stream.header, "x-corvo-proxy-stream": "1" } })).toBe("write");
 });
 
-test("a call may be repeated when it has a request ID that the server reads, or changes nothing", () => {
+test("a call may be repeated when it changes nothing, or has a request ID: its own or one of this node", () => {
   const message = toBinary(EnqueueRequestSchema, create(EnqueueRequestSchema, { queue: "q", requestId: "r" }));
   const without = toBinary(EnqueueRequestSchema, create(EnqueueRequestSchema, { queue: "q" }));
-  const envelope = (flags: number) => Buffer.concat([Buffer.from([flags, 0, 0, 0, message.length]), message]);
+  const envelope = (flags: number, body: Uint8Array) =>
+    Buffer.concat([Buffer.from([flags, 0, 0, 0, body.length]), body]);
   const enqueue = rpc("WorkerService/Enqueue");
-  const cases: [may: boolean, path: string, header: Record<string, string>, body: Uint8Array | string][] = [
-    [true, enqueue, { "content-type": "application/proto" }, message],
-    [false, enqueue, { "content-type": "application/proto" }, without],
-    [false, enqueue, { "content-type": "application/proto", "idempotency-key": "only REST reads it" }, without],
-    [true, enqueue, { "content-type": "application/json" }, '{"queue":"q","requestId":"r"}'],
-    [true, enqueue, { "content-type": "application/grpc" }, envelope(0)],
-    [false, enqueue, { "content-type": "application/grpc" }, envelope(1)],
-    [true, "/api/v1/enqueue", {}, '{"queue":"q","request_id":"r"}'],
-    [true, "/api/v1/enqueue", { "idempotency-key": "r" }, '{"queue":"q"}'],
-    [false, "/api/v1/enqueue", {}, '{"queue":"q","payload":{"request_id":"r"}}'],
-    [false, "/api/v1/webhooks/q", {}, '{"request_id":"of the payload"}'],
-    [true, "/api/v1/jobs/search", {}, "{}"],
+  const heartbeat = rpc("WorkerService/Heartbeat");
+  const beat = (update: MessageInitShape<typeof HeartbeatJobUpdateSchema>) =>
+    toBinary(HeartbeatRequestSchema, create(HeartbeatRequestSchema, { jobs: { j: update } }));
+  const proto = { "content-type": "application/proto" };
+  const json = { "content-type": "application/json" };
+  const grpc = { "content-type": "application/grpc" };
+  type Case = [id: "own" | "added" | "none", path: string, header: Record<string, string>, body: Uint8Array | string];
+  const cases: Case[] = [
+    ["own", enqueue, proto, message],
+    ["added", enqueue, proto, without],
+    ["none", enqueue, { ...proto, "content-encoding": "gzip" }, without],
+    ["own", enqueue, json, '{"queue":"q","requestId":"r"}'],
+    ["added", enqueue, json, '{"queue":"q","payload":{"request_id":"r"}}'],
+    ["added", enqueue, json, " { } "],
+    ["none", enqueue, json, '{"queue":"q","request_id":""}'],
+    ["none", enqueue, json, '"request_id"'],
+    ["own", enqueue, grpc, envelope(0, message)],
+    ["added", enqueue, grpc, envelope(0, without)],
+    ["none", enqueue, grpc, envelope(1, without)],
+    ["own", "/api/v1/enqueue", { "idempotency-key": "r" }, '{"queue":"q"}'],
+    ["none", "/api/v1/enqueue", { "idempotency-key": "r" }, '{"queue":"q","request_id":""}'],
+    ["added", "/api/v1/enqueue", {}, '{"queue":"q","payload":{"request_id":"r"}}'],
+    ["none", "/api/v1/enqueue", {}, '{"queue":"q","request_id":""}'],
+    ["added", "/api/v1/webhooks/q", {}, '{"request_id":"of the payload"}'],
+    ["own", "/api/v1/jobs/search", {}, "{}"],
+    // Extends leases, which may happen twice; usage must not count twice.
+    ["own", heartbeat, proto, beat({})],
+    ["none", heartbeat, proto, beat({ usage: { inputTokens: 1n } })],
+    ["none", heartbeat, proto, "not a message"],
+    ["own", "/api/v1/heartbeat", {}, '{"jobs":{"j":{"progress":{}}}}'],
+    ["none", "/api/v1/heartbeat", {}, '{"jobs":{"j":{"usage":{"input_tokens":1}}}}'],
   ];
-  for (const [may, path, header, body] of cases)
-    expect([path, header, rules.mayRepeat({ verb: "POST", path, header }, Buffer.from(body))]).toEqual([
-      path,
-      header,
-      may,
-    ]);
+  for (const [id, path, header, text] of cases) {
+    const given = Buffer.from(text);
+    const { headers, body, mayRepeat } = rules.repeatable({ verb: "POST", path, header }, given);
+    const isAdded = Object.keys(headers).length > 0 || !given.equals(body);
+    expect([path, header, text, mayRepeat() ? (isAdded ? "added" : "own") : "none"]).toEqual([path, header, text, id]);
+  }
 });

@@ -1,10 +1,11 @@
-import { type DescMethod, ScalarType } from "@bufbuild/protobuf";
-import { BinaryReader, WireType } from "@bufbuild/protobuf/wire";
+import type { DescMethod } from "@bufbuild/protobuf";
 import { MethodOptions_IdempotencyLevel } from "@bufbuild/protobuf/wkt";
+import { OperationService } from "@corvo/gen/codeq/v1/operation_pb.js";
 import { AdminService } from "@corvo/gen/corvo/v1/admin_pb.js";
 import { ClusterService } from "@corvo/gen/corvo/v1/cluster_pb.js";
 import { WorkerService } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { type IncomingRequest, methodPath, type RestTable, type Route } from "@corvo/transport";
+import { type Repeatable, repeatable } from "./repeatable.js";
 
 /** What each node answers for itself: its own state, its own data. */
 const ownMethods = new Set<DescMethod>([
@@ -12,6 +13,7 @@ const ownMethods = new Set<DescMethod>([
   AdminService.method.backup,
   AdminService.method.exportJobs,
   AdminService.method.captureProfile,
+  OperationService.method.getRaftStatus,
 ]);
 /** Requests to the leader that are not methods. All others are probes, metrics, profiles and documents. */
 const leaderPaths = /^\/api\/v1\/(events|bulk\/[^/]+\/progress|admin\/restore)$/;
@@ -29,6 +31,7 @@ export class ForwardRules {
   constructor(
     published: readonly Route[],
     private readonly table: RestTable,
+    private readonly shards = 1,
   ) {
     this.#methods = new Map(published.map(({ method }) => [methodPath(method), method]));
   }
@@ -37,6 +40,8 @@ export class ForwardRules {
     if (verb === "OPTIONS") return "own";
     const method = this.methodOf(verb, path);
     if (method === undefined) return !leaderPaths.test(path) ? "own" : verb === "GET" ? "read" : "write";
+    // No notes between shards may be delivered during a backup, and the leader delivers them.
+    if (method === AdminService.method.backup && this.shards > 1) return "write";
     if (ownMethods.has(method)) return "own";
     if (method === WorkerService.method.streamLifecycle && header[proxyStreamHeader] !== "1") return "own";
     // A stream in both directions needs HTTP/2; the router says so.
@@ -53,51 +58,14 @@ export class ForwardRules {
     return this.#methods.has(path);
   }
 
-  /** True: a call may be sent again although it is unknown whether the leader has executed it. */
-  mayRepeat({ verb, path, header }: Pick<IncomingRequest, "verb" | "path" | "header">, body: Uint8Array): boolean {
+  /** How the request goes to the leader, so that it can go to the next one, too. */
+  repeatable({ verb, path, header }: Pick<IncomingRequest, "verb" | "path" | "header">, body: Uint8Array): Repeatable {
     const method = this.methodOf(verb, path);
-    if (method === undefined) return verb === "GET";
-    if (method.idempotency !== MethodOptions_IdempotencyLevel.IDEMPOTENCY_UNKNOWN) return true;
-    const field = method.input.fields.find(({ name, scalar }) => name === "request_id" && scalar === ScalarType.STRING);
-    if (field === undefined) return false;
-    const type = header["content-type"] ?? "";
-    if (!this.isRpc(path)) {
-      const isRaw = this.table.match(path)?.verbs.get(verb)?.body === "raw";
-      return Boolean(header["idempotency-key"]) || (!isRaw && hasMember(body));
-    }
-    const envelope = type.startsWith("application/grpc") ? 5 : 0;
-    if (envelope > 0 && body[0] !== 0) return false; // compressed
-    const message = body.subarray(envelope);
-    return type.includes("json") ? hasMember(message) : hasField(message, field.number);
+    if (method === undefined) return { headers: {}, body, mayRepeat: () => verb === "GET" };
+    const restBody = this.isRpc(path) ? undefined : this.table.match(path)?.verbs.get(verb)?.body;
+    return repeatable(method, header, body, restBody);
   }
 }
 
 const changesNothing = (method: DescMethod): boolean =>
   method.idempotency === MethodOptions_IdempotencyLevel.NO_SIDE_EFFECTS;
-
-function hasField(message: Uint8Array, number: number): boolean {
-  try {
-    const reader = new BinaryReader(message);
-    while (reader.pos < reader.len) {
-      const [found, wire] = reader.tag();
-      if (found === number && wire === WireType.LengthDelimited) return reader.uint32() > 0;
-      reader.skip(wire, found);
-    }
-  } catch {
-    // The leader refuses it.
-  }
-  return false;
-}
-
-/** Parsing more would take too long. */
-const jsonBytesMax = 1024 * 1024;
-
-function hasMember(json: Uint8Array): boolean {
-  if (json.length > jsonBytesMax) return false;
-  try {
-    const { request_id, requestId } = JSON.parse(Buffer.from(json).toString());
-    return typeof (request_id ?? requestId) === "string" && (request_id ?? requestId) !== "";
-  } catch {
-    return false;
-  }
-}

@@ -1,6 +1,6 @@
 import { once } from "node:events";
 import { type ClientHttp2Stream, constants } from "node:http2";
-import { answerError, type NodeRequest, type NodeResponse, RpcError } from "@corvo/transport";
+import { answerError, type NodeRequest, type NodeResponse, type RpcError, refused } from "@corvo/transport";
 import type { Cluster } from "./cluster.js";
 import { passOn } from "./forward-answer.js";
 import type { CountForwarded } from "./forward-call.js";
@@ -42,5 +42,4 @@ async function send(req: NodeRequest, stream: ClientHttp2Stream): Promise<void> 
   }
 }
 
-const leaderGone = (): RpcError =>
-  new RpcError("unavailable", "NOT_LEADER", "the leader has changed; try again", { retryAfterMs: 100 });
+const leaderGone = (): RpcError => refused("NOT_LEADER", "the leader has changed; try again", { retryAfterMs: 100 });

@@ -1,5 +1,19 @@
 import { setTimeout as delay } from "node:timers/promises";
-import type { Budget, IncomingRequest, Listener, NodeHandler, OnError, Placement } from "@corvo/transport";
+import type { DescMethod } from "@bufbuild/protobuf";
+import {
+  type Budget,
+  type IncomingRequest,
+  type Listener,
+  methodPath,
+  type NodeHandler,
+  type NodeRequest,
+  type OnError,
+  type Placement,
+  peerOf,
+  RpcError,
+} from "@corvo/transport";
+import { headerOf } from "../http.js";
+import type { Guard } from "../interceptors/authorize.js";
 import type { Cluster } from "./cluster.js";
 import { type CountForwarded, forwardCall } from "./forward-call.js";
 import { clientHeader, knownHeader, leadsHeader } from "./forward-headers.js";
@@ -14,10 +28,12 @@ const readWaitMs = 500;
 /** Time between two questions to a majority that did not confirm anything. */
 const pauseMs = 25;
 const staleHeader = "Corvo-Stale";
+/** A new key, or a new right, is known to this node after this time. */
+const newKeyMs = 1_000;
 
 /**
- * Sends requests to the leader. A request reaches it as it came, before this node has checked a credential, so that one state decides
- * about keys, limits and names.
+ * Sends requests to the leader. A request reaches it as it came, so that one state decides about keys, limits and names. This node
+ * checks the credential only before it reads a long request.
  */
 export class Forwarding implements Placement {
   readonly #rounds: ReadRounds;
@@ -25,7 +41,7 @@ export class Forwarding implements Placement {
   constructor(
     private readonly cluster: Cluster,
     private readonly rules: ForwardRules,
-    private readonly shared: { budget: Budget; onError: OnError; count: CountForwarded },
+    private readonly shared: Pick<Guard, "authenticate"> & { budget: Budget; onError: OnError; count: CountForwarded },
   ) {
     this.#rounds = new ReadRounds(() => cluster.confirm(readWaitMs));
   }
@@ -67,13 +83,15 @@ export class Forwarding implements Placement {
     const path = (req.url ?? "").split("?", 1)[0];
     const request = { verb: req.method ?? "", path, header: req.headers };
     const isRpc = rules.isRpc(path);
+    const method = rules.methodOf(request.verb, path);
     const done =
-      rules.methodOf(request.verb, path)?.methodKind === "unary"
+      method?.methodKind === "unary"
         ? forwardCall(cluster, budget, leaderWaitMs, {
             req,
             res,
             isRpc,
-            mayRepeat: (body) => rules.mayRepeat(request, body),
+            admit: () => this.#admit(req, method),
+            repeatable: (body) => rules.repeatable(request, body),
             count,
           })
         : forwardStream(cluster, req, res, isRpc, count);
@@ -82,6 +100,19 @@ export class Forwarding implements Placement {
       res.destroy();
     });
   };
+
+  /** Throws if a caller may not send a long request. */
+  async #admit(req: NodeRequest, method: DescMethod): Promise<void> {
+    const ask = () => this.shared.authenticate(headerOf(req), methodPath(method), peerOf(req));
+    if (!this.cluster.isRecent) return; // this node may not know the keys
+    let caller = await ask();
+    if (caller instanceof RpcError && caller.reason !== "RATE_LIMITED") {
+      await delay(newKeyMs);
+      caller = await ask();
+    }
+    if (caller instanceof RpcError) throw caller;
+    if (caller.anonymous) throw new RpcError("resource_exhausted", "", "the request is too long without a credential");
+  }
 
   /** Has a listener serve the requests that other members hand on to this node. */
   accept(listener: Listener): void {

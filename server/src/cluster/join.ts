@@ -6,6 +6,7 @@ import type { Socket } from "node:net";
 import { setTimeout as delay } from "node:timers/promises";
 import { engineLevel } from "@corvo/protocol";
 import type { Log } from "../log.js";
+import { addressOfShard } from "../shards/directory.js";
 import { isAnyHost, joinHostPort } from "../startup/cluster-options.js";
 import type { ServerOptions } from "../startup/options.js";
 import { serverVersion } from "../version.js";
@@ -31,6 +32,7 @@ interface Joined {
   cluster_id: string;
   founders: readonly (string | number)[];
   cluster_key?: string;
+  peer_addresses?: readonly string[];
 }
 
 /** Answer of a member. `peerAddress`: what this node has said about itself. */
@@ -54,9 +56,11 @@ export async function joinCluster(
   const { peerBind } = options.cluster;
   const member = randomMemberId();
   const key = randomBytes(32);
-  const closePort = await answerProbes(joinHostPort(peerBind), key);
+  const closePorts: (() => Promise<void>)[] = [];
   const untilMs = performance.now() + patienceMs;
   try {
+    for (let shard = 0; shard < options.shards; shard++)
+      closePorts.push(await answerProbes(addressOfShard(joinHostPort(peerBind), shard), key));
     for (let pauseMs = pauseMsFirst; ; pauseMs = Math.min(2 * pauseMs, pauseMsMax)) {
       for (const target of targets) {
         const answer = await ask(target, { options, member, key, port }, signal).catch((cause: Error) => cause);
@@ -71,7 +75,7 @@ export async function joinCluster(
       await delay(pauseMs, undefined, { signal });
     }
   } finally {
-    await closePort();
+    await Promise.all(closePorts.map((close) => close()));
   }
 }
 
@@ -83,11 +87,11 @@ const isFinal = (status: number, sinceMs: number): boolean =>
   status < 500 && status !== 429 && !(status === 409 && sinceMs < nameTakenMsMax);
 
 function fileOf({ text, peerAddress }: Answer, member: number, { cluster }: ServerOptions): ClusterFile {
-  const { cluster_id, founders, cluster_key = "" } = JSON.parse(text) as Joined;
+  const { cluster_id, founders, cluster_key = "", peer_addresses: others } = JSON.parse(text) as Joined;
   if (cluster_key === "" && cluster.keys.length === 0)
     throw new JoinRefused("the members have their key from --cluster-key; start this node with the same key");
   const key = cluster.keys.length > 0 ? "" : cluster_key;
-  return { clusterId: cluster_id, member, founders: founders.map(Number), key, peerAddress };
+  return { clusterId: cluster_id, member, founders: founders.map(Number), key, peerAddress, others };
 }
 
 interface Asking {
@@ -122,7 +126,7 @@ function ask(target: string, { options, member, key, port }: Asking, signal: Abo
         JSON.stringify({
           node_id: options.nodeId,
           addr: peerAddress,
-          shard_count: 1,
+          shard_count: options.shards,
           member,
           client_url: clientUrl || defaultClientUrl(options, peerAddress, port),
           version: serverVersion,
@@ -147,7 +151,7 @@ function ask(target: string, { options, member, key, port }: Asking, signal: Abo
 }
 
 /** A node shows the certificate of its own port to members that want one. */
-function clientCertificates({ tls, cluster }: ServerOptions): https.RequestOptions {
+export function clientCertificates({ tls, cluster }: ServerOptions): https.RequestOptions {
   return {
     ...(tls && { cert: readFileSync(tls.cert), key: readFileSync(tls.key) }),
     ...(cluster.authorities !== "" && { ca: readFileSync(cluster.authorities) }),

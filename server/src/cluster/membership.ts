@@ -8,23 +8,42 @@ import {
 } from "@corvo/gen/corvo/internal/v1/peer_pb.js";
 import { engineLevel } from "@corvo/protocol";
 import { type Network, Peers, type Self, type SnapshotWanted, TlsLinks, Watch } from "@corvo/raft";
-import { Agreement, ClusterClock, type Member, type MemberFacts, Members, type OpenedReplica } from "@corvo/replica";
+import {
+  Acknowledgements,
+  Agreement,
+  ClusterClock,
+  type Member,
+  type MemberFacts,
+  Members,
+  type OpenedReplica,
+} from "@corvo/replica";
+import type { Storage } from "@corvo/storage";
 import type { Log } from "../log.js";
 import { isAnyHost, joinHostPort } from "../startup/cluster-options.js";
+import { freeBytesOf } from "../startup/free-space.js";
 import { nodeClock } from "../startup/node-platform.js";
 import type { ServerOptions } from "../startup/options.js";
 import { serverVersion } from "../version.js";
+import { Addresses } from "./addresses.js";
+import { ArchiveCheck } from "./archive-check.js";
 import type { Cluster } from "./cluster.js";
-import { type ClusterFile, writeClusterFile } from "./cluster-file.js";
+import { type ClusterFile, KeptClusterFile } from "./cluster-file.js";
 import { Copies } from "./copies.js";
 import { answerAsMember } from "./discover.js";
 import { Elections } from "./elections.js";
+import { acceptChanges } from "./in-all-shards.js";
+import { Lag } from "./lag.js";
+import { LeaderHealth } from "./leader-health.js";
+import { Mender } from "./mender.js";
 import { defaultClientUrl } from "./new-member.js";
+import { NodeReports } from "./node-reports.js";
 import { PeerHttp } from "./peer-http.js";
+import { readmit } from "./readmit.js";
+import { deleteFormerData } from "./rejoin.js";
 
-/** While this node started, it got a copy of the state: it must start again. */
-export class StateReplaced extends Error {
-  override name = "StateReplaced";
+/** While this node started, it got a copy of the state, or its data turned out to be damaged: it must start again. */
+export class MustReopen extends Error {
+  override name = "MustReopen";
 }
 
 /** This node as a member of its cluster: its connections with the others, and what it knows about them. */
@@ -35,32 +54,51 @@ export class Membership implements Cluster {
   readonly network: Network;
   readonly self: { -readonly [Name in keyof Self]: Self[Name] };
   hasPeers = false;
-  /** Resolves when a copy of the state has arrived: the group must be opened again. */
-  readonly replaced: Promise<void>;
-  private noteReplaced: () => void = () => {};
+  /** Resolves when the group must be opened again: a copy of the state has arrived, or the data are damaged. */
+  readonly mustReopen: Promise<void>;
+  private reopen: () => void = () => {};
   readonly elections = new Elections();
+  readonly reports: NodeReports;
   /**
    * True: this node starts again in a moment, with a copy of the state. Were the leader told about the copy before that, it could let the node
    * vote and then miss its vote.
    */
   private isLeaving = false;
+  readonly kept: KeptClusterFile;
+  readonly mender: Mender;
+  private archiveCheck: ArchiveCheck | undefined;
+  /** Damaged data from before this node joined again are deleted once. */
+  private formerDeleted = false;
   private opened: OpenedReplica | undefined;
   /** For the replica: one wrong clock must not change the time of the log. */
   readonly clock = new ClusterClock(nodeClock);
   private known: Members | undefined;
   private agreement: Agreement | undefined;
-  private copies: Copies | undefined;
+  private acknowledgements: Acknowledgements | undefined;
+  /** Undefined before `begin`. */
+  copies: Copies | undefined;
   private watch: Watch | undefined;
+  private health: LeaderHealth | undefined;
+  private readonly lag = new Lag();
+  readonly addresses: Addresses;
+  /** Those of this node in the groups of the other shards. */
+  inOtherShards: readonly Membership[] = [];
+  get inAllShards(): readonly Membership[] {
+    return [this, ...this.inOtherShards];
+  }
 
   constructor(
-    readonly file: ClusterFile,
+    file: ClusterFile,
     readonly options: ServerOptions,
+    private readonly stores: Pick<Storage, "log" | "space" | "identity">,
     private readonly log: Log,
     /** Ends the process. */
     private readonly onFatal: (cause: Error, message?: string) => void,
     /** URL at which clients reach this node. */
     clientUrl: string,
   ) {
+    this.kept = new KeptClusterFile(options.dataDir, file);
+    this.reports = new NodeReports(options.dataDir, file.member);
     const { keys } = options.cluster;
     if (keys.length === 0 && file.key === "")
       throw new Error("this node got the key of its cluster with --cluster-key; start it with the same key");
@@ -72,8 +110,8 @@ export class Membership implements Cluster {
     this.http = new PeerHttp(links);
     this.self = {
       clusterId: file.clusterId,
-      shard: 0,
-      shardCount: 1,
+      shard: stores.identity.shard,
+      shardCount: options.shards,
       id: file.member,
       bootId: randomBytes(16),
       name: options.nodeId,
@@ -82,6 +120,7 @@ export class Membership implements Cluster {
       version: serverVersion,
       engineLevel,
       engineLevelMax: engineLevel,
+      acknowledgedBy: (id) => this.acknowledgements?.by(id),
     };
     this.peers = new Peers({
       links,
@@ -89,14 +128,26 @@ export class Membership implements Cluster {
       self: this.self,
       report: () => this.report(),
       hasLeader: () => this.isSettled && this.opened?.raft.leaderId !== 0,
-      onHello: (hello) => this.known?.announce(factsOf(hello)),
-      onReport: (from, { stateHashes, wallTimeMs }) => {
-        this.clock.heard(from, Number(wallTimeMs));
-        this.agreement?.compare(from, stateHashes);
+      onHello: (hello) => this.greeted(hello),
+      onReport: (from, report) => {
+        this.reports.heard(from, report, nodeClock.nowMs());
+        this.acknowledgements?.heard(report.acknowledged);
+        this.clock.heard(from, Number(report.wallTimeMs));
+        this.health?.heard(from, report);
+        if (from === this.opened?.raft.leaderId) this.lag.heard(Number(report.appliedIndex), nodeClock.monotonicMs());
+        this.agreement?.compare(from, report.stateHashes);
       },
       onGoodbye: (from, goodbye) => this.rejected(from, goodbye),
       onBadFrame: (from, error) =>
         log.warn("a member has sent something wrong", { member: from, error: error.message }),
+    });
+    this.addresses = new Addresses({
+      options,
+      shard: stores.identity.shard,
+      members: () => this.known?.all() ?? [],
+      hasLeader: () => !this.hasPeers || this.opened?.raft.leaderId !== 0,
+      isConnected: (id) => this.peers.isConnected(id),
+      changed: () => this.follow(),
     });
     this.network = {
       send: (to, frame) => {
@@ -104,9 +155,17 @@ export class Membership implements Cluster {
       },
       onMessage: (receive, unreachable) => this.peers.onMessage(receive, unreachable),
     };
-    this.replaced = new Promise((resolve) => {
-      this.noteReplaced = resolve;
+    this.mustReopen = new Promise((resolve) => {
+      this.reopen = resolve;
     });
+    const fallSilent = (): void => {
+      this.isLeaving = true;
+    };
+    this.mender = new Mender(this, this.kept, () => factsOf(this.self), log, fallSilent, this.reopen, onFatal);
+  }
+
+  get file(): ClusterFile {
+    return this.kept.content;
   }
 
   /** The members. Throws before `begin`. */
@@ -117,11 +176,11 @@ export class Membership implements Cluster {
 
   /** The others reach this node at this host from now on. False: a flag has set its address. */
   async moveTo(host: string): Promise<boolean> {
-    const { cluster, dataDir } = this.options;
+    const { cluster } = this.options;
     const { peerBind, clientUrl } = cluster;
     if (cluster.peerAddress !== "" || !isAnyHost(peerBind.host)) return false;
     const peerAddress = `${host}:${peerBind.port}`;
-    await writeClusterFile(dataDir, { ...this.file, peerAddress, peerBind: joinHostPort(peerBind) });
+    await this.kept.change({ peerAddress, peerBind: joinHostPort(peerBind) });
     if (clientUrl === "")
       this.self.clientUrl = defaultClientUrl(this.options, peerAddress, Number(new URL(this.self.clientUrl).port));
     this.self.peerAddress = peerAddress;
@@ -137,35 +196,45 @@ export class Membership implements Cluster {
   };
 
   /** Connects with the others. Opens the peer port if there are any, or if its flag was given. */
-  async begin(opened: OpenedReplica): Promise<void> {
+  async begin(opened: OpenedReplica, archive: Storage["archive"]): Promise<void> {
     const { raft, replica } = opened;
     this.opened = opened;
-    this.copies = new Copies(this.http, opened, this.log);
+    this.copies = new Copies(this.http, opened, this.log, {
+      archive,
+      freeBytes: () => freeBytesOf(this.options.dataDir),
+    });
     this.copies.accept(() => {
       this.isLeaving = true;
-    }, this.noteReplaced);
+    }, this.reopen);
     this.agreement = new Agreement({ replica, raft });
+    this.acknowledgements = new Acknowledgements(raft);
     this.known = new Members({ replica, raft, clock: nodeClock, heardMs: (id) => this.peers.heardMs(id) });
     this.known.onChanged = () => this.follow();
     this.known.announce(factsOf(this.self));
+    readmit(this.http, this.self.clusterId, this.known, ({ name }) =>
+      this.log.warn("a node with damaged data joins again", { node: name }),
+    );
+    acceptChanges(this.http, this.known);
     this.follow();
     if (this.hasPeers || this.options.cluster.peerPortGiven) {
       const address = await this.peers.listen(joinHostPort(this.options.cluster.peerBind));
       this.log.info("listening for other nodes", { bind: address, advertise: this.self.peerAddress });
     }
     this.watch = new Watch(nodeClock, raft, this.peers);
+    if (this.hasPeers) this.archiveCheck = new ArchiveCheck(archive, opened, this.mender.archiveDamaged);
+    this.health = new LeaderHealth({
+      clock: nodeClock,
+      peers: this.peers,
+      space: this.stores.space,
+      syncs: this.stores.log.counters,
+      followers: () => (this.takesWrites ? raft.members.voters.filter((id) => id !== this.self.id) : undefined),
+      handOver: (to, why) => this.resign(to, why),
+    });
   }
 
-  /**
-   * Resolves when a leader is known, at the latest after 5 s: then clients should get an answer. Rejects with StateReplaced if a copy of
-   * the state has arrived.
-   */
+  /** Resolves when a leader is known, at the latest after 5 s: then clients should get an answer. */
   async whenReady(): Promise<void> {
-    if (!this.hasPeers) return;
-    const replaced = this.replaced.then(() => {
-      throw new StateReplaced();
-    });
-    await Promise.race([this.whenLeader(startMsMax), replaced]);
+    if (this.hasPeers) await this.whenLeader(startMsMax);
   }
 
   /** Secret that a new member gets. Empty: it must have the key already. */
@@ -189,6 +258,19 @@ export class Membership implements Cluster {
   /** The state comes from the leader now. */
   get receivesCopy(): boolean {
     return this.copies?.receiving === true || (this.hasPeers && !this.isSettled);
+  }
+
+  /** This node's state is not recent. */
+  get isBehind(): boolean {
+    const { opened } = this;
+    if (opened === undefined || !this.hasPeers || opened.raft.role === "leader") return false;
+    return this.lag.isBehind(opened.replica.engine.appliedIndex, nodeClock.monotonicMs());
+  }
+
+  /** The cluster is new, and nodes of `--expect` have not joined yet. */
+  get isForming(): boolean {
+    if (this.opened === undefined || this.opened.raft.members.voters.length > 1) return false;
+    return this.members.all().length + this.members.removed().size < this.options.cluster.expect;
   }
 
   get leader(): Member | undefined {
@@ -227,16 +309,23 @@ export class Membership implements Cluster {
     else this.log.warn("no other node took leadership over; the cluster elects one when this node has stopped");
   }
 
+  /** This node should not lead any more. */
+  private resign(to: number, reason: string): void {
+    const name = this.members.all().find(({ id }) => id === to)?.name;
+    this.log.warn("this node should not lead; handing leadership over", { to: name, reason });
+    void this.members.handOver(name);
+  }
+
   async close(): Promise<void> {
+    this.mender.close();
+    this.archiveCheck?.stop();
     this.watch?.stop();
+    this.health?.stop();
+    this.addresses.stop();
     this.known?.stop();
     await this.peers.close();
     await this.http.close();
-  }
-
-  /** Copies of the state that other members took from this one. */
-  get copiesSent(): number {
-    return this.copies?.sent ?? 0;
+    await this.kept.settled();
   }
 
   private follow(): void {
@@ -246,13 +335,36 @@ export class Membership implements Cluster {
     const all = this.known.all();
     this.hasPeers = [...voters, ...learners, ...all.map(({ id }) => id)].some((id) => id !== this.self.id);
     if (!this.isSettled) return; // it accepts everybody who knows the key
-    this.peers.update(new Map(all.map(({ id, peerAddress }) => [id, peerAddress])), this.known.removed());
+    this.peers.update(new Map(all.map((member) => [member.id, this.addresses.of(member)])), this.known.removed());
+    this.remember(all);
+  }
+
+  /** A member has connected. */
+  private greeted(hello: PeerHello): void {
+    try {
+      this.acknowledgements?.assertHeld(hello.acknowledged);
+    } catch (cause) {
+      return this.opened?.replica.stopNow(cause);
+    }
+    this.known?.announce(factsOf(hello));
+    this.addresses.found(Number(hello.sender), hello.peerAddress);
+  }
+
+  private remember(all: readonly Member[]): void {
+    const failed = (cause: Error) => this.log.debug("a file of the cluster was not written", { error: cause.message });
+    this.kept.noteMembers(all).catch(failed);
+    if (this.formerDeleted || !all.some(({ id, voter }) => voter && id === this.self.id)) return;
+    this.formerDeleted = true;
+    deleteFormerData(this.options.dataDir, this.log).catch(failed);
   }
 
   private rejected(from: number | undefined, { reason, message }: PeerGoodbye): void {
     if (reason === Reason.STOPPING) return;
     if (reason !== Reason.REMOVED)
       return this.log.warn("a member rejects this node", { member: from, reason: message });
+    if (this.mender.replaced()) return;
+    // It leaves the groups of all shards, that of the first one last.
+    if (this.self.shard > 0) return this.log.warn("this node was removed from a shard", { shard: this.self.shard });
     this.onFatal(
       new Error("to join again, start this node with an empty data directory and --join"),
       "this node was removed from its cluster; exiting",
@@ -261,13 +373,15 @@ export class Membership implements Cluster {
 
   private report(): MessageInitShape<typeof PeerReportSchema> {
     const { opened } = this;
+    const appliedIndex = opened?.replica.engine.appliedIndex ?? 0;
     return {
-      wallTimeMs: BigInt(nodeClock.nowMs()),
+      ...this.reports.own(appliedIndex, nodeClock.nowMs()),
       stateHashes: this.agreement?.hashes(),
-      appliedIndex: BigInt(opened?.replica.engine.appliedIndex ?? 0),
+      acknowledged: this.acknowledgements?.report(),
       engineLevel,
       engineLevelMax: engineLevel,
-      diskFull: opened?.replica.refusesNewWork() !== undefined,
+      diskFull: this.stores.space.pressure !== "none",
+      slowestSyncUs: this.health?.slowSyncUs,
     };
   }
 }

@@ -74,3 +74,13 @@ test("a member that ends breaks its streams, and the next request connects again
   expect((await answer(one.http.request(two.address, { ":path": "/" }))).status).toBe(200);
   expect(() => one.http.request("nonsense", {})).toThrow("nonsense is not an address like host:9400");
 });
+
+test("a ping measures the way to a member and back, and finds out that nobody answers", async () => {
+  const [one, two] = [await member(), await member()];
+  const ms = await one.http.ping(two.address);
+  expect(ms).toBeGreaterThan(0);
+  expect(ms).toBeLessThan(1000);
+  await two.http.close();
+  await listeners[1].close();
+  expect(await one.http.ping(two.address)).toBeUndefined();
+});

@@ -1,5 +1,6 @@
 import http2 from "node:http2";
 import type { TlsLinks } from "@corvo/raft";
+import { keepSession } from "@corvo/transport";
 
 const protocol = "h2";
 const pingIntervalMs = 1000;
@@ -60,9 +61,29 @@ export class PeerHttp {
     headers: http2.OutgoingHttpHeaders,
     options?: http2.ClientSessionRequestOptions,
   ): http2.ClientHttp2Stream {
-    const open = this.#dialled.get(peerAddress);
-    const session = open === undefined || open.closed || open.destroyed ? this.#dial(peerAddress) : open;
-    return session.request(headers, options);
+    const stream = this.#sessionWith(peerAddress).request(headers, options);
+    keepSession(stream);
+    return stream;
+  }
+
+  /** How long a message to a member and back takes, in milliseconds. Undefined: it does not answer within a second. */
+  async ping(peerAddress: string): Promise<number | undefined> {
+    const session = this.#sessionWith(peerAddress);
+    return await new Promise((resolve) => {
+      const timer = setTimeout(resolve, pingIntervalMs);
+      const send = (): void =>
+        void session.ping((error, ms) => {
+          clearTimeout(timer);
+          resolve(error ? undefined : ms);
+        });
+      if (session.connecting) session.once("connect", send);
+      else send();
+    });
+  }
+
+  #sessionWith(address: string): http2.ClientHttp2Session {
+    const open = this.#dialled.get(address);
+    return open === undefined || open.closed || open.destroyed ? this.#dial(address) : open;
   }
 
   /** Serves requests whose path starts with `path`, for example `/peer/copy`. The longest of all such paths counts. */
@@ -124,6 +145,7 @@ export class PeerHttp {
   }
 
   #serve(stream: http2.ServerHttp2Stream, headers: http2.IncomingHttpHeaders, rawHeaders: string[]): void {
+    keepSession(stream);
     const path = headers[":path"] ?? "";
     let best = "";
     for (const start of this.#handlers.keys()) if (path.startsWith(start) && start.length > best.length) best = start;

@@ -2,26 +2,34 @@ import { randomBytes } from "node:crypto";
 import { existsSync } from "node:fs";
 import { rename, rm } from "node:fs/promises";
 import { resolve } from "node:path";
-import type { Storage } from "@corvo/storage";
+import { DataDirectoryError, type Storage } from "@corvo/storage";
 import type { Log } from "../log.js";
+import { optionsOfShard } from "../shards/directory.js";
 import type { EarlyAnswers } from "../startup/answer-early.js";
 import { isAnyHost, joinHostPort, parseBind } from "../startup/cluster-options.js";
+import { machineStart } from "../startup/log-end.js";
 import type { ServerOptions } from "../startup/options.js";
 import { waitToBeAdded } from "./adopt.js";
 import { type ClusterFile, readClusterFile, writeClusterFile } from "./cluster-file.js";
+import { damageIn } from "./damage.js";
 import { discover, placesOf } from "./discover.js";
 import { joinCluster } from "./join.js";
+import { findFormerCluster } from "./lost-founder.js";
 import { Membership } from "./membership.js";
-import { defaultClientUrl } from "./new-member.js";
+import { defaultClientUrl, randomMemberId } from "./new-member.js";
+import { joinAgain } from "./rejoin.js";
 
 /** Whether this node is or becomes a member of a cluster. All others have no peer port. */
 export async function mayHavePeers(options: ServerOptions): Promise<boolean> {
-  return options.cluster.peerPortGiven || (await readClusterFile(options.dataDir)) !== undefined;
+  if (options.cluster.peerPortGiven) return true;
+  const shards = Array.from({ length: options.shards }, (_, shard) => optionsOfShard(options, shard).dataDir);
+  return (await Promise.all(shards.map(readClusterFile))).some((file) => file !== undefined);
 }
 
 /**
- * What a member knows about its cluster before it opens its data. A node without data joins the cluster of `--join` or `--discover` first;
- * for all others the flags have no effect. Undefined: this node is alone, or founds a cluster.
+ * What a member knows about its cluster before it opens its data. A node without data joins the cluster of `--join` or `--discover` first,
+ * or the one whose members still know it; for all others the flags have no effect. Undefined: this node is alone, or founds a cluster.
+ * `damaged`: its data could not be used.
  */
 export async function findCluster(
   options: ServerOptions,
@@ -29,25 +37,58 @@ export async function findCluster(
   log: Log,
   signal: AbortSignal,
   early: Pick<EarlyAnswers, "reason">,
+  damaged = false,
 ): Promise<ClusterFile | undefined> {
   const { dataDir, cluster } = options;
   const known = await readClusterFile(dataDir);
-  if (known !== undefined || cluster.founds) return known;
+  if (mustRejoin(known, damaged)) {
+    early.reason = "the data of this node are damaged; it waits for the leader, which has them";
+    return await joinAgain({ ...whereItListens(known, options), rejoin: known.rejoin }, options, port, log, signal);
+  }
+  if (known?.hasData && !existsSync(resolve(dataDir, "identity")))
+    throw new DataDirectoryError(
+      "identity",
+      "the file is missing, and this node had data; corvo verify --repair may restore it",
+    );
+  if (known !== undefined) return known;
   if (existsSync(resolve(dataDir, "identity"))) {
-    if (cluster.join.length === 0) return undefined; // a node that was alone so far
+    if (cluster.founds || cluster.join.length === 0) return undefined; // a node that was alone so far
     log.warn("--join has no effect: this node has data of its own; to join, start it with an empty data directory", {
       data_dir: dataDir,
     });
     return undefined;
   }
   early.reason = "the node is joining its cluster";
-  const joined = await becomeMember(options, port, log, signal);
-  if (joined === undefined) return undefined;
+  const found = await becomeMember(options, port, log, signal);
+  if (found === undefined) return undefined;
+  const joined = { ...found, peerBind: joinHostPort(cluster.peerBind) };
   early.reason = "the node is joining its cluster and gets its data from the leader";
   await setSnapshotsAside(dataDir, log);
-  await writeClusterFile(dataDir, { ...joined, peerBind: joinHostPort(cluster.peerBind) });
+  await writeClusterFile(dataDir, joined);
   log.info("joined the cluster", { cluster_id: joined.clusterId, addr: joined.peerAddress });
   return joined;
+}
+
+/** Whether a member needs the data of the others. `damaged`: its own could not be used. */
+export const mustRejoin = (
+  known: ClusterFile | undefined,
+  damaged: boolean,
+): known is ClusterFile & Required<Pick<ClusterFile, "rejoin">> =>
+  known?.rejoin !== undefined && (known.rejoin.hidden || damaged);
+
+/**
+ * A member could not start for this reason. True: its data are damaged, and it can start again to get those of the others. Notes this in its
+ * cluster file.
+ */
+export async function mendAtStart(cause: unknown, { dataDir }: ServerOptions, log: Log): Promise<boolean> {
+  const reason = damageIn(cause);
+  if (reason === undefined) return false;
+  const known = await readClusterFile(dataDir);
+  if (known === undefined || (known.others ?? []).length === 0) return false;
+  log.error("the data of this node are damaged; it joins its cluster again", { reason });
+  const rejoin = { member: randomMemberId(), hidden: false, ...known.rejoin, reason };
+  await writeClusterFile(dataDir, { ...known, rejoin });
+  return true;
 }
 
 /** Snapshots that were copied here would be in the way of those from the leader, which are newer. */
@@ -66,7 +107,13 @@ async function becomeMember(
   log: Log,
   signal: AbortSignal,
 ): Promise<ClusterFile | undefined> {
-  const { join, discover: wanted, keys, peerBind } = options.cluster;
+  const { founds, join, discover: wanted, keys, peerBind } = options.cluster;
+  if (founds) {
+    const member = await findFormerCluster(options, signal);
+    if (member === undefined) return undefined;
+    log.warn("this node has lost its data; it founds no cluster, and joins its former one", { member });
+    return await joinCluster(options, [member], port, log, signal);
+  }
   if (join.length > 0) return await joinCluster(options, join, port, log, signal);
   if (wanted === undefined) return await waitToBeAdded(options, port, log, signal);
   const places = () => placesOf(wanted.hostName, peerBind.port, options.tls === undefined ? port : undefined);
@@ -78,15 +125,18 @@ async function becomeMember(
 /** This node's membership, which it founds if it has none yet. */
 export async function openMembership(
   known: ClusterFile | undefined,
-  { identity }: Storage,
+  stores: Storage,
   options: ServerOptions,
   port: number,
   log: Log,
   onFatal: (cause: Error, message?: string) => void,
+  /** Of the cluster, if another shard of this founder has made it. */
+  key?: string,
 ): Promise<Membership> {
-  const file = known === undefined ? foundersFile(identity, options) : whereItListens(known, options);
+  const file = known === undefined ? foundersFile(stores.identity, options, key) : whereItListens(known, options);
+  const opened = { ...file, hasData: true, unsynced: options.durable ? undefined : machineStart() };
+  if (!file.hasData || file.unsynced !== opened.unsynced) await writeClusterFile(options.dataDir, opened);
   if (known === undefined) {
-    await writeClusterFile(options.dataDir, file);
     log.info("this node founds a cluster of its own", {
       cluster_id: file.clusterId,
       hint: "if it was to join another one: start it with an empty data directory, --bootstrap=false and --join URL",
@@ -94,8 +144,9 @@ export async function openMembership(
   }
   const { peerAddress, clientUrl } = options.cluster;
   return new Membership(
-    file,
+    opened,
     options,
+    stores,
     log,
     onFatal,
     clientUrl || defaultClientUrl(options, peerAddress || file.peerAddress, port),
@@ -106,17 +157,21 @@ export async function openMembership(
 function whereItListens(file: ClusterFile, { cluster: { peerBind } }: ServerOptions): ClusterFile {
   if (file.peerBind === undefined || file.peerBind === joinHostPort(peerBind)) return file;
   const host = isAnyHost(peerBind.host) ? parseBind(file.peerAddress).host : peerBind.host;
-  return { ...file, peerAddress: joinHostPort({ host, port: peerBind.port }) };
+  return { ...file, peerAddress: joinHostPort({ host, port: peerBind.port }), peerBind: joinHostPort(peerBind) };
 }
 
-function foundersFile({ clusterId, nodeId }: Storage["identity"], { cluster }: ServerOptions): ClusterFile {
+function foundersFile(
+  { clusterId, nodeId }: Storage["identity"],
+  { cluster }: ServerOptions,
+  key = randomBytes(32).toString("hex"),
+): ClusterFile {
   const { host, port } = cluster.peerBind;
   return {
     peerBind: joinHostPort(cluster.peerBind),
     clusterId,
     member: nodeId,
     founders: [nodeId],
-    key: cluster.keys.length > 0 ? "" : randomBytes(32).toString("hex"),
+    key: cluster.keys.length > 0 ? "" : key,
     peerAddress: joinHostPort({ host: isAnyHost(host) ? "127.0.0.1" : host, port }),
   };
 }

@@ -1,7 +1,8 @@
 import { existsSync } from "node:fs";
 import { mkdir, rm } from "node:fs/promises";
 import { join, resolve } from "node:path";
-import { openReplica, type RestoredBackup, restoreBackup } from "@corvo/replica";
+import type { Engine } from "@corvo/engine";
+import { type BackupContent, openReplica, type RestoredBackup, restoreBackup } from "@corvo/replica";
 import {
   type BackupStep,
   DataDirectoryError,
@@ -11,21 +12,19 @@ import {
   openStorage,
   type Storage,
 } from "@corvo/storage";
-import {
-  applyPendingRestore,
-  openFresh,
-  previousData,
-  RestoreRefused,
-  staging,
-  writeSynced,
-} from "../admin/restore.js";
+import { applyPendingRestore, previousData, RestoreRefused, staging, writeSynced } from "../admin/restore.js";
+import { openFresh, together } from "../admin/restore-parts.js";
+import { directoryOfShard, noteShards, shardsOf } from "../shards/directory.js";
 import { nodeClock, nodeRandom } from "../startup/node-platform.js";
 import { compileCore } from "../startup/replica.js";
 import { serverVersion } from "../version.js";
 
 /** What `recoverCluster` has saved. */
 export interface RecoveredCluster extends Omit<RestoredBackup, "meta"> {
-  /** The last entry of the log. Recover the node where the term, then the index is the highest. */
+  /**
+   * The last entry of the log. Recover the node where the term, then the index is the highest. Of several shards: the highest
+   * term, and the sum of the indexes.
+   */
   term: number;
   index: number;
   /** Where the data of the old cluster are now. */
@@ -41,36 +40,66 @@ export async function recoverCluster(
   { examine = false }: { examine?: boolean } = {},
 ): Promise<RecoveredCluster> {
   const root = resolve(dataDir);
-  if (!existsSync(join(root, "identity"))) throw new RestoreRefused(`${root} contains no data of a node`);
+  const shards = await shardsOf(root);
+  const dirs = shards === 1 ? [root] : Array.from({ length: shards }, (_, shard) => directoryOfShard(root, shard));
+  const missing = dirs.find((dir) => !existsSync(join(dir, "identity")));
+  if (missing !== undefined) throw new RestoreRefused(`${missing} contains no data of a node`);
   const unlock = await lockDirectory(root).catch((cause) => {
     throw cause instanceof DataDirectoryError ? new RestoreRefused(cause.message) : cause;
   });
   try {
     await rm(join(root, staging), { recursive: true, force: true });
     await mkdir(join(root, staging));
-    const stores = await openStorage({ disk: nodeDisk(root), random: nodeRandom, levelPath: `${root}/log-level` });
-    let found: RestoredBackup;
-    const { lastIndex: index, lastTerm: term } = stores.log.found;
-    try {
-      found = await copyState(stores, join(root, staging, "data"));
-    } finally {
-      await stores.close();
-    }
-    const { meta: _, ...rest } = found;
+    const { meta: _, ...found } = await copyStates(dirs, join(root, staging, "data"));
     if (examine) await rm(join(root, staging), { recursive: true });
     else {
       await writeSynced(join(root, staging, "keep"));
       await writeSynced(join(root, staging, "ready"));
       await applyPendingRestore(root, { info: () => {} });
     }
-    return { ...rest, term, index, previous: join(root, previousData) };
+    return { ...found, previous: join(root, previousData) };
   } finally {
     unlock();
   }
 }
 
-/** Replays the log, and writes the state to a new data directory like a restored backup. */
-async function copyState(stores: Storage, target: string): Promise<RestoredBackup> {
+/** Replays the logs of all shards, and writes their states to a new data directory like a restored backup. */
+async function copyStates(
+  dirs: readonly string[],
+  target: string,
+): Promise<RestoredBackup & Pick<RecoveredCluster, "term" | "index">> {
+  const opened: Storage[] = [];
+  try {
+    for (const dir of dirs)
+      opened.push(await openStorage({ disk: nodeDisk(dir), random: nodeRandom, levelPath: `${dir}/log-level` }));
+    const engines: Engine[] = [];
+    for (const stores of opened) engines.push(await replayed(stores, dirs.length));
+    for (const engine of engines) for (const other of engines) if (other !== engine) engine.agreeOnNotesOf(other);
+    const copies: RestoredBackup[] = [];
+    let clusterId: string | undefined;
+    for (const [shard, stores] of opened.entries()) {
+      const open = async (): Promise<Storage> => {
+        const { log } = stores.identity;
+        if (dirs.length === 1) return openFresh(target, log);
+        await mkdir(directoryOfShard(target, shard), { recursive: true });
+        const fresh = await openFresh(directoryOfShard(target, shard), log, { shard, clusterId });
+        ({ clusterId } = fresh.identity);
+        return fresh;
+      };
+      const place = dirs.length === 1 ? undefined : { shard, shards: dirs.length };
+      copies.push(await restoreBackup({ ...contentOf(stores, engines[shard]), place }, open));
+    }
+    if (dirs.length > 1) await noteShards(target, dirs.length);
+    const ends = opened.map(({ log }) => log.found);
+    const term = Math.max(...ends.map(({ lastTerm }) => lastTerm));
+    return { ...together(copies), term, index: ends.reduce((sum, { lastIndex }) => sum + lastIndex, 0) };
+  } finally {
+    for (const stores of opened) await stores.close();
+  }
+}
+
+/** The state after the last entry of a log. */
+async function replayed(stores: Storage, shards: number): Promise<Engine> {
   const { identity, archive, snapshots } = stores;
   let failure: unknown;
   const opened = await openReplica({
@@ -82,6 +111,8 @@ async function copyState(stores: Storage, target: string): Promise<RestoredBacku
     random: nodeRandom,
     id: identity.nodeId,
     members: [identity.nodeId],
+    shard: identity.shard,
+    shards,
     eventsKept: 1024,
     snapshotThresholdEntries: Number.POSITIVE_INFINITY,
     snapshotLogBytesMin: 0,
@@ -96,10 +127,14 @@ async function copyState(stores: Storage, target: string): Promise<RestoredBacku
       failure ??= cause;
     },
   });
-  const { engine } = opened.replica;
   await opened.stop();
   if (failure !== undefined) throw failure;
   await archive.sync();
+  return opened.replica.engine;
+}
+
+/** The state and its finished jobs, as a backup. */
+function contentOf({ identity, archive }: Storage, engine: Engine): BackupContent {
   async function* steps(): AsyncGenerator<BackupStep> {
     const cut = engine.cut();
     try {
@@ -118,7 +153,7 @@ async function copyState(stores: Storage, target: string): Promise<RestoredBacku
     archiveEnd: engine.archiveEnd,
     serverVersion,
   });
-  return await restoreBackup({ meta, steps }, () => openFresh(target, identity.log));
+  return { meta, steps };
 }
 
 /** The same log, in which every entry counts as committed. Nothing is written to it. */

@@ -1,6 +1,9 @@
 import type { MessageInitShape } from "@bufbuild/protobuf";
-import type { ClusterNodeSchema } from "@corvo/gen/corvo/v1/cluster_pb.js";
+import type { Timestamp } from "@bufbuild/protobuf/wkt";
+import type { ClusterNodeSchema, LeaderChangeSchema } from "@corvo/gen/corvo/v1/cluster_pb.js";
+import type { Member } from "@corvo/replica";
 import type { Group } from "../group.js";
+import { timestamp } from "../rpc/messages.js";
 import { nodeClock } from "../startup/node-platform.js";
 import type { Membership } from "./membership.js";
 
@@ -14,23 +17,82 @@ export function isReachable({ self, peers }: Pick<Membership, "self" | "peers">,
   return heardMs > 0 && nodeClock.monotonicMs() - heardMs < reachableMs;
 }
 
-/** The members, for the status. `state`: of this node. */
+/** Whether something is true of the member with this name in the groups of all shards. */
+function isEverywhere(
+  { inAllShards }: Membership,
+  name: string,
+  holds: (group: Membership, member: Member) => boolean,
+): boolean {
+  return inAllShards.every((one) => {
+    const member = one.members.all().find((other) => other.name === name);
+    return member !== undefined && holds(one, member);
+  });
+}
+
+/** Log entries that each member lacks, in the shards that this node leads. */
+function lags(shards: Group["shards"]): ReadonlyMap<string, number> {
+  const found = new Map<string, number>();
+  for (const { raft, membership } of shards) {
+    if (raft.role !== "leader" || membership === undefined) continue;
+    const names = new Map(membership.members.all().map(({ id, name }) => [id, name]));
+    for (const { id, match } of raft.status().progress) {
+      const name = id === raft.id ? undefined : names.get(id);
+      if (name !== undefined) found.set(name, (found.get(name) ?? 0) + Math.max(0, raft.lastIndex - match));
+    }
+  }
+  return found;
+}
+
+/** The members, for the status: what they are in all shards. `state`: of this node. */
 export function memberRows(
-  group: Pick<Group, "membership" | "raft" | "options">,
+  group: Pick<Group, "membership" | "shards" | "options" | "replica" | "reports">,
   state: string,
 ): MessageInitShape<typeof ClusterNodeSchema>[] {
-  const { membership, raft, options } = group;
+  const { membership, options, reports } = group;
+  const [{ raft }] = group.shards;
+  const own = reports.ofSelf(group.replica.engine.appliedIndex, nodeClock.nowMs());
   const members = membership?.members.all() ?? [];
   // Alone, or without a copy of the state yet.
   if (membership === undefined || members.length === 0)
-    return [{ id: options.nodeId, voter: membership?.hasPeers !== true, role: state, self: true, reachable: true }];
-  const { progress } = raft.role === "leader" ? raft.status() : { progress: [] };
-  return members.map(({ id, name, peerAddress, voter, clientUrl, version }) => {
+    return [
+      { id: options.nodeId, voter: membership?.hasPeers !== true, role: state, self: true, reachable: true, ...own },
+    ];
+  const behind = lags(group.shards);
+  return members.map((member) => {
+    const { id, name, clientUrl, version } = member;
     const self = id === membership.self.id;
-    const reachable = isReachable(membership, id);
-    const role = self ? state : !reachable ? "" : id === raft.leaderId ? "Leader" : "Follower";
-    const match = self ? undefined : progress.find((one) => one.id === id)?.match;
-    const lag = BigInt(match === undefined ? 0 : Math.max(0, raft.lastIndex - match));
-    return { id: name, address: peerAddress, voter, role, self, clientUrl, version, reachable, lag };
+    const voter = isEverywhere(membership, name, (_, { voter }) => voter);
+    const rejoining = !isEverywhere(membership, name, (_, { rejoining }) => !rejoining);
+    const reachable = isEverywhere(membership, name, (one, { id }) => isReachable(one, id));
+    const others = !reachable ? "" : id === raft.leaderId ? "Leader" : "Follower";
+    const role = rejoining ? "Rejoining" : self ? state : others;
+    const lag = BigInt(behind.get(name) ?? 0);
+    const address = self ? membership.self.peerAddress : membership.addresses.of(member);
+    const facts = self ? own : reports.of(id);
+    return { id: name, address, voter, role, self, clientUrl, version, reachable, lag, ...facts };
   });
+}
+
+/** Since when the leader leads. Undefined: there is none. */
+export function leaderSince({
+  membership,
+  shards: [{ raft }],
+}: Pick<Group, "membership" | "shards">): Timestamp | undefined {
+  const { sinceMs } = membership?.elections ?? {};
+  if (sinceMs !== undefined) return timestamp(Math.round(nodeClock.nowMs() - nodeClock.monotonicMs() + sinceMs));
+  // A node without a port for others leads from its start on.
+  return raft.role === "leader" ? timestamp(Math.round(performance.timeOrigin)) : undefined;
+}
+
+/** Changes of the leader, newest first. */
+export function leaderChanges({
+  membership,
+}: Pick<Group, "membership">): MessageInitShape<typeof LeaderChangeSchema>[] {
+  if (membership === undefined) return [];
+  const aheadMs = nodeClock.nowMs() - nodeClock.monotonicMs();
+  return membership.elections.changes.map(({ leader, atMs, gapMs }) => ({
+    leaderId: membership.members.all().find(({ id }) => id === leader)?.name ?? "",
+    at: timestamp(Math.round(aheadMs + atMs)),
+    gapMs: BigInt(Math.round(gapMs)),
+  }));
 }

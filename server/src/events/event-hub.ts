@@ -129,7 +129,8 @@ export class EventHub {
   subscribe(filter: EventFilter, after: number | undefined, outlet: EventSink): Subscription {
     const nowMs = performance.now();
     // A position after all events belongs to another data directory, and would wait forever.
-    const position = after === undefined ? this.events.lastSeq : Math.min(after, this.events.lastSeq);
+    const given = after === undefined ? this.events.lastSeq : Math.min(after, this.events.lastSeq);
+    const position = this.events.resumeAfter?.(given) ?? given;
     const { quiet } = this;
     const reader: Reader = {
       // 0 means all stored events. Nothing is missing then, however many were dropped before.

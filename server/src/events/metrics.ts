@@ -3,7 +3,7 @@ import type { DelivererCounters } from "../webhooks/deliverer.js";
 import type { HubCounters } from "./event-hub.js";
 
 /** Metrics of events and webhooks. Values are read when metrics are scraped. */
-export function eventMetrics(registry: Registry, hub: HubCounters, webhooks: DelivererCounters): void {
+export function eventMetrics(registry: Registry, hub: HubCounters, webhooks: readonly DelivererCounters[]): void {
   const counter = (name: string, help: string, read: () => number): void => {
     const made = new Counter({
       name,
@@ -16,6 +16,7 @@ export function eventMetrics(registry: Registry, hub: HubCounters, webhooks: Del
     });
     void made;
   };
+  const sum = (name: keyof DelivererCounters): number => webhooks.reduce((all, one) => all + one[name], 0);
   new Gauge({
     name: "corvo_event_subscribers",
     help: "Subscribers of the event stream, over SSE and RPC",
@@ -29,8 +30,8 @@ export function eventMetrics(registry: Registry, hub: HubCounters, webhooks: Del
   counter("corvo_events_missed_total", "Events that subscribers missed", () => hub.missed);
   counter("corvo_event_readers_dropped_total", "Subscribers disconnected because they did not read", () => hub.dropped);
   counter("corvo_events_busy_seconds_total", "Event loop time used by event streams", () => hub.busyMs / 1000);
-  counter("corvo_webhook_attempts_total", "Attempts to deliver a webhook", () => webhooks.attempts);
-  counter("corvo_webhook_delivered_total", "Successful webhook deliveries", () => webhooks.delivered);
-  counter("corvo_webhook_failed_total", "Failed attempts to deliver a webhook", () => webhooks.failed);
-  counter("corvo_webhook_dead_total", "Webhook deliveries that were given up", () => webhooks.dead);
+  counter("corvo_webhook_attempts_total", "Attempts to deliver a webhook", () => sum("attempts"));
+  counter("corvo_webhook_delivered_total", "Successful webhook deliveries", () => sum("delivered"));
+  counter("corvo_webhook_failed_total", "Failed attempts to deliver a webhook", () => sum("failed"));
+  counter("corvo_webhook_dead_total", "Webhook deliveries that were given up", () => sum("dead"));
 }

@@ -3,11 +3,11 @@ import type { Interceptor } from "@connectrpc/connect";
 import { Writer } from "@corvo/gen/corvo/fast/runtime.js";
 import { encodeAuditEntry } from "@corvo/gen/corvo/internal/v1/auth_fast.js";
 import { Verb } from "@corvo/protocol";
-import type { Replica } from "@corvo/replica";
 import { accessOf, type Call, methodPath, restBindings, restExtensions } from "@corvo/transport";
 import { type Principal, principalOf } from "../auth/principal.js";
 import { restStatusOf } from "../auth/refusals.js";
 import { callIn } from "../rpc/call-context.js";
+import type { ReplicaAccess } from "../shards/interfaces.js";
 
 const textMax = 1024;
 
@@ -20,8 +20,7 @@ export const audit =
   (next) =>
   async (request) => {
     const call = callIn(request.contextValues);
-    const principal = principalOf(call);
-    if (request.stream || principal === undefined || !isAudited(request.method)) return next(request);
+    if (request.stream || principalOf(call) === undefined || !isAudited(request.method)) return next(request);
     const startedMs = performance.now();
     let status = successStatusOf(request.method);
     try {
@@ -30,10 +29,24 @@ export const audit =
       status = restStatusOf(thrown);
       throw thrown;
     } finally {
-      const { validateOnly } = request.message as { validateOnly?: boolean };
-      if ((status < 400 || status >= 500) && validateOnly !== true) await log.add(principal, call, status, startedMs);
+      const { validateOnly, note } = request.message as { validateOnly?: boolean; note?: string };
+      // SignIn sets the principal.
+      const principal = principalOf(call)!;
+      // Callers without a credential could fill the log: who signs out without a session changes nothing.
+      if (!principal.anonymous && (status < 400 || status >= 500) && validateOnly !== true)
+        await log.add(principal, call, status, startedMs, subjectOf(request.method, request.message), note);
     }
   };
+
+/** Fields that identify an object. Others may be secrets. */
+const identifying = /^(id|name|queue|key_hash|.+_id)$/;
+
+/** The object that a call changes: the first field of its request, if it identifies one. */
+function subjectOf({ input }: DescMethod, message: object): string {
+  const field = input.fields.find(({ number }) => number === 1);
+  const value = field && identifying.test(field.name) ? message[field.localName as keyof typeof message] : "";
+  return typeof value === "string" ? value : "";
+}
 
 const audited = new Map<DescMethod, boolean>();
 
@@ -51,14 +64,14 @@ function successStatusOf(method: DescMethod): number {
 /** Adds records to the audit log. Records of one turn of the event loop share a log entry. */
 export class AuditLog {
   constructor(
-    private readonly replica: Replica,
+    private readonly replica: ReplicaAccess,
     private readonly onError: (cause: unknown, where: string) => void,
   ) {}
 
   /**
    * Resolves when the record is on disk, or cannot be written: a change is not undone because its record is missing.
    */
-  add(principal: Principal, call: Call, status: number, startedMs: number): Promise<void> {
+  add(principal: Principal, call: Call, status: number, startedMs: number, subject = "", note = ""): Promise<void> {
     const { rest } = call;
     const url = rest === undefined ? methodPath(call.method) : rest.url;
     const query = url.indexOf("?");
@@ -72,6 +85,8 @@ export class AuditLog {
       statusCode: status,
       durationMs: Math.round(performance.now() - startedMs),
       query: query < 0 ? "" : url.slice(query + 1, query + 1 + textMax),
+      subject: subject.slice(0, textMax),
+      note: note.slice(0, textMax),
     });
     return new Promise((resolve) =>
       this.replica.submit(

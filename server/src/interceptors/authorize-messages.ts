@@ -31,8 +31,8 @@ interface Checks {
  * frames are served by the native path.
  */
 export function authorizeMessages(access: Access, handler: Handler, checks: Checks): Handler {
-  if (handler.kind === "bidi") return eachMessage(access, handler, checks.directory);
   if (access.caller === Caller.anybody) return handler;
+  if (handler.kind === "bidi") return eachMessage(access, handler, checks);
   const checkAgain = (call: Call): void => {
     const principal = principalOf(call);
     const refusal = principal && checks.refused(principal, access);
@@ -71,17 +71,18 @@ function batch(access: Access, cost: DescField, inner: UnaryHandler, limits: Cal
 }
 
 /** Access can end while a stream is open. */
-function eachMessage(access: Access, inner: BidiHandler, directory: Directory): BidiHandler {
+function eachMessage(access: Access, inner: BidiHandler, checks: Checks): BidiHandler {
   return {
     kind: "bidi",
     open(call, out) {
       const stream = inner.open(call, out);
-      const identity = principalOf(call)?.identity;
-      if (identity === undefined) return stream;
+      const principal = principalOf(call);
+      if (principal === undefined) return stream;
+      const { identity } = principal;
       return {
         message(request) {
-          const valid = directory.valid(identity);
-          if (valid instanceof RpcError) throw valid;
+          const valid = checks.directory.valid(identity);
+          if (valid instanceof RpcError) throw checks.refused(principal, access) ?? valid;
           identity.used = true;
           if (!identity.may(access) || !mayParts(identity, access, request))
             throw forbidden("insufficient role permissions");

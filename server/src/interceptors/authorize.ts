@@ -1,5 +1,4 @@
 import type { DescMethod } from "@bufbuild/protobuf";
-import type { Replica } from "@corvo/replica";
 import {
   type Access,
   accessOf,
@@ -12,22 +11,29 @@ import {
 } from "@corvo/transport";
 import { clientAddress } from "../auth/addresses.js";
 import { type CallLimitOptions, CallLimits } from "../auth/call-limits.js";
-import { credentialOf } from "../auth/credential.js";
-import { Directory } from "../auth/directory.js";
+import { credentialOf, sessionOf } from "../auth/credential.js";
+import { Directory, unauthenticated } from "../auth/directory.js";
 import { Granting } from "../auth/grants.js";
 import { type HttpAccess, httpAccess } from "../auth/http-access.js";
 import { denied } from "../auth/permissions.js";
 import { defaultNamespace, type Identity, Principal } from "../auth/principal.js";
 import { Principals } from "../auth/principals.js";
 import type { ProtectedMode } from "../auth/protected-mode.js";
-import { forbidden, mustExistHeader, noNamespace } from "../auth/refusals.js";
+import { RateLimiter } from "../auth/rate-limit.js";
+import { forbidden, mustExistHeader, noNamespace, tokenOutlived } from "../auth/refusals.js";
+import { type Session, Sessions } from "../auth/sessions.js";
+import type { SsoSettings } from "../auth/sso/settings.js";
+import { SingleSignOn } from "../auth/sso/single-sign-on.js";
+import type { SignedIn } from "../auth/sso/token-people.js";
 import { blocked, WrongCredentials } from "../auth/wrong-credentials.js";
+import type { ReplicaAccess } from "../shards/interfaces.js";
 import { AuditLog } from "./audit.js";
 import { authorizeMessages } from "./authorize-messages.js";
 
 export interface GuardOptions extends CallLimitOptions {
-  replica: Replica;
+  replica: ReplicaAccess;
   adminPassword: string;
+  sso: SsoSettings;
   /** Decides which requests are accepted while no credential exists. Undefined: all. */
   protectedMode?: ProtectedMode;
   /** Unix milliseconds. */
@@ -49,9 +55,13 @@ export interface GuardOptions extends CallLimitOptions {
  */
 export class Guard {
   readonly directory: Directory;
+  readonly sso: SingleSignOn;
+  readonly sessions: Sessions;
   readonly audit: AuditLog;
   readonly granting: Granting;
   readonly limits: CallLimits;
+  /** New keys whose text their makers have chosen, by namespace. */
+  readonly chosenKeys = new RateLimiter(() => performance.now());
   /** By the path of the method. */
   private readonly rules = new Map<string, Access>();
   private readonly wrongCredentials: WrongCredentials;
@@ -61,7 +71,10 @@ export class Guard {
 
   constructor(private readonly options: GuardOptions) {
     const { engine } = options.replica;
-    this.directory = new Directory(engine, options.adminPassword, options.nowMs);
+    const { adminPassword, nowMs, sso: flags, trustedProxies } = options;
+    this.directory = new Directory(engine, adminPassword, nowMs, flags.issuer !== "" || flags.samlHeaders);
+    this.sso = new SingleSignOn({ engine, flags, trustedProxies, nowMs });
+    this.sessions = new Sessions(engine, this.directory, this.sso, nowMs);
     this.audit = new AuditLog(options.replica, options.onError);
     this.granting = new Granting(this.directory, () => this.accesses());
     this.limits = new CallLimits(this.directory, options);
@@ -75,13 +88,13 @@ export class Guard {
     );
   }
 
-  /** Returns the principal, or the error. */
+  /** Returns the principal, or the error. Only a token of the identity provider that is new to this node takes time. */
   readonly authenticate = (
     header: (name: string) => string | undefined,
     path: string,
     peer: string,
     call?: Call,
-  ): Principal | RpcError => {
+  ): Principal | RpcError | Promise<Principal | RpcError> => {
     const access = this.rules.get(path);
     // Health and reflection have no rule and contain no secrets.
     if (access === undefined || access.caller === Caller.anybody) return this.anonymous;
@@ -94,11 +107,28 @@ export class Guard {
     peer: string,
     access: HttpAccess | undefined,
     call?: Call,
+  ): Principal | RpcError | Promise<Principal | RpcError> {
+    // The signatures of a blocked client are not checked.
+    const signedIn = this.sso.isOn && !this.blocked(header, peer) ? this.sso.find(header, peer) : undefined;
+    return signedIn instanceof Promise
+      ? signedIn.then((settled) => this.decide(header, peer, access, call, settled))
+      : this.decide(header, peer, access, call, signedIn);
+  }
+
+  private decide(
+    header: (name: string) => string | undefined,
+    peer: string,
+    access: HttpAccess | undefined,
+    call: Call | undefined,
+    signedIn: SignedIn | undefined,
   ): Principal | RpcError {
-    const identity = this.identify(header, peer);
-    if (identity instanceof RpcError) return identity;
-    const principal = this.principals.of(identity, header("x-corvo-namespace") ?? "");
-    if (principal instanceof RpcError || access === undefined) return principal;
+    const found = this.identify(header, peer, signedIn);
+    if (found instanceof RpcError) return found;
+    const { identity, session } = found;
+    const usual = this.principals.of(identity, header("x-corvo-namespace") ?? "");
+    if (usual instanceof RpcError) return usual;
+    const principal = session === undefined ? usual : new Principal(identity, usual.namespace, session);
+    if (access === undefined) return principal;
     if (principal.namespace !== identity.namespace && this.unknownNamespace(principal.namespace, header, access))
       return noNamespace(principal.namespace);
     identity.used = true;
@@ -113,15 +143,53 @@ export class Guard {
   }
 
   /** Returns the identity of the sender, or an error that needs no further checks. */
-  private identify(header: (name: string) => string | undefined, peer: string): Identity | RpcError {
-    const client = clientAddress(header, peer, this.options.trustedProxies);
-    const blockedMs = this.wrongCredentials.blockedMs(client);
-    if (blockedMs > 0) return blocked(blockedMs);
+  private identify(
+    header: (name: string) => string | undefined,
+    peer: string,
+    signedIn: SignedIn | undefined,
+  ): { identity: Identity; session?: Session } | RpcError {
     const credential = credentialOf(header);
+    const wanted = header("x-corvo-namespace") ?? "";
+    const session = credential === "" && signedIn === undefined && !this.directory.open ? sessionOf(header) : "";
+    if (session !== "") return this.sessions.find(session, wanted);
+    // A key may look like a token.
+    const isPerson = signedIn !== undefined && !("refusal" in signedIn && this.directory.isKey(credential));
+    const identity = isPerson ? this.checkPerson(signedIn, wanted, header, peer) : this.check(credential, header, peer);
+    return identity instanceof RpcError ? identity : { identity };
+  }
+
+  /** Same as `check` for a token of the identity provider, or the headers of a SAML proxy. */
+  private checkPerson(
+    signedIn: SignedIn,
+    wanted: string,
+    header: (name: string) => string | undefined,
+    peer: string,
+  ): Identity | RpcError {
+    const isBlocked = this.blocked(header, peer);
+    if (isBlocked !== undefined) return isBlocked;
+    if (!("refusal" in signedIn)) return this.directory.valid(this.sso.identityOf(signedIn, wanted));
+    if (signedIn.isGuess) this.noteWrong(credentialOf(header), header, peer);
+    return signedIn.refusal;
+  }
+
+  /** The error for a client that has guessed credentials. Undefined: it may try one. */
+  blocked(header: (name: string) => string | undefined, peer: string): RpcError | undefined {
+    const ms = this.wrongCredentials.blockedMs(clientAddress(header, peer, this.options.trustedProxies));
+    return ms > 0 ? blocked(ms) : undefined;
+  }
+
+  noteWrong(credential: string, header: (name: string) => string | undefined, peer: string): void {
+    this.wrongCredentials.add(clientAddress(header, peer, this.options.trustedProxies), credential);
+  }
+
+  /** Returns the identity of a credential, or why the caller may not use it. */
+  check(credential: string, header: (name: string) => string | undefined, peer: string): Identity | RpcError {
+    const isBlocked = this.blocked(header, peer);
+    if (isBlocked !== undefined) return isBlocked;
     const identity = this.directory.identify(credential);
     if (identity instanceof RpcError) {
       // An expired key is no attempt to guess, and many workers may use the same one.
-      if (credential !== "" && !this.directory.isKey(credential)) this.wrongCredentials.add(client, credential);
+      if (credential !== "" && !this.directory.isKey(credential)) this.noteWrong(credential, header, peer);
       return identity;
     }
     return (identity.credential === "none" && this.options.protectedMode?.refusal(header, peer)) || identity;
@@ -142,14 +210,21 @@ export class Guard {
    * Same for routes that are not methods: metrics, debugging, server-sent events. Routes have the form of metrics,
    * without IDs.
    */
-  http(header: (name: string) => string | undefined, route: string, peer: string): Principal | RpcError {
+  http(
+    header: (name: string) => string | undefined,
+    route: string,
+    peer: string,
+  ): Principal | RpcError | Promise<Principal | RpcError> {
     const access = httpAccess(route);
     return access === undefined ? this.anonymous : this.admit(header, peer, access);
   }
 
-  /** Registers an open event stream. `end` is called when the caller loses access. */
-  watch(principal: Principal, route: string, end: () => void): () => void {
-    const one = { principal, access: httpAccess(route), end };
+  /**
+   * Registers an open stream. `end` is called when the caller loses access. `route`: of an event stream. Undefined: only
+   * the credential counts.
+   */
+  watch(principal: Principal, route: string | undefined, end: () => void): () => void {
+    const one = { principal, access: route === undefined ? undefined : httpAccess(route), end };
     this.streams.add(one);
     return () => this.streams.delete(one);
   }
@@ -187,9 +262,18 @@ export class Guard {
   /** Why a caller that was allowed before may not do it any more. */
   refused(principal: Principal, access: HttpAccess | undefined): RpcError | undefined {
     const valid = this.directory.valid(principal.identity);
-    if (valid instanceof RpcError) return valid;
+    if (valid instanceof RpcError) return this.hasOldToken(principal) ? tokenOutlived() : valid;
+    const isOver = principal.session && this.sessions.fault(principal.session);
+    if (isOver !== undefined) return isOver;
+    const { ssoSettings } = principal.identity;
+    if (ssoSettings !== undefined && ssoSettings !== this.sso.settings)
+      return unauthenticated("the settings of single sign-on have changed; sign in again");
     if (principal.namespace !== principal.identity.namespace && !principal.overAll)
       return forbidden("the key was moved to another namespace");
     return access && denied(principal, access);
+  }
+
+  private hasOldToken({ identity: { credential, expiresAtMs }, session }: Principal): boolean {
+    return credential === "sso" && session === undefined && expiresAtMs !== 0 && expiresAtMs <= this.options.nowMs();
   }
 }

@@ -1,7 +1,7 @@
 import type { DescMethod } from "@bufbuild/protobuf";
 import { MethodOptions_IdempotencyLevel } from "@bufbuild/protobuf/wkt";
 import type { Interceptor } from "@connectrpc/connect";
-import { type Call, RpcError, seenHeader } from "@corvo/transport";
+import { type Call, type RpcError, refused, seenHeader } from "@corvo/transport";
 import type { Group } from "../group.js";
 import { callIn } from "../rpc/call-context.js";
 
@@ -10,15 +10,21 @@ export const waitMsMax = 5_000;
 const pollMs = 5;
 
 /**
- * Reads of the engine wait for the log index that the caller asks for. They report the index that they have seen in the header
- * `Corvo-Log-Index`, also with an error, and in `log_index` where the response has that field.
+ * Reads of the engine wait for the log index that the caller asks for. They report the index that they have seen in the
+ * header `Corvo-Log-Index`, also with an error, and in `log_index` where the response has that field. Other calls report
+ * an index that contains what they have changed.
  */
 export const logIndex =
   (group: Group): Interceptor =>
   (next) =>
   async (request) => {
-    if (request.stream || !readsEngine(request.method)) return next(request);
+    if (request.stream || setThemselves.has(request.method.name)) return next(request);
     const call = callIn(request.contextValues);
+    if (!readsEngine(request.method)) {
+      const response = await next(request);
+      setLogIndex(call, group.replica.engine.appliedIndex);
+      return response;
+    }
     const { minIndex } = request.message as { minIndex?: bigint };
     await applied(group, call, Number(minIndex ?? 0n));
     const index = group.replica.engine.appliedIndex;
@@ -29,17 +35,13 @@ export const logIndex =
   };
 
 function readsEngine(method: DescMethod): boolean {
-  return method.idempotency === MethodOptions_IdempotencyLevel.NO_SIDE_EFFECTS && !notEngine.has(method.name);
+  return method.idempotency === MethodOptions_IdempotencyLevel.NO_SIDE_EFFECTS;
 }
 
 /** They read the view, whose index they report themselves, or nothing that is in the log. */
-const notEngine = new Set([
-  "SearchJobs",
-  "SearchFulltext",
-  "PreviewBulk",
-  "GetChildren",
-  "GetServerInfo",
-  "CaptureProfile",
+const setThemselves = new Set([
+  ...["SearchJobs", "SearchFulltext", "CountJobs", "CompareErrorGroup", "PreviewBulk", "GetChildren"],
+  ...["Bulk", "GetServerInfo", "CaptureProfile"],
 ]);
 
 export function setLogIndex(call: Call, index: number): void {
@@ -67,7 +69,7 @@ export function mustBeNear(seen: number, wanted: number): void {
 }
 
 export function behind(seen: number, wanted: number): RpcError {
-  return new RpcError("unavailable", "BEHIND", `this node has applied log index ${seen}, but ${wanted} was requested`, {
+  return refused("BEHIND", `this node has applied log index ${seen}, but ${wanted} was requested`, {
     field: "min_index",
     retryAfterMs: 100,
   });

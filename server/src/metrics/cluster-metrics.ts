@@ -1,13 +1,12 @@
 import { Counter, Gauge, type Registry } from "prom-client";
 import type { Membership } from "../cluster/membership.js";
-import { memberRows } from "../cluster/status.js";
-import type { Group } from "../group.js";
+import { isReachable, memberRows } from "../cluster/status.js";
 
 /** Metrics of the cluster as this node sees it. Values are read when metrics are scraped. */
 export function clusterMetrics(
   registry: Registry,
   membership: Membership,
-  group: Pick<Group, "raft" | "options" | "membership">,
+  group: Parameters<typeof memberRows>[0],
 ): void {
   const gauge = (name: string, help: string, read: () => number): void => {
     const collect = function (this: Gauge): void {
@@ -24,6 +23,8 @@ export function clusterMetrics(
   };
   const { elections, peers, clock } = membership;
   const rows = () => memberRows(group, "");
+  const sumOf = (read: (ofShard: Membership) => number) =>
+    membership.inAllShards.reduce((sum, one) => sum + read(one), 0);
   gauge("corvo_cluster_voters", "Nodes that vote.", () => rows().filter(({ voter }) => voter).length);
   gauge(
     "corvo_cluster_reachable",
@@ -41,7 +42,14 @@ export function clusterMetrics(
     "How far the clock of this node is from the median of all.",
     () => clock.offsetMs / 1000,
   );
-  counter("corvo_cluster_copies_total", "Copies of the state that other nodes took.", () => membership.copiesSent);
+  counter("corvo_cluster_copies_total", "Copies of the state that other nodes took.", () =>
+    sumOf(({ copies }) => copies?.sent ?? 0),
+  );
+  counter(
+    "corvo_cluster_repairs_total",
+    "Times that this node joined its cluster again because its data were damaged.",
+    () => sumOf(({ file }) => file.rejoinedMs?.length ?? 0),
+  );
   counter("corvo_peer_sent_bytes_total", "Size of Raft messages sent.", () => peers.counters.sentBytes);
   counter(
     "corvo_peer_dropped_total",
@@ -53,6 +61,33 @@ export function clusterMetrics(
     "Connections closed because of what came on them.",
     () => peers.counters.badFrames,
   );
+  if (group.shards.length > 1)
+    void new Gauge({
+      name: "corvo_shard_is_leader",
+      help: "1 if this node leads the shard.",
+      labelNames: ["shard"],
+      registers: [registry],
+      collect() {
+        for (const [shard, { raft }] of group.shards.entries())
+          this.set({ shard: String(shard) }, raft.role === "leader" ? 1 : 0);
+      },
+    });
+  void new Gauge({
+    name: "corvo_peer_rtt_seconds",
+    help: "Time that a message to a node and back takes. Absent: the node does not answer.",
+    labelNames: ["node"],
+    registers: [registry],
+    async collect() {
+      const others = membership.members
+        .all()
+        .filter(({ id }) => isReachable(membership, id) && id !== membership.self.id);
+      const times = await Promise.all(
+        others.map(({ peerAddress }) => membership.http.ping(peerAddress).catch(() => undefined)),
+      );
+      this.reset();
+      for (const [i, ms] of times.entries()) if (ms !== undefined) this.set({ node: others[i].name }, ms / 1000);
+    },
+  });
   void new Gauge({
     name: "corvo_peer_lag_entries",
     help: "Log entries that a node lacks. Only on the leader.",
@@ -60,7 +95,7 @@ export function clusterMetrics(
     registers: [registry],
     collect() {
       this.reset();
-      if (group.raft.role !== "leader") return;
+      if (group.shards.every(({ raft }) => raft.role !== "leader")) return;
       for (const { id = "", self, lag = 0n } of rows()) if (!self) this.set({ node: id }, Number(lag));
     },
   });

@@ -1,26 +1,13 @@
 import { type Durations, jobSecondsBuckets } from "@corvo/engine";
-import type { RaftNode } from "@corvo/raft";
-import type { Replica, Snapshotter } from "@corvo/replica";
-import { type LogCounters, syncMsBuckets } from "@corvo/storage";
+import { syncMsBuckets } from "@corvo/storage";
 import { Counter, Gauge, Registry } from "prom-client";
-import type { StreamCounters } from "../native/lifecycle.js";
+import type { Group, Shard } from "../group.js";
 import { NodeMetrics } from "../node-metrics.js";
 import type { OpenLimits } from "../open-limits.js";
-import type { ServerOptions } from "../startup/options.js";
 import { Distribution, register } from "./distribution.js";
+import { queueLabelsMax, queueMetrics, workerMetrics } from "./queue-metrics.js";
 
-export interface MetricsSource {
-  replica: Replica;
-  snapshotter: Snapshotter;
-  streams: StreamCounters;
-  options: ServerOptions;
-  open: OpenLimits;
-  raft: Pick<RaftNode, "commitIndex" | "role">;
-  log: { counters: LogCounters; bytes: number };
-  archive: { bytes: number };
-  /** The read view: the number of waiting changes, and of log entries that it does not contain yet. */
-  view(): { readonly backlog: number; readonly lag: number } | undefined;
-}
+export type MetricsSource = Pick<Group, "replica" | "shards" | "streams" | "options" | "open" | "archive" | "view">;
 
 /** Metrics of one HTTP method and route. */
 interface RouteSeries {
@@ -31,12 +18,9 @@ interface RouteSeries {
 }
 
 const stateNumbers = { follower: 0, candidate: 1, preCandidate: 1, leader: 2 } as const;
-/** Maximum number of queues in labels, because a scrape of 2,000 series takes 15 ms. */
-const queueLabelsMax = 500;
 const namespaceLabelsMax = 500;
 const commitSeconds = [0.00005, 0.0001, 0.0002, 0.0005, 0.001, 0.002, 0.005, 0.01, 0.02, 0.05, 0.1, 0.2, 0.5, 1];
 const httpSeconds = [0.001, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10];
-const states = ["pending", "active", "held", "completed", "dead", "scheduled", "retrying", "cancelled"] as const;
 
 type ReadSeries = (name: string, help: string, read: () => number) => void;
 
@@ -74,96 +58,21 @@ export class Metrics {
   });
 
   constructor(source: MetricsSource) {
-    const { replica, streams, options, snapshotter, raft } = source;
-    const engine = replica.engine;
+    const { replica, options } = source;
+    const { engine } = replica;
     const gauge = (name: string, help: string, read: () => number): void =>
       this.read(new Gauge({ name, help, registers: [this.registry] }), read);
     const counter = (name: string, help: string, read: () => number): void =>
       this.read(new Counter({ name, help, registers: [this.registry] }), read);
 
-    counter("corvo_throughput_enqueued_total", "Enqueued jobs.", () => engine.lastSeq);
-    counter(
-      "corvo_throughput_completed_total",
-      "Completed jobs.",
-      sinceNow(() => engine.eventsOf("completed")),
-    );
-    counter(
-      "corvo_throughput_failed_total",
-      "Failed attempts.",
-      sinceNow(() => engine.eventsOf("failed")),
-    );
-
-    gauge("corvo_lifecycle_streams_open", "Open lifecycle streams.", () => streams.open);
-    gauge(
-      "corvo_lifecycle_streams_max",
-      "Maximum number of open lifecycle streams. 0: no limit.",
-      () => options.streamsOpenMax,
-    );
-    gauge("corvo_lifecycle_frames_inflight", "Lifecycle frames in progress.", () => streams.framesInFlight);
-    gauge(
-      "corvo_lifecycle_frames_max_inflight",
-      "Maximum number of lifecycle frames in progress.",
-      () => options.framesInFlightMax,
-    );
-    counter("corvo_lifecycle_frames_total", "Processed lifecycle frames.", () => streams.frames);
-    counter("corvo_lifecycle_streams_total", "Opened lifecycle streams.", () => streams.opened);
-    counter(
-      "corvo_lifecycle_overload_total",
-      "Lifecycle frames rejected because of overload.",
-      () => streams.overloaded,
-    );
-    counter(
-      "corvo_lifecycle_idle_fetch_total",
-      "Empty responses to lifecycle frames after the idle wait.",
-      () => streams.idleFetches,
-    );
-
-    gauge("corvo_cluster_is_leader", "1 if this node is the leader.", () => (replica.serving ? 1 : 0));
-    gauge("corvo_raft_apply_pending", "Commands waiting to be applied.", () => replica.pending);
-    gauge(
-      "corvo_raft_apply_max_pending",
-      "Maximum number of commands waiting to be applied.",
-      () => options.pendingMax,
-    );
-    counter(
-      "corvo_raft_apply_overload_total",
-      "Commands rejected because too many were waiting.",
-      () => replica.counters.overloaded,
-    );
-    counter(
-      "corvo_raft_fetch_overload_total",
-      "Fetches rejected because too many fetches of their queue were in progress (--raft-max-fetch-inflight).",
-      () => 0,
-    );
-    counter("corvo_raft_applied_total", "Commands applied.", () => replica.counters.appliedCommands);
-    gauge("corvo_raft_state", "0 follower, 1 candidate, 2 leader, 3 shutdown.", () => stateNumbers[raft.role]);
-    gauge("corvo_raft_applied_index", "Last applied log index.", () => engine.appliedIndex);
-    gauge("corvo_raft_commit_index", "Last committed log index.", () => raft.commitIndex);
-    gauge(
-      "corvo_raft_snapshot_latest_index",
-      "Index of the latest snapshot. 0: none.",
-      () => snapshotter.latest?.index ?? 0,
-    );
-    register(
-      this.registry,
-      "corvo_raft_queue_time_seconds",
-      "Time from the first command of an entry to its response.",
-      () => [{ labels: {}, ...this.queueTime.read() }],
-    );
-    register(this.registry, "corvo_raft_apply_time_seconds", "Time to apply an entry and respond.", () => [
-      { labels: {}, ...this.applyTime.read() },
-    ]);
+    this.throughputSeries(source, counter);
+    this.streamSeries(source, gauge, counter);
+    this.raftSeries(source, gauge, counter);
     this.storageSeries(source, gauge, counter);
     this.jobSeries(source, counter);
 
-    gauge("corvo_queues_total", "Queues.", () => engine.queues().length);
-    this.queueGauges(source);
-    gauge("corvo_workers_registered", "Workers known.", () => engine.workers().length);
-    gauge(
-      "corvo_workers_active",
-      "Workers with a heartbeat in the last 5 minutes.",
-      () => engine.workers().filter((w) => w.lastHeartbeatMs >= engine.logTimeMs - 300_000).length,
-    );
+    queueMetrics(this.registry, engine);
+    workerMetrics(this.registry, engine);
     gauge("corvo_state_bytes", "Memory used by live jobs.", () => engine.stateBytes);
     this.namespaceGauge(source);
     gauge("corvo_live_jobs", "Live jobs.", () => engine.liveJobs);
@@ -279,23 +188,104 @@ export class Metrics {
     });
   }
 
-  /** Log, archive and read view, from existing counters. */
-  private storageSeries({ log, archive, view }: MetricsSource, gauge: ReadSeries, counter: ReadSeries): void {
-    register(this.registry, "corvo_log_sync_seconds", "Syncs of the log. Each covers a group of entries.", () => {
-      const { syncMsCounts, syncMsSum } = log.counters;
-      return [
-        { labels: {}, bounds: syncMsBuckets.map((ms) => ms / 1000), counts: syncMsCounts, sum: syncMsSum / 1000 },
-      ];
-    });
-    counter("corvo_log_entries_total", "Entries written to the log.", () => log.counters.entries);
-    counter("corvo_log_written_bytes_total", "Bytes written to the log.", () => log.counters.bytes);
-    gauge("corvo_log_bytes", "Size of the log in bytes.", () => log.bytes);
-    gauge("corvo_archive_bytes", "Size of the archive of finished jobs in bytes.", () => archive.bytes);
-    gauge("corvo_sqlite_mirror_lag_updates", "Changes waiting for the read view.", () =>
-      Math.ceil(view()?.backlog ?? 0),
+  private throughputSeries({ replica: { engine } }: MetricsSource, counter: ReadSeries): void {
+    counter("corvo_throughput_enqueued_total", "Enqueued jobs.", () => engine.jobsAdded);
+    counter(
+      "corvo_throughput_completed_total",
+      "Completed jobs.",
+      sinceNow(() => engine.eventsOf("completed")),
     );
+    counter(
+      "corvo_throughput_failed_total",
+      "Failed attempts.",
+      sinceNow(() => engine.eventsOf("failed")),
+    );
+  }
+
+  private streamSeries({ streams, options }: MetricsSource, gauge: ReadSeries, counter: ReadSeries): void {
+    gauge("corvo_lifecycle_streams_open", "Open lifecycle streams.", () => streams.open);
+    gauge(
+      "corvo_lifecycle_streams_max",
+      "Maximum number of open lifecycle streams. 0: no limit.",
+      () => options.streamsOpenMax,
+    );
+    gauge("corvo_lifecycle_frames_inflight", "Lifecycle frames in progress.", () => streams.framesInFlight);
+    gauge(
+      "corvo_lifecycle_frames_max_inflight",
+      "Maximum number of lifecycle frames in progress.",
+      () => options.framesInFlightMax,
+    );
+    counter("corvo_lifecycle_frames_total", "Processed lifecycle frames.", () => streams.frames);
+    counter("corvo_lifecycle_streams_total", "Opened lifecycle streams.", () => streams.opened);
+    counter(
+      "corvo_lifecycle_overload_total",
+      "Lifecycle frames rejected because of overload.",
+      () => streams.overloaded,
+    );
+    counter(
+      "corvo_lifecycle_idle_fetch_total",
+      "Empty responses to lifecycle frames after the idle wait.",
+      () => streams.idleFetches,
+    );
+  }
+
+  private raftSeries({ replica, shards, options }: MetricsSource, gauge: ReadSeries, counter: ReadSeries): void {
+    const sumOf = (read: (shard: Shard) => number): number => shards.reduce((sum, shard) => sum + read(shard), 0);
+    gauge("corvo_cluster_is_leader", "1 if this node is the leader.", () => (replica.serving ? 1 : 0));
+    gauge("corvo_raft_apply_pending", "Commands waiting to be applied.", () => replica.pending);
+    gauge(
+      "corvo_raft_apply_max_pending",
+      "Maximum number of commands waiting to be applied.",
+      () => options.pendingMax,
+    );
+    counter(
+      "corvo_raft_apply_overload_total",
+      "Commands rejected because too many were waiting.",
+      () => replica.counters.overloaded,
+    );
+    counter(
+      "corvo_raft_fetch_overload_total",
+      "Fetches rejected because too many fetches of their queue were in progress (--raft-max-fetch-inflight).",
+      () => 0,
+    );
+    counter("corvo_raft_applied_total", "Commands applied.", () => replica.counters.appliedCommands);
+    gauge("corvo_raft_state", "0 follower, 1 candidate, 2 leader, 3 shutdown.", () =>
+      Math.min(...shards.map(({ raft }) => stateNumbers[raft.role])),
+    );
+    gauge("corvo_raft_applied_index", "Last applied log index.", () => replica.engine.appliedIndex);
+    gauge("corvo_raft_commit_index", "Last committed log index.", () => sumOf(({ raft }) => raft.commitIndex));
+    gauge("corvo_raft_snapshot_latest_index", "Index of the latest snapshot. 0: none.", () =>
+      sumOf(({ snapshotter }) => snapshotter.latest?.index ?? 0),
+    );
+    register(
+      this.registry,
+      "corvo_raft_queue_time_seconds",
+      "Time from the first command of an entry to its response.",
+      () => [{ labels: {}, ...this.queueTime.read() }],
+    );
+    register(this.registry, "corvo_raft_apply_time_seconds", "Time to apply an entry and respond.", () => [
+      { labels: {}, ...this.applyTime.read() },
+    ]);
+  }
+
+  /** Log, archive and read view, from existing counters. */
+  private storageSeries({ shards, archive, view }: MetricsSource, gauge: ReadSeries, counter: ReadSeries): void {
+    const logs = shards.map(({ stores }) => stores.log);
+    const sumOf = (read: (log: (typeof logs)[number]) => number): number =>
+      logs.reduce((sum, log) => sum + read(log), 0);
+    register(this.registry, "corvo_log_sync_seconds", "Syncs of the log. Each covers a group of entries.", () => {
+      const all = logs.map(({ counters }) => counters);
+      const counts = Array.from(all[0].syncMsCounts, (_, i) => all.reduce((sum, one) => sum + one.syncMsCounts[i], 0));
+      const sum = all.reduce((sum, { syncMsSum }) => sum + syncMsSum, 0) / 1000;
+      return [{ labels: {}, bounds: syncMsBuckets.map((ms) => ms / 1000), counts, sum }];
+    });
+    counter("corvo_log_entries_total", "Entries written to the log.", () => sumOf((log) => log.counters.entries));
+    counter("corvo_log_written_bytes_total", "Bytes written to the log.", () => sumOf((log) => log.counters.bytes));
+    gauge("corvo_log_bytes", "Size of the log in bytes.", () => sumOf((log) => log.bytes));
+    gauge("corvo_archive_bytes", "Size of the archive of finished jobs in bytes.", () => archive.bytes);
+    gauge("corvo_sqlite_mirror_lag_updates", "Changes waiting for the read view.", () => Math.ceil(view?.backlog ?? 0));
     counter("corvo_sqlite_mirror_dropped_total", "Changes lost by the read view. Always 0.", () => 0);
-    gauge("corvo_view_lag_entries", "Log entries not yet in the read view.", () => view()?.lag ?? 0);
+    gauge("corvo_view_lag_entries", "Log entries not yet in the read view.", () => view?.lag ?? 0);
   }
 
   /** Waiting and running times of jobs, problems with leases, and the age of the oldest jobs. */
@@ -303,7 +293,7 @@ export class Metrics {
     const { engine } = replica;
     const { measured } = engine;
     measured.reset();
-    const durations = (name: string, help: string, read: () => Durations): void =>
+    const durations = (name: string, help: string, read: () => Pick<Durations, "counts" | "sumMs">): void =>
       register(this.registry, name, help, () => {
         const { counts, sumMs } = read();
         return [{ labels: {}, bounds: jobSecondsBuckets, counts, sum: sumMs / 1000 }];
@@ -358,33 +348,5 @@ export class Metrics {
       const most = replica.engine.memoryByNamespace().sort((a, b) => b.bytes - a.bytes);
       for (const { namespace, bytes } of most.slice(0, namespaceLabelsMax)) memory.set({ namespace }, bytes);
     });
-  }
-
-  private queueGauges({ replica }: MetricsSource): void {
-    const byQueue = new Gauge({
-      name: "corvo_queue_jobs",
-      help: "Jobs by queue and state. Queues beyond 500 are summed as `_other`.",
-      labelNames: ["queue", "state"],
-      registers: [this.registry],
-    });
-    const byState = new Gauge({
-      name: "corvo_jobs",
-      help: "Jobs by state.",
-      labelNames: ["state"],
-      registers: [this.registry],
-    });
-    (byQueue as unknown as { collect: () => void }).collect = () => {
-      byQueue.reset();
-      const sums = new Map<string, number>();
-      for (const [at, queue] of replica.engine.queues().entries()) {
-        for (const state of states) {
-          const count = queue[state];
-          sums.set(state, (sums.get(state) ?? 0) + count);
-          if (at < queueLabelsMax) byQueue.set({ queue: queue.name, state }, count);
-          else byQueue.inc({ queue: "_other", state }, count);
-        }
-      }
-      for (const state of states) byState.set({ state }, sums.get(state) ?? 0);
-    };
   }
 }

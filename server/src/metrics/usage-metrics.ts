@@ -1,6 +1,6 @@
 import type { BudgetRecord } from "@corvo/engine";
-import type { Replica } from "@corvo/replica";
 import { Counter, Gauge, type Registry } from "prom-client";
+import type { ReplicaAccess } from "../shards/interfaces.js";
 
 /** Maximum number of budgets with their own metrics, so that a scrape stays small. */
 const budgetLabelsMax = 500;
@@ -11,7 +11,7 @@ function labelsOf({ scope, target, namespace }: BudgetRecord): Record<string, st
 }
 
 /** Metrics of agent jobs and costs. Values are read when metrics are scraped. */
-export function moneyMetrics(registry: Registry, { engine }: Replica): void {
+export function moneyMetrics(registry: Registry, { engine }: ReplicaAccess): void {
   const counter = (name: string, help: string, read: () => number): void => {
     const before = read();
     const made = new Counter({

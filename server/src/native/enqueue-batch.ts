@@ -17,14 +17,9 @@ const reader = new EnqueueBatchResponseReader();
  * responses contain them.
  */
 export function enqueueBatchHandler(group: Group): UnaryHandler {
-  const plain = commandHandler(group, commandRule(Verb.ENQUEUE_BATCH));
-  return {
-    kind: "unary",
-    handle(call, request) {
-      const answer = plain.handle(call, request);
-      return isNewerRoute(call) ? Promise.resolve(answer).then(withJobs) : answer;
-    },
-  };
+  return commandHandler(group, commandRule(Verb.ENQUEUE_BATCH), (answer, call) =>
+    isNewerRoute(call) ? withJobs(answer) : answer.slice(),
+  );
 }
 
 function withJobs(answer: Uint8Array): Uint8Array {

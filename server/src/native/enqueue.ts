@@ -18,14 +18,9 @@ const w = new Writer(1024);
  * Enqueue. Newer clients of Corvo expect an object for the job. They only use REST, so only REST responses contain it.
  */
 export function enqueueHandler(group: Group): UnaryHandler {
-  const plain = commandHandler(group, commandRule(Verb.ENQUEUE));
-  return {
-    kind: "unary",
-    handle(call, request) {
-      const answer = plain.handle(call, request);
-      return isNewerRoute(call) ? Promise.resolve(answer).then((bytes) => withJob(bytes, request)) : answer;
-    },
-  };
+  return commandHandler(group, commandRule(Verb.ENQUEUE), (answer, call, request) =>
+    isNewerRoute(call) ? withJob(answer, request) : answer.slice(),
+  );
 }
 
 /** The call was sent to `POST /enqueue`. */
@@ -35,7 +30,6 @@ export function isNewerRoute({ rest }: Call): boolean {
 
 function withJob(answer: Uint8Array, request: Uint8Array): Uint8Array {
   const a = responseReader.read(answer, 0, answer.length);
-  if (a.jobIdEnd === a.jobIdStart) return answer; // a dry run
   w.reset().ensure(answer.length);
   w.buf.set(answer, 0);
   w.pos = answer.length;

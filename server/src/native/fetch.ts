@@ -1,5 +1,5 @@
 import { type CommandRule, limits, type Refusal } from "@corvo/protocol";
-import type { WaitingFetch } from "@corvo/replica";
+import type { Command, WaitingFetch } from "@corvo/replica";
 import type { Call, UnaryHandler } from "@corvo/transport";
 import { fullName } from "../auth/names.js";
 import { principalOf } from "../auth/principal.js";
@@ -17,8 +17,7 @@ export interface FetchQuery {
 
 /**
  * Fetch and FetchBatch. Waits for a job as long as the lease (0: 30 s, at most 60 s). A poll of 30 s is answered half a
- * second early, because clients of v0.3 give up after exactly 30 s (spec/sdk.md §4.1). If the caller disconnects, the
- * wait ends and nothing is fetched.
+ * second early, because clients of v0.3 give up after exactly 30 s (spec/sdk.md §4.1).
  */
 export function fetchHandler(
   group: Group,
@@ -28,60 +27,71 @@ export function fetchHandler(
 ): UnaryHandler {
   return {
     kind: "unary",
-    handle(call, request) {
-      const { command: asked, valid } = validated(group, call, rule, request);
-      if (valid.dryRun) return dryRun(group, call, asked);
-      const { queues: wanted, leaseSeconds, workerId, hostname } = wish(asked.body);
-      const names = wanted.map((queue) => fullName(principalOf(call), queue));
-      const { command, queues } = group.workerOrders.allowed(asked, names, workerId);
-      return new Promise((resolve, reject) => {
-        let stop: (() => void) | undefined;
-        let waiting: WaitingFetch | undefined;
-        let over = false;
-        let awake = (): void => {};
-        let leave: (() => void) | undefined;
-        const answered = (bytes: Uint8Array): void => {
-          leave?.();
-          awake();
-          resolve(bytes);
-        };
-        const refused = (refusal: Refusal): void => {
-          leave?.();
-          awake();
-          reject(toRpcError(refusal));
-        };
-        group.replica.fetch(
-          command,
-          queues,
-          waitMs(call, leaseSeconds),
-          { answer: (bytes) => answered(bytes.slice()), refused, none: () => answered(none) },
-          (started) => {
-            const first = stop === undefined;
-            stop = () => {
-              started.cancel();
-              answered(none);
-            };
-            if (first) {
-              try {
-                leave = group.open.waitingFetches.enter(call);
-              } catch (tooMany) {
-                started.cancel();
-                return reject(tooMany);
-              }
-              call.onAbort(() => stop?.());
-              awake = group.workerOrders.sleeps(asked.namespace ?? "", { workerId, hostname, queues: wanted }, () => {
-                over = true;
-                if (waiting?.cancel()) answered(none); // otherwise a command is in flight, and its result is returned
-              });
-            }
-            waiting = started;
-            // the caller disconnected while a command was in flight that returned nothing
-            if (over || call.aborted) stop();
-          },
-        );
-      });
+    async handle(call, request) {
+      const { command, valid } = validated(group, call, rule, request);
+      if (valid.dryRun) return dryRun(group, call, command);
+      const query = wish(command.body);
+      return (await fetchJobs(group, call, command, query, waitMs(call, query.leaseSeconds))) ?? none;
     },
   };
+}
+
+/**
+ * Executes a fetch, and waits for a job. Resolves with the engine's response, or undefined if there is no job in time. If
+ * the caller disconnects, the wait ends and nothing is fetched.
+ */
+export function fetchJobs(
+  group: Group,
+  call: Call,
+  asked: Command,
+  { queues: wanted, workerId, hostname }: FetchQuery,
+  forMs: number,
+): Promise<Uint8Array | undefined> {
+  const names = wanted.map((queue) => fullName(principalOf(call), queue));
+  const { command, queues } = group.workerOrders.allowed(asked, names, workerId);
+  return new Promise((resolve, reject) => {
+    let stop: (() => void) | undefined;
+    let waiting: WaitingFetch | undefined;
+    let over = false;
+    let awake = (): void => {};
+    let leave: (() => void) | undefined;
+    const answered = (bytes: Uint8Array | undefined): void => {
+      leave?.();
+      awake();
+      resolve(bytes);
+    };
+    const refused = (refusal: Refusal): void => {
+      leave?.();
+      awake();
+      reject(toRpcError(refusal));
+    };
+    const onWaiting = (started: WaitingFetch): void => {
+      const first = stop === undefined;
+      stop = () => {
+        started.cancel();
+        answered(undefined);
+      };
+      if (first) {
+        try {
+          leave = group.open.waitingFetches.enter(call);
+        } catch (tooMany) {
+          started.cancel();
+          return reject(tooMany);
+        }
+        call.onAbort(() => stop?.());
+        awake = group.workerOrders.sleeps(asked.namespace ?? "", { workerId, hostname, queues: wanted }, () => {
+          over = true;
+          if (waiting?.cancel()) answered(undefined); // otherwise a command is in flight, and its result is returned
+        });
+      }
+      waiting = started;
+      over ||= group.workerOrders.isOutdated(command, names, workerId, queues);
+      // the caller disconnected while a command was in flight that returned nothing
+      if (over || call.aborted) stop();
+    };
+    const reply = { answer: (bytes: Uint8Array) => answered(bytes.slice()), refused, none: () => answered(undefined) };
+    group.replica.fetch(command, queues, forMs, reply, onWaiting);
+  });
 }
 
 function waitMs(call: Call, leaseSeconds: number): number {

@@ -129,11 +129,15 @@ export class FrameReport {
     return toBinary(LifecycleStreamResponseSchema, message);
   }
 
-  /** The response if replica or engine refused the whole frame. */
+  /**
+   * The response if replica or engine refused the whole frame. Nothing was executed, so nothing has an outcome, not even
+   * what is invalid: its client sends the frame again.
+   */
   refusedAnswer(refusal: Refusal): Uint8Array {
     const what = this.fetches ? "fetch" : this.enqueues > 0 ? "enqueue" : "ack";
-    this.error ||= `${refusal.reason === "OVERLOADED" ? "OVERLOADED: " : ""}${what}: ${refusal.message}`;
-    return this.answer(undefined);
+    this.error = `${refusal.reason === "OVERLOADED" ? "OVERLOADED: " : ""}${what}: ${refusal.message}`;
+    const { requestId, error } = this;
+    return toBinary(LifecycleStreamResponseSchema, create(LifecycleStreamResponseSchema, { requestId, error }));
   }
 }
 

@@ -224,6 +224,7 @@ class LifecycleStream implements BidiStream {
         { workerId, hostname, queues: wanted },
         orderChanged,
       );
+      over ||= this.context.workerOrders.isOutdated(command, wanted, workerId, queues);
       if (over || this.isClosed) this.stopSleeping();
     };
     this.context.replica.fetch(command, queues, waitMs, { answer, refused, none }, onWaiting);

@@ -1,6 +1,6 @@
 import { create, toBinary } from "@bufbuild/protobuf";
 import { SubscribeEventSchema, SubscribeRequestSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
-import { type MessageSink, RpcError, type ServerStreamHandler } from "@corvo/transport";
+import { type MessageSink, refused, type ServerStreamHandler } from "@corvo/transport";
 import { eventViewOf } from "../auth/names.js";
 import { principalOf } from "../auth/principal.js";
 import { envelopeBytes } from "../events/encode.js";
@@ -21,7 +21,7 @@ export function subscribeHandler(group: Group): ServerStreamHandler {
     kind: "server_stream",
     handle(call, request, out) {
       if (request.length > filterBytesMax)
-        throw new RpcError("invalid_argument", "TOO_LARGE", `the filter is longer than ${filterBytesMax} bytes`);
+        throw refused("TOO_LARGE", `the filter is longer than ${filterBytesMax} bytes`);
       const wish = decode(SubscribeRequestSchema, request);
       const after =
         wish.lastEventId > BigInt(Number.MAX_SAFE_INTEGER) ? Number.MAX_SAFE_INTEGER : Number(wish.lastEventId);

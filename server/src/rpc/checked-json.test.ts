@@ -1,6 +1,6 @@
 import { create, toBinary } from "@bufbuild/protobuf";
 import { EnqueueBatchRequestSchema, WorkerService } from "@corvo/gen/corvo/v1/worker_pb.js";
-import type { CheckedJson } from "@corvo/protocol";
+import { type CheckedJson, checkEnqueueBatch, defaultOptions } from "@corvo/protocol";
 import type { Call } from "@corvo/transport";
 import { expect, test } from "vitest";
 import { checkedJson } from "./checked-json.js";
@@ -32,4 +32,20 @@ test("only the bytes that the transport has checked are known to be valid", () =
   expect(checkedJson(call({ checkedRequest: request }), request)).toHaveProperty("texts", "valid");
   expect(checkedJson(call({ checkedRequest: request, aborted: false }), copy)).toBeInstanceOf(Promise);
   expect(checkedJson(call({}), request.subarray(0, 100))).toBeUndefined();
+});
+
+test("chains as JSON text are converted while other work runs", async () => {
+  const payload = `[${"1,".repeat(1000)}1]`;
+  const chain = `{"steps":[${Array(100).fill(`{"queue":"q","payload":${payload}}`).join(",")}]}`;
+  const jobs = Array.from({ length: 10 }, () => ({ queue: "q", chainConfigJson: chain }));
+  const chains = toBinary(EnqueueBatchRequestSchema, create(EnqueueBatchRequestSchema, { jobs }));
+  for (const checkedRequest of [undefined, chains]) {
+    const checked = (await checkedJson(call({ aborted: false, checkedRequest }), chains)) as CheckedJson;
+    expect(checked.texts).toHaveProperty("size", 1000);
+    // Nothing is left for the validation to convert.
+    expect(checkEnqueueBatch(checked.request, { ...defaultOptions, checkedJson: checked })).toHaveProperty(
+      "body",
+      checked.request,
+    );
+  }
 });

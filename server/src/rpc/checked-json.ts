@@ -1,4 +1,5 @@
-import { type CheckedJson, checkJsonTexts } from "@corvo/protocol";
+import type { DescMessage } from "@bufbuild/protobuf";
+import { type CheckedJson, checkJsonTexts, hasRawRelations, relationsInSteps } from "@corvo/protocol";
 import type { Call } from "@corvo/transport";
 import { shortRequestBytesMax, whileWanted } from "./long-requests.js";
 
@@ -8,7 +9,13 @@ import { shortRequestBytesMax, whileWanted } from "./long-requests.js";
  * nothing. Rejects if the caller disconnects.
  */
 export function checkedJson(call: Call, request: Uint8Array): CheckedJson | undefined | Promise<CheckedJson> {
+  const { input } = call.method;
+  const isLong = request.length > shortRequestBytesMax;
+  if (isLong && hasRawRelations(input, request)) return whileWanted(call, withRelations(input, request));
   if (call.checkedRequest === request) return { request, texts: "valid" };
-  if (request.length <= shortRequestBytesMax) return undefined;
-  return whileWanted(call, checkJsonTexts(call.method.input, request));
+  return isLong ? whileWanted(call, checkJsonTexts(input, request)) : undefined;
+}
+
+function* withRelations(input: DescMessage, request: Uint8Array): Generator<void, CheckedJson> {
+  return yield* checkJsonTexts(input, yield* relationsInSteps(input, request));
 }

@@ -55,24 +55,40 @@ export function command<I extends DescMessage, O extends DescMessage>(
     fromBinary(method.output, await handle(callOf(context), toBinary(method.input, request)));
 }
 
-/** The handler of a verb whose answer is what the engine says: check, submit, answer. */
-export function commandHandler(group: Group, rule: CommandRule): UnaryHandler {
+/** Makes the response from that of the engine. It must copy the bytes that it needs later. */
+type Respond = (answer: Uint8Array, call: Call, request: Uint8Array) => Uint8Array;
+
+/** The handler of a verb: check, submit, answer. Without `respond`, the response is that of the engine. */
+export function commandHandler(group: Group, rule: CommandRule, respond: Respond = copyOf): UnaryHandler {
   return {
     kind: "unary",
     handle(call, request) {
       if (rule.addsJobs) acceptNewJobs(group, call); // before the request is read
       const json = checkedJson(call, request);
       return json instanceof Promise
-        ? json.then((checked) => execute(group, call, rule, checked.request, checked))
-        : execute(group, call, rule, request, json);
+        ? json.then((checked) => execute(group, call, rule, respond, checked.request, checked))
+        : execute(group, call, rule, respond, request, json);
     },
   };
 }
+
+/**
+ * Executes a command that the server has made for a call of another method. `commandHandler` cannot: it reads a long
+ * request as the input of the call's method.
+ */
+export function executeOwn(group: Group, call: Call, verb: ClientVerb, request: Uint8Array): Promise<Uint8Array> {
+  const rule = commandRule(verb);
+  if (rule.addsJobs) acceptNewJobs(group, call);
+  return execute(group, call, rule, copyOf, request, undefined);
+}
+
+const copyOf: Respond = (answer) => answer.slice();
 
 function execute(
   group: Group,
   call: Call,
   rule: CommandRule,
+  respond: Respond,
   request: Uint8Array,
   json: CheckedJson | undefined,
 ): Promise<Uint8Array> {
@@ -81,7 +97,7 @@ function execute(
   if (valid.dryRun) return dryRun(group, call, command, rule);
   return new Promise((resolve, reject) =>
     group.replica.submit(command, {
-      answer: (bytes) => resolve(bytes.slice()),
+      answer: (bytes) => resolve(respond(bytes, call, request)),
       refused: (refusal) => reject(refusalOf(rule, refusal)),
     }),
   );

@@ -1,6 +1,7 @@
 import type { JobRecord } from "@corvo/engine";
 import { parseJobId } from "@corvo/protocol";
-import { type Call, RpcError } from "@corvo/transport";
+import { ArchiveDamaged, type ArchiveStore } from "@corvo/storage";
+import { type Call, type RpcError, refused } from "@corvo/transport";
 import type { Group } from "../group.js";
 import { readsOf } from "./context.js";
 
@@ -15,7 +16,7 @@ export async function findJob(group: Group, call: Call, text: string): Promise<J
     const seq = engine.finishedSeq(id);
     if (seq === undefined) return undefined;
     const index = engine.appliedIndex;
-    const found = await group.archive.find(seq);
+    const found = await readFinished(group, seq);
     const record = found && engine.readArchived(found.bytes, found.place);
     if (record) return record.id === text ? record : undefined;
     if (engine.appliedIndex === index) return undefined;
@@ -23,6 +24,24 @@ export async function findJob(group: Group, call: Call, text: string): Promise<J
   return undefined;
 }
 
+/** The record of a finished job. Throws an RpcError that says what to do if it is damaged. */
+export async function readFinished({ archive, cluster }: Group, seq: number): ReturnType<ArchiveStore["find"]> {
+  try {
+    return await archive.find(seq);
+  } catch (cause) {
+    if (!(cause instanceof ArchiveDamaged)) throw cause;
+    throw cluster?.hasPeers
+      ? refused(
+          "UNAVAILABLE",
+          "the data of this finished job are damaged on this node; ask another one, or try again",
+          {
+            retryAfterMs: 1000,
+          },
+        )
+      : refused("UNAVAILABLE", "the data of this finished job are damaged; corvo verify shows where");
+  }
+}
+
 export function jobNotFound(jobId: string): RpcError {
-  return new RpcError("not_found", "NOT_FOUND", `job "${jobId}" not found`, { field: "job_id" });
+  return refused("NOT_FOUND", `job "${jobId}" not found`, { field: "job_id" });
 }

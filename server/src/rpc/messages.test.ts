@@ -1,5 +1,6 @@
 import { create, toBinary } from "@bufbuild/protobuf";
 import { BulkRequestSchema } from "@corvo/gen/corvo/v1/bulk_pb.js";
+import { ProducerEventSchema } from "@corvo/gen/producerpb/producer_pb.js";
 import { expect, test } from "vitest";
 import { decode, decodeSteps } from "./messages.js";
 
@@ -25,4 +26,24 @@ test("malformed bytes are refused in the same words", () => {
   const cut = request.subarray(0, request.length - 1);
   expect(() => [...decodeSteps(BulkRequestSchema, cut)]).toThrow("invalid BulkRequest: malformed protobuf");
   expect(() => decode(BulkRequestSchema, cut)).toThrow("invalid BulkRequest: malformed protobuf");
+});
+
+test("unknown fields take no memory", () => {
+  const unknown = Buffer.alloc(999, Buffer.from([0xf8, 0x7f, 0])); // field 2047, 333 times
+  const message = decode(BulkRequestSchema, Buffer.concat([request, unknown]));
+  expect(toBinary(BulkRequestSchema, message)).toEqual(request);
+  expect([...decodeSteps(BulkRequestSchema, unknown)]).toHaveLength(1);
+  const steps = decodeSteps(BulkRequestSchema, unknown);
+  steps.next();
+  expect(steps.next().value).not.toHaveProperty("$unknown");
+});
+
+test("a message with very many empty parts is refused before they take memory", () => {
+  const event = toBinary(
+    ProducerEventSchema,
+    create(ProducerEventSchema, {
+      event: { case: "createBatch", value: { tasks: Array.from({ length: 10_001 }, () => ({})) } },
+    }),
+  );
+  expect(() => decode(ProducerEventSchema, event)).toThrow("a list of more than 10000 messages");
 });

@@ -1,21 +1,33 @@
 import {
   create,
+  type DescField,
   type DescMessage,
   fromBinary,
   type MessageInitShape,
   type MessageShape,
   mergeFromBinary,
   toBinary,
+  type UnknownField,
 } from "@bufbuild/protobuf";
+import { BinaryWriter, WireType } from "@bufbuild/protobuf/wire";
 import type { Timestamp } from "@bufbuild/protobuf/wkt";
 import { JobState } from "@corvo/gen/corvo/v1/job_pb.js";
-import { messageParts } from "@corvo/protocol";
-import { RpcError } from "@corvo/transport";
+import { messageParts, partsRefusal } from "@corvo/protocol";
+import { type RpcError, refused } from "@corvo/transport";
+import { toRpcError } from "./context.js";
 
-/** Decodes a request. Invalid bytes are an error of the caller. */
+/** Keeping an unknown field of 2 bytes takes 300: a body of 16 MiB would take all memory. */
+const known = { readUnknownFields: false };
+
+/**
+ * Decodes a request without its unknown fields. Invalid bytes, and more parts than JSON may have, are errors of the
+ * caller.
+ */
 export function decode<M extends DescMessage>(schema: M, bytes: Uint8Array): MessageShape<M> {
+  const refusal = partsRefusal(schema, bytes);
+  if (refusal !== undefined) throw toRpcError(refusal);
   try {
-    return fromBinary(schema, bytes);
+    return fromBinary(schema, bytes, known);
   } catch {
     throw malformed(schema);
   }
@@ -29,7 +41,7 @@ export function* decodeSteps<M extends DescMessage>(schema: M, bytes: Uint8Array
   const message = create(schema);
   for (const part of messageParts(bytes, partBytesMax)) {
     try {
-      mergeFromBinary(schema, message, part);
+      mergeFromBinary(schema, message, part, known);
     } catch {
       throw malformed(schema);
     }
@@ -39,11 +51,19 @@ export function* decodeSteps<M extends DescMessage>(schema: M, bytes: Uint8Array
 }
 
 function malformed(schema: DescMessage): RpcError {
-  return new RpcError("invalid_argument", "INVALID_MESSAGE", `invalid ${schema.name}: malformed protobuf`);
+  return refused("INVALID_MESSAGE", `invalid ${schema.name}: malformed protobuf`);
 }
 
 export function encode<M extends DescMessage>(schema: M, response: MessageInitShape<M>): Uint8Array {
   return toBinary(schema, create(schema, response));
+}
+
+/**
+ * A field of a response that is encoded already, for `$unknown`. A long response that consists of such fields is not
+ * encoded in one turn of the event loop.
+ */
+export function encodedField({ number: no }: DescField, bytes: Uint8Array): UnknownField {
+  return { no, wireType: WireType.LengthDelimited, data: new BinaryWriter().bytes(bytes).finish() };
 }
 
 /** From Unix milliseconds. 0: absent. */

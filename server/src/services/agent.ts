@@ -10,7 +10,7 @@ import type { Group } from "../group.js";
 import { callOf } from "../rpc/call-context.js";
 import { commands } from "../rpc/commands.js";
 import { readsOf } from "../rpc/context.js";
-import { jobNotFound } from "../rpc/find-job.js";
+import { jobNotFound, readFinished } from "../rpc/find-job.js";
 import { timestamp } from "../rpc/messages.js";
 
 const text = new TextDecoder();
@@ -78,7 +78,7 @@ async function iterationsOf(group: Group, call: Call, jobId: string): Promise<It
     const seq = engine.finishedSeq(id);
     if (seq === undefined) return undefined;
     const index = engine.appliedIndex;
-    const found = await group.archive.find(seq);
+    const found = await readFinished(group, seq);
     const record = found && engine.readArchived(found.bytes, found.place);
     if (record) return record.id === jobId ? engine.archivedIterations(found.bytes) : undefined;
     if (engine.appliedIndex === index) return undefined;

@@ -2,11 +2,11 @@ import { randomBytes } from "node:crypto";
 import type { ServiceImpl } from "@connectrpc/connect";
 import { ApiKeyCommandSchema, AuthSecretCommandSchema } from "@corvo/gen/corvo/internal/v1/auth_pb.js";
 import { type AuthService, DeleteApiKeyRequestSchema } from "@corvo/gen/corvo/v1/auth_pb.js";
-import { limits, queueScopeFault, scopeWithin, Verb } from "@corvo/protocol";
-import { type Call, RpcError } from "@corvo/transport";
+import { limits, namespacePattern, queueScopeFault, scopeWithin, Verb } from "@corvo/protocol";
+import { type Call, refused } from "@corvo/transport";
 import { defaultNamespace, type Principal } from "../auth/principal.js";
-import { namespacePattern } from "../auth/principals.js";
 import { forbidden, mustExistHeader, noNamespace } from "../auth/refusals.js";
+import { guesses } from "../auth/wrong-credentials.js";
 import type { Group } from "../group.js";
 import type { Guard } from "../interceptors/authorize.js";
 import { callOf } from "../rpc/call-context.js";
@@ -61,7 +61,11 @@ export const apiKeyMethods = (group: Group): ApiKeyMethods => ({
     if (guard.directory.open && request.enabled !== false)
       checkFirstKey({ role, namespace, queueScope: request.queueScope, expiresAtMs });
     const text = (): string => (given !== "" ? given : generated(guard, who, namespace, request.requestId));
-    if (guard.directory.hasSecret) mayChange(guard, who, guard.directory.hashOf(text()), role);
+    if (guard.directory.hasSecret) {
+      const hash = guard.directory.hashOf(text());
+      if (given !== "") limitChoices(guard, who, hash);
+      mayChange(guard, who, hash, role);
+    }
     if (request.validateOnly) {
       call.addHeader("corvo-validate-only", "true");
       return {};
@@ -100,15 +104,14 @@ export const apiKeyMethods = (group: Group): ApiKeyMethods => ({
 function checkRoom(guard: Guard, namespace: string): void {
   const most = namespace === defaultNamespace ? 10_000 : 1000;
   if (guard.directory.countKeys(namespace) < most) return;
-  throw new RpcError(
-    "resource_exhausted",
+  throw refused(
     "QUOTA_EXCEEDED",
     `the namespace ${namespace} already has ${most} keys (max ${most}); revoke some first`,
   );
 }
 
 /**
- * The first enabled key turns on authentication permanently. If it were not an admin's, nobody could create further
+ * The first enabled key turns on authentication permanently. If it were not an admin's, no caller could create further
  * keys.
  */
 function checkFirstKey(key: { role: string; namespace: string; queueScope: string; expiresAtMs: number }): void {
@@ -140,9 +143,21 @@ function generated(guard: Guard, { identity }: Principal, namespace: string, req
   return `corvo_${bytes.toString("base64url")}`;
 }
 
-async function needSecret(group: Group, call: Call): Promise<void> {
+/** Creates the secret of the cluster, if it has none. */
+export async function needSecret(group: Group, call: Call): Promise<void> {
   if (group.guard.directory.hasSecret) return;
   await submit(group, call, Verb.AUTH_SECRET, AuthSecretCommandSchema, { secret: randomBytes(32) });
+}
+
+/**
+ * The text of a key that another namespace has is refused, so the answer tells that it exists. Callers may therefore try
+ * new texts only as often as credentials.
+ */
+function limitChoices(guard: Guard, who: Principal, keyHash: string): void {
+  if (who.seesAll || (guard.directory.identityOf(keyHash) !== undefined && reachable(guard, who, keyHash))) return;
+  const limits = { readRps: 0, readBurst: 0, writeRps: guesses.rps, writeBurst: guesses.burst };
+  const limited = guard.chosenKeys.spend(who.namespace, "write", 1, limits);
+  if (limited !== undefined) throw limited;
 }
 
 /** An existing key can only be changed by callers who may see it. Its additional roles stay. */

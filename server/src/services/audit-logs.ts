@@ -14,7 +14,7 @@ export function listAuditLogs(
   const limit = request.limit >= 1 && request.limit <= 1000 ? request.limit : 100;
   const offset = Math.max(0, request.offset);
   const [fromMs, toMs] = [timeOf("since", request.since), timeOf("until", request.until)];
-  const { principal: by, method, pathPrefix } = request;
+  const { principal: by, method, pathPrefix, subject } = request;
   const namespace = who.seesAll ? request.namespace : who.namespace;
   const own = request.namespace === "" || request.namespace === namespace;
   const query = {
@@ -22,6 +22,7 @@ export function listAuditLogs(
     principal: by,
     method: method.toUpperCase(),
     pathPrefix,
+    subject,
     fromMs: fromMs ?? 0,
     toMs: toMs ?? Number.POSITIVE_INFINITY,
   };
@@ -38,6 +39,8 @@ export function listAuditLogs(
       statusCode: row.statusCode,
       metadata: { durationMs: BigInt(row.durationMs), query: row.query },
       createdAt: new Date(createdMs).toISOString(),
+      subject: row.subject,
+      note: row.note,
     };
   });
   return { auditLogs, total: BigInt(total), limit, offset };

@@ -1,8 +1,8 @@
-import { type Call, RpcError } from "@corvo/transport";
+import { type Call, type RpcError, refused } from "@corvo/transport";
 import { type Principal, principalOf } from "../auth/principal.js";
 
 export function invalid(field: string, message: string, restCode = "AUTH_ERROR"): RpcError {
-  return new RpcError("invalid_argument", message.endsWith("is required") ? "REQUIRED" : "INVALID_VALUE", message, {
+  return refused(message.endsWith("is required") ? "REQUIRED" : "INVALID_VALUE", message, {
     field,
     restCode,
   });
@@ -16,6 +16,6 @@ export function checkText(field: string, text: string, max: number, required = t
 
 export function principal(call: Call): Principal {
   const found = principalOf(call);
-  if (found === undefined) throw new RpcError("internal", "INTERNAL", "the call was not authenticated");
+  if (found === undefined) throw refused("INTERNAL", "the call was not authenticated");
   return found;
 }

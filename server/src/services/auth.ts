@@ -8,13 +8,17 @@ import { timestamp } from "../rpc/messages.js";
 import { apiKeyMethods } from "./api-keys.js";
 import { listAuditLogs } from "./audit-logs.js";
 import { principal } from "./auth-checks.js";
+import { providerMethods } from "./provider-sign-in.js";
 import { roleMethods } from "./roles.js";
+import { sessionMethods } from "./sessions.js";
 import { ssoMethods } from "./sso-settings.js";
 
 export const authService = (group: Group): ServiceImpl<typeof AuthService> => ({
   ...apiKeyMethods(group),
   ...roleMethods(group),
   ...ssoMethods(group),
+  ...sessionMethods(group),
+  ...providerMethods(group),
   getAuthStatus: () => ({
     adminPasswordSet: group.guard.directory.passwordSet,
     open: group.guard.directory.open,

@@ -3,7 +3,7 @@ import type { ServiceImpl } from "@connectrpc/connect";
 import type { BatchRecord, ChainRecord, ChainStepRecord } from "@corvo/engine";
 import * as pb from "@corvo/gen/corvo/v1/batch_pb.js";
 import { limits, Verb } from "@corvo/protocol";
-import { type Call, RpcError } from "@corvo/transport";
+import { type Call, refused } from "@corvo/transport";
 import type { Group } from "../group.js";
 import { callOf } from "../rpc/call-context.js";
 import { commands } from "../rpc/commands.js";
@@ -24,21 +24,21 @@ export const batchService = (group: Group): ServiceImpl<typeof pb.BatchService> 
     sealBatch: changes.sealBatch,
     getBatch({ batchId }, context) {
       const batch = readsOf(group, callOf(context)).batch(batchId);
-      if (!batch) throw new RpcError("not_found", "NOT_FOUND", `batch "${batchId}" not found`, { field: "batch_id" });
+      if (!batch) throw refused("NOT_FOUND", `batch "${batchId}" not found`, { field: "batch_id" });
       return { batch: batchMessage(batch) };
     },
     listBatches(request, context) {
       const { found, next } = readsOf(group, callOf(context)).batches(pageQuery(request), request.state);
-      return { batches: found.map(batchMessage), cursor: cursorOf(next) };
+      return { batches: found.map(batchMessage), cursor: next };
     },
     getChain({ chainId }, context) {
       const chain = readsOf(group, callOf(context)).chain(chainId);
-      if (!chain) throw new RpcError("not_found", "NOT_FOUND", `chain "${chainId}" not found`, { field: "chain_id" });
+      if (!chain) throw refused("NOT_FOUND", `chain "${chainId}" not found`, { field: "chain_id" });
       return { chain: chainMessage(chain) };
     },
     listChains(request, context) {
       const { found, next } = readsOf(group, callOf(context)).chains(pageQuery(request), request.state);
-      return { chains: found.map(chainMessage), cursor: cursorOf(next) };
+      return { chains: found.map(chainMessage), cursor: next };
     },
     getDependencies: ({ jobId }, context) => getDependencies(group, callOf(context), jobId),
     getChildren: (request, context) => getChildren(group, callOf(context), request),
@@ -90,11 +90,6 @@ function chainMessage(c: ChainRecord): MessageInitShape<typeof pb.ChainInfoSchem
   };
 }
 
-/** The cursor of a list is the serial of the last row that was looked at. */
-function pageQuery(given: { limit: number; cursor: string }) {
-  return { below: Number(given.cursor), max: given.limit >= 1 && given.limit <= 1000 ? given.limit : 50 };
-}
-
-function cursorOf(next: number): string {
-  return next === 0 ? "" : `${next}`;
+function pageQuery({ limit, cursor }: { limit: number; cursor: string }) {
+  return { after: cursor, max: limit >= 1 && limit <= 1000 ? limit : 50 };
 }

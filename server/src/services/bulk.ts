@@ -1,6 +1,6 @@
 import { create, type MessageInitShape, toBinary } from "@bufbuild/protobuf";
 import type { ServiceImpl } from "@connectrpc/connect";
-import { type BulkTaskRecord, bulkOutcomeNames, jobStateNames, type Reads } from "@corvo/engine";
+import { type BulkTaskRecord, bulkOutcomeNames, jobStateNames } from "@corvo/engine";
 import { Writer } from "@corvo/gen/corvo/fast/runtime.js";
 import { BulkStartedReader, encodeBulkStartCommand } from "@corvo/gen/corvo/internal/v1/bulk_fast.js";
 import * as pb from "@corvo/gen/corvo/v1/bulk_pb.js";
@@ -17,7 +17,7 @@ import {
   requestHash,
   Verb,
 } from "@corvo/protocol";
-import { type Call, RpcError, Turn } from "@corvo/transport";
+import { type Call, refused, Turn } from "@corvo/transport";
 import { fullName, ownName } from "../auth/names.js";
 import { principalOf } from "../auth/principal.js";
 import type { Chosen } from "../bulk/by-ids.js";
@@ -41,6 +41,7 @@ import { callOf } from "../rpc/call-context.js";
 import { commands } from "../rpc/commands.js";
 import { callerOf, principalName, readsOf, toRpcError } from "../rpc/context.js";
 import { timestamp } from "../rpc/messages.js";
+import type { ReadAccess } from "../shards/interfaces.js";
 
 /** Larger operations run in the background. */
 const atOnceMax = 10_000;
@@ -51,10 +52,21 @@ const lookMax = 100_000;
 type BulkResponse = MessageInitShape<typeof pb.BulkResponseSchema>;
 
 export function bulkService(given: Group): ServiceImpl<typeof pb.BulkService> {
-  const runner = new BulkRunner(given.replica, given.archive, given.log);
+  const runners = given.shards.map(({ replica, stores }) => new BulkRunner(replica, stores.archive, given.log));
+  const runner = {
+    wake: () => {
+      for (const one of runners) one.wake();
+    },
+  };
   const group: BulkContext = { ...given, runner, previews: new Previews() };
-  // Continues tasks that were running when the server stopped, once this node is the leader.
+  // Continues tasks that were running when the server stopped, or another node led, each time when this one begins to lead.
   void group.replica.whenServing().then(() => runner.wake());
+  let wasServing = false;
+  group.events.onEntry(() => {
+    const { serving } = group.replica;
+    if (serving && !wasServing) runner.wake();
+    wasServing = serving;
+  });
   const { cancelBulkTask } = commands(group, pb.BulkService, { cancelBulkTask: Verb.BULK_CANCEL });
   return {
     bulk: (request, context) => bulk(group, callOf(context), request),
@@ -88,6 +100,8 @@ async function bulk(group: BulkContext, call: Call, request: pb.BulkRequest): Pr
   checkAction(request.action, request.moveToQueue, request.priority);
   fullName(principalOf(call), request.moveToQueue);
   checkCondition(request.filter?.payloadJq ?? "");
+  if (request.unchanged && request.token === "")
+    throw refused("REQUIRED", "unchanged needs the token of a preview", { field: "token" });
   const chosen = await choose(group, call, request);
   const total = chosen.seqs.length + chosen.unknown;
   if (request.expectedCount > 0n && Number(request.expectedCount) !== total)
@@ -96,7 +110,7 @@ async function bulk(group: BulkContext, call: Call, request: pb.BulkRequest): Pr
     call.addHeader("corvo-validate-only", "true");
     return {};
   }
-  if (request.async || total > atOnceMax) return begin(group, call, request, chosen);
+  if (request.async || request.spreadMs > 0n || total > atOnceMax) return begin(group, call, request, chosen);
   const { affected, skipped } = await runNow(group, call, request, chosen);
   const { appliedIndex } = group.replica.engine;
   setLogIndex(call, appliedIndex);
@@ -126,6 +140,7 @@ async function runNow(
       places,
       task: 0,
       block: 0,
+      note: request.note,
       caller: callerOf(call),
     };
     for (const outcome of (await runChunk(group.replica, group.archive, work)).values()) count(outcome);
@@ -142,6 +157,7 @@ async function preview(
   { action, filter, minIndex }: pb.PreviewBulkRequest,
 ): Promise<MessageInitShape<typeof pb.PreviewBulkResponseSchema>> {
   if (!Object.hasOwn(bulkActions, action)) throw unknownAction(action);
+  const atMs = group.replica.engine.logTimeMs;
   const selection = await select(group, call, filter ?? create(SearchFilterSchema), Number(minIndex));
   const nowMs = Date.now();
   let eligible = 0;
@@ -150,7 +166,7 @@ async function preview(
   return {
     count: BigInt(selection.seqs.length),
     eligible: BigInt(eligible),
-    token: group.previews.keep(selection, whoSeesThis(call), nowMs),
+    token: group.previews.keep({ ...selection, atMs }, whoSeesThis(call), nowMs),
     expiresAt: timestamp(nowMs + previewMs),
     groups: selection.groups.map(([queue, state, count]) => ({
       queue: ownName(principalOf(call), queue),
@@ -164,7 +180,7 @@ async function preview(
 
 /** Results of the jobs of a task, after a cursor. */
 function listItems(
-  reads: Reads,
+  reads: ReadAccess,
   request: pb.ListBulkItemsRequest,
 ): MessageInitShape<typeof pb.ListBulkItemsResponseSchema> {
   const task = taskOf(reads, request.id);
@@ -178,6 +194,8 @@ function listItems(
       break;
     }
     const { seqs, times, outcomes } = readBulkBlock(reads.bulkBlock(task.serial, number));
+    // Blocks of several shards are not all full.
+    at = Math.max(at, number * bulkBlockJobs);
     for (let i = at - number * bulkBlockJobs; i < seqs.length; i++, at++) {
       const outcome = bulkOutcomeNames[outcomes[i]];
       if (request.outcome !== "" && outcome !== request.outcome) continue;
@@ -191,9 +209,9 @@ function listItems(
   return { items, cursor };
 }
 
-function taskOf(reads: Reads, id: string): BulkTaskRecord {
+function taskOf(reads: ReadAccess, id: string): BulkTaskRecord {
   const task = reads.bulkTask(id);
-  if (task === undefined) throw new RpcError("not_found", "NOT_FOUND", `bulk task "${id}" not found`, { field: "id" });
+  if (task === undefined) throw refused("NOT_FOUND", `bulk task "${id}" not found`, { field: "id" });
   return task;
 }
 
@@ -208,12 +226,19 @@ async function begin(group: BulkContext, call: Call, request: pb.BulkRequest, ch
   const turn = new Turn();
   for (let from = 0; from < chosen.seqs.length; from += bulkBlockJobs) {
     await group.readTurns.next(call);
-    blocks.push(packBulkBlock(chosen.seqs, chosen.times, from, Math.min(from + bulkBlockJobs, chosen.seqs.length)));
+    const to = Math.min(from + bulkBlockJobs, chosen.seqs.length);
+    blocks.push(packBulkBlock(chosen.seqs, chosen.times, from, to, chosen.states));
     await turn.end();
   }
-  const { action, moveToQueue: queue, priority, requestId } = request;
-  const principal = principalName(call);
-  encodeBulkStartCommand(w, { action, queue, priority, total: chosen.seqs.length, blocks, principal, requestId });
+  const { action, moveToQueue: queue, priority, requestId, note } = request;
+  encodeBulkStartCommand(w, {
+    ...{ action, queue, priority, requestId, note, blocks },
+    total: chosen.seqs.length,
+    principal: principalName(call),
+    unchangedSinceMs: chosen.since?.ms,
+    unchangedSinceIndex: chosen.since?.index,
+    spreadMs: Number(request.spreadMs),
+  });
   const command = {
     verb: Verb.BULK_START,
     ...callerOf(call),

@@ -1,24 +1,26 @@
-import type { MessageInitShape } from "@bufbuild/protobuf";
+import { create, type MessageInitShape, type UnknownField } from "@bufbuild/protobuf";
 import type { ServiceImpl } from "@connectrpc/connect";
-import type { Reads, WorkerRecord } from "@corvo/engine";
 import {
   ClusterService,
   type GetClusterStatusResponseSchema,
-  type ListWorkersResponseSchema,
+  ListWorkersResponseSchema,
+  type ShardStatusSchema,
   type SqliteMirrorSchema,
+  WorkerSchema,
 } from "@corvo/gen/corvo/v1/cluster_pb.js";
 import { Verb } from "@corvo/protocol";
 import type { Call } from "@corvo/transport";
-import { mayKnowQueue, ownName } from "../auth/names.js";
-import { defaultNamespace, type Principal, principalOf } from "../auth/principal.js";
 import { admit } from "../cluster/admit.js";
 import { removeNode, transferLeadership } from "../cluster/changes.js";
-import { memberRows } from "../cluster/status.js";
-import type { Group } from "../group.js";
+import { leaderChanges, leaderSince, memberRows } from "../cluster/status.js";
+import type { Group, Shard } from "../group.js";
 import { nodeStatus } from "../health.js";
+import { LongRead } from "../read-turns.js";
 import { callOf } from "../rpc/call-context.js";
 import { readsOf } from "../rpc/context.js";
-import { type ReportedWorker, workerKey } from "../workers/worker-registry.js";
+import { encode, encodedField, timestamp } from "../rpc/messages.js";
+import type { ReadAccess } from "../shards/interfaces.js";
+import { workerMessage, workerRows } from "./worker-list.js";
 import { orderMethod } from "./worker-order.js";
 
 export const clusterService = (group: Group): ServiceImpl<typeof ClusterService> => ({
@@ -27,7 +29,17 @@ export const clusterService = (group: Group): ServiceImpl<typeof ClusterService>
     admit(group.membership, request, (requestHeader.get("host") ?? "").replace(/:\d+$/, "")),
   removeNode: ({ name }) => removeNode(group.membership, name),
   transferLeadership: ({ nodeId }) => transferLeadership(group.membership, nodeId),
-  listWorkers: (_request, context) => listWorkers(group, callOf(context)),
+  async listWorkers(_request, context) {
+    const call = callOf(context);
+    const read = new LongRead(group.readTurns, call);
+    const workers: UnknownField[] = [];
+    for (const row of await workerRows(group, call, read)) {
+      const bytes = encode(WorkerSchema, workerMessage(group, row));
+      workers.push(encodedField(ListWorkersResponseSchema.field.workers, bytes));
+      await read.end();
+    }
+    return Object.assign(create(ListWorkersResponseSchema), { $unknown: workers });
+  },
   quietWorker: orderMethod(group, ClusterService.method.quietWorker, Verb.QUIET_WORKER),
   stopWorker: orderMethod(group, ClusterService.method.stopWorker, Verb.STOP_WORKER),
   resumeWorker: orderMethod(group, ClusterService.method.resumeWorker, Verb.RESUME_WORKER),
@@ -40,8 +52,9 @@ const roleNames = {
   preCandidate: "Candidate",
 } as const;
 
-function clusterStatus(group: Group, call: Call): MessageInitShape<typeof GetClusterStatusResponseSchema> {
-  const { replica, options, view, raft, snapshotter, membership } = group;
+export function clusterStatus(group: Group, call: Call): MessageInitShape<typeof GetClusterStatusResponseSchema> {
+  const { replica, options, view, membership, shards } = group;
+  const [{ raft, snapshotter }] = shards;
   const { engine, counters } = replica;
   const role = roleNames[raft.role];
   const snapshot = snapshotter.latest;
@@ -50,14 +63,14 @@ function clusterStatus(group: Group, call: Call): MessageInitShape<typeof GetClu
   const hash = engine.stateHash;
   const hex = (half: number): string => (half >>> 0).toString(16).padStart(8, "0");
   return {
-    mode: "cluster",
+    mode: shards.length === 1 ? "cluster" : "multi-raft",
     state: role,
     status: nodeStatus(group),
     leaderId: leader?.name ?? "",
     leaderAddr: leader?.peerAddress ?? "",
     nodeId: options.nodeId,
     appliedIndex: String(engine.appliedIndex),
-    commitIndex: String(raft.commitIndex),
+    commitIndex: String(shards.reduce((sum, shard) => sum + shard.raft.commitIndex, 0)),
     term: BigInt(raft.term),
     raftNosync: !options.durable,
     raftStore: options.logBackend,
@@ -75,18 +88,44 @@ function clusterStatus(group: Group, call: Call): MessageInitShape<typeof GetClu
       latestSize: BigInt(snapshot?.bytes ?? 0),
     },
     nodes: memberRows(group, role),
+    leaderChanges: leaderChanges(group),
+    leaderSince: leaderSince(group),
+    commitP99Us: BigInt(Math.round(group.commitTimes.p99(performance.now()) * 1000)),
+    backupAt: group.reports.lastBackupMs > 0 ? timestamp(group.reports.lastBackupMs) : undefined,
     liveJobs: BigInt(liveJobsOf(readsOf(group, call))),
     stateBytes: BigInt(engine.stateBytes),
     sqliteMirror: mirrorOf(engine.appliedIndex, view),
+    shards: shards.length > 1 ? shards.length : 0,
+    groups:
+      shards.length > 1 && readsOf(group, call).seesAll ? shards.map((one) => shardStatus(one, options.nodeId)) : [],
   };
 }
 
-function liveJobsOf(reads: Reads): number {
+function shardStatus(
+  { replica, raft, membership, stores }: Shard,
+  nodeId: string,
+): MessageInitShape<typeof ShardStatusSchema> {
+  const { engine, pending, counters } = replica;
+  return {
+    shard: stores.identity.shard,
+    leaderId: membership === undefined ? nodeId : (membership.leader?.name ?? ""),
+    state: roleNames[raft.role],
+    appliedIndex: String(engine.appliedIndex),
+    commitIndex: String(raft.commitIndex),
+    term: BigInt(raft.term),
+    applyPendingNow: pending,
+    appliedTotal: BigInt(counters.appliedCommands),
+    liveJobs: BigInt(engine.liveJobs),
+    stateBytes: BigInt(engine.stateBytes),
+  };
+}
+
+function liveJobsOf(reads: ReadAccess): number {
   if (reads.seesAll) return reads.liveJobs;
-  const sums = reads
-    .queues()
-    .map((queue) => queue.pending + queue.active + queue.held + queue.scheduled + queue.retrying);
-  return sums.reduce((sum, jobs) => sum + jobs, 0);
+  let sum = 0;
+  for (const queue of reads.eachQueue())
+    sum += queue.pending + queue.active + queue.held + queue.scheduled + queue.retrying;
+  return sum;
 }
 
 function mirrorOf(appliedIndex: number, view: Group["view"]): MessageInitShape<typeof SqliteMirrorSchema> {
@@ -100,51 +139,4 @@ function mirrorOf(appliedIndex: number, view: Group["view"]): MessageInitShape<t
     lag: BigInt(lag),
     queueDepth: BigInt(Math.ceil(backlog)),
   };
-}
-
-/**
- * Workers that have fetched jobs, and those that have only sent heartbeats, with their reported data. A key with a queue
- * scope sees only workers of its queues.
- */
-function listWorkers(group: Group, call: Call): MessageInitShape<typeof ListWorkersResponseSchema> {
-  const who = principalOf(call);
-  const { engine } = group.replica;
-  const reported = group.workers.all();
-  const rows = readsOf(group, call)
-    .workers()
-    .map((w) => {
-      const key = workerKey(w.namespace === defaultNamespace ? "" : w.namespace, w.id, w.hostname);
-      const said = reported.get(key);
-      reported.delete(key);
-      return { ...w, said, lastHeartbeatMs: Math.max(w.lastHeartbeatMs, said?.heardMs ?? 0) };
-    });
-  const idle = [...reported.values()].map((said) => idleRow(said, who));
-  const workers = [...rows, ...idle]
-    .map((w) => ({ ...w, queues: w.queues.filter((name) => who?.identity.inScope?.(name) !== false) }))
-    .filter(({ queues }) => queues.length > 0)
-    .sort((a, b) => b.lastHeartbeatMs - a.lastHeartbeatMs)
-    .map(({ said, ...w }) => ({
-      id: w.id,
-      hostname: w.hostname,
-      queues: JSON.stringify(w.queues),
-      lastHeartbeat: new Date(w.lastHeartbeatMs).toISOString(),
-      startedAt: new Date(w.startedMs).toISOString(),
-      active: BigInt(w.active),
-      sdk: said?.facts.sdk,
-      sdkVersion: said?.facts.sdkVersion,
-      slots: said?.facts.slots,
-      order: engine.workerOrder(w.namespace, w.id),
-      capabilities: said?.facts.capabilities,
-    }));
-  return { workers };
-}
-
-/** A worker that has fetched no job, with those of its queues that the caller may know. */
-function idleRow(said: ReportedWorker, who: Principal | undefined): WorkerRecord & { said: ReportedWorker } {
-  const { workerId: id, hostname } = said.facts;
-  const prefix = said.namespace === "" ? "" : `${said.namespace}::`;
-  const full = said.facts.queues.map((name) => (name.startsWith(prefix) ? name : prefix + name));
-  const queues = full.filter((name) => mayKnowQueue(who, name)).map((name) => ownName(who, name));
-  const { namespace, heardMs: lastHeartbeatMs, startedMs } = said;
-  return { id, namespace, hostname, queues, said, lastHeartbeatMs, startedMs, active: 0 };
 }

@@ -9,7 +9,7 @@ import { eventViewOf } from "../auth/names.js";
 import { principalOf } from "../auth/principal.js";
 import { revealsOthers } from "../events/budget-data.js";
 import { gapType } from "../events/encode.js";
-import { EventFilter } from "../events/filter.js";
+import { EventFilter, type EventView } from "../events/filter.js";
 import type { Group } from "../group.js";
 import { callOf } from "../rpc/call-context.js";
 
@@ -47,10 +47,7 @@ function listEvents(
     const type = log.typeAt(at);
     const queue = log.queueAt(at)?.name ?? "";
     if (!filter.passes(type, log.jobSeqAt(at), queue)) continue;
-    const record = log.record(after + 1);
-    const event = view === undefined ? record : { ...record, queue: view.shown(record.queue) };
-    const hidden = view !== undefined && revealsOthers(type, event.data);
-    events.push(eventMessage(eventTypes[type], event, hidden ? "" : Buffer.from(event.data).toString()));
+    events.push(eventMessage(log.record(after + 1), eventTypes[type], view));
   }
   return { events, nextAfterSeq: BigInt(after), firstSeq: BigInt(log.firstSeq), lastSeq: BigInt(log.lastSeq) };
 }
@@ -67,14 +64,16 @@ function gap(from: number, to: number): EventMessage {
   return { seq: BigInt(to), type: gapType, dataJson: JSON.stringify({ from, missed: to - from + 1, to }) };
 }
 
-function eventMessage(type: string, event: EventRecord, dataJson: string): EventMessage {
+/** `view`: of the caller. */
+export function eventMessage(event: EventRecord, type: string, view: EventView | undefined): EventMessage {
+  const isHidden = view !== undefined && revealsOthers(type, event.data);
   return {
     seq: BigInt(event.seq),
     type,
     jobId: event.jobSeq === 0 ? "" : formatJobId(event.jobCreatedMs, event.jobSeq),
-    queue: event.queue,
+    queue: view === undefined ? event.queue : view.shown(event.queue),
     atNs: BigInt(event.atMs) * 1_000_000n,
-    dataJson,
+    dataJson: isHidden ? "" : Buffer.from(event.data).toString(),
     index: BigInt(event.index),
     actor: event.actor,
     reason: event.reason,

@@ -1,6 +1,7 @@
+import { create, type MessageInitShape } from "@bufbuild/protobuf";
 import type { ServiceImpl } from "@connectrpc/connect";
 import { type Explanation, jobStateNames, type Reason, ReasonCode } from "@corvo/engine";
-import type { ExplainService } from "@corvo/gen/corvo/v1/explain_pb.js";
+import { type ExplainReason, ExplainReasonSchema, type ExplainService } from "@corvo/gen/corvo/v1/explain_pb.js";
 import { parseJobId } from "@corvo/protocol";
 import type { Call } from "@corvo/transport";
 import type { Group } from "../group.js";
@@ -26,7 +27,7 @@ export const explainService = (group: Group): ServiceImpl<typeof ExplainService>
       queue,
       state,
       summary: reasons[0]?.message ?? "",
-      reasons: reasons.map(message),
+      reasons: reasons.map(reasonMessage),
       place: BigInt(place),
       pending: BigInt(pending),
       ratePerSecond: Math.round(ratePerSecond * 1000) / 1000,
@@ -35,9 +36,15 @@ export const explainService = (group: Group): ServiceImpl<typeof ExplainService>
   },
 });
 
+/** The first reason why a live job is not running. Undefined: it is not live. */
+export function firstReason(group: Group, call: Call, jobId: string): ExplainReason | undefined {
+  const reason = live(group, call, jobId)?.reasons[0];
+  return reason && create(ExplainReasonSchema, reasonMessage(reason));
+}
+
 function live(group: Group, call: Call, jobId: string): Explanation | undefined {
   const id = parseJobId(jobId);
-  const found = id && readsOf(group, call).explain(id, Date.now(), (queue) => group.replica.waiters.has(queue));
+  const found = id && readsOf(group, call).explain(id, group.nowMs(), (queue) => group.replica.waiters.has(queue));
   return found?.id === jobId ? found : undefined;
 }
 
@@ -67,7 +74,7 @@ async function finished(group: Group, call: Call, jobId: string): Promise<Explan
   };
 }
 
-function message(reason: Reason) {
+export function reasonMessage(reason: Reason): MessageInitShape<typeof ExplainReasonSchema> {
   return {
     code: reason.code,
     message: reason.message,

@@ -3,7 +3,7 @@ import type { ServiceImpl } from "@connectrpc/connect";
 import type { JobRecord } from "@corvo/engine";
 import { type JobSchema, JobService } from "@corvo/gen/corvo/v1/job_pb.js";
 import { limits, Verb } from "@corvo/protocol";
-import { type Call, RpcError } from "@corvo/transport";
+import { type Call, refused } from "@corvo/transport";
 import type { Group } from "../group.js";
 import { callOf } from "../rpc/call-context.js";
 import { commands } from "../rpc/commands.js";
@@ -31,10 +31,9 @@ export const jobService = (group: Group): ServiceImpl<typeof JobService> => ({
   },
   async bulkGetJobs({ jobIds }, context) {
     const call = callOf(context);
-    if (jobIds.length === 0)
-      throw new RpcError("invalid_argument", "REQUIRED", "job_ids array is required", { field: "job_ids" });
+    if (jobIds.length === 0) throw refused("REQUIRED", "job_ids array is required", { field: "job_ids" });
     if (jobIds.length > limits.bulkGetIdsMax)
-      throw new RpcError("invalid_argument", "TOO_LARGE", `job_ids exceeds maximum of ${limits.bulkGetIdsMax} items`, {
+      throw refused("TOO_LARGE", `job_ids exceeds maximum of ${limits.bulkGetIdsMax} items`, {
         field: "job_ids",
       });
     const jobs: MessageInitShape<typeof JobSchema>[] = [];
@@ -44,7 +43,7 @@ export const jobService = (group: Group): ServiceImpl<typeof JobService> => ({
       if (record === undefined) continue;
       bytes += textBytes(record);
       if (bytes > limits.messageBytesMax)
-        throw new RpcError("invalid_argument", "TOO_LARGE", "the jobs are larger than 16 MiB; ask for fewer", {
+        throw refused("TOO_LARGE", "the jobs are larger than 16 MiB; ask for fewer", {
           field: "job_ids",
         });
       jobs.push(await fullJob(group, call, record));
@@ -82,6 +81,7 @@ function jobMessage(r: JobRecord): MessageInitShape<typeof JobSchema> {
     retryBaseDelayMs: BigInt(r.retryBaseDelayMs),
     retryMaxDelayMs: BigInt(r.retryMaxDelayMs),
     uniqueKey: r.uniqueKey,
+    callbackUrl: r.callbackUrl,
     workerId: r.workerId,
     hostname: r.hostname,
     tagsJson: text.decode(r.tags),
@@ -108,11 +108,16 @@ function jobMessage(r: JobRecord): MessageInitShape<typeof JobSchema> {
       error: f.error,
       backtrace: f.backtrace,
       createdAt: timestamp(f.atMs),
+      workerId: f.workerId,
+      startedAt: timestamp(f.startedMs),
+      workerVersion: f.workerVersion,
     })),
     agent: r.agent,
     holdReason: r.holdReason,
     revisionNote: r.revisionNote,
     revisions: r.revisions,
+    releases: r.releases,
+    releaseReason: r.releaseReason,
     costUsd: r.costUsd,
     scheduleId: r.scheduleId,
     scheduleSlotAt: timestamp(r.scheduleSlotMs),

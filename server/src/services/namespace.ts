@@ -1,9 +1,8 @@
 import type { ServiceImpl } from "@connectrpc/connect";
 import * as pb from "@corvo/gen/corvo/v1/namespace_pb.js";
-import { Verb } from "@corvo/protocol";
-import { type Call, RpcError } from "@corvo/transport";
+import { namespacePattern, Verb } from "@corvo/protocol";
+import { type Call, type RpcError, refused } from "@corvo/transport";
 import { defaultNamespace } from "../auth/principal.js";
-import { namespacePattern } from "../auth/principals.js";
 import type { Group } from "../group.js";
 import { callOf } from "../rpc/call-context.js";
 import { timestamp } from "../rpc/messages.js";
@@ -83,7 +82,7 @@ function known({ guard }: Group, name: string) {
 }
 
 function namespaceNotFound(name: string): RpcError {
-  return new RpcError("not_found", "NOT_FOUND", `namespace "${name}" not found`, {
+  return refused("NOT_FOUND", `namespace "${name}" not found`, {
     field: "name",
     restCode: "NOT_FOUND",
     restStatus: 404,

@@ -1,13 +1,17 @@
-import type { MessageInitShape } from "@bufbuild/protobuf";
+import { create, type MessageInitShape, type UnknownField } from "@bufbuild/protobuf";
 import type { ServiceImpl } from "@connectrpc/connect";
-import type { QueueRecord } from "@corvo/engine";
-import { type QueueSchema, QueueService } from "@corvo/gen/corvo/v1/queue_pb.js";
+import type { QueueActivity } from "@corvo/engine";
+import { ListQueuesResponseSchema, QueueSchema, QueueService } from "@corvo/gen/corvo/v1/queue_pb.js";
 import { Verb } from "@corvo/protocol";
+import type { Call } from "@corvo/transport";
 import type { Group } from "../group.js";
+import { LongRead } from "../read-turns.js";
 import { callOf } from "../rpc/call-context.js";
 import { commands } from "../rpc/commands.js";
 import { readsOf } from "../rpc/context.js";
-import { timestamp } from "../rpc/messages.js";
+import { encode, encodedField, timestamp } from "../rpc/messages.js";
+import { reasonMessage } from "./explain.js";
+import { workersByQueue } from "./worker-list.js";
 
 export const queueService = (group: Group): ServiceImpl<typeof QueueService> => ({
   ...commands(group, QueueService, {
@@ -21,12 +25,49 @@ export const queueService = (group: Group): ServiceImpl<typeof QueueService> => 
     setThrottle: Verb.SET_THROTTLE,
     removeThrottle: Verb.REMOVE_THROTTLE,
   }),
-  listQueues(_request, context) {
-    return { queues: readsOf(group, callOf(context)).queues().map(queueMessage) };
+  async listQueues({ trend }, context) {
+    const call = callOf(context);
+    const read = new LongRead(group.readTurns, call);
+    const found: { name: string; field: UnknownField }[] = [];
+    const workers = await workersByQueue(group, call, read);
+    for (const row of queueRows(group, call, workers, trend)) {
+      const bytes = encode(QueueSchema, queueMessage(row));
+      found.push({ name: row.name, field: encodedField(ListQueuesResponseSchema.field.queues, bytes) });
+      await read.end();
+    }
+    const queues = found.sort((a, b) => (a.name < b.name ? -1 : 1)).map(({ field }) => field);
+    return Object.assign(create(ListQueuesResponseSchema), { $unknown: queues });
   },
 });
 
-function queueMessage({ createdMs, oldestPendingMs, ...queue }: QueueRecord): MessageInitShape<typeof QueueSchema> {
+/** Minutes of `Queue.trend`. */
+const trendMinutes = 30;
+
+export interface QueueRow extends QueueActivity {
+  workers: number;
+  trend: number[];
+}
+
+/** The queues of the caller, in any order. A namespace can have 10,000. `workers`: see workersByQueue. */
+export function* queueRows(
+  group: Group,
+  call: Call,
+  workers: ReadonlyMap<string, number>,
+  withTrend: boolean,
+): Generator<QueueRow> {
+  const { waiters } = group.replica;
+  const reads = readsOf(group, call);
+  const nowMs = Date.now();
+  for (const queue of reads.queueActivity(nowMs, (name) => waiters.has(name)))
+    yield {
+      ...queue,
+      workers: workers.get(queue.name) ?? 0,
+      trend: withTrend ? reads.pendingTrend(queue.name, nowMs, trendMinutes) : [],
+    };
+}
+
+export function queueMessage(row: QueueRow): MessageInitShape<typeof QueueSchema> {
+  const { createdMs, oldestPendingMs, why, enqueuedPerSecond, startedPerSecond, ...queue } = row;
   return {
     ...queue,
     createdAt: timestamp(createdMs),
@@ -41,5 +82,9 @@ function queueMessage({ createdMs, oldestPendingMs, ...queue }: QueueRecord): Me
     cancelled: BigInt(queue.cancelled),
     enqueued: BigInt(queue.enqueued),
     failed: BigInt(queue.failed),
+    inPerSecond: enqueuedPerSecond,
+    outPerSecond: startedPerSecond,
+    why: why && reasonMessage({ ...why, jobIds: undefined, workers: undefined }),
+    trend: queue.trend.map(BigInt),
   };
 }

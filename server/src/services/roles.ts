@@ -1,7 +1,7 @@
 import type { ServiceImpl } from "@connectrpc/connect";
 import * as pb from "@corvo/gen/corvo/v1/auth_pb.js";
 import { Verb } from "@corvo/protocol";
-import { RpcError } from "@corvo/transport";
+import { refused } from "@corvo/transport";
 import { isBuiltIn } from "../auth/roles.js";
 import type { Group } from "../group.js";
 import { callOf } from "../rpc/call-context.js";
@@ -55,7 +55,7 @@ export const roleMethods = (group: Group): RoleMethods => ({
     checkText("role", request.role, 64);
     const who = principal(call);
     if (!reachable(group.guard, who, request.keyHash))
-      throw new RpcError("not_found", "NOT_FOUND", "api key not found", { field: "key_hash" });
+      throw refused("NOT_FOUND", "api key not found", { field: "key_hash" });
     group.guard.granting.roles(who, [request.role]);
     const key = group.guard.directory.identityOf(request.keyHash);
     if (key !== undefined) group.guard.granting.reach(who, key);

@@ -1,6 +1,6 @@
 import { fromBinary, type MessageInitShape } from "@bufbuild/protobuf";
 import type { ServiceImpl } from "@connectrpc/connect";
-import type { Reads, ScheduleRecord } from "@corvo/engine";
+import type { ScheduleRecord } from "@corvo/engine";
 import * as pb from "@corvo/gen/corvo/v1/schedule_pb.js";
 import type { EnqueueRequest } from "@corvo/gen/corvo/v1/worker_pb.js";
 import {
@@ -14,13 +14,14 @@ import {
   Verb,
   validatePutSchedule,
 } from "@corvo/protocol";
-import { RpcError } from "@corvo/transport";
+import { refused, Turn } from "@corvo/transport";
 import { calendar, calendarFault } from "../calendar.js";
 import type { Group } from "../group.js";
 import { callOf } from "../rpc/call-context.js";
 import { command, commands } from "../rpc/commands.js";
 import { principalName, readsOf } from "../rpc/context.js";
 import { timestamp } from "../rpc/messages.js";
+import type { ReadAccess } from "../shards/interfaces.js";
 
 export const scheduleService = (group: Group): ServiceImpl<typeof pb.ScheduleService> => {
   const put = command(group, pb.ScheduleService.method.putSchedule, {
@@ -42,9 +43,10 @@ export const scheduleService = (group: Group): ServiceImpl<typeof pb.ScheduleSer
       const reads = readsOf(group, callOf(context));
       return { schedule: scheduleMessage(reads, scheduleOf(reads, name)) };
     },
-    nextRuns: (request, context) => ({
-      runs: nextRuns(readsOf(group, callOf(context)), request).map((at) => timestamp(at)!),
-    }),
+    async nextRuns(request, context) {
+      const runs = await nextRuns(readsOf(group, callOf(context)), request, group.nowMs());
+      return { runs: runs.map((at) => timestamp(at)!) };
+    },
   };
 };
 
@@ -58,7 +60,7 @@ function validateSchedule(request: Uint8Array, options: ValidationOptions): Vali
 }
 
 function listSchedules(
-  reads: Reads,
+  reads: ReadAccess,
   { limit, pageToken }: pb.ListSchedulesRequest,
 ): MessageInitShape<typeof pb.ListSchedulesResponseSchema> {
   const count = Math.min(Math.max(limit || 100, 1), 1000);
@@ -72,26 +74,26 @@ function listSchedules(
 }
 
 /** The next slots of a schedule or an expression, in Unix milliseconds. */
-function nextRuns(reads: Reads, request: pb.NextRunsRequest): number[] {
+async function nextRuns(reads: ReadAccess, request: pb.NextRunsRequest, nowMs: number): Promise<number[]> {
   const count = Math.min(Math.max(request.count || 5, 1), 100);
   let { cron, timezone } = request;
-  let fromMs = Math.max(Date.now(), reads.logTimeMs);
+  let fromMs = Math.max(nowMs, reads.logTimeMs);
   let anchorMs = fromMs;
   if (request.name !== "") {
     const record = scheduleOf(reads, request.name);
     ({ cron, timezone } = contentOf(record));
     fromMs = Math.max(fromMs, record.settledMs);
     anchorMs = record.settledMs;
-  } else if (cron === "")
-    throw new RpcError("invalid_argument", "REQUIRED", "name or cron is required", { field: "cron" });
+  } else if (cron === "") throw refused("REQUIRED", "name or cron is required", { field: "cron" });
   const interval = intervalMs(cron);
   if (interval < 0)
-    throw new RpcError("invalid_argument", "INVALID_VALUE", "invalid cron: @every takes a duration from 1s to a year", {
+    throw refused("INVALID_VALUE", "invalid cron: @every takes a duration from 1s to a year", {
       field: "cron",
     });
   const fault = interval > 0 ? undefined : calendarFault(cron, timezone);
-  if (fault) throw new RpcError("invalid_argument", "INVALID_VALUE", fault.text, { field: fault.field });
+  if (fault) throw refused("INVALID_VALUE", fault.text, { field: fault.field });
   const runs: number[] = [];
+  const turn = new Turn(); // the next date may be decades away
   for (let at = fromMs; runs.length < count; ) {
     at =
       interval > 0
@@ -99,14 +101,15 @@ function nextRuns(reads: Reads, request: pb.NextRunsRequest): number[] {
         : calendar.next(cron, timezone, at);
     if (at === 0) break;
     runs.push(at);
+    await turn.end();
   }
   return runs;
 }
 
-function scheduleOf(reads: Reads, name: string): ScheduleRecord {
-  if (name === "") throw new RpcError("invalid_argument", "REQUIRED", "name is required", { field: "name" });
+function scheduleOf(reads: ReadAccess, name: string): ScheduleRecord {
+  if (name === "") throw refused("REQUIRED", "name is required", { field: "name" });
   const found = reads.schedule(name);
-  if (!found) throw new RpcError("not_found", "NOT_FOUND", `schedule "${name}" not found`, { field: "name" });
+  if (!found) throw refused("NOT_FOUND", `schedule "${name}" not found`, { field: "name" });
   return found;
 }
 
@@ -114,7 +117,7 @@ function contentOf(record: ScheduleRecord): pb.PutScheduleRequest {
   return fromBinary(pb.PutScheduleRequestSchema, record.content);
 }
 
-function scheduleMessage(reads: Reads, r: ScheduleRecord): MessageInitShape<typeof pb.ScheduleSchema> {
+function scheduleMessage(reads: ReadAccess, r: ScheduleRecord): MessageInitShape<typeof pb.ScheduleSchema> {
   const put = contentOf(r);
   // Between a slot and the log entry with the next one, the next one is computed here.
   const nextMs =

@@ -1,10 +1,14 @@
-import { fromBinary } from "@bufbuild/protobuf";
+import { create, fromBinary } from "@bufbuild/protobuf";
 import type { Timestamp } from "@bufbuild/protobuf/wkt";
 import type { ServiceImpl } from "@connectrpc/connect";
-import type { Engine } from "@corvo/engine";
 import { JobState } from "@corvo/gen/corvo/v1/job_pb.js";
 import {
+  type CountJobsRequest,
+  type CountJobsResponse,
+  CountJobsResponseSchema,
+  type JobSummary,
   type SearchFilter,
+  SearchFilterSchema,
   SearchFulltextResponseSchema,
   type SearchJobsRequest,
   type SearchJobsResponse,
@@ -12,8 +16,8 @@ import {
   type SearchService,
 } from "@corvo/gen/corvo/v1/search_pb.js";
 import { isServerChainId, parseJobId } from "@corvo/protocol";
-import { type Call, RpcError } from "@corvo/transport";
-import { type Asker, BadCondition, type JobFilter, TooSlow, type View, ViewUnavailable } from "@corvo/view";
+import { type Call, refused, Turn } from "@corvo/transport";
+import { type Asker, BadCondition, type JobFilter, TooSlow, ViewUnavailable } from "@corvo/view";
 import { fullName, ownName } from "../auth/names.js";
 import { principalOf } from "../auth/principal.js";
 import type { Group } from "../group.js";
@@ -22,11 +26,15 @@ import { tenantOf } from "../open-limits.js";
 import { callOf } from "../rpc/call-context.js";
 import { readsOf } from "../rpc/context.js";
 import { timestamp } from "../rpc/messages.js";
+import type { EngineAccess, ViewAccess } from "../shards/interfaces.js";
+import { firstReason } from "./explain.js";
 
 /** Timeout for searches. The caller's deadline applies if it is earlier. */
 const searchMsMax = 5_000;
 /** Maximum time that a search waits for earlier writes. */
 const freshMsMax = 1_000;
+/** Counting stops after this time. */
+const countMsMax = 500;
 
 export const searchService = (group: Group): ServiceImpl<typeof SearchService> => ({
   async searchJobs(request, context) {
@@ -36,12 +44,14 @@ export const searchService = (group: Group): ServiceImpl<typeof SearchService> =
     const page = await ask(group, call, Number(request.minIndex), (view, timeMs, by) =>
       view.page({ filter, sort, order, limit, cursor }, timeMs, by),
     );
-    const found = withLeases(group.replica.engine, fromBinary(SearchJobsResponseSchema, page));
+    const found = withLive(group.replica.engine, fromBinary(SearchJobsResponseSchema, page));
     shownJobs(call, found.jobs);
+    if (request.why) await explainAll(group, call, found.jobs);
     return found;
   },
+  countJobs: (request, context) => countJobs(group, callOf(context), request),
   async searchFulltext({ q, limit, minIndex }, context) {
-    if (q === "") throw new RpcError("invalid_argument", "REQUIRED", "q is required", { field: "q" });
+    if (q === "") throw refused("REQUIRED", "q is required", { field: "q" });
     const call = callOf(context);
     const wanted = /^\d{1,3}$/.test(limit) ? Number(limit) : 0;
     const found = await ask(group, call, Number(minIndex), (view, timeMs, by) =>
@@ -58,13 +68,56 @@ export const searchService = (group: Group): ServiceImpl<typeof SearchService> =
   },
 });
 
-/** Adds the ends of leases. The read view does not contain them, because heartbeats extend them all the time. */
-function withLeases(engine: Engine, page: SearchJobsResponse): SearchJobsResponse {
+const countedFields = /^(state|queue|priority|error_group|worker_id|(tags|payload)\..+)$/s;
+
+async function countJobs(group: Group, call: Call, request: CountJobsRequest): Promise<CountJobsResponse> {
+  const wrong = request.by.find((name) => !countedFields.test(name));
+  if (wrong !== undefined)
+    throw refused("INVALID_VALUE", `jobs cannot be counted by ${JSON.stringify(wrong)}`, {
+      field: "by",
+    });
+  const who = principalOf(call);
+  const filter = { ...filterOf(call, request.filter ?? create(SearchFilterSchema)), ...within(group, call) };
+  const by = request.by.map((name) => ({
+    name,
+    prefix: name === "queue" ? (who?.prefix ?? "") + request.prefix : request.prefix,
+  }));
+  const limit = request.limit >= 1 && request.limit <= 100 ? request.limit : 10;
+  const counted = await ask(group, call, Number(request.minIndex), (view, timeMs, asker) =>
+    view.count({ filter, by, limit }, Math.min(countMsMax, timeMs), asker),
+  );
+  const response = fromBinary(CountJobsResponseSchema, counted);
+  for (const one of response.counts) if (one.by === "queue") one.value = ownName(who, one.value);
+  return response;
+}
+
+/** Adds what the read view does not contain: ends of leases, because heartbeats extend them all the time, and holds. */
+function withLive(engine: EngineAccess, page: SearchJobsResponse): SearchJobsResponse {
   for (const job of page.jobs) {
-    const id = job.state === JobState.ACTIVE ? parseJobId(job.id) : undefined;
-    job.leaseExpiresAt = timestamp((id && engine.leaseExpiresMs(id)) ?? 0);
+    const id = job.state === JobState.ACTIVE || job.state === JobState.HELD ? parseJobId(job.id) : undefined;
+    if (id === undefined) continue;
+    if (job.state === JobState.ACTIVE) job.leaseExpiresAt = timestamp(engine.leaseExpiresMs(id) ?? 0);
+    else job.heldAt = timestamp(engine.heldSinceMs(id));
   }
   return page;
+}
+
+const explainedMax = 200;
+const finished: ReadonlySet<JobState> = new Set([
+  JobState.ACTIVE,
+  JobState.COMPLETED,
+  JobState.DEAD,
+  JobState.CANCELLED,
+]);
+
+/** Adds why jobs are not running. */
+async function explainAll(group: Group, call: Call, jobs: readonly JobSummary[]): Promise<void> {
+  const turn = new Turn();
+  for (const job of jobs.slice(0, explainedMax)) {
+    if (finished.has(job.state)) continue;
+    job.why = firstReason(group, call, job.id);
+    await turn.end();
+  }
 }
 
 /** Waits until the view is recent enough, then queries it. Throws an error for the caller if that fails. */
@@ -72,7 +125,7 @@ export async function ask(
   group: Group,
   call: Call,
   minIndex: number,
-  run: (view: View, timeMs: number, by: Asker) => Promise<Uint8Array>,
+  run: (view: ViewAccess, timeMs: number, by: Asker) => Promise<Uint8Array>,
 ): Promise<Uint8Array> {
   const view = await fresh(group, minIndex);
   const leftMs = (call.deadlineMs ?? Number.POSITIVE_INFINITY) - performance.now();
@@ -96,7 +149,7 @@ export async function queryView<T>(group: Group, call: Call, run: (by: Asker) =>
 }
 
 /** The view, after it contains earlier writes. It must contain a requested index. */
-export async function fresh(group: Group, minIndex: number): Promise<View> {
+export async function fresh(group: Group, minIndex: number): Promise<ViewAccess> {
   const view = viewOf(group);
   const { engine } = group.replica;
   mustBeNear(engine.appliedIndex, minIndex);
@@ -108,32 +161,20 @@ export async function fresh(group: Group, minIndex: number): Promise<View> {
   return view;
 }
 
-export function viewOf(group: Group): View {
+export function viewOf(group: Group): ViewAccess {
   if (group.view === undefined)
-    throw new RpcError(
-      "unimplemented",
-      "UNSUPPORTED",
-      "searches need the read view, which is turned off by --read-view or --sqlite-mirror",
-    );
+    throw refused("UNSUPPORTED", "searches need the read view, which is turned off by --read-view or --sqlite-mirror");
   return group.view;
 }
 
 export function refusal(cause: unknown): unknown {
   if (cause instanceof BadCondition)
-    return new RpcError("invalid_argument", "INVALID_VALUE", `build search query: ${cause.message}`, {
+    return refused("INVALID_VALUE", `build search query: ${cause.message}`, {
       field: "payload_jq",
     });
   if (cause instanceof TooSlow)
-    return new RpcError(
-      "deadline_exceeded",
-      "DEADLINE",
-      "the search took too long; add conditions such as queue, state or a time",
-      {
-        restStatus: 504,
-      },
-    );
-  if (cause instanceof ViewUnavailable)
-    return new RpcError("unavailable", "VIEW_UNAVAILABLE", cause.message, { retryAfterMs: 500 });
+    return refused("DEADLINE", "the search took too long; add conditions such as queue, state or a time");
+  if (cause instanceof ViewUnavailable) return refused("VIEW_UNAVAILABLE", cause.message, { retryAfterMs: 500 });
   return cause;
 }
 
@@ -153,15 +194,22 @@ export function shownJobs<J extends { queue: string; chainId?: string }>(call: C
   return jobs;
 }
 
+const conditionsMax = 100;
+
 /** Conditions of a search or a filter, which have the same fields. */
 export function filterOf(call: Call, f: SearchFilter | SearchJobsRequest): JobFilter {
   const who = principalOf(call);
+  const tags = Object.entries(f.tags);
+  // SQLite refuses an expression that is deeper than 1,000.
+  for (const [field, list] of Object.entries({ tags, state: f.state }))
+    if (list.length > conditionsMax)
+      throw refused("TOO_LARGE", `too many ${field}: ${list.length} (max ${conditionsMax})`, { field });
   return {
     queue: fullName(who, f.queue),
     queuePrefix: fullName(who, f.queuePrefix),
     states: f.state,
     priority: f.priority,
-    tags: Object.entries(f.tags),
+    tags,
     payloadContains: f.payloadContains,
     payloadJq: f.payloadJq,
     createdAfter: ms(f.createdAfter),
@@ -181,6 +229,7 @@ export function filterOf(call: Call, f: SearchFilter | SearchJobsRequest): JobFi
     worker: f.workerId,
     parent: f.parentId,
     chain: isServerChainId(f.chainId) || f.chainId === "" ? f.chainId : (who?.prefix ?? "") + ownName(who, f.chainId),
+    agent: f.agent,
     hasErrors: f.hasErrors,
     errorContains: f.errorContains,
     idPrefix: f.jobIdPrefix,

@@ -1,8 +1,11 @@
-import { fromBinary } from "@bufbuild/protobuf";
+import { create, fromBinary } from "@bufbuild/protobuf";
 import type { ServiceImpl } from "@connectrpc/connect";
 import { EntityKind, Settings } from "@corvo/engine";
 import * as pb from "@corvo/gen/corvo/v1/auth_pb.js";
 import { Verb } from "@corvo/protocol";
+import type { Principal } from "../auth/principal.js";
+import { forbidden } from "../auth/refusals.js";
+import { issuerFault, readGrant, readGroupRolesJson } from "../auth/sso/settings.js";
 import type { Group } from "../group.js";
 import { callOf } from "../rpc/call-context.js";
 import { timestamp } from "../rpc/messages.js";
@@ -15,8 +18,7 @@ export const ssoMethods = (group: Group): SsoMethods => ({
   getSsoSettings() {
     const record = group.replica.engine.entity(EntityKind.setting, Settings.sso);
     if (record === undefined) return { groupRoleMappingsJson: "{}" };
-    const { provider, oidcIssuerUrl, oidcClientId, samlEnabled, oidcGroupClaim, groupRoleMappingsJson } = fromBinary(
-      pb.SetSsoSettingsRequestSchema,
+    const { provider, oidcIssuerUrl, oidcClientId, samlEnabled, oidcGroupClaim, groupRoleMappingsJson } = stored(
       record.text,
     );
     return {
@@ -41,12 +43,9 @@ export const ssoMethods = (group: Group): SsoMethods => ({
     checkText("oidc_client_id", request.oidcClientId, 255, false);
     checkText("oidc_group_claim", request.oidcGroupClaim, 255, false);
     checkText("group_role_mappings", request.groupRoleMappingsJson, 65_536, false);
-    const mappings = request.groupRoleMappingsJson === "" ? {} : readObject(request.groupRoleMappingsJson);
-    if (mappings === undefined) throw invalid("group_role_mappings", "group_role_mappings must be a JSON object");
-    const granted = Object.values(mappings)
-      .flat()
-      .filter((role) => typeof role === "string");
-    group.guard.granting.roles(principal(call), granted);
+    const fault = request.oidcIssuerUrl === "" ? undefined : issuerFault(request.oidcIssuerUrl);
+    if (fault !== undefined) throw invalid("oidc_issuer_url", `oidc_issuer_url: ${fault}`);
+    mayChange(group, principal(call), request);
     if (request.validateOnly)
       return dryRun(group, call, Verb.SET_SSO_SETTINGS, pb.SetSsoSettingsRequestSchema, request);
     await submit(group, call, Verb.SET_SSO_SETTINGS, pb.SetSsoSettingsRequestSchema, request);
@@ -54,11 +53,28 @@ export const ssoMethods = (group: Group): SsoMethods => ({
   },
 });
 
-function readObject(json: string): object | undefined {
+/** The provider decides who callers are, so only an admin of everything may change it. Others may grant what they have. */
+function mayChange({ guard, replica }: Group, who: Principal, request: pb.SetSsoSettingsRequest): void {
+  const record = replica.engine.entity(EntityKind.setting, Settings.sso);
+  const before = record === undefined ? create(pb.SetSsoSettingsRequestSchema) : stored(record.text);
+  const identifying = ["provider", "oidcIssuerUrl", "oidcClientId", "oidcGroupClaim", "samlEnabled"] as const;
+  if (!who.overAll && identifying.some((name) => request[name] !== before[name]))
+    throw forbidden("only an admin of the namespace default may change the identity provider");
+  const grants = readRoles(request.groupRoleMappingsJson).map(readGrant);
+  guard.granting.roles(
+    who,
+    grants.map(({ role }) => role),
+  );
+  for (const { namespace = who.namespace } of grants)
+    guard.granting.reach(who, { namespace, queueScope: "", expiresAtMs: 0 });
+}
+
+function readRoles(json: string): string[] {
   try {
-    const value: unknown = JSON.parse(json);
-    return typeof value === "object" && value !== null && !Array.isArray(value) ? value : undefined;
-  } catch {
-    return undefined;
+    return json === "" ? [] : Object.values(readGroupRolesJson(json)).flat();
+  } catch (cause) {
+    throw invalid("group_role_mappings", `group_role_mappings: ${(cause as Error).message}`);
   }
 }
+
+const stored = (text: Uint8Array): pb.SetSsoSettingsRequest => fromBinary(pb.SetSsoSettingsRequestSchema, text);

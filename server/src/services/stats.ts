@@ -1,14 +1,19 @@
-import type { MessageInitShape } from "@bufbuild/protobuf";
+import { fromBinary, type MessageInitShape } from "@bufbuild/protobuf";
 import type { ServiceImpl } from "@connectrpc/connect";
-import { type CountRecord, histogramBoundsMs, type Reads } from "@corvo/engine";
-import type * as pb from "@corvo/gen/corvo/v1/stats_pb.js";
-import type { Call } from "@corvo/transport";
+import { type CountRecord, type ErrorGroupRecord, histogramBoundsMs } from "@corvo/engine";
+import * as pb from "@corvo/gen/corvo/v1/stats_pb.js";
+import { Verb } from "@corvo/protocol";
+import { type Call, refused } from "@corvo/transport";
 import { fullName, mayKnowQueue, ownName } from "../auth/names.js";
-import { principalOf } from "../auth/principal.js";
+import { type Principal, principalOf } from "../auth/principal.js";
 import type { Group } from "../group.js";
+import { applied, setLogIndex } from "../interceptors/log-index.js";
 import { callOf } from "../rpc/call-context.js";
 import { readsOf } from "../rpc/context.js";
 import { timestamp } from "../rpc/messages.js";
+import { dryRun, submit } from "../rpc/submit.js";
+import type { ReadAccess } from "../shards/interfaces.js";
+import { ask } from "./search.js";
 
 const minuteMs = 60_000;
 
@@ -16,10 +21,30 @@ export const statsService = (group: Group): ServiceImpl<typeof pb.StatsService> 
   getThroughput: (_request, context) => throughput(readsOf(group, callOf(context))),
   getStats: (request, context) => stats(readsOf(group, callOf(context)), request),
   listErrorGroups: (request, context) => errorGroups(group, callOf(context), request),
+  async compareErrorGroup({ id, minIndex }, context) {
+    const call = callOf(context);
+    await applied(group, call, Number(minIndex));
+    const found = group.replica.engine.errorGroup(id);
+    if (found === undefined || !mayKnowQueue(principalOf(call), found.queue)) {
+      setLogIndex(call, group.replica.engine.appliedIndex);
+      throw refused("NOT_FOUND", `error group "${id}" not found`, { field: "id" });
+    }
+    const compared = await ask(group, call, Number(minIndex), (view, timeMs, by) =>
+      view.compare(id, found.queue, timeMs, by),
+    );
+    return fromBinary(pb.CompareErrorGroupResponseSchema, compared);
+  },
+  async setErrorGroup(request, context) {
+    const call = callOf(context);
+    const schema = pb.SetErrorGroupRequestSchema;
+    if (request.validateOnly) return dryRun(group, call, Verb.SET_ERROR_GROUP, schema, request);
+    await submit(group, call, Verb.SET_ERROR_GROUP, schema, request);
+    return { status: "ok" };
+  },
 });
 
 /** The last 60 minutes. */
-function throughput(reads: Reads): MessageInitShape<typeof pb.GetThroughputResponseSchema> {
+function throughput(reads: ReadAccess): MessageInitShape<typeof pb.GetThroughputResponseSchema> {
   const nowMs = Math.max(Date.now(), reads.logTimeMs);
   const last = Math.floor(nowMs / minuteMs) * minuteMs;
   const first = last - 59 * minuteMs;
@@ -40,7 +65,7 @@ function throughput(reads: Reads): MessageInitShape<typeof pb.GetThroughputRespo
 }
 
 function stats(
-  reads: Reads,
+  reads: ReadAccess,
   { queue, from, to }: pb.GetStatsRequest,
 ): MessageInitShape<typeof pb.GetStatsResponseSchema> {
   const nowMs = Math.max(Date.now(), reads.logTimeMs);
@@ -84,15 +109,24 @@ function errorGroups(
   const found = engine
     .errorGroups()
     .filter((group) => (queue === "" || group.queue === wanted) && mayKnowQueue(principal, group.queue));
-  const groups = found.slice(0, limit >= 1 && limit <= 1000 ? limit : 100).map((group) => ({
+  const groups = found
+    .slice(0, limit >= 1 && limit <= 1000 ? limit : 100)
+    .map((group) => errorGroupMessage(principal, group));
+  return { groups, total: BigInt(found.length) };
+}
+
+export function errorGroupMessage(
+  principal: Principal | undefined,
+  group: ErrorGroupRecord,
+): MessageInitShape<typeof pb.ErrorGroupSchema> {
+  return {
     ...group,
     queue: ownName(principal, group.queue),
     failures: BigInt(group.failures),
     dead: BigInt(group.dead),
     firstAt: timestamp(group.firstMs),
     lastAt: timestamp(group.lastMs),
-  }));
-  return { groups, total: BigInt(found.length) };
+  };
 }
 
 /** RFC 3339 in the local time zone. */

@@ -1,5 +1,5 @@
 import type { MessageInitShape } from "@bufbuild/protobuf";
-import { nanosPerUsd, type UsageGrouping, type UsageTotals, type UsageWalk } from "@corvo/engine";
+import { nanosPerUsd, type UsageGrouping, type UsageTotals } from "@corvo/engine";
 import type {
   GetBillingSummaryRequest,
   GetBillingSummaryResponseSchema,
@@ -7,15 +7,16 @@ import type {
   GetUsageSummaryResponseSchema,
 } from "@corvo/gen/corvo/v1/budget_pb.js";
 import { parseDuration } from "@corvo/protocol";
-import { type Call, RpcError } from "@corvo/transport";
+import { type Call, refused } from "@corvo/transport";
 import { mayKnowQueue, ownName } from "../auth/names.js";
 import { principalOf } from "../auth/principal.js";
 import type { Group } from "../group.js";
 import { timestamp } from "../rpc/messages.js";
+import type { UsageAccess } from "../shards/interfaces.js";
 
 const defaultPeriod = "24h";
 const dayMs = 86_400_000;
-const groupings: readonly UsageGrouping[] = ["queue", "model", "provider", "namespace"];
+const groupings: readonly UsageGrouping[] = ["queue", "model", "provider", "namespace", "hour", "day"];
 
 /** Parses a Go duration that can start with days: `90m`, `7d`, `1d12h`. NaN: invalid or not above 0. */
 function periodMs(text: string): number {
@@ -32,12 +33,9 @@ function settledPeriod(given: string): { period: string; ms: number } {
   const period = given || defaultPeriod;
   const ms = periodMs(period);
   if (Number.isNaN(ms)) {
-    throw new RpcError(
-      "invalid_argument",
-      "INVALID_PERIOD",
-      `invalid period ${JSON.stringify(period)}: a duration like 90m, 24h or 7d`,
-      { field: "period" },
-    );
+    throw refused("INVALID_PERIOD", `invalid period ${JSON.stringify(period)}: a duration like 90m, 24h or 7d`, {
+      field: "period",
+    });
   }
   return { period, ms };
 }
@@ -53,7 +51,7 @@ async function summed(
   call: Call,
   fromMs: number,
   by: UsageGrouping | undefined,
-): Promise<UsageWalk> {
+): Promise<UsageAccess> {
   const who = principalOf(call);
   const walk = replica.engine.usageWalk(
     fromMs,
@@ -62,14 +60,9 @@ async function summed(
   );
   while (!walk.step(rowsPerTurn)) {
     if (walk.restarts > restartsMax)
-      throw new RpcError(
-        "unavailable",
-        "UNAVAILABLE",
-        "the usage data changed too often during the request; try again",
-        {
-          retryAfterMs: 1000,
-        },
-      );
+      throw refused("UNAVAILABLE", "the usage data changed too often during the request; try again", {
+        retryAfterMs: 1000,
+      });
     await readTurns.next(call);
   }
   return walk;
@@ -86,11 +79,12 @@ function wire({ costNanos, count, ...tokens }: UsageTotals) {
   };
 }
 
-/** Most expensive first, then by name. */
-function sorted(groups: ReadonlyMap<string, UsageTotals>): { key: string; totals: UsageTotals }[] {
+/** Most expensive first, then by name. Hours and days by time. */
+function sorted(groups: ReadonlyMap<string, UsageTotals>, by?: UsageGrouping): { key: string; totals: UsageTotals }[] {
+  const isTime = by === "hour" || by === "day";
   return [...groups]
     .map(([key, totals]) => ({ key, totals }))
-    .sort((a, b) => b.totals.costNanos - a.totals.costNanos || (a.key < b.key ? -1 : 1));
+    .sort((a, b) => (isTime ? 0 : b.totals.costNanos - a.totals.costNanos) || (a.key < b.key ? -1 : 1));
 }
 
 export async function usageSummary(
@@ -109,7 +103,7 @@ export async function usageSummary(
     from: timestamp(Math.max(1, toMs - ms)),
     to: timestamp(toMs),
     totals: wire(totals),
-    groups: sorted(groups).map(({ key, totals }) => ({ key: nameOf(key), ...wire(totals) })),
+    groups: sorted(groups, by).map(({ key, totals }) => ({ key: nameOf(key), ...wire(totals) })),
   };
 }
 
@@ -118,7 +112,7 @@ function groupingOf(text: string): UsageGrouping | undefined {
   const found = groupings.find((one) => one === text);
   if (found !== undefined) return found;
   const known = `one of: none, ${groupings.join(", ")}`;
-  throw new RpcError("invalid_argument", "INVALID_PERIOD", `invalid group_by ${JSON.stringify(text)}: ${known}`, {
+  throw refused("INVALID_PERIOD", `invalid group_by ${JSON.stringify(text)}: ${known}`, {
     field: "group_by",
   });
 }

@@ -4,7 +4,7 @@ import type { ServiceImpl } from "@connectrpc/connect";
 import type { WebhookDeliveryRecord, WebhookRecord } from "@corvo/engine";
 import { type WebhookDeliverySchema, type WebhookSchema, WebhookService } from "@corvo/gen/corvo/v1/webhook_pb.js";
 import { Verb } from "@corvo/protocol";
-import { type Call, RpcError } from "@corvo/transport";
+import { type Call, refused } from "@corvo/transport";
 import { mayKnowQueue } from "../auth/names.js";
 import { principalOf } from "../auth/principal.js";
 import { forbidden } from "../auth/refusals.js";
@@ -103,6 +103,6 @@ function webhookOf(group: Group, call: Call, id: string): WebhookRecord {
   const hook = readsOf(group, call)
     .webhooks()
     .find((one) => one.id === id);
-  if (hook === undefined) throw new RpcError("not_found", "NOT_FOUND", `webhook "${id}" not found`, { field: "id" });
+  if (hook === undefined) throw refused("NOT_FOUND", `webhook "${id}" not found`, { field: "id" });
   return hook;
 }

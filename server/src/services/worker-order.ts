@@ -1,7 +1,7 @@
 import type { DescMessage, DescMethodUnary, MessageShape } from "@bufbuild/protobuf";
 import type { HandlerContext as ConnectContext } from "@connectrpc/connect";
 import { type ClientVerb, commandRule } from "@corvo/protocol";
-import { RpcError } from "@corvo/transport";
+import { refused } from "@corvo/transport";
 import { defaultNamespace } from "../auth/principal.js";
 import type { Group } from "../group.js";
 import { callOf } from "../rpc/call-context.js";
@@ -19,7 +19,7 @@ export function orderMethod<I extends DescMessage, O extends DescMessage>(
     const { id } = request;
     const namespace = namespaceName(callOf(context));
     if (group.replica.engine.workerOrder(namespace, id) === "" && !isListed(group, namespace, id))
-      throw new RpcError("not_found", "NOT_FOUND", `worker "${id}" not found`, { field: "id" });
+      throw refused("NOT_FOUND", `worker "${id}" not found`, { field: "id" });
     const response = await order(request, context);
     group.workerOrders.changed(namespace, id);
     return response;
@@ -27,8 +27,8 @@ export function orderMethod<I extends DescMessage, O extends DescMessage>(
 }
 
 function isListed({ replica, workers }: Group, namespace: string, id: string): boolean {
-  return (
-    workers.has(namespace, id) ||
-    replica.engine.workers().some((worker) => worker.id === id && worker.namespace === (namespace || defaultNamespace))
-  );
+  if (workers.has(namespace, id)) return true;
+  for (const worker of replica.engine.eachWorker())
+    if (worker.id === id && worker.namespace === (namespace || defaultNamespace)) return true;
+  return false;
 }

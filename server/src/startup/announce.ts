@@ -23,14 +23,17 @@ export function announceReady(address: AddressInfo, open: boolean, options: Serv
   if (open) warnUnauthenticated(options, log);
   if (options.adminPassword !== "" && options.adminPassword.length < passwordLengthMin)
     log.warn("the admin password is easy to guess", { hint: `use ${passwordLengthMin} characters or more` });
-  log.info("corvo server ready", listeningOn(address, options.tls === undefined ? "http" : "https"));
+  log.info("corvo server ready", { bind: `${hostOf(address)}:${address.port}`, url: urlOf(address, options) });
 }
 
-/** `bind`: where the server listens. `url`: how programs on this machine reach it. */
-function listeningOn({ address, family, port }: AddressInfo, scheme: string): { bind: string; url: string } {
-  const host = family === "IPv6" ? `[${address}]` : address;
-  const everywhere = address === "::" || address === "0.0.0.0";
-  return { bind: `${host}:${port}`, url: `${scheme}://${everywhere ? "localhost" : host}:${port}` };
+/** How programs on this machine reach the server. */
+export function urlOf(address: AddressInfo, { tls }: Pick<ServerOptions, "tls">): string {
+  const everywhere = address.address === "::" || address.address === "0.0.0.0";
+  return `${tls === undefined ? "http" : "https"}://${everywhere ? "localhost" : hostOf(address)}:${address.port}`;
+}
+
+function hostOf({ address, family }: AddressInfo): string {
+  return family === "IPv6" ? `[${address}]` : address;
 }
 
 function warnUnauthenticated({ host, insecureOpen }: ServerOptions, log: Log): void {

@@ -6,7 +6,7 @@ import {
   type NodeResponse,
   type Placement,
   type Port,
-  RpcError,
+  refused,
 } from "@corvo/transport";
 import type { Log } from "../log.js";
 import type { Closable } from "./closers.js";
@@ -44,7 +44,7 @@ export function answerEarly(port: Port, options: ServerOptions, log: Log): Early
     res.end(JSON.stringify(body));
   };
   const refuse: NodeHandler = (req, res) => {
-    const error = new RpcError("unavailable", "UNAVAILABLE", `${early.reason}; try again, or use another node`, {
+    const error = refused("UNAVAILABLE", `${early.reason}; try again, or use another node`, {
       retryAfterMs,
     });
     closeAfter(req, res);

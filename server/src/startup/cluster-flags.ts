@@ -1,3 +1,4 @@
+import { shardsMax } from "@corvo/protocol";
 import type { ServerFlag } from "./flag.js";
 
 /** How this node and the others of its cluster find and reach each other. */
@@ -29,7 +30,15 @@ export const clusterFlags: readonly ServerFlag[] = [
     description:
       "secret of all nodes, 64 hexadecimal digits; default: the founder makes one and sends it to nodes that join. CORVO_CLUSTER_KEY is safer than the command line; two keys separated by a comma allow a change node by node",
   },
-  { name: "raft-shards", kind: "int", default: "1", min: 1, max: 1, description: "shards; this version serves one" },
+  {
+    name: "raft-shards",
+    kind: "int",
+    default: "1",
+    min: 1,
+    max: shardsMax,
+    description:
+      "number of logs among which the queues are divided, the same on all nodes; it never changes for a data directory. Each has a port for the other nodes: that of --raft-bind, and those after it",
+  },
   {
     name: "bootstrap",
     kind: "bool",
@@ -63,6 +72,7 @@ export const clusterFlags: readonly ServerFlag[] = [
     default: "3",
     min: 1,
     max: 7,
-    description: "with --discover, the number of new nodes that found a cluster together",
+    description:
+      "number of nodes that a new cluster waits for: until then /readyz answers 503; with --discover, so many new nodes found it together",
   },
 ];

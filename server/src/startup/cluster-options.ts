@@ -20,6 +20,8 @@ export interface ClusterOptions {
   join: readonly string[];
   /** How to find members instead. Undefined: `join` says where they are. */
   discover?: { hostName: string; expect: number };
+  /** A new cluster is ready for clients when it has so many nodes. 0: it need not have others. */
+  expect: number;
   /** An admin's API key or password for the join call. Empty: none. */
   credential: string;
   /** File with the authorities of members with `https`, for the join call. Empty: those of Node. */
@@ -87,6 +89,7 @@ export function resolveClusterOptions(
     clientUrl: values.advertise === "" ? "" : parseServerUrl(values.advertise),
     join,
     ...(discovers && { discover: { hostName: values["discover-dns-name"], expect: Number(values.expect) } }),
+    expect: discovers || given.has("expect") ? Number(values.expect) : 0,
     credential: env.CORVO_API_KEY || values["admin-password"].trim(),
     authorities: env.CORVO_CA_CERT ?? "",
     keys: parseKeys(values["cluster-key"]),
@@ -110,5 +113,16 @@ export function clusterConflict(
     return ["discover-dns-name", "--discover needs the host name of all nodes"];
   if (discovers && values["cluster-key"] === "")
     return ["cluster-key", "--discover needs a secret that all nodes share, for example from `openssl rand -hex 32`"];
-  return undefined;
+  return !founds || joins || discovers || given.has("raft-bind") ? portConflict(values) : undefined;
+}
+
+/** Each shard has a port for the other nodes. */
+function portConflict(values: Readonly<Record<string, string>>): [flag: string, why: string] | undefined {
+  const { port: first } = parseBind(values["raft-bind"]);
+  const last = first + Number(values["raft-shards"]) - 1;
+  if (first === 0 || first === last) return undefined;
+  const ports = `the shards need the ports ${first} to ${last}`;
+  if (last > 65_535) return ["raft-bind", `${ports}, and the highest is 65535`];
+  const { port } = parseBind(values.bind);
+  return port >= first && port <= last ? ["raft-bind", `${ports}, and --bind has one of them`] : undefined;
 }

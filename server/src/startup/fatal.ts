@@ -7,10 +7,14 @@ export class FatalFailure {
     this.resolve = resolve;
   });
 
+  private isReported = false;
+
   constructor(private readonly log: Log) {}
 
-  /** Ends the process. */
+  /** Ends the process. Only the first failure is logged: others follow from it. */
   readonly report = (cause: unknown, message = "storage or consensus failure; exiting"): void => {
+    if (this.isReported) return;
+    this.isReported = true;
     this.log.error(message, { error: cause as Error });
     this.resolve(cause);
     process.exitCode = 1;

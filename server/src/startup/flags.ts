@@ -1,6 +1,7 @@
 import { accessFlags } from "./access-flags.js";
 import { clusterFlags } from "./cluster-flags.js";
 import type { ServerFlag } from "./flag.js";
+import { ssoFlags } from "./sso-flags.js";
 
 const mib = 1024 * 1024;
 
@@ -241,6 +242,7 @@ export const serverFlags: readonly ServerFlag[] = [
     ignored: "a waiting fetch gets a new job at once",
   },
   ...accessFlags,
+  ...ssoFlags,
   { name: "license-key", kind: "text", default: "", description: "licence", ignored: "all features are free" },
   {
     name: "license-public-key",
@@ -248,26 +250,5 @@ export const serverFlags: readonly ServerFlag[] = [
     default: "",
     description: "key of the licence",
     ignored: "all features are free",
-  },
-  {
-    name: "oidc-issuer-url",
-    kind: "text",
-    default: "",
-    description: "issuer for single sign-on",
-    ignored: "single sign-on is not supported yet",
-  },
-  {
-    name: "oidc-client-id",
-    kind: "text",
-    default: "",
-    description: "client id for single sign-on",
-    ignored: "single sign-on is not supported yet",
-  },
-  {
-    name: "saml-header-auth",
-    kind: "bool",
-    default: "false",
-    description: "trust the headers of a SAML proxy",
-    ignored: "single sign-on is not supported yet",
   },
 ];

@@ -24,9 +24,12 @@ import { denied } from "../auth/permissions.js";
 import type { Principal } from "../auth/principal.js";
 import { Forwarding } from "../cluster/forward.js";
 import { ForwardRules } from "../cluster/forward-rules.js";
+import { openStreamPorts } from "../codeq/streams/ports.js";
+import { Dashboard } from "../dashboard.js";
 import { documents } from "../documents.js";
 import type { Group } from "../group.js";
 import { httpHandler } from "../http.js";
+import type { Guard } from "../interceptors/authorize.js";
 import { publicRoutes } from "../methods.js";
 import type { Closable } from "./closers.js";
 import type { Observers } from "./observers.js";
@@ -72,7 +75,7 @@ export async function listen(
   const requests = new RequestObserver(observers.metrics, group);
   const shared: Shared = {
     limits: { connectionsMax: options.connectionsMax, jsonValueBytesMax: valueBytesMax(options.payloadBytesMax) },
-    authenticate: requests.authenticate,
+    authenticate: group.codeq.before(requests.authenticate),
     observe: requests.observer,
     onError: requests.onError,
     budget: new Budget(transportLimits.bufferedBytesMax, group.clientNames),
@@ -81,12 +84,13 @@ export async function listen(
   requests.nameRoutes(routes, rest.table);
   const placement =
     group.cluster &&
-    new Forwarding(group.cluster, new ForwardRules(published, rest.table), {
+    new Forwarding(group.cluster, new ForwardRules(published, rest.table, options.shards), {
       ...shared,
+      authenticate: group.codeq.before(guard.authenticate) as Guard["authenticate"],
       count: (outcome) => observers.metrics.forwarded.inc({ outcome }),
     });
   const state = { accepting: true };
-  const listener = new Listener({
+  const serving: ListenerOptions = {
     ...shared,
     routes,
     http: otherRequests(group, observers, rest, shared, state),
@@ -94,11 +98,13 @@ export async function listen(
     compression: options.compression,
     corsOrigins: options.corsOrigins,
     placement,
-  });
+  };
+  const listener = new Listener(serving);
+  const streams = await openStreamPorts(group, serving);
   placement?.accept(listener);
   const address = listener.attach(port ?? (await openPort(options, group.log)));
   restart.release = () => listener.release();
-  const stopExpiry = endForbiddenCalls(group, listener, rest);
+  const stopExpiry = endForbiddenCalls(group, [listener, ...streams.listeners, rest]);
   health.set(true);
   return {
     address,
@@ -110,7 +116,10 @@ export async function listen(
       // Long polls and event streams must end before the port closes.
       group.replica.endLongPolls();
       group.events.close();
-      await listener.close({ graceMs: options.shutdownTimeoutMs });
+      const graceMs = group.membership?.inAllShards.some(({ mender }) => mender.hasStopped)
+        ? 0
+        : options.shutdownTimeoutMs;
+      await Promise.all([listener.close({ graceMs }), streams.close(graceMs)]);
     },
   };
 }
@@ -158,6 +167,7 @@ function otherRequests(
     metrics,
     rest: (req, res) => rest.handle(req, res),
     docs: options.docs ? documents() : undefined,
+    dashboard: Dashboard.find(),
     accepting: () => state.accepting,
   });
   return (req, res) => void (admin(req, res) || http(req, res));
@@ -176,11 +186,11 @@ function counted(handler: BufferedHandler, { metrics }: Observers): BufferedHand
  * Ends open calls of callers that have lost access because keys or roles changed, or keys expired. Returns a function
  * that stops this.
  */
-function endForbiddenCalls({ guard, log }: Group, listener: Listener, rest: RestHandler): () => void {
+function endForbiddenCalls({ guard, log }: Group, all: readonly Pick<Listener | RestHandler, "open">[]): () => void {
   const endForbidden = (): void => {
     guard.endStreams();
-    for (const calls of [listener.open, rest.open])
-      calls.visit((call) => {
+    for (const { open } of all)
+      open.visit((call) => {
         const why = guard.mustEnd(call.principal, (call as { method?: DescMethod }).method);
         if (why) call.cut(why);
       });

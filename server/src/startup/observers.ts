@@ -1,13 +1,14 @@
 import { Verb } from "@corvo/protocol";
+import { taskCallback } from "../codeq/callbacks.js";
+import { ReadyNotifier } from "../codeq/notifier.js";
 import { eventMetrics } from "../events/metrics.js";
-import type { Group } from "../group.js";
+import type { Group, Shard } from "../group.js";
 import { clusterMetrics } from "../metrics/cluster-metrics.js";
 import { Metrics } from "../metrics/metrics.js";
 import { moneyMetrics } from "../metrics/usage-metrics.js";
 import { Tracing } from "../tracing/spans.js";
 import { WebhookClient } from "../webhooks/client.js";
 import { WebhookDeliverer } from "../webhooks/deliverer.js";
-import { nodeClock } from "./node-platform.js";
 
 /** Components that follow the applied log entries: metrics, events, webhooks, traces, the read view. */
 export interface Observers {
@@ -17,27 +18,37 @@ export interface Observers {
 }
 
 export async function observe(group: Group): Promise<Observers> {
-  const { replica, options, log, events, guard, view } = group;
-  const metrics = new Metrics({ ...group, log: group.stores.log, view: () => view });
+  const { replica, options, log, events, guard } = group;
+  const metrics = new Metrics(group);
   const client = new WebhookClient({ allowPrivate: options.webhookAllowPrivate, timeoutMs: options.webhookTimeoutMs });
-  const webhooks = deliverWebhooks(group, client);
-  eventMetrics(metrics.registry, events.counters, webhooks.counters);
+  const webhooks = group.shards.map((shard) => deliverWebhooks(group, shard, client));
+  eventMetrics(
+    metrics.registry,
+    events.counters,
+    webhooks.map(({ counters }) => counters),
+  );
+  const notifier = new ReadyNotifier(group, client);
+  events.onEntry(() => notifier.refilled(group.shards.flatMap((shard) => shard.replica.engine.takeRefilled())));
   moneyMetrics(metrics.registry, replica);
   if (group.membership) clusterMetrics(metrics.registry, group.membership, group);
   const { otelEndpoint: endpoint } = options;
   const traces = endpoint === undefined ? undefined : await Tracing.start({ endpoint }, log);
-  replica.onApplied = (index, commands, waitedMs, applyMs) => {
-    metrics.entryApplied(waitedMs, applyMs);
-    events.notify();
-    guard.directory.refresh();
-    view?.changed();
-    if (commands > 0) traces?.applied(index, commands, waitedMs);
-  };
+  for (const [number, shard] of group.shards.entries())
+    shard.replica.onApplied = (index, commands, waitedMs, applyMs) => {
+      metrics.entryApplied(waitedMs, applyMs);
+      if (commands > 0) group.commitTimes.add(waitedMs, performance.now());
+      group.applied(number);
+      events.notify();
+      guard.directory.refresh();
+      shard.view?.changed();
+      if (commands > 0) traces?.applied(index, commands, waitedMs);
+    };
   return {
     metrics,
     traces,
     async close() {
-      webhooks.stop();
+      for (const one of webhooks) one.stop();
+      notifier.stop();
       client.close();
       metrics.close();
       await traces?.close();
@@ -45,13 +56,15 @@ export async function observe(group: Group): Promise<Observers> {
   };
 }
 
-function deliverWebhooks({ replica, events, log }: Group, client: WebhookClient): WebhookDeliverer {
+function deliverWebhooks(group: Group, { replica }: Shard, client: WebhookClient): WebhookDeliverer {
+  const { events, log, nowMs } = group;
   const webhooks = new WebhookDeliverer({
     engine: replica.engine,
     serving: () => replica.serving,
     propose: (body) => replica.submitInternal(Verb.WEBHOOK_DELIVERED, body),
     post: (url, headers, body) => client.post(url, headers, body),
-    nowMs: () => nodeClock.nowMs(),
+    callback: (event) => taskCallback(group, event),
+    nowMs,
     random: Math.random,
     log,
   });

@@ -1,8 +1,12 @@
 import { existsSync, readFileSync } from "node:fs";
 import type { BlockList } from "node:net";
 import { parseDuration } from "@corvo/protocol";
+import type { VirtualClock } from "@corvo/replica";
 import { parse as parseYaml } from "yaml";
 import { readNetworks } from "../auth/addresses.js";
+import type { SsoSettings } from "../auth/sso/settings.js";
+import { readCodeqSettings, withStreams } from "../codeq/read-settings.js";
+import type { CodeqSettings } from "../codeq/settings.js";
 import { memoryBytes } from "../memory.js";
 import { type TlsFiles, tlsFiles, wrongTls } from "./certificates.js";
 import {
@@ -17,6 +21,7 @@ import {
 } from "./cluster-options.js";
 import { environmentName, type ServerFlag } from "./flag.js";
 import { serverFlags } from "./flags.js";
+import { resolveSso, wrongSso } from "./sso-flags.js";
 
 /** Settings of the server with all defaults applied. The names are those of the flags in camel case, with units. */
 export interface ServerOptions {
@@ -24,6 +29,8 @@ export interface ServerOptions {
   port: number;
   dataDir: string;
   nodeId: string;
+  /** Number of logs among which the queues are divided. */
+  shards: number;
   cluster: ClusterOptions;
   durable: boolean;
   logBackend: "segments" | "level";
@@ -55,6 +62,8 @@ export interface ServerOptions {
   shutdownTimeoutMs: number;
   /** Empty: none. */
   adminPassword: string;
+  /** Single sign-on. */
+  sso: SsoSettings;
   /** True: without a credential all callers are served, not only programs on this machine. */
   insecureOpen: boolean;
   /** In the form in which browsers send them. `*`: every origin. */
@@ -76,8 +85,12 @@ export interface ServerOptions {
   otelEndpoint: string | undefined;
   logLevel: "debug" | "info" | "warn" | "error";
   logFormat: "text" | "json";
+  /** The API for clients of codeQ. */
+  codeq: CodeqSettings;
   /** Messages to log once at start. */
   notices: string[];
+  /** Time of jobs, keys and budgets in tests. There is no flag for it. Undefined: the real time. */
+  virtualClock?: VirtualClock;
 }
 
 /**
@@ -107,34 +120,9 @@ export function resolveServerOptions(
   given: GivenFlags,
   env: Readonly<Record<string, string | undefined>>,
 ): ServerOptions {
-  const path = typeof given.config === "string" ? given.config : env.CORVO_CONFIG;
-  const file = readConfigFile(path);
-  const notices: string[] = [];
-  const wrong: [flag: string, why: string][] = [];
-  const values: Record<string, string> = {};
-  const named = new Set<string>();
-  for (const flag of serverFlags) {
-    const [raw, source, isGiven] = rawValue(flag, given, env, file, path);
-    if (isGiven) named.add(flag.name);
-    if (raw !== flag.default && flag.ignored)
-      notices.push(`--${flag.name} is accepted and has no effect: ${flag.ignored}`);
-    try {
-      values[flag.name] = readValue(flag, raw);
-    } catch (cause) {
-      wrong.push([flag.name, `${(cause as Error).message}${source}`]);
-    }
-  }
-  const conflict = wrong.length === 0 ? clusterConflict(values, named) : undefined;
-  if (conflict !== undefined) wrong.push(conflict);
-  wrong.push(...wrongTls(values));
-  if (wrong.length > 0) {
-    const [[flag, why], ...others] = wrong;
-    throw new OptionError(
-      flag,
-      why,
-      others.map((other) => new OptionError(...other)),
-    );
-  }
+  const { settings: codeq, flags: ofCodeq, notices } = readCodeqSettings(env);
+  const { values, named, ignored } = readValues(given, env, ofCodeq);
+  notices.push(...ignored);
   const int = (name: string): number => Number(values[name]);
   const positive = (name: string, otherwise: number): number => (int(name) > 0 ? int(name) : otherwise);
   const store = values["raft-store"];
@@ -143,6 +131,7 @@ export function resolveServerOptions(
     ...parseBind(values.bind),
     dataDir: values["data-dir"],
     nodeId: values["node-id"],
+    shards: int("raft-shards"),
     cluster: resolveClusterOptions(values, named, env),
     durable: values.durable === "true",
     logBackend: store === "level" ? "level" : "segments",
@@ -173,6 +162,7 @@ export function resolveServerOptions(
     shutdownTimeoutMs: int("shutdown-timeout"),
     keyUseIntervalMs: 30_000,
     adminPassword: values["admin-password"].trim(),
+    sso: resolveSso(values),
     insecureOpen: values["insecure-open"] === "true",
     corsOrigins: readOrigins(values["cors-origins"]),
     trustedProxies: values["trusted-proxies"].trim() === "" ? undefined : readNetworks(values["trusted-proxies"]),
@@ -190,8 +180,56 @@ export function resolveServerOptions(
       (values["otel-enabled"] === "true" ? "" : undefined),
     logLevel: values["log-level"] as ServerOptions["logLevel"],
     logFormat: values["log-format"] as ServerOptions["logFormat"],
+    codeq: withStreams(codeq, parseBind(values.bind)),
     notices: [...new Set(notices)],
   };
+}
+
+interface ReadValues {
+  /** By name of the flag. */
+  values: Record<string, string>;
+  /** Flags whose value was given. */
+  named: Set<string>;
+  /** What the given values do not do. */
+  ignored: string[];
+}
+
+/** Reads and checks the values of all flags. Throws one OptionError with all that are invalid. */
+function readValues(
+  given: GivenFlags,
+  env: Readonly<Record<string, string | undefined>>,
+  ofCodeq: ReadonlyMap<string, string>,
+): ReadValues {
+  const path = typeof given.config === "string" ? given.config : env.CORVO_CONFIG;
+  const file = readConfigFile(path);
+  const ignored: string[] = [];
+  const wrong: [flag: string, why: string][] = [];
+  const values: Record<string, string> = {};
+  const named = new Set<string>();
+  for (const flag of serverFlags) {
+    const [raw, source, isGiven] = rawValue(flag, given, env, file, path, ofCodeq);
+    if (isGiven) named.add(flag.name);
+    if (raw !== flag.default && flag.ignored)
+      ignored.push(`--${flag.name} is accepted and has no effect: ${flag.ignored}`);
+    try {
+      values[flag.name] = readValue(flag, raw);
+    } catch (cause) {
+      wrong.push([flag.name, `${(cause as Error).message}${source}`]);
+    }
+  }
+  const conflict = wrong.length === 0 ? clusterConflict(values, named) : undefined;
+  if (conflict !== undefined) wrong.push(conflict);
+  wrong.push(...wrongTls(values));
+  if (wrong.length === 0) wrong.push(...wrongSso(values));
+  if (wrong.length > 0) {
+    const [[flag, why], ...others] = wrong;
+    throw new OptionError(
+      flag,
+      why,
+      others.map((other) => new OptionError(...other)),
+    );
+  }
+  return { values, named, ignored };
 }
 
 /** The given value, and where it comes from unless it was a flag. */
@@ -201,6 +239,7 @@ function rawValue(
   env: Readonly<Record<string, string | undefined>>,
   file: Map<string, string>,
   path: string | undefined,
+  ofCodeq: ReadonlyMap<string, string>,
 ): [raw: string, source: string, isGiven: boolean] {
   const fromFlag = given[flag.name];
   if (fromFlag !== undefined) return [String(fromFlag), "", true];
@@ -208,7 +247,9 @@ function rawValue(
   const fromEnv = env[name];
   if (fromEnv !== undefined && fromEnv !== "") return [fromEnv, ` (from ${name})`, true];
   const fromFile = file.get(flag.name);
-  return fromFile !== undefined ? [fromFile, ` (from ${path})`, true] : [flag.default, "", false];
+  if (fromFile !== undefined) return [fromFile, ` (from ${path})`, true];
+  const old = ofCodeq.get(flag.name);
+  return old !== undefined ? [old, " (from codeQ's settings)", true] : [flag.default, "", false];
 }
 
 /** Normalizes a value as text: numbers in ms, in bytes, or unchanged. Throws an error for people. */

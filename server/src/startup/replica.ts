@@ -29,6 +29,7 @@ export async function startReplica(
     snapshots: stores.snapshots,
     core,
     clock: membership?.clock ?? nodeClock,
+    logClock: options.virtualClock,
     random: nodeRandom,
     id: nodeId,
     members: membership?.file.founders ?? [nodeId],
@@ -44,6 +45,8 @@ export async function startReplica(
     entriesInFlightMax: 2,
     memoryBytesMax: options.memoryBytesMax,
     stateHashEntries: 100,
+    shard: stores.identity.shard,
+    shards: options.shards,
     hashSeed: Number.parseInt(stores.identity.salt.slice(0, 7), 16),
     calendar,
     diskPressure: () => stores.space.pressure !== "none",
@@ -61,7 +64,7 @@ export async function startReplica(
     log.info("recovery prep: no snapshot found; cleared local pebble state before raft replay", {
       meaning: stores.found.fresh ? "a new server, nothing to recover" : "the whole log is replayed",
     });
-  await membership?.begin(opened);
+  await membership?.begin(opened, stores.archive);
   if (!membership?.hasPeers) await opened.replica.whenServing();
   return opened;
 }

@@ -63,8 +63,11 @@ export class RequestObserver {
 
   readonly authenticate: Authenticate = (header, path, peer, call) => {
     const who = this.group.guard.authenticate(header, path, peer, call);
-    if (who instanceof RpcError && who.reason === "RATE_LIMITED")
-      this.metrics.throttled(call.rest?.verb ?? "POST", path);
-    return who;
+    const note = (settled: unknown): unknown => {
+      if (settled instanceof RpcError && settled.reason === "RATE_LIMITED")
+        this.metrics.throttled(call.rest?.verb ?? "POST", path);
+      return settled;
+    };
+    return who instanceof Promise ? who.then(note) : note(who);
   };
 }

@@ -21,12 +21,17 @@ const anotherPlace = "use another directory with --data-dir";
 
 export function startFailure(
   cause: Error,
-  options: Pick<ServerOptions, "dataDir"> & Partial<Pick<ServerOptions, "cluster">>,
+  options: Pick<ServerOptions, "dataDir"> & Partial<Pick<ServerOptions, "cluster" | "shards">>,
 ): StartFailure {
   if (cause.name === "JoinRefused")
     return { message: cause.message, hint: "the node has stored nothing; solve this, then start it again" };
+  if (cause.name === "RejoinRefused")
+    return {
+      message: cause.message,
+      hint: `check its disk and memory; then move ${options.dataDir} away and join again with --join`,
+    };
   return (
-    ofAddress(cause, options.cluster?.peerBind) ??
+    ofAddress(cause, options.cluster?.peerBind, options.shards) ??
     ofDirectory(cause, options.dataDir) ??
     ofContent(cause, options.dataDir) ?? {
       message: cause.message,
@@ -38,8 +43,10 @@ export function startFailure(
 function ofAddress(
   { code, syscall, address, port, hostname }: SystemError,
   peerBind: Bind | undefined,
+  shards = 1,
 ): StartFailure | undefined {
-  const isPeerPort = peerBind !== undefined && (port === peerBind.port || hostname === peerBind.host);
+  const ofShard = (port ?? 0) - (peerBind?.port ?? 0);
+  const isPeerPort = peerBind !== undefined && ((ofShard >= 0 && ofShard < shards) || hostname === peerBind.host);
   const [flag, anyHost] = isPeerPort ? ["--raft-bind", ":9000"] : ["--bind", ":8080"];
   if (syscall === "getaddrinfo")
     return {
@@ -106,6 +113,7 @@ function ofContent({ name, message }: Error, dataDir: string): StartFailure | un
   if (/ is in use by /.test(message)) return { message, hint: `stop that server, or ${anotherPlace}` };
   if (/its format is \d+|version \d+ of the header is unknown|is not one of a snapshot of this version/.test(message))
     return { message, hint: "it was written by a newer version of Corvo; start that version, or restore a backup" };
+  if (/--raft-shards/.test(message)) return { message, hint: `the number of shards never changes; or ${anotherPlace}` };
   if (/--durable=false/.test(message))
     return { message, hint: "restore a backup, or continue without the lost data: corvo server --durable=false, once" };
   return { message, hint: checkHint(dataDir) };

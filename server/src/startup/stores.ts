@@ -5,8 +5,9 @@ import { restoreCopiedSnapshots } from "../admin/copied-snapshots.js";
 import { applyPendingRestore } from "../admin/restore.js";
 import type { ClusterFile } from "../cluster/cluster-file.js";
 import type { Log } from "../log.js";
+import { inShard, optionsOfShard, settleShards } from "../shards/directory.js";
 import { atStorageFailpoint } from "./failpoints.js";
-import { assertLogReachesSnapshot } from "./log-end.js";
+import { assertAlone, assertLogReachesSnapshot, assertSynced, machineStart } from "./log-end.js";
 import { nodeRandom } from "./node-platform.js";
 import type { ServerOptions } from "./options.js";
 
@@ -15,16 +16,46 @@ export function activateRestored({ dataDir }: ServerOptions, log: Log): Promise<
   return applyPendingRestore(dataDir, log, () => failpoint("restore-step"));
 }
 
-/** Opens the data directory, which must be locked. `member`: what the cluster has told this node. */
+/** Opens the data directory, which must be locked: the files of each shard. */
 export async function openStores(
   options: ServerOptions,
   log: Log,
   onFailure: (cause: Error) => void,
-  member?: ClusterFile,
+  /** What the cluster has told this node, by shard. */
+  members?: readonly (ClusterFile | undefined)[],
+  onArchiveDamaged?: (shard: number, cause: Error) => void,
+): Promise<Storage[]> {
+  await settleShards(options);
+  const opened: Storage[] = [];
+  try {
+    for (let shard = 0; shard < options.shards; shard++) {
+      const clusterId = opened[0]?.identity.clusterId;
+      const own = optionsOfShard(options, shard);
+      const damaged = (cause: Error): void => onArchiveDamaged?.(shard, cause);
+      const opening = openStoresOfShard(own, { shard, clusterId }, log, onFailure, members?.[shard], damaged);
+      opened.push(await inShard(shard, opening));
+    }
+    return opened;
+  } catch (cause) {
+    await closeStores(opened);
+    throw cause;
+  }
+}
+
+/** The same for one shard. `options`: its own. */
+export async function openStoresOfShard(
+  options: ServerOptions,
+  identity: { shard: number; clusterId?: string },
+  log: Log,
+  onFailure: (cause: Error) => void,
+  member: ClusterFile | undefined,
+  onArchiveDamaged: (cause: Error) => void,
 ): Promise<Storage> {
   if (member === undefined) await restoreCopiedSnapshots(options, log);
-  const stores = await openFiles(options, log, onFailure, member);
+  const stores = await openFiles(options, identity, log, onFailure, member, onArchiveDamaged);
   try {
+    if (member === undefined) await assertAlone(stores, options.cluster);
+    else assertSynced(stores.log.found, member, machineStart());
     await assertLogReachesSnapshot(stores, options.durable, log);
     return stores;
   } catch (cause) {
@@ -34,9 +65,9 @@ export async function openStores(
 }
 
 /** Seals the log and closes all files. */
-export async function closeStores(stores: Storage): Promise<void> {
+export async function closeStores(stores: readonly Storage[]): Promise<void> {
   failpoint("stop-before-seal");
-  await stores.close();
+  await Promise.all(stores.map((one) => one.close()));
   failpoint("stop-after-seal");
 }
 
@@ -45,23 +76,26 @@ export async function closeStores(stores: Storage): Promise<void> {
  */
 async function openFiles(
   options: ServerOptions,
+  { shard, clusterId }: { shard: number; clusterId?: string },
   log: Log,
   onFailure: (cause: Error) => void,
   member?: ClusterFile,
+  onArchiveDamaged?: (cause: Error) => void,
 ): Promise<Storage> {
   const root = resolve(options.dataDir);
   const storage = await openStorage({
     disk: nodeDisk(root),
     random: nodeRandom,
-    identity: member && { clusterId: member.clusterId, nodeId: member.member },
+    identity: { clusterId: member?.clusterId ?? clusterId, nodeId: member?.member, shard },
     logBackend: options.logBackend,
     levelPath: `${root}/log-level`,
     durable: options.durable,
     segmentBytes: options.logSegmentBytes,
     failpoint: atStorageFailpoint,
     monotonicMs: () => performance.now(),
-    inlineSyncMsMax: member === undefined ? 1 : 0, // it would delay answers to the other members
+    inlineSyncMsMax: 1,
     onFailure,
+    onArchiveDamaged,
   });
   const { fresh } = storage.found;
   const { firstIndex, lastIndex, sealed, cut } = storage.found.log;

@@ -4,20 +4,19 @@ import { Conditions } from "../conditions.js";
 import type { Group } from "../group.js";
 import type { Log } from "../log.js";
 import type { Closable } from "./closers.js";
-import { nodeClock } from "./node-platform.js";
 
 const checkIntervalMs = 1000;
 
 /** Starts periodic tasks: retention, use of keys, disk reserve, conditions for operators. */
-export function startTimers({ replica, options, log, stores, guard, view }: Group): Closable {
-  const conditions = new Conditions({ replica, view }, log);
-  const checkDisk = diskCheck(stores, log);
+export function startTimers({ replica, options, log, shards, guard, view, nowMs, membership }: Group): Closable {
+  const conditions = new Conditions({ replica, view, clock: membership?.clock }, log);
+  const checkDisks = shards.map(({ stores }) => diskCheck(stores, log));
   const timers = [
     setInterval(() => noteUsedKeys(guard.directory, replica), options.keyUseIntervalMs),
-    setInterval(() => replica.purge(Math.max(0, nodeClock.nowMs() - options.retentionMs)), options.retentionIntervalMs),
+    setInterval(() => replica.purge(Math.max(0, nowMs() - options.retentionMs)), options.retentionIntervalMs),
     setInterval(() => {
       conditions.check();
-      checkDisk();
+      for (const check of checkDisks) check();
     }, checkIntervalMs),
   ];
   return { close: () => timers.forEach(clearInterval) };

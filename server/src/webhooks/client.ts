@@ -56,6 +56,7 @@ export class WebhookClient {
     this.secure.destroy();
   }
 
+  /** Never rejects. */
   post(given: string, headers: Record<string, string>, body: Buffer): Promise<PostResult> {
     return new Promise((resolve) => {
       let url: URL;
@@ -76,11 +77,17 @@ export class WebhookClient {
         clearTimeout(timer);
         resolve(result);
       };
-      const request = (secure ? https : http).request(url, {
-        method: "POST",
-        agent: secure ? this.secure : this.plain,
-        headers: { ...headers, "Content-Length": String(body.length) },
-      });
+      let request: http.ClientRequest;
+      try {
+        request = (secure ? https : http).request(url, {
+          method: "POST",
+          agent: secure ? this.secure : this.plain,
+          headers: { ...headers, "Content-Length": String(body.length) },
+        });
+      } catch (cause) {
+        // Node throws for a user name like %ff, and for headers with control characters.
+        return resolve({ status: 0, error: (cause as Error).message });
+      }
       const timer = setTimeout(() => {
         done({ status: 0, error: `no response within ${this.options.timeoutMs} ms` });
         request.destroy();

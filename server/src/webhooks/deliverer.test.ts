@@ -2,31 +2,37 @@ import { setImmediate } from "node:timers/promises";
 import type { Engine, WebhookRecord } from "@corvo/engine";
 import { expect, test } from "vitest";
 import { openLog } from "../log.js";
-import { WebhookDeliverer } from "./deliverer.js";
+import type { PostResult } from "./client.js";
+import { type DelivererOptions, WebhookDeliverer } from "./deliverer.js";
 
 const hook = { serial: 1, id: "wh_1", url: "http://10.0.0.1/", namespace: "acme", enabled: true, retryLimit: 3 };
 const pending = Array.from({ length: 1000 }, (_, i) => ({ serial: i + 1, webhook: 1, jobSeq: i + 1, attempts: 0 }));
 const texts = { type: "enqueued", jobId: "", queue: "acme::mail", workerId: "", actor: "", reason: "" };
 const event = { ...texts, dead: false, atMs: 0, seq: 1, index: 1, attempt: 0, data: new Uint8Array() };
 
-test("deliveries that fail at once leave turns of the event loop to others", async () => {
+/** `urlOf`: where a callback goes. Without it, all deliveries are events of the webhook. */
+function delivererOf(post: DelivererOptions["post"], urlOf?: (serial: number) => string): WebhookDeliverer {
   const engine = {
     webhooksVersion: 1,
     lastDeliverySerial: pending.length,
-    webhooks: () => [{ ...hook, secret: "" } as WebhookRecord],
+    webhooks: () => [{ ...hook, secret: "", ...(urlOf && { url: "" }) } as WebhookRecord],
     webhookPending: () => pending,
-    webhookDelivery: (serial: number) => ({ ...event, serial, eventId: `evt_${serial}` }),
+    webhookDelivery: (serial: number) => ({ ...event, serial, eventId: `evt_${serial}`, url: urlOf?.(serial) ?? "" }),
   };
-  let posted = 0;
-  const deliverer = new WebhookDeliverer({
+  return new WebhookDeliverer({
     engine: engine as unknown as Engine,
     serving: () => true,
     propose: () => {},
-    post: async () => ({ status: 0, error: `refused ${++posted}` }),
+    post,
     nowMs: Date.now,
     random: () => 0,
     log: openLog("error", "text"),
   });
+}
+
+test("deliveries that fail at once leave turns of the event loop to others", async () => {
+  let posted = 0;
+  const deliverer = delivererOf(async () => ({ status: 0, error: `refused ${++posted}` }));
   deliverer.wake();
   let mostInOneTurn = 0;
   for (let before = 0; posted < pending.length; before = posted) {
@@ -35,4 +41,25 @@ test("deliveries that fail at once leave turns of the event loop to others", asy
   }
   deliverer.stop();
   expect(mostInOneTurn).toBeLessThanOrEqual(16);
+});
+
+test("a server that does not answer delays only its own callbacks", async () => {
+  const posted: string[] = [];
+  let answered = (): void => {};
+  const last = new Promise<void>((resolve) => {
+    answered = resolve;
+  });
+  const post = (url: string): Promise<PostResult> => {
+    posted.push(url);
+    if (url !== "http://fast.example/") return new Promise(() => {});
+    answered();
+    return Promise.resolve({ status: 200, error: "" });
+  };
+  const urlOf = (serial: number): string =>
+    serial === pending.length ? "http://fast.example/" : "http://slow.example/";
+  const deliverer = delivererOf(post, urlOf);
+  deliverer.wake();
+  await last;
+  deliverer.stop();
+  expect(posted).toEqual([...Array(8).fill("http://slow.example/"), "http://fast.example/"]);
 });

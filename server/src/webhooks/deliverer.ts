@@ -1,10 +1,23 @@
-import { type Engine, isOther, type WebhookRecord } from "@corvo/engine";
+import { type Engine, isOther, type WebhookDeliveryRecord, type WebhookRecord } from "@corvo/engine";
 import { Writer } from "@corvo/gen/corvo/fast/runtime.js";
 import { encodeWebhookDeliveredCommand, type WebhookOutcomeInit } from "@corvo/gen/corvo/internal/v1/webhook_fast.js";
 import { SharedLimit } from "@corvo/transport";
 import type { Log } from "../log.js";
 import type { PostResult } from "./client.js";
 import { bodyOf, headersOf } from "./sign.js";
+
+/** A delivery that is ready to be sent. */
+export interface Message {
+  url: string;
+  headers: Record<string, string>;
+  body: Buffer;
+  /** After this many failures, the delivery is a dead letter. */
+  attemptsMax: number;
+  /** Delay after the n-th failure. */
+  retryMs(attempts: number): number;
+  /** It was delivered, or given up. */
+  settled?(delivered: boolean): void;
+}
 
 export interface DelivererOptions {
   engine: Engine;
@@ -13,6 +26,11 @@ export interface DelivererOptions {
   /** Proposes the outcomes of deliveries. */
   propose: (body: Uint8Array) => void;
   post: (url: string, headers: Record<string, string>, body: Buffer) => Promise<PostResult>;
+  /**
+   * The message of a callback that has a form of its own. Undefined: it looks like an event. A number: it may be sent after
+   * so many milliseconds.
+   */
+  callback?: (event: WebhookDeliveryRecord) => Promise<Message | number | undefined>;
   nowMs: () => number;
   /** From 0 to below 1. */
   random: () => number;
@@ -20,13 +38,13 @@ export interface DelivererOptions {
 }
 
 /**
- * Maximum number of concurrent deliveries per webhook, and in total. One that hangs for its 10 s does not delay others.
+ * Maximum number of concurrent deliveries per receiver, and in total. One that hangs for its 10 s does not delay others.
  */
-const perHookMax = 8;
+const perReceiverMax = 8;
 const inAllMax = 256;
 /**
  * Deliveries that start in one turn of the event loop: about 5 ms. More of them, of which each fails at once, would
- * follow each other without an end, and nobody else would be served.
+ * follow each other without an end, and no other caller would be served.
  */
 const startsMax = 16;
 /** Outcomes of deliveries are logged after this time, or when there are enough. */
@@ -35,10 +53,13 @@ const settleMax = 256;
 const backoffMsMax = 300_000;
 
 /**
- * Deliveries of one webhook. Invariant: the first event of a busy line is being delivered or waits for another attempt.
+ * Deliveries of one webhook. Callbacks of jobs belong to one webhook, but each server that gets some is a receiver.
+ * Invariant: the first event of a busy line is being delivered or waits for another attempt.
  */
-interface HookState {
-  hook: WebhookRecord;
+interface Receiver {
+  key: string;
+  /** Serial of the webhook. */
+  webhook: number;
   /** Events by job, in order. Events without a job: 0. */
   lines: Map<number, Line>;
   /** Lines with events that are not busy. */
@@ -63,11 +84,12 @@ export interface DelivererCounters {
 /**
  * Delivers the pending events in the log and proposes their outcomes. It has no data of its own: after a restart, or on
  * a new leader, every delivery without an outcome is repeated with the same event ID. Events of one job are delivered
- * in order; a failing one delays only its job, and a failing endpoint only its webhook.
+ * in order; a failing one delays only its job, and a failing server only what it receives.
  */
 export class WebhookDeliverer {
   readonly counters: DelivererCounters = { attempts: 0, delivered: 0, failed: 0, dead: 0 };
-  private readonly hooks = new Map<number, HookState>();
+  private readonly hooks = new Map<number, WebhookRecord>();
+  private readonly receivers = new Map<string, Receiver>();
   private version = -1;
   private seenSerial = 0;
   /** Concurrent deliveries, by namespace: webhooks of one that hang leave room for those of others. */
@@ -102,7 +124,7 @@ export class WebhookDeliverer {
 
   /** On a node that is not the leader: the leader delivers, and a new leader reads everything again. */
   private forgetAll(): void {
-    for (const state of this.hooks.values()) this.forget(state);
+    for (const receiver of this.receivers.values()) this.forget(receiver);
     this.hooks.clear();
     this.version = -1;
     this.seenSerial = 0;
@@ -125,8 +147,8 @@ export class WebhookDeliverer {
     if (engine.lastDeliverySerial > this.seenSerial) {
       for (const { serial, webhook, jobSeq, attempts } of engine.webhookPending(this.seenSerial)) {
         this.seenSerial = serial;
-        const state = this.hooks.get(webhook);
-        if (state !== undefined) this.putInLine(state, jobSeq, serial, attempts);
+        const hook = this.hooks.get(webhook);
+        if (hook !== undefined) this.putInLine(this.receiverOf(hook, serial), jobSeq, serial, attempts);
       }
       this.seenSerial = Math.max(this.seenSerial, engine.lastDeliverySerial);
     }
@@ -137,58 +159,64 @@ export class WebhookDeliverer {
     const { engine } = this.o;
     if (this.version === engine.webhooksVersion) return;
     this.version = engine.webhooksVersion;
-    const there = new Set<number>();
-    for (const hook of engine.webhooks()) {
-      there.add(hook.serial);
-      const known = this.hooks.get(hook.serial);
-      if (known === undefined) this.hooks.set(hook.serial, { hook, lines: new Map(), ready: [], inFlight: 0 });
-      else known.hook = hook;
-    }
-    for (const [serial, state] of this.hooks) {
-      if (there.has(serial)) continue;
-      this.forget(state);
-      this.hooks.delete(serial);
-    }
+    this.hooks.clear();
+    for (const hook of engine.webhooks()) this.hooks.set(hook.serial, hook);
+    for (const receiver of this.receivers.values()) if (!this.hooks.has(receiver.webhook)) this.forget(receiver);
   }
 
-  private forget(state: HookState): void {
-    for (const line of state.lines.values()) clearTimeout(line.timer);
-    state.lines.clear();
-    state.ready = [];
+  private forget(receiver: Receiver): void {
+    for (const line of receiver.lines.values()) clearTimeout(line.timer);
+    receiver.lines.clear();
+    receiver.ready = [];
+    // A delivery that began before this node lost the lead can end after it leads again.
+    if (this.receivers.get(receiver.key) === receiver) this.receivers.delete(receiver.key);
   }
 
-  private putInLine(state: HookState, jobSeq: number, serial: number, attempts: number): void {
-    let line = state.lines.get(jobSeq);
-    if (line === undefined) state.lines.set(jobSeq, (line = { jobSeq, events: [], busy: false, timer: undefined }));
+  private receiverOf({ serial, url }: WebhookRecord, delivery: number): Receiver {
+    const own = url === "" ? this.o.engine.webhookDelivery(delivery)?.url : undefined;
+    const key = own === undefined ? String(serial) : `${serial} ${serverOf(own)}`;
+    let receiver = this.receivers.get(key);
+    if (receiver === undefined) {
+      receiver = { key, webhook: serial, lines: new Map(), ready: [], inFlight: 0 };
+      this.receivers.set(key, receiver);
+    }
+    return receiver;
+  }
+
+  private putInLine(receiver: Receiver, jobSeq: number, serial: number, attempts: number): void {
+    let line = receiver.lines.get(jobSeq);
+    if (line === undefined) receiver.lines.set(jobSeq, (line = { jobSeq, events: [], busy: false, timer: undefined }));
     line.events.push({ serial, attempts });
-    if (line.events.length === 1 && !line.busy) state.ready.push(line);
+    if (line.events.length === 1 && !line.busy) receiver.ready.push(line);
   }
 
-  /** Webhooks take turns: one whose deliveries start moves to the end. */
+  /** Receivers take turns: one whose deliveries start moves to the end. */
   private startSome(): void {
     let left = startsMax;
-    for (const state of [...this.hooks.values()]) {
-      const started = this.start(state, left);
+    for (const receiver of [...this.receivers.values()]) {
+      const started = this.start(receiver, left);
       if (started === 0) continue;
-      this.hooks.delete(state.hook.serial);
-      this.hooks.set(state.hook.serial, state);
+      this.receivers.delete(receiver.key);
+      this.receivers.set(receiver.key, receiver);
       left -= started;
       if (left === 0) return this.plan();
     }
   }
 
-  /** Starts at most `max` deliveries of a webhook, and returns their number. */
-  private start(state: HookState, max: number): number {
-    const namespace = isOther(state.hook.namespace) ? state.hook.namespace : "";
+  /** Starts at most `max` deliveries to a receiver, and returns their number. */
+  private start(receiver: Receiver, max: number): number {
+    const hook = this.hooks.get(receiver.webhook)!;
+    const namespace = isOther(hook.namespace) ? hook.namespace : "";
     let started = 0;
-    while (started < max && state.inFlight < perHookMax && state.ready.length > 0) {
+    while (started < max && receiver.inFlight < perReceiverMax && receiver.ready.length > 0) {
       if (!this.inFlight.add([namespace], 1)) break;
-      const line = state.ready.shift()!;
+      const line = receiver.ready.shift()!;
       line.busy = true;
-      state.inFlight++;
+      receiver.inFlight++;
       started++;
-      void this.attempt(state, line).finally(() => {
-        state.inFlight--;
+      void this.attempt(receiver, line).finally(() => {
+        receiver.inFlight--;
+        if (receiver.inFlight === 0 && receiver.lines.size === 0) this.forget(receiver);
         this.inFlight.add([namespace], -1);
         this.plan();
       });
@@ -196,26 +224,30 @@ export class WebhookDeliverer {
     return started;
   }
 
-  private async attempt(state: HookState, line: Line): Promise<void> {
+  private async attempt(receiver: Receiver, line: Line): Promise<void> {
     const first = line.events[0];
     const { engine, nowMs } = this.o;
     const event = engine.webhookDelivery(first.serial);
-    const { hook } = state;
-    if (event === undefined || event.dead) return this.next(state, line);
+    const hook = this.hooks.get(receiver.webhook)!;
+    if (event === undefined || event.dead) return this.next(receiver, line);
     // A disabled webhook keeps its pending deliveries. Test events are sent anyway.
-    if (!hook.enabled && event.type !== "webhook_test") return this.again(state, line, 5000);
-    const body = bodyOf(hook, event, nowMs());
-    this.counters.attempts++;
+    if (!hook.enabled && event.type !== "webhook_test") return this.again(receiver, line, 5000);
+    let message = this.usual(hook, event);
     let result: PostResult;
     try {
-      result = await this.o.post(hook.url, headersOf(hook, event, body, nowMs()), body);
+      const own = event.url === "" ? undefined : await this.o.callback?.(event);
+      if (this.stopped) return;
+      if (typeof own === "number") return this.again(receiver, line, own);
+      message = own ?? message;
+      this.counters.attempts++;
+      result = await this.o.post(message.url, message.headers, message.body);
     } catch (cause) {
       result = { status: 0, error: (cause as Error).message };
     }
     if (this.stopped || !this.hooks.has(hook.serial)) return;
     first.attempts++;
     const error = result.error.slice(0, 500);
-    const dead = error !== "" && first.attempts >= state.hook.retryLimit;
+    const dead = error !== "" && first.attempts >= message.attemptsMax;
     this.settle({
       delivery: first.serial,
       attempts: first.attempts,
@@ -224,10 +256,11 @@ export class WebhookDeliverer {
       dead,
       atMs: nowMs(),
     });
+    if (error === "" || dead) message.settled?.(error === "");
     if (error === "") this.counters.delivered++;
     else {
       this.counters.failed++;
-      if (!dead) return this.again(state, line, backoffMs(first.attempts, this.o.random()));
+      if (!dead) return this.again(receiver, line, message.retryMs(first.attempts));
       this.counters.dead++;
       this.o.log.warn("event delivery failed; giving up", {
         webhook_id: hook.id,
@@ -235,22 +268,35 @@ export class WebhookDeliverer {
         error,
       });
     }
-    this.next(state, line);
+    this.next(receiver, line);
+  }
+
+  /** An event as webhooks receive it. */
+  private usual(hook: WebhookRecord, event: WebhookDeliveryRecord): Message {
+    const nowMs = this.o.nowMs();
+    const body = bodyOf(hook, event, nowMs);
+    return {
+      url: event.url === "" ? hook.url : event.url,
+      headers: headersOf(hook, event, body, nowMs),
+      body,
+      attemptsMax: hook.retryLimit,
+      retryMs: (attempts) => backoffMs(attempts, this.o.random()),
+    };
   }
 
   /** The first event of the line is done. */
-  private next(state: HookState, line: Line): void {
+  private next(receiver: Receiver, line: Line): void {
     line.events.shift();
     line.busy = false;
-    if (line.events.length > 0) state.ready.push(line);
-    else state.lines.delete(line.jobSeq);
+    if (line.events.length > 0) receiver.ready.push(line);
+    else receiver.lines.delete(line.jobSeq);
   }
 
-  private again(state: HookState, line: Line, waitMs: number): void {
+  private again(receiver: Receiver, line: Line, waitMs: number): void {
     line.timer = setTimeout(() => {
       line.timer = undefined;
       line.busy = false;
-      state.ready.push(line);
+      receiver.ready.push(line);
       this.plan();
     }, waitMs);
   }
@@ -271,6 +317,11 @@ export class WebhookDeliverer {
     encodeWebhookDeliveredCommand(w, { outcomes });
     this.o.propose(w.copy());
   }
+}
+
+/** Host and port: what answers, or fails, as one. */
+function serverOf(url: string): string {
+  return URL.canParse(url) ? new URL(url).host : "";
 }
 
 /**

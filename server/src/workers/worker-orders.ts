@@ -1,5 +1,6 @@
 import type { WorkerOrder } from "@corvo/engine";
-import type { Command, Replica } from "@corvo/replica";
+import type { Command } from "@corvo/replica";
+import type { ReplicaAccess } from "../shards/interfaces.js";
 import { type FetchingWorker, namespaceOf, type WorkerRegistry } from "./worker-registry.js";
 
 /** A worker with a waiting fetch. */
@@ -22,7 +23,7 @@ export class WorkerOrders {
   private readonly waiting = new Set<WaitingFetch>();
 
   constructor(
-    private readonly replica: Replica,
+    private readonly replica: ReplicaAccess,
     private readonly table: WorkerRegistry,
   ) {}
 
@@ -43,6 +44,14 @@ export class WorkerOrders {
     )
       return { command, queues };
     return { command: { ...command, requestHash: undefined }, queues: noQueues };
+  }
+
+  /**
+   * True: the order has changed since `allowed` returned the queues `given`. A fetch that was in the log meanwhile was not
+   * registered, so `changed` has missed it.
+   */
+  isOutdated(command: Command, queues: readonly string[], id: string, given: readonly string[]): boolean {
+    return (this.of(command.namespace ?? "", queues, id) !== "") !== (given === noQueues);
   }
 
   /** Registers a waiting fetch. Call the returned function when it has a response. */

@@ -1,0 +1,93 @@
+import { randomBytes, timingSafeEqual } from "node:crypto";
+import { EntityKind } from "@corvo/engine";
+import { RpcError } from "@corvo/transport";
+import type { EngineAccess } from "../shards/interfaces.js";
+import { type Directory, unauthenticated } from "./directory.js";
+import type { Identity } from "./principal.js";
+import type { Person } from "./sso/person.js";
+import type { SingleSignOn } from "./sso/single-sign-on.js";
+
+const sessionMs = 12 * 3_600_000;
+/** Subject of sessions with the admin password. Others have the hash of a key, or a person after `ssoSubject`. */
+const passwordSubject = "password";
+const ssoSubject = "sso-";
+/** Browsers reject longer cookies. */
+const textMax = 3900;
+
+/** A browser that has signed in. */
+export interface Session {
+  /** 16 random bytes in hexadecimal digits. */
+  readonly id: string;
+  /** Unix milliseconds. */
+  readonly expiresAtMs: number;
+}
+
+/**
+ * Sessions of browsers. The text of a session names its key and is signed with the secret of the cluster, so every node
+ * accepts it, also after a change of the leader. The log contains only those that were ended by their users.
+ */
+export class Sessions {
+  constructor(
+    private readonly engine: EngineAccess,
+    private readonly directory: Directory,
+    private readonly sso: SingleSignOn,
+    private readonly nowMs: () => number,
+  ) {}
+
+  /** A new session for an identity with a credential. The cluster must have a secret. */
+  begin({ credential, keyHash }: Identity): { session: Session; text: string } {
+    return this.signed(credential === "password" ? passwordSubject : keyHash, sessionMs);
+  }
+
+  /** Same for a person who signed in with the identity provider. Undefined: their roles are too many for a cookie. */
+  beginFor(person: Person): { session: Session; text: string } | undefined {
+    const subject = ssoSubject + Buffer.from(JSON.stringify(person)).toString("base64url");
+    const begun = this.signed(subject, this.sso.settings.sessionMs);
+    return begun.text.length > textMax ? undefined : begun;
+  }
+
+  private signed(subject: string, lastsMs: number): { session: Session; text: string } {
+    const session = { id: randomBytes(16).toString("hex"), expiresAtMs: this.nowMs() + lastsMs };
+    const signed = `${session.id}.${session.expiresAtMs}.${subject}`;
+    return { session, text: `${signed}.${this.sign(signed)}` };
+  }
+
+  /** Who signed in, or why the session is not valid any more. `wanted`: the namespace that the call names. */
+  find(text: string, wanted = ""): { session: Session; identity: Identity } | RpcError {
+    const [, signed, id, expiresAt, subject, signature] =
+      /^(([0-9a-f]{32})\.(\d{1,15})\.([0-9a-f]{64}|password|sso-[\w-]+))\.([0-9a-f]{64})$/.exec(text) ?? [];
+    if (signed === undefined || !this.directory.hasSecret) return over();
+    if (!timingSafeEqual(Buffer.from(this.sign(signed)), Buffer.from(signature))) return over();
+    const session = { id, expiresAtMs: Number(expiresAt) };
+    const fault = this.fault(session);
+    if (fault !== undefined) return fault;
+    const identity = this.identityOf(subject, session, wanted);
+    const valid = identity === undefined ? over() : this.directory.valid(identity);
+    return valid instanceof RpcError ? valid : { session, identity: valid };
+  }
+
+  private identityOf(subject: string, { expiresAtMs }: Session, wanted: string): Identity | undefined {
+    if (subject === passwordSubject) return this.directory.passwordIdentity;
+    if (!subject.startsWith(ssoSubject)) return this.directory.identityOf(subject);
+    const person: Person = JSON.parse(Buffer.from(subject.slice(ssoSubject.length), "base64url").toString());
+    return this.sso.identityOf({ person, expiresAtMs, settings: this.sso.settings }, wanted);
+  }
+
+  /** Why a session is over. Undefined: it is not. */
+  fault({ id, expiresAtMs }: Session): RpcError | undefined {
+    const isOver = expiresAtMs <= this.nowMs() || this.engine.entity(EntityKind.endedSession, id) !== undefined;
+    return isOver ? over() : undefined;
+  }
+
+  /** A session ends when the password changes, or the settings that gave a person its roles. */
+  private sign(signed: string): string {
+    const subject = signed.split(".")[2];
+    const mark = subject === passwordSubject ? this.directory.passwordMark : "";
+    const settings = subject.startsWith(ssoSubject) ? JSON.stringify(this.sso.settings) : "";
+    return this.directory.mac(`session ${signed} ${mark}${settings}`).toString("hex");
+  }
+}
+
+function over(): RpcError {
+  return unauthenticated("the session is over; sign in again");
+}

@@ -1,0 +1,107 @@
+import type { SetSsoSettingsRequest } from "@corvo/gen/corvo/v1/auth_pb.js";
+import { namespacePattern } from "@corvo/protocol";
+
+/** Settings for single sign-on. They come from flags; SetSsoSettings can replace some of them. */
+export interface SsoSettings {
+  /** Issuer of the OpenID provider. Empty: there is none. */
+  issuer: string;
+  /** Client of the dashboard. */
+  clientId: string;
+  /** Empty: a public client. */
+  clientSecret: string;
+  /** Client of the command line. */
+  cliClientId: string;
+  /** Accepted audiences of tokens, in addition to both clients. */
+  audiences: readonly string[];
+  /** Scopes that people are asked for, separated by spaces. */
+  scopes: string;
+  /** Claim with the groups of a person, or its path, like `realm_access.roles`. */
+  groupClaim: string;
+  /** Roles by group. See `readGrant`. */
+  groupRoles: Readonly<Record<string, readonly string[]>>;
+  /** Role without a role of their own or of a group. Empty: these people are rejected. */
+  defaultRole: string;
+  sessionMs: number;
+  /** Accept the headers of a SAML proxy, if it is one of the trusted proxies. */
+  samlHeaders: boolean;
+}
+
+/** A role in a namespace, written as `operator@acme`. Without a namespace, it applies in that of the person. */
+export function readGrant(text: string): { role: string; namespace: string | undefined } {
+  const [role, namespace, ...rest] = text.split("@");
+  if (role === "" || rest.length > 0 || (namespace !== undefined && !namespacePattern.test(namespace)))
+    throw new Error(`"${text.slice(0, 200)}" is not a role like operator, or operator@acme for a namespace`);
+  return { role, namespace };
+}
+
+/** Reads `{"admins": "admin", "mail": ["operator@acme", "worker"]}`. Throws an error for people. */
+export function readGroupRolesJson(json: string): Record<string, string[]> {
+  let value: unknown;
+  try {
+    value = JSON.parse(json);
+  } catch {
+    throw new Error("must be a JSON object");
+  }
+  if (typeof value !== "object" || value === null || Array.isArray(value)) throw new Error("must be a JSON object");
+  return Object.fromEntries(
+    Object.entries(value).map(([group, given]) => {
+      const roles = [given].flat();
+      for (const role of roles) {
+        if (typeof role !== "string") throw new Error(`the roles of the group "${group}" must be texts`);
+        readGrant(role);
+      }
+      return [group, roles as string[]];
+    }),
+  );
+}
+
+/** Same for a flag, which may also be written as `admins=admin,mail=operator@acme`. */
+export function readGroupRoles(text: string): Record<string, string[]> {
+  if (text.trim().startsWith("{")) return readGroupRolesJson(text);
+  const roles: Record<string, string[]> = {};
+  for (const one of text.split(",").map((part) => part.trim())) {
+    if (one === "") continue;
+    const at = one.lastIndexOf("=");
+    if (at < 1) throw new Error(`"${one}" is not a group and its role, like admins=admin`);
+    const [group, role] = [one.slice(0, at), one.slice(at + 1)];
+    readGrant(role);
+    (Object.hasOwn(roles, group) ? roles[group] : (roles[group] = [])).push(role);
+  }
+  return roles;
+}
+
+/** Why a URL cannot be an issuer. Undefined: it can. Tokens must not travel unencrypted, except on one machine. */
+export function issuerFault(text: string): string | undefined {
+  const url = URL.canParse(text) ? new URL(text) : undefined;
+  const isLocal = url !== undefined && /^(localhost|127\.\d+\.\d+\.\d+|\[::1\])$/.test(url.hostname);
+  if (url === undefined || !(url.protocol === "https:" || (url.protocol === "http:" && isLocal)))
+    return `"${text.slice(0, 200)}" is not a URL like https://id.example.com`;
+  return url.search || url.hash || url.username ? "an issuer has neither a query nor a user" : undefined;
+}
+
+/** What was stored with SetSsoSettings replaces the flags of the same meaning. */
+export function withStored(flags: SsoSettings, stored: SetSsoSettingsRequest | undefined): SsoSettings {
+  if (stored === undefined) return flags;
+  const provider = stored.provider === "oidc" && {
+    issuer: stored.oidcIssuerUrl,
+    clientId: stored.oidcClientId,
+    cliClientId: stored.oidcClientId === flags.clientId ? flags.cliClientId : stored.oidcClientId,
+  };
+  const groupRoles = stored.groupRoleMappingsJson === "" ? {} : readStored(stored.groupRoleMappingsJson);
+  return {
+    ...flags,
+    ...provider,
+    groupClaim: stored.oidcGroupClaim || flags.groupClaim,
+    groupRoles: Object.keys(groupRoles).length > 0 ? groupRoles : flags.groupRoles,
+    samlHeaders: flags.samlHeaders || stored.samlEnabled,
+  };
+}
+
+/** Settings that were stored before their values were checked may be wrong. They grant nothing then. */
+function readStored(json: string): Record<string, string[]> {
+  try {
+    return readGroupRolesJson(json);
+  } catch {
+    return {};
+  }
+}

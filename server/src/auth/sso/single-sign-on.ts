@@ -1,0 +1,111 @@
+import type { BlockList } from "node:net";
+import { fromBinary } from "@bufbuild/protobuf";
+import { EntityKind, Settings } from "@corvo/engine";
+import { SetSsoSettingsRequestSchema } from "@corvo/gen/corvo/v1/auth_pb.js";
+import type { VerifiedToken } from "@corvo/identity";
+import { type RpcError, refused } from "@corvo/transport";
+import type { EngineAccess } from "../../shards/interfaces.js";
+import { isIn } from "../addresses.js";
+import { credentialOf } from "../credential.js";
+import { otherOrigin } from "../page-origin.js";
+import type { Identity } from "../principal.js";
+import { identityIn, namespaceOf, type Person, samlPerson } from "./person.js";
+import type { Provider } from "./provider.js";
+import { type SsoSettings, withStored } from "./settings.js";
+import { type SignedIn, TokenPeople } from "./token-people.js";
+
+type Headers = (name: string) => string | undefined;
+
+export interface SsoOptions {
+  engine: EngineAccess;
+  flags: SsoSettings;
+  trustedProxies: BlockList | undefined;
+  nowMs: () => number;
+}
+
+/** Finds out who signed in with the OpenID provider or a SAML proxy. */
+export class SingleSignOn {
+  private version = -1;
+  private stored = "";
+  private current: SsoSettings;
+  private tokens: TokenPeople | undefined;
+  private readonly identities = new WeakMap<Person, Map<string, Identity>>();
+
+  constructor(private readonly options: SsoOptions) {
+    this.current = options.flags;
+    this.tokens = this.tokensOf(options.flags);
+  }
+
+  /** The settings in force: always the same object until an admin changes them. */
+  get settings(): SsoSettings {
+    const { engine, flags } = this.options;
+    if (this.version === engine.authVersion) return this.current;
+    this.version = engine.authVersion;
+    const record = engine.entity(EntityKind.setting, Settings.sso);
+    const stored = record === undefined ? "" : Buffer.from(record.text).toString("latin1");
+    if (stored === this.stored) return this.current;
+    this.stored = stored;
+    this.current = withStored(flags, record && fromBinary(SetSsoSettingsRequestSchema, record.text));
+    this.tokens = this.tokensOf(this.current);
+    return this.current;
+  }
+
+  /** True: there is a provider or a SAML proxy. */
+  get isOn(): boolean {
+    return this.settings.samlHeaders || this.tokens !== undefined;
+  }
+
+  /** The OpenID provider. Undefined: there is none. */
+  get provider(): Promise<Provider> | undefined {
+    return this.settings.issuer === "" ? undefined : this.tokens?.provider;
+  }
+
+  /** Who a token belongs to that the provider has just sent. */
+  personOf(token: VerifiedToken): SignedIn {
+    return this.tokens?.personOf(token) ?? { refusal: refused("UNAUTHENTICATED", "sign in again"), isGuess: false };
+  }
+
+  private tokensOf(settings: SsoSettings): TokenPeople | undefined {
+    return settings.issuer === "" ? undefined : new TokenPeople(settings, this.options.nowMs);
+  }
+
+  /**
+   * Who sent a request, in the order of spec/rest.md §2.2. Undefined: it has neither a token of the provider nor
+   * headers of a trusted SAML proxy. Only a token that is new to this node takes time.
+   */
+  find(header: Headers, peer: string): SignedIn | Promise<SignedIn> | undefined {
+    const { settings, tokens } = this;
+    const credential = tokens === undefined ? "" : credentialOf(header);
+    if (isJwt(credential)) return tokens!.find(credential);
+    const person = settings.samlHeaders ? this.behindProxy(header, peer) : undefined;
+    if (person === undefined) return undefined;
+    return "roles" in person ? { person, expiresAtMs: 0, settings } : { refusal: person, isGuess: false };
+  }
+
+  /** The rights of a person for a call. `wanted`: the namespace that the call names; empty: none. */
+  identityOf({ person, expiresAtMs, settings }: Exclude<SignedIn, { refusal: RpcError }>, wanted: string): Identity {
+    const namespace = namespaceOf(person, wanted);
+    let known = this.identities.get(person);
+    if (known === undefined) this.identities.set(person, (known = new Map()));
+    let identity = known.get(namespace);
+    if (identity === undefined) known.set(namespace, (identity = identityIn(namespace, person, expiresAtMs, settings)));
+    return identity;
+  }
+
+  /** The proxy signs in every request of a browser, so those of other pages are ignored, like their cookies. */
+  private behindProxy(header: Headers, peer: string): Person | RpcError | undefined {
+    const { trustedProxies } = this.options;
+    if (trustedProxies === undefined || !isIn(trustedProxies, peer) || otherOrigin(header) !== undefined)
+      return undefined;
+    try {
+      return samlPerson(header);
+    } catch (cause) {
+      return refused("FORBIDDEN", (cause as Error).message);
+    }
+  }
+}
+
+/** True if a credential has the form of a signed JWT. API keys and passwords do not. */
+function isJwt(credential: string): boolean {
+  return /^eyJ[\w-]+\.[\w-]+\.[\w-]+$/.test(credential);
+}

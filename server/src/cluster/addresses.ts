@@ -1,0 +1,79 @@
+import http from "node:http";
+import https from "node:https";
+import { json } from "node:stream/consumers";
+import type { Member } from "@corvo/replica";
+import { addressOfShard } from "../shards/directory.js";
+import type { ServerOptions } from "../startup/options.js";
+import { clientCertificates } from "./join.js";
+
+const askMs = 2000;
+
+export interface AddressesOptions {
+  options: ServerOptions;
+  shard: number;
+  members: () => readonly Member[];
+  hasLeader: () => boolean;
+  isConnected: (id: number) => boolean;
+  /** A member is somewhere else than before. */
+  changed: () => void;
+}
+
+/**
+ * Where the members are. The state says it, but only a leader can change that: when all nodes start again at new addresses, no member finds
+ * the others. So members that connect are believed where they are, and without a leader, the nodes of `--join` are asked.
+ */
+export class Addresses {
+  private readonly moved = new Map<number, { from: string; to: string }>();
+  private readonly timer: NodeJS.Timeout;
+
+  constructor(private readonly given: AddressesOptions) {
+    this.timer = setInterval(() => {
+      if (!given.hasLeader()) for (const url of given.options.cluster.join) void this.ask(url);
+    }, askMs);
+  }
+
+  of({ id, peerAddress }: Member): string {
+    const moved = this.moved.get(id);
+    return moved?.from === peerAddress ? moved.to : peerAddress;
+  }
+
+  /** A member has said where it is. The state soon says the same, if there is a leader. */
+  found(id: number, address: string): void {
+    const member = this.given.members().find((one) => one.id === id);
+    if (member === undefined || this.of(member) === address) return;
+    this.moved.set(id, { from: member.peerAddress, to: address });
+    setImmediate(this.given.changed); // the connection that brought it is just being opened
+  }
+
+  stop(): void {
+    clearInterval(this.timer);
+  }
+
+  private async ask(url: string): Promise<void> {
+    const { nodes = [] } = await statusOf(url, this.given.options).catch(() => ({ nodes: [] }));
+    for (const { id, name } of this.given.members()) {
+      const there = nodes.find((node) => node.id === name);
+      if (there !== undefined && !this.given.isConnected(id))
+        this.found(id, addressOfShard(there.address, this.given.shard));
+    }
+  }
+}
+
+interface Status {
+  nodes?: { id: string; address: string }[];
+}
+
+function statusOf(url: string, options: ServerOptions): Promise<Status> {
+  const { credential } = options.cluster;
+  const isSecure = url.startsWith("https:");
+  return new Promise((resolve, reject) => {
+    const call = (isSecure ? https : http).get(`${url}/api/v1/cluster/status`, {
+      ...(isSecure && clientCertificates(options)),
+      headers: credential === "" ? {} : { "X-API-Key": credential },
+      timeout: askMs,
+    });
+    call.once("timeout", () => call.destroy(new Error("no answer")));
+    call.once("error", reject);
+    call.once("response", (response) => resolve(json(response) as Promise<Status>));
+  });
+}

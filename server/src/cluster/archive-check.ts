@@ -1,0 +1,88 @@
+import { setTimeout as delay } from "node:timers/promises";
+import type { Reads } from "@corvo/engine";
+import type { OpenedReplica } from "@corvo/replica";
+import { ArchiveDamaged, type Storage } from "@corvo/storage";
+
+/** A start checks only the end of the archive. The rest is read at this speed, so that requests do not notice it. */
+const bytesPerSecond = 32 * 1024 * 1024;
+const pauseMs = 100;
+const firstMs = 2000;
+const periodMs = 24 * 60 * 60_000;
+
+type Archive = Pick<Storage["archive"], "records" | "hold" | "recordsIn">;
+
+/**
+ * Looks for lost and damaged finished jobs of a member before a caller asks for them: now and every day. The archive itself reports damaged
+ * ones, to `onArchiveDamaged`.
+ */
+export class ArchiveCheck {
+  private readonly ended = new AbortController();
+
+  constructor(
+    private readonly archive: Archive,
+    private readonly opened: Pick<OpenedReplica, "replica" | "raft">,
+    private readonly onDamage: (cause: Error) => void,
+  ) {
+    void this.run();
+  }
+
+  stop(): void {
+    this.ended.abort();
+  }
+
+  private async run(): Promise<void> {
+    const { signal } = this.ended;
+    try {
+      for (let waitMs = firstMs; ; waitMs = periodMs) {
+        while (!this.isLevel) await delay(pauseMs, undefined, { signal, ref: false });
+        const lost = lostJobs(this.opened.replica.engine, this.archive); // at once: they would not be found
+        if (lost !== undefined) this.onDamage(lost);
+        await delay(waitMs, undefined, { signal, ref: false });
+        await this.readAll(signal).catch((cause) => {
+          if (!(cause instanceof ArchiveDamaged)) throw cause; // the archive has reported it
+        });
+      }
+    } catch {
+      // It was stopped, or the archive was closed.
+    }
+  }
+
+  /**
+   * Before that, the state may contain segments that were dropped since: after a crash, this node learns what is committed from an entry of
+   * the leader.
+   */
+  private get isLevel(): boolean {
+    const { raft, replica } = this.opened;
+    return raft.leaderId !== 0 && replica.engine.appliedTerm === raft.term && raft.appliedIndex >= raft.commitIndex;
+  }
+
+  private async readAll(signal: AbortSignal): Promise<void> {
+    const { archive } = this;
+    const { engine } = this.opened.replica;
+    const release = archive.hold();
+    try {
+      let bytes = 0;
+      for await (const record of archive.records(engine.archiveEnd)) {
+        bytes += record.bytes.length;
+        if (bytes < (bytesPerSecond * pauseMs) / 1000) continue;
+        bytes = 0;
+        await delay(pauseMs, undefined, { signal, ref: false });
+      }
+    } finally {
+      release();
+    }
+  }
+}
+
+/** A segment that has fewer finished jobs than the state says: its file was deleted or cut. Undefined: there is none. */
+export function lostJobs(
+  { archiveSegments }: Pick<Reads, "archiveSegments">,
+  archive: Pick<Archive, "recordsIn">,
+): ArchiveDamaged | undefined {
+  for (const { number, jobs } of archiveSegments) {
+    const records = archive.recordsIn(number);
+    if (records < jobs)
+      return new ArchiveDamaged(number, 0, `it has ${records} records, and ${jobs} jobs are finished`);
+  }
+  return undefined;
+}

@@ -1,0 +1,65 @@
+import { PassThrough } from "node:stream";
+import { TlsLinks } from "@corvo/raft";
+import type { OpenedReplica } from "@corvo/replica";
+import { expect, test } from "vitest";
+import type { Log } from "../log.js";
+import { Copies } from "./copies.js";
+import { type PeerHandler, PeerHttp } from "./peer-http.js";
+
+const log = { info() {}, warn() {} } as unknown as Log;
+const miB = 1024 * 1024;
+const disk = { archive: { bytes: 10 * miB }, freeBytes: async () => 1000 * miB };
+
+test("a member that has taken a copy starts again with it, also if the leader's connection has ended", async () => {
+  const links = new TlsLinks({ credentials: { keys: [new Uint8Array(32)] } });
+  const [leader, member] = [new PeerHttp(links), new PeerHttp(links)]; // the last one serves
+  const listener = await links.listen("127.0.0.1:0", () => ({ bytes() {}, closed() {} }));
+  let ended = Promise.resolve();
+  const http = {
+    on: (path: string, handle: PeerHandler) =>
+      member.on(path, (stream, ...rest) => {
+        ended = new Promise((resolve) => stream.once("close", resolve));
+        handle(stream, ...rest);
+      }),
+  } as PeerHttp;
+  const takeSnapshot = async (): Promise<boolean> => {
+    await leader.close();
+    await ended;
+    return true;
+  };
+  const copies = new Copies(http, { takeSnapshot } as unknown as OpenedReplica, log, disk);
+  const replaced = new Promise<void>((resolve) => copies.accept(() => {}, resolve));
+  const head = { ":method": "POST", ":path": "/peer/copy" };
+  leader.request(listener.address, head, { endStream: false }).on("error", () => {});
+  await replaced;
+  expect(copies.receiving).toBe(true);
+  await member.close();
+  await listener.close();
+});
+
+test("without room on its disk, a member says how much it needs, goes on, and takes the copy when there is room", async () => {
+  let serve: PeerHandler = () => {};
+  const http = { on: (_: string, handle: PeerHandler) => (serve = handle) } as unknown as PeerHttp;
+  let free = 100 * miB;
+  let asked = 0;
+  const takeSnapshot = async (): Promise<boolean> => ++asked > 0;
+  const copies = new Copies(http, { takeSnapshot } as unknown as OpenedReplica, log, {
+    ...disk,
+    freeBytes: async () => free,
+  });
+  const replaced = new Promise<void>((resolve) => copies.accept(() => {}, resolve));
+  const ask = (): Promise<unknown> =>
+    new Promise((resolve) => {
+      const stream = Object.assign(new PassThrough(), { setTimeout() {}, respond: resolve });
+      stream.once("finish", () => stream.destroy());
+      const sizes = { "corvo-snapshot-bytes": String(30 * miB), "corvo-archive-bytes": String(50 * miB) };
+      serve(stream as never, sizes, []);
+    });
+  expect(await ask()).toEqual({ ":status": 507 });
+  expect(copies.noRoom).toBe("the disk has no room for the leader's data: 134 MiB are needed, 100 MiB are free");
+  expect([copies.receiving, asked]).toEqual([false, 0]);
+  free = 134 * miB;
+  void ask();
+  await replaced;
+  expect([copies.noRoom, asked]).toEqual([undefined, 1]);
+});

@@ -1,0 +1,82 @@
+import { once } from "node:events";
+import type { ServerHttp2Stream } from "node:http2";
+import { json } from "node:stream/consumers";
+import { setTimeout as delay } from "node:timers/promises";
+import { isRefusal, type Refusal } from "@corvo/protocol";
+import { type MemberFacts, type Members, notLeader } from "@corvo/replica";
+import { addressOfShard } from "../shards/directory.js";
+import type { Membership } from "./membership.js";
+
+const path = "/peer/members";
+const leaderMsMax = 10_000;
+const answerMsMax = 10_000;
+const pauseMs = 25;
+
+/** A node joins the group of a shard, or the node with this name leaves it. */
+type Change = { join: MemberFacts } | { remove: string };
+type Outcome = { added: boolean } | Refusal;
+
+/** Adds a member to the groups of all shards, under one ID. `added` false: it was one before. */
+export async function addMember(membership: Membership, member: MemberFacts): Promise<Outcome> {
+  const joined = await membership.members.join(member);
+  if (isRefusal(joined)) return joined;
+  for (const one of membership.inOtherShards) {
+    const peerAddress = addressOfShard(member.peerAddress, one.self.shard);
+    const there = await atLeader(one, { join: { ...member, peerAddress } });
+    if (isRefusal(there)) return there;
+  }
+  return joined;
+}
+
+/** Removes a member from the groups of all shards. The first one comes last, so a repeated call finishes the work. */
+export async function removeMember(membership: Membership, name: string): Promise<Refusal | undefined> {
+  for (const one of membership.inOtherShards) {
+    const there = await atLeader(one, { remove: name });
+    if (isRefusal(there) && there.reason !== "NOT_FOUND") return there;
+  }
+  return membership.members.remove(name);
+}
+
+/** Answers the nodes that lead other shards. */
+export function acceptChanges(http: Pick<Membership["http"], "on">, members: Members): void {
+  const answer = async (stream: ServerHttp2Stream): Promise<void> => {
+    const outcome = await change(members, (await json(stream)) as Change);
+    stream.respond({ ":status": 200 });
+    stream.end(JSON.stringify(outcome));
+    await once(stream, "close");
+  };
+  http.on(path, (stream) => {
+    stream.on("error", () => {}); // the reader gets it, too
+    answer(stream).catch(() => stream.destroy());
+  });
+}
+
+async function change(members: Members, wanted: Change): Promise<Outcome> {
+  if ("join" in wanted) return members.join(wanted.join);
+  return (await members.remove(wanted.remove)) ?? { added: false };
+}
+
+/** Both changes can be repeated, so the next leader gets what the last one has not answered. */
+async function atLeader(membership: Membership, wanted: Change): Promise<Outcome> {
+  const untilMs = performance.now() + leaderMsMax;
+  for (;;) {
+    const outcome = await ask(membership, wanted, untilMs - performance.now()).catch(notLeader);
+    const isOver = !isRefusal(outcome) || outcome.reason !== "NOT_LEADER" || performance.now() >= untilMs;
+    if (isOver) return outcome;
+    await delay(pauseMs);
+  }
+}
+
+async function ask(membership: Membership, wanted: Change, waitMs: number): Promise<Outcome> {
+  const leader = await membership.whenLeader(waitMs);
+  if (leader === undefined) return notLeader();
+  if (leader.id === membership.self.id) return change(membership.members, wanted);
+  const stream = membership.http.request(
+    leader.peerAddress,
+    { ":method": "POST", ":path": path },
+    { endStream: false },
+  );
+  stream.setTimeout(answerMsMax, () => stream.destroy(new Error("no answer")));
+  stream.end(JSON.stringify(wanted));
+  return (await json(stream)) as Outcome;
+}

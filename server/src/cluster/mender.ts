@@ -1,0 +1,101 @@
+import { setTimeout as delay } from "node:timers/promises";
+import type { MemberFacts } from "@corvo/replica";
+import type { Log } from "../log.js";
+import type { KeptClusterFile } from "./cluster-file.js";
+import { damageIn } from "./damage.js";
+import type { Membership } from "./membership.js";
+import { randomMemberId } from "./new-member.js";
+import { askToRejoin } from "./readmit.js";
+import { rejoinsTooOften } from "./rejoin.js";
+
+const pauseMs = 1000;
+
+/** Notices that the data of a running member are damaged, and makes it join again. */
+export class Mender {
+  private asks = false;
+  private isClosed = false;
+  /** True: the replica has stopped because of damage, and answers no calls any more. */
+  hasStopped = false;
+
+  constructor(
+    private readonly membership: Pick<Membership, "hasPeers" | "http" | "leads" | "leader" | "members">,
+    private readonly file: KeptClusterFile,
+    private readonly facts: () => MemberFacts,
+    private readonly log: Log,
+    /** The others hear nothing more from this node. */
+    private readonly fallSilent: () => void,
+    /** This node starts again, and finds in the file that it has to join again. */
+    private readonly reopen: () => void,
+    private readonly onFatal: (cause: Error) => void,
+  ) {}
+
+  /**
+   * The replica has stopped for this reason. True: its data are damaged, others have them, and this node starts again to get them. False: the
+   * process must end.
+   */
+  mend(cause: unknown): boolean {
+    const reason = this.membership.hasPeers ? damageIn(cause) : undefined;
+    if (reason === undefined) return false;
+    this.log.error("the data of this node are damaged; it joins its cluster again", { reason });
+    this.hasStopped = true;
+    this.joinAgain(reason);
+    return true;
+  }
+
+  /**
+   * A caller has read a damaged finished job. Log and state are intact, so this node takes part until the leader lets it join again: the
+   * cluster may need its vote. It does not ask for the third time within an hour: once the leader has accepted, it must join.
+   */
+  readonly archiveDamaged = ({ message: reason }: Error): void => {
+    if (this.asks || !this.membership.hasPeers) return;
+    this.asks = true;
+    this.log.error("finished jobs on this node are damaged; it joins its cluster again when the leader accepts", {
+      reason,
+      ...(rejoinsTooOften(this.file.content) && {
+        waits: "this is the third time within an hour; check disk and memory",
+      }),
+    });
+    this.askLeader(reason).catch(this.onFatal);
+  };
+
+  /** The others do not know the ID of this node any more. True: because it joins again under another one. */
+  replaced(): boolean {
+    const { rejoin } = this.file.content;
+    if (rejoin === undefined) return false;
+    this.joinAgain(rejoin.reason);
+    return true;
+  }
+
+  close(): void {
+    this.isClosed = true;
+  }
+
+  private async askLeader(reason: string): Promise<void> {
+    const { membership, file } = this;
+    const rejoin = { member: randomMemberId(), ...file.content.rejoin, reason, hidden: false };
+    await file.change({ rejoin });
+    let said = "";
+    for (; !this.isClosed; await delay(pauseMs, undefined, { ref: false })) {
+      if (rejoinsTooOften(file.content)) continue;
+      const { leader, leads } = membership;
+      if (leads) await membership.members.handOver();
+      if (leads || leader === undefined) continue;
+      const facts = this.facts();
+      const { clusterId } = file.content;
+      const request = { clusterId, former: facts.id, member: { ...facts, id: rejoin.member } };
+      const answer = await askToRejoin(membership.http, leader.peerAddress, request).catch(() => undefined);
+      if (answer?.accepted) return this.joinAgain(reason);
+      if (answer === undefined || answer.reason === said) continue;
+      said = answer.reason;
+      this.log.warn("the leader does not let this node join again yet", { waits: said });
+    }
+  }
+
+  private joinAgain(reason: string): void {
+    if (this.isClosed) return;
+    this.isClosed = true;
+    this.fallSilent();
+    const rejoin = { member: randomMemberId(), ...this.file.content.rejoin, reason, hidden: true };
+    this.file.change({ rejoin }).then(this.reopen, this.onFatal);
+  }
+}

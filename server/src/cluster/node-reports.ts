@@ -1,0 +1,152 @@
+import { statfs } from "node:fs/promises";
+import type { MessageInitShape } from "@bufbuild/protobuf";
+import type { PeerReport, PeerReportSchema } from "@corvo/gen/corvo/internal/v1/peer_pb.js";
+import type { ClusterNodeSchema } from "@corvo/gen/corvo/v1/cluster_pb.js";
+import { timestamp } from "../rpc/messages.js";
+
+const rateSpanMs = 10_000;
+const diskEveryMs = 10_000;
+
+type NodeFacts = Pick<
+  MessageInitShape<typeof ClusterNodeSchema>,
+  | "appliedIndex"
+  | "entriesPerSecond"
+  | "roundTripUs"
+  | "diskFreeBytes"
+  | "diskBytes"
+  | "snapshotAt"
+  | "clockOffsetMs"
+  | "heardAt"
+>;
+type OwnReport = Pick<
+  MessageInitShape<typeof PeerReportSchema>,
+  "appliedIndex" | "wallTimeMs" | "diskFreeBytes" | "diskBytes" | "sentUs" | "echoes" | "snapshotAtMs" | "backupAtMs"
+>;
+
+interface Known {
+  pace: Pace;
+  report: PeerReport;
+  heardMs: number;
+  heardUs: bigint;
+  /** The latest round trips, in microseconds. */
+  trips: bigint[];
+}
+
+/** Delays of the event loop only make a round trip longer, so the shortest of some is the best. */
+const tripsKept = 8;
+const nowUs = (): bigint => BigInt(Math.round(performance.now() * 1000));
+const timeOf = (ms: bigint | undefined) => (ms ? timestamp(Number(ms)) : undefined);
+
+/** How fast an index grows, over about the last 10 s. */
+class Pace {
+  perSecond = 0;
+  private last: { index: number; ms: number } | undefined;
+
+  seen(index: number, ms: number): void {
+    const { last } = this;
+    const passedMs = ms - (last?.ms ?? ms);
+    if (last !== undefined && passedMs < 500) return;
+    this.last = { index, ms };
+    if (last === undefined) return;
+    const now = Math.max(0, index - last.index) / (passedMs / 1000);
+    const weight = 1 - Math.exp(-passedMs / rateSpanMs);
+    this.perSecond += (now - this.perSecond) * weight;
+  }
+}
+
+/** What the members report about themselves every second, for the status of the cluster. */
+export class NodeReports {
+  /** When this node has made its last complete backup, in Unix milliseconds. 0: not since its start. */
+  backupMs = 0;
+  /** The same for its last snapshot. */
+  snapshotMs = () => 0;
+  private readonly nodes = new Map<number, Known>();
+  private readonly ownPace = new Pace();
+  private disk = { freeBytes: 0n, bytes: 0n, atMs: Number.NEGATIVE_INFINITY };
+
+  /** `member`: ID of this node. */
+  constructor(
+    private readonly dataDir: string,
+    private readonly member = 0,
+  ) {}
+
+  /** `nowMs`: wall clock of this node. */
+  heard(id: number, report: PeerReport, nowMs: number): void {
+    const known = this.nodes.get(id);
+    // Each report arrives on every connection.
+    if (known !== undefined && report.sentUs !== 0n && known.report.sentUs === report.sentUs) return;
+    const pace = known?.pace ?? new Pace();
+    pace.seen(Number(report.appliedIndex), nowMs);
+    const heardUs = nowUs();
+    const echo = report.echoes.find(({ member }) => Number(member) === this.member);
+    const trip = echo && heardUs - echo.sentUs - echo.heldUs;
+    const trips = [...(trip !== undefined && trip > 0n ? [trip] : []), ...(known?.trips ?? [])].slice(0, tripsKept);
+    this.nodes.set(id, { pace, report, heardMs: nowMs, heardUs, trips });
+  }
+
+  /** What this node tells the others. */
+  own(appliedIndex: number, nowMs: number): OwnReport {
+    const { diskFreeBytes, diskBytes } = this.ofSelf(appliedIndex, nowMs);
+    const sentUs = nowUs();
+    return {
+      appliedIndex: BigInt(appliedIndex),
+      wallTimeMs: BigInt(nowMs),
+      diskFreeBytes,
+      diskBytes,
+      sentUs,
+      echoes: [...this.nodes].map(([id, { report, heardUs }]) => ({
+        member: BigInt(id),
+        sentUs: report.sentUs,
+        heldUs: sentUs - heardUs,
+      })),
+      snapshotAtMs: BigInt(this.snapshotMs()),
+      backupAtMs: BigInt(this.backupMs),
+    };
+  }
+
+  /** When any node has made the last backup. */
+  get lastBackupMs(): number {
+    return Math.max(this.backupMs, ...[...this.nodes.values()].map(({ report }) => Number(report.backupAtMs)));
+  }
+
+  /** Facts about another member. Empty: it has not reported. */
+  of(id: number): NodeFacts {
+    const known = this.nodes.get(id);
+    if (known === undefined) return {};
+    const { pace, report, heardMs, trips } = known;
+    const { appliedIndex, diskFreeBytes, diskBytes, wallTimeMs } = report;
+    const roundTripUs = trips.reduce((least, trip) => (trip < least ? trip : least), trips[0] ?? 0n);
+    const entriesPerSecond = Math.round(pace.perSecond * 10) / 10;
+    const clockOffsetMs = wallTimeMs - BigInt(heardMs);
+    return {
+      appliedIndex,
+      entriesPerSecond,
+      roundTripUs,
+      diskFreeBytes,
+      diskBytes,
+      snapshotAt: timeOf(report.snapshotAtMs),
+      clockOffsetMs,
+      heardAt: timestamp(heardMs),
+    };
+  }
+
+  /** The same about this node. Call it regularly, because it also measures. */
+  ofSelf(appliedIndex: number, nowMs: number): NodeFacts {
+    this.ownPace.seen(appliedIndex, nowMs);
+    if (nowMs - this.disk.atMs > diskEveryMs) void this.readDisk(nowMs);
+    const entriesPerSecond = Math.round(this.ownPace.perSecond * 10) / 10;
+    const { freeBytes: diskFreeBytes, bytes: diskBytes } = this.disk;
+    const snapshotAt = timeOf(BigInt(this.snapshotMs()));
+    return { appliedIndex: BigInt(appliedIndex), entriesPerSecond, diskFreeBytes, diskBytes, snapshotAt };
+  }
+
+  private async readDisk(nowMs: number): Promise<void> {
+    this.disk.atMs = nowMs;
+    try {
+      const { bavail, blocks, bsize } = await statfs(this.dataDir, { bigint: true });
+      this.disk = { freeBytes: bavail * bsize, bytes: blocks * bsize, atMs: nowMs };
+    } catch {
+      // The health check reports it.
+    }
+  }
+}

@@ -1,0 +1,88 @@
+import { once } from "node:events";
+import type { ServerHttp2Stream } from "node:http2";
+import { isRefusal } from "@corvo/protocol";
+import type { MemberFacts, Members } from "@corvo/replica";
+import type { PeerHttp } from "./peer-http.js";
+
+const path = "/peer/rejoin";
+const textBytesMax = 64 * 1024;
+const answerMsMax = 10_000;
+
+/** A member with damaged data wants to take its own place, with a new ID. */
+export interface RejoinRequest {
+  /** Another cluster may have the same key, and a member with the same ID. */
+  clusterId: string;
+  /** The ID that it had. */
+  former: number;
+  member: MemberFacts;
+}
+
+export interface RejoinAnswer {
+  accepted: boolean;
+  /** True: the leader has answered. */
+  leads?: boolean;
+  /** Why not, for people. */
+  reason: string;
+  /** True: asking again does not help. */
+  final?: boolean;
+  /** `host:port` of the leader, from a member that does not lead. */
+  leader?: string;
+}
+
+/** Sends the request to a member's peer port. Rejects if it does not answer. */
+export async function askToRejoin(http: PeerHttp, address: string, request: RejoinRequest): Promise<RejoinAnswer> {
+  const stream = http.request(address, { ":method": "POST", ":path": path }, { endStream: false });
+  stream.setTimeout(answerMsMax, () => stream.destroy(new Error("no answer")));
+  stream.end(JSON.stringify(request));
+  return JSON.parse(await textOf(stream)) as RejoinAnswer;
+}
+
+/** Answers such requests of this cluster. `accepted`: called for each that the leader has accepted. */
+export function readmit(
+  http: Pick<PeerHttp, "on">,
+  clusterId: string,
+  members: Pick<Members, "rejoin" | "leader">,
+  accepted: (member: MemberFacts) => void,
+): void {
+  const answer = async (stream: ServerHttp2Stream): Promise<void> => {
+    const request = JSON.parse(await textOf(stream)) as RejoinRequest;
+    const given = request.clusterId === clusterId ? await decide(members, request) : elsewhere;
+    if (given.accepted) accepted(request.member);
+    stream.respond({ ":status": 200 });
+    stream.end(JSON.stringify(given));
+    await once(stream, "close");
+  };
+  http.on(path, (stream) => {
+    stream.on("error", () => {}); // the reader gets it, too
+    answer(stream).catch(() => stream.destroy());
+  });
+}
+
+const elsewhere: RejoinAnswer = { accepted: false, reason: "a node at a known address belongs to another cluster" };
+
+async function decide(
+  members: Pick<Members, "rejoin" | "leader">,
+  { former, member }: RejoinRequest,
+): Promise<RejoinAnswer> {
+  const refusal = await members.rejoin(former, member);
+  if (!isRefusal(refusal)) return { accepted: true, leads: true, reason: "" };
+  const { reason, message } = refusal;
+  if (reason === "NOT_LEADER") {
+    const { leader } = members;
+    return leader === undefined
+      ? { accepted: false, reason: "the cluster has no leader" }
+      : { accepted: false, reason: message, leader: leader.peerAddress };
+  }
+  return { accepted: false, leads: true, reason: message, final: reason === "NOT_FOUND" };
+}
+
+async function textOf(stream: AsyncIterable<Buffer>): Promise<string> {
+  const parts: Buffer[] = [];
+  let bytes = 0;
+  for await (const part of stream) {
+    bytes += part.length;
+    if (bytes > textBytesMax) throw new Error("the other side has sent too much");
+    parts.push(part);
+  }
+  return Buffer.concat(parts).toString();
+}

@@ -1,0 +1,72 @@
+import { mkdirSync, mkdtempSync, readdirSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { expect, test, vi } from "vitest";
+import type { KeptClusterFile } from "./cluster-file.js";
+import { Mender } from "./mender.js";
+import { readmit } from "./readmit.js";
+import { rejoinsTooOften, setAside } from "./rejoin.js";
+
+test("damaged data are set aside, without what belongs to the node or to the disk", async () => {
+  const dir = mkdtempSync(join(tmpdir(), "corvo-rejoin-"));
+  try {
+    const staying = ["before-20260101T000000000Z", "cluster.json", "cluster.json.copy", "lock", "lost+found"];
+    for (const name of [...staying, "identity", "log", "snapshots"]) mkdirSync(join(dir, name));
+    const target = await setAside(dir);
+    expect(readdirSync(target).sort()).toEqual(["identity", "log", "snapshots"]);
+    expect(readdirSync(dir).filter((name) => join(dir, name) !== target)).toEqual(staying);
+  } finally {
+    rmSync(dir, { recursive: true });
+  }
+});
+
+test("a member with damaged finished jobs does not ask the leader to replace it when it may not join again", async () => {
+  const asked: string[] = [];
+  const begin = (name: string, rejoinedMs: number[]) => {
+    const request = () => {
+      asked.push(name);
+      throw new Error("no connection");
+    };
+    const membership = { hasPeers: true, leads: false, leader: { peerAddress: "n1:9000" }, http: { request } };
+    const file = { content: { rejoinedMs }, change: async () => {} } as unknown as KeptClusterFile;
+    const log = { error: () => {} };
+    const none = () => {};
+    const given = [membership, file, () => ({ id: 2 }), log, none, none, none] as unknown;
+    const mender = new Mender(...(given as ConstructorParameters<typeof Mender>));
+    mender.archiveDamaged(new Error("damaged"));
+    return mender;
+  };
+  const now = Date.now();
+  expect([[now], [now, now], [now, now - 7_200_000]].map((rejoinedMs) => rejoinsTooOften({ rejoinedMs }))).toEqual([
+    false,
+    true,
+    false,
+  ]);
+  const menders = [begin("third time", [now, now]), begin("second time", [now])];
+  await vi.waitFor(() => expect(asked).toEqual(["second time"]), { timeout: 60_000 });
+  for (const mender of menders) mender.close();
+});
+
+test("a node of another cluster does not decide about a damaged member", async () => {
+  let serve: (stream: unknown) => void = () => {};
+  const rejoin = vi.fn(async () => undefined);
+  readmit({ on: (_, handler) => (serve = handler as typeof serve) }, "a", { rejoin, leader: undefined }, () => {});
+  const ask = (clusterId: string) =>
+    new Promise((resolve) => {
+      const body = Buffer.from(JSON.stringify({ clusterId, former: 1, member: { id: 2 } }));
+      const none = () => {};
+      const end = (text: string) => resolve(JSON.parse(text));
+      serve({
+        on: none,
+        once: none,
+        off: none,
+        respond: none,
+        destroy: none,
+        end,
+        [Symbol.asyncIterator]: () => [body].values(),
+      });
+    });
+  expect(await ask("b")).toMatchObject({ accepted: false, reason: expect.stringContaining("another cluster") });
+  expect(rejoin).not.toHaveBeenCalled();
+  expect(await ask("a")).toMatchObject({ accepted: true });
+});

@@ -1,0 +1,126 @@
+import { mkdir, readdir, rename, rm } from "node:fs/promises";
+import { join, resolve } from "node:path";
+import { setTimeout as delay } from "node:timers/promises";
+import { TlsLinks } from "@corvo/raft";
+import { lockFile } from "@corvo/storage";
+import type { Log } from "../log.js";
+import type { ServerOptions } from "../startup/options.js";
+import { serverVersion } from "../version.js";
+import { type ClusterFile, clusterFileNames, type Rejoin, writeClusterFile } from "./cluster-file.js";
+import { defaultClientUrl } from "./new-member.js";
+import { PeerHttp } from "./peer-http.js";
+import { askToRejoin, type RejoinAnswer, type RejoinRequest } from "./readmit.js";
+
+/** One more within this time is for a person: the disk may be failing. */
+const periodMs = 60 * 60_000;
+const timesMax = 2;
+const pauseMsFirst = 100;
+const pauseMsMax = 2000;
+/** A reason that stays the same is logged again after this time. */
+const sameReasonMs = 60_000;
+
+/** Old data are kept here until the member votes again. */
+const formerData = /^before-\d{8}T\d{9}Z$/;
+
+/** Whether one more would be for a person. */
+export const rejoinsTooOften = ({ rejoinedMs = [] }: Pick<ClusterFile, "rejoinedMs">): boolean =>
+  rejoinedMs.filter((ms) => Math.abs(Date.now() - ms) < periodMs).length >= timesMax;
+
+/** This node keeps its damaged data, and a person has to decide. The message says why. */
+export class RejoinRefused extends Error {
+  override name = "RejoinRefused";
+}
+
+/**
+ * The data of this member are damaged. Waits until the leader takes it into the cluster under a new ID, and only then sets the data aside: as
+ * long as there is no leader, they may be the last ones. Rejects with RejoinRefused if a person has to decide.
+ */
+export async function joinAgain(
+  known: ClusterFile & { rejoin: Rejoin },
+  options: ServerOptions,
+  port: number,
+  log: Log,
+  signal: AbortSignal,
+): Promise<ClusterFile> {
+  const { rejoin, rejoinedMs = [] } = known;
+  if (rejoinsTooOften(known))
+    throw new RejoinRefused(
+      `the data of this node were damaged ${timesMax + 1} times within an hour (${rejoin.reason})`,
+    );
+  const peerAddress = options.cluster.peerAddress || known.peerAddress;
+  const clientUrl = options.cluster.clientUrl || defaultClientUrl(options, peerAddress, port);
+  const member = { id: rejoin.member, name: options.nodeId, peerAddress, clientUrl, version: serverVersion };
+  await accepted(known, { clusterId: known.clusterId, former: known.member, member }, options, log, signal);
+  const moved_to = await setAside(options.dataDir);
+  const { rejoin: _, hasData: __, unsynced: ___, ...rest } = known;
+  const file = { ...rest, member: rejoin.member, rejoinedMs: [...rejoinedMs, Date.now()] };
+  await writeClusterFile(options.dataDir, file);
+  log.warn("joined the cluster again; the leader sends the data", { reason: rejoin.reason, moved_to });
+  return file;
+}
+
+/** Resolves when the leader has accepted. */
+async function accepted(
+  { others = [], key }: ClusterFile,
+  request: RejoinRequest,
+  { cluster }: ServerOptions,
+  log: Log,
+  signal: AbortSignal,
+): Promise<void> {
+  const keys = cluster.keys.length > 0 ? cluster.keys : [Buffer.from(key, "hex")];
+  const http = new PeerHttp(new TlsLinks({ credentials: { keys } }));
+  let said = { why: "", ms: 0 };
+  try {
+    for (let pauseMs = pauseMsFirst; ; pauseMs = Math.min(2 * pauseMs, pauseMsMax)) {
+      const answer = await askAll(http, others, request);
+      signal.throwIfAborted();
+      if (answer.accepted) return;
+      if (answer.final) throw new RejoinRefused(answer.reason);
+      if (answer.reason !== said.why || performance.now() - said.ms > sameReasonMs) {
+        said = { why: answer.reason, ms: performance.now() };
+        log.warn("this node keeps its damaged data until the leader lets it join again", { waits: said.why });
+      }
+      await delay(pauseMs, undefined, { signal });
+    }
+  } finally {
+    await http.close();
+  }
+}
+
+/** Asks the members until one leads. They know the address of the leader. */
+async function askAll(http: PeerHttp, others: readonly string[], request: RejoinRequest): Promise<RejoinAnswer> {
+  const targets = [...others];
+  let best: RejoinAnswer = { accepted: false, reason: "no other node answers" };
+  for (const target of targets) {
+    const answer = await askToRejoin(http, target, request).catch(() => undefined);
+    if (answer === undefined) continue;
+    if (answer.accepted || answer.leads) return answer;
+    best = answer;
+    if (answer.leader !== undefined && !targets.includes(answer.leader)) targets.push(answer.leader);
+  }
+  return best;
+}
+
+/** Not of the old ID. `lost+found`: the data directory is a disk of its own; only root may move it. */
+const staying = new Set([lockFile, "lost+found", ...clusterFileNames]);
+
+/** Moves everything away that belongs to the old ID. Can be repeated after a crash. */
+export async function setAside(dataDir: string): Promise<string> {
+  const root = resolve(dataDir);
+  const target = join(root, `before-${new Date().toISOString().replaceAll(/[-:.]/g, "")}`);
+  await mkdir(target);
+  for (const name of await readdir(root)) {
+    if (staying.has(name) || name.startsWith("before-")) continue;
+    await rename(join(root, name), join(target, name));
+  }
+  return target;
+}
+
+/** This member votes again: its old data is not needed any more. */
+export async function deleteFormerData(dataDir: string, log: Log): Promise<void> {
+  const root = resolve(dataDir);
+  for (const name of (await readdir(root)).filter((one) => formerData.test(one))) {
+    await rm(join(root, name), { recursive: true, force: true });
+    log.info("this node votes again; its damaged data are deleted", { deleted: join(root, name) });
+  }
+}

@@ -1,0 +1,301 @@
+import { createHash } from "node:crypto";
+import { OperationService } from "@corvo/gen/codeq/v1/operation_pb.js";
+import { SubscriptionService } from "@corvo/gen/codeq/v1/subscription_pb.js";
+import { TaskService } from "@corvo/gen/codeq/v1/task_pb.js";
+import { WorkerService } from "@corvo/gen/corvo/v1/worker_pb.js";
+import { TokenRefused, type TokenVerifier, type VerifiedToken, VerifierUnavailable } from "@corvo/identity";
+import {
+  type Authenticate,
+  accessOf,
+  type Call,
+  methodPath,
+  RpcError,
+  refused,
+  restExtensions,
+} from "@corvo/transport";
+import { denied } from "../auth/permissions.js";
+import { Identity, Principal } from "../auth/principal.js";
+import type { Guard } from "../interceptors/authorize.js";
+import { Buckets, type LimitedOperation } from "./buckets.js";
+import { CodeqCaller, eventTypesOf, namespaceOfToken, workerScopes } from "./caller.js";
+import type { CodeqMetrics } from "./metrics.js";
+import type { CodeqSettings } from "./settings.js";
+import { verifierOf } from "./tokens.js";
+
+/** Whose token a method needs. */
+type Kind = "producer" | "worker" | "either" | "admin";
+
+interface Need {
+  kind: Kind;
+  /** Of workers. */
+  scope?: string;
+  limit?: "producer" | "worker" | "admin";
+}
+
+const { method: task } = TaskService;
+const { method: operation } = OperationService;
+const claim: Need = { kind: "worker", scope: "codeq:claim", limit: "worker" };
+const result: Need = { kind: "worker", scope: "codeq:result" };
+const subscribe: Need = { kind: "worker", scope: "codeq:subscribe" };
+
+const needs = new Map<string, Need>([
+  [methodPath(task.createTask), { kind: "producer", limit: "producer" }],
+  [methodPath(task.createTasks), { kind: "producer", limit: "producer" }],
+  [methodPath(task.claimTask), claim],
+  [methodPath(task.claimTasks), claim],
+  [methodPath(task.heartbeatTask), { kind: "worker", scope: "codeq:heartbeat" }],
+  [methodPath(task.abandonTask), { kind: "worker", scope: "codeq:abandon" }],
+  [methodPath(task.nackTask), { kind: "worker", scope: "codeq:nack" }],
+  [methodPath(task.submitResult), result],
+  [methodPath(task.submitResults), result],
+  [methodPath(task.getTask), { kind: "either" }],
+  [methodPath(task.getTaskResult), { kind: "either" }],
+  ...SubscriptionService.methods.map((method): [string, Need] => [methodPath(method), subscribe]),
+  ...OperationService.methods.map((method): [string, Need] => [methodPath(method), { kind: "admin" }]),
+  [methodPath(operation.cleanUpTasks), { kind: "admin", limit: "admin" }],
+  [methodPath(operation.getRaftStatus), { kind: "either" }],
+]);
+
+const limited: Readonly<Record<"producer" | "worker" | "admin", LimitedOperation>> = {
+  producer: "create_task",
+  worker: "claim",
+  admin: "cleanup",
+};
+
+/** How long a verified token is accepted without another look. */
+const knownMs = 60_000;
+const knownMax = 10_000;
+
+interface Known {
+  caller: CodeqCaller;
+  untilMs: number;
+}
+
+/**
+ * Authenticates callers of codeQ's API: by the tokens of its settings, or else by the credentials of Corvo. The answers
+ * are codeQ's.
+ */
+export class CodeqAccess {
+  private readonly producer: TokenVerifier | undefined;
+  private readonly worker: TokenVerifier | undefined;
+  private readonly known = new Map<string, Known>();
+  readonly buckets: Readonly<Record<"producer" | "worker" | "admin" | "webhook", Buckets>>;
+
+  constructor(
+    private readonly settings: CodeqSettings,
+    private readonly nowMs: () => number,
+    private readonly guard: Guard,
+    metrics: CodeqMetrics,
+  ) {
+    this.producer = settings.producer && verifierOf(settings.producer, nowMs);
+    this.worker = settings.worker && verifierOf(settings.worker, nowMs);
+    const bucketsOf = (scope: keyof CodeqSettings["rateLimit"]): Buckets =>
+      new Buckets(scope, settings.rateLimit[scope], nowMs, (...labels) => metrics.rateLimited(...labels));
+    this.buckets = {
+      producer: bucketsOf("producer"),
+      worker: bucketsOf("worker"),
+      admin: bucketsOf("admin"),
+      webhook: bucketsOf("webhook"),
+    };
+  }
+
+  /** `usual`: authenticates callers of all other methods, and those with a credential of Corvo. */
+  before(usual: Authenticate): Authenticate {
+    return (header, path, peer, call) => {
+      const need = needs.get(path);
+      if (need === undefined) return usual(header, path, peer, call);
+      if (this.hasTokens(need.kind) && (header("x-api-key") ?? "") === "") return this.admit(need, header, peer);
+      const who = usual(header, path, peer, call);
+      return who instanceof Promise ? who.then(ofCorvo) : ofCorvo(who);
+    };
+  }
+
+  private hasTokens(kind: Kind): boolean {
+    if (kind === "producer" || kind === "admin") return this.producer !== undefined;
+    const acceptsProducers = kind === "either" || this.settings.allowProducerAsWorker;
+    return this.worker !== undefined || (acceptsProducers && this.producer !== undefined);
+  }
+
+  private async admit(
+    { kind, scope, limit }: Need,
+    header: (name: string) => string | undefined,
+    peer: string,
+  ): Promise<CodeqCaller | RpcError> {
+    try {
+      const token = bearerOf(header("authorization"));
+      const caller = await this.unlessGuessed(token, header, peer, () =>
+        this.callerOf(kind, token, isAdministrator(header("x-role"))),
+      );
+      // Only valid tokens have buckets: a client that invents tokens cannot fill the memory with them.
+      const buckets = limit && this.buckets[limit];
+      const refusal = buckets?.isOn ? buckets.refusal(hashOf(token), limited[limit!]) : undefined;
+      if (refusal !== undefined) return refusal;
+      if (scope !== undefined && !caller.rights.scopes.includes(scope)) return refused("FORBIDDEN", "missing scope");
+      return caller;
+    } catch (cause) {
+      if (cause instanceof RpcError) return cause;
+      throw cause;
+    }
+  }
+
+  /** Who opened a stream with this token. Throws if it is refused. */
+  async ofStream(kind: "producer" | "worker", token: string, call: Call): Promise<CodeqCaller> {
+    try {
+      if (!this.hasTokens(kind)) return this.withKey(kind, token, call);
+      const header = (name: string): string | undefined => call.header(name);
+      return await this.unlessGuessed(token, header, call.peer, () => this.callerOf(kind, token, false));
+    } catch (cause) {
+      if (!(cause instanceof RpcError) || cause.reason !== "UNAUTHENTICATED") throw cause;
+      throw refused("UNAUTHENTICATED", `auth failed: ${cause.message}`);
+    }
+  }
+
+  /** Static tokens can be short, so those who guess them are blocked like those who guess keys of Corvo. */
+  private async unlessGuessed(
+    token: string,
+    header: (name: string) => string | undefined,
+    peer: string,
+    find: () => Promise<CodeqCaller>,
+  ): Promise<CodeqCaller> {
+    const isBlocked = this.guard.blocked(header, peer);
+    if (isBlocked !== undefined) throw isBlocked;
+    try {
+      return await find();
+    } catch (cause) {
+      const isRefused = cause instanceof RpcError && cause.reason === "UNAUTHENTICATED";
+      // A JWT is no guess: all of a provider become invalid when it replaces its keys.
+      if (isRefused && token.split(".").length !== 3 && !(await this.knows(token)))
+        this.guard.noteWrong(token, header, peer);
+      throw cause;
+    }
+  }
+
+  /** True for tokens of producers and workers alike. */
+  private async knows(token: string): Promise<boolean> {
+    const found = [this.producer, this.worker].map((verifier) => verifier?.verify(token));
+    return (await Promise.allSettled(found)).some((one) => one.status === "fulfilled" && one.value !== undefined);
+  }
+
+  /** The same with a credential of Corvo. */
+  private withKey(kind: "producer" | "worker", key: string, call: Call): CodeqCaller {
+    const identity = this.guard.check(key, (name) => call.header(name), call.peer);
+    if (identity instanceof RpcError) throw identity;
+    const who = new Principal(identity, identity.namespace);
+    const { enqueue, fetch } = WorkerService.method;
+    const refusal = denied(who, accessOf(kind === "producer" ? enqueue : fetch, restExtensions));
+    if (refusal !== undefined) throw refusal;
+    return ofCorvo(who) as CodeqCaller;
+  }
+
+  private async callerOf(kind: Kind, token: string, saysAdmin: boolean): Promise<CodeqCaller> {
+    const key = `${kind} ${saysAdmin} ${token}`;
+    const known = this.known.get(key);
+    if (known !== undefined && known.untilMs > this.nowMs()) return known.caller;
+    const caller = await this.verify(kind, token, saysAdmin);
+    if (this.known.size >= knownMax) this.known.clear();
+    const { expiresAtMs } = caller.identity;
+    const untilMs = this.nowMs() + knownMs;
+    this.known.set(key, { caller, untilMs: expiresAtMs === 0 ? untilMs : Math.min(untilMs, expiresAtMs) });
+    return caller;
+  }
+
+  private async verify(kind: Kind, token: string, saysAdmin: boolean): Promise<CodeqCaller> {
+    switch (kind) {
+      case "producer":
+        return this.asProducer(await verified(this.producer, token));
+      case "admin": {
+        const found = await verified(this.producer, token);
+        if (!this.mayAdminister(found, saysAdmin)) throw refused("UNAUTHENTICATED", "unauthorized. Admin only");
+        return this.asProducer(found, "operator");
+      }
+      case "worker":
+        return this.verifyWorker(token);
+      case "either":
+        return this.verifyWorker(token).catch(async () => {
+          try {
+            return this.asProducer(await verified(this.producer, token));
+          } catch (cause) {
+            if (cause instanceof RpcError && cause.reason !== "UNAUTHENTICATED") throw cause;
+            throw refused("UNAUTHENTICATED", "invalid token");
+          }
+        });
+    }
+  }
+
+  private async verifyWorker(token: string): Promise<CodeqCaller> {
+    try {
+      const found = await verified(this.worker, token);
+      const eventTypes = eventTypesOf(found);
+      if (eventTypes.length === 0) throw refused("UNAUTHENTICATED", "missing eventTypes");
+      if (found.scopes.length === 0) throw refused("UNAUTHENTICATED", "missing scope");
+      return this.caller(found, "worker", found.scopes, eventTypes);
+    } catch (cause) {
+      if (!this.settings.allowProducerAsWorker || this.producer === undefined) throw cause;
+      const found = await verified(this.producer, token).catch(() => {
+        throw cause;
+      });
+      return this.caller(found, "worker", workerScopes, ["*"]);
+    }
+  }
+
+  private mayAdminister({ scopes, claims }: VerifiedToken, saysAdmin: boolean): boolean {
+    const { role } = claims;
+    const hasRole = typeof role === "string" && role !== "";
+    if (scopes.includes("codeq:admin") || (hasRole && isAdministrator(role))) return true;
+    return this.settings.isDevelopment && !hasRole && saysAdmin;
+  }
+
+  private asProducer(found: VerifiedToken, role = "worker"): CodeqCaller {
+    return this.caller(found, role, [], []);
+  }
+
+  private caller(
+    found: VerifiedToken,
+    role: string,
+    scopes: readonly string[],
+    eventTypes: readonly string[],
+  ): CodeqCaller {
+    const { subject, issuer, expiresMs } = found;
+    const namespace = namespaceOfToken(found, this.settings.tenancy);
+    const identity = new Identity("key", `codeq ${issuer} ${subject}`);
+    identity.name = subject;
+    identity.role = role;
+    identity.namespace = namespace;
+    identity.expiresAtMs = expiresMs === undefined ? 0 : expiresMs + this.settings.allowedClockSkewMs;
+    return new CodeqCaller(identity, namespace, { id: subject, scopes, eventTypes });
+  }
+}
+
+async function verified(verifier: TokenVerifier | undefined, token: string): Promise<VerifiedToken> {
+  if (verifier === undefined) throw refused("UNAUTHENTICATED", "invalid token");
+  try {
+    return await verifier.verify(token);
+  } catch (cause) {
+    if (cause instanceof TokenRefused) throw refused("UNAUTHENTICATED", cause.message);
+    if (cause instanceof VerifierUnavailable) throw refused("UNAVAILABLE", cause.message);
+    throw cause;
+  }
+}
+
+function hashOf(token: string): string {
+  return createHash("sha256").update(token).digest("base64");
+}
+
+function bearerOf(authorization: string | undefined): string {
+  if (authorization === undefined || authorization === "")
+    throw refused("UNAUTHENTICATED", "missing Authorization header");
+  const token = /^bearer\s+(\S+)\s*$/i.exec(authorization)?.[1];
+  if (token === undefined) throw refused("UNAUTHENTICATED", "invalid Authorization format");
+  return token;
+}
+
+function isAdministrator(role: string | undefined): boolean {
+  return role?.trim().toUpperCase() === "ADMIN";
+}
+
+/** A caller with a credential of Corvo may do what its role allows, within its namespace. */
+function ofCorvo(who: unknown): unknown {
+  if (!(who instanceof Principal)) return who;
+  const rights = { id: who.name === "" ? "worker" : who.name, scopes: workerScopes, eventTypes: ["*"] };
+  return new CodeqCaller(who.identity, who.namespace, rights, true);
+}

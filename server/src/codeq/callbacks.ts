@@ -1,0 +1,53 @@
+import type { JobRecord, WebhookDeliveryRecord } from "@corvo/engine";
+import { parseJobId } from "@corvo/protocol";
+import type { Group } from "../group.js";
+import type { Message } from "../webhooks/deliverer.js";
+import { signedHeaders } from "./sign.js";
+import { commandOf, commandTag, outcomeOf, resultOf, tagsOf, traceStateTag } from "./task.js";
+
+/**
+ * The callback of a task, in the form of codeQ. Undefined: the job is none, or was deleted. A number: the rate limit of its
+ * URL allows it after so many milliseconds. The body of each attempt is the same, its signature contains the time.
+ */
+export async function taskCallback(
+  group: Pick<Group, "replica" | "archive" | "options" | "nowMs" | "codeq" | "codeqMetrics">,
+  event: WebhookDeliveryRecord,
+): Promise<Message | number | undefined> {
+  const job = event.url === "" ? undefined : await endedJob(group, event.jobId);
+  const result = job && tagsOf(job)[commandTag] !== undefined ? resultOf(job) : undefined;
+  if (job === undefined || result === undefined) return undefined;
+  const waitMs = group.codeq.buckets.webhook.waitMs(event.url, "task_result");
+  if (waitMs > 0) return waitMs;
+  const { codeq } = group.options;
+  const command = commandOf(job);
+  const json = result.resultJson || "null";
+  const { taskId, status, error = "", completedAt } = result;
+  const { artifacts = null } = outcomeOf(job);
+  const text = JSON.stringify({ taskId, eventType: command, status, result: 0, error, artifacts, completedAt });
+  const body = Buffer.from(text.replace('"result":0', () => `"result":${json}`));
+  return {
+    url: event.url,
+    headers: { ...signedHeaders(codeq.webhookHmacSecret, body, group.nowMs()), ...traceHeaders(job) },
+    body,
+    attemptsMax: codeq.resultWebhookMaxAttempts,
+    retryMs: (attempts) =>
+      Math.min(codeq.resultWebhookBaseBackoffSeconds * 2 ** (attempts - 1), codeq.resultWebhookMaxBackoffSeconds) *
+      1000,
+    settled: (delivered) => group.codeqMetrics.told("task_result", command, delivered),
+  };
+}
+
+/** The trace of the producer goes on. */
+function traceHeaders(job: JobRecord): Record<string, string> {
+  if (job.traceparent === "") return {};
+  const state = tagsOf(job)[traceStateTag];
+  return { traceparent: job.traceparent, ...(typeof state === "string" && { tracestate: state }) };
+}
+
+async function endedJob({ replica, archive }: Pick<Group, "replica" | "archive">, id: string) {
+  const parsed = parseJobId(id);
+  const seq = parsed && replica.engine.finishedSeq(parsed);
+  const found = seq === undefined ? undefined : await archive.find(seq);
+  const job: JobRecord | undefined = found && replica.engine.readArchived(found.bytes, found.place);
+  return job;
+}

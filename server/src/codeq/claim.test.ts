@@ -1,0 +1,114 @@
+import { create, type MessageInitShape, toBinary } from "@bufbuild/protobuf";
+import { WorkerEventSchema } from "@corvo/gen/workerpb/worker_pb.js";
+import { type Call, type RpcError, refused } from "@corvo/transport";
+import { afterEach, beforeEach, expect, test, vi } from "vitest";
+import { Identity } from "../auth/principal.js";
+import type { Group } from "../group.js";
+import { CodeqCaller } from "./caller.js";
+import { TaskClaims } from "./claim.js";
+import { workerStream } from "./streams/worker.js";
+
+beforeEach(() => vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout", "performance"] }));
+afterEach(() => vi.useRealTimers());
+
+const wish = { commands: [], leaseSeconds: 60, count: 1, waitMs: 60_000 };
+const rights = { id: "worker", scopes: ["codeq:claim"], eventTypes: ["*"] };
+const principal = new CodeqCaller(new Identity("key", "worker"), "default", rights);
+
+/** A server with one queue without tasks. Counts how often claims look for one. */
+class Idle {
+  looks = 0;
+  queues = [{ name: "empty", pending: 0 }];
+  readonly group = {
+    options: { codeq: { defaultLeaseSeconds: 60 } },
+    readTurns: { next: async () => {} },
+    open: { waitingFetches: { enter: () => () => {} } },
+    workerOrders: {
+      allowed: (command: object, queues: string[]) => ({ command, queues }),
+      sleeps: () => () => {},
+      isOutdated: () => false,
+    },
+    replica: {
+      serving: true,
+      engine: { reads: () => ({ eachQueue: () => this.queues }) },
+      fetch: (_: object, __: string[], ms: number, reply: { none(): void }, waits: (one: object) => void) => {
+        this.looks++;
+        const timer = setTimeout(() => reply.none(), ms);
+        waits({
+          cancel: () => {
+            clearTimeout(timer);
+            return true;
+          },
+        });
+      },
+    },
+  } as unknown as Group;
+}
+
+test("a claim for any command registers once, however long it waits, and ends with its caller", async () => {
+  const aborts: (() => void)[] = [];
+  const call = { principal, peer: "", onAbort: (run: () => void) => aborts.push(run), aborted: false };
+  const server = new Idle();
+  const claimed = new TaskClaims(server.group).claim(call as unknown as Call, wish);
+  await vi.advanceTimersByTimeAsync(10_500);
+  expect(server.looks).toBe(11);
+  expect(aborts).toHaveLength(1);
+  call.aborted = true;
+  for (const run of aborts) run();
+  expect(await claimed).toEqual([]);
+});
+
+test("a claim for any command ends when the server stops and fetches wait no more", async () => {
+  const server = new Idle();
+  server.group.replica.fetch = (_command, _queues, _ms, reply) => {
+    if (++server.looks > 1) throw new Error("it looks again without a pause");
+    reply.none();
+  };
+  const call = { principal, peer: "", onAbort() {}, aborted: false } as unknown as Call;
+  expect(await new TaskClaims(server.group).claim(call, wish)).toEqual([]);
+});
+
+test("a thousand claims for any command do not look for new queues a thousand times a second", async () => {
+  const server = new Idle();
+  const claims = new TaskClaims(server.group);
+  const call = { principal, peer: "", onAbort() {}, aborted: false } as unknown as Call;
+  for (let i = 0; i < 1000; i++) void claims.claim(call, wish);
+  await vi.advanceTimersByTimeAsync(5000);
+  expect(server.looks).toBeGreaterThan(1000);
+  expect(server.looks).toBeLessThan(2000);
+});
+
+test.each([1, 0])("a stream ends when too many claims wait already, with %i queues", async (queues) => {
+  const server = new Idle();
+  server.queues.length = queues;
+  const enter = (): never => {
+    throw refused("TOO_MANY_STREAMS", "too many waiting fetches");
+  };
+  const group = { ...server.group, codeq: { ofStream: async () => principal }, open: { waitingFetches: { enter } } };
+  const ends: (RpcError | undefined)[] = [];
+  const out = { send() {}, end: (why?: RpcError) => void ends.push(why) };
+  const stream = workerStream(group as never).open({ onAbort() {}, peer: "" } as unknown as Call, out);
+  const send = (event: MessageInitShape<typeof WorkerEventSchema>["event"]) =>
+    stream.message(toBinary(WorkerEventSchema, create(WorkerEventSchema, { event })));
+  await send({ case: "hello", value: { token: "t" } });
+  await send({ case: "ready", value: {} });
+  await vi.advanceTimersByTimeAsync(10);
+  expect(ends.map((why) => why?.reason)).toEqual(["TOO_MANY_STREAMS"]);
+  const commands = [" ".repeat(40_000)];
+  expect(() => send({ case: "ready", value: { commands } })).toThrow("a request for tasks is longer than 32768 bytes");
+});
+
+test("each slot of a stream still waits for a task after ten idle minutes", async () => {
+  const server = new Idle();
+  const group = { ...server.group, codeq: { ofStream: async () => principal } };
+  const out = { send: vi.fn(), end: vi.fn() };
+  const stream = workerStream(group as never).open({ onAbort() {}, peer: "" } as unknown as Call, out);
+  const send = (event: MessageInitShape<typeof WorkerEventSchema>["event"]) =>
+    stream.message(toBinary(WorkerEventSchema, create(WorkerEventSchema, { event })));
+  await send({ case: "hello", value: { token: "t" } });
+  for (let slot = 0; slot < 4; slot++) await send({ case: "ready", value: { commands: ["empty"] } });
+  await vi.advanceTimersByTimeAsync(601_000);
+  expect(server.looks).toBe(4 * 11);
+  expect(out.send).toHaveBeenCalledOnce();
+  expect(out.end).not.toHaveBeenCalled();
+});

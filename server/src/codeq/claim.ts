@@ -1,0 +1,181 @@
+import type { JobRecord } from "@corvo/engine";
+import {
+  encodeFetchBatchRequest,
+  FetchBatchJobReader,
+  FetchBatchResponseReader,
+} from "@corvo/gen/corvo/v1/worker_fast.js";
+import { ReleaseRequestSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
+import { commandRule, limits, parseJobId, textOf, Verb } from "@corvo/protocol";
+import { type Call, refused } from "@corvo/transport";
+import type { Group } from "../group.js";
+import { fetchJobs } from "../native/fetch.js";
+import { validated } from "../rpc/commands.js";
+import { readsOf } from "../rpc/context.js";
+import { submit } from "../rpc/submit.js";
+import { CallParts } from "./call-parts.js";
+import { codeqCaller } from "./caller.js";
+import { wrong } from "./create.js";
+import { commandOf, queueOf } from "./task.js";
+import { written } from "./written.js";
+
+export interface Wish {
+  /** Empty: the event types of the caller. */
+  commands: readonly string[];
+  leaseSeconds: number;
+  count: number;
+  waitMs: number;
+  /** Of all tasks together. The first one is always delivered. Undefined: no limit. */
+  bytesMax?: number;
+}
+
+/** How often a claim for any command looks for new queues: now and then, or often if there is no queue yet. */
+const newQueuesMs = 1000;
+const noQueuesMs = 100;
+/** Each claim of a tenant makes the pauses of its others so much longer. Together, they look 100 times a second. */
+const pausePerClaimMs = 10;
+
+/** Leases tasks for workers. */
+export class TaskClaims {
+  /** Claims for any command that wait, by namespace. */
+  private readonly waiting = new Map<string, number>();
+
+  constructor(private readonly group: Group) {}
+
+  /** Leases tasks for the caller, and waits for the first one. Empty: none came in time. */
+  async claim(call: Call, wish: Wish): Promise<JobRecord[]> {
+    const commands = allowedCommands(call, wish.commands);
+    if (commands !== undefined) return lease(this.group, call, wish, commands.map(queueOf), wish.waitMs);
+    const { namespace } = codeqCaller(call);
+    this.count(namespace, 1);
+    try {
+      return await this.any(call, wish, namespace);
+    } finally {
+      this.count(namespace, -1);
+    }
+  }
+
+  /** Queues can appear while it waits, so it looks again and again. */
+  private async any(call: Call, wish: Wish, namespace: string): Promise<JobRecord[]> {
+    const { readTurns, replica } = this.group;
+    const untilMs = performance.now() + wish.waitMs;
+    const looks = new CallParts(call);
+    for (;;) {
+      // There can be 100,000 queues, and as many claims.
+      await readTurns.next(call);
+      const queues = busiest(this.group, call);
+      const leftMs = Math.max(0, untilMs - performance.now());
+      const others = this.waiting.get(namespace)! - 1;
+      const usualMs = queues.length > 0 ? newQueuesMs : noQueuesMs;
+      const pauseMs = Math.min(leftMs, usualMs + 2 * Math.random() * others * pausePerClaimMs);
+      const startMs = performance.now();
+      const jobs = await looks.run(async (look) => {
+        if (queues.length > 0) return lease(this.group, look, wish, queues, pauseMs);
+        const leave = this.group.open.waitingFetches.enter(look);
+        await pause(look, pauseMs).finally(leave);
+        return [];
+      });
+      if (jobs.length > 0 || call.aborted || performance.now() >= untilMs || replica.serving === false) return jobs;
+      // The fetch did not wait, as when the server stops. The next one would not either.
+      if (performance.now() - startMs < pauseMs / 2) return [];
+    }
+  }
+
+  private count(namespace: string, change: number): void {
+    const now = (this.waiting.get(namespace) ?? 0) + change;
+    if (now === 0) this.waiting.delete(namespace);
+    else this.waiting.set(namespace, now);
+  }
+}
+
+/** Resolves after this time, or when the caller has left. */
+function pause(call: Call, ms: number): Promise<void> {
+  return new Promise((resolve) => {
+    const timer = setTimeout(resolve, ms);
+    call.onAbort(() => {
+      clearTimeout(timer);
+      resolve();
+    });
+  });
+}
+
+/** The commands to claim, in order. Undefined: any. */
+function allowedCommands(call: Call, asked: readonly string[]): readonly string[] | undefined {
+  const { eventTypes } = codeqCaller(call).rights;
+  const all = eventTypes.includes("*");
+  const commands = asked.filter((command) => command.trim() !== "");
+  if (commands.length === 0) return all ? undefined : eventTypes;
+  if (commands.length > limits.fetchQueuesMax) throw wrong(`more than ${limits.fetchQueuesMax} commands`);
+  if (!all && commands.some((command) => !eventTypes.includes(command)))
+    throw refused("FORBIDDEN", "event type not allowed");
+  return commands;
+}
+
+/** Queues of the tenant; those with tasks come first. */
+function busiest(group: Group, call: Call): string[] {
+  const most = limits.fetchQueuesMax;
+  const full: string[] = [];
+  const empty: string[] = [];
+  for (const { name, pending } of readsOf(group, call).eachQueue()) {
+    if (pending > 0) full.push(name);
+    else if (empty.length < most) empty.push(name);
+    if (full.length === most) break;
+  }
+  return [...full, ...empty].slice(0, most);
+}
+
+async function lease(
+  group: Group,
+  call: Call,
+  { leaseSeconds, count, bytesMax = Number.POSITIVE_INFINITY }: Wish,
+  queues: readonly string[],
+  waitMs: number,
+): Promise<JobRecord[]> {
+  const workerId = codeqCaller(call).rights.id;
+  const leaseDuration = leaseSeconds > 0 ? leaseSeconds : group.options.codeq.defaultLeaseSeconds;
+  const request = { queues: [...queues], workerId, count, leaseDuration: Math.min(leaseDuration, 86_400) };
+  const bytes = written(encodeFetchBatchRequest, request);
+  const { command } = validated(group, call, commandRule(Verb.FETCH_BATCH), bytes);
+  const query = { queues: request.queues, leaseSeconds: leaseDuration, workerId, hostname: "" };
+  const answer = await fetchJobs(group, call, command, query, waitMs);
+  if (answer === undefined) return [];
+  const jobs = leasesIn(answer);
+  if (call.aborted) {
+    for (const { jobId, fence } of jobs) void giveBack(group, call, jobId, fence);
+    return [];
+  }
+  const reads = readsOf(group, call);
+  const found = jobs.map(({ jobId }) => reads.findLive(parseJobId(jobId)!)).filter((job) => job !== undefined);
+  for (const { id, fence } of found.splice(fitting(found, bytesMax))) void giveBack(group, call, id, fence);
+  for (const job of found) group.codeqMetrics.taskClaimed(commandOf(job));
+  return found;
+}
+
+const response = new FetchBatchResponseReader();
+const fetched = new FetchBatchJobReader();
+
+function leasesIn(answer: Uint8Array): { jobId: string; fence: number }[] {
+  const { jobsCount, jobsStart, jobsEnd } = response.read(answer);
+  return Array.from({ length: jobsCount }, (_, i) => {
+    const { jobIdStart, jobIdEnd, fence } = fetched.read(answer, jobsStart[i], jobsEnd[i]);
+    return { jobId: textOf(answer, jobIdStart, jobIdEnd), fence };
+  });
+}
+
+/** What a task needs on the wire beside its texts, at most. */
+const taskBytes = 256;
+
+/** How many of these jobs fit, at least one. */
+function fitting(jobs: readonly JobRecord[], bytesMax: number): number {
+  let bytes = 0;
+  for (const [i, { payload, tags, queue, workerId, callbackUrl }] of jobs.entries()) {
+    bytes += taskBytes + payload.length + tags.length + Buffer.byteLength(queue + workerId + callbackUrl);
+    if (bytes > bytesMax) return Math.max(1, i);
+  }
+  return jobs.length;
+}
+
+/** The worker does not get the task, so the attempt does not count. */
+export async function giveBack(group: Group, call: Call, jobId: string, fence: number): Promise<void> {
+  const request = { jobId, fence: BigInt(fence) };
+  await submit(group, call, Verb.RELEASE, ReleaseRequestSchema, request).catch(() => {}); // its lease ends
+}

@@ -1,0 +1,158 @@
+import { createHash } from "node:crypto";
+import type { Timestamp } from "@bufbuild/protobuf/wkt";
+import type { JobRecord } from "@corvo/engine";
+import {
+  type EnqueueRequestInit,
+  EnqueueResponseReader,
+  encodeEnqueueRequest,
+} from "@corvo/gen/corvo/v1/worker_fast.js";
+import { limits, textOf, Verb } from "@corvo/protocol";
+import { type Call, RpcError, refused } from "@corvo/transport";
+import type { Group } from "../group.js";
+import { executeOwn } from "../rpc/commands.js";
+import { findJob } from "../rpc/find-job.js";
+import { timestamp } from "../rpc/messages.js";
+import type { BackoffPolicy, CodeqSettings } from "./settings.js";
+import { commandTag, queueOf, traceStateTag, turned } from "./task.js";
+import { written } from "./written.js";
+
+/** A task to add, from any protocol. */
+export interface NewTask {
+  command: string;
+  /** JSON text. */
+  payload: string;
+  priority: number;
+  webhook: string;
+  maxAttempts: number;
+  idempotencyKey: string;
+  /** Wins over `delaySeconds`. */
+  runAt?: Timestamp | undefined;
+  delaySeconds: number;
+  traceParent?: string;
+  traceState?: string;
+}
+
+const commandCharsMax = 256;
+const keyBytesMax = 128;
+const response = new EnqueueResponseReader();
+
+/** Adds tasks as jobs. */
+export class TaskCreator {
+  constructor(private readonly group: Group) {}
+
+  /** Returns the new job, or the one that has the idempotency key. */
+  async create(call: Call, task: NewTask): Promise<JobRecord> {
+    const key = keyOf(task.idempotencyKey.trim());
+    let suffix = "";
+    for (;;) {
+      const id = await this.add(call, task, key === "" ? "" : key + suffix);
+      const record = await findJob(this.group, call, id);
+      if (record !== undefined) return record;
+      // The job with this key was deleted: its place is taken by the next one.
+      if (key === "" || suffix.endsWith(id)) throw refused("UNAVAILABLE", "the task was deleted at once");
+      suffix = ` ${id}`;
+    }
+  }
+
+  /** The same for a caller that needs only the ID of the job. */
+  async createId(call: Call, task: NewTask): Promise<string> {
+    return task.idempotencyKey === "" ? await this.add(call, task, "") : (await this.create(call, task)).id;
+  }
+
+  private async add(call: Call, task: NewTask, key: string): Promise<string> {
+    const { group } = this;
+    const request = written(encodeEnqueueRequest, requestOf(task, key, group.options.codeq, group.nowMs()));
+    try {
+      const answer = await executeOwn(group, call, Verb.ENQUEUE, request);
+      const { jobIdStart, jobIdEnd, uniqueExisting } = response.read(answer);
+      if (!uniqueExisting) group.codeqMetrics.taskCreated(task.command);
+      return textOf(answer, jobIdStart, jobIdEnd);
+    } catch (cause) {
+      if (!(cause instanceof RpcError)) throw cause;
+      if (cause.more.field === "queue" && cause.code !== "resource_exhausted") throw wrong("invalid command");
+      if (cause.more.field === "callback_url") throw wrong("invalid webhook url");
+      if (cause.more.field === "payload_json" && cause.reason === "INVALID_JSON") throw wrong("invalid payload");
+      throw cause;
+    }
+  }
+}
+
+/** Why a request is not accepted. */
+export function wrong(message: string): RpcError {
+  return refused("INVALID_VALUE", message);
+}
+
+function requestOf(task: NewTask, idempotencyKey: string, settings: CodeqSettings, nowMs: number): EnqueueRequestInit {
+  const { command, webhook, priority, maxAttempts, traceParent = "", traceState = "" } = task;
+  const queue = queueOf(command);
+  // biome-ignore lint/suspicious/noControlCharactersInRegex: they are what is refused
+  if (command.trim() === "" || command.length > commandCharsMax || /[\u0000-\u001f\u007f]/.test(command))
+    throw wrong("invalid command");
+  const tags: Record<string, string> = {};
+  // A callback needs the tag, too: it says that the job is a task.
+  if (command !== queue || webhook !== "") tags[commandTag] = command;
+  if (traceState !== "") tags[traceStateTag] = traceState.slice(0, 512);
+  const { scheduledAt, delayMs } = timesOf(task, nowMs);
+  const { retryBackoff, retryBaseDelayMs, retryMaxDelayMs } = retriesOf(settings);
+  return {
+    queue,
+    payloadJson: task.payload,
+    priority: priorityWord(turned(Math.min(9, Math.max(0, priority)))),
+    callbackUrl: webhook,
+    maxRetries: Math.min(maxAttempts > 0 ? maxAttempts : settings.maxAttemptsDefault, limits.attemptsMax),
+    idempotencyKey,
+    scheduledAt,
+    delayMs,
+    retryBackoff,
+    retryBaseDelayMs,
+    retryMaxDelayMs,
+    traceparent: /^[0-9a-f-]{55}$/.test(traceParent) ? traceParent : "",
+    tagsJson: Object.keys(tags).length > 0 ? JSON.stringify(tags) : "",
+  };
+}
+
+function priorityWord(priority: number): string {
+  return ["critical", "high", "normal"][priority] ?? String(priority);
+}
+
+/** A time that has come means at once. */
+function timesOf({ runAt, delaySeconds }: NewTask, nowMs: number): Pick<EnqueueRequestInit, "scheduledAt" | "delayMs"> {
+  if (runAt !== undefined) return Number(runAt.seconds) * 1000 > nowMs - 1000 ? { scheduledAt: runAt } : {};
+  return delaySeconds > 0 ? { delayMs: delaySeconds * 1000 } : {};
+}
+
+const policies: Record<BackoffPolicy, string> = {
+  fixed: "fixed",
+  linear: "linear",
+  exponential: "exponential",
+  exp_equal_jitter: "equal_jitter",
+  exp_full_jitter: "full_jitter",
+};
+
+type Retries = Pick<EnqueueRequestInit, "retryBackoff" | "retryBaseDelayMs" | "retryMaxDelayMs">;
+
+/**
+ * How long a task waits after its lease has ended. codeQ's exponential delay is the base times 2 to the power of the
+ * attempt, from 1; Corvo's begins with the base.
+ */
+function retriesOf(settings: CodeqSettings): Retries {
+  const { backoffPolicy, backoffBaseSeconds, backoffMaxSeconds } = settings;
+  const factor = backoffPolicy === "fixed" || backoffPolicy === "linear" ? 1 : 2;
+  return {
+    retryBackoff: policies[backoffPolicy],
+    retryBaseDelayMs: backoffBaseSeconds * factor * 1000,
+    retryMaxDelayMs: backoffMaxSeconds * 1000,
+  };
+}
+
+/** Long keys are hashed, so that there is room for what follows them. */
+function keyOf(key: string): string {
+  return Buffer.byteLength(key) <= keyBytesMax ? key : createHash("sha256").update(key).digest("hex");
+}
+
+/** A time in RFC 3339. Undefined: it is not one. */
+export function parseTime(text: string): Timestamp | undefined {
+  const isTime = /^\d{4}-\d\d-\d\d[Tt]\d\d:\d\d:\d\d(\.\d+)?([Zz]|[+-]\d\d:\d\d)$/.test(text);
+  const ms = isTime ? Date.parse(text.toUpperCase()) : Number.NaN;
+  return Number.isNaN(ms) ? undefined : (timestamp(ms) ?? timestamp(1));
+}

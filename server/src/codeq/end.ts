@@ -1,0 +1,169 @@
+import { randomInt } from "node:crypto";
+import { fromBinary } from "@bufbuild/protobuf";
+import { type JobRecord, JobState } from "@corvo/engine";
+import { encodeAckRequest } from "@corvo/gen/corvo/v1/worker_fast.js";
+import {
+  FailRequestSchema,
+  FailResponseSchema,
+  HeartbeatRequestSchema,
+  HeartbeatResponseSchema,
+  ReleaseRequestSchema,
+} from "@corvo/gen/corvo/v1/worker_pb.js";
+import { type ClientVerb, Verb } from "@corvo/protocol";
+import { type Call, RpcError, refused } from "@corvo/transport";
+import type { Group } from "../group.js";
+import { executeOwn } from "../rpc/commands.js";
+import { findJob } from "../rpc/find-job.js";
+import { encode } from "../rpc/messages.js";
+import { type ArtifactToStore, storeArtifacts } from "./artifacts.js";
+import { codeqCaller } from "./caller.js";
+import { wrong } from "./create.js";
+import { findTask } from "./find-task.js";
+import { taskIdOf } from "./ids.js";
+import type { CodeqSettings } from "./settings.js";
+import { commandOf, type Outcome, type StoredArtifact } from "./task.js";
+import { written } from "./written.js";
+
+/** How a worker ends a task. */
+export interface Ending {
+  status: string;
+  /** JSON text of an object. Empty: none. */
+  result: string;
+  error: string;
+  artifacts: readonly ArtifactToStore[];
+}
+
+/** What workers do with the tasks that they hold. All errors have the words of codeQ. */
+export class TaskHolder {
+  /** Results with artifacts that are being stored, by job. */
+  private readonly storing = new Map<string, Promise<unknown>>();
+
+  constructor(private readonly group: Group) {}
+
+  async heartbeat(call: Call, id: string, extendSeconds: number): Promise<void> {
+    const { id: jobId, fence } = await this.held(call, id, "not-owner");
+    const seconds = extendSeconds > 0 ? extendSeconds : this.group.options.codeq.defaultLeaseSeconds;
+    const update = { fence: BigInt(fence), leaseDuration: Math.min(seconds, 86_400) };
+    const request = { jobs: { [jobId]: update } };
+    const answer = await this.run(call, Verb.HEARTBEAT, encode(HeartbeatRequestSchema, request), "not-owner");
+    if (fromBinary(HeartbeatResponseSchema, answer).jobs[jobId]?.status !== "ok") throw notOwner();
+  }
+
+  async abandon(call: Call, id: string): Promise<void> {
+    const { id: jobId, fence } = await this.held(call, id, "not-owner");
+    const request = { jobId, fence: BigInt(fence), countAttempt: true, reason: "abandoned" };
+    await this.run(call, Verb.RELEASE, encode(ReleaseRequestSchema, request), "not-owner");
+  }
+
+  /** Returns the delay before the next delivery in seconds. Undefined: the task is a dead letter. */
+  async nack(call: Call, id: string, delaySeconds: number, reason: string): Promise<number | undefined> {
+    const job = await this.held(call, id, "not-owner");
+    const { codeq } = this.group.options;
+    const isLast = job.attempt >= job.maxRetries;
+    const seconds = delaySeconds > 0 ? Math.min(delaySeconds, codeq.backoffMaxSeconds) : backoffOf(codeq, job.attempt);
+    const request = {
+      jobId: job.id,
+      fence: BigInt(job.fence),
+      error: reason !== "" ? reason : isLast ? "MAX_ATTEMPTS" : "nack",
+      retryAfterMs: BigInt(seconds * 1000),
+    };
+    const answer = await this.run(call, Verb.FAIL, encode(FailRequestSchema, request), "not-owner");
+    if (fromBinary(FailResponseSchema, answer).status !== "dead") return seconds;
+    this.count(job, "FAILED");
+    return undefined;
+  }
+
+  /** Returns the ended job. */
+  async submit(call: Call, id: string, ending: Ending): Promise<JobRecord> {
+    const ended = await findJob(this.group, call, await this.finish(call, id, ending));
+    if (ended === undefined) throw notFound();
+    return ended;
+  }
+
+  /** The same without reading the archive. Returns the ID of the job. */
+  async finish(call: Call, id: string, ending: Ending): Promise<string> {
+    const job = await this.held(call, id, "not-in-progress");
+    checkEnding(ending);
+    if (ending.artifacts.length === 0) return this.end(call, job, ending, []);
+    // One at a time: a result that will be refused must not replace the files of the accepted one.
+    const store = async (): Promise<string> => {
+      await this.held(call, id, "not-in-progress");
+      const artifacts = await storeArtifacts(this.group.options.codeq, taskIdOf(job.id), ending.artifacts);
+      return this.end(call, job, ending, artifacts);
+    };
+    const stored = this.storing.get(job.id)?.then(store, store) ?? store();
+    this.storing.set(job.id, stored);
+    return stored.finally(() => {
+      if (this.storing.get(job.id) === stored) this.storing.delete(job.id);
+    });
+  }
+
+  private async end(call: Call, job: JobRecord, ending: Ending, artifacts: StoredArtifact[]): Promise<string> {
+    const { status, result, error } = ending;
+    const outcome: Outcome = {
+      ...(status === "FAILED" && result !== "" && { result }),
+      ...(error !== "" && { error }),
+      ...(artifacts.length > 0 && { artifacts }),
+    };
+    const checkpointJson = Object.keys(outcome).length === 0 ? "" : JSON.stringify({ codeq: outcome });
+    const { id: jobId, fence } = job;
+    const isCompleted = status === "COMPLETED";
+    const request = isCompleted
+      ? written(encodeAckRequest, { jobId, fence, checkpointJson, resultJson: result })
+      : encode(ReleaseRequestSchema, { jobId, fence: BigInt(fence), checkpointJson, cancel: true, reason: error });
+    await this.run(call, isCompleted ? Verb.ACK : Verb.RELEASE, request, "not-in-progress");
+    this.count(job, isCompleted ? "COMPLETED" : "FAILED");
+    return jobId;
+  }
+
+  private count(job: JobRecord, status: "COMPLETED" | "FAILED"): void {
+    this.group.codeqMetrics.taskEnded(commandOf(job), status, this.group.nowMs() - job.createdMs);
+  }
+
+  /** The job that the caller holds. `late`: the error if no worker holds it any more. */
+  private async held(call: Call, id: string, late: "not-owner" | "not-in-progress"): Promise<JobRecord> {
+    const job = await findTask(this.group, call, id);
+    if (job === undefined) throw notFound();
+    if (job.state !== JobState.active) throw late === "not-owner" ? notOwner() : notInProgress();
+    if (job.workerId !== codeqCaller(call).rights.id) throw notOwner();
+    return job;
+  }
+
+  private async run(
+    call: Call,
+    verb: ClientVerb,
+    request: Uint8Array,
+    late: "not-owner" | "not-in-progress",
+  ): Promise<Uint8Array> {
+    try {
+      return await executeOwn(this.group, call, verb, request);
+    } catch (cause) {
+      if (!(cause instanceof RpcError)) throw cause;
+      if (cause.reason === "STALE_FENCE") throw notOwner();
+      if (cause.reason === "WRONG_STATE") throw late === "not-owner" ? notOwner() : notInProgress();
+      if (cause.reason === "NOT_FOUND") throw notFound();
+      throw cause;
+    }
+  }
+}
+
+function checkEnding({ status, result, error }: Ending): void {
+  if (status !== "COMPLETED" && status !== "FAILED") throw wrong("invalid status");
+  if (status === "COMPLETED" && result === "") throw wrong("result required when status=COMPLETED");
+  if (status === "FAILED" && error.trim() === "") throw wrong("error required when status=FAILED");
+}
+
+/** Delay in seconds after an attempt, which counts from 1. */
+export function backoffOf(settings: CodeqSettings, attempt: number): number {
+  const { backoffPolicy: policy, backoffBaseSeconds: base, backoffMaxSeconds: max } = settings;
+  if (policy === "fixed") return Math.min(base, max);
+  if (policy === "linear") return Math.min(base * Math.max(1, attempt), max);
+  const cap = Math.min(base * 2 ** Math.min(attempt, 40), max);
+  if (policy === "exponential") return cap;
+  const fixed = policy === "exp_equal_jitter" ? Math.floor(cap / 2) : 0;
+  return fixed + randomInt((fixed === 0 ? cap : fixed) + 1);
+}
+
+const notFound = (): RpcError => refused("NOT_FOUND", "not-found");
+const notOwner = (): RpcError => refused("FORBIDDEN", "not-owner");
+const notInProgress = (): RpcError => refused("WRONG_STATE", "not-in-progress");

@@ -1,0 +1,142 @@
+import { errorCause } from "@corvo/protocol";
+import { Turn } from "@corvo/transport";
+import { Counter, Gauge, Histogram, Registry } from "prom-client";
+import type { ReplicaAccess } from "../shards/interfaces.js";
+import type { LimitedOperation } from "./buckets.js";
+import { type Subscription, subscriptionPrefix, tenantPrefix } from "./subscriptions.js";
+import { leaseExpired, queueOf } from "./task.js";
+
+/** codeQ always shows these. */
+const builtIn = ["GENERATE_MASTER", "GENERATE_CREATIVE"];
+/** Further commands share one label, because each one costs a dozen series. */
+const commandsMax = 1000;
+const otherCommands = "other";
+const secondsBuckets = [0.1, 0.25, 0.5, 1, 2.5, 5, 10, 30, 60, 120, 300, 600, 1800, 3600];
+
+/** codeQ's metrics, under its names and with its labels. Counters count what this node has served since its start. */
+export class CodeqMetrics {
+  private readonly registry = new Registry();
+  /** Commands by queue, as producers write them. */
+  private readonly commands = new Map(builtIn.map((command) => [queueOf(command), command]));
+  private readonly created = this.counter("codeq_task_created_total", "Added tasks", ["command"]);
+  private readonly claimed = this.counter("codeq_task_claimed_total", "Delivered tasks", ["command"]);
+  private readonly ended = this.counter("codeq_task_completed_total", "Ended tasks", ["command", "status"]);
+  private readonly seconds = new Histogram({
+    name: "codeq_task_processing_latency_seconds",
+    help: "Time from the creation of a task to its end",
+    labelNames: ["command", "status"],
+    buckets: secondsBuckets,
+    registers: [this.registry],
+  });
+  private readonly expired = this.counter("codeq_lease_expired_total", "Leases that ended", ["command"]);
+  private readonly deliveries = this.counter("codeq_webhook_deliveries_total", "Notifications and callbacks", [
+    "kind",
+    "command",
+    "outcome",
+  ]);
+  private readonly limited = this.counter("codeq_rate_limit_hits_total", "Requests that had to wait", [
+    "scope",
+    "operation",
+  ]);
+  private readonly depth = this.gauge("codeq_queue_depth", "Tasks by place", ["command", "queue"]);
+  private readonly dead = this.gauge("codeq_dlq_depth", "Dead letters", ["command"]);
+  private readonly subscriptions = this.gauge("codeq_subscriptions_active", "Subscriptions", ["command"]);
+
+  /** The page that is being written. */
+  private page: Promise<string> | undefined;
+
+  constructor(private readonly replica: ReplicaAccess) {}
+
+  taskCreated(command: string): void {
+    this.created.inc({ command: this.labelOf(command) });
+  }
+  taskClaimed(command: string): void {
+    this.claimed.inc({ command: this.labelOf(command) });
+  }
+  taskEnded(command: string, status: "COMPLETED" | "FAILED", ms: number): void {
+    const labels = { command: this.labelOf(command), status };
+    this.ended.inc(labels);
+    this.seconds.observe(labels, ms / 1000);
+  }
+
+  /** A notification was sent, or a callback was delivered or given up. */
+  told(kind: "queue_ready" | "task_result", command: string, delivered: boolean): void {
+    this.deliveries.inc({ kind, command: this.labelOf(command), outcome: delivered ? "success" : "failure" });
+  }
+  rateLimited(scope: string, operation: LimitedOperation): void {
+    this.limited.inc({ scope, operation });
+  }
+
+  /** All series as text. Queues of all tenants with the same command count together. */
+  text(): Promise<string> {
+    this.page ??= this.read().finally(() => {
+      this.page = undefined;
+    });
+    return this.page;
+  }
+
+  /** There can be 100,000 queues, so other work runs in between. */
+  private async read(): Promise<string> {
+    const turn = new Turn();
+    const { engine } = this.replica;
+    for (const series of [this.depth, this.dead, this.expired, this.subscriptions]) series.reset();
+    for (const command of builtIn) {
+      this.addDepth(command, { pending: 0, scheduled: 0, retrying: 0, active: 0, dead: 0 });
+      this.subscriptions.set({ command }, 0);
+    }
+    const ofAll = this.readSubscriptions();
+    for (const queue of engine.eachQueue()) {
+      const command = this.labelOfQueue(queue.name);
+      this.subscriptions.inc({ command }, ofAll.get(tenantPrefix(queue.name)) ?? 0);
+      this.addDepth(command, queue);
+      const expired = engine.errorGroup(errorCause(queue.name, leaseExpired))?.failures ?? 0;
+      if (expired > 0) this.expired.inc({ command }, expired);
+      await turn.end();
+    }
+    return this.registry.metrics();
+  }
+
+  /** Counts the subscriptions of single commands. Returns the number of those of all commands by tenant. */
+  private readSubscriptions(): Map<string, number> {
+    const { engine } = this.replica;
+    const ofAll = new Map<string, number>();
+    for (const { text, namespace } of engine.allDocuments(subscriptionPrefix)) {
+      const { commands } = JSON.parse(text) as Subscription;
+      const prefix = namespace === 0 ? "" : `${engine.namespaceName(namespace)}::`;
+      if (commands.length === 0) ofAll.set(prefix, (ofAll.get(prefix) ?? 0) + 1);
+      for (const one of commands) this.subscriptions.inc({ command: this.labelOf(one) });
+    }
+    return ofAll;
+  }
+
+  /** `name`: with the namespace. */
+  private labelOfQueue(name: string): string {
+    return this.labelOf(name.slice(name.indexOf("::") + 1).replace(/^:/, ""));
+  }
+
+  private addDepth(
+    command: string,
+    queue: Record<"pending" | "scheduled" | "retrying" | "active" | "dead", number>,
+  ): void {
+    const { pending: ready, scheduled, retrying, active: in_progress, dead: dlq } = queue;
+    for (const [place, count] of Object.entries({ ready, delayed: scheduled + retrying, in_progress, dlq }))
+      this.depth.inc({ command, queue: place }, count);
+    this.dead.inc({ command }, dlq);
+  }
+
+  private labelOf(command: string): string {
+    const queue = queueOf(command);
+    const known = this.commands.get(queue);
+    if (known !== undefined) return known;
+    if (this.commands.size >= commandsMax) return otherCommands;
+    this.commands.set(queue, command);
+    return command;
+  }
+
+  private counter<L extends string>(name: string, help: string, labelNames: L[]): Counter<L> {
+    return new Counter({ name, help, labelNames, registers: [this.registry] });
+  }
+  private gauge<L extends string>(name: string, help: string, labelNames: L[]): Gauge<L> {
+    return new Gauge({ name, help, labelNames, registers: [this.registry] });
+  }
+}

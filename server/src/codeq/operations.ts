@@ -1,0 +1,192 @@
+import { create } from "@bufbuild/protobuf";
+import type { HandlerContext, ServiceImpl } from "@connectrpc/connect";
+import type { JobRecord, QueueRecord } from "@corvo/engine";
+import type { OperationService } from "@corvo/gen/codeq/v1/operation_pb.js";
+import { DeleteJobRequestSchema, RetryJobRequestSchema } from "@corvo/gen/corvo/v1/job_pb.js";
+import { type JobSummary, SearchJobsRequestSchema, type SearchJobsResponse } from "@corvo/gen/corvo/v1/search_pb.js";
+import { Verb } from "@corvo/protocol";
+import { type Call, RpcError } from "@corvo/transport";
+import { memberRows } from "../cluster/status.js";
+import type { Group } from "../group.js";
+import { callOf } from "../rpc/call-context.js";
+import { readsOf } from "../rpc/context.js";
+import { findJob } from "../rpc/find-job.js";
+import { timestamp } from "../rpc/messages.js";
+import { submit } from "../rpc/submit.js";
+import { searchService } from "../services/search.js";
+import { deleteArtifacts } from "./artifacts.js";
+import { codeqCaller } from "./caller.js";
+import { parseTime, wrong } from "./create.js";
+import { taskIdOf } from "./ids.js";
+import { queueOf, taskOf, turned, wholeSeconds } from "./task.js";
+import { topicMethods } from "./topics.js";
+
+const pageMax = 1000;
+const cleanupDefault = 1000;
+const cleanupMax = 10_000;
+const endedStates = ["completed", "dead", "cancelled"];
+const allStates = [...endedStates, "pending", "scheduled", "retrying", "active", "held"];
+
+/** What administrators of codeQ do, within their tenant. */
+export const operationService = (group: Group): ServiceImpl<typeof OperationService> => {
+  const jobs = new JobsOf(group);
+  return {
+    ...topicMethods(group),
+    listQueues(_request, context) {
+      const call = callOf(context);
+      const reads = readsOf(group, call);
+      const { tenant } = codeqCaller(call);
+      const queues: Record<string, bigint> = {};
+      for (const queue of reads.eachQueue()) {
+        const prefix = `codeq:q:${queue.name}${tenant === "" ? "" : `:${tenant}`}`;
+        const places = Object.entries(countsOf(queue)).filter(([place]) => place !== "ready");
+        const ready = (reads.pendingByPriority(queue.name) ?? []).map((n, i) => [`pending:${turned(i)}`, n] as const);
+        for (const [place, count] of [...ready, ...places]) {
+          const short = place === "inProgress" ? "inprog" : place;
+          if (count > 0) queues[`${prefix}:${short}`] = BigInt(count);
+        }
+      }
+      return { queues };
+    },
+    getQueue({ command }, context) {
+      if (command.trim() === "") throw wrong("command is required");
+      const queues = [...readsOf(group, callOf(context)).eachQueue()];
+      const found = queues.find(({ name }) => name === queueOf(command));
+      if (found === undefined) return { command };
+      const { ready, delayed, inProgress, dlq } = countsOf(found);
+      return {
+        command,
+        ready: BigInt(ready),
+        delayed: BigInt(delayed),
+        inProgress: BigInt(inProgress),
+        dlq: BigInt(dlq),
+      };
+    },
+    async cleanUpTasks({ optionsJson }, context) {
+      const { limit, before, includeActive } = cleanupOptions(optionsJson);
+      const beforeMs = before === undefined ? group.nowMs() : Date.parse(before);
+      const most = Math.min(limit <= 0 ? cleanupDefault : limit, cleanupMax);
+      const states = includeActive ? allStates : endedStates;
+      const deleted = await jobs.deleteBefore(context, { states, beforeMs, most });
+      return { deleted, before: wholeSeconds(beforeMs), limit };
+    },
+    async listDeadLetters({ command, limit }, context) {
+      const call = callOf(context);
+      const { tenant } = codeqCaller(call);
+      const found = await jobs.deadLetters(context, command, limit);
+      const records = await Promise.all(found.map(({ id }) => findJob(group, call, id)));
+      return { tasks: records.filter((job): job is JobRecord => job !== undefined).map((job) => taskOf(job, tenant)) };
+    },
+    async replayDeadLetters({ command, limit }, context) {
+      const found = await jobs.deadLetters(context, command, limit);
+      return { replayed: await jobs.each(callOf(context), found, Verb.RETRY) };
+    },
+    async purgeDeadLetters({ command, limit }, context) {
+      const found = await jobs.deadLetters(context, command, limit);
+      return { deleted: await jobs.each(callOf(context), found, Verb.DELETE) };
+    },
+    getRaftStatus() {
+      const { shards } = group;
+      const groups = shards.map(({ raft, membership }, shardIdx) => {
+        const isLeader = raft.role === "leader";
+        const rows = memberRows(group, isLeader ? "Leader" : "Follower");
+        const self = rows.find((row) => row.self);
+        const leader = isLeader ? self : rows.find(({ id }) => id === membership?.leader?.name);
+        const { id: leaderId, address: leaderAddr, clientUrl: leaderHttpAddr } = leader ?? {};
+        const own = { shardIdx, isLeader, selfId: self?.id, selfAddr: self?.address };
+        return { ...own, leaderId, leaderAddr, leaderHttpAddr, hasLeader: leader !== undefined };
+      });
+      return { enabled: group.membership !== undefined, numGroups: shards.length, groups };
+    },
+  };
+};
+
+function countsOf(queue: QueueRecord): Record<"ready" | "delayed" | "inProgress" | "dlq", number> {
+  const { pending, scheduled, retrying, active, dead } = queue;
+  return { ready: pending, delayed: scheduled + retrying, inProgress: active, dlq: dead };
+}
+
+interface CleanupOptions {
+  limit: number;
+  before: string | undefined;
+  includeActive: boolean;
+}
+
+/** Anything that is not an object counts as `{}`. */
+function cleanupOptions(json: string): CleanupOptions {
+  const given = Object(JSON.parse(json === "" ? "{}" : json)) as Record<string, unknown>;
+  const { limit, before, includeActive } = given;
+  if (before !== undefined && before !== "" && (typeof before !== "string" || parseTime(before) === undefined))
+    throw wrong("invalid 'before' (use RFC3339)");
+  return {
+    limit: Number.isInteger(limit) ? Math.max(-1, Math.min(limit as number, 2 ** 31 - 1)) : 0,
+    before: typeof before === "string" && before !== "" ? before : undefined,
+    includeActive: includeActive === true,
+  };
+}
+
+const schemas = { [Verb.RETRY]: RetryJobRequestSchema, [Verb.DELETE]: DeleteJobRequestSchema };
+
+/** Finds jobs of the caller with the read view, and changes them one by one. */
+class JobsOf {
+  private readonly search;
+
+  constructor(private readonly group: Group) {
+    this.search = searchService(group).searchJobs;
+  }
+
+  async deadLetters(context: HandlerContext, command: string, limit: number): Promise<JobSummary[]> {
+    const most = limit >= 1 && limit <= pageMax ? limit : 100;
+    const request = create(SearchJobsRequestSchema, { queue: queueOf(command), state: ["dead"], limit: most });
+    return ((await this.search(request, context)) as SearchJobsResponse).jobs;
+  }
+
+  /** Deletes jobs that ended before a time, those that were added first. Returns their number. */
+  async deleteBefore(
+    context: HandlerContext,
+    { states, beforeMs, most }: { states: string[]; beforeMs: number; most: number },
+  ): Promise<number> {
+    let deleted = 0;
+    let cursor = "";
+    do {
+      const request = create(SearchJobsRequestSchema, {
+        state: states,
+        createdBefore: timestamp(beforeMs + 1),
+        sort: "created_at",
+        order: "asc",
+        limit: pageMax,
+        cursor,
+      });
+      const page = (await this.search(request, context)) as SearchJobsResponse;
+      const old = page.jobs.filter((job) => lastChangeMs(job) <= beforeMs).slice(0, most - deleted);
+      deleted += await this.each(callOf(context), old, Verb.DELETE);
+      cursor = page.cursor;
+    } while (cursor !== "" && deleted < most);
+    return deleted;
+  }
+
+  /** Returns the number of jobs that were changed. Those that changed meanwhile are left out. */
+  async each(call: Call, jobs: readonly JobSummary[], verb: Verb.RETRY | Verb.DELETE): Promise<number> {
+    const done = await Promise.all(
+      jobs.map(async ({ id }) => {
+        try {
+          await submit(this.group, call, verb, schemas[verb], { jobId: id });
+        } catch (cause) {
+          if (cause instanceof RpcError && (cause.reason === "NOT_FOUND" || cause.reason === "WRONG_STATE"))
+            return false;
+          throw cause;
+        }
+        if (verb === Verb.DELETE) await deleteArtifacts(this.group.options.codeq, taskIdOf(id));
+        return true;
+      }),
+    );
+    return done.filter(Boolean).length;
+  }
+}
+
+function lastChangeMs({ createdAt, startedAt, completedAt, failedAt }: JobSummary): number {
+  const times = [createdAt, startedAt, completedAt, failedAt].map((at) =>
+    at === undefined ? 0 : Number(at.seconds) * 1000 + at.nanos / 1e6,
+  );
+  return Math.max(...times);
+}

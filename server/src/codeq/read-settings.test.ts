@@ -1,0 +1,69 @@
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { expect, test } from "vitest";
+import { readCodeqSettings, withStreams } from "./read-settings.js";
+import { codeqDefaults } from "./settings.js";
+
+function withFile(text: string, env: Record<string, string> = {}) {
+  const dir = mkdtempSync(join(tmpdir(), "corvo-codeq-"));
+  try {
+    writeFileSync(join(dir, "codeq.yaml"), text);
+    return readCodeqSettings({ CODEQ_CONFIG_PATH: join(dir, "codeq.yaml"), ...env });
+  } finally {
+    rmSync(dir, { recursive: true });
+  }
+}
+
+test("variables that other programs have, too, mean nothing without one of codeQ", () => {
+  const common = { PORT: "9999", LOG_LEVEL: "debug", ENV: "dev" };
+  expect(readCodeqSettings(common)).toEqual({ settings: codeqDefaults, flags: new Map(), notices: [] });
+  const { settings, flags } = readCodeqSettings({ ...common, MAX_ATTEMPTS_DEFAULT: "7" });
+  expect(settings).toMatchObject({ maxAttemptsDefault: 7, isDevelopment: true });
+  expect([...flags]).toEqual([
+    ["bind", ":9999"],
+    ["log-level", "debug"],
+  ]);
+});
+
+test("the environment wins over the file, and what cannot be read counts as absent", () => {
+  const text = `
+port: 8181
+redisAddr: kvrocks:6666
+backoffPolicy: linear
+backoffBaseSeconds: 7
+backoffMaxSeconds: nonsense
+rateLimit: {producer: {requestsPerMinute: 60, burstSize: 10}}
+workerAuthProvider: static
+workerAuthConfig: {token: w, eventTypes: ["*"], scopes: ["codeq:claim"]}
+identityServiceUrl: https://id.example/
+`;
+  const { settings, flags, notices } = withFile(text, { BACKOFF_BASE_SECONDS: "9", DEFAULT_LEASE_SECONDS: "-1" });
+  expect(flags.get("bind")).toBe(":8181");
+  expect(settings).toMatchObject({
+    backoffPolicy: "linear",
+    backoffBaseSeconds: 9,
+    backoffMaxSeconds: 900,
+    defaultLeaseSeconds: 300,
+    worker: { type: "static", token: "w", subject: "static" },
+    producer: { type: "jwks", jwksUrl: "https://id.example/v1/.well-known/jwks.json", issuer: "https://id.example" },
+  });
+  expect(settings.rateLimit.producer).toEqual({ requestsPerMinute: 60, burstSize: 10 });
+  expect(notices).toEqual(["codeQ's setting redisAddr has no effect: Corvo stores everything itself"]);
+});
+
+test("a configuration of tokens that cannot be read lets nobody in", () => {
+  const { settings, notices } = readCodeqSettings({ WORKER_AUTH_PROVIDER: "jwks", WORKER_AUTH_CONFIG: "{}" });
+  expect(settings.worker).toEqual({ type: "multi", providers: [] });
+  expect(notices).toHaveLength(1);
+});
+
+test("the streams have codeQ's ports, others, or none", () => {
+  const of = (env: Record<string, string>, port = 8080) => {
+    const { workerStream, producerStream } = withStreams(readCodeqSettings(env).settings, { host: "", port });
+    return [workerStream?.port, producerStream?.port];
+  };
+  expect(of({})).toEqual([9091, 9092]);
+  expect(of({}, 0)).toEqual([undefined, undefined]);
+  expect(of({ WORKER_STREAM_ADDR: ":7001", PRODUCER_STREAM_ADDR: "off" })).toEqual([7001, undefined]);
+});

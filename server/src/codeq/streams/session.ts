@@ -1,0 +1,122 @@
+import type { DescMessage, MessageInitShape, MessageShape } from "@bufbuild/protobuf";
+import {
+  type BidiStream,
+  type Call,
+  type MessageSink,
+  RpcError,
+  refused,
+  Turn,
+  transportLimits,
+} from "@corvo/transport";
+import type { Group } from "../../group.js";
+import { decode, encode } from "../../rpc/messages.js";
+import { CallParts } from "../call-parts.js";
+import type { CodeqCaller } from "../caller.js";
+
+/** Events of one stream that are worked on at a time. Above it, the client has to wait. */
+const busyMax = 256;
+/** Events of one stream that wait for tasks. They must not keep the results of others from being read. */
+const waitingMax = 10_000;
+/** Each of them stays in memory: 100 names of queues fit. */
+const waitingBytesMax = 32 * 1024;
+
+/** A stream must say who it is within this time. */
+const helloMs = 10_000;
+
+/** An answer, or its bytes. */
+export type Sent<Answer extends DescMessage> = MessageInitShape<Answer> | Uint8Array;
+
+/** What both streams have in common: the first event authenticates, all others are handled side by side. */
+export abstract class Session<Event extends DescMessage, Answer extends DescMessage> implements BidiStream {
+  protected caller: CodeqCaller | undefined;
+  private readonly busy = new Set<Promise<void>>();
+  private readonly waiting = new Set<Promise<void>>();
+  private readonly parts: CallParts;
+  private readonly turn = new Turn();
+  private readonly nameless: NodeJS.Timeout;
+  private leave = (): void => {};
+
+  constructor(
+    protected readonly group: Group,
+    call: Call,
+    private readonly out: MessageSink,
+    private readonly events: Event,
+    private readonly answers: Answer,
+  ) {
+    this.nameless = setTimeout(() => {
+      out.end(refused("UNAUTHENTICATED", `no Hello within ${helloMs / 1000} s`));
+    }, helloMs);
+    this.parts = new CallParts(call);
+    call.onAbort(() => {
+      clearTimeout(this.nameless);
+      this.leave();
+    });
+  }
+
+  /** Returns the caller and the answer to its first event, or throws why the stream must end. */
+  protected abstract hello(event: MessageShape<Event>): Promise<[CodeqCaller, Sent<Answer>]>;
+  protected abstract handle(event: MessageShape<Event>, call: Call): Promise<Sent<Answer> | undefined>;
+  /** True: its answer can take as long as the stream. */
+  protected abstract waits(event: MessageShape<Event>): boolean;
+
+  message(bytes: Uint8Array): void | Promise<void> {
+    const { anonymousMessageBytesMax: most } = transportLimits;
+    if (this.caller === undefined && bytes.length > most)
+      throw refused("TOO_LARGE", `the first event is longer than ${most} bytes`);
+    const event = decode(this.events, bytes.slice());
+    if (this.caller === undefined) return this.begin(event);
+    const refusal = this.caller.isOfCorvo ? this.group.guard.refused(this.caller, undefined) : undefined;
+    if (refusal !== undefined) throw refusal;
+    const set = this.waits(event) ? this.waiting : this.busy;
+    if (set === this.waiting && bytes.length > waitingBytesMax)
+      throw refused("TOO_LARGE", `a request for tasks is longer than ${waitingBytesMax} bytes`);
+    if (set.size >= waitingMax) throw refused("OVERLOADED", `more than ${waitingMax} events wait for tasks`);
+    const work: Promise<void> = this.parts
+      .run((call) => this.answer(event, call), this.caller)
+      .finally(() => set.delete(work));
+    set.add(work);
+    // Thousands of events can arrive at once.
+    return this.busy.size >= busyMax ? Promise.race(this.busy) : this.turn.end();
+  }
+
+  /** The client sends no more. What runs is finished; what waits for tasks ends. */
+  async end(): Promise<void> {
+    clearTimeout(this.nameless);
+    this.parts.abort();
+    await Promise.all([...this.busy, ...this.waiting]);
+    this.leave();
+  }
+
+  private async begin(event: MessageShape<Event>): Promise<void> {
+    const [caller, answer] = await this.hello(event);
+    clearTimeout(this.nameless);
+    this.caller = caller;
+    // A request for tasks can wait for months, and the key is not checked meanwhile.
+    if (caller.isOfCorvo)
+      this.leave = this.group.guard.watch(caller, undefined, () => {
+        this.out.end(refused("UNAUTHENTICATED", "the key is not valid any more"));
+      });
+    await this.send(answer);
+  }
+
+  private async answer(event: MessageShape<Event>, call: Call): Promise<void> {
+    try {
+      const answer = await this.handle(event, call);
+      if (answer !== undefined) await this.send(answer);
+    } catch (cause) {
+      if (!(cause instanceof RpcError))
+        this.group.log.error("internal error", { where: "stream", error: cause as Error });
+      this.out.end(cause instanceof RpcError ? cause : new RpcError("internal", "INTERNAL", "internal error"));
+    }
+  }
+
+  private send(answer: Sent<Answer>): void | Promise<void> {
+    return this.out.send(answer instanceof Uint8Array ? answer : encode(this.answers, answer));
+  }
+}
+
+/** The message of an error for an acknowledgement. Errors that concern the whole stream are thrown. */
+export function refusalText(cause: unknown): string {
+  if (!(cause instanceof RpcError) || cause.reason === "INTERNAL" || cause.code === "unavailable") throw cause;
+  return cause.message;
+}

@@ -1,0 +1,198 @@
+import { setTimeout as sleep } from "node:timers/promises";
+import type { JobRecord } from "@corvo/engine";
+import * as fast from "@corvo/gen/workerpb/worker_fast.js";
+import {
+  type Ready,
+  type Result,
+  ServerEventSchema,
+  type WorkerEvent,
+  WorkerEventSchema,
+} from "@corvo/gen/workerpb/worker_pb.js";
+import { type BidiHandler, type Call, type MessageSink, RpcError, refused } from "@corvo/transport";
+import type { Group } from "../../group.js";
+import { timestamp } from "../../rpc/messages.js";
+import { CallParts } from "../call-parts.js";
+import { CodeqCaller } from "../caller.js";
+import { TaskClaims } from "../claim.js";
+import { TaskHolder } from "../end.js";
+import { taskIdOf } from "../ids.js";
+import { commandOf, turned, wholeSeconds } from "../task.js";
+import { writtenEvent } from "../written.js";
+import { refusalText, type Sent, Session } from "./session.js";
+
+type Answer = Sent<typeof ServerEventSchema>;
+
+const { field } = ServerEventSchema;
+
+/** A Ready waits as long as its stream. It looks again after this time, and after an error that passes. */
+const waitMs = 60_000;
+const retryMs = 1000;
+/** Tasks that a Ready can ask for, and results in one event. */
+const countMax = 1000;
+/** Clients of gRPC end their stream if a message is longer. */
+const bytesMax = 4 * 1024 * 1024;
+
+const scopes = {
+  ready: "codeq:claim",
+  result: "codeq:result",
+  resultBatch: "codeq:result",
+  nack: "codeq:nack",
+  heartbeat: "codeq:heartbeat",
+  abandon: "codeq:abandon",
+} as const;
+
+/** `workerpb.WorkerStream`. */
+export function workerStream(group: Group): BidiHandler {
+  const claims = new TaskClaims(group);
+  const holder = new TaskHolder(group);
+  return { kind: "bidi", open: (call, out) => new WorkerSession(group, call, out, claims, holder) };
+}
+
+class WorkerSession extends Session<typeof WorkerEventSchema, typeof ServerEventSchema> {
+  constructor(
+    group: Group,
+    private readonly stream: Call,
+    out: MessageSink,
+    private readonly claims: TaskClaims,
+    private readonly holder: TaskHolder,
+  ) {
+    super(group, stream, out, WorkerEventSchema, ServerEventSchema);
+  }
+
+  protected async hello({ event }: WorkerEvent): Promise<[CodeqCaller, Answer]> {
+    if (event.case !== "hello") throw refused("WRONG_STATE", "first event must be Hello");
+    if (event.value.token === "") throw refused("UNAUTHENTICATED", "auth failed: missing token");
+    const found = await this.group.codeq.ofStream("worker", event.value.token, this.stream);
+    const id = event.value.workerId.trim() || found.rights.id;
+    const caller = new CodeqCaller(found.identity, found.namespace, { ...found.rights, id }, found.isOfCorvo);
+    return [caller, { event: { case: "helloAck", value: { workerId: id, tenantId: caller.tenant } } }];
+  }
+
+  protected waits({ event }: WorkerEvent): boolean {
+    return event.case === "ready";
+  }
+
+  protected async handle({ event }: WorkerEvent, call: Call): Promise<Answer | undefined> {
+    if (event.case === "hello") return problem("FailedPrecondition", "already-authenticated");
+    if (event.case === undefined) return problem("InvalidArgument", "unknown-event");
+    if (!this.caller!.rights.scopes.includes(scopes[event.case])) return problem("PermissionDenied", "missing scope");
+    switch (event.case) {
+      case "ready":
+        return this.ready(event.value, call);
+      case "result":
+        return writtenEvent(field.resultAck, fast.encodeResultAck, await this.result(event.value, call));
+      case "resultBatch": {
+        const { results } = event.value;
+        if (results.length === 0) return undefined;
+        if (results.length > countMax) return problem("InvalidArgument", `batch size exceeds maximum of ${countMax}`);
+        const acks = await Promise.all(results.map((result) => this.result(result, call)));
+        return writtenEvent(field.resultAckBatch, fast.encodeResultAckBatch, { acks });
+      }
+      case "nack": {
+        const { taskId, delaySeconds, reason } = event.value;
+        const value = await acknowledged(taskId, async () => {
+          const applied = await this.holder.nack(call, taskId, delaySeconds, reason);
+          return { appliedDelaySeconds: applied ?? 0, dlq: applied === undefined };
+        });
+        return { event: { case: "nackAck", value } };
+      }
+      case "heartbeat": {
+        const { taskId, extendSeconds } = event.value;
+        const value = await acknowledged(taskId, () => this.holder.heartbeat(call, taskId, extendSeconds));
+        return { event: { case: "heartbeatAck", value } };
+      }
+      case "abandon": {
+        const { taskId } = event.value;
+        const value = await acknowledged(taskId, () => this.holder.abandon(call, taskId));
+        return { event: { case: "abandonAck", value } };
+      }
+    }
+  }
+
+  /** Exactly one answer, when there are tasks. Clients never ask again, so an error that passes is no answer. */
+  private async ready({ commands, leaseSeconds, count }: Ready, call: Call): Promise<Answer | undefined> {
+    const wish = { commands, leaseSeconds, count: Math.min(Math.max(1, count), countMax), waitMs, bytesMax };
+    const attempts = new CallParts(call);
+    while (!call.aborted) {
+      if (!this.group.replica.serving) throw refused("UNAVAILABLE", "another node leads now; connect again");
+      try {
+        const jobs = await attempts.run((attempt) => this.claims.claim(attempt, wish));
+        if (jobs.length === 0) continue;
+        const tasks = jobs.map((job) => this.task(job));
+        if (count > 1) return writtenEvent(field.taskBatch, fast.encodeTaskBatch, { tasks });
+        return writtenEvent(field.task, fast.encodeTaskAssignment, { task: tasks[0] });
+      } catch (cause) {
+        // A client can open many streams: if each had thousands of events that try again, they would take all memory.
+        if (!(cause instanceof RpcError) || cause.reason === "TOO_MANY_STREAMS") throw cause;
+        if (cause.reason === "FORBIDDEN") return problem("PermissionDenied", cause.message);
+        if (cause.code === "invalid_argument") return problem("InvalidArgument", cause.message);
+        await sleep(retryMs);
+      }
+    }
+    return undefined;
+  }
+
+  private async result({ taskId, status, resultJson, error }: Result, call: Call): Promise<Acknowledged> {
+    if (status !== "COMPLETED" && status !== "FAILED") {
+      const errorMessage = `invalid status (must be COMPLETED or FAILED): ${JSON.stringify(status)}`;
+      return { taskId, errorMessage };
+    }
+    const result = objectText(resultJson);
+    if (result === undefined) return { taskId, errorMessage: "invalid result_json" };
+    // The SDK sends nothing for a task that was completed without a result.
+    const ending = { status, result: result === "" && status === "COMPLETED" ? "{}" : result, error, artifacts: [] };
+    return acknowledged(taskId, async () => void (await this.holder.finish(call, taskId, ending)));
+  }
+
+  private task(job: JobRecord): fast.TaskInit {
+    return {
+      id: taskIdOf(job.id),
+      command: commandOf(job),
+      payload: job.payload,
+      priority: turned(job.priority),
+      webhook: job.callbackUrl,
+      maxAttempts: job.maxRetries,
+      status: "IN_PROGRESS",
+      workerId: job.workerId,
+      leaseUntil: wholeSeconds(job.leaseExpiresMs),
+      attempts: job.attempt,
+      tenantId: this.caller!.tenant,
+      createdAt: timestamp(job.createdMs),
+      updatedAt: timestamp(job.startedMs),
+    };
+  }
+}
+
+interface Acknowledged {
+  taskId: string;
+  ok?: boolean;
+  errorMessage?: string;
+  appliedDelaySeconds?: number;
+  dlq?: boolean;
+}
+
+async function acknowledged(taskId: string, run: () => Promise<Partial<Acknowledged> | void>): Promise<Acknowledged> {
+  try {
+    return { taskId, ok: true, ...((await run()) ?? {}) };
+  } catch (cause) {
+    return { taskId, errorMessage: refusalText(cause) };
+  }
+}
+
+function problem(code: string, message: string): Answer {
+  return { event: { case: "error", value: { code, message } } };
+}
+
+const strict = new TextDecoder("utf-8", { fatal: true });
+
+/** The text of a JSON object, or of nothing. Undefined: it is something else. */
+function objectText(bytes: Uint8Array): string | undefined {
+  if (bytes.length === 0) return "";
+  try {
+    const text = strict.decode(bytes);
+    const value: unknown = JSON.parse(text);
+    return typeof value === "object" && value !== null && !Array.isArray(value) ? text : undefined;
+  } catch {
+    return undefined;
+  }
+}

@@ -1,0 +1,127 @@
+import { type JobRecord, JobState } from "@corvo/engine";
+import { taskIdOf } from "./ids.js";
+
+/** Tag with the command as the producer wrote it, if its queue does not say it. Callbacks of such jobs are codeQ's. */
+export const commandTag = "codeq.command";
+export const traceStateTag = "codeq.trace_state";
+
+export interface StoredArtifact {
+  name: string;
+  url: string;
+}
+
+/** What a worker of codeQ reported beyond the result of a job: `codeq` in its checkpoint. */
+export interface Outcome {
+  /** JSON text. Only for failed tasks; a completed job has a result of its own. */
+  result?: string;
+  error?: string;
+  artifacts?: StoredArtifact[];
+}
+
+/** The error of an attempt whose lease has ended. */
+export const leaseExpired = "lease expired";
+
+const decoder = new TextDecoder();
+
+/** Queue of a command: without regard to case. */
+export function queueOf(command: string): string {
+  return command.toLowerCase();
+}
+
+export function tagsOf({ tags }: Pick<JobRecord, "tags">): Record<string, unknown> {
+  return tags.length === 0 ? {} : (JSON.parse(decoder.decode(tags)) as Record<string, unknown>);
+}
+
+/** The command of a job, as its producer wrote it. */
+export function commandOf(record: Pick<JobRecord, "tags" | "queue">): string {
+  const command = tagsOf(record)[commandTag];
+  return typeof command === "string" ? command : record.queue;
+}
+
+export function outcomeOf({ checkpoint }: Pick<JobRecord, "checkpoint">): Outcome {
+  if (checkpoint.length === 0) return {};
+  const { codeq } = Object(JSON.parse(decoder.decode(checkpoint))) as { codeq?: Outcome };
+  return codeq ?? {};
+}
+
+export function isEnded(state: number): boolean {
+  return state === JobState.completed || state === JobState.dead || state === JobState.cancelled;
+}
+
+function placeOf(state: number): [status: string, location: string] {
+  switch (state) {
+    case JobState.pending:
+    case JobState.held:
+      return ["PENDING", "PENDING_LIST"];
+    case JobState.active:
+      return ["IN_PROGRESS", "INPROG_SET"];
+    case JobState.completed:
+      return ["COMPLETED", "NONE"];
+    case JobState.dead:
+      return ["FAILED", "DLQ_SET"];
+    case JobState.cancelled:
+      return ["FAILED", "NONE"];
+    default:
+      return ["PENDING", "DELAYED_ZSET"];
+  }
+}
+
+/** Why a job has failed. Empty: it has not. */
+export function errorOf(record: JobRecord): string {
+  if (record.state === JobState.completed) return outcomeOf(record).error ?? "";
+  if (record.state === JobState.cancelled) return outcomeOf(record).error ?? (record.releaseReason || "cancelled");
+  if (record.state !== JobState.dead) return "";
+  const last = record.failures.at(-1)?.error ?? "";
+  return last === leaseExpired ? "LEASE_EXPIRED" : last;
+}
+
+/** codeQ's 9 is the highest priority, Corvo's is 0. */
+export const turned = (priority: number): number => 9 - priority;
+
+/** `tenant`: empty for the default one. */
+export function taskOf(record: JobRecord, tenant: string) {
+  const [status, lastKnownLocation] = placeOf(record.state);
+  const tags = tagsOf(record);
+  const traceState = tags[traceStateTag];
+  const changes = [record.createdMs, record.startedMs, record.completedMs, record.failedMs, record.cancelledMs];
+  return {
+    id: taskIdOf(record.id),
+    command: commandOf(record),
+    payload: decoder.decode(record.payload),
+    priority: turned(record.priority),
+    webhook: record.callbackUrl,
+    traceParent: record.traceparent,
+    traceState: typeof traceState === "string" ? traceState : "",
+    status,
+    lastKnownLocation,
+    workerId: record.state === JobState.active ? record.workerId : "",
+    leaseUntil: record.leaseExpiresMs === 0 ? "" : wholeSeconds(record.leaseExpiresMs),
+    attempts: record.attempt,
+    maxAttempts: record.maxRetries,
+    error: errorOf(record),
+    resultKey: isEnded(record.state) ? "codeq:results" : "",
+    tenantId: tenant,
+    createdAt: new Date(record.createdMs).toISOString(),
+    updatedAt: new Date(Math.max(...changes)).toISOString(),
+  };
+}
+
+/** How a job has ended. Undefined: it has not. */
+export function resultOf(record: JobRecord) {
+  if (!isEnded(record.state)) return undefined;
+  const { result, artifacts } = outcomeOf(record);
+  const endedMs = record.completedMs || record.cancelledMs || record.failedMs;
+  const ofWorker = record.state === JobState.completed ? decoder.decode(record.result) : undefined;
+  return {
+    taskId: taskIdOf(record.id),
+    status: record.state === JobState.completed ? "COMPLETED" : "FAILED",
+    resultJson: ofWorker ?? result,
+    error: errorOf(record),
+    artifacts,
+    completedAt: new Date(endedMs).toISOString(),
+  };
+}
+
+export function wholeSeconds(ms: number): string {
+  return new Date(ms).toISOString().replace(/\.\d+Z$/, "Z");
+}

@@ -1,0 +1,153 @@
+import type { DescMethodUnary, MessageInitShape, MessageShape } from "@bufbuild/protobuf";
+import type { JobRecord } from "@corvo/engine";
+import * as fast from "@corvo/gen/codeq/v1/task_fast.js";
+import { type CreateTaskRequest, TaskService } from "@corvo/gen/codeq/v1/task_pb.js";
+import { type Call, type Route, RpcError, refused } from "@corvo/transport";
+import type { Group } from "../group.js";
+import { decode, encode } from "../rpc/messages.js";
+import { codeqCaller } from "./caller.js";
+import { TaskClaims } from "./claim.js";
+import { type NewTask, parseTime, TaskCreator, wrong } from "./create.js";
+import { TaskHolder } from "./end.js";
+import { findTask } from "./find-task.js";
+import { isEnded, resultOf, taskOf } from "./task.js";
+import { JobEnds } from "./wait.js";
+import { written } from "./written.js";
+
+const batchMax = 100;
+const claimMax = 10;
+const claimWaitMax = 30;
+/** codeQ's command line gives up after exactly 30 s. */
+const claimWaitMsMax = 29_500;
+const resultWaitMax = 60;
+
+/** Producers and workers. The methods are called all the time, so nothing stands between transport and engine. */
+export function taskRoutes(group: Group): Route[] {
+  const creator = new TaskCreator(group);
+  const claims = new TaskClaims(group);
+  const holder = new TaskHolder(group);
+  const ends = new JobEnds(group);
+  const { method } = TaskService;
+  const one = async (call: Call, id: string, missing: string): Promise<JobRecord> => {
+    const job = await findTask(group, call, id);
+    if (job === undefined) throw refused("NOT_FOUND", missing);
+    return job;
+  };
+  return [
+    direct(method.createTask, async (request, call) => {
+      if (request.payloadJson === "" || request.command === "") throw wrong("invalid body");
+      const job = await creator.create(call, newTask(request, request.payloadJson));
+      return written(fast.encodeCreateTaskResponse, { task: shown(call, job) });
+    }),
+    direct(method.createTasks, async ({ tasks }, call) => {
+      checkBatch(tasks.length);
+      // Each failure is the answer to its own item.
+      const results = tasks.map(async (request): Promise<fast.CreatedTaskInit> => {
+        try {
+          return { task: shown(call, await creator.create(call, newTask(request, request.payloadJson || "null"))) };
+        } catch (cause) {
+          return { error: messageOf(cause) };
+        }
+      });
+      return written(fast.encodeCreateTasksResponse, { results: await Promise.all(results) });
+    }),
+    direct(method.claimTask, async ({ commands, leaseSeconds, waitSeconds }, call) => {
+      const waitMs = Math.min(Math.max(0, Math.min(waitSeconds, claimWaitMax)) * 1000, claimWaitMsMax);
+      const [job] = await claims.claim(call, { commands, leaseSeconds, count: 1, waitMs });
+      return written(fast.encodeClaimTaskResponse, { found: job !== undefined, task: job && shown(call, job) });
+    }),
+    direct(method.claimTasks, async ({ count, commands, leaseSeconds }, call) => {
+      if (count < 1) throw wrong("invalid body");
+      if (count > claimMax) throw wrong(`count exceeds maximum of ${claimMax}`);
+      const jobs = await claims.claim(call, { commands, leaseSeconds, count, waitMs: 0 });
+      const tasks = jobs.map((job) => shown(call, job));
+      return written(fast.encodeClaimTasksResponse, { found: tasks.length > 0, tasks });
+    }),
+    direct(method.heartbeatTask, async ({ id, extendSeconds }, call) => {
+      await holder.heartbeat(call, id, extendSeconds);
+      return { ok: true };
+    }),
+    direct(method.abandonTask, async ({ id }, call) => {
+      await holder.abandon(call, id);
+      return { status: "requeued" };
+    }),
+    direct(method.nackTask, async ({ id, delaySeconds, reason }, call) => {
+      const applied = await holder.nack(call, id, delaySeconds, reason);
+      return applied === undefined ? { status: "dlq" } : { status: "requeued", delaySeconds: applied };
+    }),
+    direct(method.submitResult, async ({ id, resultJson: result, status, error, artifacts }, call) => {
+      const job = await holder.submit(call, id, { status, error, artifacts, result }).catch(taskNotFound);
+      return written(fast.encodeSubmitResultResponse, { result: resultOf(job) });
+    }),
+    direct(method.submitResults, async ({ results }, call) => {
+      checkBatch(results.length);
+      const submitted = results.map(async (one): Promise<fast.SubmittedResultInit> => {
+        const { taskId, resultJson: result, status, error, artifacts } = one;
+        try {
+          const job = await holder.submit(call, taskId, { status, error, artifacts, result }).catch(taskNotFound);
+          return { taskId, result: resultOf(job) };
+        } catch (cause) {
+          return { taskId, error: messageOf(cause) };
+        }
+      });
+      return written(fast.encodeSubmitResultsResponse, { results: await Promise.all(submitted) });
+    }),
+    direct(method.getTask, async ({ id }, call) => ({ task: shown(call, await one(call, id, "not found")) })),
+    direct(method.getTaskResult, async ({ id, waitSeconds }, call) => {
+      let job = await one(call, id, "task not found");
+      const seconds = /^\d{1,9}$/.test(waitSeconds) ? Math.min(Number(waitSeconds), resultWaitMax) : 0;
+      if (!isEnded(job.state) && seconds > 0) {
+        await ends.wait(call, job.id, seconds * 1000);
+        job = await one(call, id, "task not found");
+      }
+      if (!isEnded(job.state)) throw refused("NOT_FOUND", "result not found");
+      return { task: shown(call, job), result: resultOf(job) };
+    }),
+  ];
+}
+
+function shown(call: Call, job: JobRecord): ReturnType<typeof taskOf> {
+  return taskOf(job, codeqCaller(call).tenant);
+}
+
+function newTask(request: CreateTaskRequest, payload: string): NewTask {
+  const { command, priority, webhook, maxAttempts, idempotencyKey, runAt, delaySeconds } = request;
+  const at = runAt === "" ? undefined : parseTime(runAt);
+  if (runAt !== "" && at === undefined) throw wrong("invalid 'runAt' (use RFC3339)");
+  if (delaySeconds < 0) throw wrong("invalid 'delaySeconds' (must be >= 0)");
+  return { command, payload, priority, webhook, maxAttempts, idempotencyKey, runAt: at, delaySeconds };
+}
+
+function checkBatch(items: number): void {
+  if (items === 0) throw wrong("invalid body");
+  if (items > batchMax) throw wrong(`batch size exceeds maximum of ${batchMax}`);
+}
+
+/** For results, codeQ says it in other words. */
+function taskNotFound(cause: unknown): never {
+  if (cause instanceof RpcError && cause.reason === "NOT_FOUND") throw refused("NOT_FOUND", "task not found");
+  throw cause;
+}
+
+/** The error of one item of many. Errors of the server are those of the whole request. */
+export function messageOf(cause: unknown): string {
+  if (cause instanceof RpcError && cause.reason !== "INTERNAL") return cause.message;
+  throw cause;
+}
+
+function direct<M extends DescMethodUnary>(
+  method: M,
+  run: (request: MessageShape<M["input"]>, call: Call) => Promise<MessageInitShape<M["output"]> | Uint8Array>,
+): Route {
+  return {
+    method,
+    hot: true,
+    handler: {
+      kind: "unary",
+      async handle(call, bytes) {
+        const response = await run(decode(method.input, bytes) as MessageShape<M["input"]>, call);
+        return response instanceof Uint8Array ? response : encode(method.output, response);
+      },
+    },
+  };
+}

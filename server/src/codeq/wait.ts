@@ -1,0 +1,70 @@
+import { parseJobId } from "@corvo/protocol";
+import type { Call } from "@corvo/transport";
+import type { Group } from "../group.js";
+import { readsOf } from "../rpc/context.js";
+
+/** IDs contain this part of the sequence of a job. */
+const seqMax = 2 ** 40;
+
+/** Callers that wait for the end of jobs. An event concerns only those of its job, so many can wait. */
+export class JobEnds {
+  /** Checks by sequence of the job. */
+  private readonly waiting = new Map<number, Set<() => void>>();
+  /** All events up to this one were checked. */
+  private seen = 0;
+
+  constructor(private readonly group: Group) {
+    group.events.onEntry(() => this.look());
+  }
+
+  /** Resolves when a job has ended or was deleted, when the time is over, or when the caller has left. */
+  wait(call: Call, jobId: string, forMs: number): Promise<void> {
+    const id = parseJobId(jobId)!;
+    const leave = this.group.open.waitingFetches.enter(call);
+    return new Promise((resolve) => {
+      let over = false;
+      const done = (): void => {
+        if (over) return;
+        over = true;
+        clearTimeout(timer);
+        this.remove(id.seq40, check);
+        leave();
+        resolve();
+      };
+      const check = (): void => {
+        if (readsOf(this.group, call).stateOfLive(id) === undefined) done();
+      };
+      const timer = setTimeout(done, forMs);
+      this.add(id.seq40, check);
+      call.onAbort(done);
+      check();
+    });
+  }
+
+  private add(seq: number, check: () => void): void {
+    if (this.waiting.size === 0) this.seen = this.group.replica.engine.events.lastSeq;
+    const checks = this.waiting.get(seq);
+    if (checks === undefined) this.waiting.set(seq, new Set([check]));
+    else checks.add(check);
+  }
+
+  private remove(seq: number, check: () => void): void {
+    const checks = this.waiting.get(seq);
+    checks?.delete(check);
+    if (checks?.size === 0) this.waiting.delete(seq);
+  }
+
+  private look(): void {
+    if (this.waiting.size === 0) return;
+    const { events } = this.group.replica.engine;
+    const from = this.seen + 1;
+    this.seen = events.lastSeq;
+    // Some events were dropped before they were checked.
+    if (from < events.firstSeq) for (const seq of [...this.waiting.keys()]) this.check(seq);
+    else for (let seq = from; seq <= this.seen; seq++) this.check(events.jobSeqAt(events.slot(seq)) % seqMax);
+  }
+
+  private check(seq: number): void {
+    for (const check of [...(this.waiting.get(seq) ?? [])]) check();
+  }
+}

@@ -1,0 +1,81 @@
+import { setTimeout } from "node:timers/promises";
+import { jobStateNames } from "@corvo/engine";
+import { parseJobId, Verb } from "@corvo/protocol";
+import { internalCommand, type VirtualClock } from "@corvo/replica";
+import { type RpcError, refused } from "@corvo/transport";
+import type { Group, Shard } from "../group.js";
+import { onlyShard } from "../shards/unsupported.js";
+
+type Clocked = Pick<Shard, "replica"> & Pick<Group, "nowMs">;
+
+const settleMsMax = 5000;
+/** A worker that has just finished a job or started may not have asked for the next one yet. */
+const askingMs = 100;
+const namedMax = 10;
+
+/** Moves a virtual clock by `ms`, from deadline to deadline. `settle`: waits for workers before each step. */
+export async function advanceClock(whole: Group, clock: VirtualClock, ms: number, settle: boolean): Promise<void> {
+  const { replica } = onlyShard(whole, "moving the clock");
+  const group: Clocked = { replica, nowMs: whole.nowMs };
+  const { engine } = replica;
+  const targetMs = clock.nowMs() + ms;
+  for (;;) {
+    if (settle) await settled(group);
+    await decided(group);
+    const nextMs = Math.min(engine.nextTimerMs(), clock.nextMs);
+    clock.moveTo(Math.min(nextMs, targetMs));
+    await group.replica.call(internalCommand(Verb.TICK));
+    if (nextMs > targetMs) break;
+  }
+  group.replica.purge(Math.max(0, clock.nowMs() - whole.options.retentionMs));
+}
+
+/** Every command was applied, and schedules know their next slots. */
+async function decided({ replica }: Clocked): Promise<void> {
+  while (replica.serving && (replica.pending > 0 || replica.engine.asksForSlots)) await setTimeout(1);
+}
+
+async function settled(group: Clocked): Promise<void> {
+  const { engine } = group.replica;
+  const startMs = performance.now();
+  let seen = engine.appliedIndex;
+  let changedMs = startMs;
+  while (isBusy(group, performance.now() - changedMs < askingMs)) {
+    await setTimeout(1);
+    const nowMs = performance.now();
+    if (engine.appliedIndex !== seen) changedMs = nowMs;
+    seen = engine.appliedIndex;
+    if (nowMs - startMs > settleMsMax) throw stillBusy(group);
+  }
+}
+
+/** `mayAsk`: workers may be about to ask for jobs. */
+function isBusy(group: Clocked, mayAsk: boolean): boolean {
+  const { engine, waiters, pending } = group.replica;
+  if (engine.leasing || pending > 0) return true;
+  const nowMs = group.nowMs();
+  const names = mayAsk ? engine.queues().map(({ name }) => name) : waiters.queues();
+  return names.some((name) => engine.fetchable([name], nowMs) > 0);
+}
+
+function stillBusy(group: Clocked): RpcError {
+  const { engine, waiters } = group.replica;
+  const lines: string[] = [];
+  let next: number | undefined = 0;
+  while (next !== undefined && lines.length < namedMax) {
+    const page = engine.liveFrom(next, 1000);
+    next = page.next;
+    for (const { id, queue, state, workerId } of page.jobs) {
+      const name = jobStateNames[state];
+      if (name !== "active" && !(name === "pending" && waiters.has(queue))) continue;
+      const parsed = parseJobId(id);
+      const why = parsed && engine.explain(parsed, group.nowMs(), (name) => waiters.has(name))?.reasons[0]?.message;
+      lines.push(`${id} of queue "${queue}" is ${name}${workerId ? ` at worker "${workerId}"` : ""}: ${why ?? ""}`);
+    }
+  }
+  const what = lines.slice(0, namedMax).join("; ");
+  return refused(
+    "WRONG_STATE",
+    `workers are not idle after 5 s, so the clock was not moved further; "settle": false moves it anyway. ${what}`,
+  );
+}

@@ -1,0 +1,131 @@
+import type { MessageInitShape } from "@bufbuild/protobuf";
+import { ReasonCode } from "@corvo/engine";
+import type { AttentionSchema } from "@corvo/gen/corvo/v1/live_pb.js";
+import { parseJobId } from "@corvo/protocol";
+import type { Call } from "@corvo/transport";
+import { mayKnowQueue, ownName } from "../auth/names.js";
+import { principalOf } from "../auth/principal.js";
+import { isReachable } from "../cluster/status.js";
+import type { Group } from "../group.js";
+import { namespaceOfJobs, readsOf } from "../rpc/context.js";
+import { timestamp } from "../rpc/messages.js";
+import { reasonMessage } from "../services/explain.js";
+import type { QueueRow } from "../services/queue.js";
+
+type Item = MessageInitShape<typeof AttentionSchema>;
+
+const itemsMax = 20;
+/** A job that has waited for less is no problem. */
+const waitedMs = 60_000;
+const hourMs = 3_600_000;
+const heldMsMax = 86_400_000;
+const heldSearched = 500;
+/** A queue that grows by fewer jobs in ten minutes is no problem. */
+const growthMin = 100;
+const growthMinutes = 11;
+/** Groups of errors that are searched for deaths, the latest first. */
+const groupsSearched = 100;
+
+/** What needs a person, the most serious first. */
+export function attention(group: Group, call: Call, queues: readonly QueueRow[], nowMs: number): Item[] {
+  return [
+    ...nodes(group),
+    ...storage(group, call),
+    ...queues.flatMap((queue) => noWorker(queue, nowMs)).sort(byJobs),
+    ...dying(group, call, nowMs).sort(byJobs),
+    ...queues.flatMap((queue) => growing(group, call, queue, nowMs)).sort(byJobs),
+    ...budgets(group, call),
+    ...webhooks(group, call),
+    ...heldTooLong(group, call, nowMs),
+  ].slice(0, itemsMax);
+}
+
+function byJobs(a: Item, b: Item): number {
+  return Number((b.jobs ?? 0n) - (a.jobs ?? 0n));
+}
+
+function nodes({ membership }: Group): Item[] {
+  if (membership === undefined) return [];
+  return membership.members
+    .all()
+    .filter(({ id }) => !isReachable(membership, id))
+    .map(({ name }) => ({ kind: "node", name, message: `node ${name} does not answer` }));
+}
+
+function storage({ replica }: Group, call: Call): Item[] {
+  const refusal = replica.refusesNewWork(namespaceOfJobs(call));
+  return refusal === undefined ? [] : [{ kind: "storage", message: `new jobs are rejected: ${refusal.message}` }];
+}
+
+function noWorker({ name, pending, oldestPendingMs, why }: QueueRow, nowMs: number): Item[] {
+  if (why?.code !== ReasonCode.noWorker || oldestPendingMs > nowMs - waitedMs) return [];
+  const jobs = BigInt(pending);
+  return [
+    { kind: "no_worker", name, message: why.message, since: timestamp(why.atMs ?? 0), jobs, why: reasonMessage(why) },
+  ];
+}
+
+/** Queues in which jobs died within the last hour, with the latest group of errors that killed some. */
+function dying(group: Group, call: Call, nowMs: number): Item[] {
+  const who = principalOf(call);
+  const reads = readsOf(group, call);
+  const found = new Map<string, Item>();
+  for (const one of group.replica.engine.errorGroups(groupsSearched, (queue) => mayKnowQueue(who, queue))) {
+    if (one.lastMs < nowMs - hourMs) break;
+    const name = ownName(who, one.queue);
+    if (one.dead === 0 || found.has(name)) continue;
+    const points = reads.counts(name, nowMs - hourMs, nowMs).filter(({ dead }) => dead > 0);
+    if (points.length === 0) continue;
+    const jobs = points.reduce((sum, { dead }) => sum + dead, 0);
+    const message = `${jobs} ${jobs === 1 ? "job" : "jobs"} died in queue ${name} within the last hour; latest cause: ${one.words}`;
+    const since = timestamp(points[0].atMs);
+    found.set(name, { kind: "dying", name, message, since, jobs: BigInt(jobs), errorGroup: one.id });
+  }
+  return [...found.values()];
+}
+
+function growing(group: Group, call: Call, queue: QueueRow, nowMs: number): Item[] {
+  const { name, pending, why } = queue;
+  const perSecond = queue.enqueuedPerSecond - queue.startedPerSecond;
+  if (perSecond <= 0 || pending < growthMin || why?.code === ReasonCode.noWorker) return [];
+  const trend = readsOf(group, call).pendingTrend(name, nowMs, growthMinutes);
+  const grows = trend.every((jobs, i) => i === 0 || jobs >= trend[i - 1]);
+  if (!grows || pending - trend[0] < growthMin) return [];
+  const since = timestamp(nowMs - (growthMinutes - 1) * 60_000);
+  const message = `queue ${name} has grown from ${trend[0]} to ${pending} pending jobs within ten minutes`;
+  return [{ kind: "growing", name, message, since, jobs: BigInt(pending), perSecond, why: why && reasonMessage(why) }];
+}
+
+function budgets(group: Group, call: Call): Item[] {
+  return readsOf(group, call)
+    .budgets(group.nowMs())
+    .filter(({ exceeded }) => exceeded)
+    .map(({ scope, target, spentUsd }) => ({
+      kind: "budget",
+      name: target,
+      message: `the daily budget of ${scope === "global" ? "all queues" : `${scope} ${target}`} is spent: ${spentUsd.toFixed(2)} USD today`,
+    }));
+}
+
+function webhooks(group: Group, call: Call): Item[] {
+  return readsOf(group, call)
+    .webhooks()
+    .filter(({ enabled, dead }) => enabled && dead > 0)
+    .map(({ id, dead, lastError, lastMs }) => ({
+      kind: "webhook",
+      name: id,
+      message: `${dead} deliveries of webhook ${id} were given up${lastError === "" ? "" : `: ${lastError}`}`,
+      since: timestamp(lastMs),
+    }));
+}
+
+function heldTooLong(group: Group, call: Call, nowMs: number): Item[] {
+  const reads = readsOf(group, call);
+  const since = reads
+    .heldJobs(heldSearched)
+    .map(({ id }) => reads.heldSinceMs(parseJobId(id)!))
+    .filter((ms) => ms !== 0 && ms < nowMs - heldMsMax);
+  if (since.length === 0) return [];
+  const message = `${since.length} held ${since.length === 1 ? "job has" : "jobs have"} waited for a decision for more than a day`;
+  return [{ kind: "held_too_long", message, since: timestamp(Math.min(...since)), jobs: BigInt(since.length) }];
+}

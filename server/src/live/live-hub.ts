@@ -1,0 +1,185 @@
+import type { LiveTopic } from "@corvo/gen/corvo/v1/live_pb.js";
+import { type Call, type RpcError, refused } from "@corvo/transport";
+import { principalOf, withAccessOfNow } from "../auth/principal.js";
+import type { Group } from "../group.js";
+import type { Board } from "./board.js";
+import { JobChanges } from "./job-changes.js";
+import { boardOf } from "./topics.js";
+import { type Sources, Watcher } from "./watcher.js";
+
+type Request = ConstructorParameters<typeof Watcher>[3];
+
+/** Changes are sent up to four times per second. */
+const stepMs = 250;
+/**
+ * A pause of this many times the duration follows each round, and each reading of a tenant's boards: a tenant uses at most
+ * 4 % of the event loop, and makes only its own readers wait.
+ */
+const pauseFactor = 24;
+/** Other work runs after this time of a round. */
+const sliceMs = 2;
+/** How long a reader may leave a response unread. */
+const stuckMsMax = 60_000;
+
+/** Boards are kept for the next poll. */
+const keptMs = 10_000;
+
+/** Receives the responses of one reader. */
+interface Outlet {
+  /** Returns a promise if the reader is slow. */
+  send(response: Uint8Array): void | Promise<void>;
+  end(error: RpcError): void;
+}
+
+/** `call`: with the access that belongs to the tenant. */
+type TenantView = Pick<Sources, "tenant" | "boards"> & { call: Call };
+
+/** Keeps readers up to date, in rounds. Rows of a tenant are read, compared and encoded once for all of its readers. */
+export class LiveHub {
+  private readonly readers = new Map<Watcher, Outlet>();
+  private readonly changes: JobChanges;
+  private tenants = new Map<string, Map<LiveTopic, Board>>();
+  private timer: NodeJS.Timeout | undefined;
+  private isRunning = false;
+  private notBeforeMs = 0;
+  /** Until when the boards of a tenant are not read again, in the time of performance.now(): they took long. */
+  private readonly rests = new Map<string, number>();
+
+  constructor(private readonly group: Group) {
+    this.changes = new JobChanges(group.replica.engine.events);
+  }
+
+  /** Sends the state and its changes until the returned function is called. */
+  watch(call: Call, request: Request, outlet: Outlet): () => void {
+    const watcher = new Watcher(this.group, this.changes, call, request);
+    this.readers.set(watcher, outlet);
+    this.plan(0);
+    return () => {
+      this.readers.delete(watcher);
+      watcher.close();
+    };
+  }
+
+  /** The whole state once. */
+  async read(call: Call, request: Request): Promise<Uint8Array> {
+    const watcher = new Watcher(this.group, this.changes, call, request);
+    try {
+      const [response] = await watcher.next(await this.look(this.viewOf(watcher, this.tenants)), true);
+      if (this.timer === undefined) this.plan(keptMs);
+      return response;
+    } finally {
+      watcher.close();
+    }
+  }
+
+  private plan(waitMs: number): void {
+    if (this.isRunning) return;
+    clearTimeout(this.timer);
+    const restMs = this.notBeforeMs - performance.now();
+    this.timer = setTimeout(() => void this.round(), Math.max(waitMs, restMs)).unref();
+  }
+
+  private async round(): Promise<void> {
+    this.isRunning = true;
+    this.timer = undefined;
+    const used = new Map<string, Map<LiveTopic, Board>>();
+    let costMs = 0;
+    let sinceMs = performance.now();
+    this.changes.look();
+    for (const [watcher, outlet] of this.readers) {
+      void this.serve(watcher, outlet, used);
+      const spentMs = performance.now() - sinceMs;
+      if (spentMs < sliceMs) continue;
+      costMs += spentMs;
+      await new Promise<void>((resolve) => setImmediate(resolve));
+      sinceMs = performance.now();
+    }
+    const nowMs = performance.now();
+    costMs += nowMs - sinceMs;
+    for (const [tenant, untilMs] of this.rests) if (untilMs < nowMs) this.rests.delete(tenant);
+    // Boards without readers are dropped.
+    this.tenants = used;
+    this.notBeforeMs = nowMs + costMs * pauseFactor;
+    this.isRunning = false;
+    if (this.readers.size > 0) this.plan(stepMs);
+  }
+
+  private async serve(watcher: Watcher, outlet: Outlet, used: Map<string, Map<LiveTopic, Board>>): Promise<void> {
+    const nowMs = performance.now();
+    const view = this.viewOf(watcher, used);
+    if (watcher.busySinceMs !== 0) {
+      if (nowMs - watcher.busySinceMs > stuckMsMax) this.end(watcher, outlet, notReading());
+      return; // it gets the latest state when it has read the last response
+    }
+    watcher.busySinceMs = nowMs;
+    try {
+      if (this.hasMoved()) throw notLeader();
+      const sources = (watcher.isNew ? undefined : this.whileResting(view)) ?? (await this.look(view));
+      if (!this.readers.has(watcher)) return;
+      for (const response of await watcher.next(sources)) {
+        await outlet.send(response);
+        await this.group.readTurns.next(watcher.call); // a long state in JSON takes long
+      }
+    } catch (cause) {
+      this.end(watcher, outlet, cause as RpcError);
+    } finally {
+      watcher.busySinceMs = 0;
+    }
+  }
+
+  private end(watcher: Watcher, outlet: Outlet, error: RpcError): void {
+    if (this.readers.delete(watcher)) outlet.end(error);
+  }
+
+  /** True: another node leads, and knows rates and workers. */
+  private hasMoved(): boolean {
+    const { cluster } = this.group;
+    return cluster?.hasPeers === true && !cluster.leads && cluster.leader !== undefined;
+  }
+
+  /** Boards of the reader's tenant. Those in `used` are kept until the next round. */
+  private viewOf({ call, request }: Watcher, used: Map<string, Map<LiveTopic, Board>>): TenantView {
+    const tenant = tenantOf(call);
+    const known = used.get(tenant) ?? this.tenants.get(tenant) ?? new Map<LiveTopic, Board>();
+    used.set(tenant, known);
+    const boards = new Map<LiveTopic, Board>();
+    for (const topic of request.topics) {
+      const board = known.get(topic) ?? boardOf(this.group, topic);
+      if (board === undefined) continue;
+      known.set(topic, board);
+      boards.set(topic, board);
+    }
+    return { tenant, boards, call: withAccessOfNow(call) };
+  }
+
+  /** The boards as they are, if those of the tenant took long to read. Other parts of a response stay current. */
+  private whileResting({ tenant, boards }: TenantView): Sources | undefined {
+    if (!this.rests.has(tenant)) return undefined;
+    const seen = [...boards.values()].map(({ index }) => index);
+    const index = Math.min(this.group.replica.engine.appliedIndex, ...seen);
+    return index === -1 ? undefined : { tenant, boards, index };
+  }
+
+  /** Brings boards up to date. */
+  private async look({ tenant, boards, call }: TenantView): Promise<Sources> {
+    const index = this.group.replica.engine.appliedIndex;
+    let tookMs = 0;
+    for (const board of boards.values()) tookMs += await board.look(call, index);
+    if (tookMs > sliceMs) this.rests.set(tenant, performance.now() + tookMs * pauseFactor);
+    return { tenant, boards, index };
+  }
+}
+
+/** Callers with the same name see the same. */
+function tenantOf(call: Call): string {
+  const who = principalOf(call);
+  return who === undefined ? "" : JSON.stringify([who.namespace, who.identity.queueScope, who.overAll]);
+}
+
+function notReading(): RpcError {
+  return refused("UNAVAILABLE", "the caller has not read a response for 60 s");
+}
+
+function notLeader(): RpcError {
+  return refused("NOT_LEADER", "the leader has changed; try again", { retryAfterMs: 100 });
+}

@@ -1,0 +1,42 @@
+/** Each bucket ends a tenth above the one before. */
+const step = 1.1;
+const shortestMs = 0.01;
+const buckets = 160; // up to 40 s
+const halfMs = 30_000;
+
+/** Time spans of the last 30 to 60 s. Adding one takes as long as a logarithm. */
+export class RecentTimes {
+  private counts = new Float64Array(buckets);
+  private before = new Float64Array(buckets);
+  private startMs = 0;
+
+  /** `nowMs`: monotonic time. */
+  add(ms: number, nowMs: number): void {
+    this.turn(nowMs);
+    const place = Math.ceil(Math.log(Math.max(ms, shortestMs) / shortestMs) / Math.log(step));
+    this.counts[Math.min(place, buckets - 1)]++;
+  }
+
+  /** Time within which 99 of 100 ended. 0: there was none. */
+  p99(nowMs: number): number {
+    this.turn(nowMs);
+    const total = this.counts.reduce((sum, count, i) => sum + count + this.before[i], 0);
+    let left = Math.ceil(total * 0.99);
+    if (total === 0) return 0;
+    for (let i = 0; i < buckets; i++) {
+      left -= this.counts[i] + this.before[i];
+      if (left <= 0) return shortestMs * step ** i;
+    }
+    return shortestMs * step ** (buckets - 1);
+  }
+
+  /** Forgets what is older than two halves. */
+  private turn(nowMs: number): void {
+    const passedMs = nowMs - this.startMs;
+    if (passedMs < halfMs) return;
+    [this.counts, this.before] = [this.before, this.counts];
+    this.counts.fill(0);
+    if (passedMs >= 2 * halfMs) this.before.fill(0);
+    this.startMs = nowMs;
+  }
+}

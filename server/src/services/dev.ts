@@ -1,0 +1,17 @@
+import type { ServiceImpl } from "@connectrpc/connect";
+import type { DevService } from "@corvo/gen/corvo/v1/dev_pb.js";
+import { refused } from "@corvo/transport";
+import { advanceClock } from "../dev/advance-clock.js";
+import type { Group } from "../group.js";
+import { timestamp } from "../rpc/messages.js";
+
+/** The virtual clock of tests. */
+export const devService = (group: Group): ServiceImpl<typeof DevService> => ({
+  async advanceClock({ durationMs, settle }) {
+    const clock = group.options.virtualClock;
+    if (clock === undefined)
+      throw refused("WRONG_STATE", "this server has the real clock; start corvo dev --virtual-clock");
+    await advanceClock(group, clock, Number(durationMs), settle ?? true);
+    return { now: timestamp(clock.nowMs()) };
+  },
+});

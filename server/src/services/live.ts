@@ -1,0 +1,80 @@
+import { create } from "@bufbuild/protobuf";
+import type { ServiceImpl } from "@connectrpc/connect";
+import { LiveService, PollResponseSchema, type WatchRequest, WatchRequestSchema } from "@corvo/gen/corvo/v1/live_pb.js";
+import { type Route, refused, type ServerStreamHandler } from "@corvo/transport";
+import type { Group } from "../group.js";
+import { applied, setLogIndex } from "../interceptors/log-index.js";
+import { LiveHub } from "../live/live-hub.js";
+import { callOf } from "../rpc/call-context.js";
+import { decode, encodedField } from "../rpc/messages.js";
+
+const jobIdsMax = 200;
+const bulkIdsMax = 20;
+const topicsMax = 20;
+/** Of each list in the filter of events, as in ListEvents. */
+const eventFilterMax = 100;
+/** As much as fits the IDs and a filter. The server keeps it while the stream is open. */
+const requestBytesMax = 64 * 1024;
+
+/** The state as it changes. Both methods share what they read. */
+export function liveService(group: Group): { watch: Route; poll: Pick<ServiceImpl<typeof LiveService>, "poll"> } {
+  const hub = new LiveHub(group);
+  return {
+    watch: { method: LiveService.method.watch, handler: watchHandler(group, hub), hot: false },
+    poll: {
+      async poll({ watch }, context) {
+        const request = watch ?? decode(WatchRequestSchema, new Uint8Array(0));
+        check(request);
+        const call = callOf(context);
+        await applied(group, call, Number(request.afterIndex));
+        const state = encodedField(PollResponseSchema.field.state, await hub.read(call, request));
+        return Object.assign(create(PollResponseSchema), { $unknown: [state] });
+      },
+    },
+  };
+}
+
+function watchHandler(group: Group, hub: LiveHub): ServerStreamHandler {
+  return {
+    kind: "server_stream",
+    async handle(call, bytes, out) {
+      if (bytes.length > requestBytesMax)
+        throw refused("TOO_LARGE", `the request is longer than ${requestBytesMax} bytes`);
+      const request = decode(WatchRequestSchema, bytes);
+      check(request);
+      const leave = group.open.eventStreams.enter(call);
+      try {
+        await applied(group, call, Number(request.afterIndex));
+        setLogIndex(call, group.replica.engine.appliedIndex);
+        await new Promise<void>((resolve, reject) => {
+          const stop = hub.watch(call, request, {
+            send: (response) => out.send(response),
+            end(error) {
+              stop();
+              reject(error);
+            },
+          });
+          call.onAbort(() => {
+            stop();
+            resolve();
+          });
+        });
+      } finally {
+        leave();
+      }
+    },
+  };
+}
+
+/** Poll has no limit of bytes, and its lists are read in one turn of the event loop. */
+function check({ topics, jobIds, bulkIds, events }: WatchRequest): void {
+  const atMost = (field: string, list: readonly unknown[] = [], max: number): void => {
+    if (list.length > max) throw refused("TOO_LARGE", `${field} exceeds maximum of ${max} items`, { field });
+  };
+  atMost("topics", topics, topicsMax);
+  atMost("job_ids", jobIds, jobIdsMax);
+  atMost("bulk_ids", bulkIds, bulkIdsMax);
+  atMost("events.queues", events?.queues, eventFilterMax);
+  atMost("events.job_ids", events?.jobIds, eventFilterMax);
+  atMost("events.types", events?.types, eventFilterMax);
+}

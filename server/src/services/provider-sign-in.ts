@@ -1,0 +1,89 @@
+import type { ServiceImpl } from "@connectrpc/connect";
+import type { AuthService } from "@corvo/gen/corvo/v1/auth_pb.js";
+import { type Call, type RpcError, refused } from "@corvo/transport";
+import { cookieOf, signInCookie } from "../auth/credential.js";
+import { otherOrigin } from "../auth/page-origin.js";
+import { Principal } from "../auth/principal.js";
+import { forbidden } from "../auth/refusals.js";
+import type { Provider } from "../auth/sso/provider.js";
+import type { Group } from "../group.js";
+import { callOf } from "../rpc/call-context.js";
+import { timestamp } from "../rpc/messages.js";
+import { needSecret } from "./api-keys.js";
+import { invalid } from "./auth-checks.js";
+import { setCookie } from "./sessions.js";
+
+type ProviderMethods = Pick<
+  ServiceImpl<typeof AuthService>,
+  "getIdentityProvider" | "beginProviderSignIn" | "finishProviderSignIn"
+>;
+
+const signInSeconds = 600;
+
+/**
+ * Sign-in of browsers with the OpenID provider: authorization code with PKCE. The browser keeps the sign-in on its way
+ * in an encrypted cookie, so any node can finish it.
+ */
+export const providerMethods = (group: Group): ProviderMethods => ({
+  getIdentityProvider() {
+    const { issuer, cliClientId, scopes } = group.guard.sso.settings;
+    return issuer === "" ? {} : { issuerUrl: issuer, clientId: cliClientId, scopes };
+  },
+  async beginProviderSignIn({ pageUrl }, context) {
+    const call = callOf(context);
+    const page = pageOf(call, pageUrl);
+    if (page.search !== "" || page.hash !== "") throw invalid("page_url", "page_url must not have parameters");
+    const provider = await providerOf(group);
+    await needSecret(group, call);
+    const begun = await provider.begin(page.href, secretOf(group));
+    setCookie(call, begun.transaction, signInSeconds, signInCookie);
+    return { providerUrl: begun.url };
+  },
+  async finishProviderSignIn({ pageUrl }, context) {
+    const call = callOf(context);
+    const { guard } = group;
+    const page = pageOf(call, pageUrl);
+    const provider = await providerOf(group);
+    await needSecret(group, call);
+    const transaction = cookieOf((name) => call.header(name), signInCookie);
+    setCookie(call, "", 0, signInCookie);
+    const header = (name: string): string | undefined => call.header(name);
+    const blocked = guard.blocked(header, call.peer);
+    if (blocked !== undefined) throw blocked;
+    const token = await provider.finish(page, transaction, secretOf(group)).catch((refusal: RpcError) => {
+      if (refusal.reason === "UNAUTHENTICATED") guard.noteWrong(page.search, header, call.peer);
+      throw refusal;
+    });
+    const signedIn = guard.sso.personOf(token);
+    if ("refusal" in signedIn) throw signedIn.refusal;
+    const begun = guard.sessions.beginFor(signedIn.person);
+    if (begun === undefined)
+      throw forbidden(`${signedIn.person.name} has too many roles for a session; use fewer groups`);
+    const identity = guard.sso.identityOf(signedIn, "");
+    call.principal = new Principal(identity, identity.namespace);
+    setCookie(call, begun.text, Math.floor((begun.session.expiresAtMs - group.nowMs()) / 1000));
+    return { principal: identity.name, expiresAt: timestamp(begun.session.expiresAtMs) };
+  },
+});
+
+/** The provider sends codes only to this address, so it must be one of ours. */
+function pageOf(call: Call, text: string): URL {
+  const header = (name: string): string | undefined => call.header(name);
+  if (otherOrigin(header) !== undefined) throw forbidden("only pages of this server may sign in");
+  if (!URL.canParse(text))
+    throw invalid("page_url", "page_url must be the address of the dashboard, like https://corvo.example.com/ui/");
+  const page = new URL(text);
+  const isOurs = otherOrigin((name) => (name === "origin" ? page.origin : header(name))) === undefined;
+  if (!isOurs || !page.pathname.endsWith("/ui/"))
+    throw forbidden("page_url is not the address of this server's dashboard, like https://corvo.example.com/ui/");
+  return page;
+}
+
+async function providerOf({ guard }: Group): Promise<Provider> {
+  const provider = await guard.sso.provider;
+  if (provider === undefined)
+    throw refused("WRONG_STATE", "this server has no identity provider; set --oidc-issuer-url and --oidc-client-id");
+  return provider;
+}
+
+const secretOf = ({ guard }: Group): Uint8Array => guard.directory.mac("sign-in with the identity provider");

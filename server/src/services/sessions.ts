@@ -1,0 +1,58 @@
+import type { ServiceImpl } from "@connectrpc/connect";
+import { EndSessionCommandSchema } from "@corvo/gen/corvo/internal/v1/auth_pb.js";
+import { AuthService } from "@corvo/gen/corvo/v1/auth_pb.js";
+import { Verb } from "@corvo/protocol";
+import { accessOf, type Call, RpcError, restExtensions } from "@corvo/transport";
+import { sessionCookie, sessionOf } from "../auth/credential.js";
+import { otherOrigin } from "../auth/page-origin.js";
+import { Principal } from "../auth/principal.js";
+import { forbidden } from "../auth/refusals.js";
+import type { Group } from "../group.js";
+import { callOf } from "../rpc/call-context.js";
+import { timestamp } from "../rpc/messages.js";
+import { submit } from "../rpc/submit.js";
+import { needSecret } from "./api-keys.js";
+
+const signInAccess = accessOf(AuthService.method.signIn, restExtensions);
+
+export const sessionMethods = (group: Group): Pick<ServiceImpl<typeof AuthService>, "signIn" | "signOut"> => ({
+  async signIn({ key }, context) {
+    const { guard } = group;
+    const call = callOf(context);
+    const header = (name: string): string | undefined => call.header(name);
+    if (otherOrigin(header) !== undefined) throw forbidden("only pages of this server may sign in");
+    const identity = guard.check(key, header, call.peer);
+    if (identity instanceof RpcError) throw identity;
+    if (identity.credential === "none") return { principal: "anonymous" };
+    // Each sign-in is audited, so it is a write of its key.
+    const principal = new Principal(identity, identity.namespace);
+    const limited = guard.limits.spend(principal, signInAccess, 1, header, call.peer);
+    if (limited !== undefined) throw limited;
+    await needSecret(group, call);
+    call.principal = principal;
+    const { session, text } = guard.sessions.begin(identity);
+    setCookie(call, text, Math.floor((session.expiresAtMs - Date.now()) / 1000));
+    return { principal: identity.name, expiresAt: timestamp(session.expiresAtMs) };
+  },
+  async signOut(_request, context) {
+    const call = callOf(context);
+    const found = group.guard.sessions.find(sessionOf((name) => call.header(name)));
+    if (!(found instanceof RpcError)) {
+      call.principal = new Principal(found.identity, found.identity.namespace);
+      const { id, expiresAtMs } = found.session;
+      const command = { id: Buffer.from(id), expiresAtMs: BigInt(expiresAtMs) };
+      await submit(group, call, Verb.END_SESSION, EndSessionCommandSchema, command);
+    }
+    setCookie(call, "", 0);
+    return { status: "signed_out" };
+  },
+});
+
+/**
+ * Sets a cookie that scripts cannot read and pages of other sites cannot send. Browsers say with which scheme they
+ * loaded the page, also behind a proxy that terminates TLS. 0 seconds remove it.
+ */
+export function setCookie(call: Call, text: string, seconds: number, name = sessionCookie): void {
+  const secure = call.header("origin")?.startsWith("https:") === true ? "; Secure" : "";
+  call.addHeader("set-cookie", `${name}=${text}; Path=/; Max-Age=${seconds}; HttpOnly; SameSite=Strict${secure}`);
+}

@@ -1,0 +1,118 @@
+import type { Reads } from "@corvo/engine";
+import type { ArchivePlace } from "@corvo/storage";
+import type { Group, Shard } from "../group.js";
+import type { ServerOptions } from "../startup/options.js";
+import { ShardedCluster } from "./cluster.js";
+import { Courier, shareSettings } from "./duties.js";
+import { ShardedEngine } from "./engine.js";
+import { ShardedEvents } from "./events.js";
+import type { ArchiveAccess } from "./interfaces.js";
+import type { PlaceInShard } from "./reads.js";
+import { ShardedReplica } from "./replica.js";
+import { spreadLeaders } from "./spread.js";
+import { ToLeader } from "./to-leader.js";
+import { ShardedView } from "./view.js";
+
+export interface AsOne extends Pick<Group, "replica" | "archive" | "view" | "cluster" | "applied" | "holdNotes"> {
+  stop(): void;
+}
+
+/** What services use of the data: that of the only shard itself, or all shards as one. */
+export async function asOne(shards: readonly Shard[], options: ServerOptions): Promise<AsOne> {
+  const [{ replica, stores, view, membership }] = shards;
+  const nothing = { applied() {}, holdNotes: async () => () => {}, stop() {} };
+  if (shards.length === 1) return { replica, archive: stores.archive, view, cluster: membership, ...nothing };
+  const engines = shards.map((shard) => shard.replica.engine);
+  const events = new ShardedEvents(
+    engines.map((one) => one.events),
+    options.eventsKept,
+    () => engines.reduce((sum, { appliedIndex }) => sum + appliedIndex, 0),
+  );
+  const engine = new ShardedEngine(engines, events);
+  const replicas = shards.map((shard) => shard.replica);
+  const couriers = replicas.map((_, source) => new Courier(replicas, source, () => cluster?.leads !== false));
+  const begin = async (): Promise<void> => {
+    // A stop may have come between a change of the settings and the last copy.
+    const refusal = await shareSettings(replicas);
+    if (refusal !== undefined) throw new Error(`the settings cannot be copied to all shards: ${refusal.message}`);
+    events.takeOver();
+    setImmediate(() => couriers.forEach((courier) => void courier.wake()));
+  };
+  const memberships = shards.flatMap((shard) => shard.membership ?? []);
+  for (const [shard, one] of memberships.entries())
+    replicas[shard].router = new ToLeader(one, replicas[shard], options.pendingMax);
+  const cluster = membership && new ShardedCluster(membership, memberships, begin);
+  const spread = memberships.length > 0 ? spreadLeaders(memberships) : undefined;
+  if (cluster === undefined) await begin();
+  else cluster.follow();
+  const views = shards.flatMap((shard) => shard.view ?? []);
+  const archive = new ShardedArchive(
+    shards.map((shard) => shard.stores.archive),
+    engines,
+  );
+  return {
+    replica: new ShardedReplica(replicas, engine, archive, couriers),
+    archive,
+    cluster,
+    view: views.length === 0 ? undefined : new ShardedView(views, engines),
+    applied(shard) {
+      events.take(shard);
+      cluster?.follow();
+      couriers[shard].wake();
+    },
+    async holdNotes() {
+      const releases = await Promise.all(couriers.map((courier) => courier.hold()));
+      return () => {
+        for (const release of releases) release();
+      };
+    },
+    stop() {
+      cluster?.stop();
+      spread?.close();
+      for (const courier of couriers) courier.stop();
+    },
+  };
+}
+
+type Found = { place: ArchivePlace & PlaceInShard; bytes: Uint8Array };
+
+/** The finished jobs of all shards. The places of records contain their shard. */
+class ShardedArchive implements ArchiveAccess {
+  constructor(
+    private readonly parts: readonly ArchiveAccess[],
+    private readonly engines: readonly Pick<Reads, "ownsArchived">[],
+  ) {}
+
+  get bytes(): number {
+    return this.parts.reduce((sum, { bytes }) => sum + bytes, 0);
+  }
+
+  async find(seq: number): Promise<Found | undefined> {
+    return (await this.findMany([seq]))[0];
+  }
+
+  /**
+   * Looks into the shards that the sequences name, then into the others, which have jobs that were restored or moved. A
+   * void record counts only if there is no other.
+   */
+  async findMany(seqs: readonly number[]): Promise<(Found | undefined)[]> {
+    const found = new Array<Found | undefined>(seqs.length).fill(undefined);
+    const left = new Set(seqs.keys());
+    const { length } = this.parts;
+    for (let turn = 0; turn < length && left.size > 0; turn++)
+      await Promise.all(
+        this.parts.map(async (part, shard) => {
+          const wanted = [...left].filter((i) => (seqs[i] + turn) % length === shard);
+          const records = wanted.length === 0 ? [] : await part.findMany(wanted.map((i) => seqs[i]));
+          for (const [at, record] of records.entries()) {
+            if (record === undefined) continue;
+            const isValid = this.engines[shard].ownsArchived(record.bytes, record.place);
+            if (isValid) left.delete(wanted[at]);
+            if (isValid || found[wanted[at]] === undefined)
+              found[wanted[at]] = { bytes: record.bytes, place: { ...record.place, shard } };
+          }
+        }),
+      );
+    return found;
+  }
+}

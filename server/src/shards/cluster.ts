@@ -1,0 +1,89 @@
+import { setTimeout as delay } from "node:timers/promises";
+import type { Cluster, Leader } from "../cluster/cluster.js";
+import type { Membership } from "../cluster/membership.js";
+
+const confirmMs = 500;
+const pauseMs = 25;
+
+/**
+ * A cluster with several shards, each of which has a leader of its own. The leader of the first one answers all calls: it
+ * has the state of all shards, and brings commands to their leaders.
+ */
+export class ShardedCluster implements Cluster {
+  /** This node leads the first shard, and its state of all shards contains what was acknowledged before. */
+  private isComplete = false;
+  private leading = 0;
+  private isStopped = false;
+
+  /** `begin`: called each time when this node begins to answer calls. Rejects if it cannot yet. */
+  constructor(
+    private readonly first: Membership,
+    private readonly all: readonly Membership[],
+    private readonly begin: () => Promise<void>,
+  ) {}
+
+  /** Call it after each entry that the first shard has applied. */
+  follow(): void {
+    const leads = this.first.leads && !this.isStopped;
+    if (leads === this.leading > 0) return;
+    this.isComplete = false;
+    this.leading = leads ? performance.now() : 0;
+    if (leads) void this.prepare(this.leading);
+  }
+
+  private async prepare(leading: number): Promise<void> {
+    while (this.leading === leading) {
+      const isReady =
+        (await this.confirm(confirmMs)) &&
+        (await this.begin().then(
+          () => true,
+          () => false,
+        ));
+      if (isReady && this.leading === leading) {
+        this.isComplete = true;
+        return;
+      }
+      await delay(pauseMs, undefined, { ref: false });
+    }
+  }
+
+  /** This node answers no more calls. */
+  stop(): void {
+    this.isStopped = true;
+    this.follow();
+  }
+
+  get http() {
+    return this.first.http;
+  }
+  get hasPeers(): boolean {
+    return this.first.hasPeers;
+  }
+  get leads(): boolean {
+    return this.isComplete && this.first.leads;
+  }
+  get takesWrites(): boolean {
+    return this.isComplete && this.first.takesWrites;
+  }
+  get leader(): Leader | undefined {
+    return this.first.leader;
+  }
+
+  async whenLeader(timeoutMs: number): Promise<Leader | undefined> {
+    const untilMs = performance.now() + timeoutMs;
+    for (;;) {
+      const leader = await this.first.whenLeader(untilMs - performance.now());
+      if (leader === undefined || !this.first.leads || this.isComplete) return leader;
+      if (performance.now() >= untilMs) return undefined;
+      await delay(pauseMs);
+    }
+  }
+
+  get isRecent(): boolean {
+    return this.all.every((one) => one.isRecent);
+  }
+
+  async confirm(timeoutMs: number): Promise<boolean> {
+    return (await Promise.all(this.all.map((one) => one.confirm(timeoutMs)))).every((confirmed) => confirmed);
+  }
+}

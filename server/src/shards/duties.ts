@@ -1,0 +1,123 @@
+import { Writer } from "@corvo/gen/corvo/fast/runtime.js";
+import { encodeNotesCommand, encodeNotesDeliveredCommand } from "@corvo/gen/corvo/internal/v1/log_fast.js";
+import { isRefusal, type Refusal, Verb } from "@corvo/protocol";
+import { internalCommand, type Replica } from "@corvo/replica";
+
+/** Notes that are sent at a time, to all shards together. */
+const notesMax = 1000;
+const againMs = 100;
+/** A call waits so long for its notes. If a shard has no leader, they arrive later. */
+const deliveredMsMax = 10_000;
+
+/**
+ * Delivers the notes of one shard to the others, on the node that answers calls. After a restart it sends again what may have
+ * arrived.
+ */
+export class Courier {
+  private running: Promise<void> | undefined;
+  private holds = 0;
+  private timer: NodeJS.Timeout | undefined;
+  private isStopped = false;
+  /** Those who wait until this note is delivered. */
+  private waiting: { serial: number; resolve: () => void }[] = [];
+
+  constructor(
+    private readonly shards: readonly Replica[],
+    private readonly source: number,
+    private readonly isHere: () => boolean,
+  ) {}
+
+  /** The shard has applied an entry. */
+  wake(): void {
+    if (!this.isHere()) this.tellWaiting();
+    if (this.running !== undefined || this.isHeld || this.timer !== undefined) return;
+    if (this.shards[this.source].engine.waitingNotes(1).length > 0) this.running = this.run();
+  }
+
+  private get isHeld(): boolean {
+    return this.isStopped || this.holds > 0 || !this.isHere();
+  }
+
+  /** Delivers nothing until the result is called. Resolves when no delivery is under way. */
+  async hold(): Promise<() => void> {
+    this.holds++;
+    await this.running;
+    return () => {
+      this.holds--;
+      this.wake();
+    };
+  }
+
+  /** Resolves when the other shards have applied every note that waits now, at the latest after 10 s. */
+  delivered(): Promise<void> {
+    const { newest } = this.shards[this.source].engine.noteSerials;
+    if (newest === 0 || this.isStopped || !this.isHere()) return Promise.resolve();
+    return new Promise((resolve) => {
+      const one = {
+        serial: newest,
+        resolve: () => {
+          clearTimeout(timer);
+          resolve();
+        },
+      };
+      const timer = setTimeout(() => {
+        this.waiting = this.waiting.filter((other) => other !== one);
+        resolve();
+      }, deliveredMsMax);
+      this.waiting.push(one);
+      this.wake();
+    });
+  }
+
+  private tellWaiting(): void {
+    if (this.waiting.length === 0) return;
+    const { oldest } = this.shards[this.source].engine.noteSerials;
+    const isOver = ({ serial }: { serial: number }): boolean =>
+      this.isStopped || !this.isHere() || oldest === 0 || oldest > serial;
+    const over = this.waiting.filter(isOver);
+    this.waiting = this.waiting.filter((one) => !isOver(one));
+    for (const { resolve } of over) resolve();
+  }
+
+  stop(): void {
+    this.isStopped = true;
+    clearTimeout(this.timer);
+    this.tellWaiting();
+  }
+
+  private async run(): Promise<void> {
+    const { engine } = this.shards[this.source];
+    let refusal: Refusal | undefined;
+    for (let some = engine.waitingNotes(notesMax); some.length > 0; some = engine.waitingNotes(notesMax)) {
+      const answers = await Promise.all(some.map((one) => this.deliver(one)));
+      this.tellWaiting();
+      refusal = answers.find((answer) => answer !== undefined);
+      if (refusal !== undefined || this.isHeld) break;
+    }
+    this.running = undefined;
+    if (refusal === undefined || this.isStopped) return;
+    this.timer = setTimeout(() => {
+      this.timer = undefined;
+      this.wake();
+    }, againMs);
+  }
+
+  private async deliver(waiting: { target: number; first: number; notes: Uint8Array[] }): Promise<Refusal | undefined> {
+    const { target, first, notes } = waiting;
+    const w = new Writer(4096);
+    encodeNotesCommand(w, { source: this.source, first, notes });
+    const applied = await this.shards[target].call(internalCommand(Verb.NOTES, w.copy()));
+    if (isRefusal(applied)) return applied;
+    w.reset();
+    encodeNotesDeliveredCommand(w, { target, through: first + notes.length - 1 });
+    const forgotten = await this.shards[this.source].call(internalCommand(Verb.NOTES_DELIVERED, w.copy()));
+    return isRefusal(forgotten) ? forgotten : undefined;
+  }
+}
+
+/** Copies the settings that all shards need from the first one. Returns why a shard could not take them. */
+export async function shareSettings([first, ...others]: readonly Replica[]): Promise<Refusal | undefined> {
+  const command = internalCommand(Verb.SHARED_SETTINGS, first.engine.sharedSettings());
+  const answers = await Promise.all(others.map((replica) => replica.call(command)));
+  return answers.find(isRefusal);
+}

@@ -1,0 +1,26 @@
+import type { EventLog } from "@corvo/engine";
+import type { EngineAccess, ReadAccess } from "./interfaces.js";
+import { ShardedReads } from "./reads.js";
+
+/** The engines of several shards, used as one. */
+export class ShardedEngine extends ShardedReads implements EngineAccess {
+  constructor(
+    private readonly engines: readonly EngineAccess[],
+    events: EventLog,
+  ) {
+    super(engines, events);
+  }
+
+  /** What a caller sees of one shard. */
+  inShard(shard: number, caller: Parameters<EngineAccess["reads"]>[0]): ReadAccess {
+    return this.engines[shard].reads(caller);
+  }
+
+  get hadForeignJobs() {
+    return this.engines.some((engine) => engine.hadForeignJobs);
+  }
+
+  remembers(...given: Parameters<EngineAccess["remembers"]>) {
+    return this.engines.some((engine) => engine.remembers(...given));
+  }
+}

@@ -1,0 +1,28 @@
+import type { EventLog } from "@corvo/engine";
+import { expect, test } from "vitest";
+import { ShardedEvents } from "./events.js";
+
+/** The events of a shard, by their times. */
+const logOf = (times: readonly number[]) =>
+  ({
+    firstSeq: 1,
+    get lastSeq() {
+      return times.length;
+    },
+    slot: (seq: number) => seq,
+    atMsAt: (slot: number) => times[slot - 1],
+  }) as unknown as EventLog;
+
+test("a reader that goes on at another node, which got the events in another order, misses none", () => {
+  const times: number[][] = [[], []];
+  const events = new ShardedEvents(times.map(logOf), 100, () => 0);
+  for (const shard of [1, 0]) {
+    times[shard].push(100_000 + shard);
+    events.take(shard);
+  }
+  // The former leader had them the other way around, and the reader has got the first one there.
+  expect(events.resumeAfter(1)).toBe(1);
+  events.takeOver();
+  expect(events.resumeAfter(1)).toBe(0);
+  expect(events.resumeAfter(2)).toBe(2);
+});

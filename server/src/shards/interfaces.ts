@@ -1,0 +1,153 @@
+import type { Durations, Engine, Reads, UsageWalk } from "@corvo/engine";
+import type { Replica, ReplicaCounters, Snapshotter } from "@corvo/replica";
+import type { ArchiveStore, LogCounters } from "@corvo/storage";
+import type { View } from "@corvo/view";
+
+/**
+ * What services use of the data. One shard offers it, and so do several together: only this folder knows how many there
+ * are. A read that a service needs for the first time is added here; then the compiler asks for it in `reads.ts`.
+ */
+
+/** What a caller may see of the state. */
+export interface ReadAccess
+  extends Pick<
+    Reads,
+    | "allDocuments"
+    | "appliedIndex"
+    | "archivedIterations"
+    | "auditRecords"
+    | "authVersion"
+    | "batch"
+    | "batches"
+    | "budgetHoldsFrom"
+    | "budgets"
+    | "bulkBlock"
+    | "bulkTask"
+    | "bulkTasks"
+    | "chain"
+    | "chains"
+    | "children"
+    | "counts"
+    | "dependenciesOfRecord"
+    | "eachQueue"
+    | "eachWorker"
+    | "document"
+    | "documentsVersion"
+    | "entities"
+    | "entitiesOf"
+    | "entity"
+    | "errorGroup"
+    | "errorGroups"
+    | "events"
+    | "eventsOf"
+    | "explain"
+    | "findLive"
+    | "finishedSeq"
+    | "fullQueueNames"
+    | "heldForBudgets"
+    | "heldJobs"
+    | "heldSinceMs"
+    | "jobWithIdempotencyKey"
+    | "jobsAdded"
+    | "leaseExpiresMs"
+    | "liveIterations"
+    | "liveJobs"
+    | "logTimeMs"
+    | "memoryByNamespace"
+    | "memoryOf"
+    | "namespacedQueues"
+    | "namespaceName"
+    | "needsArchive"
+    | "oldest"
+    | "oldestPendingMs"
+    | "ownsArchived"
+    | "pendingByPriority"
+    | "pendingTrend"
+    | "policies"
+    | "queueActivity"
+    | "queueNames"
+    | "queueOfLive"
+    | "readArchived"
+    | "runsAgain"
+    | "schedule"
+    | "schedules"
+    | "seesAll"
+    | "seqOf"
+    | "spentTodayUsd"
+    | "stateBytes"
+    | "stateHash"
+    | "stateOfLive"
+    | "stillWaits"
+    | "takeChangedKeys"
+    | "traceparentOfLive"
+    | "unused"
+    | "waitingFor"
+    | "webhookDeliveries"
+    | "webhooks"
+    | "workerOrder"
+    | "writtenName"
+  > {
+  reads(caller: Parameters<Reads["reads"]>[0]): ReadAccess;
+  usageWalk(...given: Parameters<Reads["usageWalk"]>): UsageAccess;
+  readonly measured: Measured;
+}
+
+export type UsageAccess = Pick<UsageWalk, "step" | "restarts" | "totals" | "groups">;
+
+/** Histograms of the engine. */
+export interface Measured {
+  readonly waiting: Pick<Durations, "counts" | "sumMs">;
+  readonly running: Pick<Durations, "counts" | "sumMs">;
+  readonly staleFences: number;
+  reset(): void;
+}
+
+export interface EngineAccess extends ReadAccess, Pick<Engine, "hadForeignJobs" | "remembers"> {}
+
+export interface ReplicaAccess
+  extends Pick<
+    Replica,
+    | "call"
+    | "close"
+    | "dryRun"
+    | "endLongPolls"
+    | "fetch"
+    | "overdueMs"
+    | "pending"
+    | "purge"
+    | "refusesNewWork"
+    | "serving"
+    | "submit"
+    | "timersDoneMs"
+    | "whenServing"
+  > {
+  readonly engine: EngineAccess;
+  readonly counters: Readonly<ReplicaCounters>;
+  readonly waiters: Pick<Replica["waiters"], "has" | "size">;
+}
+
+export type ViewAccess = Pick<
+  View,
+  | "backlog"
+  | "compare"
+  | "count"
+  | "fulltext"
+  | "index"
+  | "lag"
+  | "opening"
+  | "overflows"
+  | "page"
+  | "rebuild"
+  | "select"
+  | "state"
+  | "whenSeen"
+>;
+
+export type ArchiveAccess = Pick<ArchiveStore, "find" | "findMany" | "bytes">;
+
+/** For status and metrics. */
+export interface LogAccess {
+  readonly counters: Pick<LogCounters, "syncMsCounts" | "syncMsSum" | "entries" | "bytes">;
+  readonly bytes: number;
+}
+export type SnapshotAccess = Pick<Snapshotter, "kept" | "latest">;

@@ -1,0 +1,98 @@
+import { existsSync } from "node:fs";
+import { mkdir } from "node:fs/promises";
+import { join } from "node:path";
+import type { Storage } from "@corvo/storage";
+import { type ClusterFile, readClusterFile, writeClusterFile } from "../cluster/cluster-file.js";
+import { type Membership, MustReopen } from "../cluster/membership.js";
+import { findCluster, openMembership } from "../cluster/place.js";
+import type { Log } from "../log.js";
+import type { EarlyAnswers } from "../startup/answer-early.js";
+import type { ServerOptions } from "../startup/options.js";
+import { addressOfShard, inShard, optionsOfShard, settleShards } from "./directory.js";
+import { votingMeanwhile } from "./vote-meanwhile.js";
+
+type Found = readonly (ClusterFile | undefined)[];
+
+/**
+ * What this node knows of the groups of all shards before it opens its data. It joins that of the first shard; the others
+ * have the same members under the same IDs. See `findCluster`.
+ */
+export async function findClusters(
+  options: ServerOptions,
+  port: number,
+  log: Log,
+  signal: AbortSignal,
+  early: Pick<EarlyAnswers, "reason">,
+  damaged: boolean,
+): Promise<Found> {
+  await settleShards(options);
+  const found: (ClusterFile | undefined)[] = [];
+  for (let shard = 0; shard < options.shards; shard++) {
+    const own = optionsOfShard(options, shard);
+    await mkdir(own.dataDir, { recursive: true });
+    await supplement(options, shard);
+    const founds = shard > 0 && found[0] === undefined;
+    const finding = founds ? readClusterFile(own.dataDir) : findCluster(own, port, log, signal, early, damaged);
+    found.push(await inShard(shard, votingMeanwhile(finding, { options, shard, port, log, damaged })));
+  }
+  return found;
+}
+
+/**
+ * A shard without any data gets what another one knows of the cluster: this node has just joined with the first one, or the
+ * data of this one are lost. Then `findCluster` notices that it had some.
+ */
+async function supplement(options: ServerOptions, shard: number): Promise<void> {
+  const dirOf = (one: number): string => optionsOfShard(options, one).dataDir;
+  if (existsSync(join(dirOf(shard), "identity")) || (await readClusterFile(dirOf(shard))) !== undefined) return;
+  for (let other = 0; other < options.shards; other++) {
+    const known = await readClusterFile(dirOf(other));
+    if (known === undefined) continue;
+    const { clusterId, member, founders, key, hasData } = known;
+    const here = (address: string): string => addressOfShard(address, shard - other);
+    const places = {
+      peerAddress: here(known.peerAddress),
+      peerBind: known.peerBind && here(known.peerBind),
+      others: known.others?.map(here),
+    };
+    return await writeClusterFile(dirOf(shard), { clusterId, member, founders, key, hasData, ...places });
+  }
+}
+
+/** Opens this node's membership in the group of each shard. */
+export async function openMemberships(
+  found: Found,
+  stores: readonly Storage[],
+  options: ServerOptions,
+  port: number,
+  log: Log,
+  onFatal: (cause: Error, message?: string) => void,
+): Promise<Membership[]> {
+  const opened: Membership[] = [];
+  for (const [shard, store] of stores.entries()) {
+    const key = opened[0]?.file.key;
+    opened.push(await openMembership(found[shard], store, optionsOfShard(options, shard), port, log, onFatal, key));
+  }
+  for (const one of opened) one.inOtherShards = opened.filter((other) => other !== one);
+  return opened;
+}
+
+/** Resolves when all shards are ready for clients. Rejects with MustReopen if this node must start again first. */
+export async function whenReady(memberships: readonly Membership[]): Promise<void> {
+  const reopened = whenMustReopen(memberships).then(() => {
+    throw new MustReopen();
+  });
+  await Promise.race([Promise.all(memberships.map((one) => one.whenReady())), reopened]);
+}
+
+/**
+ * Resolves when this node must start again, because a shard has got a copy of its state or must join again. Copies that
+ * are arriving are not interrupted.
+ */
+export async function whenMustReopen(memberships: readonly Membership[]): Promise<void> {
+  if (memberships.length === 0) return new Promise(() => {});
+  const ended = new Set<Membership>();
+  await Promise.race(memberships.map((one) => one.mustReopen.then(() => ended.add(one))));
+  const busy = memberships.filter((one) => !ended.has(one) && one.copies?.receiving);
+  await Promise.all(busy.map((one) => one.mustReopen));
+}

@@ -1,0 +1,271 @@
+import { BulkChunkCommandReader } from "@corvo/gen/corvo/internal/v1/bulk_fast.js";
+import { EnqueueRequestReader } from "@corvo/gen/corvo/v1/worker_fast.js";
+import {
+  type ClientVerb,
+  commandFlags,
+  parseEntityId,
+  parseJobId,
+  type Refusal,
+  shardOfQueue,
+  Verb,
+} from "@corvo/protocol";
+import type { Command } from "@corvo/replica";
+import { dividedBulk } from "./bulk.js";
+import { type Elsewhere, jobOfItem } from "./elsewhere.js";
+import type { ShardedEngine } from "./engine.js";
+import { relationsFault } from "./relations.js";
+import { everybody, unsupported } from "./unsupported.js";
+import { divide, itemsOf, messageField, type Part, stringField } from "./wire.js";
+
+const encoder = new TextEncoder();
+
+/** The namespace in a full name. Empty: `default`. */
+export function namespaceIn(name: string): string {
+  const end = name.indexOf("::");
+  return end < 0 ? "" : name.slice(0, end);
+}
+
+/** Where a command is executed: one shard, or several with a part each. */
+export type Destination = number | readonly Part[] | Refusal;
+
+type Rule = (place: Places, command: Command) => Destination;
+
+/** Finds the shards that a command concerns. */
+export class Places {
+  constructor(
+    readonly engine: ShardedEngine,
+    readonly shards: number,
+    private readonly elsewhere: Pick<Elsewhere, "shardOf">,
+  ) {}
+
+  of(command: Command): Destination {
+    const rule = rules[command.verb as keyof typeof rules];
+    return rule === undefined ? unsupported(`verb ${command.verb}`) : rule(this, command);
+  }
+
+  /** The name in the whole server of what the caller of a command calls so. */
+  fullName({ namespace }: Pick<Command, "namespace">, name: string): string {
+    if (namespace === "") return name;
+    const prefix = `${namespace}::`;
+    return name.startsWith(prefix) ? name : prefix + name;
+  }
+
+  queue(command: Pick<Command, "namespace">, name: string): number {
+    return shardOfQueue(encoder.encode(this.fullName(command, name)), this.shards);
+  }
+
+  job(text: string): number {
+    const id = parseJobId(text);
+    return id === undefined ? 0 : this.shardOf(id);
+  }
+
+  shardOf(id: { createdMs: number; seq40: number }): number {
+    return this.engine.shardOfLive(id) ?? this.elsewhere.shardOf(id) ?? id.seq40 % this.shards;
+  }
+
+  /** The same request for every shard. */
+  all(body: Uint8Array): Part[] {
+    return Array.from({ length: this.shards }, (_, shard) => ({ shard, body, places: new Map() }));
+  }
+
+  /** The shard of an entity that the server has named. */
+  entity(prefix: string, text: string): number {
+    return (parseEntityId(prefix, text)?.serial ?? 0) % this.shards;
+  }
+}
+
+const ofQueue: Rule = (place, command) => place.queue(command, stringField(command.body, 1));
+const ofJob: Rule = (place, { flags, body }) => {
+  const request = (flags & commandFlags.finishedJob) === 0 ? body : messageField(body, 1);
+  return place.job(stringField(request, 1));
+};
+const ofServer: Rule = () => 0;
+const ofSchedule: Rule = (place, command) => {
+  const name = stringField(command.body, 1);
+  for (let shard = 0; shard < place.shards; shard++)
+    if (place.engine.inShard(shard, command).schedule(name) !== undefined) return shard;
+  return 0;
+};
+const chunk = new BulkChunkCommandReader();
+
+/** A budget of a queue is where the queue is. Others would need the costs of all shards. */
+const ofBudget: Rule = (place, { namespace, body }) => {
+  const scope = stringField(body, 1);
+  if (scope !== "queue") return scope === "tag" || scope === "global" ? unsupported(`a ${scope} budget`, "scope") : 0;
+  const owner = stringField(body, 112);
+  return place.queue({ namespace: namespace || (owner === "default" ? "" : owner) }, stringField(body, 2));
+};
+
+/** If all parts are in one shard, it gets the command as it is. */
+function parts(command: Command, shardOf: Parameters<typeof divide>[1]): number | readonly Part[] {
+  const found = divide(command.body, shardOf);
+  return found.length > 1 ? found : (found[0]?.shard ?? 0);
+}
+
+/** The same for requests that add jobs, in field `jobs`. */
+function adding(place: Places, command: Command, jobs: number, others: Parameters<typeof divide>[1] = {}): Destination {
+  let fault: Refusal | undefined;
+  const found = parts(command, {
+    ...others,
+    [jobs]: (job) => {
+      const shard = place.queue(command, stringField(job, 1));
+      fault ??= relationsFault(place, command, job, shard);
+      return shard;
+    },
+  });
+  return fault ?? found;
+}
+
+/** Field of the jobs in a StepRequest. */
+export const stepJobs = 9;
+const request = new EnqueueRequestReader();
+
+/** A job for another shard is added after the step was answered, so its outcome must be known before. */
+function stepFault(job: Uint8Array): Refusal | undefined {
+  const r = request.read(job, 0, job.length);
+  const needs =
+    r.uniqueKeyEnd > r.uniqueKeyStart
+      ? "a unique key"
+      : r.requestIdEnd > r.requestIdStart
+        ? "a request_id"
+        : r.batchIdEnd > r.batchIdStart || r.dependsOnCount > 0
+          ? "a batch or dependencies"
+          : undefined;
+  const queue = stringField(job, 1);
+  return needs && unsupported(`a step that adds a job with ${needs} to queue "${queue}" of another shard`, "jobs");
+}
+
+const rules: Record<ClientVerb | ServerVerb, Rule> = {
+  [Verb.ENQUEUE]: (place, command) => {
+    const shard = place.queue(command, stringField(command.body, 1));
+    return relationsFault(place, command, command.body, shard) ?? shard;
+  },
+  [Verb.ENQUEUE_BATCH]: (place, command) => adding(place, command, 1),
+  [Verb.FETCH]: ofQueue,
+  [Verb.FETCH_BATCH]: ofQueue,
+  [Verb.ACK]: ofJob,
+  [Verb.ACK_BATCH]: (place, command) => parts(command, { 1: (ack) => place.job(stringField(ack, 1)) }),
+  [Verb.FAIL]: ofJob,
+  [Verb.STEP]: (place, command) => {
+    const home = ofJob(place, command) as number;
+    let fault: Refusal | undefined;
+    for (const job of itemsOf(command.body, stepJobs)) {
+      const shard = place.queue(command, stringField(job, 1));
+      fault ??= relationsFault(place, command, job, shard) ?? (shard === home ? undefined : stepFault(job));
+    }
+    return fault ?? home;
+  },
+  [Verb.RELEASE]: ofJob,
+  [Verb.HEARTBEAT]: (place, command) => parts(command, { 1: (entry) => place.job(stringField(entry, 1)) }),
+  [Verb.LIFECYCLE]: (place, command) =>
+    adding(place, command, 8, {
+      2: (queue) => place.queue(command, Buffer.from(queue).toString()),
+      7: (ack) => place.job(stringField(ack, 1)),
+    }),
+
+  [Verb.RETRY]: ofJob,
+  [Verb.CANCEL]: ofJob,
+  [Verb.HOLD]: ofJob,
+  [Verb.APPROVE]: ofJob,
+  [Verb.REJECT]: ofJob,
+  [Verb.DELETE]: ofJob,
+  [Verb.REQUEUE]: ofJob,
+  [Verb.CHANGE_PRIORITY]: ofJob,
+  [Verb.REPLAY]: ofJob,
+  [Verb.MOVE]: ofJob,
+
+  [Verb.PAUSE_QUEUE]: ofQueue,
+  [Verb.RESUME_QUEUE]: ofQueue,
+  [Verb.DRAIN_QUEUE]: ofQueue,
+  [Verb.CLEAR_QUEUE]: ofQueue,
+  [Verb.DESTROY_QUEUE]: ofQueue,
+  [Verb.SET_CONCURRENCY]: ofQueue,
+  [Verb.SET_DEPTH_LIMIT]: ofQueue,
+  [Verb.SET_THROTTLE]: ofQueue,
+  [Verb.REMOVE_THROTTLE]: ofQueue,
+
+  [Verb.PUT_SCHEDULE]: (place, command) => {
+    const job = messageField(command.body, 4);
+    // Its jobs belong to the namespace of its name.
+    const namespace = namespaceIn(place.fullName(command, stringField(command.body, 1)));
+    const to = place.queue({ namespace }, stringField(job, 1));
+    // A schedule that exists moves from its shard to that of its new queue.
+    const isKnown = place.engine.reads(command).schedule(stringField(command.body, 1)) !== undefined;
+    return relationsFault(place, command, job, to) ?? (isKnown ? ofSchedule(place, command) : to);
+  },
+  [Verb.DELETE_SCHEDULE]: ofSchedule,
+  [Verb.PAUSE_SCHEDULE]: ofSchedule,
+  [Verb.RESUME_SCHEDULE]: ofSchedule,
+  [Verb.RUN_SCHEDULE]: ofSchedule,
+
+  [Verb.CREATE_BATCH]: (place, command) => {
+    const queue = stringField(command.body, 1);
+    return queue === "" ? 0 : place.queue(command, queue);
+  },
+  [Verb.SEAL_BATCH]: (place, { body }) => place.entity("batch_", stringField(body, 1)),
+
+  [Verb.BULK_START]: dividedBulk,
+  [Verb.BULK_CANCEL]: (place, { body }) => {
+    const id = stringField(body, 1);
+    const parts = place.all(body).filter(({ shard }) => place.engine.inShard(shard, everybody).bulkTask(id));
+    return parts.length > 0 ? parts : 0;
+  },
+  [Verb.BULK_CHUNK]: (place, command) =>
+    chunk.read(command.body, 0, command.body.length).unchangedSinceIndex > 0
+      ? unsupported("skipping jobs that have changed since a preview", "unchanged")
+      : parts(command, { 4: (item) => place.job(jobOfItem(item)) }),
+  [Verb.SET_ERROR_GROUP]: (place, { body }) => {
+    const queue = place.engine.errorGroup(stringField(body, 1))?.queue;
+    return queue === undefined ? 0 : shardOfQueue(encoder.encode(queue), place.shards);
+  },
+
+  [Verb.SET_POLICY]: ofServer,
+  [Verb.DELETE_POLICY]: ofServer,
+  [Verb.SET_BUDGET]: ofBudget,
+  [Verb.DELETE_BUDGET]: ofBudget,
+  [Verb.SET_WEBHOOK]: ofServer,
+  [Verb.DELETE_WEBHOOK]: ofServer,
+  [Verb.REDELIVER_WEBHOOK]: (place, { body }) => place.all(body),
+  [Verb.TEST_WEBHOOK]: ofServer,
+
+  [Verb.QUIET_WORKER]: ofServer,
+  [Verb.STOP_WORKER]: ofServer,
+  [Verb.RESUME_WORKER]: ofServer,
+  [Verb.SET_API_KEY]: ofServer,
+  [Verb.DELETE_API_KEY]: ofServer,
+  [Verb.SET_ROLE]: ofServer,
+  [Verb.DELETE_ROLE]: ofServer,
+  [Verb.ASSIGN_ROLE]: ofServer,
+  [Verb.UNASSIGN_ROLE]: ofServer,
+  [Verb.CREATE_NAMESPACE]: ofServer,
+  [Verb.DELETE_NAMESPACE]: ofServer,
+  [Verb.SET_NAMESPACE_RATE_LIMIT]: ofServer,
+  [Verb.SET_SSO_SETTINGS]: ofServer,
+  [Verb.AUDIT]: ofServer,
+  [Verb.KEYS_USED]: ofServer,
+  [Verb.AUTH_SECRET]: ofServer,
+  [Verb.END_SESSION]: ofServer,
+  [Verb.PUT_DOCUMENT]: ofServer,
+};
+
+/** Commands that the server itself sends for a call. */
+type ServerVerb =
+  | Verb.LIFECYCLE
+  | Verb.BULK_START
+  | Verb.BULK_CHUNK
+  | Verb.SET_ERROR_GROUP
+  | Verb.SET_API_KEY
+  | Verb.DELETE_API_KEY
+  | Verb.SET_ROLE
+  | Verb.DELETE_ROLE
+  | Verb.ASSIGN_ROLE
+  | Verb.UNASSIGN_ROLE
+  | Verb.CREATE_NAMESPACE
+  | Verb.DELETE_NAMESPACE
+  | Verb.SET_NAMESPACE_RATE_LIMIT
+  | Verb.SET_SSO_SETTINGS
+  | Verb.AUDIT
+  | Verb.KEYS_USED
+  | Verb.AUTH_SECRET
+  | Verb.END_SESSION
+  | Verb.PUT_DOCUMENT;

@@ -1,0 +1,95 @@
+import { ChainReader, ChainStepReader, EnqueueRequestReader } from "@corvo/gen/corvo/v1/worker_fast.js";
+import { parseJobId, type Refusal, refuse, Verb } from "@corvo/protocol";
+import type { Command } from "@corvo/replica";
+import { namespaceIn, type Places } from "./place.js";
+import { everybody, unsupported } from "./unsupported.js";
+import { divide, stringField } from "./wire.js";
+
+const request = new EnqueueRequestReader();
+const chain = new ChainReader();
+const step = new ChainStepReader();
+
+/** Why a new job in this shard cannot have the relations that its request names. */
+export function relationsFault(place: Places, command: Command, job: Uint8Array, shard: number): Refusal | undefined {
+  const r = request.read(job, 0, job.length);
+  if (r.idempotencyKeyEnd > r.idempotencyKeyStart) return unsupported("an idempotency key", "idempotency_key");
+  if (r.callbackUrlEnd > r.callbackUrlStart) return unsupported("a callback", "callback_url");
+  if (!r.hasChain && r.dependsOnCount === 0) return undefined;
+  for (let i = 0; i < r.dependsOnCount; i++) {
+    const fault = dependencyFault(place, command, textOf(job, r.dependsOnStart[i], r.dependsOnEnd[i]), shard);
+    if (fault !== undefined) return { ...fault, field: `depends_on[${i}]` };
+  }
+  if (!r.hasChain || r.batchIdEnd === r.batchIdStart) return undefined;
+  return leavesShard(place, command, job, r, shard)
+    ? unsupported("a chain through queues of several shards in a batch", "chain")
+    : undefined;
+}
+
+/** A job of another shard: that shard says when it is completed. */
+function dependencyFault(place: Places, command: Command, text: string, shard: number): Refusal | undefined {
+  const id = parseJobId(text);
+  const other = place.job(text);
+  if (id === undefined || other === shard) return undefined;
+  // A key with a queue scope must not learn from the end of a job that it exists.
+  if (command.queueScope) return unsupported("depending on a job of another shard with a key that has a queue scope");
+  const reads = place.engine.inShard(other, everybody);
+  const isUnknown = reads.stateOfLive(id) === undefined && reads.finishedSeq(id) === undefined;
+  return isUnknown && id.createdMs >= reads.logTimeMs
+    ? refuse("DEPENDENCY_CYCLE", `job "${text}" does not exist yet; a job can only depend on earlier ones`)
+    : undefined;
+}
+
+function leavesShard(
+  place: Places,
+  command: Command,
+  job: Uint8Array,
+  { chainStart, chainEnd }: EnqueueRequestReader,
+  shard: number,
+): boolean {
+  const c = chain.read(job, chainStart, chainEnd);
+  for (let i = 0; i < c.stepsCount; i++) {
+    step.read(job, c.stepsStart[i], c.stepsEnd[i]);
+    if (place.queue(command, textOf(job, step.queueStart, step.queueEnd)) !== shard) return true;
+  }
+  return false;
+}
+
+/** A batch that jobs of another shard want to join. */
+export interface WantedPart {
+  batchId: string;
+  namespace: string;
+  shard: number;
+}
+
+/** Field of the jobs in a request. 0: the request is a job. */
+const jobsField: Readonly<Record<number, number>> = { [Verb.ENQUEUE]: 0, [Verb.ENQUEUE_BATCH]: 1, [Verb.LIFECYCLE]: 8 };
+
+/** The parts of batches that the jobs of this command need and that do not exist yet. */
+export function wantedParts(place: Places, command: Command): WantedPart[] {
+  const field = jobsField[command.verb];
+  if (field === undefined || !mayHaveBatch(command.body)) return [];
+  const wanted = new Map<string, WantedPart>();
+  const look = (job: Uint8Array): number => {
+    const batchId = stringField(job, 121);
+    const queue = place.fullName(command, stringField(job, 1));
+    const shard = place.queue({ namespace: "" }, queue);
+    const namespace = namespaceIn(queue);
+    const isThere = batchId === "" || place.entity("batch_", batchId) === shard;
+    if (!isThere && place.engine.inShard(shard, { flags: 0, namespace }).batch(batchId) === undefined)
+      wanted.set(`${batchId} ${shard}`, { batchId, namespace, shard });
+    return 0;
+  };
+  if (field === 0) look(command.body);
+  else divide(command.body, { [field]: look });
+  return [...wanted.values()];
+}
+
+/** True if the tag of `batch_id = 121` occurs. A match in a payload only costs a closer look. */
+function mayHaveBatch(body: Uint8Array): boolean {
+  for (let at = body.indexOf(0xca); at !== -1; at = body.indexOf(0xca, at + 1)) if (body[at + 1] === 0x07) return true;
+  return false;
+}
+
+function textOf(bytes: Uint8Array, start: number, end: number): string {
+  return Buffer.from(bytes.subarray(start, end)).toString();
+}

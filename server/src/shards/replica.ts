@@ -1,0 +1,379 @@
+import { Writer } from "@corvo/gen/corvo/fast/runtime.js";
+import { encodeBatchPartCommand } from "@corvo/gen/corvo/internal/v1/log_fast.js";
+import { LifecycleStreamRequestReader } from "@corvo/gen/corvo/v1/worker_fast.js";
+import { isRefusal, limits, type Refusal, shardOfQueue, Verb } from "@corvo/protocol";
+import { type Command, internalCommand, type Replica, type ReplicaCounters, type Reply } from "@corvo/replica";
+import { addAsBatch, callbackField, onlySome } from "./as-batch.js";
+import { type Courier, shareSettings } from "./duties.js";
+import { Elsewhere } from "./elsewhere.js";
+import type { ShardedEngine } from "./engine.js";
+import { type FetchRun, fetchFromShards } from "./fetch.js";
+import type { ArchiveAccess, ReplicaAccess } from "./interfaces.js";
+import { joined } from "./join.js";
+import { type Destination, Places, stepJobs } from "./place.js";
+import { type WantedPart, wantedParts } from "./relations.js";
+import { divide, hasField, itemsOf, numberField, type Part, stringField, withNumber } from "./wire.js";
+
+type Given<Name extends keyof Replica> = Replica[Name] extends (...given: infer P) => unknown ? P : never;
+
+const encoder = new TextEncoder();
+const sharedVerbs: ReadonlySet<number> = new Set([
+  Verb.SET_POLICY,
+  Verb.DELETE_POLICY,
+  Verb.SET_WEBHOOK,
+  Verb.DELETE_WEBHOOK,
+]);
+
+/** What they change can go to another shard. */
+const movingVerbs: ReadonlySet<number> = new Set([Verb.MOVE, Verb.PUT_SCHEDULE, Verb.BULK_CHUNK]);
+
+/** Numbers of the fields of a fetch: its queues, and how many jobs it wants. */
+const fetchFields: Readonly<Record<number, { queues: number; count: number }>> = {
+  [Verb.FETCH]: { queues: 1, count: 0 },
+  [Verb.FETCH_BATCH]: { queues: 1, count: 5 },
+  [Verb.LIFECYCLE]: { queues: 2, count: 6 },
+};
+
+/** The replicas of several shards, used as one. A command goes to the shard that it concerns, or is divided. */
+export class ShardedReplica implements ReplicaAccess {
+  readonly waiters: ReplicaAccess["waiters"];
+  readonly counters: ReplicaCounters;
+  private readonly places: Places;
+  private readonly counted = { twice: 0 };
+
+  private readonly elsewhere: Elsewhere;
+
+  constructor(
+    private readonly parts: readonly Replica[],
+    readonly engine: ShardedEngine,
+    archive: ArchiveAccess,
+    /** Deliver the notes of each shard. */
+    private readonly couriers: readonly Pick<Courier, "delivered">[],
+  ) {
+    this.elsewhere = new Elsewhere(engine, archive);
+    this.places = new Places(engine, parts.length, this.elsewhere);
+    this.waiters = waitersOf(parts, this.counted);
+    this.counters = countersOf(parts);
+  }
+
+  submit(command: Command, reply: Reply): void {
+    if (this.elsewhere.concerns(command)) return void this.submitFound(command, reply);
+    this.submitPlaced(command, reply);
+  }
+
+  /** The same after finished jobs were found that are not where their IDs say. */
+  private async submitFound(given: Command, reply: Reply): Promise<void> {
+    const command = { ...given, body: given.body.slice() };
+    const refusal = await this.elsewhere.look(command);
+    if (refusal !== undefined) reply.refused(refusal);
+    else this.submitPlaced(command, reply);
+  }
+
+  private submitPlaced(command: Command, reply: Reply): void {
+    const wanted = wantedParts(this.places, command);
+    if (wanted.length > 0) return void this.submitJoining(command, wanted, reply);
+    const to = this.placeOf(command);
+    if (typeof to === "number") this.submitToOne(command, to, reply);
+    else if (isRefusal(to)) reply.refused(to);
+    else if (command.verb === Verb.BULK_CHUNK) {
+      const shards = to.map(({ shard }) => shard);
+      this.submitParts(command, to, this.delivering(shards, reply));
+    } else if (command.verb !== Verb.ENQUEUE_BATCH) this.submitParts(command, to, reply);
+    else if (hasField(command.body, callbackField)) void addAsBatch(this, command, reply);
+    else void this.addAll(command, to, reply);
+  }
+
+  private submitToOne(command: Command, shard: number, reply: Reply): void {
+    if (command.verb === Verb.STEP && this.foreignJobs(command, shard).length > 0)
+      return void this.submitStep(command, shard, reply);
+    const own = sharedVerbs.has(command.verb)
+      ? this.sharing(reply)
+      : movingVerbs.has(command.verb)
+        ? this.delivering([shard], reply)
+        : reply;
+    this.parts[shard].submit(command, own);
+  }
+
+  /** Answers when the other shards have what leaves these. */
+  private delivering(shards: readonly number[], reply: Reply): Reply {
+    return {
+      refused: reply.refused,
+      answer: (bytes, granted) => {
+        const sending = shards.filter((shard) => this.parts[shard].engine.noteSerials.newest !== 0);
+        if (sending.length === 0) return reply.answer(bytes, granted);
+        const own = bytes.slice();
+        void Promise.all(sending.map((shard) => this.couriers[shard].delivered())).then(() =>
+          reply.answer(own, granted),
+        );
+      },
+    };
+  }
+
+  /** The jobs of a step that go to other shards, with their shards. */
+  private foreignJobs(command: Command, home: number): { body: Uint8Array; shard: number; at: number }[] {
+    return itemsOf(command.body, stepJobs)
+      .map((body, at) => ({ body, shard: this.places.queue(command, stringField(body, 1)), at }))
+      .filter(({ shard }) => shard !== home);
+  }
+
+  /** A step that adds jobs to other shards. They are checked there first, because the worker would not learn of a refusal. */
+  private async submitStep(given: Command, home: number, reply: Reply): Promise<void> {
+    const command = { ...given, body: given.body.slice() };
+    const refusal = this.engine.remembers(command.verb, command.namespace, command.body)
+      ? undefined
+      : ((await this.parts[home].dryRun(command)) ?? (await this.foreignRefusal(command, home)));
+    if (refusal !== undefined) reply.refused(refusal);
+    else this.parts[home].submit(command, this.delivering([home], reply));
+  }
+
+  private async foreignRefusal(command: Command, home: number): Promise<Refusal | undefined> {
+    for (const { body, shard, at } of this.foreignJobs(command, home)) {
+      const one = { ...command, verb: Verb.ENQUEUE, requestHash: undefined, body };
+      const refusal = await this.parts[shard].dryRun(one);
+      if (refusal !== undefined)
+        return { ...refusal, message: `job ${at}: ${refusal.message}`, field: `jobs[${at}].${refusal.field ?? ""}` };
+    }
+    return undefined;
+  }
+
+  /** Jobs that join a batch of another shard: first their shard gets a part of it. */
+  private async submitJoining(given: Command, wanted: readonly WantedPart[], reply: Reply): Promise<void> {
+    const command = { ...given, body: given.body.slice() };
+    // Together, so that they need two log entries, however many batches there are.
+    const refusals = await Promise.all(wanted.map((part) => this.openPart(part)));
+    const refusal = refusals.find((one) => one !== undefined);
+    // In a frame, each job has an outcome of its own.
+    if (refusal !== undefined && command.verb !== Verb.LIFECYCLE) return reply.refused(refusal);
+    const to = this.placeOf(command);
+    if (isRefusal(to)) reply.refused(to);
+    else if (typeof to === "number") this.parts[to].submit(command, reply);
+    else if (command.verb === Verb.ENQUEUE_BATCH) void this.addAll(command, to, reply);
+    else this.submitParts(command, to, reply);
+  }
+
+  private async openPart({ batchId, namespace, shard }: WantedPart): Promise<Refusal | undefined> {
+    const w = new Writer(64);
+    encodeBatchPartCommand(w, { batchId, shard });
+    const command = { ...internalCommand(Verb.BATCH_PART, w.copy()), namespace };
+    const registered = await this.parts[this.places.entity("batch_", batchId)].call(command);
+    if (isRefusal(registered)) return registered;
+    const opened = await this.parts[shard].call(command);
+    return isRefusal(opened) ? opened : undefined;
+  }
+
+  /** Answers when all shards have the settings that a command has changed. */
+  private sharing(reply: Reply): Reply {
+    return {
+      refused: reply.refused,
+      answer: (bytes, granted) => {
+        const own = bytes.slice();
+        void shareSettings(this.parts).then((refusal) =>
+          refusal === undefined ? reply.answer(own, granted) : reply.refused(onlySome(refusal)),
+        );
+      },
+    };
+  }
+
+  call(command: Command): Promise<Uint8Array | Refusal> {
+    return new Promise((resolve) =>
+      this.submit(command, { answer: (bytes) => resolve(bytes.slice()), refused: resolve }),
+    );
+  }
+
+  async dryRun(command: Command): Promise<Refusal | undefined> {
+    const unread = this.elsewhere.concerns(command) ? await this.elsewhere.look(command) : undefined;
+    if (unread !== undefined) return unread;
+    const to = this.placeOf(command);
+    if (typeof to === "number")
+      return (
+        (await this.parts[to].dryRun(command)) ??
+        (command.verb === Verb.STEP ? this.foreignRefusal(command, to) : undefined)
+      );
+    if (isRefusal(to)) return to;
+    const refusals = await Promise.all(to.map(({ shard, body }) => this.parts[shard].dryRun({ ...command, body })));
+    const at = refusals.findIndex((refusal) => refusal !== undefined);
+    // With an outcome for each item, one that would change something is enough.
+    if (at === -1 || (command.verb !== Verb.ENQUEUE_BATCH && refusals.includes(undefined))) return undefined;
+    return inWhole(refusals[at]!, to[at]);
+  }
+
+  private placeOf(command: Command): Destination {
+    const to = this.places.of(command);
+    return command.verb === Verb.LIFECYCLE && typeof to === "object" && !isRefusal(to)
+      ? this.withShares(command, to)
+      : to;
+  }
+
+  /** All jobs or none, as far as shards can know: each one checks its part before the first one adds anything. */
+  private async addAll(command: Command, parts: readonly Part[], reply: Reply): Promise<void> {
+    const given = { ...command, body: command.body.slice() };
+    const refusal = await this.dryRun(given);
+    if (refusal !== undefined) reply.refused(refusal);
+    else this.submitParts(given, parts, reply);
+  }
+
+  private submitParts(command: Command, parts: readonly Part[], reply: Reply): void {
+    const answers: Uint8Array[] = [];
+    let refusal: Refusal | undefined;
+    let answered = 0;
+    let granted = 0;
+    let left = parts.length;
+    const ended = (): void => {
+      if (--left > 0) return;
+      if (refusal === undefined) reply.answer(joined(command.verb, parts, answers), granted);
+      else reply.refused(answered === 0 ? refusal : onlySome(refusal));
+    };
+    for (const [i, part] of parts.entries())
+      this.parts[part.shard].submit(
+        { ...command, body: part.body },
+        {
+          answer: (bytes, more) => {
+            answers[i] = bytes.slice();
+            answered++;
+            granted += more;
+            ended();
+          },
+          refused: (why) => {
+            // If one shard may have executed its part, the caller must not believe that none has.
+            if (refusal === undefined || why.reason === "OUTCOME_UNKNOWN") refusal = inWhole(why, part);
+            ended();
+          },
+        },
+      );
+  }
+
+  /**
+   * The parts of a frame, with the number of jobs that each shard may lease: as many as it has, in the order of the
+   * queues. Parts without any work are left out.
+   */
+  private withShares(command: Command, parts: readonly Part[]): readonly Part[] {
+    const count = numberField(command.body, fetchFields[Verb.LIFECYCLE].count);
+    const known = parts.map((part) => this.remembers(command, part));
+    // A repeated frame gets the jobs that it got before, from the shards that gave them.
+    if (known.includes(true)) return withCounts(parts, (i) => (known[i] ? count : 0));
+    let left = count;
+    const shares = parts.map(({ shard, body }) => {
+      if (left === 0) return 0;
+      const share = Math.min(left, this.parts[shard].longPolls.available(this.queuesOf(command, body)));
+      left -= share;
+      return share;
+    });
+    // Without any job, one shard still checks the fetch.
+    const first = parts.findIndex(({ places }) => places.has(fetchFields[Verb.LIFECYCLE].queues));
+    if (left === count && first !== -1) shares[first] = count;
+    return withCounts(parts, (i) => shares[i]);
+  }
+
+  private remembers({ verb, namespace, requestHash }: Command, { shard, body }: Part): boolean {
+    return requestHash !== undefined && this.parts[shard].engine.remembers(verb, namespace, body);
+  }
+
+  private queuesOf(command: Command, body: Uint8Array): string[] {
+    const { queuesCount, queuesStart, queuesEnd } = frame.read(body, 0, body.length);
+    return Array.from({ length: queuesCount }, (_, i) =>
+      this.places.fullName(command, Buffer.from(body.subarray(queuesStart[i], queuesEnd[i])).toString()),
+    );
+  }
+
+  fetch(...[command, queues, waitMs, reply, onSleep]: Given<"fetch">): void {
+    const shards = queues.map((queue) => shardOfQueue(encoder.encode(queue), this.parts.length));
+    if (shards.every((shard) => shard === shards[0]))
+      return this.parts[shards[0] ?? 0].fetch(command, queues, waitMs, reply, onSleep);
+    const fields = fetchFields[command.verb];
+    const wanted = fields.count === 0 ? 1 : Math.max(1, numberField(command.body, fields.count));
+    fetchFromShards(
+      this.runsOf({ ...command, body: command.body.slice() }, queues, shards),
+      Math.min(wanted, limits.itemsMax),
+      waitMs,
+      reply,
+      onSleep,
+      this.counted,
+    );
+  }
+
+  private runsOf(command: Command, queues: readonly string[], shards: readonly number[]): FetchRun[] {
+    const fields = fetchFields[command.verb];
+    let run = -1;
+    const runs = shards.map((shard, i) => (i === 0 || shard !== shards[i - 1] ? ++run : run));
+    let at = 0;
+    return divide(command.body, { [fields.queues]: () => runs[at++] }).map(({ shard: run, body }) => ({
+      replica: this.parts[shards[runs.indexOf(run)]],
+      queues: queues.filter((_, i) => runs[i] === run),
+      command: (count) => ({ ...command, body: fields.count === 0 ? body : withNumber(body, fields.count, count) }),
+    }));
+  }
+
+  /** Other nodes may lead the other shards. */
+  get serving(): boolean {
+    return this.parts[0].serving;
+  }
+  whenServing(): Promise<void> {
+    return this.parts[0].whenServing();
+  }
+  get pending(): number {
+    return this.parts.reduce((sum, { pending }) => sum + pending, 0);
+  }
+  get timersDoneMs(): number {
+    const led = this.parts.filter(({ serving }) => serving);
+    return Math.min(...(led.length > 0 ? led : this.parts).map(({ timersDoneMs }) => timersDoneMs));
+  }
+  get overdueMs(): { leases: number; scheduled: number } {
+    const all = this.parts.map(({ overdueMs }) => overdueMs);
+    return {
+      leases: Math.max(...all.map(({ leases }) => leases)),
+      scheduled: Math.max(...all.map(({ scheduled }) => scheduled)),
+    };
+  }
+
+  /** They share a disk, but not the memory for jobs: while one has room, its shard decides. */
+  refusesNewWork(namespace?: string): Refusal | undefined {
+    const refusals = this.parts.map((part) => part.refusesNewWork(namespace));
+    const ofDisk = refusals.find((refusal) => refusal?.reason === "DISK_FULL");
+    return ofDisk ?? (refusals.includes(undefined) ? undefined : refusals[0]);
+  }
+
+  purge(endedBeforeMs: number): void {
+    for (const part of this.parts) part.purge(endedBeforeMs);
+  }
+  async close(refusal: Refusal | undefined): Promise<void> {
+    await Promise.all(this.parts.map((part) => part.close(refusal)));
+  }
+  endLongPolls(): void {
+    for (const part of this.parts) part.endLongPolls();
+  }
+}
+
+const frame = new LifecycleStreamRequestReader();
+
+/** The parts of a frame, each with its number of jobs to lease. Those that would do nothing are left out. */
+function withCounts(parts: readonly Part[], countOf: (i: number) => number): readonly Part[] {
+  return parts
+    .map((part, i) => ({ ...part, body: withNumber(part.body, fetchFields[Verb.LIFECYCLE].count, countOf(i)) }))
+    .filter(({ places }, i) => countOf(i) > 0 || places.has(7) || places.has(8));
+}
+
+function waitersOf(parts: readonly Replica[], counted: { twice: number }): ReplicaAccess["waiters"] {
+  return {
+    has: (queue) => parts.some(({ waiters }) => waiters.has(queue)),
+    get size() {
+      return parts.reduce((sum, { waiters }) => sum + waiters.size, -counted.twice);
+    },
+  };
+}
+
+/** Sums of the numbers, and the earliest of the times. */
+function countersOf(parts: readonly Replica[]): ReplicaCounters {
+  const all = (name: keyof ReplicaCounters): number[] => parts.map(({ counters }) => counters[name]);
+  return new Proxy(parts[0].counters, {
+    get: (_, name: keyof ReplicaCounters) =>
+      name.endsWith("Ms") ? Math.min(...all(name)) : all(name).reduce((sum, one) => sum + one, 0),
+  });
+}
+
+/** A refusal of a part names items by their positions there. */
+function inWhole(refusal: Refusal, { places }: Part): Refusal {
+  const jobs = places.get(1);
+  if (jobs === undefined) return refusal;
+  const moved = (text: string): string => text.replace(/^(job |jobs\[)(\d+)/, (_, start, i) => `${start}${jobs[i]}`);
+  return { ...refusal, message: moved(refusal.message), field: refusal.field && moved(refusal.field) };
+}

@@ -1,0 +1,87 @@
+import { existsSync } from "node:fs";
+import { join } from "node:path";
+import { misdirected } from "@corvo/transport";
+import { readClusterFile } from "../cluster/cluster-file.js";
+import { mustRejoin, openMembership } from "../cluster/place.js";
+import type { Log } from "../log.js";
+import { Closers } from "../startup/closers.js";
+import type { ServerOptions } from "../startup/options.js";
+import { compileCore, startReplica } from "../startup/replica.js";
+import { openStoresOfShard } from "../startup/stores.js";
+import { optionsOfShard } from "./directory.js";
+
+/** Usually the leader accepts a member with damaged data sooner. */
+const patienceMs = 3000;
+const handOverMs = 1000;
+
+interface Waiting {
+  options: ServerOptions;
+  /** The one that waits. */
+  shard: number;
+  /** HTTP port of this node. */
+  port: number;
+  log: Log;
+  damaged: boolean;
+}
+
+/**
+ * A shard with damaged data waits until its leader takes it back. Another node may wait in the same way with another shard, and
+ * the groups of both need this node. So the other shards of this node vote meanwhile, and serve no callers.
+ */
+export async function votingMeanwhile<T>(finding: Promise<T>, waiting: Waiting): Promise<T> {
+  const voters = new Closers();
+  let opening = Promise.resolve();
+  const timer = setTimeout(() => {
+    opening = openVoters(voters, waiting);
+  }, patienceMs);
+  try {
+    return await finding;
+  } finally {
+    clearTimeout(timer);
+    await opening;
+    await voters.close();
+  }
+}
+
+async function openVoters(voters: Closers, { options, shard: waiting, port, log, damaged }: Waiting): Promise<void> {
+  if (!mustRejoin(await readClusterFile(optionsOfShard(options, waiting).dataDir), damaged)) return;
+  for (let shard = 0; shard < options.shards; shard++) {
+    if (shard === waiting) continue;
+    const voter = new Closers();
+    try {
+      await openVoter(voter, optionsOfShard(options, shard), { shard, port, log, damaged });
+      voters.add(voter);
+    } catch (cause) {
+      // The next start shows what is wrong with it.
+      log.warn("a shard cannot vote while another one waits", { shard, error: (cause as Error).message });
+      await voter.close().catch(() => {});
+    }
+  }
+}
+
+async function openVoter(
+  voter: Closers,
+  options: ServerOptions,
+  { shard, port, log, damaged }: Omit<Waiting, "options">,
+): Promise<void> {
+  const known = await readClusterFile(options.dataDir);
+  if (known === undefined || mustRejoin(known, damaged) || !existsSync(join(options.dataDir, "identity"))) return;
+  const stop = (cause: unknown): void => {
+    log.warn("a shard votes no more while another one waits", { shard, error: (cause as Error).message });
+    void voter.close().catch(() => {});
+  };
+  const stores = voter.add(await openStoresOfShard(options, { shard }, log, stop, known, () => {}));
+  const membership = voter.add(await openMembership(known, stores, options, port, log, stop));
+  // Calls go to a node that serves.
+  membership.http.on("/", (stream) => {
+    stream.on("error", () => {});
+    stream.respond({ ":status": misdirected }, { endStream: true });
+  });
+  void membership.mustReopen.then(() => stop(new Error("it got a copy of the state")));
+  const opened = await startReplica(stores, await compileCore(), options, log, stop, membership);
+  voter.add({ close: opened.stop });
+  const timer = setInterval(() => {
+    if (membership.leads) void membership.members.handOver();
+  }, handOverMs);
+  voter.add({ close: () => clearInterval(timer) });
+}

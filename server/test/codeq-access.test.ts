@@ -1,0 +1,157 @@
+import { beforeAll, describe, expect, test } from "vitest";
+import { type CodeqClient, type CodeqServer, serveCodeq } from "./codeq-server.js";
+import { Receiver } from "./receiver.js";
+
+let server: CodeqServer;
+let producer: CodeqClient;
+let worker: CodeqClient;
+let admin: CodeqClient;
+
+beforeAll(async () => {
+  server = await serveCodeq();
+  [producer, worker, admin] = [server.as("producer"), server.as("worker"), server.as("admin")];
+});
+
+test("subscribers learn of the first task of a command, and of nobody else's", async () => {
+  const receiver = await new Receiver().start();
+  const subscribe = (who: string, more: object = {}) =>
+    server.as(who).post("workers/subscriptions", { callbackUrl: receiver.url, eventTypes: ["News"], ...more });
+  const { status, json } = await subscribe("worker");
+  expect([status, json]).toEqual([200, { subscriptionId: expect.any(String), expiresAt: expect.any(String) }]);
+  for (let i = 0; i < 2; i++) await subscribe("worker", { deliveryMode: "group", groupId: "g" });
+  await subscribe("worker-of-acme");
+  await producer.add("news");
+  await producer.add("news");
+  const told = await receiver.until((received) => received.length === 2);
+  expect(told.map((one) => one.json)).toEqual(
+    Array(2).fill({
+      eventType: "News",
+      available: true,
+      queueDepth: 1,
+      claimUrl: "/v1/codeq/tasks/claim",
+      sentAt: expect.any(String),
+      notificationId: expect.stringMatching(/^ntf-/),
+    }),
+  );
+  await receiver.stop();
+  const renew = (id: string) => worker.call("POST", `workers/subscriptions/${id}/heartbeat`);
+  expect((await renew(json.subscriptionId)).json.subscriptionId).toBe(json.subscriptionId);
+  expect((await renew("none")).json).toEqual({ error: "not-found" });
+  expect((await subscribe("worker", { deliveryMode: "group" })).json).toEqual({ error: "groupId is required" });
+  expect((await subscribe("worker", { callbackUrl: "x" })).json).toEqual({ error: "invalid callback url" });
+  const long = "x".repeat(256);
+  const tooLong = { error: expect.stringContaining("is longer than 255 bytes") };
+  expect((await subscribe("worker", { groupId: long })).json).toEqual(tooLong);
+  expect((await subscribe("worker", { eventTypes: [long] })).json).toEqual(tooLong);
+});
+
+test("nobody subscribes to a command of another tenant", async () => {
+  const subscription = { callbackUrl: "http://127.0.0.1:9/", eventTypes: ["ACME::news"] };
+  expect((await worker.post("workers/subscriptions", subscription)).status).toBe(403);
+});
+
+test("a subscriber learns of a task that comes within its interval when that is over", async () => {
+  const receiver = await new Receiver().start();
+  const subscription = { callbackUrl: receiver.url, minIntervalSeconds: 1 };
+  await worker.post("workers/subscriptions", { ...subscription, eventTypes: ["again"] });
+  await producer.add("again");
+  await receiver.until((received) => received.length === 1);
+  await worker.take("again");
+  await producer.add("again");
+  const told = await receiver.until((received) => received.length === 2);
+  expect(told.map(({ json }) => [json.eventType, json.queueDepth])).toEqual(Array(2).fill(["again", 1]));
+  await receiver.stop();
+});
+
+describe("access", () => {
+  test("needs the right token, with codeQ's words", async () => {
+    const of = async (token: string, method: string, path: string, body?: unknown): Promise<unknown[]> => {
+      const { status, json } = await server.as(token).call(method, path, body);
+      return [status, json?.error];
+    };
+    expect((await server.rest.get("/v1/codeq/tasks/x")).json).toEqual({ error: "missing Authorization header" });
+    const basic = await server.rest.get("/v1/codeq/tasks/x", { authorization: "Basic x" });
+    expect([basic.status, basic.json]).toEqual([401, { error: "invalid Authorization format" }]);
+    expect(await of("wrong", "GET", "tasks/x")).toEqual([401, "invalid token"]);
+    expect(await of("worker", "POST", "tasks", {})).toEqual([401, "invalid token"]);
+    expect(await of("producer", "GET", "admin/queues")).toEqual([401, "unauthorized. Admin only"]);
+    expect(await of("only-mail", "POST", "tasks/x/nack", {})).toEqual([403, "missing scope"]);
+    expect(await of("only-mail", "POST", "tasks/claim", { commands: ["mail"] })).toEqual([
+      403,
+      "event type not allowed",
+    ]);
+    expect(await of("only-mail", "POST", "tasks/claim", {})).toEqual([204, undefined]);
+    const unknown = await server.as("worker").get("tasks/claim");
+    expect([unknown.status, unknown.text]).toEqual([404, "404 page not found\n"]);
+  });
+
+  test("ends at the tenant", async () => {
+    const id = await producer.add("secret", { idempotencyKey: "secret" });
+    await worker.take("secret");
+    const [theirs, their] = [server.as("producer-of-acme"), server.as("worker-of-acme")];
+    expect((await theirs.get(`tasks/${id}`)).status).toBe(404);
+    expect((await theirs.get(`tasks/${id}/result`)).status).toBe(404);
+    for (const what of ["heartbeat", "abandon", "nack", "result"])
+      expect((await their.post(`tasks/${id}/${what}`, { status: "COMPLETED", result: {} })).status).toBe(404);
+    expect((await theirs.get("admin/queues/secret")).json.inProgress).toBe(0);
+    expect(JSON.stringify((await theirs.get("admin/queues")).json)).not.toContain("secret");
+    expect((await theirs.post("admin/tasks/cleanup", { includeActive: true })).status).toBe(200);
+    expect((await worker.get(`tasks/${id}`)).json.status).toBe("IN_PROGRESS");
+    const own = await theirs.add("secret", { idempotencyKey: "secret" });
+    expect((await their.get(`tasks/${own}`)).json.tenantId).toBe("acme");
+  });
+});
+
+describe("administrators", () => {
+  test("see queues by place, and delete what has ended", async () => {
+    await producer.add("Tidy", { priority: 2 });
+    const id = await producer.add("tidy", { delaySeconds: 3600 });
+    expect((await admin.get("admin/queues")).json).toMatchObject({
+      "codeq:q:tidy:pending:2": 1,
+      "codeq:q:tidy:delayed": 1,
+    });
+    const ended = await worker.take("tidy");
+    await worker.post(`tasks/${ended}/result`, { status: "COMPLETED", result: {} });
+    const { json } = await admin.post("admin/tasks/cleanup", "nonsense");
+    expect(json).toEqual({ deleted: expect.any(Number), before: expect.any(String), limit: 0 });
+    expect((await producer.get(`tasks/${ended}`)).status).toBe(404);
+    expect((await producer.get(`tasks/${id}`)).status).toBe(200);
+    expect((await admin.post("admin/tasks/cleanup", { before: "x" })).json).toEqual({
+      error: "invalid 'before' (use RFC3339)",
+    });
+  });
+
+  test("keep topics", async () => {
+    const put = (name: string, body: unknown) => admin.call("PUT", `admin/topics/${name}`, body);
+    const policy = { priorityTiers: [3, 1], maxAttempts: 5 };
+    const made = await put("orders", policy);
+    expect([made.status, made.json]).toEqual([
+      201,
+      expect.objectContaining({
+        topicId: "default.orders",
+        version: 1,
+        policy: { priorityTiers: [1, 3], maxAttempts: 5 },
+      }),
+    ]);
+    expect((await put("orders", policy)).json.version).toBe(1);
+    const changed = await put("orders", { ...policy, maxAttempts: 6 });
+    expect([changed.status, changed.json.version]).toEqual([200, 2]);
+    expect((await put("orders", { ...policy, maxAttempts: 0 })).json).toMatchObject({ field: "maxAttempts" });
+    expect((await put("orders", { ...policy, x: 0 })).json.error).toMatch(/^invalid request body: /);
+    expect((await admin.call("DELETE", "admin/topics/orders")).json.error).toBe("deletionPolicy=Delete is required");
+    expect((await admin.call("DELETE", "admin/topics/orders?deletionPolicy=Delete")).status).toBe(204);
+    expect((await admin.get("admin/topics/orders")).json).toEqual({ error: 'queue topic "default.orders" not found' });
+  });
+
+  test("scrape codeQ's metrics without a credential", async () => {
+    await producer.add("GENERATE_MASTER");
+    const { text } = await server.rest.get("/metrics");
+    expect(text).toContain('codeq_queue_depth{command="GENERATE_MASTER",queue="ready"} 1');
+    expect(text).toContain('codeq_task_created_total{command="GENERATE_MASTER"} 1');
+    expect(text).toContain('codeq_dlq_depth{command="GENERATE_CREATIVE"} 0');
+  });
+
+  test("and everybody else see who leads", async () => {
+    expect((await worker.get("raft/status")).json).toMatchObject({ numGroups: 1, groups: [{ isLeader: true }] });
+  });
+});

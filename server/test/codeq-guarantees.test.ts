@@ -1,0 +1,82 @@
+import { createServer } from "node:http";
+import type { AddressInfo } from "node:net";
+import { exportJWK, generateKeyPair, type JWTPayload, SignJWT } from "jose";
+import { expect, test } from "vitest";
+import { withVirtualClock } from "../src/index.js";
+import { cleanUps } from "./clean-up.js";
+import { serveCodeq, testTokens } from "./codeq-server.js";
+import { Receiver } from "./receiver.js";
+
+/** An identity service that publishes its key and signs tokens. */
+async function issuer(name: string) {
+  const { privateKey, publicKey } = await generateKeyPair("RS256", { extractable: true });
+  const keys = [{ ...(await exportJWK(publicKey)), kid: name }];
+  const http = createServer((_request, response) => response.end(JSON.stringify({ keys })));
+  await new Promise<void>((resolve) => http.listen(0, "127.0.0.1", resolve));
+  cleanUps.push(() => new Promise((resolve) => http.close(resolve)));
+  const sign = (claims: JWTPayload): Promise<string> =>
+    new SignJWT({ iss: name, sub: name, ...claims })
+      .setProtectedHeader({ alg: "RS256", kid: name })
+      .setExpirationTime("5m")
+      .sign(privateKey);
+  return { name, jwksUrl: `http://127.0.0.1:${(http.address() as AddressInfo).port}/`, sign };
+}
+
+test("a task passes from a producer of one issuer to a worker of another", async () => {
+  const [people, machines] = await Promise.all([issuer("people"), issuer("machines")]);
+  const server = await serveCodeq({
+    IDENTITY_JWKS_URL: people.jwksUrl,
+    IDENTITY_ISSUER: people.name,
+    WORKER_JWKS_URL: machines.jwksUrl,
+    WORKER_ISSUER: machines.name,
+  });
+  const ofWorker = { aud: "codeq-worker", scope: "codeq:claim codeq:result", eventTypes: ["GENERATE_MASTER"] };
+  const producer = server.as(await people.sign({}));
+  const worker = server.as(await machines.sign(ofWorker));
+  const claim = worker.post("tasks/claim", { commands: ["GENERATE_MASTER"], waitSeconds: 10 });
+  const id = await producer.add("GENERATE_MASTER");
+  expect((await claim).json).toMatchObject({ id, workerId: "machines" });
+  expect((await worker.post(`tasks/${id}/nack`)).json).toEqual({ error: "missing scope" });
+  expect((await worker.post(`tasks/${id}/result`, { status: "COMPLETED", result: {} })).status).toBe(200);
+  expect((await producer.get(`tasks/${id}/result`)).json.task.status).toBe("COMPLETED");
+  for (const claims of [
+    { ...ofWorker, aud: "another" },
+    { ...ofWorker, eventTypes: [] },
+    { ...ofWorker, scope: "" },
+  ])
+    expect((await server.as(await machines.sign(claims)).post("tasks/claim", {})).status).toBe(401);
+  expect((await server.as(await machines.sign({})).post("tasks", { command: "x", payload: {} })).status).toBe(401);
+});
+
+test("time decides: a task for later is delivered then, and a lease that expires is a failure", async () => {
+  const server = await serveCodeq(testTokens, {}, undefined, withVirtualClock);
+  const receiver = await new Receiver().start();
+  const [producer, worker] = [server.as("producer"), server.as("worker")];
+  const advance = (seconds: number) => server.rest.post("dev/clock", { duration_ms: seconds * 1000, settle: false });
+  const days = 86_400;
+  const runAt = new Date(Date.now() + 3 * days * 1000).toISOString();
+  const webhook = receiver.url;
+  const id = await producer.add("later", { runAt, maxAttempts: 1, webhook });
+  const claim = (waitSeconds = 0) => worker.post("tasks/claim", { commands: ["later"], leaseSeconds: 60, waitSeconds });
+  await advance(3 * days - 600);
+  expect((await claim()).status).toBe(204);
+  await advance(1200);
+  expect((await claim(20)).json.id).toBe(id);
+  await advance(61);
+  await receiver.until((received) => received.length === 1);
+  expect(receiver.received[0].json).toMatchObject({ taskId: id, status: "FAILED", error: "LEASE_EXPIRED" });
+  expect((await producer.get(`tasks/${id}`)).json).toMatchObject({ status: "FAILED", lastKnownLocation: "DLQ_SET" });
+  await receiver.stop();
+});
+
+test("workers with one token get each task once, and none of their results is refused", async () => {
+  const server = await serveCodeq();
+  const worker = server.as("worker");
+  const cycle = async (_: unknown, i: number): Promise<string> => {
+    await server.as("producer").add("shared", { priority: i % 11 });
+    const id = await worker.take("shared");
+    expect((await worker.post(`tasks/${id}/result`, { status: "COMPLETED", result: {} })).status).toBe(200);
+    return id;
+  };
+  expect(new Set(await Promise.all(Array.from({ length: 100 }, cycle))).size).toBe(100);
+});

@@ -1,0 +1,71 @@
+import { once } from "node:events";
+import { type AddressInfo, createServer } from "node:net";
+import type { MessageInitShape } from "@bufbuild/protobuf";
+import { Code, createClient } from "@connectrpc/connect";
+import { createGrpcTransport, Http2SessionManager } from "@connectrpc/connect-node";
+import { type WorkerEventSchema, WorkerStream } from "@corvo/gen/workerpb/worker_pb.js";
+import { beforeAll, expect, test } from "vitest";
+import { cleanUps } from "./clean-up.js";
+import { type CodeqServer, serveCodeq } from "./codeq-server.js";
+import { clients } from "./harness.js";
+
+const admin = { "x-api-key": "the password of an admin" };
+let server: CodeqServer;
+/** Of the port for codeQ's workers. */
+let url: string;
+
+beforeAll(async () => {
+  const free = createServer().listen(0, "127.0.0.1");
+  await once(free, "listening");
+  const { port } = free.address() as AddressInfo;
+  free.close();
+  await once(free, "close");
+  server = await serveCodeq(
+    { WORKER_STREAM_ADDR: `127.0.0.1:${port}`, PRODUCER_STREAM_ADDR: "off" },
+    { "admin-password": admin["x-api-key"] },
+  );
+  url = `http://127.0.0.1:${port}`;
+});
+
+async function newKey(role: string): Promise<{ key: string; revoke: () => Promise<unknown> }> {
+  const { json } = await server.rest.post("auth/keys", { name: role, role }, admin);
+  const revoke = () => server.rest.call("DELETE", "auth/keys", { key_hash: json.key_hash }, admin);
+  return { key: json.api_key, revoke };
+}
+
+const codeOf = (answer: Promise<unknown>): Promise<unknown> => answer.then(String, ({ code }) => code);
+
+test("a revoked key gets no more events on the port of codeQ's workers", async () => {
+  const { key, revoke } = await newKey("readonly");
+  await server.rest.post("enqueue", { queue: "seen" }, admin);
+  const wish = { queues: ["seen"], types: ["enqueued"] };
+  const events = clients(url)
+    .worker.subscribe(wish, { headers: { "x-api-key": key } })
+    [Symbol.asyncIterator]();
+  expect((await events.next()).value.type).toBe("enqueued");
+  const next = codeOf(events.next());
+  await revoke();
+  expect(await next).toBe(Code.Unauthenticated);
+});
+
+test("a revoked key gets no more tasks", async () => {
+  const { key: token, revoke } = await newKey("worker");
+  const sessionManager = new Http2SessionManager(url);
+  cleanUps.push(() => sessionManager.abort());
+  const worker = createClient(WorkerStream, createGrpcTransport({ baseUrl: url, sessionManager }));
+  let end = (): void => {};
+  const over = new Promise<void>((resolve) => {
+    end = resolve;
+  });
+  const events = (async function* (): AsyncGenerator<MessageInitShape<typeof WorkerEventSchema>> {
+    yield { event: { case: "hello", value: { token } } };
+    yield { event: { case: "ready", value: { commands: ["secret"] } } };
+    await over;
+  })();
+  const answers = worker.stream(events)[Symbol.asyncIterator]();
+  expect((await answers.next()).value.event.case).toBe("helloAck");
+  const next = codeOf(answers.next());
+  await revoke();
+  expect(await next).toBe(Code.Unauthenticated);
+  end();
+});

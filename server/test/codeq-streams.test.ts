@@ -1,0 +1,220 @@
+import type { MessageInitShape } from "@bufbuild/protobuf";
+import { createClient } from "@connectrpc/connect";
+import { createGrpcTransport, Http2SessionManager } from "@connectrpc/connect-node";
+import {
+  type ServerEvent as ProducerAnswer,
+  type ProducerEventSchema,
+  ProducerStream,
+} from "@corvo/gen/producerpb/producer_pb.js";
+import {
+  type ServerEvent as WorkerAnswer,
+  type WorkerEventSchema,
+  WorkerStream,
+} from "@corvo/gen/workerpb/worker_pb.js";
+import { beforeAll, expect, test } from "vitest";
+import { cleanUps } from "./clean-up.js";
+import { type CodeqServer, serveCodeq, testTokens } from "./codeq-server.js";
+
+let server: CodeqServer;
+let transport: ReturnType<typeof createGrpcTransport>;
+
+beforeAll(async () => {
+  server = await serveCodeq();
+  transport = transportTo(server);
+});
+
+function transportTo({ url }: CodeqServer): typeof transport {
+  const sessionManager = new Http2SessionManager(url);
+  cleanUps.push(() => sessionManager.abort());
+  return createGrpcTransport({ baseUrl: url, sessionManager });
+}
+
+/** An open stream as codeQ's SDK has it: events go out at any time, and answers come in any order. */
+class Stream<Event, Answer> {
+  private readonly waiting: Event[] = [];
+  private wake = (): void => {};
+  private closed = false;
+  private readonly answers: AsyncIterator<Answer>;
+
+  constructor(open: (events: AsyncIterable<Event>) => AsyncIterable<Answer>) {
+    this.answers = open(this.events())[Symbol.asyncIterator]();
+  }
+
+  private async *events(): AsyncGenerator<Event> {
+    for (;;) {
+      for (let next = this.waiting.shift(); next !== undefined; next = this.waiting.shift()) yield next;
+      if (this.closed) return;
+      await new Promise<void>((resolve) => {
+        this.wake = resolve;
+      });
+    }
+  }
+
+  send(event: Event): void {
+    this.waiting.push(event);
+    this.wake();
+  }
+  close(): void {
+    this.closed = true;
+    this.wake();
+  }
+  async next(): Promise<Answer | undefined> {
+    const { done, value } = await this.answers.next();
+    return done ? undefined : value;
+  }
+}
+
+type Init<M extends Parameters<typeof createClient>[0]["methods"][number]["input"]> = MessageInitShape<M>;
+
+const producers = (): Stream<Init<typeof ProducerEventSchema>, ProducerAnswer> => {
+  const client = createClient(ProducerStream, transport);
+  return new Stream((events) => client.stream(events));
+};
+const workers = (over = transport): Stream<Init<typeof WorkerEventSchema>, WorkerAnswer> => {
+  const client = createClient(WorkerStream, over);
+  return new Stream((events) => client.stream(events));
+};
+
+test("a producer gets one acknowledgement for each task, and can close its side at once", async () => {
+  const stream = producers();
+  stream.send({ event: { case: "hello", value: { token: "producer" } } });
+  expect((await stream.next())?.event).toMatchObject({
+    case: "helloAck",
+    value: { subject: "producer", tenantId: "" },
+  });
+  const create = (seq: bigint, command: string, payload: string) =>
+    stream.send({ event: { case: "create", value: { seq, command, payload: Buffer.from(payload) } } });
+  create(1n, " Stream ", '{"n":1}');
+  create(2n, "", "1");
+  create(3n, "stream", "{");
+  const tasks = [
+    { seq: 4n, command: "stream" },
+    { seq: 5n, command: "stream", delaySeconds: -1 },
+  ];
+  stream.send({ event: { case: "createBatch", value: { tasks } } });
+  stream.send({ event: { case: "hello", value: { token: "producer" } } });
+  stream.close();
+  const answers: ProducerAnswer["event"][] = [];
+  for (let next = await stream.next(); next !== undefined; next = await stream.next()) answers.push(next.event);
+  const acks = answers.flatMap((one) => (one.case === "createAck" ? [one.value] : []));
+  expect(acks.sort((a, b) => Number(a.seq - b.seq))).toMatchObject([
+    { seq: 1n, ok: true, taskId: expect.any(String) },
+    { seq: 2n, ok: false, errorMessage: "command is required" },
+    { seq: 3n, ok: false, errorMessage: "invalid payload" },
+  ]);
+  expect(answers).toContainEqual(
+    expect.objectContaining({
+      case: "createAckBatch",
+      value: expect.objectContaining({
+        acks: [
+          expect.objectContaining({ seq: 4n, ok: true }),
+          expect.objectContaining({ seq: 5n, errorMessage: "delaySeconds must be >= 0" }),
+        ],
+      }),
+    }),
+  );
+  expect(answers).toContainEqual(
+    expect.objectContaining({ case: "error", value: expect.objectContaining({ message: "already-authenticated" }) }),
+  );
+  expect((await server.as("worker").get(`tasks/${acks[0].taskId}`)).json).toMatchObject({
+    command: "Stream",
+    payload: '{"n":1}',
+  });
+});
+
+test("a worker gets a task for each Ready, however long that takes, and ends it without a result", async () => {
+  const stream = workers();
+  stream.send({ event: { case: "hello", value: { token: "worker", workerId: "w-7" } } });
+  expect((await stream.next())?.event).toMatchObject({ case: "helloAck", value: { workerId: "w-7" } });
+  stream.send({ event: { case: "ready", value: { commands: ["slow"], leaseSeconds: 60 } } });
+  const waiting = stream.next();
+  await new Promise((resolve) => setTimeout(resolve, 100));
+  const id = await server.as("producer").add("slow");
+  const assigned = (await waiting)?.event;
+  expect(assigned).toMatchObject({ case: "task", value: { task: { id, workerId: "w-7", attempts: 1 } } });
+  const say = async (event: Init<typeof WorkerEventSchema>["event"]) => {
+    stream.send({ event });
+    return (await stream.next())?.event;
+  };
+  expect(await say({ case: "heartbeat", value: { taskId: id } })).toMatchObject({ value: { ok: true } });
+  expect(await say({ case: "result", value: { taskId: id, status: "DONE" } })).toMatchObject({
+    value: { ok: false, errorMessage: 'invalid status (must be COMPLETED or FAILED): "DONE"' },
+  });
+  expect(await say({ case: "result", value: { taskId: id, status: "COMPLETED" } })).toMatchObject({
+    value: { ok: true, taskId: id },
+  });
+  expect((await server.as("producer").get(`tasks/${id}/result`)).json).toMatchObject({
+    result: { status: "COMPLETED", result: {} },
+  });
+  for (let i = 0; i < 2; i++) await server.as("producer").add("many", { maxAttempts: 1 });
+  const batch = await say({ case: "ready", value: { commands: ["many"], count: 5 } });
+  const [one, two] = batch?.case === "taskBatch" ? batch.value.tasks.map((task) => task.id) : [];
+  expect(await say({ case: "nack", value: { taskId: one } })).toMatchObject({ value: { ok: true, dlq: true } });
+  expect(await say({ case: "abandon", value: { taskId: two } })).toMatchObject({ value: { ok: true } });
+  expect(await say({ case: "abandon", value: { taskId: two } })).toMatchObject({
+    value: { errorMessage: "not-owner" },
+  });
+  stream.send({ event: { case: "ready", value: { commands: ["never"] } } });
+  stream.close();
+  expect(await stream.next()).toBeUndefined();
+});
+
+test("many slots that wait for tasks do not delay the results of others", async () => {
+  const stream = workers();
+  stream.send({ event: { case: "hello", value: { token: "worker" } } });
+  await stream.next();
+  for (let i = 0; i < 300; i++) stream.send({ event: { case: "ready", value: { commands: ["idle"] } } });
+  stream.send({ event: { case: "heartbeat", value: { taskId: "none" } } });
+  expect((await stream.next())?.event).toMatchObject({ case: "heartbeatAck", value: { errorMessage: "not-found" } });
+  stream.close();
+  expect(await stream.next()).toBeUndefined();
+});
+
+test("a stream without a valid token ends", async () => {
+  const firstAnswer = async (event: Init<typeof WorkerEventSchema>["event"]): Promise<unknown> => {
+    const stream = workers();
+    stream.send({ event });
+    return stream.next().then(String, (cause: Error) => cause.message);
+  };
+  expect(await firstAnswer({ case: "ready", value: {} })).toBe("[failed_precondition] first event must be Hello");
+  expect(await firstAnswer({ case: "hello", value: {} })).toBe("[unauthenticated] auth failed: missing token");
+  expect(await firstAnswer({ case: "hello", value: { token: "x" } })).toBe(
+    "[unauthenticated] auth failed: invalid token",
+  );
+});
+
+test("a batch of tasks fits the 4 MiB that gRPC clients read, and the others keep their attempts", async () => {
+  const payload = "x".repeat(250_000);
+  for (let i = 0; i < 17; i++) await server.as("producer").add("large", { payload });
+  const stream = workers();
+  stream.send({ event: { case: "hello", value: { token: "worker" } } });
+  await stream.next();
+  for (const count of [16, 1]) {
+    stream.send({ event: { case: "ready", value: { commands: ["large"], count: 64 } } });
+    const event = (await stream.next())?.event;
+    expect(event?.case === "taskBatch" && event.value.tasks.map((task) => task.attempts)).toEqual(Array(count).fill(1));
+  }
+  stream.close();
+});
+
+test("100,001 tasks of one command survive a restart, and each can be claimed", async () => {
+  const first = await serveCodeq(testTokens, { "read-view": "false" });
+  const jobs = Array.from({ length: 10_000 }, () => ({ queue: "many", payload: {} }));
+  for (let i = 0; i < 10; i++) expect((await first.rest.post("enqueue/batch", { jobs })).status).toBe(201);
+  const last = await first.as("producer").add("many", { priority: 9 });
+  await first.stop();
+  const second = await serveCodeq(testTokens, { "read-view": "false" }, first.dir);
+  expect((await second.as("admin").get("admin/queues/many")).json.ready).toBe(100_001);
+  expect(await second.as("worker").take("many", 3600)).toBe(last);
+  const stream = workers(transportTo(second));
+  stream.send({ event: { case: "hello", value: { token: "worker" } } });
+  await stream.next();
+  const ids = new Set([last]);
+  for (let i = 0; i < 100; i++) {
+    stream.send({ event: { case: "ready", value: { commands: ["many"], count: 1000 } } });
+    const event = (await stream.next())?.event;
+    if (event?.case === "taskBatch") for (const { id } of event.value.tasks) ids.add(id);
+  }
+  stream.close();
+  expect(ids.size).toBe(100_001);
+});

@@ -1,0 +1,64 @@
+import { beforeAll, expect, it } from "vitest";
+import { serve, type TestServer } from "./harness.js";
+
+let server: TestServer;
+beforeAll(async () => {
+  server = await serve();
+});
+
+const reasonOf = async (job: string, type: string): Promise<string | undefined> => {
+  const { json } = await server.rest.get(`cluster/events?job_ids=${job}&types=${type}`);
+  return json.events.at(-1)?.reason;
+};
+
+it("keeps why a job was held, approved or cancelled, in its events and in the audit log", async () => {
+  const id = await server.rest.add("noted");
+  for (const [action, type] of [
+    ["hold", "held"],
+    ["approve", "approved"],
+    ["cancel", "cancelled"],
+  ]) {
+    expect((await server.rest.post(`jobs/${id}/${action}`, { note: `${action}: INC-4412` })).status).toBe(200);
+    expect(await reasonOf(id, type)).toBe(`${action}: INC-4412`);
+  }
+  const { json } = await server.rest.get("audit-logs");
+  const notes = json.audit_logs.map(({ note }: { note?: string }) => note);
+  expect(notes).toEqual(["cancel: INC-4412", "approve: INC-4412", "hold: INC-4412"]);
+  const refused = await server.rest.post(`jobs/${id}/cancel`, { note: "x".repeat(4097) });
+  expect([refused.status, refused.json.field]).toEqual([400, "note"]);
+});
+
+it("says why a queue is paused to those who ask why a job waits", async () => {
+  await server.rpc.queue.pauseQueue({ name: "stopped", note: "new mail server" });
+  const id = await server.rest.add("stopped");
+  const { json } = await server.rest.get(`jobs/${id}/explain`);
+  expect(json.reasons[0]).toMatchObject({ detail: "new mail server", remedy: "corvo resume stopped" });
+  expect(json.summary).toContain("new mail server");
+});
+
+it("finds agent jobs, with their limits and progress", async () => {
+  await server.rest.add("agents", { payload: {} });
+  const id = await server.rest.add("agents", { agent: { max_iterations: 8, max_cost_usd: 2 } });
+  const { rpc, rest } = server;
+  const lease = await rpc.worker.fetch({ queues: ["agents"], workerId: "w" });
+  const own = lease.jobId === id ? lease : await rpc.worker.fetch({ queues: ["agents"], workerId: "w" });
+  await rpc.worker.ack({ jobId: id, fence: own.fence, agentStatus: "continue", usage: { costUsd: 0.5 } });
+  const find = async () => (await rest.post("jobs/search", { agent: true })).json.jobs;
+  await expect.poll(async () => (await find())[0]?.agent?.iteration).toBe(2);
+  expect((await find()).map((job: { id: string }) => job.id)).toEqual([id]);
+  expect((await find())[0].agent).toMatchObject({ max_iterations: 8, max_cost_usd: 2, total_cost_usd: 0.5 });
+  await rest.delete(`jobs/${id}`);
+  await expect.poll(find).toEqual([]);
+});
+
+it("tells since when the leader leads, how long commits take, and when the last backup was made", async () => {
+  const status = async () => (await server.rest.get("cluster/status")).json;
+  const before = await status();
+  expect(Date.parse(before.leader_since)).toBeLessThanOrEqual(Date.now());
+  expect(before.commit_p99_us).toBeGreaterThan(0);
+  expect(before.backup_at).toBeUndefined();
+  await (await fetch(`${server.url}/api/v1/admin/backup`)).arrayBuffer();
+  const after = await status();
+  expect(Date.parse(after.backup_at)).toBeGreaterThan(Date.now() - 60_000);
+  expect(Date.parse(after.nodes[0].snapshot_at)).toBeGreaterThan(Date.now() - 60_000);
+});

@@ -1,0 +1,135 @@
+import { beforeAll, describe, expect, it } from "vitest";
+import { serve, type TestServer, temporaryDirectory } from "./harness.js";
+
+/** What a browser sends with each call of a page. */
+const own = { "connect-protocol-version": "1", "content-type": "application/json" };
+
+let dir: string;
+let server: TestServer;
+beforeAll(async () => {
+  dir = temporaryDirectory();
+  server = await serve({ "admin-password": "secret" }, dir);
+});
+
+const call = (method: string, body: object, headers: Record<string, string> = {}): Promise<Response> =>
+  fetch(`${server.url}/corvo.v1.${method}`, {
+    method: "POST",
+    headers: { ...own, ...headers },
+    body: JSON.stringify(body),
+  });
+
+async function signIn(key: string, headers: Record<string, string> = {}): Promise<{ cookie: string; set: string }> {
+  const response = await call("AuthService/SignIn", { key }, headers);
+  expect(response.status).toBe(200);
+  const set = response.headers.get("set-cookie")!;
+  return { cookie: set.split(";")[0], set };
+}
+
+async function makeKey(name: string): Promise<{ key: string; hash: string }> {
+  const response = await call("AuthService/SetApiKey", { name, role: "operator" }, { "x-api-key": "secret" });
+  const { apiKey, keyHash } = (await response.json()) as { apiKey: string; keyHash: string };
+  return { key: apiKey, hash: keyHash };
+}
+
+/** Number of sign-outs in the audit log. */
+async function signOuts(): Promise<number> {
+  const response = await fetch(`${server.url}/api/v1/audit-logs?limit=500`, { headers: { "x-api-key": "secret" } });
+  const { audit_logs } = (await response.json()) as { audit_logs: { path: string }[] };
+  return audit_logs.filter(({ path }) => path.endsWith("/SignOut")).length;
+}
+
+async function whoIs(headers: Record<string, string>): Promise<string> {
+  const response = await call("AuthService/WhoAmI", {}, headers);
+  const answer = (await response.json()) as { principal?: string; message?: string };
+  return answer.principal ?? answer.message ?? "";
+}
+
+describe("a session", () => {
+  it("stands for its key in a cookie that scripts cannot read", async () => {
+    const { key } = await makeKey("ada");
+    const { cookie, set } = await signIn(key);
+    expect(set).toMatch(/^corvo_session=[^;]+; Path=\/; Max-Age=43(200|199); HttpOnly; SameSite=Strict$/);
+    expect(set).not.toContain(key);
+    expect(await whoIs({ cookie })).toBe("ada");
+    const secure = await signIn(key, { origin: `https://127.0.0.1:${server.port}` });
+    expect(secure.set).toContain("; Secure");
+  });
+
+  it("is not accepted from other sites", async () => {
+    const { cookie } = await signIn("secret");
+    const send = (headers: Record<string, string>): Promise<Response> =>
+      fetch(`${server.url}/api/v1/queues`, { headers: { cookie, ...headers } });
+    expect((await send(own)).status).toBe(200);
+    expect((await send({})).status).toBe(401);
+    expect((await send({ ...own, origin: "https://evil.example" })).status).toBe(401);
+    const forged = await call("AuthService/SignIn", { key: "secret" }, { origin: "https://evil.example" });
+    expect(forged.status).toBe(403);
+  });
+
+  it("ends with SignOut, also for who has copied it", async () => {
+    const { cookie } = await signIn("secret");
+    const other = await signIn("secret");
+    const response = await call("AuthService/SignOut", {}, { cookie });
+    expect(response.headers.get("set-cookie")).toContain("corvo_session=; Path=/; Max-Age=0");
+    expect(await whoIs({ cookie })).toBe("the session is over; sign in again");
+    expect(await whoIs(other)).toBe("admin");
+  });
+
+  it("is needed for a record of a sign-out in the audit log", async () => {
+    const before = await signOuts();
+    for (let i = 0; i < 3; i++) expect((await call("AuthService/SignOut", {})).status).toBe(200);
+    expect(await signOuts()).toBe(before);
+    const { cookie } = await signIn("secret");
+    await call("AuthService/SignOut", {}, { cookie });
+    expect(await signOuts()).toBe(before + 1);
+  });
+
+  it("begins only as often as its key may write", async () => {
+    const slow = await serve({
+      "admin-password": "secret",
+      "rate-limit-write-rps": "1",
+      "rate-limit-write-burst": "1",
+    });
+    const once = async (): Promise<number> => {
+      const body = JSON.stringify({ key: "secret" });
+      return (await fetch(`${slow.url}/api/v1/auth/session`, { method: "POST", headers: own, body })).status;
+    };
+    const statuses = await Promise.all(Array.from({ length: 10 }, once));
+    expect(new Set(statuses)).toEqual(new Set([200, 429]));
+    await slow.stop();
+  });
+
+  it("ends with its key", async () => {
+    const { key, hash } = await makeKey("eve");
+    const { cookie } = await signIn(key);
+    expect(await whoIs({ cookie })).toBe("eve");
+    await call("AuthService/DeleteApiKey", { keyHash: hash }, { "x-api-key": "secret" });
+    expect(await whoIs({ cookie })).toContain("session is over");
+  });
+
+  it("cannot be made up", async () => {
+    const { cookie } = await signIn("secret");
+    const [id, until, subject, signature] = cookie.slice("corvo_session=".length).split(".");
+    for (const text of [
+      `${id}.${Number(until) + 1}.${subject}.${signature}`,
+      `${id}.${until}.${subject}.${"0".repeat(64)}`,
+      "nonsense",
+    ])
+      expect(await whoIs({ cookie: `corvo_session=${text}` })).toContain("session is over");
+  });
+
+  it("does not begin with a wrong key", async () => {
+    const response = await call("AuthService/SignIn", { key: "wrong" });
+    expect([response.status, response.headers.get("set-cookie")]).toEqual([401, null]);
+  });
+
+  it("survives a restart, but not another password", async () => {
+    const { cookie } = await signIn("secret");
+    await server.stop();
+    server = await serve({ "admin-password": "secret" }, dir);
+    expect(await whoIs({ cookie })).toBe("admin");
+    await server.stop();
+    server = await serve({ "admin-password": "another" }, dir);
+    expect(await whoIs({ cookie })).toContain("session is over");
+  });
+});

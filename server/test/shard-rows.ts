@@ -1,0 +1,294 @@
+import { AckOutcome, EnqueueOutcome } from "@corvo/gen/corvo/v1/worker_pb.js";
+import { shardOfQueue } from "@corvo/protocol";
+import { describe, expect, test } from "vitest";
+import { clients } from "./harness.js";
+import { Stream } from "./lifecycle-stream.js";
+import type { OneAndFour } from "./one-and-four.js";
+import { Receiver } from "./receiver.js";
+
+export const queues = ["alpha", "beta", "gamma", "delta", "epsilon", "zeta"];
+
+/** Everything that concerns several shards, with the same calls on a server that has one. */
+export function everyRow(pair: () => OneAndFour): void {
+  test("the queues of these tests are in several shards", () => {
+    expect(new Set(queues.map((queue) => shardOfQueue(Buffer.from(queue), 4))).size).toBeGreaterThan(2);
+  });
+
+  describe("workers", () => {
+    test("enqueue, fetch in the order of the queues, heartbeat, ack, fail", async () => {
+      await pair().same(async ({ rest }) => {
+        const seen: unknown[] = [];
+        for (const queue of queues) seen.push((await rest.post("enqueue", { queue, payload: { queue } })).json);
+        seen.push((await rest.post("enqueue", { queue: "beta", unique_key: "k" })).json);
+        seen.push((await rest.post("enqueue", { queue: "beta", unique_key: "k" })).json);
+        const wanted = ["zeta", "beta", "alpha"];
+        const first = await rest.post("fetch", { queues: wanted, worker_id: "w", hostname: "h", timeout: 5 });
+        const second = await rest.post("fetch", { queues: wanted, worker_id: "w", hostname: "h", timeout: 5 });
+        const rest3 = await rest.post("fetch/batch", { queues: wanted, worker_id: "w", hostname: "h", count: 10 });
+        seen.push(first.json, second.json, rest3.json);
+        expect(rest3.json.jobs).toHaveLength(2);
+        const [third, fourth] = rest3.json.jobs;
+        const jobs = { [third.job_id]: { progress: { n: 1 } }, [fourth.job_id]: {}, [first.json.job_id]: {} };
+        seen.push((await rest.post("heartbeat", { jobs })).json);
+        seen.push((await rest.post(`ack/${first.json.job_id}`, { result: { ok: 1 } })).json);
+        seen.push((await rest.post(`fail/${second.json.job_id}`, { error: "no" })).json);
+        const absent = "job_18ea0fd52f904a40ffffffffff";
+        const acks = [third.job_id, absent, fourth.job_id, first.json.job_id].map((job_id) => ({ job_id }));
+        seen.push((await rest.post("ack/batch", { acks })).json);
+        for (const { job_id } of [first.json, second.json, third]) seen.push((await rest.get(`jobs/${job_id}`)).json);
+        return seen;
+      });
+    });
+
+    test("a batch of jobs for many queues is answered in its order, and added whole or not at all", async () => {
+      await pair().same(async ({ rest }) => {
+        const jobs = [...queues, ...queues].map((queue, n) => ({ queue: `many-${queue}`, payload: { n } }));
+        const added = await rest.post("enqueue/batch", { jobs });
+        const found = await Promise.all(added.json.job_ids.map(async (id: string) => (await rest.job(id)).payload.n));
+        expect(found).toEqual(jobs.map((_, n) => n));
+        await rest.post("queues/many-delta/depth", { max: 2 });
+        const refused = await rest.post("enqueue/batch", { jobs });
+        const counts = (await rest.get("queues")).json.filter(({ name }: { name: string }) => name.startsWith("many-"));
+        return [added.json, refused.status, refused.json, counts.map((queue: { pending: number }) => queue.pending)];
+      });
+    });
+
+    test("a repeated batch gets its first answer", async () => {
+      await pair().same(async ({ rest }) => {
+        const request = { jobs: queues.map((queue) => ({ queue: `again-${queue}` })), request_id: "r1" };
+        const [first, second] = [await rest.post("enqueue/batch", request), await rest.post("enqueue/batch", request)];
+        expect(second.json.job_ids).toEqual(first.json.job_ids);
+        return first.json;
+      });
+    });
+
+    test("a fetch that waits for queues of several shards is woken by each of them", async () => {
+      for (const queue of ["late-alpha", "late-beta", "late-gamma"])
+        await pair().same(async ({ rest }) => {
+          const fetching = rest.post("fetch", { queues: ["late-alpha", "late-beta", "late-gamma"], timeout: 20 });
+          await expect.poll(async () => (await rest.get("metrics")).text).toContain("corvo_fetch_waiters 1");
+          await rest.add(queue);
+          return (await fetching).json;
+        });
+    });
+
+    test("frames with acks, a fetch and new jobs for several shards", async () => {
+      await pair().same(async ({ url }) => {
+        const stream = new Stream(clients(url).worker);
+        const names = queues.map((queue) => `frame-${queue}`);
+        const enqueues = [...names.map((queue) => ({ queue })), { queue: "" }, { queue: names[1], payloadJson: "[1]" }];
+        const added = await stream.ask({ requestId: 7n, enqueues });
+        expect(added.enqueuedJobIds).toHaveLength(7);
+        expect(added.enqueueOutcomes[6]).toBe(EnqueueOutcome.REFUSED);
+        const fetch = { queues: names, workerId: "w", hostname: "h", leaseDuration: 30 };
+        const all = await stream.ask({ requestId: 8n, ...fetch, fetchCount: 64 });
+        const acks = all.jobs.map(({ jobId, fence }) => ({ jobId, fence }));
+        acks[2].fence = 1n << 40n;
+        const next = await stream.ask({ requestId: 9n, ...fetch, fetchCount: 2, acks, enqueues: enqueues.slice(0, 6) });
+        expect(next.acked).toBe(6);
+        expect(next.outcomes[2]).toBe(AckOutcome.STALE_FENCE);
+        const last = await stream.ask({ requestId: 10n, ...fetch, fetchCount: 4 });
+        stream.end();
+        const jobsOf = ({ jobs }: typeof all) => jobs.map(({ queue, payloadJson }) => [queue, payloadJson]);
+        return [added, jobsOf(all), next.error, next.outcomes, next.enqueueOutcomes, jobsOf(last)];
+      });
+    });
+
+    test("a repeated frame gets the leases and new jobs of its first response, and no others", async () => {
+      await pair().same(async ({ url }) => {
+        const stream = new Stream(clients(url).worker);
+        const names = queues.map((queue) => `twice-${queue}`);
+        await stream.ask({ requestId: 1n, enqueues: names.map((queue) => ({ queue })) });
+        const fetch = { queues: names, workerId: "w", hostname: "h", leaseDuration: 30, fetchCount: 2 };
+        const frame = { requestId: 2n, retryId: "twice", ...fetch, enqueues: [{ queue: names[5] }] };
+        const [first, again] = [await stream.ask(frame), await stream.ask(frame)];
+        stream.end();
+        expect(first.jobs).toHaveLength(2);
+        expect(again).toEqual(first);
+        return first.jobs.map(({ queue }) => queue);
+      });
+    });
+  });
+
+  describe("relations between shards", () => {
+    test("a chain goes through queues of several shards, with a result from step to step", async () => {
+      await pair().same(async ({ rest }) => {
+        const steps = queues.map((queue) => ({ queue: `step-${queue}`, payload: { queue } }));
+        const { json } = await rest.post("enqueue", { queue: steps[0].queue, chain: { steps, on_exit: steps[1] } });
+        const payloads: unknown[] = [];
+        for (const { queue } of [...steps, steps[1]]) {
+          const job = await rest.post("fetch", { queues: [queue], worker_id: "w", hostname: "h", timeout: 20 });
+          payloads.push(job.json.payload);
+          await rest.post(`ack/${job.json.job_id}`, { result: { from: queue } });
+        }
+        const { chain_id: id } = await rest.job(json.job_id);
+        await expect.poll(async () => (await rest.get(`chains/${id}`)).json.on_exit?.job_id).toMatch(/^job_/);
+        const listed = (await rest.get("chains?limit=1")).json.chains;
+        return [payloads, (await rest.get(`chains/${id}`)).json, listed];
+      });
+    });
+
+    test("a batch ends when its jobs in all shards have ended", async () => {
+      await pair().same(async ({ rest }) => {
+        const names = queues.map((queue) => `batch-${queue}`);
+        const open = await rest.post("batch", { callback_queue: "batch-done" });
+        for (const queue of names) await rest.add(queue, { batch_id: open.json.batch_id });
+        const seen = [(await rest.get(`batches/${open.json.batch_id}`)).json];
+        await rest.post(`batch/${open.json.batch_id}/seal`);
+        const whole = { jobs: names.map((queue) => ({ queue })), batch: { callback_queue: "batch-done" } };
+        const { json } = await rest.post("enqueue/batch", whole);
+        for (let left = 2 * names.length; left > 0; left--) {
+          const { job_id } = (await rest.post("fetch", { queues: names, worker_id: "w", hostname: "h", timeout: 20 }))
+            .json;
+          await rest.post(`ack/${job_id}`);
+        }
+        for (let callbacks = 2; callbacks > 0; callbacks--) await rest.take("batch-done", 20);
+        for (const id of [open.json.batch_id, json.batch_id]) {
+          await expect.poll(async () => (await rest.get(`batches/${id}`)).json.callback_job_id).toMatch(/^job_/);
+          seen.push((await rest.get(`batches/${id}`)).json);
+        }
+        return seen;
+      });
+    });
+
+    test("a job waits for jobs of other shards", async () => {
+      await pair().same(async ({ rest }) => {
+        const first = await rest.add("before-alpha");
+        const second = await rest.add("before-beta");
+        const last = await rest.add("after", { depends_on: [first, second] });
+        const before = (await rest.get(`jobs/${last}/dependencies`)).json;
+        for (const queue of ["before-alpha", "before-beta"]) await rest.post(`ack/${(await rest.take(queue)).job_id}`);
+        expect((await rest.take("after", 20)).job_id).toBe(last);
+        return [before, (await rest.get(`jobs/${last}/dependencies`)).json];
+      });
+    });
+  });
+
+  test("jobs, schedules and steps go to queues of other shards", async () => {
+    await pair().same(async ({ rest }) => {
+      const seen: unknown[] = [];
+      const live = await rest.add("from-alpha", { payload: { n: 1 } });
+      const dead = await rest.add("from-beta", { max_retries: 0 });
+      await rest.post(`fail/${(await rest.take("from-beta")).job_id}`, { error: "no" });
+      for (const id of [live, dead])
+        for (const queue of queues) {
+          expect((await rest.post(`jobs/${id}/move`, { queue: `to-${queue}` })).status).toBe(200);
+          seen.push(await rest.job(id));
+        }
+      expect((await rest.post(`jobs/${dead}/retry`)).status).toBe(200);
+      for (let left = 2; left > 0; left--) seen.push((await rest.take("to-zeta")).payload);
+      for (const queue of queues) {
+        const { status } = await rest.call("PUT", "schedules/wandering", {
+          cron: "@every 1h",
+          job: { queue: `to-${queue}` },
+        });
+        expect(status).toBeLessThan(300);
+        seen.push((await rest.get("schedules")).json);
+      }
+      expect((await rest.post("schedules/wandering/run")).status).toBe(201);
+      const parent = await rest.take("to-zeta");
+      const jobs = queues.map((queue) => ({ queue: `step-to-${queue}`, payload: { queue } }));
+      const { json } = await rest.post(`jobs/${parent.job_id}/step`, { fence: parent.fence, jobs });
+      for (const [n, { queue }] of jobs.entries()) expect((await rest.take(queue)).job_id).toBe(json.job_ids[n]);
+      return [seen, json, (await rest.get(`jobs/${parent.job_id}/children`)).json.total];
+    });
+  });
+
+  test("searches and lists are in one order, page by page", async () => {
+    await pair().same(async ({ rest }) => {
+      for (let n = 0; n < 25; n++)
+        await rest.add(`list-${queues[n % queues.length]}`, {
+          payload: { n },
+          priority: n % 3 === 0 ? "high" : "normal",
+        });
+      const seen: unknown[] = [];
+      for (const [sort, order] of [
+        ["created_at", "desc"],
+        ["created_at", "asc"],
+        ["priority", "asc"],
+      ]) {
+        let cursor = "";
+        do {
+          const query = { queue_prefix: "list-", sort, order, limit: 7, cursor };
+          const { json } = await rest.post("jobs/search", query);
+          seen.push([json.total, json.has_more, json.jobs.map((job: { payload: { n: number } }) => job.payload.n)]);
+          cursor = json.cursor ?? "";
+        } while (cursor !== "");
+      }
+      seen.push((await rest.post("jobs/count", { by: ["queue", "priority"], filter: { queue_prefix: "list-" } })).json);
+      const bulk = { action: "cancel", filter: { queue_prefix: "list-", priority: "high" }, async: true };
+      const id = (await rest.post("jobs/bulk", bulk)).json.bulk_operation_id;
+      await expect.poll(async () => (await rest.get(`bulk/${id}`)).json.status).toBe("completed");
+      const { total, processed, affected } = (await rest.get(`bulk/${id}`)).json;
+      return [seen, total, processed, affected, (await rest.get(`bulk/${id}/items`)).json.items.length];
+    });
+  });
+
+  test("unique keys, rates and concurrency count for their queue alone", async () => {
+    await pair().same(async ({ rest }) => {
+      const names = queues.map((queue) => `limited-${queue}`);
+      for (const queue of names) {
+        await rest.post(`queues/${queue}/concurrency`, { max: 2 });
+        await rest.post(`queues/${queue}/throttle`, { rate: queue === names[0] ? 1 : 3, window_ms: 3_600_000 });
+        for (let n = 0; n < 4; n++) await rest.post("enqueue", { queue, unique_key: `${n % 3}`, payload: { n } });
+      }
+      const fetch = { queues: names, worker_id: "w", hostname: "h", count: 30 };
+      const first = (await rest.post("fetch/batch", fetch)).json.jobs;
+      await rest.post("ack/batch", { acks: first.map(({ job_id }: { job_id: string }) => ({ job_id })) });
+      const second = (await rest.post("fetch/batch", fetch)).json.jobs;
+      expect([first.length, second.length]).toEqual([1 + 2 * 5, 5]);
+      return [first, second];
+    });
+  });
+
+  test("a policy holds jobs in every shard until it is deleted", async () => {
+    await pair().same(async ({ rest }) => {
+      const states = async (): Promise<unknown[]> => {
+        const seen: unknown[] = [];
+        for (const queue of queues.map((name) => `agents-${name}`)) {
+          const id = await rest.add(queue, { agent: { max_iterations: 9 } });
+          await rest.take(queue);
+          await rest.post(`ack/${id}`, { agent_status: "continue" });
+          const { state, hold_reason } = await rest.job(id);
+          await rest.post(`jobs/${id}/cancel`);
+          seen.push([state, hold_reason]);
+        }
+        return seen;
+      };
+      const { id } = (await rest.post("approval-policies", { name: "look", min_iteration: 1 })).json;
+      const held = await states();
+      expect((await rest.delete(`approval-policies/${id}`)).status).toBe(200);
+      return [held, await states()];
+    });
+  });
+
+  test("events of all shards reach a webhook once, and a reader that continues page by page", async () => {
+    await pair().same(async ({ rest }) => {
+      const receiver = await new Receiver().start();
+      const names = queues.map((queue) => `told-${queue}`);
+      const { id } = (await rest.post("webhooks", { url: receiver.url, enabled: true, events: ["completed"] })).json;
+      const { last_seq: before } = (await rest.get("cluster/events?limit=1")).json;
+      for (const queue of names) {
+        await rest.add(queue);
+        await rest.post(`ack/${(await rest.take(queue)).job_id}`);
+      }
+      const told = await receiver.until((all) => all.length >= names.length);
+      await expect
+        .poll(async () => (await rest.get("webhooks")).json.find((hook: { id: string }) => hook.id === id).delivered)
+        .toBe(names.length);
+      await rest.delete(`webhooks/${id}`);
+      await receiver.stop();
+      const read: string[] = [];
+      for (let after = before; ; ) {
+        const { events, next_after_seq } = (await rest.get(`cluster/events?after_seq=${after}&limit=4`)).json;
+        if (events.length === 0) break;
+        after = next_after_seq;
+        read.push(...events.map(({ type, queue }: Record<string, string>) => `${type} ${queue}`));
+      }
+      return [
+        told.map(({ json }) => json.queue ?? json.data?.queue).sort(),
+        read.filter((one) => one.includes("told-")),
+      ];
+    });
+  });
+}

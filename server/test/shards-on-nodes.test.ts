@@ -1,0 +1,56 @@
+import { beforeAll, expect, test } from "vitest";
+import { freePort } from "../../packages/bench/src/free-port.js";
+import { serve, type TestServer } from "./harness.js";
+import { type OneAndFour, oneAndFour } from "./one-and-four.js";
+import { everyRow, queues } from "./shard-rows.js";
+
+const flags = { "idle-fetch-sleep": "20ms", "stream-max-fps": "0", "webhook-allow-private": "true" };
+
+async function node(name: string, join?: TestServer): Promise<TestServer> {
+  const bind = `127.0.0.1:${await freePort(4)}`;
+  const own = { "raft-shards": "4", "node-id": name, "raft-bind": bind, ...(join && { join: join.url }) };
+  return serve({ ...flags, ...own });
+}
+
+/** How many shards each of these nodes leads. */
+async function led(nodes: readonly TestServer[]): Promise<number[]> {
+  const groups = await Promise.all(nodes.map(async ({ rest }) => (await rest.get("cluster/status")).json.groups));
+  return groups.map((all) => all.filter(({ state }: { state: string }) => state === "Leader").length);
+}
+
+let nodes: TestServer[];
+let pair: OneAndFour;
+const early: string[] = [];
+beforeAll(async () => {
+  const first = await node("a");
+  for (const queue of queues) early.push(await first.rest.add(`early-${queue}`));
+  nodes = [first, await node("b", first), await node("c", first)];
+  pair = await oneAndFour(flags, async () => nodes[0]);
+}, 180_000);
+
+test("the nodes share the leadership, and each answers for all shards", { timeout: 120_000 }, async () => {
+  await expect.poll(async () => (await led(nodes)).sort(), { timeout: 90_000 }).toEqual([1, 1, 2]);
+  for (const [n, id] of early.entries()) expect((await nodes[n % 3].rest.job(id)).queue).toBe(`early-${queues[n]}`);
+  for (const { rest } of nodes)
+    for (const queue of queues.map((name) => `any-${name}`)) {
+      const id = await rest.add(queue);
+      expect((await rest.take(queue)).job_id).toBe(id);
+      expect((await rest.post(`ack/${id}`)).status).toBe(200);
+      expect((await rest.job(id)).state).toBe("completed");
+    }
+});
+
+everyRow(() => pair);
+
+test("two nodes go on with all shards when the third has stopped", async () => {
+  const ids = await Promise.all(queues.map((queue) => nodes[0].rest.add(`kept-${queue}`)));
+  await nodes[0].stop();
+  const left = nodes.slice(1);
+  await expect.poll(async () => (await led(left)).reduce((a, b) => a + b), { timeout: 30_000 }).toBe(4);
+  for (const [n, queue] of queues.entries()) expect((await left[n % 2].rest.take(`kept-${queue}`)).job_id).toBe(ids[n]);
+  const removed = await left[0].rest.call("DELETE", "cluster/nodes/a");
+  expect(removed.status).toBe(200);
+  const names = async () => (await left[0].rest.get("cluster/status")).json.nodes.map(({ id }: { id: string }) => id);
+  await expect.poll(names, { timeout: 30_000 }).toEqual(["b", "c"]);
+  for (const queue of queues) expect(await left[1].rest.add(`after-${queue}`)).toMatch(/^job_/);
+});

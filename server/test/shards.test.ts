@@ -1,0 +1,157 @@
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { beforeAll, describe, expect, test } from "vitest";
+import { examineBackupFile, recoverCluster, restoreDirectory } from "../src/index.js";
+import { AdminRest, fillEverything, readEverything } from "./everything.js";
+import { serve, type TestServer, temporaryDirectory } from "./harness.js";
+import { type OneAndFour, oneAndFour, steady } from "./one-and-four.js";
+import { everyRow, queues } from "./shard-rows.js";
+
+/** The same calls on servers with one and with four shards. */
+
+let pair: OneAndFour;
+beforeAll(async () => {
+  pair = await oneAndFour({ "idle-fetch-sleep": "20ms", "stream-max-fps": "0", "webhook-allow-private": "true" });
+});
+
+everyRow(() => pair);
+
+/** The threads of the read view have started, which can take longer than a search may. */
+async function searching(rest: AdminRest): Promise<void> {
+  const search = async () => (await rest.post("jobs/search", { limit: 1 })).status;
+  await expect.poll(search, { timeout: 60_000 }).toBe(200);
+}
+
+test("everything that a server has, and every list of it", async () => {
+  const guarded = await oneAndFour({ "admin-password": "secret" });
+  await guarded.same(async ({ port }) => {
+    const rest = new AdminRest(port, "secret");
+    const { jobs } = await fillEverything(rest);
+    await expect.poll(async () => (await rest.get("queues")).text).toContain('"second"');
+    await searching(rest);
+    const all = await readEverything(rest, jobs);
+    rest.close();
+    return all;
+  });
+});
+
+describe("what is refused", () => {
+  test.each([
+    ["a budget of all queues", "POST", "budgets", { scope: "global", daily_usd: 1 }, "scope"],
+    ["a budget of a tag", "POST", "budgets", { scope: "tag", target: "team=a", daily_usd: 1 }, "scope"],
+  ])("%s says that it is not supported with several shards yet", async (_what, method, path, body, field) => {
+    const { status, json } = await pair.four.rest.call(method, path, body);
+    expect([status, json.field]).toEqual([501, field]);
+    expect(json.error).toContain("not supported with several shards yet");
+  });
+});
+
+test("a directory keeps its number of shards, its jobs and their IDs", async () => {
+  const dir = temporaryDirectory();
+  const first = await serve({ "raft-shards": "3" }, dir);
+  const ids = await Promise.all(queues.map((queue) => first.rest.add(queue)));
+  expect(new Set(ids).size).toBe(ids.length);
+  await first.stop();
+  await expect(serve({}, dir)).rejects.toThrow("the data have 3 shards, not 1; use --raft-shards 3");
+  const second: TestServer = await serve({ "raft-shards": "3" }, dir);
+  for (const [i, id] of ids.entries()) expect((await second.rest.job(id)).queue).toBe(queues[i]);
+  await second.stop();
+  const single = temporaryDirectory();
+  await (await serve({}, single)).stop();
+  await expect(serve({ "raft-shards": "2" }, single)).rejects.toThrow("the data have one shard, not 2");
+});
+
+test("the data of a stopped node with several shards become a cluster of their own", async () => {
+  const dir = temporaryDirectory();
+  const flags = { "raft-shards": "4" };
+  const former = await serve(flags, dir);
+  const ids = await Promise.all(queues.map((queue) => former.rest.add(queue)));
+  expect((await former.rest.post(`ack/${(await former.rest.take(queues[0])).job_id}`)).status).toBe(200);
+  await former.stop();
+  const counts = { liveJobs: 5, finishedJobs: 1, queues: 6 };
+  expect(await recoverCluster(dir, { examine: true })).toMatchObject(counts);
+  expect(await recoverCluster(dir)).toMatchObject(counts);
+  const { rest, stop } = await serve(flags, dir);
+  for (const [i, id] of ids.entries()) expect((await rest.job(id)).queue).toBe(queues[i]);
+  const steps = queues.map((queue) => ({ queue: `then-${queue}` }));
+  await rest.post("enqueue", { ...steps[0], chain: { steps } });
+  for (const { queue } of steps)
+    expect((await rest.post(`ack/${(await rest.take(queue, 20)).job_id}`)).status).toBe(200);
+  await stop();
+});
+
+test("a backup of all shards is restored with its chains, offline and over HTTP", async () => {
+  const flags = { "raft-shards": "3" };
+  const from = await serve(flags);
+  const steps = queues.map((queue) => ({ queue: `saved-${queue}`, payload: { queue } }));
+  await from.rest.post("enqueue", { ...steps[0], chain: { steps } });
+  const ids = await Promise.all(queues.map((queue) => from.rest.add(queue)));
+  const done = await from.rest.take(queues[0]);
+  await from.rest.post(`ack/${done.job_id}`, { result: { done: true } });
+  const read = async ({ rest }: TestServer) => [
+    await Promise.all(ids.map(async (id) => (await rest.job(id)).state)),
+    steady((await rest.get("queues")).json),
+  ];
+  const before = await read(from);
+  const answer = await fetch(`http://127.0.0.1:${from.port}/api/v1/admin/backup?format=archive`);
+  const bytes = Buffer.from(await answer.arrayBuffer());
+  await from.stop();
+
+  const dir = temporaryDirectory();
+  const file = join(dir, "all.backup");
+  writeFileSync(file, bytes);
+  const examined = await examineBackupFile(file);
+  expect(examined).toMatchObject({ liveJobs: queues.length, finishedJobs: 1 });
+  expect(await restoreDirectory(file, join(dir, "data"))).toEqual(examined);
+  const offline = await serve(flags, join(dir, "data"));
+  const online = await serve(flags);
+  expect((await online.rest.post("admin/restore", bytes)).json).toMatchObject({ status: "ok", finished_jobs: 1 });
+  for (const server of [offline, online]) {
+    expect(await read(server)).toEqual(before);
+    for (const { queue, payload } of steps) {
+      const { json } = await server.rest.post("fetch", { queues: [queue], worker_id: "w", hostname: "h", timeout: 20 });
+      expect(json.payload).toMatchObject(payload);
+      await server.rest.post(`ack/${json.job_id}`);
+    }
+    await server.stop();
+  }
+  const single = await serve();
+  const refused = await single.rest.post("admin/restore", bytes);
+  expect([refused.status, refused.json.error]).toEqual([501, expect.stringContaining("the backup has 3 shards")]);
+  await single.stop();
+  const firstPartBytes = Number(/CORVOPARTS (\d+)/.exec(bytes.toString("latin1"))![1]);
+  for (const end of [firstPartBytes, -5]) {
+    writeFileSync(file, bytes.subarray(0, end));
+    await expect(examineBackupFile(file)).rejects.toThrow("its 3 shards are incomplete");
+    await expect(restoreDirectory(file, join(dir, "cut"), { shards: 3 })).rejects.toThrow("are incomplete");
+  }
+});
+
+test("a backup of one shard is divided among several, with everything and all IDs", async () => {
+  const flags = { "admin-password": "secret" };
+  const from = await serve(flags);
+  const rest = new AdminRest(from.port, "secret");
+  const { jobs } = await fillEverything(rest);
+  await searching(rest);
+  const before = steady(await readEverything(rest, jobs));
+  const url = `http://127.0.0.1:${from.port}/api/v1/admin/backup?format=archive`;
+  const answer = await fetch(url, { headers: { "x-api-key": "secret" } });
+  const bytes = Buffer.from(await answer.arrayBuffer());
+  rest.close();
+  await from.stop();
+  const dir = temporaryDirectory();
+  writeFileSync(join(dir, "one.backup"), bytes);
+  await restoreDirectory(join(dir, "one.backup"), join(dir, "data"), { shards: 4 });
+  const to = await serve({ ...flags, "raft-shards": "4" }, join(dir, "data"));
+  const divided = new AdminRest(to.port, "secret");
+  await searching(divided);
+  expect(steady(await readEverything(divided, jobs))).toEqual(before);
+  // What was linked goes on: the next step of a chain, the callback of a batch, a job that waited for another one.
+  for (const queue of ["family", "family", "batched", "after", "second"]) {
+    const { json } = await divided.post("fetch", { queues: [queue], worker_id: "w2", hostname: "h", timeout: 20 });
+    expect([queue, (await divided.post(`ack/${json.job_id}`)).status]).toEqual([queue, 200]);
+  }
+  expect((await divided.post(`jobs/${jobs.dead}/retry`)).status).toBe(200);
+  divided.close();
+  await to.stop();
+});

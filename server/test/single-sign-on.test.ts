@@ -1,0 +1,245 @@
+import { createClient } from "@connectrpc/connect";
+import { createGrpcTransport } from "@connectrpc/connect-node";
+import { AuthService } from "@corvo/gen/corvo/v1/auth_pb.js";
+import { beforeAll, describe, expect, it } from "vitest";
+import { serve, type TestServer, temporaryDirectory } from "./harness.js";
+import { IdentityProvider } from "./identity-provider.js";
+
+/** What a browser sends with each call of a page. */
+const own = { "connect-protocol-version": "1", "content-type": "application/json" };
+const admin = { "x-api-key": "the password of the admin" };
+
+let provider: IdentityProvider;
+let server: TestServer;
+let flags: Record<string, string>;
+const dir = temporaryDirectory();
+beforeAll(async () => {
+  provider = await IdentityProvider.start();
+  provider.accounts.set("ada", { email: "ada@example.com", email_verified: true, groups: ["ops"] });
+  provider.accounts.set("eve", { preferred_username: "eve", groups: ["acme", "umbrella"] });
+  flags = {
+    "admin-password": admin["x-api-key"],
+    "oidc-issuer-url": provider.issuer,
+    "oidc-client-id": "corvo",
+    "saml-header-auth": "true",
+    "trusted-proxies": "127.0.0.1",
+    "oidc-group-roles":
+      "ops=operator,acme=worker@acme,acme=readonly@acme,umbrella=admin@umbrella,root=admin,odd=worker@constructor",
+  };
+  server = await serve(flags, dir);
+});
+
+interface Who {
+  principal: string;
+  credential: string;
+  role: string;
+  roles: string[];
+  namespace: string;
+}
+
+const bearer = (token: string): Record<string, string> => ({ authorization: `Bearer ${token}` });
+const get = (path: string, headers: Record<string, string>) => server.rest.get(path, headers);
+const whoIs = async (headers: Record<string, string>): Promise<Who & { error?: string }> =>
+  (await get("auth/whoami", headers)).json as never;
+
+describe("a token of the provider", () => {
+  it("is a credential in all protocols, with the role of its groups", async () => {
+    const token = await provider.token("1234", { email: "ada@example.com", groups: ["ops", "unknown"] });
+    const expected = { principal: "ada@example.com", credential: "sso", role: "operator", namespace: "default" };
+    expect(await whoIs(bearer(token))).toMatchObject(expected);
+    expect(await whoIs({ "x-api-key": token })).toMatchObject(expected);
+    const grpc = createClient(AuthService, createGrpcTransport({ baseUrl: server.url }));
+    expect(await grpc.whoAmI({}, { headers: bearer(token) })).toMatchObject(expected);
+    expect((await server.rest.post("queues/mail/pause", {}, bearer(token))).status).toBe(200);
+    expect((await server.rest.post("auth/keys", { name: "n" }, bearer(token))).status).toBe(403);
+    const { json } = await get("audit-logs?principal=ada@example.com", admin);
+    expect(json.audit_logs[0]).toMatchObject({ role: "operator", subject: "mail", namespace: "default" });
+    expect((await get("metrics", bearer(token))).status).toBe(200);
+  });
+
+  it("gives each namespace its own roles", async () => {
+    const token = await provider.token("eve", { groups: ["acme", "umbrella"] });
+    const within = (namespace: string) => ({ ...bearer(token), "x-corvo-namespace": namespace });
+    expect(await whoIs(within("acme"))).toMatchObject({ role: "worker", roles: ["readonly"], namespace: "acme" });
+    expect(await whoIs(within("umbrella"))).toMatchObject({ role: "admin", namespace: "umbrella" });
+    expect((await server.rest.post("enqueue", { queue: "work" }, within("acme"))).status).toBe(201);
+    expect((await get("queues", within("acme"))).json).toMatchObject([{ name: "work" }]);
+    expect((await get("queues", within("umbrella"))).json).toEqual([]);
+    const refused = await get("queues", within("default"));
+    expect([refused.status, refused.json.error]).toEqual([403, "eve has no role in the namespace default"]);
+    const odd = bearer(await provider.token("odd", { groups: ["odd"] }));
+    expect(await whoIs(odd)).toMatchObject({ role: "worker", namespace: "constructor" });
+    const everywhere = { ...bearer(await provider.token("root", { groups: ["root"] })), "x-corvo-namespace": "acme" };
+    expect((await get("queues", everywhere)).json).toMatchObject([{ name: "work" }]);
+  });
+
+  it("is refused for a while, even if it is valid, from a client that invented others", async () => {
+    const token = await provider.token("ada", { groups: ["ops"] });
+    const from = (client: string, credential: string) =>
+      get("queues", { ...bearer(credential), "x-forwarded-for": client });
+    for (let i = 0; i < 21; i++) expect((await from("203.0.113.9", `${token}${i}`)).status).toBe(401);
+    expect((await from("203.0.113.9", token)).status).toBe(429);
+    expect((await from("203.0.113.10", token)).status).toBe(200);
+  });
+
+  it("can name roles and namespace itself, and custom roles change at once", async () => {
+    const claims = { corvo_role: "pauser", corvo_namespace: "acme", groups: ["root"] };
+    const token = bearer(await provider.token("bob", claims));
+    const pause = async () => (await server.rest.post("queues/work/pause", {}, token)).status;
+    expect(await pause()).toBe(403);
+    const role = { name: "pauser", permissions: [{ resource: "queues", actions: ["pause"] }] };
+    expect((await server.rest.post("auth/roles", role, admin)).status).toBe(200);
+    expect(await pause()).toBe(200);
+    await server.rest.call("DELETE", "auth/roles/pauser", undefined, admin);
+    expect(await pause()).toBe(403);
+  });
+
+  it("is refused when it is expired or for another audience, with the reason", async () => {
+    const past = Math.floor(Date.now() / 1000) - 120;
+    const refusal = async (token: string): Promise<string> => {
+      const { status, json } = await get("queues", bearer(token));
+      return `${status} ${json.code} ${json.error}`;
+    };
+    expect(await refusal(await provider.token("ada", { exp: past }))).toBe(
+      "401 UNAUTHORIZED the token has expired; sign in again",
+    );
+    expect(await refusal(await provider.token("ada", { aud: "other" }))).toBe(
+      "401 UNAUTHORIZED the token's audience (aud) must include corvo; sign in again",
+    );
+    expect(await refusal(`${await provider.token("ada")}x`)).toMatch(
+      /^401 UNAUTHORIZED the token's signature is wrong/,
+    );
+    expect(await refusal("eyJhbGciOiJub25lIn0.eyJzdWIiOiJhZGEifQ.e30")).toMatch(/^401 UNAUTHORIZED /);
+  });
+
+  it("follows its provider through a rotation of keys, and while it is down", async () => {
+    const old = await provider.token("ada", { groups: ["ops"] });
+    expect(await whoIs(bearer(old))).toMatchObject({ role: "operator" });
+    await provider.stop();
+    expect(await whoIs(bearer(await provider.token("ada", { groups: [] })))).toMatchObject({ role: "readonly" });
+    await provider.resume();
+    await provider.rotateKeys();
+    const next = await serve(flags); // has read no keys yet
+    await provider.stop();
+    const token = bearer(await provider.token("ada", { groups: ["ops"] }));
+    const unknown = await next.rest.get("queues", token);
+    expect([unknown.status, unknown.json.code]).toEqual([503, "UNAVAILABLE"]);
+    await provider.resume();
+    await expect.poll(async () => (await next.rest.get("queues", token)).status, { timeout: 30_000 }).toBe(200);
+    expect((await next.rest.get("queues", bearer(old))).status).toBe(401);
+    await next.stop();
+  });
+});
+
+describe("the dashboard", () => {
+  const call = (method: string, body: object, headers: Record<string, string> = {}): Promise<Response> =>
+    fetch(`${server.url}/corvo.v1.AuthService/${method}`, {
+      method: "POST",
+      headers: { ...own, ...headers },
+      body: JSON.stringify(body),
+    });
+  const cookieIn = (response: Response): string =>
+    response.headers
+      .getSetCookie()
+      .map((one) => one.split(";")[0])
+      .filter((one) => !one.endsWith("="))
+      .join("; ");
+  const begin = async (): Promise<{ url: string; cookie: string }> => {
+    const response = await call("BeginProviderSignIn", { pageUrl: `${server.url}/ui/` });
+    const { providerUrl: url } = (await response.json()) as { providerUrl: string };
+    return { url, cookie: cookieIn(response) };
+  };
+  const finish = (pageUrl: string, cookie: string) => call("FinishProviderSignIn", { pageUrl }, { cookie });
+  const messageOf = async (response: Response) => ((await response.json()) as { message: string }).message;
+
+  it("signs in with the provider, and out", async () => {
+    const { url, cookie } = await begin();
+    expect(url).toMatch(/code_challenge=[\w-]{43}.*code_challenge_method=S256/);
+    const back = await provider.visit(url, "ada");
+    const finished = await finish(back, cookie);
+    expect(await finished.json()).toMatchObject({ principal: "ada@example.com" });
+    expect(finished.headers.getSetCookie()).toEqual([
+      "corvo_sign_in=; Path=/; Max-Age=0; HttpOnly; SameSite=Strict",
+      expect.stringMatching(/^corvo_session=[^;]+; Path=\/; Max-Age=(28800|28799); HttpOnly; SameSite=Strict$/),
+    ]);
+    const session = { ...own, cookie: cookieIn(finished) };
+    expect(await whoIs(session)).toMatchObject({ principal: "ada@example.com", role: "operator", credential: "sso" });
+    await call("SignOut", {}, session);
+    expect((await whoIs(session)).error).toBe("the session is over; sign in again");
+  });
+
+  it("accepts an answer of the provider only once, from the browser and for the page that asked", async () => {
+    const { url, cookie } = await begin();
+    const back = await provider.visit(url, "ada");
+    const elsewhere = "this sign-in took too long, is finished already or began in another browser; sign in again";
+    expect(await messageOf(await finish(back, ""))).toBe(elsewhere);
+    expect(await messageOf(await finish(back, (await begin()).cookie))).toBe(elsewhere);
+    expect(await messageOf(await finish(back.replace(/state=[^&]+/, "state=x"), cookie))).toBe(elsewhere);
+    expect((await finish(back, cookie)).status).toBe(200);
+    expect(await messageOf(await finish(back, cookie))).toContain(
+      "the identity provider refused the sign-in: invalid_grant",
+    );
+    for (const pageUrl of ["nonsense", `${server.url}/ui/?next=x`])
+      expect((await call("BeginProviderSignIn", { pageUrl })).status).toBe(400);
+    for (const pageUrl of ["https://evil.example/ui/", `${server.url}/other`])
+      expect((await call("BeginProviderSignIn", { pageUrl })).status).toBe(403);
+    const forged = await call(
+      "BeginProviderSignIn",
+      { pageUrl: `${server.url}/ui/` },
+      { origin: "https://evil.example" },
+    );
+    expect(forged.status).toBe(403);
+  });
+
+  it("says why the provider refused", async () => {
+    const { url, cookie } = await begin();
+    const back = await provider.visit(url, undefined);
+    expect(await messageOf(await finish(back, cookie))).toBe(
+      "the identity provider refused the sign-in: access_denied (no, thanks)",
+    );
+  });
+
+  it("ends sessions when groups get other roles, and keeps them after a restart", async () => {
+    const { url, cookie } = await begin();
+    const session = { ...own, cookie: cookieIn(await finish(await provider.visit(url, "eve"), cookie)) };
+    expect(await whoIs({ ...session, "x-corvo-namespace": "acme" })).toMatchObject({ role: "worker" });
+    await server.stop();
+    server = await serve(flags, dir);
+    expect(await whoIs(session)).toMatchObject({ principal: "eve" });
+    const stored = { group_role_mappings: { acme: "readonly@acme" } };
+    expect((await server.rest.post("settings/sso", stored, admin)).status).toBe(200);
+    expect((await whoIs(session)).error).toBe("the session is over; sign in again");
+    const token = bearer(await provider.token("eve", { groups: ["acme"] }));
+    expect(await whoIs(token)).toMatchObject({ role: "readonly", namespace: "acme" });
+    await server.rest.post("settings/sso", {}, admin);
+  });
+});
+
+it("only an admin of everything chooses the provider", async () => {
+  const { json } = await server.rest.post("auth/keys", { name: "op", role: "operator" }, admin);
+  const operator = { "x-api-key": json.api_key };
+  const evil = { provider: "oidc", oidc_issuer_url: "https://evil.example", oidc_client_id: "corvo" };
+  for (const body of [evil, { saml_enabled: true }, { oidc_group_claim: "nickname" }]) {
+    const { status, json } = await server.rest.post("settings/sso", body, operator);
+    expect([status, json.error]).toEqual([
+      403,
+      "only an admin of the namespace default may change the identity provider",
+    ]);
+  }
+  const mapping = (role: string) => ({ group_role_mappings: { all: role } });
+  expect((await server.rest.post("settings/sso", mapping("operator@acme"), operator)).status).toBe(403);
+  expect((await server.rest.post("settings/sso", mapping("admin"), operator)).status).toBe(403);
+  expect((await server.rest.post("settings/sso", mapping("worker"), operator)).status).toBe(200);
+  const wrong = await server.rest.post("settings/sso", { ...evil, oidc_issuer_url: "http://evil.example" }, admin);
+  expect(wrong.json.error).toContain("is not a URL like https://id.example.com");
+  await server.rest.post("settings/sso", {}, admin);
+});
+
+it("headers of a SAML proxy count only from trusted proxies, and not for pages of other sites", async () => {
+  const headers = { "x-corvo-saml-subject": "bob", "x-corvo-saml-role": "operator", "x-corvo-saml-namespace": "acme" };
+  expect(await whoIs(headers)).toMatchObject({ principal: "bob", role: "operator", namespace: "acme" });
+  expect((await whoIs({ ...headers, origin: "https://evil.example" })).error).toBe("missing API key");
+  const others = await serve({ "saml-header-auth": "true", "trusted-proxies": "10.0.0.0/8" });
+  expect((await others.rest.get("auth/whoami", headers)).json.error).toBe("missing API key");
+  await others.stop();
+});
