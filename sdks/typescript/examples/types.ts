@@ -1,32 +1,56 @@
 // What the types allow and what they refuse; compiled by a test, never run.
-import { type CorvoClient, defineJob, Worker } from "@corvo/sdk";
+import { agent, type CorvoClient, connect, defineJob, outcome, Worker } from "@corvo/sdk";
+import { z } from "zod";
 
 const resize = defineJob<{ width: number }, { file: string }>("resize");
 const beat = defineJob<void>("beat");
+const tree = defineJob<Tree>("tree");
+const anything = defineJob<unknown, unknown>("anything");
+const invoice = defineJob("invoices", { schema: z.object({ due: z.coerce.date() }) });
+interface Tree {
+  name: string;
+  children: Tree[];
+}
+
+// @ts-expect-error: JSON does not keep dates
+defineJob<{ due: Date }>("late");
+// @ts-expect-error: nor maps, however deep they are
+defineJob<{ orders: { lines?: Map<string, number> }[] }>("late");
 
 export async function producers(client: CorvoClient): Promise<void> {
-  await client.enqueue(resize, { width: 64 }, { priority: "high" });
+  await client.enqueue(resize, { width: 64 }, { priority: "high", delayMs: 500 });
   await client.enqueue("anything", { goes: true });
+  await client.enqueue(anything, 1);
   await client.enqueue(beat, undefined);
-  await client.enqueueMany([{ job: resize, payload: { width: 1 } }]);
+  await client.enqueue(tree, { name: "a", children: [{ name: "b", children: [] }] });
+  await client.enqueue(invoice, { due: new Date() });
+  await client.enqueueMany([{ job: resize, payload: { width: 1 }, options: { requestId: "row-1" } }]);
   // @ts-expect-error: not its payload
   await client.enqueue(resize, {});
   // @ts-expect-error: not a number
   await client.enqueue(resize, { width: "64" });
   // @ts-expect-error: no such priority
   await client.enqueue(resize, { width: 64 }, { priority: "low" });
+  // @ts-expect-error: not what its schema takes
+  await client.enqueue(invoice, { due: 7 });
   // @ts-expect-error: a request id belongs to one call, not to a kind of job
   defineJob("resize", { requestId: "x" });
   const [job] = await client.fetch<{ width: number }>(["resize"]);
   job.payload.width.toFixed();
+  (await client.call(resize, { width: 64 })).file.toUpperCase();
+  await client.schedules.put("nightly", "@daily", invoice, { due: new Date() });
 }
 
-export function workers(client: CorvoClient): void {
-  const worker = new Worker(client);
+export async function workers(): Promise<void> {
+  await using client = connect();
+  const worker = new Worker(client, { onError: () => outcome.discard() });
   worker.handle(resize, ({ width }, { job, signal }) => ({ file: `${width} ${job.payload.width} ${signal.aborted}` }));
-  worker.handle(resize, async ({ width }) => ({ file: `${width}` }));
+  worker.handle(resize, async ({ width }) => (width > 0 ? { file: `${width}` } : outcome.snooze({ delayMs: 1000 })));
   worker.handle(beat, () => {});
+  worker.handle(tree, ({ children }) => (children.length > 0 ? agent.continue() : undefined));
+  worker.handle(invoice, ({ due }, { job }) => due.getTime() === job.payload.due.getTime());
   worker.handle("anything", (payload: unknown) => payload);
+  worker.use(({ job }, next) => (job.attempt > 1 ? next() : outcome.release()));
   // @ts-expect-error: not its result
   worker.handle(resize, () => ({ file: 1 }));
   // @ts-expect-error: no result

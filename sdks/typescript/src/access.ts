@@ -60,7 +60,7 @@ export interface Identity {
   roles: string[];
   namespace: string;
   queueScope: string;
-  /** Nobody is asked who they are. */
+  /** Callers need no credential. */
   open: boolean;
   /** Whether the caller may call this method of the API, for example `JobService/CancelJob`. */
   may(method: string): boolean;

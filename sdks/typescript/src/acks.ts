@@ -1,11 +1,10 @@
-import type { LifecycleStreamResponse } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { AckOutcome } from "@corvo/gen/corvo/v1/worker_pb.js";
 import type { AckWords } from "./agent.js";
 import { ChangeSignal } from "./change-signal.js";
 import type { CorvoClient } from "./client.js";
 import type { Delivery } from "./delivery.js";
-import { CorvoError, toCorvoError } from "./errors.js";
-import { type Frame, FrameStream } from "./frames.js";
+import { CorvoError, isAboutContent, toCorvoError } from "./errors.js";
+import { type Frame, type FrameAnswer, FrameStream } from "./frames.js";
 import { newRequestId } from "./requests.js";
 import { jitteredMs, pause } from "./retry.js";
 
@@ -25,7 +24,7 @@ interface PendingAck {
 
 export interface AckListener {
   acked(delivery: Delivery): void;
-  /** `outcome`: NOT_FOUND, NOT_ACTIVE or STALE_FENCE: somebody else has the job or ended it. UNSPECIFIED: an old server, which does not say. */
+  /** `outcome`: NOT_FOUND, NOT_ACTIVE or STALE_FENCE: another worker has the job, or it has ended. UNSPECIFIED: an old server, which does not say. */
   refused(delivery: Delivery, outcome: string): void;
   /** The result itself is not acceptable, for example too large. */
   invalid(delivery: Delivery, error: string): void;
@@ -41,6 +40,8 @@ export class AckSender {
   private readonly bell = new ChangeSignal();
   private readonly stopped = new AbortController();
   private pending: PendingAck[] = [];
+  /** Of all results that are not acknowledged. */
+  textLength = 0;
 
   constructor(
     private readonly client: CorvoClient,
@@ -53,6 +54,7 @@ export class AckSender {
   add(delivery: Delivery, words: AckWords): void {
     if (textLength(words) > frameTextMax)
       return this.listener.invalid(delivery, `the result is too large: ${textLength(words)} characters`);
+    this.textLength += textLength(words);
     this.pending.push({ delivery, words });
     this.bell.notify();
   }
@@ -65,28 +67,39 @@ export class AckSender {
       if (signal.aborted) return;
       // What else finishes in this turn of the event loop goes along.
       await new Promise<void>((resolve) => setImmediate(resolve));
-      const batch = this.take();
-      const answer = await this.answered({
-        workerId: this.workerId,
-        acks: batch.map(({ delivery, words }) => ({ ...words, jobId: delivery.job.id, fence: delivery.job.fence })),
-        retryId: newRequestId(),
-      });
-      if (answer === undefined) return;
-      this.settle(batch, answer);
+      await this.send(this.take());
     }
   }
 
-  /** Sends a frame until it is answered. Undefined: `end` was called. */
-  private async answered(frame: Frame): Promise<LifecycleStreamResponse | undefined> {
+  /** A batch that is refused as a whole is halved until the wrong result is alone, so that only its job fails. */
+  private async send(batch: readonly PendingAck[]): Promise<void> {
+    const answer = await this.answered({
+      workerId: this.workerId,
+      acks: batch.map(({ delivery, words }) => ({ ...words, jobId: delivery.job.id, fence: delivery.job.fence })),
+      retryId: newRequestId(),
+    });
+    if (answer === undefined) return;
+    if (!(answer instanceof CorvoError)) return this.settle(batch, answer);
+    if (batch.length <= 1)
+      return this.settle(batch, { jobs: [], outcomes: [AckOutcome.REFUSED], error: answer.message });
+    const half = batch.length >> 1;
+    await this.send(batch.slice(0, half));
+    await this.send(batch.slice(half));
+  }
+
+  /** Sends a frame until it is answered, or refused for its content. Undefined: `end` was called. */
+  private async answered(frame: Frame): Promise<FrameAnswer | CorvoError | undefined> {
     const { signal } = this.stopped;
     for (let failures = 0; !signal.aborted; ) {
       try {
         const answer = await this.stream.exchange(frame);
-        if (answer.error === "" || answer.outcomes.length > 0) return answer;
+        if (answer.error === "" || answer.outcomes.length === frame.acks?.length) return answer;
+        // A server that could not take the frame has outcomes only for what is wrong in it, or none.
         throw new CorvoError(answer.error, { code: "resource_exhausted", reason: "OVERLOADED" });
       } catch (thrown) {
         if (signal.aborted) return undefined;
         const error = toCorvoError(thrown);
+        if (isAboutContent(error)) return error;
         const retryInMs = Math.max(error.retryAfterMs ?? 0, jitteredMs(failures++, this.client.backoff));
         this.listener.trouble(error, retryInMs);
         await pause(retryInMs, signal);
@@ -110,13 +123,14 @@ export class AckSender {
     return this.pending.splice(0, count);
   }
 
-  private settle(batch: readonly PendingAck[], { outcomes, error }: LifecycleStreamResponse): void {
-    for (const [i, { delivery }] of batch.entries()) {
+  private settle(batch: readonly PendingAck[], { outcomes, error }: FrameAnswer): void {
+    for (const [i, { delivery, words }] of batch.entries()) {
+      this.textLength -= textLength(words);
       const outcome = outcomes[i] ?? AckOutcome.UNSPECIFIED;
       if (outcome === AckOutcome.ACKED || outcome === AckOutcome.CONTINUED || outcome === AckOutcome.HELD)
         this.listener.acked(delivery);
       else if (outcome === AckOutcome.REFUSED || outcome === AckOutcome.BUDGET_EXCEEDED)
-        this.listener.invalid(delivery, error);
+        this.listener.invalid(delivery, error || `the server refused the result: ${AckOutcome[outcome]}`);
       else this.listener.refused(delivery, AckOutcome[outcome]);
     }
   }

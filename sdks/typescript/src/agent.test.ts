@@ -64,10 +64,10 @@ test("an agent goes on, asks a person, is sent back with a note, and is done; ev
   });
   await expect(client.agents.replay(id, 0)).rejects.toMatchObject({ message: "from must be > 0" });
   await client.cancel(again.id);
-  const { totals, groups } = await client.money.usage({ groupBy: "queue" });
+  const { totals, groups } = await client.budgets.usage({ groupBy: "queue" });
   expect(totals.costUsd).toBeGreaterThanOrEqual(0.35);
   expect(groups[0]).toMatchObject({ key: "agents.sdk", costUsd: 0.35, count: 3 });
-  expect(await client.money.billing({ period: "7d" })).toMatchObject([{ namespace: "default" }]);
+  expect(await client.budgets.billing({ period: "7d" })).toMatchObject([{ namespace: "default" }]);
 });
 
 test("budgets: jobs are held at the limit and come back when it is raised", async () => {
@@ -76,12 +76,12 @@ test("budgets: jobs are held at the limit and come back when it is raised", asyn
   await client.fetch([queue], { waitMs: 0 });
   expect(await client.reportUsage(a.id, { costUsd: 0.5 })).toEqual({ over: false, status: "ok" });
   await client.ack(a.id, { usage: { costUsd: 0.5 } });
-  const set = await client.money.setBudget({ queue }, { dailyUsd: 1 });
+  const set = await client.budgets.set({ queue }, { dailyUsd: 1 });
   expect(set).toMatchObject({ scope: { queue }, dailyUsd: 1, onExceed: "hold", spentUsd: 1, exceeded: true });
   const b = await client.enqueue(queue, 2);
   expect(await client.fetch([queue], { waitMs: 0 })).toEqual([]);
   expect(await client.job(b.id)).toMatchObject({ state: "held", holdReason: `budget exceeded for queue "${queue}"` });
-  await client.money.setBudget({ queue }, { dailyUsd: 2, perJobUsd: 1, onExceed: "reject" });
+  await client.budgets.set({ queue }, { dailyUsd: 2, perJobUsd: 1, onExceed: "reject" });
   expect((await client.fetch([queue], { waitMs: 5_000 })).map(({ id }) => id)).toEqual([b.id]);
   await expect(client.ack(b.id, { usage: { costUsd: 1.5 } })).rejects.toMatchObject({ reason: "BUDGET_EXCEEDED" });
   expect(await client.reportUsage(b.id, { costUsd: 1.5 })).toEqual({ over: true, status: "ok" });
@@ -90,9 +90,9 @@ test("budgets: jobs are held at the limit and come back when it is raised", asyn
     reason: "BUDGET_EXCEEDED",
     message: `budget exceeded for queue "${queue}"`,
   });
-  expect((await client.money.budgets()).map(({ scope, exceeded }) => [scope, exceeded])).toEqual([[{ queue }, true]]);
-  await client.money.deleteBudget({ queue });
-  expect(await client.money.budgets()).toEqual([]);
+  expect((await client.budgets.list()).map(({ scope, exceeded }) => [scope, exceeded])).toEqual([[{ queue }, true]]);
+  await client.budgets.delete({ queue });
+  expect(await client.budgets.list()).toEqual([]);
 });
 
 test("an approval policy holds what costs too much", async () => {

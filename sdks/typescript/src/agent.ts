@@ -1,6 +1,5 @@
 import type { MessageInitShape } from "@bufbuild/protobuf";
 import type { UsageReportSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
-import { jsonText } from "./requests.js";
 import type { Usage } from "./step.js";
 
 /** Limits of an agent job: above them it is held for a person. */
@@ -32,29 +31,6 @@ export interface IterationOptions {
   usage?: Usage;
 }
 
-/** How an iteration ends, when a handler returns it. Made by `agent`. */
-export class Settlement {
-  /** @internal */
-  constructor(
-    readonly status: "continue" | "hold" | "done",
-    readonly result: unknown,
-    readonly reason: string,
-    readonly options: IterationOptions,
-  ) {}
-}
-
-/**
- * What the handler of an agent job returns. `agent.continue` ends the iteration: the next one waits at the end of its queue, unless a limit
- * or an approval policy holds the job. `agent.hold` asks a person. `agent.done` completes the job, as any other value does.
- */
-export const agent = {
-  continue: (options: IterationOptions & { result?: unknown } = {}): Settlement =>
-    new Settlement("continue", options.result, "", options),
-  hold: (reason: string, options: IterationOptions & { result?: unknown } = {}): Settlement =>
-    new Settlement("hold", options.result, reason, options),
-  done: (result?: unknown, options: IterationOptions = {}): Settlement => new Settlement("done", result, "", options),
-} as const;
-
 /** The fields of an acknowledgement. */
 export interface AckWords {
   resultJson: string;
@@ -64,38 +40,19 @@ export interface AckWords {
   usage: MessageInitShape<typeof UsageReportSchema> | undefined;
 }
 
-/** What a handler returned, as the wire has it. `isAgent`: for other jobs `done` is not said, it is no word for them. */
-export function ackWords(returned: unknown, isAgent: boolean): AckWords {
-  if (!(returned instanceof Settlement)) {
-    return {
-      resultJson: jsonText(returned, "result"),
-      checkpointJson: "",
-      agentStatus: "",
-      holdReason: "",
-      usage: undefined,
-    };
-  }
-  const { status, result, reason, options } = returned;
-  return {
-    resultJson: jsonText(result, "result"),
-    checkpointJson: jsonText(options.checkpoint, "checkpoint"),
-    agentStatus: status === "done" && !isAgent ? "" : status,
-    holdReason: reason,
-    usage: usageWords(options.usage),
-  };
-}
-
 export function usageWords(usage: Usage | undefined): MessageInitShape<typeof UsageReportSchema> | undefined {
   if (!usage) return undefined;
-  const whole = (value: number | undefined): bigint => BigInt(Math.max(0, Math.round(value ?? 0)));
+  const whole = (value: number | undefined): bigint =>
+    BigInt(Math.min(Math.max(0, Math.round(value ?? 0)), Number.MAX_SAFE_INTEGER));
   return {
     inputTokens: whole(usage.inputTokens),
     outputTokens: whole(usage.outputTokens),
     cacheCreationTokens: whole(usage.cacheCreationTokens),
     cacheReadTokens: whole(usage.cacheReadTokens),
-    model: usage.model ?? "",
-    provider: usage.provider ?? "",
-    costUsd: usage.costUsd ?? 0,
+    // Programs without types: a value that the wire cannot hold would hold up all acknowledgements.
+    model: String(usage.model ?? ""),
+    provider: String(usage.provider ?? ""),
+    costUsd: Number(usage.costUsd ?? 0),
   };
 }
 

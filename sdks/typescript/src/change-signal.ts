@@ -1,4 +1,4 @@
-/** Wakes those who wait for a change. A ring that nobody hears is not kept: look first, then wait, without an await between. */
+/** Wakes those who wait for a change. A change before the wait is not reported: look first, then wait, without an await between. */
 export class ChangeSignal {
   private waiting: (() => void)[] = [];
 

@@ -1,4 +1,5 @@
 import type { Transport } from "@connectrpc/connect";
+import type { Connecting } from "./node-transport.js";
 import type { Backoff } from "./retry.js";
 
 /** How long and how often calls are tried. */
@@ -13,6 +14,8 @@ export interface RetryOptions {
 export interface ClientOptions extends RetryOptions {
   /** How calls travel. `connect` and `connectWeb` make one. */
   transport: Transport;
+  /** With what a worker's thread can open a connection of its own. Undefined: heartbeats go over `transport`. */
+  connecting?: Connecting;
   /** Called once with the signal that fires when the client is closed. */
   onOpen?: (closed: AbortSignal) => void;
   /** Ends what the transport holds open. */

@@ -4,19 +4,24 @@ import { BudgetService } from "@corvo/gen/corvo/v1/budget_pb.js";
 import { Access } from "./access.js";
 import { backupBytes, type Restored, type RestoreOptions, restoreBytes } from "./admin.js";
 import { AgentCalls } from "./agent-calls.js";
-import { BudgetCalls } from "./budget-calls.js";
-import type { CallOptions, ClientOptions } from "./client-options.js";
-import { toCorvoError } from "./errors.js";
-import { finished } from "./finished.js";
+import { Batches } from "./batches.js";
+import { Budgets } from "./budgets.js";
+import type { CallOptions, ChangeOptions, ClientOptions } from "./client-options.js";
+import { CorvoError, toCorvoError } from "./errors.js";
+import { finished, resultOf } from "./finished.js";
+import type { EnqueueOptions, JobDefinition } from "./job.js";
 import { JobCalls } from "./job-calls.js";
 import { seeing } from "./min-index.js";
-import { jitteredMs, pause } from "./retry.js";
+import type { Connecting } from "./node-transport.js";
+import { checkedMs, jitteredMs, pause } from "./retry.js";
 import { Schedules } from "./schedules.js";
 import { Search } from "./search.js";
 import { validating } from "./validate-only.js";
 import { type JobEvent, type JobInfo, jobEvent } from "./views.js";
 import { Webhooks } from "./webhooks.js";
-import { Workflows } from "./workflows.js";
+
+/** Of a client that shares the connection of another one. */
+const derived = { connecting: undefined, onClose: undefined };
 
 /** Corvo's API, typed. Calls that break are repeated; those that change something carry a request id, so that they take effect once. */
 export class CorvoClient extends JobCalls {
@@ -27,11 +32,11 @@ export class CorvoClient extends JobCalls {
   /** Events for other systems. */
   readonly webhooks: Webhooks;
   /** Batches, chains, dependencies, children. */
-  readonly together: Workflows;
+  readonly batches: Batches;
   /** Iterations, replays and approval policies. */
   readonly agents: AgentCalls;
   /** Budgets and the usage ledger. */
-  readonly money: BudgetCalls;
+  readonly budgets: Budgets;
   private accessCalls: Access | undefined;
 
   constructor(options: ClientOptions) {
@@ -40,9 +45,14 @@ export class CorvoClient extends JobCalls {
     this.search = new Search(options, caller);
     this.schedules = new Schedules(options, caller);
     this.webhooks = new Webhooks(options, caller);
-    this.together = new Workflows(options, caller);
+    this.batches = new Batches(options, caller);
     this.agents = new AgentCalls(createClient(AgentService, options.transport), caller);
-    this.money = new BudgetCalls(createClient(BudgetService, options.transport), caller);
+    this.budgets = new Budgets(createClient(BudgetService, options.transport), caller);
+  }
+
+  /** @internal What a thread needs to open a connection of its own. */
+  get connecting(): Connecting | undefined {
+    return this.options.connecting;
   }
 
   /**
@@ -50,7 +60,7 @@ export class CorvoClient extends JobCalls {
    * and nothing has changed. For checking before asking a person.
    */
   validateOnly(): CorvoClient {
-    return new CorvoClient({ ...this.options, transport: validating(this.options.transport), onClose: undefined });
+    return new CorvoClient({ ...this.options, transport: validating(this.options.transport), ...derived });
   }
 
   /**
@@ -62,7 +72,7 @@ export class CorvoClient extends JobCalls {
     return new CorvoClient({
       ...this.options,
       transport: seeing(this.options.transport, minIndex),
-      onClose: undefined,
+      ...derived,
     });
   }
 
@@ -83,6 +93,29 @@ export class CorvoClient extends JobCalls {
    */
   finished(id: string, options: { signal?: AbortSignal } = {}): Promise<JobInfo> {
     return finished(this, id, options.signal, this.life.signal);
+  }
+
+  /**
+   * Adds a job and waits for its end: what its handler returned. Rejects with reason `JOB_FAILED` when the job died or was cancelled, with its
+   * last error as message, and `TIMEOUT` after `timeoutMs` (default: it waits as long as the job takes); the job goes on then.
+   */
+  async call<Payload, Result>(
+    job: JobDefinition<Payload, Result, unknown> | string,
+    payload: NoInfer<Payload>,
+    options: EnqueueOptions & ChangeOptions = {},
+  ): Promise<Result> {
+    const { timeoutMs, ...others } = options;
+    const late = timeoutMs === undefined ? undefined : AbortSignal.timeout(checkedMs("timeoutMs", timeoutMs));
+    const signals = [options.signal, late].filter((one) => one !== undefined);
+    const signal = signals.length > 1 ? AbortSignal.any(signals) : signals[0];
+    try {
+      const { id } = await this.enqueue(job, payload, { ...others, signal });
+      return resultOf(await this.finished(id, { signal })) as Result;
+    } catch (thrown) {
+      if (!late?.aborted || options.signal?.aborted) throw thrown;
+      const message = `the job has not ended after ${timeoutMs} ms`;
+      throw new CorvoError(message, { code: "deadline_exceeded", reason: "TIMEOUT", cause: thrown });
+    }
   }
 
   /** Everything the server holds as the bytes of one archive, made while it works. Write them to a file, one after the other. Admins only. */
@@ -138,7 +171,7 @@ export class CorvoClient extends JobCalls {
     let lastEventId = filter.after ?? 0n;
     const { signal } = filter;
     for (let failures = 0; !signal?.aborted && !this.life.signal.aborted; ) {
-      // The stream's own: a loop that is left tells nobody but the one who holds this.
+      // The stream's own: the end of a loop is reported only here.
       const stream = new AbortController();
       const end = (): void => stream.abort();
       signal?.addEventListener("abort", end);

@@ -62,6 +62,16 @@ export class Connection {
     this.options.onClose?.();
   };
 
+  /** @internal Workers end with their client. */
+  get closed(): boolean {
+    return this.life.signal.aborted;
+  }
+
+  /** For `await using client = connect()`. */
+  async [Symbol.asyncDispose](): Promise<void> {
+    this.close();
+  }
+
   protected change<T>(
     options: ChangeOptions,
     call: (options: WireOptions, requestId: string) => Promise<T>,

@@ -9,8 +9,9 @@ export interface JobContext<Payload = unknown> {
   /** Rises with every delivery: write it beside what you write elsewhere, and let your store refuse smaller ones. */
   readonly fence: bigint;
   /**
-   * Fires when the lease is lost (the job was cancelled, or the server gave it to somebody else), with a CorvoError as its reason, and when
-   * the worker's time to stop is over. What the handler returns after that counts for nothing. Hand it to `fetch` and the like.
+   * Fires with a CorvoError as its reason: `LEASE_LOST` (the job was cancelled, or the server gave it to another worker), `TIMEOUT` (of
+   * `handlerTimeoutMs`), or `SHUTDOWN`: the worker stops, and what is not done within 2 s goes to another one; store a checkpoint. Hand it to
+   * `fetch` and the like.
    */
   readonly signal: AbortSignal;
   /**
@@ -36,7 +37,7 @@ export interface JobContext<Payload = unknown> {
 
 /**
  * One job in hand. `ready` waits for a free hand; `running` is with its handler; `finished` has an outcome that the server is being told;
- * `lost` belongs to somebody else, or to nobody, whatever its handler still does.
+ * `lost` belongs to another worker, or to none, whatever its handler still does.
  */
 export class Delivery implements JobContext {
   state: "ready" | "running" | "finished" | "lost" = "ready";
@@ -44,6 +45,9 @@ export class Delivery implements JobContext {
   /** A step has acknowledged it: nothing is left to tell. */
   acknowledged = false;
   private abort: AbortController | undefined;
+  /** Why its signal has fired. */
+  private stoppedBy: CorvoError | undefined;
+  /** Why nothing more can be reported about it. */
   private lostBy: CorvoError | undefined;
 
   constructor(
@@ -59,24 +63,42 @@ export class Delivery implements JobContext {
   /** What a heartbeat was answered about it. */
   renewed(said: { status: "ok" | "cancel"; leaseExpiresAt: Date | undefined } | undefined): void {
     if (said?.leaseExpiresAt) this.leaseExpiresAt = said.leaseExpiresAt;
-    if (said?.status === "cancel") this.lose("LEASE_LOST", leaseLost);
+    if (said?.status === "cancel") this.lose();
   }
 
-  /** Made when somebody asks for it: most handlers of short jobs never do. */
+  /** Made when it is first read: most handlers of short jobs never do. */
   get signal(): AbortSignal {
     if (!this.abort) {
       this.abort = new AbortController();
-      if (this.lostBy) this.abort.abort(this.lostBy);
+      if (this.stoppedBy) this.abort.abort(this.stoppedBy);
     }
     return this.abort.signal;
   }
 
-  /** The handler's work is in vain. Not for a job that is finished: its acknowledgement tells. */
-  lose(reason: "LEASE_LOST" | "SHUTDOWN", message: string): void {
-    if (this.state === "finished" || this.state === "lost") return;
+  /** True after `interrupt`: what the handler throws then is no fault of its job. */
+  get interrupted(): boolean {
+    return this.stoppedBy !== undefined;
+  }
+
+  /** Asks the handler to end. It can still report. */
+  interrupt(by: CorvoError): void {
+    this.stoppedBy ??= by;
+    this.abort?.abort(this.stoppedBy);
+  }
+
+  /** The worker ends the attempt while its handler goes on. */
+  end(by: CorvoError): void {
+    this.state = "finished";
+    this.lostBy = by;
+    this.interrupt(by);
+  }
+
+  /** The handler's work is in vain. Not for a job that is finished, or acknowledged by a step. */
+  lose(): void {
+    if (this.acknowledged || this.state === "finished" || this.state === "lost") return;
     this.state = "lost";
-    this.lostBy = new CorvoError(message, { code: "aborted", reason });
-    this.abort?.abort(this.lostBy);
+    this.lostBy = new CorvoError(leaseLost, { code: "aborted", reason: "LEASE_LOST" });
+    this.interrupt(this.lostBy);
     this.onLost(this);
   }
 
@@ -95,7 +117,7 @@ export class Delivery implements JobContext {
     if (this.lostBy) throw this.lostBy;
     const { id, fence } = this.job;
     const { over, status } = await this.client.reportUsage(id, usage, { fence });
-    if (status === "cancel") this.lose("LEASE_LOST", leaseLost);
+    if (status === "cancel") this.lose();
     if (this.lostBy) throw this.lostBy;
     return over;
   };
@@ -118,4 +140,4 @@ export class Delivery implements JobContext {
   }
 }
 
-export const leaseLost = "the lease is lost: the job was cancelled, or it was given to somebody else";
+const leaseLost = "the lease is lost: the job was cancelled, or it was given to somebody else";

@@ -17,6 +17,8 @@ export interface ErrorFacts {
   retryAfterMs?: number;
   /** Only of `enqueueMany` and `enqueueBatch`, when a long list took several requests: the jobs at its beginning that were added. */
   enqueued?: readonly Enqueued[];
+  /** Of `call`: the job that failed. */
+  job?: string;
   cause?: unknown;
 }
 
@@ -27,6 +29,7 @@ export class CorvoError extends Error implements ErrorFacts {
   readonly field: string | undefined;
   readonly retryAfterMs: number | undefined;
   readonly enqueued: readonly Enqueued[];
+  readonly job: string | undefined;
 
   constructor(message: string, facts: ErrorFacts) {
     super(message, { cause: facts.cause });
@@ -36,6 +39,7 @@ export class CorvoError extends Error implements ErrorFacts {
     this.field = facts.field;
     this.retryAfterMs = facts.retryAfterMs;
     this.enqueued = facts.enqueued ?? [];
+    this.job = facts.job;
   }
 
   /**
@@ -71,6 +75,11 @@ export function toCorvoError(thrown: unknown, signal?: AbortSignal): CorvoError 
   });
 }
 
+/** The request itself is wrong, so it would be refused again. A broken connection can have the same code. */
+export function isAboutContent({ code, reason, outcomeUnknown }: CorvoError): boolean {
+  return reason === "TOO_LARGE" || (code === "invalid_argument" && !outcomeUnknown);
+}
+
 export function cancelled(cause: unknown): CorvoError {
   return new CorvoError(cause instanceof Error ? cause.message : "the call was cancelled", {
     code: "canceled",
@@ -79,10 +88,12 @@ export function cancelled(cause: unknown): CorvoError {
   });
 }
 
-/** Without the server's detail and headers nobody answered: the connection broke before, during or after the call, whatever code that got. */
+/** Without the server's detail and headers there was no response: the connection broke before, during or after the call, whatever code that got. */
 function ownReason(error: ConnectError, code: string): string {
   if (error.code === Code.DeadlineExceeded) return "TIMEOUT";
   if (error.code === Code.ResourceExhausted && error.rawMessage.startsWith("message size")) return "TOO_LARGE"; // the transport, here or there
+  // Something between us and the server, for example a proxy whose routes are being changed.
+  if (error.rawMessage === "HTTP 404") return "UNAVAILABLE";
   const answered = !error.metadata.keys().next().done;
   return answered && error.code !== Code.Unavailable ? code.toUpperCase() : "UNAVAILABLE";
 }

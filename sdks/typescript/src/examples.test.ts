@@ -25,7 +25,8 @@ function run(args: string[]): {
 } {
   const child = spawn(process.execPath, args, {
     cwd: root,
-    env: { ...process.env, CORVO_SERVER: server.url },
+    // With stand-ins for the packages that examples import.
+    env: { ...process.env, CORVO_SERVER: server.url, TSX_TSCONFIG_PATH: "sdks/typescript/examples/tsconfig.json" },
     stdio: ["ignore", "pipe", "pipe"],
   });
   children.push(child);
@@ -51,29 +52,32 @@ function run(args: string[]): {
 }
 const example = (name: string): string[] => ["--import", "tsx", `sdks/typescript/examples/${name}.ts`];
 
-test("the producer's jobs are done by the worker, which ends at SIGTERM", async () => {
-  const worker = run(example("worker"));
-  const producer = run(example("producer"));
-  const produced = await producer.end;
-  expect(produced).toEqual({
-    code: 0,
-    lines: [
-      expect.stringMatching(/^added job_/),
-      "added 2 thumbnails",
-      expect.stringMatching(/^completed job_\w+ \{"sentAt":"2/),
-    ],
-  });
+test("first: a job from its enqueue to its result", async () => {
+  expect(await run(example("first")).end).toEqual({ code: 0, lines: ["64-cat.png"] });
+});
+
+test("invoices: dates arrive as dates, and SIGTERM ends the worker after its jobs", async () => {
   const client = connect({ url: server.url });
-  const queue = async (name: string) => (await client.queues()).find((queue) => queue.name === `examples.${name}`);
-  const all = (completed: number) => ({ completed, pending: 0, active: 0, retrying: 0, dead: 0 });
-  await expect.poll(() => queue("thumbnail"), { timeout: 20_000 }).toMatchObject(all(2));
-  expect(await queue("welcome")).toMatchObject(all(1));
-  client.close();
+  const { id } = await client.enqueue("invoices", { order: "7", due: new Date(0) });
+  const worker = run(example("invoices"));
+  await worker.until(/^UPDATE/);
+  await client.finished(id);
   worker.child.kill("SIGTERM");
-  const worked = await worker.end;
-  expect(worked.code).toBe(0);
-  expect(worked.lines).toContain("Dear Ada, welcome! (to ada@example.com)");
-  expect(worked.lines.filter((line) => line.startsWith("failed"))).toEqual([]);
+  expect(await worker.end).toEqual({
+    code: 0,
+    lines: [expect.stringMatching(/^UPDATE 7 1970-01-01T00:00:00.000Z [1-9]\d*$/), "closed"],
+  });
+  client.close();
+});
+
+test("research: an agent that takes notes until it is done", async () => {
+  const client = connect({ url: server.url });
+  const worker = run(example("research"));
+  const notes = await client.call("research", { goal: "crows" }, { agent: {} });
+  expect(notes).toEqual(["crows: step 1", "crows: step 2"]);
+  worker.child.kill("SIGTERM");
+  expect((await worker.end).code).toBe(0);
+  client.close();
 });
 
 test("a worker that stopped holds its process no longer, even with its client open", async () => {

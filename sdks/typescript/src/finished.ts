@@ -1,5 +1,5 @@
 import type { CorvoClient } from "./client.js";
-import { cancelled, toCorvoError } from "./errors.js";
+import { CorvoError, cancelled, toCorvoError } from "./errors.js";
 import { pause } from "./retry.js";
 import type { JobInfo } from "./views.js";
 
@@ -26,7 +26,7 @@ export async function finished(
     const events = client.subscribe({ jobIds: [id], after: newest, signal: over.signal });
     const next = (): Promise<"event"> => {
       const event = events.next().then(() => "event" as const);
-      event.catch(() => {}); // it may fail before somebody waits for it
+      event.catch(() => {}); // it may fail before the program waits for it
       return event;
     };
     const soon = (): Promise<void> => pause(lookAgainMs, over.signal);
@@ -53,4 +53,11 @@ async function look(client: CorvoClient, id: string, signal: AbortSignal): Promi
     if (error.retryable || error.outcomeUnknown) return undefined;
     throw error;
   }
+}
+
+/** What the handler of an ended job returned; throws when it was not completed. */
+export function resultOf({ id, state, result, errors, releaseReason }: JobInfo): unknown {
+  if (state === "completed") return result;
+  const why = state === "cancelled" ? releaseReason : errors.at(-1)?.error;
+  throw new CorvoError(why || `job ${id} is ${state}`, { code: "aborted", reason: "JOB_FAILED", job: id });
 }

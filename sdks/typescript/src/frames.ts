@@ -1,17 +1,39 @@
 import type { MessageInitShape } from "@bufbuild/protobuf";
-import type { Client } from "@connectrpc/connect";
+import { type Client, createContextValues } from "@connectrpc/connect";
 import type {
   LifecycleStreamRequestSchema,
   LifecycleStreamResponse,
   WorkerService,
 } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { CorvoError, toCorvoError } from "./errors.js";
+import { serverTimeoutMs } from "./transport-options.js";
 
 export type Frame = MessageInitShape<typeof LifecycleStreamRequestSchema>;
 
-/** One lifecycle stream: frames out, answers in, one after the other. A broken stream rejects; the next exchange opens a new one. */
+export type FrameAnswer = Pick<LifecycleStreamResponse, "jobs" | "outcomes" | "error">;
+
+/** Streams that were cut before their first answer, in a row, after which calls are tried. */
+const cutsMax = 2;
+/**
+ * So long after an answer, cuts are taken for faults of network or server. A call does not get the jobs that were granted
+ * to the frame that it replaces, so each of them would lose an attempt.
+ */
+const trustMs = 60_000;
+/** How long calls take the place of streams. */
+const callsMs = 300_000;
+/** How long an answer may take beyond the wait of its frame. */
+const answerMs = 30_000;
+
+/**
+ * One lifecycle stream: frames out, answers in, one after the other. A broken stream rejects; the next exchange opens a new one. Where a proxy breaks
+ * all of them, single calls serve for five minutes.
+ */
 export class FrameStream {
   private open: OpenStream | undefined;
+  private cuts = 0;
+  private trustedUntilMs = 0;
+  private callsUntilMs = 0;
+  private calling: AbortController | undefined;
 
   constructor(private readonly rpc: Client<typeof WorkerService>) {}
 
@@ -19,7 +41,8 @@ export class FrameStream {
    * Sends a frame and waits for its answer. Not to be called again before that. When the server names the leader, the client has connected
    * there, and the frame goes out once more.
    */
-  async exchange(frame: Frame): Promise<LifecycleStreamResponse> {
+  async exchange(frame: Frame): Promise<FrameAnswer> {
+    if (performance.now() < this.callsUntilMs) return this.call(frame);
     const answer = await this.tryExchange(frame);
     if (answer.error !== "NOT_LEADER") return answer;
     const again = answer.leaderAddr === "" ? answer : await this.tryExchange(frame);
@@ -27,16 +50,57 @@ export class FrameStream {
     throw new CorvoError("the server does not lead", { code: "unavailable", reason: "NOT_LEADER" });
   }
 
-  private async tryExchange(frame: Frame): Promise<LifecycleStreamResponse> {
+  private async tryExchange(frame: Frame): Promise<FrameAnswer & { leaderAddr?: string }> {
     this.open ??= new OpenStream(this.rpc);
     const open = this.open;
+    // A proxy can keep a connection alive whose server is gone. The frame can be repeated.
+    const timer = setTimeout(() => open.end(), (frame.waitMs ?? 0) + answerMs);
     try {
       const answer = await open.exchange(frame);
+      this.cuts = 0;
+      this.trustedUntilMs = performance.now() + trustMs;
       if (answer.error === "NOT_LEADER") this.end();
       return answer;
     } catch (thrown) {
+      const ended = this.open !== open;
       open.end();
-      if (this.open === open) this.open = undefined;
+      if (!ended) this.open = undefined;
+      const error = toCorvoError(thrown);
+      if (ended || !this.breaksStreams(error, open.answered)) throw error;
+      this.cuts = 0;
+      const answer = await this.call(frame);
+      this.callsUntilMs = performance.now() + callsMs;
+      return answer;
+    } finally {
+      clearTimeout(timer);
+    }
+  }
+
+  /** A server that is away is no proxy that breaks streams: then the connection fails, or a stream that has worked. */
+  private breaksStreams({ code, message, reason }: CorvoError, hadWorked: boolean): boolean {
+    if (code === "unimplemented" || message === "HTTP 505") return true;
+    if (hadWorked || performance.now() < this.trustedUntilMs) return false;
+    if (reason === "UNAVAILABLE" && !/^(connect|getaddrinfo) /.test(message)) this.cuts++;
+    return this.cuts >= cutsMax;
+  }
+
+  /** The same by a single call. Its request ID is another one, because the content differs from that of the frame. */
+  private async call(frame: Frame): Promise<FrameAnswer> {
+    this.calling = new AbortController();
+    const { signal } = this.calling;
+    const requestId = `${frame.retryId}/call`;
+    try {
+      if (frame.acks?.length) {
+        const { outcomes } = await this.rpc.ackBatch({ items: frame.acks, requestId }, { signal, timeoutMs: answerMs });
+        return { jobs: [], outcomes, error: "" };
+      }
+      const { queues, workerId, hostname, leaseDuration, fetchCount: count, waitMs = 0 } = frame;
+      const request = { queues, workerId, hostname, leaseDuration, count, requestId };
+      // A server ends its wait 50 ms before the deadline that it is told.
+      const contextValues = createContextValues().set(serverTimeoutMs, waitMs + 50);
+      const { jobs } = await this.rpc.fetchBatch(request, { signal, contextValues, timeoutMs: waitMs + 10_000 });
+      return { jobs, outcomes: [], error: "" };
+    } catch (thrown) {
       throw toCorvoError(thrown);
     }
   }
@@ -45,6 +109,7 @@ export class FrameStream {
   end(): void {
     this.open?.end();
     this.open = undefined;
+    this.calling?.abort();
   }
 }
 
@@ -54,6 +119,7 @@ class OpenStream {
   private readonly queued: Frame[] = [];
   private wanted: ((frame: IteratorResult<Frame, undefined>) => void) | undefined;
   private ended = false;
+  answered = false;
 
   constructor(rpc: Client<typeof WorkerService>) {
     const over = (): Promise<IteratorReturnResult<undefined>> => {
@@ -76,6 +142,7 @@ class OpenStream {
     const answer = await this.answers.next();
     if (answer.done)
       throw new CorvoError("the server ended the stream", { code: "unavailable", reason: "UNAVAILABLE" });
+    this.answered = true;
     return answer.value;
   }
 

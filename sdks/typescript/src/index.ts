@@ -1,23 +1,34 @@
 export * from "./access.js";
 export type { Restored, RestoreOptions } from "./admin.js";
-export { type AgentLimits, type AgentPosition, agent, type IterationOptions, Settlement } from "./agent.js";
+export type { AgentLimits, AgentPosition, IterationOptions } from "./agent.js";
 export { AgentCalls, type IterationInfo, type PolicyConditions, type PolicyInfo } from "./agent-calls.js";
+export type {
+  BatchCallback,
+  Batches,
+  BatchInfo,
+  ChainInfo,
+  ChainStepInfo,
+  ChildrenInfo,
+  DependencyInfo,
+} from "./batches.js";
 export {
-  BudgetCalls as MoneyCalls,
   type BudgetInfo,
   type BudgetLimits,
   type BudgetScope,
+  Budgets,
   type UsageSummary,
   type UsageTotals,
-} from "./budget-calls.js";
+} from "./budgets.js";
 export * from "./client.js";
 export * from "./client-options.js";
 export { CorvoError, type ErrorFacts } from "./errors.js";
 export type { Explanation, WaitReason } from "./explain.js";
 export { type ChainOptions, type ChainStep, defineJob, type EnqueueOptions, type JobDefinition } from "./job.js";
 export { type ConnectOptions, connect } from "./node.js";
+export { agent, type Ending, Outcome, outcome } from "./outcome.js";
 export type { Backoff } from "./retry.js";
 export type { ScheduleInfo, ScheduleOptions, Schedules } from "./schedules.js";
+export type { StandardSchema } from "./schema.js";
 export type {
   BulkAction,
   BulkOptions,
@@ -33,12 +44,3 @@ export type { StepOptions, Stepped, Usage } from "./step.js";
 export * from "./views.js";
 export * from "./webhooks.js";
 export * from "./worker.js";
-export type {
-  BatchCallback,
-  BatchInfo,
-  ChainInfo,
-  ChainStepInfo,
-  ChildrenInfo,
-  DependencyInfo,
-  Workflows as Together,
-} from "./workflows.js";

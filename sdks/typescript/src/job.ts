@@ -1,12 +1,20 @@
 import type { AgentLimits } from "./agent.js";
+import type { SchemaInput, SchemaOutput, StandardSchema } from "./schema.js";
 
-/** A kind of job: which queue it goes to, what its payload and result are. Shared by those who add jobs and those who do them. */
-export interface JobDefinition<Payload, Result = void> {
+/**
+ * A kind of job: which queue it goes to, what its payload and result are. Shared by those who add jobs and those who do them. `Received`: the
+ * payload as handlers get it, which a schema may make from the one that was sent.
+ */
+export interface JobDefinition<Payload, Result = void, Received = Payload> {
   readonly queue: string;
   readonly options: EnqueueOptions;
+  readonly schema?: StandardSchema<unknown, Received>;
   /** Types only; never present at run time. */
   readonly types?: { payload: Payload; result: Result };
 }
+
+/** A kind of job, or the name of a queue. */
+export type AnyJob = JobDefinition<never, unknown, unknown> | JobDefinition<unknown, unknown, unknown> | string;
 
 /** Options of one job; every one has the server's default. Durations are whole milliseconds or are rounded up to them. */
 export interface EnqueueOptions {
@@ -26,6 +34,8 @@ export interface EnqueueOptions {
   backoffBaseMs?: number;
   /** Longest back-off; Infinity: no cap. Default 600,000. */
   backoffMaxMs?: number;
+  /** Wait before the job can be fetched, up to 366 days, counted by the server's clock. Not with `scheduledAt`. Default 0. */
+  delayMs?: number;
   /** Not before this time. Default: at once. */
   scheduledAt?: Date;
   /** The job dies unless it is fetched within this time. Default: never. */
@@ -42,7 +52,7 @@ export interface EnqueueOptions {
   chain?: ChainOptions;
   /** Ids of up to 1,000 jobs that must be completed before this one is handed out. */
   dependsOn?: readonly string[];
-  /** Open batch that this job joins (see `client.together.createBatch`). */
+  /** Open batch that this job joins (see `client.batches.create`). */
   batchId?: string;
 }
 
@@ -57,20 +67,52 @@ export interface ChainOptions {
 }
 
 export interface ChainStep {
-  job: JobDefinition<never, unknown> | JobDefinition<unknown, unknown> | string;
+  job: AnyJob;
   payload?: Record<string, unknown>;
 }
 
-/** Defines a kind of job once. `options` are the defaults of each job of this kind. */
-export function defineJob<Payload, Result = void>(
+/**
+ * Defines a kind of job once. `options` are the defaults of each job of this kind. With a `schema`, payloads are checked when they are sent, and
+ * again when a worker gets them: handlers have what the schema makes of the JSON, for example dates. Without one, the payload must be what JSON
+ * keeps: a type with a Date, Map, Set or bigint does not compile.
+ */
+export function defineJob<Schema extends StandardSchema, Result = unknown>(
   queue: string,
-  options: EnqueueOptions = {},
-): JobDefinition<Payload, Result> {
-  return { queue: checkedQueue(queue), options };
+  options: EnqueueOptions & { schema: Schema },
+): JobDefinition<SchemaInput<Schema>, Result, SchemaOutput<Schema>>;
+export function defineJob<Payload, Result = void>(
+  queue: KeptByJson<Payload>,
+  options?: EnqueueOptions & { schema?: undefined },
+): JobDefinition<Payload, Result>;
+export function defineJob(
+  queue: string,
+  { schema, ...options }: EnqueueOptions & { schema?: StandardSchema } = {},
+): JobDefinition<unknown, unknown> {
+  return { queue: checkedQueue(queue), options, schema };
 }
 
+type KeptByJson<Payload> =
+  true extends Loses<Payload>
+    ? "the payload has a Date, Map, Set or bigint, which JSON does not keep: give a schema that restores it"
+    : string;
+
+type Lost = Date | ReadonlyMap<unknown, unknown> | ReadonlySet<unknown> | bigint | symbol | ArrayBufferView;
+
+/** True: JSON loses a part of it. Looks five levels deep, because a type can contain itself. */
+type Loses<T, Depth extends 0[] = []> = Depth["length"] extends 5
+  ? false
+  : unknown extends T
+    ? false
+    : T extends Lost
+      ? true
+      : T extends readonly (infer Item)[]
+        ? Loses<Item, [...Depth, 0]>
+        : T extends object
+          ? { [Key in keyof T]: Loses<T[Key], [...Depth, 0]> }[keyof T]
+          : false;
+
 /** The queue of a job definition or a queue's name; throws when it cannot be one. */
-export function queueOf(job: JobDefinition<never, unknown> | JobDefinition<unknown, unknown> | string): string {
+export function queueOf(job: AnyJob): string {
   return typeof job === "string" ? checkedQueue(job) : job.queue;
 }
 

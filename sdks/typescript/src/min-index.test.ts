@@ -32,8 +32,8 @@ test("atLeast: every read asks for the index, writes do not, and an index of its
   await client.search.page({ queue: "mail" });
   await client.search.page({ queue: "mail" }, { minIndex: 80n });
   await client.search.errors();
-  await client.together.children("job_1");
-  await client.money.budgets();
+  await client.batches.children("job_1");
+  await client.budgets.list();
   await client.access.keys();
   await client.webhooks.list();
   for await (const _ of client.schedules.list()) break;

@@ -2,15 +2,18 @@ import { create, type MessageInitShape } from "@bufbuild/protobuf";
 import { timestampFromDate } from "@bufbuild/protobuf/wkt";
 import { type EnqueueRequest, EnqueueRequestSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { agentConfig } from "./agent.js";
-import { type ChainOptions, type ChainStep, type EnqueueOptions, type JobDefinition, queueOf } from "./job.js";
+import { type AnyJob, type ChainOptions, type ChainStep, type EnqueueOptions, queueOf } from "./job.js";
+import { validated } from "./schema.js";
 
 /** The wire's request for a job. Throws on what no server could accept, with the option's name. */
 export function enqueueRequest(
-  job: JobDefinition<never, unknown> | JobDefinition<unknown, unknown> | string,
+  job: AnyJob,
   payload: unknown,
-  given: EnqueueOptions,
+  given: EnqueueOptions & { requestId?: string },
 ): EnqueueRequest {
   const options = typeof job === "string" ? given : { ...job.options, ...given };
+  if (options.delayMs !== undefined && options.scheduledAt !== undefined)
+    throw new RangeError("delayMs and scheduledAt exclude each other");
   const init: MessageInitShape<typeof EnqueueRequestSchema> = {
     queue: queueOf(job),
     payloadJson: jsonText(payload, "payload"),
@@ -23,6 +26,7 @@ export function enqueueRequest(
     retryMaxDelay:
       options.backoffMaxMs === Number.POSITIVE_INFINITY ? "0s" : duration("backoffMaxMs", options.backoffMaxMs),
     scheduledAt: options.scheduledAt && timestampFromDate(validDate("scheduledAt", options.scheduledAt)),
+    delayMs: BigInt(checkedDelayMs("delayMs", options.delayMs ?? 0)),
     expireAfterMs: whole("expireAfterMs", options.expireAfterMs),
     tagsJson: jsonText(options.tags, "tags"),
     checkpointJson: jsonText(options.checkpoint, "checkpoint"),
@@ -32,8 +36,20 @@ export function enqueueRequest(
     dependsOn: [...(options.dependsOn ?? [])],
     batchId: options.batchId ?? "",
     agent: agentConfig(options.agent),
+    requestId: options.requestId ?? "",
   };
   return create(EnqueueRequestSchema, init);
+}
+
+/** The same, after the job's schema has accepted the payload as the worker will get it. */
+export async function checkedRequest(
+  job: AnyJob,
+  payload: unknown,
+  options: EnqueueOptions & { requestId?: string },
+): Promise<EnqueueRequest> {
+  const request = enqueueRequest(job, payload, options);
+  if (typeof job !== "string" && job.schema) await validated(job.schema, JSON.parse(request.payloadJson || "{}"));
+  return request;
 }
 
 function chainOf(queue: string, { then, onFailure, onExit }: ChainOptions) {
@@ -60,6 +76,14 @@ export function newRequestId(): string {
   if (typeof crypto.randomUUID === "function") return crypto.randomUUID();
   return Array.from(crypto.getRandomValues(new Uint8Array(16)), (byte) => byte.toString(16).padStart(2, "0")).join("");
 }
+
+/** A delay that the server takes, in whole milliseconds; throws with the option's name. */
+export function checkedDelayMs(name: string, ms: number): number {
+  if (ms >= 0 && ms <= delayMsMax) return Math.ceil(ms);
+  throw new RangeError(`${name} must be 0 to ${delayMsMax} ms, not ${ms}`);
+}
+/** 366 days. */
+const delayMsMax = 31_622_400_000;
 
 function whole(name: string, value: number | undefined): bigint {
   if (value === undefined) return 0n;

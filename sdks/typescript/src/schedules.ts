@@ -3,7 +3,7 @@ import { type Client, createClient, type CallOptions as WireOptions } from "@con
 import { CatchUpPolicy, OverlapPolicy, type Schedule, ScheduleService } from "@corvo/gen/corvo/v1/schedule_pb.js";
 import type { CallOptions, ChangeOptions, ClientOptions } from "./client-options.js";
 import type { EnqueueOptions, JobDefinition } from "./job.js";
-import { enqueueRequest } from "./requests.js";
+import { checkedRequest } from "./requests.js";
 
 /** How a schedule runs. */
 export interface ScheduleOptions {
@@ -19,7 +19,7 @@ export interface ScheduleOptions {
   paused?: boolean;
   description?: string;
   /** Of each job. A time and a request id have no place here. */
-  job?: Omit<EnqueueOptions, "scheduledAt">;
+  job?: Omit<EnqueueOptions, "scheduledAt" | "delayMs">;
 }
 
 export interface ScheduleInfo {
@@ -68,7 +68,7 @@ export class Schedules {
   async put<Payload>(
     name: string,
     cron: string,
-    job: JobDefinition<Payload, unknown> | string,
+    job: JobDefinition<Payload, unknown, unknown> | string,
     payload: NoInfer<Payload>,
     options: ScheduleOptions & ChangeOptions = {},
   ): Promise<{ id: string; replaced: boolean }> {
@@ -77,7 +77,8 @@ export class Schedules {
       name,
       cron,
       timezone,
-      job: enqueueRequest(job, payload, options.job ?? {}),
+      // A kind of job can have a delay, but the schedule says when its jobs run.
+      job: await checkedRequest(job, payload, { ...options.job, scheduledAt: undefined, delayMs: undefined }),
       overlap: overlapNumbers[options.overlap ?? "skip"],
       catchUp: catchUpNumbers[options.catchUp ?? "last"],
       jitter,

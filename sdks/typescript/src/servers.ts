@@ -25,7 +25,10 @@ export class Servers {
   constructor(
     /** Without slashes at their end. */
     private readonly urls: readonly string[],
-    private readonly open: (url: string) => Transport,
+    /** `gone` is to be called when a server cannot be reached. */
+    private readonly open: (url: string, gone: (error: unknown) => void) => Transport,
+    /** True: a call that took too long is a reason to go on to the next server, too. */
+    private readonly impatient = false,
   ) {
     this.current = urls[0];
   }
@@ -69,13 +72,15 @@ export class Servers {
 
   private of(url: string): Transport {
     let transport = this.transports.get(url);
-    if (transport === undefined) this.transports.set(url, (transport = this.open(url)));
+    if (transport === undefined)
+      this.transports.set(url, (transport = this.open(url, (error) => this.failed(url, error))));
     return transport;
   }
 
   /** Other calls may have noticed it before. */
   private failed(url: string, thrown: unknown): void {
-    if (url !== this.current || !leaveReasons.has(toCorvoError(thrown).reason)) return;
+    const { reason } = toCorvoError(thrown);
+    if (url !== this.current || !(leaveReasons.has(reason) || (this.impatient && reason === "TIMEOUT"))) return;
     this.lost = { url, untilMs: performance.now() + lostMs };
     this.proxied = false;
     this.current = this.urls[(this.urls.indexOf(url) + 1) % this.urls.length];

@@ -1,8 +1,8 @@
 import type { MessageInitShape } from "@bufbuild/protobuf";
 import type { EnqueueRequest, StepRequestSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
 import type { LeaseOptions } from "./client-options.js";
-import type { EnqueueOptions, JobDefinition } from "./job.js";
-import { enqueueRequest, jsonText, newRequestId } from "./requests.js";
+import type { AnyJob, EnqueueOptions } from "./job.js";
+import { checkedRequest, jsonText, newRequestId } from "./requests.js";
 
 /** What a model call, or anything else that costs, used. */
 export interface Usage {
@@ -19,7 +19,7 @@ export interface Usage {
 export interface StepOptions {
   /** Jobs to add; children of this one unless `parentId` says otherwise. */
   jobs?: readonly {
-    job: JobDefinition<never, unknown> | JobDefinition<unknown, unknown> | string;
+    job: AnyJob;
     payload: unknown;
     options?: EnqueueOptions;
   }[];
@@ -42,14 +42,16 @@ export interface Stepped {
 
 const whole = (n: number | undefined): bigint => BigInt(Math.max(0, Math.round(n ?? 0)));
 
-export function stepRequest(
+export async function stepRequest(
   id: string,
   step: StepOptions & LeaseOptions,
-): MessageInitShape<typeof StepRequestSchema> & { jobs: EnqueueRequest[] } {
+): Promise<MessageInitShape<typeof StepRequestSchema> & { jobs: EnqueueRequest[] }> {
   const { usage } = step;
   return {
     jobId: id,
-    jobs: (step.jobs ?? []).map(({ job, payload, options }) => enqueueRequest(job, payload, options ?? {})),
+    jobs: await Promise.all(
+      (step.jobs ?? []).map(({ job, payload, options }) => checkedRequest(job, payload, options ?? {})),
+    ),
     checkpointJson: jsonText(step.checkpoint, "checkpoint"),
     resultJson: jsonText(step.result, "result"),
     keep: step.keep ?? false,

@@ -25,6 +25,8 @@ export class FetchedJob<Payload = unknown> {
   readonly tagsJson: string;
   /** Where an agent job is. Undefined: it is none. */
   readonly agent: AgentPosition | undefined;
+  /** How often workers have released it, for example to snooze it. */
+  readonly releases: number;
   /** What a person said when the job was sent back. Empty: nothing. */
   readonly revisionNote: string;
   /** W3C trace context of the producer. Empty: none. The worker continues it if `@opentelemetry/api` is set up. */
@@ -44,10 +46,15 @@ export class FetchedJob<Payload = unknown> {
     this.checkpointJson = job.checkpointJson;
     this.tagsJson = job.tagsJson;
     this.agent = position(job.agent);
+    this.releases = job.releases;
     this.revisionNote = job.revisionNote;
     this.traceparent = job.traceparent;
   }
 
+  /** @internal What a schema made of it. */
+  restore(payload: Payload): void {
+    this.#payload = { value: payload };
+  }
   get payload(): Payload {
     return (this.#payload ??= { value: parsed(this.payloadJson, {}) as Payload }).value;
   }
@@ -100,6 +107,10 @@ export class JobInfo {
   readonly revisionNote: string;
   /** How often it was sent back. */
   readonly revisions: number;
+  /** How often workers have released it. */
+  readonly releases: number;
+  /** Why a worker last released or cancelled it. Empty: not said. */
+  readonly releaseReason: string;
   /** Cost of everything that was reported for it, in dollars. */
   readonly costUsd: number;
   /** Failures, oldest first; at most the last 100 are kept. */
@@ -142,6 +153,8 @@ export class JobInfo {
     this.agent = position(job.agent);
     this.revisionNote = job.revisionNote;
     this.revisions = job.revisions;
+    this.releases = job.releases;
+    this.releaseReason = job.releaseReason;
     this.costUsd = job.costUsd;
     this.errors = job.errors.map(({ attempt, error, backtrace, createdAt }) => ({
       attempt,
@@ -266,6 +279,8 @@ export interface WorkerFacts {
   /** At most 64 bytes each. */
   sdk: string;
   sdkVersion: string;
+  /** Of the program, at most 64 bytes. */
+  version?: string;
   /** Jobs that it does at a time. */
   slots: number;
   /** Queues that it serves, at most 100 and 4096 bytes together. */
@@ -325,7 +340,7 @@ export interface JobEvent {
   data: unknown;
   /** Log index of its cause. */
   index: bigint;
-  /** Who asked for it; empty: nobody in particular, or time did. */
+  /** Who asked for it; empty: no known caller, or a timer did. */
   actor: string;
   /** Why, in words: the error of `failed`. */
   reason: string;

@@ -1,27 +1,27 @@
 import { createContextValues } from "@connectrpc/connect";
 import { EnqueueOutcome, type EnqueueRequest } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { usageWords } from "./agent.js";
+import type { BatchCallback } from "./batches.js";
 import type { CallOptions, ChangeOptions, Enqueued, FetchOptions, LeaseOptions } from "./client-options.js";
 import { Connection } from "./connection.js";
 import { CorvoError, toCorvoError } from "./errors.js";
 import type { EnqueueOptions, JobDefinition } from "./job.js";
 import { bytesAtMost, jobMessages, messageBytesMax, split } from "./message-size.js";
-import { enqueueRequest, jsonText, newRequestId } from "./requests.js";
+import { checkedDelayMs, checkedRequest, jsonText, newRequestId } from "./requests.js";
 import { type StepOptions, type Stepped, stepRequest, type Usage } from "./step.js";
 import { activeTraceparent } from "./trace.js";
 import { serverTimeoutMs } from "./transport-options.js";
 import { FetchedJob, type HeartbeatAnswer, heartbeatAnswer, type WorkerFacts } from "./views.js";
-import type { BatchCallback } from "./workflows.js";
 
 /** What producers and workers say: jobs are added, leased, kept and ended. */
 export class WorkCalls extends Connection {
   /** Adds a job. Resolves when it is on disk. */
   async enqueue<Payload>(
-    job: JobDefinition<Payload, unknown> | string,
+    job: JobDefinition<Payload, unknown, unknown> | string,
     payload: NoInfer<Payload>,
     options: EnqueueOptions & ChangeOptions = {},
   ): Promise<Enqueued> {
-    const [request] = await traced([enqueueRequest(job, payload, options)]);
+    const [request] = await traced([await requestOf({ job, payload, options })]);
     await this.messagesOf([request], options);
     request.requestId = options.requestId ?? newRequestId();
     const answer = await this.repeat(options, (o) => this.rpc.worker.enqueue(request, o));
@@ -33,7 +33,7 @@ export class WorkCalls extends Connection {
    * of the error has the jobs of those before it, and the same call with the same `requestId` adds the rest.
    */
   async enqueueMany<Payload>(jobs: readonly JobToAdd<Payload>[], options: ChangeOptions = {}): Promise<Enqueued[]> {
-    const messages = await this.messagesOf(await traced(jobs.map(requestOf)), options);
+    const messages = await this.messagesOf(await traced(await Promise.all(jobs.map(requestOf))), options);
     return this.addAll(messages, { ...options, requestId: options.requestId ?? newRequestId() });
   }
 
@@ -43,7 +43,7 @@ export class WorkCalls extends Connection {
     callback?: BatchCallback,
     options: ChangeOptions = {},
   ): Promise<{ batchId: string; jobs: Enqueued[] }> {
-    const messages = await this.messagesOf(await traced(jobs.map(requestOf)), options);
+    const messages = await this.messagesOf(await traced(await Promise.all(jobs.map(requestOf))), options);
     const batch = { callbackQueue: callback?.queue ?? "", callbackPayloadJson: jsonText(callback?.payload, "payload") };
     const requestId = options.requestId ?? newRequestId();
     if (messages.length === 1) {
@@ -152,16 +152,22 @@ export class WorkCalls extends Connection {
     return { state: (state || "completed") as "completed" | "pending" | "held", holdReason };
   }
 
-  /** Reports a failed attempt. */
+  /**
+   * Reports a failed attempt. `retryAfterMs`: wait before the next attempt, up to 366 days, in place of the job's back-off. `final`: the job is
+   * dead now, whatever attempts it has left.
+   */
   async fail(
     id: string,
     error: string,
-    options: LeaseOptions & { backtrace?: string } = {},
+    options: LeaseOptions & { backtrace?: string; retryAfterMs?: number; final?: boolean } = {},
   ): Promise<{ status: "retrying" | "dead"; attemptsRemaining: number }> {
     const request = {
       jobId: id,
       error,
       backtrace: options.backtrace ?? "",
+      retryAfterMs:
+        options.retryAfterMs === undefined ? undefined : BigInt(checkedDelayMs("retryAfterMs", options.retryAfterMs)),
+      final: options.final ?? false,
       fence: options.fence ?? 0n,
       requestId: options.requestId ?? newRequestId(),
     };
@@ -174,7 +180,7 @@ export class WorkCalls extends Connection {
    * used is charged, and any number of jobs are added as its children.
    */
   async step(id: string, step: StepOptions & LeaseOptions = {}): Promise<Stepped> {
-    const request = stepRequest(id, step);
+    const request = await stepRequest(id, step);
     if ((await this.messagesOf(request.jobs, step)).length > 1) {
       throw new CorvoError("the jobs of a step must fit in one message: 10,000 jobs, 15 MiB", {
         code: "invalid_argument",
@@ -186,10 +192,19 @@ export class WorkCalls extends Connection {
     return { state: answer.state as Stepped["state"], jobIds: answer.jobIds };
   }
 
-  /** Gives a leased job back: the next in turn of its priority, and the attempt does not count. */
-  async release(id: string, options: LeaseOptions & { checkpoint?: unknown } = {}): Promise<void> {
+  /**
+   * Gives a leased job back: the next in turn of its priority, or after `delayMs` (up to 366 days), and the attempt does not count. `cancel`:
+   * ends it instead, because it is no longer needed. `reason`: for people, at most 4 KiB.
+   */
+  async release(
+    id: string,
+    options: LeaseOptions & { checkpoint?: unknown; delayMs?: number; cancel?: boolean; reason?: string } = {},
+  ): Promise<void> {
     const request = {
       jobId: id,
+      delayMs: BigInt(checkedDelayMs("delayMs", options.delayMs ?? 0)),
+      cancel: options.cancel ?? false,
+      reason: options.reason ?? "",
       checkpointJson: jsonText(options.checkpoint, "checkpoint"),
       fence: options.fence ?? 0n,
       requestId: options.requestId ?? newRequestId(),
@@ -256,16 +271,17 @@ export class WorkCalls extends Connection {
 
 /** A job of a list. */
 export interface JobToAdd<Payload> {
-  job: JobDefinition<Payload, unknown> | string;
+  job: JobDefinition<Payload, unknown, unknown> | string;
   payload: NoInfer<Payload>;
-  options?: EnqueueOptions;
+  /** `requestId`: this job is added once within an hour, in whatever list it is sent, for example the ID of a row of an outbox. */
+  options?: EnqueueOptions & { requestId?: string };
 }
 
 /** One call must not hold up the others of a busy server. */
 const heartbeatsPerCall = 1_000;
 
-function requestOf<Payload>({ job, payload, options }: JobToAdd<Payload>): EnqueueRequest {
-  return enqueueRequest(job, payload, options ?? {});
+function requestOf<Payload>({ job, payload, options }: JobToAdd<Payload>): Promise<EnqueueRequest> {
+  return checkedRequest(job, payload, options ?? {});
 }
 
 /** Jobs without a trace context get that of the active span. */

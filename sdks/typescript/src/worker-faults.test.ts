@@ -1,40 +1,9 @@
 import { Code, ConnectError } from "@connectrpc/connect";
-import { AckOutcome, type LifecycleStreamRequest } from "@corvo/gen/corvo/v1/worker_pb.js";
+import { AckOutcome } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { expect, test, vi } from "vitest";
-import { Worker, type WorkerOptions } from "./index.js";
-import { during, Events, gate } from "./testing/events.js";
-import { type FakeServer, fakeClient, never } from "./testing/fake-server.js";
-
-const leased = (n: number, more: object = {}) => ({
-  jobId: `job_${n}`,
-  queue: "q",
-  payloadJson: `${n}`,
-  attempt: 1,
-  maxRetries: 3,
-  fence: BigInt(n),
-  ...more,
-});
-
-/** Answers the first fetch with jobs, later ones never. `ack` answers acknowledgements. */
-function serving(
-  jobs: object[],
-  ack: (frame: LifecycleStreamRequest) => object = ({ acks }) => ({ outcomes: acks.map(() => AckOutcome.ACKED) }),
-): FakeServer {
-  let given = false;
-  return {
-    frame(frame, signal) {
-      if (frame.acks.length > 0) return ack(frame);
-      if (given) return never(signal);
-      given = true;
-      return { jobs };
-    },
-  };
-}
-
-function make(server: FakeServer, options: WorkerOptions = {}): { worker: Worker; events: Events } {
-  const events = new Events();
-  return { worker: new Worker(fakeClient(server), { signals: false, onEvent: events.onEvent, ...options }), events };
-}
+import { during, gate } from "./testing/events.js";
+import { type FakeServer, never } from "./testing/fake-server.js";
+import { leased, make, serving } from "./testing/fake-worker.js";
 
 test("a payload that cannot be read fails its job; the others are done", async () => {
   const failures: string[] = [];
@@ -103,6 +72,26 @@ test("an overloaded server is asked again, for acknowledgements and for jobs", a
     "fetch OVERLOADED",
     "ack OVERLOADED",
   ]);
+});
+
+test("where a proxy breaks streams, calls do their work", async () => {
+  let streams = 0;
+  let fetches = 0;
+  const server: FakeServer = {
+    frame: () => {
+      streams++;
+      throw new ConnectError("HTTP 505", Code.Unknown);
+    },
+    worker: {
+      fetchBatch: (_, { signal }) => (fetches++ === 0 ? { jobs: [leased(1)] } : never(signal)),
+      ackBatch: ({ items }) => ({ acked: 1, outcomes: items.map(() => AckOutcome.ACKED) }),
+    },
+  };
+  const { worker, events } = make(server);
+  worker.handle("q", () => {});
+  await during(worker, () => events.until("acked", 1));
+  expect(streams).toBe(2); // one to fetch, one to acknowledge
+  expect(events.of("connection_lost")).toEqual([]);
 });
 
 test("an answer that arrives while stopping is taken: its jobs are done", async () => {

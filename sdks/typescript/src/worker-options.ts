@@ -1,5 +1,8 @@
 import { hostname } from "node:os";
+import type { OnError } from "./attempt.js";
 import type { CorvoError } from "./errors.js";
+import { describe } from "./failure.js";
+import { type HealthAddress, healthAddress } from "./health.js";
 import { defaultWorkerId } from "./node.js";
 import { checkedMs } from "./retry.js";
 import type { FetchedJob, WorkerOrder } from "./views.js";
@@ -20,18 +23,30 @@ export interface WorkerOptions {
   /** At most 255 bytes. Default: host and process id. */
   workerId?: string;
   hostname?: string;
+  /** Version of your program, for example `1.9.2`, at most 64 bytes; listed with the worker. Default: none. */
+  version?: string;
   /**
    * Which queue is asked first, with handlers for several. `fair`: each in turn. `strict`: always in the order of their handlers; a queue
    * is served when those before it have nothing. Default `fair`.
    */
   order?: "fair" | "strict";
-  /** How long running jobs may finish after `stop`. Default 30,000 ms. */
+  /**
+   * How long running jobs may finish after `stop`. Then their signals fire, and 2 s later they are given back. Default 25,000 ms: Kubernetes
+   * kills after 30 s.
+   */
   shutdownTimeoutMs?: number;
   /** Stop on SIGTERM and SIGINT; a second one ends the process as usual. Default true. */
   signals?: boolean;
   /** How long a fetch waits on the server for a job, at most 60,000 ms. Default 20,000. */
   waitMs?: number;
-  /** Told what a person or a metric may want to know. Default: nobody. */
+  /** Maps what handlers throw to outcomes. A handler can have its own. Default: every error fails the attempt, and the job's back-off decides. */
+  onError?: OnError;
+  /**
+   * Serves `/livez`, `/readyz` and `/metrics` (for Prometheus) at this port of all interfaces, or at an address like `127.0.0.1:9090`. They answer
+   * while a handler blocks the event loop. Default: off.
+   */
+  health?: string | number;
+  /** Told what a person or a metric may want to know. Default: what needs attention becomes a warning of the process (`process.emitWarning`). */
   onEvent?: (event: WorkerEvent) => void;
 }
 
@@ -46,35 +61,85 @@ export type WorkerEvent =
   | { type: "fail_refused"; job: FetchedJob; error: unknown; cause: CorvoError }
   /** The server says that the job is no longer this worker's; its handler's signal fired. */
   | { type: "lease_lost"; job: FetchedJob }
-  /** The result came too late: `NOT_ACTIVE` (cancelled, or the lease ended), `STALE_FENCE` (somebody else has it), `NOT_FOUND`. */
+  /** The result came too late: `NOT_ACTIVE` (cancelled, or the lease ended), `STALE_FENCE` (another worker has it), `NOT_FOUND`. */
   | { type: "ack_refused"; job: FetchedJob; outcome: string }
   /** Still in hand when the time to stop was over. */
   | { type: "given_up"; job: FetchedJob }
-  /** After `given_up`: the server has it back, and another worker can take over. */
+  /** The server has it back, at a shutdown or because its handler chose `outcome.release` or `outcome.snooze`. */
   | { type: "released"; job: FetchedJob }
-  /** After `given_up`: the server could not be told; the lease ends by itself. */
+  /** Its handler chose `outcome.cancel`. */
+  | { type: "cancelled"; job: FetchedJob }
+  /** The server could not be told that a job comes back or is cancelled; the lease ends by itself. */
   | { type: "release_refused"; job: FetchedJob; cause: CorvoError }
+  /** A handler has blocked the event loop for this long. `jobs`: IDs of the first 100 that were in hand. Their leases were renewed meanwhile. */
+  | { type: "blocked"; jobs: readonly string[]; forMs: number }
   /** An operator wants the worker to be quiet or to stop, which it does by itself; empty: it may work again. */
   | { type: "ordered"; order: WorkerOrder }
   /** Something did not reach the server; it is tried again. */
   | { type: "connection_lost"; during: "fetch" | "ack" | "heartbeat"; error: CorvoError; retryInMs: number };
 
-export type ResolvedWorkerOptions = Required<Omit<WorkerOptions, "onEvent">> & Pick<WorkerOptions, "onEvent">;
+export type ResolvedWorkerOptions = Required<Omit<WorkerOptions, "onError" | "health">> & {
+  onError: OnError | undefined;
+  health: HealthAddress | undefined;
+};
 
 /** With the defaults; throws with the name of what is out of range. */
 export function resolveWorkerOptions(given: WorkerOptions): ResolvedWorkerOptions {
   return {
-    concurrency: within("concurrency", given.concurrency ?? 10, 1, 10_000),
-    prefetch: within("prefetch", given.prefetch ?? 0, 0, 10_000),
+    concurrency: whole("concurrency", given.concurrency ?? 10, 1, 10_000),
+    prefetch: whole("prefetch", given.prefetch ?? 0, 0, 10_000),
     leaseSeconds: within("leaseSeconds", given.leaseSeconds ?? 60, 3, 86_400),
     workerId: shortName("workerId", given.workerId ?? defaultWorkerId()),
     hostname: shortName("hostname", given.hostname ?? hostname()),
+    version: shortName("version", given.version ?? "", 64),
     order: given.order ?? "fair",
-    shutdownTimeoutMs: checkedMs("shutdownTimeoutMs", given.shutdownTimeoutMs ?? 30_000, 0),
+    shutdownTimeoutMs: checkedMs("shutdownTimeoutMs", given.shutdownTimeoutMs ?? 25_000, 0),
     signals: given.signals ?? true,
     waitMs: within("waitMs", given.waitMs ?? 20_000, 1, 60_000),
-    onEvent: given.onEvent,
+    onError: given.onError,
+    health: given.health === undefined ? undefined : healthAddress(given.health),
+    onEvent: given.onEvent ?? warnings(),
   };
+}
+
+/** Makes warnings of what needs attention. An outage is one warning a minute. */
+function warnings(): (event: WorkerEvent) => void {
+  let outageMs = -Infinity;
+  return (event) => {
+    if (event.type === "connection_lost") {
+      if (performance.now() - outageMs < 60_000) return;
+      outageMs = performance.now();
+    }
+    const text = warningOf(event);
+    if (text !== undefined) process.emitWarning(text, "CorvoWarning");
+  };
+}
+
+function warningOf(event: WorkerEvent): string | undefined {
+  switch (event.type) {
+    case "failed":
+      return `job ${event.job.id} of "${event.job.queue}" is ${event.status}: ${describe(event.error).error}`;
+    case "fail_refused":
+    case "release_refused":
+      return `the server was not told how job ${event.job.id} ended: ${event.cause.message}`;
+    case "lease_lost":
+      return `job ${event.job.id} was cancelled, or another worker has it`;
+    case "ack_refused":
+      return `the result of job ${event.job.id} came too late: ${event.outcome}`;
+    case "given_up":
+      return `job ${event.job.id} did not end before the worker stopped`;
+    case "blocked":
+      return `the event loop was blocked for ${Math.round(event.forMs)} ms; jobs in hand: ${event.jobs.slice(0, 10).join(", ")}`;
+    case "connection_lost":
+      return `${event.during}: ${event.error.message}; the worker tries again`;
+    default:
+      return undefined;
+  }
+}
+
+function whole(name: string, value: number, min: number, max: number): number {
+  if (Number.isInteger(value)) return within(name, value, min, max);
+  throw new RangeError(`${name} must be a whole number, not ${value}`);
 }
 
 function within(name: string, value: number, min: number, max: number): number {
@@ -82,7 +147,7 @@ function within(name: string, value: number, min: number, max: number): number {
   throw new RangeError(`${name} must be ${min} to ${max}, not ${value}`);
 }
 
-function shortName(name: string, value: string): string {
-  if (Buffer.byteLength(value) <= 255) return value;
-  throw new RangeError(`${name} is longer than 255 bytes`);
+function shortName(name: string, value: string, bytesMax = 255): string {
+  if (Buffer.byteLength(value) <= bytesMax) return value;
+  throw new RangeError(`${name} is longer than ${bytesMax} bytes`);
 }

@@ -284,6 +284,21 @@ test("what does not finish in time is told by its signal and given back, and no 
     expect(await client.job(id)).toMatchObject({ state: "pending", attempt: 0, errors: [] });
 });
 
+test("a handler that is told to stop can store where it is", async () => {
+  const { worker, events } = make({ shutdownTimeoutMs: 0 });
+  worker.handle("last-words", async (_, { signal, checkpoint }) => {
+    const told = new Promise((resolve) => signal.addEventListener("abort", resolve));
+    worker.stop();
+    await told;
+    await checkpoint({ page: 9 });
+    throw signal.reason;
+  });
+  const { id } = await client.enqueue("last-words", 1, { maxAttempts: 1 });
+  await worker.run();
+  expect(events.all.map(({ type }) => type)).toEqual(["started", "released"]);
+  expect(await client.job(id)).toMatchObject({ state: "pending", attempt: 0, errors: [], checkpoint: { page: 9 } });
+});
+
 test("a handler may take its context apart", async () => {
   const { worker, events } = make();
   worker.handle("apart", async (_, { job, fence, signal, checkpoint, progress, usage, step }) => {

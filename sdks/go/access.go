@@ -1,0 +1,153 @@
+package corvo
+
+import (
+	"context"
+	"time"
+
+	corvov1 "corvo.dev/corvo/gen/go/corvo/v1"
+)
+
+// Access manages API keys, roles and namespaces. Most of it needs an admin.
+type Access struct{ c *Client }
+
+// Identity is who the caller is.
+type Identity struct {
+	Principal string
+	Role      string
+	// Roles has the custom roles.
+	Roles     []string
+	Namespace string
+	// QueueScope has patterns of the queues that the caller can use. "": all.
+	QueueScope string
+	// Open: the server accepts calls without a credential.
+	Open bool
+}
+
+// WhoAmI returns who the caller is.
+func (a *Access) WhoAmI(ctx context.Context) (Identity, error) {
+	i, err := call(ctx, a.c, a.c.rpc.auth.WhoAmI, &corvov1.WhoAmIRequest{})
+	if err != nil {
+		return Identity{}, err
+	}
+	return Identity{i.Principal, i.Role, i.Roles, i.Namespace, i.QueueScope, i.Open}, nil
+}
+
+// Key is an API key without its text.
+type Key struct {
+	// Hash names the key in the API.
+	Hash string
+	Name string
+	// Namespace: default that of the caller.
+	Namespace string
+	// Role is "readonly" (default), "worker", "operator", "admin" or a custom role.
+	Role string
+	// QueueScope has patterns of queues, like "emails.*,reports". Default: all.
+	QueueScope string
+	Disabled   bool
+	// ExpiresAt: default never.
+	ExpiresAt  time.Time
+	CreatedAt  time.Time
+	LastUsedAt time.Time
+}
+
+// Keys returns all API keys.
+func (a *Access) Keys(ctx context.Context) ([]Key, error) {
+	answer, err := call(ctx, a.c, a.c.rpc.auth.ListApiKeys, &corvov1.ListApiKeysRequest{})
+	return convert(answer.GetKeys(), func(k *corvov1.ApiKey) Key {
+		return Key{
+			k.KeyHash, k.Name, k.Namespace, k.Role, k.QueueScope, !k.Enabled, timeOf(k.ExpiresAt), timeOf(k.CreatedAt),
+			timeOf(k.LastUsedAt),
+		}
+	}), err
+}
+
+// CreateKey makes an API key from Name, Namespace, Role, QueueScope, Disabled and ExpiresAt. Only this call returns its
+// text.
+func (a *Access) CreateKey(ctx context.Context, key Key, options ...CallOption) (text, hash string, err error) {
+	enabled := !key.Disabled
+	request := &corvov1.SetApiKeyRequest{
+		Name: key.Name, Namespace: key.Namespace, Role: key.Role, QueueScope: key.QueueScope, Enabled: &enabled,
+	}
+	if !key.ExpiresAt.IsZero() {
+		request.ExpiresAt = key.ExpiresAt.UTC().Format(time.RFC3339Nano)
+	}
+	answer, err := call(ctx, a.c, a.c.rpc.auth.SetApiKey, request, options...)
+	return answer.GetApiKey(), answer.GetKeyHash(), err
+}
+
+// RevokeKey deletes an API key, given by its hash or its text. Calls with it fail from now on, and open streams end.
+func (a *Access) RevokeKey(ctx context.Context, key string, options ...CallOption) error {
+	_, err := call(ctx, a.c, a.c.rpc.auth.DeleteApiKey, &corvov1.DeleteApiKeyRequest{KeyHash: key}, options...)
+	return err
+}
+
+// Permission allows actions on one kind of resource. "write" includes all actions but "read", "*" is all.
+type Permission struct {
+	Resource string
+	Actions  []string
+}
+
+// Role is a custom role.
+type Role struct {
+	Name        string
+	Permissions []Permission
+}
+
+// Roles returns the custom roles.
+func (a *Access) Roles(ctx context.Context) ([]Role, error) {
+	answer, err := call(ctx, a.c, a.c.rpc.auth.ListRoles, &corvov1.ListRolesRequest{})
+	permission := func(p *corvov1.Permission) Permission { return Permission{p.Resource, p.Actions} }
+	return convert(answer.GetRoles(), func(r *corvov1.Role) Role {
+		return Role{r.Name, convert(r.Permissions, permission)}
+	}), err
+}
+
+// SetRole adds or replaces a custom role.
+func (a *Access) SetRole(ctx context.Context, role Role, options ...CallOption) error {
+	permission := func(p Permission) *corvov1.Permission {
+		return &corvov1.Permission{Resource: p.Resource, Actions: p.Actions}
+	}
+	request := &corvov1.SetRoleRequest{Name: role.Name, Permissions: convert(role.Permissions, permission)}
+	_, err := call(ctx, a.c, a.c.rpc.auth.SetRole, request, options...)
+	return err
+}
+
+// DeleteRole deletes a custom role.
+func (a *Access) DeleteRole(ctx context.Context, name string, options ...CallOption) error {
+	_, err := call(ctx, a.c, a.c.rpc.auth.DeleteRole, &corvov1.DeleteRoleRequest{Name: name}, options...)
+	return err
+}
+
+// AssignRole gives a custom role to an API key.
+func (a *Access) AssignRole(ctx context.Context, keyHash, role string, options ...CallOption) error {
+	request := &corvov1.AssignRoleRequest{KeyHash: keyHash, Role: role}
+	_, err := call(ctx, a.c, a.c.rpc.auth.AssignRole, request, options...)
+	return err
+}
+
+// UnassignRole takes a custom role from an API key.
+func (a *Access) UnassignRole(ctx context.Context, keyHash, role string, options ...CallOption) error {
+	request := &corvov1.UnassignRoleRequest{KeyHash: keyHash, Role: role}
+	_, err := call(ctx, a.c, a.c.rpc.auth.UnassignRole, request, options...)
+	return err
+}
+
+// Namespaces returns the names of all namespaces.
+func (a *Access) Namespaces(ctx context.Context) ([]string, error) {
+	answer, err := call(ctx, a.c, a.c.rpc.namespaces.ListNamespaces, &corvov1.ListNamespacesRequest{})
+	return convert(answer.GetNamespaces(), (*corvov1.Namespace).GetName), err
+}
+
+// CreateNamespace creates a namespace: 1 to 63 lower-case letters, digits and dashes.
+func (a *Access) CreateNamespace(ctx context.Context, name string, options ...CallOption) error {
+	request := &corvov1.CreateNamespaceRequest{Name: name}
+	_, err := call(ctx, a.c, a.c.rpc.namespaces.CreateNamespace, request, options...)
+	return err
+}
+
+// DeleteNamespace deletes a namespace and its limits. Its keys, queues and jobs stay.
+func (a *Access) DeleteNamespace(ctx context.Context, name string, options ...CallOption) error {
+	request := &corvov1.DeleteNamespaceRequest{Name: name}
+	_, err := call(ctx, a.c, a.c.rpc.namespaces.DeleteNamespace, request, options...)
+	return err
+}

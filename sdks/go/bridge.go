@@ -1,0 +1,56 @@
+package corvo
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"strings"
+	"time"
+
+	corvov1 "corvo.dev/corvo/gen/go/corvo/v1"
+	"corvo.dev/corvo/internal/bridge"
+)
+
+func init() {
+	bridge.Transport = func(client any) http.RoundTripper { return client.(*Client).o.transport }
+	bridge.OpenStream = func(ctx context.Context, client any, url string) *bridge.Stream {
+		c := client.(*Client)
+		t := c.servers.pick()
+		if url != "" {
+			t = target{url: strings.TrimRight(url, "/")}
+		}
+		return c.rpc.worker.StreamLifecycle(onto(ctx, t))
+	}
+	bridge.Run = func(ctx context.Context, worker any, job *corvov1.FetchBatchJob) bridge.Attempt {
+		return worker.(*Worker).try(ctx, job)
+	}
+}
+
+// try runs one attempt for corvotest.Work: as for a fetched job, but the server is not told.
+func (w *Worker) try(ctx context.Context, job *corvov1.FetchBatchJob) bridge.Attempt {
+	h := w.handlers[job.Queue]
+	if h == nil {
+		return bridge.Attempt{Err: errors.New(`corvo: the worker has no handler for queue "` + job.Queue + `"`)}
+	}
+	d := newDelivery(w.client, job)
+	ctx, d.cancel = context.WithCancelCause(ctx)
+	defer d.cancel(nil)
+	if h.timeout > 0 {
+		timer := time.AfterFunc(h.timeout, func() { d.end(handlerTimeout(h.timeout)) })
+		defer timer.Stop()
+	}
+	err := w.attempt(ctx, d)
+	if d.endedBy(Timeout) {
+		err = handlerTimeout(h.timeout)
+	}
+	o := outcomeOf(err)
+	switch o.kind {
+	case outcomeComplete, outcomeContinue, outcomeHold:
+		ack, invalid := ackOf(d, o)
+		if invalid != nil {
+			return bridge.Attempt{Outcome: string(outcomeFail), Err: invalid}
+		}
+		return bridge.Attempt{Outcome: string(o.kind), Err: err, Ack: ack}
+	}
+	return bridge.Attempt{Outcome: string(o.kind), Err: err}
+}

@@ -1,0 +1,233 @@
+package corvo
+
+import (
+	"context"
+	"crypto/rand"
+	"encoding/hex"
+	"errors"
+
+	"connectrpc.com/connect"
+	corvov1 "corvo.dev/corvo/gen/go/corvo/v1"
+	"corvo.dev/corvo/gen/go/corvo/v1/corvov1connect"
+	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/reflect/protoreflect"
+)
+
+// Client calls the API of a Corvo server or cluster. It is safe for concurrent use, and one per program is enough.
+//
+// Calls that break are repeated. Those that change something carry a request ID, so that they take effect once. All
+// errors are of type [*Error].
+type Client struct {
+	// Search finds jobs and acts on many of them.
+	Search *Search
+	// Schedules adds jobs at given times.
+	Schedules *Schedules
+	// Batches groups jobs, and shows chains, dependencies and children.
+	Batches *Batches
+	// Agents shows the iterations of agent jobs and manages approval policies.
+	Agents *Agents
+	// Budgets limits costs and reports usage.
+	Budgets *Budgets
+	// Webhooks sends events to other systems.
+	Webhooks *Webhooks
+	// Access manages API keys, roles and namespaces.
+	Access *Access
+
+	o         *clientOptions
+	rpc       *services
+	connector *connector
+	servers   *servers
+	backoff   backoff
+	life      context.Context // ends when the client is closed
+	end       context.CancelCauseFunc
+	reads     readMode
+}
+
+// readMode is what AtLeast and ValidateOnly add to requests.
+type readMode struct {
+	minIndex     uint64
+	validateOnly bool
+}
+
+// services are the generated clients.
+type services struct {
+	worker     corvov1connect.WorkerServiceClient
+	jobs       corvov1connect.JobServiceClient
+	queues     corvov1connect.QueueServiceClient
+	cluster    corvov1connect.ClusterServiceClient
+	events     corvov1connect.EventServiceClient
+	explain    corvov1connect.ExplainServiceClient
+	batches    corvov1connect.BatchServiceClient
+	agents     corvov1connect.AgentServiceClient
+	budgets    corvov1connect.BudgetServiceClient
+	search     corvov1connect.SearchServiceClient
+	bulk       corvov1connect.BulkServiceClient
+	stats      corvov1connect.StatsServiceClient
+	schedules  corvov1connect.ScheduleServiceClient
+	webhooks   corvov1connect.WebhookServiceClient
+	auth       corvov1connect.AuthServiceClient
+	namespaces corvov1connect.NamespaceServiceClient
+	admin      corvov1connect.AdminServiceClient
+}
+
+// messageBytesMax is the longest message that a server reads.
+const messageBytesMax = 16 << 20
+
+// Connect returns a client. It connects with the first call, so a server that is away is not an error here. It fails
+// with the reason [InvalidArgument] if an option is out of range.
+func Connect(options ...ClientOption) (*Client, error) {
+	o := defaultClientOptions()
+	for _, option := range options {
+		option(o)
+	}
+	if err := o.check(); err != nil {
+		return nil, err
+	}
+	servers, err := newServers(o.url)
+	if err != nil {
+		return nil, err
+	}
+	connector, err := newConnector(o)
+	if err != nil {
+		return nil, err
+	}
+	c := &Client{o: o, connector: connector, servers: servers, backoff: defaultBackoff, rpc: newServices(connector)}
+	c.life, c.end = context.WithCancelCause(context.Background())
+	c.group()
+	return c, nil
+}
+
+func newServices(client connect.HTTPClient) *services {
+	// The connector replaces the address with that of the chosen server.
+	const url = "http://corvo"
+	limit := connect.WithSendMaxBytes(messageBytesMax)
+	return &services{
+		worker:     corvov1connect.NewWorkerServiceClient(client, url, limit),
+		jobs:       corvov1connect.NewJobServiceClient(client, url, limit),
+		queues:     corvov1connect.NewQueueServiceClient(client, url, limit),
+		cluster:    corvov1connect.NewClusterServiceClient(client, url, limit),
+		events:     corvov1connect.NewEventServiceClient(client, url, limit),
+		explain:    corvov1connect.NewExplainServiceClient(client, url, limit),
+		batches:    corvov1connect.NewBatchServiceClient(client, url, limit),
+		agents:     corvov1connect.NewAgentServiceClient(client, url, limit),
+		budgets:    corvov1connect.NewBudgetServiceClient(client, url, limit),
+		search:     corvov1connect.NewSearchServiceClient(client, url, limit),
+		bulk:       corvov1connect.NewBulkServiceClient(client, url, limit),
+		stats:      corvov1connect.NewStatsServiceClient(client, url, limit),
+		schedules:  corvov1connect.NewScheduleServiceClient(client, url, limit),
+		webhooks:   corvov1connect.NewWebhookServiceClient(client, url, limit),
+		auth:       corvov1connect.NewAuthServiceClient(client, url, limit),
+		namespaces: corvov1connect.NewNamespaceServiceClient(client, url, limit),
+		admin:      corvov1connect.NewAdminServiceClient(client, url, limit),
+	}
+}
+
+func (c *Client) group() {
+	c.Search = &Search{c}
+	c.Schedules = &Schedules{c}
+	c.Batches = &Batches{c}
+	c.Agents = &Agents{c}
+	c.Budgets = &Budgets{c}
+	c.Webhooks = &Webhooks{c}
+	c.Access = &Access{c}
+}
+
+// Close ends the client and its connections. Calls in progress and later ones fail with the reason [Cancelled]. Stop
+// workers before.
+func (c *Client) Close() {
+	c.end(errors.New("the client is closed"))
+	c.connector.close()
+}
+
+// ValidateOnly returns a client whose changes are dry runs: the server checks them and returns the same errors, but
+// changes nothing, and results are empty. Reads work as usual. Workers need the normal client.
+func (c *Client) ValidateOnly() *Client {
+	return c.with(readMode{minIndex: c.reads.minIndex, validateOnly: true})
+}
+
+// AtLeast returns a client whose reads include everything up to this log index, for example what another program has
+// just written. A server that has not seen the index yet waits up to 5 s and then answers [Behind], which is repeated.
+func (c *Client) AtLeast(logIndex uint64) *Client {
+	return c.with(readMode{minIndex: logIndex, validateOnly: c.reads.validateOnly})
+}
+
+// with returns a client that shares everything but its read mode.
+func (c *Client) with(mode readMode) *Client {
+	other := *c
+	other.reads = mode
+	other.group()
+	return &other
+}
+
+// ServerInfo is what a server says about itself.
+type ServerInfo struct {
+	// Version is the version of the server, like "0.4.0".
+	Version string
+	// APIVersion is the version of the API.
+	APIVersion string
+	// PayloadBytesMax is the largest payload of a job. 0: limited only by the size of a message.
+	PayloadBytesMax int64
+}
+
+// ServerInfo returns versions and limits of the server.
+func (c *Client) ServerInfo(ctx context.Context) (ServerInfo, error) {
+	answer, err := call(ctx, c, c.rpc.worker.GetServerInfo, &corvov1.GetServerInfoRequest{})
+	if err != nil {
+		return ServerInfo{}, err
+	}
+	return ServerInfo{answer.ServerVersion, answer.ApiVersion, answer.PayloadBytesMax}, nil
+}
+
+// method is a unary method of a generated client.
+type method[Request, Response any] func(context.Context, *connect.Request[Request]) (*connect.Response[Response], error)
+
+// call makes a call with its repeats. A request that has a field for a request ID gets one.
+func call[Request, Response any](
+	ctx context.Context, c *Client, m method[Request, Response], request *Request, options ...CallOption,
+) (*Response, error) {
+	if err := c.prepare(any(request).(proto.Message), options); err != nil {
+		return nil, err
+	}
+	var answer *Response
+	err := c.repeat(ctx, func(ctx context.Context) error {
+		got, err := m(ctx, connect.NewRequest(request))
+		if err == nil {
+			answer = got.Msg
+		}
+		return err
+	})
+	return answer, err
+}
+
+// prepare sets the fields that all requests of a kind have in common.
+func (c *Client) prepare(request proto.Message, options []CallOption) error {
+	var o callOptions
+	for _, option := range options {
+		option.applyToCall(&o)
+	}
+	if len(o.requestID) > 128 {
+		return invalid("request_id", "must have at most 128 bytes")
+	}
+	message := request.ProtoReflect()
+	fields := message.Descriptor().Fields()
+	if field := fields.ByName("request_id"); field != nil && message.Get(field).String() == "" {
+		if o.requestID == "" {
+			o.requestID = newRequestID()
+		}
+		message.Set(field, protoreflect.ValueOfString(o.requestID))
+	}
+	if field := fields.ByName("min_index"); field != nil && c.reads.minIndex > 0 {
+		message.Set(field, protoreflect.ValueOfUint64(c.reads.minIndex))
+	}
+	if field := fields.ByName("validate_only"); field != nil && c.reads.validateOnly {
+		message.Set(field, protoreflect.ValueOfBool(true))
+	}
+	return nil
+}
+
+// newRequestID returns 128 random bits.
+func newRequestID() string {
+	var id [16]byte
+	rand.Read(id[:]) // never fails
+	return hex.EncodeToString(id[:])
+}

@@ -1,0 +1,85 @@
+package client
+
+import (
+	"strings"
+	"time"
+
+	"corvo.dev/corvo"
+)
+
+// EnqueueOption is an option of a job.
+type EnqueueOption = corvo.EnqueueOption
+
+// Agent limits an agent job.
+type Agent = corvo.Agent
+
+// ChainStep is a step of a chain.
+type ChainStep struct {
+	Queue   string
+	Payload any
+}
+
+// WithPriority sets the priority: "critical", "high" or "normal".
+func WithPriority(priority string) EnqueueOption { return corvo.WithPriority(corvo.Priority(priority)) }
+
+// WithUniqueKey makes the job unique in its queue, for so many seconds after its end.
+func WithUniqueKey(key string, period int) EnqueueOption {
+	return all{corvo.WithUniqueKey(key), corvo.WithUniquePeriod(time.Duration(period) * time.Second)}.option()
+}
+
+// WithMaxRetries sets the number of attempts in total.
+func WithMaxRetries(n int) EnqueueOption { return corvo.WithMaxAttempts(n) }
+
+// WithScheduledAt sets the earliest time at which the job runs.
+func WithScheduledAt(t time.Time) EnqueueOption { return corvo.WithScheduledAt(t) }
+
+// WithTags labels the job.
+func WithTags(tags map[string]string) EnqueueOption {
+	labels := make(map[string]any, len(tags))
+	for key, value := range tags {
+		labels[key] = value
+	}
+	return corvo.WithTags(labels)
+}
+
+// WithExpireAfter sets the time within which a worker must have fetched the job.
+func WithExpireAfter(d time.Duration) EnqueueOption { return corvo.WithExpireAfter(d) }
+
+// WithRetryBackoff sets strategy, first and longest delay between attempts, for example "exponential", "5s", "10m". Empty
+// texts keep the defaults. Delays that are not durations are ignored, as an unknown strategy is.
+func WithRetryBackoff(strategy, base, longest string) EnqueueOption {
+	options := all{corvo.WithBackoff(corvo.Backoff(strings.ToLower(strategy)))}
+	if d, err := time.ParseDuration(base); err == nil {
+		options = append(options, corvo.WithBackoffBase(d))
+	}
+	if d, err := time.ParseDuration(longest); err == nil {
+		options = append(options, corvo.WithBackoffMax(d))
+	}
+	return options.option()
+}
+
+// WithAgent makes the job an agent job.
+func WithAgent(agent Agent) EnqueueOption { return corvo.WithAgent(agent) }
+
+// WithChain makes the job the first of these steps. onFailure names the queue of the job that is added if a step dies, and
+// onExit that of the end of the chain; "": none.
+func WithChain(steps []ChainStep, onFailure, onExit string) EnqueueOption {
+	var chain corvo.Chain
+	for i, step := range steps {
+		if i > 0 { // the first is the job itself
+			chain.Then = append(chain.Then, corvo.To(step.Queue, step.Payload))
+		}
+	}
+	if onFailure != "" {
+		chain.OnFailure = corvo.To(onFailure, nil)
+	}
+	if onExit != "" {
+		chain.OnExit = corvo.To(onExit, nil)
+	}
+	return corvo.WithChain(chain)
+}
+
+// all is several options in one.
+type all []corvo.EnqueueOption
+
+func (a all) option() EnqueueOption { return corvo.WithOptions(a...) }

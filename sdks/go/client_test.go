@@ -1,0 +1,305 @@
+package corvo_test
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"strings"
+	"testing"
+	"time"
+
+	"corvo.dev/corvo"
+)
+
+func TestConnectRefusesOptions(t *testing.T) {
+	for field, option := range map[string]corvo.ClientOption{
+		"url": corvo.WithURL("localhost"), "timeout": corvo.WithTimeout(0), "tries": corvo.WithTries(0),
+	} {
+		_, err := corvo.Connect(option)
+		var refused *corvo.Error
+		if !errors.As(err, &refused) || refused.Field != field || !errors.Is(err, corvo.InvalidArgument) {
+			t.Errorf("%s: %v", field, err)
+		}
+	}
+}
+
+func TestEnqueueRefusesBeforeSending(t *testing.T) {
+	client, err := corvo.Connect(corvo.WithURL("http://127.0.0.1:1")) // no server is there
+	must(t, err)
+	for field, options := range map[string][]corvo.EnqueueOption{
+		"max_attempts": {corvo.WithMaxAttempts(-1)}, "delay": {corvo.WithDelay(-time.Second)},
+		"unique_key": {corvo.WithUniqueKey(strings.Repeat("k", 256))}, "chain.then": {corvo.WithChain(corvo.Chain{})},
+		"checkpoint": {corvo.WithCheckpoint(func() {})},
+	} {
+		_, err := client.Enqueue(within(t), corvo.To("q", 1), options...)
+		var refused *corvo.Error
+		if !errors.As(err, &refused) || refused.Field != field || refused.OutcomeUnknown() {
+			t.Errorf("%s: %v", field, err)
+		}
+	}
+	_, err = client.EnqueueMany(within(t), corvo.Add(corvo.To("q", 1)), corvo.Add(corvo.To("", 1)))
+	var refused *corvo.Error
+	if !errors.As(err, &refused) || refused.Field != "jobs[1].queue" {
+		t.Error(err)
+	}
+}
+
+func TestAServerThatIsAway(t *testing.T) {
+	client, err := corvo.Connect(corvo.WithURL("http://127.0.0.1:1"), corvo.WithTries(2))
+	must(t, err)
+	_, err = client.Enqueue(within(t), corvo.To("q", 1))
+	var lost *corvo.Error
+	if !errors.As(err, &lost) || lost.Reason != corvo.Unavailable || !lost.OutcomeUnknown() || !strings.Contains(err.Error(), "refused") {
+		t.Fatalf("%#v", err)
+	}
+	ctx, cancel := context.WithCancel(context.Background())
+	cancel()
+	if _, err := client.Enqueue(ctx, corvo.To("q", 1)); !errors.Is(err, corvo.Cancelled) || !errors.Is(err, context.Canceled) {
+		t.Error(err)
+	}
+	client.Close()
+	if _, err := client.Enqueue(within(t), corvo.To("q", 1)); !errors.Is(err, corvo.Cancelled) {
+		t.Error(err)
+	}
+}
+
+func TestARequestIDTakesEffectOnce(t *testing.T) {
+	client, queue := connect(t)
+	first, err := client.Enqueue(within(t), corvo.To(queue, 1), corvo.WithRequestID(queue))
+	must(t, err)
+	again, err := client.Enqueue(within(t), corvo.To(queue, 1), corvo.WithRequestID(queue))
+	if err != nil || again.ID != first.ID {
+		t.Fatal(first, again, err)
+	}
+	if _, err := client.Enqueue(within(t), corvo.To(queue, 2), corvo.WithRequestID(queue)); !errors.Is(err, corvo.RequestIDReused) {
+		t.Fatal(err)
+	}
+}
+
+func TestALongListTakesSeveralRequests(t *testing.T) {
+	client, queue := connect(t)
+	text := strings.Repeat("x", 200<<10)
+	var jobs []corvo.NewJob
+	for range 100 { // 20 MB
+		jobs = append(jobs, corvo.Add(corvo.To(queue, text)))
+	}
+	added, err := client.EnqueueMany(within(t), jobs...)
+	if err != nil || len(added) != 100 {
+		t.Fatal(len(added), err)
+	}
+	_, err = client.EnqueueMany(within(t), append(jobs, corvo.Add(corvo.To(queue, text+text)))...)
+	var refused *corvo.Error
+	if !errors.As(err, &refused) || refused.Reason != corvo.PayloadTooLarge || refused.Field != "jobs[100].payload_json" {
+		t.Fatal(err)
+	}
+	must(t, client.DestroyQueue(within(t), queue))
+}
+
+func TestJobsWithoutAWorker(t *testing.T) {
+	client, queue := connect(t)
+	ctx := within(t)
+	_, err := client.Enqueue(ctx, corvo.To(queue, 7), corvo.WithTags(map[string]any{"to": "ada"}), corvo.WithMaxAttempts(2))
+	must(t, err)
+	fetched, err := client.Fetch(ctx, corvo.FetchOptions{Queues: []string{queue}})
+	if err != nil || len(fetched) != 1 || string(fetched[0].RawPayload) != "7" {
+		t.Fatal(fetched, err)
+	}
+	job := fetched[0]
+	tags := make(map[string]string)
+	if err := job.Tags(&tags); err != nil || tags["to"] != "ada" {
+		t.Fatal(tags, err)
+	}
+	if _, err := client.Ack(ctx, job.ID, corvo.AckOptions{Fence: job.Fence + 1}); !errors.Is(err, corvo.StaleFence) {
+		t.Fatal(err)
+	}
+	after := time.Duration(0)
+	failed, err := client.Fail(ctx, job.ID, "boom", corvo.FailOptions{Fence: job.Fence, RetryAfter: &after})
+	if err != nil || failed.State != corvo.StateRetrying || failed.AttemptsRemaining != 1 {
+		t.Fatal(failed, err)
+	}
+	fetched, err = client.Fetch(ctx, corvo.FetchOptions{Queues: []string{queue}})
+	if err != nil || len(fetched) != 1 || fetched[0].Attempt != 2 {
+		t.Fatal(fetched, err)
+	}
+	_, err = client.Ack(ctx, job.ID, corvo.AckOptions{Fence: fetched[0].Fence, Result: "done"})
+	must(t, err)
+	none, err := client.Fetch(ctx, corvo.FetchOptions{Queues: []string{queue}, Wait: -1})
+	if err != nil || len(none) != 0 {
+		t.Fatal(none, err)
+	}
+}
+
+func TestBatchChainAndChildren(t *testing.T) {
+	client, queue := connect(t)
+	ctx := within(t)
+	worker := corvo.NewWorker(client, corvo.WithSignals(false))
+	corvo.HandleQueue(worker, queue, func(_ context.Context, job *corvo.Job[json.RawMessage]) error {
+		return job.SetResult(job.Payload)
+	})
+	start(t, worker)
+
+	id, added, err := client.EnqueueBatch(ctx, []corvo.NewJob{corvo.Add(corvo.To(queue, 1)), corvo.Add(corvo.To(queue, 2))}, corvo.To(queue, "all"))
+	if err != nil || len(added) != 2 {
+		t.Fatal(added, err)
+	}
+	for _, job := range added {
+		_, err := client.Finished(ctx, job.ID)
+		must(t, err)
+	}
+	batch, err := client.Batches.Get(ctx, id)
+	if err != nil || batch.Succeeded != 2 || batch.CallbackJobID == "" {
+		t.Fatal(batch, err)
+	}
+
+	first, err := client.Enqueue(ctx, corvo.To(queue, "one"), corvo.WithChain(corvo.Chain{
+		Then: []corvo.Payload{corvo.To(queue, map[string]int{"n": 2})}, OnExit: corvo.To(queue, nil),
+	}))
+	must(t, err)
+	job, err := client.Finished(ctx, first.ID)
+	must(t, err)
+	for {
+		chain, err := client.Batches.Chain(ctx, job.ChainID)
+		must(t, err)
+		if chain.State == "completed" && chain.OnExit.JobID != "" {
+			second, err := client.Job(ctx, chain.Steps[1].JobID)
+			must(t, err)
+			var payload struct {
+				N              int
+				PreviousResult string `json:"previous_result"`
+			}
+			must(t, json.Unmarshal(second.Payload, &payload))
+			if payload.N != 2 || payload.PreviousResult != "one" {
+				t.Fatalf("%s", second.Payload)
+			}
+			break
+		}
+		time.Sleep(10 * time.Millisecond)
+	}
+}
+
+func TestAgentLoopAndApproval(t *testing.T) {
+	client, queue := connect(t)
+	ctx := within(t)
+	worker := corvo.NewWorker(client, corvo.WithSignals(false))
+	corvo.HandleQueue(worker, queue, func(_ context.Context, job *corvo.Job[any]) error {
+		var notes []int
+		must(t, job.LastCheckpoint(&notes))
+		switch notes = append(notes, job.Agent.Iteration); len(notes) {
+		case 1:
+			return corvo.Continue(corvo.Iteration{Checkpoint: notes, Usage: corvo.Usage{CostUSD: 0.5}})
+		case 2:
+			return corvo.Hold("may I?", corvo.Iteration{Checkpoint: notes})
+		}
+		return job.SetResult(notes)
+	})
+	start(t, worker)
+	added, err := client.Enqueue(ctx, corvo.To(queue, nil), corvo.WithAgent(corvo.Agent{MaxIterations: 8}))
+	must(t, err)
+	for event, err := range client.Subscribe(ctx, corvo.EventFilter{JobIDs: []string{added.ID}, Types: []string{"held"}}) {
+		must(t, err)
+		if event.Reason != "may I?" {
+			t.Errorf("%+v", event)
+		}
+		break
+	}
+	must(t, client.Approve(ctx, added.ID))
+	job, err := client.Finished(ctx, added.ID)
+	if err != nil || job.State != corvo.StateCompleted || job.CostUSD != 0.5 {
+		t.Fatalf("%+v %v", job, err)
+	}
+	iterations, err := client.Agents.Iterations(ctx, added.ID)
+	if err != nil || len(iterations) != 3 || iterations[1].HoldReason != "may I?" {
+		t.Fatalf("%+v %v", iterations, err)
+	}
+}
+
+func TestSearchBulkAndExplain(t *testing.T) {
+	client, queue := connect(t)
+	ctx := within(t)
+	var jobs []corvo.NewJob
+	for n := range 250 {
+		jobs = append(jobs, corvo.Add(corvo.To(queue, n)))
+	}
+	added, err := client.EnqueueMany(ctx, jobs...)
+	must(t, err)
+	filter := corvo.JobFilter{Queue: queue, States: []corvo.JobState{corvo.StatePending}}
+	seen := 0
+	for job, err := range client.Search.Jobs(ctx, filter) {
+		must(t, err)
+		if job.Queue != queue {
+			t.Fatal(job)
+		}
+		seen++
+	}
+	if seen != 250 {
+		t.Fatal(seen)
+	}
+	must(t, client.PauseQueue(ctx, queue))
+	why, err := client.Explain(ctx, added[1].ID)
+	if err != nil || why.Place != 2 || why.Reasons[0].Code != "queue_paused" {
+		t.Fatalf("%+v %v", why, err)
+	}
+	preview, err := client.Search.Preview(ctx, corvo.BulkCancel, filter)
+	if err != nil || preview.Eligible != 250 {
+		t.Fatal(preview, err)
+	}
+	done, err := client.Search.Bulk(ctx, corvo.BulkCancel, corvo.BulkTarget{Token: preview.Token})
+	if err != nil || done.Affected != 250 {
+		t.Fatal(done, err)
+	}
+}
+
+func TestSchedulesBudgetsWebhooksPolicies(t *testing.T) {
+	client, queue := connect(t)
+	ctx := within(t)
+	_, err := client.Schedules.Put(ctx, queue, "30 2 * * *", corvo.To(queue, 1), corvo.Schedule{Timezone: "Europe/Madrid", Overlap: corvo.OverlapAllow})
+	must(t, err)
+	schedule, err := client.Schedules.Get(ctx, queue)
+	if err != nil || schedule.Overlap != corvo.OverlapAllow || schedule.CatchUp != corvo.CatchUpLast || schedule.NextRunAt.IsZero() {
+		t.Fatalf("%+v %v", schedule, err)
+	}
+	run, err := client.Schedules.Run(ctx, queue)
+	if err != nil || run.ID == "" {
+		t.Fatal(run, err)
+	}
+	must(t, client.Schedules.Delete(ctx, queue))
+
+	limit := 5.0
+	must(t, client.Budgets.Set(ctx, corvo.QueueBudget(queue), corvo.Budget{DailyUSD: &limit}))
+	budgets, err := client.Budgets.List(ctx)
+	if err != nil || len(budgets) != 1 || budgets[0].Scope != corvo.QueueBudget(queue) || *budgets[0].DailyUSD != 5 {
+		t.Fatalf("%+v %v", budgets, err)
+	}
+	must(t, client.Budgets.Delete(ctx, corvo.QueueBudget(queue)))
+
+	id, secret, err := client.Webhooks.Set(ctx, corvo.Webhook{URL: "https://example.com/hook", GenerateSecret: true, Disabled: true})
+	if err != nil || secret == "" {
+		t.Fatal(id, err)
+	}
+	must(t, client.Webhooks.Delete(ctx, id))
+
+	policy, err := client.Agents.AddPolicy(ctx, corvo.Policy{Name: "careful", Queue: queue, Tags: map[string]string{"a": "b"}})
+	if err != nil || policy.ID == "" || policy.Tags["a"] != "b" {
+		t.Fatal(policy, err)
+	}
+	must(t, client.Agents.DeletePolicy(ctx, policy.ID))
+}
+
+func TestValidateOnlyChangesNothing(t *testing.T) {
+	client, queue := connect(t)
+	dry := client.ValidateOnly()
+	added, err := dry.Enqueue(within(t), corvo.To(queue, 1))
+	if err != nil || added.ID != "" {
+		t.Fatal(added, err)
+	}
+	if _, err := dry.Enqueue(within(t), corvo.To(queue, 1), corvo.WithBatchID("batch_00000000000000000000000000")); err == nil {
+		t.Error("an unknown batch is accepted")
+	}
+	queues, err := dry.Queues(within(t))
+	must(t, err)
+	for _, q := range queues {
+		if q.Name == queue {
+			t.Fatal("the queue exists")
+		}
+	}
+}

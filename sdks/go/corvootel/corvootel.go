@@ -1,0 +1,66 @@
+// Package corvootel continues OpenTelemetry traces across jobs:
+//
+//	client, err := corvo.Connect(corvo.WithTraceContext(corvootel.Traceparent))
+//	worker := corvo.NewWorker(client)
+//	worker.Use(corvootel.Middleware())
+//
+// The span of a handler is a child of the span that was active when the job was added.
+package corvootel
+
+import (
+	"context"
+
+	"corvo.dev/corvo"
+	"go.opentelemetry.io/otel"
+	"go.opentelemetry.io/otel/attribute"
+	"go.opentelemetry.io/otel/codes"
+	"go.opentelemetry.io/otel/propagation"
+	"go.opentelemetry.io/otel/trace"
+)
+
+// Traceparent returns the W3C trace context of the active span. "": there is none.
+func Traceparent(ctx context.Context) string {
+	carrier := propagation.MapCarrier{}
+	propagation.TraceContext{}.Inject(ctx, carrier)
+	return carrier["traceparent"]
+}
+
+// Option is an option of [Middleware].
+type Option func(*options)
+
+type options struct{ provider trace.TracerProvider }
+
+// WithTracerProvider sets where spans go. Default: the global provider.
+func WithTracerProvider(provider trace.TracerProvider) Option {
+	return func(o *options) { o.provider = provider }
+}
+
+// Middleware runs each handler in a span of kind consumer, named after the queue. A failure of the
+// handler is recorded.
+func Middleware(given ...Option) func(next corvo.HandlerFunc) corvo.HandlerFunc {
+	o := options{provider: otel.GetTracerProvider()}
+	for _, option := range given {
+		option(&o)
+	}
+	tracer := o.provider.Tracer("corvo.dev/corvo/corvootel")
+	return func(next corvo.HandlerFunc) corvo.HandlerFunc {
+		return func(ctx context.Context, delivery *corvo.Delivery) error {
+			carrier := propagation.MapCarrier{"traceparent": delivery.Traceparent}
+			ctx = propagation.TraceContext{}.Extract(ctx, carrier)
+			ctx, span := tracer.Start(ctx, delivery.Queue+" process", trace.WithSpanKind(trace.SpanKindConsumer),
+				trace.WithAttributes(
+					attribute.String("messaging.system", "corvo"),
+					attribute.String("messaging.destination.name", delivery.Queue),
+					attribute.String("messaging.message.id", delivery.ID),
+					attribute.Int("corvo.attempt", delivery.Attempt),
+				))
+			defer span.End()
+			err := next(ctx, delivery)
+			if corvo.IsFailure(err) {
+				span.RecordError(err)
+				span.SetStatus(codes.Error, err.Error())
+			}
+			return err
+		}
+	}
+}

@@ -1,0 +1,219 @@
+package corvotest
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"slices"
+	"sync"
+	"testing"
+
+	"connectrpc.com/connect"
+	"corvo.dev/corvo"
+	corvov1 "corvo.dev/corvo/gen/go/corvo/v1"
+	"corvo.dev/corvo/gen/go/corvo/v1/corvov1connect"
+	"corvo.dev/corvo/internal/bridge"
+)
+
+// Recorder returns a client without a server. It only remembers the jobs that are added: see [Added]. Each gets an ID of
+// its own, and none is a duplicate. Other calls fail with [corvo.Unsupported].
+func Recorder(t testing.TB) *corvo.Client {
+	t.Helper()
+	r := new(recorder)
+	mux := http.NewServeMux()
+	mux.Handle(corvov1connect.NewWorkerServiceHandler(r))
+	mux.HandleFunc("/", refuse)
+	r.handler = mux
+	client, err := corvo.Connect(corvo.WithURL("http://recorder"), corvo.WithTransport(r), corvo.WithTries(1))
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(client.Close)
+	return client
+}
+
+// Job is a job that was added.
+type Job struct {
+	ID    string
+	Queue string
+	// Payload as JSON.
+	Payload json.RawMessage
+	// Tags as JSON. nil: none.
+	Tags      json.RawMessage
+	UniqueKey string
+	Priority  corvo.Priority
+	ParentID  string
+}
+
+// Read reads the payload into the value that payload points to, and fails the test if it does not fit.
+func (j Job) Read(t testing.TB, payload any) {
+	t.Helper()
+	if err := json.Unmarshal(j.Payload, payload); err != nil {
+		t.Fatalf("payload of %s: %v", j.ID, err)
+	}
+}
+
+// Added returns the jobs that were added by a client of [Recorder], in their order.
+func Added(t testing.TB, client *corvo.Client) []Job {
+	t.Helper()
+	r := recorderOf(t, client)
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return slices.Clone(r.added)
+}
+
+func recorderOf(t testing.TB, client *corvo.Client) *recorder {
+	t.Helper()
+	r, ok := bridge.Transport(client).(*recorder)
+	if !ok {
+		t.Fatal("corvotest: the client must be one of corvotest.Recorder(t)")
+	}
+	return r
+}
+
+// recorder is a transport and the service behind it: requests take the same way as to a server, but stay in memory.
+type recorder struct {
+	corvov1connect.UnimplementedWorkerServiceHandler
+	handler http.Handler
+
+	mu          sync.Mutex
+	jobs        int
+	requests    map[string]*corvov1.EnqueueRequest // by job ID
+	added       []Job
+	checkpoints []json.RawMessage
+	progress    []json.RawMessage
+	usage       corvo.Usage
+	stepped     *corvov1.StepRequest
+}
+
+// refuse answers calls of all other services.
+func refuse(out http.ResponseWriter, request *http.Request) {
+	reason := errors.New("corvotest.Recorder has no server; use corvotest.Start")
+	_ = connect.NewErrorWriter().Write(out, request, connect.NewError(connect.CodeUnimplemented, reason))
+}
+
+func (r *recorder) RoundTrip(request *http.Request) (*http.Response, error) {
+	out := httptest.NewRecorder()
+	r.handler.ServeHTTP(out, request)
+	answer := out.Result()
+	answer.Request = request
+	return answer, nil
+}
+
+// add remembers a job. The caller holds r.mu.
+func (r *recorder) add(request *corvov1.EnqueueRequest, parentID string) string {
+	r.jobs++
+	id := fmt.Sprintf("job_%026x", r.jobs)
+	if r.requests == nil {
+		r.requests = make(map[string]*corvov1.EnqueueRequest)
+	}
+	r.requests[id] = request
+	if request.ParentId != "" {
+		parentID = request.ParentId
+	}
+	payload := request.PayloadJson
+	if payload == "" {
+		payload = "{}"
+	}
+	r.added = append(r.added, Job{
+		ID: id, Queue: request.Queue, Payload: json.RawMessage(payload), Tags: raw(request.TagsJson),
+		UniqueKey: request.UniqueKey, Priority: corvo.Priority(request.Priority), ParentID: parentID,
+	})
+	return id
+}
+
+// Enqueue implements the service.
+func (r *recorder) Enqueue(
+	_ context.Context, request *connect.Request[corvov1.EnqueueRequest],
+) (*connect.Response[corvov1.EnqueueResponse], error) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return connect.NewResponse(&corvov1.EnqueueResponse{JobId: r.add(request.Msg, ""), Status: "pending"}), nil
+}
+
+// EnqueueBatch implements the service.
+func (r *recorder) EnqueueBatch(
+	_ context.Context, request *connect.Request[corvov1.EnqueueBatchRequest],
+) (*connect.Response[corvov1.EnqueueBatchResponse], error) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	answer := new(corvov1.EnqueueBatchResponse)
+	if request.Msg.Batch != nil {
+		answer.BatchId = fmt.Sprintf("batch_%026x", r.jobs)
+	}
+	for _, job := range request.Msg.Jobs {
+		answer.JobIds = append(answer.JobIds, r.add(job, ""))
+	}
+	return connect.NewResponse(answer), nil
+}
+
+// GetServerInfo implements the service.
+func (r *recorder) GetServerInfo(
+	context.Context, *connect.Request[corvov1.GetServerInfoRequest],
+) (*connect.Response[corvov1.GetServerInfoResponse], error) {
+	return connect.NewResponse(&corvov1.GetServerInfoResponse{PayloadBytesMax: 256 << 10}), nil
+}
+
+// Heartbeat implements the service.
+func (r *recorder) Heartbeat(
+	_ context.Context, request *connect.Request[corvov1.HeartbeatRequest],
+) (*connect.Response[corvov1.HeartbeatResponse], error) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	answer := &corvov1.HeartbeatResponse{Jobs: make(map[string]*corvov1.HeartbeatJobResponse)}
+	for id, update := range request.Msg.Jobs {
+		r.report(update.CheckpointJson, update.ProgressJson, update.Usage)
+		answer.Jobs[id] = &corvov1.HeartbeatJobResponse{Status: "ok"}
+	}
+	return connect.NewResponse(answer), nil
+}
+
+// Step implements the service.
+func (r *recorder) Step(
+	_ context.Context, request *connect.Request[corvov1.StepRequest],
+) (*connect.Response[corvov1.StepResponse], error) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	step := request.Msg
+	answer := &corvov1.StepResponse{State: "active"}
+	if !step.Keep {
+		r.stepped = step
+		answer.State = "completed"
+	}
+	for _, job := range step.Jobs {
+		answer.JobIds = append(answer.JobIds, r.add(job, step.JobId))
+	}
+	r.report(step.CheckpointJson, "", step.Usage)
+	return connect.NewResponse(answer), nil
+}
+
+// report remembers what a handler has reported. The caller holds r.mu.
+func (r *recorder) report(checkpoint, progress string, usage *corvov1.UsageReport) {
+	if checkpoint != "" {
+		r.checkpoints = append(r.checkpoints, json.RawMessage(checkpoint))
+	}
+	if progress != "" {
+		r.progress = append(r.progress, json.RawMessage(progress))
+	}
+	r.usage.InputTokens += usage.GetInputTokens()
+	r.usage.OutputTokens += usage.GetOutputTokens()
+	r.usage.CacheCreationTokens += usage.GetCacheCreationTokens()
+	r.usage.CacheReadTokens += usage.GetCacheReadTokens()
+	r.usage.CostUSD += usage.GetCostUsd()
+	if usage.GetModel() != "" {
+		r.usage.Model = usage.GetModel()
+	}
+	if usage.GetProvider() != "" {
+		r.usage.Provider = usage.GetProvider()
+	}
+}
+
+func raw(text string) json.RawMessage {
+	if text == "" {
+		return nil
+	}
+	return json.RawMessage(text)
+}

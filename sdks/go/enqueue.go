@@ -1,0 +1,209 @@
+package corvo
+
+import (
+	"context"
+	"fmt"
+	"regexp"
+	"strconv"
+
+	corvov1 "corvo.dev/corvo/gen/go/corvo/v1"
+)
+
+// Enqueued is the result of adding a job.
+type Enqueued struct {
+	// ID of the new job or, for a duplicate, of the job that holds the unique key.
+	ID string
+	// Scheduled: the job waits for its time.
+	Scheduled bool
+	// Duplicate: another job holds the unique key, and nothing was created.
+	Duplicate bool
+}
+
+// Enqueue adds a job. When it returns, the job is on disk.
+func (c *Client) Enqueue(ctx context.Context, payload Payload, options ...EnqueueOption) (Enqueued, error) {
+	requests, err := c.requests(ctx, []NewJob{Add(payload, options...)})
+	if err != nil {
+		return Enqueued{}, err
+	}
+	if _, err := c.messages(ctx, requests); err != nil {
+		return Enqueued{}, err
+	}
+	answer, err := call(ctx, c, c.rpc.worker.Enqueue, requests[0])
+	if err != nil {
+		return Enqueued{}, err
+	}
+	return Enqueued{answer.JobId, answer.Status == "scheduled", answer.UniqueExisting}, nil
+}
+
+// EnqueueMany adds jobs, all or none, and returns one result per job. This is the fast way to add many.
+//
+// More than 10,000 jobs or 15 MiB take several requests, one after the other, each all or none. If one fails, Enqueued of
+// the error has the jobs of those before it.
+func (c *Client) EnqueueMany(ctx context.Context, jobs ...NewJob) ([]Enqueued, error) {
+	return c.enqueueMany(ctx, jobs)
+}
+
+// EnqueueManyWith is [Client.EnqueueMany] with options of the call. With [WithRequestID], the same call adds what is
+// missing after a failure.
+func (c *Client) EnqueueManyWith(ctx context.Context, jobs []NewJob, options ...CallOption) ([]Enqueued, error) {
+	return c.enqueueMany(ctx, jobs, options...)
+}
+
+func (c *Client) enqueueMany(ctx context.Context, jobs []NewJob, options ...CallOption) ([]Enqueued, error) {
+	if len(jobs) == 0 {
+		return nil, nil
+	}
+	requests, err := c.requests(ctx, jobs)
+	if err != nil {
+		return nil, err
+	}
+	messages, err := c.messages(ctx, requests)
+	if err != nil {
+		return nil, err
+	}
+	return c.addAll(ctx, messages, requestIDOf(options))
+}
+
+// EnqueueBatch adds jobs as a batch. When all new jobs have ended, the server adds the callback; nil: none. Long lists
+// as in [Client.EnqueueMany]. To add jobs to a batch one by one, see [Batches.Create].
+func (c *Client) EnqueueBatch(
+	ctx context.Context, jobs []NewJob, callback Payload, options ...CallOption,
+) (batchID string, added []Enqueued, err error) {
+	requests, err := c.requests(ctx, jobs)
+	if err != nil {
+		return "", nil, err
+	}
+	messages, err := c.messages(ctx, requests)
+	if err != nil {
+		return "", nil, err
+	}
+	batch, err := batchCallback(callback)
+	if err != nil {
+		return "", nil, err
+	}
+	requestID := requestIDOf(options)
+	if len(messages) == 1 {
+		request := &corvov1.EnqueueBatchRequest{Jobs: messages[0], Batch: batch, RequestId: requestID}
+		answer, err := call(ctx, c, c.rpc.worker.EnqueueBatch, request)
+		if err != nil {
+			return "", nil, err
+		}
+		return answer.BatchId, enqueuedOf(answer), nil
+	}
+	batchID, err = c.Batches.Create(ctx, callback, partID(requestID, "batch"))
+	if err != nil {
+		return "", nil, err
+	}
+	for _, request := range requests {
+		request.BatchId = batchID
+	}
+	if added, err = c.addAll(ctx, messages, requestID); err != nil {
+		return batchID, added, err
+	}
+	if batchID != "" { // a dry run makes none
+		_, err = c.Batches.Seal(ctx, batchID, partID(requestID, "seal"))
+	}
+	return batchID, added, err
+}
+
+// requests converts jobs and adds the caller's trace context.
+func (c *Client) requests(ctx context.Context, jobs []NewJob) ([]*corvov1.EnqueueRequest, error) {
+	requests := make([]*corvov1.EnqueueRequest, len(jobs))
+	trace := ""
+	if c.o.trace != nil {
+		trace = c.o.trace(ctx)
+	}
+	for i, job := range jobs {
+		request, err := job.request()
+		if err != nil {
+			return nil, inList(err, len(jobs), i)
+		}
+		if request.Traceparent == "" {
+			request.Traceparent = trace
+		}
+		requests[i] = request
+	}
+	return requests, nil
+}
+
+// inList names the job of a list in an error.
+func inList(err error, jobs, i int) error {
+	refused, ok := err.(*Error)
+	if !ok || jobs == 1 {
+		return err
+	}
+	place := fmt.Sprintf("jobs[%d]", i)
+	refused.Field, refused.Message = place+"."+refused.Field, place+"."+refused.Message
+	return refused
+}
+
+func (c *Client) messages(ctx context.Context, jobs []*corvov1.EnqueueRequest) ([][]*corvov1.EnqueueRequest, error) {
+	return jobMessages(jobs, func() (int64, error) {
+		info, err := c.ServerInfo(ctx)
+		return info.PayloadBytesMax, err
+	})
+}
+
+func (c *Client) addAll(ctx context.Context, messages [][]*corvov1.EnqueueRequest, requestID string) ([]Enqueued, error) {
+	var added []Enqueued
+	for i, jobs := range messages {
+		id := requestID
+		if i > 0 {
+			id = string(partID(requestID, strconv.Itoa(i+1)))
+		}
+		request := &corvov1.EnqueueBatchRequest{Jobs: jobs, RequestId: id}
+		answer, err := call(ctx, c, c.rpc.worker.EnqueueBatch, request)
+		if err != nil {
+			if refused, ok := err.(*Error); ok && i > 0 {
+				err = inWholeList(refused, added)
+			}
+			return added, err
+		}
+		added = append(added, enqueuedOf(answer)...)
+	}
+	return added, nil
+}
+
+var jobPlace = regexp.MustCompile(`jobs\[(\d+)\]`)
+
+// inWholeList gives the error of one of several requests the places in the whole list.
+func inWholeList(e *Error, added []Enqueued) *Error {
+	shift := func(text string) string {
+		return jobPlace.ReplaceAllStringFunc(text, func(place string) string {
+			at, _ := strconv.Atoi(place[len("jobs[") : len(place)-1])
+			return fmt.Sprintf("jobs[%d]", at+len(added))
+		})
+	}
+	e.Field, e.Message, e.Enqueued = shift(e.Field), shift(e.Message), added
+	return e
+}
+
+func requestIDOf(options []CallOption) string {
+	var o callOptions
+	for _, option := range options {
+		option.applyToCall(&o)
+	}
+	if o.requestID == "" {
+		return newRequestID()
+	}
+	return o.requestID
+}
+
+// partID is the request ID of a part of a call: the same if the call is repeated.
+func partID(requestID, part string) RequestIDOption { return RequestIDOption(requestID + "/" + part) }
+
+func enqueuedOf(answer *corvov1.EnqueueBatchResponse) []Enqueued {
+	return enqueuedIDs(answer.JobIds, answer.Outcomes)
+}
+
+func enqueuedIDs(ids []string, outcomes []corvov1.EnqueueOutcome) []Enqueued {
+	added := make([]Enqueued, len(ids))
+	for i, id := range ids {
+		added[i].ID = id
+		if i < len(outcomes) {
+			added[i].Scheduled = outcomes[i] == corvov1.EnqueueOutcome_ENQUEUE_OUTCOME_SCHEDULED
+			added[i].Duplicate = outcomes[i] == corvov1.EnqueueOutcome_ENQUEUE_OUTCOME_DUPLICATE
+		}
+	}
+	return added
+}

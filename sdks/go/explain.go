@@ -1,0 +1,69 @@
+package corvo
+
+import (
+	"context"
+	"strings"
+	"time"
+
+	corvov1 "corvo.dev/corvo/gen/go/corvo/v1"
+)
+
+// Explanation says why a job is not running, its place in line, and when it may start.
+type Explanation struct {
+	JobID string
+	Queue string
+	State JobState
+	// Summary is the first reason as a sentence.
+	Summary string
+	// Reasons has all of them. Those that a person can remove come first.
+	Reasons []WaitReason
+	// Place is the exact position in the queue; 1: next. 0: the job is not pending.
+	Place int64
+	// Pending is the number of pending jobs of the queue.
+	Pending int64
+	// RatePerSecond is how many jobs of the queue start per second, over about the last minute. 0: unknown.
+	RatePerSecond float64
+	// EstimatedStartAt is the likely start at this rate. Zero: unknown.
+	EstimatedStartAt time.Time
+}
+
+// WaitReason is one reason why a job is not running. The code determines which other fields are set.
+type WaitReason struct {
+	// Code for programs, for example "queue_paused", "concurrency_limit", "no_worker", "in_line", "scheduled",
+	// "retry_backoff", "held".
+	Code string
+	// Message is the reason as a sentence.
+	Message string
+	// Until is when it ends by itself. Zero: never, or unknown.
+	Until   time.Time
+	JobIDs  []string
+	Workers []string
+	Name    string
+	Limit   int64
+	Current int64
+	Actor   string
+	At      time.Time
+	Detail  string
+	// Remedy is a command line that removes the reason. "": there is none.
+	Remedy string
+}
+
+// Explain returns all reasons why a job is not running now.
+func (c *Client) Explain(ctx context.Context, id string) (*Explanation, error) {
+	e, err := call(ctx, c, c.rpc.explain.ExplainJob, &corvov1.ExplainJobRequest{JobId: id})
+	if err != nil {
+		return nil, err
+	}
+	explanation := &Explanation{
+		JobID: e.JobId, Queue: e.Queue, State: JobState(e.State), Summary: e.Summary, Place: e.Place, Pending: e.Pending,
+		RatePerSecond: e.RatePerSecond, EstimatedStartAt: timeOf(e.EstimatedStartAt),
+	}
+	for _, r := range e.Reasons {
+		explanation.Reasons = append(explanation.Reasons, WaitReason{
+			Code:    strings.ToLower(strings.TrimPrefix(r.Code.String(), "EXPLAIN_REASON_CODE_")),
+			Message: r.Message, Until: timeOf(r.Until), JobIDs: r.JobIds, Workers: r.Workers, Name: r.Name, Limit: r.Limit,
+			Current: r.Current, Actor: r.Actor, At: timeOf(r.At), Detail: r.Detail, Remedy: r.Remedy,
+		})
+	}
+	return explanation, nil
+}

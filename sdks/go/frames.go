@@ -1,0 +1,171 @@
+package corvo
+
+import (
+	"context"
+	"errors"
+	"io"
+	"strings"
+	"time"
+
+	"connectrpc.com/connect"
+	corvov1 "corvo.dev/corvo/gen/go/corvo/v1"
+)
+
+type (
+	frame       = corvov1.LifecycleStreamRequest
+	frameAnswer = corvov1.LifecycleStreamResponse
+	fetchCall   = connect.Request[corvov1.FetchBatchRequest]
+	fetchAnswer = connect.Response[corvov1.FetchBatchResponse]
+)
+
+const (
+	// answerTime is how long an answer may take beyond the wait of its frame. The frame can be repeated.
+	answerTime = 30 * time.Second
+	// unaryFor is how long unary calls replace streams that a proxy has broken.
+	unaryFor = 5 * time.Minute
+	// trustFor is how long after an answer cuts are taken for faults of network or server. A unary call does not get the
+	// jobs that were granted to the frame that it replaces, so each of them would lose an attempt.
+	trustFor = time.Minute
+)
+
+// frameStream exchanges frames with the leader: one out, one answer in. A broken stream is an error; the next exchange
+// opens another one. It is for one goroutine.
+type frameStream struct {
+	client *Client
+	open   *openStream
+	// cuts counts the streams that broke before their first answer, in a row.
+	cuts       int
+	answeredAt time.Time
+	unaryUntil time.Time
+}
+
+// silent: the connection is there, but the server does not answer.
+var silent = &Error{Reason: Unavailable, Code: "unavailable", Message: "the server does not answer"}
+
+type openStream struct {
+	target   target
+	stream   *connect.BidiStreamForClient[frame, frameAnswer]
+	cancel   context.CancelFunc
+	answered bool
+}
+
+// exchange sends a frame and waits for its answer. If the server names the leader, the frame goes there.
+func (s *frameStream) exchange(ctx context.Context, f *frame) (*frameAnswer, error) {
+	for follows := 0; ; follows++ {
+		answer, err := s.try(ctx, f)
+		if err != nil || answer.Error != string(NotLeader) {
+			return answer, err
+		}
+		if follows > 0 || answer.LeaderAddr == "" {
+			return nil, &Error{Reason: NotLeader, Code: "unavailable", Message: "the cluster has no leader at the moment"}
+		}
+	}
+}
+
+func (s *frameStream) try(ctx context.Context, f *frame) (*frameAnswer, error) {
+	limit := time.Duration(f.WaitMs)*time.Millisecond + answerTime
+	ctx, cancel := context.WithTimeoutCause(ctx, limit, silent)
+	defer cancel()
+	if time.Now().Before(s.unaryUntil) {
+		return s.unary(ctx, f)
+	}
+	if s.open == nil {
+		s.open = s.dial()
+	}
+	open := s.open
+	answer, err := open.exchange(ctx, f)
+	if err != nil {
+		s.end()
+		e := toError(ctx, err)
+		s.client.servers.failed(open.target, e)
+		if ctx.Err() != nil || !s.isBroken(open, err) {
+			return nil, e
+		}
+		s.cuts = 0
+		answer, err := s.unary(ctx, f)
+		if err == nil { // otherwise it was not about streams
+			s.unaryUntil = time.Now().Add(unaryFor)
+		}
+		return answer, err
+	}
+	open.answered, s.cuts, s.answeredAt = true, 0, time.Now()
+	if answer.Error == string(NotLeader) {
+		s.end()
+		if answer.LeaderAddr == "" {
+			s.client.servers.failed(open.target, &Error{Reason: NotLeader})
+		} else {
+			s.client.servers.follow(open.target, answer.LeaderAddr)
+		}
+	}
+	return answer, nil
+}
+
+// isBroken reports whether something between client and server does not pass streams on. A server that is away cannot be
+// dialled, which is no such sign.
+func (s *frameStream) isBroken(open *openStream, err error) bool {
+	if connect.CodeOf(err) == connect.CodeUnimplemented || strings.Contains(err.Error(), "HTTP status 505") {
+		return true
+	}
+	if open.answered || time.Since(s.answeredAt) < trustFor || isDial(err) {
+		return false
+	}
+	s.cuts++
+	return s.cuts == 2
+}
+
+func (s *frameStream) dial() *openStream {
+	t := s.client.servers.pick()
+	ctx, cancel := context.WithCancel(onto(s.client.life, t))
+	return &openStream{target: t, stream: s.client.rpc.worker.StreamLifecycle(ctx), cancel: cancel}
+}
+
+func (o *openStream) exchange(ctx context.Context, f *frame) (*frameAnswer, error) {
+	defer context.AfterFunc(ctx, o.abort)()
+	if err := o.stream.Send(f); err != nil && !errors.Is(err, io.EOF) { // EOF: Receive has the reason
+		return nil, err
+	}
+	answer, err := o.stream.Receive()
+	if errors.Is(err, io.EOF) {
+		return nil, &Error{Reason: Unavailable, Code: "unavailable", Message: "the server ended the stream"}
+	}
+	return answer, err
+}
+
+// abort ends the stream from any goroutine. HTTP/2 notices the end of the context only when no more frames can follow.
+func (o *openStream) abort() {
+	o.cancel()
+	_ = o.stream.CloseRequest()
+}
+
+// end breaks the stream off.
+func (s *frameStream) end() {
+	if s.open != nil {
+		s.open.abort()
+		_ = s.open.stream.CloseResponse()
+		s.open = nil
+	}
+}
+
+// unary does the work of a frame by unary calls. The ID of the frame makes them safe to repeat, too.
+func (s *frameStream) unary(ctx context.Context, f *frame) (*frameAnswer, error) {
+	c, answer := s.client, new(frameAnswer)
+	if len(f.Acks) > 0 {
+		request := &corvov1.AckBatchRequest{Items: f.Acks, RequestId: f.RetryId}
+		acked, err := call(ctx, c, c.rpc.worker.AckBatch, request)
+		if err != nil {
+			return nil, err
+		}
+		answer.Acked, answer.Outcomes = acked.Acked, acked.Outcomes
+		return answer, nil
+	}
+	request := &corvov1.FetchBatchRequest{
+		Queues: f.Queues, WorkerId: f.WorkerId, Hostname: f.Hostname, LeaseDuration: f.LeaseDuration,
+		Count: f.FetchCount, RequestId: f.RetryId,
+	}
+	fetched, err := call(ctx, c, waitingFetch(c, time.Duration(f.WaitMs)*time.Millisecond), request)
+	if err != nil {
+		return nil, err
+	}
+	answer.Jobs = fetched.Jobs
+	return answer, nil
+}

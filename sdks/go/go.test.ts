@@ -1,0 +1,33 @@
+import { spawn, spawnSync } from "node:child_process";
+import { fileURLToPath } from "node:url";
+import { expect, it } from "vitest";
+
+const root = fileURLToPath(new URL("../..", import.meta.url));
+
+/** Runs a program of Go in a module. Its caches are those of the user, so that only the first run compiles everything. */
+async function go(module: string, ...args: string[]): Promise<void> {
+  const env = { ...process.env, CORVO_BIN: `${root}/bin/corvo`, GOFLAGS: "-buildvcs=false" };
+  const child = spawn("go", args, { cwd: `${root}/${module}`, env, stdio: ["ignore", "pipe", "pipe"] });
+  let output = "";
+  for (const stream of [child.stdout, child.stderr]) stream.on("data", (chunk: Buffer) => (output += chunk));
+  const code = await new Promise((resolve, reject) => {
+    child.once("error", reject);
+    child.once("close", resolve);
+  });
+  expect(code, `go ${args.join(" ")}\n${output}`).toBe(0);
+}
+
+/** Without Go, these tests are only skipped on machines of people. */
+const skipped = process.env.CI !== "true" && spawnSync("go", ["version"]).status !== 0;
+
+// `go test` also vets. The first run downloads and compiles packages, which takes minutes.
+it.skipIf(skipped)(
+  "the Go SDK passes its tests",
+  () => go("sdks/go", "test", "-count=1", "-timeout", "10m", "./..."),
+  900_000,
+);
+it.skipIf(skipped)(
+  "the Go SDK's OpenTelemetry module passes its tests",
+  () => go("sdks/go/corvootel", "test", "./..."),
+  900_000,
+);

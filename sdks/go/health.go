@@ -1,0 +1,117 @@
+package corvo
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"net"
+	"net/http"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+)
+
+// readyFor is how long an answer of the server keeps a worker ready.
+const readyFor = time.Minute
+
+// health is what probes and metrics of a worker show.
+type health struct {
+	mu      sync.Mutex
+	answer  time.Time
+	started time.Time
+	events  map[eventKey]int64
+}
+
+type eventKey struct {
+	queue string
+	event WorkerEventType
+}
+
+func newHealth() *health { return &health{started: time.Now(), events: make(map[eventKey]int64)} }
+
+// heard notes an answer of the server.
+func (h *health) heard() {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.answer = time.Now()
+}
+
+func (h *health) wasHeard() bool {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return !h.answer.IsZero()
+}
+
+func (h *health) isReady() bool {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return time.Since(h.answer) < readyFor
+}
+
+func (h *health) count(event WorkerEvent) {
+	key := eventKey{event: event.Type}
+	if event.Job != nil {
+		key.queue = event.Job.Queue
+	}
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.events[key]++
+}
+
+// serveHealth serves /livez, /readyz and /metrics until Run is over.
+func (w *Worker) serveHealth() error {
+	if w.o.health == "" {
+		return nil
+	}
+	listener, err := net.Listen("tcp", w.o.health)
+	if err != nil {
+		return fmt.Errorf("corvo: WithHealth: %w", err)
+	}
+	mux := http.NewServeMux()
+	// A worker without a server is alive: a restart would not help.
+	mux.HandleFunc("GET /livez", func(out http.ResponseWriter, _ *http.Request) { fmt.Fprintln(out, "ok") })
+	mux.HandleFunc("GET /readyz", func(out http.ResponseWriter, _ *http.Request) {
+		if !w.health.isReady() {
+			http.Error(out, "no answer of the server within the last minute", http.StatusServiceUnavailable)
+			return
+		}
+		fmt.Fprintln(out, "ok")
+	})
+	mux.HandleFunc("GET /metrics", func(out http.ResponseWriter, _ *http.Request) {
+		out.Header().Set("Content-Type", "text/plain; version=0.0.4; charset=utf-8")
+		w.writeMetrics(out)
+	})
+	server := &http.Server{Handler: mux, ReadHeaderTimeout: 5 * time.Second}
+	w.task(func() {
+		if err := server.Serve(listener); !errors.Is(err, http.ErrServerClosed) {
+			w.tell(WorkerEvent{Type: EventConnectionLost, During: "health", Err: err})
+		}
+	})
+	context.AfterFunc(w.over, func() { _ = server.Close() })
+	return nil
+}
+
+func (w *Worker) writeMetrics(out io.Writer) {
+	w.mu.Lock()
+	running, waiting := w.running, len(w.ready)
+	w.mu.Unlock()
+	fmt.Fprintf(out, "# TYPE corvo_worker_running gauge\ncorvo_worker_running %d\n", running)
+	fmt.Fprintf(out, "# TYPE corvo_worker_waiting gauge\ncorvo_worker_waiting %d\n", waiting)
+	fmt.Fprintf(out, "# TYPE corvo_worker_slots gauge\ncorvo_worker_slots %d\n", w.o.concurrency)
+	fmt.Fprintln(out, "# TYPE corvo_worker_events_total counter")
+	w.health.mu.Lock()
+	events := maps.Clone(w.health.events)
+	w.health.mu.Unlock()
+	keys := slices.SortedFunc(maps.Keys(events), func(a, b eventKey) int {
+		if a.queue != b.queue {
+			return strings.Compare(a.queue, b.queue)
+		}
+		return strings.Compare(string(a.event), string(b.event))
+	})
+	for _, key := range keys {
+		fmt.Fprintf(out, "corvo_worker_events_total{queue=%q,event=%q} %d\n", key.queue, key.event, events[key])
+	}
+}

@@ -1,0 +1,120 @@
+package corvo
+
+import (
+	"context"
+	"time"
+
+	corvov1 "corvo.dev/corvo/gen/go/corvo/v1"
+)
+
+// jobsPerHeartbeat: one call must not hold up the others of a busy server.
+const jobsPerHeartbeat = 1_000
+
+// heartbeats renews the leases of all jobs in hand at a third of the lease, and says that the worker is there. Only the
+// server's answer ends a lease: while the server is away, leases stand still.
+func (w *Worker) heartbeats(ctx context.Context) {
+	interval := w.o.lease / 3
+	ticker := time.NewTicker(interval)
+	defer ticker.Stop()
+	w.heartbeat(ctx, nil, interval)
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-ticker.C:
+		}
+		jobs := w.inHand()
+		for first := true; first || len(jobs) > 0; first = false {
+			part := jobs[:min(len(jobs), jobsPerHeartbeat)]
+			jobs = jobs[len(part):]
+			w.heartbeat(ctx, part, interval)
+		}
+	}
+}
+
+// inHand returns the jobs whose leases are to be renewed.
+func (w *Worker) inHand() []*Delivery {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	jobs := make([]*Delivery, 0, len(w.held))
+	for _, d := range w.held {
+		if d.state != stateLost && !d.isAcknowledged() {
+			jobs = append(jobs, d)
+		}
+	}
+	return jobs
+}
+
+func (w *Worker) heartbeat(ctx context.Context, jobs []*Delivery, limit time.Duration) {
+	ctx, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+	request := &corvov1.HeartbeatRequest{Worker: w.facts(), Jobs: make(map[string]*corvov1.HeartbeatJobUpdate, len(jobs))}
+	for _, d := range jobs {
+		request.Jobs[d.ID] = &corvov1.HeartbeatJobUpdate{Fence: d.Fence}
+	}
+	answer, err := call(ctx, w.client, w.client.rpc.worker.Heartbeat, request)
+	if err != nil {
+		if len(jobs) > 0 && w.over.Err() == nil {
+			w.tell(WorkerEvent{Type: EventConnectionLost, During: "heartbeat", Err: err})
+		}
+		return
+	}
+	w.health.heard()
+	w.obey(answer.Order)
+	for _, d := range jobs {
+		if said := answer.Jobs[d.ID]; said != nil {
+			one := beatenOf(said)
+			d.renewed(one)
+			if one.Lost {
+				w.lose(d)
+			}
+		}
+	}
+}
+
+// leave is the last heartbeat. A worker that stops does not wait for a server that does not answer.
+func (w *Worker) leave(ctx context.Context) {
+	facts := w.facts()
+	if facts == nil || !w.health.wasHeard() {
+		return
+	}
+	facts.Leaving = true
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Second)
+	defer cancel()
+	_, _ = call(ctx, w.client, w.client.rpc.worker.Heartbeat, &corvov1.HeartbeatRequest{Worker: facts})
+}
+
+// facts is what the server lists about this worker. Queues with very long names are left out: they must not make the
+// server refuse a heartbeat.
+func (w *Worker) facts() *corvov1.WorkerFacts {
+	facts := &corvov1.WorkerFacts{
+		WorkerId: w.o.workerID, Hostname: w.o.hostname, Sdk: sdkName, SdkVersion: sdkVersion,
+		Slots: int32(w.o.concurrency), Queues: w.queues, Capabilities: []string{"quiet", "stop"},
+	}
+	bytes := 0
+	for _, queue := range w.queues {
+		bytes += len(queue) + 66 // the server adds the namespace
+	}
+	if bytes > 4096 {
+		facts.Queues = nil
+	}
+	return facts
+}
+
+// obey follows an operator's order. "quiet": nothing is fetched until the order is taken back.
+func (w *Worker) obey(order string) {
+	w.mu.Lock()
+	changed := order != w.order && w.stopping.Err() == nil
+	if changed {
+		w.order = order
+	}
+	w.mu.Unlock()
+	if !changed {
+		return
+	}
+	w.tell(WorkerEvent{Type: EventOrdered, Order: order})
+	if order == "stop" {
+		w.Stop()
+	}
+	w.bell.ring()
+}

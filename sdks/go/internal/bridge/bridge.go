@@ -1,0 +1,32 @@
+// Package bridge gives the other packages of this module access to what package corvo does not export. Package corvo sets
+// its variables when it is loaded; all of them know the real types behind any.
+package bridge
+
+import (
+	"context"
+	"net/http"
+
+	"connectrpc.com/connect"
+	corvov1 "corvo.dev/corvo/gen/go/corvo/v1"
+)
+
+// Attempt is the end of an attempt.
+type Attempt struct {
+	// Outcome is "complete", "fail", "retry", "discard", "snooze", "cancel", "release", "continue" or "hold".
+	Outcome string
+	Err     error
+	// Ack is what the server would be told of a complete, continued or held job.
+	Ack *corvov1.AckBatchItem
+}
+
+var (
+	// Run runs one attempt of a *corvo.Worker, with middleware, time limit and error mapping.
+	Run func(ctx context.Context, worker any, job *corvov1.FetchBatchJob) Attempt
+	// Transport returns the transport that a *corvo.Client was given.
+	Transport func(client any) http.RoundTripper
+	// OpenStream opens a stream of frames of a *corvo.Client to the server at an address; "": to the client's current one.
+	OpenStream func(ctx context.Context, client any, url string) *Stream
+)
+
+// Stream is a stream of frames.
+type Stream = connect.BidiStreamForClient[corvov1.LifecycleStreamRequest, corvov1.LifecycleStreamResponse]

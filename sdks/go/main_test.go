@@ -1,0 +1,74 @@
+package corvo_test
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"corvo.dev/corvo"
+	"corvo.dev/corvo/internal/servertest"
+)
+
+func TestMain(m *testing.M) { servertest.Main(m) }
+
+// connect returns a client of the shared server, and a queue of the test's own.
+func connect(t *testing.T, options ...corvo.ClientOption) (*corvo.Client, string) {
+	t.Helper()
+	return connectTo(t, servertest.Shared(t).URL, options...), queueName(t)
+}
+
+func connectTo(t *testing.T, url string, options ...corvo.ClientOption) *corvo.Client {
+	t.Helper()
+	client, err := corvo.Connect(append([]corvo.ClientOption{corvo.WithURL(url)}, options...)...)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(client.Close)
+	return client
+}
+
+func queueName(t *testing.T) string {
+	return fmt.Sprintf("%s-%d", strings.ToLower(strings.ReplaceAll(t.Name(), "/", "-")), time.Now().UnixNano())
+}
+
+// start runs a worker until the test ends or stop is called.
+func start(t *testing.T, worker *corvo.Worker) (stop func()) {
+	t.Helper()
+	ctx, cancel := context.WithCancel(context.Background())
+	ended := make(chan error, 1)
+	go func() { ended <- worker.Run(ctx) }()
+	var once bool
+	stop = func() {
+		if once {
+			return
+		}
+		once = true
+		cancel()
+		select {
+		case err := <-ended:
+			if err != nil {
+				t.Errorf("Run: %v", err)
+			}
+		case <-time.After(40 * time.Second):
+			t.Error("Run did not return")
+		}
+	}
+	t.Cleanup(stop)
+	return stop
+}
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+// within limits what a test waits for. Busy machines are slow.
+func within(t *testing.T) context.Context {
+	ctx, cancel := context.WithTimeout(context.Background(), 60*time.Second)
+	t.Cleanup(cancel)
+	return ctx
+}

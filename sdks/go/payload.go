@@ -1,0 +1,113 @@
+package corvo
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+
+	corvov1 "corvo.dev/corvo/gen/go/corvo/v1"
+)
+
+// Payload is what a job works on. Its type defines the kind of job: Queue returns the queue, 1 to 255 bytes, for every
+// value of the type. Payloads travel as JSON, at most 256 KiB.
+//
+//	type Mail struct{ To, Text string }
+//
+//	func (Mail) Queue() string { return "mail" }
+//
+// A payload type may also have a method Defaults() []corvo.EnqueueOption with the options of all its jobs. Options of a
+// call win over them. For a queue whose name is known only at run time, see [To].
+type Payload interface{ Queue() string }
+
+// To addresses any value to a queue, where no payload type exists. nil is an empty JSON object; json.RawMessage is sent
+// as it is.
+func To(queue string, value any) Payload { return addressed{queue, value} }
+
+type addressed struct {
+	queue string
+	value any
+}
+
+func (a addressed) Queue() string                { return a.queue }
+func (a addressed) MarshalJSON() ([]byte, error) { return marshal(a.value) }
+
+// NewJob is a job of a list. [Add] makes one.
+type NewJob struct {
+	payload Payload
+	options []EnqueueOption
+}
+
+// Add puts a job on a list for [Client.EnqueueMany], [Client.EnqueueBatch] or a [Step]. Each job has its own options,
+// also its own request ID.
+func Add(payload Payload, options ...EnqueueOption) NewJob { return NewJob{payload, options} }
+
+// request returns the wire's form of the job, or what no server could accept.
+func (j NewJob) request() (*corvov1.EnqueueRequest, error) {
+	if j.payload == nil {
+		return nil, invalid("payload", "must not be nil; use corvo.To(queue, nil) for an empty one")
+	}
+	queue, err := checkedQueue(j.payload.Queue())
+	if err != nil {
+		return nil, err
+	}
+	request := &corvov1.EnqueueRequest{Queue: queue}
+	if request.PayloadJson, err = jsonText("payload", j.payload); err != nil {
+		return nil, err
+	}
+	var options []EnqueueOption
+	if kind, ok := j.payload.(interface{ Defaults() []EnqueueOption }); ok {
+		options = kind.Defaults()
+	}
+	for _, option := range append(options[:len(options):len(options)], j.options...) {
+		if err := option.applyToJob(request); err != nil {
+			return nil, err
+		}
+	}
+	return request, nil
+}
+
+func checkedQueue(queue string) (string, error) {
+	if len(queue) == 0 || len(queue) > 255 {
+		return "", invalid("queue", fmt.Sprintf("must have 1 to 255 bytes, not %d", len(queue)))
+	}
+	return queue, nil
+}
+
+// jsonText returns a value as JSON text. nil is the empty text: not given.
+func jsonText(field string, value any) (string, error) {
+	if value == nil {
+		return "", nil
+	}
+	if a, ok := value.(addressed); ok {
+		return jsonText(field, a.value)
+	}
+	text, err := marshal(value)
+	if err != nil {
+		refused := invalid(field, "has no JSON: "+err.Error())
+		refused.cause = err
+		return "", refused
+	}
+	return validText(string(text)), nil // raw JSON may have other bytes, and one of them would spoil a whole frame
+}
+
+// marshal is json.Marshal without escapes for HTML, which would make texts longer. Raw JSON keeps its bytes.
+func marshal(value any) ([]byte, error) {
+	if raw, ok := value.(json.RawMessage); ok && json.Valid(raw) {
+		return raw, nil
+	}
+	var text bytes.Buffer
+	encoder := json.NewEncoder(&text)
+	encoder.SetEscapeHTML(false)
+	if err := encoder.Encode(value); err != nil {
+		return nil, err
+	}
+	return bytes.TrimSuffix(text.Bytes(), []byte("\n")), nil
+}
+
+// unmarshal reads JSON text into a value. The empty text leaves the value as it is.
+func unmarshal(text string, value any) error {
+	if text == "" {
+		return nil
+	}
+	return json.Unmarshal([]byte(text), value)
+}

@@ -1,0 +1,79 @@
+package corvo
+
+import (
+	"context"
+	"math/rand/v2"
+	"time"
+)
+
+// backoff bounds random waits: below a bound that doubles from base to max ("Exponential Backoff And Jitter", AWS
+// Architecture Blog, 2015). A fleet of clients comes back within seconds, but not at once.
+type backoff struct{ base, max time.Duration }
+
+var defaultBackoff = backoff{base: 50 * time.Millisecond, max: 5 * time.Second}
+
+// wait returns the wait after so many failures in a row, from 0.
+func (b backoff) wait(failures int) time.Duration {
+	bound := b.max
+	if failures < 20 {
+		bound = min(b.max, b.base<<failures)
+	}
+	return rand.N(bound + 1)
+}
+
+// pause waits. It reports false if the context ended before.
+func pause(ctx context.Context, d time.Duration) bool {
+	if ctx.Err() != nil {
+		return false
+	}
+	timer := time.NewTimer(d)
+	defer timer.Stop()
+	select {
+	case <-timer.C:
+		return true
+	case <-ctx.Done():
+		return false
+	}
+}
+
+// repeat makes a call until it succeeds, is refused, or has used its time and its tries. The call must be safe to
+// repeat: it only reads, or it carries a request ID or a fence.
+func (c *Client) repeat(ctx context.Context, call func(context.Context) error) error {
+	if _, ok := ctx.Deadline(); !ok {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, c.o.timeout)
+		defer cancel()
+	}
+	return c.repeatTries(ctx, c.o.tries, call)
+}
+
+// repeatTries is repeat without a time limit of its own. tries 0: until the context ends.
+func (c *Client) repeatTries(ctx context.Context, tries int, call func(context.Context) error) error {
+	if c.life.Err() != nil {
+		return contextError(c.life)
+	}
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	stop := context.AfterFunc(c.life, func() { cancel(context.Cause(c.life)) })
+	defer stop()
+	for try := 1; ; try++ {
+		if ctx.Err() != nil {
+			return contextError(ctx)
+		}
+		target := c.servers.pick()
+		err := call(onto(ctx, target))
+		if err == nil {
+			return nil
+		}
+		e := toError(ctx, err)
+		c.servers.failed(target, e)
+		if ctx.Err() != nil || try == tries || !(e.Retryable() || e.OutcomeUnknown() || e.Reason == Behind) {
+			return e
+		}
+		wait := max(e.RetryAfter, c.backoff.wait(try-1))
+		if deadline, ok := ctx.Deadline(); ok && time.Until(deadline) <= wait {
+			return e
+		}
+		pause(ctx, wait)
+	}
+}

@@ -1,0 +1,59 @@
+import { type SpawnOptions, spawn } from "node:child_process";
+import { mkdtempSync, readdirSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { afterAll, beforeAll, expect, test } from "vitest";
+import { TestServer } from "../typescript/src/testing/server.js";
+import { environment, folder, here, prepare, wheels } from "./environment.mjs";
+
+let python: string;
+const temporary = mkdtempSync(join(tmpdir(), "corvo-python-"));
+// The first run installs packages, which can take minutes.
+beforeAll(async () => {
+  python = await prepare();
+}, 900_000);
+afterAll(() => rmSync(temporary, { recursive: true }));
+
+/** Runs a program to its end, and gives what it printed. Fails with that if it fails. */
+async function run(program: string, args: string[], options: SpawnOptions = {}): Promise<string> {
+  const child = spawn(program, args, { cwd: here, env: environment(), stdio: ["ignore", "pipe", "pipe"], ...options });
+  let output = "";
+  for (const stream of [child.stdout, child.stderr]) stream?.on("data", (chunk: Buffer) => (output += chunk));
+  const code = await new Promise((resolve) => child.on("close", resolve));
+  expect(code, output).toBe(0);
+  return output;
+}
+
+test("types and style are right", async () => {
+  await Promise.all([
+    run(python, ["-m", "mypy", "--cache-dir", join(folder, "mypy")]),
+    run(python, ["-m", "ruff", "check", "--no-cache"]),
+    run(python, ["-m", "ruff", "format", "--check", "--no-cache"]),
+  ]);
+}, 600_000);
+
+test("its own tests pass against real servers", async () => {
+  const output = await run(python, ["-m", "pytest", "-q", "-p", "no:cacheprovider", "--durations=5"]);
+  console.log(output.trim());
+  expect(output).not.toMatch(/skipped|xfailed/);
+}, 600_000);
+
+test("wheel and sdist do a job in an empty environment", async () => {
+  await run(python, ["-m", "build", "--no-isolation", "--outdir", temporary, "."]);
+  expect(readdirSync(temporary).sort()).toEqual([
+    expect.stringMatching(/^corvo-.*-py3-none-any\.whl$/),
+    expect.stringMatching(/^corvo-.*\.tar\.gz$/),
+  ]);
+  const empty = join(temporary, "empty");
+  await run("python3", ["-m", "venv", "--without-pip", empty]);
+  const own = join(empty, "bin", "python");
+  const from = ["--no-index", "--find-links", wheels, "--find-links", temporary];
+  await run(python, ["-m", "pip", "--python", own, "install", "--quiet", "--no-compile", ...from, "corvo"]);
+  const server = await TestServer.start();
+  try {
+    const env = { PATH: process.env.PATH, CORVO_SERVER: server.url };
+    expect(await run(own, [join(here, "examples", "first.py")], { cwd: temporary, env })).toBe("64-cat.png\n");
+  } finally {
+    await server.end();
+  }
+}, 600_000);

@@ -1,0 +1,136 @@
+"""How calls of the client go out: repeated when they break, with request IDs so that they take effect once."""
+
+from __future__ import annotations
+
+import time
+import uuid
+from collections.abc import AsyncIterator, Callable
+from dataclasses import dataclass, field
+from typing import TypeVar
+
+from google.protobuf.message import Message
+
+from .errors import CorvoError, error_of
+from .retry import Backoff
+from .servers import Servers
+from .wire import Metadata, Wire
+
+SDK_NAME = "corvo-python"
+SDK_VERSION = "0.4.0"
+
+Response = TypeVar("Response", bound=Message)
+
+
+@dataclass(frozen=True, slots=True)
+class Connection:
+    """A wire, and how calls use it. Parts of a client share it.
+
+    Attributes:
+        wire: Awaiting or blocking.
+        servers: Their channels. None: there is no server, as in tests.
+        timeout: Longest time of a call with its repeats, in seconds.
+        tries: Tries of a call.
+        validate_only: Requests that change something are only checked.
+        min_index: Reads show at least this log index.
+    """
+
+    wire: Wire
+    servers: Servers | None = None
+    timeout: float = 30.0
+    tries: int = 10
+    backoff: Backoff = field(default_factory=Backoff)
+    api_key: str | None = None
+    namespace: str | None = None
+    bearer_token: str | Callable[[], str] | None = None
+    validate_only: bool = False
+    min_index: int = 0
+
+    def metadata(self) -> Metadata:
+        """Says who calls, and with which software."""
+        pairs = [
+            ("x-corvo-client-name", SDK_NAME),
+            ("x-corvo-client-version", SDK_VERSION),
+            ("x-corvo-namespace-must-exist", "1"),  # a typing error must not make a new namespace
+        ]
+        if self.api_key:
+            pairs.append(("x-api-key", self.api_key))
+        if self.namespace:
+            pairs.append(("x-corvo-namespace", self.namespace))
+        token = self._token()
+        if token:
+            pairs.append(("authorization", f"Bearer {token}"))
+        return (*pairs, *(self.servers.frame_metadata if self.servers else ()))
+
+    def _token(self) -> str | None:
+        if not callable(self.bearer_token):
+            return self.bearer_token
+        try:
+            return self.bearer_token()
+        except Exception as error:
+            raise error_of(f"bearer_token: {error}", reason="UNAVAILABLE", code="unavailable") from error
+
+    async def call(
+        self, method: str, request: Message, response: type[Response], *, timeout: float | None = None
+    ) -> Response:
+        """Calls `Service/Method`. Only for requests that are safe to repeat: reads, or with a request ID or a fence.
+
+        Args:
+            timeout: Instead of the connection's, in seconds.
+        """
+        self._complete(method, request)
+        path = f"/corvo.v1.{method}"
+        until = time.monotonic() + (self.timeout if timeout is None else timeout)
+        attempt = 0
+        while True:
+            try:
+                left = max(0.001, until - time.monotonic())
+                return await self.wire.unary(path, request, response, left, self.metadata())
+            except CorvoError as error:
+                again = error.reason != "CANCELLED" and (error.retryable or error.outcome_unknown)
+                wait = self.backoff.wait(attempt, error.retry_after)
+                attempt += 1
+                if not again or attempt >= self.tries or time.monotonic() + wait >= until:
+                    raise
+            await self.wire.sleep(wait)
+
+    def stream(
+        self, method: str, request: Message, response: type[Response], timeout: float | None = None
+    ) -> AsyncIterator[Response]:
+        """Calls a method with many answers. Nothing is repeated."""
+        if self.validate_only:
+            raise _not_checkable(method)
+        return self.wire.stream(f"/corvo.v1.{method}", request, response, timeout, self.metadata())
+
+    def _complete(self, method: str, request: Message) -> None:
+        """Adds `validate_only` and `min_index`."""
+        fields = request.DESCRIPTOR.fields_by_name
+        if self.min_index and "min_index" in fields:
+            fill(request, min_index=self.min_index)
+        if self.validate_only and "validate_only" in fields:
+            fill(request, validate_only=True)
+        elif self.validate_only and "min_index" not in fields and not method.endswith("/GetServerInfo"):
+            raise _not_checkable(method)
+
+
+def _not_checkable(method: str) -> CorvoError:
+    return error_of(f"{method} cannot only be checked", reason="UNSUPPORTED", code="unimplemented")
+
+
+def fill(message: Message, **fields: object) -> None:
+    """Sets fields of a message."""
+    for name, value in fields.items():
+        setattr(message, name, value)
+
+
+class Calls:
+    """A part of a client."""
+
+    def __init__(self, connection: Connection) -> None:
+        self._connection = connection
+
+    async def _change(
+        self, method: str, request: Message, response: type[Response], request_id: str | None
+    ) -> Response:
+        """A call that changes something. Its ID lets it take effect once, however often it is repeated."""
+        fill(request, request_id=request_id or uuid.uuid4().hex)
+        return await self._connection.call(method, request, response)

@@ -1,0 +1,116 @@
+"""A real server for tests, with a clock that the test moves."""
+
+from __future__ import annotations
+
+import asyncio
+import json
+import os
+import shutil
+import subprocess
+import urllib.error
+import urllib.request
+import uuid
+from datetime import datetime, timedelta
+from typing import Any, Self
+
+from .client import Client, connect
+from .durations import seconds
+from .errors import error_of
+from .sync_client import SyncClient, connect_sync
+
+_TEN_YEARS = 3660 * 86_400
+
+
+def _program() -> list[str]:
+    """The server's program: `CORVO_BIN`, `corvo`, or the npm package."""
+    named = os.environ.get("CORVO_BIN") or shutil.which("corvo")
+    if named:
+        return [named]
+    if shutil.which("npx"):
+        return ["npx", "--yes", "@corvo/cli"]
+    raise RuntimeError("no Corvo server: set CORVO_BIN to the program, or install Node.js 20.19 or newer")
+
+
+class DevServer:
+    """`corvo dev --virtual-clock`: leases, delays, back-off and schedules follow a clock that stands still until
+    `advance`.
+
+    Use it through the fixture `corvo_server`, or as a context manager: `with DevServer() as server:`.
+
+    Attributes:
+        url: Address of the server.
+        namespace: Namespace of `connect` and `connect_sync`. None: the default one.
+        moved: Whether a test has moved the clock.
+    """
+
+    def __init__(self) -> None:
+        self.namespace: str | None = None
+        self.moved = False
+        command = [*_program(), "dev", "--virtual-clock", "--bind", "127.0.0.1:0", "-o", "json"]
+        self._process = subprocess.Popen(command, stdout=subprocess.PIPE, text=True)
+        assert self._process.stdout
+        line = self._process.stdout.readline()
+        if not line:
+            raise RuntimeError(f"{' '.join(command)} ended with exit code {self._process.wait()}")
+        self.url: str = json.loads(line)["url"]
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.stop()
+
+    def stop(self) -> None:
+        """Stops the server. Its data is deleted."""
+        self._process.terminate()
+        self._process.wait()
+        if self._process.stdout:
+            self._process.stdout.close()
+
+    def connect(self, **options: Any) -> Client:
+        """A client of this server. Options: see `corvo.connect`."""
+        return connect(self.url, **{"namespace": self.namespace, **options})
+
+    def connect_sync(self, **options: Any) -> SyncClient:
+        """A blocking client of this server. Options: see `corvo.connect`."""
+        return connect_sync(self.url, **{"namespace": self.namespace, **options})
+
+    def new_namespace(self) -> None:
+        """From now on clients have a namespace without jobs."""
+        name = f"test-{uuid.uuid4().hex[:12]}"
+        with connect_sync(self.url) as client:
+            client.access.create_namespace(name)
+        self.namespace = name
+
+    async def advance(self, *, settle: bool = True, **duration: float) -> datetime:
+        """Moves the clock forward, from deadline to deadline, so that everything happens in its order.
+
+        Before each step it waits until connected workers are idle. Returns the new time.
+
+        Args:
+            settle: False: does not wait for workers, for tests of lost leases.
+            **duration: As for `datetime.timedelta`: `days=1`, `minutes=5`. At most ten years.
+
+        Raises:
+            WrongStateError: After 5 s workers are still busy. The message names their jobs.
+        """
+        return await asyncio.to_thread(self.advance_sync, settle=settle, **duration)
+
+    def now(self) -> datetime:
+        """Time of the server."""
+        return self.advance_sync(settle=False)
+
+    def advance_sync(self, *, settle: bool = True, **duration: float) -> datetime:
+        """`advance` for tests without an event loop."""
+        self.moved = self.moved or bool(duration)
+        length = seconds("duration", timedelta(**duration), 0, _TEN_YEARS)
+        body = json.dumps({"duration_ms": round(length * 1000), "settle": settle}).encode()
+        headers = {"Content-Type": "application/json"}
+        request = urllib.request.Request(f"{self.url}/api/v1/dev/clock", body, headers)
+        opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
+        try:
+            with opener.open(request) as answer:
+                return datetime.fromisoformat(json.load(answer)["now"])
+        except urllib.error.HTTPError as refused:
+            said = json.load(refused)
+            raise error_of(said["error"], reason="WRONG_STATE", code="failed_precondition") from None

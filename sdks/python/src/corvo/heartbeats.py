@@ -1,0 +1,170 @@
+"""The thread that renews leases, and notices when the event loop is blocked."""
+
+from __future__ import annotations
+
+import asyncio
+import sys
+import sysconfig
+import threading
+import time
+import traceback
+from collections.abc import Callable, Sequence
+from contextlib import suppress
+from dataclasses import replace
+from types import FrameType
+
+from corvo.v1 import worker_pb2 as pb
+
+from .connection import SDK_NAME, SDK_VERSION, Connection
+from .delivery import Standing
+from .errors import CorvoError
+from .servers import Servers
+from .threads import post
+from .wire import Cancellable, run
+from .work_calls import HEARTBEATS_PER_CALL, Heartbeat, WorkCalls
+from .worker_options import WorkerEvent, WorkerOptions
+
+_LOOK_S = 0.25
+_IDLE_S = 1.0
+_SILENT_S = 1.0
+_LEASES = 10
+"""After so many leases of a silent event loop its jobs are given up: an endless loop must not keep them."""
+_LEAVE_S = 1.0
+
+Held = tuple[int, Standing]
+"""Fence and standing of a job."""
+
+
+class Heartbeats:
+    """Renews the leases of all jobs in hand every third of their length, from a thread of its own.
+
+    Only the server ends a lease: while it is away leases stand still, so its silence is no reason to give up work.
+    """
+
+    def __init__(
+        self,
+        connection: Connection,
+        servers: Servers,
+        options: WorkerOptions,
+        queues: Sequence[str],
+        held: dict[str, Held],
+        ordered: Callable[[str], None],
+    ) -> None:
+        self._wire = Cancellable(servers)
+        self._calls = WorkCalls(replace(connection, wire=self._wire))
+        self._connection = connection
+        self._options = options
+        self._queues = queues
+        self._held = held
+        self._ordered = ordered
+        self._loop = asyncio.get_running_loop()
+        self._loop_thread = threading.get_ident()
+        self._asked_at = 0.0
+        self._heard = True
+        self._reported = False
+        self.answered_at = 0.0
+        self._thread = threading.Thread(target=self._run, name="corvo-heartbeats", daemon=True)
+
+    def start(self) -> None:
+        """Starts the thread."""
+        self._thread.start()
+
+    @property
+    def silence(self) -> float:
+        """For how many seconds the event loop has not answered."""
+        return 0.0 if self._heard else time.monotonic() - self._asked_at
+
+    @property
+    def alive(self) -> bool:
+        """Whether the event loop still works, as far as this thread can say."""
+        return self.silence < _LEASES * self._options.lease
+
+    def end(self) -> None:
+        """Ends the thread, and says goodbye to a server that knows of this worker."""
+        self._wire.end()
+        self._thread.join(5)
+
+    def leave(self) -> None:
+        """The last heartbeat. In vain if the server is away."""
+        if not self.answered_at:
+            return
+        blocking = replace(self._connection, wire=self._connection.wire.blocking(), tries=1)
+        with suppress(CorvoError):
+            run(WorkCalls(blocking).beat({}, self._facts(leaving=True), _LEAVE_S))
+
+    def _run(self) -> None:
+        interval = self._options.lease / 3
+        next_at = time.monotonic()
+        while not self._wire.ended:
+            now = time.monotonic()
+            if now >= next_at:
+                self._beat(interval)
+                next_at = max(next_at + interval, time.monotonic())
+            if self._held:
+                self._watch()
+            self._wire.pause(min(_LOOK_S if self._held else _IDLE_S, max(0.0, next_at - time.monotonic())))
+
+    def _beat(self, interval: float) -> None:
+        """All jobs in hand, in calls of 1,000, so that one call does not hold up others."""
+        held = [(job_id, *lease) for job_id, lease in self._held.copy().items() if lease[1].is_ours]
+        if not self.alive:
+            held = []
+        for at in range(0, max(1, len(held)), HEARTBEATS_PER_CALL):
+            some = held[at : at + HEARTBEATS_PER_CALL]
+            fences = {job_id: Heartbeat(fence=fence) for job_id, fence, _ in some}
+            try:
+                beaten = run(self._calls.beat(fences, self._facts(), interval))
+            except CorvoError as error:
+                if some and not self._wire.ended:
+                    self._options.tell(WorkerEvent("connection_lost", error=error, retry_in=0, detail="heartbeat"))
+                continue
+            self.answered_at = time.monotonic()
+            post(self._loop, self._ordered, beaten.order)
+            for job_id, _, standing in some:
+                lease = beaten.jobs.get(job_id)
+                if lease is not None and not lease.ok:
+                    standing.lose()
+                elif lease is not None and lease.expires_at:
+                    standing.lease_expires_at = lease.expires_at
+
+    def _facts(self, *, leaving: bool = False) -> pb.WorkerFacts | None:
+        """What operators see. Queues that are too long to say are left out: no heartbeat may be refused for them."""
+        if not self._options.worker_id:
+            return None
+        fits = sum(len(queue.encode()) + 66 for queue in self._queues) <= 4096  # with the namespace before each
+        return pb.WorkerFacts(
+            worker_id=self._options.worker_id,
+            hostname=self._options.hostname,
+            sdk=SDK_NAME,
+            sdk_version=SDK_VERSION,
+            slots=self._options.concurrency,
+            queues=self._queues if fits else (),
+            capabilities=("quiet", "stop"),
+            leaving=leaving,
+        )
+
+    def _watch(self) -> None:
+        """Asks the event loop whether it works."""
+        if self._heard:
+            self._heard, self._reported, self._asked_at = False, False, time.monotonic()
+            post(self._loop, self._hear)
+        elif not self._reported and self.silence > _SILENT_S:
+            self._reported = True
+            where = blocking_line(sys._current_frames().get(self._loop_thread))
+            self._options.tell(WorkerEvent("blocked", detail=f"the event loop is blocked by {where}"))
+
+    def _hear(self) -> None:
+        self._heard = True
+
+
+_LIBRARIES = tuple(path for name, path in sysconfig.get_paths().items() if name in ("stdlib", "purelib", "platlib"))
+
+
+def blocking_line(frame: FrameType | None) -> str:
+    """The innermost line outside of libraries."""
+    stack = traceback.extract_stack(frame) if frame else []
+    own = [line for line in stack if not line.filename.startswith((*_LIBRARIES, "<"))]
+    if not stack:
+        return "an unknown line"
+    line = (own or stack)[-1]
+    return f"{line.filename}:{line.lineno} in {line.name}: {line.line}"

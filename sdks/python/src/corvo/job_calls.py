@@ -1,0 +1,192 @@
+"""What people do: look at jobs, queues and workers, and steer them."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from typing import Any, Literal
+
+from corvo.v1 import cluster_pb2 as cluster
+from corvo.v1 import explain_pb2, worker_pb2
+from corvo.v1 import job_pb2 as jobs
+from corvo.v1 import queue_pb2 as queues
+
+from .durations import Duration, millis
+from .errors import error_of
+from .explain import Explanation, explanation
+from .payload import MISSING, optional_json
+from .views import JobInfo, QueueInfo, WorkerInfo, job_info, queue_info, worker_info
+from .work_calls import WorkCalls
+
+_JOBS_PER_CALL = 100  # with payloads, results and checkpoints: up to 768 KiB each
+
+
+class JobCalls(WorkCalls):
+    """Calls of operators. Each one that changes something takes a `request_id`: see `EnqueueOptions`."""
+
+    async def job(self, job_id: str) -> JobInfo:
+        """Everything about a job. Raises `NotFoundError` if there is none."""
+        answer = await self._connection.call(
+            "JobService/GetJob", jobs.GetJobRequest(job_id=job_id), jobs.GetJobResponse
+        )
+        if not answer.HasField("job"):
+            raise error_of(f"job {job_id!r} not found", reason="NOT_FOUND", code="not_found")
+        return job_info(answer.job)
+
+    async def jobs(self, job_ids: Iterable[str]) -> list[JobInfo]:
+        """Several jobs in the order of the IDs, without unknown ones."""
+        names = list(job_ids)
+        found: list[JobInfo] = []
+        for at in range(0, len(names), _JOBS_PER_CALL):
+            request = jobs.BulkGetJobsRequest(job_ids=names[at : at + _JOBS_PER_CALL])
+            answer = await self._connection.call("JobService/BulkGetJobs", request, jobs.BulkGetJobsResponse)
+            found.extend(map(job_info, answer.jobs))
+        return found
+
+    async def explain(self, job_id: str) -> Explanation:
+        """Why a job is not running, its exact place in line, and an estimate of when it starts."""
+        request = explain_pb2.ExplainJobRequest(job_id=job_id)
+        return explanation(
+            await self._connection.call("ExplainService/ExplainJob", request, explain_pb2.ExplainJobResponse)
+        )
+
+    async def retry(self, job_id: str, *, request_id: str | None = None) -> None:
+        """Runs a job now; one that has ended runs again with all its attempts. Pending and held jobs are refused."""
+        await self._change(
+            "JobService/RetryJob", jobs.RetryJobRequest(job_id=job_id), jobs.RetryJobResponse, request_id
+        )
+
+    async def cancel(self, job_id: str, *, request_id: str | None = None) -> Literal["cancelled", "cancelling"]:
+        """Cancels a job. `cancelling`: it is active, and its worker learns of it by its next heartbeat."""
+        answer = await self._change(
+            "JobService/CancelJob", jobs.CancelJobRequest(job_id=job_id), jobs.CancelJobResponse, request_id
+        )
+        return "cancelling" if answer.status == "cancelling" else "cancelled"
+
+    async def hold(self, job_id: str, *, request_id: str | None = None) -> None:
+        """Keeps a job from running until a person approves or rejects it."""
+        await self._change("JobService/HoldJob", jobs.HoldJobRequest(job_id=job_id), jobs.HoldJobResponse, request_id)
+
+    async def approve(self, job_id: str, *, request_id: str | None = None) -> None:
+        """Lets a held job run."""
+        await self._change(
+            "JobService/ApproveJob", jobs.ApproveJobRequest(job_id=job_id), jobs.ApproveJobResponse, request_id
+        )
+
+    async def reject(self, job_id: str, *, note: str = "", request_id: str | None = None) -> None:
+        """Ends a held job as dead. `note`: why."""
+        request = jobs.RejectJobRequest(job_id=job_id, note=note)
+        await self._change("JobService/RejectJob", request, jobs.RejectJobResponse, request_id)
+
+    async def revise(
+        self,
+        job_id: str,
+        *,
+        payload: Any = MISSING,
+        checkpoint: Any = MISSING,
+        note: str = "",
+        request_id: str | None = None,
+    ) -> None:
+        """Sends a held job back to its queue. Its attempts start anew.
+
+        Args:
+            payload, checkpoint: In place of the stored ones. Default: they stay.
+            note: For the handler, which finds it in `job.revision_note`.
+        """
+        request = jobs.RejectJobRequest(
+            job_id=job_id,
+            revise=True,
+            payload_json=optional_json(payload, "payload"),
+            checkpoint_json=optional_json(checkpoint, "checkpoint"),
+            note=note,
+        )
+        await self._change("JobService/RejectJob", request, jobs.RejectJobResponse, request_id)
+
+    async def move(self, job_id: str, queue: str, *, request_id: str | None = None) -> None:
+        """Moves a job to the end of another queue."""
+        request = jobs.MoveJobRequest(job_id=job_id, queue=queue)
+        await self._change("JobService/MoveJob", request, jobs.MoveJobResponse, request_id)
+
+    async def delete(self, job_id: str, *, request_id: str | None = None) -> None:
+        """Deletes a job."""
+        await self._change(
+            "JobService/DeleteJob", jobs.DeleteJobRequest(job_id=job_id), jobs.DeleteJobResponse, request_id
+        )
+
+    async def queues(self) -> list[QueueInfo]:
+        """All queues, sorted by name."""
+        answer = await self._connection.call(
+            "QueueService/ListQueues", queues.ListQueuesRequest(), queues.ListQueuesResponse
+        )
+        return [queue_info(one) for one in answer.queues]
+
+    async def pause_queue(self, queue: str, *, request_id: str | None = None) -> None:
+        """No job of the queue starts any more. Adding and finishing go on."""
+        await self._change(
+            "QueueService/PauseQueue", queues.PauseQueueRequest(name=queue), queues.PauseQueueResponse, request_id
+        )
+
+    async def resume_queue(self, queue: str, *, request_id: str | None = None) -> None:
+        """Ends a pause."""
+        await self._change(
+            "QueueService/ResumeQueue", queues.ResumeQueueRequest(name=queue), queues.ResumeQueueResponse, request_id
+        )
+
+    async def clear_queue(self, queue: str, *, request_id: str | None = None) -> None:
+        """Deletes the pending and scheduled jobs."""
+        await self._change(
+            "QueueService/ClearQueue", queues.ClearQueueRequest(name=queue), queues.ClearQueueResponse, request_id
+        )
+
+    async def destroy_queue(self, queue: str, *, request_id: str | None = None) -> None:
+        """Deletes the queue and every job in it."""
+        await self._change(
+            "QueueService/DestroyQueue", queues.DestroyQueueRequest(name=queue), queues.DestroyQueueResponse, request_id
+        )
+
+    async def set_concurrency(self, queue: str, most: int, *, request_id: str | None = None) -> None:
+        """Limits the active jobs of a queue over all workers. 0: no limit."""
+        request = queues.SetConcurrencyRequest(name=queue, max=most)
+        await self._change("QueueService/SetConcurrency", request, queues.SetConcurrencyResponse, request_id)
+
+    async def set_depth_limit(self, queue: str, most: int, *, request_id: str | None = None) -> None:
+        """Limits the waiting jobs of a queue; more are refused with `QUEUE_FULL`. 0: no limit."""
+        request = queues.SetDepthLimitRequest(name=queue, max=most)
+        await self._change("QueueService/SetDepthLimit", request, queues.SetDepthLimitResponse, request_id)
+
+    async def set_throttle(self, queue: str, rate: int, window: Duration, *, request_id: str | None = None) -> None:
+        """Starts at most `rate` jobs of a queue within `window`."""
+        request = queues.SetThrottleRequest(name=queue, rate=rate, window_ms=millis("window", window))
+        await self._change("QueueService/SetThrottle", request, queues.SetThrottleResponse, request_id)
+
+    async def remove_throttle(self, queue: str, *, request_id: str | None = None) -> None:
+        """Ends a throttle."""
+        request = queues.RemoveThrottleRequest(name=queue)
+        await self._change("QueueService/RemoveThrottle", request, queues.RemoveThrottleResponse, request_id)
+
+    async def workers(self) -> list[WorkerInfo]:
+        """Workers, the one that was heard last first."""
+        answer = await self._connection.call(
+            "ClusterService/ListWorkers", cluster.ListWorkersRequest(), cluster.ListWorkersResponse
+        )
+        return [worker_info(one) for one in answer.workers]
+
+    async def order_worker(
+        self, worker_id: str, order: Literal["quiet", "stop"] | None, *, request_id: str | None = None
+    ) -> None:
+        """Tells a worker to fetch no more jobs (`quiet`), or also to exit then (`stop`). None: it works again."""
+        if order == "quiet":
+            quiet = cluster.QuietWorkerRequest(id=worker_id)
+            await self._change("ClusterService/QuietWorker", quiet, cluster.QuietWorkerResponse, request_id)
+        elif order == "stop":
+            stop = cluster.StopWorkerRequest(id=worker_id)
+            await self._change("ClusterService/StopWorker", stop, cluster.StopWorkerResponse, request_id)
+        else:
+            resume = cluster.ResumeWorkerRequest(id=worker_id)
+            await self._change("ClusterService/ResumeWorker", resume, cluster.ResumeWorkerResponse, request_id)
+
+    async def server_version(self) -> str:
+        """Version of the server, for example `0.4.0`."""
+        request = worker_pb2.GetServerInfoRequest()
+        return (
+            await self._connection.call("WorkerService/GetServerInfo", request, worker_pb2.GetServerInfoResponse)
+        ).server_version

@@ -1,0 +1,218 @@
+"""Processes for handlers that keep the interpreter busy (`process=True`)."""
+
+from __future__ import annotations
+
+import asyncio
+import importlib
+import multiprocessing
+import pickle
+import signal
+import sys
+from collections.abc import AsyncIterator, Iterable
+from multiprocessing.connection import Connection as Pipe
+from typing import Any, TypeVar
+
+from google.protobuf.message import Message
+
+from corvo.v1.worker_pb2 import FetchBatchJob, StepResponse
+
+from .attempt import attempt, described
+from .connection import Connection
+from .delivery import Job, Standing, SyncJob
+from .errors import CorvoError
+from .job import JobDefinition
+from .outcome import Failed, Outcome, Release
+from .wire import Metadata, Wire, run
+
+Response = TypeVar("Response", bound=Message)
+_JOBS_MAX = 1_000
+"""After so many jobs a process is replaced, because libraries lose memory."""
+_spawn = multiprocessing.get_context("spawn")
+
+
+def place_of(definition: JobDefinition[Any, Any]) -> tuple[str, str]:
+    """Module and name of a definition. Raises `TypeError` if another process could not find it there."""
+    module, name = definition.__module__, getattr(definition.handler, "__qualname__", "")
+    if getattr(sys.modules.get(module), name, None) is not definition:
+        raise TypeError(f"job {definition.queue!r}: with process=True its handler must stand at the top of a module")
+    return module, name
+
+
+class Processes:
+    """One process per running job. They are kept for the next ones. Each method is called in the thread of a job."""
+
+    def __init__(self) -> None:
+        self._idle: list[_Process] = []
+        self._busy: set[_Process] = set()
+
+    def run(self, definition: JobDefinition[Any, Any], job: SyncJob[Any, Any], standing: Standing) -> Outcome:
+        """Runs a handler to its end, or until the job is lost: then its process is killed."""
+        process = self._take()
+        self._busy.add(process)
+        standing.on_cancel = process.cancel
+        try:
+            outcome = process.work(definition, job)
+        except (EOFError, OSError):
+            process.kill()
+            code = process.exit_code
+            return Failed(f"the process of the handler ended with exit code {code}")
+        finally:
+            standing.on_cancel = lambda _: None  # the process belongs to the next job
+            self._busy.discard(process)
+        if process.jobs < _JOBS_MAX and not process.killed:
+            self._idle.append(process)
+        else:
+            process.kill()
+        return outcome
+
+    def _take(self) -> _Process:
+        while self._idle:
+            process = self._idle.pop()
+            if process.exit_code is None:
+                return process
+            process.kill()  # it has died while it was idle
+        return _Process()
+
+    def close(self) -> None:
+        """Kills all processes. Jobs that still run were given back."""
+        for process in (*self._idle, *self._busy):
+            process.cancel("")
+
+
+class _Process:
+    def __init__(self) -> None:
+        self.jobs = 0
+        self.killed = False
+        self._pipe, other = _spawn.Pipe()
+        self._process = _spawn.Process(target=_serve, args=(other,), name="corvo-handler", daemon=True)
+        self._process.start()
+        other.close()
+
+    def work(self, definition: JobDefinition[Any, Any], job: SyncJob[Any, Any]) -> Outcome:
+        self.jobs += 1
+        self._pipe.send((*place_of(definition), job._message.SerializeToString()))
+        while True:
+            message = self._pipe.recv()
+            if isinstance(message, Outcome):
+                return message
+            answer = _forward(job.connection, *message)
+            if isinstance(answer, StepResponse) and answer.state != "active":
+                job._standing.acknowledged = True
+            self._pipe.send(answer)
+
+    def cancel(self, reason: str) -> None:
+        """Kills it, unless the worker stops: then the handler can ask by `raise_if_cancelled`, and save where it is."""
+        if reason == "SHUTDOWN":
+            self._process.terminate()
+        else:
+            self.killed = True
+            self._process.kill()
+
+    def kill(self) -> None:
+        self._process.kill()
+        self._process.join()
+        self._pipe.close()
+
+    @property
+    def exit_code(self) -> int | None:
+        return self._process.exitcode
+
+
+def _forward(connection: Connection, path: str, request: Message, kind: type[Message], timeout: float) -> Any:
+    """A call of the handler, made by the worker: with its credentials, and repeated when it breaks."""
+    try:
+        return run(connection.call(path.removeprefix("/corvo.v1."), request, kind, timeout=timeout))
+    except CorvoError as error:
+        return error
+
+
+class _Forwarding:
+    """The wire of a handler in its own process."""
+
+    def __init__(self, pipe: Pipe) -> None:
+        self._pipe = pipe
+
+    async def unary(
+        self, path: str, request: Message, response: type[Response], timeout: float, metadata: Metadata
+    ) -> Response:
+        self._pipe.send((path, request, response, timeout))
+        answer = self._pipe.recv()
+        if isinstance(answer, CorvoError):
+            raise answer
+        answered: Response = answer
+        return answered
+
+    def stream(
+        self, path: str, request: Message, response: type[Response], timeout: float | None, metadata: Metadata
+    ) -> AsyncIterator[Response]:
+        raise NotImplementedError("a job in its own process has no streams")
+
+    async def sleep(self, seconds: float) -> None:
+        await asyncio.sleep(seconds)
+
+    def blocking(self) -> Wire:
+        return self
+
+
+def _serve(pipe: Pipe) -> None:
+    """What the process does: one job after the other."""
+    signal.signal(signal.SIGINT, signal.SIG_IGN)  # the worker decides, also if the whole process group is told
+    standing = Standing()
+
+    def stop(*_: object) -> None:
+        standing.cancelled = "SHUTDOWN"
+
+    signal.signal(signal.SIGTERM, stop)
+    while True:
+        try:
+            module, name, message = pipe.recv()
+        except EOFError:
+            return
+        definition: JobDefinition[Any, Any] = getattr(importlib.import_module(module), name)
+        connection = Connection(_Forwarding(pipe), tries=1)
+        standing.acknowledged = False
+        job: Job[Any, Any] = Job(
+            FetchBatchJob.FromString(message), definition.payload.decode, connection, None, standing
+        )
+        outcome = asyncio.run(attempt(definition, job, _execute))
+        if standing.cancelled and isinstance(outcome, Failed):  # also if the signal did not come from the worker
+            outcome = Release()
+        standing.cancelled = None
+        pipe.send(_sendable(outcome))
+
+
+async def _execute(definition: JobDefinition[Any, Any], job: Job[Any, Any]) -> Any:
+    if definition.is_async:
+        return await definition(*(job.payload, job)[: definition.takes])
+    return definition(*(job.payload, job.for_thread())[: definition.takes])
+
+
+def _sendable(outcome: Outcome) -> Outcome:
+    """Exceptions stay here, and their texts go."""
+    if isinstance(outcome, Failed) or outcome.__cause__:
+        error, backtrace = described(outcome)
+        if isinstance(outcome, Failed):
+            return Failed(error, backtrace)
+        if hasattr(outcome, "reason"):
+            outcome.reason = error
+    try:
+        pickle.dumps(outcome)
+    except Exception as unsendable:  # noqa: BLE001 - of any type
+        return Failed(f"the result cannot leave the process of the handler: {unsendable}")
+    return outcome
+
+
+def by_queue(jobs: Iterable[JobDefinition[Any, Any]]) -> dict[str, JobDefinition[Any, Any]]:
+    """What a worker does. Raises if a job cannot run in it."""
+    found: dict[str, JobDefinition[Any, Any]] = {}
+    for one in jobs:
+        if one.handler is None:
+            raise TypeError(f"job {one.queue!r} has no handler: define it with @corvo.job")
+        if one.queue in found:
+            raise ValueError(f"queue {one.queue!r} has two handlers")
+        if one.process:
+            place_of(one)
+        found[one.queue] = one
+    if not 1 <= len(found) <= 100:
+        raise ValueError(f"a worker serves 1 to 100 queues, not {len(found)}")
+    return found

@@ -1,0 +1,63 @@
+"""Tells the server about attempts that did not complete their job."""
+
+from __future__ import annotations
+
+import asyncio
+from typing import Any, Literal
+
+from .attempt import described
+from .client import Client
+from .delivery import Job
+from .errors import CorvoError
+from .outcome import Cancel, Discard, Failed, Outcome, Release, Retry, Snooze
+from .requests import new_request_id
+from .retry import Backoff
+from .worker_options import WorkerEvent
+
+
+async def report(client: Client, job: Job[Any, Any], outcome: Outcome) -> WorkerEvent:
+    """Fails or releases a job, however long the server is away. Ends with the worker."""
+    error = outcome.error if isinstance(outcome, Failed) else outcome.__cause__
+    cause = error if isinstance(error, BaseException) else outcome
+    request_id = new_request_id()  # the same for each try, so that it counts once
+    while True:
+        try:
+            kind = await _report(client, job, outcome, request_id)
+            return WorkerEvent(kind, job=job, error=cause)
+        except CorvoError as refused:
+            if refused.code == "invalid_argument" and isinstance(outcome, (Snooze, Release)):  # its checkpoint
+                return await report(client, job, Failed(refused))
+            if refused.reason == "CANCELLED" or not (refused.retryable or refused.outcome_unknown):
+                return WorkerEvent("report_refused", job=job, error=refused)
+        await asyncio.sleep(Backoff().wait(30))
+
+
+async def _report(
+    client: Client, job: Job[Any, Any], outcome: Outcome, request_id: str
+) -> Literal["released", "failed"]:
+    if isinstance(outcome, (Snooze, Release)):
+        delay, reason = (outcome.delay, outcome.reason) if isinstance(outcome, Snooze) else (0, "")
+        await client.release(
+            job.id,
+            fence=job.fence,
+            checkpoint=outcome.checkpoint,
+            delay=delay,
+            reason=reason,
+            request_id=request_id,
+        )
+        return "released"
+    if isinstance(outcome, Cancel):
+        reason = outcome.reason or str(outcome.__cause__ or "")
+        await client.release(job.id, fence=job.fence, cancel=True, reason=reason, request_id=request_id)
+        return "released"
+    text, backtrace = described(outcome)
+    await client.fail(
+        job.id,
+        text,
+        backtrace=backtrace,
+        fence=job.fence,
+        retry_after=outcome.after if isinstance(outcome, Retry) else None,
+        final=isinstance(outcome, Discard),
+        request_id=request_id,
+    )
+    return "failed"

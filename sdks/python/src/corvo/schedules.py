@@ -1,0 +1,153 @@
+"""Jobs at times."""
+
+from __future__ import annotations
+
+from collections.abc import AsyncIterator
+from dataclasses import dataclass
+from datetime import datetime
+from typing import Any, Literal, TypeVar, Unpack
+
+from corvo.v1 import schedule_pb2 as pb
+
+from .connection import Calls
+from .job import JobDefinition, JobOptions
+from .payload import parsed
+from .requests import enqueue_request
+from .views import time_of, view
+
+In = TypeVar("In")
+Overlap = Literal["skip", "allow", "buffer_one", "cancel_previous"]
+CatchUp = Literal["last", "none", "all"]
+Times = list[datetime]
+
+
+@dataclass(frozen=True, slots=True)
+class Schedule:
+    """A schedule and what it has done.
+
+    Attributes:
+        next_run_at: None: it is paused, or there is none.
+        last_job_id: None: no job yet.
+        runs, skipped, missed: Slots with a job, without one because of `overlap`, and while no server ran.
+    """
+
+    name: str
+    id: str
+    cron: str
+    timezone: str
+    queue: str
+    payload: Any
+    overlap: str
+    catch_up: str
+    jitter: str | None
+    paused: bool
+    description: str | None
+    created_at: datetime | None
+    updated_at: datetime | None
+    next_run_at: datetime | None
+    last_slot_at: datetime | None
+    last_job_id: str | None
+    runs: int
+    skipped: int
+    missed: int
+    buffered_slot_at: datetime | None
+
+
+class Schedules(Calls):
+    """Jobs at times: `client.schedules`. Each slot adds one job, also when the leader changes."""
+
+    async def put(
+        self,
+        name: str,
+        cron: str,
+        job: JobDefinition[In, Any] | str,
+        payload: In,
+        *,
+        timezone: str = "",
+        overlap: Overlap = "skip",
+        catch_up: CatchUp = "last",
+        jitter: str = "",
+        paused: bool | None = None,
+        description: str = "",
+        request_id: str | None = None,
+        **options: Unpack[JobOptions],
+    ) -> bool:
+        """Adds a schedule, or gives the one of this name a new content. Returns whether there was one.
+
+        Args:
+            cron: Five or six fields, `@daily` and the like, or `@every 5m`.
+            timezone: For example `Europe/Madrid`. Default: UTC.
+            overlap: At a slot while the job of the slot before has not ended.
+            catch_up: For slots that passed while no server ran. `last`: one job for all of them.
+            jitter: Each slot starts up to so much later, for example `30s`; at most an hour. Default: none.
+            paused: Default: an existing schedule stays as it is, a new one is not paused.
+            **options: Of each job. See `JobOptions`.
+        """
+        request = pb.PutScheduleRequest(
+            name=name,
+            cron=cron,
+            job=enqueue_request(job, payload, options),
+            timezone=timezone,
+            overlap=f"OVERLAP_POLICY_{overlap.upper()}",
+            catch_up=f"CATCH_UP_POLICY_{catch_up.upper()}",
+            jitter=jitter,
+            paused=paused,
+            description=description,
+        )
+        return (await self._change("ScheduleService/PutSchedule", request, pb.PutScheduleResponse, request_id)).replaced
+
+    async def get(self, name: str) -> Schedule:
+        """Raises `NotFoundError` if there is none."""
+        request = pb.GetScheduleRequest(name=name)
+        return _schedule(
+            (await self._connection.call("ScheduleService/GetSchedule", request, pb.GetScheduleResponse)).schedule
+        )
+
+    async def list(self) -> AsyncIterator[Schedule]:
+        """All of them, in the order in which they were made."""
+        token = ""
+        while True:
+            request = pb.ListSchedulesRequest(limit=100, page_token=token)
+            page = await self._connection.call("ScheduleService/ListSchedules", request, pb.ListSchedulesResponse)
+            for one in page.schedules:
+                yield _schedule(one)
+            token = page.next_page_token
+            if not token:
+                return
+
+    async def delete(self, name: str, *, request_id: str | None = None) -> None:
+        """Deletes a schedule. Its jobs stay."""
+        request = pb.DeleteScheduleRequest(name=name)
+        await self._change("ScheduleService/DeleteSchedule", request, pb.DeleteScheduleResponse, request_id)
+
+    async def pause(self, name: str, *, request_id: str | None = None) -> None:
+        """Slots pass without a job."""
+        request = pb.PauseScheduleRequest(name=name)
+        await self._change("ScheduleService/PauseSchedule", request, pb.PauseScheduleResponse, request_id)
+
+    async def resume(self, name: str, *, request_id: str | None = None) -> None:
+        """Goes on with the next slot."""
+        request = pb.ResumeScheduleRequest(name=name)
+        await self._change("ScheduleService/ResumeSchedule", request, pb.ResumeScheduleResponse, request_id)
+
+    async def run(self, name: str, *, request_id: str | None = None) -> str:
+        """Adds a job now, also if the schedule is paused. Returns its ID. The slots stay as they are."""
+        request = pb.RunScheduleRequest(name=name)
+        return (await self._change("ScheduleService/RunSchedule", request, pb.RunScheduleResponse, request_id)).job_id
+
+    async def next_runs(self, cron: str, *, timezone: str = "", count: int = 5) -> Times:
+        """The next slots of an expression. `count`: at most 100."""
+        request = pb.NextRunsRequest(cron=cron, timezone=timezone, count=count)
+        answer = await self._connection.call("ScheduleService/NextRuns", request, pb.NextRunsResponse)
+        return [time_of(at) for at in answer.runs]
+
+
+def _schedule(schedule: Any) -> Schedule:
+    return view(
+        Schedule,
+        schedule,
+        queue=schedule.job.queue,
+        payload=parsed(schedule.job.payload_json, {}),
+        overlap=pb.OverlapPolicy.Name(schedule.overlap).removeprefix("OVERLAP_POLICY_").lower(),
+        catch_up=pb.CatchUpPolicy.Name(schedule.catch_up).removeprefix("CATCH_UP_POLICY_").lower(),
+    )

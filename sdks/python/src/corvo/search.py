@@ -1,0 +1,260 @@
+"""Many jobs at once: finding them, acting on them, why they fail."""
+
+from __future__ import annotations
+
+from collections.abc import AsyncIterator, Mapping, Sequence
+from dataclasses import dataclass, fields
+from datetime import datetime
+from typing import Any, Literal
+
+from corvo.v1 import bulk_pb2, stats_pb2
+from corvo.v1 import search_pb2 as pb
+
+from .connection import Calls
+from .durations import moment
+from .job import Priority
+from .payload import parsed
+from .views import JobState, state_of, view
+
+BulkAction = Literal["retry", "delete", "cancel", "move", "requeue", "change_priority", "hold", "approve", "reject"]
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class JobFilter:
+    """What jobs must have in common. None: any.
+
+    Attributes:
+        state: One of these.
+        tags: All of these.
+        payload_contains: A text in the payload.
+        payload_jq: A condition on the payload, for example `.user.id == 42`.
+        scheduled_after, scheduled_before: The time for which it is scheduled or retried.
+        started_after, started_before: The last start.
+        error_group: Group of the last error: `ErrorGroup.id`.
+    """
+
+    queue: str | None = None
+    queue_prefix: str | None = None
+    state: Sequence[JobState] = ()
+    priority: Priority | None = None
+    tags: Mapping[str, str] | None = None
+    payload_contains: str | None = None
+    payload_jq: str | None = None
+    created_after: datetime | None = None
+    created_before: datetime | None = None
+    scheduled_after: datetime | None = None
+    scheduled_before: datetime | None = None
+    started_after: datetime | None = None
+    started_before: datetime | None = None
+    completed_after: datetime | None = None
+    completed_before: datetime | None = None
+    expire_after: datetime | None = None
+    expire_before: datetime | None = None
+    attempt_min: int | None = None
+    attempt_max: int | None = None
+    unique_key: str | None = None
+    batch_id: str | None = None
+    worker_id: str | None = None
+    parent_id: str | None = None
+    chain_id: str | None = None
+    has_errors: bool = False
+    error_contains: str | None = None
+    error_group: str | None = None
+    job_id_prefix: str | None = None
+
+    def words(self) -> dict[str, Any]:
+        """The fields that are given, as messages have them."""
+        given = {one.name: getattr(self, one.name) for one in fields(self)}
+        return {
+            name: moment(name, value) if isinstance(value, datetime) else value
+            for name, value in given.items()
+            if value is not None
+        }
+
+
+@dataclass(frozen=True, slots=True)
+class FoundJob:
+    """A job in a list."""
+
+    id: str
+    queue: str
+    state: JobState
+    payload_json: str
+    priority: int
+    attempt: int
+    max_attempts: int
+    tags_json: str
+    created_at: datetime | None
+    started_at: datetime | None
+    completed_at: datetime | None
+    failed_at: datetime | None
+    scheduled_at: datetime | None
+    lease_expires_at: datetime | None
+    unique_key: str | None
+    worker_id: str | None
+    error_group: str | None
+    batch_id: str | None
+    chain_id: str | None
+    chain_step: int | None
+    parent_id: str | None
+
+    @property
+    def payload(self) -> Any:
+        """The payload."""
+        return parsed(self.payload_json, {})
+
+
+def found_job(job: Any) -> FoundJob:
+    """From the server's message."""
+    return view(FoundJob, job, state=state_of(job.state), max_attempts=job.max_retries)
+
+
+@dataclass(frozen=True, slots=True)
+class Page:
+    """Jobs that match.
+
+    Attributes:
+        total: How many match.
+        total_at_least: There are more: counting was given up.
+        cursor: For the next page. None: this is the last one.
+        log_index: What the answer has seen. See `Client.at_least`.
+    """
+
+    jobs: list[FoundJob]
+    total: int
+    total_at_least: bool
+    cursor: str | None
+    log_index: int
+
+
+@dataclass(frozen=True, slots=True)
+class Preview:
+    """What a bulk action would touch. `token` stands for exactly these jobs, for 15 minutes."""
+
+    count: int
+    eligible: int
+    token: str
+    sample: list[str]
+
+
+@dataclass(frozen=True, slots=True)
+class Bulk:
+    """What a bulk action did. `task_id`: it goes on in the background; None: it is done."""
+
+    affected: int
+    skipped: dict[str, int]
+    task_id: str | None
+
+
+@dataclass(frozen=True, slots=True)
+class BulkTask:
+    """A bulk action in the background."""
+
+    id: str
+    status: str
+    action: str
+    total: int
+    processed: int
+    affected: int
+    skipped: dict[str, int]
+    error: str | None
+
+
+@dataclass(frozen=True, slots=True)
+class ErrorGroup:
+    """Errors of one queue that look the same. `sample`: one of them."""
+
+    id: str
+    queue: str
+    words: str
+    sample: str
+    failures: int
+    dead: int
+    first_at: datetime | None
+    last_at: datetime | None
+    last_job_id: str
+
+
+class Search(Calls):
+    """Many jobs at once: `client.search`."""
+
+    async def page(
+        self,
+        filter: JobFilter = JobFilter(),  # noqa: A002 - frozen
+        *,
+        sort: str = "",
+        order: Literal["asc", "desc"] = "desc",
+        limit: int = 50,
+        cursor: str = "",
+    ) -> Page:
+        """One page of the jobs that match. `limit`: 1 to 1,000. `cursor`: of the page before."""
+        request = pb.SearchJobsRequest(**filter.words(), sort=sort, order=order, limit=limit, cursor=cursor)
+        answer = await self._connection.call("SearchService/SearchJobs", request, pb.SearchJobsResponse)
+        return view(Page, answer, jobs=[found_job(one) for one in answer.jobs])
+
+    async def jobs(self, filter: JobFilter = JobFilter()) -> AsyncIterator[FoundJob]:  # noqa: A002
+        """All jobs that match, newest first; pages are loaded when they are needed."""
+        cursor: str | None = ""
+        while cursor is not None:
+            page = await self.page(filter, limit=200, cursor=cursor)
+            for one in page.jobs:
+                yield one
+            cursor = page.cursor
+
+    async def preview(self, action: BulkAction, filter: JobFilter) -> Preview:  # noqa: A002
+        """What a bulk action would do. Nothing changes."""
+        request = bulk_pb2.PreviewBulkRequest(action=action, filter=pb.SearchFilter(**filter.words()))
+        return view(
+            Preview, await self._connection.call("BulkService/PreviewBulk", request, bulk_pb2.PreviewBulkResponse)
+        )
+
+    async def bulk(
+        self,
+        action: BulkAction,
+        which: JobFilter | Sequence[str] | Preview,
+        *,
+        move_to: str = "",
+        priority: Priority | None = None,
+        expected_count: int = 0,
+        background: bool = False,
+        request_id: str | None = None,
+    ) -> Bulk:
+        """Acts on many jobs. More than 10,000 are done in the background: see `task`.
+
+        Args:
+            which: A filter, IDs, or what `preview` showed.
+            move_to: Queue for `move`.
+            priority: For `change_priority`.
+            expected_count: Refused with `SCOPE_CHANGED` if it is another number of jobs. 0: any.
+            background: Also if there are few.
+        """
+        request = bulk_pb2.BulkRequest(
+            action=action,
+            move_to_queue=move_to,
+            priority=priority or "",
+            expected_count=expected_count,
+            filter=pb.SearchFilter(**which.words()) if isinstance(which, JobFilter) else None,
+            token=which.token if isinstance(which, Preview) else "",
+            job_ids=() if isinstance(which, (JobFilter, Preview)) else which,
+        )
+        setattr(request, "async", background)
+        answer = await self._change("BulkService/Bulk", request, bulk_pb2.BulkResponse, request_id)
+        return Bulk(answer.affected, dict(answer.skipped), answer.bulk_operation_id or None)
+
+    async def task(self, task_id: str) -> BulkTask:
+        """How far a bulk action in the background is."""
+        request = bulk_pb2.GetBulkTaskRequest(id=task_id)
+        answer = await self._connection.call("BulkService/GetBulkTask", request, bulk_pb2.GetBulkTaskResponse)
+        return view(BulkTask, answer.task, skipped=dict(answer.task.skipped))
+
+    async def cancel_task(self, task_id: str, *, request_id: str | None = None) -> str:
+        """Stops a bulk action in the background. What was done stays done. Returns its status."""
+        request = bulk_pb2.CancelBulkTaskRequest(id=task_id)
+        answer = await self._change("BulkService/CancelBulkTask", request, bulk_pb2.CancelBulkTaskResponse, request_id)
+        return answer.status
+
+    async def errors(self, queue: str = "", *, limit: int = 100) -> list[ErrorGroup]:
+        """Why jobs fail: the group that failed last first."""
+        request = stats_pb2.ListErrorGroupsRequest(queue=queue, limit=limit)
+        answer = await self._connection.call("StatsService/ListErrorGroups", request, stats_pb2.ListErrorGroupsResponse)
+        return [view(ErrorGroup, one) for one in answer.groups]

@@ -1,0 +1,167 @@
+"""Channels to the servers of a cluster."""
+
+from __future__ import annotations
+
+import os
+import threading
+import time
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Any
+from urllib.parse import urlsplit
+
+import grpc
+
+from .errors import CorvoError, error_of
+from .requests import MESSAGE_BYTES_MAX
+
+_OPTIONS = (
+    # A silent peer is noticed after 15 s, well within the shortest default lease.
+    ("grpc.keepalive_time_ms", 10_000),
+    ("grpc.keepalive_timeout_ms", 5_000),
+    ("grpc.http2.ping_timeout_ms", 5_000),  # otherwise a minute, whatever the line above says
+    ("grpc.http2.max_pings_without_data", 0),
+    ("grpc.max_send_message_length", MESSAGE_BYTES_MAX),
+    ("grpc.max_receive_message_length", -1),
+    # The client repeats calls by itself, with request IDs.
+    ("grpc.enable_retries", 0),
+    ("grpc.initial_reconnect_backoff_ms", 100),
+    ("grpc.min_reconnect_backoff_ms", 5_000),
+    ("grpc.max_reconnect_backoff_ms", 2_000),
+)
+_LEAVE = frozenset({"UNAVAILABLE", "SHUTTING_DOWN", "NOT_LEADER"})
+"""No answer came, or the server ends, or it has not found a leader for a while."""
+_LOST_S = 10.0
+"""A leader that did not answer is not tried again for this time."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Tls:
+    """Certificates in PEM.
+
+    Attributes:
+        ca: Authorities that are trusted. Default: the file of `CORVO_CA_CERT`, else those of the system.
+        cert, key: Certificate and key of this client, for servers that want one. Default: the files of
+            `CORVO_CLIENT_CERT` and `CORVO_CLIENT_KEY`.
+    """
+
+    ca: bytes | None = None
+    cert: bytes | None = None
+    key: bytes | None = None
+
+    def credentials(self) -> Any:
+        """For a secure channel."""
+        ca = self.ca or _file("CORVO_CA_CERT")
+        cert = self.cert or _file("CORVO_CLIENT_CERT")
+        return grpc.ssl_channel_credentials(ca, self.key or _file("CORVO_CLIENT_KEY"), cert)
+
+
+def _file(name: str) -> bytes | None:
+    path = os.environ.get(name)
+    return Path(path).read_bytes() if path else None
+
+
+def addresses(urls: str | Sequence[str]) -> list[str]:
+    """Addresses like `http://localhost:8080`, also from one text with commas. Raises `ValueError` for others."""
+    given = urls.split(",") if isinstance(urls, str) else list(urls)
+    found = [url.strip().rstrip("/") for url in given]
+    for url in found:
+        parts = urlsplit(url)
+        if parts.scheme not in ("http", "https") or not parts.hostname or parts.path:
+            raise ValueError(f"url: {url!r} is not an address like http://localhost:8080")
+    if not found:
+        raise ValueError("url: the list has no address")
+    return found
+
+
+class Servers:
+    """One of several servers at a time: the same one until it does not answer, then the next.
+
+    Any of them takes any call. Frames of workers go to the leader, whose address the others tell. Threads may share it.
+    """
+
+    def __init__(self, urls: Sequence[str], tls: Tls) -> None:
+        self._urls = urls
+        self._tls = tls
+        self._lock = threading.Lock()
+        self._current = urls[0]
+        self._lost = ("", 0.0)
+        self._proxied = False
+        self._methods: dict[tuple[str, str], Any] = {}
+        self._channels: dict[str, Any] = {}
+        self._pid = os.getpid()
+        self._closed = False
+        self.answered_at = 0.0
+        """When a server last answered a call, by `time.monotonic`."""
+
+    @property
+    def current(self) -> str:
+        """The server that takes calls now."""
+        return self._current
+
+    @property
+    def frame_metadata(self) -> tuple[tuple[str, str], ...]:
+        """Asks the server to pass frames on, if the leader is out of reach from here."""
+        return (("x-corvo-proxy-stream", "1"),) if self._proxied else ()
+
+    def method(self, url: str, kind: str, path: str, response: Callable[[bytes], Any]) -> Any:
+        """A call of a server. `kind`: `unary_unary`, `unary_stream` or `stream_unary`."""
+        if self._closed:
+            raise error_of("the client is closed", reason="CANCELLED", code="canceled")
+        if self._pid != os.getpid():  # a channel does not survive a fork
+            self._pid, self._methods, self._channels = os.getpid(), {}, {}
+        found = self._methods.get((url, path))
+        if found is None:
+            with self._lock:
+                channel = self._channels.get(url) or self._open(url)
+                make = getattr(channel, kind)
+                found = make(path, request_serializer=_bytes_of, response_deserializer=response)
+                self._methods[url, path] = found
+        return found
+
+    def _open(self, url: str) -> Any:
+        parts = urlsplit(url)
+        secure = parts.scheme == "https"
+        host = f"[{parts.hostname}]" if ":" in (parts.hostname or "") else parts.hostname
+        target = f"{host}:{parts.port or (443 if secure else 80)}"
+        local = parts.hostname in ("localhost", "::1") or str(parts.hostname).startswith("127.")
+        options = [*_OPTIONS, ("grpc.enable_http_proxy", 0 if local else 1)]
+        channel = (
+            grpc.secure_channel(target, self._tls.credentials(), options)
+            if secure
+            else grpc.insecure_channel(target, options)
+        )
+        self._channels[url] = channel
+        return channel
+
+    def failed(self, url: str, error: CorvoError) -> None:
+        """A call to a server failed. Other calls may have noticed it before."""
+        if url != self._current or error.reason not in _LEAVE:
+            return
+        self._lost = (url, time.monotonic() + _LOST_S)
+        self._proxied = False
+        at = self._urls.index(url) if url in self._urls else -1
+        self._current = self._urls[(at + 1) % len(self._urls)]
+
+    def follow(self, url: str, leader: str) -> None:
+        """A server said that another one leads."""
+        if url != self._current or not leader:
+            return
+        lost = leader == self._lost[0] and time.monotonic() < self._lost[1]
+        # Credentials do not leave TLS.
+        self._proxied = lost or (url.startswith("https:") and not leader.startswith("https:"))
+        if not self._proxied:
+            self._current = leader.rstrip("/")
+
+    def close(self) -> None:
+        """Ends all calls, and refuses later ones."""
+        self._closed = True
+        channels, self._channels, self._methods = self._channels, {}, {}
+        for channel in channels.values():
+            channel.close()
+
+
+def _bytes_of(message: Any) -> bytes:
+    data: bytes = message.SerializeToString()
+    return data

@@ -1,0 +1,332 @@
+"""The client for programs without an event loop. It has the methods of `Client`, without `await`."""
+
+from __future__ import annotations
+
+from collections.abc import AsyncIterator, Callable, Coroutine, Iterator, Sequence
+from functools import cached_property, update_wrapper
+from typing import Any, Concatenate, Generic, ParamSpec, Self, TypeVar, Unpack, overload
+
+from .access import Access
+from .agents import Agents
+from .batches import Batches
+from .budgets import Budgets
+from .client import Client, connection
+from .durations import Duration
+from .job import Enqueued, EnqueueOptions, JobDefinition, JobOptions
+from .schedules import CatchUp, Overlap, Schedules
+from .search import Search
+from .servers import Tls
+from .webhooks import Webhooks
+from .wire import iterate, run
+
+P = ParamSpec("P")
+R = TypeVar("R")
+In = TypeVar("In")
+Out = TypeVar("Out")
+
+
+class Sync:
+    """Holds the part of a client whose wire blocks."""
+
+    def __init__(self, calls: Any) -> None:
+        self._calls = calls
+
+
+class blocking(Generic[P, R]):  # noqa: N801 - used like a function
+    """A method that runs a coroutine of the client to its end."""
+
+    def __init__(self, method: Callable[Concatenate[Any, P], Coroutine[Any, Any, R]]) -> None:
+        self._method = method
+        self.__doc__ = method.__doc__
+
+    def __get__(self, instance: Sync, owner: type | None = None) -> Callable[P, R]:
+        def call(*args: P.args, **kwargs: P.kwargs) -> R:
+            return run(self._method(instance._calls, *args, **kwargs))
+
+        return update_wrapper(call, self._method)
+
+
+class iterating(Generic[P, R]):  # noqa: N801 - used like a function
+    """A method that yields what an asynchronous generator of the client yields."""
+
+    def __init__(self, method: Callable[Concatenate[Any, P], AsyncIterator[R]]) -> None:
+        self._method = method
+        self.__doc__ = method.__doc__
+
+    def __get__(self, instance: Sync, owner: type | None = None) -> Callable[P, Iterator[R]]:
+        def call(*args: P.args, **kwargs: P.kwargs) -> Iterator[R]:
+            return iterate(self._method(instance._calls, *args, **kwargs))
+
+        return update_wrapper(call, self._method)
+
+
+class SyncSearch(Sync):
+    """`client.search`."""
+
+    page = blocking(Search.page)
+    jobs = iterating(Search.jobs)
+    preview = blocking(Search.preview)
+    bulk = blocking(Search.bulk)
+    task = blocking(Search.task)
+    cancel_task = blocking(Search.cancel_task)
+    errors = blocking(Search.errors)
+
+
+class SyncSchedules(Sync):
+    """`client.schedules`."""
+
+    def put(
+        self,
+        name: str,
+        cron: str,
+        job: JobDefinition[In, Any] | str,
+        payload: In,
+        *,
+        timezone: str = "",
+        overlap: Overlap = "skip",
+        catch_up: CatchUp = "last",
+        jitter: str = "",
+        paused: bool | None = None,
+        description: str = "",
+        request_id: str | None = None,
+        **options: Unpack[JobOptions],
+    ) -> bool:
+        """See `Schedules.put`."""
+        made: Coroutine[Any, Any, bool] = self._calls.put(
+            name,
+            cron,
+            job,
+            payload,
+            timezone=timezone,
+            overlap=overlap,
+            catch_up=catch_up,
+            jitter=jitter,
+            paused=paused,
+            description=description,
+            request_id=request_id,
+            **options,
+        )
+        return run(made)
+
+    get = blocking(Schedules.get)
+    list = iterating(Schedules.list)
+    delete = blocking(Schedules.delete)
+    pause = blocking(Schedules.pause)
+    resume = blocking(Schedules.resume)
+    run = blocking(Schedules.run)
+    next_runs = blocking(Schedules.next_runs)
+
+
+class SyncBatches(Sync):
+    """`client.batches`."""
+
+    create = blocking(Batches.create)
+    seal = blocking(Batches.seal)
+    get = blocking(Batches.get)
+    list = iterating(Batches.list)
+    chain = blocking(Batches.chain)
+    chains = iterating(Batches.chains)
+    dependencies = blocking(Batches.dependencies)
+    children = blocking(Batches.children)
+
+
+class SyncAgents(Sync):
+    """`client.agents`."""
+
+    iterations = blocking(Agents.iterations)
+    replay = blocking(Agents.replay)
+    policies = blocking(Agents.policies)
+    add_policy = blocking(Agents.add_policy)
+    delete_policy = blocking(Agents.delete_policy)
+
+
+class SyncBudgets(Sync):
+    """`client.budgets`."""
+
+    list = blocking(Budgets.list)
+    set = blocking(Budgets.set)
+    delete = blocking(Budgets.delete)
+    usage = blocking(Budgets.usage)
+
+
+class SyncWebhooks(Sync):
+    """`client.webhooks`."""
+
+    set = blocking(Webhooks.set)
+    list = blocking(Webhooks.list)
+    delete = blocking(Webhooks.delete)
+    deliveries = blocking(Webhooks.deliveries)
+    redeliver = blocking(Webhooks.redeliver)
+    test = blocking(Webhooks.test)
+
+
+class SyncAccess(Sync):
+    """`client.access`."""
+
+    who_am_i = blocking(Access.who_am_i)
+    keys = blocking(Access.keys)
+    create_key = blocking(Access.create_key)
+    revoke_key = blocking(Access.revoke_key)
+    roles = blocking(Access.roles)
+    set_role = blocking(Access.set_role)
+    delete_role = blocking(Access.delete_role)
+    assign_role = blocking(Access.assign_role)
+    unassign_role = blocking(Access.unassign_role)
+    namespaces = blocking(Access.namespaces)
+    create_namespace = blocking(Access.create_namespace)
+    delete_namespace = blocking(Access.delete_namespace)
+    rate_limits = blocking(Access.rate_limits)
+    set_rate_limits = blocking(Access.set_rate_limits)
+    audit_log = blocking(Access.audit_log)
+
+
+class SyncClient(Sync):
+    """Corvo's API for programs without an event loop. Made by `connect_sync`. Threads can share it."""
+
+    _calls: Client
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.close()
+
+    def close(self) -> None:
+        """Closes the connections. Calls that wait, and later ones, raise `CorvoError` with the reason `CANCELLED`."""
+        self._calls.close()
+
+    def enqueue(self, job: JobDefinition[In, Any] | str, payload: In, **options: Unpack[EnqueueOptions]) -> Enqueued:
+        """See `Client.enqueue`."""
+        return run(self._calls.enqueue(job, payload, **options))
+
+    @overload
+    def call(
+        self, job: str, payload: Any, *, timeout: Duration | None = None, **options: Unpack[EnqueueOptions]
+    ) -> Any: ...
+    @overload
+    def call(
+        self,
+        job: JobDefinition[In, Out],
+        payload: In,
+        *,
+        timeout: Duration | None = None,
+        **options: Unpack[EnqueueOptions],
+    ) -> Out: ...
+    def call(
+        self,
+        job: JobDefinition[Any, Any] | str,
+        payload: Any,
+        *,
+        timeout: Duration | None = None,
+        **options: Unpack[EnqueueOptions],
+    ) -> Any:
+        """See `Client.call`."""
+        return run(self._calls.call(job, payload, timeout=timeout, **options))
+
+    enqueue_many = blocking(Client.enqueue_many)
+    enqueue_batch = blocking(Client.enqueue_batch)
+    finished = blocking(Client.finished)
+    subscribe = iterating(Client.subscribe)
+    fetch = blocking(Client.fetch)
+    ack = blocking(Client.ack)
+    fail = blocking(Client.fail)
+    release = blocking(Client.release)
+    step = blocking(Client.step)
+    heartbeat = blocking(Client.heartbeat)
+    job = blocking(Client.job)
+    jobs = blocking(Client.jobs)
+    explain = blocking(Client.explain)
+    retry = blocking(Client.retry)
+    cancel = blocking(Client.cancel)
+    hold = blocking(Client.hold)
+    approve = blocking(Client.approve)
+    reject = blocking(Client.reject)
+    revise = blocking(Client.revise)
+    move = blocking(Client.move)
+    delete = blocking(Client.delete)
+    queues = blocking(Client.queues)
+    pause_queue = blocking(Client.pause_queue)
+    resume_queue = blocking(Client.resume_queue)
+    clear_queue = blocking(Client.clear_queue)
+    destroy_queue = blocking(Client.destroy_queue)
+    set_concurrency = blocking(Client.set_concurrency)
+    set_depth_limit = blocking(Client.set_depth_limit)
+    set_throttle = blocking(Client.set_throttle)
+    remove_throttle = blocking(Client.remove_throttle)
+    workers = blocking(Client.workers)
+    order_worker = blocking(Client.order_worker)
+    server_version = blocking(Client.server_version)
+
+    def with_options(self, *, timeout: Duration | None = None, tries: int | None = None) -> Self:
+        """See `Client.with_options`."""
+        return type(self)(self._calls.with_options(timeout=timeout, tries=tries))
+
+    def validate_only(self) -> Self:
+        """See `Client.validate_only`."""
+        return type(self)(self._calls.validate_only())
+
+    def at_least(self, index: int) -> Self:
+        """See `Client.at_least`."""
+        return type(self)(self._calls.at_least(index))
+
+    @cached_property
+    def search(self) -> SyncSearch:
+        """Many jobs at once: finding them, acting on them, why they fail."""
+        return SyncSearch(self._calls.search)
+
+    @cached_property
+    def schedules(self) -> SyncSchedules:
+        """Jobs at times."""
+        return SyncSchedules(self._calls.schedules)
+
+    @cached_property
+    def batches(self) -> SyncBatches:
+        """Batches, chains, dependencies, children."""
+        return SyncBatches(self._calls.batches)
+
+    @cached_property
+    def agents(self) -> SyncAgents:
+        """Iterations, replays and approval policies."""
+        return SyncAgents(self._calls.agents)
+
+    @cached_property
+    def budgets(self) -> SyncBudgets:
+        """Budgets and the usage ledger."""
+        return SyncBudgets(self._calls.budgets)
+
+    @cached_property
+    def webhooks(self) -> SyncWebhooks:
+        """Events for other systems."""
+        return SyncWebhooks(self._calls.webhooks)
+
+    @cached_property
+    def access(self) -> SyncAccess:
+        """Keys, roles, namespaces, the audit log."""
+        return SyncAccess(self._calls.access)
+
+
+def connect_sync(
+    url: str | Sequence[str] | None = None,
+    *,
+    api_key: str | None = None,
+    namespace: str | None = None,
+    bearer_token: str | Callable[[], str] | None = None,
+    timeout: Duration = 30,
+    tries: int = 10,
+    tls: Tls | None = None,
+) -> SyncClient:
+    """A client for programs without an event loop. Arguments and defaults: see `connect`."""
+    return SyncClient(
+        Client(
+            connection(
+                url,
+                blocking=True,
+                api_key=api_key,
+                namespace=namespace,
+                bearer_token=bearer_token,
+                timeout=timeout,
+                tries=tries,
+                tls=tls,
+            )
+        )
+    )

@@ -1,0 +1,243 @@
+"""For tests of programs that use Corvo.
+
+`work` and `recorder` need no server. With pytest, the fixture `corvo_server` is a real one with a virtual clock.
+"""
+
+from __future__ import annotations
+
+from collections.abc import AsyncIterator, Callable, Sequence
+from dataclasses import dataclass, field
+from typing import Any, TypeVar
+
+from google.protobuf.json_format import MessageToDict
+from google.protobuf.message import Message
+
+from corvo.v1 import worker_pb2 as pb
+
+from .attempt import Middleware, attempt
+from .client import Client
+from .connection import Connection
+from .delivery import Job, Standing
+from .dev_server import DevServer
+from .errors import error_of
+from .job import JobDefinition, OnError
+from .outcome import Done, Failed, Outcome, Usage
+from .payload import MISSING, optional_json, parsed
+from .wire import Metadata, Wire
+
+__all__ = ["Added", "DevServer", "Recorder", "Worked", "recorder", "work"]
+
+In = TypeVar("In")
+Response = TypeVar("Response", bound=Message)
+
+
+@dataclass(frozen=True, slots=True)
+class Added:
+    """A job that was added.
+
+    Attributes:
+        queue: Name of its queue.
+        payload: After JSON: lists, objects, texts, numbers.
+        options: What else the server would get, in its words, for example `{"delay_ms": 60000}`.
+    """
+
+    queue: str
+    payload: Any
+    options: dict[str, Any]
+
+
+@dataclass(slots=True)
+class _Record:
+    added: list[Added] = field(default_factory=list)
+    checkpoints: list[Any] = field(default_factory=list)
+    progress: list[Any] = field(default_factory=list)
+    usage: list[Usage] = field(default_factory=list)
+    result: Any = MISSING
+
+
+class _Recording:
+    """A wire that remembers what was said, and agrees."""
+
+    def __init__(self) -> None:
+        self.record = _Record()
+
+    async def unary(
+        self, path: str, request: Message, response: type[Response], timeout: float, metadata: Metadata
+    ) -> Response:
+        """Answers like a server that has nothing to object."""
+        answers: dict[type[Message], Callable[[Any], Any]] = {
+            pb.EnqueueRequest: self._enqueue,
+            pb.EnqueueBatchRequest: self._enqueue_batch,
+            pb.StepRequest: self._step,
+            pb.HeartbeatRequest: self._heartbeat,
+            pb.GetServerInfoRequest: lambda _: pb.GetServerInfoResponse(),
+        }
+        answer = answers.get(type(request))
+        if answer is None:
+            message = f"{path.rpartition('/')[2]} needs a server: use the fixture corvo_server"
+            raise error_of(message, reason="UNSUPPORTED", code="unimplemented")
+        said: Response = answer(request)
+        return said
+
+    def stream(
+        self, path: str, request: Message, response: type[Response], timeout: float | None, metadata: Metadata
+    ) -> AsyncIterator[Response]:
+        """There are no events."""
+        raise error_of("events need a server: use the fixture corvo_server", reason="UNSUPPORTED", code="unimplemented")
+
+    async def sleep(self, seconds: float) -> None:
+        """Does not wait."""
+
+    def blocking(self) -> Wire:
+        """Itself: it never waits."""
+        return self
+
+    def _add(self, request: pb.EnqueueRequest) -> str:
+        options = {
+            field.name: MessageToDict(value) if isinstance(value, Message) else value
+            for field, value in request.ListFields()
+            if field.name not in ("queue", "payload_json", "request_id")
+        }
+        self.record.added.append(Added(request.queue, parsed(request.payload_json, {}), options))
+        return f"job_{len(self.record.added)}"
+
+    def _enqueue(self, request: pb.EnqueueRequest) -> pb.EnqueueResponse:
+        return pb.EnqueueResponse(job_id=self._add(request), status="pending")
+
+    def _enqueue_batch(self, request: pb.EnqueueBatchRequest) -> pb.EnqueueBatchResponse:
+        batch_id = "batch_1" if request.HasField("batch") else ""
+        return pb.EnqueueBatchResponse(job_ids=[self._add(one) for one in request.jobs], batch_id=batch_id)
+
+    def _step(self, request: pb.StepRequest) -> pb.StepResponse:
+        if request.checkpoint_json:
+            self.record.checkpoints.append(parsed(request.checkpoint_json))
+        self._use(request)
+        if not request.keep:
+            self.record.result = parsed(request.result_json)
+        state = "active" if request.keep else "completed"
+        return pb.StepResponse(state=state, job_ids=[self._add(one) for one in request.jobs])
+
+    def _heartbeat(self, request: pb.HeartbeatRequest) -> pb.HeartbeatResponse:
+        for update in request.jobs.values():
+            if update.progress_json:
+                self.record.progress.append(parsed(update.progress_json))
+            self._use(update)
+        return pb.HeartbeatResponse(jobs={job_id: pb.HeartbeatJobResponse(status="ok") for job_id in request.jobs})
+
+    def _use(self, message: pb.StepRequest | pb.HeartbeatJobUpdate) -> None:
+        if message.HasField("usage"):
+            values = {descriptor.name: value for descriptor, value in message.usage.ListFields()}
+            self.record.usage.append(Usage(**values))
+
+
+class Recorder(Client):
+    """A client without a server that remembers which jobs were added. Made by `recorder`."""
+
+    @property
+    def added(self) -> list[Added]:
+        """Jobs in the order in which they were added."""
+        record: _Record = self._connection.wire.record  # type: ignore[attr-defined]
+        return record.added
+
+
+def recorder() -> Recorder:
+    """A client for code that adds jobs.
+
+    Example:
+        client = recorder()
+        await sign_up(client, "ada@example.com")
+        assert client.added[0].queue == "welcome-mails"
+    """
+    return Recorder(Connection(_Recording()))
+
+
+@dataclass(frozen=True, slots=True)
+class Worked:
+    """What became of a job.
+
+    Attributes:
+        outcome: `complete`, `fail` (the job's back-off decides), `retry`, `snooze`, `discard`, `cancel`, `release`,
+            `continue` or `hold`.
+        result: What the handler returned, after JSON.
+        error: The exception, or the outcome with its details, for example `error.after` of a `Retry`. None: completed.
+        checkpoints, progress, usage: What the handler reported, oldest first.
+        added: Jobs that it added by `job.step`.
+    """
+
+    outcome: str
+    result: Any
+    error: Any
+    checkpoints: list[Any]
+    progress: list[Any]
+    usage: list[Usage]
+    added: list[Added]
+
+
+async def work(
+    job: JobDefinition[In, Any],
+    payload: In,
+    *,
+    state: Any = None,
+    checkpoint: Any = MISSING,
+    attempt_number: int = 1,
+    tags: dict[str, Any] | None = None,
+    on_error: OnError | None = None,
+    middleware: Sequence[Middleware] = (),
+) -> Worked:
+    """Does one job as a worker would, without a server. Payload and result go through JSON.
+
+    Args:
+        state: For `job.state`, in place of what `lifespan` yields.
+        checkpoint: What an earlier attempt stored.
+        attempt_number: Which attempt this is.
+        tags: Labels of the job.
+        on_error, middleware: Those of the worker.
+    """
+    wire = _Recording()
+    message = pb.FetchBatchJob(
+        job_id="job_0",
+        queue=job.queue,
+        payload_json=job.payload.encode(payload),
+        attempt=attempt_number,
+        max_retries=max(3, attempt_number),
+        lease_duration=60,
+        fence=attempt_number,
+        checkpoint_json=optional_json(checkpoint, "checkpoint"),
+        tags_json=optional_json(tags or {}, "tags"),
+        agent=pb.AgentState(iteration=attempt_number) if "agent" in job.options else None,
+    )
+    held: Job[In, Any] = Job(message, job.payload.decode, Connection(wire), state, Standing())
+    outcome = await attempt(job, held, _execute, middleware, on_error)
+    record = wire.record
+    result = record.result
+    if result is MISSING:
+        returned = getattr(outcome, "result", MISSING)
+        result = None if returned is MISSING else parsed(job.result.encode(returned))
+    used = getattr(outcome, "usage", None)
+    kept = getattr(outcome, "checkpoint", MISSING)
+    if kept is not MISSING:
+        record.checkpoints.append(parsed(optional_json(kept, "checkpoint")))
+    return Worked(
+        outcome=_WORDS.get(type(outcome), type(outcome).__name__.lower()),
+        result=result,
+        error=_error_of(outcome),
+        checkpoints=record.checkpoints,
+        progress=record.progress,
+        usage=[*record.usage, used] if used else record.usage,
+        added=record.added,
+    )
+
+
+_WORDS: dict[type[Outcome], str] = {Done: "complete", Failed: "fail"}
+
+
+async def _execute(definition: JobDefinition[Any, Any], job: Job[Any, Any]) -> Any:
+    if definition.is_async:
+        return await definition(*(job.payload, job)[: definition.takes])
+    return definition(*(job.payload, job.for_thread())[: definition.takes])
+
+
+def _error_of(outcome: Outcome) -> BaseException | None:
+    if isinstance(outcome, Failed):
+        return outcome.error if isinstance(outcome.error, BaseException) else outcome
+    return None if isinstance(outcome, Done) else outcome

@@ -1,0 +1,326 @@
+"""What the server says about jobs, queues and workers, as dataclasses. What has no value is None."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from dataclasses import dataclass, fields
+from datetime import UTC, datetime
+from functools import cache
+from typing import Any, Literal, TypeVar, get_args, get_type_hints
+
+from google.protobuf.message import Message
+from google.protobuf.timestamp_pb2 import Timestamp
+
+from corvo.v1.job_pb2 import JobState as WireState
+
+from .payload import parsed
+
+T = TypeVar("T")
+JobState = Literal["pending", "active", "held", "retrying", "scheduled", "completed", "dead", "cancelled"]
+"""`held` waits for a person, `retrying` for its back-off, `scheduled` for its time. The last three are final."""
+FINAL = frozenset({"completed", "dead", "cancelled"})
+_PRIORITIES = {0: "critical", 1: "high"}
+
+
+def view(kind: type[T], message: Message, **given: Any) -> T:
+    """A dataclass from the fields of a message that have the same names. `given`: fields that need more."""
+    makers: Any = _fields  # a cached function takes no types, says mypy
+    values = {name: take(message) for name, take in makers(kind, type(message)) if name not in given}
+    return kind(**values, **given)
+
+
+@cache
+def _fields(kind: Any, message: Any) -> list[tuple[str, Callable[[Message], Any]]]:
+    hints = get_type_hints(kind)
+    known = message.DESCRIPTOR.fields_by_name
+    return [(f.name, _taker(f.name, hints[f.name], known[f.name])) for f in fields(kind) if f.name in known]
+
+
+def _taker(name: str, hint: Any, field: Any) -> Callable[[Message], Any]:
+    may_miss = type(None) in get_args(hint)
+    if field.is_repeated:
+        return lambda message: list(getattr(message, name))
+    if field.message_type is not None and field.message_type.full_name == "google.protobuf.Timestamp":
+        return lambda message: time_of(getattr(message, name)) if message.HasField(name) else None
+    if field.has_presence and may_miss:
+        return lambda message: getattr(message, name) if message.HasField(name) else None
+    if may_miss:
+        return lambda message: getattr(message, name) or None
+    return lambda message: getattr(message, name)
+
+
+def time_of(stamp: Timestamp) -> datetime:
+    """With the time zone UTC."""
+    return stamp.ToDatetime(UTC)
+
+
+def state_of(number: int) -> Any:
+    """The word for a state."""
+    return WireState.Name(number).removeprefix("JOB_STATE_").lower()
+
+
+@dataclass(frozen=True, slots=True)
+class AgentPosition:
+    """Where an agent job is.
+
+    Attributes:
+        iteration: The running one, from 1.
+        total_cost_usd: Cost of the iterations before it, in US dollars.
+        max_iterations, max_cost_usd: Limits. None: no limit.
+        iteration_timeout: As it was given, like `90s`. None: no limit.
+    """
+
+    iteration: int
+    total_cost_usd: float
+    max_iterations: int | None
+    max_cost_usd: float | None
+    iteration_timeout: str | None
+
+
+def position(message: Any) -> AgentPosition | None:
+    """Of a message with the field `agent`."""
+    return view(AgentPosition, message.agent) if message.HasField("agent") else None
+
+
+@dataclass(frozen=True, slots=True)
+class JobError:
+    """A failed attempt."""
+
+    attempt: int
+    error: str
+    backtrace: str | None
+    created_at: datetime | None
+
+
+@dataclass(frozen=True, slots=True)
+class Dependency:
+    """A job that another one waits for.
+
+    Attributes:
+        state: Its state; `missing`: it does not exist, or not any more.
+        reason: What it waits for, as a sentence. None: the dependency is met.
+    """
+
+    job_id: str
+    state: str
+    met: bool
+    reason: str | None
+
+
+@dataclass(frozen=True, slots=True)
+class JobInfo:
+    """Everything about a job.
+
+    Attributes:
+        attempt: Attempts so far, counted when they start.
+        backoff_base, backoff_max: In seconds. `backoff_max` 0: no limit.
+        chain_step: From 0; -1: `on_exit`, -2: `on_failure`. None: it is no step of a chain.
+        waiting_for: Dependencies that are not met.
+        worker_id, hostname, fence, lease_expires_at: Of the running lease. None: not leased.
+        revisions: How often a person sent it back.
+        releases: How often workers snoozed or released it. Releases are no attempts.
+        release_reason: Why a worker released or cancelled it last.
+        cost_usd: Reported cost in US dollars.
+        errors: Failed attempts, oldest first; the last 100 are kept.
+        scheduled_at: When it can start: the scheduled time, or that of the next attempt.
+    """
+
+    id: str
+    queue: str
+    state: JobState
+    priority: Literal["normal", "high", "critical"]
+    attempt: int
+    max_attempts: int
+    backoff: str
+    backoff_base: float
+    backoff_max: float
+    unique_key: str | None
+    parent_id: str | None
+    batch_id: str | None
+    chain_id: str | None
+    chain_step: int | None
+    waiting_for: list[Dependency]
+    worker_id: str | None
+    hostname: str | None
+    fence: int | None
+    hold_reason: str | None
+    agent: AgentPosition | None
+    revision_note: str | None
+    revisions: int
+    releases: int
+    release_reason: str | None
+    cost_usd: float
+    errors: list[JobError]
+    created_at: datetime | None
+    started_at: datetime | None
+    completed_at: datetime | None
+    failed_at: datetime | None
+    cancelled_at: datetime | None
+    scheduled_at: datetime | None
+    expire_at: datetime | None
+    lease_expires_at: datetime | None
+    payload_json: str
+    result_json: str
+    progress_json: str
+    checkpoint_json: str
+    tags_json: str
+
+    @property
+    def payload(self) -> Any:
+        """The payload."""
+        return parsed(self.payload_json, {})
+
+    @property
+    def result(self) -> Any:
+        """What the handler returned. None: nothing, or the job is not completed."""
+        return parsed(self.result_json)
+
+    @property
+    def progress(self) -> Any:
+        """What the handler reported last. None: nothing."""
+        return parsed(self.progress_json)
+
+    @property
+    def checkpoint(self) -> Any:
+        """What the handler stored last. None: nothing."""
+        return parsed(self.checkpoint_json)
+
+    @property
+    def tags(self) -> dict[str, Any]:
+        """Labels of the job."""
+        tags: dict[str, Any] = parsed(self.tags_json, {})
+        return tags
+
+
+def job_info(job: Any) -> JobInfo:
+    """From the server's message."""
+    return view(
+        JobInfo,
+        job,
+        state=state_of(job.state),
+        priority=_PRIORITIES.get(job.priority, "normal"),
+        max_attempts=job.max_retries,
+        backoff=job.retry_backoff,
+        backoff_base=job.retry_base_delay_ms / 1000,
+        backoff_max=job.retry_max_delay_ms / 1000,
+        waiting_for=[view(Dependency, one) for one in job.waiting_for],
+        agent=position(job),
+        errors=[view(JobError, one) for one in job.errors],
+    )
+
+
+@dataclass(frozen=True, slots=True)
+class Throttle:
+    """At most `rate` jobs start within `window` seconds."""
+
+    rate: int
+    window: float
+
+
+@dataclass(frozen=True, slots=True)
+class QueueInfo:
+    """A queue with its limits and the number of its jobs by state; finished ones as long as they are kept.
+
+    Attributes:
+        max_concurrency: Active jobs at most. None: no limit.
+        max_depth: Waiting jobs at most. None: no limit.
+        enqueued: Jobs in any state.
+        failed: Failed attempts since the queue exists.
+        oldest_pending_at: When the job next in turn was added. None: no job is pending.
+    """
+
+    name: str
+    paused: bool
+    max_concurrency: int | None
+    max_depth: int | None
+    throttle: Throttle | None
+    created_at: datetime | None
+    pending: int
+    active: int
+    held: int
+    scheduled: int
+    retrying: int
+    completed: int
+    dead: int
+    cancelled: int
+    enqueued: int
+    failed: int
+    oldest_pending_at: datetime | None
+
+
+def queue_info(queue: Any) -> QueueInfo:
+    """From the server's message."""
+    throttle = Throttle(queue.rate_limit, queue.rate_window_ms / 1000) if queue.rate_limit else None
+    return view(QueueInfo, queue, throttle=throttle)
+
+
+@dataclass(frozen=True, slots=True)
+class WorkerInfo:
+    """A worker.
+
+    Attributes:
+        active: Jobs that it holds.
+        sdk, sdk_version: What it is made with, for example `corvo-python`. None: not said within the last hour.
+        slots: Jobs that it does at a time. None: not said.
+        order: What an operator told it: `quiet` or `stop`. None: nothing.
+        capabilities: Orders that it obeys.
+    """
+
+    id: str
+    hostname: str
+    queues: list[str]
+    last_heartbeat_at: datetime
+    started_at: datetime
+    active: int
+    sdk: str | None
+    sdk_version: str | None
+    slots: int | None
+    order: str | None
+    capabilities: list[str]
+
+
+def worker_info(worker: Any) -> WorkerInfo:
+    """From the server's message."""
+    return view(
+        WorkerInfo,
+        worker,
+        queues=parsed(worker.queues, []),
+        last_heartbeat_at=datetime.fromisoformat(worker.last_heartbeat),
+        started_at=datetime.fromisoformat(worker.started_at),
+    )
+
+
+@dataclass(frozen=True, slots=True)
+class Event:
+    """Something that happened.
+
+    Attributes:
+        seq: Rises by one with each event. Filters leave gaps. Resume after it.
+        type: Of a job: `enqueued`, `started`, `completed`, `failed`, `retrying`, `dead`, `retried`, `cancelled`,
+            `held`, `approved`, `rejected`, `progress`, `continued`, `moved`, `deleted`, `promoted`, `reclaimed`,
+            `expired`, `released`, ... Of a queue: `queue_paused`, ... `gap`: this reader missed events.
+        job_id, queue: What it is about.
+        data: More about it, for example the progress.
+        index: Log index of its cause.
+        actor: Who asked for it. None: unknown, or a timer of the server.
+        reason: Why, for example the error of `failed`.
+        attempt, worker_id: Of the job.
+    """
+
+    seq: int
+    type: str
+    job_id: str | None
+    queue: str | None
+    at: datetime
+    data: Any
+    index: int
+    actor: str | None
+    reason: str | None
+    attempt: int | None
+    worker_id: str | None
+
+
+def event(message: Any) -> Event:
+    """From the server's message."""
+    at = datetime.fromtimestamp(message.at_ns / 1e9, UTC)
+    return view(Event, message, at=at, data=parsed(message.data_json))

@@ -1,0 +1,315 @@
+"""How calls travel: awaited on an event loop, or blocking their thread. Both use the same channels.
+
+The client is written once, as coroutines. With `Blocking` they never wait for an event loop, so `run` takes them to
+their end in one go.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import threading
+import time
+from collections import deque
+from collections.abc import AsyncIterator, Coroutine, Iterator
+from typing import Any, Protocol, TypeVar
+
+import grpc
+from google.protobuf.message import Message
+from google.rpc import status_pb2
+
+from corvo.v1.worker_pb2 import ErrorDetail, LifecycleStreamResponse
+
+from .errors import CorvoError, error_of
+from .servers import Servers
+from .threads import post
+
+Response = TypeVar("Response", bound=Message)
+T = TypeVar("T")
+Metadata = tuple[tuple[str, str], ...]
+
+
+class Wire(Protocol):
+    """Platform interface of the client."""
+
+    async def unary(
+        self, path: str, request: Message, response: type[Response], timeout: float, metadata: Metadata
+    ) -> Response:
+        """One request, one answer. Raises `CorvoError`."""
+        ...
+
+    def stream(
+        self, path: str, request: Message, response: type[Response], timeout: float | None, metadata: Metadata
+    ) -> AsyncIterator[Response]:
+        """One request, many answers. Raises `CorvoError`."""
+        ...
+
+    async def sleep(self, seconds: float) -> None:
+        """Waits."""
+        ...
+
+    def blocking(self) -> Wire:
+        """The same for threads without an event loop."""
+        ...
+
+
+class Awaiting:
+    """Calls for programs with an event loop. Cancelling the task cancels the call."""
+
+    def __init__(self, servers: Servers) -> None:
+        self._servers = servers
+
+    async def unary(
+        self, path: str, request: Message, response: type[Response], timeout: float, metadata: Metadata
+    ) -> Response:
+        url = self._servers.current
+        method = self._servers.method(url, "unary_unary", path, response.FromString)
+        loop = asyncio.get_running_loop()
+        ended: asyncio.Future[None] = loop.create_future()
+
+        def wake(_: object) -> None:
+            post(loop, lambda: None if ended.done() else ended.set_result(None))
+
+        with translated(self._servers, url):
+            call = method.future(request, timeout=timeout, metadata=metadata)
+            call.add_done_callback(wake)
+            try:
+                await ended
+            except asyncio.CancelledError:
+                call.cancel()
+                raise
+            answer: Response = answered(self._servers, url, call.result())
+            return answer
+
+    async def stream(
+        self, path: str, request: Message, response: type[Response], timeout: float | None, metadata: Metadata
+    ) -> AsyncIterator[Response]:
+        """A thread reads, at most 1,000 messages ahead."""
+        url = self._servers.current
+        loop = asyncio.get_running_loop()
+        arrived = asyncio.Event()
+        messages: deque[Response] = deque()
+        room = threading.Semaphore(1_000)
+        ended: list[Exception | None] = []
+
+        def read() -> None:
+            error: Exception | None = None
+            try:
+                for message in call:
+                    room.acquire()
+                    messages.append(message)
+                    post(loop, arrived.set)
+            except Exception as thrown:  # noqa: BLE001 - raised where the messages are read
+                error = thrown
+            ended.append(error)
+            post(loop, arrived.set)
+
+        with translated(self._servers, url):
+            method = self._servers.method(url, "unary_stream", path, response.FromString)
+            call = method(request, timeout=timeout, metadata=metadata)
+            threading.Thread(target=read, name="corvo-stream", daemon=True).start()
+            try:
+                while True:
+                    while messages:
+                        room.release()
+                        yield messages.popleft()
+                    if ended:
+                        if ended[0] is not None:
+                            raise ended[0]
+                        return
+                    await arrived.wait()
+                    arrived.clear()
+            finally:
+                call.cancel()
+                room.release()
+
+    async def sleep(self, seconds: float) -> None:
+        await asyncio.sleep(seconds)
+
+    def blocking(self) -> Wire:
+        return Blocking(self._servers)
+
+
+class Blocking:
+    """Calls for programs without an event loop, from any thread."""
+
+    def __init__(self, servers: Servers) -> None:
+        self._servers = servers
+
+    async def unary(
+        self, path: str, request: Message, response: type[Response], timeout: float, metadata: Metadata
+    ) -> Response:
+        url = self._servers.current
+        with translated(self._servers, url):
+            method = self._servers.method(url, "unary_unary", path, response.FromString)
+            answer: Response = answered(self._servers, url, method(request, timeout=timeout, metadata=metadata))
+            return answer
+
+    async def stream(
+        self, path: str, request: Message, response: type[Response], timeout: float | None, metadata: Metadata
+    ) -> AsyncIterator[Response]:
+        url = self._servers.current
+        with translated(self._servers, url):
+            method = self._servers.method(url, "unary_stream", path, response.FromString)
+            call = method(request, timeout=timeout, metadata=metadata)
+            try:
+                for message in call:
+                    yield message
+            finally:
+                call.cancel()
+
+    async def sleep(self, seconds: float) -> None:
+        time.sleep(seconds)  # noqa: ASYNC251 - there is no event loop
+
+    def blocking(self) -> Wire:
+        return self
+
+
+class Cancellable(Blocking):
+    """Calls of one thread that another thread can end."""
+
+    def __init__(self, servers: Servers) -> None:
+        super().__init__(servers)
+        self._ended = threading.Event()
+        self._call: Any = None
+
+    async def unary(
+        self, path: str, request: Message, response: type[Response], timeout: float, metadata: Metadata
+    ) -> Response:
+        url = self._servers.current
+        with translated(self._servers, url):
+            method = self._servers.method(url, "unary_unary", path, response.FromString)
+            self._call = method.future(request, timeout=timeout, metadata=metadata)
+            if self._ended.is_set():
+                self._call.cancel()
+            answer: Response = answered(self._servers, url, self._call.result())
+            return answer
+
+    async def sleep(self, seconds: float) -> None:
+        self.back_off(seconds)
+
+    def pause(self, seconds: float) -> None:
+        """Waits, but not beyond `end`."""
+        self._ended.wait(seconds)
+
+    def back_off(self, seconds: float, at_least: float | None = None) -> None:
+        """Waits, but not beyond `end`, and only `at_least` when another call is answered: the server is back."""
+        self._ended.wait(at_least or 0.0)
+        now = time.monotonic()
+        seconds -= at_least or 0.0
+        until = now + seconds
+        while time.monotonic() < until and self._servers.answered_at < now:
+            if self._ended.wait(min(0.1, max(0.0, until - time.monotonic()))):
+                return
+
+    @property
+    def ended(self) -> bool:
+        """Whether `end` was called."""
+        return self._ended.is_set()
+
+    def end(self) -> None:
+        """Ends the call that runs, and all later ones."""
+        self._ended.set()
+        if self._call is not None:
+            self._call.cancel()
+
+
+def run(coroutine: Coroutine[Any, Any, T]) -> T:
+    """The result of a coroutine that uses a `Blocking` wire."""
+    try:
+        coroutine.send(None)
+    except StopIteration as stop:
+        result: T = stop.value
+        return result
+    coroutine.close()
+    raise RuntimeError("a blocking call waits for an event loop")
+
+
+def iterate(items: AsyncIterator[T]) -> Iterator[T]:
+    """What an asynchronous generator that uses a `Blocking` wire yields."""
+    try:
+        while True:
+            try:
+                item: T = run(items.__anext__())  # type: ignore[arg-type]
+            except StopAsyncIteration:
+                return
+            yield item
+    finally:
+        close = getattr(items, "aclose", None)
+        if close is not None:
+            run(close())
+
+
+def answered(servers: Servers, url: str, answer: Any) -> Any:
+    """An answer, unless it says that another server leads: then the next try goes there."""
+    servers.answered_at = time.monotonic()
+    if isinstance(answer, LifecycleStreamResponse) and answer.error == "NOT_LEADER":
+        error = error_of("the server does not lead", reason="NOT_LEADER", code="unavailable")
+        if answer.leader_addr:
+            servers.follow(url, answer.leader_addr)
+        else:
+            servers.failed(url, error)
+        raise error
+    return answer
+
+
+class translated:  # noqa: N801 - used like a function
+    """Turns errors of grpc into `CorvoError`, and tells the servers."""
+
+    __slots__ = ("_servers", "_url")
+
+    def __init__(self, servers: Servers, url: str) -> None:
+        self._servers, self._url = servers, url
+
+    def __enter__(self) -> None:
+        return None
+
+    def __exit__(self, kind: object, thrown: BaseException | None, trace: object) -> None:
+        if isinstance(thrown, (grpc.RpcError, grpc.FutureCancelledError, ValueError)):
+            error = corvo_error(thrown)
+            self._servers.failed(self._url, error)
+            raise error from None
+
+
+def corvo_error(thrown: Exception) -> CorvoError:
+    """What grpc raised. Each answer of a server has an `ErrorDetail`; without it, no server answered."""
+    if isinstance(thrown, ValueError):  # "Cannot invoke RPC on closed channel!"
+        return error_of("the client is closed", reason="CANCELLED", code="canceled")
+    if not isinstance(thrown, grpc.Call):
+        return error_of("the call was cancelled", reason="CANCELLED", code="canceled")
+    code = thrown.code()
+    word = "canceled" if code is grpc.StatusCode.CANCELLED else code.name.lower()
+    message = thrown.details() or "the call failed"
+    detail = _detail_of(thrown)
+    if detail is not None:
+        return error_of(
+            message,
+            reason=detail.reason,
+            code=word,
+            field=detail.field or None,
+            retry_after=detail.retry_after_ms / 1000 if detail.retry_after_ms else None,
+        )
+    if code is grpc.StatusCode.DEADLINE_EXCEEDED:
+        return error_of(message, reason="TIMEOUT", code=word)
+    if code is grpc.StatusCode.RESOURCE_EXHAUSTED and "larger than max" in message:
+        return error_of(message, reason="TOO_LARGE", code="invalid_argument")
+    if code is grpc.StatusCode.CANCELLED and ("Channel closed" in message or "Locally cancelled" in message):
+        return error_of("the client is closed", reason="CANCELLED", code=word)
+    if code in _UNANSWERED or "http2 header with status: 404" in message:  # of a proxy
+        return error_of(message, reason="UNAVAILABLE", code="unavailable")
+    return error_of(message, reason=code.name, code=word)
+
+
+_UNANSWERED = frozenset(
+    {grpc.StatusCode.UNAVAILABLE, grpc.StatusCode.UNKNOWN, grpc.StatusCode.INTERNAL, grpc.StatusCode.CANCELLED}
+)
+"""What grpc says about broken connections."""
+
+
+def _detail_of(call: grpc.Call) -> ErrorDetail | None:
+    for name, value in call.trailing_metadata() or ():
+        if name == "grpc-status-details-bin":
+            for one in status_pb2.Status.FromString(value).details:
+                detail = ErrorDetail()
+                if one.Unpack(detail):
+                    return detail
+    return None

@@ -1,0 +1,190 @@
+"""The worker."""
+
+from __future__ import annotations
+
+import asyncio
+import time
+from collections.abc import Callable, Iterable
+from contextlib import AbstractAsyncContextManager, nullcontext
+from typing import Any, Literal, Self
+
+from .attempt import Middleware
+from .client import Client
+from .deliveries import Deliveries, Handling
+from .durations import Duration
+from .health import Health
+from .heartbeats import Heartbeats
+from .job import JobDefinition, OnError
+from .process import by_queue
+from .signals import stopping_signals
+from .threads import post
+from .worker_options import WorkerEvent, log_event, worker_options
+
+
+class Worker:
+    """Does jobs: `await Worker(client, [resize, invoice]).run()`, or `async with Worker(client, [resize]):`.
+
+    Delivery is at least once. All state belongs to the event loop of `run`; threads fetch, acknowledge and renew
+    leases, so a handler that blocks the loop keeps its jobs.
+    """
+
+    def __init__(
+        self,
+        client: Client,
+        jobs: Iterable[JobDefinition[Any, Any]],
+        *,
+        concurrency: int = 10,
+        prefetch: int = 0,
+        lease: Duration = 60,
+        wait: Duration = 20,
+        order: Literal["fair", "strict"] = "fair",
+        shutdown_timeout: Duration = 25,
+        signals: bool = True,
+        worker_id: str | None = None,
+        hostname: str | None = None,
+        health: str | None = None,
+        lifespan: Callable[[], AbstractAsyncContextManager[Any]] | None = None,
+        on_error: OnError | None = None,
+        on_event: Callable[[WorkerEvent], None] = log_event,
+    ) -> None:
+        """Connects nothing yet.
+
+        Args:
+            client: Made by `connect`. Several workers can share it.
+            jobs: What it does, made by `job`; one for each queue, at most 100.
+            concurrency: Handlers that run at the same time, 1 to 10,000.
+            prefetch: Jobs fetched ahead, 0 to 10,000. Raise it for jobs of a few milliseconds; by default no job waits
+                here while another worker is idle.
+            lease: 3 to 86,400 s. Renewed every third of it. After a crash of this worker its jobs start elsewhere when
+                their lease has ended.
+            wait: How long a fetch waits on the server for jobs, up to 60 s.
+            order: `fair`: each queue in turn. `strict`: a queue is served when those before it in `jobs` are empty.
+            shutdown_timeout: How long running jobs may finish after `stop`. Kubernetes kills after 30 s.
+            signals: `run` stops at SIGTERM and SIGINT; a second one ends the process. Needs the main thread.
+            worker_id, hostname: Shown to operators, at most 255 bytes. Default: `host:pid` and the host.
+            health: Address for `/livez`, `/readyz` and `/metrics`, for example `:8081`. Default: none.
+            lifespan: Makes what handlers share, for example a connection pool; they find it in `job.state`.
+            on_error: For exceptions for which the job has no rule. See `job`.
+            on_event: Called from several threads. Default: logs warnings with the logger `corvo`.
+
+        Raises:
+            ValueError: An option is out of range.
+            TypeError: A job has no handler.
+        """
+        self._client = client
+        self._options = worker_options(
+            concurrency, prefetch, lease, wait, order, shutdown_timeout, worker_id, hostname, self._told
+        )
+        self._definitions = by_queue(jobs)
+        self._on_event = on_event
+        self._on_error = on_error
+        self._signals = signals
+        self._lifespan = lifespan
+        self._health_address = health
+        self._health: Health | None = None
+        self._middleware: list[Middleware] = []
+        self._loop: Any = None  # of `run`
+        self._stopping = asyncio.Event()
+        self._order = ""
+        self._task: asyncio.Task[None] | None = None
+
+    def use(self, middleware: Middleware) -> Self:
+        """Wraps all handlers. The first one is the outermost.
+
+        `async def timed(job, call_next): ...; return await call_next()`.
+        """
+        self._middleware.append(middleware)
+        return self
+
+    async def __aenter__(self) -> Self:
+        """Works in the background, without `signals`."""
+        self._signals = False
+        self._task = asyncio.create_task(self.run())
+        return self
+
+    async def __aexit__(self, *_: object) -> None:
+        self.stop()
+        if self._task:
+            await self._task
+
+    def stop(self) -> None:
+        """Fetches no more jobs. `run` returns when those in hand are finished. Can be called from any thread."""
+        if self._loop is None:
+            self._stopping.set()
+        else:
+            post(self._loop, self._stopping.set)
+
+    async def run(self) -> None:
+        """Works until `stop`, SIGTERM or SIGINT, and survives any outage of the server. Can be called once.
+
+        Raises:
+            CorvoError: The server refuses this worker for good, for example because of its API key.
+        """
+        if self._loop is not None:
+            raise RuntimeError("a worker runs once: make another one")
+        self._loop = asyncio.get_running_loop()
+        async with self._lifespan() if self._lifespan else nullcontext() as state:
+            with stopping_signals(self.stop) if self._signals else nullcontext():
+                error = await self._work(state)
+        if error:
+            raise error
+
+    async def _work(self, state: Any) -> Exception | None:
+        """Returns why the server refuses this worker."""
+        connection, servers = self._client._connection, self._client._connection.servers
+        if servers is None:
+            raise TypeError("a worker needs a client with a server: see corvo.connect")
+        handling = Handling(self._definitions, self._middleware, self._on_error, state)
+        jobs = Deliveries(self._client, connection, servers, self._options, handling, self._stopping.set)
+        queues = list(self._definitions)
+        beats = Heartbeats(
+            connection, servers, self._options, queues, jobs.leases, lambda order: self._obey(order, jobs)
+        )
+        if self._health_address is not None:
+            self._health = self._serve_health(self._health_address, jobs, beats)
+        beats.start()
+        jobs.start()
+        try:
+            await self._stopping.wait()
+        finally:
+            try:
+                await jobs.finish()
+            finally:
+                jobs.end()
+                beats.end()
+                await jobs.threads.run(beats.leave)
+                jobs.close()
+                if self._health:
+                    self._health.close()
+        return jobs.error
+
+    def _obey(self, order: str, jobs: Deliveries) -> None:
+        """What an operator wants, with each heartbeat."""
+        if order == self._order or self._stopping.is_set():
+            return
+        self._order = order
+        self._options.tell(WorkerEvent("ordered", order=order or None))
+        if order == "stop":
+            self._stopping.set()
+        jobs.quiet = order != ""
+        jobs.proceed()
+
+    @property
+    def health_port(self) -> int | None:
+        """Port of `/livez`, `/readyz` and `/metrics`. None: they are not served."""
+        return self._health.port if self._health else None
+
+    def _serve_health(self, address: str, jobs: Deliveries, beats: Heartbeats) -> Health:
+        def gauges() -> dict[str, int]:
+            return {"running": jobs.running, "slots": self._options.concurrency, "held": jobs.held}
+
+        def ready() -> bool:
+            answered_at = max(jobs.fetcher.answered_at, beats.answered_at)
+            return answered_at > 0 and time.monotonic() - answered_at < 60
+
+        return Health(address, lambda: beats.alive, ready, gauges)
+
+    def _told(self, event: WorkerEvent) -> None:
+        if self._health:
+            self._health.events[event.type] += 1
+        self._on_event(event)

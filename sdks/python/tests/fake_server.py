@@ -1,0 +1,85 @@
+"""A gRPC server that answers what a test wants, for faults that a real one has seldom."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import AsyncIterator, Callable
+from concurrent import futures
+from contextlib import asynccontextmanager, suppress
+from typing import Any
+
+import grpc
+
+from corvo.v1 import worker_pb2 as pb
+
+_REQUESTS = {
+    "StreamLifecycle": pb.LifecycleStreamRequest,
+    "Heartbeat": pb.HeartbeatRequest,
+    "Enqueue": pb.EnqueueRequest,
+    "Fail": pb.FailRequest,
+    "Release": pb.ReleaseRequest,
+}
+
+
+class FakeServer:
+    """`answer(method, request)` returns a message or a status. As a context manager it gives its URL."""
+
+    def __init__(self, answer: Callable[[str, Any], Any]) -> None:
+        self._answer = answer
+        self._server = grpc.server(futures.ThreadPoolExecutor(8))
+        self._server.add_generic_rpc_handlers((_Handler(self._call),))
+        self._port = self._server.add_insecure_port("127.0.0.1:0")
+
+    def _call(self, method: str, request: Any, context: grpc.ServicerContext) -> Any:
+        answer = self._answer(method, request)
+        if isinstance(answer, grpc.StatusCode):
+            context.abort(answer, "no")
+        return answer
+
+    def __enter__(self) -> str:
+        self._server.start()
+        return f"http://127.0.0.1:{self._port}"
+
+    def __exit__(self, *_: object) -> None:
+        self._server.stop(0).wait()
+
+
+class _Handler(grpc.GenericRpcHandler):
+    def __init__(self, call: Callable[[str, Any, grpc.ServicerContext], Any]) -> None:
+        self._call = call
+
+    def service(self, details: grpc.HandlerCallDetails) -> grpc.RpcMethodHandler:
+        method = details.method.rpartition("/")[2]
+        return grpc.unary_unary_rpc_method_handler(
+            lambda request, context: self._call(method, request, context),
+            request_deserializer=_REQUESTS[method].FromString,
+            response_serializer=lambda message: message.SerializeToString(),
+        )
+
+
+@asynccontextmanager
+async def nothing_there() -> AsyncIterator[str]:
+    """The URL of something that speaks HTTP/2 and answers every request with the status 404."""
+    server = await asyncio.start_server(_refuse, "127.0.0.1", 0)
+    try:
+        yield f"http://127.0.0.1:{server.sockets[0].getsockname()[1]}"
+    finally:
+        server.close()
+
+
+async def _refuse(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
+    """Frames have a head of 9 bytes: length, type, flags, stream (RFC 9113, section 4.1)."""
+    headers, settings, ping, acknowledged = 1, 4, 6, 1
+    with suppress(asyncio.IncompleteReadError, ConnectionError, asyncio.CancelledError):
+        await reader.readexactly(len(b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"))
+        writer.write(bytes([0, 0, 0, settings, 0, 0, 0, 0, 0]))
+        while True:
+            head = await reader.readexactly(9)
+            kind, flags, stream = head[3], head[4], head[5:]
+            body = await reader.readexactly(int.from_bytes(head[:3]))
+            if kind == headers:
+                end_of_headers_and_stream, status_404 = 5, 0x8D
+                writer.write(bytes([0, 0, 1, headers, end_of_headers_and_stream, *stream, status_404]))
+            elif kind in (settings, ping) and not flags & acknowledged:
+                answer = body if kind == ping else b""
+                writer.write(bytes([0, 0, len(answer), kind, acknowledged, 0, 0, 0, 0]) + answer)

@@ -1,0 +1,53 @@
+"""Handlers that run in processes of their own: they must stand at the top of a module."""
+
+from __future__ import annotations
+
+import os
+import signal
+import time
+from dataclasses import dataclass
+
+import corvo
+
+
+@dataclass
+class Square:
+    number: int
+    pid: int
+
+
+@corvo.job("process-square", process=True)
+def square(task: int, job: corvo.SyncJob[int]) -> Square:
+    job.progress({"percent": 50})
+    return Square(task * task, os.getpid())
+
+
+@corvo.job("process-step", process=True)
+def steps(task: int, job: corvo.SyncJob[int]) -> None:
+    job.step(checkpoint={"task": task})
+
+
+@corvo.job("process-fails", process=True, max_attempts=1, on_error=lambda error: corvo.Discard(f"no {error}"))
+async def fails(task: str) -> None:
+    raise LookupError(task)
+
+
+@corvo.job("process-dies", process=True, max_attempts=1)
+def dies(task: None) -> None:
+    os._exit(7)
+
+
+@corvo.job("process-hangs", process=True)
+def hangs(task: str) -> None:
+    with open(task, "w") as file:  # noqa: PTH123
+        file.write(str(os.getpid()))
+    while True:
+        time.sleep(60)
+
+
+@corvo.job("process-signalled", process=True, max_attempts=1)
+def signalled(task: None, job: corvo.SyncJob[None]) -> int:
+    if job.releases == 0:
+        signal.raise_signal(signal.SIGTERM)
+    job.raise_if_cancelled()
+    return job.releases

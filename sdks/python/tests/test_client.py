@@ -1,0 +1,206 @@
+from __future__ import annotations
+
+import asyncio
+from datetime import UTC, datetime, timedelta
+
+import pytest
+
+import corvo
+from corvo.search import JobFilter
+
+
+async def test_options_reach_the_job(client: corvo.Client, queue: str) -> None:
+    at = datetime.now(UTC).replace(microsecond=0) + timedelta(hours=1)
+    added = await client.enqueue(
+        queue,
+        {"a": [1, "ä"]},
+        priority="high",
+        max_attempts=7,
+        backoff="linear",
+        backoff_base=1.5,
+        backoff_max=timedelta(minutes=2),
+        scheduled_at=at,
+        unique_key="one",
+        tags={"team": "a"},
+        checkpoint=[1],
+    )
+    assert added == corvo.Enqueued(added.id, "scheduled")
+    job = await client.job(added.id)
+    assert (job.state, job.priority, job.max_attempts, job.backoff) == ("scheduled", "high", 7, "linear")
+    assert (job.backoff_base, job.backoff_max, job.scheduled_at) == (1.5, 120, at)
+    assert (job.payload, job.tags, job.checkpoint) == ({"a": [1, "ä"]}, {"team": "a"}, [1])
+    assert (job.unique_key, job.parent_id, job.result, job.completed_at) == ("one", None, None, None)
+    again = await client.enqueue(queue, 2, unique_key="one")
+    assert again.duplicate
+    assert again.id == added.id
+
+
+async def test_a_request_id_adds_one_job(client: corvo.Client, queue: str) -> None:
+    first, second = [await client.enqueue(queue, 1, request_id=queue) for _ in range(2)]
+    assert first == second
+    with pytest.raises(corvo.RequestIdReusedError) as reused:
+        await client.enqueue(queue, 2, request_id=queue)
+    assert not reused.value.outcome_unknown
+
+
+async def test_jobs_are_worked_on_without_a_worker(client: corvo.Client, queue: str) -> None:
+    added = await client.enqueue_many([corvo.add(queue, n, max_attempts=2) for n in range(3)])
+    jobs = await client.fetch([queue], count=10, lease=30, worker_id="by hand")
+    assert [(job.id, job.payload, job.attempt) for job in jobs] == [(one.id, n, 1) for n, one in enumerate(added)]
+    assert (await client.heartbeat({jobs[0].id: corvo.Heartbeat(fence=jobs[0].fence)}))[jobs[0].id].ok
+    assert (await client.ack(jobs[0].id, fence=jobs[0].fence, result="ok")).state == "completed"
+    failed = await client.fail(jobs[1].id, "broken", fence=jobs[1].fence)
+    assert (failed.status, failed.attempts_remaining) == ("retrying", 1)
+    with pytest.raises(corvo.StaleFenceError):
+        await client.ack(jobs[2].id, fence=jobs[2].fence + 1)
+    await client.release(jobs[2].id, fence=jobs[2].fence)
+    (again,) = await client.fetch([queue])
+    assert (again.id, again.attempt) == (jobs[2].id, 1)
+    started = asyncio.get_running_loop().time()
+    assert await client.fetch([queue], wait=0.1) == []
+    assert asyncio.get_running_loop().time() - started < 5
+
+
+async def test_errors_are_precise(client: corvo.Client, queue: str) -> None:
+    with pytest.raises(corvo.NotFoundError):
+        await client.job("job_000000000000000000000001")
+    with pytest.raises(corvo.PayloadTooLargeError, match=r"payload too large: 300002 bytes \(max 262144\)"):
+        await client.enqueue(queue, "x" * 300_000)
+    with pytest.raises(corvo.InvalidRequestError) as invalid:
+        await client.fetch([queue] * 101)
+    assert invalid.value.field
+    with pytest.raises(ValueError, match="lease must be 1 to 86400 seconds, not 0"):
+        await client.fetch([queue], lease=0)
+    async with corvo.connect("http://127.0.0.1:1", tries=2) as away:
+        with pytest.raises(corvo.UnavailableError) as unavailable:
+            await away.enqueue(queue, 1)
+    assert unavailable.value.outcome_unknown
+
+
+async def test_a_closed_client_raises_at_once(server, queue: str) -> None:
+    client = corvo.connect(server.url)
+    waiting = asyncio.create_task(client.fetch([queue], wait=60))
+    await asyncio.sleep(0.2)
+    client.close()
+    for call in (waiting, client.enqueue(queue, 1)):
+        with pytest.raises(corvo.CorvoError) as closed:
+            await asyncio.wait_for(call, 5)
+        assert closed.value.reason == "CANCELLED"
+
+
+async def test_a_dry_run_changes_nothing(client: corvo.Client, queue: str) -> None:
+    checking = client.validate_only()
+    await checking.enqueue(queue, 1)
+    with pytest.raises(corvo.InvalidRequestError):
+        await checking.enqueue(queue, 1, depends_on=["no job"])
+    assert not [one for one in await client.queues() if one.name == queue]
+
+
+async def test_a_batch_adds_its_callback(client: corvo.Client, queue: str) -> None:
+    batch = await client.enqueue_batch([corvo.add(queue, n) for n in range(2)], corvo.Callback(f"{queue}-end", "all"))
+    for job in await client.fetch([queue], count=2):
+        await client.ack(job.id)
+    (end,) = await client.fetch([f"{queue}-end"])
+    info = await client.batches.get(batch.id)
+    assert (info.state, info.succeeded, info.callback_job_id) == ("completed", 2, end.id)
+    open_batch = await client.batches.create()
+    await client.enqueue(queue, 3, batch_id=open_batch)
+    assert await client.batches.seal(open_batch) is None
+    assert open_batch in [one.id async for one in client.batches.list("running")]
+
+
+async def test_a_chain_passes_results_on(client: corvo.Client, queue: str) -> None:
+    chain = corvo.Chain([corvo.Step(f"{queue}-2", {"b": 2})], on_exit=corvo.Step(f"{queue}-3"))
+    await client.enqueue(queue, {"a": 1}, chain=chain)
+    (first,) = await client.fetch([queue])
+    await client.ack(first.id, result={"r": 1})
+    (second,) = await client.fetch([f"{queue}-2"])
+    assert second.payload == {"b": 2, "previous_job_id": first.id, "previous_result": {"r": 1}}
+    info = await client.batches.chain((await client.job(second.id)).chain_id or "")
+    assert [step.queue for step in info.steps] == [queue, f"{queue}-2"]
+    assert (info.state, info.step) == ("running", 1)
+
+
+async def test_people_steer_jobs_and_queues(client: corvo.Client, queue: str) -> None:
+    added = await client.enqueue(queue, 1)
+    await client.hold(added.id)
+    assert (await client.explain(added.id)).reasons[0].code == "held"
+    await client.revise(added.id, payload=2, note="two, please")
+    await client.pause_queue(queue)
+    assert "paused" in str(await client.explain(added.id))
+    await client.resume_queue(queue)
+    await client.set_throttle(queue, 5, timedelta(seconds=1))
+    await client.set_concurrency(queue, 3)
+    (info,) = [one for one in await client.queues() if one.name == queue]
+    assert (info.pending, info.max_concurrency, info.throttle and info.throttle.window) == (1, 3, 1)
+    (job,) = await client.fetch([queue])
+    assert (job.payload, job.revision_note) == (2, "two, please")
+    await client.cancel(job.id)
+    with pytest.raises(corvo.WrongStateError):
+        await client.approve(job.id)
+
+
+async def test_schedules_add_jobs(client: corvo.Client, queue: str) -> None:
+    assert not await client.schedules.put(queue, "0 9 * * *", queue, {"a": 1}, timezone="Europe/Madrid", max_attempts=2)
+    assert await client.schedules.put(queue, "@daily", queue, {"a": 2})
+    schedule = await client.schedules.get(queue)
+    assert (schedule.cron, schedule.payload, schedule.overlap, schedule.runs) == ("@daily", {"a": 2}, "skip", 0)
+    assert schedule.next_run_at
+    job_id = await client.schedules.run(queue)
+    assert (await client.job(job_id)).payload == {"a": 2}
+    assert len(await client.schedules.next_runs("@hourly", count=3)) == 3
+    assert queue in [one.name async for one in client.schedules.list()]
+    await client.schedules.delete(queue)
+
+
+async def test_many_jobs_are_found_and_changed(client: corvo.Client, queue: str) -> None:
+    await client.enqueue_many(corvo.add(queue, {"n": n}, tags={"odd": str(n % 2)}) for n in range(250))
+    everything = JobFilter(queue=queue)
+    found = [job async for job in client.search.jobs(everything)]
+    assert sorted(job.payload["n"] for job in found) == list(range(250))
+    preview = await client.search.preview("cancel", JobFilter(queue=queue, tags={"odd": "1"}))
+    assert (preview.count, preview.eligible) == (125, 125)
+    assert (await client.search.bulk("cancel", preview)).affected == 125
+    assert (await client.search.page(JobFilter(queue=queue, state=["cancelled"]), limit=1)).total == 125
+
+
+async def test_budgets_policies_webhooks_keys(client: corvo.Client, queue: str) -> None:
+    budget = await client.budgets.set(queue=queue, daily_usd=5, on_exceed="alert_only")
+    assert (budget.scope, budget.target, budget.daily_usd, budget.per_job_usd) == ("queue", queue, 5, None)
+    assert queue in [one.target for one in await client.budgets.list()]
+    await client.budgets.delete(queue=queue)
+    assert (await client.budgets.usage("1h")).totals.count >= 0
+    policy = await client.agents.add_policy(queue, queue=queue, tags={"risk": "high"}, min_cost_usd=1)
+    assert (policy.tags, policy.mode, policy.min_iteration) == ({"risk": "high"}, "any", None)
+    await client.agents.delete_policy(policy.id)
+    webhook = await client.webhooks.set("http://127.0.0.1:1/hook", events=["dead"], generate_secret=True, enabled=False)
+    assert webhook.secret
+    assert [one.events for one in await client.webhooks.list() if one.id == webhook.id] == [["dead"]]
+    await client.webhooks.delete(webhook.id)
+    assert (await client.access.who_am_i()).may("JobService/CancelJob")
+
+
+def test_the_blocking_client_does_the_same(server, queue: str) -> None:
+    with corvo.connect_sync(server.url) as client:
+        added = client.enqueue(queue, {"a": 1})
+        (job,) = client.fetch([queue])
+        assert job.id == added.id
+        client.ack(job.id, fence=job.fence, result=2)
+        assert client.finished(added.id, timeout=20).result == 2
+        events = client.subscribe(job_ids=[added.id])
+        assert [next(events).type for _ in range(3)] == ["enqueued", "started", "completed"]
+        assert [one.id for one in client.search.jobs(JobFilter(queue=queue))] == [added.id]
+        assert client.schedules.next_runs("@hourly", count=1)
+        with pytest.raises(corvo.CallTimeoutError):
+            client.finished(client.enqueue(queue, 1).id, timeout=0.1)
+
+
+async def test_events_of_a_job_arrive_in_order(client: corvo.Client, queue: str) -> None:
+    added = await client.enqueue(queue, 1)
+    seen = []
+    async for event in client.subscribe(queues=[queue], types=["enqueued", "dead", "cancelled"]):
+        seen.append((event.type, event.job_id))
+        if len(seen) == 2:
+            break
+        await client.cancel(added.id)
+    assert seen == [("enqueued", added.id), ("cancelled", added.id)]

@@ -1,0 +1,35 @@
+from __future__ import annotations
+
+from datetime import UTC, datetime, timedelta
+
+import corvo
+from corvo.testing import DevServer
+
+
+@corvo.job("reminders", max_attempts=2, backoff_base=3600)
+async def remind(name: str, job: corvo.Job[str]) -> str:
+    if job.attempt == 1:
+        raise OSError("away")
+    return f"dear {name}"
+
+
+async def test_days_pass_at_once(corvo_server: DevServer) -> None:
+    async with corvo_server.connect() as client, corvo.Worker(client, [remind]):
+        added = await client.enqueue(remind, "ada", delay=timedelta(days=1))
+        await corvo_server.advance(hours=23)
+        assert (await client.job(added.id)).state == "scheduled"
+        await corvo_server.advance(hours=1)
+        assert (await client.job(added.id)).state == "retrying"
+        await corvo_server.advance(hours=2)
+        assert (await client.job(added.id)).result == "dear ada"
+        assert corvo_server.now() > datetime.now(UTC) + timedelta(days=1)
+
+
+def test_a_test_has_jobs_and_a_clock_of_its_own(corvo_server: DevServer) -> None:
+    assert corvo_server.now() < datetime.now(UTC) + timedelta(hours=1)
+    with corvo_server.connect_sync() as client:
+        assert client.queues() == []
+        client.enqueue("reminders", "bob")
+        client.fetch(["reminders"])
+        corvo_server.advance_sync(minutes=2, settle=False)
+        assert client.queues()[0].active == 0  # the lease has ended

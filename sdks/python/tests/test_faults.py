@@ -1,0 +1,189 @@
+from __future__ import annotations
+
+import asyncio
+import time
+from itertools import count
+
+import grpc
+import pytest
+from fake_server import FakeServer, nothing_there
+from proxy import Proxy
+from real_server import RealServer
+from test_worker import Events, until
+
+import corvo
+from corvo.deliveries import Deliveries
+from corvo.v1 import worker_pb2 as pb
+
+
+async def test_a_silent_connection_loses_no_acknowledgement(
+    server: RealServer, queue: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """The connection dies while a job is in hand. It is noticed, and everything goes on over another one."""
+    import corvo.servers as servers  # noqa: PLC0415
+
+    quick = {"grpc.keepalive_time_ms": 500, "grpc.http2.ping_timeout_ms": 500}
+    monkeypatch.setattr(servers, "_OPTIONS", tuple({**dict(servers._OPTIONS), **quick}.items()))
+    events = Events()
+    finish = asyncio.Event()
+
+    @corvo.job(queue, max_attempts=1)
+    async def waits(task: int) -> int:
+        await finish.wait()
+        return task
+
+    async with (
+        Proxy(server.url) as proxy,
+        corvo.connect(proxy.url) as client,
+        corvo.connect(server.url) as direct,
+        corvo.Worker(client, [waits], on_event=events),
+    ):
+        first = await direct.enqueue(waits, 1)
+        await until(lambda: events)
+        proxy.silence()
+        finish.set()
+        second = await direct.enqueue(waits, 2)
+        jobs = [await direct.finished(one.id, timeout=30) for one in (first, second)]
+        await until(lambda: events.types().count("acked") == 2)
+    assert [(job.state, job.attempt, job.result) for job in jobs] == [("completed", 1, 1), ("completed", 1, 2)]
+    assert events.types().count("acked") == 2
+    assert "connection_lost" in events.types()
+    assert proxy.connections > 1
+
+
+async def test_frames_follow_the_leader(server: RealServer, queue: str) -> None:
+    @corvo.job(queue)
+    async def double(task: int) -> int:
+        return task * 2
+
+    def follower(method: str, request: object) -> object:
+        if method == "Heartbeat":
+            return pb.HeartbeatResponse()
+        return pb.LifecycleStreamResponse(error="NOT_LEADER", leader_addr=server.url)
+
+    with FakeServer(follower) as url:
+        async with corvo.connect(url) as client, corvo.Worker(client, [double]), corvo.connect(server.url) as other:
+            assert await other.call(double, 2, timeout=20) == 4
+
+
+async def test_the_next_server_takes_over(server: RealServer, queue: str) -> None:
+    async with corvo.connect(f"http://127.0.0.1:1, {server.url}") as client:
+        added = await client.enqueue(queue, 1)
+        assert (await client.fetch([queue]))[0].id == added.id
+
+
+async def test_a_404_of_a_proxy_is_an_outage(server: RealServer, queue: str) -> None:
+    """For example while its routes change. It does not end a worker, which goes to the next server."""
+
+    @corvo.job(queue)
+    async def double(task: int) -> int:
+        return task * 2
+
+    async with (
+        nothing_there() as url,
+        corvo.connect(server.url) as client,
+        corvo.connect(f"{url},{server.url}") as lost,
+        corvo.Worker(lost, [double]),
+    ):
+        assert await client.call(double, 2, timeout=20) == 4
+
+
+async def test_a_full_worker_fetches_nothing(queue: str, monkeypatch: pytest.MonkeyPatch) -> None:
+    """Not even while its event loop takes the jobs that have just come."""
+    granted = count(1)
+    finished: list[int] = []
+    most = 0
+    proceed = Deliveries.proceed
+
+    def slow_proceed(jobs: Deliveries) -> None:
+        time.sleep(0.02)
+        proceed(jobs)
+
+    monkeypatch.setattr(Deliveries, "proceed", slow_proceed)
+
+    def answer(method: str, request) -> object:
+        nonlocal most
+        if method == "Heartbeat":
+            return pb.HeartbeatResponse()
+        if request.acks:
+            return pb.LifecycleStreamResponse(outcomes=[pb.ACK_OUTCOME_ACKED] * len(request.acks))
+        numbers = [next(granted) for _ in range(request.fetch_count)]
+        most = max(most, numbers[-1] - len(finished))
+        jobs = [pb.FetchBatchJob(job_id=f"job_{n}", queue=queue, payload_json="1", fence=n) for n in numbers]
+        return pb.LifecycleStreamResponse(jobs=jobs)
+
+    @corvo.job(queue)
+    async def slow(task: int) -> None:
+        await asyncio.sleep(0.05)
+        finished.append(task)
+
+    with FakeServer(answer) as url:
+        async with corvo.connect(url) as client, corvo.Worker(client, [slow], concurrency=1):
+            await until(lambda: len(finished) >= 5)
+    assert most == 1
+
+
+async def test_a_refused_frame_fails_its_jobs(queue: str) -> None:
+    """The server would refuse it again, so it must not hold up the acknowledgements behind it."""
+    failed: list[str] = []
+    frames = count()
+
+    def answer(method: str, request) -> object:
+        if method == "Heartbeat":
+            return pb.HeartbeatResponse()
+        if method == "Fail":
+            failed.append(request.job_id)
+            return pb.FailResponse(status="dead")
+        if request.acks:
+            return grpc.StatusCode.INVALID_ARGUMENT
+        jobs = [pb.FetchBatchJob(job_id="job_1", queue=queue, payload_json="1", fence=1)]
+        return pb.LifecycleStreamResponse(jobs=[] if next(frames) else jobs)
+
+    @corvo.job(queue)
+    async def nothing(task: int) -> None: ...
+
+    with FakeServer(answer) as url:
+        async with corvo.connect(url) as client, corvo.Worker(client, [nothing]):
+            await until(lambda: failed)
+    assert failed == ["job_1"]
+
+
+async def test_a_token_that_cannot_be_had_is_asked_for_again(server: RealServer, queue: str) -> None:
+    tokens = count()
+
+    def token() -> str:
+        if next(tokens) < 2:
+            raise OSError("the vault is away")
+        return ""
+
+    async with corvo.connect(server.url, bearer_token=token) as client:
+        assert (await client.enqueue(queue, 1)).id
+
+
+async def test_a_lost_answer_is_asked_for_again(queue: str) -> None:
+    """The same frames come again, with the same IDs, so that the server can count them once."""
+    fetches: list[str] = []
+    acks: list[str] = []
+
+    def answer(method: str, request) -> object:
+        if method == "Heartbeat":
+            return pb.HeartbeatResponse()
+        seen = acks if request.acks else fetches
+        seen.append(request.retry_id)
+        if len(seen) == 1:
+            return grpc.StatusCode.UNAVAILABLE
+        if request.acks:
+            return pb.LifecycleStreamResponse(outcomes=[pb.ACK_OUTCOME_ACKED])
+        jobs = [pb.FetchBatchJob(job_id="job_1", queue=queue, payload_json="1", fence=1)] if len(seen) == 2 else []
+        return pb.LifecycleStreamResponse(jobs=jobs)
+
+    @corvo.job(queue)
+    async def nothing(task: int) -> None: ...
+
+    events = Events()
+    with FakeServer(answer) as url:
+        async with corvo.connect(url) as client, corvo.Worker(client, [nothing], on_event=events):
+            await until(lambda: "acked" in events.types())
+    assert fetches[0] == fetches[1] != fetches[2]
+    assert len(acks) == 2
+    assert acks[0] == acks[1]

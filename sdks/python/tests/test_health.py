@@ -1,0 +1,86 @@
+from __future__ import annotations
+
+import asyncio
+import time
+import urllib.error
+import urllib.request
+
+import pytest
+from fake_server import FakeServer
+from test_worker import until
+
+import corvo
+from corvo.v1 import worker_pb2 as pb
+
+
+def status(port: int, path: str) -> int:
+    opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
+    try:
+        return opener.open(f"http://127.0.0.1:{port}{path}").status
+    except urllib.error.HTTPError as error:
+        return error.code
+
+
+async def test_probes_tell_the_worker_from_the_server(client: corvo.Client, queue: str) -> None:
+    @corvo.job(queue)
+    async def fast(task: int) -> int:
+        return task
+
+    async with corvo.Worker(client, [fast], wait=0.1, health="127.0.0.1:0") as worker:
+        await client.call(fast, 1, timeout=20)
+        await until(lambda: worker.health_port is not None)
+        port = worker.health_port
+        assert await asyncio.to_thread(status, port, "/livez") == 200
+        assert await asyncio.to_thread(status, port, "/readyz") == 200
+        text = await asyncio.to_thread(
+            lambda: urllib.request.urlopen(f"http://127.0.0.1:{port}/metrics").read().decode()
+        )
+        assert 'corvo_worker_events_total{type="acked"} 1' in text
+        assert "corvo_worker_slots 10" in text
+    async with corvo.connect("http://127.0.0.1:1") as away, corvo.Worker(away, [fast], health="127.0.0.1:0") as worker:
+        await until(lambda: worker.health_port is not None)
+        port = worker.health_port
+        assert await asyncio.to_thread(status, port, "/livez") == 200
+        assert await asyncio.to_thread(status, port, "/readyz") == 503
+
+
+async def test_an_endless_loop_does_not_keep_its_lease(queue: str, monkeypatch: pytest.MonkeyPatch) -> None:
+    """After ten leases of a silent event loop, here half a one, heartbeats have no jobs any more."""
+    monkeypatch.setattr("corvo.heartbeats._LEASES", 0.5)
+    beats: list[int] = []
+    granted = []
+
+    def answer(method: str, request) -> object:
+        if method == "Heartbeat":
+            beats.append(len(request.jobs))
+            jobs = {job_id: pb.HeartbeatJobResponse(status="ok") for job_id in request.jobs}
+            return pb.HeartbeatResponse(jobs=jobs)
+        if request.acks:
+            return pb.LifecycleStreamResponse(outcomes=[pb.ACK_OUTCOME_ACKED] * len(request.acks))
+        if granted:
+            time.sleep(0.05)
+            return pb.LifecycleStreamResponse()
+        granted.append(1)
+        return pb.LifecycleStreamResponse(jobs=[pb.FetchBatchJob(job_id="job_1", queue=queue, payload_json="1")])
+
+    @corvo.job(queue)
+    async def endless(task: int) -> None:
+        time.sleep(3)  # noqa: ASYNC251 - the mistake
+
+    with FakeServer(answer) as url:
+        async with corvo.connect(url) as client, corvo.Worker(client, [endless], lease=3):
+            await until(lambda: granted)
+            await asyncio.sleep(0.1)  # the loop is blocked after this
+            assert 0 in beats[beats.index(1) :]
+
+
+async def test_heartbeats_keep_a_worker_ready_that_fetches_nothing(
+    client: corvo.Client, queue: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr("corvo.deliveries.Deliveries._room", lambda _: 0)  # as with a long job in each slot
+
+    @corvo.job(queue)
+    async def long(task: int) -> None: ...
+
+    async with corvo.Worker(client, [long], health="127.0.0.1:0") as worker:
+        await until(lambda: worker.health_port and status(worker.health_port, "/readyz") == 200)

@@ -1,0 +1,373 @@
+from __future__ import annotations
+
+import asyncio
+import time
+from contextlib import asynccontextmanager
+from dataclasses import dataclass
+from typing import Any
+
+import grpc
+import pytest
+from fake_server import FakeServer
+
+import corvo
+from corvo.v1 import worker_pb2 as pb
+from corvo.worker_options import WorkerEvent
+
+
+@dataclass
+class Resize:
+    image: str
+    width: int = 64
+
+
+class Events(list[WorkerEvent]):
+    """What a worker reported."""
+
+    def __call__(self, event: WorkerEvent) -> None:
+        self.append(event)
+
+    def types(self) -> list[str]:
+        return [event.type for event in self]
+
+
+async def until(condition, seconds: float = 20) -> None:
+    async with asyncio.timeout(seconds):
+        while not condition():
+            await asyncio.sleep(0.005)
+
+
+async def test_async_and_blocking_handlers_return_typed_results(client: corvo.Client, queue: str) -> None:
+    @corvo.job(queue)
+    async def resize(task: Resize) -> Resize:
+        return Resize(task.image.upper(), task.width * 2)
+
+    @corvo.job(queue + "-thread")
+    def blocking(task: Resize, job: corvo.SyncJob[Resize]) -> str:
+        job.progress({"percent": 50})
+        return f"{job.id} {task.width} {job.state}"
+
+    @asynccontextmanager
+    async def lifespan():
+        yield "shared"
+
+    async with corvo.Worker(client, [resize, blocking], lifespan=lifespan):
+        assert await client.call(resize, Resize("cat"), timeout=20) == Resize("CAT", 128)
+        added = await client.enqueue(blocking, Resize("dog", 3))
+        job = await client.finished(added.id, timeout=20)
+        assert job.result == f"{added.id} 3 shared"
+        assert job.progress == {"percent": 50}
+
+
+async def test_failures_are_retried_and_reported(client: corvo.Client, queue: str) -> None:
+    attempts = []
+    events = Events()
+
+    @corvo.job(queue, max_attempts=2, backoff="none")
+    async def fails(task: str, job: corvo.Job[str]) -> None:
+        attempts.append(job.attempt)
+        raise KeyError(task)
+
+    async with corvo.Worker(client, [fails], on_event=events):
+        with pytest.raises(corvo.JobFailedError, match="KeyError: 'x'") as failed:
+            await client.call(fails, "x", timeout=20)
+    assert attempts == [1, 2]
+    assert failed.value.job.state == "dead"
+    assert "in fails" in failed.value.job.errors[0].backtrace
+    assert events.types() == ["started", "failed"] * 2
+
+
+async def test_outcomes_decide_what_comes_next(client: corvo.Client, queue: str) -> None:
+    """A handler returns or raises them, or a rule maps exceptions to them."""
+    deliveries = []
+
+    def rule(error: Exception) -> corvo.Outcome | None:
+        return corvo.Retry(0) if isinstance(error, OSError) else None
+
+    @corvo.job(queue, max_attempts=3, on_error=rule)
+    async def steps(task: str, job: corvo.Job[str]) -> str | corvo.Outcome:
+        deliveries.append((task, job.attempt, job.releases))
+        match task, len(deliveries):
+            case "first", 1:
+                return corvo.Snooze(0)
+            case "first", 2:
+                raise corvo.Release
+            case "first", 3:
+                raise OSError("away")
+            case "discard", _:
+                raise corvo.Discard from LookupError("no such user")
+            case "cancel", _:
+                return corvo.Cancel("not needed")
+        return "done"
+
+    async with corvo.Worker(client, [steps]):
+        assert await client.call(steps, "first", timeout=20) == "done"
+        with pytest.raises(corvo.JobFailedError, match="no such user") as discarded:
+            await client.call(steps, "discard", timeout=20)
+        with pytest.raises(corvo.JobFailedError) as cancelled:
+            await client.call(steps, "cancel", timeout=20)
+    assert deliveries == [
+        *(("first", 1, 0), ("first", 1, 1), ("first", 1, 2), ("first", 2, 2)),
+        *(("discard", 1, 0), ("cancel", 1, 0)),
+    ]
+    assert (discarded.value.job.state, cancelled.value.job.state) == ("dead", "cancelled")
+
+
+async def test_a_payload_of_another_type_fails_the_attempt(client: corvo.Client, queue: str) -> None:
+    @corvo.job(queue, max_attempts=1)
+    async def resize(task: Resize) -> None: ...
+
+    async with corvo.Worker(client, [resize]):
+        with pytest.raises(corvo.JobFailedError, match=r'payload\.width: "wide" is not a whole number'):
+            await client.call(queue, {"image": "cat", "width": "wide"}, timeout=20, max_attempts=1)
+
+
+async def test_cancelling_a_job_cancels_its_handler(client: corvo.Client, queue: str) -> None:
+    reasons = []
+    events = Events()
+
+    @corvo.job(queue)
+    async def waits(task: None, job: corvo.Job[None]) -> None:
+        try:
+            await asyncio.sleep(60)
+        except asyncio.CancelledError:
+            reasons.append(job.cancelled)
+            with pytest.raises(corvo.JobCancelledError):
+                await job.checkpoint(1)
+            raise
+
+    async with corvo.Worker(client, [waits], lease=3, on_event=events):
+        added = await client.enqueue(waits, None)
+        await until(lambda: "started" in events.types())
+        assert await client.cancel(added.id) == "cancelling"
+        await until(lambda: reasons)
+    assert reasons == ["LEASE_LOST"]
+    assert events.types() == ["started", "lease_lost"]
+
+
+async def test_a_job_that_is_lost_before_it_starts_keeps_no_hand(client: corvo.Client, queue: str) -> None:
+    begun = []
+
+    @corvo.job(queue)
+    async def notes(task: int) -> None:
+        begun.append(task)
+
+    def lose_the_first(event: WorkerEvent) -> None:
+        if event.type == "started" and event.job and event.job.payload == 1:
+            event.job._standing.lose()
+
+    async with corvo.Worker(client, [notes], concurrency=1, on_event=lose_the_first):
+        await client.enqueue(notes, 1)
+        await client.call(notes, 2, timeout=20)
+    assert begun == [2]
+
+
+async def test_no_rule_decides_about_jobs_that_are_given_back(client: corvo.Client, queue: str) -> None:
+    events = Events()
+
+    @corvo.job(queue, on_error=lambda error: corvo.Discard(str(error)))
+    def patient(task: None, job: corvo.SyncJob[None]) -> None:
+        while True:
+            job.raise_if_cancelled()
+            time.sleep(0.01)
+
+    async with corvo.Worker(client, [patient], shutdown_timeout=0, on_event=events):
+        added = await client.enqueue(patient, None)
+        await until(lambda: events)
+    assert (await client.job(added.id)).state == "pending"
+
+
+async def test_a_blocked_event_loop_keeps_its_lease_and_is_reported(client: corvo.Client, queue: str) -> None:
+    events = Events()
+
+    @corvo.job(queue, max_attempts=1)
+    async def blocks(task: None) -> str:
+        time.sleep(3.5)  # noqa: ASYNC251 - the mistake
+        return "done"
+
+    async with corvo.Worker(client, [blocks], lease=3, on_event=events):
+        assert await client.call(blocks, None, timeout=30) == "done"
+    (blocked,) = [event for event in events if event.type == "blocked"]
+    assert "test_worker.py" in blocked.detail
+    assert "time.sleep(3.5)" in blocked.detail
+
+
+async def test_a_handler_that_takes_too_long_fails(client: corvo.Client, queue: str) -> None:
+    @corvo.job(queue, max_attempts=1, handler_timeout=0.2)
+    async def slow(task: None) -> None:
+        await asyncio.sleep(60)
+
+    async with corvo.Worker(client, [slow]):
+        with pytest.raises(corvo.JobFailedError, match="longer than its handler_timeout"):
+            await client.call(slow, None, timeout=20)
+
+
+async def test_a_rule_decides_about_a_handler_that_takes_too_long(client: corvo.Client, queue: str) -> None:
+    def by_reason(error: Exception) -> corvo.Outcome | None:
+        too_slow = isinstance(error, corvo.JobCancelledError) and error.reason == "TIMEOUT"
+        return corvo.Cancel("too slow") if too_slow else None
+
+    @corvo.job(queue, handler_timeout=0.2, on_error=by_reason)
+    async def slow(task: None) -> None:
+        await asyncio.sleep(60)
+
+    async with corvo.Worker(client, [slow]):
+        added = await client.enqueue(slow, None)
+        assert (await client.finished(added.id, timeout=20)).state == "cancelled"
+
+
+async def test_a_handler_goes_on_after_the_step_that_ended_its_job(client: corvo.Client, queue: str) -> None:
+    events = Events()
+
+    @corvo.job(queue, handler_timeout=0.5)
+    async def tidies_up(task: None, job: corvo.Job[None]) -> None:
+        await job.step()
+        await asyncio.sleep(0.7)
+
+    async with corvo.Worker(client, [tidies_up], on_event=events):
+        await client.enqueue(tidies_up, None)
+        await until(lambda: len(events) == 2)
+    assert events.types() == ["started", "acked"]
+
+
+async def test_a_stopping_worker_gives_back_what_still_runs(client: corvo.Client, queue: str) -> None:
+    @corvo.job(queue)
+    async def slow(task: None, job: corvo.Job[None]) -> None:
+        try:
+            await asyncio.sleep(60)
+        except asyncio.CancelledError:
+            await job.checkpoint({"reason": job.cancelled})
+            raise
+
+    events = Events()
+    worker = corvo.Worker(client, [slow], shutdown_timeout=0.1, on_event=events)
+    async with worker:
+        added = await client.enqueue(slow, None)
+        await until(lambda: events)
+    job = await client.job(added.id)
+    assert (job.state, job.checkpoint) == ("pending", {"reason": "SHUTDOWN"})
+    assert events.types() == ["started", "given_up", "released"]
+
+
+async def test_a_step_completes_the_job_and_adds_others(client: corvo.Client, queue: str) -> None:
+    @corvo.job(queue)
+    async def split(task: list[int], job: corvo.Job[list[int]]) -> None:
+        await job.step(add=[corvo.add(f"{queue}-part", n) for n in task], result=len(task))
+
+    async with corvo.Worker(client, [split]):
+        added = await client.enqueue(split, [1, 2, 3])
+        assert (await client.finished(added.id, timeout=20)).result == 3
+    assert (await client.batches.children(added.id)).total == 3
+
+
+async def test_middleware_wraps_each_handler(client: corvo.Client, queue: str) -> None:
+    @corvo.job(queue)
+    async def double(task: int) -> int:
+        return task * 2
+
+    async def plus_one(job: corvo.Job, call_next) -> int:
+        return await call_next() + 1
+
+    async def times_ten(job: corvo.Job, call_next) -> int:
+        return await call_next() * 10
+
+    worker = corvo.Worker(client, [double]).use(plus_one).use(times_ten)
+    async with worker:
+        assert await client.call(double, 1, timeout=20) == 21
+
+
+async def test_an_outcome_that_cannot_be_sent_fails_the_attempt(client: corvo.Client, queue: str) -> None:
+    @corvo.job(queue, max_attempts=1)
+    async def saves_a_set(task: None) -> corvo.Outcome:
+        return corvo.Release(checkpoint={1, 2})
+
+    async with corvo.Worker(client, [saves_a_set]):
+        with pytest.raises(corvo.JobFailedError, match="checkpoint"):
+            await client.call(saves_a_set, None, timeout=20)
+
+
+async def test_a_handler_that_exits_fails_and_its_worker_goes_on(client: corvo.Client, queue: str) -> None:
+    @corvo.job(queue, max_attempts=1)
+    def exits(code: int) -> None:
+        if code:
+            raise SystemExit(code)
+
+    async with corvo.Worker(client, [exits]):
+        with pytest.raises(corvo.JobFailedError, match="SystemExit: 3"):
+            await client.call(exits, 3, timeout=20)
+        await client.call(exits, 0, timeout=20)
+
+
+def _leased(queue: str, fence: int) -> pb.LifecycleStreamResponse:
+    job = pb.FetchBatchJob(job_id="job_1", queue=queue, payload_json="null", attempt=1, fence=fence)
+    return pb.LifecycleStreamResponse(jobs=[job])
+
+
+async def test_a_job_that_comes_again_ends_its_earlier_attempt(queue: str) -> None:
+    ended = []
+    events = Events()
+    fetches = iter((_leased(queue, 1), _leased(queue, 2)))
+
+    @corvo.job(queue)
+    async def waits(task: None, job: corvo.Job[None]) -> None:
+        if job.fence == 1:
+            try:
+                await asyncio.sleep(60)
+            finally:
+                ended.append(job.cancelled)
+
+    def answer(method: str, request: Any) -> Any:
+        if method == "StreamLifecycle":
+            if request.acks:
+                return pb.LifecycleStreamResponse(outcomes=[pb.ACK_OUTCOME_ACKED])
+            return next(fetches, None) or grpc.StatusCode.UNAVAILABLE
+        return pb.HeartbeatResponse()
+
+    with FakeServer(answer) as url:
+        async with corvo.connect(url) as client, corvo.Worker(client, [waits], on_event=events):
+            await until(lambda: "acked" in events.types() and ended)
+    assert ended == ["LEASE_LOST"]
+
+
+async def test_acknowledgements_of_a_frame_that_was_not_taken_go_again(queue: str) -> None:
+    events = Events()
+    frames = []
+
+    @corvo.job(queue)
+    async def nothing(task: None) -> None: ...
+
+    def answer(method: str, request: Any) -> Any:
+        if method != "StreamLifecycle":
+            return pb.HeartbeatResponse()
+        if not request.acks:
+            return grpc.StatusCode.UNAVAILABLE if frames or events else _leased(queue, 1)
+        frames.append(request.retry_id)
+        if len(frames) == 1:
+            return pb.LifecycleStreamResponse(error="ack: busy")
+        return pb.LifecycleStreamResponse(outcomes=[pb.ACK_OUTCOME_ACKED])
+
+    with FakeServer(answer) as url:
+        async with corvo.connect(url) as client, corvo.Worker(client, [nothing], on_event=events):
+            await until(lambda: "acked" in events.types())
+    assert len(frames) == 2
+    assert len(set(frames)) == 1
+    assert "failed" not in events.types()
+
+
+async def test_a_refused_worker_ends_with_an_error(queue: str) -> None:
+    @corvo.job(queue)
+    async def nothing(task: None) -> None: ...
+
+    with FakeServer(lambda path, request: grpc.StatusCode.UNAUTHENTICATED) as url:
+        async with corvo.connect(url) as client:
+            with pytest.raises(corvo.UnauthenticatedError):
+                await corvo.Worker(client, [nothing], signals=False).run()
+
+
+async def test_wrong_options_are_refused_at_once(client: corvo.Client, queue: str) -> None:
+    with pytest.raises(ValueError, match="concurrency must be a whole number from 1 to 10000, not 0"):
+        corvo.Worker(client, [], concurrency=0)
+    with pytest.raises(TypeError, match="has no handler"):
+        corvo.Worker(client, [corvo.define_job(queue)])
+    with pytest.raises(ValueError, match="max_attempts"):
+        corvo.define_job(queue, max_attempts=-1)

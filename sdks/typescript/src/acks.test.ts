@@ -1,0 +1,40 @@
+import { Code, ConnectError } from "@connectrpc/connect";
+import { AckOutcome } from "@corvo/gen/corvo/v1/worker_pb.js";
+import { expect, test } from "vitest";
+import { agent, outcome } from "./index.js";
+import { during } from "./testing/events.js";
+import { leased, make, serving } from "./testing/fake-worker.js";
+
+const tooLarge = (): ConnectError => new ConnectError("too large", Code.InvalidArgument);
+
+test("without streams, a result that is refused fails its job and holds up no other", async () => {
+  const server = serving([leased(1), leased(2), leased(3)], () => {
+    throw new ConnectError("no streams", Code.Unimplemented);
+  });
+  server.worker = {
+    ackBatch({ items }) {
+      if (items.some(({ jobId }) => jobId === "job_2")) throw tooLarge();
+      return { outcomes: items.map(() => AckOutcome.ACKED) };
+    },
+    fail: () => ({ status: "retrying" }),
+  };
+  const { worker, events } = make(server);
+  worker.handle("q", () => 1);
+  const [acked, failed] = await during(worker, () => Promise.all([events.until("acked", 2), events.until("failed")]));
+  expect(acked.map(({ job }) => job.id)).toEqual(["job_1", "job_3"]);
+  expect(failed).toMatchObject([{ job: { id: "job_2" }, error: "too large" }]);
+});
+
+test("a number of tokens beyond 64 bits holds up no acknowledgement", async () => {
+  const { worker, events } = make(serving([leased(1)]));
+  worker.handle("q", () => agent.done(1, { usage: { inputTokens: 1e19 } }));
+  expect(await during(worker, () => events.until("acked"))).toHaveLength(1);
+});
+
+test("a snooze whose checkpoint is refused fails the attempt with the reason", async () => {
+  const server = serving([leased(1)]);
+  server.worker = { release: () => Promise.reject(tooLarge()), fail: () => ({ status: "retrying" }) };
+  const { worker, events } = make(server);
+  worker.handle("q", () => outcome.snooze({ delayMs: 1, checkpoint: {} }));
+  expect(await during(worker, () => events.until("failed"))).toMatchObject([{ error: { message: "too large" } }]);
+});

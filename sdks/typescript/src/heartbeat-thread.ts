@@ -1,0 +1,130 @@
+// The thread that sends the heartbeats of a process, so that a handler that blocks the event loop keeps its lease. Each worker has its own port.
+import { once } from "node:events";
+import { writeSync } from "node:fs";
+import type { Server } from "node:http";
+import { type MessagePort, parentPort } from "node:worker_threads";
+import { createClient } from "@connectrpc/connect";
+import { WorkerService } from "@corvo/gen/corvo/v1/worker_pb.js";
+import { type HealthAddress, serveHealth, Vitals } from "./health.js";
+import { heartbeats, type Lease } from "./heartbeats.js";
+import { LoopWatch } from "./loop-watch.js";
+import { type Connecting, openTransport } from "./node-transport.js";
+import { defaultBackoff, repeat } from "./retry.js";
+import { type HeartbeatAnswer, heartbeatAnswer, type WorkerFacts } from "./views.js";
+
+/** What a worker starts with. */
+export interface ThreadOrder {
+  /** Undefined: only health is served. */
+  readonly connecting: (Omit<Connecting, "bearerToken"> & { readonly bearerToken: string | undefined }) | undefined;
+  /** True: calls wait for the first `bearerToken` that is sent. */
+  readonly awaitsToken: boolean;
+  readonly facts: WorkerFacts | undefined;
+  readonly leaseMs: number;
+  readonly memory: SharedArrayBuffer;
+  readonly health: HealthAddress | undefined;
+}
+
+/** What its event loop tells. A job can be in both lists: it was dropped, then leased again. */
+export interface ToThread {
+  readonly hold?: { readonly ids: readonly string[]; readonly fences: readonly bigint[] };
+  readonly drop?: readonly string[];
+  readonly bearerToken?: string;
+  /** The worker has ended. The port closes when health is not served any more. */
+  readonly end?: true;
+}
+
+/** `sinceMs`: by `Date.now()`. */
+export type FromThread =
+  | { readonly type: "ready" }
+  | { readonly type: "refused"; readonly message: string }
+  | { readonly type: "answer"; readonly answer: HeartbeatAnswer; readonly leases: readonly Lease[] }
+  | { readonly type: "failed"; readonly message: string; readonly code: string; readonly reason: string }
+  | { readonly type: "blocked"; readonly ids: readonly string[]; readonly sinceMs: number };
+
+/** After so many leases of silence an endless loop must not keep its jobs any longer. */
+const leasesMax = 10;
+/** Then the next server is asked. A frozen one accepts connections, and pings may notice it only after the lease. */
+const tryMs = 10_000;
+
+parentPort?.on("message", ({ port, order }: { port: MessagePort; order: ThreadOrder }) => void serve(port, order));
+
+async function serve(port: MessagePort, { connecting, awaitsToken, facts, leaseMs, memory, health }: ThreadOrder) {
+  const leases = new Map<string, bigint>();
+  const vitals = new Vitals(memory);
+  const over = new AbortController();
+  const tell = (word: FromThread): void => port.postMessage(word);
+  let hasToken = (_token: string): void => {};
+  let token: string | undefined | Promise<string> = awaitsToken
+    ? new Promise<string>((resolve) => (hasToken = resolve))
+    : connecting?.bearerToken;
+  const watch = new LoopWatch(vitals, (sinceMs) => {
+    if (leases.size > 0) tell({ type: "blocked", ids: [...leases.keys()].slice(0, 100), sinceMs });
+  });
+  port.on("message", ({ hold, drop, bearerToken, end }: ToThread) => {
+    if (end) return void close();
+    for (const id of drop ?? []) leases.delete(id);
+    hold?.ids.forEach((id, i) => void leases.set(id, hold.fences[i]));
+    if (bearerToken !== undefined) {
+      hasToken(bearerToken);
+      token = bearerToken;
+    }
+  });
+  let server: Server | undefined;
+  const close = async (): Promise<void> => {
+    over.abort();
+    watch.end();
+    if (server?.listening) {
+      server.close();
+      server.closeAllConnections();
+      await once(server, "close");
+    }
+    port.close();
+  };
+  port.on("close", close);
+  try {
+    server = health && (await serveHealth(health, vitals, leaseMs, () => watch.silentMs));
+  } catch (cause) {
+    return tell({ type: "refused", message: (cause as Error).message });
+  }
+  if (over.signal.aborted) return close();
+  tell({ type: "ready" });
+  if (!connecting) return;
+
+  const bearerToken = token && (async () => (await token) ?? "");
+  const { transport, close: disconnect } = openTransport({ ...connecting, bearerToken }, { impatient: true });
+  const rpc = createClient(WorkerService, transport);
+  let toldGivenUp = false;
+  const intervalMs = leaseMs / 3;
+  await heartbeats({
+    named: facts !== undefined,
+    intervalMs,
+    signal: over.signal,
+    leases: () => {
+      const stuck = watch.silentMs > leasesMax * leaseMs;
+      // The event loop that could report it does not run.
+      if (stuck && !toldGivenUp && leases.size > 0)
+        writeSync(2, `corvo: the event loop is blocked; leases end: ${[...leases.keys()].slice(0, 10).join(", ")}\n`);
+      toldGivenUp = stuck;
+      return stuck ? undefined : [...leases].map(([id, fence]) => ({ id, fence }));
+    },
+    send: async (some) => {
+      const jobs = Object.fromEntries(some.map(({ id, fence }) => [id, { fence }]));
+      const policy = {
+        timeoutMs: intervalMs,
+        tries: 10,
+        backoff: defaultBackoff,
+        signal: undefined,
+        closed: over.signal,
+      };
+      const beat = ({ timeoutMs }: { timeoutMs: number }) =>
+        rpc.heartbeat({ jobs, worker: facts }, { timeoutMs: Math.min(timeoutMs, tryMs) });
+      return heartbeatAnswer(await repeat(beat, policy));
+    },
+    answered: (answer, leases) => {
+      vitals.set("answeredAtMs", Date.now());
+      tell({ type: "answer", answer, leases });
+    },
+    failed: ({ message, code, reason }) => tell({ type: "failed", message, code, reason }),
+  });
+  disconnect();
+}

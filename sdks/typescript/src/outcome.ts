@@ -1,0 +1,110 @@
+import { type AckWords, type IterationOptions, usageWords } from "./agent.js";
+import { checkedDelayMs, jsonText } from "./requests.js";
+
+/** How an attempt ends when it does not simply return a result or fail. */
+export type Ending =
+  | { readonly kind: "retry"; readonly afterMs?: number; readonly cause?: unknown }
+  | { readonly kind: "discard"; readonly cause?: unknown }
+  | { readonly kind: "snooze"; readonly delayMs: number; readonly reason?: string; readonly checkpoint?: unknown }
+  | { readonly kind: "cancel"; readonly reason?: string }
+  | { readonly kind: "release"; readonly checkpoint?: unknown }
+  | ({ readonly kind: "continue" | "done"; readonly result?: unknown } & IterationOptions)
+  | ({ readonly kind: "hold"; readonly reason: string; readonly result?: unknown } & IterationOptions);
+
+/** Made by `outcome` and `agent`. A handler returns it or throws it, from any depth. */
+export class Outcome extends Error {
+  /** @internal */
+  constructor(readonly ending: Ending) {
+    super(`the handler ended with "${ending.kind}"`, { cause: "cause" in ending ? ending.cause : undefined });
+    this.name = "Outcome";
+  }
+}
+
+/** How a job goes on after this attempt. */
+export const outcome = {
+  /** The attempt fails, with `cause` as its error. The next one starts after `afterMs`, up to 366 days; default: the job's back-off. */
+  retry: (options: { afterMs?: number; cause?: unknown } = {}): Outcome =>
+    new Outcome({ kind: "retry", ...options, afterMs: options.afterMs && checkedDelayMs("afterMs", options.afterMs) }),
+  /** The job runs again after `delayMs`, up to 366 days. The attempt does not count; `job.releases` does. */
+  snooze: (options: { delayMs: number; reason?: string; checkpoint?: unknown }): Outcome =>
+    new Outcome({ kind: "snooze", ...options, delayMs: checkedDelayMs("delayMs", options.delayMs) }),
+  /** The job is dead now, whatever attempts it has left: no retry can help. */
+  discard: (options: { cause?: unknown } = {}): Outcome => new Outcome({ kind: "discard", ...options }),
+  /** The job is cancelled: it is no longer needed. */
+  cancel: (options: { reason?: string } = {}): Outcome => new Outcome({ kind: "cancel", ...options }),
+  /** The job goes back to its queue, first in line, for another worker. The attempt does not count. */
+  release: (options: { checkpoint?: unknown } = {}): Outcome => new Outcome({ kind: "release", ...options }),
+} as const;
+
+/**
+ * How an iteration of an agent job ends. `agent.continue`: the next one waits at the end of its queue, unless a limit or an approval policy holds
+ * the job. `agent.hold` asks a person. `agent.done` completes the job, as any other value does.
+ */
+export const agent = {
+  continue: (options: IterationOptions & { result?: unknown } = {}): Outcome =>
+    new Outcome({ kind: "continue", ...options }),
+  hold: (reason: string, options: IterationOptions & { result?: unknown } = {}): Outcome =>
+    new Outcome({ kind: "hold", reason, ...options }),
+  done: (result?: unknown, options: IterationOptions = {}): Outcome =>
+    new Outcome({ kind: "done", result, ...options }),
+} as const;
+
+/** What the server is told about an attempt. `by`: the outcome that the handler chose; undefined: it simply returned or threw. */
+export type Verdict =
+  | { readonly call: "ack"; readonly by?: Ending; readonly words: AckWords }
+  | { readonly call: "fail"; readonly by?: Ending; readonly thrown: unknown; readonly how: FailOptions }
+  | { readonly call: "release"; readonly by?: Ending; readonly how: ReleaseOptions };
+interface FailOptions {
+  retryAfterMs?: number;
+  final?: boolean;
+}
+interface ReleaseOptions {
+  delayMs?: number;
+  cancel?: boolean;
+  reason?: string;
+  checkpoint?: unknown;
+}
+
+/** What a handler's value means. `isAgent`: for other jobs `done` is not said, it is no word for them. Throws if the value has no JSON. */
+export function verdictOn(returned: unknown, isAgent: boolean): Verdict {
+  if (!(returned instanceof Outcome)) return { call: "ack", words: ackWords(returned) };
+  const { ending: by } = returned;
+  switch (by.kind) {
+    case "retry":
+      return { call: "fail", by, thrown: by.cause ?? "the handler asked for another attempt", how: retryAfter(by) };
+    case "discard":
+      return { call: "fail", by, thrown: by.cause ?? "the handler discarded the job", how: { final: true } };
+    case "snooze": {
+      const { delayMs, reason, checkpoint } = by;
+      return { call: "release", by, how: { delayMs, reason, checkpoint } };
+    }
+    case "cancel":
+      return { call: "release", by, how: { cancel: true, reason: String(by.reason ?? "") } };
+    case "release":
+      return { call: "release", by, how: { checkpoint: by.checkpoint } };
+    default: {
+      const words = {
+        ...ackWords(by.result),
+        checkpointJson: jsonText(by.checkpoint, "checkpoint"),
+        agentStatus: by.kind === "done" && !isAgent ? "" : by.kind,
+        holdReason: by.kind === "hold" ? String(by.reason) : "",
+        usage: usageWords(by.usage),
+      };
+      return { call: "ack", by, words };
+    }
+  }
+}
+
+function retryAfter({ afterMs }: { afterMs?: number }): FailOptions {
+  return afterMs === undefined ? {} : { retryAfterMs: afterMs };
+}
+
+function ackWords(result: unknown): AckWords {
+  return {
+    resultJson: jsonText(result, "result"),
+    checkpointJson: "",
+    agentStatus: "",
+    holdReason: "",
+    usage: undefined,
+  };
+}

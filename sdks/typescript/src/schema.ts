@@ -1,0 +1,36 @@
+import { CorvoError } from "./errors.js";
+
+/** The part of Standard Schema (https://standardschema.dev) that Corvo needs. Zod, Valibot, ArkType and others have it. */
+export interface StandardSchema<Input = unknown, Output = Input> {
+  readonly "~standard": {
+    readonly version: 1;
+    readonly vendor: string;
+    readonly validate: (value: unknown) => SchemaResult<Output> | Promise<SchemaResult<Output>>;
+    readonly types?: { readonly input: Input; readonly output: Output } | undefined;
+  };
+}
+
+export type SchemaResult<Output> =
+  | { readonly value: Output; readonly issues?: undefined }
+  | { readonly issues: readonly SchemaIssue[] };
+
+export interface SchemaIssue {
+  readonly message: string;
+  readonly path?: readonly (PropertyKey | { readonly key: PropertyKey })[] | undefined;
+}
+
+/** What a producer gives to a schema. */
+export type SchemaInput<Schema extends StandardSchema> = NonNullable<Schema["~standard"]["types"]>["input"];
+/** What a schema makes of it. */
+export type SchemaOutput<Schema extends StandardSchema> = NonNullable<Schema["~standard"]["types"]>["output"];
+
+/** The value as the schema gives it back. Rejects with reason `INVALID_VALUE` and the place of the first problem as `field`. */
+export async function validated<Output>(schema: StandardSchema<unknown, Output>, value: unknown): Promise<Output> {
+  const result = await schema["~standard"].validate(value);
+  if (result.issues === undefined) return result.value;
+  const issue = result.issues.at(0);
+  const keys = (issue?.path ?? []).map((part) => String(typeof part === "object" ? part.key : part));
+  const field = ["payload", ...keys].join(".");
+  const message = `${field}: ${issue?.message ?? "does not match its schema"}`;
+  throw new CorvoError(message, { code: "invalid_argument", reason: "INVALID_VALUE", field });
+}

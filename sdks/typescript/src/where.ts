@@ -1,0 +1,177 @@
+import { parseDurationMs } from "./duration.js";
+import { closest } from "./similar.js";
+
+export { closest, parseDurationMs };
+
+/** A condition that cannot be read: what is wrong with it, and what to write instead. */
+export class WhereError extends Error {
+  constructor(
+    message: string,
+    readonly hint = "",
+  ) {
+    super(message);
+    this.name = "WhereError";
+  }
+}
+
+const states = ["pending", "active", "held", "completed", "retrying", "dead", "cancelled", "scheduled"];
+const priorities = ["critical", "high", "normal"];
+
+/** A condition: name, operator and value. */
+export interface Term {
+  name: string;
+  sign: string;
+  value: string;
+  /** As it was written. */
+  text: string;
+}
+
+/** Names of conditions. `tag.` and `payload.` need a key or a path. */
+const names = [
+  "queue",
+  "state",
+  "priority",
+  "id",
+  "key",
+  "batch",
+  "chain",
+  "parent",
+  "worker",
+  "group",
+  "agent",
+  "attempt",
+  "age",
+  "error",
+  "payload",
+] as const;
+const plain: Readonly<Record<string, string>> = {
+  id: "job_id_prefix",
+  key: "unique_key",
+  batch: "batch_id",
+  chain: "chain_id",
+  parent: "parent_id",
+  worker: "worker_id",
+  group: "error_group",
+};
+const example = `state:dead tag.tenant:acme attempt>=3 age>1h error~"timed out"`;
+
+/**
+ * Converts `state:dead tag.tenant:acme age>1d` to the server's filter, with the names of REST. All conditions must hold. The
+ * command line (`--where`) and the dashboard read them. Throws a WhereError.
+ */
+export function whereFilter(given: string, nowMs: number): Record<string, unknown> {
+  const filter: Record<string, unknown> = {};
+  const set = (name: string, value: unknown, term: Term): void => {
+    if (filter[name] !== undefined)
+      throw new WhereError(`two conditions for ${term.name}`, "states stand together: state:dead,held");
+    filter[name] = value;
+  };
+  for (const term of termsOf(given)) addTerm(term, nowMs, filter, (name, value) => set(name, value, term));
+  return filter;
+}
+
+function addTerm(
+  term: Term,
+  nowMs: number,
+  filter: Record<string, unknown>,
+  set: (name: string, value: unknown) => void,
+): void {
+  const { name, sign, value } = term;
+  if (name.startsWith("tag.")) {
+    needSign(term, ":");
+    const tags = (filter.tags ?? {}) as Record<string, string>;
+    const key = name.slice("tag.".length);
+    if (tags[key] !== undefined) throw new WhereError(`two conditions for ${name}`);
+    filter.tags = { ...tags, [key]: value };
+  } else if (name.startsWith("payload."))
+    set("payload_jq", `.${name.slice("payload.".length)} ${sign === ":" ? "==" : sign} ${literal(value)}`);
+  else if (name === "payload" || name === "error") {
+    needSign(term, "~");
+    set(`${name}_contains`, value);
+  } else if (name === "attempt") attempts(term, set);
+  else if (name === "age") age(term, nowMs, set);
+  else if (name === "state") {
+    needSign(term, ":");
+    set(
+      "state",
+      value.split(",").map((state) => knownWord("state", state, states)),
+    );
+  } else if (name === "agent") {
+    needSign(term, ":");
+    if (value !== "true") throw new WhereError(`agent:${value} is not possible`, "agent:true finds agent jobs");
+    set("agent", true);
+  } else if (name === "priority") {
+    needSign(term, ":");
+    set("priority", knownWord("priority", value, priorities));
+  } else if (name === "queue") {
+    needSign(term, ":");
+    if (value.slice(0, -1).includes("*"))
+      throw new WhereError(`in "${value}" only the end may be *`, "for example queue:emails.*");
+    set(value.endsWith("*") ? "queue_prefix" : "queue", value.replace(/\*$/, ""));
+  } else if (plain[name] !== undefined) {
+    needSign(term, ":");
+    set(plain[name], value);
+  } else {
+    const meant = closest(name, names);
+    throw new WhereError(
+      `"${name}" is not known`,
+      `${meant ? `did you mean ${meant}?   ·   ` : ""}known are ${names.join(", ")}, tag.KEY, payload.PATH`,
+    );
+  }
+}
+
+function needSign({ name, sign, value }: Term, wanted: string): void {
+  if (sign !== wanted)
+    throw new WhereError(`${name} is compared with "${wanted}", not "${sign}"`, `${name}${wanted}${value}`);
+}
+
+function attempts({ name, sign, value }: Term, set: (name: string, value: unknown) => void): void {
+  const n = Number(value);
+  if (!/^\d{1,7}$/.test(value)) throw new WhereError(`${name}${sign}${value} needs a number`);
+  if (sign !== "<" && sign !== "<=") set("attempt_min", sign === ">" ? n + 1 : n);
+  if (sign === "<" && n === 0) throw new WhereError("attempt<0 fits no job");
+  if (sign !== ">" && sign !== ">=") set("attempt_max", sign === "<" ? n - 1 : n);
+}
+
+/** `age>1d`: added more than a day ago. Days are valid here, because the server does not parse this text. */
+function age({ sign, value }: Term, nowMs: number, set: (name: string, value: unknown) => void): void {
+  const days = /^(\d+)d$/.exec(value);
+  const ms = days ? Number(days[1]) * 86_400_000 : parseDurationMs(value);
+  if (ms === undefined)
+    throw new WhereError(`age${sign}${value} needs a duration`, "for example age>10m, age<2h, age>7d");
+  if (sign === ":") throw new WhereError("age is compared with < or >", `age>${value}`);
+  set(sign.startsWith(">") ? "created_before" : "created_after", new Date(nowMs - ms).toISOString());
+}
+
+/** The value for a comparison with the payload: JSON, otherwise text. */
+function literal(value: string): string {
+  return /^(-?\d+(\.\d+)?([eE][+-]?\d+)?|true|false|null)$/.test(value) ? value : JSON.stringify(value);
+}
+
+/** Splits a text into its conditions. Throws a WhereError. */
+export function termsOf(given: string): Term[] {
+  const pattern = /\s*([A-Za-z_][^\s:~<>="]*)(>=|<=|[:~<>])(?:"((?:[^"\\]|\\.)*)"|([^\s"]+))(?=\s|$)/y;
+  const terms: Term[] = [];
+  while (pattern.lastIndex < given.trimEnd().length) {
+    const at = pattern.lastIndex;
+    const match = pattern.exec(given);
+    if (!match) throw new WhereError(`"${given.slice(at).trim()}" is not a condition`, `for example ${example}`);
+    terms.push({
+      name: match[1],
+      sign: match[2],
+      value: match[3]?.replace(/\\(.)/g, "$1") ?? match[4],
+      text: match[0].trim(),
+    });
+  }
+  if (terms.length === 0) throw new WhereError("has no condition", `for example ${example}`);
+  return terms;
+}
+
+/** Returns a known word, ignoring case. */
+function knownWord(what: string, given: string, words: readonly string[]): string {
+  const word = given.trim().toLowerCase();
+  if (words.includes(word)) return word;
+  const meant = closest(word, words);
+  const known = `known are ${words.join(", ")}`;
+  throw new WhereError(`${what} "${given}" is not known`, meant ? `did you mean ${meant}?   ·   ${known}` : known);
+}

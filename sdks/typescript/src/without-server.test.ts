@@ -1,0 +1,47 @@
+import { expect, test } from "vitest";
+import { agent, connect, defineJob, outcome, Worker } from "./index.js";
+import { recorder, work } from "./without-server.js";
+
+const book = defineJob<{ pages: number }, { pages: number }>("book", { agent: {} });
+
+test("work: the result, what was reported, and what was added", async () => {
+  const worker = new Worker(connect()).use((_, next) => next());
+  worker.handle(book, async ({ pages }, { job, checkpoint, progress, usage, step }) => {
+    await checkpoint({ page: job.attempt });
+    await progress({ percent: 50 });
+    await usage({ costUsd: 0.5, model: "m" });
+    await step({ keep: true, jobs: [{ job: "page", payload: { n: 1 } }] });
+    return agent.done({ pages }, { checkpoint: { page: pages } });
+  });
+  expect(await work(worker, book, { pages: 7 }, { attempt: 2 })).toMatchObject({
+    ...{ outcome: "complete", result: { pages: 7 }, error: undefined, progress: [{ percent: 50 }] },
+    ...{ checkpoints: [{ page: 2 }, { page: 7 }], usage: [{ costUsd: 0.5, model: "m" }] },
+    added: [{ queue: "page", payload: { n: 1 } }],
+  });
+});
+
+test("work: outcomes and errors", async () => {
+  const worker = new Worker(connect(), { onError: (error) => (error === "known" ? outcome.discard() : undefined) });
+  worker.handle("ends", (how) => {
+    if (how === "snooze") return outcome.snooze({ delayMs: 5, checkpoint: { at: 1 } });
+    throw how;
+  });
+  expect(await work(worker, "ends", "snooze")).toMatchObject({ outcome: "snooze", checkpoints: [{ at: 1 }] });
+  expect(await work(worker, "ends", "known")).toMatchObject({ outcome: "discard" });
+  expect(await work(worker, "ends", "unknown")).toMatchObject({ outcome: "fail", error: "unknown" });
+  expect(await work(worker, "nobody", 1)).toMatchObject({
+    outcome: "fail",
+    error: new Error(`no handler for queue "nobody"`),
+  });
+});
+
+test("recorder: remembers jobs; what needs a server is refused", async () => {
+  const client = recorder();
+  await client.enqueue(book, { pages: 1 }, { priority: "high" });
+  await client.enqueueMany([{ job: "mail", payload: "hello" }]);
+  expect(client.added).toMatchObject([
+    { queue: "book", payload: { pages: 1 }, request: { priority: "high" } },
+    { queue: "mail", payload: "hello" },
+  ]);
+  await expect(client.job("job_1")).rejects.toMatchObject({ code: "unimplemented" });
+});

@@ -1,0 +1,154 @@
+import { create } from "@bufbuild/protobuf";
+import { createRouterTransport } from "@connectrpc/connect";
+import {
+  type AgentConfig,
+  type EnqueueRequest,
+  FetchBatchJobSchema,
+  WorkerService,
+} from "@corvo/gen/corvo/v1/worker_pb.js";
+import { attempt } from "./attempt.js";
+import { CorvoClient } from "./client.js";
+import { Delivery } from "./delivery.js";
+import type { EnqueueOptions, JobDefinition } from "./job.js";
+import type { Verdict } from "./outcome.js";
+import { enqueueRequest, jsonText } from "./requests.js";
+import type { Usage } from "./step.js";
+import { FetchedJob } from "./views.js";
+import type { Worker } from "./worker.js";
+
+/** A job that was added. */
+export interface Added {
+  queue: string;
+  /** After JSON: lists, objects, texts, numbers. */
+  payload: unknown;
+  /** What the server would have got, with all options. */
+  request: EnqueueRequest;
+}
+
+/** What a worker did with a job. */
+export interface Worked<Result = unknown> {
+  /** `complete`, `fail` (the job's back-off decides), or the outcome that the handler or `onError` chose. */
+  outcome: "complete" | "fail" | "retry" | "snooze" | "discard" | "cancel" | "release" | "continue" | "hold";
+  /** What the handler returned, after JSON. */
+  result: Result | undefined;
+  /** What failed the attempt. Undefined: nothing. */
+  error: unknown;
+  /** What was stored, oldest first, also by the outcome. */
+  checkpoints: unknown[];
+  progress: unknown[];
+  usage: Usage[];
+  /** Jobs that were added by steps. */
+  added: Added[];
+}
+
+/** What was said to a server that does not exist. */
+class Recording {
+  readonly added: Added[] = [];
+  readonly checkpoints: unknown[] = [];
+  readonly progress: unknown[] = [];
+  readonly usage: Usage[] = [];
+  /** Of a step that completed the job, as JSON. */
+  result: string | undefined;
+
+  /** Agrees to everything. What needs a real server is refused as `unimplemented`. */
+  readonly transport = createRouterTransport(({ service }) => {
+    service(WorkerService, {
+      getServerInfo: () => ({}),
+      enqueue: (request) => ({ jobId: this.add(request), status: "pending" }),
+      enqueueBatch: ({ jobs, batch }) => ({
+        jobIds: jobs.map((job) => this.add(job)),
+        batchId: batch ? "batch_1" : "",
+      }),
+      heartbeat: ({ jobs }) => {
+        for (const { progressJson, checkpointJson, usage } of Object.values(jobs)) {
+          if (progressJson !== "") this.progress.push(JSON.parse(progressJson));
+          this.note(checkpointJson, usage);
+        }
+        return { jobs: Object.fromEntries(Object.keys(jobs).map((id) => [id, { status: "ok" }])) };
+      },
+      step: ({ jobs, keep, resultJson, checkpointJson, usage }) => {
+        this.note(checkpointJson, usage);
+        if (!keep) this.result = resultJson;
+        return { state: keep ? "active" : "completed", jobIds: jobs.map((job) => this.add(job)) };
+      },
+    });
+  });
+
+  private add(request: EnqueueRequest): string {
+    const { queue, payloadJson } = request;
+    return `job_${this.added.push({ queue, payload: JSON.parse(payloadJson || "{}"), request })}`;
+  }
+
+  note(checkpointJson: string, usage: Parameters<typeof usageOf>[0] | undefined): void {
+    if (checkpointJson !== "") this.checkpoints.push(JSON.parse(checkpointJson));
+    if (usage) this.usage.push(usageOf(usage));
+  }
+}
+
+/** Without what was not reported. */
+function usageOf(message: { [Name in keyof Usage]?: Usage[Name] | bigint }): Usage {
+  const names = [
+    "inputTokens",
+    "outputTokens",
+    "cacheCreationTokens",
+    "cacheReadTokens",
+    "model",
+    "provider",
+    "costUsd",
+  ];
+  const given = names.map((name) => [name, message[name as keyof Usage]] as const).filter(([, value]) => value);
+  return Object.fromEntries(given.map(([name, value]) => [name, typeof value === "bigint" ? Number(value) : value]));
+}
+
+/** A client without a server that remembers which jobs were added, for tests of programs that add jobs. */
+export function recorder(): CorvoClient & { readonly added: readonly Added[] } {
+  const { transport, added } = new Recording();
+  return Object.assign(new CorvoClient({ transport }), { added });
+}
+
+/**
+ * Does one job as the worker would, without a server: with its middleware, `onError` and schema, and with payload and result as JSON. Options are
+ * those of `enqueue`, for example a checkpoint; `attempt` is the number of this attempt, default 1.
+ */
+export async function work<Payload, Result>(
+  worker: Worker,
+  job: JobDefinition<Payload, Result, unknown> | string,
+  payload: NoInfer<Payload>,
+  options: EnqueueOptions & { attempt?: number } = {},
+): Promise<Worked<Result>> {
+  const { attempt: number = 1, ...others } = options;
+  const request = enqueueRequest(job, payload, others);
+  const { queue, payloadJson, checkpointJson, tagsJson, maxRetries = 3, agent } = request;
+  const leased = create(FetchBatchJobSchema, {
+    ...{ jobId: "job_0", queue, payloadJson, checkpointJson, tagsJson, attempt: number, leaseDuration: 60 },
+    ...{
+      maxRetries: Math.max(maxRetries, number),
+      fence: BigInt(number),
+      agent: agent && agentAt(agent, number),
+    },
+  });
+  const said = new Recording();
+  const client = new CorvoClient({ transport: said.transport });
+  const delivery = new Delivery(new FetchedJob(leased), client, () => {});
+  delivery.state = "running";
+  const verdict = await attempt(delivery, worker.handlings.get(queue), worker.middleware);
+  if (verdict.call === "ack") said.note(verdict.words.checkpointJson, verdict.words.usage);
+  if (verdict.call === "release") said.note(jsonText(verdict.how.checkpoint, "checkpoint"), undefined);
+  const resultJson = said.result ?? (verdict.call === "ack" ? verdict.words.resultJson : "");
+  const { checkpoints, progress, usage, added } = said;
+  return {
+    outcome: wordFor(verdict),
+    result: resultJson === "" ? undefined : JSON.parse(resultJson),
+    error: verdict.call === "fail" ? verdict.thrown : undefined,
+    ...{ checkpoints, progress, usage, added },
+  };
+}
+
+function agentAt({ maxIterations, maxCostUsd, iterationTimeout }: AgentConfig, iteration: number) {
+  return { maxIterations, maxCostUsd, iterationTimeout, iteration };
+}
+
+function wordFor({ call, by }: Verdict): Worked["outcome"] {
+  if (by === undefined || by.kind === "done") return call === "fail" ? "fail" : "complete";
+  return by.kind;
+}
