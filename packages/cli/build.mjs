@@ -1,4 +1,4 @@
-// Bundles the command line into one file that starts fast: dist/corvo.mjs. Server, bench and storage are external and
+// Bundles the command line into one file that starts fast: dist/corvo.mjs, and that of codeQ: dist/codeq.mjs. Server, bench and storage are external and
 // loaded on demand.
 import { execFileSync } from "node:child_process";
 import { readFileSync } from "node:fs";
@@ -7,11 +7,11 @@ import { build } from "esbuild";
 
 const here = fileURLToPath(new URL(".", import.meta.url));
 
-export async function buildCli(outfile = `${here}dist/corvo.mjs`) {
+export async function buildCli(outfile = `${here}dist/corvo.mjs`, entry = "src/main.ts") {
   const { version } = JSON.parse(readFileSync(`${here}package.json`, "utf8"));
   const now = process.env.SOURCE_DATE_EPOCH ? new Date(Number(process.env.SOURCE_DATE_EPOCH) * 1000) : new Date();
   await build({
-    entryPoints: [`${here}src/main.ts`],
+    entryPoints: [here + entry],
     outfile,
     bundle: true,
     platform: "node",
@@ -55,4 +55,7 @@ function commit() {
   }
 }
 
-if (process.argv[1] === fileURLToPath(import.meta.url)) await buildCli(process.argv[2]);
+if (process.argv[1] === fileURLToPath(import.meta.url)) {
+  await buildCli(process.argv[2]);
+  if (process.argv[2] === undefined) await buildCli(`${here}dist/codeq.mjs`, "src/codeq/main.ts");
+}

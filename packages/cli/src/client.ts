@@ -11,8 +11,10 @@ export interface ClientOptions {
    * reachable.
    */
   servers: readonly string[];
-  /** Empty: the request has no credential. */
+  /** Empty: `token` is asked. */
   apiKey: string;
+  /** Token of the person who signed in to a server with its identity provider. Undefined: there is none. */
+  token?: (server: string) => Promise<string | undefined>;
   /** For servers with `https`. */
   tls?: CertificateFiles;
   /** Empty: the namespace of the API key. */
@@ -32,6 +34,8 @@ export interface CallOptions {
   requestId?: string;
   /** Added to the timeout: time for which the server may deliberately wait. */
   serverWaitMs?: number;
+  /** True: the call has no credential, except in `headers`. */
+  anonymous?: boolean;
   /** In addition to the default headers. */
   headers?: Readonly<Record<string, string>>;
   /** Aborts the call or the stream. */
@@ -63,6 +67,11 @@ export class Client {
   /** The address in use. */
   get server(): string {
     return this.base.href.replace(/\/+$/, "");
+  }
+
+  /** All addresses of the server, in the form of `server`. */
+  get servers(): string[] {
+    return this.bases.map((base) => base.href.replace(/\/+$/, ""));
   }
 
   get hasKey(): boolean {
@@ -215,9 +224,12 @@ export class Client {
     }
   }
 
-  private headers(options: CallOptions): Record<string, string> {
+  private async headers(options: CallOptions): Promise<Record<string, string>> {
     const headers: Record<string, string> = { "Content-Type": "application/json", Accept: "application/json" };
-    if (this.options.apiKey) headers["X-API-Key"] = this.options.apiKey;
+    const { apiKey } = this.options;
+    const token = apiKey || options.anonymous ? undefined : await this.options.token?.(this.server);
+    if (apiKey && !options.anonymous) headers["X-API-Key"] = apiKey;
+    if (token !== undefined) headers.Authorization = `Bearer ${token}`;
     if (this.options.namespace) headers["X-Corvo-Namespace"] = this.options.namespace;
     headers["X-Corvo-Namespace-Must-Exist"] = "1"; // a typing error must not result in an empty list or a new namespace
     if (options.requestId) headers["Idempotency-Key"] = options.requestId;
@@ -226,7 +238,7 @@ export class Client {
   }
 
   /** Sends a request and resolves with the head of the response. */
-  private request(
+  private async request(
     lane: Pick<typeof http, "request">,
     method: string,
     path: string,
@@ -237,7 +249,8 @@ export class Client {
   ): Promise<IncomingMessage> {
     const { base } = this;
     const timeoutMs = this.options.timeoutMs + (options.serverWaitMs ?? 0);
-    return new Promise((resolve, reject) => {
+    const headers = await this.headers(options);
+    return await new Promise((resolve, reject) => {
       let sent = false;
       const request = lane.request(
         {
@@ -246,7 +259,7 @@ export class Client {
           hostname: base.hostname.replace(/^\[|\]$/g, ""),
           port: base.port || (base.protocol === "https:" ? 443 : 80),
           path: base.pathname.replace(/\/+$/, "") + path,
-          headers: this.headers(options),
+          headers,
           signal,
         },
         (response) => {

@@ -23,6 +23,7 @@ test("server, bench and verify are loaded only when used and get their arguments
   ] as const;
   const load: Surroundings["load"] = {
     server: async () => ({
+      resolveServerOptions: () => expect.unreachable(),
       serverFlags,
       runServer: async (flags) => {
         given.push(flags);
@@ -92,7 +93,8 @@ test("help: every command starts with three examples, and the examples run", asy
 /** Runs a line of help: pipes between corvo commands, `echo` and `< file` at the front, `jq` at the end. */
 async function runExample(line: string): Promise<void> {
   let stdin = `${jobA}\n${jobB}\n`;
-  if (/^corvo (run |verify |completion |context |login |restore .* --data-dir |cluster recover )/.test(line)) return; // they work on files and programs of their own
+  if (/^corvo (run |verify |completion |context |login |import |restore .* --data-dir |cluster recover )/.test(line))
+    return; // they work on files and programs of their own
   for (const part of line.replace(/ < ids\.txt$/, "").split(" | ")) {
     const words = shellWords(part);
     if (words[0] === "echo") stdin = `${words[1]}\n`;

@@ -10,6 +10,7 @@ import { doctor } from "./commands/doctor.js";
 import { enqueue } from "./commands/enqueue.js";
 import { eventCommands } from "./commands/events.js";
 import { fetch } from "./commands/fetch.js";
+import { imports } from "./commands/import.js";
 import { approve, cancel, hold, inspect, move, reject, remove, retry } from "./commands/jobs.js";
 import { operationCommands } from "./commands/operations.js";
 import { clear, concurrency, depth, destroy, drain, pause, queues, resume, throttle } from "./commands/queues.js";
@@ -40,5 +41,6 @@ export const commands: readonly AnyCommand[] = [
   ...[top],
   ...[server, dev, status, workers, doctor],
   ...operationCommands,
+  imports,
   ...[seed, bench, verify, version, context, completionCommand(() => commands)],
 ];

@@ -1,6 +1,6 @@
+import { closest } from "@corvo/sdk/where";
 import { exitCodes, Failure, usageFailure } from "./failure.js";
 import type { Io } from "./io.js";
-import { closest } from "./similar.js";
 
 /** A named server with its credentials. */
 export interface Context {

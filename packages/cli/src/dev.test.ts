@@ -4,7 +4,7 @@ import { createServer as createHttp } from "node:http";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { expect, test } from "vitest";
+import { expect, onTestFinished, test } from "vitest";
 import { refusingPort } from "./testing/refusing-port.js";
 import { runCli } from "./testing/run-cli.js";
 
@@ -53,13 +53,24 @@ async function devAt(bind: string, args: readonly string[]) {
 
 test("dev: a server with made-up contents, of which nothing is left", async () => {
   const { url, out, data, stop, ended } = await dev(["--seed"]);
+  onTestFinished(stop);
   expect(out).toContain(`server   ${url}\n`);
   expect(out).toMatch(/^seeded {3}\d\d+ jobs/m);
   expect(existsSync(join(data, "identity"))).toBe(true);
   const queues = JSON.parse((await runCli(["queues", "-o", "json"], { env: { CORVO_SERVER: url } })).out) as {
     dead: number;
   }[];
-  expect(queues.some((queue) => queue.dead > 0)).toBe(true);
+  expect(queues.some((queue) => queue.dead === 300)).toBe(true);
+  // What the user retries or approves has a worker.
+  const corvo = (...args: string[]) => runCli(args, { env: { CORVO_SERVER: url } });
+  for (const [action, queue, state] of [
+    ["retry", "invoices.send", "dead"],
+    ["approve", "agents.outreach", "held"],
+  ]) {
+    const id = (await corvo("list", "--queue", queue, "--state", state, "--limit", "1", "-o", "name")).out.trim();
+    await corvo(action, id);
+    expect((await corvo("wait", id)).out).toContain("completed");
+  }
   stop();
   expect(await ended).toBe(0);
   expect(existsSync(data)).toBe(false);
@@ -99,4 +110,24 @@ test("dev: a server that does not start leaves no folder, and its exit code stay
   expect(late.err).toContain(`another program listens on ${taken}`);
   other.close();
   expect((await runCli(["dev", "--help"], { load: { server } })).out).toContain("--seed");
+});
+test("dev --virtual-clock -o json: one line with the URL of a free port, and a clock that moves on request", async () => {
+  const env = { PATH: process.env.PATH, HOME: tmpdir() };
+  const args = [launcher, "dev", "--virtual-clock", "--bind", "127.0.0.1:0", "-o", "json"];
+  const child = spawn(process.execPath, args, { env, stdio: ["ignore", "pipe", "inherit"] });
+  onTestFinished(() => void child.kill("SIGKILL"));
+  const ended = new Promise((resolve) => child.once("close", resolve));
+  const printed = new Promise<string>((resolve) => child.stdout.once("data", (bytes: Buffer) => resolve(`${bytes}`)));
+  const line = await Promise.race([printed, ended.then((code) => `it ended with ${code}`)]);
+  expect(line).toMatch(/^\{"url":"http:\/\/127\.0\.0\.1:\d+"\}\n$/);
+  const { url } = JSON.parse(line) as { url: string };
+  const advance = async (body: string) => {
+    const headers = { "content-type": "application/json" };
+    const response = await fetch(`${url}/api/v1/dev/clock`, { method: "POST", headers, body });
+    return Date.parse(((await response.json()) as { now: string }).now);
+  };
+  const startMs = await advance("{}");
+  expect((await advance('{"duration_ms":86400000}')) - startMs).toBe(86_400_000);
+  child.kill("SIGTERM");
+  expect(await ended).toBe(0);
 });

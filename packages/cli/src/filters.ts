@@ -1,10 +1,9 @@
+import { closest, WhereError, whereFilter } from "@corvo/sdk/where";
 import { type FlagSpec, type Flags, list, text } from "./command.js";
 import { wholeNumber } from "./commands/numbers.js";
 import { usageFailure } from "./failure.js";
 import { members, type RawJson } from "./json.js";
-import { closest } from "./similar.js";
 import { momentFlag } from "./time.js";
-import { whereFilter } from "./where.js";
 import { jobStates, knownWord, priorities } from "./words.js";
 
 /** Times of a job for searches, with their meanings. */
@@ -29,6 +28,7 @@ export const filterFlags: readonly FlagSpec[] = [
   { flags: "--payload-contains <text>", description: "whose payload has this text, in any case of letters" },
   { flags: "--payload-jq <expression>", description: "whose payload fits, for example '.user.id == 42'" },
   { flags: "--has-errors", description: "of which an attempt has failed" },
+  { flags: "--agent", description: "only agent jobs" },
   { flags: "--error-contains <text>", description: "one of whose errors has this text" },
   { flags: "--error-group <id>", description: "whose last error is of this group (see corvo errors)" },
   { flags: "--tag <key=value>", description: "with this label; may be repeated", repeated: true },
@@ -80,6 +80,7 @@ export const filterMembers = [
     "parent_id",
     "chain_id",
     "has_errors",
+    "agent",
     "error_contains",
     "job_id_prefix",
     "error_group",
@@ -92,10 +93,19 @@ export function filterOf(flags: Flags, nowMs: number): Record<string, unknown> {
   const where = text(flags, "where");
   const conditions = flagConditions(flags, nowMs);
   if (where === undefined) return conditions;
-  const also = whereFilter(where, nowMs);
+  const also = conditionsOf(where, nowMs);
   const twice = Object.keys(also).find((name) => conditions[name] !== undefined);
   if (twice !== undefined) throw usageFailure(`--where and a flag both have a condition for ${twice}`);
   return { ...conditions, ...also };
+}
+
+function conditionsOf(where: string, nowMs: number): Record<string, unknown> {
+  try {
+    return whereFilter(where, nowMs);
+  } catch (cause) {
+    if (cause instanceof WhereError) throw usageFailure(`--where: ${cause.message}`, cause.hint || undefined);
+    throw cause;
+  }
 }
 
 function flagConditions(flags: Flags, nowMs: number): Record<string, unknown> {
@@ -112,6 +122,7 @@ function flagConditions(flags: Flags, nowMs: number): Record<string, unknown> {
     priority: given("priority") && knownWord("--priority", given("priority") as string, priorities),
     tags: Object.keys(tags).length > 0 ? tags : undefined,
     has_errors: flags.hasErrors === true || undefined,
+    agent: flags.agent === true || undefined,
   };
   for (const name of ["attempt_min", "attempt_max"])
     conditions[name] = given(name) && wholeNumber(flag(name), given(name) as string, 0, 1_000_000);

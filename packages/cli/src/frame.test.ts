@@ -197,6 +197,7 @@ test.each(["json", "ndjson", "yaml"])(
           "context use",
           "context add",
           "context remove",
+          "import codeq", // needs a Redis server: conformance/test/codeq-import.test.ts
         ].includes(name)
       )
         continue;

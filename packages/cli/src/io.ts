@@ -27,6 +27,8 @@ export interface Io {
   fileMode(path: string): Promise<number>;
   /** Atomically writes a file that only its owner can read, and creates its directories. */
   writeFile(path: string, text: string): Promise<void>;
+  /** Runs something while no other process does it for the same path. Others wait for it. */
+  exclusively<T>(path: string, run: () => Promise<T>): Promise<T>;
   /** False: a directory, or it does not exist. */
   isFile(path: string): Promise<boolean>;
   /**

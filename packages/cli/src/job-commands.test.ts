@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { fakeCli } from "./testing/fake-cli.js";
 import { jobA, jobB } from "./testing/fake-server.js";
-import { noonMs, shellWords } from "./testing/run-cli.js";
+import { shellWords } from "./testing/run-cli.js";
 
 const { server, corvo, calls } = fakeCli();
 
@@ -47,9 +47,7 @@ test("enqueue takes files, standard input, a delay, and Corvo's empty defaults",
     '{"queue":"q"}',
     '{"queue":"q","payload":-5}',
   ]);
-  const at = Date.parse((JSON.parse(bodies[4]) as { scheduled_at: string }).scheduled_at);
-  expect(at - noonMs).toBeGreaterThanOrEqual(600_000);
-  expect(at - noonMs).toBeLessThan(610_000);
+  expect(bodies[4]).toBe('{"queue":"q","payload":{},"delay_ms":600000}');
 });
 
 test("writes and reads give the server's bytes with -o json, bare names with -o name, indented text with --output-json", async () => {

@@ -2,6 +2,7 @@ type Server = typeof import("@corvo/server");
 type Bench = typeof import("@corvo/bench");
 type Storage = typeof import("@corvo/storage");
 type Yaml = typeof import("yaml");
+type OpenId = typeof import("openid-client");
 
 /** Modules that are loaded on demand, so that small commands start fast. */
 export interface Loaders {
@@ -10,4 +11,5 @@ export interface Loaders {
   bench(): Promise<Pick<Bench, "runBench">>;
   storage(): Promise<Pick<Storage, "verifyDataDirectory">>;
   yaml(): Promise<Pick<Yaml, "parseDocument">>;
+  openid(): Promise<OpenId>;
 }

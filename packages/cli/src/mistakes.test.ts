@@ -28,7 +28,9 @@ test("tail: a connection that breaks before the first event is made again", asyn
 
 test("what cannot be meant is refused before anything is asked or sent", async () => {
   const refused: readonly [line: string, said: string][] = [
-    ["enqueue q '{}' --delay 1000000000000h", "after the year 9999"],
+    ["enqueue q '{}' --delay 10", "add a unit"],
+    ["fail job_18a3f7c2e41b9a000000000c41 x --final --retry-after 1s", "exclude each other"],
+    ["release job_18a3f7c2e41b9a000000000c41 --cancel --delay 1s", "exclude each other"],
     ["enqueue q '{}' --retry-backoff exponentiel", "did you mean exponential?"],
     ["enqueue q '{}' --agent-max-iterations -1", "must not be negative"],
     ["bulk move --queue q --yes", "move needs --to"],

@@ -16,6 +16,7 @@ import {
 import { hostname, tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { exitCodes, Failure } from "./failure.js";
+import { exclusively } from "./file-lock.js";
 import type { Io, Machine } from "./io.js";
 import type { Loaders } from "./loaders.js";
 import { isProgram, startProgram } from "./programs.js";
@@ -49,6 +50,7 @@ export function nodeIo(): Io {
     readFile: (path) => readFile(path, "utf8"),
     fileMode: async (path) => (await stat(path)).mode & 0o777,
     writeFile: writePrivately,
+    exclusively,
     isFile: async (path) => (await stat(path).catch(() => undefined))?.isFile() === true,
     receive,
     readParts: (path) => createReadStream(path),
@@ -71,6 +73,7 @@ export function nodeIo(): Io {
       bench: () => load("bench", () => import("@corvo/bench")),
       storage: () => load("storage", () => import("@corvo/storage")),
       yaml: () => load("reader of settings", () => import("yaml")),
+      openid: () => load("sign-in", () => import("openid-client")),
     },
   };
 }
@@ -242,8 +245,8 @@ function endsWith({
   return {
     serverFlags,
     resolveServerOptions,
-    async runServer(given) {
-      const code = await runServer(given);
+    async runServer(...given) {
+      const code = await runServer(...given);
       setTimeout(() => process.exit(), 2000).unref();
       return code;
     },

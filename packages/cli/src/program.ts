@@ -1,3 +1,4 @@
+import { closest } from "@corvo/sdk/where";
 import { Argument, Command, CommanderError, Option } from "commander";
 import { type AnyCommand, type CommandGroup, type CommandSpec, type Flags, headings, isGroup } from "./command.js";
 import { chosenContext } from "./contexts.js";
@@ -6,7 +7,6 @@ import { helpTopics } from "./help-topics.js";
 import type { Io } from "./io.js";
 import { failureText, printFailure } from "./print-failure.js";
 import { type CommonFlags, colorsFor, Session } from "./session.js";
-import { closest } from "./similar.js";
 import { durationFlagMs } from "./time.js";
 import { wrapParagraphs } from "./wrap.js";
 

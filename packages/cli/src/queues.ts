@@ -1,6 +1,6 @@
+import { closest } from "@corvo/sdk/where";
 import { exitCodes, Failure, ServerRefusal } from "./failure.js";
 import type { Session } from "./session.js";
-import { closest } from "./similar.js";
 
 /** A queue in the format of REST. */
 export interface Queue {

@@ -5,6 +5,7 @@ import { usageFailure } from "./failure.js";
 import type { Io } from "./io.js";
 import { indentJson, plainAngles } from "./json.js";
 import { fieldPaths } from "./listing.js";
+import { Tokens } from "./sso/tokens.js";
 import { age, durationFlagMs } from "./time.js";
 import { yamlOf } from "./yaml.js";
 
@@ -81,9 +82,11 @@ export class Session {
     if (timeoutMs < 1)
       throw usageFailure(`--timeout "${timeout}" leaves no time for an answer`, "for example --timeout 30s");
     const given = this.flags.server || this.io.env.CORVO_SERVER;
+    const tokens = new Tokens(this.io);
     this.opened = new Client({
       servers: given ? given.split(",") : (this.context?.servers ?? ["http://localhost:8080"]),
       apiKey: this.flags.apiKey || this.io.env.CORVO_API_KEY || this.context?.apiKey || "",
+      token: (server) => tokens.of(server),
       namespace: this.flags.namespace || this.io.env.CORVO_NAMESPACE || this.context?.namespace || "",
       tls: {
         ca: this.flags.caCert || this.io.env.CORVO_CA_CERT,

@@ -1,6 +1,6 @@
+import { closest, parseDurationMs } from "@corvo/sdk/where";
 import { expect, test } from "vitest";
-import { closest } from "./similar.js";
-import { age, durationFlagMs, momentFlag, parseDurationMs, shortDuration, timeFlag } from "./time.js";
+import { age, durationFlagMs, momentFlag, shortDuration, timeFlag } from "./time.js";
 
 test("reads durations as the server does", () => {
   const cases: [string, number | undefined][] = [

@@ -36,10 +36,10 @@ test("search sends every filter, and prints JSON, ids or a table", async () => {
   expect((await corvo("list")).out).toContain(`${jobA}  emails.send  dead       3/3  2026-01-01T11:00:00Z`);
   expect((await corvo("list --fields id,state --no-headers")).out).toBe(`${jobA}  dead\n${jobB}  dead\n`);
   await corvo(
-    "search --created-after 2025-01-01 --attempt-min 0 --attempt-max 3 --has-errors --worker-id w --queue-prefix e --job-id-prefix job_1 --limit 1",
+    "search --created-after 2025-01-01 --attempt-min 0 --attempt-max 3 --has-errors --agent --worker-id w --queue-prefix e --job-id-prefix job_1 --limit 1",
   );
   expect(sent()).toEqual({
-    ...{ created_after: "2025-01-01T00:00:00Z", attempt_min: 0, attempt_max: 3, has_errors: true },
+    ...{ created_after: "2025-01-01T00:00:00Z", attempt_min: 0, attempt_max: 3, has_errors: true, agent: true },
     ...{ worker_id: "w", queue_prefix: "e", job_id_prefix: "job_1", limit: 1 },
   });
   const given = filterFlags.map(({ flags }) => flags.replace(/^--([a-z-]+).*/, "$1").replaceAll("-", "_"));

@@ -1,5 +1,5 @@
+import { closest } from "@corvo/sdk/where";
 import { usageFailure } from "./failure.js";
-import { closest } from "./similar.js";
 
 /** Names that the server defines, for typed input. Tests compare them with the server's lists. */
 export const jobStates = [
@@ -12,8 +12,8 @@ export const jobStates = [
   "cancelled",
   "scheduled",
 ] as const;
-export const priorities = ["critical", "high", "normal"] as const;
-export const backoffs = ["exponential", "linear", "fixed", "none"] as const;
+export const priorities = ["critical", "high", "normal", "3", "4", "5", "6", "7", "8", "9"] as const;
+export const backoffs = ["exponential", "linear", "fixed", "none", "full_jitter", "equal_jitter"] as const;
 export const searchSorts = ["created_at", "priority", "started_at", "completed_at", "attempt"] as const;
 export const bulkActions = [
   "retry",

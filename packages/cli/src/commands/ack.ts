@@ -4,7 +4,7 @@ import { usageFailure } from "../failure.js";
 import { jobIds, singleJobId } from "../jobs-argument.js";
 import { encodeObject, RawJson } from "../json.js";
 import { readJson } from "../json-input.js";
-import { age } from "../time.js";
+import { age, durationFlagMs } from "../time.js";
 import { segment } from "../urls.js";
 import { knownWord } from "../words.js";
 
@@ -112,16 +112,28 @@ export const fail: CommandSpec = {
   examples: [
     `corvo fail job_18a3f7c2e41b9a000000000c41 "SMTP 535 auth failed" --fence 7`,
     `corvo fail job_18a3f7c2e41b9a000000000c41 "crashed" --backtrace @trace.txt`,
-    `corvo fail job_18a3f7c2e41b9a000000000c41 "timed out" -o json`,
+    `corvo fail job_18a3f7c2e41b9a000000000c41 "rate limited" --retry-after 90s`,
+    `corvo fail job_18a3f7c2e41b9a000000000c41 "card declined" --final -o json`,
   ],
   notes: ["The job is retried after its back-off. After the last attempt, it is dead."],
-  flags: [{ flags: "--backtrace <text>", description: "stack trace, as text, @file or -" }, fenceFlag, requestIdFlag],
+  flags: [
+    { flags: "--backtrace <text>", description: "stack trace, as text, @file or -" },
+    { flags: "--retry-after <duration>", description: "delay before the next attempt, instead of the job's back-off" },
+    { flags: "--final", description: "the job is dead now, even if it has attempts left" },
+    fenceFlag,
+    requestIdFlag,
+  ],
   async run(session, [job, error], flags) {
     const id = await singleJobId(session, job);
     const backtrace = text(flags, "backtrace");
+    const retryAfter = text(flags, "retryAfter");
+    if (retryAfter !== undefined && flags.final === true)
+      throw usageFailure("--retry-after and --final exclude each other");
     const body = encodeObject({
       error,
       backtrace: backtrace === undefined ? undefined : await backtraceText(session.io, backtrace),
+      retry_after_ms: retryAfter === undefined ? undefined : durationFlagMs("--retry-after", retryAfter),
+      final: flags.final === true ? true : undefined,
       fence: fenceOf(text(flags, "fence")),
     });
     return await eachJob(
@@ -185,15 +197,29 @@ export const release: CommandSpec = {
   examples: [
     "corvo release job_18a3f7c2e41b9a000000000c41 --fence 7",
     `corvo release job_18a3f7c2e41b9a000000000c41 --checkpoint '{"page": 3}'`,
-    "corvo release job_18a3f7c2e41b9a000000000c41 -o json",
+    `corvo release job_18a3f7c2e41b9a000000000c41 --delay 10m --reason "not paid yet"`,
+    "corvo release job_18a3f7c2e41b9a000000000c41 --cancel -o json",
   ],
-  notes: ["The job is pending again, first of its priority."],
-  flags: [fenceFlag, { flags: "--checkpoint <json>", description: "last checkpoint, as JSON or @file" }, requestIdFlag],
+  notes: ["The job is pending again, first of its priority. With --delay, it waits first."],
+  flags: [
+    { flags: "--delay <duration>", description: "delay before it can be fetched again" },
+    { flags: "--cancel", description: "cancel it instead, because it is no longer needed" },
+    { flags: "--reason <text>", description: "why; stored with the job" },
+    { flags: "--checkpoint <json>", description: "last checkpoint, as JSON or @file" },
+    fenceFlag,
+    requestIdFlag,
+  ],
   async run(session, args, flags) {
     const checkpoint = text(flags, "checkpoint");
+    const delay = text(flags, "delay");
+    const cancel = flags.cancel === true;
+    if (delay !== undefined && cancel) throw usageFailure("--delay and --cancel exclude each other");
     const body = encodeObject({
       checkpoint:
         checkpoint === undefined ? undefined : await readJson(session.io, "checkpoint", checkpoint, `{"page": 1}`),
+      delay_ms: delay === undefined ? undefined : durationFlagMs("--delay", delay),
+      cancel: cancel ? true : undefined,
+      reason: text(flags, "reason"),
       fence: fenceOf(text(flags, "fence")),
     });
     const ids = await jobIds(session, args);
@@ -204,7 +230,7 @@ export const release: CommandSpec = {
       ids,
       (id) =>
         session.client.call("POST", `/api/v1/release/${segment(id)}`, { body, requestId: text(flags, "requestId") }),
-      (id, answer) => session.wrote(answer, id, `Job ${id} given back`),
+      (id, answer) => session.wrote(answer, id, `Job ${id} ${cancel ? "cancelled" : "given back"}`),
     );
   },
 };

@@ -11,6 +11,7 @@ interface AuditRow {
   path: string;
   status_code: number;
   created_at: string;
+  note?: string;
 }
 
 export const auditLog: CommandSpec = {
@@ -62,6 +63,7 @@ export const auditLog: CommandSpec = {
         { title: "NAMESPACE", value: (row) => row.namespace },
         { title: "STATUS", value: (row) => row.status_code, right: true },
         { title: "CALL", value: (row) => `${row.method} ${row.path}`, cut: true },
+        { title: "NOTE", value: (row) => row.note ?? "", spare: true },
       ],
     });
   },

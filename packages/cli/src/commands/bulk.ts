@@ -6,6 +6,7 @@ import { jobIdsOnStdin } from "../jobs-argument.js";
 import { encodeObject, RawJson } from "../json.js";
 import { readJsonObject } from "../json-input.js";
 import type { Session } from "../session.js";
+import { durationFlagMs } from "../time.js";
 import { bulkActions, knownWord, priorities } from "../words.js";
 import { wholeNumber } from "./numbers.js";
 import { finish, skippedText } from "./tasks.js";
@@ -46,6 +47,8 @@ export const bulk: CommandSpec = {
     { flags: "--priority <name>", description: "new priority, for change_priority" },
     { flags: "--expect <n>", description: "fail if the filter matches another number of jobs" },
     { flags: "--max <n>", description: "fail if the filter matches more jobs" },
+    { flags: "--spread <duration>", description: "spread the action evenly over this time, up to a day" },
+    { flags: "--note <text>", description: "why; the audit log and the events of the jobs have it" },
     { flags: "--async", description: "run the operation on the server, and wait for it" },
     { flags: "--detach", description: "do not wait for the operation" },
     requestIdFlag,
@@ -63,7 +66,14 @@ export const bulk: CommandSpec = {
       throw usageFailure("move needs --to, the target queue", "for example --to emails.slow");
     if (action !== "move" && to !== undefined) throw usageFailure("--to is only for move");
     const filter = await filterGiven(session, flags);
-    const what = { action, move_to_queue: to, priority: newPriority(action, flags) };
+    const spread = text(flags, "spread");
+    const what = {
+      action,
+      move_to_queue: to,
+      priority: newPriority(action, flags),
+      spread_ms: spread === undefined ? undefined : durationFlagMs("--spread", spread),
+      note: text(flags, "note"),
+    };
     const background = flags.async === true || flags.detach === true ? true : undefined;
     if (filter === undefined) {
       const ids = await jobIdsOnStdin(session);

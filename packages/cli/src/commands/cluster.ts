@@ -24,6 +24,8 @@ interface ClusterStatus {
   leader_id: string;
   term?: number;
   nodes: Node[];
+  /** Only with several shards. */
+  groups?: { shard: number; leader_id: string }[];
 }
 
 const path = "/api/v1/cluster/status";
@@ -42,7 +44,7 @@ const status: CommandSpec = {
     { flags: "--timeout <duration>", description: "with --wait: maximum time (ignores CORVO_TIMEOUT; default: 1m)" },
   ],
   notes: [
-    "A cluster works as long as more than half of its voters answer. LAG is the number of log entries that a node lacks, as the leader sees it. Exit code 6: the time of --wait is over.",
+    "A cluster works as long as more than half of its voters answer. LAG is the number of log entries that a node lacks, as the leader sees it. With --raft-shards, each shard has a leader of its own. Exit code 6: the time of --wait is over.",
   ],
   async run(session, _, flags) {
     const wait = flags.wait === true;
@@ -73,14 +75,14 @@ async function asked(session: Session, wait: boolean): Promise<string | Failure>
   }
 }
 
-const isWhole = ({ leader_id, nodes }: ClusterStatus, voters: number): boolean =>
-  leader_id !== "" &&
+const isWhole = ({ leader_id, nodes, groups = [] }: ClusterStatus, voters: number): boolean =>
+  [leader_id, ...groups.map((one) => one.leader_id)].every((leader) => leader !== "") &&
   nodes.every(({ reachable }) => reachable !== false) &&
   nodes.filter(({ voter }) => voter).length >= voters;
 
 function print(session: Session, answer: string, cluster: ClusterStatus): void {
   if (session.object(answer)) return;
-  const { nodes, leader_id: leader } = cluster;
+  const { nodes, leader_id: leader, groups = [] } = cluster;
   if (session.output === "name") return session.lines(nodes.map(({ id }) => id));
   const voters = nodes.filter(({ voter }) => voter);
   const answering = voters.filter(({ reachable }) => reachable !== false).length;
@@ -88,7 +90,10 @@ function print(session: Session, answer: string, cluster: ClusterStatus): void {
   session.line(
     `${leader === "" ? session.colors.red("no leader") : `${leader} leads`}, ${answering} of ${voters.length} voters answer; ${spare > 0 ? `${spare} more can fail` : "none can fail"}`,
   );
+  for (const { shard } of groups.filter(({ leader_id }) => leader_id === ""))
+    session.line(session.colors.red(`shard ${shard} has no leader`));
   session.line("");
+  const led = (id: string) => groups.flatMap(({ shard, leader_id }) => (leader_id === id ? shard : [])).join(", ");
   const columns = [
     { title: "NODE", value: ({ id, self }: Node) => (self ? `${id} *` : id) },
     { title: "ROLE", value: ({ role }: Node) => role || "-" },
@@ -98,6 +103,7 @@ function print(session: Session, answer: string, cluster: ClusterStatus): void {
       value: ({ reachable }: Node) => (reachable === false ? "no" : "yes"),
       paint: (shown: string) => (shown === "no" ? session.colors.red(shown) : shown),
     },
+    ...(groups.length > 0 ? [{ title: "LEADS SHARDS", value: ({ id }: Node) => led(id) || "-" }] : []),
     { title: "LAG", value: ({ lag }: Node) => lag ?? 0, right: true },
     { title: "ADDRESS", value: ({ address }: Node) => address || "-" },
     { title: "URL", value: ({ client_url }: Node) => client_url || "-", spare: true as const },

@@ -2,58 +2,105 @@ import { NotReached } from "../call-failure.js";
 import type { CommandSpec } from "../command.js";
 import { exitCodes, Failure, usageFailure } from "../failure.js";
 import { printFailure } from "../print-failure.js";
-import { Session } from "../session.js";
+import { keepBusy, seedOutage } from "../seed/life.js";
+import { type Output, Session } from "../session.js";
 import { seedDemo } from "./seed.js";
 import { readFlags } from "./server.js";
 
 /** A server for experiments: only reachable from this machine, and its data is deleted afterwards. */
 export const dev: CommandSpec = {
   name: "dev",
-  usage: "[--seed]",
+  usage: "[--seed] [--virtual-clock]",
   group: "Server",
   summary: "run a server for experiments: its data is deleted when it stops",
   client: false,
   raw: true,
-  examples: ["corvo dev", "corvo dev --seed", "corvo dev --bind 127.0.0.1:9090 --data-dir kept"],
+  examples: [
+    "corvo dev",
+    "corvo dev --seed",
+    "corvo dev --bind 127.0.0.1:9090 --data-dir kept",
+    "corvo dev --virtual-clock --bind 127.0.0.1:0 -o json",
+  ],
   async run(session, args) {
     const { serverFlags, runServer } = await session.io.load.server();
     if (args.includes("--help") || args.includes("-h")) return printHelp(session);
-    const given = readFlags(
-      serverFlags,
-      args.filter((arg) => arg !== "--seed"),
-    );
-    if (/:0?$/.test(given.bind ?? "")) throw usageFailure("--bind needs a port", "for example 127.0.0.1:9090");
+    const own = ownFlags(args, session.output);
+    const given = readFlags(serverFlags, own.others);
     const kept = given["data-dir"] ?? session.io.env.CORVO_DATA_DIR;
     const bind = given.bind ?? session.io.env.CORVO_BIND ?? "127.0.0.1:8080";
-    const url = urlOf(bind);
-    const there = new Session(session.io, { ...session.flags, server: url });
-    if (await isAddressInUse(there))
+    if (
+      !bind.endsWith(":0") &&
+      (await isAddressInUse(new Session(session.io, { ...session.flags, server: urlOf(bind) })))
+    )
       throw new Failure(exitCodes.failed, `another program listens on ${bind}`, {
         hint: "corvo dev --bind 127.0.0.1:9090",
       });
     const folder = kept ?? (await session.io.temporaryFolder("corvo-dev-"));
-    try {
-      const ended = runServer({ "log-level": session.flags.logLevel ?? "error", ...given, "data-dir": folder, bind });
+    const flags: Record<string, string> = {
+      "log-level": session.flags.logLevel ?? "error",
+      ...given,
+      "data-dir": folder,
+      bind,
+    };
+    // Nothing of it outlives a test, so it need not wait for the disk.
+    if (own.virtualClock && kept === undefined) flags.durable ??= "false";
+    const over = new AbortController();
+    const greet = async (url: string): Promise<void> => {
+      if (own.json) return session.line(JSON.stringify({ url }));
+      const there = new Session(session.io, { ...session.flags, server: url });
       try {
-        if (await serves(there, ended)) await welcome(there, url, folder, kept !== undefined, args.includes("--seed"));
+        await welcome(there, url, folder, kept !== undefined, own.seed);
+        if (own.seed && !own.virtualClock) await keepBusy(there, over.signal);
       } catch (error) {
         printFailure(session.io, error, session.flags); // the server runs anyway
       } finally {
         there.close();
       }
-      return await ended;
+    };
+    try {
+      return await runServer(flags, { ready: (url) => void greet(url), virtualClock: own.virtualClock });
     } finally {
+      over.abort();
       if (kept === undefined) await session.io.removeFolder(folder);
     }
   },
 };
 
+interface OwnFlags {
+  seed: boolean;
+  virtualClock: boolean;
+  json: boolean;
+  /** Those of the server. */
+  others: string[];
+}
+
+function ownFlags(args: readonly string[], output: Output): OwnFlags {
+  const own: OwnFlags = { seed: false, virtualClock: false, json: output === "json", others: [] };
+  for (let i = 0; i < args.length; i++) {
+    const format = /^(?:-o|--output)(?:=(.*))?$/.exec(args[i]);
+    if (args[i] === "--seed") own.seed = true;
+    else if (args[i] === "--virtual-clock") own.virtualClock = true;
+    else if (!format) own.others.push(args[i]);
+    else {
+      const wanted = format[1] ?? args[++i];
+      if (wanted !== "json" && wanted !== "table") throw usageFailure(`--output "${wanted}" is not known here`, "json");
+      own.json = wanted === "json";
+    }
+  }
+  return own;
+}
+
 function printHelp(session: Session): void {
   const lines = [
     `Examples:\n${dev.examples.map((line) => `  ${line}`).join("\n")}`,
-    "Usage: corvo dev [--seed] [server flags]",
+    "Usage: corvo dev [--seed] [--virtual-clock] [-o json] [server flags]",
     "Run a server for experiments: its data is deleted when it stops.",
-    "Flags:\n  --seed    fill it with jobs in every state and one of everything else, as corvo seed demo does",
+    [
+      "Flags:",
+      "  --seed             fill it with jobs in every state, and keep some workers busy",
+      "  --virtual-clock    for tests: time stands still until POST /api/v1/dev/clock moves it",
+      '  -o json            print one line when it serves: {"url":"http://127.0.0.1:8080"}',
+    ].join("\n"),
     "It listens on 127.0.0.1:8080 and keeps its data in a temporary folder that is removed when it ends; with --data-dir it is kept. It takes all\nflags of corvo server and logs errors alone unless --log-level says otherwise.",
   ];
   session.line(lines.join("\n\n"));
@@ -76,29 +123,14 @@ async function isAddressInUse(there: Session): Promise<boolean> {
   }
 }
 
-/** Waits until the server accepts calls. False: it has exited. */
-async function serves(there: Session, ended: Promise<number>): Promise<boolean> {
-  const over = new AbortController();
-  void ended.catch(() => {}).finally(() => over.abort());
-  while (!over.signal.aborted) {
-    try {
-      await there.client.call("GET", "/readyz");
-      return true;
-    } catch (error) {
-      if (!(error instanceof Failure)) throw error;
-      await there.io.sleep(50, over.signal);
-    }
-  }
-  return false;
-}
-
 async function welcome(there: Session, url: string, folder: string, kept: boolean, seed: boolean): Promise<void> {
   there.line(`server   ${url}`);
   there.line(`data     ${folder}${kept ? "" : "   (deleted on exit; --data-dir keeps it)"}`);
   if (seed) {
-    const jobs = Object.values(await seedDemo(there, 48)).flat();
-    there.line(`seeded   ${jobs.length} jobs: corvo status, corvo top, corvo list --state dead`);
+    const jobs = Object.values(await seedDemo(there, 48)).flat().length + (await seedOutage(there));
+    there.line(`seeded   ${jobs} jobs: corvo status, corvo top, corvo list --state dead`);
   }
+  there.line(`pages    ${url}/ui`);
   if (url !== "http://127.0.0.1:8080") there.line(`first    export CORVO_SERVER=${url}`);
   there.line(`try      corvo run -q hello -- cat      and then      corvo enqueue hello '{"hi":1}' --wait`);
 }

@@ -7,24 +7,31 @@ import { rememberJob } from "../last-job.js";
 import { policyFlags, putSchedule, scheduleFlags } from "../schedule.js";
 import type { Session } from "../session.js";
 import { durationFlagMs, timeFlag } from "../time.js";
-import { backoffs, knownWord } from "../words.js";
+import { backoffs, knownWord, priorities } from "../words.js";
 import { waitForEnd } from "./wait.js";
 
-const lastMs = Date.UTC(10_000, 0);
 const payloadExample = `{"to": "ada@example.com"}`;
 
 /** Job flags, for new jobs and for schedules. */
 export const jobFlags: readonly FlagSpec[] = [
-  { flags: "--priority <name>", description: "critical, high or normal" },
+  { flags: "--priority <name>", description: "critical, high, normal, or 3 to 9 for lower ones" },
   { flags: "--unique-key <key>", description: "only one live job of the queue can have this key" },
   {
     flags: "--unique-period <duration>",
     description: "how long the key stays reserved after success, in seconds or like 1h (default: 0)",
   },
   { flags: "--max-retries <n>", description: "maximum number of attempts (default: 3)" },
-  { flags: "--retry-backoff <name>", description: "exponential, linear, fixed or none (default: exponential)" },
+  {
+    flags: "--retry-backoff <name>",
+    description: "exponential, linear, fixed, none, full_jitter or equal_jitter (default: exponential)",
+  },
   { flags: "--retry-base-delay <duration>", description: "delay after the first failure (default: 5s)" },
   { flags: "--retry-max-delay <duration>", description: "maximum delay, 0s for no limit (default: 10m)" },
+  {
+    flags: "--idempotency-key <key>",
+    description: "for a day, adding a job with this key again has no effect, whatever became of the first",
+  },
+  { flags: "--callback-url <url>", description: "URL that receives a POST when the job ends" },
   { flags: "--expire-after <duration>", description: "the job dies if it was not fetched by then" },
   { flags: "--tag <key=value>", description: "a tag; can be repeated", repeated: true },
   { flags: "--tags <json>", description: "tags as a JSON object" },
@@ -150,8 +157,8 @@ export async function enqueueBody(
 ): Promise<string> {
   const { io } = session;
   const priority = text(flags, "priority");
-  if (priority && !["critical", "high", "normal", "low"].includes(priority))
-    session.note(`note: priority "${priority}" means normal; valid are critical, high and normal`);
+  if (priority && priority !== "low" && !(priorities as readonly string[]).includes(priority))
+    session.note(`note: priority "${priority}" means normal; valid are critical, high, normal, and 3 to 9`);
   const checkpoint = text(flags, "checkpoint");
   return encodeObject({
     queue,
@@ -159,13 +166,17 @@ export async function enqueueBody(
     priority: priority || undefined,
     unique_key: text(flags, "uniqueKey") || undefined,
     unique_period: uniquePeriodSeconds(text(flags, "uniquePeriod")),
+    idempotency_key: text(flags, "idempotencyKey") || undefined,
+    callback_url: text(flags, "callbackUrl") || undefined,
     max_retries: maxRetries(text(flags, "maxRetries")),
     retry_backoff: text(flags, "retryBackoff")
       ? knownWord("--retry-backoff", text(flags, "retryBackoff") as string, backoffs)
       : undefined,
     retry_base_delay: duration("--retry-base-delay", text(flags, "retryBaseDelay")),
     retry_max_delay: duration("--retry-max-delay", text(flags, "retryMaxDelay")),
-    scheduled_at: scheduledAt(session, flags),
+    scheduled_at: scheduledAt(flags),
+    delay_ms:
+      text(flags, "delay") === undefined ? undefined : durationFlagMs("--delay", text(flags, "delay") as string),
     expire_after: duration("--expire-after", text(flags, "expireAfter")),
     tags: await tagsOf(session, flags),
     checkpoint: checkpoint === undefined ? undefined : await readJson(io, "checkpoint", checkpoint, `{"page": 1}`),
@@ -202,20 +213,11 @@ function wholeNumber(flag: string, value: string): number {
   return Number(value);
 }
 
-function scheduledAt(session: Session, flags: Flags): string | undefined {
+function scheduledAt(flags: Flags): string | undefined {
   const when = text(flags, "schedule");
   const at = text(flags, "scheduledAt") ?? (when !== undefined && isTime(when) ? when : undefined);
-  const delay = text(flags, "delay");
-  if (at && delay !== undefined) throw usageFailure("--scheduled-at and --delay exclude each other");
-  if (delay !== undefined) return laterBy(session, delay);
+  if (at && text(flags, "delay") !== undefined) throw usageFailure("--scheduled-at and --delay exclude each other");
   return at ? timeFlag("--scheduled-at", at) : undefined;
-}
-
-/** RFC 3339 ends with the year 9999. */
-function laterBy(session: Session, delay: string): string {
-  const at = new Date(session.io.nowMs() + durationFlagMs("--delay", delay));
-  if (!(at.getTime() < lastMs)) throw usageFailure(`--delay "${delay}" ends after the year 9999`);
-  return at.toISOString();
 }
 
 /** `--tags` and `--tag`. The latter take precedence. */

@@ -37,12 +37,15 @@ export const inspect: CommandSpec = {
   },
 };
 
-/** A verb over jobs: POST to the job and one line. `message` gets the answer's status. */
+const noteFlag = { flags: "--note <text>", description: "why; the audit log and the event of the job have it" };
+
+/** A verb over jobs: POST to the job and one line. `message` gets the answer's status. `flag`: for a reason. */
 function verb(
   name: string,
   summary: string,
   more: string,
   message: (id: string, status: string, alone: boolean) => string,
+  flag?: typeof noteFlag,
 ): CommandSpec {
   return {
     name,
@@ -55,18 +58,19 @@ function verb(
     examples: [
       `corvo ${name} ${exampleId}`,
       `corvo ${name} ${exampleId} job_18a3f7c2e41b9a000000000c77 -q`,
-      `corvo ${name} - < ids.txt`,
+      flag ? `corvo ${name} - --note "INC-4412" < ids.txt` : `corvo ${name} - < ids.txt`,
     ],
-    flags: [requestIdFlag],
+    flags: flag ? [flag, requestIdFlag] : [requestIdFlag],
     notes: [more, jobsNote],
     async run(session, args, flags) {
       const ids = await jobIds(session, args);
       const requestId = text(flags, "requestId");
       onlyOneJob(ids, requestId, "--request-id");
+      const body = encodeObject({ note: text(flags, "note") });
       return await eachJob(
         session,
         ids,
-        (id) => session.client.call("POST", `/api/v1/jobs/${segment(id)}/${name}`, { body: "{}", requestId }),
+        (id) => session.client.call("POST", `/api/v1/jobs/${segment(id)}/${name}`, { body, requestId }),
         (id, answer) =>
           session.wrote(
             answer,
@@ -89,18 +93,21 @@ export const cancel = verb(
   "cancel unfinished jobs",
   "An active job is cancelled at once, but its worker learns it with the next heartbeat. Until then, the status is cancelling.",
   (id, status) => `Job ${id}: ${status}`,
+  noteFlag,
 );
 export const hold = verb(
   "hold",
   "hold jobs until they are approved or rejected",
   "Use approve or reject for held jobs.",
   (id) => `Job ${id} held`,
+  noteFlag,
 );
 export const approve = verb(
   "approve",
   "approve held jobs",
   "The job goes to the end of its queue, or waits for its scheduled time.",
   (id) => `Job ${id} approved`,
+  noteFlag,
 );
 
 export const reject: CommandSpec = {

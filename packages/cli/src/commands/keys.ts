@@ -100,7 +100,7 @@ const createKey: CommandSpec = {
   },
 };
 
-/** A key of a role that does not exist may do nothing, until somebody makes that role: refused, where the caller may look. */
+/** A key of a role that does not exist may do nothing, until that role is created: refused, where the caller may look. */
 async function checkRole(session: Session, role: string | undefined): Promise<void> {
   if (role === undefined || (builtInRoles as readonly string[]).includes(role)) return;
   try {

@@ -86,6 +86,7 @@ const restore: CommandSpec = {
   mutates: true,
   examples: [
     "corvo restore corvo.backup --data-dir data",
+    "corvo restore corvo.backup --data-dir data --raft-shards 4",
     "corvo restore corvo.backup --server http://10.0.0.1:8080 --yes",
     "corvo restore jobs.json",
   ],
@@ -94,6 +95,10 @@ const restore: CommandSpec = {
       flags: "--data-dir <directory>",
       description:
         "create this data directory, which must be new or empty, without a server; then start: corvo server --data-dir <directory>",
+    },
+    {
+      flags: "--raft-shards <number>",
+      description: "with --data-dir: divide the data of one shard among several; start the server with the same number",
     },
     { flags: "--cluster-id <id>", description: "reject a backup of another cluster" },
     {
@@ -109,7 +114,11 @@ const restore: CommandSpec = {
     if (!(await session.io.isFile(path))) throw new Failure(exitCodes.notFound, `there is no file ${path}`);
     const cluster = text(flags, "clusterId");
     const directory = text(flags, "dataDir");
-    if (directory !== undefined) return await restoreOffline(session, path, directory, cluster);
+    const shards = text(flags, "raftShards");
+    if (directory !== undefined)
+      return await restoreOffline(session, path, directory, { cluster, shards: shardsGiven(shards) });
+    if (shards !== undefined)
+      throw usageFailure("--raft-shards needs --data-dir", "a server keeps its number of shards");
     const replaces = await holdsEverything(session, path);
     if (replaces && !(await session.confirm(`Replace everything that ${session.client.server} holds with ${path}?`)))
       return exitCodes.failed;
@@ -130,6 +139,13 @@ const restore: CommandSpec = {
   },
 };
 
+function shardsGiven(text: string | undefined): number | undefined {
+  if (text === undefined) return undefined;
+  if (!/^([1-9]|1[0-6])$/.test(text))
+    throw usageFailure(`--raft-shards "${text}" is not supported`, "a number from 1 to 16");
+  return Number(text);
+}
+
 /** Tells a backup of everything from jobs as JSON, by its first bytes. */
 async function holdsEverything(session: Session, path: string): Promise<boolean> {
   for await (const part of session.io.readParts(path) as AsyncIterable<Buffer>)
@@ -141,11 +157,11 @@ async function restoreOffline(
   session: Session,
   path: string,
   directory: string,
-  cluster: string | undefined,
+  request: { cluster: string | undefined; shards: number | undefined },
 ): Promise<void> {
   const { restoreDirectory, examineBackupFile } = await session.io.load.backups();
   try {
-    const found = session.dryRun ? await examineBackupFile(path) : await restoreDirectory(path, directory, { cluster });
+    const found = session.dryRun ? await examineBackupFile(path) : await restoreDirectory(path, directory, request);
     const restored = {
       content_digest: found.contentDigest,
       live_jobs: found.liveJobs,
@@ -156,11 +172,12 @@ async function restoreOffline(
       return;
     if (session.dryRun) session.did(`${path} can be restored; nothing was changed (dry run)`);
     else session.did(`Restored: ${found.liveJobs} live and ${found.finishedJobs} finished jobs into ${directory}`);
-    if (!session.dryRun && session.io.stdoutIsTty) session.hint(`corvo server --data-dir ${directory}`);
+    const shards = request.shards === undefined ? "" : ` --raft-shards ${request.shards}`;
+    if (!session.dryRun && session.io.stdoutIsTty) session.hint(`corvo server --data-dir ${directory}${shards}`);
   } catch (error) {
     if (error instanceof Error && error.name === "BackupDamaged")
       throw new Failure(exitCodes.failed, error.message, { hint: "nothing was changed" });
-    if (error instanceof Error && error.name === "RestoreRefused")
+    if (error instanceof Error && ["RestoreRefused", "RestoreImpossible"].includes(error.name))
       throw new Failure(exitCodes.wrongState, error.message);
     throw error;
   }

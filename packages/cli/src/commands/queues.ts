@@ -85,7 +85,7 @@ function queueVerb(name: string, summary: string, more: string, past: string): C
     async run(session, [queue], flags) {
       await guardQueueName(session, queue, `corvo ${name} ${queue}`);
       const answer = await session.client.call("POST", `/api/v1/queues/${segment(queue)}/${name}`, {
-        body: "{}",
+        body: encodeObject({ note: text(flags, "note") }),
         requestId: text(flags, "requestId"),
       });
       session.wrote(answer, queue, `Queue ${queue} ${past}`);
@@ -93,12 +93,20 @@ function queueVerb(name: string, summary: string, more: string, past: string): C
   };
 }
 
-export const pause = queueVerb(
+const pauseVerb = queueVerb(
   "pause",
   "stop fetches from a queue",
   "Enqueue, ack and timers continue, and running jobs finish. Undo: corvo resume.",
   "paused",
 );
+export const pause: CommandSpec = {
+  ...pauseVerb,
+  examples: ["corvo pause emails.send", 'corvo pause emails.send --note "INC-4412"', "corvo pause emails.send -o json"],
+  flags: [
+    { flags: "--note <text>", description: "why; the audit log and corvo explain have it" },
+    ...(pauseVerb.flags ?? []),
+  ],
+};
 export const resume = queueVerb("resume", "allow fetches from a queue again", "Also ends a drain.", "resumed");
 const drainVerb = queueVerb(
   "drain",

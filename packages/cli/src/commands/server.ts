@@ -1,8 +1,8 @@
+import { closest } from "@corvo/sdk/where";
 import type { ServerFlag } from "@corvo/server";
 import type { CommandSpec } from "../command.js";
 import { usageFailure } from "../failure.js";
 import type { Session } from "../session.js";
-import { closest } from "../similar.js";
 import { wrapWords } from "../wrap.js";
 
 type Given = Record<string, string>;

@@ -1,3 +1,4 @@
+import type { Client } from "../client.js";
 import type { CommandSpec } from "../command.js";
 import type { Queue } from "../queues.js";
 import { printTable } from "../table.js";
@@ -16,6 +17,18 @@ interface ClusterStatus {
   nodes?: { id: string }[];
 }
 
+/** What needs a person. Empty for servers that do not know it. */
+async function attentionOf(client: Pick<Client, "search">): Promise<{ message: string }[]> {
+  try {
+    const { text } = await client.search("/api/v1/live", '{"watch":{"topics":["overview"]}}');
+    return (
+      (JSON.parse(text) as { state: { attention?: { items?: { message: string }[] } } }).state.attention?.items ?? []
+    );
+  } catch {
+    return [];
+  }
+}
+
 export const status: CommandSpec = {
   name: "status",
   group: "Server",
@@ -24,12 +37,18 @@ export const status: CommandSpec = {
   examples: ["corvo status", "corvo status -o json", "corvo status --server http://10.0.0.1:8080"],
   watch: true,
   async run(session) {
-    const [cluster, queues] = await Promise.all([
+    const [cluster, queues, attention] = await Promise.all([
       session.client.call("GET", "/api/v1/cluster/status"),
       session.client.call("GET", "/api/v1/queues"),
+      attentionOf(session.client),
     ]);
-    const both = `{"cluster":${cluster.text.trimEnd()},"queues":${queues.text.trimEnd()}}`;
-    if (session.object(both)) return;
+    const parts = {
+      cluster: cluster.text.trimEnd(),
+      queues: queues.text.trimEnd(),
+      attention: JSON.stringify(attention),
+    };
+    const all = Object.entries(parts).map(([name, json]) => `"${name}":${json}`);
+    if (session.object(`{${all.join(",")}}`)) return;
     const node = JSON.parse(cluster.text) as ClusterStatus;
     if (session.output === "name") return session.lines((node.nodes ?? []).map((each) => each.id));
     const state = node.status ?? node.state?.toLowerCase() ?? "unknown";
@@ -43,6 +62,7 @@ export const status: CommandSpec = {
       node.live_jobs !== undefined && `Live jobs: ${node.live_jobs}`,
     ].filter(Boolean);
     if (more.length > 0) session.line(more.join("  "));
+    for (const { message } of attention) session.line(c.yellow(`Needs attention: ${message}`));
     session.line("");
     const rows = JSON.parse(queues.text) as Queue[];
     if (rows.length === 0) session.line("No queues");

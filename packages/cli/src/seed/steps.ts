@@ -174,7 +174,41 @@ const approvals: Step = async (seeder) => {
 const held: Step = async (seeder) => {
   const id = await seeder.enqueue({ queue: "agents.research", payload: { task: "publish the report" } });
   await seeder.post(`jobs/${segment(id)}/hold`, {});
-  return [id];
+  return [id, await asking(seeder)];
+};
+
+/** An agent that has worked for a while and asks a person before it acts. */
+async function asking(seeder: Seeder): Promise<string> {
+  const queue = "agents.outreach";
+  const payload = { goal: "tell customers about their renewal" };
+  const id = await seeder.enqueue({ queue, payload, agent: { max_iterations: 8, max_cost_usd: 2 } });
+  for (let round = 1; round <= 4; round++) {
+    const job = await seeder.fetch(queue);
+    if (!job) break;
+    const cost = { ...usage(round), cost_usd: 0.05 * round };
+    if (round < 4)
+      await seeder.ack(job, { agent_status: "continue", checkpoint: { did: did[round - 1] }, usage: cost });
+    else
+      await seeder.ack(job, {
+        agent_status: "hold",
+        hold_reason: "send 42 emails to customers",
+        result: wish,
+        usage: cost,
+      });
+  }
+  return id;
+}
+
+const did = ["searched the CRM", "chose the customers that renew in January", "wrote 42 drafts"];
+
+const wish = {
+  tool: "send_email",
+  times: 42,
+  args: {
+    to: "lena.park@globex.example and 41 more",
+    subject: "Your plan renews on 1 January",
+    body: "Hello Lena, your Team plan renews on 1 January at the same price. If you want to change the number of seats, answer before 28 December and we do it for you.",
+  },
 };
 
 const agent: Step = async (seeder) => {

@@ -104,6 +104,7 @@ export async function runCli(argv: readonly string[], around: Surroundings = {})
       outcome.files[path] = text;
       files[path] = text;
     },
+    exclusively: (_path, run) => run(),
     isFile: async (path) => files[path] !== undefined,
     receive: async (path, parts) => {
       const gathered: Uint8Array[] = [];
@@ -168,6 +169,7 @@ export async function runCli(argv: readonly string[], around: Surroundings = {})
       bench: missing("bench"),
       storage: missing("storage"),
       yaml: () => import("yaml"),
+      openid: () => import("openid-client"),
       ...around.load,
     },
   };

@@ -1,0 +1,89 @@
+import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { homedir } from "node:os";
+import { join } from "node:path";
+import { parse, stringify } from "yaml";
+
+/** What codeQ's command line remembers about a server, under codeQ's names. */
+export interface Profile {
+  baseUrl?: string;
+  iamBaseUrl?: string;
+  iamApiKey?: string;
+  token?: string;
+  producerToken?: string;
+  workerToken?: string;
+  admin?: boolean;
+}
+
+interface ProfileFile {
+  currentProfile?: string;
+  profiles?: Record<string, Profile>;
+}
+
+export type Environment = Readonly<Record<string, string | undefined>>;
+
+/** Options of every command. They win over the environment, which wins over the profile. */
+export interface GlobalFlags {
+  baseUrl?: string;
+  producerToken?: string;
+  workerToken?: string;
+  admin?: boolean;
+  profile?: string;
+  iamBaseUrl?: string;
+  iamApiKey?: string;
+}
+
+/** The file of the profiles, `config.yaml`, which only its owner can read. */
+export class Profiles {
+  private readonly folder: string;
+  private readonly path: string;
+  private readonly file: ProfileFile;
+  readonly name: string;
+
+  constructor(env: Environment, wanted: string | undefined) {
+    this.folder = env.CODEQ_CONFIG_DIR || join(homedir(), ".codeq");
+    this.path = join(this.folder, "config.yaml");
+    this.file = read(this.path);
+    this.name = wanted || env.CODEQ_PROFILE || this.file.currentProfile || "default";
+  }
+
+  get current(): Profile {
+    return this.file.profiles?.[this.name] ?? {};
+  }
+
+  /** Undefined values are removed. */
+  save(changes: Profile): void {
+    const profile = Object.fromEntries(
+      Object.entries({ ...this.current, ...changes }).filter(([, value]) => value !== undefined),
+    );
+    const profiles = { ...this.file.profiles, [this.name]: profile };
+    mkdirSync(this.folder, { recursive: true, mode: 0o700 });
+    writeFileSync(this.path, stringify({ ...this.file, currentProfile: this.name, profiles }), { mode: 0o600 });
+  }
+}
+
+function read(path: string): ProfileFile {
+  try {
+    return (parse(readFileSync(path, "utf8")) ?? {}) as ProfileFile;
+  } catch (cause) {
+    if ((cause as NodeJS.ErrnoException).code === "ENOENT") return {};
+    throw cause;
+  }
+}
+
+export type Settings = Required<Omit<Profile, "token">>;
+
+/** The values that count for one command. */
+export function settingsOf(flags: GlobalFlags, env: Environment, profile: Profile): Settings {
+  const baseUrl = flags.baseUrl || env.CODEQ_BASE_URL || profile.baseUrl || "http://localhost:8080";
+  const isLocal = ["localhost", "127.0.0.1"].includes(URL.canParse(baseUrl) ? new URL(baseUrl).hostname : "");
+  const ofEnvironment = env.CODEQ_ADMIN ? ["true", "1", "yes"].includes(env.CODEQ_ADMIN) : undefined;
+  return {
+    baseUrl: baseUrl.replace(/\/+$/, ""),
+    producerToken: flags.producerToken || env.CODEQ_PRODUCER_TOKEN || profile.producerToken || "producer-token",
+    workerToken: flags.workerToken || env.CODEQ_WORKER_TOKEN || profile.workerToken || "",
+    admin: flags.admin ?? ofEnvironment ?? profile.admin ?? isLocal,
+    iamBaseUrl:
+      flags.iamBaseUrl || env.CODEQ_IAM_BASE_URL || profile.iamBaseUrl || "https://api.storifly.ai/v1/accounts",
+    iamApiKey: flags.iamApiKey || env.CODEQ_IAM_API_KEY || profile.iamApiKey || "",
+  };
+}

@@ -1,0 +1,59 @@
+import { setTimeout as sleep } from "node:timers/promises";
+import type { CodeqApi } from "./client.js";
+
+export interface WorkerFlags {
+  events: string;
+  concurrency: string;
+  leaseSeconds: string;
+  waitSeconds: string;
+  ack: string;
+  nackDelay: string;
+}
+
+const pauseMs = 1000;
+
+/** `worker start`: claims tasks and ends each in the same way, to try things out. Runs until `stop`. */
+export async function startWorker(
+  api: CodeqApi,
+  token: string,
+  flags: WorkerFlags,
+  say: (line: string) => void,
+  stop: AbortSignal,
+): Promise<void> {
+  const commands = flags.events.split(",").map((one) => one.trim());
+  const wish = {
+    commands: commands.filter((one) => one !== ""),
+    leaseSeconds: Number(flags.leaseSeconds),
+    waitSeconds: Number(flags.waitSeconds),
+  };
+  const loop = async (): Promise<void> => {
+    while (!stop.aborted) {
+      try {
+        const { status, text } = await api.ask(token, "POST", "tasks/claim", wish);
+        if (status === 204) continue;
+        if (status !== 200) {
+          say(`[WARN] claim failed: ${status} ${text.trim()}`);
+          await sleep(pauseMs);
+          continue;
+        }
+        const task = JSON.parse(text) as { id: string; command: string; payload: string };
+        say(`[OK] Task claimed: ${task.id} ${task.command} ${task.payload}`);
+        await end(api, token, task.id, flags);
+      } catch (cause) {
+        say(`[WARN] ${(cause as Error).message}`);
+        await sleep(pauseMs);
+      }
+    }
+  };
+  await Promise.all(Array.from({ length: Math.max(1, Number(flags.concurrency) || 1) }, loop));
+}
+
+async function end(api: CodeqApi, token: string, id: string, { ack, nackDelay }: WorkerFlags): Promise<void> {
+  const path = `tasks/${encodeURIComponent(id)}`;
+  if (ack === "complete") {
+    const result = { handledBy: "codeq-cli", ts: new Date().toISOString() };
+    await api.call(token, "POST", `${path}/result`, { status: "COMPLETED", result });
+  } else if (ack === "nack")
+    await api.call(token, "POST", `${path}/nack`, { delaySeconds: Number(nackDelay), reason: "codeq" });
+  else if (ack === "abandon") await api.call(token, "POST", `${path}/abandon`);
+}

@@ -1,0 +1,105 @@
+import { type ImportBatch, type ImportCounts, type ImportedJob, tasksOf } from "../codeq/import.js";
+import { RedisConnection } from "../codeq/redis.js";
+import { type CommandGroup, type CommandSpec, text } from "../command.js";
+import { exitCodes, Failure, ServerRefusal, usageFailure } from "../failure.js";
+import type { Session } from "../session.js";
+
+const codeq: CommandSpec = {
+  name: "codeq",
+  group: "Operations",
+  summary: "add the tasks of a codeQ, from its Redis or KVRocks",
+  client: true,
+  mutates: true,
+  examples: [
+    "corvo import codeq --redis localhost:6666",
+    "corvo import codeq --redis kvrocks:6666 --redis-password secret --dry-run",
+    "corvo import codeq --redis kvrocks:6666 -o json",
+  ],
+  flags: [
+    { flags: "--redis <address>", description: "host and port of codeQ's Redis or KVRocks" },
+    { flags: "--redis-password <password>", description: "its password; default: the variable REDIS_PASSWORD" },
+  ],
+  notes: [
+    "codeQ can run meanwhile, but stop its workers: a task that ends there after it was copied runs again here. Tasks keep their order, state, payload, priority, time, callback, remaining attempts and result, and get new IDs, beside which the old ones work for a day; a tenant becomes a namespace. What the server refuses, for example a payload that is too large, is left out and listed. Nothing in Redis changes. After an interruption, repeat the command within a day: no task is added twice.",
+  ],
+  async run(session, _args, flags) {
+    const address = text(flags, "redis");
+    if (address === undefined) throw usageFailure("--redis is missing", "for example --redis localhost:6666");
+    const redis = await connect(address, text(flags, "redisPassword") ?? session.io.env.REDIS_PASSWORD);
+    const counts: ImportCounts = { open: 0, completed: 0, failed: 0, unreadable: [] };
+    const refused: Refused[] = [];
+    try {
+      const isNew = new Map<string, boolean | ServerRefusal>([["", false]]);
+      for await (const { tenant, jobs } of tasksOf(redis, counts)) {
+        if (!isNew.has(tenant)) isNew.set(tenant, await makeNamespace(session, tenant));
+        const made = isNew.get(tenant);
+        if (made instanceof ServerRefusal)
+          refused.push(...jobs.map(({ id }) => ({ id, error: `tenant "${tenant}": ${made.message}` })));
+        else if (!session.dryRun || !made) refused.push(...(await add(session, tenant, jobs)));
+      }
+    } finally {
+      redis.close();
+    }
+    const { open, completed, failed, unreadable } = counts;
+    if (!session.object({ open, completed, failed, unreadable, refused })) {
+      const all = open + completed + failed - refused.length;
+      session.did(`${all} tasks ${session.dryRun ? "can be" : "were"} added`);
+      if (completed + failed > 0) session.note(`${completed} were completed and ${failed} had failed`);
+      for (const { id, error } of refused.slice(0, listedMax)) session.note(`left out ${id}: ${error}`);
+      if (refused.length > listedMax) session.note(`left out: ${refused.length} in all; -o json lists them`);
+      if (unreadable.length > 0) session.note(`not readable: ${unreadable.slice(0, listedMax).join(", ")}`);
+    }
+    return unreadable.length + refused.length > 0 ? exitCodes.partly : exitCodes.ok;
+  },
+};
+
+const listedMax = 10;
+
+/** A task that the server did not accept. */
+interface Refused {
+  id: string;
+  error: string;
+}
+
+/** Adds the jobs of a batch. If the server refuses it, finds those at fault by halves. */
+async function add(session: Session, tenant: string, jobs: ImportBatch["jobs"]): Promise<Refused[]> {
+  const headers: Record<string, string> = tenant === "" ? {} : { "X-Corvo-Namespace": tenant };
+  const body = `{"jobs":[${jobs.map(({ text }: ImportedJob) => text).join(",")}]}`;
+  try {
+    await session.client.call("POST", "/api/v1/enqueue/batch", { body, headers });
+    return [];
+  } catch (cause) {
+    if (!(cause instanceof ServerRefusal) || (cause.status !== 400 && cause.status !== 413)) throw cause;
+    if (jobs.length === 1) return [{ id: jobs[0].id, error: cause.message }];
+    const half = Math.ceil(jobs.length / 2);
+    return [...(await add(session, tenant, jobs.slice(0, half))), ...(await add(session, tenant, jobs.slice(half)))];
+  }
+}
+
+async function connect(address: string, password: string | undefined): Promise<RedisConnection> {
+  try {
+    return await RedisConnection.open(address, password);
+  } catch (cause) {
+    throw new Failure(exitCodes.unreachable, `Redis at ${address}: ${(cause as Error).message}`);
+  }
+}
+
+/** False: there is one already. A refusal: no namespace can have this name. */
+async function makeNamespace(session: Session, name: string): Promise<boolean | ServerRefusal> {
+  try {
+    await session.client.call("POST", "/api/v1/namespaces", { body: JSON.stringify({ name }) });
+    return true;
+  } catch (cause) {
+    if (cause instanceof ServerRefusal && cause.status === 400) return cause;
+    if (!(cause instanceof ServerRefusal) || cause.status !== 409) throw cause;
+    return false;
+  }
+}
+
+/** Data of other systems. */
+export const imports: CommandGroup = {
+  name: "import",
+  group: "Operations",
+  summary: "take over the data of another system",
+  subcommands: [codeq],
+};
