@@ -1,0 +1,48 @@
+// Builds the pages to dist/ui, with a gzip and a brotli copy of each file. The same sources give the same bytes.
+import { readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { fileURLToPath } from "node:url";
+import { brotliCompressSync, constants, gzipSync } from "node:zlib";
+import react from "@vitejs/plugin-react";
+import { build } from "vite";
+
+const here = fileURLToPath(new URL(".", import.meta.url));
+
+/**
+ * Emits the shared worker as one more entry of the same bundle, so that it loads the files that the page has loaded. Vite's own
+ * workers are bundled alone, which costs 36 KB.
+ */
+const liveWorker = {
+  name: "live-worker",
+  resolveId: (id) => (id === "virtual:live-worker" ? `\0${id}` : undefined),
+  load(id) {
+    if (id !== "\0virtual:live-worker") return undefined;
+    const file = this.emitFile({ type: "chunk", id: join(here, "src/live/worker.ts"), name: "live" });
+    return `export default import.meta.ROLLUP_FILE_URL_${file};`;
+  },
+};
+
+export async function buildDashboard(outDir = join(here, "dist", "ui")) {
+  rmSync(outDir, { recursive: true, force: true });
+  // A test may have started this, and React's files for development are twice as large.
+  process.env.NODE_ENV = "production";
+  await build({
+    root: here,
+    base: "./",
+    configFile: false,
+    logLevel: "warn",
+    mode: "production",
+    plugins: [react(), liveWorker],
+    // The Content-Security-Policy of the pages refuses data: URLs.
+    build: { outDir, emptyOutDir: true, assetsInlineLimit: 0, modulePreload: { polyfill: false }, target: "es2022" },
+  });
+  for (const name of readdirSync(outDir, { recursive: true })) {
+    if (!/\.(js|css|svg)$/.test(name)) continue;
+    const path = join(outDir, name);
+    const bytes = readFileSync(path);
+    writeFileSync(`${path}.gz`, gzipSync(bytes, { level: 9 }));
+    writeFileSync(`${path}.br`, brotliCompressSync(bytes, { params: { [constants.BROTLI_PARAM_QUALITY]: 11 } }));
+  }
+}
+
+if (process.argv[1] === fileURLToPath(import.meta.url)) await buildDashboard();

@@ -1,0 +1,46 @@
+import {
+  create,
+  type DescMessage,
+  type DescMethodUnary,
+  type MessageInitShape,
+  type MessageShape,
+  toJsonString,
+} from "@bufbuild/protobuf";
+import { quoted } from "../words/shell.js";
+import { chosenNamespace, namespaceHeaders } from "./namespace.js";
+import { apiUrl } from "./transport.js";
+
+/** A call of the API: enough to make it, to know which permission it needs, and to write it down for a shell. */
+export interface Call<Response = unknown> {
+  readonly method: DescMethodUnary;
+  readonly input: MessageInitShape<DescMessage>;
+  /** The same on the command line. Empty: there is no command for it. */
+  readonly command: string;
+  /** Only its type is used. */
+  readonly response?: Response;
+}
+
+export function call<I extends DescMessage, O extends DescMessage>(
+  method: DescMethodUnary<I, O>,
+  input: MessageInitShape<I>,
+  command = "",
+): Call<MessageShape<O>> {
+  return { method: method as unknown as DescMethodUnary, input, command };
+}
+
+/** The command line, in the namespace that was chosen. */
+export function commandOf({ command }: Call): string {
+  return chosenNamespace === "" || command === "" ? command : `${command} -n ${quoted(chosenNamespace)}`;
+}
+
+/** The same with curl: every method of the API takes JSON. `open`: the server needs no key. */
+export function curlOf({ method, input }: Call, open: boolean): string {
+  const json = toJsonString(method.input, create(method.input, input));
+  const headers = Object.entries({ "Content-Type": "application/json", ...namespaceHeaders(chosenNamespace) });
+  return [
+    `curl ${quoted(`${apiUrl}/${method.parent.typeName}/${method.name}`)}`,
+    ...headers.map(([name, value]) => `-H ${quoted(`${name}: ${value}`)}`),
+    ...(open ? [] : [`-H "X-API-Key: $CORVO_API_KEY"`]),
+    `-d ${quoted(json)}`,
+  ].join(" ");
+}

@@ -1,0 +1,58 @@
+import { Code, ConnectError } from "@connectrpc/connect";
+import { ErrorDetailSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
+
+/** Why a call failed, as a page shows it. */
+export interface Refusal {
+  /** The server's word for programs, like `WRONG_STATE`. */
+  reason: string;
+  /** What happened, in one sentence. */
+  title: string;
+  /** What to do next. */
+  next: string;
+  /** The field of the request that was wrong. Empty: none. */
+  field: string;
+}
+
+/** Sentences for reasons that people meet. Others show the message of the server. */
+const sentences: Readonly<Record<string, readonly [title: string, next: string]>> = {
+  WRONG_STATE: ["The job is in another state by now.", "Nothing was changed."],
+  SCOPE_CHANGED: ["The jobs have changed since the preview.", "Look again."],
+  NOT_LEADER: ["There is no leader at the moment.", "You can read. Changes are refused until the election ends."],
+  OUTCOME_UNKNOWN: ["No answer came.", "The change may have happened: look before you try again."],
+  UNAVAILABLE: ["The server does not answer.", "This page tries again by itself."],
+  SHUTTING_DOWN: ["The server is stopping.", "This page tries again by itself."],
+  REQUEST_TIMEOUT: ["The search was stopped because it took too long.", "Add a queue, a state or a time."],
+  DISK_FULL: ["The disk of the server is full.", "Jobs can be completed and deleted, but not added."],
+  RATE_LIMITED: ["You have sent too many requests.", "Wait a few seconds."],
+  OVERLOADED: ["The server is busy.", "Try again in a few seconds."],
+};
+
+export function refusalOf(thrown: unknown): Refusal {
+  const error = ConnectError.from(thrown);
+  const detail = error.findDetails(ErrorDetailSchema)[0];
+  const reason = detail?.reason || (isSilence(error) ? "UNAVAILABLE" : Code[error.code].toUpperCase());
+  const [title, next] = sentences[reason] ?? [sentence(error.rawMessage), ""];
+  return { reason, title, next, field: detail?.field ?? "" };
+}
+
+/** The server has not answered, or says that it cannot at the moment. */
+export function isSilence(thrown: unknown): boolean {
+  const error = ConnectError.from(thrown);
+  if (error.code === Code.Canceled) return false;
+  const answered = error.findDetails(ErrorDetailSchema).length > 0;
+  return error.code === Code.Unavailable || (!answered && error.code === Code.Unknown);
+}
+
+export function isSignedOut(thrown: unknown): boolean {
+  return ConnectError.from(thrown).code === Code.Unauthenticated;
+}
+
+/** Messages of the server start with a small letter and have no full stop. */
+function sentence(message: string): string {
+  const text = message.charAt(0).toUpperCase() + message.slice(1);
+  return /[.!?]$/.test(text) ? text : `${text}.`;
+}
+
+export function isForbidden(thrown: unknown): boolean {
+  return ConnectError.from(thrown).code === Code.PermissionDenied;
+}

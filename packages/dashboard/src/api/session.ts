@@ -1,0 +1,48 @@
+import type { DescMethod } from "@bufbuild/protobuf";
+import { type Client, createClient } from "@connectrpc/connect";
+import { AuthService, type WhoAmIResponse } from "@corvo/gen/corvo/v1/auth_pb.js";
+import { createContext, useContext } from "react";
+import { transport } from "./transport.js";
+
+export const auth: Client<typeof AuthService> = createClient(AuthService, transport);
+
+/** Who uses the page, and what they may do. */
+export class Session {
+  private readonly methods: ReadonlyMap<string, { permission: string; allowed: boolean }>;
+
+  constructor(readonly who: WhoAmIResponse) {
+    this.methods = new Map(who.capabilities.map((capability) => [capability.method, capability]));
+  }
+
+  may(method: DescMethod): boolean {
+    return this.mayCall(`/${method.parent.typeName}/${method.name}`);
+  }
+
+  /** `path`: like `/corvo.v1.QueueService/ListQueues`. */
+  mayCall(path: string): boolean {
+    return this.methods.get(path)?.allowed ?? false;
+  }
+
+  /** The permission that a method needs, like `queues:pause`. */
+  needs(method: DescMethod): string {
+    return this.methods.get(`/${method.parent.typeName}/${method.name}`)?.permission ?? method.name;
+  }
+}
+
+export const SessionContext = createContext<Session | undefined>(undefined);
+
+/** Only below the sign-in, where there is always one. */
+export function useSession(): Session {
+  const session = useContext(SessionContext);
+  if (session === undefined) throw new Error("there is no session here");
+  return session;
+}
+
+/** Exchanges a key for a cookie that scripts cannot read. Rejects if the server does not know the key. */
+export async function signIn(key: string): Promise<void> {
+  await auth.signIn({ key });
+}
+
+export async function signOut(): Promise<void> {
+  await auth.signOut({});
+}

@@ -1,0 +1,31 @@
+import type { Interceptor, StreamResponse, UnaryResponse } from "@connectrpc/connect";
+import { createConnectTransport } from "@connectrpc/connect-web";
+import { noteAnswer, noteSilence } from "../live/pulse.js";
+import { isSilence } from "./errors.js";
+import { addHeaders } from "./headers.js";
+import { chosenNamespace, namespaceHeaders } from "./namespace.js";
+
+/** Address of the API: one level above `/ui/`, whatever a proxy puts before it. */
+export const apiUrl = new URL("..", document.baseURI).href.replace(/\/$/, "");
+
+/** Tells the badge in the top bar how old the numbers are. */
+const watch: Interceptor = (next) => async (request) => {
+  let response: UnaryResponse | StreamResponse;
+  try {
+    response = await next(request);
+  } catch (cause) {
+    if (isSilence(cause)) noteSilence();
+    else noteAnswer();
+    throw cause;
+  }
+  noteAnswer();
+  return response;
+};
+
+export const transport = createConnectTransport({
+  baseUrl: apiUrl,
+  interceptors: [watch, addHeaders(namespaceHeaders(chosenNamespace))],
+});
+
+/** Calls in the namespace of the credential, whichever one the pages show. */
+export const homeTransport = createConnectTransport({ baseUrl: apiUrl, interceptors: [watch] });

@@ -1,0 +1,88 @@
+import { TransportProvider, useQuery } from "@connectrpc/connect-query";
+import { AuthService } from "@corvo/gen/corvo/v1/auth_pb.js";
+import { QueryClient, QueryClientProvider } from "@tanstack/react-query";
+import { Suspense, useEffect, useMemo } from "react";
+import { isForbidden, isSignedOut, isSilence } from "./api/errors.js";
+import { chosenNamespace, enterNamespace } from "./api/namespace.js";
+import { Session, SessionContext } from "./api/session.js";
+import { transport } from "./api/transport.js";
+import { Guarded } from "./components/guarded.js";
+import { PageHead } from "./components/page-head.js";
+import { Failed, Loading } from "./components/panel-state.js";
+import { Link } from "./router/link.js";
+import { navigate, usePath } from "./router/location.js";
+import { match } from "./router/match.js";
+import { moved, routes } from "./router/routes.js";
+import { AppShell } from "./shell/shell.js";
+import { SignIn } from "./shell/sign-in.js";
+import { useZone } from "./shell/zone.js";
+
+const queries = new QueryClient({
+  defaultOptions: { queries: { retry: (failures, cause) => isSilence(cause) && failures < 2, staleTime: 1000 } },
+});
+
+export function App() {
+  return (
+    <TransportProvider transport={transport}>
+      <QueryClientProvider client={queries}>
+        <Gate />
+      </QueryClientProvider>
+    </TransportProvider>
+  );
+}
+
+/** Asks who it is before any page. */
+function Gate() {
+  const { data, error, refetch } = useQuery(AuthService.method.whoAmI, {}, { staleTime: 60_000 });
+  const zone = useZone();
+  // Another key has signed in, which may not see the namespace that was chosen in this tab.
+  const isStray = error !== null && isForbidden(error) && chosenNamespace !== "";
+  useEffect(() => {
+    if (isStray) enterNamespace("");
+  }, [isStray]);
+  const session = useMemo(() => data && new Session(data), [data]);
+  if (error && isSignedOut(error))
+    return (
+      <SignIn
+        onSignedIn={() => {
+          queries.clear();
+          void refetch();
+        }}
+      />
+    );
+  if (session === undefined) return error ? <Failed error={error} retry={() => void refetch()} /> : <Loading />;
+  return (
+    <SessionContext value={session}>
+      <AppShell key={zone}>
+        <CurrentPage />
+      </AppShell>
+    </SessionContext>
+  );
+}
+
+function CurrentPage() {
+  const path = usePath().replace(/\/$/, "");
+  const next = Object.hasOwn(moved, path) ? moved[path] : undefined;
+  useEffect(() => {
+    if (next !== undefined) navigate(next, { replace: true });
+  }, [next]);
+  if (next !== undefined) return null;
+  for (const [pattern, Page] of routes) {
+    const params = match(pattern, path);
+    if (params !== undefined)
+      return (
+        <Guarded key={path}>
+          <Suspense fallback={<Loading />}>
+            <Page params={params} />
+          </Suspense>
+        </Guarded>
+      );
+  }
+  return (
+    <PageHead title="There is no such page">
+      <Link className="btn" to="">
+        Go to the overview
+      </Link>
+    </PageHead>
+  );
+}

@@ -1,0 +1,175 @@
+import type { ReactNode } from "react";
+import { roundUp } from "../words/series.js";
+import { clock } from "../words/time.js";
+import type { StateName } from "./data.js";
+
+export interface Line {
+  name: string;
+  tone: StateName;
+  /** One for each interval, oldest first. Undefined: not measured. */
+  values: readonly (number | undefined)[];
+  /** So that two lines differ without colour. */
+  dashed?: boolean;
+  /** Filled below. */
+  area?: boolean;
+}
+
+export interface ChartProps {
+  title: string;
+  lines: readonly Line[];
+  /** Drawn as bars, with a single line. */
+  bars?: boolean;
+  /** Time of the last value. */
+  endMs: number;
+  /** Length of an interval. */
+  stepMs: number;
+  format(value: number): string;
+  /** In place of the legend. */
+  note?: ReactNode;
+  /** As wide as the page, not a third of it. */
+  wide?: boolean;
+}
+
+export const chartWidth = 400;
+export const chartHeight = 120;
+const [width, height] = [chartWidth, chartHeight];
+
+/** Some series over the same intervals. Its name says the latest values. */
+export function Chart({ title, lines, bars, endMs, stepMs, format, note, wide }: ChartProps) {
+  const all = lines.flatMap(({ values }) => values.filter((value) => value !== undefined));
+  const top = roundUp(Math.max(0, ...all));
+  const said = lines.map(({ name, values }) => `${name} ${sayLast(values, format)}`).join(", ");
+  return (
+    <ChartFrame
+      title={title}
+      wide={wide}
+      said={`now ${said}`}
+      note={
+        note ?? (
+          <span className="key">
+            {lines.map(({ name, tone, dashed }) => (
+              <span key={name} className={`s-${tone} ${dashed ? "dash" : ""}`}>
+                {name}
+              </span>
+            ))}
+          </span>
+        )
+      }
+      marks={[top, top / 2, 0].map(format)}
+      endMs={endMs}
+      spanMs={(lines[0].values.length - 1) * stepMs}
+    >
+      {lines.map((line) =>
+        bars ? <Bars key={line.name} line={line} top={top} /> : <Curve key={line.name} line={line} top={top} />,
+      )}
+    </ChartFrame>
+  );
+}
+
+interface FrameProps {
+  title: string;
+  wide?: boolean;
+  /** For those who do not see it. */
+  said: string;
+  /** Beside the title. */
+  note: ReactNode;
+  /** At the right edge, from the top to the bottom. */
+  marks: readonly string[];
+  endMs: number;
+  spanMs: number;
+  /** Drawn on `chartWidth` x `chartHeight`. */
+  children: ReactNode;
+}
+
+/** Title, axes and lines of a chart. */
+export function ChartFrame({ title, wide, said, note, marks, endMs, spanMs, children }: FrameProps) {
+  return (
+    <figure className={wide ? "w6" : "w2"}>
+      <figcaption className="cap">
+        <h2>{title}</h2>
+        {note}
+      </figcaption>
+      <svg className="chart" height={height + 26} role="img" aria-label={`${title}: ${said}`}>
+        <svg
+          className="plot"
+          y="6"
+          height={height}
+          viewBox={`0 0 ${width} ${height}`}
+          preserveAspectRatio="none"
+          aria-hidden
+        >
+          <path className="base" d={`M0 ${height}H${width}`} />
+          <path className="grid" d={`M0 ${height / 2}H${width}M0 0H${width}`} />
+          {children}
+        </svg>
+        {marks.map((mark, i) => {
+          const y = 10 + (i * height) / (marks.length - 1);
+          return (
+            <text key={y} className="y" x="100%" y={y}>
+              {mark}
+            </text>
+          );
+        })}
+        <svg className="plot" height={height + 26} aria-hidden>
+          {[0, 0.25, 0.5, 0.75, 1].map((share, i) => (
+            <text
+              key={share}
+              x={`${i * 25}%`}
+              y={height + 22}
+              textAnchor={i === 0 ? "start" : i === 4 ? "end" : "middle"}
+            >
+              {clock(endMs - (1 - share) * spanMs, endMs, { seconds: false })}
+            </text>
+          ))}
+        </svg>
+      </svg>
+    </figure>
+  );
+}
+
+function sayLast(values: readonly (number | undefined)[], format: (value: number) => string): string {
+  const last = values.findLast((value) => value !== undefined);
+  return last === undefined ? "not measured" : format(last);
+}
+
+function Curve({ line: { values, tone, dashed, area }, top }: { line: Line; top: number }) {
+  const step = width / Math.max(1, values.length - 1);
+  let path = "";
+  let pen = "M";
+  for (const [i, value] of values.entries()) {
+    if (value === undefined) pen = "M";
+    else {
+      path += `${pen}${(i * step).toFixed(1)} ${(height - (value / top) * height).toFixed(1)}`;
+      // A value without neighbours would be a line without length, which is not drawn.
+      if (pen === "M" && values[i + 1] === undefined) path += "h.1";
+      pen = "L";
+    }
+  }
+  const isWhole = area && path !== "" && !path.includes("M", 1);
+  const first = values.findIndex((value) => value !== undefined) * step;
+  const last = values.findLastIndex((value) => value !== undefined) * step;
+  return (
+    <>
+      {isWhole && <path className={`area s-${tone}`} d={`${path}L${last} ${height}L${first} ${height}Z`} />}
+      <path className={`s-${tone} ${dashed ? "dash" : ""}`} d={path} />
+    </>
+  );
+}
+
+function Bars({ line: { values, tone }, top }: { line: Line; top: number }) {
+  const step = width / values.length;
+  return values.map((value, i) => {
+    const size = ((value ?? 0) / top) * height;
+    return (
+      <rect
+        // biome-ignore lint/suspicious/noArrayIndexKey: the place is what a bar is
+        key={i}
+        className={`s-${tone}`}
+        x={(i * step + step * 0.15).toFixed(1)}
+        width={(step * 0.7).toFixed(1)}
+        y={(height - size).toFixed(1)}
+        height={size.toFixed(1)}
+      />
+    );
+  });
+}

@@ -1,0 +1,31 @@
+import type { Choice as OneChoice } from "./form.js";
+import { Icon } from "./icon.js";
+import { Menu } from "./menu.js";
+
+/** One of several values, as a button that names the present one. */
+export function Choice({
+  label,
+  value,
+  choices,
+  onChoose,
+  className,
+}: {
+  /** What is chosen. */
+  label: string;
+  value: string;
+  choices: readonly OneChoice[];
+  onChoose(value: string): void;
+  className?: string;
+}) {
+  const items = choices.map((choice) => ({
+    label: choice.label,
+    chosen: choice.value === value,
+    act: () => onChoose(choice.value),
+  }));
+  return (
+    <Menu title={label} items={items} className={className}>
+      {choices.find((choice) => choice.value === value)?.label ?? value}
+      <Icon name="down" small />
+    </Menu>
+  );
+}

@@ -1,0 +1,32 @@
+import type { Ref } from "react";
+import { type Call, commandOf, curlOf } from "../api/call.js";
+import { copyText } from "./copy.js";
+
+const known = new WeakMap<Element, Call>();
+
+/** Attributes of an element that makes a call, so that a key can copy it. `all`: it stands for its whole page or dialog. */
+export function copies<E extends Element>(call: Call | undefined, all = false): { ref?: Ref<E> } {
+  if (call === undefined) return {};
+  const ref = (element: E | null): void => {
+    if (element) known.set(element, call);
+  };
+  return { "data-copies": all ? "all" : "", ref } as { ref: Ref<E> };
+}
+
+/** The call under the pointer or with the focus, otherwise that of the open dialog or of the page. */
+export function callInReach(): Call | undefined {
+  const place = document.querySelector("dialog[open]") ?? document;
+  const near = [...place.querySelectorAll("[data-copies]:is(:hover, :focus)")].at(-1);
+  const element = near ?? place.querySelector("[data-copies=all]");
+  return element ? known.get(element) : undefined;
+}
+
+/** Keys that copy, and as what. */
+export const copyKeys = { Y: "command", C: "curl" } as const;
+
+/** `open`: the server needs no key. */
+export function copyCall(call: Call, as: "command" | "curl", open: boolean): void {
+  const command = as === "command" ? commandOf(call) : "";
+  if (command !== "") void copyText(command, "Copied as a command");
+  else void copyText(curlOf(call, open), "Copied for curl");
+}

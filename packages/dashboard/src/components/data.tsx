@@ -1,0 +1,123 @@
+import { useNow } from "../live/pulse.js";
+import { amount, exact, age as inWords, rate } from "../words/numbers.js";
+import { bothZones } from "../words/time.js";
+import { Icon, type IconName } from "./icon.js";
+
+export type StateName =
+  | "pending"
+  | "blocked"
+  | "scheduled"
+  | "active"
+  | "held"
+  | "retrying"
+  | "completed"
+  | "dead"
+  | "cancelled";
+
+/** A state: its icon in colour, its word as text. `chip`: with a background, for the head of a page. */
+export function StateMark({
+  state,
+  icon,
+  word,
+  chip,
+}: {
+  state: StateName;
+  icon?: IconName;
+  word?: string;
+  chip?: boolean;
+}) {
+  return (
+    <span className={`state s-${state} ${chip ? "chip" : ""}`}>
+      <Icon name={icon ?? state} />
+      {word ?? state}
+    </span>
+  );
+}
+
+/** The tail of an id tells jobs apart, so the middle is cut. */
+export function JobId({ id }: { id: string }) {
+  return (
+    <span className="job-id" title={id}>
+      <i>{id.length > 16 ? `${id.slice(0, 9)}…` : ""}</i>
+      {id.length > 16 ? id.slice(-6) : id}
+    </span>
+  );
+}
+
+/** A number in a table: short, with all digits as its title. Zero is faint, or a word like `–`. */
+export function Amount({ value, tone }: { value: number | bigint; tone?: StateName }) {
+  const n = Number(value);
+  if (n === 0) return <span className="zero">0</span>;
+  return (
+    <span className={tone ? `tone s-${tone}` : undefined} title={n >= 10_000 ? exact(value) : undefined}>
+      {amount(value)}
+    </span>
+  );
+}
+
+/** A number a second. Zero is faint. */
+export function Rate({ value }: { value: number }) {
+  return value === 0 ? <span className="zero">0</span> : <span>{rate(value)}</span>;
+}
+
+/** Time since a moment. It goes on by itself. Undefined: `–`. */
+export function Age({ since }: { since: number | undefined }) {
+  const now = useNow();
+  if (since === undefined) return <span className="zero">–</span>;
+  return <time title={bothZones(since)}>{inWords(now - since)}</time>;
+}
+
+/** How much of a limit is used. */
+export function Bar({ share, tone }: { share: number; tone?: StateName }) {
+  return (
+    <svg className={`bar ${tone ? `s-${tone}` : ""}`} aria-hidden>
+      <rect width={`${Math.min(100, Math.max(0, share * 100))}%`} height="4" />
+    </svg>
+  );
+}
+
+/** Used and available slots, with a bar if there is a limit. `unlimited`: what is written in place of a limit. */
+export function Slots({ used, limit, unlimited = "∞" }: { used: number; limit: number; unlimited?: string }) {
+  return (
+    <span className="slots">
+      {limit > 0 ? <Bar share={used / limit} tone={used >= limit ? "held" : undefined} /> : <span />}
+      <span className="n">
+        {amount(used)}
+        {(limit > 0 || unlimited !== "") && <span className="u"> / {limit > 0 ? amount(limit) : unlimited}</span>}
+      </span>
+    </span>
+  );
+}
+
+/** The shape of some numbers over time, without axes. */
+export function Spark({ values, tone = "pending" }: { values: readonly number[]; tone?: StateName }) {
+  if (values.length < 2) return null;
+  const max = Math.max(1, ...values);
+  const line = values
+    .map((value, i) => `${((i / (values.length - 1)) * 100).toFixed(1)} ${(17 - (value / max) * 17).toFixed(1)}`)
+    .join("L");
+  return (
+    <svg className={`spark s-${tone}`} viewBox="0 0 100 18" preserveAspectRatio="none" aria-hidden>
+      <path className="fill" d={`M${line}L100 17L0 17Z`} />
+      <path d={`M${line}`} />
+    </svg>
+  );
+}
+
+/** The same as bars, for numbers that are mostly zero. */
+export function SparkBars({ values, tone = "pending" }: { values: readonly number[]; tone?: StateName }) {
+  const max = Math.max(1, ...values);
+  const step = 100 / Math.max(1, values.length);
+  return (
+    <svg className={`spark s-${tone}`} viewBox="0 0 100 18" preserveAspectRatio="none" aria-hidden>
+      <path className="base" d="M0 17.5H100" />
+      {values.map((value, i) => {
+        const height = value === 0 ? 0 : 3 + (value / max) * 14;
+        return (
+          // biome-ignore lint/suspicious/noArrayIndexKey: the place is what a bar is
+          <rect key={i} x={i * step + step * 0.15} width={step * 0.7} y={17 - height} height={height} />
+        );
+      })}
+    </svg>
+  );
+}

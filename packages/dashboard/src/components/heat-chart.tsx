@@ -1,0 +1,43 @@
+import { heatOf } from "../words/heat.js";
+import { duration } from "../words/numbers.js";
+import { ChartFrame, chartHeight, chartWidth } from "./chart.js";
+
+export interface HeatProps {
+  title: string;
+  /** A histogram for each interval, oldest first. */
+  histograms: readonly (readonly bigint[])[];
+  /** Upper bounds of the buckets. */
+  boundsMs: readonly bigint[];
+  /** In words. */
+  said: string;
+  endMs: number;
+  stepMs: number;
+}
+
+/** How long many things took, over time: one row for each bucket of a histogram. */
+export function HeatChart({ title, histograms, boundsMs, said, endMs, stepMs }: HeatProps) {
+  const { cells, rows, edges } = heatOf(histograms, boundsMs);
+  const [stepX, stepY] = [chartWidth / Math.max(1, histograms.length), chartHeight / rows];
+  return (
+    <ChartFrame
+      title={title}
+      said={said}
+      note={<span className="t-12 muted">stronger: more jobs</span>}
+      marks={edges.map((ms) => duration(ms))}
+      endMs={endMs}
+      spanMs={(histograms.length - 1) * stepMs}
+    >
+      {cells.map(({ column, row, share }) => (
+        <rect
+          key={`${column} ${row}`}
+          className="s-active"
+          x={(column * stepX).toFixed(1)}
+          width={(stepX * 0.94).toFixed(1)}
+          y={(chartHeight - (row + 1) * stepY).toFixed(1)}
+          height={(stepY * 0.94).toFixed(1)}
+          opacity={(0.12 + 0.68 * share).toFixed(2)}
+        />
+      ))}
+    </ChartFrame>
+  );
+}

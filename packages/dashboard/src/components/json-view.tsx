@@ -1,0 +1,137 @@
+import { useMemo, useState } from "react";
+import { jsonLines } from "../words/json-lines.js";
+import { bytes } from "../words/numbers.js";
+import { Button } from "./button.js";
+import { saveFile } from "./save-file.js";
+
+/** Longer documents open as text, because a tree of them would take long. */
+const treeBytesMax = 256 * 1024;
+/** Longer documents can only be downloaded. */
+const textBytesMax = 2 * 1024 * 1024;
+/** Lines that are drawn at first. */
+const linesStep = 1000;
+
+export interface JsonViewProps {
+  /** The document as the server has sent it. */
+  text: string;
+  /** Name of a downloaded file, without its ending. */
+  name: string;
+  /** What can be done with a value that was clicked. */
+  onValue?: { label: string; act(path: string, value: string): void };
+}
+
+/** A JSON document. It is never parsed to numbers, so all digits are shown. */
+export function JsonView({ text, name, onValue }: JsonViewProps) {
+  const [wantsText, setWantsText] = useState(false);
+  const isLarge = text.length > treeBytesMax;
+  if (text.length > textBytesMax)
+    return (
+      <div className="panel pad">
+        <p>{bytes(text.length)} are too many to show.</p>
+        <Download text={text} name={name} />
+      </div>
+    );
+  return (
+    <>
+      {isLarge && (
+        <p className="path">
+          {bytes(text.length)}, shown as text <Download text={text} name={name} />
+        </p>
+      )}
+      {!isLarge && (
+        <span className="seg json-form">
+          <button type="button" aria-pressed={!wantsText} onClick={() => setWantsText(false)}>
+            Tree
+          </button>
+          <button type="button" aria-pressed={wantsText} onClick={() => setWantsText(true)}>
+            Text
+          </button>
+        </span>
+      )}
+      {isLarge || wantsText ? (
+        // biome-ignore lint/a11y/noNoninteractiveTabindex: it scrolls
+        <pre className="json raw" tabIndex={0}>
+          {text}
+        </pre>
+      ) : (
+        <Tree text={text} onValue={onValue} />
+      )}
+    </>
+  );
+}
+
+function Tree({ text, onValue }: Pick<JsonViewProps, "text" | "onValue">) {
+  const lines = useMemo(() => jsonLines(text), [text]);
+  const [folded, setFolded] = useState<ReadonlySet<number>>(new Set());
+  const [chosen, setChosen] = useState<number>();
+  const [limit, setLimit] = useState(linesStep);
+  const shown: number[] = [];
+  for (let i = 0; i < lines.length && shown.length < limit; i++) {
+    shown.push(i);
+    if (folded.has(i)) i = lines[i].end ?? i;
+  }
+  const fold = (at: number): void => {
+    const next = new Set(folded);
+    if (!next.delete(at)) next.add(at);
+    setFolded(next);
+  };
+  const value = chosen === undefined ? undefined : lines[chosen];
+  return (
+    <>
+      {value && value.path !== "" && (
+        <p className="path">
+          <span className="mono">{value.path}</span>
+          {onValue && !/^[{[]/.test(value.value) && (
+            <Button kind="quiet" onClick={() => onValue.act(value.path, value.value)}>
+              {onValue.label}
+            </Button>
+          )}
+        </p>
+      )}
+      {/* biome-ignore lint/a11y/noNoninteractiveTabindex: it scrolls */}
+      <pre className="json" tabIndex={0}>
+        {shown.map((at) => {
+          const { depth, key, value, comma, end, items } = lines[at];
+          const isFolded = folded.has(at);
+          const after = isFolded ? lines[end!].comma : comma;
+          return (
+            // biome-ignore lint/a11y/noStaticElementInteractions: a shortcut for the mouse; the search box does the same
+            // biome-ignore lint/a11y/useKeyWithClickEvents: as above
+            <span key={at} className={at === chosen ? "on" : undefined} onClick={() => setChosen(at)}>
+              <i>{at + 1}</i>
+              {"  ".repeat(depth)}
+              {key && (
+                <>
+                  <b>{key}</b>:{" "}
+                </>
+              )}
+              {end === undefined ? (
+                value
+              ) : (
+                <button type="button" aria-expanded={!isFolded} onClick={() => fold(at)}>
+                  {isFolded
+                    ? `${value} ${items} ${items === 1 ? "item" : "items"} ${value === "{" ? "}" : "]"}`
+                    : value}
+                </button>
+              )}
+              {after && ","}
+            </span>
+          );
+        })}
+      </pre>
+      {limit < lines.length && (
+        <Button kind="quiet" onClick={() => setLimit(limit + 10 * linesStep)}>
+          Show more lines
+        </Button>
+      )}
+    </>
+  );
+}
+
+function Download({ text, name }: { text: string; name: string }) {
+  return (
+    <Button icon="download" onClick={() => saveFile(`${name}.json`, "application/json", text)}>
+      Download
+    </Button>
+  );
+}

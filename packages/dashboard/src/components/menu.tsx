@@ -1,0 +1,104 @@
+import type { DescMethod } from "@bufbuild/protobuf";
+import { type KeyboardEvent, type ReactNode, useId, useLayoutEffect, useRef, useState } from "react";
+import type { Call } from "../api/call.js";
+import { useSession } from "../api/session.js";
+import { Button, type ButtonProps } from "./button.js";
+import { copies } from "./copies.js";
+import { Icon, type IconName } from "./icon.js";
+
+export interface MenuItem {
+  label: string;
+  /** Absent: a tick stands here if it is `chosen`. */
+  icon?: IconName;
+  /** What it does, or its key, in a few words. */
+  hint?: string;
+  /** Needed to use it. */
+  method?: DescMethod;
+  /** What it does, if that is known before. */
+  call?: Call;
+  /** The one that holds now. */
+  chosen?: boolean;
+  act(): void;
+}
+
+/** A button that opens a list of things to do. `null` draws a line. The browser closes it on Escape and on a click elsewhere. */
+export function Menu({
+  items,
+  children,
+  ...button
+}: { items: readonly (MenuItem | null)[]; children?: ReactNode } & ButtonProps) {
+  const id = useId();
+  const list = useRef<HTMLDivElement>(null);
+  const opener = useRef<HTMLSpanElement>(null);
+  const [open, setOpen] = useState(false);
+  const session = useSession();
+
+  // After each rendering, because more items may have come.
+  useLayoutEffect(() => {
+    if (!open) return;
+    const { left, right, bottom, top } = opener.current!.firstElementChild!.getBoundingClientRect();
+    const { offsetWidth, offsetHeight, style } = list.current!;
+    style.left = `${Math.max(8, left + offsetWidth > innerWidth - 8 ? right - offsetWidth : left)}px`;
+    style.top = `${bottom + offsetHeight + 8 > innerHeight ? Math.max(8, top - offsetHeight - 4) : bottom + 4}px`;
+  });
+  useLayoutEffect(() => {
+    if (open) list.current!.querySelector<HTMLElement>("[role=menuitem]")?.focus();
+  }, [open]);
+  const move = (event: KeyboardEvent): void => {
+    const all = [...list.current!.querySelectorAll<HTMLElement>("[role=menuitem]")];
+    const now = all.indexOf(document.activeElement as HTMLElement);
+    const to = { ArrowDown: now + 1, ArrowUp: now - 1, Home: 0, End: -1 }[event.key];
+    if (to === undefined) return;
+    event.preventDefault();
+    all.at(to % all.length)?.focus();
+  };
+  return (
+    <span ref={opener} className="menu-opener">
+      <Button {...button} popoverTarget={id} aria-haspopup="menu" aria-expanded={open}>
+        {children}
+      </Button>
+      <div
+        ref={list}
+        id={id}
+        className="menu"
+        role="menu"
+        tabIndex={-1}
+        popover="auto"
+        onKeyDown={move}
+        onToggle={(event) => setOpen(event.newState === "open")}
+      >
+        {open &&
+          items.map((item, i) => {
+            // biome-ignore lint/suspicious/noArrayIndexKey: lines have no other name
+            if (item === null) return <hr key={i} />;
+            const method = item.call?.method ?? item.method;
+            const forbidden = method !== undefined && !session.may(method);
+            return (
+              <button
+                key={item.label}
+                {...copies<HTMLButtonElement>(item.call)}
+                type="button"
+                role="menuitem"
+                tabIndex={-1}
+                aria-current={item.chosen || undefined}
+                onPointerMove={(event) => event.currentTarget.focus()}
+                aria-disabled={forbidden || undefined}
+                onClick={() => {
+                  if (forbidden) return;
+                  list.current!.hidePopover();
+                  item.act();
+                }}
+              >
+                <Icon
+                  name={forbidden ? "lock" : (item.icon ?? "completed")}
+                  className={item.icon || item.chosen ? "" : "blank"}
+                />
+                {item.label}
+                <span>{forbidden ? `needs ${session.needs(method)}` : item.hint}</span>
+              </button>
+            );
+          })}
+      </div>
+    </span>
+  );
+}

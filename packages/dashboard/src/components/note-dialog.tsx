@@ -1,0 +1,32 @@
+import { useState } from "react";
+import { useAct } from "../api/act.js";
+import type { Call } from "../api/call.js";
+import { Dialog } from "./dialog.js";
+import { TextField } from "./form.js";
+
+export interface NoteDialogProps {
+  title: string;
+  /** Text of the button. */
+  action: string;
+  /** What it does, with the note. */
+  callWith(note: string): Call;
+  done: string;
+  onClose(): void;
+}
+
+/** Does something and says why. The audit log and the events have the note. */
+export function NoteDialog({ title, action, callWith, done, onClose }: NoteDialogProps) {
+  const act = useAct();
+  const [note, setNote] = useState("");
+  return (
+    <Dialog
+      title={title}
+      action={action}
+      call={callWith(note)}
+      onAct={() => act(callWith(note), { done })}
+      onClose={onClose}
+    >
+      <TextField label="Why, for the audit log" value={note} onText={setNote} maxLength={1000} />
+    </Dialog>
+  );
+}

@@ -1,0 +1,66 @@
+import { type ReactNode, useEffect } from "react";
+import type { Call } from "../api/call.js";
+import { chosenNamespace } from "../api/namespace.js";
+import { useSession } from "../api/session.js";
+import { copies, copyCall } from "./copies.js";
+import { copyText } from "./copy.js";
+import { Menu, type MenuItem } from "./menu.js";
+
+export interface PageHeadProps {
+  title: string;
+  /** A number behind the title. */
+  count?: string;
+  /** One sentence: is it fine, and if not, why. Its bold part stands alone. */
+  answer?: ReactNode;
+  /** Replaces the title where it needs more than text. `title` still names the tab. */
+  heading?: ReactNode;
+  /** Buttons and fields. */
+  children?: ReactNode;
+  /** Reads what the page shows. It can be copied from the menu, and with shift and y. */
+  call?: Call;
+  /** More that can be done, at the beginning of the menu. */
+  menu?: readonly (MenuItem | null)[];
+}
+
+/** The beginning of each page. */
+export function PageHead({ title, count, answer, heading, children, call, menu = [] }: PageHeadProps) {
+  useEffect(() => {
+    document.title = `${title} · Corvo`;
+  }, [title]);
+  return (
+    <header className="page-head">
+      <div>
+        {heading ?? (
+          <h1>
+            {title} {count !== undefined && <span className="faint">{count}</span>}
+          </h1>
+        )}
+        {answer !== undefined && <p className="answer">{answer}</p>}
+      </div>
+      {children}
+      {call && <More call={call} items={menu} />}
+    </header>
+  );
+}
+
+function More({ call, items }: { call: Call; items: readonly (MenuItem | null)[] }) {
+  const { open } = useSession().who;
+  const link = (): string => {
+    const url = new URL(location.href);
+    if (chosenNamespace !== "") url.searchParams.set("ns", chosenNamespace);
+    return url.href;
+  };
+  const copying: MenuItem[] = [
+    { label: "Copy as command", icon: "terminal", hint: "⇧Y", act: () => copyCall(call, "command", open) },
+    { label: "Copy for curl", icon: "copy", hint: "⇧C", act: () => copyCall(call, "curl", open) },
+    { label: "Copy link", icon: "link", act: () => void copyText(link()) },
+  ];
+  return (
+    <Menu
+      {...copies<HTMLButtonElement>(call, true)}
+      icon="more"
+      label="More for this page"
+      items={[...items, ...(items.length > 0 ? [null] : []), ...copying.slice(call.command === "" ? 1 : 0)]}
+    />
+  );
+}

@@ -1,0 +1,65 @@
+import type { ReactNode } from "react";
+import { isForbidden, refusalOf } from "../api/errors.js";
+import { useLater } from "../live/pulse.js";
+import { Button } from "./button.js";
+import { copyText } from "./copy.js";
+import { Icon } from "./icon.js";
+
+/** In place of data while there are none. After 150 ms the shape of a list appears. */
+export function Loading() {
+  const visible = useLater(150);
+  const long = useLater(2000);
+  return (
+    <div className="panel pad" aria-busy>
+      {visible && [1, 2, 3, 4].map((line) => <span key={line} className="bone" />)}
+      {long && <p className="t-12 muted">Still looking. A queue or a shorter time makes it faster.</p>}
+    </div>
+  );
+}
+
+/** Nothing is there. Says what would be, and what makes it appear. */
+export function Empty({ title, children, command }: { title: string; children?: ReactNode; command?: string }) {
+  return (
+    <div className="panel pad">
+      <h2>{title}</h2>
+      {children !== undefined && <p className="muted">{children}</p>}
+      {command !== undefined && (
+        <div className="snippet">
+          <code>{command}</code>
+          <Button kind="quiet" icon="copy" label="Copy the command" onClick={() => copyText(command)} />
+        </div>
+      )}
+    </div>
+  );
+}
+
+/** The call has failed. Never drawn as an empty list. */
+export function Failed({ error, retry }: { error: unknown; retry?: () => void }) {
+  const { title, next, reason } = refusalOf(error);
+  const forbidden = isForbidden(error);
+  return (
+    <div className="panel pad" role="alert">
+      <h2 className={forbidden ? "" : "tone s-dead"}>
+        <Icon name={forbidden ? "lock" : "warn"} />
+        {title}
+      </h2>
+      {next !== "" && <p className="muted">{next}</p>}
+      <p className="t-12 faint">
+        {retry && !forbidden && <Button onClick={retry}>Try again</Button>} {reason}
+      </p>
+    </div>
+  );
+}
+
+/** Draws what a query has: its data, or why there are none. */
+export function Loaded<T>({
+  query,
+  children,
+}: {
+  query: { data: T | undefined; error: unknown; refetch(): unknown };
+  children(data: T): ReactNode;
+}) {
+  if (query.data !== undefined) return children(query.data);
+  if (query.error) return <Failed error={query.error} retry={() => void query.refetch()} />;
+  return <Loading />;
+}

@@ -1,0 +1,73 @@
+import { type KeyboardEvent, useState } from "react";
+import { Button } from "./button.js";
+import { Icon } from "./icon.js";
+
+export interface ChipFacts {
+  text: string;
+  name: string;
+  /** With its operator, unless that is `:`. */
+  value: string;
+}
+
+export interface QueryBoxProps {
+  chips: readonly ChipFacts[];
+  /** Why the query cannot be understood. */
+  fault?: { message: string; hint: string };
+  placeholder: string;
+  onAdd(typed: string): void;
+  onRemove(index: number): void;
+  onClear(): void;
+}
+
+/** Conditions as chips, and a field for the next one. Backspace at its beginning takes the last chip back into the field. */
+export function QueryBox({ chips, fault, placeholder, onAdd, onRemove, onClear }: QueryBoxProps) {
+  const [typed, setTyped] = useState("");
+  const onKeyDown = (event: KeyboardEvent): void => {
+    if (event.key === "Enter" && typed.trim() !== "") {
+      onAdd(typed);
+      setTyped("");
+    } else if (event.key === "Backspace" && typed === "" && chips.length > 0) {
+      event.preventDefault();
+      setTyped(chips.at(-1)!.text);
+      onRemove(chips.length - 1);
+    }
+  };
+  return (
+    <>
+      <search className="query">
+        <Icon name="search" className="muted" />
+        {chips.map((chip, i) => (
+          <span key={chip.text} className="chip">
+            <span className="k">{chip.name}</span>
+            {chip.value}
+            <button type="button" aria-label={`Remove ${chip.name}`} onClick={() => onRemove(i)}>
+              <Icon name="close" small />
+            </button>
+          </span>
+        ))}
+        <input
+          aria-label="Add a condition"
+          data-query
+          placeholder={placeholder}
+          value={typed}
+          spellCheck={false}
+          autoComplete="off"
+          aria-invalid={fault !== undefined || undefined}
+          onChange={(event) => setTyped(event.target.value)}
+          onKeyDown={onKeyDown}
+        />
+        {(chips.length > 0 || fault) && (
+          <Button kind="quiet" onClick={onClear}>
+            Clear
+          </Button>
+        )}
+        <kbd aria-hidden>/</kbd>
+      </search>
+      {fault && (
+        <p className="query-fault" role="alert">
+          <b className="tone s-dead">Not understood: {fault.message}.</b> {fault.hint}
+        </p>
+      )}
+    </>
+  );
+}

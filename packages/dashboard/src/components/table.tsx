@@ -1,0 +1,150 @@
+import { type ReactNode, useRef } from "react";
+import { Icon } from "./icon.js";
+import { useVisibleRows } from "./visible-rows.js";
+
+export interface Column<Row> {
+  title: string;
+  /** What a cell shows. */
+  cell(row: Row): ReactNode;
+  /** What the head shows instead of the title. */
+  head?: ReactNode;
+  /** Numbers stand right. */
+  number?: boolean;
+  /** Hidden in windows below 1366 pixels. */
+  low?: boolean;
+  /** Place on a phone, where a row has two lines: 1 and 2 at the left, 3 and 4 at the right. Others are hidden there. */
+  phone?: 1 | 2 | 3 | 4;
+  /** The title is not seen, only read aloud. */
+  quiet?: boolean;
+  /** A value to sort by. Undefined: the column does not sort. */
+  order?(row: Row): number | string;
+  className?: string;
+}
+
+export interface Sorting {
+  title: string;
+  down: boolean;
+}
+
+export interface TableProps<Row> {
+  /** What the rows are, for screen readers. */
+  label: string;
+  /** Class with the widths of the columns: `--cols`. */
+  layout: string;
+  columns: readonly Column<Row>[];
+  rows: readonly Row[];
+  idOf(row: Row): string;
+  /** Rows above the others, like sums. */
+  top?: ReactNode;
+  sorting?: Sorting;
+  onSort?(sorting: Sorting): void;
+  /** Class of a row. */
+  look?(row: Row): string;
+  /** Undefined: rows cannot be selected. */
+  selected?: ReadonlySet<string>;
+  /** Number of all rows, of which `rows` are the first. -1: unknown. */
+  total?: number;
+}
+
+/** Rows of one grid. They keep their places while their values change. Of long tables, only the rows in sight are drawn. */
+export function DataTable<Row>(props: TableProps<Row>) {
+  const { label, layout, columns, rows, idOf, top, look, selected, total } = props;
+  const body = useRef<HTMLDivElement>(null);
+  const { first, end, before, after } = useVisibleRows(rows.length, body);
+  const isPart = end - first < rows.length || total !== undefined;
+  return (
+    <div className={layout} role="table" aria-label={label} aria-rowcount={isPart ? (total ?? rows.length) : undefined}>
+      <div role="rowgroup">
+        <Head {...props} />
+        {top}
+      </div>
+      <div ref={body} role="rowgroup" style={{ paddingTop: before, paddingBottom: after }}>
+        {rows.slice(first, end).map((row, i) => {
+          const id = idOf(row);
+          const chosen = selected?.has(id);
+          return (
+            <div
+              key={id}
+              data-row={id}
+              className={`tr ${look?.(row) ?? ""} ${chosen ? "selected" : ""}`}
+              role="row"
+              aria-rowindex={isPart ? first + i + 2 : undefined}
+            >
+              {columns.map((column) => (
+                <span key={column.title} role="cell" className={cellClass(column)}>
+                  {column.cell(row)}
+                </span>
+              ))}
+            </div>
+          );
+        })}
+      </div>
+    </div>
+  );
+}
+
+function Head<Row>({ columns, sorting, onSort }: TableProps<Row>) {
+  return (
+    <div className="tr th" role="row">
+      {columns.map((column) => {
+        const { title, head, quiet, order } = column;
+        const sorted = sorting?.title === title;
+        const arrow = sorted && <Icon name={sorting.down ? "down" : "up"} small />;
+        const sort = (): void => onSort?.({ title, down: sorted ? !sorting.down : true });
+        return (
+          <span
+            key={title}
+            role="columnheader"
+            className={cellClass(column)}
+            aria-sort={sorted ? (sorting.down ? "descending" : "ascending") : undefined}
+          >
+            {head ??
+              (quiet ? (
+                <span className="hidden">{title}</span>
+              ) : order && onSort ? (
+                <button type="button" onClick={sort}>
+                  {title}
+                  {arrow}
+                </button>
+              ) : (
+                title
+              ))}
+          </span>
+        );
+      })}
+    </div>
+  );
+}
+
+function cellClass<Row>({ number, low, phone, className = "" }: Column<Row>): string {
+  return [number && "n", low && "lo", phone && `p${phone}`, className].filter(Boolean).join(" ");
+}
+
+/**
+ * The rows in the order that they had when they were sorted: a row does not move under the pointer because its values change. New ones
+ * follow at the end. `key` says what the order depends on; when it changes, the rows are sorted again.
+ */
+export function useSteadyOrder<Row>(sorted: readonly Row[], idOf: (row: Row) => string, key: string): Row[] {
+  const order = useRef({ key: "", ids: [] as string[] });
+  if (order.current.key !== key) order.current = { key, ids: sorted.map(idOf) };
+  const byId = new Map(sorted.map((row) => [idOf(row), row]));
+  const known = order.current.ids.filter((id) => byId.has(id));
+  const added = [...byId.keys()].filter((id) => !order.current.ids.includes(id));
+  order.current.ids = [...known, ...added];
+  return order.current.ids.map((id) => byId.get(id)!);
+}
+
+/** Sorts by a column. Rows that are equal keep their order. */
+export function sortRows<Row>(
+  rows: readonly Row[],
+  columns: readonly Column<Row>[],
+  sorting: Sorting | undefined,
+): Row[] {
+  const order = columns.find(({ title }) => title === sorting?.title)?.order;
+  if (order === undefined) return [...rows];
+  const direction = sorting!.down ? -1 : 1;
+  return [...rows].sort((a, b) => {
+    const [x, y] = [order(a), order(b)];
+    return x === y ? 0 : (x < y ? -1 : 1) * direction;
+  });
+}

@@ -1,0 +1,71 @@
+import { useEffect, useRef, useSyncExternalStore } from "react";
+import { Button } from "./button.js";
+import { Icon } from "./icon.js";
+
+export interface ToastFacts {
+  text: string;
+  failed?: boolean;
+  undo?: () => void;
+}
+
+let shown: (ToastFacts & { id: number }) | undefined;
+let ids = 0;
+let timer: ReturnType<typeof setTimeout> | undefined;
+const listeners = new Set<() => void>();
+
+function show(next: typeof shown): void {
+  shown = next;
+  for (const listener of listeners) listener();
+}
+
+/** Says what has happened, for 5 s, or 20 s if it can be undone or has failed. One at a time: the latest. */
+export function toast(facts: ToastFacts): void {
+  clearTimeout(timer);
+  show({ ...facts, id: ++ids });
+  timer = setTimeout(() => show(undefined), facts.undo || facts.failed ? 20_000 : 5000);
+}
+
+export function Toasts() {
+  const now = useSyncExternalStore(
+    (listener) => {
+      listeners.add(listener);
+      return () => listeners.delete(listener);
+    },
+    () => shown,
+  );
+  // Above dialogs, so that the user sees why a dialog stays open.
+  const place = useRef<HTMLDivElement>(null);
+  useEffect(() => {
+    if (now === undefined) return;
+    const element = place.current!;
+    element.showPopover();
+    return () => element.hidePopover();
+  }, [now]);
+  return (
+    <>
+      <div className="hidden" role="status">
+        {now?.text}
+      </div>
+      <div ref={place} className="toasts" popover="manual">
+        {now && (
+          <div key={now.id} className={`toast ${now.failed ? "failed" : ""}`}>
+            <Icon name={now.failed ? "warn" : "completed"} />
+            <span>{now.text}</span>
+            {now.undo && (
+              <Button
+                kind="quiet"
+                onClick={() => {
+                  now.undo?.();
+                  show(undefined);
+                }}
+              >
+                Undo
+              </Button>
+            )}
+            <Button kind="quiet" icon="close" label="Close" onClick={() => show(undefined)} />
+          </div>
+        )}
+      </div>
+    </>
+  );
+}

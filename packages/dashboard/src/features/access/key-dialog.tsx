@@ -1,0 +1,87 @@
+import { AuthService } from "@corvo/gen/corvo/v1/auth_pb.js";
+import { useState } from "react";
+import { useAct } from "../../api/act.js";
+import { call } from "../../api/call.js";
+import { Button } from "../../components/button.js";
+import { copyText } from "../../components/copy.js";
+import { Dialog } from "../../components/dialog.js";
+import { Select, TextField } from "../../components/form.js";
+import { useLive } from "../../live/use-live.js";
+import { corvo, flag } from "../../words/shell.js";
+
+const builtIn = [
+  { value: "readonly", label: "readonly: sees everything" },
+  { value: "worker", label: "worker: adds and runs jobs" },
+  { value: "operator", label: "operator: also changes jobs and queues" },
+  { value: "admin", label: "admin: also keys and settings" },
+];
+
+const lifetimes = [
+  { value: "", label: "Never" },
+  { value: "1", label: "In a day" },
+  { value: "30", label: "In 30 days" },
+  { value: "365", label: "In a year" },
+];
+
+const dayMs = 86_400_000;
+
+/** Creates a key and shows it once. */
+export function KeyDialog({ onClose }: { onClose(): void }) {
+  const act = useAct();
+  const custom = useLive(AuthService.method.listRoles, {}, { everyMs: false }).data?.roles ?? [];
+  const [name, setName] = useState("");
+  const [role, setRole] = useState("worker");
+  const [queueScope, setQueueScope] = useState("");
+  const [days, setDays] = useState("");
+  const [key, setKey] = useState("");
+  const roles = [
+    ...builtIn,
+    ...custom
+      .filter((one) => !builtIn.some(({ value }) => value === one.name))
+      .map((one) => ({ value: one.name, label: one.name })),
+  ];
+  const add = (expiresAt: string) =>
+    call(
+      AuthService.method.setApiKey,
+      { name: name.trim(), role, queueScope: queueScope.trim(), expiresAt },
+      corvo(
+        ...["keys", "create", name.trim() || "NAME", ...flag("role", role)],
+        ...[...flag("queues", queueScope.trim()), ...flag("expires-at", expiresAt)],
+      ),
+    );
+  const expiry = (): string => (days === "" ? "" : new Date(Date.now() + Number(days) * dayMs).toISOString());
+  const create = async (): Promise<boolean> => {
+    await act(add(expiry()), {
+      done: (response) => {
+        setKey(response.apiKey);
+        return `${name.trim()} is created`;
+      },
+    });
+    return false;
+  };
+  if (key !== "")
+    return (
+      <Dialog title={`The key ${name}`} action="Close" onAct={() => {}} onClose={onClose}>
+        <p>Copy it now. It is not shown again.</p>
+        <div className="snippet">
+          <code>{key}</code>
+          <Button kind="quiet" icon="copy" label="Copy the key" onClick={() => copyText(key)} />
+        </div>
+      </Dialog>
+    );
+  return (
+    <Dialog
+      title="Create key"
+      action="Create key"
+      blocked={name.trim() === "" ? "Type a name first" : undefined}
+      call={add(expiry())}
+      onAct={create}
+      onClose={onClose}
+    >
+      <TextField label="Name, as the audit log shows it" value={name} onText={setName} maxLength={255} />
+      <Select label="Role" value={role} choices={roles} onChoose={setRole} />
+      <TextField label="Queues, like emails.*,reports" placeholder="all" value={queueScope} onText={setQueueScope} />
+      <Select label="Expires" value={days} choices={lifetimes} onChoose={setDays} />
+    </Dialog>
+  );
+}

@@ -1,0 +1,126 @@
+import { type ApiKey, AuthService } from "@corvo/gen/corvo/v1/auth_pb.js";
+import { useState } from "react";
+import { useAct } from "../../api/act.js";
+import { call } from "../../api/call.js";
+import { useSession } from "../../api/session.js";
+import { ActionButton } from "../../components/button.js";
+import { Age, StateMark } from "../../components/data.js";
+import { DestroyDialog } from "../../components/dialog.js";
+import { Menu, type MenuItem } from "../../components/menu.js";
+import { PageHead } from "../../components/page-head.js";
+import { Empty, Loaded } from "../../components/panel-state.js";
+import { type Column, DataTable } from "../../components/table.js";
+import { useNow } from "../../live/pulse.js";
+import { useLive } from "../../live/use-live.js";
+import { corvo, flag } from "../../words/shell.js";
+import { clock, msOf } from "../../words/time.js";
+import { KeyDialog } from "./key-dialog.js";
+import { AccessTabs } from "./tabs.js";
+
+const { listApiKeys, setApiKey, deleteApiKey } = AuthService.method;
+const revoke = ({ keyHash, name }: ApiKey) =>
+  call(deleteApiKey, { keyHash }, corvo("keys", "revoke", name, ...flag("y", true)));
+
+export default function KeysPage() {
+  const keys = useLive(listApiKeys, {}, { everyMs: 30_000 });
+  const { who } = useSession();
+  const [adds, setAdds] = useState(false);
+  const [doomed, setDoomed] = useState<ApiKey>();
+  const act = useAct();
+  return (
+    <>
+      <PageHead
+        title="Access"
+        call={call(listApiKeys, {}, corvo("keys", "list"))}
+        answer={
+          who.open ? (
+            <b>No key is needed yet. After the first one, every call needs a key.</b>
+          ) : (
+            <b>Callers need a key.</b>
+          )
+        }
+      >
+        <ActionButton method={setApiKey} kind="main" icon="plus" onClick={() => setAdds(true)}>
+          Create key
+        </ActionButton>
+      </PageHead>
+      <AccessTabs />
+      <Loaded query={keys}>
+        {({ keys: rows }) =>
+          rows.length === 0 ? (
+            <Empty title="No key yet" command="corvo keys create ada --role admin">
+              The first one has to be an admin.
+            </Empty>
+          ) : (
+            <DataTable
+              label="Keys"
+              layout="t-keys"
+              rows={rows}
+              idOf={({ keyHash }) => keyHash}
+              columns={[
+                ...columns,
+                {
+                  title: "Actions",
+                  quiet: true,
+                  className: "row-more",
+                  cell: (key) => <Actions apiKey={key} onDelete={() => setDoomed(key)} />,
+                },
+              ]}
+            />
+          )
+        }
+      </Loaded>
+      {adds && <KeyDialog onClose={() => setAdds(false)} />}
+      {doomed && (
+        <DestroyDialog
+          name={doomed.name}
+          title={`Delete the key ${doomed.name}`}
+          action="Delete key"
+          onClose={() => setDoomed(undefined)}
+          call={revoke(doomed)}
+          onAct={() => act(revoke(doomed), { done: `${doomed.name} is deleted` })}
+        >
+          <p>
+            Programs that use it are refused at once.
+            {doomed.name === who.principal && " You use it yourself: you will be signed out."}
+          </p>
+        </DestroyDialog>
+      )}
+    </>
+  );
+}
+
+const columns: Column<ApiKey>[] = [
+  { title: "Name", phone: 1, cell: ({ name }) => <b>{name}</b> },
+  { title: "Role", phone: 3, cell: ({ role }) => role },
+  { title: "Queues", phone: 2, cell: ({ queueScope }) => queueScope || <span className="faint">all</span> },
+  { title: "Namespace", className: "muted", cell: ({ namespace }) => namespace || "default" },
+  { title: "Status", cell: (key) => <Status apiKey={key} /> },
+  { title: "Used", number: true, phone: 4, cell: ({ lastUsedAt }) => <Age since={msOf(lastUsedAt)} /> },
+  {
+    title: "Created",
+    number: true,
+    low: true,
+    className: "muted",
+    cell: ({ createdAt }) => <Age since={msOf(createdAt)} />,
+  },
+];
+
+function Status({ apiKey: { enabled, expiresAt } }: { apiKey: ApiKey }) {
+  const now = useNow();
+  const end = msOf(expiresAt);
+  if (!enabled) return <StateMark state="cancelled" word="off" />;
+  if (end !== undefined && end < now) return <StateMark state="cancelled" word="expired" />;
+  return end === undefined ? (
+    <span className="muted">valid</span>
+  ) : (
+    <span className="muted">until {clock(end, now)}</span>
+  );
+}
+
+function Actions({ apiKey, onDelete }: { apiKey: ApiKey; onDelete(): void }) {
+  const items: MenuItem[] = [
+    { label: "Delete", icon: "trash", call: revoke(apiKey), hint: apiKey.keyHash.slice(0, 8), act: onDelete },
+  ];
+  return <Menu kind="quiet" icon="more" label={`More for ${apiKey.name}`} items={items} />;
+}

@@ -1,0 +1,79 @@
+import type { MessageInitShape } from "@bufbuild/protobuf";
+import { AuthService, type PermissionSchema, type Role } from "@corvo/gen/corvo/v1/auth_pb.js";
+import { useMemo, useState } from "react";
+import { useAct } from "../../api/act.js";
+import { call } from "../../api/call.js";
+import { useSession } from "../../api/session.js";
+import { Dialog } from "../../components/dialog.js";
+import { TextField } from "../../components/form.js";
+import { grantsOf, grantText, permissionsOf, resourcesOf } from "../../words/permissions.js";
+import { corvo, flag } from "../../words/shell.js";
+
+const nameRule = /^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$/;
+
+/** Creates a role, or changes what it may do. */
+export function RoleDialog({ role, onClose }: { role?: Role; onClose(): void }) {
+  const act = useAct();
+  const { capabilities } = useSession().who;
+  const resources = useMemo(() => resourcesOf(capabilities.map(({ permission }) => permission)), [capabilities]);
+  const [typedName, setName] = useState(role?.name ?? "");
+  const [granted, setGranted] = useState<ReadonlySet<string>>(() => grantsOf(role?.permissions ?? [], resources));
+  const name = typedName.trim();
+  const permissions = permissionsOf(granted, resources);
+  const toggle = (grant: string): void => {
+    const next = new Set(granted);
+    if (!next.delete(grant)) next.add(grant);
+    setGranted(next);
+  };
+  const fault = name === "" || nameRule.test(name) ? undefined : "Letters, digits, dots, dashes and underscores";
+  const set = setRole(name, permissions);
+  return (
+    <Dialog
+      title={role ? `Edit ${role.name}` : "Create role"}
+      action={role ? "Save role" : "Create role"}
+      blocked={
+        name === "" ? "Type a name first" : (fault ?? (permissions.length === 0 ? "Allow something" : undefined))
+      }
+      call={set}
+      onAct={() => act(set, { done: `${name} is ${role ? "changed" : "created"}` })}
+      onClose={onClose}
+    >
+      {!role && <TextField label="Name" value={typedName} onText={setName} fault={fault} spellCheck={false} />}
+      <div className="grants">
+        {resources.map(({ name: resource, actions }) => (
+          <fieldset key={resource}>
+            <legend>{resource}</legend>
+            <div>
+              {actions.map((action) => {
+                const grant = `${resource}:${action}`;
+                // Who may write may do everything but read.
+                const implied = action !== "write" && action !== "read" && granted.has(`${resource}:write`);
+                return (
+                  <label key={action} className={implied ? "faint" : undefined}>
+                    <input
+                      type="checkbox"
+                      className="check"
+                      checked={implied || granted.has(grant)}
+                      disabled={implied}
+                      onChange={() => toggle(grant)}
+                    />
+                    {action === "write" ? "every change" : action}
+                  </label>
+                );
+              })}
+            </div>
+          </fieldset>
+        ))}
+      </div>
+    </Dialog>
+  );
+}
+
+type Permissions = readonly MessageInitShape<typeof PermissionSchema>[];
+
+const setRole = (name: string, permissions: Permissions) =>
+  call(
+    AuthService.method.setRole,
+    { name, permissions: [...permissions] },
+    corvo("roles", "set", name || "NAME", ...permissions.flatMap((one) => flag("allow", grantText(one)))),
+  );

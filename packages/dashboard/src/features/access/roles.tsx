@@ -1,0 +1,98 @@
+import { AuthService, type Role } from "@corvo/gen/corvo/v1/auth_pb.js";
+import { useState } from "react";
+import { useAct } from "../../api/act.js";
+import { call } from "../../api/call.js";
+import { ActionButton } from "../../components/button.js";
+import { Dialog } from "../../components/dialog.js";
+import { Menu } from "../../components/menu.js";
+import { PageHead } from "../../components/page-head.js";
+import { Empty, Loaded } from "../../components/panel-state.js";
+import { type Column, DataTable } from "../../components/table.js";
+import { useLive } from "../../live/use-live.js";
+import { grantText } from "../../words/permissions.js";
+import { corvo } from "../../words/shell.js";
+import { RoleDialog } from "./role-dialog.js";
+import { AccessTabs } from "./tabs.js";
+
+const { listRoles, setRole, deleteRole } = AuthService.method;
+const remove = (name: string) => call(deleteRole, { name }, corvo("roles", "delete", name));
+
+export default function RolesPage() {
+  const roles = useLive(listRoles, {}, { everyMs: 30_000 });
+  const [edited, setEdited] = useState<Role | "new">();
+  const [doomed, setDoomed] = useState<string>();
+  const act = useAct();
+  const actions: Column<Role> = {
+    title: "Actions",
+    quiet: true,
+    className: "row-more",
+    cell: (role) => (
+      <Menu
+        kind="quiet"
+        icon="more"
+        label={`More for ${role.name}`}
+        items={[
+          { label: "Edit", icon: "edit", method: setRole, act: () => setEdited(role) },
+          { label: "Delete", icon: "trash", call: remove(role.name), act: () => setDoomed(role.name) },
+        ]}
+      />
+    ),
+  };
+  return (
+    <>
+      <PageHead
+        title="Access"
+        answer="A role says what a key may do. readonly, worker, operator and admin always exist."
+        call={call(listRoles, {}, corvo("roles", "list"))}
+      >
+        <ActionButton method={setRole} icon="plus" onClick={() => setEdited("new")}>
+          Create role
+        </ActionButton>
+      </PageHead>
+      <AccessTabs />
+      <Loaded query={roles}>
+        {({ roles: rows }) =>
+          rows.length === 0 ? (
+            <Empty title="No role of your own" command="corvo roles set triage --allow jobs:read+retry+cancel">
+              The four built-in roles are enough for most.
+            </Empty>
+          ) : (
+            <DataTable
+              label="Roles"
+              layout="t-roles"
+              columns={[...columns, actions]}
+              rows={rows}
+              idOf={({ name }) => name}
+            />
+          )
+        }
+      </Loaded>
+      {edited && <RoleDialog role={edited === "new" ? undefined : edited} onClose={() => setEdited(undefined)} />}
+      {doomed !== undefined && (
+        <Dialog
+          title={`Delete ${doomed}`}
+          action="Delete role"
+          danger
+          call={remove(doomed)}
+          onClose={() => setDoomed(undefined)}
+          onAct={() => act(remove(doomed), { done: `${doomed} is deleted` })}
+        >
+          <p>Keys with this role may do nothing that only this role allows.</p>
+        </Dialog>
+      )}
+    </>
+  );
+}
+
+const columns: Column<Role>[] = [
+  { title: "Role", phone: 1, cell: ({ name }) => <b>{name}</b> },
+  {
+    title: "May",
+    phone: 2,
+    className: "muted",
+    cell: ({ permissions }) => {
+      const text = permissions.map(grantText).join(", ");
+      return <span title={text}>{text}</span>;
+    },
+  },
+];

@@ -1,0 +1,39 @@
+import type { AuditLog } from "@corvo/gen/corvo/v1/auth_pb.js";
+import type { Column } from "../../components/table.js";
+import { useNow } from "../../live/pulse.js";
+import { changeText } from "../../words/audit.js";
+import { bothZones, clock } from "../../words/time.js";
+import { JobLink } from "../job/facts.js";
+
+export const auditColumns: Column<AuditLog>[] = [
+  { title: "Time", phone: 4, className: "muted", cell: ({ createdAt }) => <Time at={Date.parse(createdAt)} /> },
+  { title: "Who", phone: 1, cell: ({ principal }) => <b>{principal}</b> },
+  { title: "Role", className: "muted", low: true, cell: ({ role }) => role },
+  { title: "What", phone: 2, cell: (log) => <Change log={log} /> },
+  { title: "Note", className: "muted", low: true, cell: ({ note }) => note && <span title={note}>{note}</span> },
+  {
+    title: "Result",
+    phone: 3,
+    number: true,
+    cell: ({ statusCode }) =>
+      statusCode < 400 ? (
+        <span className="muted">{statusCode}</span>
+      ) : (
+        <span className="tone s-dead">{statusCode}</span>
+      ),
+  },
+];
+
+/** The path has all that the words leave out. */
+function Change({ log: { method, path, subject } }: { log: AuditLog }) {
+  return (
+    <span title={`${method} ${path}`}>
+      {changeText(method, path)}{" "}
+      {/^job_\w{20,}$/.test(subject) ? <JobLink id={subject} /> : <span className="muted">{subject}</span>}
+    </span>
+  );
+}
+
+function Time({ at }: { at: number }) {
+  return <time title={bothZones(at)}>{clock(at, useNow())}</time>;
+}

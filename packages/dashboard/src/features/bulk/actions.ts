@@ -1,0 +1,32 @@
+import type { IconName } from "../../components/icon.js";
+import { exact } from "../../words/numbers.js";
+
+/** What can be done with many jobs at once. */
+export type BulkAction = "retry" | "cancel" | "hold" | "move" | "delete" | "approve" | "reject" | "change_priority";
+
+interface Words {
+  /** Beginning of the button, like `Retry`. */
+  verb: string;
+  /** What has happened afterwards, like `312 jobs run again`. */
+  done: string;
+  icon: IconName;
+  key?: string;
+  /** Jobs are lost. */
+  destroys?: boolean;
+}
+
+export const actionWords: Readonly<Record<BulkAction, Words>> = {
+  retry: { verb: "Retry", done: "run again", icon: "retrying", key: "r" },
+  cancel: { verb: "Cancel", done: "are cancelled", icon: "cancelled", key: "c" },
+  hold: { verb: "Hold", done: "are held", icon: "held", key: "h" },
+  move: { verb: "Move", done: "are moved", icon: "move" },
+  delete: { verb: "Delete", done: "are deleted", icon: "trash", destroys: true },
+  approve: { verb: "Approve", done: "are approved", icon: "completed" },
+  reject: { verb: "Reject", done: "are rejected", icon: "dead", destroys: true },
+  change_priority: { verb: "Change the priority of", done: "have another priority", icon: "up" },
+};
+
+/** `Retry 308 jobs`. */
+export function actionText(action: BulkAction, jobs: number | bigint): string {
+  return `${actionWords[action].verb} ${exact(jobs)} ${Number(jobs) === 1 ? "job" : "jobs"}`;
+}

@@ -1,0 +1,48 @@
+import { JobService, JobState } from "@corvo/gen/corvo/v1/job_pb.js";
+import { useState } from "react";
+import { useAct } from "../../api/act.js";
+import { Button } from "../../components/button.js";
+import { StateMark } from "../../components/data.js";
+import { useLive } from "../../live/use-live.js";
+import { stateName } from "../../words/states.js";
+import { firstLine } from "../../words/why.js";
+import { retry } from "../job/calls.js";
+import { JobLink } from "../job/facts.js";
+
+/** Retries one of many jobs, and shows how it ends, before the others follow. */
+export function Canary({ jobId, onTried }: { jobId: string; onTried(): void }) {
+  const act = useAct();
+  const [tried, setTried] = useState(false);
+  const { data } = useLive(JobService.method.getJob, { jobId }, { everyMs: tried ? 1000 : false });
+  const job = data?.job;
+  const start = async (): Promise<void> => {
+    if (await act(retry(jobId), { done: "One job runs again" })) {
+      setTried(true);
+      onTried();
+    }
+  };
+  if (!tried)
+    return (
+      <p className="canary">
+        <Button onClick={() => void start()} blocked={job ? undefined : "It is being read"}>
+          Try one first
+        </Button>
+        <JobLink id={jobId} />
+      </p>
+    );
+  const state = job?.state ?? JobState.PENDING;
+  const last = job?.errors.at(-1);
+  const failed = state === JobState.DEAD || state === JobState.RETRYING;
+  return (
+    <p className="canary" role="status">
+      <StateMark state={stateName(state)} /> <JobLink id={jobId} />
+      <span className="muted">
+        {failed && last
+          ? firstLine(last.error)
+          : state === JobState.COMPLETED
+            ? `${job?.workerId ? `on ${job.workerId}. ` : ""}The others can follow.`
+            : "Wait for its end."}
+      </span>
+    </p>
+  );
+}

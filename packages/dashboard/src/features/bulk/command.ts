@@ -1,0 +1,22 @@
+import { corvo, flag } from "../../words/shell.js";
+import type { BulkAction } from "./actions.js";
+
+interface Choices {
+  ids: readonly string[];
+  /** The query that names the jobs, in place of their ids. */
+  where?: string;
+  queue: string;
+  /** Over which the jobs are spread. */
+  minutes: number;
+  note: string;
+}
+
+/** An action on many jobs as a command line. */
+export function bulkCommand(action: BulkAction, { ids, where, queue, minutes, note }: Choices): string {
+  const to = action === "move" ? queue || "QUEUE" : "";
+  const how = [...flag("spread", minutes > 0 ? `${minutes}m` : ""), ...flag("note", note)];
+  const bulk = corvo("bulk", action, ...flag("where", where), ...flag("to", to), ...how);
+  if (where !== undefined) return bulk;
+  if (how.length > 0) return `printf '%s\\n' ${ids.join(" ")} | ${bulk}`;
+  return corvo(action, ...ids, to, ...flag("y", action === "delete"));
+}

@@ -1,0 +1,135 @@
+import { fromJson, type JsonObject } from "@bufbuild/protobuf";
+import { useQuery } from "@connectrpc/connect-query";
+import { BulkService, type PreviewBulkResponse } from "@corvo/gen/corvo/v1/bulk_pb.js";
+import { SearchFilterSchema } from "@corvo/gen/corvo/v1/search_pb.js";
+import { whereFilter } from "@corvo/sdk/where";
+import { useMemo, useRef, useState } from "react";
+import { Dialog } from "../../components/dialog.js";
+import { Failed } from "../../components/panel-state.js";
+import { serverNow } from "../../live/pulse.js";
+import { Link } from "../../router/link.js";
+import { jobsWhere } from "../../words/addresses.js";
+import { count, exact } from "../../words/numbers.js";
+import { clock } from "../../words/time.js";
+import { actionWords, type BulkAction } from "./actions.js";
+import { Canary } from "./canary.js";
+import { Pace, Plan } from "./plan.js";
+
+/** Jobs that an action is for: some that were selected, or all that match a query. */
+export type Scope = { ids: readonly string[] } | { query: string };
+
+export interface PlanProps {
+  action: BulkAction;
+  scope: Scope;
+  onClose(): void;
+  onDone?(): void;
+}
+
+/** Says what will happen to how many jobs, then does exactly that. */
+export function PlanDialog({ scope, ...props }: PlanProps) {
+  if ("query" in scope) return <Matching {...props} query={scope.query} />;
+  const jobIds = [...scope.ids];
+  return <Plan {...props} jobs={jobIds.length} request={{ jobIds }} again={{ jobIds }} />;
+}
+
+function Matching({ query, ...props }: Omit<PlanProps, "scope"> & { query: string }) {
+  const filter = useMemo(() => fromJson(SearchFilterSchema, whereFilter(query, Date.now()) as JsonObject), [query]);
+  const { data, error } = useQuery(
+    BulkService.method.previewBulk,
+    { action: props.action, filter },
+    { staleTime: Number.POSITIVE_INFINITY, gcTime: 0, meta: { keepsRows: true } },
+  );
+  const [tried, setTried] = useState(false);
+  const [minutes, setMinutes] = useState("");
+  if (error)
+    return (
+      <Dialog title="The jobs could not be counted" action="Close" onAct={() => {}} onClose={props.onClose}>
+        <Failed error={error} />
+      </Dialog>
+    );
+  const left = data && data.eligible - (tried ? 1n : 0n);
+  const canTry = props.action === "retry" && data !== undefined && data.eligible > 1n && data.sample[0] !== undefined;
+  return (
+    <Plan
+      {...props}
+      jobs={left}
+      request={{ token: data?.token, unchanged: true }}
+      again={{ filter }}
+      where={query}
+      minutes={minutes}
+      steps={
+        data && (
+          <>
+            <Counted preview={data} action={props.action} query={query} />
+            {canTry && (
+              <li className={tried ? "done" : "next"}>
+                <h3>
+                  One tried first <span className="muted">canary</span>
+                </h3>
+                <Canary jobId={data.sample[0]} onTried={() => setTried(true)} />
+              </li>
+            )}
+          </>
+        )
+      }
+    >
+      {props.action === "retry" && <Pace jobs={Number(left ?? 0n)} minutes={minutes} onMinutes={setMinutes} />}
+    </Plan>
+  );
+}
+
+const groupsShown = 4;
+
+/** What the preview has found. */
+function Counted({ preview, action, query }: { preview: PreviewBulkResponse; action: BulkAction; query: string }) {
+  const at = useRef(serverNow()).current;
+  const { count: found, eligible, groups, logIndex } = preview;
+  return (
+    <li className="done">
+      <h3>
+        Counted and frozen{" "}
+        <span className="muted">
+          {clock(at, at)}, log index {exact(logIndex)}
+        </span>
+      </h3>
+      <dl className="sums">
+        <div>
+          <dt>Found</dt>
+          <dd>{exact(found)}</dd>
+        </div>
+        <div>
+          <dt>{actionWords[action].verb}</dt>
+          <dd>{exact(eligible)}</dd>
+        </div>
+        {found > eligible && (
+          <div>
+            <dt>Left out</dt>
+            <dd>
+              {exact(found - eligible)} <small>in another state</small>
+            </dd>
+          </div>
+        )}
+      </dl>
+      {groups.length > 1 && (
+        <ul className="plan-groups">
+          {groups.slice(0, groupsShown).map((group) => (
+            <li key={group.queue + group.state}>
+              <span>{group.queue}</span>
+              <span className="muted">{group.state}</span>
+              <span className="n">{exact(group.count)}</span>
+            </li>
+          ))}
+          {groups.length > groupsShown && (
+            <li className="muted">and {count(groups.length - groupsShown, "more group")}</li>
+          )}
+        </ul>
+      )}
+      <p className="muted">
+        Jobs that change from now on are left out.{" "}
+        <Link className="link" to={jobsWhere(query)}>
+          See the jobs
+        </Link>
+      </p>
+    </li>
+  );
+}

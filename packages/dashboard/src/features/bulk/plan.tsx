@@ -1,0 +1,156 @@
+import type { MessageInitShape } from "@bufbuild/protobuf";
+import { type BulkRequestSchema, BulkService } from "@corvo/gen/corvo/v1/bulk_pb.js";
+import { type ReactNode, useId, useState } from "react";
+import { useAct } from "../../api/act.js";
+import { call } from "../../api/call.js";
+import { Dialog } from "../../components/dialog.js";
+import { TextField } from "../../components/form.js";
+import { count, duration, exact } from "../../words/numbers.js";
+import { actionText, actionWords, type BulkAction } from "./actions.js";
+import { bulkCommand } from "./command.js";
+
+/** Without messages that were made already, whose type does not permit more fields. */
+type Request = Exclude<MessageInitShape<typeof BulkRequestSchema>, { $typeName: string }>;
+
+interface PlanFacts {
+  action: BulkAction;
+  /** Undefined: they are being counted. */
+  jobs?: number | bigint;
+  /** Names the jobs. With a token, the server does it in the background. */
+  request: Request;
+  /** The same for a copied command, because the token is only valid for a while. */
+  again: Request;
+  /** The query, if it names the jobs. */
+  where?: string;
+  /** Over which the jobs are spread. Empty: as fast as possible. */
+  minutes?: string;
+  /** What came before. */
+  steps?: ReactNode;
+  children?: ReactNode;
+  onClose(): void;
+  onDone?(): void;
+}
+
+const minutesMax = 1440;
+
+/** Asks for the rest and does it. */
+export function Plan({ action, jobs, request, again, where, minutes = "", steps, children, ...props }: PlanFacts) {
+  const act = useAct();
+  const [typedQueue, setQueue] = useState("");
+  const [note, setNote] = useState("");
+  const words = actionWords[action];
+  const queue = typedQueue.trim();
+  const isTime = /^\d{0,4}$/.test(minutes) && Number(minutes) <= minutesMax;
+  const blocked =
+    jobs === undefined
+      ? "The jobs are being counted"
+      : Number(jobs) === 0
+        ? "No job is in a state for this"
+        : action === "move" && queue === ""
+          ? "Type the queue first"
+          : isTime
+            ? undefined
+            : "Minutes are a whole number, up to 1,440";
+  const more: Request = {
+    action,
+    note,
+    moveToQueue: action === "move" ? queue : "",
+    spreadMs: isTime ? BigInt(Number(minutes) * 60_000) : 0n,
+  };
+  const command = bulkCommand(action, { ids: again.jobIds ?? [], where, queue, minutes: Number(minutes), note });
+  const run = async (): Promise<boolean> => {
+    const done = await act(call(BulkService.method.bulk, { ...request, ...more, async: where !== undefined }), {
+      done: ({ affected, errors, queued }) =>
+        queued
+          ? `${actionText(action, jobs!)}: under way, see Operations`
+          : `${count(affected, "job")} ${words.done}${errors > 0n ? `, ${exact(errors)} could not` : ""}`,
+    });
+    if (done) props.onDone?.();
+    return done;
+  };
+  const text = jobs === undefined ? `${words.verb} jobs` : actionText(action, jobs);
+  const rest = (
+    <>
+      {words.destroys && <p>Nothing brings them back.</p>}
+      {action === "move" && <TextField label="To the queue" value={typedQueue} onText={setQueue} spellCheck={false} />}
+      {children}
+      <TextField label="Note for the audit log" value={note} onText={setNote} maxLength={1000} />
+    </>
+  );
+  return (
+    <Dialog
+      title={text}
+      action={text}
+      danger={words.destroys}
+      careful={where !== undefined}
+      blocked={blocked}
+      call={call(BulkService.method.bulk, { ...again, ...more }, command)}
+      onAct={run}
+      onClose={props.onClose}
+    >
+      {where === undefined ? (
+        rest
+      ) : (
+        <ol className="steps">
+          {steps ?? (
+            <li className="next">
+              <h3>Counting the jobs</h3>
+            </li>
+          )}
+          {steps && (
+            <li className="next">
+              <h3>{jobs === undefined ? "All" : `Then ${count(jobs, "job")}`}</h3>
+              <div className="rest">{rest}</div>
+            </li>
+          )}
+        </ol>
+      )}
+    </Dialog>
+  );
+}
+
+const usualMinutes = "10";
+
+/** At once, or one after the other over some time. */
+export function Pace({
+  jobs,
+  minutes,
+  onMinutes,
+}: {
+  jobs: number;
+  minutes: string;
+  onMinutes(minutes: string): void;
+}) {
+  const name = useId();
+  const spread = minutes !== "";
+  const every = spread && Number(minutes) > 0 && jobs > 0 ? (Number(minutes) * 60_000) / jobs : undefined;
+  return (
+    <fieldset className="pace">
+      <legend className="hidden">How fast</legend>
+      <label>
+        <input type="radio" className="check radio" name={name} checked={!spread} onChange={() => onMinutes("")} />
+        As fast as the limits allow
+      </label>
+      <label>
+        <input
+          type="radio"
+          className="check radio"
+          name={name}
+          checked={spread}
+          onChange={() => onMinutes(usualMinutes)}
+        />
+        Spread over
+        <span className="field">
+          <input
+            aria-label="Minutes"
+            inputMode="numeric"
+            value={minutes}
+            placeholder={usualMinutes}
+            onChange={(event) => onMinutes(event.target.value.trim())}
+          />
+        </span>
+        minutes {every !== undefined && <span className="muted">one every {duration(every)}</span>}
+      </label>
+    </fieldset>
+  );
+}

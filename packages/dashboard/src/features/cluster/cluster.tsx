@@ -1,0 +1,278 @@
+import { type ClusterNode, ClusterService, type GetClusterStatusResponse } from "@corvo/gen/corvo/v1/cluster_pb.js";
+import { useState } from "react";
+import { useAct } from "../../api/act.js";
+import { call } from "../../api/call.js";
+import { ActionButton } from "../../components/button.js";
+import { copyText } from "../../components/copy.js";
+import { Age, Bar, StateMark } from "../../components/data.js";
+import { Dialog } from "../../components/dialog.js";
+import { PageHead } from "../../components/page-head.js";
+import { Loading } from "../../components/panel-state.js";
+import { Stat } from "../../components/stat.js";
+import { type Column, DataTable } from "../../components/table.js";
+import { useWatched } from "../../live/client.js";
+import { useNow } from "../../live/pulse.js";
+import { clusterAnswer, shardLeaders } from "../../words/cluster.js";
+import { age, amount, bytes, duration, exact, rate } from "../../words/numbers.js";
+import { corvo } from "../../words/shell.js";
+import { clock, msOf } from "../../words/time.js";
+
+const { getClusterStatus, transferLeadership } = ClusterService.method;
+const backup = corvo("backup", "corvo.backup");
+
+export default function ClusterPage() {
+  const cluster = useWatched("cluster");
+  const [asks, setAsks] = useState(false);
+  const answer = cluster && clusterAnswer(cluster);
+  return (
+    <>
+      <PageHead
+        title="Cluster"
+        call={call(getClusterStatus, {}, corvo("cluster", "status"))}
+        menu={[{ label: "Copy the command for a backup", icon: "download", act: () => void copyText(backup) }]}
+        answer={
+          answer && (
+            <>
+              <b>{answer.first}</b> {answer.more}
+            </>
+          )
+        }
+      >
+        {cluster && cluster.nodes.length > 1 && (
+          <ActionButton method={transferLeadership} onClick={() => setAsks(true)}>
+            Transfer leadership
+          </ActionButton>
+        )}
+      </PageHead>
+      {cluster === undefined ? (
+        <Loading />
+      ) : (
+        <>
+          <Numbers cluster={cluster} />
+          <Lanes cluster={cluster} />
+          <DataTable label="Nodes" layout="t-nodes" columns={columns} rows={cluster.nodes} idOf={({ id }) => id} />
+          <Facts cluster={cluster} />
+        </>
+      )}
+      {asks && cluster && <TransferDialog nodes={cluster.nodes} onClose={() => setAsks(false)} />}
+    </>
+  );
+}
+
+function Numbers({ cluster }: { cluster: GetClusterStatusResponse }) {
+  const now = useNow();
+  const { nodes, leaderId, term, appliedIndex, applyPendingNow, applyMaxPending, overloadTotal } = cluster;
+  const voters = nodes.filter((node) => node.voter);
+  const heard = voters.filter((node) => node.reachable || node.self).length;
+  const since = msOf(cluster.leaderSince);
+  const backup = msOf(cluster.backupAt);
+  const pace = nodes.find((node) => node.self)?.entriesPerSecond ?? 0;
+  return (
+    <section className="band stats" aria-label="Now">
+      <Stat title="Voters" value={exact(heard)} unit={`of ${Math.max(1, voters.length)}`} note="can be reached" />
+      <Stat
+        title="Leader"
+        value={leaderId || "none"}
+        note={`${since === undefined ? "" : `for ${age(now - since)}, `}term ${exact(term)}`}
+      />
+      <Stat title="Log index" value={exact(BigInt(appliedIndex || 0))} note={`${rate(pace)} entries a second`} />
+      <Stat
+        title="Commit, p99"
+        value={cluster.commitP99Us > 0n ? trip(Number(cluster.commitP99Us) / 1000) : undefined}
+        note="over the last minute"
+      />
+      <Stat
+        title="Waiting to be applied"
+        value={exact(applyPendingNow)}
+        note={`of ${exact(applyMaxPending)}, ${overloadTotal === 0n ? "none" : exact(overloadTotal)} refused`}
+      />
+      <Stat
+        title="Last backup"
+        value={backup === undefined ? "none" : clock(backup, now, { seconds: false })}
+        note={backup === undefined ? "since the start" : `${age(now - backup)} ago`}
+      />
+    </section>
+  );
+}
+
+/** How far each node is in the log. */
+function Lanes({ cluster }: { cluster: GetClusterStatusResponse }) {
+  if (cluster.nodes.length < 2) return null;
+  const worst = Math.max(1000, ...cluster.nodes.map(({ lag }) => Number(lag)));
+  return (
+    <section className="band" aria-labelledby="lanes">
+      <div className="w6">
+        <div className="cap">
+          <h2 id="lanes">Where each node is in the log</h2>
+          <span className="t-12 muted">the last {amount(worst)} entries</span>
+        </div>
+        {cluster.nodes.map(({ id, lag, role, self, reachable }) => {
+          const share = `${Math.max(1, 99.6 - (Number(lag) / worst) * 99.6)}%`;
+          const silent = !reachable && !self;
+          const words = silent
+            ? "does not answer"
+            : role === "Leader"
+              ? "leader"
+              : lag === 0n
+                ? "up to date"
+                : `${exact(lag)} behind`;
+          const look = silent || lag > 1000n ? "late" : "ok";
+          return (
+            <div key={id} className="lane">
+              <b>{id}</b>
+              <svg height="24" role="img" aria-label={`${id}: ${words}`}>
+                <rect className="todo" y="10" width="100%" height="4" rx="2" />
+                {!silent && <rect className={look} y="10" width={share} height="4" rx="2" />}
+                {!silent && <circle className={look} cx={share} cy="12" r="5" />}
+              </svg>
+              <span className="n muted">{words}</span>
+            </div>
+          );
+        })}
+      </div>
+    </section>
+  );
+}
+
+const columns: Column<ClusterNode>[] = [
+  { title: "Node", phone: 1, className: "name", cell: ({ id }) => id },
+  { title: "Role", phone: 2, cell: (node) => <Role node={node} /> },
+  {
+    title: "Address",
+    className: "muted",
+    low: true,
+    cell: ({ clientUrl, address }) => <span title={`Clients: ${clientUrl}\nNodes: ${address}`}>{address || "–"}</span>,
+  },
+  { title: "Version", phone: 3, className: "muted", cell: (node) => <Version node={node} /> },
+  { title: "Applied", number: true, low: true, cell: ({ appliedIndex }) => exact(appliedIndex) },
+  {
+    title: "Behind",
+    phone: 4,
+    number: true,
+    cell: ({ lag }) => (lag === 0n ? <span className="zero">0</span> : exact(lag)),
+  },
+  {
+    title: "Round trip",
+    number: true,
+    cell: ({ roundTripUs: us }) => (us === 0n ? <span className="zero">–</span> : trip(Number(us) / 1000)),
+  },
+  { title: "Disk", cell: (node) => <Disk node={node} /> },
+  { title: "Snapshot", number: true, className: "muted", cell: ({ snapshotAt }) => <Age since={msOf(snapshotAt)} /> },
+  {
+    title: "Clock",
+    number: true,
+    low: true,
+    className: "muted",
+    cell: ({ clockOffsetMs: ms }) => `${ms < 0n ? "−" : "+"}${exact(ms < 0n ? -ms : ms)} ms`,
+  },
+];
+
+/** A node without others sends no reports, but the stream names its version. */
+function Version({ node: { version, self } }: { node: ClusterNode }) {
+  const own = useWatched("serverVersion");
+  return version || (self && own) || "–";
+}
+
+/** `0.4 ms`: most are below one. */
+const trip = (ms: number): string => (ms < 10 ? `${ms.toFixed(1)} ms` : duration(ms));
+
+/** What the cluster is made of, and who led it. */
+function Facts({ cluster }: { cluster: GetClusterStatusResponse }) {
+  const now = useNow();
+  const { snapshot, leaderChanges, sqliteMirror: view } = cluster;
+  const leaders = shardLeaders(cluster);
+  const rows = [
+    ...(leaders === undefined ? [] : [["Shards by leader", leaders]]),
+    ["Live jobs", amount(cluster.liveJobs)],
+    ["Memory", bytes(cluster.stateBytes)],
+    [
+      "Snapshot",
+      snapshot && snapshot.count > 0
+        ? `${bytes(snapshot.latestSize)}, index ${exact(snapshot.latestIndex)}`
+        : "none yet",
+    ],
+    ["Read view", view && `${view.state}${view.lag > 0n ? `, ${exact(view.lag)} behind` : ""}`],
+  ];
+  return (
+    <section className="band" aria-label="State and leaders">
+      <div className="w3">
+        <div className="cap">
+          <h2>State</h2>
+        </div>
+        <dl className="facts">
+          {rows.map(([name, value]) => (
+            <div key={name}>
+              <dt>{name}</dt>
+              <dd>{value}</dd>
+            </div>
+          ))}
+        </dl>
+      </div>
+      <div className="w3">
+        <div className="cap">
+          <h2>Changes of the leader</h2>
+        </div>
+        {leaderChanges.length === 0 ? (
+          <p className="muted">None since this node started.</p>
+        ) : (
+          <ul className="log">
+            {leaderChanges.slice(0, 5).map(({ at, leaderId, gapMs }) => (
+              <li key={String(msOf(at))}>
+                <span className="muted">{clock(msOf(at) ?? 0, now)}</span>
+                <span>
+                  {leaderId || "Another node"} leads, after {duration(Number(gapMs))} without a leader
+                </span>
+              </li>
+            ))}
+          </ul>
+        )}
+      </div>
+    </section>
+  );
+}
+
+function Disk({ node: { diskBytes, diskFreeBytes } }: { node: ClusterNode }) {
+  if (diskBytes === 0n) return <span className="zero">–</span>;
+  const used = 1 - Number(diskFreeBytes) / Number(diskBytes);
+  return (
+    <span className="disk">
+      <Bar share={used} tone={used > 0.85 ? "dead" : undefined} />
+      <span className="muted">{bytes(diskFreeBytes)} free</span>
+    </span>
+  );
+}
+
+function Role({ node: { role, voter, self, reachable } }: { node: ClusterNode }) {
+  if (!reachable && !self) return <StateMark state="dead" icon="offline" word="does not answer" />;
+  const name = role === "" ? "member" : role.toLowerCase();
+  return `${name}${voter ? "" : ", does not vote yet"}${self ? ", you read here" : ""}`;
+}
+
+function TransferDialog({ nodes, onClose }: { nodes: readonly ClusterNode[]; onClose(): void }) {
+  const act = useAct();
+  const others = nodes.filter((node) => node.voter && node.role !== "Leader");
+  const [nodeId, setNodeId] = useState("");
+  const transfer = call(transferLeadership, { nodeId }, corvo("cluster", "transfer", nodeId));
+  return (
+    <Dialog
+      title="Transfer leadership"
+      action="Transfer"
+      call={transfer}
+      onAct={() => act(transfer, { done: "The cluster has another leader" })}
+      onClose={onClose}
+    >
+      <p>Writes wait for a moment. Nothing is lost.</p>
+      <label className="labelled">
+        To
+        <span className="field">
+          <select value={nodeId} onChange={(event) => setNodeId(event.target.value)}>
+            <option value="">the node that is furthest</option>
+            {others.map(({ id }) => (
+              <option key={id}>{id}</option>
+            ))}
+          </select>
+        </span>
+      </label>
+    </Dialog>
+  );
+}

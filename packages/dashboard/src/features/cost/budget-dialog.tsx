@@ -1,0 +1,78 @@
+import { type Budget, BudgetService } from "@corvo/gen/corvo/v1/budget_pb.js";
+import { useState } from "react";
+import { useAct } from "../../api/act.js";
+import { call } from "../../api/call.js";
+import { Dialog } from "../../components/dialog.js";
+import { Select, TextField } from "../../components/form.js";
+import { corvo, flag } from "../../words/shell.js";
+
+const scopes = [
+  { value: "queue", label: "A queue" },
+  { value: "tag", label: "Jobs with a tag" },
+  { value: "global", label: "Everything" },
+];
+const reactions = [
+  { value: "hold", label: "Hold new jobs until somebody approves them" },
+  { value: "reject", label: "Refuse new jobs" },
+  { value: "alert_only", label: "Only tell" },
+];
+const dollarsMax = 1_000_000;
+
+/** A number of dollars. Empty: none. NaN: not a number. */
+function dollars(text: string): number | undefined {
+  if (text.trim() === "") return undefined;
+  const value = Number(text.trim());
+  return value >= 0 && value <= dollarsMax ? value : Number.NaN;
+}
+
+/** Sets a budget. An existing one keeps its scope. */
+export function BudgetDialog({ budget, onClose }: { budget?: Budget; onClose(): void }) {
+  const act = useAct();
+  const [scope, setScope] = useState(budget?.scope ?? "queue");
+  const [target, setTarget] = useState(budget?.target ?? "");
+  const [daily, setDaily] = useState(budget?.dailyUsd?.toString() ?? "");
+  const [perJob, setPerJob] = useState(budget?.perJobUsd?.toString() ?? "");
+  const [onExceed, setOnExceed] = useState(budget?.onExceed ?? "hold");
+  const dailyUsd = dollars(daily);
+  const perJobUsd = dollars(perJob);
+  const wrong = (value: number | undefined): string | undefined =>
+    Number.isNaN(value) ? "A number of dollars, 0 or more" : undefined;
+  const blocked =
+    scope !== "global" && target.trim() === ""
+      ? "Say what it is for"
+      : dailyUsd === undefined && perJobUsd === undefined
+        ? "Set at least one limit"
+        : (wrong(dailyUsd) ?? wrong(perJobUsd));
+  const set = call(
+    BudgetService.method.setBudget,
+    { scope, target: scope === "global" ? "*" : target.trim(), dailyUsd, perJobUsd, onExceed },
+    corvo(
+      ...["budget", "set", scope, scope !== "global" && (target.trim() || "NAME")],
+      ...[...flag("daily", dailyUsd), ...flag("per-job", perJobUsd), ...flag("on-exceed", onExceed)],
+    ),
+  );
+  return (
+    <Dialog
+      title={budget ? "Edit budget" : "Add budget"}
+      action="Set budget"
+      blocked={blocked}
+      call={set}
+      onAct={() => act(set, { done: "The budget is set" })}
+      onClose={onClose}
+    >
+      {!budget && <Select label="For" value={scope} choices={scopes} onChoose={setScope} />}
+      {!budget && scope !== "global" && (
+        <TextField label={scope === "queue" ? "Queue" : "Tag, like tenant:acme"} value={target} onText={setTarget} />
+      )}
+      <TextField
+        label="Dollars a day, UTC"
+        inputMode="decimal"
+        value={daily}
+        onText={setDaily}
+        fault={wrong(dailyUsd)}
+      />
+      <TextField label="Dollars a job" inputMode="decimal" value={perJob} onText={setPerJob} fault={wrong(perJobUsd)} />
+      <Select label="When it is spent" value={onExceed} choices={reactions} onChoose={setOnExceed} />
+    </Dialog>
+  );
+}

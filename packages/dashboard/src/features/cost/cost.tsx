@@ -1,0 +1,255 @@
+import {
+  type Budget,
+  BudgetService,
+  type GetUsageSummaryResponse,
+  type UsageGroup,
+} from "@corvo/gen/corvo/v1/budget_pb.js";
+import { useState } from "react";
+import { useAct } from "../../api/act.js";
+import { call } from "../../api/call.js";
+import { ActionButton } from "../../components/button.js";
+import { Chart } from "../../components/chart.js";
+import { Bar } from "../../components/data.js";
+import { Dialog } from "../../components/dialog.js";
+import { Segments } from "../../components/form.js";
+import { Menu } from "../../components/menu.js";
+import { PageHead } from "../../components/page-head.js";
+import { Empty, Loaded } from "../../components/panel-state.js";
+import { Stat } from "../../components/stat.js";
+import { type Column, DataTable } from "../../components/table.js";
+import { useNow } from "../../live/pulse.js";
+import { useLive } from "../../live/use-live.js";
+import { useQueryParameter } from "../../router/location.js";
+import { amount, duration, money } from "../../words/numbers.js";
+import { corvo, flag } from "../../words/shell.js";
+import { msOf } from "../../words/time.js";
+import { BudgetDialog } from "./budget-dialog.js";
+
+const { listBudgets, getUsageSummary, setBudget, deleteBudget } = BudgetService.method;
+
+const remove = ({ scope, target }: Budget) =>
+  call(deleteBudget, { scope, target }, corvo("budget", "delete", scope, scope !== "global" && target));
+
+const periods = [
+  { value: "24h", label: "24 hours" },
+  { value: "7d", label: "7 days" },
+  { value: "30d", label: "30 days" },
+];
+const groupings = [
+  { value: "queue", label: "Queue" },
+  { value: "model", label: "Model" },
+  { value: "provider", label: "Provider" },
+];
+
+export default function CostPage() {
+  const [period, setPeriod] = useQueryParameter("period", "24h");
+  const [groupBy, setGroupBy] = useQueryParameter("by", "queue");
+  const [edited, setEdited] = useState<Budget | "new">();
+  const usage = useLive(getUsageSummary, { period, groupBy }, { everyMs: 10_000 });
+  const budgets = useLive(listBudgets, {}, { everyMs: 5000 });
+  const spent = budgets.data?.budgets.filter((budget) => budget.exceeded) ?? [];
+  return (
+    <>
+      <PageHead
+        title="Cost and budgets"
+        call={call(
+          getUsageSummary,
+          { period, groupBy },
+          corvo("usage", ...flag("period", period), ...flag("group-by", groupBy)),
+        )}
+        answer={
+          budgets.data && (
+            <>
+              <b>
+                {spent.length === 0
+                  ? "No budget is used up."
+                  : `${spent.length} of ${budgets.data.budgets.length} budgets are spent.`}
+              </b>{" "}
+              {budgets.data.held > 0n && `${amount(budgets.data.held)} jobs are held by them.`}
+            </>
+          )
+        }
+      >
+        <Segments label="Period" value={period} choices={periods} onChoose={setPeriod} />
+        <ActionButton method={setBudget} icon="plus" onClick={() => setEdited("new")}>
+          Add budget
+        </ActionButton>
+      </PageHead>
+      <Loaded query={usage}>{(data) => <Totals usage={data} />}</Loaded>
+      <Spending period={period} />
+      <section className="band" aria-label="Budgets">
+        <div className="w6 flush">
+          <Loaded query={budgets}>{(data) => <Budgets budgets={data.budgets} onEdit={setEdited} />}</Loaded>
+        </div>
+      </section>
+      <section className="band" aria-label="Where the money goes">
+        <div className="w6 flush">
+          <div className="cap bar-head">
+            <h2>Where the money goes</h2>
+            <Segments label="Group by" value={groupBy} choices={groupings} onChoose={setGroupBy} />
+          </div>
+          <Loaded query={usage}>
+            {({ groups }) =>
+              groups.length === 0 ? (
+                <Empty title="Nothing was spent">Workers report the cost of their jobs with heartbeats and acks.</Empty>
+              ) : (
+                <DataTable
+                  label="Cost by group"
+                  layout="t-usage"
+                  columns={usageColumns}
+                  rows={groups}
+                  idOf={({ key }) => key}
+                />
+              )
+            }
+          </Loaded>
+        </div>
+      </section>
+      {edited && <BudgetDialog budget={edited === "new" ? undefined : edited} onClose={() => setEdited(undefined)} />}
+    </>
+  );
+}
+
+function Totals({ usage }: { usage: GetUsageSummaryResponse }) {
+  const { totals } = usage;
+  if (totals === undefined) return null;
+  const read = Number(totals.cacheReadTokens);
+  const cached = read + Number(totals.cacheCreationTokens);
+  return (
+    <section className="band stats" aria-label="Totals">
+      <Stat title="Spent" value={money(totals.costUsd)} note="reported by workers" />
+      <Stat title="Input tokens" value={amount(totals.inputTokens)} />
+      <Stat title="Output tokens" value={amount(totals.outputTokens)} />
+      <Stat title="Read from caches" value={amount(totals.cacheReadTokens)} note="tokens" />
+      <Stat
+        title="Cache hits"
+        value={cached > 0 ? `${Math.round((read / cached) * 100)} %` : undefined}
+        note="of cached tokens"
+      />
+      <Stat title="Reports" value={amount(totals.count)} />
+    </section>
+  );
+}
+
+const hourMs = 3_600_000;
+
+/** What was spent in each hour or day. */
+function Spending({ period }: { period: string }) {
+  const [groupBy, steps, stepMs] =
+    period === "24h" ? ["hour", 24, hourMs] : ["day", Number.parseInt(period, 10) || 7, 24 * hourMs];
+  const usage = useLive(getUsageSummary, { period, groupBy }, { everyMs: 60_000 });
+  const now = useNow();
+  const last = Math.floor(now / stepMs) * stepMs;
+  const spent = new Map(usage.data?.groups.map(({ key, costUsd }) => [Date.parse(key), costUsd]));
+  return (
+    <section className="band" aria-label="Spending">
+      <Chart
+        title={groupBy === "hour" ? "Dollars an hour" : "Dollars a day"}
+        wide
+        bars
+        endMs={last}
+        stepMs={stepMs}
+        format={money}
+        lines={[
+          {
+            name: "all queues",
+            tone: "active",
+            values: Array.from({ length: steps }, (_, i) => spent.get(last - (steps - 1 - i) * stepMs) ?? 0),
+          },
+        ]}
+      />
+    </section>
+  );
+}
+
+const usageColumns: Column<UsageGroup>[] = [
+  { title: "Name", phone: 1, className: "name", cell: ({ key }) => key || "not said" },
+  { title: "Reports", number: true, cell: ({ count }) => amount(count) },
+  { title: "Input", number: true, cell: ({ inputTokens }) => amount(inputTokens) },
+  { title: "Output", number: true, cell: ({ outputTokens }) => amount(outputTokens) },
+  { title: "From cache", number: true, low: true, cell: ({ cacheReadTokens }) => amount(cacheReadTokens) },
+  { title: "Cost", number: true, phone: 3, cell: ({ costUsd }) => money(costUsd) },
+];
+
+const exceedWords: Readonly<Record<string, string>> = {
+  hold: "holds jobs",
+  reject: "refuses jobs",
+  alert_only: "only tells",
+};
+
+function Budgets({ budgets, onEdit }: { budgets: readonly Budget[]; onEdit(budget: Budget): void }) {
+  const act = useAct();
+  const now = useNow();
+  const [doomed, setDoomed] = useState<Budget>();
+  if (budgets.length === 0)
+    return (
+      <Empty title="No budget yet" command="corvo budget set queue agents.research --daily 10">
+        A budget holds or refuses jobs when too much was spent.
+      </Empty>
+    );
+  const columns: Column<Budget>[] = [
+    { title: "Budget", phone: 1, cell: (budget) => <b>{budgetName(budget)}</b> },
+    {
+      title: "A day",
+      phone: 3,
+      number: true,
+      cell: ({ dailyUsd }) => (dailyUsd === undefined ? "–" : money(dailyUsd)),
+    },
+    {
+      title: "Spent today",
+      phone: 2,
+      cell: ({ spentUsd, dailyUsd, exceeded }) => (
+        <span className="pair">
+          {dailyUsd ? <Bar share={spentUsd / dailyUsd} tone={exceeded ? "dead" : undefined} /> : <span />}
+          <span className="n">{money(spentUsd)}</span>
+        </span>
+      ),
+    },
+    { title: "A job", number: true, cell: ({ perJobUsd }) => (perJobUsd === undefined ? "–" : money(perJobUsd)) },
+    { title: "Above it", className: "muted", cell: ({ onExceed }) => exceedWords[onExceed] ?? onExceed },
+    {
+      title: "Starts anew",
+      number: true,
+      phone: 4,
+      className: "muted",
+      cell: ({ resetsAt }) => (resetsAt ? `in ${duration((msOf(resetsAt) ?? now) - now)}` : "–"),
+    },
+    {
+      title: "Actions",
+      quiet: true,
+      className: "row-more",
+      cell: (budget) => (
+        <Menu
+          kind="quiet"
+          icon="more"
+          label={`More for ${budgetName(budget)}`}
+          items={[
+            { label: "Edit", icon: "edit", method: setBudget, act: () => onEdit(budget) },
+            { label: "Delete", icon: "trash", call: remove(budget), act: () => setDoomed(budget) },
+          ]}
+        />
+      ),
+    },
+  ];
+  return (
+    <>
+      <DataTable label="Budgets" layout="t-budgets" columns={columns} rows={budgets} idOf={({ id }) => id} />
+      {doomed && (
+        <Dialog
+          title={`Delete the budget of ${budgetName(doomed)}`}
+          action="Delete budget"
+          danger
+          onClose={() => setDoomed(undefined)}
+          call={remove(doomed)}
+          onAct={() => act(remove(doomed), { done: "The budget is deleted" })}
+        >
+          <p>Jobs that it holds go on. Nothing limits their cost any more.</p>
+        </Dialog>
+      )}
+    </>
+  );
+}
+
+function budgetName({ scope, target }: Budget): string {
+  return scope === "global" ? "Everything" : `${scope} ${target}`;
+}

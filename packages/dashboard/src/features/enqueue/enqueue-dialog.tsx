@@ -1,0 +1,106 @@
+import { timestampFromMs } from "@bufbuild/protobuf/wkt";
+import type { Job } from "@corvo/gen/corvo/v1/job_pb.js";
+import { WorkerService } from "@corvo/gen/corvo/v1/worker_pb.js";
+import { useState } from "react";
+import { useAct } from "../../api/act.js";
+import { call } from "../../api/call.js";
+import { Dialog } from "../../components/dialog.js";
+import { Select, TextField } from "../../components/form.js";
+import { at, navigate } from "../../router/location.js";
+import { priorityNames } from "../../words/states.js";
+import { enqueueCommand } from "./command.js";
+
+const priorities = ["normal", "high", "critical"].map((name) => ({ value: name, label: name }));
+
+export interface EnqueueProps {
+  queue?: string;
+  /** Its values are the first ones. It stays as it is. */
+  like?: Job;
+  onClose(): void;
+}
+
+/** Adds a job, and opens it. */
+export function EnqueueDialog({ queue: given = "", like, onClose }: EnqueueProps) {
+  const act = useAct();
+  const [queue, setQueue] = useState(like?.queue ?? given);
+  const [payload, setPayload] = useState(like?.payloadJson || "{}");
+  const [priority, setPriority] = useState<string>(priorityNames[like?.priority ?? 2] ?? "normal");
+  const [retries, setRetries] = useState(String(like?.maxRetries ?? 3));
+  const [uniqueKey, setUniqueKey] = useState("");
+  const [runAt, setRunAt] = useState("");
+  const fault = jsonFault(payload);
+  const isNumber = /^\d{1,6}$/.test(retries);
+  const blocked =
+    queue.trim() === "" ? "Type the queue first" : (fault ?? (isNumber ? undefined : "Tries are a whole number"));
+  const startMs = runAt === "" ? undefined : new Date(runAt).getTime();
+  const facts = {
+    queue: queue.trim(),
+    payload,
+    priority,
+    maxRetries: isNumber ? Number(retries) : 3,
+    uniqueKey: uniqueKey.trim(),
+    tags: like?.tagsJson,
+    startMs,
+  };
+  const enqueue = call(
+    WorkerService.method.enqueue,
+    {
+      queue: facts.queue,
+      // As text: large numbers keep their digits.
+      payloadJson: payload,
+      priority,
+      maxRetries: facts.maxRetries,
+      uniqueKey: facts.uniqueKey,
+      tagsJson: like?.tagsJson,
+      scheduledAt: startMs === undefined ? undefined : timestampFromMs(startMs),
+    },
+    enqueueCommand(facts),
+  );
+  const add = () =>
+    act(enqueue, {
+      done: ({ jobId, uniqueExisting }) => {
+        navigate(at("jobs", jobId));
+        return uniqueExisting ? "A job with this key exists already. This is it" : "The job is added";
+      },
+    });
+  const zone = Intl.DateTimeFormat().resolvedOptions().timeZone;
+  return (
+    <Dialog
+      title={like ? "Add a job like this one" : "Add a job"}
+      action="Add job"
+      blocked={blocked}
+      call={enqueue}
+      onAct={add}
+      onClose={onClose}
+    >
+      <TextField label="Queue" value={queue} onText={setQueue} spellCheck={false} />
+      <label className={`labelled ${fault ? "bad" : ""}`}>
+        Payload, JSON
+        <textarea
+          className="field mono"
+          rows={8}
+          value={payload}
+          spellCheck={false}
+          aria-invalid={fault !== undefined || undefined}
+          onChange={(event) => setPayload(event.target.value)}
+        />
+        {fault && <span className="tone s-dead">{fault}</span>}
+      </label>
+      <div className="pairs">
+        <Select label="Priority" value={priority} choices={priorities} onChoose={setPriority} />
+        <TextField label="Tries" inputMode="numeric" value={retries} onText={setRetries} />
+        <TextField label="Unique key" value={uniqueKey} onText={setUniqueKey} placeholder="none" />
+        <TextField label={`Start at, ${zone}`} type="datetime-local" value={runAt} onText={setRunAt} />
+      </div>
+    </Dialog>
+  );
+}
+
+function jsonFault(text: string): string | undefined {
+  try {
+    JSON.parse(text);
+    return undefined;
+  } catch (cause) {
+    return `Not JSON: ${(cause as Error).message}`;
+  }
+}

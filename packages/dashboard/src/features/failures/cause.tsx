@@ -1,0 +1,140 @@
+import { skipToken } from "@connectrpc/connect-query";
+import { BulkService } from "@corvo/gen/corvo/v1/bulk_pb.js";
+import { JobService } from "@corvo/gen/corvo/v1/job_pb.js";
+import { SearchService } from "@corvo/gen/corvo/v1/search_pb.js";
+import { type ErrorGroup, StatsService } from "@corvo/gen/corvo/v1/stats_pb.js";
+import { type FormEvent, useState } from "react";
+import { useAct } from "../../api/act.js";
+import { call } from "../../api/call.js";
+import { useSession } from "../../api/session.js";
+import { ActionButton } from "../../components/button.js";
+import { TextField } from "../../components/form.js";
+import type { IconName } from "../../components/icon.js";
+import { Menu, type MenuItem } from "../../components/menu.js";
+import { Loaded } from "../../components/panel-state.js";
+import { useLive } from "../../live/use-live.js";
+import { Link } from "../../router/link.js";
+import { jobsWhere } from "../../words/addresses.js";
+import { actionText, type BulkAction } from "../bulk/actions.js";
+import { PlanDialog } from "../bulk/plan-dialog.js";
+import { JobLink } from "../job/facts.js";
+import { Differences } from "./differences.js";
+
+const { bulk } = BulkService.method;
+const { setErrorGroup } = StatsService.method;
+
+/** `group.dead` also counts jobs that were retried or deleted since. It stands in while there is no exact number. */
+function useStillDead(group: ErrorGroup): bigint {
+  const { searchJobs } = SearchService.method;
+  const request = { errorGroup: group.id, state: ["dead"], limit: 1 };
+  const { data } = useLive(searchJobs, useSession().may(searchJobs) ? request : skipToken, { everyMs: 3000 });
+  return data === undefined || data.totalAtLeast ? group.dead : data.total;
+}
+
+/** One cause: its latest error, and what can be done with its jobs. */
+export function Cause({ group }: { group: ErrorGroup }) {
+  const [action, setAction] = useState<BulkAction>();
+  const dead = `group:${group.id} state:dead`;
+  const stillDead = useStillDead(group);
+  const none = stillDead === 0n ? "No job of this cause is dead" : undefined;
+  return (
+    <>
+      <section className="band act-first" aria-label="Cause">
+        <div className="w4">
+          <Differences group={group} />
+        </div>
+        <div className="w2">
+          <div className="cap">
+            <h2>What to do</h2>
+            <Link className="t-12 link" to={jobsWhere(`group:${group.id}`)}>
+              Show the jobs
+            </Link>
+          </div>
+          <p>
+            {none
+              ? `${none} now. If it is repaired, mark it as resolved in the menu.`
+              : "Repair the cause first. In the next step you can try one job before you retry the others."}
+          </p>
+          <p className="acts">
+            <ActionButton method={bulk} kind="main" blocked={none} onClick={() => setAction("retry")}>
+              {actionText("retry", stillDead)}
+            </ActionButton>
+            <ActionButton method={bulk} blocked={none} onClick={() => setAction("move")}>
+              Move
+            </ActionButton>
+            <ActionButton method={bulk} blocked={none} onClick={() => setAction("delete")}>
+              Delete
+            </ActionButton>
+            <StateMenu group={group} />
+          </p>
+        </div>
+      </section>
+      <section className="band" aria-label="Latest error and note">
+        <div className="w4">
+          <LatestError group={group} />
+        </div>
+        <div className="w2">
+          <Note group={group} />
+        </div>
+      </section>
+      {action && <PlanDialog action={action} scope={{ query: dead }} onClose={() => setAction(undefined)} />}
+    </>
+  );
+}
+
+/** Whether an operator still has to look at a cause. One that comes back after it was resolved is open again. */
+function StateMenu({ group: { id, state } }: { group: ErrorGroup }) {
+  const act = useAct();
+  const item = (label: string, icon: IconName, next: string, done: string): MenuItem => {
+    const set = call(setErrorGroup, { id, state: next });
+    return { label, icon, call: set, act: () => void act(set, { done }) };
+  };
+  const items = [
+    item("Mark as resolved", "completed", "resolved", "It is resolved"),
+    item("Mute", "pause", "muted", "It is muted"),
+    item("Open again", "up", "open", "It is open again"),
+  ];
+  const words: Readonly<Record<string, string>> = { open: "Open again", muted: "Mute", resolved: "Mark as resolved" };
+  return <Menu icon="more" label="More for this cause" items={items.filter(({ label }) => label !== words[state])} />;
+}
+
+/** For those who look at it next. */
+function Note({ group: { id, note } }: { group: ErrorGroup }) {
+  const act = useAct();
+  const [text, setText] = useState(note);
+  const keep = call(setErrorGroup, { id, note: text });
+  const save = (event: FormEvent): void => {
+    event.preventDefault();
+    void act(keep, { done: "The note is kept" });
+  };
+  return (
+    <form className="labelled" onSubmit={save}>
+      <TextField label="Note, for everybody" value={text} onText={setText} maxLength={1000} />
+      {text !== note && (
+        <ActionButton call={keep} type="submit">
+          Keep note
+        </ActionButton>
+      )}
+    </form>
+  );
+}
+
+function LatestError({ group: { lastJobId, sample } }: { group: ErrorGroup }) {
+  const job = useLive(JobService.method.getJob, { jobId: lastJobId }, { everyMs: false });
+  return (
+    <>
+      <div className="cap">
+        <h2>Latest error</h2>
+        <span className="t-12 muted">
+          <JobLink id={lastJobId} />
+        </span>
+      </div>
+      <Loaded query={job}>
+        {({ job: found }) => {
+          const error = found?.errors.at(-1);
+          return <pre className="trace">{error ? `${error.error}\n${error.backtrace}` : sample}</pre>;
+        }}
+      </Loaded>
+    </>
+  );
+}

@@ -1,0 +1,135 @@
+import { type ErrorGroup, StatsService } from "@corvo/gen/corvo/v1/stats_pb.js";
+import { call } from "../../api/call.js";
+import { Choice } from "../../components/choice.js";
+import { Age, Amount, SparkBars } from "../../components/data.js";
+import { PageHead } from "../../components/page-head.js";
+import { Empty, Loading } from "../../components/panel-state.js";
+import { type Column, DataTable, useSteadyOrder } from "../../components/table.js";
+import { useWatched } from "../../live/client.js";
+import { useNow } from "../../live/pulse.js";
+import { Link } from "../../router/link.js";
+import { useQueryParameter, withQuery } from "../../router/location.js";
+import { count, exact } from "../../words/numbers.js";
+import { corvo } from "../../words/shell.js";
+import { msOf } from "../../words/time.js";
+import { Cause } from "./cause.js";
+import { CauseText } from "./cause-text.js";
+
+/** A cause that killed a job within this time is still alive. */
+const recentMs = 10 * 60_000;
+
+/** Causes of death first, then the latest. */
+function mostImportant(a: ErrorGroup, b: ErrorGroup): number {
+  const isOpen = ({ state, dead }: ErrorGroup): number => Number(state === "open" && dead > 0n);
+  return isOpen(b) - isOpen(a) || (msOf(b.lastAt) ?? 0) - (msOf(a.lastAt) ?? 0);
+}
+
+const states = [
+  { value: "open", label: "Open" },
+  { value: "muted", label: "Muted" },
+  { value: "resolved", label: "Resolved" },
+  { value: "all", label: "Every state" },
+];
+const periods = [
+  { value: "", label: "Any time", ms: undefined },
+  { value: "1h", label: "Last hour", ms: 3_600_000 },
+  { value: "24h", label: "Last 24 hours", ms: 86_400_000 },
+];
+
+export default function FailuresPage() {
+  const groups = useWatched("errors")?.toSorted(mostImportant);
+  const [chosen] = useQueryParameter("group");
+  const [state, setState] = useQueryParameter("state", "open");
+  const [within, setWithin] = useQueryParameter("within");
+  const now = useNow();
+  const sinceMs = now - (periods.find(({ value }) => value === within)?.ms ?? now);
+  const shown = groups?.filter(
+    (group) =>
+      group.id === chosen || ((state === "all" || group.state === state) && (msOf(group.lastAt) ?? 0) >= sinceMs),
+  );
+  return (
+    <>
+      <PageHead
+        title="Failures"
+        call={call(StatsService.method.listErrorGroups, {}, corvo("errors"))}
+        answer={groups && <Answer groups={groups} />}
+      >
+        <Choice label="State of the causes" value={state} choices={states} onChoose={setState} />
+        <Choice label="Time of the latest error" value={within} choices={periods} onChoose={setWithin} />
+      </PageHead>
+      {groups === undefined || shown === undefined ? (
+        <Loading />
+      ) : groups.length === 0 ? (
+        <Empty title="Nothing has failed">Errors of jobs appear here, grouped by their cause.</Empty>
+      ) : shown.length === 0 ? (
+        <Empty title="No cause matches">{count(groups.length, "cause")} are in another state, or older.</Empty>
+      ) : (
+        <Causes key={state + within} groups={shown} chosen={chosen} />
+      )}
+    </>
+  );
+}
+
+function Causes({ groups, chosen }: { groups: readonly ErrorGroup[]; chosen: string }) {
+  const rows = useSteadyOrder(groups, ({ id }) => id, "importance");
+  const current = rows.find(({ id }) => id === chosen) ?? rows[0];
+  return (
+    <>
+      <DataTable
+        label="Causes"
+        layout="t-causes"
+        columns={columns}
+        rows={rows}
+        idOf={({ id }) => id}
+        selected={new Set([current.id])}
+      />
+      <Cause key={current.id} group={current} />
+    </>
+  );
+}
+
+function Answer({ groups }: { groups: readonly ErrorGroup[] }) {
+  const now = useNow();
+  const dead = useWatched("queues")?.reduce((sum, queue) => sum + queue.dead, 0n);
+  const alive = groups.filter((group) => group.dead > 0n && now - (msOf(group.lastAt) ?? 0) < recentMs);
+  if (groups.length === 0) return <b>Nothing has failed.</b>;
+  const total =
+    dead === undefined
+      ? ""
+      : dead === 0n
+        ? "No job is dead."
+        : `${count(dead, "job")} ${dead === 1n ? "is" : "are"} dead.`;
+  if (alive.length === 0)
+    return (
+      <>
+        <b>No cause killed a job in the last 10 minutes.</b> {total}
+      </>
+    );
+  return (
+    <>
+      <b>
+        {alive.length} of {groups.length} causes killed jobs in the last 10 minutes:
+      </b>{" "}
+      <CauseText words={alive[0].words} />. {total}
+    </>
+  );
+}
+
+const columns: Column<ErrorGroup>[] = [
+  {
+    title: "Cause",
+    phone: 1,
+    className: "name",
+    cell: ({ id, words }) => (
+      <Link to={withQuery("failures", { group: id })}>
+        <CauseText words={words} />
+      </Link>
+    ),
+  },
+  { title: "Queue", phone: 2, className: "muted", cell: ({ queue }) => queue },
+  { title: "Died", phone: 3, number: true, cell: ({ dead }) => <Amount value={dead} /> },
+  { title: "Attempts", number: true, className: "muted", cell: ({ failures }) => exact(failures) },
+  { title: "24 hours", cell: ({ trend, dead }) => <SparkBars values={trend} tone={dead > 0n ? "dead" : "pending"} /> },
+  { title: "First", number: true, className: "muted", cell: ({ firstAt }) => <Age since={msOf(firstAt)} /> },
+  { title: "Last", number: true, phone: 4, cell: ({ lastAt }) => <Age since={msOf(lastAt)} /> },
+];

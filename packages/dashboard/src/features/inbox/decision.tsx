@@ -1,0 +1,186 @@
+import { AgentService, type Iteration } from "@corvo/gen/corvo/v1/agent_pb.js";
+import { type Job, JobService } from "@corvo/gen/corvo/v1/job_pb.js";
+import type { JobSummary } from "@corvo/gen/corvo/v1/search_pb.js";
+import { type ReactNode, useState } from "react";
+import { useAct } from "../../api/act.js";
+import { ActionButton } from "../../components/button.js";
+import { Age, Bar, StateMark } from "../../components/data.js";
+import { Icon } from "../../components/icon.js";
+import { JsonView } from "../../components/json-view.js";
+import { Loaded } from "../../components/panel-state.js";
+import { Stat } from "../../components/stat.js";
+import { useLive } from "../../live/use-live.js";
+import { Link } from "../../router/link.js";
+import { at } from "../../router/location.js";
+import { askText } from "../../words/asks.js";
+import { money } from "../../words/numbers.js";
+import { msOf } from "../../words/time.js";
+import { type Wish, wishOf } from "../../words/wish.js";
+import { approve, reject } from "../job/calls.js";
+import { Iterations } from "../runs/iterations.js";
+
+const { getJob } = JobService.method;
+
+export interface DecisionProps {
+  job: JobSummary;
+  /** From 1. */
+  place: number;
+  total: number;
+  onDecided(): void;
+}
+
+/** All that an operator needs to decide about one held job. */
+export function Decision({ job: summary, place, total, onDecided }: DecisionProps) {
+  const { id: jobId, queue, createdAt, heldAt } = summary;
+  const act = useAct();
+  const [note, setNote] = useState("");
+  const job = useLive(getJob, { jobId }, { everyMs: 10_000 });
+  const iterations = useLive(AgentService.method.listIterations, { jobId }, { everyMs: 10_000 });
+  const steps = iterations.data?.iterations ?? [];
+  const wish = wishOf(steps.at(-1)?.resultJson ?? "");
+  const title = wish && summary.holdReason === "" ? wishTitle(wish) : askText(summary, 0);
+  const decide = async (done: Promise<boolean>): Promise<void> => {
+    if (await done) onDecided();
+  };
+  return (
+    <article className="decision" aria-labelledby="ask">
+      <header className="page-head">
+        <div>
+          <Link className="phone back" to="inbox">
+            <Icon name="left" />
+            Inbox, {place} of {total}
+          </Link>
+          <h2 id="ask" className="title">
+            {title}
+          </h2>
+          <p className="answer">
+            <StateMark state="held" chip />
+            <Link to={at("queues", queue)}>{queue}</Link>
+            <span>
+              held <Age since={msOf(heldAt) ?? msOf(createdAt)} /> ago
+            </span>
+          </p>
+        </div>
+        <Link className="btn" to={at("jobs", jobId)}>
+          Open job
+        </Link>
+      </header>
+      <Loaded query={job}>{({ job: found }) => found && <Content job={found} wish={wish} steps={steps} />}</Loaded>
+      <footer className="decide">
+        <label className="field">
+          <input
+            placeholder="Note, needed to reject or send back"
+            aria-label="Note for the agent"
+            value={note}
+            maxLength={4096}
+            onChange={(event) => setNote(event.target.value)}
+          />
+        </label>
+        <ActionButton
+          call={reject(jobId, note)}
+          className="tall"
+          data-key="d"
+          blocked={note.trim() === "" ? "Say why in the note" : undefined}
+          onClick={() => void decide(act(reject(jobId, note), { done: "Rejected. The job is dead" }))}
+        >
+          Reject<kbd aria-hidden>D</kbd>
+        </ActionButton>
+        <ActionButton
+          call={reject(jobId, note, true)}
+          className="tall"
+          data-key="s"
+          blocked={note.trim() === "" ? "Say in the note what has to change" : undefined}
+          onClick={() => void decide(act(reject(jobId, note, true), { done: "Sent back with your note" }))}
+        >
+          Send back<kbd aria-hidden>S</kbd>
+        </ActionButton>
+        <ActionButton
+          call={approve(jobId, note)}
+          kind="main"
+          className="tall"
+          data-key="a"
+          onClick={() => void decide(act(approve(jobId, note), { done: "Approved. The job goes on" }))}
+        >
+          Approve<kbd aria-hidden>A</kbd>
+        </ActionButton>
+      </footer>
+    </article>
+  );
+}
+
+/** `send_email`, 42: `Send email, 42 times`. */
+function wishTitle({ tool, times }: Wish): string {
+  const words = tool.replaceAll(/[_-]+/g, " ").trim();
+  return `${capital(words)}${times > 1 ? `, ${times} times` : ""}`;
+}
+
+const capital = (text: string): string => text.charAt(0).toUpperCase() + text.slice(1);
+
+function Content({ job, wish, steps }: { job: Job; wish: Wish | undefined; steps: readonly Iteration[] }) {
+  const { agent, costUsd, holdReason } = job;
+  const lastCost = steps.findLast((step) => step.costUsd > 0)?.costUsd;
+  return (
+    <>
+      {agent && (
+        <section className="band stats" aria-label="Limits">
+          <Stat
+            title="Spent"
+            value={money(agent.totalCostUsd || costUsd)}
+            unit={agent.maxCostUsd > 0 ? `of ${money(agent.maxCostUsd)}` : undefined}
+            note={agent.maxCostUsd > 0 && <Bar share={agent.totalCostUsd / agent.maxCostUsd} />}
+          />
+          <Stat
+            title="Iterations"
+            value={agent.iteration}
+            unit={agent.maxIterations > 0 ? `of ${agent.maxIterations}` : undefined}
+            note={agent.maxIterations > 0 && <Bar share={agent.iteration / agent.maxIterations} />}
+          />
+          <Stat
+            title="If approved"
+            value={lastCost && `+ ${money(lastCost)}`}
+            note={`about, with iteration ${agent.iteration + 1}`}
+          />
+          <Stat title="Waits" value={<Age since={msOf(steps.at(-1)?.createdAt) ?? msOf(job.createdAt)} />} />
+        </section>
+      )}
+      <section className="ask">
+        <div className="cap">
+          <h3>{wish ? "What it wants to do" : "Why it is held"}</h3>
+          {wish && (
+            <span className="mono muted">
+              {wish.tool}
+              {wish.times > 1 && ` × ${wish.times}`}
+            </span>
+          )}
+        </div>
+        <Ask wish={wish}>{holdReason || "Somebody has to approve it."}</Ask>
+      </section>
+      {!wish && (
+        <section className="ask">
+          <div className="cap">
+            <h3>Payload</h3>
+          </div>
+          <JsonView text={job.payloadJson} name={job.id} />
+        </section>
+      )}
+      {steps.length > 0 && <Iterations steps={steps} />}
+    </>
+  );
+}
+
+function Ask({ wish, children }: { wish: Wish | undefined; children: ReactNode }) {
+  if (wish === undefined) return <p>{children}</p>;
+  return (
+    <>
+      <dl className="facts">
+        {wish.facts.map(([name, value]) => (
+          <div key={name}>
+            <dt>{name}</dt>
+            <dd>{value}</dd>
+          </div>
+        ))}
+      </dl>
+      {wish.text !== "" && <blockquote>{wish.text}</blockquote>}
+    </>
+  );
+}

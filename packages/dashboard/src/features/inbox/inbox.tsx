@@ -1,0 +1,152 @@
+import { skipToken } from "@connectrpc/connect-query";
+import { EventService } from "@corvo/gen/corvo/v1/event_pb.js";
+import { type JobSummary, SearchService } from "@corvo/gen/corvo/v1/search_pb.js";
+import type { SubscribeEvent } from "@corvo/gen/corvo/v1/worker_pb.js";
+import { useRef, useState } from "react";
+import { call } from "../../api/call.js";
+import { useSession } from "../../api/session.js";
+import { Button } from "../../components/button.js";
+import { Age } from "../../components/data.js";
+import { Icon } from "../../components/icon.js";
+import { PageHead } from "../../components/page-head.js";
+import { Empty, Loading } from "../../components/panel-state.js";
+import { useWatched } from "../../live/client.js";
+import { useNow } from "../../live/pulse.js";
+import { useLive } from "../../live/use-live.js";
+import { Link } from "../../router/link.js";
+import { at, useQueryParameter, withQuery } from "../../router/location.js";
+import { askText } from "../../words/asks.js";
+import { duration, exact, money } from "../../words/numbers.js";
+import { corvo } from "../../words/shell.js";
+import { clock, msOf } from "../../words/time.js";
+import { Decision } from "./decision.js";
+
+/** The held jobs, and which one is open. Only the user opens another: Approve is for the job that they have read. */
+function useInbox() {
+  // The stream can report a decision later than its response does.
+  const [decided, setDecided] = useState<readonly JobSummary[]>([]);
+  const held = useWatched("held")
+    ?.filter((job) => !decided.includes(job))
+    .sort((a, b) => heldMs(a) - heldMs(b));
+  const [chosen, choose] = useQueryParameter("job");
+  const first = useRef<string>(undefined);
+  first.current = chosen === "" ? (first.current ?? held?.[0]?.id) : undefined;
+  const openId = chosen || first.current;
+  const current = held?.find(({ id }) => id === openId);
+  const next = (): void => {
+    first.current = undefined;
+    setDecided((before) => before.concat(current ?? []));
+    choose("");
+  };
+  return { held, openId, current, next };
+}
+
+export default function InboxPage() {
+  const { held, openId, current, next } = useInbox();
+  const now = useNow();
+  if (held === undefined)
+    return (
+      <>
+        <PageHead title="Inbox" />
+        <Loading />
+      </>
+    );
+  const oldest = held[0] && heldMs(held[0]);
+  return (
+    <div className="inbox">
+      <section className="list" aria-label="Waiting for a decision">
+        <PageHead
+          title="Inbox"
+          call={call(SearchService.method.searchJobs, { state: ["held"] }, corvo("held"))}
+          count={String(held.length)}
+          answer={oldest === undefined ? <b>Nothing waits for you.</b> : `Oldest waits ${duration(now - oldest)}`}
+        />
+        <ul>
+          {held.map((job) => (
+            <Item key={job.id} job={job} isCurrent={job === current} now={now} />
+          ))}
+        </ul>
+        <Decided now={now} />
+      </section>
+      {current ? (
+        <Decision
+          key={current.id}
+          job={current}
+          place={held.indexOf(current) + 1}
+          total={held.length}
+          onDecided={next}
+        />
+      ) : openId ? (
+        <Gone jobId={openId} onBack={next} />
+      ) : (
+        <article className="decision">
+          <Empty title="Nothing waits for you">Jobs that a person has to approve appear here.</Empty>
+        </article>
+      )}
+    </div>
+  );
+}
+
+/** In place of a job that another user has decided. */
+function Gone({ jobId, onBack }: { jobId: string; onBack(): void }) {
+  return (
+    <article className="decision">
+      <div className="choices bar-head">
+        <h2 className="title">This job is not in the inbox now</h2>
+        <p className="muted">Its page says what has happened to it.</p>
+        <p className="acts">
+          <Button onClick={onBack}>Back to the inbox</Button>
+          <Link className="btn" to={at("jobs", jobId)}>
+            Open job
+          </Link>
+        </p>
+      </div>
+    </article>
+  );
+}
+
+const dayMs = 86_400_000;
+const decisions = ["approved", "rejected", "revised"];
+const decisionsRead = 1000;
+
+/** What was decided in the last day. */
+function Decided({ now }: { now: number }) {
+  const { listEvents } = EventService.method;
+  const may = useSession().may(listEvents);
+  const request = may ? { types: decisions, limit: decisionsRead } : skipToken;
+  const { data } = useLive(listEvents, request, { everyMs: 30_000 });
+  const msOfEvent = ({ atNs }: SubscribeEvent): number => Number(atNs / 1_000_000n);
+  // The first one can say that older events are gone.
+  const decided =
+    data?.events.filter((event) => decisions.includes(event.type) && now - msOfEvent(event) < dayMs) ?? [];
+  const last = decided.at(-1);
+  if (last === undefined) return null;
+  // The oldest come first, so a full response may lack the last.
+  const isFull = data?.events.length === decisionsRead;
+  return (
+    <p className="done">
+      <Icon name="completed" small />
+      {isFull
+        ? `More than ${exact(decided.length)} decided in 24 hours`
+        : `${exact(decided.length)} decided in 24 hours, the last ${last.actor && `by ${last.actor} `}at ${clock(msOfEvent(last), now, { seconds: false })}`}
+    </p>
+  );
+}
+
+/** Since when it waits for a decision. */
+const heldMs = (job: JobSummary): number => msOf(job.heldAt) ?? msOf(job.createdAt) ?? 0;
+
+function Item({ job, isCurrent, now }: { job: JobSummary; isCurrent: boolean; now: number }) {
+  return (
+    <li aria-current={isCurrent || undefined}>
+      <Link to={withQuery("inbox", { job: job.id })}>
+        <b>{askText(job, now)}</b>
+        <span className="n faint">
+          <Age since={heldMs(job)} />
+        </span>
+        <span className="muted">{job.queue}</span>
+        <span className="n muted">{job.costUsd > 0 && money(job.costUsd)}</span>
+      </Link>
+    </li>
+  );
+}

@@ -1,0 +1,182 @@
+import { type Job, JobService, JobState } from "@corvo/gen/corvo/v1/job_pb.js";
+import { WorkerService } from "@corvo/gen/corvo/v1/worker_pb.js";
+import { type ReactNode, useState } from "react";
+import { useAct } from "../../api/act.js";
+import type { Call } from "../../api/call.js";
+import { ActionButton } from "../../components/button.js";
+import { Dialog } from "../../components/dialog.js";
+import { TextField } from "../../components/form.js";
+import type { MenuItem } from "../../components/menu.js";
+import { NoteDialog } from "../../components/note-dialog.js";
+import { EnqueueDialog } from "../enqueue/enqueue-dialog.js";
+import * as calls from "./calls.js";
+
+const canWait = new Set([JobState.PENDING, JobState.SCHEDULED, JobState.RETRYING]);
+const finished = new Set([JobState.DEAD, JobState.CANCELLED, JobState.COMPLETED]);
+
+/** What can be done with a job: the most likely as buttons, the others as a menu, and the dialog that is open. */
+export function useJobActions(onDeleted: () => void) {
+  const act = useAct();
+  const [dialog, setDialog] = useState<ReactNode>(null);
+  const close = (): void => setDialog(null);
+  const retry = (id: string) => (): void => void act(calls.retry(id), { done: "The job runs again" });
+  const approve = (id: string) => (): void => void act(calls.approve(id), { done: "The job is approved" });
+  const cancel = (id: string) => (): void =>
+    void act(calls.cancel(id), { done: "The job is cancelled", undo: retry(id) });
+  const hold = (id: string) => (): void => void act(calls.hold(id), { done: "The job is held", undo: approve(id) });
+
+  const buttons = ({ id, state }: Job): ReactNode => (
+    <>
+      {state === JobState.HELD && (
+        <>
+          <ActionButton
+            method={JobService.method.rejectJob}
+            icon="dead"
+            onClick={() => setDialog(<RejectDialog jobId={id} onClose={close} />)}
+          >
+            Reject
+          </ActionButton>
+          <ActionButton call={calls.approve(id)} kind="main" icon="completed" onClick={approve(id)}>
+            Approve
+          </ActionButton>
+        </>
+      )}
+      {(state === JobState.DEAD || state === JobState.CANCELLED) && (
+        <ActionButton call={calls.retry(id)} kind="main" icon="retrying" onClick={retry(id)}>
+          Retry
+        </ActionButton>
+      )}
+      {canWait.has(state) && state !== JobState.PENDING && (
+        <ActionButton call={calls.retry(id)} icon="resume" onClick={retry(id)}>
+          Run now
+        </ActionButton>
+      )}
+      {state === JobState.PENDING && (
+        <ActionButton call={calls.hold(id)} icon="held" onClick={hold(id)}>
+          Hold
+        </ActionButton>
+      )}
+      {!finished.has(state) && state !== JobState.HELD && (
+        <ActionButton call={calls.cancel(id)} icon="cancelled" onClick={cancel(id)}>
+          Cancel
+        </ActionButton>
+      )}
+      {dialog}
+    </>
+  );
+
+  const menu = (job: Job): MenuItem[] => {
+    const { id, state } = job;
+    const withNote = (label: string, callWith: (id: string, note?: string) => Call, done: string): MenuItem => ({
+      label: `${label} with a note`,
+      icon: "edit",
+      call: callWith(id),
+      act: () =>
+        setDialog(
+          <NoteDialog
+            title={`${label} this job`}
+            action={`${label} job`}
+            callWith={(note) => callWith(id, note)}
+            done={done}
+            onClose={close}
+          />,
+        ),
+    });
+    const isOpen = !finished.has(state) && state !== JobState.HELD;
+    return [
+      ...(isOpen ? [withNote("Cancel", calls.cancel, "The job is cancelled")] : []),
+      ...(isOpen ? [withNote("Hold", calls.hold, "The job is held")] : []),
+      {
+        label: "Move",
+        icon: "move",
+        method: JobService.method.moveJob,
+        act: () => setDialog(<MoveDialog jobId={id} onClose={close} />),
+      },
+      ...(canWait.has(state)
+        ? [
+            {
+              label: "Raise priority",
+              icon: "up" as const,
+              call: calls.prefer(id),
+              act: () => void act(calls.prefer(id), { done: "The job is next in line" }),
+            },
+          ]
+        : []),
+      {
+        label: "Add one like this",
+        icon: "plus",
+        method: WorkerService.method.enqueue,
+        act: () => setDialog(<EnqueueDialog like={job} onClose={close} />),
+      },
+      {
+        label: "Delete",
+        icon: "trash",
+        call: calls.remove(id),
+        act: () => setDialog(<DeleteDialog jobId={id} onDeleted={onDeleted} onClose={close} />),
+      },
+    ];
+  };
+  return { buttons, menu };
+}
+
+interface JobDialogProps {
+  jobId: string;
+  onClose(): void;
+}
+
+function DeleteDialog({ jobId, onDeleted, onClose }: JobDialogProps & { onDeleted(): void }) {
+  const act = useAct();
+  const remove = async (): Promise<boolean> => {
+    const done = await act(calls.remove(jobId), { done: "The job is deleted" });
+    if (done) onDeleted();
+    return done;
+  };
+  return (
+    <Dialog
+      title="Delete this job"
+      action="Delete job"
+      danger
+      call={calls.remove(jobId)}
+      onClose={onClose}
+      onAct={remove}
+    >
+      <p>Its payload, result and history are deleted. Nothing brings them back.</p>
+    </Dialog>
+  );
+}
+
+function MoveDialog({ jobId, onClose }: JobDialogProps) {
+  const act = useAct();
+  const [typed, setTyped] = useState("");
+  const queue = typed.trim();
+  return (
+    <Dialog
+      title="Move this job"
+      action="Move job"
+      blocked={queue === "" ? "Type the queue first" : undefined}
+      call={calls.move(jobId, queue)}
+      onAct={() => act(calls.move(jobId, queue), { done: `The job is in ${queue}` })}
+      onClose={onClose}
+    >
+      <TextField label="To the queue" value={typed} onText={setTyped} spellCheck={false} />
+    </Dialog>
+  );
+}
+
+function RejectDialog({ jobId, onClose }: JobDialogProps) {
+  const act = useAct();
+  const [note, setNote] = useState("");
+  return (
+    <Dialog
+      title="Reject this job"
+      action="Reject job"
+      danger
+      call={calls.reject(jobId, note)}
+      onAct={() => act(calls.reject(jobId, note), { done: "The job is rejected" })}
+      onClose={onClose}
+    >
+      <p>It dies. It can be retried later.</p>
+      <TextField label="Why" value={note} onText={setNote} maxLength={4096} />
+    </Dialog>
+  );
+}

@@ -1,0 +1,70 @@
+import type { Job } from "@corvo/gen/corvo/v1/job_pb.js";
+import type { ReactNode } from "react";
+import { JobId } from "../../components/data.js";
+import { useNow } from "../../live/pulse.js";
+import { Link } from "../../router/link.js";
+import { at } from "../../router/location.js";
+import { jobsWhere } from "../../words/addresses.js";
+import { duration, money } from "../../words/numbers.js";
+import { priorityNames } from "../../words/states.js";
+import { clock, msOf } from "../../words/time.js";
+
+/** What a job was given when it was added, and what it has cost. */
+export function JobFacts({ job }: { job: Job }) {
+  const now = useNow();
+  const time = (value: Job["createdAt"]): string | undefined => {
+    const ms = msOf(value);
+    return ms === undefined ? undefined : clock(ms, now);
+  };
+  const tries = Math.max(1, job.maxRetries);
+  const backoff =
+    tries > 1
+      ? `, back-off from ${duration(Number(job.retryBaseDelayMs))} to ${duration(Number(job.retryMaxDelayMs))}`
+      : "";
+  const rows: [string, ReactNode][] = [
+    ["Priority", priorityNames[job.priority] ?? String(job.priority)],
+    ["Tags", job.tagsJson.length > 2 && <Tags key="tags" json={job.tagsJson} />],
+    ["Unique key", job.uniqueKey && <span className="mono">{job.uniqueKey}</span>],
+    ["Tries", `${job.attempt} of ${tries}${backoff}`],
+    ["Worker", job.workerId && [job.workerId, job.hostname].filter(Boolean).join(", ")],
+    ["Lease ends", time(job.leaseExpiresAt)],
+    ["Starts", time(job.scheduledAt)],
+    ["Expires", time(job.expireAt)],
+    ["Parent", job.parentId && <JobLink id={job.parentId} />],
+    ["Chain", job.chainId && <Link to={jobsWhere(`chain:${job.chainId}`)}>step {(job.chainStep ?? 0) + 1}</Link>],
+    ["Batch", job.batchId && <Link to={jobsWhere(`batch:${job.batchId}`)}>{job.batchId}</Link>],
+    ["Schedule", job.scheduleId],
+    ["Cost", job.costUsd > 0 && money(job.costUsd)],
+  ];
+  return (
+    <dl className="w2 facts">
+      {rows.map(
+        ([name, value]) =>
+          value && (
+            <div key={name}>
+              <dt>{name}</dt>
+              <dd>{value}</dd>
+            </div>
+          ),
+      )}
+    </dl>
+  );
+}
+
+export function JobLink({ id }: { id: string }) {
+  return (
+    <Link to={at("jobs", id)}>
+      <JobId id={id} />
+    </Link>
+  );
+}
+
+function Tags({ json }: { json: string }) {
+  const tags = Object.entries(json === "" ? {} : (JSON.parse(json) as Record<string, string>));
+  return tags.map(([name, value]) => (
+    <Link key={name} className="chip plain" to={jobsWhere(`tag.${name}:${JSON.stringify(value)}`)}>
+      <span className="k">{name}</span>
+      {value}
+    </Link>
+  ));
+}

@@ -1,0 +1,158 @@
+import { EventService } from "@corvo/gen/corvo/v1/event_pb.js";
+import { ExplainService } from "@corvo/gen/corvo/v1/explain_pb.js";
+import { type Job, JobService, JobState } from "@corvo/gen/corvo/v1/job_pb.js";
+import type { SubscribeEvent } from "@corvo/gen/corvo/v1/worker_pb.js";
+import { useEffect, useRef } from "react";
+import { call } from "../../api/call.js";
+import { Button } from "../../components/button.js";
+import { copyText } from "../../components/copy.js";
+import { Age, StateMark } from "../../components/data.js";
+import { JsonView } from "../../components/json-view.js";
+import { PageHead } from "../../components/page-head.js";
+import { Empty, Failed, Loading } from "../../components/panel-state.js";
+import { type Tab, Tabs } from "../../components/tabs.js";
+import { useLive } from "../../live/use-live.js";
+import { Link } from "../../router/link.js";
+import { at, navigate } from "../../router/location.js";
+import type { PageProps } from "../../router/routes.js";
+import { jobsWhere } from "../../words/addresses.js";
+import { bytes } from "../../words/numbers.js";
+import { corvo } from "../../words/shell.js";
+import { stateName } from "../../words/states.js";
+import { msOf } from "../../words/time.js";
+import { Run } from "../runs/run.js";
+import { useJobActions } from "./actions.js";
+import { Attempts } from "./attempts.js";
+import { Events } from "./events.js";
+import { JobFacts } from "./facts.js";
+import { Relations } from "./relations.js";
+import { Timeline } from "./timeline.js";
+import { Why } from "./why.js";
+
+const eventsShown = 500;
+
+export default function JobPage({ params: { id } }: PageProps) {
+  const explained = useLive(ExplainService.method.explainJob, { jobId: id });
+  const history = useLive(EventService.method.listEvents, { jobIds: [id], limit: eventsShown });
+  const events = history.data?.events ?? [];
+  // A job can have megabytes, so it is read again only when something has happened to it.
+  const found = useLive(JobService.method.getJob, { jobId: id }, { everyMs: false });
+  const { refetch } = found;
+  const seen = useRef<bigint>(undefined);
+  const latest = events.at(-1)?.seq;
+  useEffect(() => {
+    if (seen.current !== undefined && latest !== seen.current) void refetch();
+    seen.current = latest;
+  }, [latest, refetch]);
+  const job = found.data?.job;
+  const { buttons, menu } = useJobActions(() => navigate("jobs"));
+  return (
+    <>
+      <PageHead
+        title={id}
+        heading={<Heading id={id} />}
+        answer={job && <Answer job={job} />}
+        call={call(JobService.method.getJob, { jobId: id }, corvo("inspect", id))}
+        menu={job && menu(job)}
+      >
+        {job && buttons(job)}
+      </PageHead>
+      {job ? (
+        <>
+          <section className="band" aria-label="Why and facts">
+            {explained.data ? (
+              <Why explained={explained.data} />
+            ) : (
+              <div className="w4">{explained.error ? <Failed error={explained.error} /> : <Loading />}</div>
+            )}
+            <JobFacts job={job} />
+          </section>
+          <Timeline events={events} startsMs={msOf(explained.data?.estimatedStartAt) ?? msOf(job.scheduledAt)} />
+          <Details job={job} events={events} />
+        </>
+      ) : found.error ? (
+        <Failed error={found.error} retry={() => void found.refetch()} />
+      ) : (
+        <Loading />
+      )}
+    </>
+  );
+}
+
+function Heading({ id }: { id: string }) {
+  return (
+    <div className="crumbs">
+      <Link className="back" to="jobs">
+        Jobs
+      </Link>
+      <h1 className="mono">{id}</h1>
+      <Button kind="quiet" icon="copy" label="Copy the id" data-key="y" onClick={() => copyText(id)} />
+    </div>
+  );
+}
+
+function Answer({ job }: { job: Job }) {
+  const tries = Math.max(1, job.maxRetries);
+  const waits = job.state === JobState.PENDING || job.state === JobState.RETRYING || job.state === JobState.SCHEDULED;
+  const attempt = waits ? `try ${job.attempt + 1} of ${tries} comes next` : `try ${job.attempt} of ${tries}`;
+  return (
+    <>
+      <StateMark state={stateName(job.state)} chip /> <Link to={at("queues", job.queue)}>{job.queue}</Link>{" "}
+      <span className="faint">·</span> {attempt} <span className="faint">·</span>{" "}
+      <span>
+        added <Age since={msOf(job.createdAt)} /> ago
+      </span>
+    </>
+  );
+}
+
+function Details({ job, events }: { job: Job; events: readonly SubscribeEvent[] }) {
+  const document = (title: string, text: string, empty: string): Tab => ({
+    title,
+    note: text === "" ? undefined : bytes(new Blob([text]).size),
+    content: () =>
+      text === "" ? (
+        <Empty title={empty} />
+      ) : (
+        <JsonView
+          text={text}
+          name={`${job.id}-${title.toLowerCase()}`}
+          onValue={
+            title === "Payload"
+              ? {
+                  label: "Find jobs with this value",
+                  act: (path, value) => navigate(jobsWhere(`payload.${path}:${value}`)),
+                }
+              : undefined
+          }
+        />
+      ),
+  });
+  return (
+    <section className="band" aria-label="Details">
+      <div className="w3 flush">
+        <Tabs
+          label="History"
+          tabs={[
+            { title: "Attempts", note: job.attempt, content: () => <Attempts job={job} /> },
+            { title: "Events", note: events.length, content: () => <Events events={events} /> },
+            { title: "Relations", content: () => <Relations jobId={job.id} /> },
+            ...(job.agent
+              ? [{ title: "Iterations", note: job.agent.iteration, content: () => <Run jobId={job.id} /> }]
+              : []),
+          ]}
+        />
+      </div>
+      <div className="w3 flush">
+        <Tabs
+          label="Documents"
+          tabs={[
+            document("Payload", job.payloadJson, "It has no payload"),
+            document("Result", job.resultJson, "No result yet"),
+            document("Checkpoint", job.checkpointJson, "No checkpoint"),
+          ]}
+        />
+      </div>
+    </section>
+  );
+}

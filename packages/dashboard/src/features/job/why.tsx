@@ -1,0 +1,101 @@
+import { ExplainReasonCode as Code, type ExplainJobResponse } from "@corvo/gen/corvo/v1/explain_pb.js";
+import { useAct } from "../../api/act.js";
+import { ActionButton, Button } from "../../components/button.js";
+import { copyText } from "../../components/copy.js";
+import { JobId } from "../../components/data.js";
+import { useNow } from "../../live/pulse.js";
+import { Link } from "../../router/link.js";
+import { at } from "../../router/location.js";
+import { duration, exact } from "../../words/numbers.js";
+import { clock, msOf, withLocalTimes } from "../../words/time.js";
+import { reasonText } from "../../words/why.js";
+import { resume } from "../queue/calls.js";
+
+/** Why a job is where it is, and what changes that. */
+export function Why({ explained }: { explained: ExplainJobResponse }) {
+  const now = useNow();
+  const { summary, reasons, place, pending, ratePerSecond, estimatedStartAt, queue } = explained;
+  const start = msOf(estimatedStartAt);
+  const ahead = place - 1n;
+  return (
+    <div className="w4 why-box">
+      <h2 id="why">{sentence(withLocalTimes(past(summary), now))}</h2>
+      {place > 0n && (
+        <p className="muted">
+          {ahead === 0n
+            ? "It is next in line."
+            : `${exact(ahead)} ${ahead === 1n ? "job is" : "jobs are"} ahead of it.`}
+          {start !== undefined && (
+            <>
+              {" "}
+              At {ratePerSecond.toFixed(ratePerSecond < 10 ? 1 : 0)} a second it starts at about{" "}
+              <b>{clock(start, now)}</b>, in {duration(Math.max(0, start - now))}.
+            </>
+          )}
+        </p>
+      )}
+      <ol>
+        {reasons
+          .filter(({ code }) => code !== Code.FINISHED)
+          .map((reason) => (
+            <li key={`${reason.code}${reason.message}`}>
+              <span title={reason.message}>
+                {capital(reasonText(reason, now))}
+                {reason.jobIds.slice(0, 3).map((id) => (
+                  <Link key={id} to={at("jobs", id)}>
+                    {" "}
+                    <JobId id={id} />
+                  </Link>
+                ))}
+              </span>
+              <span className="n">{reason.limit > 0n && `${exact(reason.current)} / ${exact(reason.limit)}`}</span>
+              <Remedy code={reason.code} queue={queue} command={reason.remedy} />
+            </li>
+          ))}
+        {place > 0n && (
+          <li>
+            <span>Its place in line</span>
+            <span className="n">
+              {exact(place)} of {exact(pending)}
+            </span>
+            <span />
+          </li>
+        )}
+      </ol>
+    </div>
+  );
+}
+
+/** A button where one click does it; elsewhere the command. */
+function Remedy({ code, queue, command }: { code: Code; queue: string; command: string }) {
+  const act = useAct();
+  if (code === Code.QUEUE_PAUSED)
+    return (
+      <ActionButton call={resume(queue)} onClick={() => void act(resume(queue), { done: `${queue} runs again` })}>
+        Resume queue
+      </ActionButton>
+    );
+  if (code === Code.CONCURRENCY_LIMIT || code === Code.THROTTLED)
+    return (
+      <Link className="btn" to={at("queues", queue)}>
+        Edit limit
+      </Link>
+    );
+  if (command === "") return <span />;
+  return (
+    <Button icon="terminal" title={command} onClick={() => copyText(command)}>
+      Copy command
+    </Button>
+  );
+}
+
+const capital = (text: string): string => text.charAt(0).toUpperCase() + text.slice(1);
+const sentence = (text: string): string => `${capital(text)}${/[.!?]$/.test(text) ? "" : "."}`;
+
+const ends: Readonly<Record<string, string>> = {
+  dead: "it died at",
+  completed: "it was completed at",
+  cancelled: "it was cancelled at",
+};
+/** The server says `it is dead since`. */
+const past = (summary: string): string => summary.replace(/^it is (\w+) since/, (all, state) => ends[state] ?? all);

@@ -1,0 +1,60 @@
+import { BulkService } from "@corvo/gen/corvo/v1/bulk_pb.js";
+import { ActionButton, Button } from "../../components/button.js";
+import { Menu } from "../../components/menu.js";
+import { exact } from "../../words/numbers.js";
+import { actionWords, type BulkAction } from "../bulk/actions.js";
+
+const { bulk } = BulkService.method;
+
+export interface BulkBarProps {
+  /** Undefined: all jobs that match. */
+  selected: number | undefined;
+  onAct(action: BulkAction): void;
+  /** Undefined: there is no condition, and then not all jobs can be selected. */
+  onAll?(): void;
+  onClear(): void;
+}
+
+/** What can be done with the selected jobs. */
+export function BulkBar({ selected, onAct, onAll, onClear }: BulkBarProps) {
+  const button = (action: BulkAction) => (
+    <ActionButton
+      key={action}
+      method={bulk}
+      data-key={actionWords[action].key}
+      kind="quiet"
+      icon={actionWords[action].icon}
+      onClick={() => onAct(action)}
+    >
+      {actionWords[action].verb}
+      {actionWords[action].key && <kbd aria-hidden>{actionWords[action].key?.toUpperCase()}</kbd>}
+    </ActionButton>
+  );
+  const more: BulkAction[] = ["move", "hold", "approve", "reject", "delete"];
+  return (
+    <section className="bulk-bar" aria-label="Selected jobs">
+      <b>{selected === undefined ? "All that match" : `${exact(selected)} selected`}</b>
+      {selected !== undefined && onAll && (
+        <Button kind="quiet" className="all" onClick={onAll}>
+          Select all that match
+        </Button>
+      )}
+      <span className="sep" />
+      {button("retry")}
+      {button("cancel")}
+      <Menu
+        kind="quiet"
+        icon="more"
+        label="More for the selected jobs"
+        items={more.map((action) => ({
+          label: actionWords[action].verb,
+          icon: actionWords[action].icon,
+          method: bulk,
+          act: () => onAct(action),
+        }))}
+      />
+      <span className="sep" />
+      <Button kind="quiet" icon="close" label="Clear the selection" onClick={onClear} />
+    </section>
+  );
+}

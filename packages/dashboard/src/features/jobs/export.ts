@@ -1,0 +1,46 @@
+import type { MessageInitShape } from "@bufbuild/protobuf";
+import { callUnaryMethod, useTransport } from "@connectrpc/connect-query";
+import { type JobSummary, type SearchJobsRequestSchema, SearchService } from "@corvo/gen/corvo/v1/search_pb.js";
+import { refusalOf } from "../../api/errors.js";
+import { saveFile } from "../../components/save-file.js";
+import { toast } from "../../components/toast.js";
+import { jobsAsCsv, jobsAsLines } from "../../words/job-file.js";
+import { count, exact } from "../../words/numbers.js";
+
+const pageSize = 500;
+/** More would fill the memory of the browser. The command line has no such limit. */
+const jobsMax = 10_000;
+const payloadBytesMax = 50_000_000;
+
+const files = {
+  csv: { type: "text/csv", write: jobsAsCsv },
+  ndjson: { type: "application/x-ndjson", write: jobsAsLines },
+} as const;
+
+/** Saves the jobs of a search as a file, the newest first. */
+export function useExport(request: MessageInitShape<typeof SearchJobsRequestSchema> | undefined) {
+  const transport = useTransport();
+  return async (form: keyof typeof files): Promise<void> => {
+    const jobs: JobSummary[] = [];
+    let [cursor, bytes, hasMore] = ["", 0, true];
+    try {
+      while (hasMore && jobs.length < jobsMax && bytes < payloadBytesMax) {
+        const page = await callUnaryMethod(transport, SearchService.method.searchJobs, {
+          ...request,
+          limit: pageSize,
+          cursor,
+        });
+        jobs.push(...page.jobs);
+        bytes += page.jobs.reduce((sum, { payloadJson }) => sum + payloadJson.length, 0);
+        ({ cursor, hasMore } = page);
+      }
+    } catch (cause) {
+      const { title, next } = refusalOf(cause);
+      return toast({ text: `${title} ${next}`.trim(), failed: true });
+    }
+    const { type, write } = files[form];
+    saveFile(`jobs.${form}`, type, write(jobs));
+    const rest = hasMore ? `The newest ${exact(jobs.length)} jobs are saved. The command line exports all.` : "";
+    toast({ text: rest || `${count(jobs.length, "job")} saved` });
+  };
+}

@@ -1,0 +1,103 @@
+import { SearchService } from "@corvo/gen/corvo/v1/search_pb.js";
+import { WorkerService } from "@corvo/gen/corvo/v1/worker_pb.js";
+import { useMemo, useState } from "react";
+import { call } from "../../api/call.js";
+import { ActionButton } from "../../components/button.js";
+import { Choice } from "../../components/choice.js";
+import { copyText } from "../../components/copy.js";
+import { PageHead } from "../../components/page-head.js";
+import { QueryBox } from "../../components/query-box.js";
+import { navigate, useQueryParameter } from "../../router/location.js";
+import { exact } from "../../words/numbers.js";
+import { corvo, flag } from "../../words/shell.js";
+import { EnqueueDialog } from "../enqueue/enqueue-dialog.js";
+import { useExport } from "./export.js";
+import { Facets } from "./facets.js";
+import { JobList } from "./list.js";
+import { addTerm, readQuery, removeTerm, withoutTerm } from "./query.js";
+import { SavedViews } from "./saved-views.js";
+import { useJobs } from "./use-jobs.js";
+
+/** Conditions on the time since a job was added. */
+const ages = [
+  { value: "", label: "Any time" },
+  { value: "age<15m", label: "Last 15 minutes" },
+  { value: "age<1h", label: "Last hour" },
+  { value: "age<1d", label: "Last 24 hours" },
+  { value: "age<7d", label: "Last 7 days" },
+];
+
+export default function JobsPage() {
+  const [text, setText] = useQueryParameter("q");
+  const [typedFault, setTypedFault] = useState<{ message: string; hint: string }>();
+  const [adds, setAdds] = useState(false);
+  const query = useMemo(() => readQuery(text, Date.now()), [text]);
+  const jobs = useJobs(query.request, text);
+  const save = useExport(query.request);
+  const change = (next: string): void => {
+    const { fault } = readQuery(next, Date.now());
+    setTypedFault(fault);
+    if (fault === undefined) setText(next);
+  };
+  const { facts } = jobs;
+  return (
+    <>
+      <PageHead
+        title="Jobs"
+        call={call(SearchService.method.searchJobs, query.request ?? {}, corvo("list", ...flag("where", text)))}
+        menu={[
+          { label: "Export as CSV", icon: "download", act: () => void save("csv") },
+          { label: "Export as NDJSON", icon: "download", act: () => void save("ndjson") },
+          {
+            label: "Copy the command for an export",
+            icon: "terminal",
+            act: () => void copyText(`${corvo("list", ...flag("where", text), ...flag("o", "ndjson"))} > jobs.ndjson`),
+          },
+        ]}
+        answer={
+          facts && (
+            <>
+              <b>
+                {facts.totalAtLeast ? "At least " : ""}
+                {exact(facts.total)} {text === "" ? "stored" : "match"}.
+              </b>{" "}
+              Newest first, found in {exact(facts.durationMs)} ms.
+            </>
+          )
+        }
+      >
+        <Choice
+          label="When the jobs were added"
+          value={query.terms.find(({ name }) => name === "age")?.text ?? ""}
+          choices={ages}
+          onChoose={(age) => change(`${withoutTerm(query, "age")} ${age}`.trim())}
+        />
+        <SavedViews query={text} onOpen={change} />
+        <ActionButton method={WorkerService.method.enqueue} icon="plus" onClick={() => setAdds(true)}>
+          Add job
+        </ActionButton>
+      </PageHead>
+      <QueryBox
+        chips={query.terms.map(({ name, sign, value, text }) => ({
+          text,
+          name,
+          value: sign === ":" ? value : `${sign} ${value}`,
+        }))}
+        fault={typedFault ?? query.fault}
+        placeholder={`Add a condition: payload.invoice.id:42, error~"timeout", age<1h, or an id`}
+        onAdd={(typed) => {
+          const id = /^job_\w{20,}$/.exec(typed.trim())?.[0];
+          if (id !== undefined) navigate(`jobs/${id}`);
+          else change(addTerm(text, typed));
+        }}
+        onRemove={(index) => change(removeTerm(query, query.terms[index]))}
+        onClear={() => change("")}
+      />
+      <div className="split">
+        <Facets query={query} onChange={change} />
+        <JobList key={text} jobs={jobs} query={text} />
+      </div>
+      {adds && <EnqueueDialog onClose={() => setAdds(false)} />}
+    </>
+  );
+}

@@ -1,0 +1,153 @@
+import { useEffect, useRef, useState } from "react";
+import { Button } from "../../components/button.js";
+import { Icon } from "../../components/icon.js";
+import { Empty, Loaded } from "../../components/panel-state.js";
+import { type Column, DataTable } from "../../components/table.js";
+import { exact } from "../../words/numbers.js";
+import type { BulkAction } from "../bulk/actions.js";
+import { PlanDialog } from "../bulk/plan-dialog.js";
+import { BulkBar } from "./bulk-bar.js";
+import { jobColumns } from "./columns.js";
+import type { ListedJob, useJobs } from "./use-jobs.js";
+
+/** The jobs of a search, to read and to select. */
+export function JobList({ jobs: found, query }: { jobs: ReturnType<typeof useJobs>; query: string }) {
+  const { list, jobs, facts } = found;
+  const [selected, setSelected] = useState<ReadonlySet<string>>(new Set());
+  const [all, setAll] = useState(false);
+  const [action, setAction] = useState<BulkAction>();
+  const clear = (): void => {
+    setSelected(new Set());
+    setAll(false);
+  };
+  return (
+    <div className="job-list">
+      <Fresh found={found} />
+      <Loaded query={{ ...list, data: jobs }}>
+        {(rows) =>
+          rows.length === 0 ? (
+            <NoJobs query={query} />
+          ) : (
+            <>
+              <DataTable
+                label="Jobs"
+                layout="t-jobs"
+                columns={[selection(rows, selected, setSelected), ...jobColumns]}
+                rows={rows}
+                idOf={({ job }) => job.id}
+                look={({ gone }) => (gone ? "gone" : "")}
+                selected={selected}
+                total={facts?.totalAtLeast ? -1 : Number(facts?.total ?? -1)}
+              />
+              <More list={list} />
+            </>
+          )
+        }
+      </Loaded>
+      {(selected.size > 0 || all) && (
+        <BulkBar
+          selected={all ? undefined : selected.size}
+          onAct={setAction}
+          onAll={query === "" ? undefined : () => setAll(true)}
+          onClear={clear}
+        />
+      )}
+      {action && (
+        <PlanDialog
+          action={action}
+          scope={all ? { query } : { ids: [...selected] }}
+          onClose={() => setAction(undefined)}
+          onDone={clear}
+        />
+      )}
+    </div>
+  );
+}
+
+/** New jobs wait behind this button, so that rows stay where they are. */
+export function Fresh({ found: { newer, readAgain } }: { found: ReturnType<typeof useJobs> }) {
+  if (!newer) return null;
+  return (
+    <button type="button" className="fresh" data-key="n" onClick={readAgain}>
+      <Icon name="up" small />
+      {newer >= 100 ? "100 or more" : newer} new <kbd aria-hidden>N</kbd>
+    </button>
+  );
+}
+
+/** A column of checkboxes. With the shift key, a click selects all rows up to there. */
+function selection(
+  rows: readonly ListedJob[],
+  selected: ReadonlySet<string>,
+  onChange: (selected: ReadonlySet<string>) => void,
+): Column<ListedJob> {
+  const ids = rows.map(({ job }) => job.id);
+  const toggle = (id: string, through: boolean): void => {
+    const next = new Set(selected);
+    const last = ids.findLastIndex((each) => selected.has(each));
+    const here = ids.indexOf(id);
+    if (through && last !== -1)
+      for (const each of ids.slice(Math.min(last, here), Math.max(last, here) + 1)) next.add(each);
+    else if (!next.delete(id)) next.add(id);
+    onChange(next);
+  };
+  const every = ids.length > 0 && ids.every((id) => selected.has(id));
+  return {
+    title: "Select",
+    className: "over",
+    head: (
+      <input
+        type="checkbox"
+        className="check"
+        aria-label="Select all loaded jobs"
+        checked={every}
+        onChange={() => onChange(new Set(every ? [] : ids))}
+      />
+    ),
+    cell: ({ job }) => (
+      <input
+        type="checkbox"
+        className="check"
+        aria-label={`Select ${job.id}`}
+        checked={selected.has(job.id)}
+        onClick={(event) => toggle(job.id, event.shiftKey)}
+        readOnly
+      />
+    ),
+  };
+}
+
+function NoJobs({ query }: { query: string }) {
+  if (query !== "") return <Empty title="No job matches">Remove a condition to see more.</Empty>;
+  return (
+    <Empty title="No jobs yet" command={`corvo enqueue hello '{"hi":1}'`}>
+      Add the first one. It appears here by itself.
+    </Empty>
+  );
+}
+
+/** Reads the next page when the end of the list comes near. */
+export function More({ list }: { list: ReturnType<typeof useJobs>["list"] }) {
+  const end = useRef<HTMLDivElement>(null);
+  const { hasNextPage, isFetchingNextPage, fetchNextPage, data, error } = list;
+  useEffect(() => {
+    if (!hasNextPage || isFetchingNextPage || error) return;
+    const watcher = new IntersectionObserver(([entry]) => entry.isIntersecting && void fetchNextPage(), {
+      rootMargin: "1500px",
+    });
+    watcher.observe(end.current!);
+    return () => watcher.disconnect();
+  }, [hasNextPage, isFetchingNextPage, fetchNextPage, error]);
+  const loaded = data?.pages.reduce((sum, page) => sum + page.jobs.length, 0) ?? 0;
+  return (
+    <div ref={end} className="list-end">
+      {hasNextPage ? (
+        <Button kind="quiet" busy={isFetchingNextPage} onClick={() => void fetchNextPage()}>
+          Show more
+        </Button>
+      ) : (
+        `${exact(loaded)} shown, that is all`
+      )}
+    </div>
+  );
+}

@@ -1,0 +1,26 @@
+import { expect, it } from "vitest";
+import { addTerm, readQuery, removeTerm, setTerm } from "./query.js";
+
+const nowMs = Date.parse("2026-01-02T12:00:00Z");
+
+it("reads the conditions of the command line", () => {
+  const { terms, request } = readQuery(`state:dead,held age>1d error~"timed out"`, nowMs);
+  expect(terms.map(({ text }) => text)).toEqual(["state:dead,held", "age>1d", `error~"timed out"`]);
+  expect(request).toMatchObject({ state: ["dead", "held"], errorContains: "timed out" });
+  expect(readQuery("stat:dead", nowMs).fault?.hint).toContain("did you mean state?");
+});
+
+it("changes single conditions and keeps the others as they were written", () => {
+  const query = readQuery(`state:dead tag.a:"b c" queue:q`, nowMs);
+  expect(setTerm(query, "state", "held")).toBe(`tag.a:"b c" queue:q state:held`);
+  expect(setTerm(query, "queue", "")).toBe(`state:dead tag.a:"b c"`);
+  expect(removeTerm(query, query.terms[1])).toBe("state:dead queue:q");
+});
+
+it("takes a bare word for an id or for text in payloads", () => {
+  expect(addTerm("state:dead", "job_18f2")).toBe("state:dead id:job_18f2");
+  expect(addTerm("", `ada "the" first`)).toBe(`payload~"ada \\"the\\" first"`);
+  expect(readQuery(addTerm("", `ada "the" first`), nowMs).request).toMatchObject({
+    payloadContains: `ada "the" first`,
+  });
+});

@@ -1,0 +1,55 @@
+import { fromJson, type JsonObject, type MessageInitShape } from "@bufbuild/protobuf";
+import { type SearchJobsRequest, SearchJobsRequestSchema } from "@corvo/gen/corvo/v1/search_pb.js";
+import { type Term, termsOf, WhereError, whereFilter } from "@corvo/sdk/where";
+
+/** A query as the box shows it, and as the server gets it. */
+export interface Query {
+  terms: readonly Term[];
+  /** Undefined: `fault` says why. */
+  request?: MessageInitShape<typeof SearchJobsRequestSchema>;
+  fault?: { message: string; hint: string };
+}
+
+/** Ages are computed from `nowMs`. */
+export function readQuery(text: string, nowMs: number): Query {
+  if (text.trim() === "") return { terms: [], request: {} };
+  try {
+    const terms = termsOf(text);
+    const request: SearchJobsRequest = fromJson(SearchJobsRequestSchema, whereFilter(text, nowMs) as JsonObject);
+    return { terms, request };
+  } catch (cause) {
+    if (cause instanceof WhereError) return { terms: [], fault: cause };
+    throw cause;
+  }
+}
+
+/** Adds what the user has typed. A bare word is an id, or text in the payload. */
+export function addTerm(text: string, typed: string): string {
+  const word = typed.trim();
+  const isCondition = /^[A-Za-z_][^\s:~<>="]*(>=|<=|[:~<>])/.test(word);
+  const term = isCondition ? word : word.startsWith("job_") ? `id:${word}` : `payload~${quoted(word)}`;
+  return `${text} ${term}`.trim();
+}
+
+export function withoutTerm(query: Query, name: string): string {
+  return query.terms
+    .filter((term) => term.name !== name)
+    .map((term) => term.text)
+    .join(" ");
+}
+
+/** Replaces or removes the only condition with this name. */
+export function setTerm(query: Query, name: string, value: string): string {
+  return `${withoutTerm(query, name)} ${value === "" ? "" : `${name}:${quoted(value)}`}`.trim();
+}
+
+export function removeTerm(query: Query, gone: Term): string {
+  return query.terms
+    .filter((term) => term !== gone)
+    .map((term) => term.text)
+    .join(" ");
+}
+
+function quoted(value: string): string {
+  return /^[^\s"]+$/.test(value) ? value : `"${value.replace(/["\\]/g, "\\$&")}"`;
+}

@@ -1,0 +1,78 @@
+import { useState } from "react";
+import { Dialog } from "../../components/dialog.js";
+import { TextField } from "../../components/form.js";
+import { Menu, type MenuItem } from "../../components/menu.js";
+
+interface View {
+  name: string;
+  query: string;
+}
+
+const storageKey = "jobs.views";
+
+/** Searches that the user has named. They are kept in this browser. */
+function storedViews(): View[] {
+  try {
+    const stored: unknown = JSON.parse(localStorage.getItem(storageKey) ?? "[]");
+    return Array.isArray(stored)
+      ? stored.filter((view) => typeof view?.name === "string" && typeof view.query === "string")
+      : [];
+  } catch {
+    return [];
+  }
+}
+
+export function SavedViews({ query, onOpen }: { query: string; onOpen(query: string): void }) {
+  const [views, setViews] = useState(storedViews);
+  const [asks, setAsks] = useState(false);
+  const [name, setName] = useState("");
+  const store = (next: View[]): void => {
+    localStorage.setItem(storageKey, JSON.stringify(next));
+    setViews(next);
+  };
+  const current = views.find((view) => view.query === query);
+  const items: (MenuItem | null)[] = [
+    ...views.map((view) => ({
+      label: view.name,
+      icon: "bookmark" as const,
+      hint: view.query,
+      act: () => onOpen(view.query),
+    })),
+    ...(views.length > 0 && (current || query !== "") ? [null] : []),
+    ...(current
+      ? [
+          {
+            label: `Forget ${current.name}`,
+            icon: "trash" as const,
+            act: () => store(views.filter((view) => view !== current)),
+          },
+        ]
+      : query === ""
+        ? []
+        : [{ label: "Save this search", icon: "plus" as const, act: () => setAsks(true) }]),
+  ];
+  const trimmed = name.trim();
+  return (
+    <>
+      <Menu
+        icon="bookmark"
+        items={items}
+        blocked={items.length === 0 ? "Add a condition first, then save the search" : undefined}
+        className="desk"
+      >
+        Views
+      </Menu>
+      {asks && (
+        <Dialog
+          title="Save this search"
+          action="Save"
+          blocked={trimmed === "" ? "Type a name first" : undefined}
+          onAct={() => store([...views.filter((view) => view.name !== trimmed), { name: trimmed, query }])}
+          onClose={() => setAsks(false)}
+        >
+          <TextField label="Name" value={name} onText={setName} />
+        </Dialog>
+      )}
+    </>
+  );
+}

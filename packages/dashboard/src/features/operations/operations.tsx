@@ -1,0 +1,89 @@
+import { BulkService, type BulkTask } from "@corvo/gen/corvo/v1/bulk_pb.js";
+import { useAct } from "../../api/act.js";
+import { call } from "../../api/call.js";
+import { ActionButton } from "../../components/button.js";
+import { Age, Bar } from "../../components/data.js";
+import { PageHead } from "../../components/page-head.js";
+import { Empty, Loaded } from "../../components/panel-state.js";
+import { type Column, DataTable } from "../../components/table.js";
+import { useLive } from "../../live/use-live.js";
+import { duration, exact } from "../../words/numbers.js";
+import { corvo } from "../../words/shell.js";
+import { msOf } from "../../words/time.js";
+import { actionText, actionWords, type BulkAction } from "../bulk/actions.js";
+
+const { listBulkTasks, cancelBulkTask } = BulkService.method;
+
+export default function OperationsPage() {
+  const tasks = useLive(listBulkTasks, {}, { everyMs: 1000 });
+  const running = tasks.data?.tasks.filter((task) => !isOver(task)).length ?? 0;
+  return (
+    <>
+      <PageHead
+        title="Operations"
+        call={call(listBulkTasks, {}, corvo("operations"))}
+        answer={tasks.data && <b>{running === 0 ? "Nothing is under way." : `${running} under way.`}</b>}
+      />
+      <Loaded query={tasks}>
+        {({ tasks: all }) =>
+          all.length === 0 ? (
+            <Empty title="No operation yet">
+              What you do with many jobs at once runs here, also when you close this page.
+            </Empty>
+          ) : (
+            <DataTable label="Operations" layout="t-operations" columns={columns} rows={all} idOf={({ id }) => id} />
+          )
+        }
+      </Loaded>
+    </>
+  );
+}
+
+const isOver = ({ finishedAt }: BulkTask): boolean => finishedAt !== undefined;
+
+const columns: Column<BulkTask>[] = [
+  {
+    title: "Operation",
+    phone: 1,
+    className: "name",
+    cell: ({ action, total, moveToQueue }) => {
+      const known = Object.hasOwn(actionWords, action);
+      const text = known ? actionText(action as BulkAction, total) : `${action}: ${exact(total)} jobs`;
+      return moveToQueue === "" ? text : `${text} to ${moveToQueue}`;
+    },
+  },
+  { title: "By", className: "muted", cell: ({ principal }) => principal || "–" },
+  { title: "Started", number: true, phone: 4, cell: ({ createdAt }) => <Age since={msOf(createdAt)} /> },
+  { title: "Progress", cell: (task) => <Progress task={task} /> },
+  { title: "Result", phone: 2, className: "muted", cell: (task) => <Result task={task} /> },
+  { title: "Stop", quiet: true, className: "over", cell: (task) => !isOver(task) && <Stop id={task.id} /> },
+];
+
+function Progress({ task }: { task: BulkTask }) {
+  const share = task.total > 0n ? Number(task.processed) / Number(task.total) : 0;
+  if (isOver(task)) return <span className="muted">{task.status.replace("_", " ")}</span>;
+  return (
+    <span className="pair">
+      <Bar share={share} tone="active" />
+      <span className="n">{Math.floor(share * 100)} %</span>
+    </span>
+  );
+}
+
+function Result({ task }: { task: BulkTask }) {
+  const { affected, errors, error, skipped, createdAt, finishedAt } = task;
+  if (error !== "") return <span className="tone s-dead">{error}</span>;
+  const left = Object.values(skipped).reduce((sum, each) => sum + each, 0n);
+  const took = finishedAt ? `, in ${duration((msOf(finishedAt) ?? 0) - (msOf(createdAt) ?? 0))}` : "";
+  return `${exact(affected)} done${left > 0n ? `, ${exact(left)} left out` : ""}${errors > 0n ? `, ${exact(errors)} failed` : ""}${took}`;
+}
+
+function Stop({ id }: { id: string }) {
+  const act = useAct();
+  const stop = call(cancelBulkTask, { id }, corvo("op", "cancel", id));
+  return (
+    <ActionButton call={stop} onClick={() => void act(stop, { done: "The operation stops. What is done stays done" })}>
+      Stop
+    </ActionButton>
+  );
+}

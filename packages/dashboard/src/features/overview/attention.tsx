@@ -1,0 +1,93 @@
+import type { Attention } from "@corvo/gen/corvo/v1/live_pb.js";
+import type { Queue } from "@corvo/gen/corvo/v1/queue_pb.js";
+import { useState } from "react";
+import { Button } from "../../components/button.js";
+import type { StateName } from "../../components/data.js";
+import { Icon, type IconName } from "../../components/icon.js";
+import { useWatched } from "../../live/client.js";
+import { useNow } from "../../live/pulse.js";
+import { Link } from "../../router/link.js";
+import { at, withQuery } from "../../router/location.js";
+import { age, exact } from "../../words/numbers.js";
+import { msOf, withLocalTimes } from "../../words/time.js";
+import { reasonText } from "../../words/why.js";
+import { CauseText } from "../failures/cause-text.js";
+
+interface Kind {
+  tone: StateName;
+  icon: IconName;
+  /** Text of the button, and where it leads. */
+  action: string;
+  to(item: Attention): string;
+}
+
+const queue = ({ name }: Attention): string => at("queues", name);
+const kinds: Readonly<Record<string, Kind>> = {
+  node: { tone: "dead", icon: "offline", action: "Open cluster", to: () => "cluster" },
+  storage: { tone: "dead", icon: "warn", action: "Open cluster", to: () => "cluster" },
+  no_worker: { tone: "blocked", icon: "blocked", action: "Open queue", to: queue },
+  dying: {
+    tone: "dead",
+    icon: "dead",
+    action: "Open cause",
+    to: ({ errorGroup }) => withQuery("failures", { group: errorGroup }),
+  },
+  growing: { tone: "dead", icon: "up", action: "Open queue", to: queue },
+  budget: { tone: "held", icon: "cost", action: "Open budgets", to: () => "cost" },
+  webhook: { tone: "held", icon: "webhooks", action: "Open webhooks", to: () => "webhooks" },
+};
+const other: Kind = { tone: "held", icon: "warn", action: "Open queue", to: queue };
+
+/** How many jobs wait in a queue without workers, and for how long. */
+function waitText(queues: readonly Queue[], name: string, now: number): string {
+  const queue = queues.find((each) => each.name === name);
+  const oldest = msOf(queue?.oldestPendingAt);
+  if (queue?.why === undefined || oldest === undefined) return "no worker asks for it";
+  const many = queue.pending === 1n ? "1 job waits" : `${exact(queue.pending)} jobs wait, the oldest`;
+  return `${many} for ${age(now - oldest)}: ${reasonText(queue.why, now)}`;
+}
+
+const capital = (text: string): string => text.charAt(0).toUpperCase() + text.slice(1);
+
+const shownAtFirst = 6;
+
+/** What needs a person, the most serious first, each with the way to it. */
+export function AttentionRows({ items }: { items: readonly Attention[] }) {
+  const now = useNow();
+  const queues = useWatched("queues") ?? [];
+  const [all, setAll] = useState(false);
+  if (items.length === 0) return null;
+  return (
+    <ul className="attention" aria-label="Needs you">
+      {(all ? items : items.slice(0, shownAtFirst)).map((item) => {
+        const { tone, icon, action, to } = kinds[item.kind] ?? other;
+        // The name stands beside it.
+        const message = withLocalTimes(item.message, now).replace(` in queue ${item.name}`, "");
+        const text = capital(item.kind === "no_worker" ? waitText(queues, item.name, now) : message);
+        return (
+          <li key={`${item.kind}${item.name}${item.errorGroup}`} className={`s-${tone}`}>
+            <span className="tone">
+              <Icon name={icon} />
+            </span>
+            <Link className="name" to={to(item)}>
+              {item.name || "Server"}
+            </Link>
+            <p title={text}>
+              <CauseText words={text} />
+            </p>
+            <Link className="btn" to={to(item)} aria-label={`${action}: ${item.name}`}>
+              {action}
+            </Link>
+          </li>
+        );
+      })}
+      {!all && items.length > shownAtFirst && (
+        <li className="rest">
+          <Button kind="quiet" onClick={() => setAll(true)}>
+            {items.length - shownAtFirst} more
+          </Button>
+        </li>
+      )}
+    </ul>
+  );
+}

@@ -1,0 +1,130 @@
+import type { Queue } from "@corvo/gen/corvo/v1/queue_pb.js";
+import { SearchService } from "@corvo/gen/corvo/v1/search_pb.js";
+import { Age, Amount, Slots, StateMark } from "../../components/data.js";
+import { Icon } from "../../components/icon.js";
+import { Empty } from "../../components/panel-state.js";
+import { type Column, DataTable } from "../../components/table.js";
+import { useWatched } from "../../live/client.js";
+import { useNow } from "../../live/pulse.js";
+import { useLive } from "../../live/use-live.js";
+import { Link } from "../../router/link.js";
+import { at, withQuery } from "../../router/location.js";
+import { type QueueStatus, queueStatus } from "../../words/queues.js";
+import { msOf } from "../../words/time.js";
+import { CauseText } from "../failures/cause-text.js";
+
+const shown = 8;
+
+interface Row {
+  queue: Queue;
+  status: QueueStatus;
+}
+
+/** The queues that need an operator first. */
+export function WorstQueues({ queues }: { queues: readonly Queue[] }) {
+  const now = useNow();
+  if (queues.length === 0)
+    return (
+      <div className="w4">
+        <Empty title="No queues yet" command={`corvo enqueue hello '{"hi":1}'`}>
+          Add the first job. It appears here by itself.
+        </Empty>
+      </div>
+    );
+  const rows = queues
+    .map((queue): Row => ({ queue, status: queueStatus(queue, now) }))
+    .sort((a, b) => b.status.rank - a.status.rank || Number(b.queue.pending - a.queue.pending))
+    .slice(0, shown);
+  return (
+    <div className="w4 flush">
+      <DataTable
+        label="Queues, worst first"
+        layout="t-worst"
+        columns={columns}
+        rows={rows}
+        idOf={({ queue }) => queue.name}
+      />
+    </div>
+  );
+}
+
+const columns: Column<Row>[] = [
+  {
+    title: "Queues, worst first",
+    phone: 1,
+    className: "name",
+    cell: ({ queue }) => <Link to={at("queues", queue.name)}>{queue.name}</Link>,
+  },
+  {
+    title: "Status",
+    phone: 2,
+    cell: ({ status: { text, icon, tone } }) =>
+      icon ? <StateMark state={tone ?? "pending"} icon={icon} word={text} /> : <span className="faint">{text}</span>,
+  },
+  { title: "Waiting", phone: 3, number: true, cell: ({ queue }) => <Amount value={queue.pending} /> },
+  { title: "Oldest", phone: 4, number: true, cell: ({ queue }) => <Age since={msOf(queue.oldestPendingAt)} /> },
+  { title: "Running", cell: ({ queue }) => <Slots used={Number(queue.active)} limit={queue.maxConcurrency} /> },
+  { title: "Dead", number: true, cell: ({ queue }) => <Amount value={queue.dead} tone="dead" /> },
+];
+
+/** The latest causes of death, with the number of jobs. */
+export function LatestDeaths() {
+  const groups = (useWatched("errors") ?? [])
+    .filter((group) => group.dead > 0n)
+    .sort((a, b) => (msOf(b.lastAt) ?? 0) - (msOf(a.lastAt) ?? 0))
+    .slice(0, 4);
+  return (
+    <DataTable
+      label="Latest causes of death"
+      layout="t-cause"
+      idOf={({ id }) => id}
+      rows={groups}
+      columns={[
+        {
+          title: "Latest causes of death",
+          phone: 1,
+          cell: ({ id, words }) => (
+            <Link className="state s-dead" to={withQuery("failures", { group: id })}>
+              <Icon name="dead" />
+              <CauseText words={words} />
+            </Link>
+          ),
+        },
+        { title: "Jobs", number: true, phone: 3, cell: ({ dead }) => <Amount value={dead} /> },
+        {
+          title: "Last",
+          number: true,
+          phone: 4,
+          className: "muted",
+          cell: ({ lastAt }) => <Age since={msOf(lastAt)} />,
+        },
+      ]}
+    />
+  );
+}
+
+/** Jobs that have run longest. */
+export function RunningLongest() {
+  const request = { state: ["active"], sort: "started_at", order: "asc", limit: 3 };
+  const { data } = useLive(SearchService.method.searchJobs, request, { everyMs: 15_000 });
+  return (
+    <DataTable
+      label="Running longest"
+      layout="t-death"
+      idOf={({ id }) => id}
+      rows={data?.jobs ?? []}
+      columns={[
+        {
+          title: "Running longest",
+          phone: 1,
+          cell: ({ id, queue, workerId }) => (
+            <Link to={at("jobs", id)}>
+              <b>{queue}</b> <span className="muted">on {workerId}</span>
+            </Link>
+          ),
+        },
+        { title: "Elapsed", number: true, phone: 3, cell: ({ startedAt }) => <Age since={msOf(startedAt)} /> },
+      ]}
+    />
+  );
+}

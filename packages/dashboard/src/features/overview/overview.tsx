@@ -1,0 +1,155 @@
+import type { LiveTotals } from "@corvo/gen/corvo/v1/live_pb.js";
+import type { Queue } from "@corvo/gen/corvo/v1/queue_pb.js";
+import { StatsService } from "@corvo/gen/corvo/v1/stats_pb.js";
+import { call } from "../../api/call.js";
+import { Chart } from "../../components/chart.js";
+import { PageHead } from "../../components/page-head.js";
+import { Loading } from "../../components/panel-state.js";
+import { RangeMenu, useRange } from "../../components/range.js";
+import { Stat } from "../../components/stat.js";
+import { useWatched } from "../../live/client.js";
+import { useNow } from "../../live/pulse.js";
+import { useStats } from "../../live/use-stats.js";
+import { amount, duration, exact, money, rate } from "../../words/numbers.js";
+import { queueStatus } from "../../words/queues.js";
+import { addUp, eachStep, quantile, sumOf } from "../../words/series.js";
+import { corvo } from "../../words/shell.js";
+import { AttentionRows } from "./attention.js";
+import { LatestDeaths, RunningLongest, WorstQueues } from "./lists.js";
+
+export default function OverviewPage() {
+  const queues = useWatched("queues");
+  const totals = useWatched("totals");
+  const attention = useWatched("attention");
+  const held = useWatched("held")?.length ?? 0;
+  const now = useNow();
+  if (queues === undefined || attention === undefined)
+    return (
+      <>
+        <PageHead title="Overview" />
+        <Loading />
+      </>
+    );
+  const paused = queues.filter((queue) => queue.paused).length;
+  const named = new Set(attention.map(({ name }) => name));
+  const others = queues.filter(
+    (queue) => !queue.paused && !named.has(queue.name) && !queueStatus(queue, now).needsYou,
+  ).length;
+  const rest = [
+    queues.length > 0 &&
+      `${others} ${attention.length > 0 ? "other " : ""}${others === 1 ? "queue keeps" : "queues keep"} up`,
+    paused > 0 && `${paused} ${paused === 1 ? "is" : "are"} paused`,
+  ].filter(Boolean);
+  return (
+    <>
+      <PageHead
+        title="Overview"
+        call={call(StatsService.method.getStats, {}, corvo("status"))}
+        answer={
+          <>
+            <b>
+              {attention.length === 0
+                ? "Nothing needs you."
+                : `${attention.length} ${attention.length === 1 ? "thing needs" : "things need"} you.`}
+            </b>{" "}
+            {rest.length > 0 && `${rest.join(", ")}. `}
+            {held > 0 && `${held} ${held === 1 ? "decision waits" : "decisions wait"} in the inbox.`}
+          </>
+        }
+      >
+        <RangeMenu />
+      </PageHead>
+      <AttentionRows items={attention} />
+      {totals && <Numbers totals={totals} queues={queues} />}
+      <Charts />
+      <section className="band" aria-label="Queues and jobs">
+        <WorstQueues queues={queues} />
+        <div className="w2 flush">
+          <LatestDeaths />
+          <RunningLongest />
+        </div>
+      </section>
+    </>
+  );
+}
+
+function Numbers({ totals, queues }: { totals: LiveTotals; queues: readonly Queue[] }) {
+  const waiting = queues.filter((queue) => queue.pending > 0n).length;
+  const difference = totals.enqueuedPerSecond - totals.completedPerSecond;
+  return (
+    <section className="band stats" aria-label="Now">
+      <Stat
+        title="Enqueued"
+        value={rate(totals.enqueuedPerSecond)}
+        unit="/s"
+        note={`${exact(totals.active)} ${totals.active === 1n ? "job runs" : "jobs run"}`}
+      />
+      <Stat
+        title="Completed"
+        value={rate(totals.completedPerSecond)}
+        unit="/s"
+        note={difference > 0.5 ? `${rate(difference)} fewer than enqueued` : "as many as enqueued"}
+      />
+      <Stat title="Failed attempts" value={rate(totals.failedPerSecond)} unit="/s" note="over 10 seconds" />
+      <Stat title="Waiting" value={amount(totals.pending)} note={`in ${waiting} of ${queues.length} queues`} />
+      <Stat
+        title="Wait until start, p95"
+        value={totals.waitP95Ms > 0n ? duration(Number(totals.waitP95Ms)) : undefined}
+        note={
+          totals.waitMedianMs > 0n ? `median ${duration(Number(totals.waitMedianMs))}` : "no job has started lately"
+        }
+      />
+      <Stat title="Spent today, UTC" value={money(totals.spentUsd)} note="by agents" />
+    </section>
+  );
+}
+
+function Charts() {
+  const [range] = useRange();
+  const { data, atMs: now } = useStats(range, "", 30_000);
+  const points = data?.points ?? [];
+  const perSecond = (of: "enqueued" | "completed") =>
+    eachStep(points, now, range, (step) => sumOf(step, (point) => point[of]) / step.seconds);
+  const wait = (share: number) =>
+    eachStep(points, now, range, (step) =>
+      quantile(addUp(step.points.map(({ wait }) => wait)), data?.boundsMs ?? [], share),
+    );
+  return (
+    <section className="band" aria-label={range.label}>
+      <Chart
+        title="Jobs per second"
+        endMs={now}
+        stepMs={range.stepMs}
+        format={rate}
+        lines={[
+          { name: "enqueued", tone: "pending", dashed: true, values: perSecond("enqueued") },
+          { name: "completed", tone: "completed", values: perSecond("completed") },
+        ]}
+      />
+      <Chart
+        title="Wait until start"
+        endMs={now}
+        stepMs={range.stepMs}
+        format={duration}
+        lines={[
+          { name: "median", tone: "pending", values: wait(0.5) },
+          { name: "p95", tone: "active", area: true, values: wait(0.95) },
+        ]}
+      />
+      <Chart
+        title="Failed attempts per minute"
+        endMs={now}
+        stepMs={range.stepMs}
+        format={rate}
+        bars
+        lines={[
+          {
+            name: "all queues",
+            tone: "retrying",
+            values: eachStep(points, now, range, (step) => (sumOf(step, ({ failed }) => failed) / step.seconds) * 60),
+          },
+        ]}
+      />
+    </section>
+  );
+}

@@ -1,0 +1,25 @@
+import { QueueService } from "@corvo/gen/corvo/v1/queue_pb.js";
+import { call } from "../../api/call.js";
+import { corvo, flag } from "../../words/shell.js";
+
+const { method } = QueueService;
+
+/** What can be done with a queue. */
+export const pause = (name: string, note = "") =>
+  call(method.pauseQueue, { name, note }, corvo("pause", name, ...flag("note", note)));
+export const resume = (name: string) => call(method.resumeQueue, { name }, corvo("resume", name));
+export const drain = (name: string) =>
+  call(method.drainQueue, { name }, corvo("drain", name, ...flag("no-wait", true)));
+export const clear = (name: string) => call(method.clearQueue, { name }, corvo("clear", name, ...flag("y", true)));
+export const destroy = (name: string) =>
+  call(method.destroyQueue, { name }, corvo("destroy", name, ...flag("confirm", true)));
+
+/** 0: no limit. */
+export const setConcurrency = (name: string, max: number) =>
+  call(method.setConcurrency, { name, max }, corvo("concurrency", name, max || "none"));
+export const setDepth = (name: string, max: number) =>
+  call(method.setDepthLimit, { name, max }, corvo("depth", name, max || "none"));
+export const setThrottle = (name: string, rate: number, windowMs: number) =>
+  rate === 0
+    ? call(method.removeThrottle, { name }, corvo("throttle", name, "none"))
+    : call(method.setThrottle, { name, rate, windowMs }, corvo("throttle", name, rate, `${windowMs}ms`));

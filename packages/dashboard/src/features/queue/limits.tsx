@@ -1,0 +1,111 @@
+import type { Queue } from "@corvo/gen/corvo/v1/queue_pb.js";
+import { type FormEvent, type ReactNode, useState } from "react";
+import { useAct } from "../../api/act.js";
+import type { Call } from "../../api/call.js";
+import { ActionButton, Button } from "../../components/button.js";
+import { exact } from "../../words/numbers.js";
+import { limitEffect } from "../../words/queues.js";
+import * as calls from "./calls.js";
+
+/** How many jobs may run, start and wait. Each can be changed in its place. */
+export function Limits({ queue }: { queue: Queue }) {
+  const { name, maxConcurrency, rateLimit, rateWindowMs, maxDepth } = queue;
+  const seconds = rateWindowMs / 1000;
+  return (
+    <section className="w2 limits" aria-labelledby="limits">
+      <div className="cap">
+        <h2 id="limits">Limits</h2>
+        <span className="t-12 muted">0 removes a limit</span>
+      </div>
+      <dl>
+        <Limit
+          title="Running at once"
+          value={maxConcurrency}
+          callFor={(max) => calls.setConcurrency(name, max)}
+          done={(max) => `${name} runs ${max || "any number of"} jobs at once`}
+          effect={(max) => limitEffect(queue, max)}
+        />
+        <Limit
+          title={`Starts in ${seconds === 0 || seconds === 1 ? "a second" : `${seconds} s`}`}
+          value={rateLimit}
+          callFor={(rate) => calls.setThrottle(name, rate, rateWindowMs || 1000)}
+          done={(rate) => (rate === 0 ? `${name} starts jobs without a limit` : `${name} starts ${rate} jobs at most`)}
+        />
+        <Limit
+          title="Waiting at most"
+          value={maxDepth}
+          callFor={(max) => calls.setDepth(name, max)}
+          done={(max) => `${max || "Any number of"} jobs may wait in ${name}`}
+        />
+      </dl>
+    </section>
+  );
+}
+
+interface LimitProps {
+  title: string;
+  /** 0: none. */
+  value: number;
+  /** What sets another value. */
+  callFor(value: number): Call;
+  done(value: number): string;
+  /** What another value would change, in a sentence. */
+  effect?(value: number): string | undefined;
+}
+
+function Limit({ title, value, callFor, done, effect }: LimitProps): ReactNode {
+  const act = useAct();
+  const [typed, setTyped] = useState<string>();
+  const isNumber = typed !== undefined && /^\d{1,9}$/.test(typed.trim());
+  const submit = async (event: FormEvent): Promise<void> => {
+    event.preventDefault();
+    if (isNumber && (await act(callFor(Number(typed)), { done: done(Number(typed)) }))) setTyped(undefined);
+  };
+  if (typed === undefined)
+    return (
+      <>
+        <dt>{title}</dt>
+        <dd>
+          {value > 0 ? exact(value) : <span className="faint">no limit</span>}
+          <ActionButton
+            method={callFor(value).method}
+            kind="quiet"
+            icon="edit"
+            label={`Edit: ${title}`}
+            onClick={() => setTyped(String(value))}
+          />
+        </dd>
+      </>
+    );
+  return (
+    <>
+      <dt>{title}</dt>
+      <dd>
+        <form className="limit-form" onSubmit={submit}>
+          <label className={`field ${isNumber ? "" : "bad"}`}>
+            <input
+              // biome-ignore lint/a11y/noAutofocus: the user has just pressed the button in its place
+              autoFocus
+              aria-label={title}
+              inputMode="numeric"
+              value={typed}
+              aria-invalid={!isNumber}
+              onChange={(event) => setTyped(event.target.value)}
+              onKeyDown={(event) => event.key === "Escape" && setTyped(undefined)}
+            />
+          </label>
+          <ActionButton
+            call={callFor(Number(typed))}
+            kind="main"
+            type="submit"
+            blocked={isNumber ? undefined : "A whole number, 0 or more"}
+          >
+            Set
+          </ActionButton>
+          <Button kind="quiet" icon="close" label="Cancel" onClick={() => setTyped(undefined)} />
+        </form>
+      </dd>
+      {isNumber && effect?.(Number(typed)) && <dd className="effect muted">{effect(Number(typed))}</dd>}
+    </>
+  );
+}

@@ -1,0 +1,308 @@
+import { AuthService } from "@corvo/gen/corvo/v1/auth_pb.js";
+import type { Worker } from "@corvo/gen/corvo/v1/cluster_pb.js";
+import type { Queue } from "@corvo/gen/corvo/v1/queue_pb.js";
+import { type GetStatsResponse, StatsService } from "@corvo/gen/corvo/v1/stats_pb.js";
+import { WorkerService } from "@corvo/gen/corvo/v1/worker_pb.js";
+import { useState } from "react";
+import { call } from "../../api/call.js";
+import { useSession } from "../../api/session.js";
+import { ActionButton } from "../../components/button.js";
+import { Chart } from "../../components/chart.js";
+import { Age, Slots } from "../../components/data.js";
+import { HeatChart } from "../../components/heat-chart.js";
+import { PageHead } from "../../components/page-head.js";
+import { Empty, Loaded, Loading } from "../../components/panel-state.js";
+import { RangeMenu, useRange } from "../../components/range.js";
+import { Stat } from "../../components/stat.js";
+import { type Column, DataTable } from "../../components/table.js";
+import { type Tab, Tabs } from "../../components/tabs.js";
+import { useWatched } from "../../live/client.js";
+import { useNow } from "../../live/pulse.js";
+import { useLive } from "../../live/use-live.js";
+import { useStats } from "../../live/use-stats.js";
+import { Link } from "../../router/link.js";
+import { navigate } from "../../router/location.js";
+import type { PageProps } from "../../router/routes.js";
+import { jobsWhere } from "../../words/addresses.js";
+import { amount, duration, exact, rate } from "../../words/numbers.js";
+import { queueStatus, queuesOf } from "../../words/queues.js";
+import { addUp, eachStep, quantile, type Range, sumOf } from "../../words/series.js";
+import { corvo, flag } from "../../words/shell.js";
+import { msOf } from "../../words/time.js";
+import { auditColumns } from "../audit/columns.js";
+import { EnqueueDialog } from "../enqueue/enqueue-dialog.js";
+import { queueJobColumns } from "../jobs/columns.js";
+import { Fresh } from "../jobs/list.js";
+import { useJobs } from "../jobs/use-jobs.js";
+import { useQueueActions } from "./actions.js";
+import * as calls from "./calls.js";
+import { Limits } from "./limits.js";
+
+export default function QueuePage({ params: { name } }: PageProps) {
+  const queues = useWatched("queues");
+  const workers = useWatched("workers") ?? [];
+  const [adds, setAdds] = useState(false);
+  const now = useNow();
+  const { menu, pause, resume, dialog } = useQueueActions(() => navigate("queues"));
+  const queue = queues?.find((each) => each.name === name);
+  const own = workers.filter((worker) => queuesOf(worker).includes(name));
+  const heading = (
+    <div className="crumbs">
+      <Link className="back" to="queues">
+        Queues
+      </Link>
+      <h1>{name}</h1>
+    </div>
+  );
+  return (
+    <>
+      <PageHead
+        title={name}
+        heading={heading}
+        answer={queue && <Answer queue={queue} now={now} />}
+        call={call(StatsService.method.getStats, { queue: name }, corvo("list", ...flag("queue", name)))}
+        menu={queue && menu(queue).slice(1)}
+      >
+        {queue && (
+          <>
+            <RangeMenu />
+            {queue.paused ? (
+              <ActionButton call={calls.resume(name)} kind="main" icon="resume" onClick={() => resume(name)}>
+                Resume
+              </ActionButton>
+            ) : (
+              <ActionButton call={calls.pause(name)} icon="pause" onClick={() => pause(name)}>
+                Pause
+              </ActionButton>
+            )}
+            <ActionButton method={WorkerService.method.enqueue} icon="plus" onClick={() => setAdds(true)}>
+              Add job
+            </ActionButton>
+          </>
+        )}
+      </PageHead>
+      {queue ? (
+        <Content queue={queue} workers={own} />
+      ) : queues ? (
+        <Empty title="There is no such queue">A queue exists from its first job on.</Empty>
+      ) : (
+        <Loading />
+      )}
+      {dialog}
+      {adds && <EnqueueDialog queue={name} onClose={() => setAdds(false)} />}
+    </>
+  );
+}
+
+function Answer({ queue, now }: { queue: Queue; now: number }) {
+  const { text, needsYou } = queueStatus(queue, now);
+  const first = text.charAt(0).toUpperCase() + text.slice(1);
+  return (
+    <>
+      <b>{first}.</b> {needsYou && queue.pending > 0n && `${exact(queue.pending)} jobs wait.`}
+    </>
+  );
+}
+
+function Content({ queue, workers }: { queue: Queue; workers: readonly Worker[] }) {
+  const [range] = useRange();
+  const session = useSession();
+  const stats = useStats(range, queue.name, 5000);
+  const slots = workers.reduce((sum, worker) => sum + worker.slots, 0);
+  return (
+    <>
+      <Numbers queue={queue} stats={stats.data} workers={workers.length} slots={slots} />
+      <section className="band" aria-label={range.label}>
+        <Charts stats={stats.data} now={stats.atMs} range={range} />
+        <Limits queue={queue} />
+      </section>
+      <section className="band" aria-label="Jobs and workers">
+        <div className="w4 flush">
+          <Tabs
+            label="Jobs"
+            tabs={[
+              { title: "Running and in line", note: amount(queue.active + queue.pending), states: "active,pending" },
+              { title: "Retrying", note: amount(queue.retrying), states: "retrying" },
+              { title: "Scheduled", note: amount(queue.scheduled), states: "scheduled" },
+              { title: "Held", note: amount(queue.held), states: "held" },
+              { title: "Dead", note: amount(queue.dead), states: "dead" },
+              { title: "Completed", note: amount(queue.completed), states: "completed" },
+            ]
+              .map(
+                ({ states, ...tab }): Tab => ({
+                  ...tab,
+                  content: () => <JobsIn key={states} queue={queue.name} states={states} />,
+                }),
+              )
+              .concat(
+                session.may(AuthService.method.listAuditLogs)
+                  ? [{ title: "Changes", content: () => <Changes queue={queue.name} /> }]
+                  : [],
+              )}
+          />
+        </div>
+        <div className="w2 flush">
+          <Workers workers={workers} />
+        </div>
+      </section>
+    </>
+  );
+}
+
+interface NumbersProps {
+  queue: Queue;
+  stats?: GetStatsResponse;
+  workers: number;
+  slots: number;
+}
+
+function Numbers({ queue, stats, workers, slots }: NumbersProps) {
+  const runs = addUp(stats?.points.map(({ run }) => run) ?? []);
+  const at = (share: number): string | undefined => {
+    const ms = stats && quantile(runs, stats.boundsMs, share);
+    return ms === undefined ? undefined : duration(ms);
+  };
+  const oldest = msOf(queue.oldestPendingAt);
+  return (
+    <section className="band stats" aria-label="Now">
+      <Stat
+        title="Waiting"
+        value={exact(queue.pending)}
+        note={
+          oldest === undefined ? (
+            "nothing is in line"
+          ) : (
+            <>
+              the next has waited <Age since={oldest} />
+            </>
+          )
+        }
+      />
+      <Stat
+        title="Running"
+        value={exact(queue.active)}
+        unit={queue.maxConcurrency > 0 ? `of ${exact(queue.maxConcurrency)}` : undefined}
+        note={`${workers} ${workers === 1 ? "worker" : "workers"}${slots > 0 ? ` with ${slots} slots` : ""}`}
+      />
+      <Stat title="In" value={rate(queue.inPerSecond)} unit="/s" note="jobs added" />
+      <Stat title="Out" value={rate(queue.outPerSecond)} unit="/s" note="attempts started" />
+      <Stat title="Run time, median" value={at(0.5)} note={at(0.95) && `p95 ${at(0.95)}`} />
+      <Stat
+        title="Dead"
+        value={exact(queue.dead)}
+        note={
+          queue.dead > 0n ? (
+            <Link to={jobsWhere(`state:dead queue:${JSON.stringify(queue.name)}`)}>Show them</Link>
+          ) : (
+            "none"
+          )
+        }
+      />
+    </section>
+  );
+}
+
+function Charts({ stats, now, range }: { stats?: GetStatsResponse; now: number; range: Range }) {
+  const points = stats?.points ?? [];
+  const perSecond = (of: "enqueued" | "completed") =>
+    eachStep(points, now, range, (step) => sumOf(step, (point) => point[of]) / step.seconds);
+  const runs = eachStep(points, now, range, (step) => addUp(step.points.map(({ run }) => run)));
+  const bounds = stats?.boundsMs ?? [];
+  const median = quantile(addUp(runs), bounds, 0.5);
+  return (
+    <>
+      <Chart
+        title="Jobs per second"
+        endMs={now}
+        stepMs={range.stepMs}
+        format={rate}
+        lines={[
+          { name: "in", tone: "pending", dashed: true, values: perSecond("enqueued") },
+          { name: "out", tone: "completed", values: perSecond("completed") },
+        ]}
+      />
+      <HeatChart
+        title="Run time"
+        histograms={runs}
+        boundsMs={bounds}
+        said={median === undefined ? "no job has ended" : `half of the jobs took less than ${duration(median)}`}
+        endMs={now}
+        stepMs={range.stepMs}
+      />
+    </>
+  );
+}
+
+function JobsIn({ queue, states }: { queue: string; states: string }) {
+  const query = `queue:${JSON.stringify(queue)} state:${states}`;
+  const found = useJobs({ queue, state: states.split(",") }, query);
+  const { list, jobs } = found;
+  return (
+    <div className="job-list">
+      <Fresh found={found} />
+      <Loaded query={{ ...list, data: jobs }}>
+        {(rows) =>
+          rows.length === 0 ? (
+            <Empty
+              title={states === "active,pending" ? "Nothing runs or waits at the moment" : "No job is in this state"}
+            />
+          ) : (
+            <>
+              <DataTable
+                label="Jobs"
+                layout="t-qjobs"
+                columns={queueJobColumns}
+                rows={rows.slice(0, 20)}
+                idOf={({ job }) => job.id}
+                look={({ gone }) => (gone ? "gone" : "")}
+              />
+              {rows.length > 20 && (
+                <p className="list-end">
+                  <Link to={jobsWhere(query)}>Show all</Link>
+                </p>
+              )}
+            </>
+          )
+        }
+      </Loaded>
+    </div>
+  );
+}
+
+/** Who changed the queue, and how. */
+function Changes({ queue }: { queue: string }) {
+  const logs = useLive(AuthService.method.listAuditLogs, { subject: queue, limit: 20 }, { everyMs: 10_000 });
+  return (
+    <Loaded query={logs}>
+      {({ auditLogs }) =>
+        auditLogs.length === 0 ? (
+          <Empty title="No change is recorded" />
+        ) : (
+          <DataTable
+            label="Changes, newest first"
+            layout="t-qaudit"
+            columns={auditColumns.filter(({ title }) => title !== "Role")}
+            rows={auditLogs}
+            idOf={({ id }) => String(id)}
+          />
+        )
+      }
+    </Loaded>
+  );
+}
+
+const workerColumns: Column<Worker>[] = [
+  { title: "Worker", phone: 1, cell: ({ id }) => <b title={id}>{id}</b> },
+  { title: "Version", phone: 2, className: "muted", cell: ({ version }) => version || "–" },
+  {
+    title: "Running",
+    number: true,
+    phone: 3,
+    cell: ({ active, slots }) => <Slots used={Number(active)} limit={slots} unlimited="" />,
+  },
+];
+
+function Workers({ workers }: { workers: readonly Worker[] }) {
+  if (workers.length === 0) return <Empty title="No worker">No worker asks for jobs of this queue.</Empty>;
+  return <DataTable label="Workers" layout="t-qworkers" columns={workerColumns} rows={workers} idOf={({ id }) => id} />;
+}

@@ -1,0 +1,216 @@
+import { type Queue, QueueService } from "@corvo/gen/corvo/v1/queue_pb.js";
+import { useState } from "react";
+import { call } from "../../api/call.js";
+import { Age, Amount, Rate, Slots, Spark, StateMark } from "../../components/data.js";
+import { Icon } from "../../components/icon.js";
+import { Menu } from "../../components/menu.js";
+import { PageHead } from "../../components/page-head.js";
+import { Empty, Loading } from "../../components/panel-state.js";
+import { type Column, DataTable, type Sorting, sortRows, useSteadyOrder } from "../../components/table.js";
+import { useWatched } from "../../live/client.js";
+import { useNow } from "../../live/pulse.js";
+import { Link } from "../../router/link.js";
+import { at, useQueryParameter } from "../../router/location.js";
+import { type QueueStatus, queueStatus, queuesOf } from "../../words/queues.js";
+import { corvo } from "../../words/shell.js";
+import { msOf } from "../../words/time.js";
+import { useQueueActions } from "../queue/actions.js";
+import { QueuesAnswer } from "./answer.js";
+
+interface Row {
+  queue: Queue;
+  status: QueueStatus;
+}
+
+export default function QueuesPage() {
+  const queues = useWatched("queues");
+  const now = useNow();
+  const [filter, setFilter] = useQueryParameter("name");
+  const rows = queues?.map((queue): Row => ({ queue, status: queueStatus(queue, now) }));
+  return (
+    <>
+      <PageHead
+        title="Queues"
+        call={call(QueueService.method.listQueues, {}, corvo("queues"))}
+        count={rows && String(rows.length)}
+        answer={rows && <QueuesAnswer rows={rows} />}
+      >
+        <label className="field">
+          <Icon name="search" />
+          <input
+            type="search"
+            data-query
+            placeholder="Name"
+            aria-label="Filter by name"
+            size={14}
+            value={filter}
+            onChange={(event) => setFilter(event.target.value, true)}
+          />
+          <kbd aria-hidden>/</kbd>
+        </label>
+      </PageHead>
+      {rows ? <QueueTable all={rows} filter={filter} /> : <Loading />}
+    </>
+  );
+}
+
+function QueueTable({ all, filter }: { all: readonly Row[]; filter: string }) {
+  const [sorting, setSorting] = useState<Sorting>({ title: "Status", down: true });
+  const { menu, dialog } = useQueueActions();
+  const steady = useSteadyOrder(sortRows(all, facts, sorting), nameOf, `${sorting.title}${sorting.down}`);
+  if (all.length === 0)
+    return (
+      <Empty title="No queues yet" command={`corvo enqueue hello '{"hi":1}'`}>
+        A queue appears here with its first job.
+      </Empty>
+    );
+  const matching = steady.filter(({ queue }) => queue.name.toLowerCase().includes(filter.trim().toLowerCase()));
+  if (matching.length === 0) return <Empty title="No queue matches">{all.length} have other names.</Empty>;
+  const columns: Column<Row>[] = [
+    ...facts,
+    {
+      title: "Actions",
+      quiet: true,
+      className: "row-more",
+      cell: ({ queue }) => <Menu kind="quiet" icon="more" label={`More for ${queue.name}`} items={menu(queue)} />,
+    },
+  ];
+  return (
+    <>
+      <DataTable
+        label="Queues"
+        layout="t-queues"
+        columns={columns}
+        rows={matching}
+        idOf={nameOf}
+        sorting={sorting}
+        onSort={setSorting}
+        top={<Sums rows={matching} />}
+      />
+      {dialog}
+    </>
+  );
+}
+
+const nameOf = ({ queue }: Row): string => queue.name;
+
+const facts: Column<Row>[] = [
+  {
+    title: "Queue",
+    phone: 1,
+    className: "name",
+    order: ({ queue }) => queue.name,
+    cell: ({ queue }) => <QueueName name={queue.name} />,
+  },
+  {
+    title: "Status",
+    phone: 2,
+    order: ({ status, queue }) => status.rank * 1e12 + Number(queue.pending),
+    cell: ({ status }) => <StatusText status={status} />,
+  },
+  {
+    title: "Waiting",
+    phone: 3,
+    number: true,
+    order: ({ queue }) => Number(queue.pending),
+    cell: ({ queue }) => <Amount value={queue.pending} />,
+  },
+  {
+    title: "Oldest",
+    phone: 4,
+    number: true,
+    order: ({ queue }) => -(msOf(queue.oldestPendingAt) ?? Number.POSITIVE_INFINITY),
+    cell: ({ queue }) => <Age since={msOf(queue.oldestPendingAt)} />,
+  },
+  {
+    title: "Running / limit",
+    order: ({ queue }) => Number(queue.active),
+    cell: ({ queue }) => <Slots used={Number(queue.active)} limit={queue.maxConcurrency} />,
+  },
+  {
+    title: "In /s",
+    number: true,
+    order: ({ queue }) => queue.inPerSecond,
+    cell: ({ queue }) => <Rate value={queue.inPerSecond} />,
+  },
+  {
+    title: "Out /s",
+    number: true,
+    order: ({ queue }) => queue.outPerSecond,
+    cell: ({ queue }) => <Rate value={queue.outPerSecond} />,
+  },
+  {
+    title: "Dead",
+    number: true,
+    order: ({ queue }) => Number(queue.dead),
+    cell: ({ queue }) => <Amount value={queue.dead} tone="dead" />,
+  },
+  {
+    title: "Workers",
+    number: true,
+    low: true,
+    order: ({ queue }) => queue.workers,
+    cell: ({ queue }) => <Amount value={queue.workers} />,
+  },
+  {
+    title: "Waiting, 30 min",
+    low: true,
+    cell: ({ queue, status }) => <Spark values={queue.trend.map(Number)} tone={status.tone} />,
+  },
+];
+
+/** The part before the last dot is faint, because many queues share it. */
+export function QueueName({ name }: { name: string }) {
+  const dot = name.lastIndexOf(".") + 1;
+  return (
+    <Link to={at("queues", name)}>
+      <span className="prefix">{name.slice(0, dot)}</span>
+      {name.slice(dot)}
+    </Link>
+  );
+}
+
+export function StatusText({ status }: { status: QueueStatus }) {
+  if (status.icon === undefined) return <span className="faint">{status.text}</span>;
+  return <StateMark state={status.tone ?? "pending"} icon={status.icon} word={status.text} />;
+}
+
+function Sums({ rows }: { rows: readonly Row[] }) {
+  const names = new Set(rows.map(nameOf));
+  // One worker can ask for jobs of many queues.
+  const workers =
+    useWatched("workers")?.filter((worker) => queuesOf(worker).some((name) => names.has(name))).length ?? 0;
+  const sum = (of: (queue: Queue) => bigint): bigint => rows.reduce((all, { queue }) => all + of(queue), 0n);
+  const oldest = Math.min(...rows.map(({ queue }) => msOf(queue.oldestPendingAt) ?? Number.POSITIVE_INFINITY));
+  return (
+    <div className="tr sum" role="row">
+      <span role="cell">All queues</span>
+      <span role="cell" />
+      <span role="cell" className="n">
+        <Amount value={sum((queue) => queue.pending)} />
+      </span>
+      <span role="cell" className="n">
+        <Age since={Number.isFinite(oldest) ? oldest : undefined} />
+      </span>
+      <span role="cell" className="slots">
+        <span />
+        <span className="n">
+          <Amount value={sum((queue) => queue.active)} />
+        </span>
+      </span>
+      {[(queue: Queue) => queue.inPerSecond, (queue: Queue) => queue.outPerSecond].map((of) => (
+        <span key={String(of)} role="cell" className="n">
+          <Rate value={rows.reduce((all, { queue }) => all + of(queue), 0)} />
+        </span>
+      ))}
+      <span role="cell" className="n">
+        <Amount value={sum((queue) => queue.dead)} />
+      </span>
+      <span role="cell" className="n lo">
+        <Amount value={workers} />
+      </span>
+      <span role="cell" className="lo" />
+      <span role="cell" />
+    </div>
+  );
+}

@@ -1,0 +1,37 @@
+import type { Iteration } from "@corvo/gen/corvo/v1/agent_pb.js";
+import { type Column, DataTable } from "../../components/table.js";
+import { gist } from "../../words/asks.js";
+import { amount, money } from "../../words/numbers.js";
+import { wishOf } from "../../words/wish.js";
+
+const columns: Column<Iteration>[] = [
+  { title: "#", className: "faint", cell: ({ iteration }) => iteration },
+  { title: "Steps so far", phone: 1, cell: (step) => stepText(step) },
+  { title: "Model", className: "muted m", cell: ({ model, provider }) => model || provider || "–" },
+  {
+    title: "Tokens",
+    number: true,
+    className: "muted m",
+    cell: ({ inputTokens, outputTokens }) => amount(inputTokens + outputTokens),
+  },
+  { title: "Cost", number: true, phone: 3, cell: ({ costUsd }) => money(costUsd) },
+];
+
+function stepText({ status, holdReason, resultJson, checkpointJson }: Iteration): string {
+  if (status === "hold") return wishOf(resultJson) ? "asks for approval" : `held: ${holdReason}`;
+  // Agents often say there what they have done.
+  return gist(resultJson) || gist(checkpointJson) || (status === "done" ? "finished" : "went on");
+}
+
+/** The iterations of an agent, the latest first. */
+export function Iterations({ steps }: { steps: readonly Iteration[] }) {
+  return (
+    <DataTable
+      label="Steps so far"
+      layout="t-steps"
+      columns={columns}
+      rows={steps.toReversed()}
+      idOf={({ id }) => String(id)}
+    />
+  );
+}

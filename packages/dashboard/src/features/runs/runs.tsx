@@ -1,0 +1,111 @@
+import { SearchService } from "@corvo/gen/corvo/v1/search_pb.js";
+import { call } from "../../api/call.js";
+import { Bar } from "../../components/data.js";
+import { Segments } from "../../components/form.js";
+import { PageHead } from "../../components/page-head.js";
+import { Empty, Loaded } from "../../components/panel-state.js";
+import { type Column, DataTable } from "../../components/table.js";
+import { useQueryParameter } from "../../router/location.js";
+import { count, exact, money } from "../../words/numbers.js";
+import { corvo, flag } from "../../words/shell.js";
+import { jobColumns } from "../jobs/columns.js";
+import { Fresh, More } from "../jobs/list.js";
+import { type ListedJob, useJobs } from "../jobs/use-jobs.js";
+
+const choices = [
+  { value: "", label: "All" },
+  { value: "active,pending,retrying,scheduled", label: "Under way" },
+  { value: "held", label: "Held" },
+  { value: "completed,dead,cancelled", label: "Finished" },
+];
+
+/** Jobs of agents, with how far they are and what they have cost. */
+export default function RunsPage() {
+  const [states, setStates] = useQueryParameter("state");
+  const request = { agent: true, state: states.split(",").filter(Boolean) };
+  const found = useJobs(request, `agent:true ${states}`);
+  const { list, jobs, facts } = found;
+  const held = jobs?.filter(({ job }) => job.holdReason !== "").length ?? 0;
+  const where = `agent:true${states === "" ? "" : ` state:${states}`}`;
+  return (
+    <>
+      <PageHead
+        title="Runs"
+        call={call(SearchService.method.searchJobs, request, corvo("list", ...flag("where", where)))}
+        answer={
+          facts && (
+            <>
+              <b>
+                {facts.totalAtLeast ? "At least " : ""}
+                {count(facts.total, "agent job")}.
+              </b>{" "}
+              {held > 0 && `${exact(held)} of the latest ${held === 1 ? "waits" : "wait"} for a decision.`}
+            </>
+          )
+        }
+      >
+        <Segments label="State" value={states} choices={choices} onChoose={setStates} />
+      </PageHead>
+      <div className="job-list">
+        <Fresh found={found} />
+        <Loaded query={{ ...list, data: jobs }}>
+          {(rows) =>
+            rows.length === 0 ? (
+              <Empty
+                title={states === "" ? "No agent has run yet" : "No run is in this state"}
+                command={states === "" ? "corvo enqueue research '{}' --agent-max-iterations 8" : undefined}
+              >
+                Jobs that run in iterations appear here.
+              </Empty>
+            ) : (
+              <>
+                <DataTable
+                  label="Runs, newest first"
+                  layout="t-runs"
+                  columns={columns}
+                  rows={rows}
+                  idOf={({ job }) => job.id}
+                  look={({ gone }) => (gone ? "gone" : "")}
+                />
+                <More list={list} />
+              </>
+            )
+          }
+        </Loaded>
+      </div>
+    </>
+  );
+}
+
+const [id, queue, state, why, , age] = jobColumns;
+const columns: Column<ListedJob>[] = [
+  id,
+  queue,
+  state,
+  why,
+  {
+    title: "Iteration",
+    className: "pair",
+    cell: ({ job: { agent } }) =>
+      agent && <Used used={agent.iteration} limit={agent.maxIterations} text={(value) => String(value)} />,
+  },
+  {
+    title: "Spent",
+    className: "pair",
+    cell: ({ job: { agent } }) => agent && <Used used={agent.totalCostUsd} limit={agent.maxCostUsd} text={money} />,
+  },
+  age,
+];
+
+/** How much of a limit a run has used. 0: there is no limit. */
+function Used({ used, limit, text }: { used: number; limit: number; text(value: number): string }) {
+  return (
+    <>
+      {limit > 0 ? <Bar share={used / limit} tone={used >= limit ? "held" : undefined} /> : <span />}
+      <span className="n">
+        {text(used)}
+        {limit > 0 && <span className="u"> / {text(limit)}</span>}
+      </span>
+    </>
+  );
+}

@@ -1,0 +1,160 @@
+import { type Schedule, ScheduleService } from "@corvo/gen/corvo/v1/schedule_pb.js";
+import { useState } from "react";
+import { useAct } from "../../api/act.js";
+import { call } from "../../api/call.js";
+import { Age, Amount, StateMark } from "../../components/data.js";
+import { Dialog } from "../../components/dialog.js";
+import { Menu, type MenuItem } from "../../components/menu.js";
+import { PageHead } from "../../components/page-head.js";
+import { Empty, Loaded } from "../../components/panel-state.js";
+import { type Column, DataTable } from "../../components/table.js";
+import { useNow } from "../../live/pulse.js";
+import { useLive } from "../../live/use-live.js";
+import { Link } from "../../router/link.js";
+import { at } from "../../router/location.js";
+import { duration } from "../../words/numbers.js";
+import { corvo } from "../../words/shell.js";
+import { clock, msOf } from "../../words/time.js";
+
+const { method } = ScheduleService;
+const pauseIt = (name: string) => call(method.pauseSchedule, { name }, corvo("schedule", "pause", name));
+const resumeIt = (name: string) => call(method.resumeSchedule, { name }, corvo("schedule", "resume", name));
+const runIt = (name: string) => call(method.runSchedule, { name }, corvo("schedule", "run", name));
+const deleteIt = (name: string) => call(method.deleteSchedule, { name }, corvo("schedule", "delete", name));
+
+export default function SchedulesPage() {
+  const schedules = useLive(method.listSchedules, {}, { everyMs: 5000 });
+  const [doomed, setDoomed] = useState<string>();
+  const now = useNow();
+  const all = schedules.data?.schedules;
+  const next = all
+    ?.map(({ name, nextRunAt }) => ({ name, ms: msOf(nextRunAt) ?? Number.POSITIVE_INFINITY }))
+    .sort((a, b) => a.ms - b.ms)[0];
+  return (
+    <>
+      <PageHead
+        title="Schedules"
+        call={call(method.listSchedules, {}, corvo("schedules"))}
+        count={all && String(all.length)}
+        answer={
+          next &&
+          (Number.isFinite(next.ms) ? (
+            <>
+              <b>Next: {next.name}</b> in {duration(Math.max(0, next.ms - now))}.
+            </>
+          ) : (
+            <b>No schedule runs.</b>
+          ))
+        }
+      />
+      <Loaded query={schedules}>
+        {({ schedules: rows }) =>
+          rows.length === 0 ? (
+            <Empty title="No schedule yet" command={`corvo schedule create nightly '30 2 * * *' reports.generate`}>
+              A schedule adds a job at certain times.
+            </Empty>
+          ) : (
+            <DataTable
+              label="Schedules"
+              layout="t-schedules"
+              columns={[
+                ...columns,
+                {
+                  title: "Actions",
+                  quiet: true,
+                  className: "row-more",
+                  cell: (schedule) => <Actions schedule={schedule} onDelete={() => setDoomed(schedule.name)} />,
+                },
+              ]}
+              rows={rows}
+              idOf={({ name }) => name}
+            />
+          )
+        }
+      </Loaded>
+      {doomed !== undefined && <DeleteDialog name={doomed} onClose={() => setDoomed(undefined)} />}
+    </>
+  );
+}
+
+const columns: Column<Schedule>[] = [
+  {
+    title: "Schedule",
+    phone: 1,
+    cell: ({ name, description }) => <b title={description}>{name}</b>,
+  },
+  {
+    title: "When",
+    phone: 2,
+    cell: ({ cron, timezone }) => (
+      <>
+        <span className="mono">{cron}</span> <span className="muted">{timezone}</span>
+      </>
+    ),
+  },
+  { title: "Next", phone: 3, cell: (schedule) => <Next schedule={schedule} /> },
+  { title: "Queue", cell: ({ job }) => job && <Link to={at("queues", job.queue)}>{job.queue}</Link> },
+  {
+    title: "Last job",
+    number: true,
+    phone: 4,
+    cell: ({ lastJobId, lastSlotAt }) =>
+      lastJobId === "" ? (
+        <span className="zero">–</span>
+      ) : (
+        <Link to={at("jobs", lastJobId)}>
+          <Age since={msOf(lastSlotAt)} />
+        </Link>
+      ),
+  },
+  { title: "Runs", number: true, low: true, cell: ({ runs }) => <Amount value={runs} /> },
+  { title: "Skipped", number: true, low: true, cell: ({ skipped }) => <Amount value={skipped} tone="held" /> },
+];
+
+function Next({ schedule: { paused, nextRunAt } }: { schedule: Schedule }) {
+  const now = useNow();
+  const ms = msOf(nextRunAt);
+  if (paused) return <StateMark state="pending" icon="pause" word="paused" />;
+  if (ms === undefined) return <span className="faint">never</span>;
+  return (
+    <>
+      {clock(ms, now, { seconds: false })} <span className="muted">in {duration(Math.max(0, ms - now))}</span>
+    </>
+  );
+}
+
+function Actions({ schedule: { name, paused }, onDelete }: { schedule: Schedule; onDelete(): void }) {
+  const act = useAct();
+  const pause = (): void => void act(pauseIt(name), { done: `${name} is paused`, undo: resume });
+  const resume = (): void => void act(resumeIt(name), { done: `${name} runs again` });
+  const items: MenuItem[] = [
+    {
+      label: "Run now",
+      icon: "resume",
+      call: runIt(name),
+      hint: "one more job",
+      act: () => void act(runIt(name), { done: `${name} has added a job` }),
+    },
+    paused
+      ? { label: "Resume", icon: "resume", call: resumeIt(name), act: resume }
+      : { label: "Pause", icon: "pause", call: pauseIt(name), act: pause },
+    { label: "Delete", icon: "trash", call: deleteIt(name), act: onDelete },
+  ];
+  return <Menu kind="quiet" icon="more" label={`More for ${name}`} items={items} />;
+}
+
+function DeleteDialog({ name, onClose }: { name: string; onClose(): void }) {
+  const act = useAct();
+  return (
+    <Dialog
+      title={`Delete ${name}`}
+      action="Delete schedule"
+      danger
+      call={deleteIt(name)}
+      onAct={() => act(deleteIt(name), { done: `${name} is deleted` })}
+      onClose={onClose}
+    >
+      <p>It adds no more jobs. Jobs that it has added stay.</p>
+    </Dialog>
+  );
+}

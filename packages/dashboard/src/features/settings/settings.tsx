@@ -1,0 +1,98 @@
+import { useState } from "react";
+import { useSession } from "../../api/session.js";
+import { apiUrl } from "../../api/transport.js";
+import { Segments, Select } from "../../components/form.js";
+import { PageHead } from "../../components/page-head.js";
+import { useWatched } from "../../live/client.js";
+import { applyTheme } from "../../shell/theme.js";
+import { chooseZone, ownZone, useZone } from "../../shell/zone.js";
+
+/** A choice that is kept in this browser. The default is not stored. */
+function useChoice(name: string, fallback: string): [string, (value: string) => void] {
+  const [value, setValue] = useState(() => localStorage.getItem(name) ?? fallback);
+  const choose = (next: string): void => {
+    if (next === fallback) localStorage.removeItem(name);
+    else localStorage.setItem(name, next);
+    setValue(next);
+    applyTheme();
+  };
+  return [value, choose];
+}
+
+const zones = () => [
+  { value: "", label: `This computer, ${ownZone()}` },
+  ...["UTC", ...Intl.supportedValuesOf("timeZone").filter((name) => name !== "UTC")].map((name) => ({
+    value: name,
+    label: name.replaceAll("_", " "),
+  })),
+];
+
+export default function SettingsPage() {
+  const [theme, setTheme] = useChoice("theme", "system");
+  const [density, setDensity] = useChoice("density", "comfortable");
+  const [keys, setKeys] = useChoice("keys", "on");
+  const zone = useZone();
+  const { who } = useSession();
+  const version = useWatched("serverVersion");
+  const facts = [
+    ["Name", who.principal],
+    ["Role", [who.role, ...who.roles].join(", ")],
+    ["Namespace", who.namespace],
+    ["Queues", who.queueScope || "all"],
+    ["Server", `${apiUrl}${version ? `, version ${version}` : ""}`],
+  ];
+  return (
+    <>
+      <PageHead title="Settings" answer="They hold for this browser." />
+      <section className="band" aria-label="Settings">
+        <div className="w3 choices">
+          <h2>Look</h2>
+          <Segments
+            label="Theme"
+            value={theme}
+            onChoose={setTheme}
+            choices={[
+              { value: "system", label: "As the system" },
+              { value: "light", label: "Light" },
+              { value: "dark", label: "Dark" },
+            ]}
+          />
+          <Segments
+            label="Rows"
+            value={density}
+            onChoose={setDensity}
+            choices={[
+              { value: "comfortable", label: "Comfortable" },
+              { value: "compact", label: "Compact" },
+            ]}
+          />
+          <h2>Time zone</h2>
+          <Select label="Times are written in" value={zone} choices={zones()} onChoose={chooseZone} />
+          <h2>Keyboard</h2>
+          <Segments
+            label="Single keys"
+            value={keys}
+            onChoose={setKeys}
+            choices={[
+              { value: "on", label: "Single keys act" },
+              { value: "off", label: "Off" },
+            ]}
+          />
+        </div>
+        <div className="w3">
+          <div className="cap">
+            <h2>You</h2>
+          </div>
+          <dl className="facts">
+            {facts.map(([name, value]) => (
+              <div key={name}>
+                <dt>{name}</dt>
+                <dd>{value}</dd>
+              </div>
+            ))}
+          </dl>
+        </div>
+      </section>
+    </>
+  );
+}

@@ -1,0 +1,141 @@
+import { EventService } from "@corvo/gen/corvo/v1/event_pb.js";
+import type { SubscribeEvent } from "@corvo/gen/corvo/v1/worker_pb.js";
+import { useEffect, useRef, useState } from "react";
+import { call } from "../../api/call.js";
+import { Button } from "../../components/button.js";
+import { JobId, StateMark } from "../../components/data.js";
+import { Icon } from "../../components/icon.js";
+import { PageHead } from "../../components/page-head.js";
+import { Empty } from "../../components/panel-state.js";
+import { type Column, DataTable } from "../../components/table.js";
+import { onEvents, useWatched } from "../../live/client.js";
+import { Link } from "../../router/link.js";
+import { at, useQueryParameter } from "../../router/location.js";
+import { eventWords } from "../../words/events.js";
+import { exact } from "../../words/numbers.js";
+import { corvo } from "../../words/shell.js";
+import { bothZones, precise } from "../../words/time.js";
+
+/** Older events are dropped from the page. They stay on the server for a while. */
+const eventsKept = 5000;
+
+export default function TailPage() {
+  const [paused, setPaused] = useState(false);
+  const { events, leftOut, waiting, clear } = useTail(paused);
+  const nothingYet = useWatched("followsEvents") ? "Waiting for events" : "Connecting";
+  const [filter, setFilter] = useQueryParameter("q");
+  const words = filter.toLowerCase().split(/\s+/).filter(Boolean);
+  const shown = events.filter((event) => {
+    const text = `${event.type} ${event.queue} ${event.jobId} ${event.workerId} ${event.reason}`.toLowerCase();
+    return words.every((word) => text.includes(word));
+  });
+  return (
+    <>
+      <PageHead
+        title="Live tail"
+        call={call(EventService.method.listEvents, {}, corvo("tail"))}
+        answer={
+          <>
+            <b>{paused ? `Paused, ${exact(waiting)} new events wait.` : "Events as they happen."}</b>{" "}
+            {leftOut > 0 ? `${exact(leftOut)} were left out because there were too many.` : "None was left out."}
+          </>
+        }
+      >
+        <label className="field">
+          <Icon name="filter" />
+          <input
+            type="search"
+            data-query
+            aria-label="Filter"
+            placeholder="Queue, type, job or text"
+            value={filter}
+            onChange={(event) => setFilter(event.target.value, true)}
+          />
+        </label>
+        <Button icon={paused ? "resume" : "pause"} data-key="l" onClick={() => setPaused(!paused)}>
+          {paused ? "Go on" : "Pause"}
+        </Button>
+        <Button icon="trash" label="Clear" onClick={clear} />
+      </PageHead>
+      {shown.length === 0 ? (
+        <Empty title={events.length === 0 ? nothingYet : "No event matches"}>
+          {events.length === 0
+            ? "They appear here when something happens to a job."
+            : `${exact(events.length)} have other words.`}
+        </Empty>
+      ) : (
+        <DataTable
+          label="Events, latest first"
+          layout="t-tail"
+          columns={columns}
+          rows={shown}
+          idOf={({ seq }) => String(seq)}
+        />
+      )}
+    </>
+  );
+}
+
+/** The latest events, newest first. While paused, new ones wait. */
+function useTail(paused: boolean) {
+  const all = useRef<SubscribeEvent[]>([]);
+  const [shown, setShown] = useState({ events: [] as readonly SubscribeEvent[], leftOut: 0 });
+  const [waiting, setWaiting] = useState(0);
+  const leftOut = useRef(0);
+  const isPaused = useRef(paused);
+  isPaused.current = paused;
+  useEffect(() => {
+    if (!paused) {
+      setWaiting(0);
+      setShown({ events: all.current, leftOut: leftOut.current });
+    }
+  }, [paused]);
+  useEffect(
+    () =>
+      onEvents((events, more) => {
+        all.current = [...events.toReversed(), ...all.current].slice(0, eventsKept);
+        leftOut.current += more;
+        if (isPaused.current) setWaiting((old) => old + events.length);
+        else setShown({ events: all.current, leftOut: leftOut.current });
+      }),
+    [],
+  );
+  const clear = (): void => {
+    all.current = [];
+    setShown({ events: [], leftOut: 0 });
+  };
+  return { ...shown, waiting, clear };
+}
+
+const columns: Column<SubscribeEvent>[] = [
+  {
+    title: "Time",
+    phone: 4,
+    className: "muted",
+    cell: ({ atNs }) => {
+      const ms = Number(atNs / 1_000_000n);
+      return <time title={bothZones(ms)}>{precise(ms)}</time>;
+    },
+  },
+  {
+    title: "Event",
+    phone: 3,
+    cell: (event) => {
+      const { title, tone } = eventWords(event);
+      return <StateMark state={tone} word={title} />;
+    },
+  },
+  {
+    title: "Job",
+    phone: 1,
+    cell: ({ jobId }) =>
+      jobId && (
+        <Link to={at("jobs", jobId)}>
+          <JobId id={jobId} />
+        </Link>
+      ),
+  },
+  { title: "Queue", phone: 2, cell: ({ queue }) => queue && <Link to={at("queues", queue)}>{queue}</Link> },
+  { title: "Detail", className: "muted", cell: (event) => eventWords(event).detail },
+  { title: "Log index", number: true, low: true, className: "faint", cell: ({ index }) => exact(index) },
+];

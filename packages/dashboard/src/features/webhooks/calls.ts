@@ -1,0 +1,13 @@
+import { WebhookService } from "@corvo/gen/corvo/v1/webhook_pb.js";
+import { call } from "../../api/call.js";
+import { corvo, flag } from "../../words/shell.js";
+
+const { method } = WebhookService;
+
+/** What can be done with a webhook. */
+export const test = (id: string) => call(method.testWebhook, { id }, corvo("webhook", "test", id));
+export const remove = (id: string) =>
+  call(method.deleteWebhook, { id }, corvo("webhook", "delete", id, ...flag("y", true)));
+/** Sends events again that were given up: these, or all. */
+export const redeliver = (id: string, eventIds: readonly string[] = []) =>
+  call(method.redeliverWebhook, { id, eventIds: [...eventIds] }, corvo("webhook", "redeliver", id, ...eventIds));

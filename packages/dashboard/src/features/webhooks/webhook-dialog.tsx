@@ -1,0 +1,80 @@
+import { type Webhook, WebhookService } from "@corvo/gen/corvo/v1/webhook_pb.js";
+import { useState } from "react";
+import { useAct } from "../../api/act.js";
+import { call } from "../../api/call.js";
+import { Dialog } from "../../components/dialog.js";
+import { TextField } from "../../components/form.js";
+import { corvo, flag } from "../../words/shell.js";
+
+const words = (text: string): string[] => text.split(/[\s,]+/).filter(Boolean);
+
+/** Adds or changes a webhook. The secret of a new one is shown once. */
+export function WebhookDialog({ webhook, onClose }: { webhook?: Webhook; onClose(): void }) {
+  const act = useAct();
+  const [url, setUrl] = useState(webhook?.url ?? "");
+  const [events, setEvents] = useState(webhook?.events.join(", ") ?? "completed, dead");
+  const [queues, setQueues] = useState(webhook?.queues.join(", ") ?? "");
+  const [enabled, setEnabled] = useState(webhook?.enabled ?? true);
+  const [secret, setSecret] = useState("");
+  const isUrl = /^https?:\/\/[^\s/]+/.test(url.trim());
+  const set = call(
+    WebhookService.method.setWebhook,
+    {
+      id: webhook?.id,
+      url: url.trim(),
+      events: words(events),
+      queues: words(queues),
+      enabled,
+      retryLimit: webhook?.retryLimit,
+      generateSecret: webhook === undefined,
+    },
+    corvo(
+      ...["webhook", "set", url.trim() || "URL", ...flag("id", webhook?.id)],
+      ...words(events).flatMap((event) => flag("event", event)),
+      ...words(queues).flatMap((queue) => flag("queue", queue)),
+      ...[...flag("generate-secret", webhook === undefined), ...flag("disabled", !enabled)],
+    ),
+  );
+  const save = async (): Promise<boolean> => {
+    let given = "";
+    const done = await act(set, {
+      done: (response) => {
+        given = response.secret;
+        return webhook ? "The webhook is changed" : "The webhook is added";
+      },
+    });
+    if (given === "") return done;
+    setSecret(given);
+    return false;
+  };
+  if (secret !== "")
+    return (
+      <Dialog title="The secret of this webhook" action="Close" onAct={() => {}} onClose={onClose}>
+        <p>Deliveries are signed with it. It is not shown again.</p>
+        <pre className="secret">{secret}</pre>
+      </Dialog>
+    );
+  return (
+    <Dialog
+      title={webhook ? "Edit webhook" : "Add webhook"}
+      action={webhook ? "Save" : "Add webhook"}
+      blocked={isUrl ? undefined : "Type an address that starts with http:// or https://"}
+      call={set}
+      onAct={save}
+      onClose={onClose}
+    >
+      <TextField label="Address" type="url" value={url} onText={setUrl} placeholder="https://example.com/corvo" />
+      <TextField label="Events, * for all" value={events} onText={setEvents} />
+      <TextField label="Only of these queues" value={queues} onText={setQueues} placeholder="all" />
+      <label className="row">
+        <input
+          type="checkbox"
+          className="check"
+          checked={enabled}
+          onChange={(event) => setEnabled(event.target.checked)}
+        />
+        Send events
+      </label>
+    </Dialog>
+  );
+}

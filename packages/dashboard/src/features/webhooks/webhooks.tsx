@@ -1,0 +1,160 @@
+import { type Webhook, WebhookService } from "@corvo/gen/corvo/v1/webhook_pb.js";
+import { useState } from "react";
+import { useAct } from "../../api/act.js";
+import { call } from "../../api/call.js";
+import { ActionButton } from "../../components/button.js";
+import { Age, Amount, StateMark } from "../../components/data.js";
+import { Dialog } from "../../components/dialog.js";
+import { Menu, type MenuItem } from "../../components/menu.js";
+import { PageHead } from "../../components/page-head.js";
+import { Empty, Loaded } from "../../components/panel-state.js";
+import { type Column, DataTable } from "../../components/table.js";
+import { useLive } from "../../live/use-live.js";
+import { Link } from "../../router/link.js";
+import { useQueryParameter, withQuery } from "../../router/location.js";
+import { count } from "../../words/numbers.js";
+import { corvo } from "../../words/shell.js";
+import { msOf } from "../../words/time.js";
+import * as calls from "./calls.js";
+import { Deliveries } from "./deliveries.js";
+import { WebhookDialog } from "./webhook-dialog.js";
+
+const { listWebhooks, setWebhook } = WebhookService.method;
+
+export default function WebhooksPage() {
+  const webhooks = useLive(listWebhooks, {}, { everyMs: 5000 });
+  const [edited, setEdited] = useState<Webhook | "new">();
+  const [doomed, setDoomed] = useState<Webhook>();
+  const act = useAct();
+  const all = webhooks.data?.webhooks;
+  const [chosen] = useQueryParameter("id");
+  const current = all?.find(({ id }) => id === chosen) ?? all?.[0];
+  const failing = all?.filter((webhook) => webhook.dead > 0n).length ?? 0;
+  return (
+    <>
+      <PageHead
+        title="Webhooks"
+        call={call(listWebhooks, {}, corvo("webhook", "list"))}
+        count={all && String(all.length)}
+        answer={
+          all && (
+            <b>
+              {failing === 0
+                ? "No event was given up."
+                : `${failing} ${failing === 1 ? "has" : "have"} given up events.`}
+            </b>
+          )
+        }
+      >
+        <ActionButton method={setWebhook} icon="plus" onClick={() => setEdited("new")}>
+          Add webhook
+        </ActionButton>
+      </PageHead>
+      <Loaded query={webhooks}>
+        {({ webhooks: rows }) =>
+          rows.length === 0 ? (
+            <Empty title="No webhook yet">A webhook tells another program about events, by HTTP.</Empty>
+          ) : (
+            <>
+              <DataTable
+                label="Webhooks"
+                layout="t-webhooks"
+                rows={rows}
+                idOf={({ id }) => id}
+                selected={new Set([current?.id ?? ""])}
+                columns={[
+                  ...columns,
+                  {
+                    title: "Actions",
+                    quiet: true,
+                    className: "row-more",
+                    cell: (webhook) => (
+                      <Actions
+                        webhook={webhook}
+                        onEdit={() => setEdited(webhook)}
+                        onDelete={() => setDoomed(webhook)}
+                      />
+                    ),
+                  },
+                ]}
+              />
+              {current && <Deliveries key={current.id} webhook={current} />}
+            </>
+          )
+        }
+      </Loaded>
+      {edited && <WebhookDialog webhook={edited === "new" ? undefined : edited} onClose={() => setEdited(undefined)} />}
+      {doomed && (
+        <Dialog
+          title="Delete this webhook"
+          action="Delete webhook"
+          danger
+          onClose={() => setDoomed(undefined)}
+          call={calls.remove(doomed.id)}
+          onAct={() => act(calls.remove(doomed.id), { done: "The webhook is deleted" })}
+        >
+          <p>
+            {doomed.url} gets no more events. {count(doomed.pending + doomed.dead, "event")} that wait for it are
+            dropped.
+          </p>
+        </Dialog>
+      )}
+    </>
+  );
+}
+
+const columns: Column<Webhook>[] = [
+  {
+    title: "Address",
+    phone: 1,
+    className: "name",
+    cell: ({ id, url }) => (
+      <Link to={withQuery("webhooks", { id })} title={url}>
+        {url}
+      </Link>
+    ),
+  },
+  { title: "Status", phone: 3, cell: (webhook) => <Status webhook={webhook} /> },
+  { title: "Events", phone: 2, className: "muted", cell: ({ events }) => events.join(", ") },
+  { title: "Last", number: true, phone: 4, cell: ({ lastDeliveryAt }) => <Age since={msOf(lastDeliveryAt)} /> },
+  { title: "Delivered", number: true, cell: ({ delivered }) => <Amount value={delivered} /> },
+  { title: "Waiting", number: true, cell: ({ pending }) => <Amount value={pending} /> },
+  { title: "Given up", number: true, cell: ({ dead }) => <Amount value={dead} tone="dead" /> },
+];
+
+function Status({ webhook: { enabled, lastError, lastDeliveryAt } }: { webhook: Webhook }) {
+  if (!enabled) return <StateMark state="pending" icon="pause" word="off" />;
+  if (lastError !== "") return <StateMark state="dead" icon="warn" word={lastError} />;
+  return lastDeliveryAt ? <StateMark state="completed" word="works" /> : <span className="faint">no event yet</span>;
+}
+
+interface ActionsProps {
+  webhook: Webhook;
+  onEdit(): void;
+  onDelete(): void;
+}
+
+function Actions({ webhook: { id, url, dead }, onEdit, onDelete }: ActionsProps) {
+  const act = useAct();
+  const items: MenuItem[] = [
+    {
+      label: "Send a test",
+      icon: "resume",
+      call: calls.test(id),
+      act: () => void act(calls.test(id), { done: "A test event is on its way" }),
+    },
+    ...(dead > 0n
+      ? [
+          {
+            label: `Send ${count(dead, "event")} again`,
+            icon: "retrying" as const,
+            call: calls.redeliver(id),
+            act: () => void act(calls.redeliver(id), { done: "They are sent again" }),
+          },
+        ]
+      : []),
+    { label: "Edit", icon: "edit", method: setWebhook, act: onEdit },
+    { label: "Delete", icon: "trash", call: calls.remove(id), act: onDelete },
+  ];
+  return <Menu kind="quiet" icon="more" label={`More for ${url}`} items={items} />;
+}

@@ -1,0 +1,115 @@
+import { ClusterService, type Worker } from "@corvo/gen/corvo/v1/cluster_pb.js";
+import { useAct } from "../../api/act.js";
+import { call } from "../../api/call.js";
+import { Age, Slots, StateMark } from "../../components/data.js";
+import { Menu, type MenuItem } from "../../components/menu.js";
+import { PageHead } from "../../components/page-head.js";
+import { Empty, Loading } from "../../components/panel-state.js";
+import { type Column, DataTable, useSteadyOrder } from "../../components/table.js";
+import { useWatched } from "../../live/client.js";
+import { useNow } from "../../live/pulse.js";
+import { Link } from "../../router/link.js";
+import { jobsWhere } from "../../words/addresses.js";
+import { queuesOf } from "../../words/queues.js";
+import { corvo } from "../../words/shell.js";
+
+const { quietWorker, stopWorker, resumeWorker, listWorkers } = ClusterService.method;
+const quiet = (id: string) => call(quietWorker, { id }, corvo("worker", "quiet", id));
+const stop = (id: string) => call(stopWorker, { id }, corvo("worker", "stop", id));
+const goOn = (id: string) => call(resumeWorker, { id }, corvo("worker", "resume", id));
+
+/** Workers send a sign of life more often than this. */
+const silentMs = 60_000;
+
+export default function WorkersPage() {
+  const all = useWatched("workers");
+  const byName = all?.toSorted((a, b) => a.id.localeCompare(b.id)) ?? [];
+  const rows = useSteadyOrder(byName, ({ id }) => id, "name");
+  const now = useNow();
+  const silent = all?.filter((worker) => isSilent(worker, now)).length ?? 0;
+  return (
+    <>
+      <PageHead
+        title="Workers"
+        call={call(listWorkers, {}, corvo("workers"))}
+        count={all && String(all.length)}
+        answer={
+          all && (
+            <b>
+              {silent > 0
+                ? `${silent} of ${all.length} ${silent === 1 ? "is" : "are"} silent.`
+                : all.length > 0
+                  ? "All workers answer."
+                  : "No worker is there."}
+            </b>
+          )
+        }
+      />
+      {all === undefined ? (
+        <Loading />
+      ) : all.length === 0 ? (
+        <Empty title="No worker yet" command="corvo run -q hello -- cat">
+          A worker appears here when it asks for a job.
+        </Empty>
+      ) : (
+        <DataTable label="Workers" layout="t-workers" columns={columns} rows={rows} idOf={({ id }) => id} />
+      )}
+    </>
+  );
+}
+
+const isSilent = ({ lastHeartbeat }: Worker, now: number): boolean => now - Date.parse(lastHeartbeat) > silentMs;
+
+const columns: Column<Worker>[] = [
+  {
+    title: "Worker",
+    phone: 1,
+    className: "name",
+    cell: ({ id }) => <Link to={jobsWhere(`worker:${JSON.stringify(id)}`)}>{id}</Link>,
+  },
+  { title: "Status", phone: 3, cell: (worker) => <Status worker={worker} /> },
+  { title: "Host", className: "muted", cell: ({ hostname }) => hostname || "–" },
+  { title: "SDK", className: "muted", low: true, cell: ({ sdk, sdkVersion }) => `${sdk} ${sdkVersion}`.trim() || "–" },
+  { title: "Queues", phone: 2, cell: (worker) => queuesOf(worker).join(", ") },
+  {
+    title: "Running",
+    number: true,
+    cell: ({ active, slots }) => <Slots used={Number(active)} limit={slots} unlimited="" />,
+  },
+  { title: "Heard", number: true, phone: 4, cell: ({ lastHeartbeat }) => <Age since={Date.parse(lastHeartbeat)} /> },
+  { title: "Up for", number: true, low: true, cell: ({ startedAt }) => <Age since={Date.parse(startedAt)} /> },
+  { title: "Actions", quiet: true, className: "row-more", cell: (worker) => <Actions worker={worker} /> },
+];
+
+function Status({ worker }: { worker: Worker }) {
+  const now = useNow();
+  if (isSilent(worker, now)) return <StateMark state="dead" icon="offline" word="silent" />;
+  if (worker.order !== "")
+    return <StateMark state="held" icon="pause" word={worker.order === "stop" ? "stops" : "quiet"} />;
+  return worker.active > 0n ? <StateMark state="active" word="works" /> : <span className="faint">waits for jobs</span>;
+}
+
+function Actions({ worker: { id, order } }: { worker: Worker }) {
+  const act = useAct();
+  const resume = (): void => void act(goOn(id), { done: `${id} gets jobs again` });
+  const items: MenuItem[] = [
+    ...(order === ""
+      ? [
+          {
+            label: "Give it no new jobs",
+            icon: "pause" as const,
+            call: quiet(id),
+            act: () => void act(quiet(id), { done: `${id} gets no new jobs`, undo: resume }),
+          },
+        ]
+      : [{ label: "Give it jobs again", icon: "resume" as const, call: goOn(id), act: resume }]),
+    {
+      label: "Stop",
+      icon: "cancelled",
+      call: stop(id),
+      hint: "after its jobs",
+      act: () => void act(stop(id), { done: `${id} stops when its jobs are finished` }),
+    },
+  ];
+  return <Menu kind="quiet" icon="more" label={`More for ${id}`} items={items} />;
+}

@@ -1,0 +1,96 @@
+import workerUrl from "virtual:live-worker";
+import type { LiveTopic } from "@corvo/gen/corvo/v1/live_pb.js";
+import type { SubscribeEvent } from "@corvo/gen/corvo/v1/worker_pb.js";
+import { useSyncExternalStore } from "react";
+import { chosenNamespace, namespaceHeaders } from "../api/namespace.js";
+import { Connection, type News, type Place } from "./connection.js";
+import { noteAnswer, noteSilence } from "./pulse.js";
+import { type LiveState, LiveStore } from "./store.js";
+import type { Wanted } from "./wanted.js";
+import type { ToWorker } from "./worker.js";
+
+const pingMs = 20_000;
+
+const eventListeners = new Set<(events: readonly SubscribeEvent[], leftOut: number) => void>();
+const store = new LiveStore((events, leftOut) => {
+  for (const listener of eventListeners) listener(events, leftOut);
+});
+let state: LiveState = store.state();
+const listeners = new Set<() => void>();
+let start: { apiUrl: string; who: string; topics: readonly LiveTopic[]; onSignedOut(): void } | undefined;
+let send: ((wanted: Wanted) => void) | undefined;
+
+function receive(news: News): void {
+  if ("silent" in news) {
+    noteSilence();
+    if (news.signedOut) start?.onSignedOut();
+    return;
+  }
+  const { now } = news.response;
+  noteAnswer(now && Number(now.seconds) * 1000 + now.nanos / 1e6);
+  store.apply(news.response, news.wanted);
+  state = store.state();
+  for (const listener of listeners) listener();
+}
+
+/** Begins to follow the server. Called again for another user, it begins anew. */
+export function watchServer(options: NonNullable<typeof start>): void {
+  start = options;
+  const place = { apiUrl: options.apiUrl, headers: namespaceHeaders(chosenNamespace) };
+  send ??= typeof SharedWorker === "undefined" ? inThisPage(place) : inWorker(place);
+  announce();
+}
+
+function announce(): void {
+  if (start !== undefined) send?.({ topics: start.topics, events: eventListeners.size > 0 });
+}
+
+function inWorker(place: Place): (wanted: Wanted) => void {
+  // Pages of one namespace share a worker.
+  const { port } = new SharedWorker(workerUrl, { type: "module", name: `corvo ${chosenNamespace}`.trim() });
+  const post = (message: ToWorker): void => port.postMessage(message);
+  port.onmessage = ({ data }) => receive(data as News);
+  addEventListener("pagehide", () => post({ bye: true }));
+  // A page that comes back from the cache of the browser has said goodbye.
+  addEventListener("pageshow", (event) => event.persisted && announce());
+  setInterval(() => post({ ping: true }), pingMs);
+  return (wanted) => post({ place, who: start!.who, wanted });
+}
+
+/** Some phones have no shared workers. There, only the page that is seen has a stream. */
+function inThisPage(place: Place): (wanted: Wanted) => void {
+  let connection = new Connection(place, receive);
+  let last: Wanted = { topics: [], events: false };
+  document.addEventListener("visibilitychange", () => {
+    connection.close();
+    if (document.hidden) return;
+    connection = new Connection(place, receive);
+    connection.watch(last);
+  });
+  addEventListener("online", () => connection.hurry());
+  return (wanted) => {
+    last = wanted;
+    connection.watch(wanted);
+  };
+}
+
+/** A part of the state. It changes by itself; nothing is requested. Undefined: it has not arrived yet. */
+export function useWatched<Part extends keyof LiveState>(part: Part): LiveState[Part] {
+  return useSyncExternalStore(
+    (listener) => {
+      listeners.add(listener);
+      return () => listeners.delete(listener);
+    },
+    () => state[part],
+  );
+}
+
+/** Calls back with new events, and with the number of those that were left out. Returns a function that ends this. */
+export function onEvents(listener: (events: readonly SubscribeEvent[], leftOut: number) => void): () => void {
+  eventListeners.add(listener);
+  if (eventListeners.size === 1) announce();
+  return () => {
+    eventListeners.delete(listener);
+    if (eventListeners.size === 0) announce();
+  };
+}

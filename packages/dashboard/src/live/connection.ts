@@ -1,0 +1,154 @@
+import type { MessageInitShape } from "@bufbuild/protobuf";
+import { type Client, Code, ConnectError, createClient } from "@connectrpc/connect";
+import { createConnectTransport } from "@connectrpc/connect-web";
+import { LiveService, type WatchRequestSchema, type WatchResponse } from "@corvo/gen/corvo/v1/live_pb.js";
+import { addHeaders } from "../api/headers.js";
+import type { Wanted } from "./wanted.js";
+
+/** Where to connect, and headers of each call. */
+export interface Place {
+  apiUrl: string;
+  headers: Readonly<Record<string, string>>;
+}
+
+/** What a connection tells the pages. */
+export type News =
+  | { response: WatchResponse; wanted: Wanted }
+  /** There is no connection. `signedOut`: the server does not accept the credential any more. */
+  | { silent: true; signedOut: boolean };
+
+/** The server sends something every 5 s. */
+const silenceMs = 12_000;
+const firstPauseMs = 250;
+const longestPauseMs = 8000;
+/** After this many streams that ended before their first response, a proxy probably holds them back. */
+const streamsBeforePolling = 2;
+const pollPauseMs = 2000;
+/** How long streams are not tried again once polling works. */
+const pollingMs = 60_000;
+
+/**
+ * Follows the state of the server with one stream. After an interruption it goes on where it was, at any node. Runs in the worker that
+ * all pages share, or in the page itself.
+ */
+export class Connection {
+  private readonly client: Client<typeof LiveService>;
+  /** Oldest first. All but the last one end as soon as a newer one has its first response. */
+  private streams: AbortController[] = [];
+  private lastIndex = 0n;
+  private lastEvent = 0n;
+  private wake: () => void = () => {};
+
+  constructor(
+    { apiUrl, headers }: Place,
+    private readonly tell: (news: News) => void,
+  ) {
+    const options = { baseUrl: apiUrl, useBinaryFormat: true, interceptors: [addHeaders(headers)] };
+    this.client = createClient(LiveService, createConnectTransport(options));
+  }
+
+  /** Opens a stream for this, and then ends those before. */
+  watch(wanted: Wanted): void {
+    const stream = new AbortController();
+    this.streams.push(stream);
+    const endOlder = (): void => {
+      for (const older of this.streams.splice(0, this.streams.indexOf(stream))) older.abort();
+    };
+    void this.follow(wanted, stream.signal, endOlder);
+  }
+
+  close(): void {
+    for (const stream of this.streams.splice(0)) stream.abort();
+  }
+
+  /** Tries again at once, for example because the network is back. */
+  hurry(): void {
+    this.wake();
+  }
+
+  private async follow(wanted: Wanted, signal: AbortSignal, onFirst: () => void): Promise<void> {
+    let pauseMs = firstPauseMs;
+    let stillborn = 0;
+    while (!signal.aborted) {
+      let got = false;
+      const receive = (response: WatchResponse): void => {
+        if (signal.aborted) return;
+        if (!got) onFirst();
+        got = true;
+        if (signal === this.streams.at(-1)?.signal) this.receive(response, wanted);
+        // A newer stream has asked for these events, too.
+        else this.tell({ response: { ...response, events: [], eventsLeftOut: 0n }, wanted });
+      };
+      let cause: unknown;
+      try {
+        if (stillborn < streamsBeforePolling) await this.readStream(wanted, signal, receive);
+        else await this.poll(wanted, signal, receive);
+      } catch (thrown) {
+        cause = thrown;
+      }
+      if (signal.aborted) return;
+      stillborn = got ? 0 : stillborn + 1;
+      if (got) pauseMs = firstPauseMs;
+      this.tell({ silent: true, signedOut: ConnectError.from(cause).code === Code.Unauthenticated });
+      await this.pause(pauseMs * (0.5 + Math.random() / 2));
+      pauseMs = Math.min(longestPauseMs, pauseMs * 2);
+    }
+  }
+
+  /** Resolves or rejects when the stream ends. A stream that has been silent for too long ends as well. */
+  private async readStream(
+    wanted: Wanted,
+    signal: AbortSignal,
+    receive: (response: WatchResponse) => void,
+  ): Promise<void> {
+    const own = new AbortController();
+    const end = (): void => own.abort();
+    signal.addEventListener("abort", end);
+    let timer = setTimeout(end, silenceMs);
+    try {
+      for await (const response of this.client.watch(this.request(wanted), { signal: own.signal })) {
+        clearTimeout(timer);
+        timer = setTimeout(end, silenceMs);
+        receive(response);
+      }
+    } finally {
+      clearTimeout(timer);
+      signal.removeEventListener("abort", end);
+    }
+  }
+
+  /** For networks that hold back streams. The next call starts after the last one has ended. */
+  private async poll(wanted: Wanted, signal: AbortSignal, receive: (response: WatchResponse) => void): Promise<void> {
+    const until = Date.now() + pollingMs;
+    while (!signal.aborted && Date.now() < until) {
+      const { state } = await this.client.poll({ watch: this.request(wanted) }, { signal, timeoutMs: silenceMs });
+      if (state) receive(state);
+      await this.pause(pollPauseMs);
+    }
+  }
+
+  private request({ topics, events }: Wanted): MessageInitShape<typeof WatchRequestSchema> {
+    return {
+      topics: [...topics],
+      afterIndex: this.lastIndex,
+      events: events ? { lastEventId: this.lastEvent, fromNow: this.lastEvent === 0n } : undefined,
+    };
+  }
+
+  private receive(response: WatchResponse, wanted: Wanted): void {
+    if (response.logIndex > this.lastIndex) this.lastIndex = response.logIndex;
+    const last = response.events.at(-1);
+    if (last) this.lastEvent = last.seq;
+    this.tell({ response, wanted });
+  }
+
+  private pause(ms: number): Promise<void> {
+    return new Promise((resolve) => {
+      const timer = setTimeout(resolve, ms);
+      this.wake = () => {
+        clearTimeout(timer);
+        resolve();
+      };
+    });
+  }
+}

@@ -1,0 +1,98 @@
+import type { GetClusterStatusResponse, Worker } from "@corvo/gen/corvo/v1/cluster_pb.js";
+import { type Attention, LiveTopic, type LiveTotals, type WatchResponse } from "@corvo/gen/corvo/v1/live_pb.js";
+import type { Queue } from "@corvo/gen/corvo/v1/queue_pb.js";
+import type { JobSummary } from "@corvo/gen/corvo/v1/search_pb.js";
+import type { ErrorGroup } from "@corvo/gen/corvo/v1/stats_pb.js";
+import type { SubscribeEvent } from "@corvo/gen/corvo/v1/worker_pb.js";
+import type { Wanted } from "./wanted.js";
+
+/** The state as pages read it. A part is undefined until the server has sent it. */
+export interface LiveState {
+  queues?: readonly Queue[];
+  workers?: readonly Worker[];
+  errors?: readonly ErrorGroup[];
+  held?: readonly JobSummary[];
+  cluster?: GetClusterStatusResponse;
+  totals?: LiveTotals;
+  attention?: readonly Attention[];
+  leaderId?: string;
+  serverVersion?: string;
+  logIndex: bigint;
+  /** True: the server sends events, so each later one arrives or is counted as left out. */
+  followsEvents: boolean;
+}
+
+/** Rows by their names. The list is built again only when it is read after a change. */
+class Rows<Row> {
+  private readonly rows = new Map<string, Row>();
+  private list: readonly Row[] | undefined;
+
+  constructor(private readonly idOf: (row: Row) => string) {}
+
+  change(changed: readonly Row[], gone: readonly string[]): void {
+    if (changed.length === 0 && gone.length === 0) return;
+    for (const row of changed) this.rows.set(this.idOf(row), row);
+    for (const id of gone) this.rows.delete(id);
+    this.list = undefined;
+  }
+
+  clear(): void {
+    this.rows.clear();
+    this.list = undefined;
+  }
+
+  all(): readonly Row[] {
+    this.list ??= [...this.rows.values()];
+    return this.list;
+  }
+}
+
+/** Merges what the server sends. It lives outside React, which reads it a few times a second. */
+export class LiveStore {
+  private readonly queues = new Rows<Queue>(({ name }) => name);
+  private readonly workers = new Rows<Worker>(({ id }) => id);
+  private readonly errors = new Rows<ErrorGroup>(({ id }) => id);
+  private readonly held = new Rows<JobSummary>(({ id }) => id);
+  private latest: Pick<LiveState, "cluster" | "totals" | "attention" | "leaderId" | "serverVersion"> = {};
+  private logIndex = 0n;
+  /** What the stream has. What it does not have is not known, which is something else than empty. */
+  private watched: Wanted = { topics: [], events: false };
+
+  constructor(private readonly onEvents: (events: readonly SubscribeEvent[], leftOut: number) => void = () => {}) {}
+
+  apply(response: WatchResponse, wanted: Wanted): void {
+    if (response.whole) {
+      for (const rows of [this.queues, this.workers, this.errors, this.held]) rows.clear();
+      this.watched = wanted;
+    }
+    this.queues.change(response.queues, response.goneQueues);
+    this.workers.change(response.workers, response.goneWorkerIds);
+    this.errors.change(response.errors, response.goneErrorIds);
+    this.held.change(response.heldJobs, response.goneHeldJobIds);
+    const { cluster, totals, attention, leaderId, serverVersion } = response;
+    this.latest = {
+      cluster: cluster ?? this.latest.cluster,
+      totals: totals ?? this.latest.totals,
+      attention: attention?.items ?? this.latest.attention,
+      leaderId,
+      serverVersion,
+    };
+    this.logIndex = response.logIndex;
+    const leftOut = Number(response.eventsLeftOut);
+    if (response.events.length > 0 || leftOut > 0) this.onEvents(response.events, leftOut);
+  }
+
+  state(): LiveState {
+    const { logIndex, latest } = this;
+    const has = (topic: LiveTopic): boolean => this.watched.topics.includes(topic);
+    return {
+      ...latest,
+      logIndex,
+      followsEvents: this.watched.events,
+      queues: has(LiveTopic.QUEUES) ? this.queues.all() : undefined,
+      workers: has(LiveTopic.WORKERS) ? this.workers.all() : undefined,
+      errors: has(LiveTopic.ERRORS) ? this.errors.all() : undefined,
+      held: has(LiveTopic.INBOX) ? this.held.all() : undefined,
+    };
+  }
+}

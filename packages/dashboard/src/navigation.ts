@@ -1,0 +1,67 @@
+import type { IconName } from "./components/icon.js";
+
+export interface Destination {
+  /** Path below `/ui/`. */
+  to: string;
+  label: string;
+  icon: IconName;
+  /** Pressed after `g`. */
+  key?: string;
+  /**
+   * The page is listed only for those who may call this method of `corvo.v1`. It is a name, because a descriptor would add
+   * its whole proto file to the first script that the browser loads.
+   */
+  method?: `${string}Service/${string}`;
+  /** Other paths that belong to it. */
+  also?: readonly string[];
+}
+
+/** The rail, in groups. A page is added here and in `router/routes.ts`. */
+export const navigation: readonly { title: string; pages: readonly Destination[] }[] = [
+  {
+    title: "",
+    pages: [
+      { to: "", label: "Overview", icon: "overview", key: "o", method: "StatsService/GetStats" },
+      { to: "queues", label: "Queues", icon: "queues", key: "q", method: "QueueService/ListQueues" },
+      { to: "jobs", label: "Jobs", icon: "jobs", key: "j", method: "SearchService/SearchJobs" },
+      { to: "failures", label: "Failures", icon: "failures", key: "f", method: "StatsService/ListErrorGroups" },
+      {
+        to: "schedules",
+        label: "Schedules",
+        icon: "schedules",
+        key: "s",
+        method: "ScheduleService/ListSchedules",
+      },
+      { to: "workers", label: "Workers", icon: "workers", key: "w", method: "ClusterService/ListWorkers" },
+      { to: "tail", label: "Live tail", icon: "tail", key: "l", method: "WorkerService/Subscribe" },
+    ],
+  },
+  {
+    title: "Agents",
+    pages: [
+      { to: "inbox", label: "Inbox", icon: "inbox", key: "i", method: "SearchService/SearchJobs" },
+      { to: "runs", label: "Runs", icon: "runs", key: "r", method: "SearchService/SearchJobs" },
+      { to: "cost", label: "Cost and budgets", icon: "cost", key: "c", method: "BudgetService/ListBudgets" },
+    ],
+  },
+  {
+    title: "System",
+    pages: [
+      { to: "cluster", label: "Cluster", icon: "cluster", key: "k", method: "ClusterService/GetClusterStatus" },
+      { to: "operations", label: "Operations", icon: "operations", key: "b", method: "BulkService/ListBulkTasks" },
+      { to: "webhooks", label: "Webhooks", icon: "webhooks", key: "h", method: "WebhookService/ListWebhooks" },
+      {
+        to: "api-keys",
+        label: "Access",
+        icon: "access",
+        method: "AuthService/ListApiKeys",
+        also: ["roles", "namespaces"],
+      },
+      { to: "audit-logs", label: "Audit", icon: "audit", method: "AuthService/ListAuditLogs" },
+      { to: "settings", label: "Settings", icon: "settings" },
+    ],
+  },
+];
+
+/** In the bar at the bottom of a phone. The others are behind "More". */
+export const onPhones: readonly string[] = ["", "jobs", "inbox", "failures"];

@@ -1,0 +1,14 @@
+import type { AnchorHTMLAttributes, MouseEvent } from "react";
+import { basePath, navigate } from "./location.js";
+
+/** A link to another page of ours. `to` is a path below `/ui/`, made with `at`. */
+export function Link({ to, onClick, ...rest }: { to: string } & AnchorHTMLAttributes<HTMLAnchorElement>) {
+  const follow = (event: MouseEvent<HTMLAnchorElement>): void => {
+    onClick?.(event);
+    const opensElsewhere = event.metaKey || event.ctrlKey || event.shiftKey || event.altKey || event.button !== 0;
+    if (event.defaultPrevented || opensElsewhere) return;
+    event.preventDefault();
+    navigate(to);
+  };
+  return <a href={basePath + to} onClick={follow} {...rest} />;
+}

@@ -1,0 +1,61 @@
+import { useMemo, useSyncExternalStore } from "react";
+
+/** Path below which the pages live, with a slash at its end. A proxy may put anything before `/ui/`. */
+export const basePath = new URL(document.baseURI).pathname;
+
+/** A path below `/ui/`. Each part may contain any character, also `/` and `%`. */
+export function at(...parts: string[]): string {
+  return parts.map(encodeURIComponent).join("/");
+}
+
+/** Adds a query. Values that are undefined or empty are left out. */
+export function withQuery(path: string, query: Readonly<Record<string, string | undefined>>): string {
+  const search = new URLSearchParams();
+  for (const [name, value] of Object.entries(query)) if (value) search.set(name, value);
+  const text = search.toString();
+  return text === "" ? path : `${path}?${text}`;
+}
+
+const changed = new EventTarget();
+
+/** `replace`: changes the address without a new entry in the history, for example while the user types. */
+export function navigate(to: string, { replace = false } = {}): void {
+  const url = basePath + to;
+  if (replace) history.replaceState(history.state, "", url);
+  else {
+    history.pushState(null, "", url);
+    scrollTo(0, 0);
+  }
+  changed.dispatchEvent(new Event("change"));
+}
+
+function subscribe(listener: () => void): () => void {
+  changed.addEventListener("change", listener);
+  addEventListener("popstate", listener);
+  return () => {
+    changed.removeEventListener("change", listener);
+    removeEventListener("popstate", listener);
+  };
+}
+
+/** The current path below `/ui/`, without the query. */
+export function usePath(): string {
+  return useSyncExternalStore(subscribe, () => location.pathname.slice(basePath.length));
+}
+
+/** One parameter of the query and how to change it. The default is not written to the address. */
+export function useQueryParameter(name: string, fallback = ""): [string, (value: string, replace?: boolean) => void] {
+  const search = useSyncExternalStore(subscribe, () => location.search);
+  return useMemo(() => {
+    const value = new URLSearchParams(search).get(name) ?? fallback;
+    const set = (next: string, replace = false): void => {
+      const query = new URLSearchParams(location.search);
+      if (next === fallback) query.delete(name);
+      else query.set(name, next);
+      const text = query.toString();
+      const path = location.pathname.slice(basePath.length);
+      navigate(text === "" ? path : `${path}?${text}`, { replace });
+    };
+    return [value, set];
+  }, [search, name, fallback]);
+}

@@ -1,0 +1,113 @@
+import { useQueryClient } from "@tanstack/react-query";
+import { type ReactNode, useEffect, useMemo, useState } from "react";
+import { forgetProviderSignIn } from "../api/provider.js";
+import { signOut, useSession } from "../api/session.js";
+import { apiUrl } from "../api/transport.js";
+import { Button } from "../components/button.js";
+import { Dialog } from "../components/dialog.js";
+import { Icon } from "../components/icon.js";
+import { Toasts } from "../components/toast.js";
+import { watchServer } from "../live/client.js";
+import { topicsFor } from "../live/topics.js";
+import { usePath, useQueryParameter } from "../router/location.js";
+import { keyHelp, useKeys } from "./keys.js";
+import { LiveBadge, SilenceBanner } from "./live-badge.js";
+import { Palette } from "./palette.js";
+import { PhoneBar, Rail } from "./rail.js";
+import { NamespaceMenu, ZoneMenu } from "./switches.js";
+import { switchTheme } from "./theme.js";
+
+/** Rail, top bar and page. */
+export function AppShell({ children }: { children: ReactNode }) {
+  const [floating, setFloating] = useState<"palette" | "help">();
+  const open = useMemo(() => ({ palette: () => setFloating("palette"), help: () => setFloating("help") }), []);
+  const close = (): void => setFloating(undefined);
+  // On a phone, one decision fills the window.
+  const path = usePath();
+  const isDecision = useQueryParameter("job")[0] !== "" && path === "inbox";
+  useServer();
+  useKeys(open);
+  return (
+    <div className={isDecision ? "shell in-item" : "shell"}>
+      <a
+        className="skip"
+        href="#main"
+        onClick={(event) => {
+          event.preventDefault();
+          document.getElementById("main")?.focus();
+        }}
+      >
+        Skip to content
+      </a>
+      <Rail />
+      <TopBar onFind={open.palette} />
+      <main id="main" tabIndex={-1}>
+        <SilenceBanner />
+        {children}
+      </main>
+      <PhoneBar onMore={open.palette} />
+      <Toasts />
+      {floating === "palette" && <Palette onClose={close} />}
+      {floating === "help" && <KeyHelp onClose={close} />}
+    </div>
+  );
+}
+
+/** Begins to follow the server, as far as this person may see it. */
+function useServer(): void {
+  const session = useSession();
+  const queries = useQueryClient();
+  useEffect(() => {
+    const topics = topicsFor((method) => session.may(method));
+    watchServer({
+      apiUrl,
+      who: `${session.who.namespace} ${session.who.principal}`,
+      topics,
+      onSignedOut: () => void queries.invalidateQueries(),
+    });
+  }, [session, queries]);
+}
+
+function TopBar({ onFind }: { onFind(): void }) {
+  const { who } = useSession();
+  const queries = useQueryClient();
+  const leave = async (): Promise<void> => {
+    forgetProviderSignIn();
+    await signOut();
+    await queries.resetQueries(); // asks again who this is
+  };
+  return (
+    <header className="top">
+      <NamespaceMenu />
+      <button type="button" className="find" onClick={onFind}>
+        <Icon name="search" />
+        Find a job, queue or page<kbd aria-hidden>⌘K</kbd>
+      </button>
+      <LiveBadge />
+      <ZoneMenu />
+      <Button kind="quiet" icon="theme" label="Light or dark" onClick={switchTheme} />
+      {who.open ? (
+        <span className="who muted">anonymous</span>
+      ) : (
+        <Button kind="quiet" onClick={() => void leave()} title="Sign out">
+          {who.principal}
+        </Button>
+      )}
+    </header>
+  );
+}
+
+function KeyHelp({ onClose }: { onClose(): void }) {
+  return (
+    <Dialog title="Keys" action="Close" onAct={() => {}} onClose={onClose}>
+      <dl className="facts keys">
+        {keyHelp.map(([keys, effect]) => (
+          <div key={keys}>
+            <dt>{keys}</dt>
+            <dd>{effect}</dd>
+          </div>
+        ))}
+      </dl>
+    </Dialog>
+  );
+}

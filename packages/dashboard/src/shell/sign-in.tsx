@@ -1,0 +1,51 @@
+import { type FormEvent, useState } from "react";
+import { refusalOf } from "../api/errors.js";
+import { signIn } from "../api/session.js";
+import { Button } from "../components/button.js";
+import { Logo } from "./logo.js";
+import { ProviderSignIn } from "./provider-sign-in.js";
+
+/** Shown instead of all pages until the server knows who it is. */
+export function SignIn({ onSignedIn }: { onSignedIn(): void }) {
+  const [error, setError] = useState("");
+  const [busy, setBusy] = useState(false);
+  const submit = async (event: FormEvent<HTMLFormElement>): Promise<void> => {
+    event.preventDefault();
+    const key = String(new FormData(event.currentTarget).get("key")).trim();
+    if (key === "") return setError("Type an API key or the admin password.");
+    setBusy(true);
+    try {
+      await signIn(key);
+      onSignedIn();
+    } catch (cause) {
+      const { reason, title, next } = refusalOf(cause);
+      setError(reason === "UNAUTHENTICATED" ? "The server does not know this key." : `${title} ${next}`);
+      setBusy(false);
+    }
+  };
+  return (
+    <main className="sign-in">
+      <form onSubmit={submit}>
+        <h1>
+          <Logo /> Corvo
+        </h1>
+        <ProviderSignIn onSignedIn={onSignedIn} />
+        <label className="labelled">
+          API key or admin password
+          <span className="field">
+            <input name="key" type="password" autoComplete="current-password" aria-invalid={error !== ""} />
+          </span>
+        </label>
+        {error !== "" && (
+          <p className="tone s-dead" role="alert">
+            {error}
+          </p>
+        )}
+        <Button kind="main" type="submit" busy={busy}>
+          Sign in
+        </Button>
+        <p className="t-12 muted">An admin creates keys: corvo keys create NAME --role operator</p>
+      </form>
+    </main>
+  );
+}

@@ -1,0 +1,68 @@
+import { skipToken, useQuery } from "@connectrpc/connect-query";
+import { NamespaceService } from "@corvo/gen/corvo/v1/namespace_pb.js";
+import { chosenNamespace, enterNamespace } from "../api/namespace.js";
+import { useSession } from "../api/session.js";
+import { homeTransport } from "../api/transport.js";
+import { Icon } from "../components/icon.js";
+import { Menu, type MenuItem } from "../components/menu.js";
+import { serverNow } from "../live/pulse.js";
+import { navigate } from "../router/location.js";
+import { offsetText } from "../words/time.js";
+import { chooseZone, ownZone, useZone } from "./zone.js";
+
+const { listNamespaces } = NamespaceService.method;
+/** All others are on their page. */
+const namespacesShown = 20;
+
+/** The namespace that the pages show. Who may see several can choose. */
+export function NamespaceMenu() {
+  const session = useSession();
+  const { namespace } = session.who;
+  // A call in another namespace lists only that one.
+  const options = { staleTime: 60_000, transport: homeTransport };
+  const { data } = useQuery(listNamespaces, session.may(listNamespaces) ? {} : skipToken, options);
+  const names = data?.namespaces.map(({ name }) => name) ?? [];
+  if (names.length < 2 && chosenNamespace === "") return <span className="ns">{namespace}</span>;
+  const items: (MenuItem | null)[] = names.slice(0, namespacesShown).map((name) => ({
+    label: name,
+    icon: "layers",
+    chosen: name === namespace,
+    act: () => enterNamespace(name === "default" ? "" : name),
+  }));
+  if (names.length > namespacesShown)
+    items.push(null, { label: `All ${names.length} namespaces`, icon: "more", act: () => navigate("namespaces") });
+  return (
+    <Menu kind="quiet" className="ns" title="Namespace" items={items}>
+      {namespace}
+      <Icon name="down" small />
+    </Menu>
+  );
+}
+
+/** The time zone in which the pages write times. */
+export function ZoneMenu() {
+  const zone = useZone();
+  const own = ownZone();
+  const choice = (name: string, label: string): MenuItem => ({
+    label,
+    icon: "scheduled",
+    chosen: zone === name,
+    act: () => chooseZone(name),
+  });
+  return (
+    <Menu
+      kind="quiet"
+      className="zone"
+      title={`Times are in ${zone || own}`}
+      items={[
+        choice("", `This computer, ${own}`),
+        ...(own === "UTC" ? [] : [choice("UTC", "UTC")]),
+        ...(zone === "" || zone === "UTC" ? [] : [choice(zone, zone)]),
+        null,
+        { label: "Another one", icon: "settings", act: () => navigate("settings") },
+      ]}
+    >
+      {offsetText(serverNow())}
+    </Menu>
+  );
+}

@@ -1,0 +1,28 @@
+import { useSyncExternalStore } from "react";
+import { writeTimesIn } from "../words/time.js";
+
+const stored = "zone";
+let zone = localStorage.getItem(stored) ?? "";
+writeTimesIn(zone || undefined);
+const listeners = new Set<() => void>();
+
+/** Name of the time zone in which pages write times. Empty: that of this computer. */
+export function useZone(): string {
+  return useSyncExternalStore(
+    (listener) => {
+      listeners.add(listener);
+      return () => listeners.delete(listener);
+    },
+    () => zone,
+  );
+}
+
+export function chooseZone(name: string): void {
+  zone = name;
+  if (name === "") localStorage.removeItem(stored);
+  else localStorage.setItem(stored, name);
+  writeTimesIn(name || undefined);
+  for (const listener of listeners) listener();
+}
+
+export const ownZone = (): string => Intl.DateTimeFormat().resolvedOptions().timeZone;

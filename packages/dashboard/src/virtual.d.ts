@@ -1,0 +1,5 @@
+/** Address of `live/worker.ts`, which shares files with the pages. See build.mjs. */
+declare module "virtual:live-worker" {
+  const url: string;
+  export default url;
+}

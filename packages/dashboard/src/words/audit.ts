@@ -1,0 +1,23 @@
+/** What a recorded call did, in words, like `Pause queue`. The object is named beside it. */
+export function changeText(method: string, path: string): string {
+  const rpc = /^\/corvo\.v1\.\w+\/(\w+)$/.exec(path);
+  if (rpc) return sentence(rpc[1].replace(/(?<=[a-z])([A-Z])/g, " $1"));
+  const rest = /^\/api\/v1\/(?:auth\/)?([\w-]+)(\/.*)?$/.exec(path);
+  if (path === "/api/v1/jobs/bulk") return "Change many jobs";
+  if (!rest) return `${method} ${path}`;
+  const [thing, last] = [one(rest[1]), rest[2]?.split("/").slice(2).at(-1)];
+  if (last === undefined) return sentence(`${verbs[method] ?? method} ${thing}`);
+  return sentence(settings.has(last) ? `set ${last} of ${thing}` : `${last} ${thing}`);
+}
+
+const verbs: Readonly<Record<string, string>> = { POST: "add", PUT: "set", PATCH: "change", DELETE: "delete" };
+/** Paths that end with what is set, not with what is done. */
+const settings: ReadonlySet<string> = new Set(["concurrency", "throttle", "depth", "roles", "priority"]);
+
+/** `approval-policies`: `approval policy`. */
+const one = (plural: string): string => plural.replace(/ies$/, "y").replace(/s$/, "").replaceAll("-", " ");
+
+function sentence(words: string): string {
+  const text = words.replaceAll("-", " ").toLowerCase();
+  return text.charAt(0).toUpperCase() + text.slice(1);
+}

@@ -1,0 +1,43 @@
+import type { SubscribeEvent } from "@corvo/gen/corvo/v1/worker_pb.js";
+import type { StateName } from "../components/data.js";
+
+/** An event as a sentence: what happened, and details. */
+export interface EventWords {
+  title: string;
+  detail: string;
+  tone: StateName;
+}
+
+const titles: Readonly<Record<string, readonly [title: string, tone: StateName]>> = {
+  enqueued: ["Added", "pending"],
+  started: ["started", "active"],
+  completed: ["Completed", "completed"],
+  failed: ["failed", "dead"],
+  retried: ["Retried", "retrying"],
+  retrying: ["Will run again", "retrying"],
+  cancelled: ["Cancelled", "cancelled"],
+  held: ["Held", "held"],
+  approved: ["Approved", "completed"],
+  rejected: ["Rejected", "dead"],
+  progress: ["Progress", "active"],
+  moved: ["Moved", "pending"],
+  deleted: ["Deleted", "cancelled"],
+  promoted: ["Back in line", "pending"],
+  reclaimed: ["Lease ended", "dead"],
+  expired: ["Expired", "cancelled"],
+  dead: ["Died", "dead"],
+  continued: ["Continued", "active"],
+  requeued: ["Back in line", "pending"],
+  released: ["Given back", "pending"],
+  priority_changed: ["Priority changed", "pending"],
+  batch_completed: ["Batch completed", "completed"],
+};
+
+export function eventWords({ type, attempt, workerId, actor, reason }: SubscribeEvent): EventWords {
+  const [word, tone] = titles[type] ?? [type.replaceAll("_", " "), "pending" as const];
+  const title = /^[a-z]/.test(word) ? (attempt > 0 && titles[type] ? `Try ${attempt} ${word}` : capital(word)) : word;
+  const detail = [workerId && `on ${workerId}`, actor && `by ${actor}`, reason.split("\n", 1)[0]];
+  return { title, tone, detail: detail.filter(Boolean).join(", ") };
+}
+
+const capital = (text: string): string => text.charAt(0).toUpperCase() + text.slice(1);

@@ -1,0 +1,65 @@
+const whole = new Intl.NumberFormat("en", { maximumFractionDigits: 0 });
+
+/** `1,234` up to 9,999, then `12.3k`, `1.2M`. */
+export function amount(value: number | bigint): string {
+  const n = Number(value);
+  if (Math.abs(n) < 10_000) return whole.format(n);
+  const [size, unit] = n < 999_950 ? [1e3, "k"] : n < 999_950_000 ? [1e6, "M"] : [1e9, "G"];
+  const scaled = n / size;
+  return `${scaled < 100 ? trimmed(scaled) : whole.format(scaled)}${unit}`;
+}
+
+/** All digits: `12,345,678`. */
+export function exact(value: number | bigint): string {
+  return whole.format(value);
+}
+
+const trimmed = (value: number): string => value.toFixed(1).replace(/\.0$/, "");
+
+/** `0.4`, `12`, `842`. */
+export function rate(perSecond: number): string {
+  if (perSecond === 0) return "0";
+  if (perSecond < 0.05) return "<0.1";
+  return perSecond < 10 ? trimmed(perSecond) : amount(Math.round(perSecond));
+}
+
+/** `812 ms`, `1.2 s`, `42 s`, `4m 12s`, `5h 55m`, `3d 4h`. */
+export function duration(ms: number): string {
+  if (ms < 1000) return `${Math.max(0, Math.round(ms))} ms`;
+  if (ms < 9_950) return `${trimmed(ms / 1000)} s`;
+  const seconds = Math.round(ms / 1000);
+  if (seconds < 60) return `${seconds} s`;
+  const two = (value: number): string => String(value).padStart(2, "0");
+  if (seconds < 3600) return `${Math.floor(seconds / 60)}m ${two(seconds % 60)}s`;
+  const minutes = Math.floor(seconds / 60);
+  if (minutes < 24 * 60) return `${Math.floor(minutes / 60)}h ${two(minutes % 60)}m`;
+  const hours = Math.floor(minutes / 60);
+  return `${Math.floor(hours / 24)}d ${hours % 24}h`;
+}
+
+/** An age: like a duration, but without parts of a second, which only flicker. */
+export function age(ms: number): string {
+  return duration(ms < 60_000 ? Math.floor(Math.max(0, ms) / 1000) * 1000 : ms).replace(/^0 ms$/, "now");
+}
+
+/** `$0.0042`, `$1.37`, `$1,204`. */
+export function money(dollars: number): string {
+  const isWholeCents = Math.abs(dollars * 100 - Math.round(dollars * 100)) < 1e-6;
+  const digits = dollars === 0 || dollars >= 1000 ? 0 : dollars >= 0.095 || isWholeCents ? 2 : 4;
+  return `$${new Intl.NumberFormat("en", { minimumFractionDigits: digits, maximumFractionDigits: digits }).format(dollars)}`;
+}
+
+/** `12 B`, `3.4 KB`, `210 GB`. */
+export function bytes(value: number | bigint): string {
+  let n = Number(value);
+  for (const unit of ["B", "KB", "MB", "GB"]) {
+    if (n < 1000) return `${n < 10 && unit !== "B" ? trimmed(n) : Math.round(n)} ${unit}`;
+    n /= 1000;
+  }
+  return `${trimmed(n)} TB`;
+}
+
+/** `1 job`, `2 jobs`. */
+export function count(value: number | bigint, one: string, many = `${one}s`): string {
+  return `${exact(value)} ${Number(value) === 1 ? one : many}`;
+}

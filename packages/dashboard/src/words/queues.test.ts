@@ -1,0 +1,45 @@
+import { create, type MessageInitShape } from "@bufbuild/protobuf";
+import { timestampFromMs } from "@bufbuild/protobuf/wkt";
+import { ExplainReasonCode as Code } from "@corvo/gen/corvo/v1/explain_pb.js";
+import { QueueSchema } from "@corvo/gen/corvo/v1/queue_pb.js";
+import { expect, it } from "vitest";
+import { limitEffect, queueStatus } from "./queues.js";
+
+const nowMs = Date.parse("2026-01-02T12:00:00Z");
+const status = (queue: MessageInitShape<typeof QueueSchema>) => {
+  const { text, needsYou } = queueStatus(create(QueueSchema, queue), nowMs);
+  return [text, needsYou];
+};
+const since = (seconds: number) => timestampFromMs(nowMs - seconds * 1000);
+
+it("says in words how a queue does", () => {
+  const limit = { code: Code.CONCURRENCY_LIMIT, limit: 50n, current: 50n };
+  expect(status({})).toEqual(["idle", false]);
+  expect(status({ active: 3n, pending: 2n, oldestPendingAt: since(1), inPerSecond: 9 })).toEqual(["keeps up", false]);
+  expect(status({ pending: 2n, oldestPendingAt: since(90), why: { code: Code.NO_WORKER } })).toEqual([
+    "no worker asks for it",
+    true,
+  ]);
+  expect(status({ pending: 900n, oldestPendingAt: since(70), inPerSecond: 121, outPerSecond: 98, why: limit })).toEqual(
+    ["grows by 23/s, all 50 slots busy", true],
+  );
+  expect(status({ pending: 9n, oldestPendingAt: since(40), inPerSecond: 2, outPerSecond: 2, why: limit })).toEqual([
+    "all 50 slots busy",
+    false,
+  ]);
+  expect(status({ paused: true, pending: 1n, why: { code: Code.QUEUE_PAUSED, actor: "ada" } })).toEqual([
+    "paused by ada",
+    false,
+  ]);
+  expect(status({ held: 37n })).toEqual(["37 jobs held", false]);
+  expect(status({ pending: 6n, oldestPendingAt: since(40) })).toEqual(["waits 40 s", false]);
+});
+
+it("tells what another limit on running jobs changes", () => {
+  const busy = { active: 50n, maxConcurrency: 50, outPerSecond: 100, inPerSecond: 120, pending: 8000n };
+  const effect = (max: number, queue: MessageInitShape<typeof QueueSchema> = busy) =>
+    limitEffect(create(QueueSchema, queue), max);
+  expect(effect(80)).toBe("About 160 a second instead of 100. The jobs that wait now are done in about 3m 20s.");
+  expect(effect(55)).toBe("About 110 a second instead of 100. Even then, more jobs arrive.");
+  expect([effect(50), effect(0), effect(80, { ...busy, active: 49n })]).toEqual([undefined, undefined, undefined]);
+});

@@ -1,0 +1,51 @@
+import type { Timestamp } from "@bufbuild/protobuf/wkt";
+
+/** Milliseconds since 1970. Undefined: the field is absent. */
+export function msOf(at: Timestamp | undefined): number | undefined {
+  return at === undefined ? undefined : Number(at.seconds) * 1000 + at.nanos / 1e6;
+}
+
+function formatsOf(timeZone: string | undefined) {
+  const format = (options: Intl.DateTimeFormatOptions) => new Intl.DateTimeFormat("en-GB", { timeZone, ...options });
+  return {
+    second: format({ hour: "2-digit", minute: "2-digit", second: "2-digit" }),
+    minute: format({ hour: "2-digit", minute: "2-digit" }),
+    day: format({ day: "numeric", month: "short" }),
+    full: format({ dateStyle: "medium", timeStyle: "long" }),
+    offset: format({ timeZoneName: "shortOffset" }),
+  };
+}
+
+let formats = formatsOf(undefined);
+
+/** Writes all times in this zone from now on. Undefined: in that of the reader's computer. */
+export function writeTimesIn(timeZone: string | undefined): void {
+  formats = formatsOf(timeZone);
+}
+
+/** `UTC+1`. */
+export function offsetText(ms: number): string {
+  const part = formats.offset.formatToParts(ms).find(({ type }) => type === "timeZoneName");
+  return part?.value.replace("GMT", "UTC").replace(/\+0$/, "") ?? "UTC";
+}
+
+/** `12:04:31`, with the day if it is more than 20 hours away. */
+export function clock(ms: number, nowMs: number, { seconds = true } = {}): string {
+  const time = (seconds ? formats.second : formats.minute).format(ms);
+  return Math.abs(nowMs - ms) < 20 * 3_600_000 ? time : `${formats.day.format(ms)}, ${time}`;
+}
+
+/** `12:04:31.120`. */
+export function precise(ms: number): string {
+  return `${formats.second.format(ms)}.${String(Math.floor(ms) % 1000).padStart(3, "0")}`;
+}
+
+/** For tooltips: the time with its zone, then UTC. */
+export function bothZones(ms: number): string {
+  return `${formats.full.format(ms)}\n${new Date(ms).toISOString()}`;
+}
+
+/** Sentences of the server have times in UTC. Readers get theirs. */
+export function withLocalTimes(text: string, nowMs: number): string {
+  return text.replace(/\d{4}-\d{2}-\d{2}T\d{2}:\d{2}:\d{2}(\.\d+)?Z/g, (time) => clock(Date.parse(time), nowMs));
+}

@@ -1,0 +1,71 @@
+import { ExplainReasonCode as Code, type ExplainReason } from "@corvo/gen/corvo/v1/explain_pb.js";
+import { JobState } from "@corvo/gen/corvo/v1/job_pb.js";
+import type { JobSummary } from "@corvo/gen/corvo/v1/search_pb.js";
+import { count, duration, exact } from "./numbers.js";
+import { clock, msOf, withLocalTimes } from "./time.js";
+
+/** Why a job does not run, in a few words. Codes of newer servers show the server's own sentence. */
+export function reasonText(reason: ExplainReason, nowMs: number): string {
+  const until = msOf(reason.until);
+  const left = until === undefined ? "" : duration(Math.max(0, until - nowMs));
+  const at = msOf(reason.at);
+  const since = at === undefined ? "" : clock(at, nowMs, { seconds: false });
+  const { limit, current, detail, workers, jobIds, name, actor } = reason;
+  switch (reason.code) {
+    case Code.READY:
+      return "next in line";
+    case Code.IN_LINE:
+      return current > 0n ? `${exact(current)} ahead${left && `, about ${left}`}` : "next in line";
+    case Code.CONCURRENCY_LIMIT:
+      return `all ${exact(limit)} slots busy`;
+    case Code.THROTTLED:
+      return `rate limit${left && `, about ${left}`}`;
+    case Code.QUEUE_PAUSED:
+      return `${["queue paused", actor && `by ${actor}`, since && `at ${since}`].filter(Boolean).join(" ")}${detail && `: ${detail}`}`;
+    case Code.NO_WORKER:
+      return since ? `no worker since ${since}` : "no worker asks for it";
+    case Code.SCHEDULED:
+      return until === undefined ? "scheduled" : `at ${clock(until, nowMs, { seconds: false })}, in ${left}`;
+    case Code.RETRY_BACKOFF:
+      return `${detail ? `${firstLine(detail)}, ` : ""}again in ${left || "a moment"}`;
+    case Code.RUNNING:
+      return `on ${workers[0] ?? "a worker"}${left && `, lease ends in ${left}`}`;
+    case Code.LEASE_WAITS_FOR_WORKER:
+      return `${workers[0] ?? "its worker"} is silent${left && `, returns in ${left}`}`;
+    case Code.WAITS_FOR_JOBS:
+      return `waits for ${count(current || BigInt(jobIds.length), "job")}`;
+    case Code.DEPENDENCY_FAILED:
+      return `waits for a job that is ${name || "dead"}`;
+    case Code.BUDGET_SPENT:
+      return `budget is spent${until === undefined ? "" : `, until ${clock(until, nowMs, { seconds: false })}`}`;
+    case Code.HELD:
+    case Code.HELD_BY_POLICY:
+    case Code.GUARDRAIL:
+      return detail || reason.message;
+    default:
+      return withLocalTimes(reason.message, nowMs);
+  }
+}
+
+/** The same from what a search returns. */
+export function summaryText(job: JobSummary, nowMs: number): string {
+  if (job.why !== undefined) return reasonText(job.why, nowMs);
+  if (job.state === JobState.ACTIVE) {
+    const lease = msOf(job.leaseExpiresAt);
+    return `on ${job.workerId}${lease ? `, lease ends in ${duration(Math.max(0, lease - nowMs))}` : ""}`;
+  }
+  if (job.state === JobState.HELD && job.holdReason !== "") return job.holdReason;
+  return (job.state === JobState.DEAD && job.lastError) || payloadText(job.payloadJson);
+}
+
+/** The beginning of a payload, to recognize a job by. */
+function payloadText(json: string): string {
+  const text = json.slice(0, 200).replace(/^\{|\}$/g, "");
+  return text
+    .replace(/"((?:[^"\\]|\\.)*)"|([:,])\s*/g, (_, word: string | undefined, sign) => word ?? `${sign} `)
+    .replaceAll('"', "");
+}
+
+export function firstLine(text: string): string {
+  return text.split("\n", 1)[0];
+}

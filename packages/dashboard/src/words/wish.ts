@@ -1,0 +1,49 @@
+import { jsonLines } from "./json-lines.js";
+
+/** What an agent wants to do: it says so in the result of an ack that holds its job. */
+export interface Wish {
+  tool: string;
+  times: number;
+  /** Short arguments, as names and values. */
+  facts: readonly (readonly [name: string, value: string])[];
+  /** Its longest argument, for reading. */
+  text: string;
+}
+
+const longText = 80;
+
+/** Reads `{"tool", "times", "args"}`. Undefined: the result has another form. */
+export function wishOf(resultJson: string): Wish | undefined {
+  let result: unknown;
+  try {
+    result = JSON.parse(resultJson);
+  } catch {
+    return undefined;
+  }
+  if (typeof result !== "object" || result === null || !("tool" in result) || typeof result.tool !== "string")
+    return undefined;
+  const { tool, times = 1 } = result as { tool: string; times?: unknown };
+  const facts = argumentsOf(resultJson);
+  const [longest] = facts.filter(([, value]) => value.length > longText).sort((a, b) => b[1].length - a[1].length);
+  return { tool, times: Number(times) || 1, facts: facts.filter((fact) => fact !== longest), text: longest?.[1] ?? "" };
+}
+
+/** Read from the text, because `JSON.parse` rounds large numbers. */
+function argumentsOf(resultJson: string): Wish["facts"] {
+  const lines = jsonLines(resultJson);
+  const nameAt = (at: number): string => JSON.parse(lines[at].key ?? '""');
+  const valueAt = (at: number): string => {
+    const { value, end } = lines[at];
+    if (end === undefined) return value.startsWith('"') ? JSON.parse(value) : value;
+    const inner = lines.slice(at + 1, end);
+    const parts = inner.map((line) => `${line.key ? `${line.key}: ` : ""}${line.value}${line.comma ? ", " : ""}`);
+    return value + parts.join("") + lines[end].value;
+  };
+  const args = lines.findLastIndex(({ depth }, at) => depth === 1 && nameAt(at) === "args");
+  if (args === -1) return [];
+  if (!lines[args].value.startsWith("{")) return [["args", valueAt(args)]];
+  const facts: [string, string][] = [];
+  for (let at = args + 1; at < (lines[args].end ?? 0); at = (lines[at].end ?? at) + 1)
+    facts.push([nameAt(at), valueAt(at)]);
+  return facts;
+}

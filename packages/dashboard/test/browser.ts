@@ -1,0 +1,77 @@
+import { readFileSync } from "node:fs";
+import { createRequire } from "node:module";
+import { type Browser, type BrowserContextOptions, chromium, type Page } from "playwright-core";
+import { expect, onTestFinished } from "vitest";
+import { cleanUps } from "../../../server/test/clean-up.js";
+import { findBrowser } from "../../../tools/browser.mjs";
+
+/** For what has to happen, but may take long on a busy machine. */
+export const patience = { timeout: 90_000 };
+
+let browser: Promise<Browser> | undefined;
+
+/** One browser for all tests of a file. */
+function sharedBrowser(): Promise<Browser> {
+  if (browser === undefined) {
+    browser = chromium.launch({ executablePath: findBrowser(), args: ["--no-sandbox"] });
+    cleanUps.push(async () => {
+      const last = browser;
+      browser = undefined;
+      await (await last)?.close();
+    });
+  }
+  return browser;
+}
+
+/** Opens a page, until the test ends. What goes wrong in it is in `faults`: exceptions, errors in the console, refused and foreign requests. */
+export async function open(
+  url: string,
+  options: BrowserContextOptions = {},
+): Promise<{ page: Page; faults: string[] }> {
+  const context = await (await sharedBrowser()).newContext({ viewport: { width: 1440, height: 900 }, ...options });
+  onTestFinished(() => context.close());
+  context.setDefaultTimeout(patience.timeout);
+  const page = await context.newPage();
+  const faults: string[] = [];
+  page.on("pageerror", (error) => faults.push(`exception: ${error.message}`));
+  page.on("console", (message) => {
+    if (message.type() === "error" || message.type() === "warning") faults.push(`console: ${message.text()}`);
+  });
+  const { origin } = new URL(url);
+  page.on("request", (request) => {
+    if (!request.url().startsWith(origin)) faults.push(`request elsewhere: ${request.url()}`);
+  });
+  await page.goto(url);
+  return { page, faults };
+}
+
+/** What was copied last. */
+export async function copied(page: Page): Promise<string> {
+  await page.getByRole("status").getByText("Copied").waitFor();
+  await page.context().grantPermissions(["clipboard-read"]);
+  return await page.evaluate(() => navigator.clipboard.readText());
+}
+
+const axe = readFileSync(createRequire(import.meta.url).resolve("axe-core/axe.min.js"), "utf8");
+
+/** Fails with the rule and the elements if a page breaks WCAG 2.2 AA in either theme, as far as a program can tell. */
+export async function expectAccessible(page: Page): Promise<void> {
+  await page.evaluate(axe);
+  const found: string[] = [];
+  for (const colorScheme of ["light", "dark"] as const) {
+    await page.emulateMedia({ colorScheme });
+    // The themes differ in their colours only.
+    const rules = colorScheme === "light" ? ["wcag2a", "wcag2aa", "wcag21aa", "wcag22aa", "best-practice"] : [];
+    const violations = await page.evaluate(async (tags) => {
+      // Elements that fade in have less contrast for a moment.
+      const ending = document.getAnimations().filter((each) => each.effect?.getTiming().iterations !== Infinity);
+      await Promise.all(ending.map((animation) => animation.finished.catch(() => {})));
+      const { run } = (window as unknown as { axe: typeof import("axe-core") }).axe;
+      const runOnly = tags.length > 0 ? tags : { type: "rule" as const, values: ["color-contrast"] };
+      const { violations } = await run(document, { runOnly, resultTypes: ["violations"] });
+      return violations.map(({ id, nodes }) => `${id}: ${nodes.map((node) => node.html.slice(0, 160)).join("\n  ")}`);
+    }, rules);
+    found.push(...violations.map((each) => `${colorScheme}: ${each}`));
+  }
+  expect(found).toEqual([]);
+}

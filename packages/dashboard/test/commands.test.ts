@@ -1,0 +1,123 @@
+import { execFile } from "node:child_process";
+import { fileURLToPath } from "node:url";
+import { promisify } from "node:util";
+import type { Page } from "playwright-core";
+import { beforeAll, expect, it } from "vitest";
+import type { TestServer } from "../../../server/test/harness.js";
+import { bulkCommand } from "../src/features/bulk/command.js";
+import { copied, open } from "./browser.js";
+import { serveDemo } from "./demo.js";
+
+const bin = fileURLToPath(new URL("../../../bin", import.meta.url));
+/** A name that every layer has to quote in its own way. */
+const name = `a/b%2F 'it' "c" 🦉?#&`;
+
+let server: TestServer & { ui: string };
+beforeAll(async () => {
+  server = await serveDemo();
+  await server.rest.add(name, { payload: { text: `it's "ok" 🦉` } });
+});
+
+/** Runs a copied line in a shell, and returns what it prints. */
+async function run(line: string): Promise<string> {
+  const env = { ...process.env, PATH: `${bin}:${process.env.PATH}`, CORVO_SERVER: server.url };
+  return (await promisify(execFile)("/bin/sh", ["-c", line], { env })).stdout;
+}
+
+async function press(page: Page, key: "Y" | "C"): Promise<string> {
+  await page.keyboard.press(`Shift+${key}`);
+  const text = await copied(page);
+  await page.getByRole("button", { name: "Close" }).click();
+  return text;
+}
+
+it("every page copies what it shows as a command and for curl with one key, and both run", async () => {
+  const { page } = await open(server.ui);
+  const rail = page.getByRole("navigation", { name: "Pages" });
+  const titles = await rail.getByRole("link").evaluateAll((links) => links.map((link) => link.getAttribute("title")));
+  const lines: string[] = [];
+  for (const title of titles.filter((each) => each !== null && each !== "Settings")) {
+    await rail.getByRole("link", { name: title! }).click();
+    await page.getByRole("button", { name: "More for this page" }).waitFor();
+    await page.mouse.move(700, 5);
+    const [command, curl] = [await press(page, "Y"), await press(page, "C")];
+    expect([title, command, curl]).toEqual([
+      title,
+      expect.stringMatching(/^corvo /),
+      expect.stringMatching(/^curl http/),
+    ]);
+    lines.push(command === "corvo tail" ? "corvo tail --after 0 --limit 1" : command, curl);
+  }
+  const results = await Promise.all(
+    lines.map((line) =>
+      run(line.startsWith("curl") ? `${line} -s --fail-with-body` : line).catch((cause) => `failed: ${cause}`),
+    ),
+  );
+  expect(results.filter((result) => result.startsWith("failed"))).toEqual([]);
+}, 300_000);
+
+it("copies the action under the pointer, with a name that has quotes, slashes and an owl", async () => {
+  const { page, faults } = await open(`${server.ui}queues`);
+  const queue = async () => (await server.rpc.queue.listQueues({})).queues.find((each) => each.name === name);
+  await page.getByRole("link", { name }).click();
+  await page.getByRole("heading", { name, level: 1 }).waitFor();
+  await page.getByRole("button", { name: "Pause" }).hover();
+  await run(await press(page, "Y"));
+  expect((await queue())?.paused).toBe(true);
+  await page.getByRole("button", { name: "Resume" }).hover();
+  await run(await press(page, "C"));
+  await expect.poll(async () => (await queue())?.paused).toBe(false);
+  // In a menu, and in a dialog with what was typed.
+  await page.getByRole("button", { name: "More for this page" }).click();
+  await page.getByRole("menuitem", { name: "Pause with a note" }).click();
+  const dialog = page.getByRole("dialog");
+  await dialog.getByLabel("Why").fill(`it's "late" 🦉`);
+  await dialog.getByRole("button", { name: "Copy as command" }).click();
+  await run(await copied(page));
+  await dialog.getByRole("button", { name: "Cancel" }).click();
+  await page.getByText(`it's "late" 🦉`).first().waitFor();
+  expect(faults).toEqual([]);
+});
+
+it("copies a job as it will be added, and a search with its conditions", async () => {
+  const { page } = await open(`${server.ui}jobs`);
+  await page.getByRole("button", { name: "Add job" }).click();
+  const dialog = page.getByRole("dialog");
+  await dialog.getByLabel("Queue").fill(name);
+  await dialog.getByLabel("Payload").fill(`{"to":"o'hara","n":9007199254740993}`);
+  await dialog.getByLabel("Priority").selectOption("high");
+  await dialog.getByLabel("Tries").fill("7");
+  await dialog.getByLabel("Unique key").fill("copied 1");
+  await dialog.getByRole("button", { name: "Copy as command" }).click();
+  const [, id] = /(job_\w+)/.exec(await run(await copied(page)))!;
+  const text = (await server.rest.get(`jobs/${id}`)).text;
+  expect(text).toContain("9007199254740993");
+  expect(await server.rest.job(id)).toMatchObject({ queue: name, max_retries: 7, unique_key: "copied 1", priority: 1 });
+  await dialog.getByRole("button", { name: "Cancel" }).click();
+  await page.getByLabel("Add a condition").fill(`payload.to:"o'hara"`);
+  await page.keyboard.press("Enter");
+  await page.getByText("1 match.").waitFor();
+  await page.getByRole("heading", { level: 1 }).click();
+  expect(await run(await press(page, "Y"))).toContain(id);
+});
+
+it("copies where browsers have no clipboard, as over plain HTTP", async () => {
+  const { page } = await open(`${server.ui}queues`);
+  await page.evaluate(() => Object.defineProperty(navigator, "clipboard", { value: undefined, configurable: true }));
+  await page.getByRole("heading", { level: 1 }).click();
+  await page.keyboard.press("Shift+Y");
+  await page.getByRole("status").getByText("Copied").waitFor();
+  const field = page.getByLabel("Filter by name");
+  await field.focus();
+  await page.keyboard.press("Control+V");
+  expect(await field.inputValue()).toBe("corvo queues");
+});
+
+it("the command for many jobs has the pace and the note of its dialog", async () => {
+  const ids = [await server.rest.add("paced"), await server.rest.add("paced")];
+  const choices = { ids, queue: "", minutes: 0, note: "it's late" };
+  expect(await run(bulkCommand("hold", choices))).toContain("Affected: 2 jobs");
+  const paced = bulkCommand("cancel", { ...choices, where: "queue:paced", minutes: 10 });
+  const id = await run(`${paced} --detach -o name`);
+  expect((await server.rest.get(`bulk/${id.trim()}`)).json).toMatchObject({ spread_ms: 600_000, note: "it's late" });
+});

@@ -1,0 +1,61 @@
+import { beforeAll, expect, it } from "vitest";
+import { serve, type TestServer } from "../../../server/test/harness.js";
+import { open } from "./browser.js";
+
+const failed = 300;
+let server: TestServer;
+let ids: string[];
+beforeAll(async () => {
+  server = await serve();
+  const jobs = Array.from({ length: failed }, (_, n) => ({ queue: "mail", maxRetries: 1, payloadJson: `{"n":${n}}` }));
+  ids = (await server.rpc.worker.enqueueBatch({ jobs })).jobIds;
+  await failAll(failed);
+});
+
+/** Fails the jobs that wait. */
+async function failAll(waiting: number): Promise<void> {
+  for (let left = waiting; left > 0; ) {
+    const { jobs } = await server.rpc.worker.fetchBatch({ queues: ["mail"], count: 100, workerId: "w" });
+    left -= jobs.length;
+    for (const { jobId, fence } of jobs)
+      await server.rpc.worker.fail({ jobId, fence, error: `SMTP 535 auth failed for u${fence}@example.com` });
+  }
+}
+
+const dead = async (): Promise<number> => (await server.rest.post("jobs/search", { state: ["dead"] })).json.total;
+
+it("retries 300 failures of one cause after a canary, exactly those that were counted", async () => {
+  const { page } = await open(`${server.url}/ui/failures`);
+  await page.getByRole("button", { name: `Retry ${failed} jobs` }).click();
+  const dialog = page.getByRole("dialog");
+  await dialog.getByText("Counted and frozen").waitFor();
+  // Much at once: the focus is on Cancel, and Enter does not start it.
+  expect(await dialog.getByRole("button", { name: "Cancel" }).evaluate((it) => it === document.activeElement)).toBe(
+    true,
+  );
+  await dialog.getByRole("textbox", { name: "Note" }).focus();
+  await page.keyboard.press("Enter");
+  expect(await dead()).toBe(failed);
+
+  // One more dies after the count. It is not touched.
+  const late = await server.rest.add("mail", { max_retries: 1 });
+  await failAll(1);
+  await dialog.getByRole("button", { name: "Try one first" }).click();
+  const canary = await server.rpc.worker.fetch({ queues: ["mail"], workerId: "w" });
+  expect(ids).toContain(canary.jobId);
+  await server.rpc.worker.ack({ jobId: canary.jobId, fence: canary.fence });
+  await dialog.getByText("The others can follow").waitFor();
+  await dialog.getByRole("textbox", { name: "Note" }).fill("new password, INC-4412");
+  await dialog.getByRole("button", { name: `Retry ${failed - 1} jobs` }).click();
+  await dialog.waitFor({ state: "detached" });
+  await expect.poll(dead).toBe(1);
+  expect((await server.rest.job(late)).state).toBe("dead");
+  // The canary did not run twice.
+  expect((await server.rest.job(canary.jobId)).state).toBe("completed");
+  const { json } = await server.rest.get(`cluster/events?job_ids=${ids[7]}&types=retried`);
+  expect(json.events.at(-1).reason).toBe("new password, INC-4412");
+  // Jobs that were retried do not count as dead.
+  await server.rest.post(`jobs/${late}/retry`);
+  await page.getByText("No job is dead.").waitFor();
+  await page.getByText("No job of this cause is dead now").waitFor();
+});

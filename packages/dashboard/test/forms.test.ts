@@ -1,0 +1,120 @@
+import { beforeAll, expect, it } from "vitest";
+import { cleanUps } from "../../../server/test/clean-up.js";
+import { serve, type TestServer } from "../../../server/test/harness.js";
+import { Receiver } from "../../../server/test/receiver.js";
+import { open } from "./browser.js";
+
+let server: TestServer;
+beforeAll(async () => {
+  server = await serve({ "webhook-allow-private": "true" });
+});
+
+it("adds a job with every field as it was typed", async () => {
+  const { page } = await open(`${server.url}/ui/jobs`);
+  await page.getByRole("button", { name: "Add job" }).click();
+  const dialog = page.getByRole("dialog");
+  await dialog.getByLabel("Queue").fill("typed");
+  await dialog.getByLabel("Payload").fill("{");
+  await dialog.getByText("Not JSON").waitFor();
+  await dialog.getByLabel("Payload").fill(`{"a":1}`);
+  await dialog.getByLabel("Priority").selectOption("critical");
+  await dialog.getByLabel("Tries").fill("9");
+  await dialog.getByLabel("Unique key").fill("only one");
+  await dialog.getByLabel("Start at").fill("2099-05-04T03:02");
+  await dialog.getByRole("button", { name: "Add job" }).click();
+  await page.getByRole("heading", { name: /^job_/ }).waitFor();
+  const job = await server.rest.job(new URL(page.url()).pathname.split("/").at(-1)!);
+  const startsAt = await page.evaluate(() => new Date("2099-05-04T03:02").toISOString());
+  expect(job).toMatchObject({ queue: "typed", payload: { a: 1 }, priority: 0, max_retries: 9, unique_key: "only one" });
+  expect(new Date(job.scheduled_at as string).toISOString()).toBe(startsAt);
+});
+
+it("creates a role, changes what it may do, and deletes it", async () => {
+  const { page } = await open(`${server.url}/ui/roles`);
+  const roles = async () => (await server.rest.get("auth/roles")).json;
+  await page.getByRole("button", { name: "Create role" }).click();
+  const dialog = page.getByRole("dialog");
+  await dialog.getByLabel("Name").fill("triage");
+  await dialog.getByRole("group", { name: "queues", exact: true }).getByLabel("pause").check();
+  await dialog.getByRole("group", { name: "jobs", exact: true }).getByLabel("every change").check();
+  await dialog.getByRole("button", { name: "Create role" }).click();
+  await page.getByText("jobs:write, queues:pause").waitFor();
+  expect((await roles())[0]).toMatchObject({
+    name: "triage",
+    permissions: [
+      { resource: "jobs", actions: ["write"] },
+      { resource: "queues", actions: ["pause"] },
+    ],
+  });
+  await page.getByRole("button", { name: "More for triage" }).click();
+  await page.getByRole("menuitem", { name: "Edit" }).click();
+  await dialog.getByRole("group", { name: "queues", exact: true }).getByLabel("pause").uncheck();
+  await dialog.getByRole("button", { name: "Save role" }).click();
+  await dialog.waitFor({ state: "detached" });
+  expect((await roles())[0].permissions).toEqual([{ resource: "jobs", actions: ["write"] }]);
+  await page.getByRole("button", { name: "More for triage" }).click();
+  await page.getByRole("menuitem", { name: "Delete" }).click();
+  await dialog.getByRole("button", { name: "Delete role" }).click();
+  await page.getByText("No role of your own").waitFor();
+  expect(await roles()).toEqual([]);
+});
+
+it("shows the events that a webhook has not got, and sends one again", async () => {
+  const receiver = await new Receiver().start();
+  cleanUps.push(() => receiver.stop());
+  receiver.behave = () => 500;
+  const url = `${receiver.url}/hook`;
+  const { page } = await open(`${server.url}/ui/webhooks`);
+  await page.getByRole("button", { name: "Add webhook" }).click();
+  const dialog = page.getByRole("dialog");
+  await dialog.getByLabel("Address").fill(url);
+  await dialog.getByLabel("Events, * for all").fill("enqueued");
+  await dialog.getByLabel("Only of these queues").fill("hooked");
+  await dialog.getByRole("button", { name: "Add webhook" }).click();
+  await dialog.getByText(/^whsec_/).waitFor();
+  await dialog.getByRole("button", { name: "Close" }).last().click();
+  const [{ id }] = (await server.rest.get("webhooks")).json;
+  await server.rest.post("webhooks", {
+    id,
+    url,
+    events: ["enqueued"],
+    queues: ["hooked"],
+    enabled: true,
+    retry_limit: 1,
+  });
+  await server.rest.add("hooked");
+  await server.rest.add("elsewhere");
+  await page.getByText("given up", { exact: true }).waitFor();
+  const [{ event_id: event }] = (await server.rest.get(`webhooks/${id}/deliveries`)).json.deliveries;
+  receiver.behave = () => 200;
+  await page.getByRole("button", { name: "Send again" }).click();
+  await expect.poll(() => receiver.received.at(-1)).toMatchObject({ status: 200, json: { event: { id: event } } });
+  await page.getByText("No event waits for it").waitFor();
+});
+
+it("shows the jobs of the namespace that was chosen, and times in the zone that was chosen", async () => {
+  await server.rest.post("namespaces", { name: "acme" });
+  await server.rest.post("enqueue", { queue: "theirs" }, { "x-corvo-namespace": "acme" });
+  await server.rest.add("ours");
+  const { page, faults } = await open(`${server.url}/ui/queues`);
+  await page.getByRole("link", { name: "ours" }).waitFor();
+  await page.getByRole("button", { name: "default" }).click();
+  await Promise.all([page.waitForEvent("load"), page.getByRole("menuitem", { name: "acme" }).click()]);
+  await page.getByRole("link", { name: "Queues", exact: true }).click();
+  await page.getByRole("link", { name: "theirs" }).waitFor(); // from the stream
+  expect(await page.getByRole("link", { name: "ours" }).count()).toBe(0);
+  await page.getByRole("link", { name: "Jobs", exact: true }).click();
+  await page.getByText("1 stored.").waitFor(); // from a call
+  await page.getByRole("link", { name: "Settings" }).click();
+  await page.getByLabel("Times are written in").selectOption("Asia/Tokyo");
+  await page.getByRole("button", { name: "UTC+9" }).waitFor();
+  await page.reload();
+  await page.getByRole("button", { name: "UTC+9" }).waitFor();
+  const { json } = await server.rest.get("audit-logs?limit=1");
+  const there = new Date(json.audit_logs[0].created_at).toLocaleTimeString("en-GB", { timeZone: "Asia/Tokyo" });
+  await page.getByRole("button", { name: "acme" }).click();
+  await Promise.all([page.waitForEvent("load"), page.getByRole("menuitem", { name: "default" }).click()]);
+  await page.getByRole("link", { name: "Audit" }).click();
+  await page.getByText(there).first().waitFor();
+  expect(faults).toEqual([]);
+});

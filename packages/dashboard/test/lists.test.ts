@@ -1,0 +1,118 @@
+import type { Page } from "playwright-core";
+import { beforeAll, expect, it } from "vitest";
+import type { TestServer } from "../../../server/test/harness.js";
+import { open } from "./browser.js";
+import { serveDemo } from "./demo.js";
+
+let server: TestServer & { ui: string };
+beforeAll(async () => {
+  server = await serveDemo();
+});
+
+const idsOf = (page: Page) =>
+  page.locator("[data-row]").evaluateAll((rows) => rows.map((row) => row.getAttribute("data-row")));
+
+it("rows stay where they are and selected while jobs arrive; new ones wait behind a button", async () => {
+  const { page } = await open(`${server.ui}jobs?q=queue:steady`);
+  await page.getByText("No job matches").waitFor();
+  const first = await server.rest.add("steady");
+  // Where there is no row that could move, the first one appears by itself.
+  await page.getByLabel(`Select ${first}`).check();
+  const before = await idsOf(page);
+  for (let i = 0; i < 5; i++) await server.rest.add("steady");
+  await page.getByRole("button", { name: "5 new" }).waitFor();
+  expect(await idsOf(page)).toEqual(before);
+  expect(await page.getByLabel(`Select ${first}`).isChecked()).toBe(true);
+  // A job that does not match any more stays as well.
+  await page.keyboard.press("n");
+  await expect.poll(() => idsOf(page)).toHaveLength(6);
+  expect(await page.getByLabel(`Select ${first}`).isChecked()).toBe(true);
+});
+
+it("a search that fails is not shown as an empty list", async () => {
+  const { page } = await open(`${server.ui}jobs`);
+  await page.getByLabel("Add a condition").fill("payload.a[b]:1");
+  await page.keyboard.press("Enter");
+  await page.getByRole("alert").getByText("unsupported").waitFor();
+  expect(await page.getByText("No job matches").count()).toBe(0);
+});
+
+it("all pages have the same numbers as the API", async () => {
+  const { page } = await open(server.ui);
+  const queues = (await server.rpc.queue.listQueues({})).queues;
+  const waiting = String(queues.reduce((sum, queue) => sum + queue.pending, 0n));
+  await page.locator("dl", { hasText: "Waiting" }).getByText(waiting, { exact: true }).waitFor();
+  await page.getByRole("link", { name: "Queues", exact: true }).click();
+  const sums = page.getByRole("row", { name: /^All queues/ });
+  await expect.poll(() => sums.getByRole("cell").nth(2).textContent()).toBe(waiting);
+});
+
+it("finds a job by its id, by a part of its payload and by its queue", async () => {
+  const id = await server.rest.add("lookup", { payload: { customer: "Globex 4711" } });
+  const { page } = await open(`${server.ui}jobs`);
+  const field = page.getByLabel("Add a condition");
+  await field.fill("globex 4711");
+  await page.keyboard.press("Enter");
+  await expect.poll(() => idsOf(page)).toEqual([id]);
+  await field.fill(id);
+  await page.keyboard.press("Enter");
+  await page.getByRole("heading", { name: id }).waitFor();
+  await page.keyboard.press("Control+k");
+  await page.keyboard.type("looku");
+  await page.getByRole("option", { name: "lookup" }).click();
+  await page.getByRole("heading", { name: "lookup", level: 1 }).waitFor();
+});
+
+it("tells a queue without workers from one that is too slow", async () => {
+  await server.rest.add("deserted");
+  const { page } = await open(`${server.ui}queues`);
+  await page
+    .getByRole("row", { name: /deserted/ })
+    .getByText("no worker")
+    .waitFor();
+  await page
+    .getByRole("row", { name: /maintenance/ })
+    .getByText("paused")
+    .waitFor();
+});
+
+it("says in words why something was refused, and what to do", async () => {
+  const id = await server.rest.add("changing");
+  const { page } = await open(`${server.ui}jobs/${id}`);
+  const cancel = page.getByRole("button", { name: "Cancel" });
+  await cancel.waitFor();
+  await page.route("**/GetJob", (route) => route.abort()); // the page stays as it is
+  await server.rest.post(`jobs/${id}/cancel`);
+  await cancel.click();
+  await page.getByRole("status").getByText("The job is in another state by now. Nothing was changed.").waitFor();
+});
+
+it("shows what each step of an agent has cost, with the same sum everywhere", async () => {
+  const { json } = await server.rest.post("jobs/search", { agent: true, state: ["held"], queue: "agents.outreach" });
+  const [{ id, agent }] = json.jobs;
+  const steps = (await server.rest.get(`jobs/${id}/iterations`)).json.iterations as { cost_usd?: number }[];
+  const sum = steps.reduce((all, { cost_usd: cost = 0 }) => all + cost, 0);
+  expect(agent.total_cost_usd).toBeCloseTo(sum, 9);
+  const { page } = await open(`${server.ui}runs`);
+  const text = `$${sum.toFixed(2)}`;
+  await page.locator(`[data-row="${id}"]`).getByText(text).waitFor();
+  await page.locator(`[data-row="${id}"]`).getByRole("link").click();
+  await page.getByRole("tab", { name: /Iterations/ }).click();
+  await expect
+    .poll(() => page.getByRole("table", { name: "Steps so far" }).locator("[data-row]").count())
+    .toBe(steps.length);
+  await page.goto(`${server.ui}inbox?job=${id}`);
+  await page.locator("dl", { hasText: "Spent" }).getByText(text).waitFor();
+});
+
+it("draws a long history in parts", async () => {
+  const id = await server.rest.add("long");
+  for (let i = 0; i < 90; i++) {
+    await server.rest.post(`jobs/${id}/hold`);
+    await server.rest.post(`jobs/${id}/approve`);
+  }
+  const { page } = await open(`${server.ui}jobs/${id}`);
+  await page.getByRole("tab", { name: "Events 181" }).click();
+  await page.getByRole("table", { name: "Events" }).waitFor();
+  await expect.poll(async () => (await idsOf(page)).length).toBeLessThan(150);
+});

@@ -1,0 +1,114 @@
+import { expect, it } from "vitest";
+import { serve } from "../../../server/test/harness.js";
+import { open, patience } from "./browser.js";
+import { startProxy } from "./proxy.js";
+
+const watch = ".LiveService/Watch";
+
+it("eight tabs share one stream, and go on when the first is closed", async () => {
+  const { port, rest } = await serve();
+  await rest.add("first");
+  const proxy = await startProxy(port);
+  const { page: first } = await open(`${proxy.url}/ui/queues`);
+  const context = first.context();
+  const others = await Promise.all(Array.from({ length: 7 }, () => context.newPage()));
+  await Promise.all(others.map((page) => page.goto(`${proxy.url}/ui/queues`)));
+  for (const page of [first, ...others]) await page.getByRole("link", { name: "first", exact: true }).waitFor();
+  await expect.poll(() => proxy.open(watch), patience).toBe(1);
+  await first.close();
+  await rest.add("second");
+  for (const page of others) await page.getByRole("link", { name: "second", exact: true }).waitFor();
+  expect(proxy.open(watch)).toBe(1);
+});
+
+it("an idle page sends nothing, and tells when the server is gone and back", async () => {
+  const { port, rest } = await serve();
+  await rest.add("first");
+  const proxy = await startProxy(port);
+  const { page } = await open(`${proxy.url}/ui/queues`);
+  await page.getByRole("link", { name: "first", exact: true }).waitFor();
+  const before = proxy.total("");
+  await rest.add("second");
+  await page.getByRole("link", { name: "second", exact: true }).waitFor();
+  expect(proxy.total("")).toBe(before);
+  proxy.connect(false);
+  await page.getByRole("alert").getByText("Not connected").waitFor();
+  await page.getByRole("link", { name: "first", exact: true }).waitFor();
+  await rest.add("third");
+  proxy.connect(true);
+  await page.getByRole("link", { name: "third", exact: true }).waitFor();
+  await page.getByRole("alert").waitFor({ state: "detached" });
+});
+
+it("goes on after the server was started again, without signing in anew", async () => {
+  const first = await serve({ "admin-password": "correct horse" });
+  const admin = { "x-api-key": "correct horse" };
+  await first.rest.post("enqueue", { queue: "first" }, admin);
+  const { page } = await open(`${first.url}/ui/queues`);
+  await page.getByLabel("API key or admin password").fill("correct horse");
+  await page.keyboard.press("Enter");
+  await page.getByRole("link", { name: "first", exact: true }).waitFor();
+  await first.stop();
+  await page.getByRole("alert").getByText("Not connected").waitFor();
+  const second = await serve({ "admin-password": "correct horse", bind: `127.0.0.1:${first.port}` }, first.dir);
+  await second.rest.post("enqueue", { queue: "second" }, admin);
+  await page.getByRole("link", { name: "second", exact: true }).waitFor();
+  await page.getByRole("link", { name: "first", exact: true }).waitFor();
+});
+
+it("asks for a key again as soon as the one in use is revoked", async () => {
+  const { url, rest } = await serve({ "admin-password": "correct horse" });
+  const admin = { "x-api-key": "correct horse" };
+  const { json: key } = await rest.post("auth/keys", { name: "ada", role: "operator" }, admin);
+  const { page } = await open(`${url}/ui/queues`);
+  const field = page.getByLabel("API key or admin password");
+  await field.fill(key.api_key);
+  await page.keyboard.press("Enter");
+  await page.getByText("No queues yet").waitFor();
+  const [{ key_hash }] = (await rest.get("auth/keys", admin)).json;
+  expect((await rest.call("DELETE", "auth/keys", { key_hash }, admin)).status).toBe(200);
+  await field.waitFor();
+  expect(await page.getByText("No queues yet").count()).toBe(0);
+});
+
+it("a slow server gets no second call of a kind, and the frame of the page waits for none", async () => {
+  const { port, rest } = await serve();
+  await rest.add("first");
+  const proxy = await startProxy(port);
+  const release = ["/SearchJobs", "/ListNamespaces", "/CountJobs"].map((path) => proxy.hold(path));
+  const { page } = await open(`${proxy.url}/ui/jobs`);
+  await page.getByRole("heading", { name: "Jobs", level: 1 }).waitFor();
+  await page.getByRole("button", { name: "Add job" }).waitFor();
+  await page.getByText("Still looking").waitFor();
+  await page.waitForTimeout(4000); // longer than the pause between two looks
+  // The list, and what it is compared with.
+  expect(proxy.total("/SearchJobs")).toBe(2);
+  for (const go of release) go();
+  await page.getByText("1 stored.").waitFor();
+});
+
+it("the tail says that it waits only when no event can be missed, and shows none twice when a tab opens", async () => {
+  const { port, rest } = await serve();
+  const proxy = await startProxy(port);
+  const connect = proxy.hold(watch);
+  const { page } = await open(`${proxy.url}/ui/tail?q=enqueued`);
+  await page.getByRole("main").getByText("Connecting").waitFor();
+  connect();
+  await page.getByText("Waiting for events").waitFor();
+  const queues = page.locator('[data-row] a[href*="queues/"]');
+  await rest.add("first");
+  await queues.getByText("first").waitFor();
+
+  // The old stream goes on while the one for both tabs is on its way.
+  const [streams, replace] = [proxy.total(watch), proxy.hold(watch)];
+  const other = await page.context().newPage();
+  await other.goto(`${proxy.url}/ui/queues`);
+  await expect.poll(() => proxy.total(watch)).toBeGreaterThan(streams);
+  await rest.post(`jobs/${await rest.add("second")}/hold`, { reason: "look" });
+  await page.getByRole("link", { name: /Inbox.*1/ }).waitFor();
+  replace();
+  await expect.poll(() => proxy.open(watch)).toBe(1);
+  await rest.add("third");
+  await queues.getByText("third").waitFor();
+  expect(await queues.allTextContents()).toEqual(["third", "second", "first"]);
+});

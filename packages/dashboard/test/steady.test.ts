@@ -1,0 +1,56 @@
+import { beforeAll, expect, it } from "vitest";
+import { serve, type TestServer } from "../../../server/test/harness.js";
+import { open } from "./browser.js";
+
+let server: TestServer;
+beforeAll(async () => {
+  server = await serve();
+});
+
+it("puts no other job under Approve when another user decides the open one", async () => {
+  const ids: string[] = [];
+  for (const task of ["First", "Second", "Third"]) {
+    ids.push(await server.rest.add("asks", { payload: { task } }));
+    await server.rest.post(`jobs/${ids.at(-1)}/hold`);
+  }
+  const { page } = await open(`${server.url}/ui/inbox`);
+  const approve = page.getByRole("button", { name: "Approve" });
+  await page.getByRole("heading", { name: "First" }).waitFor();
+  await server.rest.post(`jobs/${ids[0]}/approve`);
+  await page.getByRole("link", { name: "First" }).waitFor({ state: "detached" });
+  expect(await approve.count()).toBe(0);
+  // After a decision of the user, the next one opens.
+  await page.getByRole("button", { name: "Back to the inbox" }).click();
+  await approve.click();
+  await page.getByRole("heading", { name: "Third" }).waitFor();
+  // An old link opens no other job.
+  await page.goto(`${server.url}/ui/inbox?job=${ids[0]}`);
+  await page.getByRole("link", { name: "Third" }).waitFor();
+  expect(await approve.count()).toBe(0);
+});
+
+it("keeps a cause and its dialog open when a job dies of another", async () => {
+  const die = async (error: string): Promise<void> => {
+    await server.rest.add("mail", { max_retries: 1 });
+    const { jobId, fence } = await server.rpc.worker.fetch({ queues: ["mail"], workerId: "w" });
+    await server.rpc.worker.fail({ jobId, fence, error });
+  };
+  await die("wrong password");
+  const { page } = await open(`${server.url}/ui/failures`);
+  await page.getByRole("button", { name: "Retry 1 job" }).click();
+  await die("mailbox is full");
+  const causes = page.locator(".t-causes [data-row] a");
+  await causes.nth(1).waitFor();
+  expect(await causes.allInnerTexts()).toEqual(["wrong password", "mailbox is full"]);
+  await expect.poll(() => page.getByRole("dialog").count()).toBe(1);
+});
+
+it("moves no row on a phone when new jobs come", async () => {
+  const id = await server.rest.add("news");
+  const { page } = await open(`${server.url}/ui/jobs`, { viewport: { width: 390, height: 844 } });
+  const top = () => page.locator(`[data-row="${id}"]`).evaluate((row: HTMLElement) => row.offsetTop);
+  const before = await top();
+  await server.rest.add("news");
+  await page.getByRole("button", { name: "1 new" }).waitFor();
+  expect(await top()).toBe(before);
+});
