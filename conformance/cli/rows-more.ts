@@ -56,7 +56,13 @@ export const more: readonly CliRow[] = [
       { line: "server --data-dri x", around: withServer, code: 2, err: /did you mean --data-dir\?/ },
     ],
   },
-  { command: "release <job-id>", cases: [{ line: "release {id}", given: aFetchedJob, out: "Job {id} given back\n" }] },
+  {
+    command: "release <job-id>",
+    cases: [
+      { line: "release {id}", given: aFetchedJob, out: "Job {id} given back\n" },
+      { line: "release {id} --cancel", given: aFetchedJob, out: "Job {id} cancelled\n" },
+    ],
+  },
   {
     command: "step <job-id>",
     cases: [
@@ -216,6 +222,13 @@ export const more: readonly CliRow[] = [
     cases: [
       { line: "debug runtime -o json", json: { heap_inuse_bytes: anything } },
       { line: "debug profile p --kind nope", code: 2, err: /nope/ },
+    ],
+  },
+  {
+    command: "import codeq",
+    cases: [
+      { line: "import codeq", code: 2, err: /--redis is missing/ },
+      { line: "import codeq --redis 127.0.0.1:1", code: 6, err: /Redis at 127\.0\.0\.1:1: .*ECONNREFUSED/ },
     ],
   },
   { command: "bench", cases: [{ line: "bench --help", around: { load: { bench: () => import("@corvo/bench") } } }] },

@@ -246,8 +246,8 @@ const ours: readonly CliRow[] = [
   {
     command: "dev",
     cases: [
-      { line: "dev --help", around: { load: withServer }, out: /^Usage: corvo dev \[--seed\] \[server flags\]$/m },
-      { line: "dev --bind 127.0.0.1:0", around: { load: withServer }, code: 2, err: /--bind needs a port/ },
+      { line: "dev --help", around: { load: withServer }, out: /^Usage: corvo dev \[--seed\] .*\[server flags\]$/m },
+      { line: "dev -o yaml", around: { load: withServer }, code: 2, err: /--output "yaml" is not known here/ },
       {
         line: "dev --bind 127.0.0.1:{port}",
         around: { load: withServer },

@@ -139,7 +139,8 @@ function shortly(outcome: Outcome, values: Values): string {
     .replaceAll(/\b\d\d:\d\d:\d\d\b/g, "TIME")
     .replaceAll(/\$\d+\.\d\d/g, "$1.00")
     .replaceAll(/\b\d+ms\b/g, "1ms")
-    .replaceAll(/\(commit: [^)]*\)/g, "(commit: …)");
+    .replaceAll(/\(commit: [^)]*\)/g, "(commit: …)")
+    .replaceAll(/ {3,}/g, "  "); // the width of columns depends on the time
   return `${outcome.code}${line && !/^[{[]/.test(line) ? ` ${line.length > 90 ? `${line.slice(0, 90)}…` : line}` : ""}`;
 }
 

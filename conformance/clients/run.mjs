@@ -1,6 +1,6 @@
 #!/usr/bin/env node
 // Checks that generated code and common tools work with the server: each enqueues, fetches and completes one job.
-//   node conformance/clients/run.mjs [--url http://127.0.0.1:8080] [--only go,python,grpcurl,buf,curl] [--prepare] Without --url, it starts a server, which needs a build. Programs are built once into node_modules/.cache/corvo-clients. Missing tools are reported and skipped; with CI=true they are an error. --prepare only builds.
+//   node conformance/clients/run.mjs [--url http://127.0.0.1:8080] [--only go,python,grpcurl,ghz,buf,curl] [--prepare] Without --url, it starts a server, which needs a build. Programs are built once into node_modules/.cache/corvo-clients. Missing tools are reported and skipped; with CI=true they are an error. --prepare only builds.
 import { execFile, spawn } from "node:child_process";
 import { existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, statSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -14,7 +14,18 @@ const here = fileURLToPath(new URL(".", import.meta.url));
 const root = fileURLToPath(new URL("../..", import.meta.url));
 const cache = join(root, "node_modules", ".cache", "corvo-clients");
 const exec = promisify(execFile);
-const grpcurlVersion = "v1.9.4";
+/** Tools that are compiled from their modules, once. `docs/tools.md` names the same versions. */
+const goTools = {
+  grpcurl: "github.com/fullstorydev/grpcurl/cmd/grpcurl@v1.9.4",
+  ghz: "github.com/bojand/ghz/cmd/ghz@v0.120.0",
+};
+
+async function goTool(name) {
+  const program = join(cache, name);
+  if (!existsSync(program))
+    await exec("go", ["install", goTools[name]], { env: { ...process.env, GOBIN: cache }, maxBuffer: 2 ** 26 });
+  return program;
+}
 
 /** What a client needs, how it is built, and how it processes jobs. `run` resolves with a list of [tool, job ID]. */
 const clients = {
@@ -49,15 +60,13 @@ const clients = {
   },
   grpcurl: {
     needs: "go",
-    async prepare() {
-      const program = join(cache, "grpcurl");
-      if (!existsSync(program))
-        await exec("go", ["install", `github.com/fullstorydev/grpcurl/cmd/grpcurl@${grpcurlVersion}`], {
-          env: { ...process.env, GOBIN: cache },
-        });
-      return program;
-    },
+    prepare: () => goTool("grpcurl"),
     run: tools.grpcurl,
+  },
+  ghz: {
+    needs: "go",
+    prepare: () => goTool("ghz"),
+    run: tools.ghz,
   },
   buf: {
     needs: join(root, "node_modules", ".bin", "buf"),
@@ -159,7 +168,7 @@ if (!values.prepare) {
       try {
         const done = await clients[name].run(program, server.url, prefix);
         for (const [way, id] of done) await examine(server.url, way, id);
-        console.log(`ok: ${name}: ${done.map(([way]) => way).join(", ")}`);
+        console.log(`ok: ${name}: ${[...new Set(done.map(([way]) => way))].join(", ")}`);
       } catch (cause) {
         failed = true;
         console.log(`FAILED: ${name}: ${cause.message}\n${cause.stderr ?? ""}`);

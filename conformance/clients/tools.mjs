@@ -57,6 +57,26 @@ export async function grpcurl(program, url, prefix) {
   return [await job("grpcurl", `${prefix}-grpcurl`, call), ["grpcurl-stream", fetched.jobs[0].jobId]];
 }
 
+/** Adds many jobs. They are fetched and completed in one call each. */
+export async function ghz(program, url, prefix) {
+  const count = 20;
+  const queue = `${prefix}-ghz`;
+  const args = ["--insecure", "--call", "corvo.v1.WorkerService/Enqueue", "-n", String(count), "-c", "4", "-O", "json"];
+  const message = JSON.stringify({ queue, payloadJson: "{}" });
+  const report = JSON.parse(await output(program, [...args, "-d", message, url.replace("http://", "")]));
+  if (report.statusCodeDistribution?.OK !== count)
+    throw new Error(`ghz: ${JSON.stringify([report.statusCodeDistribution, report.errorDistribution])}`);
+  const call = async (method, body) => {
+    const headers = { "content-type": "application/json" };
+    const response = await fetch(`${url}/corvo.v1.WorkerService/${method}`, { method: "POST", headers, body });
+    return response.json();
+  };
+  const { jobs } = await call("FetchBatch", JSON.stringify({ queues: [queue], count }));
+  const items = jobs.map(({ jobId, fence }) => ({ jobId, fence, resultJson: '"done"' }));
+  await call("AckBatch", JSON.stringify({ items }));
+  return items.map(({ jobId }) => ["ghz", jobId]);
+}
+
 export async function buf(program, url, prefix) {
   const done = [];
   for (const protocol of ["connect", "grpc", "grpcweb"]) {

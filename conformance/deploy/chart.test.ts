@@ -12,6 +12,16 @@ const folder = mkdtempSync(join(tmpdir(), "corvo-chart-"));
 cleanUps.push(() => rmSync(folder, { recursive: true, force: true }));
 
 const set = (...values: string[]): string[] => values.flatMap((value) => ["--set", value]);
+/** The values of codeQ's README. */
+const ofCodeq = set(
+  "secrets.enabled=true",
+  "secrets.webhookHmacSecret=YOUR_SECRET",
+  "config.identityServiceUrl=https://api.storifly.ai",
+  "config.workerJwksUrl=https://your-jwks",
+  "config.workerIssuer=https://issuer",
+  "kvrocks.enabled=false",
+  "config.redisAddr=your-kvrocks:6666",
+);
 const everything = set(
   "existingSecret=mine",
   "flags.retention=720h",
@@ -32,6 +42,7 @@ it.for<[string, string[]]>([
   ["three nodes", []],
   ["one node", set("replicas=1")],
   ["all values", everything],
+  ["the values of codeQ's README", ofCodeq],
 ])("fits the schemas of Kubernetes: %s", async ([name, values], context) => {
   const run = await helm(context);
   const file = join(folder, `${name}.yaml`);

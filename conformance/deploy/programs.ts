@@ -54,6 +54,17 @@ async function findHelm(): Promise<string | undefined> {
   return folder && join(folder, "bin/helm");
 }
 
+/** The same for `redis-server`. */
+export async function redisServer({ skip }: TestContext): Promise<string> {
+  if (await works("redis-server", "--version")) return "redis-server";
+  const flags = ["--yes", "--quiet", "--channel", "conda-forge", "--prefix"];
+  const folder = await install("redis-8", (into) =>
+    run("micromamba", ["create", ...flags, into, "redis-server=8"]),
+  ).catch(() => undefined);
+  if (folder === undefined) skip("redis-server is not on PATH and could not be installed: https://redis.io/downloads");
+  return join(folder as string, "bin/redis-server");
+}
+
 export const works = (program: string, ...args: string[]): Promise<boolean> =>
   run(program, args).then(
     () => true,

@@ -31,10 +31,19 @@ const shims = (root: string): Record<string, string> => {
   return {
     corvo: `#!/bin/sh\n${corvo} "$@"\n`,
     npx: `#!/bin/sh\n[ "$1" = corvo ] || { echo "docs may run npx corvo only" >&2; exit 99; }\nshift\n${corvo} "$@"\n`,
+    buf: `#!/bin/sh\nexec ${root}node_modules/.bin/buf "$@"\n`,
+    grpcurl: `#!/bin/sh\nexec ${root}node_modules/.cache/corvo-clients/grpcurl "$@"\n`,
+    ghz: `#!/bin/sh\nexec ${root}node_modules/.cache/corvo-clients/ghz "$@"\n`,
     // An error must end the block, as it would stop a reader.
     curl: `#!/bin/sh\nfor arg; do case "$arg" in -f|-[a-zA-Z]f|--fail*) exec /usr/bin/curl "$@";; esac; done\nexec /usr/bin/curl --fail-with-body "$@"\n`,
   };
 };
+
+/** Sends SIGTERM a while after the program has begun to listen for it, however long its start takes. */
+const signalLater = `process.on("newListener", (name) => {
+  if (name === "SIGTERM") setTimeout(() => process.kill(process.pid, name), 2000).unref();
+});
+`;
 
 /**
  * One script that runs every block in order in one shell, TypeScript with node. It writes the number of the current
@@ -54,12 +63,10 @@ export function scriptOf(blocks: readonly Block[], folder: string, root: string,
     else {
       const file = join(folder, `block-${block.line}`);
       writeFileSync(`${file}.ts`, `${block.code}\nexport {};\n`);
-      writeFileSync(`${file}.mjs`, transformSync(code, { loader: "ts", format: "esm", target: "node20" }).code);
-      parts.push(
-        /\.run\(\)/.test(code)
-          ? `timeout --signal=TERM --preserve-status 4 ${process.execPath} ${file}.mjs`
-          : `${process.execPath} ${file}.mjs`,
-      );
+      const isEndless = code.includes(".run()") && !code.includes(".stop()");
+      const program = transformSync(code, { loader: "ts", format: "esm", target: "node20" }).code;
+      writeFileSync(`${file}.mjs`, (isEndless ? signalLater : "") + program);
+      parts.push(`${process.execPath} ${file}.mjs`);
     }
   }
   return `${parts.join("\n")}\n`;

@@ -3,7 +3,7 @@ import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSyn
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
-import { afterAll, expect, test } from "vitest";
+import { afterAll, beforeAll, expect, test } from "vitest";
 import { serve } from "../../server/test/harness.js";
 import { compareOrWrite } from "../status/compare.js";
 import { documented } from "../test/cluster/nodes.js";
@@ -21,6 +21,12 @@ const documents = ["README.md", ...readdirSync(`${root}docs`).map((name) => `doc
 const runnable = documents
   .map((name) => ({ name, blocks: blocksOf(readFileSync(root + name, "utf8")) }))
   .filter(({ blocks }) => blocks.length > 0);
+
+/** Tools that documents use are compiled from their modules, once. That takes some minutes. */
+beforeAll(async () => {
+  const args = [`${root}conformance/clients/run.mjs`, "--prepare", "--only", "grpcurl,ghz"];
+  await promisify(execFile)(process.execPath, args, { env: { ...process.env, CI: "true" } });
+}, 900_000);
 
 /** Timeout for all blocks of one document. */
 const documentMsMax = 300_000;

@@ -25,7 +25,7 @@ it(`frames of all kinds end their own connection at most, from CORVO_SEED=${firs
   const run = async (from: number, ms: number): Promise<Fuzzed> => {
     const fuzzed = await fuzz(server.port, key, from, ms, given !== undefined);
     const again = `one of these connections: ${fuzzed.last.map((seed) => `CORVO_SEED=${seed}`).join(" ")}\nagain: CORVO_SEED=N npx vitest run conformance/frames`;
-    expect(server.gone, `the server ended: ${server.lines.slice(-20).join("\n")}\n${again}`).toBe(false);
+    expect(server.gone, `the server ended: ${server.lines.slice(-45).join("\n")}\n${again}`).toBe(false);
     return fuzzed;
   };
 

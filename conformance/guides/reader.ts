@@ -100,7 +100,7 @@ export class Reader {
     let bound = text.includes("--bind")
       ? text.replace(/--bind \S+/, "--bind 127.0.0.1:0")
       : `${text} --bind 127.0.0.1:0`;
-    const peerPort = this.peerPorts.get(text) ?? (await freePort());
+    const peerPort = this.peerPorts.get(text) ?? (await freePort(Number(/--raft-shards (\d+)/.exec(text)?.[1] ?? 1)));
     this.peerPorts.set(text, peerPort);
     const peerBind = `--raft-bind 127.0.0.1:${peerPort}`;
     if (text.includes("--raft-bind")) bound = bound.replace(/--raft-bind \S+/, peerBind);

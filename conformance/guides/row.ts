@@ -10,14 +10,11 @@ export interface GuideLine {
   says: string;
   /** Does what the guide says, and throws if the result differs. */
   check: Check;
-  /** This version does not have it yet: the check must still fail. */
-  pending?: Pending;
   /** Why Corvo deliberately differs from the guide. The check shows what it does instead. */
   ours?: string;
 }
 
 export type Check = (reader: Reader, text: string) => Promise<unknown>;
-export type Pending = "several nodes" | "several shards" | "Go SDK";
 
 export interface GuideSection {
   guide: "usage.md" | "first-release-plan.md" | "runbook.md" | "operating.md";
@@ -26,12 +23,6 @@ export interface GuideSection {
 }
 
 export const line = (text: string, says: string, check: Check): GuideLine => ({ text, says, check });
-export const pending = (pending: Pending, text: string, says: string, check: Check): GuideLine => ({
-  text,
-  says,
-  check,
-  pending,
-});
 export const ours = (ours: string, text: string, says: string, check: Check): GuideLine => ({
   text,
   says,

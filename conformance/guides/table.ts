@@ -4,15 +4,15 @@ import type { GuideLine, GuideSection } from "./row.js";
  * docs/guides-status.md. It contains the declared results; the tests of the guides fail for every line that differs.
  */
 export function guidesStatus(sections: readonly GuideSection[]): string {
-  const verdicts = sections.flatMap(({ lines }) => lines.map(verdict));
-  const count = (start: string) => verdicts.filter((text) => text.startsWith(start)).length;
+  const lines = sections.flatMap((section) => section.lines);
+  const differ = lines.filter(({ ours }) => ours !== undefined).length;
   const text = [
     "# What the users' guides promise",
     "",
     "Made by `conformance/guides`, whose tests type every line of the four guides (usage, first release plan, runbook, operating) against a fresh server;",
     "not written by hand. Anew: `UPDATE_STATUS=1 npx vitest run conformance/guides/table.test.ts`.",
     "",
-    `Of ${verdicts.length} lines ${count("holds")} hold, ${count("differs")} differ on purpose, ${count("later")} wait for a later version.`,
+    `Of ${lines.length} lines ${lines.length - differ} hold, and ${differ} differ on purpose.`,
   ];
   let guide = "";
   for (const section of sections) {
@@ -24,10 +24,7 @@ export function guidesStatus(sections: readonly GuideSection[]): string {
   return `${text.join("\n")}\n`;
 }
 
-function verdict(line: GuideLine): string {
-  if (line.pending) return `later: ${line.pending}`;
-  return line.ours ? `differs: ${line.ours}` : "holds";
-}
+const verdict = ({ ours }: GuideLine): string => (ours ? `differs: ${ours}` : "holds");
 
 const cell = (text: string): string => text.replaceAll("|", "\\|").replaceAll("<", "&lt;");
 /** In a table, a vertical bar ends the cell, even in code. */

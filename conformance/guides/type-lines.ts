@@ -6,7 +6,7 @@ import { firstLine } from "./rows/usage-server.js";
 /** Upper limit for one line on a busy machine. */
 const timeout = 120_000;
 
-/** One test per line. Lines that wait for a later version must fail, so that nobody forgets them once they work. */
+/** One test per line. */
 export function typeLines(sections: readonly GuideSection[]): void {
   let reader: Reader;
   beforeAll(async () => {
@@ -15,8 +15,8 @@ export function typeLines(sections: readonly GuideSection[]): void {
   afterEach(() => reader.endLine());
   for (const { title, lines } of sections) {
     describe(title, () => {
-      for (const { text, pending, check } of lines)
-        (pending ? test.fails : test)(text, { timeout }, async () => {
+      for (const { text, check } of lines)
+        test(text, { timeout }, async () => {
           await check(reader, text);
         });
     });

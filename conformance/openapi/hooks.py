@@ -19,7 +19,10 @@ STATE = re.compile(r"not found|not active|cannot be \w+ from|is not an agent job
 BETWEEN_FIELDS = (
     "the queue of the first chain step must be the queue of the job",
     "name or cron is required",
+    "only one of delay_ms and scheduled_at is allowed",
 )
+# Limits on the texts in a list, which the document only describes.
+IN_LISTS = re.compile(r"jobs cannot be counted by ")
 # Names are limited in bytes of UTF-8, and JSON Schema counts characters.
 BYTES = re.compile(r"(too long: \d+ bytes|longer than \d+ bytes)")
 
@@ -36,7 +39,7 @@ def filter_failure(context, failure, case, response):
         return False
     if BYTES.search(error["error"]) and not str(case.body).isascii():
         return False
-    return not error["error"].endswith(BETWEEN_FIELDS)
+    return not error["error"].endswith(BETWEEN_FIELDS) and not IN_LISTS.match(error["error"])
 
 
 @schemathesis.hook

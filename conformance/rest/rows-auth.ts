@@ -39,7 +39,6 @@ const guarded = (row: Row): Row => ({
   ...row,
   cases: row.cases.map((each): Case => ({ headers: admin, ...each, on: "guarded" })),
 });
-const later = "single sign-on is a later piece of work";
 
 /** §6.6, and the errors of §2. */
 export const authRows: readonly Row[] = (
@@ -273,13 +272,11 @@ export const authRows: readonly Row[] = (
     {
       method: "GET",
       path: "/settings/sso",
-      later,
       cases: [{ what: "read", status: 200, answers: { provider: text } }],
     },
     {
       method: "POST",
       path: "/settings/sso",
-      later,
       cases: [
         {
           what: "set",

@@ -277,7 +277,23 @@ export const systemRows: readonly Row[] = [
   {
     method: "GET",
     path: "//ui",
-    later: "the dashboard is a later piece of work",
     cases: [{ what: "leads to /ui/", status: 301 }],
+  },
+];
+
+/** The virtual clock of tests. */
+export const clockRows: readonly Row[] = [
+  {
+    method: "POST",
+    path: "/dev/clock",
+    cases: [
+      {
+        what: "a server with the real clock",
+        body: { duration_ms: 1000 },
+        status: 409,
+        code: "CLOCK_ERROR",
+        error: "this server has the real clock; start corvo dev --virtual-clock",
+      },
+    ],
   },
 ];

@@ -180,6 +180,14 @@ export const workerRows: readonly Row[] = [
         status: 200,
         answers: { status: "dead", next_attempt_at: absent, attempts_remaining: 0 },
       },
+      {
+        what: "final",
+        given: aFetchedJob,
+        at: "/fail/{id}",
+        body: { error: "e", final: true },
+        status: 200,
+        answers: { status: "dead", next_attempt_at: absent, attempts_remaining: 0 },
+      },
       { ...unreadable, what: "no body", given: aFetchedJob, at: "/fail/{id}", body: "" },
       {
         what: "not active",

@@ -6,7 +6,7 @@ import { moneyRows } from "./rows-money.js";
 import { oursRows } from "./rows-ours.js";
 import { producerRows } from "./rows-producer.js";
 import { queueRows } from "./rows-queues.js";
-import { systemRows } from "./rows-system.js";
+import { clockRows, systemRows } from "./rows-system.js";
 import { workerRows } from "./rows-worker.js";
 
 /** The tables of the specification of REST, by section. */
@@ -17,5 +17,5 @@ export const sections: readonly { title: string; rows: readonly Row[] }[] = [
   { title: "System and cluster", rows: systemRows },
   { title: "Budgets, policies, webhooks", rows: moneyRows },
   { title: "Keys, roles, namespaces, audit", rows: [...authRows, ...orgRows] },
-  { title: "Beyond Corvo v0.3", rows: oursRows },
+  { title: "Beyond Corvo v0.3", rows: [...oursRows, ...clockRows] },
 ];

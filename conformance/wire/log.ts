@@ -1,6 +1,5 @@
 import { slotJitterMs } from "@corvo/engine";
-import { archiveSegmentBytesMax } from "@corvo/protocol";
-import { nodeDisk, openStorage } from "@corvo/storage";
+import { archiveSegmentBytesMax, nodeDisk, openStorage } from "@corvo/storage";
 import type { Command, Entry, Outcome } from "../../packages/simulator/src/model/command.js";
 import { Model } from "../../packages/simulator/src/model/model.js";
 import { same, tolerated } from "../../packages/simulator/src/model-check.js";

@@ -6,7 +6,7 @@ import {
   type BulkGetJobsResponse,
   BulkGetJobsResponseSchema,
 } from "@corvo/gen/corvo/v1/job_pb.js";
-import { archiveSegmentBytesMax } from "@corvo/protocol";
+import { archiveSegmentBytesMax } from "@corvo/storage";
 import type { Command, JobRecord, Outcome } from "../../packages/simulator/src/model/command.js";
 import { Model } from "../../packages/simulator/src/model/model.js";
 import { same, tolerated } from "../../packages/simulator/src/model-check.js";

@@ -48,6 +48,8 @@ export function recordOf(job: Job): JobRecord {
     holdReason: job.holdReason,
     note: job.revisionNote,
     revisions: job.revisions,
+    releases: job.releases,
+    releaseReason: job.releaseReason,
     costUsd: job.costUsd,
     iterations: [],
     batchId: job.batchId,

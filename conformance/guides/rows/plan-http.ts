@@ -1,9 +1,9 @@
 import { connect } from "node:net";
 import { expect } from "vitest";
 import { deployment } from "../deployment.js";
+import { goProgram } from "../go-programs.js";
 import { type Reader, until } from "../reader.js";
-import { type Check, type GuideLine, type GuideSection, line, pending } from "../row.js";
-import { goSdk } from "./usage-jobs.js";
+import { type Check, type GuideLine, type GuideSection, line } from "../row.js";
 
 const plan = "first-release-plan.md";
 
@@ -163,14 +163,13 @@ export const planHttp: readonly GuideSection[] = [
     guide: plan,
     title: "Go client library",
     lines: [
-      pending("Go SDK", "Enqueue, EnqueueBatch, GetJob, Search", "calls of the client", goSdk),
-      pending(
-        "Go SDK",
+      line("Enqueue, EnqueueBatch, GetJob, Search", "calls of the client", goProgram("TestCalls")),
+      line(
         "Register(queue, handler), Start(ctx)",
-        "a worker with heartbeats every 15 s that finishes before it ends",
-        goSdk,
+        "a worker with heartbeats that finishes before it ends",
+        goProgram("TestGuideWorker"),
       ),
-      pending("Go SDK", "Checkpoint(), Progress(), Cancelled()", "what a handler is given", goSdk),
+      line("Checkpoint(), Progress(), Cancelled()", "what a handler is given", goProgram("TestGuideWorker")),
     ],
   },
   {

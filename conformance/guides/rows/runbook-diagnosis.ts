@@ -2,7 +2,7 @@ import { expect } from "vitest";
 import { Stream } from "../../../server/test/lifecycle-stream.js";
 import { freePort, until } from "../../test/cluster/nodes.js";
 import { firstNode, joining } from "../cluster.js";
-import { type Check, type GuideLine, type GuideSection, line, pending } from "../row.js";
+import { type Check, type GuideLine, type GuideSection, line } from "../row.js";
 
 /** A node that does not run. */
 const nobody = { node_id: "node-2", addr: "127.0.0.1:1" };
@@ -185,7 +185,7 @@ export const runbookDiagnosis: readonly GuideSection[] = [
         "--idle-fetch-sleep 10ms --fetch-poll-interval 10ms --stream-max-fps 0 --apply-multi-mode indexed",
         "--snapshot-threshold 1000000",
       ].map((flags) => line(flags, "what the runbook says to change", accepted)),
-      pending("several shards", "--raft-shards 2", "spreads writes", accepted),
+      line("--raft-shards 2", "spreads writes", accepted),
       line("SHARD_COUNT_MISMATCH", "refuses a node with another number of shards", async (reader) => {
         const { rest } = await firstNode(reader);
         const { status, json } = await rest.post("cluster/join", { ...nobody, shard_count: 9 });

@@ -2,7 +2,7 @@ import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect } from "vitest";
 import type { Reader } from "../reader.js";
-import { type Check, type GuideSection, line, pending } from "../row.js";
+import { type Check, type GuideSection, line } from "../row.js";
 
 const reports = (reader: Reader): string[] => {
   const folder = join(reader.folder, "bench-results");
@@ -63,13 +63,15 @@ export const usageBench: readonly GuideSection[] = [
         "measures the named stores and numbers of shards",
         measures(/modes-badger-s1\.json$/),
       ),
-      pending(
-        "several shards",
+      line(
         `STORES=badger SHARDS="4" ./scripts/bench-modes.sh`,
         "measures four shards",
         measures(/modes-badger-s4\.json$/),
       ),
-      pending("several nodes", "PRESET=cluster ./scripts/bench-modes.sh", "measures three nodes", measures()),
+      line("PRESET=cluster ./scripts/bench-modes.sh", "measures three nodes", async (reader, text) => {
+        const few = { JOBS: "2000", STORES: "segments" };
+        expect(await reader.type(text, {}, few)).toMatch(/^node-3 +Follower.*ops\/sec: \d+/ms);
+      }),
       line(
         "COMBINED=true JOBS=100000 ./scripts/bench-modes.sh",
         "adds and completes at the same time",

@@ -1,14 +1,11 @@
-import { existsSync } from "node:fs";
-import { join } from "node:path";
 import { expect } from "vitest";
 import { Stream } from "../../../server/test/lifecycle-stream.js";
+import { goProgram } from "../go-programs.js";
 import { until } from "../reader.js";
-import { type Check, type GuideSection, line, ours, pending } from "../row.js";
+import { type Check, type GuideSection, line, ours } from "../row.js";
 
-/** Runs once there is a Go SDK: then these lines must be compiled and run. */
-export const goSdk: Check = async (reader) => {
-  if (!existsSync(join(reader.folder, "sdks/go"))) throw new Error("there is no Go SDK yet");
-};
+const goStream = goProgram("TestGuideStream");
+const goWorker = goProgram("TestGuideWorker");
 
 const order =
   (higher: string, lower: string): Check =>
@@ -39,12 +36,12 @@ export const usageJobs: readonly GuideSection[] = [
         stream.end();
         expect([acked, await reader.state(jobs[0].jobId)]).toEqual([1, "completed"]);
       }),
-      pending("Go SDK", "stream := wc.OpenLifecycleStream(ctx)", "opens such a stream from Go", goSdk),
-      pending("Go SDK", "stream.Exchange(worker.LifecycleRequest{…})", "sends one frame and returns its answer", goSdk),
-      pending("Go SDK", "client.NewWorker(client.WorkerConfig{…})", "a worker with queues, concurrency and key", goSdk),
-      pending("Go SDK", "w.Register(queue, handler)", "acks when the handler returns nil, fails on an error", goSdk),
-      pending("Go SDK", "ctx.Progress, ctx.Checkpoint, ctx.Cancelled", "what a handler reports and asks", goSdk),
-      pending("Go SDK", "w.Start(context.Background())", "blocks, and handles SIGTERM", goSdk),
+      line("stream := wc.OpenLifecycleStream(ctx)", "opens such a stream from Go", goStream),
+      line("stream.Exchange(worker.LifecycleRequest{…})", "sends one frame and returns its answer", goStream),
+      line("client.NewWorker(client.WorkerConfig{…})", "a worker with queues, concurrency and key", goWorker),
+      line("w.Register(queue, handler)", "acks when the handler returns nil, fails on an error", goWorker),
+      line("ctx.Progress, ctx.Checkpoint, ctx.Cancelled", "what a handler reports and asks", goWorker),
+      line("w.Start(context.Background())", "blocks, and handles SIGTERM", goWorker),
     ],
   },
   {

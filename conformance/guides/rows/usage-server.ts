@@ -4,13 +4,14 @@ import { expect } from "vitest";
 import { Stream } from "../../../server/test/lifecycle-stream.js";
 import { joining } from "../cluster.js";
 import { type Reader, type Served, until } from "../reader.js";
-import { type Check, type GuideLine, type GuideSection, line, ours, pending } from "../row.js";
+import { type Check, type GuideLine, type GuideSection, line, ours } from "../row.js";
 
 /** The line that starts the server for all other lines. */
 export const firstLine = "bin/corvo server --bootstrap --node-id node-1 --bind :8080 --data-dir data";
 
 const starts: Check = async (reader, text) => {
-  const { process, rest } = await reader.serve(text);
+  // `data`, the default, belongs to the server for all other lines.
+  const { process, rest } = await reader.serve(text, text.includes("--data-dir") ? {} : { CORVO_DATA_DIR: "data-2" });
   expect((await rest.get("/healthz")).json.status).toBe("ok");
   expect(await process.signal("SIGTERM")).toBe(0);
 };
@@ -78,8 +79,7 @@ export const usageServer: readonly GuideSection[] = [
           joining,
         ),
       ),
-      pending(
-        "several shards",
+      line(
         "bin/corvo server --bootstrap --raft-shards 4 --bind :8080 --raft-bind :9000",
         "runs four shards in one process",
         starts,

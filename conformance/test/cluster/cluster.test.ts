@@ -70,6 +70,16 @@ test("a member that starts again with another port for the others tells them", a
   expect((await moved.rest.post("enqueue", { queue: "q" })).status).toBe(201);
 });
 
+test("nodes that all start again with other ports for each other find each other by --join", async () => {
+  const nodes = await threeVoters();
+  const id = await nodes[0].rest.add("kept");
+  await Promise.all(nodes.map((node) => node.kill()));
+  for (const node of nodes) node.command = node.command.replace(/--raft-bind :\d+/, `--raft-bind :${await freePort()}`);
+  await Promise.all(nodes.map((node) => node.start()));
+  await voting(nodes);
+  expect((await nodes[2].rest.get(`jobs/${id}`)).status).toBe(200);
+});
+
 test("nodes get a copy of what the log does not contain any more, also one that has lost its data", async () => {
   const waiting: string[] = [];
   const nodes = await threeVoters(async ({ rest }) => {
@@ -137,7 +147,8 @@ test("operators move leadership and remove a node, which stops and can join agai
 
   expect(await run("remove", "node-3")).toMatchObject({ code: 0, out: "Node node-3 removed\n" });
   expect(await third.process.exit).toBe(1);
-  expect(third.process.lines.join("\n")).toContain("start this node with an empty data directory and --join");
+  const errors = third.process.lines.filter((line) => line.includes("level=ERROR"));
+  expect(errors).toEqual([expect.stringContaining("start this node with an empty data directory and --join")]);
   await expect(third.start()).rejects.toThrow("removed from its cluster");
   rmSync(join(third.folder, "data/node-3"), { recursive: true });
   await third.start();

@@ -2,24 +2,33 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { type CorvoClient, connect } from "@corvo/sdk";
 import { expect, test } from "vitest";
 import { History } from "../kill/history.js";
-import { examine, load, queue, workSome } from "../kill/load.js";
+import { examine, load, workSome } from "../kill/load.js";
 import { generator } from "../kill/random.js";
-import { type Fault, faults, joinedAgain, strike } from "./faults.js";
-import { type ClusterNode, documented, leaderOf, nodesOf, settled, until, voting } from "./nodes.js";
+import { type Fault, faultsOf, strike } from "./faults.js";
+import { canMakeMachines } from "./machines.js";
+import { type ClusterNode, documented, leaderOf, nodesOf, nodesOnMachines, settled, until, voting } from "./nodes.js";
 
+const hasMachines = canMakeMachines();
+const kinds = process.env.CORVO_FAULT_KINDS;
+const faults = faultsOf(hasMachines, kinds);
 const seed = Number(process.env.CORVO_SEED ?? 20_26);
-const count = Number(process.env.CORVO_FAULTS ?? faults.length);
+const count = Number(process.env.CORVO_FAULTS ?? 10);
 /** A new cluster, and the next seed, after this many: a failure is soon repeated. */
 const perCluster = 24;
+const shardsGiven = Number(process.env.CORVO_SHARDS ?? 1);
+/** One in each of four shards. */
+const queues = ["kill.q", "kill.r", "kill.s", "kill.t"];
 /** Small, so that the log often starts new segments and snapshots. */
 const small = "--snapshot-threshold 20 --snapshot-log-min 0 --log-segment-size 64KiB";
 const healMsMax = 60_000;
+/** Some faults start nodes several times, which takes long on a busy machine. */
+const strikeMsMax = 3 * healMsMax;
 
 /** Rejects with the ends of all logs when it takes longer than a cluster may need to heal. */
-async function inTime<T>(what: string, nodes: readonly ClusterNode[], work: Promise<T>): Promise<T> {
+async function inTime<T>(what: string, nodes: readonly ClusterNode[], work: Promise<T>, msMax = healMsMax): Promise<T> {
   const ends = new AbortController();
-  const late = sleep(healMsMax, undefined, { signal: ends.signal }).then(() => {
-    throw new Error(`not healed after ${healMsMax} ms: ${what}`);
+  const late = sleep(msMax, undefined, { signal: ends.signal }).then(() => {
+    throw new Error(`not done after ${msMax} ms: ${what}`);
   });
   try {
     return await Promise.race([work, late]);
@@ -32,15 +41,11 @@ async function inTime<T>(what: string, nodes: readonly ClusterNode[], work: Prom
   }
 }
 
-/** All vote and have what the leader had. A node that finds damage while it runs stops, and joins again. */
+/** All vote and have what the leader had. No operator helps them. */
 async function healed(nodes: readonly ClusterNode[]): Promise<void> {
   const over = new AbortController();
-  const tended = until(async () => {
-    for (const node of nodes)
-      if (node.process.gone) {
-        if (!/join again/.test(node.process.lines.join("\n"))) throw new Error("a node has ended by itself");
-        await joinedAgain(node, nodes);
-      }
+  const ended = until(async () => {
+    if (nodes.some(({ process }) => process.gone)) throw new Error("a node has ended by itself");
     return over.signal.aborted;
   });
   const whole = voting(nodes).then(async () => {
@@ -50,31 +55,32 @@ async function healed(nodes: readonly ClusterNode[]): Promise<void> {
       return all.every((one) => Number(one?.applied_index) >= reached);
     });
   });
-  await Promise.race([whole, tended]);
+  await Promise.race([whole, ended]);
   over.abort();
-  await tended;
+  await ended;
 }
 
 /** Completes what is left. */
 async function drained(client: CorvoClient, history: History): Promise<void> {
   await until(async () => {
-    const found = (await client.queues()).find(({ name }) => name === queue);
-    if (found === undefined || found.completed === found.enqueued) return true;
+    const found = (await client.queues()).filter(({ name }) => history.queues.includes(name));
+    if (found.every(({ completed, enqueued }) => completed === enqueued)) return true;
     await workSome(client, history, () => 0.99);
     return history.faults.length > 0;
   });
 }
 
-/** Three nodes under load while these things happen. Resolves with what the clients know, and what was wrong. */
-async function tormented(plan: readonly Fault[], from: number): Promise<History> {
+/** Three nodes under load while these things happen. `before`: number of faults before these. Resolves with what the clients know, and what was wrong. */
+async function tormented(plan: readonly Fault[], from: number, before = 0, shards = shardsGiven): Promise<History> {
   const random = generator(from);
-  const nodes = await nodesOf(documented.map((command) => `${command} ${small}`));
+  const make = hasMachines ? nodesOnMachines : nodesOf;
+  const nodes = await make(documented.map((command) => `${command} ${small} --raft-shards ${shards}`));
   await nodes[0].start();
   await Promise.all(nodes.slice(1).map((node) => node.start()));
   await voting(nodes);
-  const urls = nodes.map(({ port }) => `http://127.0.0.1:${port}`);
+  const urls = nodes.map(({ url }) => url);
   const clients = urls.map((_, i) => connect({ url: [...urls.slice(i), ...urls.slice(0, i)] }));
-  const history = new History();
+  const history = new History(queues.slice(0, shards));
   let stop = () => {};
   const stopped = new Promise<void>((resolve) => {
     stop = resolve;
@@ -82,10 +88,11 @@ async function tormented(plan: readonly Fault[], from: number): Promise<History>
   const loads = Promise.all(clients.map((client) => load(client, history, generator(from), stopped, true)));
   for (const [i, fault] of plan.entries()) {
     await sleep(200 + random() * 300);
-    const what = await inTime(fault, nodes, strike(fault, nodes, random, history));
+    const what = await inTime(fault, nodes, strike(fault, nodes, random, history), strikeMsMax);
     const atMs = performance.now();
     await inTime(what, nodes, healed(nodes));
-    console.log(`seed ${from}, ${i + 1}: ${what}; healed after ${Math.round(performance.now() - atMs)} ms`);
+    const healMs = Math.round(performance.now() - atMs);
+    console.log(`${before + i + 1} of ${count} (seed ${from}): ${what}; healed after ${healMs} ms`);
     if (history.faults.length > 0) break;
   }
   stop();
@@ -120,17 +127,24 @@ test(
     for (let at = 0; at < count; at += perCluster) {
       const from = seed + at / perCluster;
       const length = Math.min(perCluster, count - at);
-      const again = `CORVO_SEED=${from} CORVO_FAULTS=${length} npx vitest run conformance/test/cluster/faults`;
+      const only = `CORVO_SHARDS=${shardsGiven} ${kinds === undefined ? "" : `CORVO_FAULT_KINDS=${kinds} `}`;
+      const again = `${only}CORVO_SEED=${from} CORVO_FAULTS=${length} npx vitest run conformance/test/cluster/faults`;
       console.log(`again: ${again}`);
-      const history = await tormented(planOf(length, from), from);
+      const history = await tormented(planOf(length, from), from, at);
       expect(history.faults, `again: ${again}`).toEqual([]);
       jobs += history.jobs.size;
     }
     console.log(`${count} faults, ${jobs} jobs, none lost`);
     expect(jobs).toBeGreaterThan(count * 10);
   },
-  Math.max(300_000, count * 2 * healMsMax),
+  Math.max(300_000, count * (strikeMsMax + healMsMax)),
 );
+
+test("the leaders of some of four shards are killed: every acknowledged job is there once", async () => {
+  const { faults, jobs } = await tormented(["killed", "killed", "powerCut"], seed, 0, 4);
+  expect(faults).toEqual([]);
+  expect(jobs.size).toBeGreaterThan(40);
+}, 600_000);
 
 test("these checks notice when acknowledged jobs are lost: all nodes get an old copy of their data", async () => {
   const { faults } = await tormented(["rolledBack"], seed);

@@ -1,12 +1,37 @@
-import { closeSync, cpSync, openSync, readdirSync, readSync, rmSync, statSync, truncateSync, writeSync } from "node:fs";
-import { join } from "node:path";
+import {
+  closeSync,
+  cpSync,
+  openSync,
+  readdirSync,
+  readSync,
+  renameSync,
+  rmSync,
+  statSync,
+  truncateSync,
+  writeSync,
+} from "node:fs";
+import { basename, dirname, join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
+import { clusterFileName, readClusterFile, writeClusterFile } from "../../../server/src/cluster/cluster-file.js";
 import type { History } from "../kill/history.js";
+import { type MachineFault, machineFaults, strikeMachine } from "./machine-faults.js";
 import { type ClusterNode, leaderOf, until } from "./nodes.js";
 
 /** What happens to a cluster under load. `rolledBack` loses acknowledged jobs: it shows that the checks notice. */
-export type Fault = "killed" | "paused" | "lost" | "flipped" | "cut" | "powerCut" | "rolledBack";
-export const faults: readonly Fault[] = ["killed", "paused", "lost", "flipped", "cut", "powerCut"];
+export type Fault = "killed" | "paused" | "lost" | "oldDisk" | "powerCut" | "rolledBack" | Damage | MachineFault;
+type Damage = "flipped" | "cut" | "deleted";
+/** `minority`: of one node or its machine. `power`: of all nodes at once. `files`: damage of one file. */
+const groups: Record<string, readonly Fault[]> = {
+  minority: ["killed", "paused", "lost", "oldDisk", ...machineFaults],
+  power: ["powerCut"],
+  files: ["flipped", "cut", "deleted"],
+};
+
+/** Those of machines need machines. `wanted`: names of faults or groups, separated by commas; default: all groups. */
+export function faultsOf(hasMachines: boolean, wanted = Object.keys(groups).join()): readonly Fault[] {
+  const all = wanted.split(",").flatMap((name) => groups[name] ?? (name as Fault));
+  return all.filter((fault) => hasMachines || !(machineFaults as readonly Fault[]).includes(fault));
+}
 
 export const dataDirOf = (node: ClusterNode): string =>
   join(node.folder, String(/--data-dir (\S+)/.exec(node.command)?.[1]));
@@ -18,15 +43,15 @@ export async function strike(
   random: () => number,
   history: History,
 ): Promise<string> {
-  const [byRole, which, first, second] = [random(), random(), random(), random()];
-  // Every second time it is the leader.
-  const node = byRole < 0.5 ? await leaderOf(nodes) : nodes[Math.floor(which * nodes.length)];
+  const [byRole, which, first, second, third] = Array.from({ length: 5 }, random);
+  // Every second time it is a leader.
+  const node = byRole < 0.5 ? await leaderOfSome(nodes, which) : nodes[Math.floor(which * nodes.length)];
   const name = `node ${nodes.indexOf(node) + 1}`;
   switch (fault) {
     case "killed":
       await node.kill();
       await sleep(first * 1500);
-      await started(node, nodes);
+      await node.start();
       return `${name} killed`;
     case "paused":
       node.process.child.kill("SIGSTOP");
@@ -38,12 +63,17 @@ export async function strike(
       await joinedAgain(node, nodes);
       return `${name} lost its data`;
     case "flipped":
-    case "cut": {
+    case "cut":
+    case "deleted": {
       await node.kill();
-      const damage = damaged(dataDirOf(node), fault, first, second);
-      await started(node, nodes);
+      await forgetRepairs(dataDirOf(node));
+      const damage = damaged(dataDirOf(node), fault, [first, second, third]);
+      await node.start();
       return `${name}: ${damage}`;
     }
+    case "oldDisk":
+      await givenOldDisk(node, history);
+      return `${name} got an old copy of its disk`;
     case "powerCut":
       await Promise.all(nodes.map((one) => one.kill()));
       await Promise.all(nodes.map((one) => one.start()));
@@ -51,38 +81,44 @@ export async function strike(
     case "rolledBack":
       await rolledBack(nodes, history);
       return "all put back to an old copy of their data";
+    default: {
+      const others = nodes.filter((one) => one !== node);
+      return `${name} ${fault}, ${await strikeMachine(fault, node, others, [first, second])}`;
+    }
   }
 }
 
-/** Starts a node. If it cannot use its data, it must say that it has to join again, and does so. */
-export async function started(node: ClusterNode, nodes: readonly ClusterNode[]): Promise<void> {
-  try {
-    await node.start();
-  } catch (cause) {
-    if (!/join again/.test(node.process.lines.join("\n"))) throw cause;
-    await joinedAgain(node, nodes);
-  }
+/** The leader or, with several shards, that of one of them. `which`: from 0 to 1. */
+async function leaderOfSome(nodes: readonly ClusterNode[], which: number): Promise<ClusterNode> {
+  const first = await leaderOf(nodes);
+  const { groups = [] } = (await first.status()) ?? {};
+  const name = groups[Math.floor(which * groups.length)]?.leader_id;
+  return nodes.find(({ command }) => command.includes(`--node-id ${name} `)) ?? first;
 }
 
 /** Deletes the data of a stopped node, which joins by another one. */
-export async function joinedAgain(node: ClusterNode, nodes: readonly ClusterNode[]): Promise<void> {
+async function joinedAgain(node: ClusterNode, nodes: readonly ClusterNode[]): Promise<void> {
   rmSync(dataDirOf(node), { recursive: true, force: true });
   const other = nodes.find((one) => one !== node);
   const rest = node.command.replace(/ --bootstrap(=false)?| --join \S+/g, "");
-  node.command = `${rest} --bootstrap=false --join http://localhost:${other?.port}`;
+  node.command = `${rest} --bootstrap=false --join ${other?.url}`;
   await node.start();
 }
 
-/** Inverts or cuts off bytes of one file. Two numbers from 0 to 1 choose the file and the place. */
-function damaged(dir: string, how: "flipped" | "cut", file: number, place: number): string {
-  const files = readdirSync(dir, { recursive: true, encoding: "utf8" })
-    .filter((path) => statSync(join(dir, path)).isFile() && statSync(join(dir, path)).size > 0)
-    .sort();
-  const name = files[Math.floor(file * files.length)];
+/** Inverts 64 bytes of one file, cuts it off, or deletes it. Each kind of file is as likely. Three numbers from 0 to 1 choose. */
+function damaged(dir: string, how: Damage, [kind, which, place]: readonly number[]): string {
+  const files = readdirSync(dir, { recursive: true, encoding: "utf8" }).filter((path) => {
+    const found = statSync(join(dir, path));
+    return found.isFile() && found.size > 0;
+  });
+  const kinds = [...new Set(files.map(kindOf))].sort();
+  const chosen = files.filter((path) => kindOf(path) === kinds[Math.floor(kind * kinds.length)]).sort();
+  const name = chosen[Math.floor(which * chosen.length)];
   const path = join(dir, name);
   const { size } = statSync(path);
   const at = Math.floor(place * size);
-  if (how === "cut") truncateSync(path, at);
+  if (how === "deleted") rmSync(path);
+  else if (how === "cut") truncateSync(path, at);
   else {
     const handle = openSync(path, "r+");
     const bytes = Buffer.alloc(Math.min(64, size - at));
@@ -96,7 +132,35 @@ function damaged(dir: string, how: "flipped" | "cut", file: number, place: numbe
     );
     closeSync(handle);
   }
-  return `${name} (${size} bytes) ${how} at ${at}`;
+  return `${name} (${size} bytes) ${how}${how === "deleted" ? "" : ` at ${at}`}`;
+}
+
+/** Files whose names differ only in digits are of one kind. */
+const kindOf = (path: string): string => path.replaceAll(/\d+/g, "0");
+
+/** A person would have to help a member whose data are damaged again and again. */
+async function forgetRepairs(root: string): Promise<void> {
+  const paths = readdirSync(root, { recursive: true, encoding: "utf8" });
+  for (const path of paths.filter((one) => basename(one) === clusterFileName)) {
+    const dir = join(root, dirname(path));
+    const file = await readClusterFile(dir);
+    if (file !== undefined) await writeClusterFile(dir, { ...file, rejoinedMs: [] });
+  }
+}
+
+/** A node gets an old copy of its disk, without some jobs that it has acknowledged. */
+async function givenOldDisk(node: ClusterNode, history: History): Promise<void> {
+  const dir = dataDirOf(node);
+  await node.kill();
+  await forgetRepairs(dir);
+  cpSync(dir, `${dir}.old`, { recursive: true });
+  await node.start();
+  const before = history.jobs.size;
+  await until(async () => history.jobs.size > before + 20);
+  await node.kill();
+  rmSync(dir, { recursive: true });
+  renameSync(`${dir}.old`, dir);
+  await node.start();
 }
 
 async function rolledBack(nodes: readonly ClusterNode[], history: History): Promise<void> {

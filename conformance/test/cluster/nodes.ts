@@ -1,11 +1,15 @@
 import { spawn } from "node:child_process";
 import { mkdtempSync, rmSync } from "node:fs";
-import { createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { freePort } from "../../../packages/bench/src/free-port.js";
 import { cleanUps } from "../../../server/test/clean-up.js";
 import { corvo, ServerProcess } from "../../../server/test/process.js";
 import { Rest } from "../../../server/test/rest.js";
+import { settableClock } from "../kill/settable-clock.js";
+import { type Machine, makeMachines } from "./machines.js";
+
+export { freePort };
 
 /** The commands of "Start 3-Node Cluster" in the usage guide. */
 export const documented = [
@@ -14,19 +18,6 @@ export const documented = [
   "bin/corvo server --bootstrap=false --join http://localhost:8080 --node-id node-3 --bind :8082 --raft-bind :9002 --data-dir data/node-3",
 ] as const;
 
-/** Below the range from which systems take ports for outgoing connections, so a node finds its own port free again. */
-export async function freePort(): Promise<number> {
-  for (;;) {
-    const port = 12_000 + Math.floor(Math.random() * 18_000);
-    const isFree = await new Promise<boolean>((resolve) => {
-      const server = createServer();
-      server.once("error", () => resolve(false));
-      server.listen(port, () => server.close(() => resolve(true)));
-    });
-    if (isFree) return port;
-  }
-}
-
 export interface Status {
   state: string;
   status: string;
@@ -34,6 +25,8 @@ export interface Status {
   applied_index: string;
   state_hash: string;
   leader_id: string;
+  /** Only with several shards. */
+  groups?: { shard: number; applied_index: string; leader_id: string }[];
   nodes: { id: string; address: string; voter: boolean; role?: string; self?: boolean; reachable: boolean }[];
 }
 
@@ -46,18 +39,25 @@ export class ClusterNode {
     readonly folder: string,
     public command: string,
     readonly port: number,
+    /** Undefined: it runs on the machine of this process. */
+    readonly machine?: Machine,
   ) {
-    this.rest = new Rest(port);
+    this.rest = new Rest(port, machine?.host);
     cleanUps.push(() => this.rest.close());
+  }
+
+  get url(): string {
+    return `http://${this.machine?.host ?? "127.0.0.1"}:${this.port}`;
   }
 
   /** Resolves when it serves. */
   async start(env: Record<string, string> = {}): Promise<void> {
     const [, , ...args] = this.command.split(" ");
-    const child = spawn(process.execPath, [corvo, "server", ...args], {
+    const [program, ...rest] = [...(this.machine?.prefix ?? []), process.execPath, corvo, "server", ...args];
+    const child = spawn(program, rest, {
       cwd: this.folder,
       stdio: ["ignore", "ignore", "pipe"],
-      env: { ...process.env, ...env },
+      env: { ...process.env, ...(this.machine && { NODE_OPTIONS: settableClock(3_600_000) }), ...env },
     });
     this.process = new ServerProcess(child, this.folder);
     this.process.port = this.port;
@@ -74,16 +74,33 @@ export class ClusterNode {
   }
 }
 
+const shardsIn = ([command]: readonly string[]): number => Number(/--raft-shards (\d+)/.exec(command)?.[1] ?? 1);
+
 /** Nodes for these commands, in a new folder. Ports are replaced by free ones, everywhere the same. */
 export async function nodesOf(commands: readonly string[]): Promise<ClusterNode[]> {
   const folder = mkdtempSync(join(tmpdir(), "corvo-cluster-"));
   cleanUps.push(() => rmSync(folder, { recursive: true, force: true }));
   const ports = new Map<string, number>();
+  const shards = shardsIn(commands);
   for (const [, port] of commands.join(" ").matchAll(/:(\d{4})\b/g))
-    if (!ports.has(port)) ports.set(port, await freePort());
+    while (!ports.has(port)) {
+      const free = await freePort(shards);
+      if (![...ports.values()].includes(free)) ports.set(port, free);
+    }
   return commands.map((command) => {
     const mapped = command.replaceAll(/:(\d{4})\b/g, (_, port) => `:${ports.get(port)}`);
     return new ClusterNode(folder, mapped, Number(/--bind :(\d+)/.exec(mapped)?.[1]));
+  });
+}
+
+/** The same, each on a machine of its own. Their clocks can be set. */
+export async function nodesOnMachines(commands: readonly string[]): Promise<ClusterNode[]> {
+  const nodes = await nodesOf(commands);
+  const [{ folder }] = nodes;
+  const machines = makeMachines(nodes.length, folder, shardsIn(commands));
+  return nodes.map(({ command, port }, i) => {
+    const moved = command.replace("localhost", machines[0].host).replace("data/", `disk-${i + 1}/`);
+    return new ClusterNode(folder, `${moved} --insecure-open`, port, machines[i]);
   });
 }
 
@@ -108,7 +125,8 @@ export function leaderOf(nodes: readonly ClusterNode[]): Promise<ClusterNode> {
 export async function settled(nodes: readonly ClusterNode[]): Promise<Status[]> {
   const all = await until(async () => {
     const found = await Promise.all(nodes.map((node) => node.status()));
-    return found.every((one) => one?.applied_index === found[0]?.applied_index) && (found as Status[]);
+    const applied = found.map((one) => [one, ...(one?.groups ?? [])].map((log) => log?.applied_index).join());
+    return applied.every((one) => one === applied[0]) && (found as Status[]);
   });
   const hashes = new Set(all.map((one) => one.state_hash));
   if (hashes.size !== 1) throw new Error(`states differ at ${all[0].applied_index}: ${[...hashes].join(", ")}`);

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { documented, leaderOf, nodesOf, until } from "./nodes.js";
+import { documented, leaderOf, nodesOf, threeVoters, until } from "./nodes.js";
 
 const transfers = 6;
 
@@ -33,3 +33,18 @@ test("while leadership moves, each node answers every call, without request IDs"
   expect(new Set(leaders).size).toBeGreaterThan(1);
   expect(answers.filter((answer) => answer !== "201  200")).toEqual([]);
 }, 300_000);
+
+test("a bulk operation goes on at a node that has led before, when the one that began it is lost", async () => {
+  const [first, second] = await threeVoters();
+  const leads = async (name: string) =>
+    expect((await second.rest.post("cluster/transfer", { node_id: name })).json.leader_id).toBe(name);
+  await leads("node-2");
+  await leads("node-1");
+  const job_ids = await Promise.all(Array.from({ length: 20 }, () => second.rest.add("cancelled")));
+  const { json } = await first.rest.post("jobs/bulk", { action: "cancel", job_ids, spread_ms: 4000 });
+  await leads("node-2");
+  await first.kill();
+  const task = async () => (await second.rest.get(`bulk/${json.bulk_operation_id}`)).json;
+  await until(async () => (await task()).status === "completed");
+  expect((await task()).affected).toBe(20);
+}, 120_000);

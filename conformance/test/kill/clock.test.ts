@@ -3,15 +3,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { RealServer } from "./server.js";
-
-/**
- * Runs in the server's process before its own code: SIGUSR2 sets the wall clock. Monotonic time and timers continue, as
- * in reality.
- */
-function settableClock(byMs: number): string {
-  const code = `const now = Date.now; let by = 0; Date.now = () => now() + by; process.on("SIGUSR2", () => { by += ${byMs}; });`;
-  return `--import=data:text/javascript,${encodeURIComponent(code)}`;
-}
+import { settableClock } from "./settable-clock.js";
 
 async function post(server: RealServer, path: string, body: object): Promise<Record<string, string>> {
   const response = await fetch(`${server.url}/api/v1/${path}`, {

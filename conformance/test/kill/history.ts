@@ -27,6 +27,13 @@ export class History {
   open = 0;
   private waiting: (() => void)[] = [];
 
+  constructor(readonly queues: readonly string[] = ["kill.q"]) {}
+
+  /** The queue of job `n`. */
+  queueOf(n: number): string {
+    return this.queues[n % this.queues.length];
+  }
+
   /** The job `n` of this request has this ID. */
   enqueued(requestId: string, n: number, id: string): void {
     const key = `${requestId}/${n}`;

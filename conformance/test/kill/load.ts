@@ -1,8 +1,6 @@
 import { type CorvoClient, CorvoError, type FetchedJob } from "@corvo/sdk";
 import type { History } from "./history.js";
 
-export const queue = "kill.q";
-
 /**
  * Clients that enqueue, fetch and acknowledge until their server has exited or `until` resolves. Everything they
  * observe is recorded in the history. With `goesOn` a call without an answer does not mean that the server has exited:
@@ -56,12 +54,12 @@ async function add(
   const payload = (n: number): object => ({ n, requestId });
   if (requestId.startsWith(batchPrefix)) {
     const added = await client.enqueueMany(
-      numbers.map((n) => ({ job: queue, payload: payload(n), options: patient })),
+      numbers.map((n) => ({ job: history.queueOf(n), payload: payload(n), options: patient })),
       { requestId },
     );
     for (const [i, n] of numbers.entries()) history.enqueued(requestId, n, added[i].id);
   } else {
-    const { id } = await client.enqueue(queue, payload(numbers[0]), { requestId, ...patient });
+    const { id } = await client.enqueue(history.queueOf(numbers[0]), payload(numbers[0]), { requestId, ...patient });
     history.enqueued(requestId, numbers[0], id);
   }
   history.answered(requestId);
@@ -93,7 +91,8 @@ async function addMany(client: CorvoClient, history: History, random: () => numb
 
 export async function workSome(client: CorvoClient, history: History, random: () => number): Promise<void> {
   const sentMs = performance.now();
-  const jobs = await client.fetch([queue], { count: 1 + Math.floor(random() * 20), leaseSeconds: 1, workerId: "w" });
+  const count = 1 + Math.floor(random() * 20);
+  const jobs = await client.fetch(history.queues, { count, leaseSeconds: 1, workerId: "w" });
   for (const job of jobs) {
     const { n, requestId } = job.payload as { n: number; requestId: string };
     history.fetched(job.id, n, job.fence, requestId, sentMs);
@@ -140,7 +139,7 @@ export async function examine(client: CorvoClient, history: History): Promise<vo
     }
   }
   for (const id of ids) if (!found.has(id)) history.faults.push(`J1: ${id} (job ${history.jobs.get(id)?.n}) is lost`);
-  const counted = (await client.queues()).find((q) => q.name === queue);
-  if (Number(counted?.enqueued ?? 0) !== ids.length)
-    history.faults.push(`J2: the queue holds ${counted?.enqueued} jobs, ${ids.length} were added`);
+  const counted = (await client.queues()).filter(({ name }) => history.queues.includes(name));
+  const held = counted.reduce((sum, { enqueued }) => sum + Number(enqueued), 0);
+  if (held !== ids.length) history.faults.push(`J2: the queues hold ${held} jobs, ${ids.length} were added`);
 }

@@ -1,0 +1,74 @@
+import { readdirSync, readFileSync } from "node:fs";
+import { fileURLToPath } from "node:url";
+import { parse } from "yaml";
+import type { Json } from "./values.js";
+
+/** One test of what a client may rely on, for every SDK and protocol. */
+export interface Case {
+  /** `jobs/unique: a duplicate names the holder`. */
+  name: string;
+  /** Values for `$name` in its steps. */
+  given: Record<string, Json>;
+  steps: readonly Step[];
+}
+
+/** One call with what it must answer, or something that the runner does itself. */
+export interface Step {
+  verb: string;
+  args: Record<string, Json>;
+  /** Name for its result in later steps. */
+  as?: string;
+  /** What the result contains. */
+  gives?: Json;
+  /** The reason with which it is refused, and the field. */
+  fails?: { reason: string; field?: string };
+  /** Repeats the call until the result is as expected, for 5 s at most. */
+  eventually: boolean;
+}
+
+interface Written {
+  name: string;
+  each?: Record<string, Json>[];
+  steps: Record<string, Json>[];
+}
+
+const folder = fileURLToPath(new URL("cases", import.meta.url));
+const words = new Set(["as", "gives", "fails", "eventually"]);
+
+/** All cases, in the order of their files. A case with `each` is one case per row. */
+export function readCases(): Case[] {
+  return readdirSync(folder)
+    .filter((name) => name.endsWith(".yaml"))
+    .sort()
+    .flatMap((name) => casesOf(name.slice(0, -5), parse(readFileSync(`${folder}/${name}`, "utf8")) as Written[]));
+}
+
+function casesOf(file: string, written: readonly Written[]): Case[] {
+  return written.flatMap(({ name, each = [{}], steps }) =>
+    each.map((given) => ({
+      name: `${file}: ${name.replace(/\{(\w+)\}/g, (_, key: string) => shown(given[key]))}`,
+      given,
+      steps: steps.map((step) => readStep(`${file}: ${name}`, step)),
+    })),
+  );
+}
+
+function readStep(where: string, step: Record<string, Json>): Step {
+  const [verb, ...more] = Object.keys(step).filter((key) => !words.has(key));
+  if (verb === undefined || more.length > 0) throw new Error(`${where}: a step has one verb: ${JSON.stringify(step)}`);
+  const args = step[verb] ?? {};
+  const fails = step.fails as string | Step["fails"];
+  return {
+    verb,
+    args: typeof args === "object" && !Array.isArray(args) ? args : { value: args },
+    as: step.as as string | undefined,
+    gives: step.gives,
+    fails: typeof fails === "string" ? { reason: fails } : fails,
+    eventually: step.eventually === true,
+  };
+}
+
+function shown(value: Json | undefined): string {
+  const text = typeof value === "string" ? value : JSON.stringify(value);
+  return text.length > 40 ? `${text.slice(0, 40)}…` : text;
+}

@@ -1,0 +1,93 @@
+# A network that fails: what was sent takes effect once, and no attempt is lost.
+- name: "a job is added once when the answer is cut after {bytes} bytes"
+  each: [{ bytes: 0 }, { bytes: 5 }, { bytes: 9 }, { bytes: 40 }, { bytes: 90 }]
+  steps:
+    - net: { cutAnswerAfter: $bytes }
+    - enqueue: { queue: =q, payload: 1 }
+      as: job
+    - net: {}
+    - fetch: { queues: [=q], count: 9, waitMs: 0 }
+      gives: { jobs: [{ id: $job.id }] }
+
+- name: "a list is added once when the request is cut after {bytes} bytes"
+  each: [{ bytes: 0 }, { bytes: 20 }, { bytes: 100 }]
+  steps:
+    - net: { cutRequestAfter: $bytes }
+    - enqueueMany: { jobs: [{ queue: =q, payload: 1 }, { queue: =q, payload: 2 }] }
+    - net: {}
+    - fetch: { queues: [=q], count: 9, waitMs: 0 }
+      gives: { jobs: [{ payload: 1 }, { payload: 2 }] }
+
+- name: "{verb} counts once when its answer is cut after {bytes} bytes"
+  each:
+    - { verb: ack, bytes: 0, gives: { state: completed, attempt: 1 } }
+    - { verb: ack, bytes: 30, gives: { state: completed, attempt: 1 } }
+    - { verb: fail, bytes: 0, gives: { state: retrying, attempt: 1, errors: [{ error: "no" }] } }
+    - { verb: fail, bytes: 30, gives: { state: retrying, attempt: 1, errors: [{ error: "no" }] } }
+    - { verb: release, bytes: 0, gives: { state: pending, attempt: 0 } }
+    - { verb: step, bytes: 0, gives: { state: completed, attempt: 1 } }
+  steps:
+    - make: { queue: =q, is: active }
+      as: job
+    - net: { cutAnswerAfter: $bytes }
+    - do: { verb: $verb, id: $job.id, fence: $job.fence, error: "no" }
+    - net: {}
+    - job: { id: $job.id }
+      gives: $gives
+
+- name: "a fetch whose answer is cut after {bytes} bytes gets the same job again"
+  each: [{ bytes: 0 }, { bytes: 60 }]
+  steps:
+    - enqueueMany: { jobs: [{ queue: =q, payload: 1 }, { queue: =q, payload: 2 }] }
+      as: many
+    - net: { cutAnswerAfter: $bytes }
+    - fetch: { queues: [=q], waitMs: 0 }
+      gives: { jobs: [{ id: $many.jobs.0.id, attempt: 1 }] }
+    - net: {}
+    - job: { id: $many.jobs.1.id }
+      gives: { state: pending }
+
+- name: "a call rides over a network that is {what}"
+  each:
+    - { what: away for 300 ms, net: { down: true, forMs: 300 } }
+    - { what: half-open for 300 ms, net: { halfOpen: true, forMs: 300 } }
+    - { what: late by 50 ms, net: { delayMs: 50 } }
+    - { what: slow, net: { bytesPerSecond: 20000 } }
+  steps:
+    - net: $net
+    - enqueue: { queue: =q, payload: $long:5000 }
+      as: job
+    - fetch: { queues: [=q], count: 9, waitMs: 0 }
+      gives: { jobs: [{ id: $job.id, attempt: 1, payload: $long:5000 }] }
+
+- name: without a server a call fails in its time, and says that the outcome is unknown
+  steps:
+    - connect: { client: hasty, timeoutMs: 300 }
+    - net: { down: true }
+    - enqueue: { client: hasty, queue: =q, payload: 1 }
+      fails: UNAVAILABLE|TIMEOUT
+
+- name: "a worker does each job once while {what}"
+  each:
+    - { what: an answer is cut, net: { cutAnswerAfter: 10 } }
+    - { what: a request is cut, net: { cutRequestAfter: 10 } }
+    - { what: the network is away, net: { down: true, forMs: 300 } }
+    - { what: the network is half-open, net: { halfOpen: true, forMs: 300 } }
+    - { what: the network is slow, net: { delayMs: 30 } }
+  steps:
+    - work: { worker: =w, options: { concurrency: 1 }, handlers: [{ queue: =q }] }
+    - enqueueMany: { jobs: [{ queue: =q, payload: 1 }, { queue: =q, payload: 2 }] }
+      as: many
+    - event: { event: started, worker: =w }
+      as: one
+    - net: $net
+    - finish: { run: $one.run, outcome: { return: 1 } }
+    - event: { event: started, worker: =w }
+      as: two
+      gives: { job: { id: $many.jobs.1.id, attempt: 1 } }
+    - finish: { run: $two.run, outcome: { return: 2 } }
+    - job: { id: $many.jobs.1.id }
+      gives: { state: completed, result: 2, attempt: 1 }
+      eventually: true
+    - job: { id: $many.jobs.0.id }
+      gives: { state: completed, result: 1, attempt: 1 }

@@ -1,0 +1,229 @@
+# Workers of the SDKs.
+- name: "what a handler returns is the result: {value}"
+  each: [{ value: { file: a.png, size: [1, 2] } }, { value: text }, { value: 42 }, { value: [1] }, { value: true }]
+  steps:
+    - work: { worker: =w, handlers: [{ queue: =q }] }
+    - enqueue: { queue: =q, payload: { n: 1 } }
+      as: job
+    - event: { event: started, worker: =w }
+      as: run
+      gives: { job: { id: $job.id, queue: =q, attempt: 1, payload: { n: 1 }, fence: "/^[1-9]/" } }
+    - finish: { run: $run.run, outcome: { return: $value } }
+    - job: { id: $job.id }
+      gives: { state: completed, result: $value }
+      eventually: true
+
+- name: what a handler throws fails the attempt with its text
+  steps:
+    - work: { worker: =w, handlers: [{ queue: =q }] }
+    - enqueue: { queue: =q, payload: 1, options: { backoff: fixed, backoffBaseMs: 7000 } }
+      as: job
+    - event: { event: started, worker: =w }
+      as: run
+    - finish: { run: $run.run, outcome: { throw: the disk is on fire } }
+    - job: { id: $job.id }
+      gives: { state: retrying, scheduledAt: $now+7000, errors: [{ attempt: 1, error: "/the disk is on fire/" }] }
+      eventually: true
+    - advance: 7000
+    - event: { event: started, worker: =w }
+      as: second
+      gives: { job: { id: $job.id, attempt: 2 } }
+    - finish: { run: $second.run, outcome: { return: 1 } }
+
+- name: "the outcome {what}"
+  each:
+    - { what: retry at its own time, outcome: { retry: { afterMs: 2500, cause: limited } }, gives: { state: retrying, attempt: 1, scheduledAt: $now+2500 } }
+    - { what: snooze does not count the attempt, outcome: { snooze: { delayMs: 90000 } }, gives: { state: scheduled, attempt: 0, scheduledAt: $now+90000 } }
+    - { what: discard ends the job, outcome: { discard: { cause: declined } }, gives: { state: dead, errors: [{ error: "/declined/" }] } }
+    - { what: cancel ends the job without a failure, outcome: { cancel: { reason: obsolete } }, gives: { state: cancelled, errors: [] } }
+  steps:
+    - work: { worker: =w, handlers: [{ queue: =q }] }
+    - enqueue: { queue: =q, payload: 1, options: { maxAttempts: 5 } }
+      as: job
+    - event: { event: started, worker: =w }
+      as: run
+    - finish: { run: $run.run, outcome: $outcome }
+    - job: { id: $job.id }
+      gives: $gives
+      eventually: true
+
+- name: a released job starts again at once, as the same attempt
+  steps:
+    - work: { worker: =w, handlers: [{ queue: =q }] }
+    - enqueue: { queue: =q, payload: 1 }
+    - event: { event: started, worker: =w }
+      as: run
+    - finish: { run: $run.run, outcome: { release: {} } }
+    - event: { event: started, worker: =w }
+      as: second
+      gives: { job: { attempt: 1, releases: 1 } }
+    - finish: { run: $second.run, outcome: { return: 1 } }
+
+- name: "{what} from a handler reach the job"
+  each:
+    - { what: progress, verb: progress, gives: { progress: { at: 5 } } }
+    - { what: checkpoints, verb: checkpoint, gives: { checkpoint: { at: 5 } } }
+  steps:
+    - work: { worker: =w, handlers: [{ queue: =q }] }
+    - enqueue: { queue: =q, payload: 1 }
+      as: job
+    - event: { event: started, worker: =w }
+      as: run
+    - do: { verb: $verb, run: $run.run, value: { at: 5 } }
+    - job: { id: $job.id }
+      gives: $gives
+    - finish: { run: $run.run, outcome: { return: 1 } }
+
+- name: usage from a handler is charged
+  steps:
+    - work: { worker: =w, handlers: [{ queue: =q }] }
+    - enqueue: { queue: =q, payload: 1 }
+      as: job
+    - event: { event: started, worker: =w }
+      as: run
+    - usage: { run: $run.run, usage: { costUsd: 0.5, model: m } }
+    - job: { id: $job.id }
+      gives: { costUsd: 0.5 }
+    - finish: { run: $run.run, outcome: { return: 1 } }
+
+- name: a step of a handler adds jobs and ends the attempt
+  steps:
+    - work: { worker: =w, handlers: [{ queue: =q }] }
+    - enqueue: { queue: =q, payload: 1 }
+      as: job
+    - event: { event: started, worker: =w }
+      as: run
+    - step: { run: $run.run, result: 7, jobs: [{ queue: =more, payload: 2 }] }
+      gives: { state: completed }
+    - finish: { run: $run.run, outcome: { return: ignored } }
+    - job: { id: $job.id }
+      gives: { state: completed, result: 7 }
+    - fetch: { queues: [=more], count: 9, waitMs: 0 }
+      gives: { jobs: [{ payload: 2 }] }
+
+- name: "a worker runs {concurrency} handlers at a time"
+  each: [{ concurrency: 1, first: 1, next: 2 }, { concurrency: 2, first: 2, next: 3 }]
+  steps:
+    - enqueueMany: { jobs: [{ queue: =q, payload: 1 }, { queue: =q, payload: 2 }, { queue: =q, payload: 3 }] }
+    - work: { worker: =w, options: { concurrency: $concurrency }, handlers: [{ queue: =q }] }
+    - event: { event: started, worker: =w, job: { payload: $first } }
+      as: run
+    - queue: { queue: =q }
+      gives: { active: $concurrency }
+    - finish: { run: $run.run, outcome: { return: 1 } }
+    - event: { event: started, worker: =w, job: { payload: $next } }
+
+- name: a cancelled job cancels its handler
+  steps:
+    - work: { worker: =w, options: { leaseSeconds: 3 }, handlers: [{ queue: =q }] }
+    - enqueue: { queue: =q, payload: 1 }
+      as: job
+    - event: { event: started, worker: =w }
+      as: run
+    - cancel: { id: $job.id }
+    - event: { event: cancelled, run: $run.run, reason: LEASE_LOST }
+    - finish: { run: $run.run, outcome: { return: too late } }
+    - job: { id: $job.id }
+      gives: { state: cancelled, result: null }
+
+- name: a handler that blocks its thread keeps its lease
+  steps:
+    - work: { worker: =w, options: { leaseSeconds: 3 }, handlers: [{ queue: =q }] }
+    - enqueue: { queue: =q, payload: 1 }
+      as: job
+    - event: { event: started, worker: =w }
+      as: run
+    - block: { run: $run.run, ms: 2500 }
+    - advance: 2000
+    - pause: 1500
+    - advance: 2000
+    - finish: { run: $run.run, outcome: { return: done } }
+    - job: { id: $job.id }
+      gives: { state: completed, attempt: 1 }
+      eventually: true
+
+- name: a worker that stops finishes what it has
+  steps:
+    - work: { worker: =w, options: { shutdownTimeoutMs: 20000 }, handlers: [{ queue: =q }] }
+    - enqueue: { queue: =q, payload: 1 }
+      as: job
+    - event: { event: started, worker: =w }
+      as: run
+    - stop: { worker: =w }
+    - pause: 1000
+    - enqueue: { queue: =q, payload: 2 }
+      as: other
+    - finish: { run: $run.run, outcome: { return: 1 } }
+    - event: { event: stopped, worker: =w }
+      gives: { error: null }
+    - job: { id: $job.id }
+      gives: { state: completed }
+    - job: { id: $other.id }
+      gives: { state: pending, attempt: 0 }
+
+- name: a job that is not finished in time goes back without a lost attempt
+  steps:
+    - work: { worker: =w, options: { shutdownTimeoutMs: 200 }, handlers: [{ queue: =q }] }
+    - enqueue: { queue: =q, payload: 1 }
+      as: job
+    - event: { event: started, worker: =w }
+      as: run
+    - stop: { worker: =w }
+    - event: { event: cancelled, run: $run.run, reason: SHUTDOWN }
+    - job: { id: $job.id }
+      gives: { state: pending, attempt: 0 }
+      eventually: true
+    - finish: { run: $run.run, outcome: { return: too late } }
+
+- name: a handler with a time limit fails after it
+  steps:
+    - work: { worker: =w, handlers: [{ queue: =q, handlerTimeoutMs: 100 }] }
+    - enqueue: { queue: =q, payload: 1, options: { maxAttempts: 1 } }
+      as: job
+    - event: { event: started, worker: =w }
+      as: run
+    - event: { event: cancelled, run: $run.run, reason: TIMEOUT }
+    - job: { id: $job.id }
+      gives: { state: dead }
+      eventually: true
+    - finish: { run: $run.run, outcome: { return: too late } }
+
+- name: an agent's handler goes on, asks and ends
+  steps:
+    - work: { worker: =w, handlers: [{ queue: =q }] }
+    - enqueue: { queue: =q, payload: 1, options: { agent: {} } }
+      as: job
+    - event: { event: started, worker: =w }
+      as: one
+    - finish: { run: $one.run, outcome: { continue: { checkpoint: [a], usage: { costUsd: 0.5 } } } }
+    - event: { event: started, worker: =w }
+      as: two
+      gives: { job: { checkpoint: [a], agent: { iteration: 2, totalCostUsd: 0.5 } } }
+    - finish: { run: $two.run, outcome: { hold: { reason: sure? } } }
+    - job: { id: $job.id }
+      gives: { state: held, holdReason: sure? }
+      eventually: true
+    - approve: { id: $job.id }
+    - event: { event: started, worker: =w }
+      as: three
+    - finish: { run: $three.run, outcome: { done: { result: 9 } } }
+    - job: { id: $job.id }
+      gives: { state: completed, result: 9 }
+      eventually: true
+
+- name: call gives back what the handler returned
+  steps:
+    - work: { worker: =w, handlers: [{ queue: =q }] }
+    - enqueue: { queue: =q, payload: 1 }
+      as: job
+    - event: { event: started, worker: =w }
+      as: run
+    - finish: { run: $run.run, outcome: { return: { sum: 5 } } }
+    - finished: { id: $job.id }
+      gives: { state: completed, result: { sum: 5 } }
+
+- name: "{verb} of a job that does not exist ends at once"
+  each: [{ verb: finished }]
+  steps:
+    - do: { verb: $verb, id: job_18000000000000000000000001 }
+      fails: NOT_FOUND

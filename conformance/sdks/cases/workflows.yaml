@@ -1,0 +1,194 @@
+# Batches, chains, dependencies, atomic steps (§9, §10, §18).
+- name: "the callback of a batch comes when its last job is {last}"
+  each: [{ last: completed, verb: ack, succeeded: 2, failed: 0 }, { last: dead, verb: fail, succeeded: 1, failed: 1 }]
+  steps:
+    - enqueueBatch:
+        jobs: [{ queue: =q, payload: 1 }, { queue: =q, payload: 2, options: { maxAttempts: 1 } }]
+        callback: { queue: =after, payload: { album: 7 } }
+      as: batch
+    - fetch: { queues: [=q], count: 2, waitMs: 0 }
+      as: got
+    - ack: { id: $got.jobs.0.id, fence: $got.jobs.0.fence }
+    - fetch: { queues: [=after], waitMs: 0 }
+      gives: { jobs: [] }
+    - do: { verb: $verb, id: $got.jobs.1.id, fence: $got.jobs.1.fence, error: no }
+    - fetch: { queues: [=after], count: 9, waitMs: 0 }
+      gives: { jobs: [{ payload: { album: 7 } }] }
+    - batches.get: { batchId: $batch.batchId }
+      gives: { state: completed, total: 2, pending: 0, succeeded: $succeeded, failed: $failed }
+
+- name: "a job that was {what} counts for its batch"
+  each: [{ what: cancelled, verb: cancel }, { what: deleted, verb: delete }]
+  steps:
+    - enqueueBatch: { jobs: [{ queue: =q, payload: 1 }], callback: { queue: =after } }
+      as: batch
+    - do: { verb: $verb, id: $batch.jobs.0.id }
+    - fetch: { queues: [=after], waitMs: 0 }
+      gives: { jobs: [{ payload: {} }] }
+
+- name: an open batch waits for its seal
+  steps:
+    - batches.create: { callback: { queue: =after, payload: 3 } }
+      as: open
+    - enqueue: { queue: =q, payload: 1, options: { batchId: $open.batchId } }
+    - fetch: { queues: [=q], waitMs: 0 }
+      as: got
+    - ack: { id: $got.jobs.0.id, fence: $got.jobs.0.fence }
+    - fetch: { queues: [=after], waitMs: 0 }
+      gives: { jobs: [] }
+    - batches.seal: { batchId: $open.batchId }
+    - fetch: { queues: [=after], waitMs: 0 }
+      gives: { jobs: [{ payload: 3 }] }
+
+- name: a sealed batch takes no more jobs
+  steps:
+    - batches.create: {}
+      as: open
+    - batches.seal: { batchId: $open.batchId }
+    - enqueue: { queue: =q, payload: 1, options: { batchId: $open.batchId } }
+      fails: WRONG_STATE
+
+- name: a job that runs again does not bring a second callback
+  steps:
+    - enqueueBatch: { jobs: [{ queue: =q, payload: 1 }], callback: { queue: =after } }
+      as: batch
+    - fetch: { queues: [=q], waitMs: 0 }
+      as: one
+    - ack: { id: $one.jobs.0.id, fence: $one.jobs.0.fence }
+    - retry: { id: $one.jobs.0.id }
+    - fetch: { queues: [=q], waitMs: 0 }
+      as: two
+    - ack: { id: $two.jobs.0.id, fence: $two.jobs.0.fence }
+    - fetch: { queues: [=after], count: 9, waitMs: 0 }
+      gives: { jobs: [{}] }
+
+- name: each step of a chain finds the result of the one before
+  steps:
+    - enqueue:
+        queue: =a
+        payload: 1
+        options: { chain: { then: [{ queue: =b, payload: { strict: true } }, { queue: =c }], onExit: { queue: =exit } } }
+      as: job
+    - fetch: { queues: [=a], waitMs: 0 }
+      as: a
+    - ack: { id: $job.id, fence: $a.jobs.0.fence, result: { rows: 5 } }
+    - fetch: { queues: [=b], waitMs: 0 }
+      as: b
+      gives: { jobs: [{ payload: { previous_job_id: $job.id, previous_result: { rows: 5 }, strict: true }, attempt: 1 }] }
+    - job: { id: $b.jobs.0.id }
+      gives: { chainStep: 1, chainId: $any }
+    - ack: { id: $b.jobs.0.id, fence: $b.jobs.0.fence }
+    - fetch: { queues: [=c], waitMs: 0 }
+      as: c
+      gives: { jobs: [{ payload: { previous_job_id: $b.jobs.0.id } }] }
+    - ack: { id: $c.jobs.0.id, fence: $c.jobs.0.fence }
+    - fetch: { queues: [=exit], count: 9, waitMs: 0 }
+      gives: { jobs: [{ payload: { previous_job_id: $c.jobs.0.id } }] }
+
+- name: a step can end its chain
+  steps:
+    - enqueue: { queue: =a, payload: 1, options: { chain: { then: [{ queue: =b }], onExit: { queue: =exit } } } }
+      as: job
+    - fetch: { queues: [=a], waitMs: 0 }
+      as: a
+    - ack: { id: $job.id, fence: $a.jobs.0.fence, exitChain: true }
+    - fetch: { queues: [=b], waitMs: 0 }
+      gives: { jobs: [] }
+    - fetch: { queues: [=exit], waitMs: 0 }
+      gives: { jobs: [{}] }
+
+- name: "a chain fails when a step is {is}"
+  each: [{ is: dead, verb: fail, error: broken }]
+  steps:
+    - enqueue:
+        queue: =a
+        payload: 1
+        options: { maxAttempts: 1, chain: { then: [{ queue: =b }], onFailure: { queue: =alarm, payload: { who: ops } } } }
+      as: job
+    - fetch: { queues: [=a], waitMs: 0 }
+      as: a
+    - fail: { id: $job.id, fence: $a.jobs.0.fence, error: broken }
+    - fetch: { queues: [=alarm], waitMs: 0 }
+      gives: { jobs: [{ payload: { failed_job_id: $job.id, failed_step: 0, error: broken, who: ops } }] }
+    - fetch: { queues: [=b], waitMs: 0 }
+      gives: { jobs: [] }
+
+- name: a job waits until those that it depends on are completed
+  steps:
+    - enqueueMany: { jobs: [{ queue: =first, payload: 1 }, { queue: =first, payload: 2 }] }
+      as: first
+    - enqueue: { queue: =q, payload: 3, options: { dependsOn: [$first.jobs.0.id, $first.jobs.1.id] } }
+      as: job
+    - enqueue: { queue: =q, payload: 4 }
+    - fetch: { queues: [=q], count: 9, waitMs: 0 }
+      gives: { jobs: [{ payload: 4 }] }
+    - fetch: { queues: [=first], count: 2, waitMs: 0 }
+      as: got
+    - ack: { id: $got.jobs.0.id, fence: $got.jobs.0.fence }
+    - fetch: { queues: [=q], waitMs: 0 }
+      gives: { jobs: [] }
+    - ack: { id: $got.jobs.1.id, fence: $got.jobs.1.fence }
+    - fetch: { queues: [=q], waitMs: 0 }
+      gives: { jobs: [{ id: $job.id }] }
+
+- name: "a dependency that is {is} blocks"
+  each: [{ is: pending }, { is: active }, { is: held }, { is: retrying }, { is: dead }, { is: cancelled }]
+  steps:
+    - make: { queue: =first, is: $is }
+      as: first
+    - enqueue: { queue: =q, payload: 1, options: { dependsOn: [$first.id] } }
+    - fetch: { queues: [=q], waitMs: 0 }
+      gives: { jobs: [] }
+
+- name: a dependency that is completed does not block
+  steps:
+    - make: { queue: =first, is: completed }
+      as: first
+    - enqueue: { queue: =q, payload: 1, options: { dependsOn: [$first.id] } }
+    - fetch: { queues: [=q], waitMs: 0 }
+      gives: { jobs: [{ payload: 1 }] }
+
+- name: a step completes its job and adds others at once
+  steps:
+    - make: { queue: =q, is: active }
+      as: job
+    - step: { id: $job.id, fence: $job.fence, result: { pages: 2 }, jobs: [{ queue: =pages, payload: 1 }, { queue: =pages, payload: 2 }] }
+      gives: { state: completed, jobIds: [$any, $any] }
+    - job: { id: $job.id }
+      gives: { state: completed, result: { pages: 2 } }
+    - fetch: { queues: [=pages], count: 9, waitMs: 0 }
+      as: pages
+      gives: { jobs: [{ payload: 1 }, { payload: 2 }] }
+    - job: { id: $pages.jobs.0.id }
+      gives: { parentId: $job.id }
+
+- name: a step with one wrong job does nothing
+  steps:
+    - make: { queue: =q, is: active }
+      as: job
+    - step: { id: $job.id, fence: $job.fence, jobs: [{ queue: =pages, payload: 1 }, { queue: =pages, payload: 2, options: { uniqueKey: $long:256 } }] }
+      fails: TOO_LARGE|INVALID_ARGUMENT
+    - job: { id: $job.id }
+      gives: { state: active }
+    - fetch: { queues: [=pages], waitMs: 0 }
+      gives: { jobs: [] }
+
+- name: a step can keep its job
+  steps:
+    - make: { queue: =q, is: active }
+      as: job
+    - step: { id: $job.id, fence: $job.fence, keep: true, checkpoint: { page: 2 }, jobs: [{ queue: =pages, payload: 1 }] }
+      gives: { state: active }
+    - job: { id: $job.id }
+      gives: { state: active, checkpoint: { page: 2 } }
+
+- name: a step with a request id adds its jobs once
+  steps:
+    - make: { queue: =q, is: active }
+      as: job
+    - step: { id: $job.id, fence: $job.fence, requestId: =r, jobs: [{ queue: =pages, payload: 1 }] }
+      as: one
+    - step: { id: $job.id, fence: $job.fence, requestId: =r, jobs: [{ queue: =pages, payload: 1 }] }
+      gives: { jobIds: [$one.jobIds.0] }
+    - fetch: { queues: [=pages], count: 9, waitMs: 0 }
+      gives: { jobs: [{}] }

@@ -1,0 +1,152 @@
+import { type ChildProcess, spawn } from "node:child_process";
+import { createInterface } from "node:readline";
+import { difference } from "./values.js";
+
+/** A refusal as a driver reports it. `status`: only REST, which has no reasons but codes. */
+export interface Failure {
+  reason?: string;
+  code?: string;
+  field?: string;
+  message?: string;
+  outcomeUnknown?: boolean;
+  retryAfterMs?: number;
+  status?: number;
+}
+
+export type Answer = { result: unknown } | { error: Failure };
+export type DriverEvent = Record<string, unknown> & { event: string };
+
+/** Something that does what cases say: an SDK behind its driver, or a protocol. */
+export interface Driver {
+  readonly name: string;
+  /** Undefined: it can do everything. */
+  readonly verbs?: ReadonlySet<string>;
+  request(verb: string, args: Record<string, unknown>): Promise<Answer>;
+  /** The next event that fits and was not taken yet. Rejects after `withinMs`. */
+  event(wanted: Record<string, unknown>, withinMs: number): Promise<DriverEvent>;
+  /** Forgets events that no test has taken. */
+  forget(): void;
+  close(): Promise<void>;
+}
+
+export interface Prepared {
+  command: string;
+  args?: readonly string[];
+  env?: Readonly<Record<string, string>>;
+}
+
+interface Waiting {
+  fits(event: DriverEvent): boolean;
+  take(event: DriverEvent): void;
+}
+
+/** A driver process, with the protocol of DRIVER.md. */
+export class ProcessDriver implements Driver {
+  private readonly answers = new Map<number, (answer: Answer) => void>();
+  private readonly events: DriverEvent[] = [];
+  private waiting: Waiting[] = [];
+  private lastId = 0;
+  private over: string | undefined;
+  private readonly exit: Promise<void>;
+
+  private constructor(
+    readonly name: string,
+    private readonly child: ChildProcess,
+    private readonly log: (line: string) => void,
+    private readonly heard?: (event: DriverEvent) => void,
+  ) {
+    createInterface({ input: child.stdout as NodeJS.ReadableStream }).on("line", (line) => this.receive(line));
+    createInterface({ input: child.stderr as NodeJS.ReadableStream }).on("line", (line) => log(`${name} ! ${line}`));
+    child.stdin?.on("error", () => {}); // its exit says more
+    this.exit = new Promise((resolve) => {
+      const end = (why: string): void => {
+        this.over ??= `the driver has ended: ${why}`;
+        for (const answer of this.answers.values()) answer({ error: { reason: "CRASH", message: this.over } });
+        this.answers.clear();
+        resolve();
+      };
+      child.once("error", (error) => end(error.message));
+      child.once("exit", (code, signal) => end(`exit code ${code ?? signal}`));
+    });
+  }
+
+  /** `heard` gets all events, in place of `event`. */
+  static async start(
+    name: string,
+    { command, args = [], env }: Prepared,
+    root: string,
+    log: (line: string) => void = () => {},
+    heard?: (event: DriverEvent) => void,
+  ): Promise<ProcessDriver> {
+    const child = spawn(command, [...args], {
+      cwd: root,
+      env: { ...process.env, ...env },
+      stdio: ["pipe", "pipe", "pipe"],
+    });
+    const driver = new ProcessDriver(name, child, log, heard);
+    const ready = await driver.event({ event: "ready" }, 60_000);
+    if (ready.protocol !== 1) throw new Error(`${name} speaks protocol ${String(ready.protocol)}, not 1`);
+    return driver;
+  }
+
+  request(verb: string, args: Record<string, unknown>): Promise<Answer> {
+    if (this.over !== undefined) return Promise.resolve({ error: { reason: "CRASH", message: this.over } });
+    const id = ++this.lastId;
+    const line = JSON.stringify({ id, verb, args });
+    this.log(`${this.name} < ${line}`);
+    this.child.stdin?.write(`${line}\n`);
+    return new Promise((resolve) => this.answers.set(id, resolve));
+  }
+
+  event(wanted: Record<string, unknown>, withinMs: number): Promise<DriverEvent> {
+    const fits = (event: DriverEvent): boolean => difference(event, wanted) === undefined;
+    const at = this.events.findIndex(fits);
+    if (at >= 0) return Promise.resolve(this.events.splice(at, 1)[0]);
+    return new Promise((resolve, reject) => {
+      const timer = setTimeout(() => {
+        this.waiting = this.waiting.filter((one) => one !== waiting);
+        const others = this.events.map((event) => JSON.stringify(event)).join(", ");
+        reject(new Error(`no event ${JSON.stringify(wanted)} within ${withinMs} ms; there were: ${others || "none"}`));
+      }, withinMs);
+      const take = (event: DriverEvent): void => {
+        clearTimeout(timer);
+        resolve(event);
+      };
+      const waiting = { fits, take };
+      this.waiting.push(waiting);
+    });
+  }
+
+  forget(): void {
+    this.events.length = 0;
+  }
+
+  async close(): Promise<void> {
+    this.child.stdin?.end();
+    const timer = setTimeout(() => this.child.kill("SIGKILL"), 5000);
+    await this.exit;
+    clearTimeout(timer);
+  }
+
+  private receive(line: string): void {
+    this.log(`${this.name} > ${line}`);
+    let said: { id?: number; result?: unknown; error?: Failure; event?: string };
+    try {
+      said = JSON.parse(line) as typeof said;
+    } catch {
+      this.over ??= `the driver wrote a line that is not JSON: ${line.slice(0, 200)}`;
+      return void this.child.kill();
+    }
+    if (said.event !== undefined) return this.happened(said as DriverEvent);
+    const answer = this.answers.get(said.id ?? 0);
+    this.answers.delete(said.id ?? 0);
+    answer?.(said.error ? { error: said.error } : { result: said.result });
+  }
+
+  private happened(event: DriverEvent): void {
+    if (this.heard && event.event !== "ready") return this.heard(event);
+    const at = this.waiting.findIndex((one) => one.fits(event));
+    if (at < 0 && event.event !== "told") this.events.push(event);
+    else if (at >= 0) this.waiting.splice(at, 1)[0].take(event);
+  }
+}

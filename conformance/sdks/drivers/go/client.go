@@ -1,0 +1,266 @@
+package main
+
+import (
+	"context"
+	"encoding/json"
+	"time"
+
+	"corvo.dev/corvo"
+)
+
+// args has the arguments of all verbs of a client.
+type args struct {
+	Client string
+	newJob
+	Callback *newJob
+
+	ID, Name, Message, Note, Reason, Action, Cron, Mode, OnExceed string
+	IDs                                                           []string
+
+	JobList []newJob `json:"-"` // of enqueueMany and enqueueBatch
+	Jobs    json.RawMessage
+
+	Fence        uint64 `json:",string"`
+	RequestID    string
+	Result       json.RawMessage
+	Checkpoint   json.RawMessage
+	Usage        usage
+	ExitChain    bool
+	AgentStatus  string
+	HoldReason   string
+	Keep         bool
+	Error        string
+	RetryAfterMs *float64
+	Final        bool
+	DelayMs      float64
+	Cancel       bool
+
+	Queues       []string
+	JobIDs       []string
+	Types        []string
+	Count        int
+	LeaseSeconds *float64
+	WaitMs       *float64
+	WorkerID     string
+	TimeoutMs    float64
+
+	Max, Rate int
+	WindowMs  float64
+
+	BatchID          string
+	Timezone         string
+	Overlap, CatchUp string
+	Paused           *bool
+	Filter           filter
+	MoveToQueue      string
+	Priority         corvo.Priority
+	DailyUsd         *float64
+	PerJobUsd        *float64
+}
+
+type filter struct {
+	Queue, PayloadContains, PayloadJq, UniqueKey, BatchID, ParentID, ChainID, WorkerID string
+	ErrorContains, ErrorGroup, JobIDPrefix, QueuePrefix                                string
+	State                                                                              []corvo.JobState
+	Priority                                                                           corvo.Priority
+	Tags                                                                               map[string]string
+	HasErrors                                                                          bool
+	AttemptMin, AttemptMax                                                             *int
+	CreatedAfter, CreatedBefore, ScheduledAfter, ScheduledBefore                       time.Time
+	StartedAfter, StartedBefore, CompletedAfter, CompletedBefore                       time.Time
+}
+
+func (f filter) sdk() corvo.JobFilter {
+	return corvo.JobFilter{
+		Queue: f.Queue, PayloadContains: f.PayloadContains, PayloadJQ: f.PayloadJq, UniqueKey: f.UniqueKey,
+		BatchID: f.BatchID, ParentID: f.ParentID, ChainID: f.ChainID, WorkerID: f.WorkerID, ErrorContains: f.ErrorContains,
+		ErrorGroup: f.ErrorGroup, JobIDPrefix: f.JobIDPrefix, QueuePrefix: f.QueuePrefix, States: f.State,
+		Priority: f.Priority, Tags: f.Tags, HasErrors: f.HasErrors, AttemptMin: f.AttemptMin, AttemptMax: f.AttemptMax,
+		CreatedAfter: f.CreatedAfter, CreatedBefore: f.CreatedBefore, ScheduledAfter: f.ScheduledAfter,
+		ScheduledBefore: f.ScheduledBefore, StartedAfter: f.StartedAfter, StartedBefore: f.StartedBefore,
+		CompletedAfter: f.CompletedAfter, CompletedBefore: f.CompletedBefore,
+	}
+}
+
+func (a args) options() []corvo.CallOption {
+	if a.RequestID == "" {
+		return nil
+	}
+	return []corvo.CallOption{corvo.WithRequestID(a.RequestID)}
+}
+
+// list reads `jobs` of verbs that add a list.
+func (a args) list() ([]corvo.NewJob, error) {
+	var list []newJob
+	if err := json.Unmarshal(a.Jobs, &list); err != nil {
+		return nil, err
+	}
+	return jobs(list), nil
+}
+
+type clientVerb = func(ctx context.Context, c *corvo.Client, a args) (any, error)
+
+// nothing is a verb without a result.
+func nothing(do func(ctx context.Context, c *corvo.Client, a args) error) clientVerb {
+	return func(ctx context.Context, c *corvo.Client, a args) (any, error) { return object{}, do(ctx, c, a) }
+}
+
+var clientVerbs = map[string]clientVerb{
+	"close": nothing(func(_ context.Context, c *corvo.Client, _ args) error { c.Close(); return nil }),
+	"enqueue": func(ctx context.Context, c *corvo.Client, a args) (any, error) {
+		added, err := c.Enqueue(ctx, payload(a.Queue, a.Payload), a.Options.list()...)
+		return addedOf(added), err
+	},
+	"validate": nothing(func(ctx context.Context, c *corvo.Client, a args) error {
+		_, err := c.ValidateOnly().Enqueue(ctx, payload(a.Queue, a.Payload), a.Options.list()...)
+		return err
+	}),
+	"enqueueMany": func(ctx context.Context, c *corvo.Client, a args) (any, error) {
+		list, err := a.list()
+		if err != nil {
+			return nil, err
+		}
+		added, err := c.EnqueueManyWith(ctx, list, a.options()...)
+		return object{"jobs": addedList(added)}, err
+	},
+	"enqueueBatch": func(ctx context.Context, c *corvo.Client, a args) (any, error) {
+		list, err := a.list()
+		if err != nil {
+			return nil, err
+		}
+		id, added, err := c.EnqueueBatch(ctx, list, step(a.Callback), a.options()...)
+		return object{"batchId": id, "jobs": addedList(added)}, err
+	},
+	"call": func(ctx context.Context, c *corvo.Client, a args) (any, error) {
+		if a.TimeoutMs > 0 {
+			var cancel context.CancelFunc
+			ctx, cancel = context.WithTimeout(ctx, ms(a.TimeoutMs))
+			defer cancel()
+		}
+		var result json.RawMessage
+		err := c.Call(ctx, payload(a.Queue, a.Payload), &result, a.Options.list()...)
+		return clean(object{"value": result}), err
+	},
+	"finished": func(ctx context.Context, c *corvo.Client, a args) (any, error) {
+		job, err := c.Finished(ctx, a.ID)
+		if err != nil {
+			return nil, err
+		}
+		return jobOf(job), nil
+	},
+	"job": func(ctx context.Context, c *corvo.Client, a args) (any, error) {
+		job, err := c.Job(ctx, a.ID)
+		if err != nil {
+			return nil, err
+		}
+		return jobOf(job), nil
+	},
+	"explain": func(ctx context.Context, c *corvo.Client, a args) (any, error) {
+		e, err := c.Explain(ctx, a.ID)
+		if err != nil {
+			return nil, err
+		}
+		reasons := []object{}
+		for _, reason := range e.Reasons {
+			reasons = append(reasons, object{"code": reason.Code})
+		}
+		return clean(object{"state": string(e.State), "place": e.Place, "reasons": reasons}), nil
+	},
+	"fetch": func(ctx context.Context, c *corvo.Client, a args) (any, error) {
+		o := corvo.FetchOptions{Queues: a.Queues, Count: a.Count, WorkerID: a.WorkerID}
+		if a.LeaseSeconds != nil {
+			o.Lease = ms(*a.LeaseSeconds * 1000)
+		}
+		if a.WaitMs != nil {
+			if o.Wait = ms(*a.WaitMs); o.Wait == 0 {
+				o.Wait = -1
+			}
+		}
+		fetched, err := c.Fetch(ctx, o)
+		list := []object{}
+		for _, delivery := range fetched {
+			list = append(list, deliveryOf(delivery))
+		}
+		return object{"jobs": list}, err
+	},
+	"ack": func(ctx context.Context, c *corvo.Client, a args) (any, error) {
+		acked, err := c.Ack(ctx, a.ID, corvo.AckOptions{
+			Fence: a.Fence, Result: value(a.Result), Checkpoint: value(a.Checkpoint), Usage: a.Usage.sdk(),
+			ExitChain: a.ExitChain, AgentStatus: a.AgentStatus, HoldReason: a.HoldReason,
+		}, a.options()...)
+		return clean(object{"state": string(acked.State), "holdReason": acked.HoldReason}), err
+	},
+	"fail": func(ctx context.Context, c *corvo.Client, a args) (any, error) {
+		o := corvo.FailOptions{Fence: a.Fence, Final: a.Final}
+		if a.RetryAfterMs != nil {
+			after := ms(*a.RetryAfterMs)
+			o.RetryAfter = &after
+		}
+		failed, err := c.Fail(ctx, a.ID, a.Error, o, a.options()...)
+		return object{"status": string(failed.State), "attemptsRemaining": failed.AttemptsRemaining}, err
+	},
+	"release": nothing(func(ctx context.Context, c *corvo.Client, a args) error {
+		return c.Release(ctx, a.ID, corvo.ReleaseOptions{
+			Fence: a.Fence, Checkpoint: value(a.Checkpoint), Delay: ms(a.DelayMs), Cancel: a.Cancel, Reason: a.Reason,
+		}, a.options()...)
+	}),
+	"heartbeat": func(ctx context.Context, c *corvo.Client, a args) (any, error) {
+		var given map[string]struct {
+			Fence                uint64 `json:",string"`
+			Progress, Checkpoint json.RawMessage
+		}
+		if err := json.Unmarshal(a.Jobs, &given); err != nil {
+			return nil, err
+		}
+		beats := make(map[string]corvo.Beat)
+		for id, beat := range given {
+			beats[id] = corvo.Beat{Fence: beat.Fence, Progress: value(beat.Progress), Checkpoint: value(beat.Checkpoint)}
+		}
+		beaten, err := c.Heartbeat(ctx, beats)
+		result := object{}
+		for id, one := range beaten {
+			result[id] = object{"status": map[bool]string{true: "cancel", false: "ok"}[one.Lost]}
+		}
+		return object{"jobs": result}, err
+	},
+	"step": func(ctx context.Context, c *corvo.Client, a args) (any, error) {
+		var list []newJob
+		if len(a.Jobs) > 0 {
+			if err := json.Unmarshal(a.Jobs, &list); err != nil {
+				return nil, err
+			}
+		}
+		given := stepArgs{list, a.Checkpoint, a.Usage, a.Keep, a.Result, a.AgentStatus, a.HoldReason}
+		stepped, err := c.Step(ctx, a.ID, a.Fence, given.sdk(), a.options()...)
+		return steppedOf(stepped), err
+	},
+	"retry":   nothing(func(ctx context.Context, c *corvo.Client, a args) error { return c.Retry(ctx, a.ID, a.options()...) }),
+	"hold":    nothing(func(ctx context.Context, c *corvo.Client, a args) error { return c.Hold(ctx, a.ID, a.options()...) }),
+	"approve": nothing(func(ctx context.Context, c *corvo.Client, a args) error { return c.Approve(ctx, a.ID, a.options()...) }),
+	"delete":  nothing(func(ctx context.Context, c *corvo.Client, a args) error { return c.Delete(ctx, a.ID, a.options()...) }),
+	"cancel": func(ctx context.Context, c *corvo.Client, a args) (any, error) {
+		wasActive, err := c.Cancel(ctx, a.ID, a.options()...)
+		return object{"status": map[bool]string{true: "cancelling", false: "cancelled"}[wasActive]}, err
+	},
+	"reject": nothing(func(ctx context.Context, c *corvo.Client, a args) error { return c.Reject(ctx, a.ID, a.Note) }),
+	"revise": nothing(func(ctx context.Context, c *corvo.Client, a args) error {
+		return c.Revise(ctx, a.ID, corvo.Revision{Payload: value(a.Payload), Checkpoint: value(a.Checkpoint), Note: a.Note})
+	}),
+	"move": nothing(func(ctx context.Context, c *corvo.Client, a args) error { return c.Move(ctx, a.ID, a.Queue) }),
+	"events": func(ctx context.Context, c *corvo.Client, a args) (any, error) {
+		events := []object{}
+		for event, err := range c.Subscribe(ctx, corvo.EventFilter{Queues: a.Queues, JobIDs: a.JobIDs, Types: a.Types}) {
+			if err != nil {
+				return nil, err
+			}
+			events = append(events, clean(object{
+				"seq": fence(event.Seq), "type": event.Type, "jobId": event.JobID, "queue": event.Queue,
+				"attempt": int64(event.Attempt), "reason": event.Reason,
+			}))
+			if len(events) >= a.Count {
+				break
+			}
+		}
+		return object{"events": events}, nil
+	},
+}

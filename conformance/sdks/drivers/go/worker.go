@@ -1,0 +1,300 @@
+package main
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"strconv"
+	"time"
+
+	"corvo.dev/corvo"
+)
+
+// run is a delivery whose handler waits for the runner.
+type run struct {
+	ctx      context.Context
+	delivery *corvo.Delivery
+	outcome  chan outcome
+}
+
+// runsKept is after how many more a run is forgotten.
+const runsKept = 10_000
+
+// workerArgs has the arguments of all verbs of a worker.
+type workerArgs struct {
+	Client, Worker, Run string
+	Options             workerOptions
+	Handlers            []struct {
+		Queue            string
+		HandlerTimeoutMs *float64
+	}
+	Outcome outcome
+	Value   json.RawMessage
+	Usage   usage
+	Ms      float64
+	stepArgs
+}
+
+type workerOptions struct {
+	Concurrency, Prefetch                   *float64
+	LeaseSeconds, WaitMs, ShutdownTimeoutMs *float64
+	Order, WorkerID, Hostname               *string
+}
+
+func (o workerOptions) list() []corvo.WorkerOption {
+	list := []corvo.WorkerOption{corvo.WithSignals(false)}
+	if o.Concurrency != nil {
+		list = append(list, corvo.WithConcurrency(whole("concurrency", *o.Concurrency)))
+	}
+	if o.Prefetch != nil {
+		list = append(list, corvo.WithPrefetch(whole("prefetch", *o.Prefetch)))
+	}
+	if o.LeaseSeconds != nil {
+		list = append(list, corvo.WithLease(ms(*o.LeaseSeconds*1000)))
+	}
+	if o.WaitMs != nil {
+		list = append(list, corvo.WithWait(ms(*o.WaitMs)))
+	}
+	if o.ShutdownTimeoutMs != nil {
+		list = append(list, corvo.WithShutdownTimeout(ms(*o.ShutdownTimeoutMs)))
+	}
+	if o.Order != nil && *o.Order == "strict" {
+		list = append(list, corvo.WithStrictOrder())
+	}
+	if o.WorkerID != nil {
+		list = append(list, corvo.WithWorkerID(*o.WorkerID))
+	}
+	if o.Hostname != nil {
+		list = append(list, corvo.WithHostname(*o.Hostname))
+	}
+	return list
+}
+
+type outcome struct {
+	Return json.RawMessage
+	Throw  *string
+	Retry  *struct {
+		AfterMs float64
+		Cause   string
+	}
+	Snooze   *struct{ DelayMs float64 }
+	Discard  *struct{ Cause string }
+	Cancel   *struct{ Reason string }
+	Release  *struct{}
+	Continue *iteration
+	Hold     *struct {
+		Reason string
+		iteration
+	}
+	Done *iteration
+}
+
+type iteration struct {
+	Checkpoint, Result json.RawMessage
+	Usage              usage
+}
+
+func (i iteration) sdk() corvo.Iteration {
+	return corvo.Iteration{Checkpoint: value(i.Checkpoint), Result: value(i.Result), Usage: i.Usage.sdk()}
+}
+
+// end is what the handler returns.
+func (o outcome) end(ctx context.Context, delivery *corvo.Delivery) error {
+	switch {
+	case o.Throw != nil:
+		return errors.New(*o.Throw)
+	case o.Retry != nil:
+		return corvo.RetryAfter(ms(o.Retry.AfterMs), errors.New(o.Retry.Cause))
+	case o.Snooze != nil:
+		return corvo.Snooze(ms(o.Snooze.DelayMs))
+	case o.Discard != nil:
+		return corvo.Discard(errors.New(o.Discard.Cause))
+	case o.Cancel != nil:
+		return corvo.Cancel(o.Cancel.Reason)
+	case o.Release != nil:
+		return corvo.Release()
+	case o.Continue != nil:
+		return corvo.Continue(o.Continue.sdk())
+	case o.Hold != nil:
+		return corvo.Hold(o.Hold.Reason, o.Hold.iteration.sdk())
+	case o.Done != nil:
+		_, err := delivery.Step(ctx, corvo.Step{Result: value(o.Done.Result), Usage: o.Done.Usage.sdk()})
+		return err
+	}
+	return delivery.SetResult(value(o.Return))
+}
+
+var workerVerbs map[string]func(d *driver, raw json.RawMessage) (any, error)
+
+func init() {
+	workerVerbs = map[string]func(d *driver, raw json.RawMessage) (any, error){
+		"connect": (*driver).connect,
+		"work":    withArgs((*driver).work),
+		"stop": withArgs(func(d *driver, a workerArgs) (any, error) {
+			d.mu.Lock()
+			defer d.mu.Unlock()
+			if worker := d.workers[a.Worker]; worker != nil {
+				worker.Stop()
+				return object{}, nil
+			}
+			return nil, fmt.Errorf("there is no worker %q", a.Worker)
+		}),
+		"finish": withRun(func(r *run, a workerArgs) (any, error) { r.outcome <- a.Outcome; return object{}, nil }),
+		"checkpoint": withRun(func(r *run, a workerArgs) (any, error) {
+			return object{}, r.delivery.Checkpoint(r.ctx, value(a.Value))
+		}),
+		"progress": withRun(func(r *run, a workerArgs) (any, error) {
+			return object{}, r.delivery.Progress(r.ctx, value(a.Value))
+		}),
+		"usage": withRun(func(r *run, a workerArgs) (any, error) {
+			over, err := r.delivery.Usage(r.ctx, a.Usage.sdk())
+			return object{"over": over}, err
+		}),
+		"block": withRun(func(r *run, a workerArgs) (any, error) {
+			go time.Sleep(ms(a.Ms)) // a goroutine that blocks holds up no other handler
+			return object{}, nil
+		}),
+	}
+	// `step` of a client has an ID, that of a worker a run.
+	byID := clientVerbs["step"]
+	workerVerbs["step"] = func(d *driver, raw json.RawMessage) (any, error) {
+		var which struct{ Run string }
+		if err := json.Unmarshal(raw, &which); err != nil {
+			return nil, err
+		}
+		if which.Run != "" {
+			return withRun(func(r *run, a workerArgs) (any, error) {
+				a.stepArgs.Usage = a.Usage
+				stepped, err := r.delivery.Step(r.ctx, a.stepArgs.sdk())
+				return steppedOf(stepped), err
+			})(d, raw)
+		}
+		var a args
+		if err := json.Unmarshal(raw, &a); err != nil {
+			return nil, err
+		}
+		client, err := d.client(a.Client)
+		if err != nil {
+			return nil, err
+		}
+		return byID(context.Background(), client, a)
+	}
+}
+
+func withArgs(do func(d *driver, a workerArgs) (any, error)) func(d *driver, raw json.RawMessage) (any, error) {
+	return func(d *driver, raw json.RawMessage) (any, error) {
+		var a workerArgs
+		if err := json.Unmarshal(raw, &a); err != nil {
+			return nil, err
+		}
+		return do(d, a)
+	}
+}
+
+func withRun(do func(r *run, a workerArgs) (any, error)) func(d *driver, raw json.RawMessage) (any, error) {
+	return withArgs(func(d *driver, a workerArgs) (any, error) {
+		d.mu.Lock()
+		r := d.runs[a.Run]
+		d.mu.Unlock()
+		if r == nil {
+			return nil, fmt.Errorf("there is no run %q", a.Run)
+		}
+		return do(r, a)
+	})
+}
+
+func (d *driver) connect(raw json.RawMessage) (any, error) {
+	var a struct {
+		Client, URL, APIKey string
+		TimeoutMs           *float64
+		Tries               *float64
+	}
+	if err := json.Unmarshal(raw, &a); err != nil {
+		return nil, err
+	}
+	var options []corvo.ClientOption
+	if a.URL != "" {
+		options = append(options, corvo.WithURL(a.URL))
+	}
+	if a.APIKey != "" {
+		options = append(options, corvo.WithAPIKey(a.APIKey))
+	}
+	if a.TimeoutMs != nil {
+		options = append(options, corvo.WithTimeout(ms(*a.TimeoutMs)))
+	}
+	if a.Tries != nil {
+		options = append(options, corvo.WithTries(whole("tries", *a.Tries)))
+	}
+	client, err := corvo.Connect(options...)
+	if err != nil {
+		return nil, err
+	}
+	if a.Client == "" {
+		a.Client = "main"
+	}
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.clients[a.Client] = client
+	return object{}, nil
+}
+
+func (d *driver) work(a workerArgs) (any, error) {
+	client, err := d.client(a.Client)
+	if err != nil {
+		return nil, err
+	}
+	told := corvo.WithOnEvent(func(e corvo.WorkerEvent) {
+		line := object{"event": "told", "worker": a.Worker, "type": string(e.Type)}
+		if e.Job != nil {
+			line["jobId"] = e.Job.ID
+		}
+		d.write(line)
+	})
+	worker := corvo.NewWorker(client, append(a.Options.list(), told)...)
+	for _, handler := range a.Handlers {
+		var options []corvo.HandlerOption
+		if handler.HandlerTimeoutMs != nil {
+			options = append(options, corvo.WithHandlerTimeout(ms(*handler.HandlerTimeoutMs)))
+		}
+		corvo.HandleQueue(worker, handler.Queue, func(ctx context.Context, job *corvo.Job[any]) error {
+			return d.handle(ctx, a.Worker, job.Delivery)
+		}, options...)
+	}
+	d.mu.Lock()
+	d.workers[a.Worker] = worker
+	d.mu.Unlock()
+	go func() {
+		line := object{"event": "stopped", "worker": a.Worker}
+		if err := worker.Run(context.Background()); err != nil {
+			line["error"] = errorOf(err)
+		}
+		d.write(line)
+	}()
+	return object{}, nil
+}
+
+// handle reports a delivery and waits for its outcome, also after its context has ended.
+func (d *driver) handle(ctx context.Context, worker string, delivery *corvo.Delivery) error {
+	r := &run{ctx: ctx, delivery: delivery, outcome: make(chan outcome, 1)}
+	d.mu.Lock()
+	d.started++
+	name := strconv.Itoa(d.started)
+	d.runs[name] = r
+	delete(d.runs, strconv.Itoa(d.started-runsKept))
+	d.mu.Unlock()
+	d.write(object{"event": "started", "worker": worker, "run": name, "job": deliveryOf(delivery)})
+	var o outcome
+	select {
+	case o = <-r.outcome:
+	case <-ctx.Done():
+		reason := object{"event": "cancelled", "worker": worker, "run": name}
+		var cause *corvo.Error
+		if errors.As(context.Cause(ctx), &cause) {
+			reason["reason"] = string(cause.Reason)
+		}
+		d.write(reason)
+		o = <-r.outcome
+	}
+	return o.end(ctx, delivery)
+}

@@ -1,0 +1,153 @@
+"""Between the words of the protocol and those of the SDK."""
+
+from __future__ import annotations
+
+import re
+import traceback
+from dataclasses import fields, is_dataclass
+from datetime import datetime
+from typing import Any
+
+import corvo
+from corvo.search import JobFilter
+
+_SECONDS = {"backoff_base", "backoff_max", "delay", "expire_after", "iteration_timeout", "timeout", "wait"}
+
+
+def snake(name: str) -> str:
+    return re.sub(r"([A-Z])", lambda upper: f"_{upper[1].lower()}", name)
+
+
+def camel(name: str) -> str:
+    return re.sub(r"_([a-z])", lambda lower: lower[1].upper(), name)
+
+
+def keywords(words: dict[str, Any]) -> dict[str, Any]:
+    """Arguments with Python's names. Milliseconds become seconds."""
+    found = {}
+    for name, value in words.items():
+        python = snake(name)
+        if python.endswith("_ms"):
+            found[python.removesuffix("_ms")] = value / 1000
+        elif python.endswith("_seconds"):
+            found[python.removesuffix("_seconds")] = value
+        elif python.endswith(("_at", "_after", "_before")) and isinstance(value, str):
+            found[python] = datetime.fromisoformat(value)
+        else:
+            found[python] = value
+    return found
+
+
+def options(words: dict[str, Any] | None) -> Any:
+    """Options of a job."""
+    found = keywords(words or {})
+    if "agent" in found:
+        found["agent"] = corvo.Agent(**keywords(found["agent"]))
+    if "chain" in found:
+        chain = keywords(found["chain"])
+        chain["then"] = [step(one) for one in chain["then"]]
+        for name in ("on_failure", "on_exit"):
+            if name in chain:
+                chain[name] = step(chain[name])
+        found["chain"] = corvo.Chain(**chain)
+    return found
+
+
+def step(words: dict[str, Any]) -> corvo.Step:
+    return corvo.Step(words["queue"], **{name: words[name] for name in ("payload",) if name in words})
+
+
+def callback(words: dict[str, Any] | None) -> corvo.Callback | None:
+    return corvo.Callback(words["queue"], *([words["payload"]] if "payload" in words else [])) if words else None
+
+
+def new_job(words: dict[str, Any]) -> corvo.NewJob:
+    return corvo.add(words["queue"], words.get("payload"), **options(words.get("options")))
+
+
+def usage(words: dict[str, Any] | None) -> corvo.Usage | None:
+    return corvo.Usage(**keywords(words)) if words else None
+
+
+def step_words(words: dict[str, Any]) -> dict[str, Any]:
+    """Arguments of `step`, of a client and of a job."""
+    found = {name: words[name] for name in ("checkpoint", "result", "keep") if name in words}
+    return {**found, "add": [new_job(one) for one in words.get("jobs", [])], "usage": usage(words.get("usage"))}
+
+
+def job_filter(words: dict[str, Any]) -> JobFilter:
+    return JobFilter(**keywords(words))
+
+
+def added(job: corvo.Enqueued) -> dict[str, Any]:
+    return {"id": job.id, "duplicate": job.duplicate}
+
+
+def delivery(job: corvo.FetchedJob[Any]) -> dict[str, Any]:
+    agent = job.agent
+    return clean(
+        {
+            "id": job.id,
+            "queue": job.queue,
+            "attempt": job.attempt,
+            "maxAttempts": job.max_attempts,
+            "leaseSeconds": job.lease,
+            "fence": str(job.fence),
+            "payload": job.payload,
+            "checkpoint": job.last_checkpoint,
+            "tags": job.tags,
+            "releases": job.releases,
+            "revisionNote": job.revision_note,
+            "agent": agent and {"iteration": agent.iteration, "totalCostUsd": agent.total_cost_usd},
+        }
+    )
+
+
+def view(info: Any) -> dict[str, Any]:
+    """A dataclass of the SDK with the protocol's names."""
+    found: dict[str, Any] = {}
+    for field in fields(info):
+        value = getattr(info, field.name)
+        if field.name.endswith("_json"):
+            name = field.name.removesuffix("_json")
+            found[name] = getattr(info, name, None)
+        elif field.name in ("backoff_base", "backoff_max"):
+            found[f"{camel(field.name)}Ms"] = round(value * 1000)
+        elif field.name in ("fence", "seq"):
+            found[field.name] = None if value is None else str(value)
+        else:
+            found[camel(field.name)] = plain(value)
+    return clean(found)
+
+
+def plain(value: Any) -> Any:
+    if isinstance(value, datetime):
+        return value.isoformat().replace("+00:00", "Z")
+    if is_dataclass(value):
+        return view(value)
+    return [plain(one) for one in value] if isinstance(value, list) else value
+
+
+def clean(words: dict[str, Any]) -> dict[str, Any]:
+    """Without what has no value."""
+    return {name: value for name, value in words.items() if value is not None and value != ""}
+
+
+def error_words(error: BaseException) -> dict[str, Any]:
+    if isinstance(error, corvo.CorvoError):
+        return clean(
+            {
+                "reason": error.reason,
+                "code": error.code,
+                "message": str(error),
+                "field": error.field,
+                "retryAfterMs": round(error.retry_after * 1000) if error.retry_after else None,
+                "outcomeUnknown": error.outcome_unknown or None,
+            }
+        )
+    if isinstance(error, NotImplementedError):
+        return {"reason": "UNSUPPORTED", "message": str(error)}
+    place = traceback.extract_tb(error.__traceback__)[-1].filename
+    if isinstance(error, (ValueError, TypeError)) and "/corvo/" in place:
+        return {"reason": "INVALID_ARGUMENT", "message": str(error)}
+    return {"reason": "CRASH", "message": "".join(traceback.format_exception(error))}

@@ -1,0 +1,151 @@
+"""Verbs of a worker."""
+
+from __future__ import annotations
+
+import asyncio
+import time
+from collections.abc import Awaitable, Callable
+from itertools import count
+from typing import Any
+
+from words import delivery, error_words, keywords, step_words, usage, view
+
+import corvo
+
+Args = dict[str, Any]
+Say = Callable[[Args], None]
+RUNS_KEPT = 10_000
+
+
+class Run:
+    """A handler that waits for the runner."""
+
+    def __init__(self, job: corvo.Job[Any]) -> None:
+        self.job = job
+        self.commands: asyncio.Queue[Args] = asyncio.Queue()
+
+    async def serve(self, cancelled: Callable[[str | None], None]) -> Any:
+        while True:
+            try:
+                command = await self.commands.get()
+            except asyncio.CancelledError:
+                cancelled(self.job.cancelled)
+                continue
+            if "block" not in command:
+                return outcome(command)
+            time.sleep(command["block"] / 1000)  # noqa: ASYNC251 - the event loop shall stand still
+
+
+def outcome(words: Args) -> Any:
+    """What the handler returns, or raises."""
+    ((kind, value),) = words.items()
+    if kind == "return":
+        return value
+    if kind == "throw":
+        raise RuntimeError(value)
+    given = keywords(value)
+    if "usage" in given:
+        given["usage"] = usage(value["usage"])
+    match kind:
+        case "retry":
+            return corvo.Retry(given.get("after"), value.get("cause", ""))
+        case "snooze":
+            return corvo.Snooze(**given)
+        case "discard":
+            return corvo.Discard(value.get("cause", ""))
+        case "cancel":
+            return corvo.Cancel(**given)
+        case "release":
+            return corvo.Release(**given)
+        case "continue":
+            return corvo.Continue(**given)
+        case "hold":
+            return corvo.Hold(**given)
+        case "done":
+            return corvo.Done(**given)
+    raise NotImplementedError(f"outcome {kind}")
+
+
+def verbs(
+    clients: dict[str, corvo.Client], say: Say, step_of_client: Callable[[Args], Awaitable[Args]]
+) -> dict[str, Callable[[Args], Awaitable[Any]]]:
+    """By their names."""
+    runs: dict[str, Run] = {}
+    workers: dict[str, corvo.Worker] = {}
+    tasks: set[asyncio.Task[None]] = set()
+    numbers = count(1)
+
+    def handler(worker: str, words: Args) -> corvo.JobDefinition[Any, Any]:
+        @corvo.job(words["queue"], **keywords({name: value for name, value in words.items() if name != "queue"}))
+        async def handle(payload: Any, job: corvo.Job[Any]) -> Any:
+            name = str(next(numbers))
+            runs[name] = run = Run(job)
+            runs.pop(str(int(name) - RUNS_KEPT), None)
+            say({"event": "started", "worker": worker, "run": name, "job": delivery(job)})
+            return await run.serve(
+                lambda reason: say({"event": "cancelled", "worker": worker, "run": name, "reason": reason})
+            )
+
+        return handle
+
+    async def work(args: Args) -> None:
+        name = args["worker"]
+
+        def told(event: corvo.WorkerEvent) -> None:
+            job = {"jobId": event.job.id} if event.job else {}
+            say({"event": "told", "worker": name, "type": event.type, **job})
+
+        worker = corvo.Worker(
+            clients[args.get("client", "main")],
+            [handler(name, one) for one in args["handlers"]],
+            on_event=told,
+            **{"signals": False, **keywords(args.get("options") or {})},
+        )
+        workers[name] = worker
+        task = asyncio.create_task(watch(name, worker))
+        tasks.add(task)
+        task.add_done_callback(tasks.discard)
+        await asyncio.sleep(0)  # now it runs
+
+    async def watch(name: str, worker: corvo.Worker) -> None:
+        error = {}
+        try:
+            await worker.run()
+        except Exception as thrown:  # noqa: BLE001 - the runner shall know
+            error = {"error": error_words(thrown)}
+        say({"event": "stopped", "worker": name, **error})
+
+    async def stop(args: Args) -> None:
+        workers[args["worker"]].stop()
+
+    async def finish(args: Args) -> None:
+        runs[args["run"]].commands.put_nowait(args["outcome"])
+
+    async def block(args: Args) -> None:
+        run = runs[args["run"]]
+        asyncio.get_running_loop().call_later(0.01, run.commands.put_nowait, {"block": args["ms"]})
+
+    async def checkpoint(args: Args) -> None:
+        await runs[args["run"]].job.checkpoint(args["value"])
+
+    async def progress(args: Args) -> None:
+        await runs[args["run"]].job.progress(args["value"])
+
+    async def report_usage(args: Args) -> Args:
+        return {"over": await runs[args["run"]].job.usage(usage(args["usage"]) or corvo.Usage())}
+
+    async def step(args: Args) -> Args:
+        if "run" not in args:
+            return await step_of_client(args)
+        return view(await runs[args["run"]].job.step(**step_words(args)))
+
+    return {
+        "work": work,
+        "stop": stop,
+        "finish": finish,
+        "block": block,
+        "checkpoint": checkpoint,
+        "progress": progress,
+        "usage": report_usage,
+        "step": step,
+    }

@@ -1,0 +1,82 @@
+import { agent, type JobContext, outcome, Worker, type WorkerEvent } from "@corvo/sdk";
+import { type Args, clientOf, clientVerbs, delivery, newJob, UnsupportedVerb } from "./client-verbs.js";
+import { described } from "./main.js";
+
+interface Run {
+  context: JobContext;
+  finish(outcome: Args): void;
+}
+
+const workers = new Map<string, Worker>();
+const runs = new Map<string, Run>();
+/** After so many more, a run is forgotten. */
+const runsKept = 10_000;
+let started = 0;
+
+function runOf({ run }: Args): Run {
+  const found = runs.get(run);
+  if (!found) throw new Error(`no run "${run}"`);
+  return found;
+}
+
+/** What a handler returns or throws for an outcome of DRIVER.md. */
+function ended(wanted: Args): unknown {
+  const [kind] = Object.keys(wanted);
+  const { result, reason, ...options } = typeof wanted[kind] === "object" ? (wanted[kind] ?? {}) : ({} as Args);
+  if (kind === "return") return wanted.return;
+  if (kind === "throw") throw new Error(wanted.throw);
+  if (kind === "retry") return outcome.retry({ ...options, cause: options.cause && new Error(options.cause) });
+  if (kind === "snooze") return outcome.snooze({ delayMs: options.delayMs, reason });
+  if (kind === "discard") throw outcome.discard(options);
+  if (kind === "cancel") return outcome.cancel({ reason });
+  if (kind === "release") return outcome.release();
+  if (kind === "continue") return agent.continue(options);
+  if (kind === "hold") return agent.hold(reason, options);
+  if (kind === "done") return agent.done(result, options);
+  throw new UnsupportedVerb(kind);
+}
+
+export function workerVerbs(say: (line: object) => void): Record<string, (args: Args) => unknown> {
+  /** Reports the job, and waits to be told how its handler ends. */
+  const handler = (worker: string) => async (_payload: unknown, context: JobContext) => {
+    const run = String(++started);
+    runs.delete(String(started - runsKept));
+    const wanted = new Promise<Args>((finish) => runs.set(run, { context, finish }));
+    context.signal.addEventListener("abort", () =>
+      say({ event: "cancelled", worker, run, reason: (context.signal.reason as { reason?: string }).reason }),
+    );
+    say({ event: "started", worker, run, job: delivery(context.job) });
+    return ended(await wanted);
+  };
+  return {
+    work({ worker: name, options, handlers, ...args }) {
+      const onEvent = ({ type, ...more }: WorkerEvent): void =>
+        say({ event: "told", worker: name, type, jobId: "job" in more ? more.job.id : undefined });
+      const worker = new Worker(clientOf(args), { ...options, onEvent });
+      for (const { queue, handlerTimeoutMs } of handlers) {
+        worker.handle(queue, handler(name), { handlerTimeoutMs });
+      }
+      workers.set(name, worker);
+      worker.run().then(
+        () => say({ event: "stopped", worker: name }),
+        (error) => say({ event: "stopped", worker: name, error: described(error) }),
+      );
+    },
+    stop: ({ worker }) => workers.get(worker)?.stop(),
+    finish: (args) => runOf(args).finish(args.outcome),
+    checkpoint: (args) => runOf(args).context.checkpoint(args.value),
+    progress: (args) => runOf(args).context.progress(args.value),
+    usage: async (args) => ({ over: await runOf(args).context.usage(args.usage) }),
+    step: ({ run, ...step }) =>
+      run === undefined
+        ? clientVerbs.step(step)
+        : runOf({ run }).context.step({ ...step, jobs: step.jobs?.map(newJob) }),
+    block(args) {
+      runOf(args);
+      setImmediate(() => {
+        const untilMs = performance.now() + args.ms;
+        while (performance.now() < untilMs);
+      });
+    },
+  };
+}

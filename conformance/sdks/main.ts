@@ -1,0 +1,34 @@
+import { writeFileSync } from "node:fs";
+import { parseArgs } from "node:util";
+import { plants } from "./plants.js";
+import { table } from "./report.js";
+import { driverNames, runSuite } from "./suite.js";
+
+/** The command line of `run.mjs`. Resolves with the exit code. */
+export async function main(argv: readonly string[]): Promise<number> {
+  const { values } = parseArgs({
+    args: [...argv],
+    options: {
+      driver: { type: "string" },
+      text: { type: "string", short: "t" },
+      verbose: { type: "boolean", short: "v" },
+      json: { type: "string" },
+      plant: { type: "string" },
+    },
+  });
+  const drivers = values.driver?.split(",") ?? driverNames();
+  if (values.plant !== undefined && !(values.plant in plants)) {
+    process.stderr.write(`error: unknown bug "${values.plant}"\nhint:  ${Object.keys(plants).join(", ")}\n`);
+    return 2;
+  }
+  const report = await runSuite({
+    drivers,
+    text: values.text,
+    plant: values.plant === undefined ? undefined : plants[values.plant],
+    onWrong: (driver, name, why) => process.stderr.write(`${driver}: ${name}\n    ${why}\n`),
+    log: values.verbose ? (line) => process.stderr.write(`${line}\n`) : undefined,
+  });
+  process.stdout.write(`${table(report)}\n`);
+  if (values.json) writeFileSync(values.json, `${JSON.stringify(report, null, 2)}\n`);
+  return report.some(({ wrong }) => wrong.length > 0) ? 1 : 0;
+}

@@ -1,0 +1,177 @@
+import { setTimeout as sleep } from "node:timers/promises";
+import { reasons } from "@corvo/protocol";
+import type { Bed } from "./bed.js";
+import type { Case, Step } from "./case.js";
+import type { Answer, Driver, Failure } from "./driver.js";
+import { difference, filled, type Scope } from "./values.js";
+
+type Args = Record<string, unknown>;
+type Made = Record<string, unknown>;
+
+const eventMs = 15_000;
+const eventuallyMs = 15_000;
+/** For a job that is there: only a busy machine needs it. */
+const fetchMs = 10_000;
+let played = 0;
+
+/** Verbs of the runner, which no driver knows. */
+const own: Record<string, (player: Player, args: Args) => Promise<unknown>> = {
+  /** Moves the server's clock. Workers are only waited for with `settle: true`. */
+  advance: ({ bed, scope }, { ms, value = ms, less = 0, settle = false }) =>
+    bed.advance(Number(value) - Number(less), settle === true).then((nowMs) => (scope.nowMs = nowMs)),
+  /** Waits for an event of the driver. */
+  event: ({ driver }, { withinMs = eventMs, ...wanted }) => driver.event(wanted, Number(withinMs)),
+  /** Waits in real time, where a thing must not happen. */
+  pause: (_, { value }) => sleep(Number(value)),
+  /** What the network does from now on; see `proxy.ts`. */
+  net: async ({ bed }, args) => bed.net.set(args),
+  /** Adds a job and brings it into a state. */
+  make: (player, args) => player.make(args),
+};
+
+export const ownVerbs: ReadonlySet<string> = new Set([...Object.keys(own), "do"]);
+
+/** Plays a case with a driver. Returns why it failed; undefined: everything was as expected. */
+export async function play(one: Case, driver: Driver, bed: Bed): Promise<string | undefined> {
+  const prefix = `c${++played}-`;
+  const names = new Set<string>();
+  const scope: Scope = {
+    values: {},
+    nowMs: await bed.advance(0, false),
+    own(name) {
+      names.add(prefix + name);
+      return prefix + name;
+    },
+  };
+  for (const [name, value] of Object.entries(one.given)) scope.values[name] = filled(value, scope);
+  const player = new Player(driver, bed, scope);
+  driver.forget();
+  let at = 0;
+  try {
+    for (const step of one.steps) {
+      at++;
+      const why = await player.run(step);
+      if (why !== undefined) return `step ${at}, ${step.verb}: ${why}`;
+    }
+    return undefined;
+  } catch (thrown) {
+    return `step ${at}: ${(thrown as Error).message}`;
+  } finally {
+    bed.net.set({});
+    await player.end();
+    await bed.clean([...[...names].map((name) => `queues/${name}`), ...player.made]);
+  }
+}
+
+class Player {
+  private readonly workers = new Set<string>();
+  /** Paths of what does not end with its queue. */
+  readonly made = new Set<string>();
+
+  constructor(
+    readonly driver: Driver,
+    readonly bed: Bed,
+    readonly scope: Scope,
+  ) {}
+
+  async run(step: Step): Promise<string | undefined> {
+    const untilMs = performance.now() + eventuallyMs;
+    for (;;) {
+      const why = await this.once(step);
+      if (why === undefined || !step.eventually || performance.now() > untilMs) return why;
+      await sleep(10);
+    }
+  }
+
+  private async once(step: Step): Promise<string | undefined> {
+    const { as, gives, fails } = step;
+    const args = filled(step.args, this.scope) as Args;
+    if (step.verb === "fetch" && !expectsNothing(gives)) args.waitMs = fetchMs;
+    const runner = own[step.verb];
+    const answer = runner ? { result: await runner(this, args) } : await this.request(step.verb, args);
+    if ("error" in answer)
+      return fails ? wrongFailure(answer.error, this.reasonsOf(fails)) : `refused: ${JSON.stringify(answer.error)}`;
+    if (fails) return `accepted with ${JSON.stringify(answer.result)}, not refused as ${fails.reason}`;
+    if (as !== undefined) this.scope.values[as] = answer.result;
+    return gives === undefined ? undefined : difference(answer.result, filled(gives, this.scope));
+  }
+
+  /** Reasons can be values of the row, with alternatives after them. */
+  private reasonsOf({ reason, field }: NonNullable<Step["fails"]>): { reason: string; field?: string } {
+    const all = reason.split("|").map((one) => filled(one, this.scope));
+    return { reason: all.join("|"), field: (filled(field, this.scope) ?? undefined) as string | undefined };
+  }
+
+  private request(verb: string, args: Args): Promise<Answer> {
+    if (verb === "do") {
+      const { verb: named, ...more } = args;
+      return this.request(String(named), more);
+    }
+    if (verb === "schedules.put") this.made.add(`schedules/${args.name}`);
+    if (verb === "budgets.set") this.made.add(`budgets/queue/${args.queue}`);
+    if (verb === "connect") return this.driver.request(verb, { url: this.bed.url, ...args });
+    if (verb === "work") {
+      const options = { signals: false, shutdownTimeoutMs: 100, ...(args.options as object) };
+      this.workers.add(String(args.worker));
+      return this.driver.request(verb, { ...args, options });
+    }
+    return this.driver.request(verb, args);
+  }
+
+  /** `{ queue, is, options, payload }`: a job in the state `is`. */
+  async make({ queue, is, options = {}, payload = {} }: Args): Promise<Made> {
+    const later = is === "scheduled" ? { scheduledAt: new Date(this.scope.nowMs + 3_600_000).toISOString() } : {};
+    const once = is === "dead" ? { maxAttempts: 1 } : {};
+    const made = await this.must("enqueue", { queue, payload, options: { ...later, ...once, ...(options as object) } });
+    const id = made.id;
+    if (is === "held" || is === "cancelled") await this.must(is === "held" ? "hold" : "cancel", { id });
+    if (!["active", "retrying", "dead", "completed"].includes(String(is))) return made;
+    const { jobs } = await this.must("fetch", { queues: [queue], waitMs: fetchMs, workerId: "w1" });
+    const [job] = jobs as Made[];
+    if (job?.id !== id) throw new Error(`the fetch for a job that is ${String(is)} gave ${JSON.stringify(jobs)}`);
+    const { fence } = job;
+    if (is === "retrying" || is === "dead") await this.must("fail", { id, fence, error: "no" });
+    if (is === "completed") await this.must("ack", { id, fence, result: 1 });
+    return { ...made, ...job };
+  }
+
+  private async must(verb: string, args: Args): Promise<Made> {
+    const answer = await this.driver.request(verb, args);
+    if ("error" in answer) throw new Error(`${verb} was refused: ${JSON.stringify(answer.error)}`);
+    return (answer.result ?? {}) as Made;
+  }
+
+  /** Stops the workers of the case. */
+  async end(): Promise<void> {
+    for (const worker of this.workers) {
+      await this.driver.request("stop", { worker });
+      await this.driver.event({ event: "stopped", worker }, eventMs).catch(() => {});
+    }
+  }
+}
+
+/** Whether a fetch must come back without a job, and so must not wait for one. */
+function expectsNothing(gives: Step["gives"]): boolean {
+  const jobs = (gives as { jobs?: unknown } | undefined)?.jobs;
+  return Array.isArray(jobs) && jobs.length === 0;
+}
+
+/** `wanted.reason` has alternatives with `|`. REST has a status and a code of its own for each reason. */
+function wrongFailure(got: Failure, wanted: { reason: string; field?: string }): string | undefined {
+  const known = wanted.reason.split("|");
+  const right = known.some((reason) =>
+    got.status === undefined
+      ? got.reason === reason
+      : (reasons[reason as keyof typeof reasons]?.status ?? 400) === got.status ||
+        (got.status === 400 && refusedJob(reason)),
+  );
+  if (!right) return `refused with ${JSON.stringify(got)}, not as ${wanted.reason}`;
+  // REST names fields in its sentences; a refusal of the SDK itself has none.
+  if (wanted.field === undefined || got.status !== undefined || got.reason === "INVALID_ARGUMENT") return undefined;
+  return got.field === wanted.field ? undefined : `the field is ${got.field}, not ${wanted.field}`;
+}
+
+/** As in Corvo v0.3, REST says 400 for acks, fails and releases of jobs that are not there or not active. */
+function refusedJob(reason: string): boolean {
+  return reason === "NOT_FOUND" || reason === "WRONG_STATE";
+}

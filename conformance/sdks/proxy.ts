@@ -1,0 +1,109 @@
+import { createServer, connect as dial, type Server, type Socket } from "node:net";
+
+/** What the network does to connections through it. Nothing given: it is well. */
+export interface Weather {
+  /** Delays every part of both directions. */
+  delayMs?: number;
+  /** The network is well again after this time. */
+  forMs?: number;
+  /** Cuts a connection, once, when it has carried this many bytes of answers: in the middle of a frame. */
+  cutAnswerAfter?: number;
+  /** Like `cutAnswerAfter`, for requests. */
+  cutRequestAfter?: number;
+  /** Answers vanish while the connection stays open: what the caller sent has taken effect. */
+  halfOpen?: boolean;
+  /** Refuses new connections and ends the open ones. */
+  down?: boolean;
+  /** Bytes of answers a second, as for a reader that is slow. */
+  bytesPerSecond?: number;
+}
+
+interface Pair {
+  near: Socket;
+  far: Socket;
+  /** Bytes since the weather was set. */
+  up: number;
+  down: number;
+}
+
+/** A TCP proxy on this machine that can fail in the ways of a network. */
+export class FaultyProxy {
+  private weather: Weather = {};
+  private clearing: NodeJS.Timeout | undefined;
+  private readonly pairs = new Set<Pair>();
+  /** Connections that were cut, and answers that were swallowed. */
+  cuts = 0;
+
+  private constructor(
+    private readonly server: Server,
+    private readonly target: () => number,
+  ) {
+    server.on("connection", (near) => this.join(near));
+  }
+
+  static async listen(target: () => number): Promise<FaultyProxy> {
+    const server = createServer();
+    const proxy = new FaultyProxy(server, target);
+    await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));
+    return proxy;
+  }
+
+  get port(): number {
+    return (this.server.address() as { port: number }).port;
+  }
+
+  /** `{}`: everything works again; half-open connections end, so that callers notice. */
+  set(weather: Weather): void {
+    clearTimeout(this.clearing);
+    if (weather.forMs !== undefined) this.clearing = setTimeout(() => this.set({}), weather.forMs);
+    const wasDeaf = this.weather.halfOpen === true;
+    this.weather = weather;
+    for (const pair of [...this.pairs]) {
+      pair.up = pair.down = 0;
+      if (weather.down || wasDeaf) this.cut(pair);
+    }
+  }
+
+  async close(): Promise<void> {
+    clearTimeout(this.clearing);
+    for (const pair of [...this.pairs]) this.cut(pair);
+    await new Promise((resolve) => this.server.close(resolve));
+  }
+
+  private join(near: Socket): void {
+    if (this.weather.down) return void near.destroy();
+    const pair: Pair = { near, far: dial({ port: this.target(), host: "127.0.0.1" }), up: 0, down: 0 };
+    this.pairs.add(pair);
+    for (const socket of [near, pair.far]) {
+      socket.setNoDelay(true);
+      socket.on("error", () => this.cut(pair));
+      socket.on("close", () => this.cut(pair));
+    }
+    near.on("data", (bytes) => this.pass(pair, bytes, pair.far, "up"));
+    pair.far.on("data", (bytes) => this.pass(pair, bytes, near, "down"));
+  }
+
+  private pass(pair: Pair, bytes: Buffer, to: Socket, way: "up" | "down"): void {
+    const { delayMs = 0, halfOpen, bytesPerSecond, cutAnswerAfter, cutRequestAfter } = this.weather;
+    if (way === "down" && halfOpen) return void this.cuts++;
+    pair[way] += bytes.length;
+    const limit = way === "up" ? cutRequestAfter : cutAnswerAfter;
+    if (limit !== undefined && pair[way] > limit) {
+      to.write(bytes.subarray(0, Math.max(0, bytes.length - (pair[way] - limit))), () => this.cut(pair));
+      this.weather = {};
+      return void this.cuts++;
+    }
+    if (way === "down" && bytesPerSecond !== undefined) {
+      pair.far.pause();
+      setTimeout(() => pair.far.resume(), (bytes.length / bytesPerSecond) * 1000);
+    }
+    if (delayMs > 0) setTimeout(() => to.writable && to.write(bytes), delayMs);
+    else to.write(bytes);
+  }
+
+  private cut(pair: Pair): void {
+    if (!this.pairs.delete(pair)) return;
+    pair.near.destroy();
+    pair.far.destroy();
+  }
+}

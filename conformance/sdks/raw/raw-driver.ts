@@ -1,0 +1,93 @@
+import { setTimeout as sleep } from "node:timers/promises";
+import type { Answer, Driver, DriverEvent } from "../driver.js";
+import { type Args, rawVerbs } from "./requests.js";
+import { type Line, lines } from "./transports.js";
+
+/** Does what cases say by single calls of one protocol, without an SDK. */
+export class RawDriver implements Driver {
+  readonly verbs = new Set(["connect", "close", "queue", ...Object.keys(rawVerbs)]);
+  private line: Line | undefined;
+  private url = "";
+
+  constructor(readonly name: string) {}
+
+  async request(verb: string, { client: _client, waitMs, ...args }: Args): Promise<Answer> {
+    if (verb === "connect") {
+      this.line?.close();
+      this.url = args.url;
+      this.line = lines[this.name](args.url);
+      return { result: null };
+    }
+    if (verb === "close") return { result: null };
+    if (verb === "queue") return this.queue(String(args.queue));
+    const rule = rawVerbs[verb === "setThrottle" && args.rate === undefined ? "removeThrottle" : verb];
+    if (!rule || !this.line) return { error: { reason: "UNSUPPORTED", message: verb } };
+    const call = this.line.call.bind(this.line, rule.method, defined(rule.request(args)) as Args);
+    // Without a time to wait, an SDK waits for a job as long as its lease; no case needs that.
+    const answer = await (verb === "fetch" ? this.fetch(call, Number(waitMs ?? 0)) : call());
+    if ("error" in answer) return answer;
+    const said = plain(answer.result) as Args;
+    // REST does not say what became of a job.
+    if (verb === "ack" && !said.state) return this.request("job", { id: args.id });
+    return { result: rule.result ? rule.result(said) : said };
+  }
+
+  /** Ends a fetch only when the server says that it waits: a deadline would also end one whose answer is slow. */
+  private async fetch(call: (signal: AbortSignal) => Promise<Answer>, waitMs: number): Promise<Answer> {
+    const leave = new AbortController();
+    const answer = call(leave.signal);
+    for (let ms = waitMs + 20; !leave.signal.aborted; ms = 20) {
+      if (await Promise.race([answer, sleep(ms, false)])) return answer;
+      if (await this.hasWaiters()) leave.abort();
+    }
+    // Until the server has noticed that the caller left, the fetch could still get a job.
+    while (await this.hasWaiters()) await sleep(5);
+    return answer;
+  }
+
+  private async hasWaiters(): Promise<boolean> {
+    return /^corvo_fetch_waiters [1-9]/m.test(await (await fetch(`${this.url}/api/v1/metrics`)).text());
+  }
+
+  private async queue(queue: string): Promise<Answer> {
+    const answer = await this.request("queues", {});
+    if ("error" in answer) return answer;
+    const found = (answer.result as Args[]).find(({ name }) => name === queue);
+    return found ? { result: found } : { error: { reason: "NOT_FOUND" } };
+  }
+
+  event(wanted: Record<string, unknown>): Promise<DriverEvent> {
+    return Promise.reject(new Error(`${this.name} has no events: ${JSON.stringify(wanted)}`));
+  }
+  forget(): void {}
+  async close(): Promise<void> {
+    this.line?.close();
+  }
+}
+
+/** Without members that are undefined, at any depth. */
+function defined(value: unknown): unknown {
+  if (Array.isArray(value)) return value.map(defined);
+  if (typeof value !== "object" || value === null) return value;
+  return Object.fromEntries(
+    Object.entries(value)
+      .filter(([, one]) => one !== undefined)
+      .map(([name, one]) => [name, defined(one)]),
+  );
+}
+
+/** Texts of `*_json` as values, and names in camelCase. Values of users stay as they are. */
+function plain(value: unknown): unknown {
+  if (Array.isArray(value)) return value.map(plain);
+  if (typeof value !== "object" || value === null) return value;
+  return Object.fromEntries(
+    Object.entries(value).map(([name, one]) => {
+      if (name.endsWith("_json")) return [camel(name.slice(0, -5)), one === "" ? undefined : JSON.parse(one as string)];
+      if (users.has(name)) return [name, one];
+      return [camel(name), plain(one)];
+    }),
+  );
+}
+
+const users = new Set(["payload", "result", "checkpoint", "progress", "tags"]);
+const camel = (name: string): string => name.replace(/_([a-z])/g, (_, letter: string) => letter.toUpperCase());

@@ -1,0 +1,110 @@
+import { cpSync, existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { expect, test } from "vitest";
+import { dataDirOf } from "./faults.js";
+import { type ClusterNode, documented, leaderOf, nodesOf, settled, threeVoters, until, voting } from "./nodes.js";
+
+const rejoined = /joined the cluster again/;
+
+/** Adds and completes a job. */
+async function complete(node: ClusterNode): Promise<string> {
+  const id = await node.rest.add("kept");
+  const { job_id } = await node.rest.take("kept");
+  expect((await node.rest.post(`ack/${job_id}`, {})).status).toBe(200);
+  return id;
+}
+
+/** All vote, have the same state, and keep nothing of the old data. */
+async function healed(nodes: readonly ClusterNode[]): Promise<void> {
+  await voting(nodes);
+  await settled(nodes);
+  for (const node of nodes)
+    await until(async () => readdirSync(dataDirOf(node)).every((name) => !name.startsWith("before-")));
+}
+
+test("members with damaged data get those of the others, without a person", async () => {
+  const nodes = await threeVoters();
+  const [first, second, third] = nodes;
+  const jobs = await Promise.all(Array.from({ length: 10 }, () => complete(second)));
+  const old = `${dataDirOf(second)}.old`;
+  await second.kill();
+  cpSync(dataDirOf(second), old, { recursive: true });
+  await first.kill();
+  for (const name of readdirSync(dataDirOf(first)))
+    if (name !== "cluster.json") rmSync(join(dataDirOf(first), name), { recursive: true });
+  await Promise.all([first.start(), second.start()]);
+  await healed(nodes);
+  expect(first.process.lines.join("\n")).toMatch(rejoined);
+
+  // An old copy of the disk has forgotten what it acknowledged.
+  await complete(third);
+  await settled(nodes);
+  await second.kill();
+  rmSync(dataDirOf(second), { recursive: true });
+  cpSync(old, dataDirOf(second), { recursive: true });
+  await second.start();
+  await second.process.line(rejoined);
+  await healed(nodes);
+
+  // Finished jobs are damaged while their node leads.
+  const leader = await leaderOf(nodes);
+  const archive = join(dataDirOf(leader), "snapshots/archive/0000000001.seg");
+  writeFileSync(archive, readFileSync(archive).fill(0x5a, 200));
+  const refusals = new Set<string>();
+  await until(async () => {
+    for (const id of jobs) {
+      const answer = await leader.rest.get(`jobs/${id}`).catch(() => undefined); // it starts again
+      if (answer !== undefined && answer.status !== 200) refusals.add(`${answer.status} ${answer.json?.reason}`);
+    }
+    return rejoined.test(leader.process.lines.join("\n"));
+  });
+  expect([...refusals].filter((refusal) => !refusal.startsWith("503 "))).toEqual([]);
+  expect(refusals).toContain("503 UNAVAILABLE");
+  await healed(nodes);
+  for (const id of jobs)
+    for (const node of nodes) expect((await node.rest.get(`jobs/${id}`)).json).toMatchObject({ state: "completed" });
+}, 240_000);
+
+test("a member whose data are damaged right after it joined gets them from the others", async () => {
+  const nodes = await nodesOf(documented);
+  const [first, ...others] = nodes;
+  await first.start();
+  await Promise.all(
+    others.map(async (node, i) => {
+      const starting = node.start().catch(() => {}); // it is killed
+      await node.process.line(i === 0 ? /joined the cluster/ : /listening for other nodes/);
+      await node.kill();
+      await starting;
+      expect(JSON.parse(readFileSync(join(dataDirOf(node), "cluster.json"), "utf8")).others).not.toEqual([]);
+      rmSync(join(dataDirOf(node), "hard-state"), { force: true });
+      await node.start();
+    }),
+  );
+  await healed(nodes);
+}, 120_000);
+
+test("without a leader, a member keeps its damaged data; the third damage within an hour is for a person", async () => {
+  const nodes = await threeVoters();
+  const [first, second, third] = nodes;
+  await Promise.all(nodes.map((node) => node.kill()));
+  const dir = dataDirOf(third);
+  rmSync(join(dir, "hard-state"));
+  const starting = third.start();
+  const waiting = third.process.line(
+    /keeps its damaged data until the leader lets it join again.*no other node answers/,
+  );
+  await Promise.race([waiting, starting.then(() => expect.unreachable("it serves with damaged data"))]);
+  expect(existsSync(join(dir, "log"))).toBe(true);
+  expect((await third.rest.get("cluster/status")).text).toContain("the data of this node are damaged");
+  await Promise.all([first.start(), second.start(), starting]);
+  await healed(nodes);
+  for (const damage of [2, 3]) {
+    await third.kill();
+    rmSync(join(dir, "hard-state"));
+    if (damage === 3) await expect(third.start()).rejects.toThrow(/damaged 3 times within an hour/);
+    else {
+      await third.start();
+      await healed(nodes);
+    }
+  }
+}, 240_000);
