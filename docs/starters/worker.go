@@ -2,76 +2,46 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"log"
-	"net/http"
-	"os"
-	"os/signal"
-	"syscall"
-	"time"
 
-	"connectrpc.com/connect"
-	corvov1 "corvo.dev/corvo/gen/go/corvo/v1"
-	"corvo.dev/corvo/gen/go/corvo/v1/corvov1connect"
+	"corvo.dev/corvo"
 )
 
-const leaseSeconds = 60
+type Mail struct {
+	To string `json:"to"`
+}
 
-func sendMail(payload string) (result string, err error) {
-	if payload == "{}" {
-		return "", errors.New("nobody to send it to")
+func (Mail) Queue() string { return "mail" }
+
+func send(_ context.Context, job *corvo.Job[Mail]) error {
+	if job.Payload.To == "" {
+		return corvo.Discard(errors.New("nobody to send it to")) // another error is tried again
 	}
-	return `{"sent":true}`, nil
+	return job.SetResult(map[string]bool{"sent": true})
 }
 
 func main() {
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	defer stop()
-	server := cmp.Or(os.Getenv("CORVO_SERVER"), "http://localhost:8080")
-	corvo := corvov1connect.NewWorkerServiceClient(http.DefaultClient, server, connect.WithInterceptors(withKey()))
-
-	added, err := corvo.Enqueue(ctx, connect.NewRequest(&corvov1.EnqueueRequest{Queue: "mail", PayloadJson: `{"to":"ada@example.com"}`}))
+	ctx := context.Background()
+	client, err := corvo.Connect() // CORVO_SERVER and CORVO_API_KEY, or http://localhost:8080
 	if err != nil {
 		log.Fatal(err)
 	}
-	log.Print("added ", added.Msg.JobId)
-	for ctx.Err() == nil {
-		job, err := corvo.Fetch(ctx, connect.NewRequest(&corvov1.FetchRequest{Queues: []string{"mail"}, WorkerId: "go-1", LeaseDuration: leaseSeconds}))
-		if err != nil {
-			if ctx.Err() == nil {
-				log.Print(err)
-				time.Sleep(time.Second)
-			}
-			continue
-		}
-		if job.Msg.Found { // else none came within a minute
-			finish(corvo, job.Msg)
-		}
-	}
-}
-
-// finish does a job and reports its end, also after Ctrl-C. Work that may take longer than the lease has to call Heartbeat meanwhile.
-func finish(corvo corvov1connect.WorkerServiceClient, job *corvov1.FetchResponse) {
-	ctx, cancel := context.WithTimeout(context.Background(), leaseSeconds*time.Second)
-	defer cancel()
-	result, err := sendMail(job.PayloadJson)
+	added, err := client.Enqueue(ctx, Mail{To: "ada@example.com"})
 	if err != nil {
-		_, err = corvo.Fail(ctx, connect.NewRequest(&corvov1.FailRequest{JobId: job.JobId, Error: err.Error(), Fence: job.Fence}))
-	} else {
-		_, err = corvo.Ack(ctx, connect.NewRequest(&corvov1.AckRequest{JobId: job.JobId, ResultJson: result, Fence: job.Fence}))
+		log.Fatal(err)
 	}
-	log.Print("finished ", job.JobId, " ", cmp.Or(err, errors.New("ok")))
-}
-
-func withKey() connect.UnaryInterceptorFunc {
-	return func(next connect.UnaryFunc) connect.UnaryFunc {
-		return func(ctx context.Context, request connect.AnyRequest) (connect.AnyResponse, error) {
-			if key := os.Getenv("CORVO_API_KEY"); key != "" {
-				request.Header().Set("X-API-Key", key)
-			}
-			return next(ctx, request)
+	log.Print("added ", added.ID)
+	worker := corvo.NewWorker(client, corvo.WithOnEvent(func(event corvo.WorkerEvent) {
+		if event.Type == corvo.EventAcked {
+			log.Print("finished ", event.Job.ID)
+		} else if event.Err != nil {
+			log.Print(event.Type, ": ", event.Err)
 		}
+	}))
+	corvo.Handle(worker, send)
+	if err := worker.Run(ctx); err != nil {
+		log.Fatal(err)
 	}
 }
