@@ -15,6 +15,8 @@ const longest = [
   "conformance/test/cluster/faults.test.ts",
   "conformance/test/kill/kill.test.ts",
   "conformance/test/kill/bulk.test.ts",
+  "conformance/sdks/sdks.test.ts",
+  "conformance/sdks/chaos.test.ts",
   "packages/simulator/src/cluster/run.test.ts",
   "packages/simulator/src/model-check.test.ts",
   "packages/simulator/src/power-cut.test.ts",
@@ -33,15 +35,18 @@ const longest = [
 /** What else takes long: `npm test -- quick` leaves out these and the longest. */
 const slow = [
   "conformance/{connect,cli/run-life,deploy/{chart,cluster},guides/operating,{openapi,test,wire}/**/*}.test.ts",
+  "packages/dashboard/test/*.test.ts",
   "packages/engine/test/fuzz.test.ts",
   "packages/protocol/test/fast-codec.test.ts",
   "packages/raft/src/{core,crash,over-segments,torment}.test.ts",
   "packages/simulator/src/{clock,install,cluster/duties,cluster/members,cluster/votes}.test.ts",
   "packages/storage/src/{archive-segments,segment-log.{faults,power-cut},verify,verify-repair}.test.ts",
-  "packages/transport/test/{slow,transfers}.test.ts",
-  "sdks/typescript/src/{examples,long-lists,restart,worker}.test.ts",
+  "packages/transport/test/{anonymous-streams,slow,transfers}.test.ts",
+  "sdks/typescript/src/{examples,long-lists,package,restart,worker}.test.ts",
+  "sdks/{go,python}/*.test.ts",
   "server/test/{backup,disk-error,events,floods,grants,hostile,names-in-json,one-server,process,restore,start,tracing}.test.ts",
-  "tools/{demo,start,protogen/breaking}.test.ts",
+  "server/test/{foreign-names,forward,forward-failures,shards,shards-damaged,shards-on-nodes}.test.ts",
+  "tools/{bench-programs,demo,start,protogen/breaking}.test.ts",
 ];
 
 const never = [
@@ -52,20 +57,25 @@ const never = [
 
 /** Those that count what their process holds, change it for themselves, or make it do heavy work: each has a process of its own. */
 const alone = [
-  ...longest.filter((path) => /^(conformance\/(docs|clients|guides|openapi)|server)\//.test(path)),
+  ...longest.filter((path) => /^(conformance\/(docs|clients|guides|openapi|sdks)|server)\//.test(path)),
   "conformance/{connect,cli/run,cli/run-life}.test.ts",
   "server/test/{backup,disk-error,floods,hostile,names-in-json,one-server,process,profiles,start,tracing}.test.ts",
   "sdks/typescript/src/{examples,requests,restart,retry,web,worker,worker-faults}.test.ts",
+  "sdks/{go,python}/*.test.ts",
 ];
+
+/** They drive a browser. */
+const dashboard = ["packages/dashboard/test/*.test.ts"];
 
 /** Those that load a server or the SDK: that takes longer than most of them last, so each of the two workers loads them once. */
 const together = [
   "packages/cli/src/**/*.test.ts",
   "server/src/**/*.test.ts",
   "server/test/**/*.test.ts",
-  "sdks/typescript/src/**/*.test.ts",
+  "sdks/typescript/{src,examples}/**/*.test.ts",
   "conformance/*.test.ts",
   "conformance/!(test)/**/*.test.ts",
+  ...dashboard,
 ];
 
 const others = [
@@ -92,6 +102,8 @@ export default defineConfig({
       { find: /^@corvo\/gen\/(.*)\.js$/, replacement: `${root}gen/ts/src/$1.ts` },
       { find: /^@corvo\/server$/, replacement: `${root}server/src/index.ts` },
       { find: /^@corvo\/conformance$/, replacement: `${root}conformance/src/index.ts` },
+      { find: /^@corvo\/sdk\/testing$/, replacement: `${root}sdks/typescript/src/without-server.ts` },
+      { find: /^@corvo\/sdk\/(.*)$/, replacement: `${root}sdks/typescript/src/$1.ts` },
       { find: /^@corvo\/sdk$/, replacement: `${root}sdks/typescript/src/index.ts` },
       { find: /^@corvo\/([a-z]+)$/, replacement: `${root}packages/$1/src/index.ts` },
     ],
@@ -101,11 +113,12 @@ export default defineConfig({
     // Only so that what hangs ends some time: busy machines are slow.
     testTimeout: 120_000,
     hookTimeout: 120_000,
+    expect: { poll: { timeout: 60_000 } },
     pool: "forks",
     maxWorkers: 2,
     sequence: { sequencer: LongestFirst },
     projects: [
-      { extends: true, test: { name: "alone", include: [...others, ...alone], exclude: never } },
+      { extends: true, test: { name: "alone", include: [...others, ...alone], exclude: [...never, ...dashboard] } },
       { extends: true, test: { name: "together", isolate: false, include: together, exclude: [...never, ...alone] } },
     ],
   },

@@ -36,7 +36,7 @@ for j in $jobs; do
         echo "== $report"
         start_server --raft-store "${STORE:-segments}"
         bin/corvo bench --server "$SERVER_URL" "${flags[@]}"
-        stop_server
+        stop_servers
       done
     done
   done

@@ -1,4 +1,5 @@
 // npm run bench: the table of the README, with the limits of this machine.
+import { readFileSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { ensureBuilt, main, root, whole } from "./lib.mjs";
@@ -17,6 +18,8 @@ Examples:
   --only "A|B"      rows whose name contains A or B, as it stands in the table; upper or lower case (default: all)
   --save FILE       write the report as JSON
   --compare FILE    print the change against a saved report
+  --publish FILE    write a saved report into docs/performance.md; measures nothing
+  --against DIR     compare with another checkout, built, by turns: processor time of the server's main thread for a job (only Linux)
   --directory DIR   where servers keep their data, on the disk that is to be measured (default: ${join(tmpdir(), "corvo-bench")})
   --json            print the report as JSON
   -h, --help        this text
@@ -33,6 +36,8 @@ const options = {
   only: text(""),
   save: text(""),
   compare: text(""),
+  publish: text(""),
+  against: text(""),
   directory: text(join(tmpdir(), "corvo-bench")),
   json: { type: "boolean", default: false },
 };
@@ -42,16 +47,32 @@ main(
     const runs = whole("runs", values.runs);
     const seconds = whole("seconds", values.seconds);
     await ensureBuilt();
-    const { runTable, renderTable, compareTables, readReport, saveReport } = await import("@corvo/bench");
+    const { runTable, renderTable, compareCpu, compareTables, readReport, saveReport, updateDocument } = await import(
+      "@corvo/bench"
+    );
+    if (values.publish) {
+      const document = join(root, "docs/performance.md");
+      writeFileSync(document, updateDocument(readFileSync(document, "utf8"), readReport(values.publish)));
+      return;
+    }
+    const launcher = "packages/cli/bin/corvo.mjs";
+    const say = (line) => process.stderr.write(`${line}\n`);
+    if (values.against) {
+      const { directory, only } = values;
+      const before = join(values.against, launcher);
+      const rows = await compareCpu({ before, after: join(root, launcher), directory, runs, seconds, only, say });
+      if (rows.some((row) => row.errors > 0)) throw new Error("some operations failed");
+      return;
+    }
     // Read first, so that a wrong name is reported at once.
     const before = values.compare && readReport(values.compare);
     const report = await runTable({
-      corvo: join(root, "packages/cli/bin/corvo.mjs"),
+      corvo: join(root, launcher),
       directory: values.directory,
       runs,
       seconds,
       only: values.only,
-      say: (line) => process.stderr.write(`${line}\n`),
+      say,
     });
     if (report.rows.length === 0) throw new Error(`no row's name contains "${values.only}"`);
     process.stdout.write(values.json ? `${JSON.stringify(report, null, 2)}\n` : `${renderTable(report)}\n`);

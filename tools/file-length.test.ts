@@ -10,7 +10,7 @@ const exceptions: Record<string, string> = {
 };
 
 const files = execFileSync("git", ["ls-files"], { encoding: "utf8" }).split("\n");
-const written = files.filter((file) => /\.(ts|mjs|js)$/.test(file) && !file.startsWith("gen/"));
+const written = files.filter((file) => /\.(ts|mjs|js|py|go)$/.test(file) && !file.startsWith("gen/"));
 
 it(`files that are written by hand have at most ${linesMax} lines`, () => {
   const long = written.filter((file) => readFileSync(file, "utf8").split("\n").length - 1 > linesMax);

@@ -5,10 +5,12 @@ import { expect, test } from "vitest";
 
 const root = fileURLToPath(new URL("..", import.meta.url));
 
+const fileOf = (name: string): string => `tools/${name.replace(":", "-")}.mjs`;
+
 /** Runs `npm run …` without npm. */
 function tool(name: string, ...args: string[]): Promise<{ code: number | null; out: string; err: string }> {
   return new Promise((resolve) => {
-    const child = spawn(process.execPath, [`tools/${name}.mjs`, ...args], {
+    const child = spawn(process.execPath, [fileOf(name), ...args], {
       cwd: root,
       stdio: ["ignore", "pipe", "pipe"],
     });
@@ -24,16 +26,18 @@ function tool(name: string, ...args: string[]): Promise<{ code: number | null; o
   });
 }
 
-test.each(["start", "test", "bench", "prove", "demo"])(
+test.each(["start", "test", "bench", "bench:sdks", "prove", "demo", "pack"])(
   "npm run %s -- --help says what it does, names every flag and variable, and does nothing",
   async (name) => {
     const { code, out, err } = await tool(name, "--help");
     expect([code, err]).toEqual([0, ""]);
     expect(out).toMatch(
-      name === "start" || name === "test" ? `Usage: npm ${name} -- [` : `Usage: npm run ${name} -- [flags]`,
+      name === "start" || name === "test"
+        ? `Usage: npm ${name} -- [`
+        : `Usage: npm run ${name} -- ${name === "prove" ? "[sdks|faults|shards] " : ""}[flags]`,
     );
     expect(out.split("\n").filter((line) => line.length > 150)).toEqual([]);
-    const source = readFileSync(`${root}tools/${name}.mjs`, "utf8");
+    const source = readFileSync(`${root}${fileOf(name)}`, "utf8");
     for (const [, flag] of source.matchAll(/^ {2}"?([a-z-]+)"?: (?:text\(|\{ type:)/gm))
       expect(out).toContain(`--${flag}`);
     for (const [, variable] of source.matchAll(/process\.env\.([A-Z_]+)/g)) expect(out).toContain(variable);
@@ -55,6 +59,7 @@ test.each([
 
 test.each([
   ["bench", "--runs", "0"],
+  ["bench:sdks", "--seconds", "soon"],
   ["prove", "--kills", "many"],
   ["demo", "--jobs", "-5x"],
 ])("npm run %s refuses %s %s before it builds", async (name, flag, value) => {

@@ -8,6 +8,7 @@ const layers: Record<string, number> = {
   "gen/ts": 0,
   "packages/protocol": 1,
   "packages/storage": 1,
+  "packages/identity": 1,
   "packages/engine": 2,
   "packages/raft": 2,
   "packages/transport": 2,
@@ -18,6 +19,8 @@ const layers: Record<string, number> = {
   "sdks/typescript": 5,
   "packages/cli": 6,
   "packages/bench": 6,
+  "packages/testing": 6,
+  "packages/dashboard": 6,
   conformance: 6,
 };
 const packageOf: Record<string, string> = {
@@ -29,6 +32,7 @@ const packageOf: Record<string, string> = {
 for (const name of [
   "protocol",
   "storage",
+  "identity",
   "transport",
   "engine",
   "raft",
@@ -37,6 +41,8 @@ for (const name of [
   "simulator",
   "cli",
   "bench",
+  "testing",
+  "dashboard",
 ])
   packageOf[`@corvo/${name}`] = `packages/${name}`;
 
@@ -56,6 +62,7 @@ const platformFiles: Record<string, string> = {
   "packages/raft/src/peers/tls-links.ts": "implements Links",
   "packages/protocol/src/request-id.ts": "hashes requests",
   "packages/view/src/view.ts": "starts the view's thread",
+  "packages/view/src/files.ts": "lists and deletes the files of SQLite",
   "packages/view/src/worker.ts": "runs in the view's thread",
   "packages/view/src/readers.ts": "starts the threads that read the view",
   "packages/view/src/digest.ts": "hashes the view for comparison",
@@ -68,7 +75,7 @@ function* files(directory: string): Generator<string> {
     if (name === "node_modules" || name === "dist" || name === "testdata") continue;
     const path = join(directory, name);
     if (statSync(path).isDirectory()) yield* files(path);
-    else if (/\.ts$/.test(name)) yield path;
+    else if (/\.tsx?$/.test(name)) yield path;
   }
 }
 

@@ -103,7 +103,8 @@ const sources = [
 ];
 
 /**
- * Compiles what is out of date: the raft core (Go to WebAssembly), TypeScript, the bundles of server and command line.
+ * Compiles what is out of date: the raft core (Go to WebAssembly), TypeScript, the bundles of server, dashboard and command
+ * line.
  */
 export async function ensureBuilt({ force = false } = {}) {
   requireNode();
@@ -115,6 +116,7 @@ export async function ensureBuilt({ force = false } = {}) {
   if (!force && existsSync(stamp) && statSync(stamp).mtimeMs > newest(sources)) return;
   await step("compile TypeScript", () => run("tsc", ["-b"]));
   await step("bundle the server", () => run(process.execPath, ["server/build.mjs"]));
+  await step("bundle the dashboard", () => run(process.execPath, ["packages/dashboard/build.mjs"]));
   await step("bundle the command line", () => run(process.execPath, ["packages/cli/build.mjs"]));
   mkdirSync(dirname(stamp), { recursive: true });
   writeFileSync(stamp, new Date().toISOString());
@@ -125,15 +127,16 @@ export async function ensureBuilt({ force = false } = {}) {
  * the command, as for `parseArgs`, which are passed to `work`. Without them, all arguments are passed unchanged.
  * Invalid flags are reported before anything is installed or built.
  */
-export function main(work, { help = "", options } = {}) {
+export function main(work, { help = "", options, allowPositionals = false } = {}) {
   const args = process.argv.slice(2);
   if (help !== "" && (args.includes("--help") || args.includes("-h"))) {
     process.stdout.write(help);
     return;
   }
   let values = {};
+  let positionals = [];
   try {
-    if (options !== undefined) ({ values } = parseArgs({ args, options }));
+    if (options !== undefined) ({ values, positionals } = parseArgs({ args, options, allowPositionals }));
   } catch (cause) {
     process.stderr.write(
       `error: ${cause.message.split(". ")[0]}\nhint:  ${/^Usage: (npm run \S+|npm \S+)/m.exec(help)?.[1]} -- --help\n`,
@@ -141,7 +144,7 @@ export function main(work, { help = "", options } = {}) {
     process.exitCode = 2;
     return;
   }
-  work(values).catch((cause) => {
+  work(values, positionals).catch((cause) => {
     process.stderr.write(`error: ${cause.message}\n`);
     process.exitCode = 1;
   });

@@ -1,9 +1,10 @@
 // npm run lint: checks TypeScript and protos, including compatibility with v0.3 clients.
-import { ensureInstalled, main, run, step } from "./lib.mjs";
+import { ensureBuilt, main, run, step } from "./lib.mjs";
 
 export async function lint() {
   await step("lint TypeScript", () => run("biome", ["check", "--error-on-warnings", "."]));
+  await step("types of the tests", () => run("tsc", ["-p", "tsconfig.tests.json"]));
   await step("lint protos, check compatibility", () => run(process.execPath, ["tools/lint-proto.mjs"]));
 }
 
-if (process.argv[1]?.endsWith("lint.mjs")) main(() => ensureInstalled().then(lint));
+if (process.argv[1]?.endsWith("lint.mjs")) main(() => ensureBuilt().then(lint));

@@ -3,17 +3,22 @@ import { ensureBuilt, main, run, step, whole } from "./lib.mjs";
 
 const help = `Runs the proofs of \`npm test\` for longer: seeded random programs against a model, power cuts at every write of a simulated disk,
 clusters whose machines, disks, links and clocks fail, consensus under faults, requests made from the OpenAPI document, frames that
-no client sends, a real server killed with -9, three real nodes whose processes, data and power fail, Connect's own conformance suite.
+no client sends, a real server killed with -9, three real nodes whose processes, data and power fail, members with damaged files,
+the SDKs on such nodes, Connect's own conformance suite.
 
-Usage: npm run prove -- [flags]
+Usage: npm run prove -- [sdks|faults|shards] [flags]
 
 Examples:
   npm run prove -- --seconds 30 --kills 50     a short round
   npm run prove -- --seed 4711                 the programs of another run again
+  npm run prove -- sdks --seconds 3600         an hour of the SDKs alone
+  npm run prove -- faults --faults 2000        2,000 faults, 300 power cuts and 1,000 damaged files of three real nodes: some hours
+  npm run prove -- shards --seconds 3600       an hour of effects between shards alone
 
-  --seconds N    how long each of the seven random proofs goes on (CORVO_PROVE_SECONDS; default: 600)
+  --seconds N    how long each of the random proofs goes on (CORVO_PROVE_SECONDS; default: 600)
   --kills N      how often the server is killed at a random moment (CORVO_KILLS; default: 2000)
-  --faults N     how many faults three real nodes suffer under load (CORVO_FAULTS; default: 240)
+  --faults N     how many faults of one node three real nodes suffer under load, beside 15 % as many power cuts of all and half as many
+                 damaged files (CORVO_FAULTS; default: 120)
   --seed N       the first seed (CORVO_FROM_SEED; default: another one each time, printed at the start)
   -h, --help     this text
 
@@ -21,15 +26,24 @@ With the defaults plan two hours: half an hour and more for the random proofs, a
 prints the line that shows it again (CORVO_SEED=N is that one program alone), ends the run, and is exit code 1. Needs Go for the last proof.
 `;
 
+/** Names, groups in conformance/test/cluster/faults.ts, and how many there are for each fault of one node. */
+const faultKinds = [
+  ["faults of one node", "minority", 1],
+  ["power cuts of all", "power", 0.15],
+  ["damaged files", "files", 0.5],
+];
+
 const options = {
   seconds: { type: "string", default: process.env.CORVO_PROVE_SECONDS ?? "600" },
   kills: { type: "string", default: process.env.CORVO_KILLS ?? "2000" },
-  faults: { type: "string", default: process.env.CORVO_FAULTS ?? "240" },
+  faults: { type: "string", default: process.env.CORVO_FAULTS ?? "120" },
   seed: { type: "string", default: process.env.CORVO_FROM_SEED ?? String(1 + (Date.now() % 1_000_000)) },
 };
 
 main(
-  async (values) => {
+  async (values, parts) => {
+    const unknown = parts.find((part) => !["sdks", "faults", "shards"].includes(part));
+    if (unknown !== undefined) throw new Error(`there is no proof "${unknown}"; there are sdks, faults and shards`);
     const seconds = String(whole("seconds", values.seconds));
     const kills = String(whole("kills", values.kills));
     const faults = String(whole("faults", values.faults));
@@ -41,7 +55,7 @@ main(
       CORVO_PROVE_SECONDS: seconds,
       CORVO_SECONDS: seconds,
       CORVO_KILLS: kills,
-      CORVO_FAULTS: faults,
+      CORVO_DAMAGES: String(8 * faults),
       ...rounds,
     };
     process.stderr.write(`seed ${seed}; again: npm run prove -- --seed ${seed}\n`);
@@ -50,6 +64,19 @@ main(
     const one = { ...env, CORVO_SEED: process.env.CORVO_SEED ?? seed };
     const proof = (name, places, env) =>
       step(name, () => run("vitest", ["run", ...places.split(" "), "--testTimeout", "100000000"], { env }));
+    const sdks = () =>
+      proof("SDKs: all cases, then failing nodes and networks", "conformance/sdks", { CORVO_SDK_SECONDS: seconds });
+    const nodes = async () => {
+      for (const [name, kinds, share] of faultKinds) {
+        const count = String(Math.ceil(share * faults));
+        const given = { ...one, CORVO_FAULT_KINDS: kinds, CORVO_FAULTS: count };
+        await proof(`three nodes: ${count} ${name}`, "conformance/test/cluster/faults", given);
+      }
+    };
+    if (parts.includes("faults")) await nodes();
+    if (parts.includes("shards")) await proof("effects between shards", "packages/simulator/src/shards", many);
+    if (parts.includes("sdks")) await sdks();
+    if (parts.length > 0) return;
     await proof("model check, power cuts, clusters", "packages/simulator", many);
     await proof("random programs over the wire", "conformance/wire", many);
     await proof("random frames of HTTP/1.1 and HTTP/2", "conformance/frames", many);
@@ -61,10 +88,13 @@ main(
     await proof("raft under faults", "packages/raft", one);
     await proof("requests of the OpenAPI document", "conformance/openapi", one);
     await proof("kill -9", "conformance/test/kill", one);
-    await proof("faults of three nodes", "conformance/test/cluster/faults", one);
+    await nodes();
+    await step("packages in an empty folder", () => run(process.execPath, ["tools/pack.mjs", "--try"]));
+    await proof("damaged files of a member", "conformance/test/cluster/damaged-files", one);
+    await sdks();
     await step("connect conformance, all cases, both lanes", () =>
       run(process.execPath, ["tools/conformance-connect.mjs"]),
     );
   },
-  { help, options },
+  { help, options, allowPositionals: true },
 );

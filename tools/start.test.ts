@@ -35,8 +35,8 @@ function start(...flags: string[]): { ready: Promise<void>; output: Promise<stri
 }
 
 test.each([
-  ["SIGTERM to npm", () => npm.kill("SIGTERM"), 0],
-  ["Ctrl-C, which reaches the whole group", () => process.kill(-(npm.pid as number), "SIGINT"), 0],
+  ["SIGTERM to npm", (): boolean => npm.kill("SIGTERM"), 0],
+  ["Ctrl-C, which reaches the whole group", (): boolean => process.kill(-(npm.pid as number), "SIGINT"), 0],
   ["SIGHUP to npm", () => npm.kill("SIGHUP"), null],
   ["SIGKILL to npm", () => npm.kill("SIGKILL"), null],
 ] as const)("%s stops the server of npm start in order", async (_name, send, expected) => {

@@ -1,9 +1,10 @@
 // npm test: the same as CI. Installs, builds, lints, generates and compares, and runs all tests.
+import { findBrowser } from "./browser.mjs";
 import { ensureBuilt, main, run, step } from "./lib.mjs";
 import { lint } from "./lint.mjs";
 import { requireGo, requirePython } from "./toolchain.mjs";
 
-const help = `Everything that CI runs: installs, builds, lints, generates and compares, runs every suite. 15 to 20 minutes on two cores.
+const help = `Everything that CI runs: installs, builds, lints, generates and compares, runs every suite. 40 to 50 minutes on two cores.
 
 Usage: npm test -- [quick] [what vitest takes]
 
@@ -25,6 +26,8 @@ main(
     await step("raft core: upstream's own suite as WebAssembly", () =>
       run(process.execPath, ["packages/raft/core/run-upstream.mjs"]),
     );
+    // Before the suites: two of them cannot install it at the same time.
+    await step("find or install Chromium", findBrowser);
     await suites(process.argv.slice(2));
   },
   { help },

@@ -8,19 +8,23 @@ const replacements: [RegExp, string][] = [
   [/\bfloors?\b/, "layer"],
   [/\bseams?\b/, "platform interface"],
   [/\b(fast|slow|whole) lanes?\b/, "native path, connect-node, http1"],
-  [/\bwhoever\b/, "name the actor: the caller, the worker, the server"],
+  [/\b(who(m)?ever|somebody|someone|nobody|anybody|anyone)\b/i, "name the actor: the caller, the worker, the server"],
   [/\basleep\b/, "waiting"],
   [/\bodd but true\b/i, "state the fact"],
   [/(?<!there )\bis no (job|number|name|text|list|object|id)\b/i, "is not a …"],
 ];
 
 const files = execFileSync("git", ["ls-files"], { encoding: "utf8" }).split("\n");
-const checked = files.filter((file) => /\.(ts|mjs|proto|md)$/.test(file) && !/^gen\/|^proto\/baseline\//.test(file));
+/** Generated files, and the sources of the Raft core: even a comment there changes its recorded hash. */
+const skipped = /^gen\/|^proto\/baseline\/|^docs\/\w+-status|^packages\/raft\/core\//;
+const checked = files.filter((file) => /\.(tsx?|mjs|go|proto|md)$/.test(file) && !skipped.test(file));
 
-/** The prose of a line: a comment, or text of a document without its code. */
+const comment = /(?:^\s*(?:\/\/|\/?\*+)|\s\/\/|\s\/\*\*)\s?(.*)/;
+
+/** The prose of a line: a comment, or text of a document. Without code and quoted words. */
 function prose(file: string, line: string): string {
-  const text = file.endsWith(".md") ? line : (/^\s*(?:\/\/|\/?\*+)\s?(.*)/.exec(line)?.[1] ?? "");
-  return text.replace(/`[^`]*`/g, "");
+  const text = file.endsWith(".md") ? line : (comment.exec(line)?.[1] ?? "");
+  return text.replace(/`[^`]*`|"[^"]*"/g, "");
 }
 
 it("comments and documents use plain technical words", () => {

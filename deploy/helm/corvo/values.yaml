@@ -48,3 +48,15 @@ podAnnotations: {}
 
 # Domain of the Kubernetes cluster.
 clusterDomain: cluster.local
+
+# For those who come from codeQ: the values of its chart. `config` has codeQ's settings, for example
+# {identityServiceUrl: https://id.example, workerJwksUrl: https://id.example/jwks, workerIssuer: https://id.example}.
+config: {}
+secrets:
+  enabled: false
+  # Signs callbacks. Only if enabled.
+  webhookHmacSecret: ""
+  # Accepted, without effect.
+  identityServiceApiKey: ""
+# Accepted, without effect: Corvo stores everything itself.
+kvrocks: {}

@@ -274,13 +274,14 @@ async function serverFacts(target: Target): Promise<Pick<BenchReport, "server">>
     };
     const group = body.groups?.[0] ?? body;
     const nodes = group.nodes ?? body.nodes;
+    const store = group.raft_store ?? body.raft_store;
     return {
       server: {
         mode: String(body.mode),
         nodes: Array.isArray(nodes) ? nodes.length : 1,
         ...(typeof body.shards === "number" ? { shards: body.shards } : {}),
-        ...(typeof group.raft_store === "string" ? { raft_store: group.raft_store } : {}),
-        durable: group.raft_nosync !== true,
+        ...(typeof store === "string" ? { raft_store: store } : {}),
+        durable: (group.raft_nosync ?? body.raft_nosync) !== true,
       },
     };
   } catch {

@@ -1,7 +1,7 @@
 import { randomUUID } from "node:crypto";
 import { rmSync } from "node:fs";
-import { createServer } from "node:net";
 import { join } from "node:path";
+import { freePort } from "./free-port.js";
 import { Latencies } from "./histogram.js";
 import { Probe } from "./probe.js";
 import { fetchText, ServerProcess } from "./server-process.js";
@@ -171,19 +171,6 @@ async function joined(bed: TestBed, url: string, flags: readonly string[], home:
 
 async function flagsOf(name: string): Promise<string[]> {
   return ["--node-id", name, "--raft-bind", `127.0.0.1:${await freePort()}`];
-}
-
-/** Below the range from which systems take ports for outgoing connections, so a node finds its own port free again. */
-async function freePort(): Promise<number> {
-  for (;;) {
-    const port = 12_000 + Math.floor(Math.random() * 18_000);
-    const isFree = await new Promise<boolean>((resolve) => {
-      const server = createServer();
-      server.once("error", () => resolve(false));
-      server.listen(port, "127.0.0.1", () => server.close(() => resolve(true)));
-    });
-    if (isFree) return port;
-  }
 }
 
 function leaderOf(members: readonly Node[]): Promise<Node> {

@@ -1,9 +1,7 @@
-import { type ChildProcess, fork } from "node:child_process";
-import { fileURLToPath } from "node:url";
 import { costOf, halfMs } from "./compare-rates.js";
 import type { ServerProcess } from "./server-process.js";
-import type { Heard } from "./subscriber-process.js";
-import { type Group, type Result, series, type TestBed, wait } from "./test-bed.js";
+import { Readers } from "./subscribers.js";
+import { type Group, type Result, series, type TestBed } from "./test-bed.js";
 
 const ofEverything = ["1000 "];
 /** Like dashboards: each reader subscribes to one queue, and a few to the busy one. */
@@ -67,36 +65,4 @@ async function cost(bed: TestBed, server: ServerProcess, kinds: readonly string[
   const share = (ms: number, of: number): string => `${Math.round((100 * ms) / of)} %`;
   const heard = `${perSecond(sum.events)} events/s delivered, ${perSecond(sum.missed)}/s left out by gaps; ${share(sum.busyMs, sum.busyOfMs)} of the server's loop, ${share(sum.cpuMs, sum.ms)} of a core for the readers`;
   return { ...result, errors: result.errors + sum.errors, note: `${result.note}; ${heard}` };
-}
-
-/** The process that reads events. */
-class Readers {
-  private constructor(private readonly child: ChildProcess) {}
-
-  static async start(url: string, kinds: readonly string[]): Promise<Readers> {
-    const child = fork(fileURLToPath(new URL("subscriber-process.js", import.meta.url)), [url, ...kinds], {
-      execArgv: [],
-    });
-    await new Promise<void>((resolve, reject) => {
-      child.once("message", () => resolve());
-      child.once("exit", (code) => reject(new Error(`the readers of events ended with code ${code}`)));
-    });
-    return new Readers(child);
-  }
-
-  heard(): Promise<Heard> {
-    return new Promise((resolve) => {
-      this.child.once("message", (heard) => resolve(heard as Heard));
-      this.child.send("heard?");
-    });
-  }
-
-  /** Resolves when the server has noticed the disconnect. */
-  async stop(server: ServerProcess): Promise<void> {
-    await new Promise<void>((resolve) => {
-      this.child.once("exit", () => resolve());
-      this.child.kill("SIGKILL");
-    });
-    while ((await series(server.url, "corvo_event_subscribers"))[0] > 0) await wait(20);
-  }
 }

@@ -2,11 +2,15 @@ import { execFileSync } from "node:child_process";
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { type Ceilings, machine, measureCeilings } from "./ceilings.js";
+import type { Program } from "./program.js";
 import { millionGroup } from "./rows-at-a-million.js";
 import { scrapeGroup, tracingGroup } from "./rows-observed.js";
 import { clusterGroup } from "./rows-of-clusters.js";
+import { codeqGroup } from "./rows-of-codeq.js";
+import { dashboardGroup } from "./rows-of-dashboards.js";
 import { rateRows } from "./rows-of-rates.js";
 import { scheduleGroup } from "./rows-of-schedules.js";
+import { type ProgramName, type Programs, sdkGroup, sdkRows } from "./rows-of-sdks.js";
 import { sizeRows } from "./rows-of-size.js";
 import { subscriberGroup } from "./rows-of-subscribers.js";
 import { type Group, median, type Result, type RowPlan, type TableOptions, TestBed } from "./test-bed.js";
@@ -34,27 +38,56 @@ export interface TableReport {
 }
 
 /** Runs the whole table: one server and one load at a time, medians of `runs`. */
-export async function runTable(options: TableOptions): Promise<TableReport> {
+export function runTable(options: TableOptions): Promise<TableReport> {
+  return reportOf(options, async (bed) => {
+    const rows: Row[] = [];
+    for (const plan of chosen(options, aloneRows(bed))) rows.push(await fresh(options, plan));
+    for (const group of await groups(bed)) rows.push(...(await together(bed, group)));
+    return rows;
+  });
+}
+
+/** Rows with a server of their own for each run. */
+export function aloneRows(bed: TestBed): RowPlan<string>[] {
+  return [...rateRows(bed), ...sizeRows(bed)];
+}
+
+/** The other rows of the table. */
+export async function groups(bed: TestBed): Promise<Group<unknown>[]> {
+  return [
+    millionGroup(bed),
+    subscriberGroup(bed),
+    dashboardGroup(bed),
+    scheduleGroup(bed),
+    scrapeGroup(bed),
+    tracingGroup(bed),
+    codeqGroup(bed),
+    await clusterGroup(bed),
+  ] as Group<unknown>[];
+}
+
+/** The table of the SDKs. `prepare` installs and builds what the chosen rows need, before anything is measured. */
+export async function runSdkTable(
+  options: TableOptions,
+  prepare: (name: ProgramName) => Promise<Program>,
+): Promise<TableReport> {
+  const programs: Partial<Record<ProgramName, Program>> = {};
+  for (const { needs } of chosen(options, sdkRows())) for (const name of needs) programs[name] ??= await prepare(name);
+  return reportOf(options, (bed) => together(bed, sdkGroup(bed, programs as Programs)));
+}
+
+async function reportOf(options: TableOptions, measure: (bed: TestBed) => Promise<Row[]>): Promise<TableReport> {
   mkdirSync(options.directory, { recursive: true });
   const ceilings = await measureCeilings(options.directory);
   options.say(`ceilings: ${ceilingsText(ceilings)}`);
-  const bed = new TestBed(options, ceilings);
-  const rows: Row[] = [];
-  const wanted = (plan: { name: string }): boolean =>
-    options.only.split("|").some((part) => plan.name.toLowerCase().includes(part.toLowerCase()));
-  for (const plan of rateRows(bed).filter(wanted)) rows.push(await fresh(options, plan));
-  for (const plan of sizeRows(bed).filter(wanted)) rows.push(await fresh(options, plan));
-  const all = async <T>(group: Group<T>): Promise<void> => {
-    const chosen = group.rows.filter(wanted);
-    if (chosen.length > 0) rows.push(...(await together(bed, { ...group, rows: chosen })));
-  };
-  await all(millionGroup(bed));
-  await all(subscriberGroup(bed));
-  await all(scheduleGroup(bed));
-  await all(scrapeGroup(bed));
-  await all(tracingGroup(bed));
-  await all(await clusterGroup(bed));
+  const rows = await measure(new TestBed(options, ceilings));
   return { timestamp: new Date().toISOString(), commit: commit(), machine: machine(), ceilings, rows };
+}
+
+/** The rows that `--only` names. */
+function chosen<R extends { name: string }>({ only }: TableOptions, rows: readonly R[]): R[] {
+  const parts = only.toLowerCase().split("|");
+  return rows.filter(({ name }) => parts.some((part) => name.toLowerCase().includes(part)));
 }
 
 /** Uses a new directory for each run. */
@@ -62,15 +95,17 @@ function fresh(options: TableOptions, plan: RowPlan<string>): Promise<Row> {
   return measured(options, plan, (turn) => inDirectory(options, (home) => plan.run(home, turn)));
 }
 
-/** Uses one server for all rows, prepared once. */
-function together<T>(bed: TestBed, group: Group<T>): Promise<Row[]> {
+/** Uses one server for all rows that are wanted, prepared once. */
+async function together<T>(bed: TestBed, group: Group<T>): Promise<Row[]> {
   const { options } = bed;
+  const plans = chosen(options, group.rows);
+  if (plans.length === 0) return [];
   return inDirectory(options, (home) =>
     bed.served(join(home, "data"), group.flags, async (server) => {
       const on = await group.prepare(server, home);
       try {
         const rows: Row[] = [];
-        for (const plan of group.rows) rows.push(await measured(options, plan, (turn) => plan.run(on, turn)));
+        for (const plan of plans) rows.push(await measured(options, plan, (turn) => plan.run(on, turn)));
         return rows;
       } finally {
         await group.end?.(on);
@@ -140,12 +175,12 @@ export function renderTable(report: TableReport): string {
   ].join("\n");
 }
 
-function ceilingsText(c: Ceilings): string {
+export function ceilingsText(c: Ceilings): string {
   const trips = `HTTP/2 round trips ${c.http2RoundTripsPerSecond}/s in one thread · bare TCP round trips ${c.tcpRoundTripsPerSecond}/s between two`;
   return `fdatasync ${c.fdatasyncPerSecond}/s · ${trips} · memory copy ${c.memoryCopyGbPerSecond} GB/s`;
 }
 
-function verdict(row: Row): string {
+export function verdict(row: Row): string {
   const meets = (bound: number): boolean => (row.more ? row.median >= bound : row.median <= bound);
   return meets(row.aim) ? "aim reached" : meets(row.must) ? "must reached" : "FALLS SHORT";
 }
@@ -179,7 +214,7 @@ export function saveReport(path: string, report: unknown): void {
 function line(row: Row): string {
   return `${row.name}: ${format(row.median)} ${row.unit} (${row.runs.map(format).join(", ")}) must ${format(row.must)}, aim ${format(row.aim)}: ${verdict(row)}${row.errors > 0 ? `, ${row.errors} ERRORS` : ""}${row.note ? ` [${row.note}]` : ""}`;
 }
-function format(value: number): string {
+export function format(value: number): string {
   return value >= 1000 ? Math.round(value).toLocaleString("en-US") : String(value);
 }
 export function commit(): string {

@@ -12,12 +12,15 @@ const period = String.raw`[1-9][0-9]{0,3}d(?:[0-9]{1,3}h)?|[1-9][0-9]{0,5}(?:\.[
 const byte = "(?:25[0-5]|2[0-4][0-9]|1?[0-9]{1,2})";
 const host = String.raw`(?:[A-Za-z0-9_-]{1,63}\.)*[A-Za-z][A-Za-z0-9_-]{0,62}|${byte}(?:\.${byte}){3}`;
 const url = `[Hh][Tt][Tt][Pp][Ss]?://(?:${host})(?::[1-5]?[0-9]{1,4})?(?:[/?#][!-~]*)?`;
+const issuer = `https://(?:${host})(?::[1-5]?[0-9]{1,4})?(?:/[A-Za-z0-9._~/-]*)?`;
 
 const path = String.raw`(?:\.[A-Za-z0-9_]+|\.\[[0-9]{1,4}\])+`;
 const text = String.raw`"[^"\\\u0000-\u001f]*"`;
 const number = String.raw`-?(?:0|[1-9][0-9]{0,20})(?:\.[0-9]{1,20})?`;
 const comparison = `(?:==|!=|>=|<=|>|<) ?(?:${text}|${number}|true|false)|(?:==|!=) ?null`;
 const condition = String.raw`${path} ?(?:${comparison}|\| ?(?:startswith|contains)\(${text}\)|\| ?length ?(?:==|!=|>=|<=|>|<) ?[0-9]{1,9})`;
+
+const role = { type: "string", pattern: "^[^@]+(?:@[a-z0-9](?:[a-z0-9-]{0,61}[a-z0-9])?)?$" };
 
 /** By number of the format. */
 const formats = {
@@ -31,6 +34,8 @@ const formats = {
   8: (required) => ({ pattern: patterned(condition, required) }),
   9: () => ({ enum: Object.keys(bulkActions) }),
   10: (required) => ({ pattern: patterned(shortDuration, required) }),
+  11: (required) => ({ pattern: patterned(issuer, required) }),
+  12: () => ({ additionalProperties: { anyOf: [role, { type: "array", items: role }] } }),
 };
 
 export function formatted({ format, required }) {

@@ -200,7 +200,7 @@ function one(f: DescField): unknown {
   if (f.message?.typeName === "google.protobuf.Timestamp") return { seconds: 1_767_323_045n, nanos: 5_000_000 };
   if (f.message !== undefined) return filled(f.message);
   if (f.enum !== undefined) return f.enum.values[1].number;
-  if (f.scalar === ScalarType.STRING) return f.name.endsWith("_json") ? '{"a":1}' : "x";
+  if (f.scalar === ScalarType.STRING) return f.name.endsWith("_json") ? '{"a":"x"}' : "x";
   if (f.scalar === ScalarType.BOOL) return true;
   return f.scalar === ScalarType.INT64 || f.scalar === ScalarType.UINT64 ? 5n : 5;
 }

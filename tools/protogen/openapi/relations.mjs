@@ -27,6 +27,13 @@ const moments = ["created", "scheduled", "started", "completed", "expire"]
 const whole = { validate_only: { enum: [false, null] } };
 const dependent = { depends_on: { type: ["array", "null"], maxItems: 0 } };
 const ofSchedule = { ...whole, ...dependent, scheduled_at: { type: "null" }, request_id: { enum: ["", null] } };
+/** What makes sense only for a job that will run. */
+const ended = {
+  ...dependent,
+  ...Object.fromEntries(["agent", "chain", "scheduled_at"].map((name) => [name, { type: "null" }])),
+  ...every("batch_id unique_key", { enum: ["", null] }),
+  delay_ms: { enum: [0, "0", null] },
+};
 const eachJob = (properties) => ({ properties: { jobs: { items: { properties } } } });
 
 /** Conditions of a bulk operation: at least one is required. */
@@ -46,6 +53,8 @@ const jobsAreNamed = { properties: { job_ids: { type: "array", minItems: 1 } }, 
 const filterLimits = { properties: { filter: { anyOf: [{ type: "null" }, someCondition] } } };
 
 export const relations = {
+  EnqueueRequest: [whenGiven("ending", { properties: ended })],
+  JobEnding: [whenGiven("result", { properties: { state: { const: "completed" } } })],
   SetBudgetRequest: [
     { anyOf: [{ properties: { scope: { const: "global" } } }, given("target")] },
     { anyOf: [amount("daily_usd"), amount("per_job_usd")] },

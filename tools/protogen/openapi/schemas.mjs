@@ -1,6 +1,7 @@
 import { ScalarType } from "@bufbuild/protobuf";
 import { getComments } from "@bufbuild/protoplugin";
 import { enumWord, restField, restFields } from "../../../packages/transport/src/rest/rules.ts";
+import { formatted } from "./formats.mjs";
 import { fieldRules, limited, mustBeGiven } from "./limits.mjs";
 import { excluded, relations } from "./relations.mjs";
 
@@ -94,8 +95,8 @@ export class Schemas {
   }
 
   #shape(desc, rules, answer) {
-    if (rules.jsonText) return rules.jsonObject ? { type: "object" } : {};
     const limits = fieldRules(desc, this.extensions.field);
+    if (rules.jsonText) return rules.jsonObject ? { type: "object", ...formatted(limits) } : {};
     if (desc.fieldKind === "list") {
       const items = this.#one(desc, answer);
       const list = {

@@ -12,6 +12,12 @@ spec:
     - name: http
       port: {{ .Values.port }}
       targetPort: http
+    {{- if .Values.config }}
+    - name: codeq-workers
+      port: 9091
+    - name: codeq-producers
+      port: 9092
+    {{- end }}
 ---
 # For the nodes: they have to find each other before they are ready.
 apiVersion: v1

@@ -99,6 +99,17 @@ spec:
             - name: CORVO_CA_CERT
               value: /tls/ca.crt
             {{- end }}
+            {{- if .Values.config }}
+            - name: CODEQ_CONFIG_PATH
+              value: /codeq/codeq.yaml
+            {{- end }}
+            {{- if .Values.secrets.enabled }}
+            - name: WEBHOOK_HMAC_SECRET
+              valueFrom:
+                secretKeyRef:
+                  name: {{ include "corvo.name" . }}-callbacks
+                  key: hmac-secret
+            {{- end }}
           ports:
             - name: http
               containerPort: {{ .Values.port }}
@@ -140,6 +151,11 @@ spec:
               mountPath: /tls
               readOnly: true
             {{- end }}
+            {{- if .Values.config }}
+            - name: codeq
+              mountPath: /codeq
+              readOnly: true
+            {{- end }}
       volumes:
         - name: tmp
           emptyDir: {}
@@ -147,6 +163,11 @@ spec:
         - name: tls
           secret:
             secretName: {{ . }}
+        {{- end }}
+        {{- if .Values.config }}
+        - name: codeq
+          secret:
+            secretName: {{ include "corvo.name" . }}-codeq
         {{- end }}
   volumeClaimTemplates:
     - metadata:

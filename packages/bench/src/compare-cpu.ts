@@ -1,0 +1,182 @@
+import { mkdirSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { join } from "node:path";
+import type { Measured } from "./loads.js";
+import { ServerProcess } from "./server-process.js";
+import { Readers } from "./subscribers.js";
+import { median, TestBed } from "./test-bed.js";
+
+export interface CpuOptions {
+  /** Paths of the launchers `corvo.mjs` of two checkouts. */
+  before: string;
+  after: string;
+  /** Directory for data directories. */
+  directory: string;
+  /** Number of pairs; the medians count. */
+  runs: number;
+  /** Duration of one half of a pair. */
+  seconds: number;
+  /** Only rows whose name contains one of these texts. */
+  only: string;
+  say: (line: string) => void;
+}
+
+export interface CpuRow {
+  name: string;
+  unit: string;
+  before: number;
+  after: number;
+  errors: number;
+}
+
+/** A load whose processor time is measured, per job. */
+interface Load {
+  name: string;
+  run: (bed: TestBed, server: ServerProcess) => Promise<Measured>;
+  /** Event subscribers that read meanwhile. */
+  subscribers?: number;
+}
+
+const unary = (protocol: "rest" | "connect", what: "enqueue" | "cycle", concurrency: number): Load => ({
+  name: `${what}, one job a request, ${protocol === "rest" ? "REST" : "Connect"}, c=${concurrency}`,
+  run: (bed, server) => bed.unary(server, { protocol, what, concurrency }),
+});
+
+const loads: readonly Load[] = [
+  unary("rest", "enqueue", 1),
+  unary("rest", "enqueue", 10),
+  unary("connect", "enqueue", 1),
+  unary("connect", "enqueue", 10),
+  unary("connect", "cycle", 10),
+  { name: "full cycle, streams, 64 a frame", run: (bed, server) => bed.stream(server, {}) },
+  { name: "same, 50 event subscribers", subscribers: 50, run: (bed, server) => bed.stream(server, {}) },
+];
+
+const pendingJobs = 200_000;
+
+/**
+ * Compares two checkouts by the processor time that the server's main thread needs for a job. Both run at the same time
+ * and get the same load in turns, so other work on the machine affects both. Only on Linux.
+ */
+export async function compareCpu(options: CpuOptions): Promise<CpuRow[]> {
+  mkdirSync(options.directory, { recursive: true });
+  const home = mkdtempSync(join(options.directory, "cpu-"));
+  try {
+    return await compareAll(options, home);
+  } finally {
+    rmSync(home, { recursive: true, force: true });
+  }
+}
+
+async function compareAll(options: CpuOptions, home: string): Promise<CpuRow[]> {
+  const bed = new TestBed({ ...options, corvo: options.after }, notMeasured);
+  const wanted = (name: string): boolean =>
+    options.only.split("|").some((part) => name.toLowerCase().includes(part.toLowerCase()));
+  const start = (corvo: string, name: string): Promise<ServerProcess> =>
+    ServerProcess.start(corvo, join(home, name), ["--read-view=false"]);
+  const rows: CpuRow[] = [];
+  const add = (row: CpuRow): void => {
+    rows.push(row);
+    options.say(renderRow(row));
+  };
+  const servers = [await start(options.before, "before"), await start(options.after, "after")] as const;
+  try {
+    await Promise.all(servers.map((server) => warm(bed, server)));
+    for (const load of loads) if (wanted(load.name)) add(await compareLoad(bed, servers, load, options.runs));
+  } finally {
+    for (const server of servers) await server.stop();
+  }
+  if (wanted(restartName) || wanted(memoryName))
+    for (const row of await compareSize(bed, options, start)) if (wanted(row.name)) add(row);
+  return rows;
+}
+
+export function renderRow({ name, unit, before, after, errors }: CpuRow): string {
+  const change = Math.round((after / before - 1) * 100);
+  const failed = errors > 0 ? `, ${errors} errors` : "";
+  return `| ${name} | ${before.toFixed(1)} ${unit} | ${after.toFixed(1)} ${unit} | ${change > 0 ? "+" : ""}${change} %${failed} |`;
+}
+
+/** V8 compiles what has run often, so this counts requests. On a busy machine, they take longer. */
+async function warm(bed: TestBed, server: ServerProcess): Promise<void> {
+  for (const protocol of ["rest", "connect"] as const)
+    await bed.unary(server, { concurrency: 100, protocol, what: "cycle", jobs: 10_000, ms: 30_000 });
+  await bed.warm(server);
+}
+
+async function compareLoad(
+  bed: TestBed,
+  servers: readonly [ServerProcess, ServerProcess],
+  load: Load,
+  runs: number,
+): Promise<CpuRow> {
+  const us: [number[], number[]] = [[], []];
+  let errors = 0;
+  for (let run = 0; run < runs; run++) {
+    for (const side of run % 2 === 0 ? ([0, 1] as const) : ([1, 0] as const)) {
+      const server = servers[side];
+      const readers = load.subscribers && (await Readers.start(server.url, [`${load.subscribers} `]));
+      const beforeMs = cpuMs(server.pid, "main");
+      const measured = await load.run(bed, server);
+      us[side].push(((cpuMs(server.pid, "main") - beforeMs) * 1000) / measured.completed);
+      errors += measured.errors;
+      if (readers) await readers.stop(server);
+    }
+  }
+  return { name: load.name, unit: "µs", before: median(us[0]), after: median(us[1]), errors };
+}
+
+const memoryName = "memory of a pending job of 200 bytes";
+const restartName = `start with ${pendingJobs.toLocaleString("en-US")} pending jobs, all threads`;
+
+/** Memory of pending jobs, then the processor time of a start after `kill -9`. */
+async function compareSize(
+  bed: TestBed,
+  { before, after, runs }: CpuOptions,
+  start: (corvo: string, name: string) => Promise<ServerProcess>,
+): Promise<CpuRow[]> {
+  const bytes: [number[], number[]] = [[], []];
+  const ms: [number[], number[]] = [[], []];
+  let errors = 0;
+  const corvos = [before, after];
+  for (const side of [0, 1] as const) {
+    const server = await start(corvos[side], `size-${side}`);
+    await warm(bed, server);
+    const emptyBytes = residentBytes(server.pid);
+    const filled = await bed.fill(server, pendingJobs);
+    bytes[side].push((residentBytes(server.pid) - emptyBytes) / filled.completed);
+    errors += filled.errors;
+    await server.stop("SIGKILL");
+  }
+  for (let run = 0; run < runs; run++) {
+    for (const side of [0, 1] as const) {
+      const server = await start(corvos[side], `size-${side}`);
+      ms[side].push(cpuMs(server.pid, "all"));
+      await server.stop("SIGKILL");
+    }
+  }
+  return [
+    { name: memoryName, unit: "B", before: median(bytes[0]), after: median(bytes[1]), errors },
+    { name: restartName, unit: "ms", before: median(ms[0]), after: median(ms[1]), errors: 0 },
+  ];
+}
+
+const notMeasured = {
+  fdatasyncPerSecond: 0,
+  http2RoundTripsPerSecond: 0,
+  tcpRoundTripsPerSecond: 0,
+  memoryCopyGbPerSecond: 0,
+};
+
+function residentBytes(pid: number): number {
+  return Number(/VmRSS:\s+(\d+)/.exec(readFileSync(`/proc/${pid}/status`, "utf8"))?.[1]) * 1024;
+}
+
+/** Linux counts processor time in hundredths of a second. */
+const tickMs = 10;
+
+/** Processor time of a process or of its main thread: user and system. */
+function cpuMs(pid: number, threads: "main" | "all"): number {
+  const stat = readFileSync(threads === "main" ? `/proc/${pid}/task/${pid}/stat` : `/proc/${pid}/stat`, "utf8");
+  const fields = stat.slice(stat.lastIndexOf(")") + 2).split(" ");
+  return (Number(fields[11]) + Number(fields[12])) * tickMs;
+}

@@ -1,0 +1,2 @@
+/** Path of the browser. Debian's package is installed where there is none. */
+export function findBrowser(): string;

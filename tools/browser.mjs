@@ -1,0 +1,25 @@
+// The browser for the tests of the dashboard.
+import { execFileSync } from "node:child_process";
+import { existsSync } from "node:fs";
+
+const places = ["/usr/bin/chromium", "/usr/bin/chromium-browser", "/usr/bin/google-chrome"];
+
+/** Path of the browser. Debian's package is installed where there is none. */
+export function findBrowser() {
+  const given = process.env.CORVO_TEST_BROWSER;
+  if (given) return given;
+  const found = places.find(existsSync);
+  if (found !== undefined) return found;
+  const sudo = process.getuid?.() === 0 ? [] : ["sudo", "-n"];
+  const run = (...command) => {
+    const [program, ...args] = [...sudo, ...command];
+    execFileSync(program, args, { stdio: "ignore", env: { ...process.env, DEBIAN_FRONTEND: "noninteractive" } });
+  };
+  try {
+    run("apt-get", "update");
+    run("apt-get", "install", "-y", "--no-install-recommends", "chromium");
+  } catch {
+    throw new Error("the tests of the dashboard need Chromium: apt-get install chromium, or set CORVO_TEST_BROWSER");
+  }
+  return places[0];
+}
