@@ -18,3 +18,50 @@ test("other work runs while thousands of subscribers learn of thousands of queue
   expect(looks).toBeLessThan(4_000_000);
   notifier.stop();
 });
+
+/** A notifier whose queues all have one task, and the event types that it has posted. */
+function notifierOf(subscriptions: object[]) {
+  const engine = { documentsVersion: 1, allDocuments: () => subscriptions, pendingByPriority: () => [1] };
+  const clock = { nowMs: 0 };
+  const group = {
+    replica: { engine, serving: true },
+    nowMs: () => clock.nowMs,
+    options: { codeq: { webhookHmacSecret: "secret" } },
+    codeq: { buckets: { webhook: { waitMs: () => 0 } } },
+    codeqMetrics: { told: () => {} },
+  };
+  const posted: string[] = [];
+  const post = async (_url: string, _headers: object, body: Uint8Array) => {
+    posted.push(JSON.parse(Buffer.from(body).toString()).eventType);
+    return { status: 200, error: "" };
+  };
+  return { notifier: new ReadyNotifier(group as never, { post }), engine, clock, posted };
+}
+
+function subscriptionTo(commands: string[]): object {
+  const subscription = { callbackUrl: "http://x", commands, deliveryMode: "fanout", minIntervalSeconds: 0.01 };
+  return { name: subscriptionPrefix + commands.join(), text: JSON.stringify(subscription), namespace: 0 };
+}
+
+test("a subscriber that came right after the subscriptions were read learns of the next task", async () => {
+  const subscriptions = Array.from({ length: 200 }, (_, i) => subscriptionTo([`old-${i}`]));
+  const { notifier, engine, posted } = notifierOf(subscriptions);
+  notifier.refilled(["old-1"]);
+  while (posted.length === 0) await new Promise(setImmediate);
+  subscriptions.push(subscriptionTo(["new"]));
+  engine.documentsVersion++;
+  notifier.refilled(["new"]);
+  await expect.poll(() => posted).toEqual(["old-1", "new"]);
+  notifier.stop();
+});
+
+test("a subscriber learns of all queues that got tasks within its interval, one in each interval", async () => {
+  const { notifier, clock, posted } = notifierOf([subscriptionTo(["a", "b", "c"])]);
+  notifier.refilled(["a", "b", "c"]);
+  for (const count of [1, 2, 3]) {
+    await expect.poll(() => posted.length).toBe(count);
+    clock.nowMs += 10;
+  }
+  expect(posted.sort()).toEqual(["a", "b", "c"]);
+  notifier.stop();
+});

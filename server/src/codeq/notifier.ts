@@ -1,4 +1,5 @@
 import { randomUUID } from "node:crypto";
+import { setTimeout as sleep } from "node:timers/promises";
 import { SharedLimit, Turn } from "@corvo/transport";
 import type { Group } from "../group.js";
 import type { WebhookClient } from "../webhooks/client.js";
@@ -28,8 +29,8 @@ export class ReadyNotifier {
   private readAgainMs = 0;
   private readonly turns = new Map<string, number>();
   private readonly toldMs = new Map<string, number>();
-  /** Notifications that wait for the end of the interval of their subscription. */
-  private readonly late = new Map<string, NodeJS.Timeout>();
+  /** By subscription: the queues whose notification waits for the end of its interval. */
+  private readonly late = new Map<string, { queues: Set<string>; timer: NodeJS.Timeout }>();
   private readonly inFlight = new SharedLimit(inFlightMax);
   /** Queues that have got tasks, but their subscribers were not told yet. */
   private readonly news = new Set<string>();
@@ -52,29 +53,37 @@ export class ReadyNotifier {
   private async tellAll(): Promise<void> {
     this.telling = true;
     const turn = new Turn();
-    for (const queue of this.news) {
-      this.news.delete(queue);
-      const isNew = this.group.replica.engine.documentsVersion !== this.version;
-      if (isNew && performance.now() >= this.readAgainMs) await this.read(turn);
-      const subscribers = [...(this.ofQueue.get(queue) ?? []), ...(this.ofTenant.get(tenantPrefix(queue)) ?? [])];
-      if (subscribers.length > 0)
-        for (const one of this.chosen(queue, subscribers)) {
-          this.tell(one, queue);
-          await turn.end();
-          if (this.stopped) return;
-        }
-      await turn.end();
+    while (this.news.size > 0 && !this.stopped) {
+      // Those who subscribed before these queues got tasks are in the state now.
+      const queues = [...this.news];
+      this.news.clear();
+      if (this.group.replica.engine.documentsVersion !== this.version) await this.read(turn);
+      for (const queue of queues) await this.tellOf(queue, turn);
     }
     this.telling = false;
   }
 
+  private async tellOf(queue: string, turn: Turn): Promise<void> {
+    const subscribers = [...(this.ofQueue.get(queue) ?? []), ...(this.ofTenant.get(tenantPrefix(queue)) ?? [])];
+    for (const one of this.chosen(queue, subscribers)) {
+      if (this.stopped) return;
+      this.tell(one, queue);
+      await turn.end();
+    }
+    await turn.end();
+  }
+
   stop(): void {
     this.stopped = true;
-    for (const timer of this.late.values()) clearTimeout(timer);
+    for (const { timer } of this.late.values()) clearTimeout(timer);
     this.late.clear();
   }
 
+  /** Waits if the last read was a moment ago: with the old list, a new subscriber would never learn of these tasks. */
   private async read(turn: Turn): Promise<void> {
+    const waitMs = this.readAgainMs - performance.now();
+    if (waitMs > 0) await sleep(waitMs, undefined, { ref: false });
+    if (this.stopped) return;
     const startMs = performance.now();
     const { engine } = this.group.replica;
     this.version = engine.documentsVersion;
@@ -133,19 +142,24 @@ export class ReadyNotifier {
   private tell(one: Subscriber, queue: string): void {
     const waitMs = this.waitMs(one);
     if (waitMs <= 0) return void this.send(one, queue);
-    if (this.late.has(one.id)) return;
+    const waiting = this.late.get(one.id);
+    if (waiting !== undefined) return void waiting.queues.add(queue);
+    const queues = new Set([queue]);
     const timer = setTimeout(() => {
       this.late.delete(one.id);
-      if (this.group.replica.serving) void this.send(one, queue);
+      if (!this.group.replica.serving) return;
+      // One now, the others after further intervals.
+      for (const late of queues) if (this.depthOf(late) > 0) this.tell(one, late);
     }, waitMs);
-    this.late.set(one.id, timer);
+    this.late.set(one.id, { queues, timer });
+  }
+
+  private depthOf(queue: string): number {
+    return (this.group.replica.engine.pendingByPriority(queue) ?? []).reduce((sum, count) => sum + count, 0);
   }
 
   private async send({ id, callbackUrl, commands }: Subscriber, queue: string): Promise<void> {
-    const queueDepth = (this.group.replica.engine.pendingByPriority(queue) ?? []).reduce(
-      (sum, count) => sum + count,
-      0,
-    );
+    const queueDepth = this.depthOf(queue);
     const { codeq, codeqMetrics, options } = this.group;
     const tenant = tenantPrefix(queue);
     if (queueDepth === 0 || codeq.buckets.webhook.waitMs(callbackUrl, "queue_ready") > 0) return;
