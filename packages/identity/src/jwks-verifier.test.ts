@@ -89,6 +89,14 @@ test("refuses tokens with wrong claims and says why, without the token", async (
     await expect(checked.verify(text)).rejects.toThrow(TokenRefused);
 });
 
+test("gives any expiry as whole milliseconds that a date can hold", async () => {
+  const key = await signingKey("a");
+  await publish(key);
+  const expiry = async (exp: number) => (await verifier().verify(await token(key, { exp }))).expiresMs;
+  expect(await expiry(1e308)).toBe(Date.UTC(9999, 0, 1));
+  expect(await expiry(now / 1000 + 1.0005)).toBe(now + 1000);
+});
+
 test("tolerates clocks that differ by less than the skew", async () => {
   const key = await signingKey("a");
   await publish(key);

@@ -23,6 +23,9 @@ export const publicKeyAlgorithms: readonly string[] = [
   ...["ES256", "ES384", "ES512", "EdDSA", "Ed25519"],
 ];
 
+/** A later `exp` counts as this time, because dates and timestamps end soon after it. */
+const latestMs = Date.UTC(9999, 0, 1);
+
 /** Checks JWTs with the keys that their provider publishes as a JSON Web Key Set. */
 export class JwksVerifier implements TokenVerifier {
   private readonly keys: RemoteKeys;
@@ -45,7 +48,7 @@ export class JwksVerifier implements TokenVerifier {
       subject: claims.sub,
       scopes: scopesOf(claims),
       claims,
-      expiresMs: claims.exp === undefined ? undefined : claims.exp * 1000,
+      expiresMs: claims.exp === undefined ? undefined : Math.min(Math.floor(claims.exp * 1000), latestMs),
     };
   }
 
