@@ -85,6 +85,8 @@ export function withStored(flags: SsoSettings, stored: SetSsoSettingsRequest | u
   const provider = stored.provider === "oidc" && {
     issuer: stored.oidcIssuerUrl,
     clientId: stored.oidcClientId,
+    // The secret is sent to the issuer, so only the one that it was given for gets it.
+    clientSecret: stored.oidcIssuerUrl === flags.issuer ? flags.clientSecret : "",
     cliClientId: stored.oidcClientId === flags.clientId ? flags.cliClientId : stored.oidcClientId,
   };
   const groupRoles = stored.groupRoleMappingsJson === "" ? {} : readStored(stored.groupRoleMappingsJson);
