@@ -75,6 +75,21 @@ describe("a session", () => {
     expect(await whoIs(other)).toBe("admin");
   });
 
+  it("stays ended after any number of sign-outs, and those of one key end no session of another", async () => {
+    const { key } = await makeKey("restless");
+    const other = await signIn("secret");
+    const oldest = await signIn(key);
+    const ended: string[] = [];
+    for (let i = 0; i < 40; i++) {
+      const { cookie } = await signIn(key);
+      await call("AuthService/SignOut", {}, { cookie });
+      ended.push(cookie);
+    }
+    for (const cookie of [oldest.cookie, ...ended])
+      expect(await whoIs({ cookie })).toBe("the session is over; sign in again");
+    expect([await whoIs(other), await whoIs(await signIn(key))]).toEqual(["admin", "restless"]);
+  });
+
   it("is needed for a record of a sign-out in the audit log", async () => {
     const before = await signOuts();
     for (let i = 0; i < 3; i++) expect((await call("AuthService/SignOut", {})).status).toBe(200);

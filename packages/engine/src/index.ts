@@ -1,5 +1,6 @@
 export type { IterationInfo } from "./agent/iterations.js";
 export type { PolicyRecord } from "./agent/policies.js";
+export { EndedSessionNumber } from "./auth/end-session.js";
 export { NamespaceNumber } from "./auth/namespaces.js";
 export { KeyNumber } from "./auth/set-api-key.js";
 export { RoleNumber } from "./auth/set-role.js";

@@ -1,5 +1,5 @@
-import { randomBytes, timingSafeEqual } from "node:crypto";
-import { EntityKind } from "@corvo/engine";
+import { createHash, randomBytes, timingSafeEqual } from "node:crypto";
+import { EndedSessionNumber, EntityKind, type EntityRecord } from "@corvo/engine";
 import { RpcError } from "@corvo/transport";
 import type { EngineAccess } from "../shards/interfaces.js";
 import { type Directory, unauthenticated } from "./directory.js";
@@ -18,6 +18,8 @@ const textMax = 3900;
 export interface Session {
   /** 16 random bytes in hexadecimal digits. */
   readonly id: string;
+  /** Hash of its key or person. */
+  readonly user: string;
   /** Unix milliseconds. */
   readonly expiresAtMs: number;
 }
@@ -47,7 +49,7 @@ export class Sessions {
   }
 
   private signed(subject: string, lastsMs: number): { session: Session; text: string } {
-    const session = { id: randomBytes(16).toString("hex"), expiresAtMs: this.nowMs() + lastsMs };
+    const session = { id: randomBytes(16).toString("hex"), user: userOf(subject), expiresAtMs: this.nowMs() + lastsMs };
     const signed = `${session.id}.${session.expiresAtMs}.${subject}`;
     return { session, text: `${signed}.${this.sign(signed)}` };
   }
@@ -58,7 +60,7 @@ export class Sessions {
       /^(([0-9a-f]{32})\.(\d{1,15})\.([0-9a-f]{64}|password|sso-[\w-]+))\.([0-9a-f]{64})$/.exec(text) ?? [];
     if (signed === undefined || !this.directory.hasSecret) return over();
     if (!timingSafeEqual(Buffer.from(this.sign(signed)), Buffer.from(signature))) return over();
-    const session = { id, expiresAtMs: Number(expiresAt) };
+    const session = { id, user: userOf(subject), expiresAtMs: Number(expiresAt) };
     const fault = this.fault(session);
     if (fault !== undefined) return fault;
     const identity = this.identityOf(subject, session, wanted);
@@ -74,8 +76,10 @@ export class Sessions {
   }
 
   /** Why a session is over. Undefined: it is not. */
-  fault({ id, expiresAtMs }: Session): RpcError | undefined {
-    const isOver = expiresAtMs <= this.nowMs() || this.engine.entity(EntityKind.endedSession, id) !== undefined;
+  fault({ id, user, expiresAtMs }: Session): RpcError | undefined {
+    const endsIt = ({ text, nums }: EntityRecord): boolean =>
+      expiresAtMs <= nums[EndedSessionNumber.allUntilMs] || Buffer.from(text).toString() === id;
+    const isOver = expiresAtMs <= this.nowMs() || this.engine.entitiesOf(EntityKind.endedSession, user).some(endsIt);
     return isOver ? over() : undefined;
   }
 
@@ -86,6 +90,10 @@ export class Sessions {
     const settings = subject.startsWith(ssoSubject) ? JSON.stringify(this.sso.settings) : "";
     return this.directory.mac(`session ${signed} ${mark}${settings}`).toString("hex");
   }
+}
+
+function userOf(subject: string): string {
+  return createHash("sha256").update(subject).digest("base64url");
 }
 
 function over(): RpcError {

@@ -39,8 +39,8 @@ export const sessionMethods = (group: Group): Pick<ServiceImpl<typeof AuthServic
     const found = group.guard.sessions.find(sessionOf((name) => call.header(name)));
     if (!(found instanceof RpcError)) {
       call.principal = new Principal(found.identity, found.identity.namespace);
-      const { id, expiresAtMs } = found.session;
-      const command = { id: Buffer.from(id), expiresAtMs: BigInt(expiresAtMs) };
+      const { id, user, expiresAtMs } = found.session;
+      const command = { id: Buffer.from(id), user: Buffer.from(user), expiresAtMs: BigInt(expiresAtMs) };
       await submit(group, call, Verb.END_SESSION, EndSessionCommandSchema, command);
     }
     setCookie(call, "", 0);

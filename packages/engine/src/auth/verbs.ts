@@ -46,7 +46,7 @@ export function authVerb(s: State, c: Command): Refusal | undefined {
     case Verb.AUTH_SECRET:
       return void authSecret(s, c);
     case Verb.END_SESSION:
-      return void endSession(s, c);
+      return endSession(s, c);
     default:
       return refuse("UNSUPPORTED", `unknown verb ${c.verb}`);
   }

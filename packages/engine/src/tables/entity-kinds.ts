@@ -39,7 +39,7 @@ export const EntityKind = {
   namespaceNumber: 51,
   /** A member of the cluster, or a former one. Key: its ID in decimal digits. Flag: `Standing`. */
   member: 52,
-  /** A session of a browser that has signed out. Key: its ID. Number 0: when it would have ended. */
+  /** A session of a browser that has signed out. Key: its user. Text: its ID. Numbers: `EndedSessionNumber`. */
   endedSession: 53,
   /** An effect on another shard. See `notes/send.ts`. */
   note: 54,

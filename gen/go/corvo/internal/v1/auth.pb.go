@@ -358,7 +358,9 @@ type EndSessionCommand struct {
 	// ID of the session.
 	Id []byte `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
 	// When it would have ended, in Unix milliseconds.
-	ExpiresAtMs   uint64 `protobuf:"varint,2,opt,name=expires_at_ms,json=expiresAtMs,proto3" json:"expires_at_ms,omitempty"`
+	ExpiresAtMs uint64 `protobuf:"varint,2,opt,name=expires_at_ms,json=expiresAtMs,proto3" json:"expires_at_ms,omitempty"`
+	// The same for all sessions of one key or person.
+	User          []byte `protobuf:"bytes,3,opt,name=user,proto3" json:"user,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -407,6 +409,13 @@ func (x *EndSessionCommand) GetExpiresAtMs() uint64 {
 	return 0
 }
 
+func (x *EndSessionCommand) GetUser() []byte {
+	if x != nil {
+		return x.User
+	}
+	return nil
+}
+
 var File_corvo_internal_v1_auth_proto protoreflect.FileDescriptor
 
 const file_corvo_internal_v1_auth_proto_rawDesc = "" +
@@ -442,10 +451,11 @@ const file_corvo_internal_v1_auth_proto_rawDesc = "" +
 	"\n" +
 	"key_hashes\x18\x01 \x03(\tR\tkeyHashes:\x06\x9a\xb5\x18\x02\b\x01\"3\n" +
 	"\x11AuthSecretCommand\x12\x16\n" +
-	"\x06secret\x18\x01 \x01(\fR\x06secret:\x06\x9a\xb5\x18\x02\b\x01\"Y\n" +
+	"\x06secret\x18\x01 \x01(\fR\x06secret:\x06\x9a\xb5\x18\x02\b\x01\"m\n" +
 	"\x11EndSessionCommand\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\fR\x02id\x12,\n" +
-	"\rexpires_at_ms\x18\x02 \x01(\x04B\b\x8a\xb5\x18\x042\x02msR\vexpiresAtMs:\x06\x9a\xb5\x18\x02\b\x01B5Z3corvo.dev/corvo/gen/go/corvo/internal/v1;internalv1b\x06proto3"
+	"\rexpires_at_ms\x18\x02 \x01(\x04B\b\x8a\xb5\x18\x042\x02msR\vexpiresAtMs\x12\x12\n" +
+	"\x04user\x18\x03 \x01(\fR\x04user:\x06\x9a\xb5\x18\x02\b\x01B5Z3corvo.dev/corvo/gen/go/corvo/internal/v1;internalv1b\x06proto3"
 
 var (
 	file_corvo_internal_v1_auth_proto_rawDescOnce sync.Once

@@ -67,6 +67,8 @@ class EndSessionCommand(_message.Message):
     __slots__ = ()
     ID_FIELD_NUMBER: _ClassVar[int]
     EXPIRES_AT_MS_FIELD_NUMBER: _ClassVar[int]
+    USER_FIELD_NUMBER: _ClassVar[int]
     id: bytes
     expires_at_ms: int
-    def __init__(self, id: _Optional[bytes] = ..., expires_at_ms: _Optional[int] = ...) -> None: ...
+    user: bytes
+    def __init__(self, id: _Optional[bytes] = ..., expires_at_ms: _Optional[int] = ..., user: _Optional[bytes] = ...) -> None: ...

@@ -632,6 +632,8 @@ export class EndSessionCommandReader extends Reader {
   expiresAtMs = -0;
   expiresAtMsLo = -0;
   expiresAtMsHi = -0;
+  userStart = 0;
+  userEnd = 0;
 
   read(buf: Uint8Array, start = 0, end = buf.length): this {
     this.buf = buf;
@@ -643,6 +645,8 @@ export class EndSessionCommandReader extends Reader {
     this.expiresAtMs = 0;
     this.expiresAtMsLo = 0;
     this.expiresAtMsHi = 0;
+    this.userStart = 0;
+    this.userEnd = 0;
     let pos = start;
     while (pos < end) {
       let tag = buf[pos++];
@@ -691,6 +695,21 @@ export class EndSessionCommandReader extends Reader {
           }
           break;
         }
+        case 3: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.userEnd !== 0) this.hasUnknown = true;
+          this.userStart = pos;
+          this.userEnd = pos += n;
+          break;
+        }
         default:
           pos = this.unknown(tag, pos);
       }
@@ -703,16 +722,19 @@ export class EndSessionCommandReader extends Reader {
 export const EndSessionCommandTag = {
   id: 10,
   expiresAtMs: 16,
+  user: 26,
 } as const;
 
 /** What `encodeEndSessionCommand` writes. What is absent or zero is not written. */
 export interface EndSessionCommandInit {
   id?: string | Uint8Array;
   expiresAtMs?: number | bigint;
+  user?: string | Uint8Array;
 }
 
 /** Writes the fields of corvo.internal.v1.EndSessionCommand, without a length before them. */
 export function encodeEndSessionCommand(w: Writer, init: EndSessionCommandInit): void {
   if (init.id !== undefined && init.id.length > 0) putStringOrBytes(w, 10, init.id);
   if (init.expiresAtMs !== undefined && init.expiresAtMs != 0) putInt64OrBigInt(w, 16, init.expiresAtMs);
+  if (init.user !== undefined && init.user.length > 0) putStringOrBytes(w, 26, init.user);
 }
