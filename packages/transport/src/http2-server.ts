@@ -16,6 +16,7 @@ import type { Cors } from "./core/cors.js";
 import { keepSession } from "./core/native-session.js";
 import { requestIdHeader, requestIdOf } from "./core/request-id.js";
 import { SharedLimit } from "./core/shared-limit.js";
+import { limitChunks } from "./core/small-chunks.js";
 import type { UnreadAnswers } from "./core/unread-answers.js";
 import { Http2AbuseLimiter } from "./http2-abuse-limiter.js";
 import { Http2Exchange } from "./native/exchange.js";
@@ -115,6 +116,13 @@ export class Http2Server {
     forwarded: boolean,
   ): void {
     setGuard(stream, guard);
+    const drop = (): void => {
+      stream.on("error", () => {});
+      stream.close(constants.NGHTTP2_ENHANCE_YOUR_CALM);
+      stream.destroy(); // a closed stream would wait until its chunks are read
+    };
+    limitChunks(stream, this.context.budget, guard.peer, drop);
+    if (stream.destroyed) return;
     const verb = header[":method"] as string;
     // All protocols see the host under one name.
     if (header[":authority"] !== undefined) header.host = header[":authority"];
@@ -140,6 +148,7 @@ export class Http2Server {
         const response = responseOn(stream, guard);
         for (const [name, value] of Object.entries(more)) response.setHeader(name, value);
         const request = new CompatRequest(stream, header, undefined, rawHeaders);
+        limitChunks(request, this.context.budget, guard.peer, drop);
         if (stream.readableEnded) request.push(null); // an empty body, whose end Node reported before there was a request
         this.unread.add(request, response, guard.peer, () => stream.close(constants.NGHTTP2_CANCEL));
         handler(request, response);

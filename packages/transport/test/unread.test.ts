@@ -1,8 +1,9 @@
 import { afterEach, expect, it } from "vitest";
 import { Budget } from "../src/index.js";
 import { DATA, END_HEADERS, envelope, frame, HEADERS, post, RawHttp2, RST_STREAM, SETTINGS, uint32 } from "./frames.js";
-import { frameBytes, type Served, serve } from "./harness.js";
+import { enqueueBytes, frameBytes, type Served, serve } from "./harness.js";
 import { until } from "./healthy.js";
+import { RawHttp1 } from "./http1.js";
 
 const mb = 1_000_000;
 const noWindow = Buffer.from([0, 4, 0, 0, 0, 0]);
@@ -63,5 +64,33 @@ it.each([{ hot: true }, { hot: false }])("a connection that is not read is close
   await until(() => served.listener.calls === 0);
   ask(beta, "beta", 1, 1000);
   expect(await beta.find(({ type }) => type === DATA)).toBeDefined();
+  expect(served.errors).toEqual([]);
+});
+
+/** A request of HTTP/1.1 to WorkerService. */
+function request(method: string, body: Uint8Array): Buffer {
+  const head = `POST /corvo.v1.WorkerService/${method} HTTP/1.1\r\nHost: t\r\nContent-Type: application/proto`;
+  return Buffer.concat([Buffer.from(`${head}\r\nContent-Length: ${body.length}\r\n\r\n`), body]);
+}
+
+it.each([
+  ["the native path", request("StreamLifecycle", frameBytes(1n, mb))],
+  ["another handler", Buffer.from("GET /long HTTP/1.1\r\nHost: t\r\n\r\n")],
+])("responses of %s count while they wait behind an earlier one", async (_name, long) => {
+  served = await serve({
+    limits: { messageBytesMax: 10 * mb, bufferedBytesMax: 10 * mb },
+    http: (_request, response) => void setImmediate(() => response.end(Buffer.alloc(mb))),
+  });
+  const raw = await RawHttp1.open(served.port);
+  raw.write(request("Enqueue", enqueueBytes("mail", "wait")), ...new Array(20).fill(long));
+  await raw.untilClosed();
+  expect(served.abuse).toEqual(["unread responses"]);
+});
+
+it("a stream of connect-node that is not read is reset", async () => {
+  served = await serve({ hot: false, limits: { readerTimeoutMs: 100 } });
+  const client = await connect(noWindow);
+  ask(client, "acme", 1, 500_000);
+  expect(await client.find(({ type }) => type === RST_STREAM)).toBeDefined();
   expect(served.errors).toEqual([]);
 });

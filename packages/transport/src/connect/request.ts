@@ -1,5 +1,6 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { createContextKey } from "@connectrpc/connect";
+import { chunkOverheadBytes } from "../core/body-buffer.js";
 import type { BudgetPart } from "../core/budget.js";
 import { httpStatus } from "../core/codes.js";
 import { isAnonymous, noteCaller } from "../core/connection-guard.js";
@@ -132,7 +133,7 @@ export class ConnectRequest {
             const chunk = await next();
             ended = chunk.done === true;
             const part = ended ? undefined : (chunk.value as Buffer);
-            if (part !== undefined) this.holds(this.#held + part.length);
+            if (part !== undefined) this.holds(this.#held + part.length + chunkOverheadBytes);
             ready.push(...(await messages.take(part)));
           }
           if (++served % messagesPerTurn === 0) await nextTurn();

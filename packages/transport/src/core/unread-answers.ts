@@ -3,7 +3,7 @@ import { readerPatienceMs } from "../limits.js";
 import { type ConnectionGuard, callerOf } from "./connection-guard.js";
 import { OpenCall, OpenCalls, type ServerContext } from "./context.js";
 
-/** Something in which written bytes wait for their reader: a connection, or a stream of HTTP/2. */
+/** Something in which written bytes wait for their reader: a connection, a stream of HTTP/2, or a pipelined response. */
 interface Unread {
   readonly peer: string;
   /** Principal of the reader. */
@@ -12,7 +12,7 @@ interface Unread {
   drop(): void;
 }
 
-/** Limits what callers leave unread: the time for complete responses, and the memory for everything together. */
+/** Limits what callers leave unread: the time for each response, and the memory for everything together. */
 export class UnreadAnswers {
   readonly #answers = new OpenCalls();
   constructor(
@@ -27,7 +27,7 @@ export class UnreadAnswers {
     response.once("close", () => this.#answers.delete(answer));
   }
 
-  /** Ends complete responses that wait too long for their reader. */
+  /** Ends responses that wait too long for their reader. */
   check(nowMs: number): void {
     this.#answers.visit((answer) => answer.check(nowMs));
   }
@@ -93,14 +93,21 @@ class Answer extends OpenCall {
     return callerOf(this.request);
   }
   override get unread(): number {
-    return "stream" in this.response ? (this.response.stream?.writableLength ?? 0) : 0;
+    const { response } = this;
+    if ("stream" in response) return response.stream?.writableLength ?? 0;
+    return response.socket === null ? response.writableLength : 0; // pipelined, and not yet passed to the connection
   }
   override drop(): void {
     this.destroy();
   }
   check(nowMs: number): void {
     const { response } = this;
-    if (!response.writableEnded) return; // its handler still writes
+    const writable = "stream" in response ? response.stream : response;
+    if (!response.writableEnded) {
+      // Its handler still writes, and may hold more than memory while it waits for the reader.
+      if (writable?.writableNeedDrain !== true) return;
+      if (this.#sinceMs === undefined) writable.once("drain", () => (this.#sinceMs = undefined));
+    }
     this.#sinceMs ??= nowMs;
     const unsent = "stream" in response ? this.unread : response.writableLength;
     if (nowMs - this.#sinceMs > readerPatienceMs(this.context.limits, unsent)) this.destroy();

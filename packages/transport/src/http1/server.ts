@@ -5,6 +5,7 @@ import type { SocketGuard } from "../core/connection-guard.js";
 import type { ServerContext } from "../core/context.js";
 import type { Cors } from "../core/cors.js";
 import { requestIdHeader, requestIdOf } from "../core/request-id.js";
+import { limitChunks } from "../core/small-chunks.js";
 import type { UnreadAnswers } from "../core/unread-answers.js";
 import { Http1Exchange } from "../native/exchange.js";
 import type { Placement } from "../placement.js";
@@ -91,6 +92,7 @@ export class Http1Server {
     guard.emitter(req);
     guard.emitter(res);
     guard.method(res, "writeHead");
+    limitChunks(req, this.context.budget, guard.peer, () => guard.drop());
     try {
       this.serve(connection, req, res);
     } catch (cause) {

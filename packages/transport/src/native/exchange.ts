@@ -33,6 +33,8 @@ export interface Exchange {
   readonly responded: boolean;
   /** Number of written bytes that the caller has not received. */
   readonly unsent: number;
+  /** True: these bytes wait in the exchange, so its connection does not count them. */
+  readonly queued: boolean;
   attach(sink: ExchangeSink): void;
   read(): void;
   pause(): void;
@@ -73,6 +75,7 @@ const streamOver = new Error("the stream has ended");
 
 export class Http2Exchange implements Exchange {
   readonly http2 = true;
+  readonly queued = true;
   #trailers: OutgoingHttpHeaders | undefined;
   #waitForTrailers = false;
   #sink: ExchangeSink | undefined;
@@ -232,6 +235,9 @@ export class Http1Exchange implements Exchange {
   }
   get unsent(): number {
     return this.res.writableLength;
+  }
+  get queued(): boolean {
+    return this.res.socket === null;
   }
   #sink: ExchangeSink | undefined;
   #onData: ((chunk: Uint8Array) => void) | undefined;

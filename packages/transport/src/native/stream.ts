@@ -13,6 +13,8 @@ import { checkVersion } from "./unary.js";
 
 /** Maximum number of input bytes that wait while the handler of a stream is busy. Then the caller must stop sending. */
 const inputBytesMax = 64 * 1024;
+/** A complete message up to this size takes less memory than its stream, and is not counted. */
+const uncountedBytesMax = 4096;
 
 let dirty: StreamCall[] = [];
 /** Sends all responses of one turn of the event loop together, with one write per stream. */
@@ -37,6 +39,8 @@ export class StreamCall extends NativeCall implements MessageSink {
   #bidi: BidiStream | undefined;
   /** The message of a method that accepts only one. */
   #single: Uint8Array | undefined;
+  /** Size of the message that was delivered last. */
+  #deliveredBytes = 0;
   /** True: the handler is processing a message, and the next one waits. */
   #busy = false;
   #inputEnded = false;
@@ -129,7 +133,8 @@ export class StreamCall extends NativeCall implements MessageSink {
   }
 
   #account(): void {
-    if (!this.#memory!.set(this.#reader.held)) this.fail(outOfBudget());
+    const inUse = (this.#busy || this.#single !== undefined) && this.#deliveredBytes > uncountedBytesMax;
+    if (!this.#memory!.set(this.#reader.held + (inUse ? this.#deliveredBytes : 0))) this.fail(outOfBudget());
   }
 
   /** The timeout applies while a message is incomplete, not between two messages. */
@@ -139,6 +144,7 @@ export class StreamCall extends NativeCall implements MessageSink {
   }
 
   #deliver(message: Uint8Array): void {
+    this.#deliveredBytes = message.length;
     const request = this.codec.request(message);
     if (isPromise(request)) this.#work(request.then((decoded) => this.#receive(decoded)));
     else {
@@ -346,6 +352,7 @@ export class StreamCall extends NativeCall implements MessageSink {
 
   protected release(): void {
     this.#reader.drop();
+    this.#single = undefined;
     this.#memory?.set(0);
     if (this.#counted) this.lane.observe.stream?.(this.route, -1);
   }

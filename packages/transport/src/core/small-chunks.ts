@@ -1,0 +1,49 @@
+import type { Readable } from "node:stream";
+import { chunkOverheadBytes } from "./body-buffer.js";
+import type { Budget, BudgetPart } from "./budget.js";
+
+/** A chunk may keep this many times its size in memory. */
+const keptFactorMax = 4;
+/** So many chunks may wait in a stream before they are counted. */
+const uncountedChunks = 64;
+
+/**
+ * Limits the memory of the chunks of a request. Flow control counts only their bytes. But each chunk is an object, and
+ * over HTTP/2 a part of all that Node has read at once: a frame of one byte keeps up to 64 KiB. `drop` ends the request.
+ */
+export function limitChunks(stream: Readable, budget: Budget, peer: string, drop: () => void): void {
+  const { push } = stream;
+  // Node reports a stream of HTTP/2 after the frames that came together with its headers.
+  let waiting = stream.readableLength === 0 ? 0 : (stream as Buffered).readableBuffer.length;
+  let isFirst = waiting === 0;
+  let memory: BudgetPart | undefined;
+  const fits = (): boolean => {
+    if (waiting > uncountedChunks && memory === undefined) {
+      const part = budget.part(undefined, peer);
+      stream.once("close", () => part.set(0));
+      memory = part;
+    }
+    if (memory?.set(Math.max(0, waiting - uncountedChunks) * chunkOverheadBytes) !== false) return true;
+    drop();
+    return false;
+  };
+  if (!fits()) return;
+  stream.push = (chunk: Buffer | null): boolean => {
+    if (chunk === null || stream.destroyed) return push.call(stream, chunk);
+    waiting = stream.readableLength === 0 ? 1 : waiting + 1;
+    if (!fits()) return false;
+    // Most requests have one chunk, which is not worth a copy.
+    const mayStay = isFirst || chunk.length * keptFactorMax >= chunk.buffer.byteLength;
+    isFirst = false;
+    return push.call(stream, mayStay ? chunk : copyOf(chunk));
+  };
+}
+
+type Buffered = Readable & { readableBuffer: { length: number } };
+
+/** Not from Node's pool, of which the copy would keep 8 KiB. */
+function copyOf(chunk: Buffer): Buffer {
+  const copy = Buffer.allocUnsafeSlow(chunk.length);
+  copy.set(chunk);
+  return copy;
+}

@@ -1,0 +1,89 @@
+import { afterEach, expect, it } from "vitest";
+import { DATA, END_HEADERS, envelope, frame, HEADERS, post, RawHttp2, RST_STREAM } from "./frames.js";
+import { enqueueBytes, type Served, serve } from "./harness.js";
+import { until } from "./healthy.js";
+import { RawHttp1 } from "./http1.js";
+
+const limits = { messageBytesMax: 50_000, bufferedBytesMax: 50_000 };
+const enqueue = "/corvo.v1.WorkerService/Enqueue";
+const oneByte = frame(DATA, 0, 1, Buffer.from("x"));
+let served: Served;
+afterEach(async () => {
+  await served.listener.close({ graceMs: 0 });
+  await until(() => served.listener.bufferedBytes === 0);
+  expect(served.errors).toEqual([]);
+});
+
+async function begin(path: string, type: string): Promise<RawHttp2> {
+  const raw = await RawHttp2.open(served.port);
+  raw.write(frame(HEADERS, END_HEADERS, 1, post(path, type)));
+  return raw;
+}
+
+it("complete messages of gRPC count while their requests do not end", async () => {
+  served = await serve({ limits });
+  const raw = await RawHttp2.open(served.port);
+  const message = envelope(enqueueBytes("mail", "x".repeat(15_000)));
+  for (const id of [1, 3, 5, 7])
+    raw.write(frame(HEADERS, END_HEADERS, id, post(enqueue, "application/grpc")), frame(DATA, 0, id, message));
+  expect(await raw.find(({ type }) => type === HEADERS)).toBeDefined();
+  await until(() => served.listener.bufferedBytes >= 45_000);
+  expect(served.started).toEqual([]);
+  raw.destroy();
+});
+
+it("a small frame does not keep what was read together with it", async () => {
+  const kept: number[] = [];
+  let isServed = false;
+  served = await serve({
+    http(request) {
+      isServed = true;
+      request.on("data", (one: Buffer) => kept.push(one.buffer.byteLength));
+    },
+  });
+  const raw = await begin("/other", "text/plain");
+  await until(() => isServed);
+  const unknown = frame(0x77, 0, 0, Buffer.alloc(10_000));
+  raw.write(...new Array(5).fill([oneByte, unknown]).flat());
+  await until(() => kept.length === 5);
+  expect(kept.slice(1)).toEqual([1, 1, 1, 1]);
+  raw.destroy();
+});
+
+it.each(["with", "after"])(
+  "many small frames that come %s their headers and are not read end their stream",
+  async (when) => {
+    let isServed = false;
+    served = await serve({
+      limits,
+      http() {
+        isServed = true;
+      },
+    });
+    const raw = await RawHttp2.open(served.port);
+    const headers = frame(HEADERS, END_HEADERS, 1, post("/other", "text/plain"));
+    if (when === "after") {
+      raw.write(headers);
+      await until(() => isServed);
+    }
+    raw.write(...(when === "with" ? [headers] : []), ...new Array(1000).fill(oneByte));
+    expect(await raw.find(({ type }) => type === RST_STREAM)).toBeDefined();
+    raw.destroy();
+  },
+);
+
+it("many small chunks that nobody reads end their connection", async () => {
+  served = await serve({ limits, http: () => {} });
+  const raw = await RawHttp1.open(served.port);
+  raw.write("POST /other HTTP/1.1\r\nHost: t\r\nTransfer-Encoding: chunked\r\n\r\n", "1\r\nx\r\n".repeat(1000));
+  expect(await raw.response()).toBeUndefined();
+});
+
+it("a small frame that waits for the rest of its message counts as an object", async () => {
+  served = await serve({ hot: false });
+  const raw = await begin(enqueue, "application/proto");
+  raw.write(oneByte);
+  await until(() => served.listener.bufferedBytes > 0);
+  expect(served.listener.bufferedBytes).toBeGreaterThan(100);
+  raw.destroy();
+});
