@@ -1,5 +1,6 @@
 import { existsSync } from "node:fs";
-import { readFile } from "node:fs/promises";
+import { readdir, readFile } from "node:fs/promises";
+import { sharedRun } from "./shared-run.js";
 
 /** Where `npm run build` puts the pages. */
 const built = new URL("../../packages/dashboard/dist/ui/", import.meta.url);
@@ -31,6 +32,9 @@ export function isPage(path: string): boolean {
 /** Serves the dashboard: static files with compressed copies, and one document for all its addresses. */
 export class Dashboard {
   readonly #files = new Map<string, Promise<Buffer>>();
+  /** Both are read again, because a new build replaces them. */
+  readonly #index = sharedRun(() => readFile(new URL("index.html", this.folder), "utf8"));
+  readonly #assetNames = sharedRun(() => readdir(new URL("assets/", this.folder)));
 
   /** Undefined: this server was built without it. */
   static find(folder = built): Dashboard | undefined {
@@ -51,7 +55,7 @@ export class Dashboard {
   private async asset(name: string, type: string, accepted: string): Promise<PageResponse> {
     const encoding = /\bbr\b/.test(accepted) ? "br" : /\bgzip\b/.test(accepted) ? "gzip" : undefined;
     const suffix = encoding === undefined ? "" : encoding === "br" ? ".br" : ".gz";
-    const body = await this.read(`assets/${name}.${type}${suffix}`).catch(() => undefined);
+    const body = await this.read(`${name}.${type}${suffix}`).catch(() => undefined);
     if (body === undefined) return notFound;
     const headers: Record<string, string> = {
       // The name contains a hash of the content.
@@ -65,7 +69,7 @@ export class Dashboard {
 
   /** The same page for every address. Its links are relative to `/ui/`, so they work behind any prefix. */
   private async document(path: string): Promise<PageResponse> {
-    const text = await readFile(new URL("index.html", this.folder), "utf8"); // it names the current assets
+    const text = await this.#index();
     const up = "../".repeat(path.split("/").length - 3) || "./";
     return {
       status: 200,
@@ -80,11 +84,12 @@ export class Dashboard {
     };
   }
 
-  /** Each file is read once. */
-  private read(name: string): Promise<Buffer> {
+  /** Each asset is read once. Undefined: there is none with this name. */
+  private async read(name: string): Promise<Buffer | undefined> {
+    if (!this.#files.has(name) && !(await this.#assetNames()).includes(name)) return undefined;
     let file = this.#files.get(name);
     if (file === undefined) {
-      file = readFile(new URL(name, this.folder));
+      file = readFile(new URL(`assets/${name}`, this.folder));
       this.#files.set(name, file);
       file.catch(() => this.#files.delete(name));
     }
