@@ -1,5 +1,7 @@
+import { once } from "node:events";
 import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { request } from "node:http";
+import { connect } from "node:http2";
 import { join } from "node:path";
 import { BackupEncoder, type BackupMeta, nodeDisk, openBackup, readBackup } from "@corvo/storage";
 import { expect, it } from "vitest";
@@ -189,6 +191,11 @@ it("a hostile archive changes nothing", async () => {
     () => {},
     (meta) => ({ ...meta, index: meta.index + 1 }),
   );
+  hostile["metadata that are null"] = await forged(
+    dir,
+    () => {},
+    (meta) => ({ ...meta, toJSON: () => null }),
+  );
   for (const [what, archive] of Object.entries(hostile)) {
     const { status, json } = await empty.rest.post("admin/restore", archive);
     expect([what, status, json.code]).toEqual([what, 400, "BACKUP_DAMAGED"]);
@@ -273,4 +280,32 @@ it("Corvo's JSON with states: finished jobs do not run again, scheduled ones kee
   });
   await target.stop();
   await source.stop();
+});
+
+it("an export ends when its key is deleted", async () => {
+  const server = await serve({ "admin-password": "secret" });
+  const admin = { "x-api-key": "secret" };
+  const { json: key } = await server.rest.post("auth/keys", { name: "reader", role: "readonly" }, admin);
+  for (let i = 0; i < 8; i++) await server.rest.post("enqueue", { queue: "q", payload: "x".repeat(200_000) }, admin);
+  // Flow control of HTTP/2 holds the export until it is read.
+  const session = connect(server.url);
+  const stream = session.request({ ":path": "/api/v1/admin/backup", "x-api-key": key.api_key });
+  stream.on("error", () => {});
+  const closed = new Promise((resolve) => stream.once("close", resolve));
+  expect((await once(stream, "response"))[0][":status"]).toBe(200);
+  const deleted = await fetch(`${server.url}/corvo.v1.AuthService/DeleteApiKey`, {
+    method: "POST",
+    headers: { ...admin, "content-type": "application/json" },
+    body: JSON.stringify({ keyHash: key.key_hash }),
+  });
+  expect(deleted.status).toBe(200);
+  let bytes = 0;
+  stream.on("data", (part: Buffer) => {
+    bytes += part.length;
+  });
+  await closed;
+  expect(bytes).toBeLessThan(800_000);
+  expect(stream.rstCode).not.toBe(0);
+  session.close();
+  await server.stop();
 });

@@ -1,4 +1,6 @@
+import { once } from "node:events";
 import { cpSync, mkdirSync, readdirSync, rmSync, writeFileSync } from "node:fs";
+import { request } from "node:http";
 import { join } from "node:path";
 import { expect, it } from "vitest";
 import { examineBackupFile, restoreDirectory } from "../src/index.js";
@@ -63,6 +65,23 @@ it("workers go on over a restore, and what they held before it is refused", asyn
   expect((await rest.post(`ack/${taken.job_id}`, { fence: taken.fence })).status).toBe(400);
   // Its lease was saved and is still valid.
   expect((await rest.post(`ack/${before.job_id}`, { fence: before.fence })).status).toBe(200);
+  await server.stop();
+});
+
+it("a restore that begins while the server restarts leaves the restored data alone", async () => {
+  const server = await serve({ "shutdown-timeout": "60s" });
+  const id = await server.rest.add("kept");
+  const backup = await server.rest.get("admin/backup");
+  await server.rest.post("queues/kept/clear");
+  // The old server waits for this request.
+  const late = request(`${server.url}/api/v1/admin/restore`, { method: "POST", headers: { expect: "100-continue" } });
+  await once(late, "continue");
+  expect((await server.rest.post("admin/restore", backup.text)).status).toBe(200);
+  late.end(backup.text.slice(0, 2000));
+  const [response] = await once(late, "response");
+  response.resume();
+  expect((await server.rest.job(id)).state).toBe("pending");
+  expect(response.statusCode).toBe(409);
   await server.stop();
 });
 

@@ -275,7 +275,7 @@ async function nextRecord(
 function metaOf(body: Uint8Array): BackupMeta | undefined {
   let meta: Partial<BackupMeta>;
   try {
-    meta = JSON.parse(Buffer.from(body).toString("utf8"));
+    meta = JSON.parse(Buffer.from(body).toString("utf8")) ?? {};
   } catch {
     return undefined; // the caller reports the damage
   }

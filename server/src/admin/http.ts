@@ -2,7 +2,9 @@ import { once } from "node:events";
 import type { ServerResponse } from "node:http";
 import { AdminService } from "@corvo/gen/corvo/v1/admin_pb.js";
 import {
+  type Access,
   type Authenticate,
+  accessOf,
   type Budget,
   type Call,
   errorText,
@@ -15,6 +17,7 @@ import {
   RpcError,
   refused,
   restError,
+  restExtensions,
   serverTiming,
 } from "@corvo/transport";
 import { type Principal, principalOf } from "../auth/principal.js";
@@ -49,6 +52,10 @@ interface Request {
   query: URLSearchParams;
   startMs: number;
   who?: Principal;
+  /** The rule of what it asks for. */
+  access?: Access;
+  /** Why the caller may not have it any more. */
+  lostAccess(): RpcError | undefined;
   /** The data of the node were replaced. */
   restored?: true;
 }
@@ -136,6 +143,7 @@ const places: Record<string, Place> = {
         peer: peerOf(call.req),
       });
       const complete = format === "" && namespace === "" && context.maySaveAll(call.who);
+      if (complete) call.access = accessOf(AdminService.method.backup, restExtensions);
       return stream(
         call,
         "application/json",
@@ -175,6 +183,7 @@ export function adminHttp(context: AdminHttp): (req: NodeRequest, res: NodeRespo
       res,
       query: new URLSearchParams(mark < 0 ? "" : url.slice(mark + 1)),
       startMs: performance.now(),
+      lostAccess: () => call.who && context.guard.refused(call.who, call.access),
     };
     res.once("close", () => context.ended(place.verb, path, res.statusCode, performance.now() - call.startMs));
     if (req.method !== place.verb) head(call, 405, ["Allow", `${place.verb}, OPTIONS`, "Content-Length", "0"]).end();
@@ -186,6 +195,7 @@ export function adminHttp(context: AdminHttp): (req: NodeRequest, res: NodeRespo
 async function serve(context: AdminHttp, place: Place, call: Request): Promise<void> {
   const who = await allow(context, call, place.verb, place.method(call.query));
   call.who = principalOf(who);
+  call.access = accessOf(who.method, restExtensions);
   if (place.verb === "POST")
     call.res.once("close", () => {
       const { statusCode } = call.res;
@@ -292,6 +302,8 @@ async function stream(
     for (; !piece.done; piece = await pieces.next()) {
       for (let at = 0; at < piece.value.length; at += pieceBytesMax) {
         if (res.destroyed || res.closed) return;
+        const refusal = call.lostAccess();
+        if (refusal !== undefined) throw refusal;
         if (!(res as ServerResponse).write(piece.value.subarray(at, at + pieceBytesMax))) await drained(res);
       }
     }
@@ -304,13 +316,18 @@ async function stream(
 /** Resolves when the client has read enough, or has disconnected. A stalled client is disconnected. */
 async function drained(res: NodeResponse): Promise<void> {
   const over = new AbortController(); // also removes the listener of the event that did not occur
-  const stalled = setTimeout(() => res.destroy(), stalledMs);
+  const stalled = setTimeout(() => breakOff(res), stalledMs);
   try {
     await Promise.race([once(res, "drain", over), once(res, "close", over)]);
   } finally {
     clearTimeout(stalled);
     over.abort();
   }
+}
+
+/** Without an error, a stream of HTTP/2 would end as if the response were complete. */
+function breakOff(res: NodeResponse): void {
+  res.destroy("stream" in res ? new Error("the response is incomplete") : undefined);
 }
 
 /** The connection was closed during the request body. */
@@ -322,7 +339,7 @@ function refuse(context: AdminHttp, place: Place, call: Request, cause: unknown)
   const { req, res } = call;
   if (!(cause instanceof RpcError) && !callerLeft(cause))
     context.onError(cause, `${place.verb} ${req.url?.split("?")[0]}`, String(res.getHeader("x-request-id")));
-  if (res.headersSent || res.destroyed) return void res.destroy();
+  if (res.headersSent || res.destroyed) return breakOff(res);
   const e = restError(cause, { errorCode: place.code });
   const body = Buffer.from(errorText(e));
   head(call, e.status, ["Content-Type", "application/json", "Content-Length", String(body.length)]).end(body);

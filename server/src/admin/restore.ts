@@ -128,13 +128,13 @@ export class IncomingBackup {
   }
 
   private ended = false;
-  /** Removes all data that are not `ready`. */
+  /** Removes all data that are not `ready`. After those that are, this server takes no other restore: it would delete them. */
   async end(): Promise<void> {
     if (this.ended) return;
     this.ended = true;
     await this.file.close();
-    if (!existsSync(join(this.dir, "ready"))) await rm(this.dir, { recursive: true, force: true });
-    this.leave();
+    if (existsSync(join(this.dir, "ready"))) return;
+    await rm(this.dir, { recursive: true, force: true }).finally(this.leave);
   }
 }
 
