@@ -1,4 +1,6 @@
 import type { DescField } from "@bufbuild/protobuf";
+import { createClient } from "@connectrpc/connect";
+import { createGrpcTransport } from "@connectrpc/connect-node";
 import { AdminService } from "@corvo/gen/corvo/v1/admin_pb.js";
 import { AuthService } from "@corvo/gen/corvo/v1/auth_pb.js";
 import { accessOf, restExtensions } from "@corvo/transport";
@@ -199,4 +201,12 @@ it("a key of one's own has at least 16 characters", async () => {
   for (const key of ["a", "123456789012345"])
     expect(await refusal("auth/keys", { name: "n", key }, password)).toBe(`400 ${short}`);
   await newKey({ key: "1234567890123456" });
+});
+
+it("requests at the same time do not pass the limit of the keys of a namespace", async () => {
+  const { key } = await newKey({ role: "admin", namespace: "many" });
+  const auth = createClient(AuthService, createGrpcTransport({ baseUrl: server.url }));
+  const create = () => auth.setApiKey({ name: "n" }, { headers: { "x-api-key": key } });
+  const made = await Promise.allSettled(Array.from({ length: 1100 }, create));
+  expect(made.filter(({ status }) => status === "fulfilled")).toHaveLength(999);
 });

@@ -2,6 +2,7 @@ import { createClient } from "@connectrpc/connect";
 import { createGrpcTransport } from "@connectrpc/connect-node";
 import { AuthService } from "@corvo/gen/corvo/v1/auth_pb.js";
 import { beforeAll, describe, expect, it } from "vitest";
+import { readGroupRoles } from "../src/auth/sso/settings.js";
 import { serve, type TestServer, temporaryDirectory } from "./harness.js";
 import { IdentityProvider } from "./identity-provider.js";
 
@@ -226,12 +227,37 @@ it("only an admin of everything chooses the provider", async () => {
       "only an admin of the namespace default may change the identity provider",
     ]);
   }
-  const mapping = (role: string) => ({ group_role_mappings: { all: role } });
+  const others = readGroupRoles(flags["oidc-group-roles"]);
+  const mapping = (role: string) => ({ group_role_mappings: { ...others, all: role } });
   expect((await server.rest.post("settings/sso", mapping("operator@acme"), operator)).status).toBe(403);
   expect((await server.rest.post("settings/sso", mapping("admin"), operator)).status).toBe(403);
   expect((await server.rest.post("settings/sso", mapping("worker"), operator)).status).toBe(200);
   const wrong = await server.rest.post("settings/sso", { ...evil, oidc_issuer_url: "http://evil.example" }, admin);
   expect(wrong.json.error).toContain("is not a URL like https://id.example.com");
+  await server.rest.post("settings/sso", {}, admin);
+});
+
+it("an operator changes the rights of people in its own namespace only", async () => {
+  const { json } = await server.rest.post("auth/keys", { name: "op", role: "operator" }, admin);
+  const operator = { "x-api-key": json.api_key };
+  const map = async (group_role_mappings: object, who = operator): Promise<number> =>
+    (await server.rest.post("settings/sso", { group_role_mappings }, who)).status;
+  const role = async (name: string, actions: string[], who = operator): Promise<number> =>
+    (await server.rest.post("auth/roles", { name, permissions: [{ resource: "jobs", actions }] }, who)).status;
+  for (const name of ["of-acme", "of-all", "of-default"]) expect(await role(name, ["read"], admin)).toBe(200);
+
+  expect(await map({ ours: "worker@default" }, admin)).toBe(200);
+  expect(await map({})).toBe(403); // the flags would apply again
+  expect(await map({ ours: "worker" })).toBe(200);
+  const ofAcme = bearer(await provider.token("eve", { groups: ["ours"], namespace: "acme" }));
+  expect(await whoIs(ofAcme)).toMatchObject({ role: "worker", namespace: "default" });
+
+  const roles = { root: "admin@default", a: "of-acme@acme", b: "of-all", c: "of-default@default" };
+  expect(await map(roles, admin)).toBe(200);
+  for (const group of ["root", "a", "b"]) expect([group, await map({ ...roles, [group]: [] })]).toEqual([group, 403]);
+  for (const name of ["of-acme", "of-all"]) expect([name, await role(name, ["read", "cancel"])]).toEqual([name, 403]);
+  expect(await role("of-default", ["read", "cancel"])).toBe(200);
+  expect(await map({ ...roles, c: [] })).toBe(200);
   await server.rest.post("settings/sso", {}, admin);
 });
 

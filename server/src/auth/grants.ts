@@ -5,6 +5,8 @@ import type { Directory } from "./directory.js";
 import type { Identity, Principal } from "./principal.js";
 import { forbidden } from "./refusals.js";
 import { allows, type Grant, grants, isBuiltIn } from "./roles.js";
+import { readGrant } from "./sso/settings.js";
+import type { SingleSignOn } from "./sso/single-sign-on.js";
 
 /** What a key may access, apart from the permissions of its roles. */
 interface Reach {
@@ -21,6 +23,7 @@ interface Reach {
 export class Granting {
   constructor(
     private readonly directory: Directory,
+    private readonly sso: SingleSignOn,
     private readonly accesses: () => readonly Access[],
   ) {}
 
@@ -50,7 +53,7 @@ export class Granting {
 
   /**
    * Throws if a custom role would have permissions that the caller does not have, or would extend the rights of keys
-   * with more access than the caller.
+   * or people with more access than the caller.
    */
   permissions(who: Principal, role: string, permissions: readonly Grant[]): void {
     const allowed = (list: readonly Grant[], access: Access): boolean =>
@@ -60,6 +63,19 @@ export class Granting {
     if (!this.accesses().some((access) => allowed(permissions, access) && !allowed(before, access))) return;
     for (const identity of this.directory.identities())
       if (identity.role === role || identity.roles.includes(role)) this.reach(who, identity);
+    const { groupRoles, defaultRole } = this.sso.settings;
+    for (const grant of [...Object.values(groupRoles).flat(), defaultRole])
+      if (grant !== "" && readGrant(grant).role === role) this.people(who, grant);
+  }
+
+  /** Throws if people with a role of single sign-on have more access than the caller. Without `@`, it applies in any namespace. */
+  people(who: Principal, grant: string): void {
+    const { namespace } = readGrant(grant);
+    if (namespace === undefined && !who.overAll)
+      throw forbidden(
+        `people of all namespaces have the role "${grant}"; only the namespace ${who.namespace} is yours`,
+      );
+    this.reach(who, { namespace: namespace ?? who.namespace, queueScope: "", expiresAtMs: 0 });
   }
 
   private methods(identity: Identity, granted: (access: Access) => boolean): void {

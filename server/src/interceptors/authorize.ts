@@ -62,6 +62,8 @@ export class Guard {
   readonly limits: CallLimits;
   /** New keys whose text their makers have chosen, by namespace. */
   readonly chosenKeys = new RateLimiter(() => performance.now());
+  /** Namespaces of new keys whose commands have no answer yet, by hash. */
+  readonly keysOnTheirWay = new Map<string, string>();
   /** By the path of the method. */
   private readonly rules = new Map<string, Access>();
   private readonly wrongCredentials: WrongCredentials;
@@ -76,7 +78,7 @@ export class Guard {
     this.sso = new SingleSignOn({ engine, flags, trustedProxies, nowMs });
     this.sessions = new Sessions(engine, this.directory, this.sso, nowMs);
     this.audit = new AuditLog(options.replica, options.onError);
-    this.granting = new Granting(this.directory, () => this.accesses());
+    this.granting = new Granting(this.directory, this.sso, () => this.accesses());
     this.limits = new CallLimits(this.directory, options);
     this.wrongCredentials = new WrongCredentials(
       () => performance.now(),

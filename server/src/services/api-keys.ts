@@ -73,7 +73,7 @@ export const apiKeyMethods = (group: Group): ApiKeyMethods => ({
     await needSecret(group, call);
     const key = text();
     const keyHash = guard.directory.hashOf(key);
-    if (guard.directory.identityOf(keyHash) === undefined) checkRoom(guard, namespace);
+    const leave = guard.directory.identityOf(keyHash) === undefined ? takeRoom(guard, namespace, keyHash) : undefined;
     await submit(group, call, Verb.SET_API_KEY, ApiKeyCommandSchema, {
       keyHash,
       name: request.name,
@@ -83,7 +83,7 @@ export const apiKeyMethods = (group: Group): ApiKeyMethods => ({
       disabled: request.enabled === false,
       expiresAtMs: BigInt(expiresAtMs),
       requestId: request.requestId,
-    });
+    }).finally(leave);
     return { status: "ok", apiKey: key, keyHash };
   },
   async deleteApiKey(request, context) {
@@ -100,10 +100,17 @@ export const apiKeyMethods = (group: Group): ApiKeyMethods => ({
   },
 });
 
-/** Limits the keys of a namespace, so that one tenant cannot use up the limit of the server. */
-function checkRoom(guard: Guard, namespace: string): void {
+/**
+ * Limits the keys of a namespace, so that one tenant cannot use up the limit of the server. The new key counts as on its
+ * way until the result is called.
+ */
+function takeRoom({ directory, keysOnTheirWay }: Guard, namespace: string, hash: string): () => void {
   const most = namespace === defaultNamespace ? 10_000 : 1000;
-  if (guard.directory.countKeys(namespace) < most) return;
+  const coming = [...keysOnTheirWay].filter(([key, of]) => of === namespace && !directory.identityOf(key));
+  if (directory.countKeys(namespace) + coming.length < most) {
+    keysOnTheirWay.set(hash, namespace);
+    return () => keysOnTheirWay.delete(hash);
+  }
   throw refused(
     "QUOTA_EXCEEDED",
     `the namespace ${namespace} already has ${most} keys (max ${most}); revoke some first`,

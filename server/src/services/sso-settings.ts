@@ -5,7 +5,7 @@ import * as pb from "@corvo/gen/corvo/v1/auth_pb.js";
 import { Verb } from "@corvo/protocol";
 import type { Principal } from "../auth/principal.js";
 import { forbidden } from "../auth/refusals.js";
-import { issuerFault, readGrant, readGroupRolesJson } from "../auth/sso/settings.js";
+import { issuerFault, readGrant, readGroupRolesJson, type SsoSettings, withStored } from "../auth/sso/settings.js";
 import type { Group } from "../group.js";
 import { callOf } from "../rpc/call-context.js";
 import { timestamp } from "../rpc/messages.js";
@@ -45,7 +45,11 @@ export const ssoMethods = (group: Group): SsoMethods => ({
     checkText("group_role_mappings", request.groupRoleMappingsJson, 65_536, false);
     const fault = request.oidcIssuerUrl === "" ? undefined : issuerFault(request.oidcIssuerUrl);
     if (fault !== undefined) throw invalid("oidc_issuer_url", `oidc_issuer_url: ${fault}`);
-    mayChange(group, principal(call), request);
+    const who = principal(call);
+    const roles = readRoles(request.groupRoleMappingsJson);
+    if (!who.overAll && Object.keys(roles).length > 0)
+      request.groupRoleMappingsJson = JSON.stringify(inOwnNamespace(who, roles, group.guard.sso.settings.groupRoles));
+    mayChange(group, who, request);
     if (request.validateOnly)
       return dryRun(group, call, Verb.SET_SSO_SETTINGS, pb.SetSsoSettingsRequestSchema, request);
     await submit(group, call, Verb.SET_SSO_SETTINGS, pb.SetSsoSettingsRequestSchema, request);
@@ -53,25 +57,55 @@ export const ssoMethods = (group: Group): SsoMethods => ({
   },
 });
 
-/** The provider decides who callers are, so only an admin of everything may change it. Others may grant what they have. */
-function mayChange({ guard, replica }: Group, who: Principal, request: pb.SetSsoSettingsRequest): void {
+/** The provider decides who callers are, so only an admin of everything may change it. Others may grant and withdraw what they have. */
+function mayChange({ guard, options, replica }: Group, who: Principal, request: pb.SetSsoSettingsRequest): void {
   const record = replica.engine.entity(EntityKind.setting, Settings.sso);
   const before = record === undefined ? create(pb.SetSsoSettingsRequestSchema) : stored(record.text);
   const identifying = ["provider", "oidcIssuerUrl", "oidcClientId", "oidcGroupClaim", "samlEnabled"] as const;
   if (!who.overAll && identifying.some((name) => request[name] !== before[name]))
     throw forbidden("only an admin of the namespace default may change the identity provider");
-  const grants = readRoles(request.groupRoleMappingsJson).map(readGrant);
-  guard.granting.roles(
-    who,
-    grants.map(({ role }) => role),
-  );
-  for (const { namespace = who.namespace } of grants)
-    guard.granting.reach(who, { namespace, queueScope: "", expiresAtMs: 0 });
+  const [now, next] = [guard.sso.settings.groupRoles, withStored(options.sso, request).groupRoles];
+  const added = grantsOnlyIn(next, now);
+  guard.granting.roles(who, [...new Set(added.map((grant) => readGrant(grant).role))]);
+  for (const grant of added) guard.granting.people(who, grant);
+  if (who.overAll) return;
+  for (const grant of grantsOnlyIn(now, next)) {
+    const { role, namespace } = readGrant(grant);
+    if (role === "admin" || namespace !== who.namespace)
+      throw forbidden(`only an admin of the namespace default may take the role "${grant}" from a group`);
+  }
 }
 
-function readRoles(json: string): string[] {
+type GroupRoles = SsoSettings["groupRoles"];
+
+function rolesOf(roles: GroupRoles, group: string): ReadonlySet<string> {
+  return new Set(Object.hasOwn(roles, group) ? roles[group] : []);
+}
+
+/** The roles that a group has in `one` but not in `other`. */
+function grantsOnlyIn(one: GroupRoles, other: GroupRoles): string[] {
+  return Object.entries(one).flatMap(([group, grants]) => {
+    const known = rolesOf(other, group);
+    return grants.filter((grant) => !known.has(grant));
+  });
+}
+
+/** A role without a namespace would apply in that of each person, so new ones get the namespace of the caller. */
+function inOwnNamespace({ namespace }: Principal, wanted: GroupRoles, now: GroupRoles): GroupRoles {
+  return Object.fromEntries(
+    Object.entries(wanted).map(([group, grants]) => {
+      const known = rolesOf(now, group);
+      return [
+        group,
+        grants.map((grant) => (grant.includes("@") || known.has(grant) ? grant : `${grant}@${namespace}`)),
+      ];
+    }),
+  );
+}
+
+function readRoles(json: string): GroupRoles {
   try {
-    return json === "" ? [] : Object.values(readGroupRolesJson(json)).flat();
+    return json === "" ? {} : readGroupRolesJson(json);
   } catch (cause) {
     throw invalid("group_role_mappings", `group_role_mappings: ${(cause as Error).message}`);
   }
