@@ -28,7 +28,9 @@ export async function observe(group: Group): Promise<Observers> {
     webhooks.map(({ counters }) => counters),
   );
   const notifier = new ReadyNotifier(group, client);
-  events.onEntry(() => notifier.refilled(group.shards.flatMap((shard) => shard.replica.engine.takeRefilled())));
+  events.onEntry(() => {
+    for (const shard of group.shards) notifier.refilled(shard.replica.engine.takeRefilled());
+  });
   moneyMetrics(metrics.registry, replica);
   if (group.membership) clusterMetrics(metrics.registry, group.membership, group);
   const { otelEndpoint: endpoint } = options;

@@ -8,18 +8,13 @@ const shards = 256;
  */
 export class HashIndex {
   size = 0;
+  /** Memory of all tables. A slot has two integers: hash, entry + 1. */
+  bytes = 0;
   private readonly slots: (Int32Array | undefined)[] = new Array<Int32Array | undefined>(shards).fill(undefined);
   private readonly counts = new Int32Array(shards);
   private at = 0;
   private wanted = 0;
   private table: Int32Array = new Int32Array(0);
-
-  /** A slot has two integers: hash, entry + 1. */
-  get bytes(): number {
-    let bytes = 0;
-    for (const slots of this.slots) bytes += slots === undefined ? 0 : slots.byteLength;
-    return bytes;
-  }
 
   /** The first entry with this hash, or -1. */
   first(hash: number): number {
@@ -90,6 +85,7 @@ export class HashIndex {
     if (old !== undefined)
       for (let at = 0; at < old.length; at += 2) if (old[at + 1] !== 0) place(table, old[at], old[at + 1]);
     this.slots[shard] = table;
+    this.bytes += table.byteLength - (old?.byteLength ?? 0);
     return table;
   }
 }

@@ -5,5 +5,6 @@ export const dryRunHeader = "corvo-validate-only";
 
 /** Value of `Server-Timing` for this duration, in ms with three decimals. */
 export function serverTiming(durationMs: number): string {
-  return `proc;dur=${durationMs.toFixed(3)}`;
+  const us = Math.round(durationMs * 1000); // `toFixed` takes several times as long
+  return `proc;dur=${Math.floor(us / 1000)}.${String(us % 1000).padStart(3, "0")}`;
 }
