@@ -14,7 +14,7 @@ const uncountedChunks = 64;
 export function limitChunks(stream: Readable, budget: Budget, peer: string, drop: () => void): void {
   const { push } = stream;
   // Node reports a stream of HTTP/2 after the frames that came together with its headers.
-  let waiting = stream.readableLength === 0 ? 0 : (stream as Buffered).readableBuffer.length;
+  let waiting = chunksIn(stream);
   let isFirst = waiting === 0;
   let memory: BudgetPart | undefined;
   const fits = (): boolean => {
@@ -30,7 +30,7 @@ export function limitChunks(stream: Readable, budget: Budget, peer: string, drop
   if (!fits()) return;
   stream.push = (chunk: Buffer | null): boolean => {
     if (chunk === null || stream.destroyed) return push.call(stream, chunk);
-    waiting = stream.readableLength === 0 ? 1 : waiting + 1;
+    waiting = Math.min(waiting, chunksIn(stream)) + 1;
     if (!fits()) return false;
     // Most requests have one chunk, which is not worth a copy.
     const mayStay = isFirst || chunk.length * keptFactorMax >= chunk.buffer.byteLength;
@@ -39,7 +39,10 @@ export function limitChunks(stream: Readable, budget: Budget, peer: string, drop
   };
 }
 
-type Buffered = Readable & { readableBuffer: { length: number } };
+/** Newer versions of Node also count some chunks that were read. */
+function chunksIn(stream: Readable): number {
+  return stream.readableLength === 0 ? 0 : (stream as Readable & { readableBuffer: unknown[] }).readableBuffer.length;
+}
 
 /** Not from Node's pool, of which the copy would keep 8 KiB. */
 function copyOf(chunk: Buffer): Buffer {
