@@ -1,5 +1,5 @@
 import { request } from "node:http";
-import { beforeEach, expect, test } from "vitest";
+import { beforeEach, expect, test, vi } from "vitest";
 import { clients, type Protocol } from "./harness.js";
 import { type Member, member, pair } from "./members.js";
 import { Rest } from "./rest.js";
@@ -76,7 +76,39 @@ test("without a leader, reads are answered here and marked, and writes are refus
   expect((await rest.get("cluster/status")).headers["corvo-stale"]).toBeUndefined();
   follower.cluster.isRecent = false;
   expect((await rest.get("queues")).status).toBe(503);
-  expect((await rest.get("metrics")).text).toContain('corvo_forwarded_calls_total{outcome="unavailable"} 1');
+  expect((await rest.get("metrics")).text).toContain('corvo_forwarded_calls_total{outcome="unavailable"} 6\n');
+});
+
+test("without a leader, an old state refuses no key, and operators can sign in", async () => {
+  const { follower } = await pair({ "admin-password": "the right one" });
+  follower.cluster.leader = undefined;
+  follower.cluster.patienceMs = 20;
+  const rest = new Rest(follower.port);
+  const write = await rest.post("enqueue", { queue: "mail" }, { "x-api-key": "made a moment ago" });
+  expect([write.status, write.json.code]).toEqual([503, "LEADER_UNAVAILABLE"]);
+  const signIn = await rest.post("auth/session", { key: "a wrong one" });
+  expect([signIn.status, signIn.headers["corvo-stale"]]).toEqual([401, "true"]);
+});
+
+test("a leader without a lease lets calls wait, also those that need no command, until it knows who leads", async () => {
+  const next = await leading();
+  const id = await new Rest(next.port).add("mail");
+  const lease = vi.spyOn(leader.cluster, "leadsUntilMs", "get").mockReturnValue(0);
+  const calls = [leader, follower].map(({ port }) => new Rest(port).post(`jobs/${id}/cancel`, { validate_only: true }));
+  await Promise.race([Promise.all(calls), expect.poll(() => lease.mock.calls.length).toBeGreaterThan(20)]);
+  leader.stepDown();
+  leader.cluster.leader = follower.cluster.leader = next;
+  expect((await Promise.all(calls)).map(({ status }) => status)).toEqual([200, 200]);
+});
+
+test("a backup says so if no majority confirms that its node has caught up", async () => {
+  const mark = async () => {
+    const { status, headers } = await new Rest(follower.port).get("admin/backup?format=json");
+    return [status, headers["corvo-stale"]];
+  };
+  expect(await mark()).toEqual([200, undefined]);
+  follower.cluster.isConfirmed = false;
+  expect(await mark()).toEqual([200, "true"]);
 });
 
 test("a leader that was cut off does not answer reads as if it were current", async () => {

@@ -23,6 +23,9 @@ export class Belief implements Cluster {
   get takesWrites(): boolean {
     return this.leads;
   }
+  get leadsUntilMs(): number {
+    return Number.POSITIVE_INFINITY;
+  }
   /** What a majority says when it is asked. */
   isConfirmed = true;
   confirmations = 0;

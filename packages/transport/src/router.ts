@@ -1,10 +1,12 @@
 import type { IncomingHttpHeaders } from "node:http2";
+import { answerError } from "./answer-error.js";
 import { drainRequest, type NodeHandler, type NodeRequest } from "./connect/drain-request.js";
 import { connectHandler } from "./connect/serve.js";
 import { pathOf } from "./core/answered.js";
 import type { ServerContext } from "./core/context.js";
 import type { Exchange } from "./native/exchange.js";
 import { admit, NativeLane } from "./native/lane.js";
+import type { RpcError } from "./rpc.js";
 
 /** One request over HTTP/1.1 or HTTP/2. */
 export interface IncomingRequest {
@@ -37,10 +39,7 @@ export class Router {
   ) {
     this.native = new NativeLane(context);
     const { limits, placement } = context;
-    const sendsStream = ({ url = "" }: NodeRequest): boolean => {
-      const kind = context.routes.get(pathOf(url))?.method.methodKind;
-      return kind === "client_streaming" || kind === "bidi_streaming";
-    };
+    const { sendsStream } = this;
     this.connect = drainRequest(this.guarded(connectHandler(context), "connect", 400), limits, sendsStream);
     this.http = drainRequest(this.guarded(http, "http", 500), limits);
     this.forward = placement && drainRequest(this.guarded(placement.forward, "forward", 500), limits, sendsStream);
@@ -52,7 +51,8 @@ export class Router {
     placement.decide(request).then(
       (here) => {
         if (request.gone) return;
-        if (here) this.serve(request);
+        if (here === true) this.serve(request);
+        else if (here !== false) this.fail(request, here);
         else if (request.forwarded) refuse(request.exchange(), misdirected, {});
         else request.serve(this.forward!);
       },
@@ -74,6 +74,17 @@ export class Router {
     else if (admission.by === "connect") request.serve(this.connect);
     else refuse(request.exchange(), admission.status, admission.headers);
   }
+
+  private fail(request: IncomingRequest, error: RpcError): void {
+    const { routes, limits } = this.context;
+    const answer: NodeHandler = (req, res) => answerError(req, res, routes.has(request.path), error);
+    request.serve(drainRequest(this.guarded(answer, "placement", 500), limits, this.sendsStream));
+  }
+
+  private readonly sendsStream = ({ url = "" }: NodeRequest): boolean => {
+    const kind = this.context.routes.get(pathOf(url))?.method.methodKind;
+    return kind === "client_streaming" || kind === "bidi_streaming";
+  };
 
   /** Answers with `status` when a handler throws at once. */
   private guarded(handler: NodeHandler, where: string, status: number): NodeHandler {

@@ -17,6 +17,8 @@ export interface Cluster {
   readonly leads: boolean;
   /** It also executes commands. False while leadership is handed over: calls wait for the next leader. */
   readonly takesWrites: boolean;
+  /** Until this time (`performance.now()`), no other node leads: a majority has confirmed this one shortly before. */
+  readonly leadsUntilMs: number;
   /** Undefined: none is known. */
   readonly leader: Leader | undefined;
   /** Resolves when a leader is known, which may be this node, but only while it takes writes. Undefined: none within this time. */

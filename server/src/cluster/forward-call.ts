@@ -115,7 +115,7 @@ async function readBody({ req, admit }: ForwardedCall, hold: (bytes: number) => 
   return parts.length === 1 ? parts[0] : Buffer.concat(parts);
 }
 
-const leaderUnavailable = (): RpcError =>
+export const leaderUnavailable = (): RpcError =>
   refused("NOT_LEADER", "the cluster has no leader at present; try again", { retryAfterMs: 100 });
 
 const outcomeUnknown = (): RpcError =>

@@ -20,6 +20,7 @@ const rpc = (name: string) => `/corvo.v1.${name}`;
 test("each node answers for itself, and the leader everything else", () => {
   const kinds = {
     own: ["GET /healthz", "GET /api/v1/metrics", "GET /api/v1/cluster/status", "GET /debug/pprof/heap", "GET /docs"],
+    copy: ["GET /api/v1/admin/backup", `POST ${rpc("AdminService/Backup")}`, `POST ${rpc("AdminService/ExportJobs")}`],
     read: ["GET /api/v1/queues", "POST /api/v1/jobs/search", "GET /api/v1/events", "GET /api/v1/bulk/b1/progress"],
     write: ["POST /api/v1/enqueue", "POST /api/v1/fetch", "POST /api/v1/admin/restore", "POST /api/v1/cluster/join"],
   };
@@ -31,6 +32,12 @@ test("each node answers for itself, and the leader everything else", () => {
   const stream = { verb: "POST", path: rpc("WorkerService/StreamLifecycle"), header: { ":path": "/" } };
   expect(rules.kindOf(stream)).toBe("own");
   expect(rules.kindOf({ ...stream, header: { ...stream.header, "x-corvo-proxy-stream": "1" } })).toBe("write");
+});
+
+test("the leader makes a backup of several shards, also over REST: only it can hold their notes back", () => {
+  const ofShards = new ForwardRules(routes, table, 4);
+  expect(ofShards.kindOf({ verb: "POST", path: rpc("AdminService/Backup"), header: {} })).toBe("write");
+  expect(ofShards.kindOf({ verb: "GET", path: "/api/v1/admin/backup", header: {} })).toBe("write");
 });
 
 test("a call may be repeated when it changes nothing, or has a request ID: its own or one of this node", () => {

@@ -2,26 +2,29 @@ import type { DescMethod } from "@bufbuild/protobuf";
 import { MethodOptions_IdempotencyLevel } from "@bufbuild/protobuf/wkt";
 import { OperationService } from "@corvo/gen/codeq/v1/operation_pb.js";
 import { AdminService } from "@corvo/gen/corvo/v1/admin_pb.js";
+import { AuthService } from "@corvo/gen/corvo/v1/auth_pb.js";
 import { ClusterService } from "@corvo/gen/corvo/v1/cluster_pb.js";
 import { WorkerService } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { type IncomingRequest, methodPath, type RestTable, type Route } from "@corvo/transport";
 import { type Repeatable, repeatable } from "./repeatable.js";
 
-/** What each node answers for itself: its own state, its own data. */
+/** What each node answers for itself: its own state. */
 const ownMethods = new Set<DescMethod>([
   ClusterService.method.getClusterStatus,
-  AdminService.method.backup,
-  AdminService.method.exportJobs,
   AdminService.method.captureProfile,
   OperationService.method.getRaftStatus,
 ]);
+const copyMethods = new Set<DescMethod>([AdminService.method.backup, AdminService.method.exportJobs]);
 /** Requests to the leader that are not methods. All others are probes, metrics, profiles and documents. */
 const leaderPaths = /^\/api\/v1\/(events|bulk\/[^/]+\/progress|admin\/restore)$/;
 /** A worker that sends it wants a stream through this node instead of the address of the leader. */
 const proxyStreamHeader = "x-corvo-proxy-stream";
 
-/** `own`: every node answers it. `read`: needs the current state. `write`: only the leader can do it. */
-export type Kind = "own" | "read" | "write";
+/**
+ * `own`: every node answers it. `copy`: the same, when it has caught up. `read`: needs the current state. `write`: only the leader can do
+ * it.
+ */
+export type Kind = "own" | "copy" | "read" | "write";
 
 /** Tells what requests need, from their paths. */
 export class ForwardRules {
@@ -38,15 +41,27 @@ export class ForwardRules {
 
   kindOf({ verb, path, header }: Pick<IncomingRequest, "verb" | "path" | "header">): Kind {
     if (verb === "OPTIONS") return "own";
-    const method = this.methodOf(verb, path);
+    const method = this.#meant(verb, path);
     if (method === undefined) return !leaderPaths.test(path) ? "own" : verb === "GET" ? "read" : "write";
     // No notes between shards may be delivered during a backup, and the leader delivers them.
     if (method === AdminService.method.backup && this.shards > 1) return "write";
+    if (copyMethods.has(method)) return "copy";
     if (ownMethods.has(method)) return "own";
     if (method === WorkerService.method.streamLifecycle && header[proxyStreamHeader] !== "1") return "own";
     // A stream in both directions needs HTTP/2; the router says so.
     if (method.methodKind === "bidi_streaming" && header[":path"] === undefined) return "own";
     return changesNothing(method) ? "read" : "write";
+  }
+
+  /** A `write` that operators need most when there is no leader, and that needs no log. */
+  worksWithoutLeader({ verb, path }: Pick<IncomingRequest, "verb" | "path">): boolean {
+    const method = this.#meant(verb, path);
+    return method === AdminService.method.backup || method === AuthService.method.signIn;
+  }
+
+  /** Backups over REST have a handler of their own. */
+  #meant(verb: string, path: string): DescMethod | undefined {
+    return path === "/api/v1/admin/backup" ? AdminService.method.backup : this.methodOf(verb, path);
   }
 
   /** The method that a request calls, over RPC or REST. */

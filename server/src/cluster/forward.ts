@@ -15,7 +15,7 @@ import {
 import { headerOf } from "../http.js";
 import type { Guard } from "../interceptors/authorize.js";
 import type { Cluster } from "./cluster.js";
-import { type CountForwarded, forwardCall } from "./forward-call.js";
+import { type CountForwarded, forwardCall, leaderUnavailable } from "./forward-call.js";
 import { clientHeader, knownHeader, leadsHeader } from "./forward-headers.js";
 import type { ForwardRules } from "./forward-rules.js";
 import { forwardStream } from "./forward-stream.js";
@@ -27,6 +27,8 @@ const leaderWaitMs = 10_000;
 const readWaitMs = 500;
 /** Time between two questions to a majority that did not confirm anything. */
 const pauseMs = 25;
+/** Time between two looks at the lease of a leader. A new leader has one after a round trip. */
+const leasePauseMs = 5;
 const staleHeader = "Corvo-Stale";
 /** A new key, or a new right, is known to this node after this time. */
 const newKeyMs = 1_000;
@@ -52,15 +54,39 @@ export class Forwarding implements Placement {
 
   isHere(request: Parameters<Placement["isHere"]>[0]): boolean {
     const kind = this.rules.kindOf(request);
-    return kind === "own" || (kind === "write" && this.cluster.takesWrites);
+    const { cluster } = this;
+    return kind === "own" || (kind === "write" && cluster.takesWrites && performance.now() < cluster.leadsUntilMs);
   }
 
-  async decide(request: IncomingRequest): Promise<boolean> {
-    const { cluster, rules } = this;
-    if (rules.kindOf(request) === "read") return this.#decideRead(request);
-    if (request.forwarded) return cluster.leads;
-    const leader = await cluster.whenLeader(leaderWaitMs);
-    return leader === undefined || cluster.takesWrites; // without a leader, this node refuses the request
+  decide(request: IncomingRequest): Promise<boolean | RpcError> {
+    const kind = this.rules.kindOf(request);
+    if (kind === "copy") return this.#decideCopy(request);
+    return kind === "read" ? this.#decideRead(request) : this.#decideWrite(request);
+  }
+
+  /** Without a confirmed leader, a handler could answer from an old state, for example that a key is unknown. */
+  async #decideWrite(request: IncomingRequest): Promise<boolean | RpcError> {
+    const { cluster } = this;
+    const cameMs = performance.now();
+    for (let leftMs = leaderWaitMs; leftMs > 0; leftMs = cameMs + leaderWaitMs - performance.now()) {
+      if (!request.forwarded && (await cluster.whenLeader(leftMs)) === undefined) break;
+      if (!cluster.leads || request.gone) return false;
+      if (cluster.takesWrites && cameMs < cluster.leadsUntilMs) return true;
+      await delay(leasePauseMs);
+    }
+    if (request.forwarded) return false;
+    if (this.rules.worksWithoutLeader(request)) {
+      request.addHeader(staleHeader, "true");
+      return true;
+    }
+    this.shared.count("unavailable");
+    return leaderUnavailable();
+  }
+
+  /** A node that is alone for good must still give its data away. */
+  async #decideCopy(request: IncomingRequest): Promise<boolean> {
+    if (!(await this.#rounds.wait())) request.addHeader(staleHeader, "true");
+    return true;
   }
 
   async #decideRead(request: IncomingRequest): Promise<boolean> {

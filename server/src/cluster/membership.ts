@@ -8,15 +8,7 @@ import {
 } from "@corvo/gen/corvo/internal/v1/peer_pb.js";
 import { engineLevel } from "@corvo/protocol";
 import { type Network, Peers, type Self, type SnapshotWanted, TlsLinks, Watch } from "@corvo/raft";
-import {
-  Acknowledgements,
-  Agreement,
-  ClusterClock,
-  type Member,
-  type MemberFacts,
-  Members,
-  type OpenedReplica,
-} from "@corvo/replica";
+import { Acknowledgements, Agreement, ClusterClock, type Member, Members, type OpenedReplica } from "@corvo/replica";
 import type { Storage } from "@corvo/storage";
 import type { Log } from "../log.js";
 import { isAnyHost, joinHostPort } from "../startup/cluster-options.js";
@@ -34,8 +26,9 @@ import { Elections } from "./elections.js";
 import { acceptChanges } from "./in-all-shards.js";
 import { Lag } from "./lag.js";
 import { LeaderHealth } from "./leader-health.js";
+import { LeaderLease } from "./leader-lease.js";
 import { Mender } from "./mender.js";
-import { defaultClientUrl } from "./new-member.js";
+import { defaultClientUrl, factsOf } from "./new-member.js";
 import { NodeReports } from "./node-reports.js";
 import { PeerHttp } from "./peer-http.js";
 import { readmit } from "./readmit.js";
@@ -80,6 +73,7 @@ export class Membership implements Cluster {
   private watch: Watch | undefined;
   private health: LeaderHealth | undefined;
   private readonly lag = new Lag();
+  private readonly lease = new LeaderLease(nodeClock, (timeoutMs) => this.confirm(timeoutMs));
   readonly addresses: Addresses;
   /** Those of this node in the groups of the other shards. */
   inOtherShards: readonly Membership[] = [];
@@ -255,6 +249,10 @@ export class Membership implements Cluster {
     return this.leads && this.opened?.replica.handingOver.isRunning === false;
   }
 
+  get leadsUntilMs(): number {
+    return this.lease.untilMs;
+  }
+
   /** The state comes from the leader now. */
   get receivesCopy(): boolean {
     return this.copies?.receiving === true || (this.hasPeers && !this.isSettled);
@@ -323,6 +321,7 @@ export class Membership implements Cluster {
     this.health?.stop();
     this.addresses.stop();
     this.known?.stop();
+    this.lease.stop();
     await this.peers.close();
     await this.http.close();
     await this.kept.settled();
@@ -334,6 +333,7 @@ export class Membership implements Cluster {
     const { voters, learners } = this.opened.raft.members;
     const all = this.known.all();
     this.hasPeers = [...voters, ...learners, ...all.map(({ id }) => id)].some((id) => id !== this.self.id);
+    this.lease.follow(this.hasPeers && this.leads);
     if (!this.isSettled) return; // it accepts everybody who knows the key
     this.peers.update(new Map(all.map((member) => [member.id, this.addresses.of(member)])), this.known.removed());
     this.remember(all);
@@ -389,8 +389,3 @@ export class Membership implements Cluster {
 const recentMsMax = 60_000;
 const electedPauseMs = 5;
 const startMsMax = 5000;
-
-function factsOf(self: Self | PeerHello): MemberFacts {
-  const { name, peerAddress, clientUrl, version } = self;
-  return { id: Number("sender" in self ? self.sender : self.id), name, peerAddress, clientUrl, version };
-}

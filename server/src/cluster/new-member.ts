@@ -1,4 +1,7 @@
 import { randomBytes } from "node:crypto";
+import type { PeerHello } from "@corvo/gen/corvo/internal/v1/peer_pb.js";
+import type { Self } from "@corvo/raft";
+import type { MemberFacts } from "@corvo/replica";
 import type { ServerOptions } from "../startup/options.js";
 
 /** Founders have the ID 1. */
@@ -7,4 +10,9 @@ export const randomMemberId = (): number => 2 + Number(randomBytes(8).readBigUIn
 /** Clients reach a node at the host of its peer address, unless `--advertise` says otherwise. */
 export function defaultClientUrl({ tls }: ServerOptions, peerAddress: string, port: number): string {
   return `${tls === undefined ? "http" : "https"}://${peerAddress.slice(0, peerAddress.lastIndexOf(":"))}:${port}`;
+}
+
+export function factsOf(self: Self | PeerHello): MemberFacts {
+  const { name, peerAddress, clientUrl, version } = self;
+  return { id: Number("sender" in self ? self.sender : self.id), name, peerAddress, clientUrl, version };
 }

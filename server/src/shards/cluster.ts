@@ -65,6 +65,9 @@ export class ShardedCluster implements Cluster {
   get takesWrites(): boolean {
     return this.isComplete && this.first.takesWrites;
   }
+  get leadsUntilMs(): number {
+    return this.first.leadsUntilMs;
+  }
   get leader(): Leader | undefined {
     return this.first.leader;
   }

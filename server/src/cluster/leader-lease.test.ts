@@ -1,0 +1,43 @@
+import { expect, test } from "vitest";
+import { LeaderLease } from "./leader-lease.js";
+
+/** A lease whose time, timer and majority the test controls. */
+function leased() {
+  const world = { nowMs: 0, timer: undefined as (() => void) | undefined, rounds: [] as ((yes: boolean) => void)[] };
+  const after = (_: number, run: () => void) => {
+    world.timer = run;
+    return () => {
+      world.timer = undefined;
+    };
+  };
+  const confirm = () => new Promise<boolean>((resolve) => world.rounds.push(resolve));
+  const lease = new LeaderLease({ monotonicMs: () => world.nowMs, after }, confirm);
+  const answer = async (round: number, yes: boolean): Promise<boolean> => {
+    await Promise.resolve(world.rounds[round](yes));
+    return world.nowMs < lease.untilMs;
+  };
+  return { world, lease, answer };
+}
+
+test("a lease ends before the others can elect a leader, also when their answer is read after a pause", async () => {
+  const { world, lease, answer } = leased();
+  lease.follow(true);
+  expect(lease.untilMs).toBeLessThan(0);
+  expect(await answer(0, true)).toBe(true);
+  world.nowMs = 200;
+  world.timer?.();
+  world.nowMs += 1000;
+  expect(await answer(1, true)).toBe(false);
+  world.timer?.();
+  expect(await answer(2, false)).toBe(false);
+  world.timer?.();
+  expect(await answer(3, true)).toBe(true);
+});
+
+test("only a leader asks, with one timer", () => {
+  const { world, lease } = leased();
+  for (const leads of [false, true, true, false]) lease.follow(leads);
+  lease.stop();
+  lease.follow(true);
+  expect([world.rounds.length, world.timer]).toEqual([1, undefined]);
+});

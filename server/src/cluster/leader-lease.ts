@@ -1,0 +1,46 @@
+import type { Clock } from "@corvo/protocol";
+
+/** A member helps to elect another leader after a second of silence at the earliest. The rest is for clocks that differ in speed. */
+const leaseMs = 900;
+const renewMs = 200;
+/** Answers may come late on busy machines. They still confirm the leader for calls that came before the question. */
+const roundMsMax = 5000;
+
+/**
+ * The time until which no other node can lead. A leader that was paused or cut off does not know at once that it was replaced. Its commands
+ * cannot commit, but many calls are answered without a command: an unknown key or task, an empty fetch, `validate_only`.
+ */
+export class LeaderLease {
+  /** Monotonic time. */
+  untilMs = Number.NEGATIVE_INFINITY;
+  #cancel: (() => void) | undefined;
+  #isStopped = false;
+
+  /** `confirm`: asks a majority whether this node leads. It must not reject. */
+  constructor(
+    private readonly clock: Pick<Clock, "monotonicMs" | "after">,
+    private readonly confirm: (timeoutMs: number) => Promise<boolean>,
+  ) {}
+
+  /** Call it whenever this node may have begun or ceased to lead other members. */
+  follow(leads: boolean): void {
+    if (this.#isStopped || leads === (this.#cancel !== undefined)) return;
+    this.#cancel?.();
+    this.#cancel = undefined;
+    if (leads) this.#renew();
+  }
+
+  stop(): void {
+    this.follow(false);
+    this.#isStopped = true;
+  }
+
+  /** The lease begins with the question: an answer may have waited in a socket during a pause. */
+  #renew(): void {
+    const askedMs = this.clock.monotonicMs();
+    this.#cancel = this.clock.after(renewMs, () => this.#renew());
+    void this.confirm(roundMsMax).then((confirmed) => {
+      if (confirmed) this.untilMs = Math.max(this.untilMs, askedMs + leaseMs);
+    });
+  }
+}
