@@ -1,29 +1,52 @@
-import { createServer } from "node:net";
+import { createServer, type Server } from "node:net";
 
 /** Each process takes ports of its own range, because time passes until the caller listens. */
 const rangePorts = 500;
-const rangeStart = 12_000 + (process.pid % 36) * rangePorts;
-const given = new Set<number>();
+const ranges = 36;
+const firstPort = 12_000;
+let claimed: Promise<number> | undefined;
+/** Of the next port in the range. When all were given, the first ones are in use by now, or free again. */
+let offset = 1;
 
 /**
  * A port that is free together with those behind it, `count` in all: a node with several shards needs one for each. They
  * are below the range from which systems take ports for outgoing connections, so a node finds its own port free again.
  */
 export async function freePort(count = 1): Promise<number> {
-  if (given.size > rangePorts / 2) given.clear(); // the first ones are in use by now, or free again
-  for (;;) {
-    const first = rangeStart + Math.floor(Math.random() * (rangePorts - count));
+  const start = await (claimed ??= claimRange());
+  for (let tries = 0; tries < rangePorts; tries++) {
+    if (offset + count > rangePorts) offset = 1;
+    const first = start + offset;
+    offset += count;
     const ports = Array.from({ length: count }, (_, i) => first + i);
-    if (ports.some((port) => given.has(port))) continue;
-    for (const port of ports) given.add(port);
     if (!(await Promise.all(ports.map(isFree))).includes(false)) return first;
   }
+  throw new Error(`there are no ${count} free ports from ${start} to ${start + rangePorts - 1}`);
 }
 
-function isFree(port: number): Promise<boolean> {
-  const server = createServer();
+/** A range belongs to the process that listens on its first port, until that process ends. */
+async function claimRange(): Promise<number> {
+  for (let i = 0; i < ranges; i++) {
+    const start = firstPort + ((process.pid + i) % ranges) * rangePorts;
+    const server = await listening(start);
+    if (server === undefined) continue;
+    server.unref();
+    return start;
+  }
+  throw new Error(`other processes have all ranges of ports from ${firstPort} on`);
+}
+
+async function isFree(port: number): Promise<boolean> {
+  const server = await listening(port);
+  if (server !== undefined) await new Promise((resolve) => server.close(resolve));
+  return server !== undefined;
+}
+
+/** Undefined: the port is in use. */
+function listening(port: number): Promise<Server | undefined> {
+  const server = createServer((socket) => socket.destroy());
   return new Promise((resolve) => {
-    server.once("error", () => resolve(false));
-    server.listen(port, () => server.close(() => resolve(true)));
+    server.once("error", () => resolve(undefined));
+    server.listen(port, () => resolve(server));
   });
 }
