@@ -1,5 +1,7 @@
 /** A power cut keeps or loses whole sectors, unless one is torn. */
 export const sectorBytes = 512;
+/** Shared, and never written. */
+const emptySector = new Uint8Array(sectorBytes);
 
 /** The bytes of one simulated file: the current content, and the durable content of each sector. */
 export class SimulatedContent {
@@ -104,7 +106,7 @@ export class SimulatedContent {
   }
 
   #sector(sector: number): Uint8Array {
-    return this.#at(sector).slice();
+    return sector * sectorBytes >= this.size ? emptySector : this.#at(sector).slice();
   }
 
   #at(sector: number): Uint8Array {

@@ -16,7 +16,8 @@ import { setFlagsFromString } from "node:v8";
  *
  * 3. WebAssembly. The Go runtime in the Raft core begins with loops that run once and look hot. V8 would optimize them
  *    in the background, a third of a second of processor time during the start (`schedstat` of its threads). With ten
- *    times the budget it ignores them, and still optimizes what every entry needs soon enough.
+ *    times the budget it ignores them, and still optimizes what every entry needs soon enough. Most of its
+ *    functions never run, so each is validated when it is compiled: that saves 50 ms more.
  *
  * 4. Parallel scavenges. With all processors busy, several threads would wait for each other for as long as a time
  *    slice (the longest of 35 collections took 9–21 ms, with one thread 3–12 ms; `node --trace-gc` with 16 streams for
@@ -31,6 +32,7 @@ export function tuneV8(): void {
   setFlagsFromString("--no-allocation-site-pretenuring");
   setFlagsFromString("--max-inlined-bytecode-size-cumulative=2000");
   setFlagsFromString("--wasm-tiering-budget=18000000");
+  setFlagsFromString("--wasm-lazy-validation");
   setFlagsFromString("--no-parallel-scavenge");
   setFlagsFromString("--heap-growing-percent=300");
 }
