@@ -26,17 +26,18 @@ it.each(losses)("a page goes on at the next leader, through any node, when the f
   await new Rest(next.port).post("enqueue", { queue: "second" });
   const transport = createConnectTransport({ baseUrl: follower.clientUrl, httpVersion: "1.1" });
   const { watch } = createClient(LiveService, transport);
-  const seen: string[] = [];
+  const seen = new Set<string>();
   const read = async (): Promise<void> => {
     for await (const { queues } of watch({ topics: [LiveTopic.QUEUES] })) {
-      seen.push(...queues.map(({ name }) => name));
-      if (seen.length === 1) {
+      for (const { name } of queues) seen.add(name); // a queue comes again when its figures change
+      if (seen.has("second")) return;
+      if (seen.has("first") && follower.cluster.leader !== next) {
         follower.cluster.leader = next;
         void lose(leader, next);
-      } else if (seen.includes("second")) return;
+      }
     }
   };
   await expect(read()).rejects.toThrow(); // the stream ends with its leader
   await read();
-  expect(seen).toEqual(["first", "second"]);
+  expect([...seen]).toEqual(["first", "second"]);
 });

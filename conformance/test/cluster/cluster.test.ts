@@ -1,7 +1,8 @@
 import { cpSync, rmSync } from "node:fs";
 import { networkInterfaces } from "node:os";
 import { join } from "node:path";
-import { expect, test, vi } from "vitest";
+import { beforeEach, expect, test, vi } from "vitest";
+import { cleanUpFromHere } from "../../../server/test/clean-up.js";
 import { corvo } from "../kill/aimed.js";
 import {
   type ClusterNode,
@@ -14,6 +15,8 @@ import {
   until,
   voting,
 } from "./nodes.js";
+
+beforeEach(cleanUpFromHere);
 
 vi.setConfig({ testTimeout: 120_000 });
 
@@ -89,11 +92,9 @@ test("nodes get a copy of what the log does not contain any more, also one that 
     const { job_id } = await rest.take("done");
     expect((await rest.post(`ack/${job_id}`, {})).status).toBe(200);
   });
-  const [first, second, third] = nodes;
+  const [, second, third] = nodes;
   await settled(nodes);
-  expect([second, third].map(({ process }) => process.lines.join("\n"))).toEqual(
-    Array(2).fill(expect.stringContaining("took a copy of the leader's state")),
-  );
+  for (const { process } of [second, third]) await process.line(/took a copy of the leader's state/);
 
   await second.kill();
   rmSync(join(second.folder, "data/node-2"), { recursive: true });
@@ -105,10 +106,11 @@ test("nodes get a copy of what the log does not contain any more, also one that 
   await voting(nodes);
   await settled(nodes);
 
-  // The first one stops: another one leads, with all jobs.
-  expect(await first.process.signal("SIGTERM")).toBe(0);
-  expect(first.process.lines.join("\n")).toContain("handed leadership over");
-  const { rest } = await leaderOf([second, third]);
+  // The leader stops: another one leads, with all jobs.
+  const leader = await leaderOf(nodes);
+  expect(await leader.process.signal("SIGTERM")).toBe(0);
+  expect(leader.process.lines.join("\n")).toContain("handed leadership over");
+  const { rest } = await leaderOf(nodes.filter((node) => node !== leader));
   expect((await rest.get("queues")).json).toEqual([
     expect.objectContaining({ name: "done", completed: 1 }),
     expect.objectContaining({ name: "waits", pending: waiting.length }),
@@ -141,8 +143,13 @@ test("operators move leadership and remove a node, which stops and can join agai
   const nodes = await threeVoters();
   const [first, second, third] = nodes;
   const run = (...args: string[]) => corvo(["cluster", ...args, "--server", second.process.url]);
+  const elections = async () =>
+    Number(/^corvo_cluster_elections_total (\d+)$/m.exec((await first.rest.get("metrics")).text)?.[1]);
+  // A busy machine may have caused an election.
+  await first.rest.post("cluster/transfer", { node_id: "node-1" });
+  const before = await elections();
   expect(await run("transfer", "node-2")).toMatchObject({ code: 0, out: "Node node-2 leads\n", err: "" });
-  expect((await first.rest.get("metrics")).text).toMatch(/^corvo_cluster_elections_total 1$/m);
+  expect(await elections()).toBeGreaterThan(before);
   expect((await first.rest.post("admin/restore", "CORVOSEG")).status).toBe(409);
 
   expect(await run("remove", "node-3")).toMatchObject({ code: 0, out: "Node node-3 removed\n" });

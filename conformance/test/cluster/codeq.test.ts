@@ -1,6 +1,9 @@
-import { expect, test } from "vitest";
+import { beforeEach, expect, test } from "vitest";
+import { cleanUpFromHere } from "../../../server/test/clean-up.js";
 import { Receiver } from "../../../server/test/receiver.js";
 import { type ClusterNode, documented, leaderOf, nodesOf, until, voting } from "./nodes.js";
+
+beforeEach(cleanUpFromHere);
 
 const settings = { RESULT_WEBHOOK_BASE_BACKOFF_SECONDS: "1", WEBHOOK_HMAC_SECRET: "between us" };
 

@@ -1,8 +1,11 @@
 import { cpSync, existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { expect, test } from "vitest";
+import { beforeEach, expect, test } from "vitest";
+import { cleanUpFromHere } from "../../../server/test/clean-up.js";
 import { dataDirOf } from "./faults.js";
 import { type ClusterNode, documented, leaderOf, nodesOf, settled, threeVoters, until, voting } from "./nodes.js";
+
+beforeEach(cleanUpFromHere);
 
 const rejoined = /joined the cluster again/;
 

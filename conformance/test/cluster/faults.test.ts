@@ -1,12 +1,15 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { type CorvoClient, connect } from "@corvo/sdk";
-import { expect, test } from "vitest";
+import { beforeEach, expect, test } from "vitest";
+import { cleanUpFromHere } from "../../../server/test/clean-up.js";
 import { History } from "../kill/history.js";
 import { examine, load, workSome } from "../kill/load.js";
 import { generator } from "../kill/random.js";
 import { type Fault, faultsOf, strike } from "./faults.js";
 import { canMakeMachines } from "./machines.js";
 import { type ClusterNode, documented, leaderOf, nodesOf, nodesOnMachines, settled, until, voting } from "./nodes.js";
+
+beforeEach(cleanUpFromHere);
 
 const hasMachines = canMakeMachines();
 const kinds = process.env.CORVO_FAULT_KINDS;
@@ -130,7 +133,9 @@ test(
       const only = `CORVO_SHARDS=${shardsGiven} ${kinds === undefined ? "" : `CORVO_FAULT_KINDS=${kinds} `}`;
       const again = `${only}CORVO_SEED=${from} CORVO_FAULTS=${length} npx vitest run conformance/test/cluster/faults`;
       console.log(`again: ${again}`);
+      const cleanUp = cleanUpFromHere(); // the disks of machines are memory
       const history = await tormented(planOf(length, from), from, at);
+      await cleanUp();
       expect(history.faults, `again: ${again}`).toEqual([]);
       jobs += history.jobs.size;
     }

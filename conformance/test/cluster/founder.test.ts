@@ -1,8 +1,11 @@
 import { randomBytes } from "node:crypto";
 import { rmSync } from "node:fs";
-import { expect, test, vi } from "vitest";
+import { beforeEach, expect, test, vi } from "vitest";
+import { cleanUpFromHere } from "../../../server/test/clean-up.js";
 import { dataDirOf } from "./faults.js";
 import { documented, leaderOf, nodesOf, settled, until, voting } from "./nodes.js";
+
+beforeEach(cleanUpFromHere);
 
 vi.setConfig({ testTimeout: 120_000 });
 

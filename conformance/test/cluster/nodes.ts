@@ -61,6 +61,8 @@ export class ClusterNode {
     });
     this.process = new ServerProcess(child, this.folder);
     this.process.port = this.port;
+    const { process: started } = this;
+    cleanUps.push(() => started.signal("SIGKILL")); // it must have ended before its files are deleted
     await this.process.line(/corvo server ready/);
   }
 

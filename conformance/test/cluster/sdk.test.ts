@@ -1,7 +1,10 @@
 import { connect, Worker } from "@corvo/sdk";
-import { expect, test } from "vitest";
+import { beforeEach, expect, test } from "vitest";
 import { Events } from "../../../sdks/typescript/src/testing/events.js";
+import { cleanUpFromHere } from "../../../server/test/clean-up.js";
 import { documented, leaderOf, nodesOf, settled, until } from "./nodes.js";
+
+beforeEach(cleanUpFromHere);
 
 const jobs = 600;
 

@@ -1,5 +1,8 @@
-import { expect, test } from "vitest";
+import { beforeEach, expect, test } from "vitest";
+import { cleanUpFromHere } from "../../../server/test/clean-up.js";
 import { documented, leaderOf, nodesOf, threeVoters, until } from "./nodes.js";
+
+beforeEach(cleanUpFromHere);
 
 const transfers = 6;
 

@@ -26,9 +26,9 @@ test.each([-3_600_000, 3_600_000])(
       const failed = await post(server, "enqueue", { queue: "failed", payload: {}, ...job });
       const leased = await post(server, "enqueue", { queue: "leased", payload: {}, retry_backoff: "none" });
       await post(server, "fetch", { queues: ["failed"], worker_id: "w", timeout: 60 });
+      const startMs = performance.now(); // before both seconds begin
       await post(server, `fail/${failed.job_id}`, { error: "no" });
       await post(server, "fetch", { queues: ["leased"], worker_id: "w", timeout: 1 });
-      const startMs = performance.now();
       server.child.kill("SIGUSR2");
       const again = async (queue: string, jobId: string): Promise<number> => {
         expect(await post(server, "fetch", { queues: [queue], worker_id: "w2", timeout: 20 })).toMatchObject({
@@ -37,7 +37,7 @@ test.each([-3_600_000, 3_600_000])(
         return performance.now() - startMs;
       };
       for (const passedMs of await Promise.all([again("failed", failed.job_id), again("leased", leased.job_id)])) {
-        expect(passedMs).toBeGreaterThan(500); // previous requests took some time
+        expect(passedMs).toBeGreaterThan(500);
         expect(passedMs).toBeLessThan(10_000);
       }
       const { created_at: createdAt } = await post(server, "enqueue", { queue: "q", payload: {} }).then(

@@ -81,32 +81,10 @@ interface Death {
   examined?: boolean;
 }
 
-test(
-  `kill -9 at random moments, ${kills} times: every acknowledged job is there, none twice`,
-  async () => {
-    const lines = 2;
-    const perDirectory = 10;
-    let jobs = 0;
-    const faults: string[] = [];
-    await Promise.all(
-      Array.from({ length: lines }, async (_, line) => {
-        for (let at = line; at * perDirectory < kills; at += lines) {
-          const random = generator(seed + at);
-          const plan = Array.from({ length: Math.min(perDirectory, kills - at * perDirectory) }, () => ({
-            afterMs: 5 + random() * 250,
-          }));
-          const { history } = await lives(plan, random);
-          jobs += history.jobs.size;
-          faults.push(...history.faults);
-        }
-      }),
-    );
-    console.log(`${kills} kills, ${jobs} jobs, ${faults.length} faults; again: ${rerun}`);
-    expect(faults).toEqual([]);
-    expect(jobs).toBeGreaterThan(kills);
-  },
-  Math.max(30 * 60_000, kills * 10_000),
-);
+const someMs = (random: () => number): number => 5 + random() * 250;
+const named = [...failpoints, ...storageFailpoints].filter((name) => !elsewhere.has(name));
+/** The others come between two deaths at a failpoint: a start takes much longer than a life. */
+const plainKills = Math.max(10, kills - named.length);
 
 /** Passed once per run, when a term begins. */
 const onceInALife = new Set(["hardState.between"]);
@@ -115,26 +93,59 @@ const onceInALife = new Set(["hardState.between"]);
  * Dies there on the first pass, is killed at a random time, dies there on the third pass; everything is checked after
  * each crash.
  */
-function deathsAt(failpoint: string): Death[] {
+function deathsAt(failpoint: string, random: () => number): Death[] {
   const onTheWayUp = failpoint.startsWith("start-");
   const stop = failpoint.startsWith("stop-");
   const once = onTheWayUp || stop || onceInALife.has(failpoint);
   const death = { afterMs: 100, failpoint, stop };
   // Places in the start need existing data.
   const before = onTheWayUp ? [{ afterMs: 150 }] : [];
-  return [...before, { ...death, hit: 1 }, { afterMs: 50, examined: true }, { ...death, hit: once ? 1 : 3 }];
+  return [
+    ...before,
+    { ...death, hit: 1 },
+    { afterMs: someMs(random), examined: true },
+    { ...death, hit: once ? 1 : 3 },
+  ];
 }
 
 test(
-  "kill -9 at every named failpoint: every acknowledged job is there, none twice",
+  `kill -9 at random moments, ${plainKills} times: every acknowledged job is there, none twice`,
   async () => {
-    const todo = [...failpoints, ...storageFailpoints].filter((name) => !elsewhere.has(name));
+    const lines = 2;
+    const perDirectory = 10;
+    let jobs = 0;
+    const faults: string[] = [];
+    await Promise.all(
+      Array.from({ length: lines }, async (_, line) => {
+        for (let at = line; at * perDirectory < plainKills; at += lines) {
+          const random = generator(seed + at);
+          const plan = Array.from({ length: Math.min(perDirectory, plainKills - at * perDirectory) }, () => ({
+            afterMs: someMs(random),
+          }));
+          const { history } = await lives(plan, random);
+          jobs += history.jobs.size;
+          faults.push(...history.faults);
+        }
+      }),
+    );
+    console.log(`${plainKills} kills, ${jobs} jobs, ${faults.length} faults; again: ${rerun}`);
+    expect(faults).toEqual([]);
+    expect(jobs).toBeGreaterThan(plainKills);
+  },
+  Math.max(30 * 60_000, kills * 10_000),
+);
+
+test(
+  "kill -9 at every named failpoint, and at a random moment after each: every acknowledged job is there, none twice",
+  async () => {
+    const todo = [...named];
     const missed: string[] = [];
     const faults: string[] = [];
     await Promise.all(
       Array.from({ length: 2 }, async () => {
         for (let name = todo.shift(); name; name = todo.shift()) {
-          const found = await lives(deathsAt(name), generator(seed + name.length));
+          const random = generator(seed + named.indexOf(name));
+          const found = await lives(deathsAt(name, random), random);
           if (process.env.CORVO_VERBOSE) console.log(name, found.missed, found.history.jobs.size, found.history.faults);
           missed.push(...found.missed);
           faults.push(...found.history.faults.map((fault) => `${name}: ${fault}`));
