@@ -5,6 +5,7 @@ import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { cleanUps } from "../../server/test/clean-up.js";
 import { corvo, ServerProcess } from "../../server/test/process.js";
+import { smallFilesEnv } from "../../server/test/small-files.js";
 
 /** What a container of a chart or of a compose file runs. */
 export interface Container {
@@ -41,6 +42,7 @@ export class Containers {
       stdio: ["ignore", "ignore", "pipe"],
       env: {
         ...process.env,
+        ...smallFilesEnv,
         CORVO_BIND: `${addressOf(i)}:${this.port}`,
         ...Object.fromEntries(given),
         NODE_OPTIONS: `--import ${new URL("hosts.mjs", import.meta.url)}`,

@@ -2,6 +2,7 @@ import { resolveServerOptions, type ServerOptions, startServer } from "../src/in
 import { cleanUps } from "./clean-up.js";
 import { temporaryDirectory } from "./harness.js";
 import { type Answer, Rest } from "./rest.js";
+import { smallFiles } from "./small-files.js";
 
 const scopes = ["claim", "heartbeat", "abandon", "nack", "result", "subscribe"].map((name) => `codeq:${name}`);
 
@@ -78,7 +79,7 @@ export async function serveCodeq(
   dir = temporaryDirectory(),
   change: (options: ServerOptions) => ServerOptions = (options) => options,
 ): Promise<CodeqServer> {
-  const given = { bind: "127.0.0.1:0", "data-dir": dir, "log-segment-size": "1MiB", "webhook-allow-private": "true" };
+  const given = { bind: "127.0.0.1:0", "data-dir": dir, ...smallFiles, "webhook-allow-private": "true" };
   const silent = (): void => {};
   const log = { debug: silent, info: silent, warn: silent, error: silent };
   const server = await startServer(change(resolveServerOptions({ ...given, ...flags }, env)), log);

@@ -27,7 +27,12 @@ afterAll(async () => {
 });
 
 async function start(dir: string, flags: Record<string, string> = {}): Promise<{ server: ServerProcess; rest: Rest }> {
-  const server = await startProcess(dir, { "log-segment-size": "64KiB", "shutdown-timeout": "2s", ...flags });
+  const server = await startProcess(dir, {
+    "log-segment-size": "64KiB",
+    "archive-reserve": "64MiB",
+    "shutdown-timeout": "2s",
+    ...flags,
+  });
   servers.push(server);
   return { server, rest: new Rest(server.port) };
 }

@@ -31,7 +31,11 @@ let rpc: Clients;
 async function start(): Promise<void> {
   rest?.close();
   rpc?.close();
-  server = await startProcess(dir, { "log-segment-size": "64KiB", "shutdown-timeout": "2s" });
+  server = await startProcess(dir, {
+    "log-segment-size": "64KiB",
+    "archive-reserve": "64MiB",
+    "shutdown-timeout": "2s",
+  });
   rest = new Rest(server.port);
   rpc = clients(server.url);
 }

@@ -15,6 +15,7 @@ import { WorkerService } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { type Log, type RunningServer, resolveServerOptions, startServer } from "../src/index.js";
 import { cleanUps } from "./clean-up.js";
 import { Rest } from "./rest.js";
+import { smallFiles } from "./small-files.js";
 
 /** A real server in this process, with a real disk and port. */
 export interface TestServer {
@@ -58,7 +59,7 @@ export async function serve(flags: Record<string, string> = {}, dir = temporaryD
     };
   const log: Log = { debug: say("debug"), info: say("info"), warn: say("warn"), error: say("error") };
   const options = resolveServerOptions(
-    { bind: "127.0.0.1:0", "data-dir": dir, "log-segment-size": "1MiB", "shutdown-timeout": "2s", ...flags },
+    { bind: "127.0.0.1:0", "data-dir": dir, ...smallFiles, "shutdown-timeout": "2s", ...flags },
     {},
   );
   let running: Promise<RunningServer> = startServer(options, log);

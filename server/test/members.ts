@@ -13,6 +13,7 @@ import { Restart } from "../src/startup/restart.js";
 import { closeStores, openStores } from "../src/startup/stores.js";
 import { cleanUps } from "./clean-up.js";
 import { temporaryDirectory } from "./harness.js";
+import { smallFiles } from "./small-files.js";
 
 /** What a member of a test believes of its cluster. The test changes it. */
 export class Belief implements Cluster {
@@ -80,7 +81,13 @@ export async function member(flags: Record<string, string> = {}, env: Record<str
   const lines: string[] = [];
   const say = (message: string, facts = {}): void => void lines.push(`${message} ${JSON.stringify(facts)}`);
   const log: Log = { debug: say, info: say, warn: say, error: say };
-  const given = { bind: "127.0.0.1:0", "data-dir": temporaryDirectory(), "shutdown-timeout": "1s", ...flags };
+  const given = {
+    bind: "127.0.0.1:0",
+    "data-dir": temporaryDirectory(),
+    ...smallFiles,
+    "shutdown-timeout": "1s",
+    ...flags,
+  };
   const options = resolveServerOptions(given, env);
   const onFatal = (cause: unknown): void => void lines.push(`fatal ${cause}`);
   const close: (() => unknown)[] = [await lockDirectory(options.dataDir)];

@@ -54,6 +54,7 @@ describe("settings", () => {
       snapshotThresholdEntries: 4096,
       snapshotLogBytesMin: 8 * 1024 * 1024,
       logSegmentBytes: 64 * 1024 * 1024,
+      archiveReserveBytes: 64 * 1024 * 1024,
       pendingMax: 16_384,
       fetchesInFlightMax: 0,
       entryCommandsMax: Number.POSITIVE_INFINITY,

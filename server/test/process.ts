@@ -2,6 +2,7 @@ import { type ChildProcess, spawn } from "node:child_process";
 import { createInterface } from "node:readline";
 import { fileURLToPath } from "node:url";
 import { cleanUps } from "./clean-up.js";
+import { smallFiles } from "./small-files.js";
 
 export const corvo = fileURLToPath(new URL("../../packages/cli/bin/corvo.mjs", import.meta.url));
 
@@ -74,7 +75,7 @@ export function spawnServer(
   flags: Record<string, string> = {},
   env: Record<string, string> = {},
 ): ServerProcess {
-  const settings = { bind: "127.0.0.1:0", "data-dir": dir, "log-segment-size": "1MiB", ...flags };
+  const settings = { bind: "127.0.0.1:0", "data-dir": dir, ...smallFiles, ...flags };
   const args = Object.entries(settings).flatMap(([name, value]) => [`--${name}`, value]);
   const child = spawn(process.execPath, [corvo, "server", ...args], {
     stdio: ["ignore", "ignore", "pipe"],

@@ -6,6 +6,7 @@ import { freePort } from "../../../packages/bench/src/free-port.js";
 import { cleanUps } from "../../../server/test/clean-up.js";
 import { corvo, ServerProcess } from "../../../server/test/process.js";
 import { Rest } from "../../../server/test/rest.js";
+import { smallFilesEnv } from "../../../server/test/small-files.js";
 import { settableClock } from "../kill/settable-clock.js";
 import { type Machine, makeMachines } from "./machines.js";
 
@@ -57,7 +58,7 @@ export class ClusterNode {
     const child = spawn(program, rest, {
       cwd: this.folder,
       stdio: ["ignore", "ignore", "pipe"],
-      env: { ...process.env, ...(this.machine && { NODE_OPTIONS: settableClock(3_600_000) }), ...env },
+      env: { ...process.env, ...(this.machine ? { NODE_OPTIONS: settableClock(3_600_000) } : smallFilesEnv), ...env },
     });
     this.process = new ServerProcess(child, this.folder);
     this.process.port = this.port;

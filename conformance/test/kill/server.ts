@@ -1,6 +1,7 @@
 import { type ChildProcess, spawn } from "node:child_process";
 import { createInterface } from "node:readline";
 import { fileURLToPath } from "node:url";
+import { smallFilesEnv } from "../../../server/test/small-files.js";
 
 const corvo = fileURLToPath(new URL("../../../packages/cli/bin/corvo.mjs", import.meta.url));
 
@@ -21,7 +22,7 @@ export class RealServer {
   ): Promise<RealServer | undefined> {
     const child = spawn(process.execPath, [corvo, "server", "--bind", "127.0.0.1:0", "--data-dir", dataDir, ...flags], {
       stdio: ["ignore", "ignore", "pipe"],
-      env: { ...process.env, ...env },
+      env: { ...process.env, ...smallFilesEnv, ...env },
     });
     const gone = new Promise<void>((resolve) => child.once("exit", () => resolve()));
     const lines: string[] = [];

@@ -87,6 +87,14 @@ export const serverFlags: readonly ServerFlag[] = [
     description: "size of a log segment; two are reserved for a full disk",
   },
   {
+    name: "archive-reserve",
+    kind: "bytes",
+    default: "64MiB",
+    min: 65_536,
+    max: 1024 * mib,
+    description: "disk space that each shard reserves for jobs that finish while the disk is full",
+  },
+  {
     name: "raft-max-pending",
     kind: "int",
     default: "16384",

@@ -37,6 +37,7 @@ export interface ServerOptions {
   snapshotThresholdEntries: number;
   snapshotLogBytesMin: number;
   logSegmentBytes: number;
+  archiveReserveBytes: number;
   pendingMax: number;
   /** Maximum number of fetches of one queue in the log at a time. 0: unlimited. */
   fetchesInFlightMax: number;
@@ -140,6 +141,7 @@ export function resolveServerOptions(
     snapshotLogBytesMin:
       named.has("snapshot-threshold") && !named.has("snapshot-log-min") ? 0 : int("snapshot-log-min"),
     logSegmentBytes: int("log-segment-size"),
+    archiveReserveBytes: int("archive-reserve"),
     pendingMax: int("raft-max-pending"),
     fetchesInFlightMax: int("raft-max-fetch-inflight"),
     entryCommandsMax: values["apply-multi-mode"] === "individual" ? 1 : Number.POSITIVE_INFINITY,

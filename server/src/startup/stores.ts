@@ -91,6 +91,7 @@ async function openFiles(
     levelPath: `${root}/log-level`,
     durable: options.durable,
     segmentBytes: options.logSegmentBytes,
+    archiveReserveBytes: options.archiveReserveBytes,
     failpoint: atStorageFailpoint,
     monotonicMs: () => performance.now(),
     inlineSyncMsMax: 1,
