@@ -42,7 +42,14 @@ export interface TestServer extends AsyncDisposable {
  */
 export async function startServer(options: TestServerOptions = {}): Promise<TestServer> {
   const folder = await mkdtemp(join(tmpdir(), "corvo-testing-"));
-  const flags = { bind: "127.0.0.1:0", "data-dir": folder, durable: "false", "shutdown-timeout": "2s" };
+  const flags = {
+    "log-segment-size": "1MiB", // the defaults fill each new directory with 256 MiB of zeros
+    "archive-reserve": "1MiB",
+    bind: "127.0.0.1:0",
+    "data-dir": folder,
+    durable: "false",
+    "shutdown-timeout": "2s",
+  };
   const resolved = withVirtualClock(resolveServerOptions({ ...flags, ...options.flags }, {}));
   const remove = (): Promise<void> => rm(folder, { recursive: true, force: true });
   const server = await start(resolved, logTo(options.onLog)).catch(async (cause: unknown) => {
