@@ -1,3 +1,4 @@
+import { expect } from "vitest";
 import { Rest } from "./rest.js";
 
 /** A client with a credential, for servers that require authentication. */
@@ -41,7 +42,7 @@ export async function fillEverything(rest: Rest): Promise<{ jobs: Record<string,
   await post("schedules/stopped/pause");
 
   jobs.completed = await rest.add("mail", { payload: { n: 1, big: "9007199254740993" }, tags: { team: "a" } });
-  const first = await rest.take("mail");
+  const first = await rest.take("mail", 3600);
   await post("heartbeat", { jobs: { [first.job_id]: { progress: { current: 1, total: 2 }, checkpoint: { at: 7 } } } });
   await post(`ack/${first.job_id}`, {
     result: { sent: true },
@@ -49,7 +50,7 @@ export async function fillEverything(rest: Rest): Promise<{ jobs: Record<string,
     usage: { input_tokens: 5, cost_usd: 0.25, model: "m" },
   });
   jobs.dead = await rest.add("mail", { payload: { n: 2 }, max_retries: 0 });
-  await post(`fail/${(await rest.take("mail")).job_id}`, { error: "no such address", backtrace: "at mail.ts:1" });
+  await post(`fail/${(await rest.take("mail", 3600)).job_id}`, { error: "no such address", backtrace: "at mail.ts:1" });
   jobs.cancelled = await rest.add("mail");
   await post(`jobs/${jobs.cancelled}/cancel`);
   jobs.active = await rest.add("work", { payload: { long: "x".repeat(5000) } });
@@ -58,7 +59,7 @@ export async function fillEverything(rest: Rest): Promise<{ jobs: Record<string,
   await post(`jobs/${jobs.held}/hold`);
   jobs.scheduled = await rest.add("work", { scheduled_at: new Date(Date.now() + 400 * 24 * hour).toISOString() });
   jobs.retrying = await rest.add("slow", { max_retries: 5, retry_base_delay: "1h" });
-  await post(`fail/${(await rest.take("slow")).job_id}`, { error: "later" });
+  await post(`fail/${(await rest.take("slow", 3600)).job_id}`, { error: "later" });
   jobs.pending = await rest.add("mail", { unique_key: "only", priority: "high", expire_after: "24h" });
   jobs.agent = await rest.add("agents", { agent: { max_iterations: 9 } });
   await rest.take("agents", 3600);
@@ -68,7 +69,9 @@ export async function fillEverything(rest: Rest): Promise<{ jobs: Record<string,
   jobs.chained = await rest.add("first", {
     chain: { steps: [{ queue: "first" }, { queue: "second", payload: { b: 2 } }] },
   });
-  await post(`ack/${(await rest.take("first")).job_id}`, { result: { a: 1 } });
+  await post(`ack/${(await rest.take("first", 3600)).job_id}`, { result: { a: 1 } });
+  // In another shard, the next step is added after the answer.
+  await expect.poll(async () => (await rest.get("queues")).text).toContain('"second"');
   const { batch_id } = await post("batch", { callback_queue: "after" });
   jobs.inBatch = await rest.add("batched", { batch_id });
   await post(`batch/${batch_id}/seal`);

@@ -5,8 +5,18 @@ import { clients } from "./harness.js";
 import { Stream } from "./lifecycle-stream.js";
 import type { OneAndFour } from "./one-and-four.js";
 import { Receiver } from "./receiver.js";
+import type { Rest } from "./rest.js";
 
 export const queues = ["alpha", "beta", "gamma", "delta", "epsilon", "zeta"];
+/** Seconds of a lease that does not end during a test. A fetch with it waits up to a minute. */
+export const hour = 3600;
+
+/** Resolves when searches find everything that was written before. */
+export async function searchable(rest: Rest): Promise<void> {
+  const min_index = Number((await rest.get("queues")).headers["corvo-log-index"]);
+  expect(min_index).toBeGreaterThan(0);
+  await expect.poll(async () => (await rest.post("jobs/search", { limit: 1, min_index })).status).toBe(200);
+}
 
 /** Everything that concerns several shards, with the same calls on a server that has one. */
 export function everyRow(pair: () => OneAndFour): void {
@@ -22,9 +32,9 @@ export function everyRow(pair: () => OneAndFour): void {
         seen.push((await rest.post("enqueue", { queue: "beta", unique_key: "k" })).json);
         seen.push((await rest.post("enqueue", { queue: "beta", unique_key: "k" })).json);
         const wanted = ["zeta", "beta", "alpha"];
-        const first = await rest.post("fetch", { queues: wanted, worker_id: "w", hostname: "h", timeout: 5 });
-        const second = await rest.post("fetch", { queues: wanted, worker_id: "w", hostname: "h", timeout: 5 });
-        const rest3 = await rest.post("fetch/batch", { queues: wanted, worker_id: "w", hostname: "h", count: 10 });
+        const first = await rest.post("fetch", { queues: wanted, worker_id: "w", hostname: "h", timeout: hour });
+        const second = await rest.post("fetch", { queues: wanted, worker_id: "w", hostname: "h", timeout: hour });
+        const rest3 = await rest.post("fetch/batch", { queues: wanted, worker_id: "w", hostname: "h", count: 10, lease_duration: hour });
         seen.push(first.json, second.json, rest3.json);
         expect(rest3.json.jobs).toHaveLength(2);
         const [third, fourth] = rest3.json.jobs;
@@ -65,7 +75,7 @@ export function everyRow(pair: () => OneAndFour): void {
     test("a fetch that waits for queues of several shards is woken by each of them", async () => {
       for (const queue of ["late-alpha", "late-beta", "late-gamma"])
         await pair().same(async ({ rest }) => {
-          const fetching = rest.post("fetch", { queues: ["late-alpha", "late-beta", "late-gamma"], timeout: 20 });
+          const fetching = rest.post("fetch", { queues: ["late-alpha", "late-beta", "late-gamma"], timeout: hour });
           await expect.poll(async () => (await rest.get("metrics")).text).toContain("corvo_fetch_waiters 1");
           await rest.add(queue);
           return (await fetching).json;
@@ -80,7 +90,7 @@ export function everyRow(pair: () => OneAndFour): void {
         const added = await stream.ask({ requestId: 7n, enqueues });
         expect(added.enqueuedJobIds).toHaveLength(7);
         expect(added.enqueueOutcomes[6]).toBe(EnqueueOutcome.REFUSED);
-        const fetch = { queues: names, workerId: "w", hostname: "h", leaseDuration: 30 };
+        const fetch = { queues: names, workerId: "w", hostname: "h", leaseDuration: hour };
         const all = await stream.ask({ requestId: 8n, ...fetch, fetchCount: 64 });
         const acks = all.jobs.map(({ jobId, fence }) => ({ jobId, fence }));
         acks[2].fence = 1n << 40n;
@@ -99,7 +109,7 @@ export function everyRow(pair: () => OneAndFour): void {
         const stream = new Stream(clients(url).worker);
         const names = queues.map((queue) => `twice-${queue}`);
         await stream.ask({ requestId: 1n, enqueues: names.map((queue) => ({ queue })) });
-        const fetch = { queues: names, workerId: "w", hostname: "h", leaseDuration: 30, fetchCount: 2 };
+        const fetch = { queues: names, workerId: "w", hostname: "h", leaseDuration: hour, fetchCount: 2 };
         const frame = { requestId: 2n, retryId: "twice", ...fetch, enqueues: [{ queue: names[5] }] };
         const [first, again] = [await stream.ask(frame), await stream.ask(frame)];
         stream.end();
@@ -117,7 +127,7 @@ export function everyRow(pair: () => OneAndFour): void {
         const { json } = await rest.post("enqueue", { queue: steps[0].queue, chain: { steps, on_exit: steps[1] } });
         const payloads: unknown[] = [];
         for (const { queue } of [...steps, steps[1]]) {
-          const job = await rest.post("fetch", { queues: [queue], worker_id: "w", hostname: "h", timeout: 20 });
+          const job = await rest.post("fetch", { queues: [queue], worker_id: "w", hostname: "h", timeout: hour });
           payloads.push(job.json.payload);
           await rest.post(`ack/${job.json.job_id}`, { result: { from: queue } });
         }
@@ -138,11 +148,11 @@ export function everyRow(pair: () => OneAndFour): void {
         const whole = { jobs: names.map((queue) => ({ queue })), batch: { callback_queue: "batch-done" } };
         const { json } = await rest.post("enqueue/batch", whole);
         for (let left = 2 * names.length; left > 0; left--) {
-          const { job_id } = (await rest.post("fetch", { queues: names, worker_id: "w", hostname: "h", timeout: 20 }))
+          const { job_id } = (await rest.post("fetch", { queues: names, worker_id: "w", hostname: "h", timeout: hour }))
             .json;
           await rest.post(`ack/${job_id}`);
         }
-        for (let callbacks = 2; callbacks > 0; callbacks--) await rest.take("batch-done", 20);
+        for (let callbacks = 2; callbacks > 0; callbacks--) await rest.take("batch-done", hour);
         for (const id of [open.json.batch_id, json.batch_id]) {
           await expect.poll(async () => (await rest.get(`batches/${id}`)).json.callback_job_id).toMatch(/^job_/);
           seen.push((await rest.get(`batches/${id}`)).json);
@@ -157,8 +167,8 @@ export function everyRow(pair: () => OneAndFour): void {
         const second = await rest.add("before-beta");
         const last = await rest.add("after", { depends_on: [first, second] });
         const before = (await rest.get(`jobs/${last}/dependencies`)).json;
-        for (const queue of ["before-alpha", "before-beta"]) await rest.post(`ack/${(await rest.take(queue)).job_id}`);
-        expect((await rest.take("after", 20)).job_id).toBe(last);
+        for (const queue of ["before-alpha", "before-beta"]) await rest.post(`ack/${(await rest.take(queue, hour)).job_id}`);
+        expect((await rest.take("after", hour)).job_id).toBe(last);
         return [before, (await rest.get(`jobs/${last}/dependencies`)).json];
       });
     });
@@ -169,14 +179,14 @@ export function everyRow(pair: () => OneAndFour): void {
       const seen: unknown[] = [];
       const live = await rest.add("from-alpha", { payload: { n: 1 } });
       const dead = await rest.add("from-beta", { max_retries: 0 });
-      await rest.post(`fail/${(await rest.take("from-beta")).job_id}`, { error: "no" });
+      await rest.post(`fail/${(await rest.take("from-beta", hour)).job_id}`, { error: "no" });
       for (const id of [live, dead])
         for (const queue of queues) {
           expect((await rest.post(`jobs/${id}/move`, { queue: `to-${queue}` })).status).toBe(200);
           seen.push(await rest.job(id));
         }
       expect((await rest.post(`jobs/${dead}/retry`)).status).toBe(200);
-      for (let left = 2; left > 0; left--) seen.push((await rest.take("to-zeta")).payload);
+      for (let left = 2; left > 0; left--) seen.push((await rest.take("to-zeta", hour)).payload);
       for (const queue of queues) {
         const { status } = await rest.call("PUT", "schedules/wandering", {
           cron: "@every 1h",
@@ -186,34 +196,41 @@ export function everyRow(pair: () => OneAndFour): void {
         seen.push((await rest.get("schedules")).json);
       }
       expect((await rest.post("schedules/wandering/run")).status).toBe(201);
-      const parent = await rest.take("to-zeta");
+      const parent = await rest.take("to-zeta", hour);
       const jobs = queues.map((queue) => ({ queue: `step-to-${queue}`, payload: { queue } }));
       const { json } = await rest.post(`jobs/${parent.job_id}/step`, { fence: parent.fence, jobs });
-      for (const [n, { queue }] of jobs.entries()) expect((await rest.take(queue)).job_id).toBe(json.job_ids[n]);
+      for (const [n, { queue }] of jobs.entries()) expect((await rest.take(queue, hour)).job_id).toBe(json.job_ids[n]);
       return [seen, json, (await rest.get(`jobs/${parent.job_id}/children`)).json.total];
     });
   });
 
   test("searches and lists are in one order, page by page", async () => {
     await pair().same(async ({ rest }) => {
-      for (let n = 0; n < 25; n++)
-        await rest.add(`list-${queues[n % queues.length]}`, {
-          payload: { n },
-          priority: n % 3 === 0 ? "high" : "normal",
-        });
+      const added: { id: string; isHigh: boolean }[] = [];
+      for (let n = 0; n < 25; n++) {
+        const isHigh = n % 3 === 0;
+        const id = await rest.add(`list-${queues[n % queues.length]}`, { priority: isHigh ? "high" : "normal" });
+        added.push({ id, isHigh });
+      }
+      await searchable(rest);
+      // IDs begin with the time of creation. Jobs of two shards can have the same, whichever came first.
+      const byAge = added.sort((a, b) => (a.id < b.id ? -1 : 1));
       const seen: unknown[] = [];
-      for (const [sort, order] of [
-        ["created_at", "desc"],
-        ["created_at", "asc"],
-        ["priority", "asc"],
-      ]) {
+      for (const [sort, order, expected] of [
+        ["created_at", "desc", [...byAge].reverse()],
+        ["created_at", "asc", byAge],
+        ["priority", "asc", [...byAge].sort((a, b) => Number(b.isHigh) - Number(a.isHigh))],
+      ] as const) {
+        const found: string[] = [];
         let cursor = "";
         do {
           const query = { queue_prefix: "list-", sort, order, limit: 7, cursor };
           const { json } = await rest.post("jobs/search", query);
-          seen.push([json.total, json.has_more, json.jobs.map((job: { payload: { n: number } }) => job.payload.n)]);
+          seen.push([json.total, json.has_more, json.jobs.length]);
+          found.push(...json.jobs.map(({ id }: { id: string }) => id));
           cursor = json.cursor ?? "";
         } while (cursor !== "");
+        expect(found).toEqual(expected.map(({ id }) => id));
       }
       seen.push((await rest.post("jobs/count", { by: ["queue", "priority"], filter: { queue_prefix: "list-" } })).json);
       const bulk = { action: "cancel", filter: { queue_prefix: "list-", priority: "high" }, async: true };
@@ -232,7 +249,7 @@ export function everyRow(pair: () => OneAndFour): void {
         await rest.post(`queues/${queue}/throttle`, { rate: queue === names[0] ? 1 : 3, window_ms: 3_600_000 });
         for (let n = 0; n < 4; n++) await rest.post("enqueue", { queue, unique_key: `${n % 3}`, payload: { n } });
       }
-      const fetch = { queues: names, worker_id: "w", hostname: "h", count: 30 };
+      const fetch = { queues: names, worker_id: "w", hostname: "h", count: 30, lease_duration: hour };
       const first = (await rest.post("fetch/batch", fetch)).json.jobs;
       await rest.post("ack/batch", { acks: first.map(({ job_id }: { job_id: string }) => ({ job_id })) });
       const second = (await rest.post("fetch/batch", fetch)).json.jobs;
@@ -247,7 +264,7 @@ export function everyRow(pair: () => OneAndFour): void {
         const seen: unknown[] = [];
         for (const queue of queues.map((name) => `agents-${name}`)) {
           const id = await rest.add(queue, { agent: { max_iterations: 9 } });
-          await rest.take(queue);
+          await rest.take(queue, hour);
           await rest.post(`ack/${id}`, { agent_status: "continue" });
           const { state, hold_reason } = await rest.job(id);
           await rest.post(`jobs/${id}/cancel`);
@@ -270,7 +287,7 @@ export function everyRow(pair: () => OneAndFour): void {
       const { last_seq: before } = (await rest.get("cluster/events?limit=1")).json;
       for (const queue of names) {
         await rest.add(queue);
-        await rest.post(`ack/${(await rest.take(queue)).job_id}`);
+        await rest.post(`ack/${(await rest.take(queue, hour)).job_id}`);
       }
       const told = await receiver.until((all) => all.length >= names.length);
       await expect

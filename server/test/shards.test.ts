@@ -1,11 +1,12 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { setImmediate } from "node:timers/promises";
 import { beforeAll, describe, expect, test } from "vitest";
 import { examineBackupFile, recoverCluster, restoreDirectory } from "../src/index.js";
 import { AdminRest, fillEverything, readEverything } from "./everything.js";
 import { serve, type TestServer, temporaryDirectory } from "./harness.js";
 import { type OneAndFour, oneAndFour, steady } from "./one-and-four.js";
-import { everyRow, queues } from "./shard-rows.js";
+import { everyRow, hour, queues, searchable } from "./shard-rows.js";
 
 /** The same calls on servers with one and with four shards. */
 
@@ -16,19 +17,20 @@ beforeAll(async () => {
 
 everyRow(() => pair);
 
-/** The threads of the read view have started, which can take longer than a search may. */
-async function searching(rest: AdminRest): Promise<void> {
-  const search = async () => (await rest.post("jobs/search", { limit: 1 })).status;
-  await expect.poll(search, { timeout: 60_000 }).toBe(200);
+/** Adds each job in a millisecond of its own, because jobs of different shards have no order within one. */
+class OneByOne extends AdminRest {
+  override async add(queue: string, more?: Record<string, unknown>): Promise<string> {
+    for (const startMs = Date.now(); Date.now() === startMs; ) await setImmediate();
+    return super.add(queue, more);
+  }
 }
 
 test("everything that a server has, and every list of it", async () => {
   const guarded = await oneAndFour({ "admin-password": "secret" });
   await guarded.same(async ({ port }) => {
-    const rest = new AdminRest(port, "secret");
+    const rest = new OneByOne(port, "secret");
     const { jobs } = await fillEverything(rest);
-    await expect.poll(async () => (await rest.get("queues")).text).toContain('"second"');
-    await searching(rest);
+    await searchable(rest);
     const all = await readEverything(rest, jobs);
     rest.close();
     return all;
@@ -66,7 +68,7 @@ test("the data of a stopped node with several shards become a cluster of their o
   const flags = { "raft-shards": "4" };
   const former = await serve(flags, dir);
   const ids = await Promise.all(queues.map((queue) => former.rest.add(queue)));
-  expect((await former.rest.post(`ack/${(await former.rest.take(queues[0])).job_id}`)).status).toBe(200);
+  expect((await former.rest.post(`ack/${(await former.rest.take(queues[0], hour)).job_id}`)).status).toBe(200);
   await former.stop();
   const counts = { liveJobs: 5, finishedJobs: 1, queues: 6 };
   expect(await recoverCluster(dir, { examine: true })).toMatchObject(counts);
@@ -76,7 +78,7 @@ test("the data of a stopped node with several shards become a cluster of their o
   const steps = queues.map((queue) => ({ queue: `then-${queue}` }));
   await rest.post("enqueue", { ...steps[0], chain: { steps } });
   for (const { queue } of steps)
-    expect((await rest.post(`ack/${(await rest.take(queue, 20)).job_id}`)).status).toBe(200);
+    expect((await rest.post(`ack/${(await rest.take(queue, hour)).job_id}`)).status).toBe(200);
   await stop();
 });
 
@@ -86,7 +88,7 @@ test("a backup of all shards is restored with its chains, offline and over HTTP"
   const steps = queues.map((queue) => ({ queue: `saved-${queue}`, payload: { queue } }));
   await from.rest.post("enqueue", { ...steps[0], chain: { steps } });
   const ids = await Promise.all(queues.map((queue) => from.rest.add(queue)));
-  const done = await from.rest.take(queues[0]);
+  const done = await from.rest.take(queues[0], hour);
   await from.rest.post(`ack/${done.job_id}`, { result: { done: true } });
   const read = async ({ rest }: TestServer) => [
     await Promise.all(ids.map(async (id) => (await rest.job(id)).state)),
@@ -109,7 +111,7 @@ test("a backup of all shards is restored with its chains, offline and over HTTP"
   for (const server of [offline, online]) {
     expect(await read(server)).toEqual(before);
     for (const { queue, payload } of steps) {
-      const { json } = await server.rest.post("fetch", { queues: [queue], worker_id: "w", hostname: "h", timeout: 20 });
+      const { json } = await server.rest.post("fetch", { queues: [queue], worker_id: "w", hostname: "h", timeout: hour });
       expect(json.payload).toMatchObject(payload);
       await server.rest.post(`ack/${json.job_id}`);
     }
@@ -130,9 +132,9 @@ test("a backup of all shards is restored with its chains, offline and over HTTP"
 test("a backup of one shard is divided among several, with everything and all IDs", async () => {
   const flags = { "admin-password": "secret" };
   const from = await serve(flags);
-  const rest = new AdminRest(from.port, "secret");
+  const rest = new OneByOne(from.port, "secret");
   const { jobs } = await fillEverything(rest);
-  await searching(rest);
+  await searchable(rest);
   const before = steady(await readEverything(rest, jobs));
   const url = `http://127.0.0.1:${from.port}/api/v1/admin/backup?format=archive`;
   const answer = await fetch(url, { headers: { "x-api-key": "secret" } });
@@ -144,11 +146,11 @@ test("a backup of one shard is divided among several, with everything and all ID
   await restoreDirectory(join(dir, "one.backup"), join(dir, "data"), { shards: 4 });
   const to = await serve({ ...flags, "raft-shards": "4" }, join(dir, "data"));
   const divided = new AdminRest(to.port, "secret");
-  await searching(divided);
+  await searchable(divided);
   expect(steady(await readEverything(divided, jobs))).toEqual(before);
   // What was linked goes on: the next step of a chain, the callback of a batch, a job that waited for another one.
   for (const queue of ["family", "family", "batched", "after", "second"]) {
-    const { json } = await divided.post("fetch", { queues: [queue], worker_id: "w2", hostname: "h", timeout: 20 });
+    const { json } = await divided.post("fetch", { queues: [queue], worker_id: "w2", hostname: "h", timeout: hour });
     expect([queue, (await divided.post(`ack/${json.job_id}`)).status]).toEqual([queue, 200]);
   }
   expect((await divided.post(`jobs/${jobs.dead}/retry`)).status).toBe(200);

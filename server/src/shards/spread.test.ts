@@ -24,5 +24,12 @@ test("each leader but the first goes to another node, once that has the whole lo
   current.add(3);
   vi.advanceTimersByTime(5000);
   expect(asked).toEqual(["1 to b", "2 to c"]);
+  // They did not take it.
+  vi.advanceTimersByTime(5000);
+  expect(asked).toHaveLength(4);
+  vi.advanceTimersByTime(5000);
+  expect(asked).toHaveLength(4);
+  vi.advanceTimersByTime(5000);
+  expect(asked).toHaveLength(6);
   spread.close();
 });

@@ -3,20 +3,23 @@ import { isReachable } from "../cluster/status.js";
 import type { Closable } from "../startup/closers.js";
 
 const checkMs = 1000;
-/** A node that took no leadership, or gave it back, is not asked again for so long. */
-const pauseMs = 60_000;
+/** A node that took no leadership, or gave it back, is asked again after a pause that doubles each time. */
+const firstPauseMs = 5_000;
+const pauseMsMax = 60_000;
 
 /**
  * Spreads the leaders of the shards over the nodes: shard i prefers member i. Each leader decides for itself. That of the
  * first shard stays where it is, because it answers all calls.
  */
 export function spreadLeaders(memberships: readonly Membership[]): Closable {
-  const askedMs = memberships.map(() => Number.NEGATIVE_INFINITY);
+  const turns = memberships.map(() => ({ nextMs: 0, pauseMs: firstPauseMs }));
   const timer = setInterval(() => {
     for (const [shard, membership] of memberships.entries()) {
       const to = shard > 0 && membership.takesWrites ? preferred(membership, shard) : undefined;
-      if (to === undefined || to === membership.self.name || performance.now() - askedMs[shard] < pauseMs) continue;
-      askedMs[shard] = performance.now();
+      const turn = turns[shard];
+      if (to === undefined || to === membership.self.name || performance.now() < turn.nextMs) continue;
+      turn.nextMs = performance.now() + turn.pauseMs;
+      turn.pauseMs = Math.min(2 * turn.pauseMs, pauseMsMax);
       void membership.members.handOver(to);
     }
   }, checkMs);
