@@ -6,7 +6,7 @@
 #   ./scripts/bench-baseline.sh full       100,000 and 500,000 jobs in 32 loads
 #   CI=true ./scripts/bench-baseline.sh    at most 10,000 jobs, 8 workers, concurrency 16
 #
-# STORE: log store (default: segments). SHARDS: only 1 in this version. DURABLE, DATA_BASE: see scripts/server.sh
+# STORE: log store (default: segments). SHARDS: number of shards (default: 1). DURABLE, DATA_BASE: see scripts/server.sh
 # A report is bench-results/COMMIT/MODE-LOAD-wWORKERS-cCONCURRENCY-sSHARDS-nNODES-jJOBS.json
 set -euo pipefail
 mode=${1:-standard}
@@ -20,9 +20,6 @@ if [ "${CI:-false}" = true ]; then
   jobs=10000 concurrency="8 16"
   [ "$mode" = quick ] || workers="2 8"
 fi
-if [ "${SHARDS:-1}" != 1 ]; then
-  echo "SHARDS=$SHARDS: this version serves one shard; measuring that"
-fi
 # shellcheck source=scripts/server.sh
 . "$(dirname "$0")/server.sh"
 
@@ -30,11 +27,11 @@ for j in $jobs; do
   for w in $workers; do
     for c in $concurrency; do
       for load in separate combined; do
-        report=$results/$mode-$load-w$w-c$c-s1-n1-j$j.json
+        report=$results/$mode-$load-w$w-c$c-s${SHARDS:-1}-n1-j$j.json
         flags=(--jobs "$j" --workers "$w" --concurrency "$c" --save "$report")
         [ $load = separate ] || flags+=(--combined)
         echo "== $report"
-        start_server --raft-store "${STORE:-segments}"
+        start_server --raft-shards "${SHARDS:-1}" --raft-store "${STORE:-segments}"
         bin/corvo bench --server "$SERVER_URL" "${flags[@]}"
         stop_servers
       done

@@ -175,7 +175,7 @@ function residentBytes(pid: number): number {
 const tickMs = 10;
 
 /** Processor time of a process or of its main thread: user and system. */
-function cpuMs(pid: number, threads: "main" | "all"): number {
+export function cpuMs(pid: number, threads: "main" | "all"): number {
   const stat = readFileSync(threads === "main" ? `/proc/${pid}/task/${pid}/stat` : `/proc/${pid}/stat`, "utf8");
   const fields = stat.slice(stat.lastIndexOf(")") + 2).split(" ");
   return (Number(fields[11]) + Number(fields[12])) * tickMs;

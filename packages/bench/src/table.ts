@@ -11,6 +11,7 @@ import { dashboardGroup } from "./rows-of-dashboards.js";
 import { rateRows } from "./rows-of-rates.js";
 import { scheduleGroup } from "./rows-of-schedules.js";
 import { type ProgramName, type Programs, sdkGroup, sdkRows } from "./rows-of-sdks.js";
+import { shardGroup } from "./rows-of-shards.js";
 import { sizeRows } from "./rows-of-size.js";
 import { subscriberGroup } from "./rows-of-subscribers.js";
 import { type Group, median, type Result, type RowPlan, type TableOptions, TestBed } from "./test-bed.js";
@@ -62,6 +63,7 @@ export async function groups(bed: TestBed): Promise<Group<unknown>[]> {
     scrapeGroup(bed),
     tracingGroup(bed),
     codeqGroup(bed),
+    shardGroup(bed),
     await clusterGroup(bed),
   ] as Group<unknown>[];
 }

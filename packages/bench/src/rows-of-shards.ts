@@ -1,0 +1,118 @@
+import { join } from "node:path";
+import { cpuMs } from "./compare-cpu.js";
+import { halfMs } from "./compare-rates.js";
+import type { Measured } from "./loads.js";
+import { ServerProcess } from "./server-process.js";
+import { type Group, median, type Result, round, type TestBed } from "./test-bed.js";
+
+/** One in each of four shards. */
+const queues = ["bench.a", "bench.b", "bench.c", "bench.d"];
+const flags = ["--read-view=false"];
+const pairs = 5;
+const warmMs = 3000;
+
+/** Of the full cycle. */
+interface Costs {
+  jobsPerSecond: number;
+  /** Processor time for a job: of all threads, and of the main one. */
+  us: number;
+  mainUs: number;
+  errors: number;
+}
+
+interface Servers {
+  one: ServerProcess;
+  four: ServerProcess;
+  /** Pairs of one and four shards. Two rows use them. */
+  cycles?: Promise<[Costs, Costs][]>;
+}
+
+/** Four shards against one, on two servers that get the same load in turns. Only on Linux. */
+export function shardGroup(bed: TestBed): Group<Servers> {
+  const compared = (figure: (costs: Costs) => number) => async (servers: Servers) =>
+    ratio(await (servers.cycles ??= cycles(bed, servers)), figure);
+  const percent = { unit: "%", once: true };
+  return {
+    flags,
+    prepare: async (one, home) => ({
+      one,
+      four: await ServerProcess.start(bed.options.corvo, join(home, "four"), [...flags, "--raft-shards", "4"]),
+    }),
+    end: ({ four }) => four.stop(),
+    rows: [
+      {
+        ...{ ...percent, more: false, must: 115, aim: 105 },
+        name: "four shards, processor time of a job against one shard",
+        run: compared(({ us }) => us),
+      },
+      {
+        ...{ ...percent, more: true, must: 85, aim: 100 },
+        name: "four shards, rate of the full cycle against one shard",
+        run: compared(({ jobsPerSecond }) => jobsPerSecond),
+      },
+      {
+        ...{ unit: "x", once: true, more: false, must: 2, aim: 1.2 },
+        name: "four shards, p99 of an enqueue while another shard is flooded, against calm",
+        run: (servers) => besideFlood(bed, servers),
+      },
+    ],
+  };
+}
+
+async function cycles(bed: TestBed, { one, four }: Servers): Promise<[Costs, Costs][]> {
+  for (const server of [one, four]) await cycle(bed, server, warmMs);
+  const found: [Costs, Costs][] = [];
+  for (let i = 0; i < pairs; i++) {
+    const [a, b] = i % 2 === 0 ? [one, four] : [four, one];
+    const [first, second] = [await cycle(bed, a, halfMs(bed)), await cycle(bed, b, halfMs(bed))];
+    found.push(a === one ? [first, second] : [second, first]);
+  }
+  return found;
+}
+
+/** Four streams for each queue, 64 jobs a frame. */
+async function cycle(bed: TestBed, server: ServerProcess, ms: number): Promise<Costs> {
+  const [allMs, mainMs] = [cpuMs(server.pid, "all"), cpuMs(server.pid, "main")];
+  const loads = await Promise.all(queues.map((queue) => bed.stream(server, { queue, streams: 4, ms })));
+  const jobs = loads.reduce((sum, { completed }) => sum + completed, 0);
+  return {
+    jobsPerSecond: (jobs * 1000) / Math.max(...loads.map(({ elapsedMs }) => elapsedMs)),
+    us: ((cpuMs(server.pid, "all") - allMs) * 1000) / jobs,
+    mainUs: ((cpuMs(server.pid, "main") - mainMs) * 1000) / jobs,
+    errors: errorsOf(loads),
+  };
+}
+
+function ratio(found: readonly [Costs, Costs][], figure: (costs: Costs) => number): Result {
+  const ratios = found.map(([one, four]) => Math.round((100 * figure(four)) / figure(one)));
+  const side = (at: number): string => {
+    const of = (name: keyof Costs): number => median(found.map((pair) => pair[at][name]));
+    return `${Math.round(of("jobsPerSecond"))} jobs/s, ${round(of("us"))} µs, ${round(of("mainUs"))} in the main thread`;
+  };
+  return {
+    value: median(ratios),
+    errors: found.flat().reduce((sum, { errors }) => sum + errors, 0),
+    note: `one: ${side(0)}; four: ${side(1)}; pairs: ${ratios.join(", ")} %`,
+  };
+}
+
+/** One enqueue at a time, alone and beside the full cycle of another queue. The note has the same with one shard. */
+async function besideFlood(bed: TestBed, { one, four }: Servers): Promise<Result> {
+  const loads: Measured[] = [];
+  const p99Ms = async (server: ServerProcess): Promise<number[]> => {
+    const probe = () => bed.unary(server, { concurrency: 1, protocol: "connect", what: "enqueue", queue: queues[1] });
+    await bed.unary(server, { concurrency: 100, protocol: "connect", what: "cycle", ms: warmMs / 2 });
+    const calm = await probe();
+    const [beside, flood] = await Promise.all([probe(), bed.stream(server, { queue: queues[0] })]);
+    loads.push(calm, beside, flood);
+    return [calm, beside].map(({ latencies }) => round(latencies.percentileUs(99) / 1000));
+  };
+  const [calm, beside] = await p99Ms(four);
+  const single = await p99Ms(one);
+  const note = `from ${calm} to ${beside} ms; with one shard from ${single.join(" to ")} ms`;
+  return { value: round(beside / calm), errors: errorsOf(loads), note };
+}
+
+function errorsOf(loads: readonly Measured[]): number {
+  return loads.reduce((sum, { errors, overloaded }) => sum + errors + overloaded, 0);
+}
