@@ -1,4 +1,3 @@
-import { expect } from "vitest";
 import { Rest } from "./rest.js";
 
 /** A client with a credential, for servers that require authentication. */
@@ -70,8 +69,6 @@ export async function fillEverything(rest: Rest): Promise<{ jobs: Record<string,
     chain: { steps: [{ queue: "first" }, { queue: "second", payload: { b: 2 } }] },
   });
   await post(`ack/${(await rest.take("first", 3600)).job_id}`, { result: { a: 1 } });
-  // In another shard, the next step is added after the answer.
-  await expect.poll(async () => (await rest.get("queues")).text).toContain('"second"');
   const { batch_id } = await post("batch", { callback_queue: "after" });
   jobs.inBatch = await rest.add("batched", { batch_id });
   await post(`batch/${batch_id}/seal`);

@@ -34,7 +34,13 @@ export function everyRow(pair: () => OneAndFour): void {
         const wanted = ["zeta", "beta", "alpha"];
         const first = await rest.post("fetch", { queues: wanted, worker_id: "w", hostname: "h", timeout: hour });
         const second = await rest.post("fetch", { queues: wanted, worker_id: "w", hostname: "h", timeout: hour });
-        const rest3 = await rest.post("fetch/batch", { queues: wanted, worker_id: "w", hostname: "h", count: 10, lease_duration: hour });
+        const rest3 = await rest.post("fetch/batch", {
+          queues: wanted,
+          worker_id: "w",
+          hostname: "h",
+          count: 10,
+          lease_duration: hour,
+        });
         seen.push(first.json, second.json, rest3.json);
         expect(rest3.json.jobs).toHaveLength(2);
         const [third, fourth] = rest3.json.jobs;
@@ -167,7 +173,8 @@ export function everyRow(pair: () => OneAndFour): void {
         const second = await rest.add("before-beta");
         const last = await rest.add("after", { depends_on: [first, second] });
         const before = (await rest.get(`jobs/${last}/dependencies`)).json;
-        for (const queue of ["before-alpha", "before-beta"]) await rest.post(`ack/${(await rest.take(queue, hour)).job_id}`);
+        for (const queue of ["before-alpha", "before-beta"])
+          await rest.post(`ack/${(await rest.take(queue, hour)).job_id}`);
         expect((await rest.take("after", hour)).job_id).toBe(last);
         return [before, (await rest.get(`jobs/${last}/dependencies`)).json];
       });

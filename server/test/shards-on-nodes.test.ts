@@ -2,6 +2,7 @@ import { beforeAll, expect, test } from "vitest";
 import { freePort } from "../../packages/bench/src/free-port.js";
 import { serve, type TestServer } from "./harness.js";
 import { type OneAndFour, oneAndFour } from "./one-and-four.js";
+import { moreRows } from "./shard-more-rows.js";
 import { everyRow, hour, queues } from "./shard-rows.js";
 
 const flags = { "idle-fetch-sleep": "20ms", "stream-max-fps": "0", "webhook-allow-private": "true" };
@@ -35,7 +36,8 @@ test("the nodes share the leadership, and each answers for all shards", { timeou
   await expect.poll(leaders, { timeout: 90_000 }).toEqual([expect.stringMatching(/^[abc]$/), "b", "c", "a"]);
   for (const [node, shard] of [3, 1, 2].entries()) {
     const { text } = await nodes[node].rest.get("metrics");
-    for (const one of [1, 2, 3]) expect(text).toContain(`corvo_shard_is_leader{shard="${one}"} ${Number(one === shard)}`);
+    for (const one of [1, 2, 3])
+      expect(text).toContain(`corvo_shard_is_leader{shard="${one}"} ${Number(one === shard)}`);
   }
   for (const [n, id] of early.entries()) expect((await nodes[n % 3].rest.job(id)).queue).toBe(`early-${queues[n]}`);
   for (const { rest } of nodes)
@@ -48,13 +50,15 @@ test("the nodes share the leadership, and each answers for all shards", { timeou
 });
 
 everyRow(() => pair);
+moreRows(() => pair);
 
 test("two nodes go on with all shards when the third has stopped", async () => {
   const ids = await Promise.all(queues.map((queue) => nodes[0].rest.add(`kept-${queue}`)));
   await nodes[0].stop();
   const left = nodes.slice(1);
   await expect.poll(async () => (await led(left)).reduce((a, b) => a + b)).toBe(4);
-  for (const [n, queue] of queues.entries()) expect((await left[n % 2].rest.take(`kept-${queue}`, hour)).job_id).toBe(ids[n]);
+  for (const [n, queue] of queues.entries())
+    expect((await left[n % 2].rest.take(`kept-${queue}`, hour)).job_id).toBe(ids[n]);
   const removed = await left[0].rest.call("DELETE", "cluster/nodes/a");
   expect(removed.status).toBe(200);
   const names = async () => (await left[0].rest.get("cluster/status")).json.nodes.map(({ id }: { id: string }) => id);

@@ -1,11 +1,12 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { setImmediate } from "node:timers/promises";
-import { beforeAll, describe, expect, test } from "vitest";
+import { beforeAll, expect, test } from "vitest";
 import { examineBackupFile, recoverCluster, restoreDirectory } from "../src/index.js";
 import { AdminRest, fillEverything, readEverything } from "./everything.js";
 import { serve, type TestServer, temporaryDirectory } from "./harness.js";
 import { type OneAndFour, oneAndFour, steady } from "./one-and-four.js";
+import { moreRows } from "./shard-more-rows.js";
 import { everyRow, hour, queues, searchable } from "./shard-rows.js";
 
 /** The same calls on servers with one and with four shards. */
@@ -16,6 +17,28 @@ beforeAll(async () => {
 });
 
 everyRow(() => pair);
+moreRows(() => pair);
+
+test("a bulk operation skips a job that has died again since its preview", async () => {
+  await pair.same(async ({ rest }) => {
+    const die = async (queue: string) => rest.post(`fail/${(await rest.take(queue, hour)).job_id}`, { error: "no" });
+    const names = queues.slice(0, 3).map((queue) => `died-${queue}`);
+    const ids: string[] = [];
+    for (const queue of names) {
+      ids.push(await rest.add(queue, { max_retries: 0 }));
+      await die(queue);
+    }
+    await searchable(rest);
+    const { token } = (await rest.post("jobs/bulk/preview", { action: "delete", filter: { queue_prefix: "died-" } }))
+      .json;
+    for (const startMs = Date.now(); Date.now() === startMs; ) await setImmediate();
+    await rest.post(`jobs/${ids[1]}/retry`);
+    await die(names[1]);
+    const { json } = await rest.post("jobs/bulk", { action: "delete", token, unchanged: true });
+    expect([json.affected, (await rest.job(ids[1])).state]).toEqual([2, "dead"]);
+    return json;
+  });
+});
 
 /** Adds each job in a millisecond of its own, because jobs of different shards have no order within one. */
 class OneByOne extends AdminRest {
@@ -34,17 +57,6 @@ test("everything that a server has, and every list of it", async () => {
     const all = await readEverything(rest, jobs);
     rest.close();
     return all;
-  });
-});
-
-describe("what is refused", () => {
-  test.each([
-    ["a budget of all queues", "POST", "budgets", { scope: "global", daily_usd: 1 }, "scope"],
-    ["a budget of a tag", "POST", "budgets", { scope: "tag", target: "team=a", daily_usd: 1 }, "scope"],
-  ])("%s says that it is not supported with several shards yet", async (_what, method, path, body, field) => {
-    const { status, json } = await pair.four.rest.call(method, path, body);
-    expect([status, json.field]).toEqual([501, field]);
-    expect(json.error).toContain("not supported with several shards yet");
   });
 });
 
@@ -111,7 +123,12 @@ test("a backup of all shards is restored with its chains, offline and over HTTP"
   for (const server of [offline, online]) {
     expect(await read(server)).toEqual(before);
     for (const { queue, payload } of steps) {
-      const { json } = await server.rest.post("fetch", { queues: [queue], worker_id: "w", hostname: "h", timeout: hour });
+      const { json } = await server.rest.post("fetch", {
+        queues: [queue],
+        worker_id: "w",
+        hostname: "h",
+        timeout: hour,
+      });
       expect(json.payload).toMatchObject(payload);
       await server.rest.post(`ack/${json.job_id}`);
     }
@@ -134,6 +151,7 @@ test("a backup of one shard is divided among several, with everything and all ID
   const from = await serve(flags);
   const rest = new OneByOne(from.port, "secret");
   const { jobs } = await fillEverything(rest);
+  await rest.post("budgets", { scope: "tag", target: "team=b", daily_usd: 1 });
   await searchable(rest);
   const before = steady(await readEverything(rest, jobs));
   const url = `http://127.0.0.1:${from.port}/api/v1/admin/backup?format=archive`;
@@ -154,6 +172,13 @@ test("a backup of one shard is divided among several, with everything and all ID
     expect([queue, (await divided.post(`ack/${json.job_id}`)).status]).toEqual([queue, 200]);
   }
   expect((await divided.post(`jobs/${jobs.dead}/retry`)).status).toBe(200);
+  // The budget of a tag counts in every shard.
+  for (const queue of queues.slice(0, 4)) {
+    await divided.add(queue, { tags: { team: "b" } });
+    const { json } = await divided.post("fetch", { queues: [queue], worker_id: "w2", hostname: "h", timeout: hour });
+    await divided.post(`ack/${json.job_id}`, { usage: { cost_usd: 0.125 } });
+  }
+  expect((await divided.get("budgets")).text).toContain('"spent_usd":0.5');
   divided.close();
   await to.stop();
 });

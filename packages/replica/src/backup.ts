@@ -201,9 +201,6 @@ export async function divideBackup(
   cluster?: string,
 ): Promise<RestoredBackup> {
   const { engine, ...found } = await examineBackup(backup, cluster);
-  const wide = engine.budgets(engine.logTimeMs).find(({ scope }) => scope !== "queue");
-  if (wide !== undefined)
-    throw new RestoreImpossible(`it has a ${wide.scope} budget, which several shards do not support yet`);
   engine.settle();
   for (let shard = 0; shard < shards; shard++) {
     const storage = await open(shard);

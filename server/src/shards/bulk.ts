@@ -6,7 +6,6 @@ import { BulkStartCommandReader, encodeBulkStartCommand } from "@corvo/gen/corvo
 import { bulkBlockJobs, jobIdSequences, packBulkBlock, readBulkBlock } from "@corvo/protocol";
 import type { Command } from "@corvo/replica";
 import type { Destination, Places } from "./place.js";
-import { unsupported } from "./unsupported.js";
 
 const reader = new BulkStartCommandReader();
 
@@ -19,7 +18,6 @@ interface Jobs {
 /** A bulk operation in the background has a task in each shard with some of its jobs. All have the same ID. */
 export function dividedBulk(place: Places, { body }: Command): Destination {
   const r = reader.read(body, 0, body.length);
-  if (r.unchangedSinceIndex > 0) return unsupported("skipping jobs that have changed since a preview", "unchanged");
   const text = (start: number, end: number): string => Buffer.from(body.subarray(start, end)).toString();
   const blocks = Array.from({ length: r.blocksCount }, (_, i) => body.slice(r.blocksStart[i], r.blocksEnd[i]));
   const common = {
@@ -31,6 +29,7 @@ export function dividedBulk(place: Places, { body }: Command): Destination {
     note: text(r.noteStart, r.noteEnd),
     requestId: text(r.requestIdStart, r.requestIdEnd),
     spreadMs: r.spreadMs,
+    unchangedSinceMs: r.unchangedSinceMs,
   };
   const shards = new Map<number, Jobs>();
   for (const block of blocks) {

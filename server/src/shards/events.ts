@@ -63,7 +63,7 @@ export class ShardedEvents implements EventLog {
       const earliest = Math.min(...times);
       if (earliest === Number.POSITIVE_INFINITY) return this.forget();
       const shard = times.indexOf(earliest);
-      this.add(shard, ++seen[shard]);
+      this.add(shard, ++seen[shard], this.appliedIndex());
       times[shard] = next(shard);
     }
   }
@@ -79,16 +79,17 @@ export class ShardedEvents implements EventLog {
       this.firstSeq = this.lastSeq + 1;
       this.seen[shard] += missed;
     }
-    while (this.seen[shard] < lastSeq) this.add(shard, ++this.seen[shard]);
+    const index = this.appliedIndex();
+    while (this.seen[shard] < lastSeq) this.add(shard, ++this.seen[shard], index);
     this.forget();
   }
 
-  private add(shard: number, seq: number): void {
+  private add(shard: number, seq: number, index: number): void {
     if (this.lastSeq + 1 - this.firstSeq >= this.kept) this.firstSeq++;
     const at = ++this.lastSeq % this.kept;
     this.shards[at] = shard;
     this.seqs[at] = seq;
-    this.indexes[at] = this.appliedIndex();
+    this.indexes[at] = index;
   }
 
   /** Events that their shard has dropped cannot be read any more. */

@@ -1,4 +1,3 @@
-import { BulkChunkCommandReader } from "@corvo/gen/corvo/internal/v1/bulk_fast.js";
 import { EnqueueRequestReader } from "@corvo/gen/corvo/v1/worker_fast.js";
 import {
   type ClientVerb,
@@ -86,12 +85,10 @@ const ofSchedule: Rule = (place, command) => {
     if (place.engine.inShard(shard, command).schedule(name) !== undefined) return shard;
   return 0;
 };
-const chunk = new BulkChunkCommandReader();
 
-/** A budget of a queue is where the queue is. Others would need the costs of all shards. */
+/** A budget of a queue is where the queue is. The first shard has the others, and copies them to all. */
 const ofBudget: Rule = (place, { namespace, body }) => {
-  const scope = stringField(body, 1);
-  if (scope !== "queue") return scope === "tag" || scope === "global" ? unsupported(`a ${scope} budget`, "scope") : 0;
+  if (stringField(body, 1) !== "queue") return 0;
   const owner = stringField(body, 112);
   return place.queue({ namespace: namespace || (owner === "default" ? "" : owner) }, stringField(body, 2));
 };
@@ -210,10 +207,7 @@ const rules: Record<ClientVerb | ServerVerb, Rule> = {
     const parts = place.all(body).filter(({ shard }) => place.engine.inShard(shard, everybody).bulkTask(id));
     return parts.length > 0 ? parts : 0;
   },
-  [Verb.BULK_CHUNK]: (place, command) =>
-    chunk.read(command.body, 0, command.body.length).unchangedSinceIndex > 0
-      ? unsupported("skipping jobs that have changed since a preview", "unchanged")
-      : parts(command, { 4: (item) => place.job(jobOfItem(item)) }),
+  [Verb.BULK_CHUNK]: (place, command) => parts(command, { 4: (item) => place.job(jobOfItem(item)) }),
   [Verb.SET_ERROR_GROUP]: (place, { body }) => {
     const queue = place.engine.errorGroup(stringField(body, 1))?.queue;
     return queue === undefined ? 0 : shardOfQueue(encoder.encode(queue), place.shards);

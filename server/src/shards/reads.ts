@@ -264,7 +264,9 @@ export class ShardedReads implements ReadAccess {
   }
   budgets(nowMs: number) {
     const name = ({ scope, target, namespace }: Found<"budgets">[0]): string => `${scope}\0${target}\0${namespace}`;
-    return this.all((part) => part.budgets(nowMs)).sort((a, b) => (name(a) < name(b) ? -1 : 1));
+    // Other shards have copies of those that are not for one queue.
+    const all = this.all((part) => part.budgets(nowMs).filter(({ scope }) => scope === "queue" || part === this.first));
+    return all.sort((a, b) => (name(a) < name(b) ? -1 : 1));
   }
   get heldForBudgets() {
     return this.sum((part) => part.heldForBudgets);

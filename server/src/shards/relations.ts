@@ -9,6 +9,15 @@ const request = new EnqueueRequestReader();
 const chain = new ChainReader();
 const step = new ChainStepReader();
 
+/** True if nothing but its queue decides where and how a new job is added. */
+export function isPlain(r: EnqueueRequestReader): boolean {
+  const hasTexts =
+    r.idempotencyKeyEnd > r.idempotencyKeyStart ||
+    r.callbackUrlEnd > r.callbackUrlStart ||
+    r.batchIdEnd > r.batchIdStart;
+  return !hasTexts && r.dependsOnCount === 0;
+}
+
 /** Why a new job in this shard cannot have the relations that its request names. */
 export function relationsFault(place: Places, command: Command, job: Uint8Array, shard: number): Refusal | undefined {
   const r = request.read(job, 0, job.length);

@@ -3,6 +3,7 @@ import { encodeBatchPartCommand } from "@corvo/gen/corvo/internal/v1/log_fast.js
 import { LifecycleStreamRequestReader } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { isRefusal, limits, type Refusal, shardOfQueue, Verb } from "@corvo/protocol";
 import { type Command, internalCommand, type Replica, type ReplicaCounters, type Reply } from "@corvo/replica";
+import { AfterNotes } from "./after-notes.js";
 import { addAsBatch, callbackField, onlySome } from "./as-batch.js";
 import { type Courier, shareSettings } from "./duties.js";
 import { Elsewhere } from "./elsewhere.js";
@@ -12,6 +13,7 @@ import type { ArchiveAccess, ReplicaAccess } from "./interfaces.js";
 import { joined } from "./join.js";
 import { type Destination, Places, stepJobs } from "./place.js";
 import { type WantedPart, wantedParts } from "./relations.js";
+import { shardOfWholeFrame } from "./whole-frame.js";
 import { divide, hasField, itemsOf, numberField, type Part, stringField, withNumber } from "./wire.js";
 
 type Given<Name extends keyof Replica> = Replica[Name] extends (...given: infer P) => unknown ? P : never;
@@ -23,9 +25,6 @@ const sharedVerbs: ReadonlySet<number> = new Set([
   Verb.SET_WEBHOOK,
   Verb.DELETE_WEBHOOK,
 ]);
-
-/** What they change can go to another shard. */
-const movingVerbs: ReadonlySet<number> = new Set([Verb.MOVE, Verb.PUT_SCHEDULE, Verb.BULK_CHUNK]);
 
 /** Numbers of the fields of a fetch: its queues, and how many jobs it wants. */
 const fetchFields: Readonly<Record<number, { queues: number; count: number }>> = {
@@ -40,17 +39,18 @@ export class ShardedReplica implements ReplicaAccess {
   readonly counters: ReplicaCounters;
   private readonly places: Places;
   private readonly counted = { twice: 0 };
-
   private readonly elsewhere: Elsewhere;
+  private readonly afterNotes: AfterNotes;
 
   constructor(
     private readonly parts: readonly Replica[],
     readonly engine: ShardedEngine,
     archive: ArchiveAccess,
     /** Deliver the notes of each shard. */
-    private readonly couriers: readonly Pick<Courier, "delivered">[],
+    couriers: readonly Pick<Courier, "delivered">[],
   ) {
     this.elsewhere = new Elsewhere(engine, archive);
+    this.afterNotes = new AfterNotes(parts, couriers);
     this.places = new Places(engine, parts.length, this.elsewhere);
     this.waiters = waitersOf(parts, this.counted);
     this.counters = countersOf(parts);
@@ -70,15 +70,14 @@ export class ShardedReplica implements ReplicaAccess {
   }
 
   private submitPlaced(command: Command, reply: Reply): void {
+    const whole = command.verb === Verb.LIFECYCLE ? shardOfWholeFrame(this.places, command) : undefined;
+    if (whole !== undefined) return this.submitToOne(command, whole, reply);
     const wanted = wantedParts(this.places, command);
     if (wanted.length > 0) return void this.submitJoining(command, wanted, reply);
     const to = this.placeOf(command);
     if (typeof to === "number") this.submitToOne(command, to, reply);
     else if (isRefusal(to)) reply.refused(to);
-    else if (command.verb === Verb.BULK_CHUNK) {
-      const shards = to.map(({ shard }) => shard);
-      this.submitParts(command, to, this.delivering(shards, reply));
-    } else if (command.verb !== Verb.ENQUEUE_BATCH) this.submitParts(command, to, reply);
+    else if (command.verb !== Verb.ENQUEUE_BATCH) this.submitParts(command, to, reply);
     else if (hasField(command.body, callbackField)) void addAsBatch(this, command, reply);
     else void this.addAll(command, to, reply);
   }
@@ -88,25 +87,8 @@ export class ShardedReplica implements ReplicaAccess {
       return void this.submitStep(command, shard, reply);
     const own = sharedVerbs.has(command.verb)
       ? this.sharing(reply)
-      : movingVerbs.has(command.verb)
-        ? this.delivering([shard], reply)
-        : reply;
+      : this.afterNotes.reply(command.verb, [shard], reply);
     this.parts[shard].submit(command, own);
-  }
-
-  /** Answers when the other shards have what leaves these. */
-  private delivering(shards: readonly number[], reply: Reply): Reply {
-    return {
-      refused: reply.refused,
-      answer: (bytes, granted) => {
-        const sending = shards.filter((shard) => this.parts[shard].engine.noteSerials.newest !== 0);
-        if (sending.length === 0) return reply.answer(bytes, granted);
-        const own = bytes.slice();
-        void Promise.all(sending.map((shard) => this.couriers[shard].delivered())).then(() =>
-          reply.answer(own, granted),
-        );
-      },
-    };
   }
 
   /** The jobs of a step that go to other shards, with their shards. */
@@ -123,7 +105,7 @@ export class ShardedReplica implements ReplicaAccess {
       ? undefined
       : ((await this.parts[home].dryRun(command)) ?? (await this.foreignRefusal(command, home)));
     if (refusal !== undefined) reply.refused(refusal);
-    else this.parts[home].submit(command, this.delivering([home], reply));
+    else this.parts[home].submit(command, this.afterNotes.after([[home], [0]], reply));
   }
 
   private async foreignRefusal(command: Command, home: number): Promise<Refusal | undefined> {
@@ -146,7 +128,7 @@ export class ShardedReplica implements ReplicaAccess {
     if (refusal !== undefined && command.verb !== Verb.LIFECYCLE) return reply.refused(refusal);
     const to = this.placeOf(command);
     if (isRefusal(to)) reply.refused(to);
-    else if (typeof to === "number") this.parts[to].submit(command, reply);
+    else if (typeof to === "number") this.submitToOne(command, to, reply);
     else if (command.verb === Verb.ENQUEUE_BATCH) void this.addAll(command, to, reply);
     else this.submitParts(command, to, reply);
   }
@@ -212,7 +194,9 @@ export class ShardedReplica implements ReplicaAccess {
     else this.submitParts(given, parts, reply);
   }
 
-  private submitParts(command: Command, parts: readonly Part[], reply: Reply): void {
+  private submitParts(command: Command, parts: readonly Part[], given: Reply): void {
+    const shards = parts.map(({ shard }) => shard);
+    const reply = this.afterNotes.reply(command.verb, shards, given);
     const answers: Uint8Array[] = [];
     let refusal: Refusal | undefined;
     let answered = 0;

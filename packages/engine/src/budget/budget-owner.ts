@@ -57,6 +57,7 @@ export function othersHaveQueues({ queues }: State): boolean {
 
 /** Budgets of the whole server tell what all namespaces spend, so `default` sees them only when that is its own. */
 function seesOfServer(s: State, scope: number, target: string): boolean {
+  if (s.shards > 1 && scope !== Scope.queue) return false; // others may have queues in any shard
   return !othersHaveQueues(s) || (scope === Scope.queue && !target.includes("::"));
 }
 

@@ -7,6 +7,7 @@ import {
 } from "@corvo/gen/corvo/v1/budget_fast.js";
 import { entityId, isRefusal, type Refusal, refuse } from "@corvo/protocol";
 import { budgetsMax, budgetsOfNamespaceMax } from "../limits.js";
+import { NoteKind } from "../notes/kinds.js";
 import { answerStatus, type Command, textOf } from "../state/command.js";
 import { defaultNamespace, queuesOf, quotaExceeded } from "../state/namespace-quotas.js";
 import type { State } from "../state/state.js";
@@ -20,6 +21,7 @@ import {
   makeBudgetKey,
   namespaceOfBudget,
   Scope,
+  targetBytesOf,
   targetOf,
 } from "./budget-keys.js";
 import { meantBudget, othersHaveQueues, seesBudget, targetFor } from "./budget-owner.js";
@@ -37,6 +39,7 @@ import {
 } from "./budgets.js";
 import { dayMs, spentToday } from "./ledger.js";
 import { nanosOf, usdOf } from "./money.js";
+import { isShared, share } from "./spend.js";
 
 const setReader = new SetBudgetRequestReader();
 const deleteReader = new DeleteBudgetRequestReader();
@@ -87,11 +90,13 @@ export function setBudget(s: State, c: Command): Refusal | undefined {
   const namespace = encoder.encode(owner);
   let spent = 0;
   let alertedDay = 0;
+  let origin = 0;
   const old = findBudget(s, scope, target, namespace);
   if (old !== -1) {
     spent = spentBy(s, old);
     // After a limit is raised, reaching it causes a new event.
     alertedDay = 0;
+    origin = e.num(old, BudgetNum.origin);
     e.remove(old);
   } else {
     const full = noRoom(s, owner);
@@ -119,6 +124,8 @@ export function setBudget(s: State, c: Command): Refusal | undefined {
   e.setInt4(row, BudgetInt.onExceed, onExceed);
   e.setInt4(row, BudgetInt.scope, scope);
   if (r.hasDailyUsd) e.setDue(row, (dayOf(s.logTimeMs) + 1) * dayMs);
+  if (isShared(s, row)) e.setNum(row, BudgetNum.origin, old === -1 ? e.serial(row) : origin);
+  share(s, row, NoteKind.putBudget);
   budgetEased(s, scope, target);
   releaseLater(s);
   if (!s.answering) return undefined;
@@ -153,14 +160,22 @@ export function deleteBudget(s: State, c: Command): Refusal | undefined {
   const target = encoder.encode(meant.target);
   const row = scope === 0 ? -1 : findBudget(s, scope, target, encoder.encode(meant.namespace));
   if (row !== -1) {
-    budgetsChanged(s, namespaceOfBudget(s, row), -1);
-    if (scope === Scope.tag) countTagBudgets(s, -1);
-    s.entities.remove(row);
-    budgetEased(s, scope, target);
-    releaseLater(s);
+    share(s, row, NoteKind.dropBudget);
+    removeBudget(s, row);
   }
   if (s.answering) answerStatus(s.out, "deleted");
   return undefined;
+}
+
+/** Removes a budget, and releases the jobs that it held. */
+export function removeBudget(s: State, row: number): void {
+  const scope = s.entities.int4(row, BudgetInt.scope);
+  const target = targetBytesOf(s, row);
+  budgetsChanged(s, namespaceOfBudget(s, row), -1);
+  if (scope === Scope.tag) countTagBudgets(s, -1);
+  s.entities.remove(row);
+  budgetEased(s, scope, target);
+  releaseLater(s);
 }
 
 function targetGiven(scope: number, r: SetBudgetRequestReader | DeleteBudgetRequestReader): string {

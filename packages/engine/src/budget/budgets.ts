@@ -25,8 +25,9 @@ export const onExceedNames = ["", "alert_only", "hold", "reject"] as const;
 
 /**
  * Numbers of a budget's entity. Limits are in billionths of a dollar; below 0: none. For its key, see `budget-keys.ts`.
+ * `origin`: only with several shards; the serial that it had when it was first set.
  */
-export const BudgetNum = { createdMs: 0, daily: 1, perJob: 2, spent: 3, day: 4, alertedDay: 5 } as const;
+export const BudgetNum = { createdMs: 0, daily: 1, perJob: 2, spent: 3, day: 4, alertedDay: 5, origin: 6 } as const;
 /** Integers of a budget's entity. */
 export const BudgetInt = { onExceed: 0, scope: 1 } as const;
 
@@ -112,7 +113,7 @@ function queueBudgets(s: State, queue: Uint8Array): number[] {
 }
 
 /** All budgets that apply to a job: for all jobs, for its queue, for its tags. */
-function budgetsOf(s: State, row: number, queue: Queue): number[] {
+export function budgetsOf(s: State, row: number, queue: Queue): number[] {
   return [...queueBudgets(s, queue.nameBytes), ...tagBudgets(s, row)];
 }
 
@@ -202,20 +203,6 @@ export function perJobBudget(s: State, row: number, queue: Queue): number {
   return lowest;
 }
 
-/** Adds a cost to all budgets of a job. Each budget writes an event once a day when its limit is reached. */
-export function spend(s: State, row: number, queue: Queue, nanos: number): void {
-  if (nanos === 0 || !hasBudgets(s)) return;
-  const { entities: e } = s;
-  const day = dayOf(s.logTimeMs);
-  for (const budget of budgetsOf(s, row, queue)) {
-    e.setNum(budget, BudgetNum.spent, spentBy(s, budget) + nanos);
-    e.setNum(budget, BudgetNum.day, day);
-    if (!dailyExceeded(s, budget) || e.num(budget, BudgetNum.alertedDay) === day) continue;
-    e.setNum(budget, BudgetNum.alertedDay, day);
-    alert(s, row, queue, budget, "daily", spentBy(s, budget), e.num(budget, BudgetNum.daily));
-  }
-}
-
 /** Writes the event for a reached limit. */
 export function alert(
   s: State,
@@ -226,8 +213,21 @@ export function alert(
   spent: number,
   limitNanos: number,
 ): void {
+  alertFor(s, { seq: s.jobs.seq(row), createdMs: s.jobs.createdMs(row) }, queue, budget, limit, spent, limitNanos);
+}
+
+/** The same for a job that may have ended. */
+export function alertFor(
+  s: State,
+  job: { seq: number; createdMs: number },
+  queue: Queue,
+  budget: number,
+  limit: "daily" | "per_job",
+  spent: number,
+  limitNanos: number,
+): void {
   const { entities: e } = s;
-  s.events.add(EventType.budgetExceeded, s.jobs.seq(row), s.jobs.createdMs(row), queue, s.logTimeMs);
+  s.events.add(EventType.budgetExceeded, job.seq, job.createdMs, queue, s.logTimeMs);
   const namespace = namespaceOfBudget(s, budget);
   const target = targetOf(s, budget);
   const prefix = `${namespace}::`;

@@ -12,6 +12,7 @@ import { createQueue } from "../state/resolve.js";
 import type { State } from "../state/state.js";
 import { numberedNamespace, tenantOf } from "../state/tenant.js";
 import { insert } from "../worker/enqueue.js";
+import { budgetReached, budgetSpent, dropBudget, putBudget } from "./budgets.js";
 import { NoteKind } from "./kinds.js";
 import { notesFrom, sendNote } from "./send.js";
 
@@ -73,6 +74,14 @@ function applyNote(s: State, n: NoteReader, source: number): void {
       return takeMoved(s, n);
     case NoteKind.takeSchedule:
       return takeSchedule(s, n);
+    case NoteKind.putBudget:
+      return putBudget(s, n);
+    case NoteKind.dropBudget:
+      return dropBudget(s, n);
+    case NoteKind.budgetSpent:
+      return budgetSpent(s, n, source);
+    case NoteKind.budgetReached:
+      return budgetReached(s, n);
   }
 }
 

@@ -8,4 +8,8 @@ export const NoteKind = {
   partEnded: 6,
   takeJob: 7,
   takeSchedule: 8,
+  putBudget: 9,
+  dropBudget: 10,
+  budgetSpent: 11,
+  budgetReached: 12,
 } as const;

@@ -116,6 +116,11 @@ export class EntityReads {
     return budgetRecords(this.state, this.tenant, Math.max(nowMs, this.state.logTimeMs));
   }
 
+  /** Of any tenant. */
+  get hasBudgets(): boolean {
+    return hasBudgets(this.state);
+  }
+
   /** Number of jobs that budgets hold. */
   get heldForBudgets(): number {
     return this.state.entities.count(EntityKind.budgetHold);

@@ -7,8 +7,10 @@ import { BatchFlag, BatchInt, BatchNumber, batchesRestored } from "../batch/batc
 import { chainCursor, chainFacts } from "../batch/chain.js";
 import { FamilyNumber } from "../batch/children.js";
 import { EdgeNumber, HeadNumber, removeDependencies, waitFrom } from "../batch/dependencies.js";
-import { budgetsChanged, namespaceOfBudget, targetOf } from "../budget/budget-keys.js";
+import { budgetsChanged, namespaceOfBudget, Scope, targetOf } from "../budget/budget-keys.js";
+import { BudgetInt, countTagBudgets } from "../budget/budgets.js";
 import { nameEnd } from "../budget/ledger.js";
+import { isShared } from "../budget/spend.js";
 import { endTasks } from "../bulk/bulk.js";
 import { gotForeignJobs } from "../job/move-away.js";
 import { fullNameFor, shardOfFullName } from "../notes/shard-of.js";
@@ -48,8 +50,10 @@ export function keepOwnPart(s: State): void {
   removeOthersQueues(s, owners);
   if (shard !== 0) {
     // The numbers of budgets are settings, which only the first shard has kept.
-    for (let row = entities.first(EntityKind.budget); row !== -1; row = entities.following(row))
+    for (let row = entities.first(EntityKind.budget); row !== -1; row = entities.following(row)) {
       budgetsChanged(s, namespaceOfBudget(s, row), 1);
+      if (entities.int4(row, BudgetInt.scope) === Scope.tag) countTagBudgets(s, 1);
+    }
     s.counters.clearTotals();
     s.events.beginAnew();
   }
@@ -121,7 +125,7 @@ class Owners {
       case EntityKind.schedule:
         return this.ofSchedule(row);
       case EntityKind.budget:
-        return shardOfFullName(s, targetOf(s, row));
+        return isShared(s, row) ? s.shard : shardOfFullName(s, targetOf(s, row));
       case EntityKind.usage: {
         const key = entities.keyOf(row);
         const queue = textOf(key.subarray(11, nameEnd(key, 9)));

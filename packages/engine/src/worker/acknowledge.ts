@@ -2,9 +2,10 @@ import { AgentConfigReader, EnqueueRequestReader } from "@corvo/gen/corvo/v1/wor
 import { commandFlags, limits, lowerAscii, type Refusal, refuse, refuseAsInvalid, trimAscii } from "@corvo/protocol";
 import { addIteration, IterationStatus } from "../agent/iterations.js";
 import { policyAgainst } from "../agent/policies.js";
-import { alert, BudgetInt, BudgetNum, OnExceed, perJobBudget, spend } from "../budget/budgets.js";
+import { alert, BudgetInt, BudgetNum, OnExceed, perJobBudget } from "../budget/budgets.js";
 import { enterUsage } from "../budget/ledger.js";
 import { nanosOf, usdText } from "../budget/money.js";
+import { spend } from "../budget/spend.js";
 import { UsageReport } from "../budget/usage-report.js";
 import { noteBytesMax } from "../limits.js";
 import { textOf } from "../state/command.js";

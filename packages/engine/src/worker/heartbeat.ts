@@ -8,8 +8,9 @@ import {
 } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { formatJobId, limits, type Refusal, refuse } from "@corvo/protocol";
 import { withinIteration } from "../agent/iteration-timeout.js";
-import { alert, BudgetInt, BudgetNum, holdForBudget, OnExceed, perJobBudget, spend } from "../budget/budgets.js";
+import { alert, BudgetInt, BudgetNum, holdForBudget, OnExceed, perJobBudget } from "../budget/budgets.js";
 import { enterUsage } from "../budget/ledger.js";
+import { spend } from "../budget/spend.js";
 import { UsageReport } from "../budget/usage-report.js";
 import { eventDataBytesMax } from "../limits.js";
 import { type Command, putTimestampField, textOf } from "../state/command.js";

@@ -6,7 +6,7 @@
 /* eslint-disable */
 
 import type { Writer } from "../../fast/runtime.js";
-import { beginMessage, endMessage, grown, putBool, putInt32, putInt64OrBigInt, putStringOrBytes, putUint32, Reader, truncated } from "../../fast/runtime.js";
+import { beginMessage, doubleAt, endMessage, grown, putBool, putDouble, putInt32, putInt64OrBigInt, putStringOrBytes, putUint32, Reader, truncated } from "../../fast/runtime.js";
 
 
 /** Reads corvo.internal.v1.LogEntry. */
@@ -627,6 +627,9 @@ export class NoteReader extends Reader {
   movedStart = 0;
   movedEnd = 0;
   hasMoved = false;
+  budgetStart = 0;
+  budgetEnd = 0;
+  hasBudget = false;
 
   read(buf: Uint8Array, start = 0, end = buf.length): this {
     this.buf = buf;
@@ -662,6 +665,9 @@ export class NoteReader extends Reader {
     this.movedStart = 0;
     this.movedEnd = 0;
     this.hasMoved = false;
+    this.budgetStart = 0;
+    this.budgetEnd = 0;
+    this.hasBudget = false;
     let pos = start;
     while (pos < end) {
       let tag = buf[pos++];
@@ -872,6 +878,22 @@ export class NoteReader extends Reader {
           this.hasMoved = true;
           break;
         }
+        case 13: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.budgetEnd !== 0) this.hasUnknown = true;
+          this.budgetStart = pos;
+          this.budgetEnd = pos += n;
+          this.hasBudget = true;
+          break;
+        }
         default:
           pos = this.unknown(tag, pos);
       }
@@ -894,6 +916,7 @@ export const NoteTag = {
   deleted: 80,
   asker: 88,
   moved: 98,
+  budget: 106,
 } as const;
 
 /** What `encodeNote` writes. What is absent or zero is not written. */
@@ -910,9 +933,11 @@ export interface NoteInit {
   deleted?: number | bigint;
   asker?: number;
   moved?: MovedJobInit;
+  budget?: BudgetNewsInit;
 }
 
 let movedOfNote = 0;
+let budgetOfNote = 0;
 /** Writes the fields of corvo.internal.v1.Note, without a length before them. */
 export function encodeNote(w: Writer, init: NoteInit): void {
   if (init.kind !== undefined && init.kind !== 0) putInt32(w, 8, init.kind);
@@ -931,6 +956,215 @@ export function encodeNote(w: Writer, init: NoteInit): void {
     encodeMovedJob(w, init.moved);
     movedOfNote = endMessage(w, at);
   }
+  if (init.budget !== undefined) {
+    const at = beginMessage(w, 106, budgetOfNote);
+    encodeBudgetNews(w, init.budget);
+    budgetOfNote = endMessage(w, at);
+  }
+}
+
+/** Reads corvo.internal.v1.BudgetNews. */
+export class BudgetNewsReader extends Reader {
+  nameStart = 0;
+  nameEnd = 0;
+  origin = -0;
+  originLo = -0;
+  originHi = -0;
+  day = -0;
+  spentNanos = -0;
+  dailyNanos = -0;
+  perJobNanos = -0;
+  onExceed = -0;
+  scope = -0;
+  queueStart = 0;
+  queueEnd = 0;
+
+  read(buf: Uint8Array, start = 0, end = buf.length): this {
+    this.buf = buf;
+    this.start = start;
+    this.end = end;
+    this.hasUnknown = false;
+    this.nameStart = 0;
+    this.nameEnd = 0;
+    this.origin = 0;
+    this.originLo = 0;
+    this.originHi = 0;
+    this.day = 0;
+    this.spentNanos = 0;
+    this.dailyNanos = 0;
+    this.perJobNanos = 0;
+    this.onExceed = 0;
+    this.scope = 0;
+    this.queueStart = 0;
+    this.queueEnd = 0;
+    let pos = start;
+    while (pos < end) {
+      let tag = buf[pos++];
+      if (tag > 127) {
+        const b = pos < end ? buf[pos] : 128;
+        if (b < 128) {
+          tag = (tag & 127) | (b << 7);
+          pos++;
+        } else {
+          this.pos = pos - 1;
+          tag = this.tag();
+          pos = this.pos;
+        }
+      }
+      switch (tag >>> 3) {
+        case 1: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.nameEnd !== 0) this.hasUnknown = true;
+          this.nameStart = pos;
+          this.nameEnd = pos += n;
+          break;
+        }
+        case 2: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.origin = b;
+            this.originLo = b;
+            this.originHi = 0;
+          } else {
+            this.pos = pos;
+            this.varint64();
+            this.origin = this.hi * 4294967296 + this.lo;
+            this.originLo = this.lo;
+            this.originHi = this.hi;
+            pos = this.pos;
+          }
+          break;
+        }
+        case 3: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.day = b;
+          } else {
+            this.pos = pos;
+            this.day = this.varint32();
+            pos = this.pos;
+          }
+          break;
+        }
+        case 4: {
+          if ((tag & 7) !== 1) this.odd(tag, pos);
+          if (end - pos < 8) truncated(pos);
+          this.spentNanos = doubleAt(buf, pos);
+          pos += 8;
+          break;
+        }
+        case 5: {
+          if ((tag & 7) !== 1) this.odd(tag, pos);
+          if (end - pos < 8) truncated(pos);
+          this.dailyNanos = doubleAt(buf, pos);
+          pos += 8;
+          break;
+        }
+        case 6: {
+          if ((tag & 7) !== 1) this.odd(tag, pos);
+          if (end - pos < 8) truncated(pos);
+          this.perJobNanos = doubleAt(buf, pos);
+          pos += 8;
+          break;
+        }
+        case 7: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.onExceed = b;
+          } else {
+            this.pos = pos;
+            this.onExceed = this.varint32();
+            pos = this.pos;
+          }
+          break;
+        }
+        case 8: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.scope = b;
+          } else {
+            this.pos = pos;
+            this.scope = this.varint32();
+            pos = this.pos;
+          }
+          break;
+        }
+        case 9: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.queueEnd !== 0) this.hasUnknown = true;
+          this.queueStart = pos;
+          this.queueEnd = pos += n;
+          break;
+        }
+        default:
+          pos = this.unknown(tag, pos);
+      }
+    }
+    return this;
+  }
+}
+
+/** Tags of corvo.internal.v1.BudgetNews for the put functions. */
+export const BudgetNewsTag = {
+  name: 10,
+  origin: 16,
+  day: 24,
+  spentNanos: 33,
+  dailyNanos: 41,
+  perJobNanos: 49,
+  onExceed: 56,
+  scope: 64,
+  queue: 74,
+} as const;
+
+/** What `encodeBudgetNews` writes. What is absent or zero is not written. */
+export interface BudgetNewsInit {
+  name?: string | Uint8Array;
+  origin?: number | bigint;
+  day?: number;
+  spentNanos?: number;
+  dailyNanos?: number;
+  perJobNanos?: number;
+  onExceed?: number;
+  scope?: number;
+  queue?: string | Uint8Array;
+}
+
+/** Writes the fields of corvo.internal.v1.BudgetNews, without a length before them. */
+export function encodeBudgetNews(w: Writer, init: BudgetNewsInit): void {
+  if (init.name !== undefined && init.name.length > 0) putStringOrBytes(w, 10, init.name);
+  if (init.origin !== undefined && init.origin != 0) putInt64OrBigInt(w, 16, init.origin);
+  if (init.day !== undefined && init.day !== 0) putUint32(w, 24, init.day);
+  if (init.spentNanos !== undefined && (init.spentNanos !== 0 || Object.is(init.spentNanos, -0))) putDouble(w, 33, init.spentNanos);
+  if (init.dailyNanos !== undefined && (init.dailyNanos !== 0 || Object.is(init.dailyNanos, -0))) putDouble(w, 41, init.dailyNanos);
+  if (init.perJobNanos !== undefined && (init.perJobNanos !== 0 || Object.is(init.perJobNanos, -0))) putDouble(w, 49, init.perJobNanos);
+  if (init.onExceed !== undefined && init.onExceed !== 0) putUint32(w, 56, init.onExceed);
+  if (init.scope !== undefined && init.scope !== 0) putUint32(w, 64, init.scope);
+  if (init.queue !== undefined && init.queue.length > 0) putStringOrBytes(w, 74, init.queue);
 }
 
 /** Reads corvo.internal.v1.MovedJob. */

@@ -1,0 +1,91 @@
+import { shardOfQueue } from "@corvo/protocol";
+import { expect, test } from "vitest";
+import type { OneAndFour } from "./one-and-four.js";
+import type { Rest } from "./rest.js";
+import { hour, searchable } from "./shard-rows.js";
+
+/** A queue for each of four shards, in their order. */
+function inEachShard(prefix: string): string[] {
+  const names = Array.from({ length: 10 }, (_, n) => `${prefix}-${n}`);
+  return [0, 1, 2, 3].map((shard) => names.find((name) => shardOfQueue(Buffer.from(name), 4) === shard)!);
+}
+
+async function spend(rest: Rest, queue: string, cost_usd: number, more: Record<string, unknown> = {}): Promise<void> {
+  await rest.add(queue, more);
+  const { job_id } = await rest.take(queue, hour);
+  expect((await rest.post(`ack/${job_id}`, { usage: { cost_usd } })).status).toBe(200);
+}
+
+/** Budgets begin anew at midnight UTC. If that is near, a test begins after it. */
+async function withinOneDay(): Promise<void> {
+  const dayMs = 86_400_000;
+  await expect.poll(() => dayMs - (Date.now() % dayMs)).toBeGreaterThan(45_000);
+}
+
+/** A fetch that does not wait. */
+const fetchNow = (rest: Rest, queue: string) =>
+  rest.post("fetch/batch", { queues: [queue], worker_id: "w", hostname: "h", count: 1, lease_duration: hour });
+
+/** Like `everyRow`: budgets and previews. */
+export function moreRows(pair: () => OneAndFour): void {
+  test("a budget of all queues begins with the costs of every shard, and stops them all", async () => {
+    await withinOneDay();
+    await pair().same(async ({ rest }) => {
+      const names = inEachShard("all");
+      for (const queue of names.slice(0, 3)) await spend(rest, queue, 0.25);
+      await rest.post("budgets", { scope: "global", daily_usd: 0.75, on_exceed: "reject" });
+      const { json } = await rest.get("budgets");
+      expect(json).toMatchObject([{ spent_usd: 0.75, exceeded: true }]);
+      for (const queue of names) expect((await fetchNow(rest, queue)).text).toContain("budget exceeded");
+      expect((await rest.delete("budgets/global/*")).status).toBe(200);
+      for (const queue of names) expect((await fetchNow(rest, queue)).text).not.toContain("budget exceeded");
+      return [json, (await rest.get("budgets")).json];
+    });
+  });
+
+  test("a budget of a tag adds up all shards, alerts once, and holds jobs until it is raised", async () => {
+    await withinOneDay();
+    await pair().same(async ({ rest }) => {
+      const names = inEachShard("tagged");
+      const tags = { team: "x" };
+      const { last_seq: before } = (await rest.get("cluster/events?limit=1")).json;
+      await rest.post("budgets", { scope: "tag", target: "team=x", daily_usd: 1 });
+      for (const queue of [names[1], names[0]]) await spend(rest, queue, 0.25, { tags });
+      await spend(rest, names[2], 0.5, { tags });
+      const ids: string[] = [];
+      for (const queue of [names[3], names[0]]) {
+        ids.push(await rest.add(queue, { tags }));
+        await fetchNow(rest, queue);
+      }
+      const { json } = await rest.get("budgets");
+      expect(json).toMatchObject([{ spent_usd: 1, exceeded: true }]);
+      for (const id of ids) expect((await rest.job(id)).state).toBe("held");
+      await rest.post("budgets", { scope: "tag", target: "team=x", daily_usd: 2 });
+      for (const [i, queue] of [names[3], names[0]].entries())
+        expect((await rest.take(queue, hour)).job_id).toBe(ids[i]);
+      const { events } = (await rest.get(`cluster/events?after_seq=${before}&limit=1000`)).json;
+      const alerts = events.filter(({ type }: { type: string }) => type === "budget_exceeded");
+      expect(alerts).toMatchObject([{ queue: names[2] }]);
+      expect((await rest.delete("budgets/tag/team=x")).status).toBe(200);
+      return [json, alerts];
+    });
+  });
+
+  test("a bulk operation in the background skips jobs that have changed since its preview", async () => {
+    await pair().same(async ({ rest }) => {
+      const ids = await Promise.all(inEachShard("planned").map((queue) => rest.add(queue)));
+      await searchable(rest);
+      const preview = await rest.post("jobs/bulk/preview", { action: "cancel", filter: { queue_prefix: "planned-" } });
+      await rest.post(`jobs/${ids[2]}/hold`);
+      const { json } = await rest.post("jobs/bulk", {
+        action: "cancel",
+        token: preview.json.token,
+        unchanged: true,
+        async: true,
+      });
+      await expect.poll(async () => (await rest.get(`bulk/${json.bulk_operation_id}`)).json.status).toBe("completed");
+      const states = await Promise.all(ids.map(async (id) => (await rest.job(id)).state));
+      expect(states).toEqual(["cancelled", "cancelled", "held", "cancelled"]);
+    });
+  });
+}
