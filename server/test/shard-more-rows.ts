@@ -22,10 +22,6 @@ async function withinOneDay(): Promise<void> {
   await expect.poll(() => dayMs - (Date.now() % dayMs)).toBeGreaterThan(45_000);
 }
 
-/** A fetch that does not wait. */
-const fetchNow = (rest: Rest, queue: string) =>
-  rest.post("fetch/batch", { queues: [queue], worker_id: "w", hostname: "h", count: 1, lease_duration: hour });
-
 /** Like `everyRow`: budgets and previews. */
 export function moreRows(pair: () => OneAndFour): void {
   test("a budget of all queues begins with the costs of every shard, and stops them all", async () => {
@@ -36,9 +32,9 @@ export function moreRows(pair: () => OneAndFour): void {
       await rest.post("budgets", { scope: "global", daily_usd: 0.75, on_exceed: "reject" });
       const { json } = await rest.get("budgets");
       expect(json).toMatchObject([{ spent_usd: 0.75, exceeded: true }]);
-      for (const queue of names) expect((await fetchNow(rest, queue)).text).toContain("budget exceeded");
+      for (const queue of names) await expect(rest.take(queue, hour)).rejects.toThrow("429");
       expect((await rest.delete("budgets/global/*")).status).toBe(200);
-      for (const queue of names) expect((await fetchNow(rest, queue)).text).not.toContain("budget exceeded");
+      for (const queue of names) await spend(rest, queue, 0);
       return [json, (await rest.get("budgets")).json];
     });
   });
@@ -52,17 +48,14 @@ export function moreRows(pair: () => OneAndFour): void {
       await rest.post("budgets", { scope: "tag", target: "team=x", daily_usd: 1 });
       for (const queue of [names[1], names[0]]) await spend(rest, queue, 0.25, { tags });
       await spend(rest, names[2], 0.5, { tags });
-      const ids: string[] = [];
-      for (const queue of [names[3], names[0]]) {
-        ids.push(await rest.add(queue, { tags }));
-        await fetchNow(rest, queue);
-      }
+      const stopped = [names[3], names[0]];
+      const ids = await Promise.all(stopped.map((queue) => rest.add(queue, { tags })));
+      const fetching = Promise.all(stopped.map((queue) => rest.take(queue, hour)));
       const { json } = await rest.get("budgets");
       expect(json).toMatchObject([{ spent_usd: 1, exceeded: true }]);
-      for (const id of ids) expect((await rest.job(id)).state).toBe("held");
+      for (const id of ids) await expect.poll(async () => (await rest.job(id)).state).toBe("held");
       await rest.post("budgets", { scope: "tag", target: "team=x", daily_usd: 2 });
-      for (const [i, queue] of [names[3], names[0]].entries())
-        expect((await rest.take(queue, hour)).job_id).toBe(ids[i]);
+      expect((await fetching).map(({ job_id }) => job_id)).toEqual(ids);
       const { events } = (await rest.get(`cluster/events?after_seq=${before}&limit=1000`)).json;
       const alerts = events.filter(({ type }: { type: string }) => type === "budget_exceeded");
       expect(alerts).toMatchObject([{ queue: names[2] }]);
