@@ -30,7 +30,7 @@ beforeAll(async () => {
 }, 180_000);
 
 test("the nodes share the leadership, and each answers for all shards", { timeout: 120_000 }, async () => {
-  // Nothing moves after this. The first shard stays with whoever leads it.
+  // Nothing moves after this. The first shard stays with its leader.
   const leaders = async (): Promise<string[]> =>
     (await nodes[0].rest.get("cluster/status")).json.groups.map(({ leader_id }: { leader_id: string }) => leader_id);
   await expect.poll(leaders, { timeout: 90_000 }).toEqual([expect.stringMatching(/^[abc]$/), "b", "c", "a"]);
