@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, it } from "vitest";
-import { parse } from "yaml";
+import { parse, parseAllDocuments } from "yaml";
 import { cleanUps } from "../../server/test/clean-up.js";
 import { kubernetesApi } from "./kubernetes-api.js";
 import { helm, lint, root } from "./programs.js";
@@ -21,6 +21,22 @@ const ofCodeq = set(
   "config.workerIssuer=https://issuer",
   "kvrocks.enabled=false",
   "config.redisAddr=your-kvrocks:6666",
+);
+/** The other values of codeQ's chart. */
+const moreOfCodeq = set(
+  "replicaCount=5",
+  "fullnameOverride=tasks",
+  "imagePullSecrets[0].name=other",
+  "serviceAccount.create=true",
+  "service.type=NodePort,service.port=80,service.targetPort=8080",
+  "ingress.enabled=true,ingress.className=nginx,ingress.annotations.a=b,ingress.tls[0].secretName=public",
+  "autoscaling.enabled=true,autoscaling.maxReplicas=9",
+  "affinity.podAntiAffinity.requiredDuringSchedulingIgnoredDuringExecution[0].topologyKey=zone",
+  "podSecurityContext.runAsUser=1234,securityContext.privileged=false",
+  "extraEnv[0].name=A,extraEnv[0].value=b,extraEnvFrom[0].secretRef.name=more",
+  "extraVolumes[0].name=more,extraVolumes[0].secret.secretName=more",
+  "extraVolumeMounts[0].name=more,extraVolumeMounts[0].mountPath=/more",
+  "persistence.artifacts.enabled=true",
 );
 const everything = set(
   "existingSecret=mine",
@@ -41,7 +57,7 @@ it("passes helm lint", async (context) => {
 it.for<[string, string[]]>([
   ["three nodes", []],
   ["one node", set("replicas=1")],
-  ["all values", everything],
+  ["all values", [...everything, ...moreOfCodeq]],
   ["the values of codeQ's README", ofCodeq],
 ])("fits the schemas of Kubernetes: %s", async ([name, values], context) => {
   const run = await helm(context);
@@ -58,6 +74,37 @@ it.for([
 ])("rejects %s", async ([, value, named], context) => {
   const run = await helm(context);
   await expect(run("template", "corvo", chart, ...set(value))).rejects.toThrow(named);
+});
+
+it("applies the values of codeQ's chart", async (context) => {
+  const run = await helm(context);
+  const objects = parseAllDocuments(await run("template", "corvo", chart, ...ofCodeq, ...moreOfCodeq));
+  const of = (kind: string, name = "tasks") =>
+    objects.map((one) => one.toJS()).find((one) => one.kind === kind && one.metadata.name === name);
+  const { replicas, template } = of("StatefulSet").spec;
+  const [container] = template.spec.containers;
+  expect([replicas, container.args]).toEqual([5, expect.arrayContaining(["--expect=5"])]);
+  expect(template.metadata.annotations).toHaveProperty(["checksum/codeq"]);
+  expect(template.spec).toMatchObject({
+    serviceAccountName: of("ServiceAccount").metadata.name,
+    imagePullSecrets: [{ name: "other" }],
+    securityContext: { runAsUser: 1234, runAsNonRoot: true },
+    affinity: { podAntiAffinity: {} },
+  });
+  expect(container.env).toEqual(
+    expect.arrayContaining([
+      { name: "A", value: "b" },
+      { name: "LOCAL_ARTIFACTS_DIR", value: "/artifacts" },
+    ]),
+  );
+  const names = (list: { name: string }[]): string[] => list.map(({ name }) => name);
+  expect(names(template.spec.volumes)).toEqual(["tmp", "codeq", "artifacts", "more"]);
+  expect(names(container.volumeMounts)).toEqual(["data", ...names(template.spec.volumes)]);
+  expect(of("PersistentVolumeClaim", "tasks-artifacts").spec.accessModes).toEqual(["ReadWriteMany"]);
+  expect([of("Service").spec.type, of("Service").spec.ports[0].port]).toEqual(["NodePort", 80]);
+  expect(of("Ingress").spec.rules[0].http.paths).toMatchObject([
+    { path: "/v1/codeq", backend: { service: { name: "tasks" } } },
+  ]);
 });
 
 it("keeps password and cluster key in an upgrade", async (context) => {

@@ -2,6 +2,10 @@
 # faster. From 1 to 3: change this value and upgrade. Before fewer: `corvo cluster remove` the last ones.
 replicas: 3
 
+# Replace `corvo` in the names of all objects, or these names as a whole.
+nameOverride: ""
+fullnameOverride: ""
+
 image:
   repository: corvo
   # Default: the version of the chart.
@@ -23,6 +27,20 @@ port: 8080
 # Port for the other nodes. Its connections are encrypted with the cluster key.
 peerPort: 9400
 
+service:
+  type: ClusterIP
+  # 0: that of `port`.
+  port: 0
+
+ingress:
+  enabled: false
+  className: ""
+  annotations: {}
+  # For example [{host: jobs.example, paths: [{path: /, pathType: Prefix}]}]. Without paths: only codeQ's API.
+  hosts:
+    - host: codeq.local
+  tls: []
+
 # For https: a secret with `tls.crt`, `tls.key` and `ca.crt`, as cert-manager makes them. The certificate must be valid for
 # NAME.NAMESPACE and *.NAME-peers.NAMESPACE.svc.cluster.local; NAME is that of the service.
 tls:
@@ -33,6 +51,11 @@ persistence:
   size: 10Gi
   # Empty: the default of the cluster.
   storageClass: ""
+  # One volume of all nodes for large artifacts of codeQ's results. Several nodes need a class with ReadWriteMany.
+  artifacts:
+    enabled: false
+    size: 1Gi
+    storageClass: ""
 
 # Half of the memory limit is for live jobs. A limit for the processor would only delay answers.
 resources:
@@ -44,7 +67,31 @@ resources:
 
 nodeSelector: {}
 tolerations: []
+affinity: {}
 podAnnotations: {}
+extraEnv: []
+extraEnvFrom: []
+extraVolumes: []
+extraVolumeMounts: []
+
+# Corvo does not call Kubernetes. Without `create` and `name`: the default account of the namespace.
+serviceAccount:
+  create: false
+  name: ""
+
+podSecurityContext:
+  runAsNonRoot: true
+  runAsUser: 10001
+  runAsGroup: 10001
+  fsGroup: 10001
+  fsGroupChangePolicy: OnRootMismatch
+  seccompProfile:
+    type: RuntimeDefault
+securityContext:
+  allowPrivilegeEscalation: false
+  readOnlyRootFilesystem: true
+  capabilities:
+    drop: [ALL]
 
 # Domain of the Kubernetes cluster.
 clusterDomain: cluster.local
@@ -60,3 +107,9 @@ secrets:
   identityServiceApiKey: ""
 # Accepted, without effect: Corvo stores everything itself.
 kvrocks: {}
+# Accepted, without effect: the nodes vote, so their number is fixed.
+autoscaling: {}
+# The same as `replicas`, and wins unless it is 0.
+replicaCount: 0
+# In addition to `image.pullSecrets`.
+imagePullSecrets: []

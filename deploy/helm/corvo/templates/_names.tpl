@@ -1,7 +1,21 @@
 {{/* Name of all objects. Kubernetes adds up to 11 characters to that of a StatefulSet, and labels have at most 63. */}}
 {{- define "corvo.name" -}}
-{{- $name := ternary .Release.Name (printf "%s-corvo" .Release.Name) (contains "corvo" .Release.Name) -}}
-{{- $name | trunc 52 | trimSuffix "-" -}}
+{{- $app := .Values.nameOverride | default "corvo" -}}
+{{- $name := ternary .Release.Name (printf "%s-%s" .Release.Name $app) (contains $app .Release.Name) -}}
+{{- .Values.fullnameOverride | default $name | trunc 52 | trimSuffix "-" -}}
+{{- end }}
+
+{{- define "corvo.replicas" -}}
+{{- .Values.replicaCount | default .Values.replicas -}}
+{{- end }}
+
+{{- define "corvo.servicePort" -}}
+{{- .Values.service.port | default .Values.port -}}
+{{- end }}
+
+{{/* Empty: the default of the namespace. */}}
+{{- define "corvo.serviceAccount" -}}
+{{- .Values.serviceAccount.name | default (ternary (include "corvo.name" .) "" .Values.serviceAccount.create) -}}
 {{- end }}
 
 {{- define "corvo.secret" -}}

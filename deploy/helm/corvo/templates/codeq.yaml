@@ -23,3 +23,23 @@ type: Opaque
 stringData:
   hmac-secret: {{ .Values.secrets.webhookHmacSecret | quote }}
 {{- end }}
+{{- if .Values.persistence.artifacts.enabled }}
+---
+apiVersion: v1
+kind: PersistentVolumeClaim
+metadata:
+  name: {{ include "corvo.name" . }}-artifacts
+  labels:
+    {{- include "corvo.labels" . | nindent 4 }}
+  annotations:
+    # Like the volumes of the nodes, whose results name these files.
+    helm.sh/resource-policy: keep
+spec:
+  accessModes: [{{ ternary "ReadWriteMany" "ReadWriteOnce" (gt (int (include "corvo.replicas" .)) 1) }}]
+  {{- with .Values.persistence.artifacts.storageClass }}
+  storageClassName: {{ . }}
+  {{- end }}
+  resources:
+    requests:
+      storage: {{ .Values.persistence.artifacts.size }}
+{{- end }}

@@ -6,11 +6,12 @@ metadata:
   labels:
     {{- include "corvo.labels" . | nindent 4 }}
 spec:
+  type: {{ .Values.service.type }}
   selector:
     {{- include "corvo.selector" . | nindent 4 }}
   ports:
     - name: http
-      port: {{ .Values.port }}
+      port: {{ include "corvo.servicePort" . }}
       targetPort: http
     {{- if .Values.config }}
     - name: codeq-workers

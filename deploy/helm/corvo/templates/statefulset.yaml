@@ -7,7 +7,7 @@ metadata:
   labels:
     {{- include "corvo.labels" . | nindent 4 }}
 spec:
-  replicas: {{ .Values.replicas }}
+  replicas: {{ include "corvo.replicas" . }}
   minReadySeconds: 5
   serviceName: {{ include "corvo.name" . }}-peers
   # All nodes start at once, because none is ready alone. An upgrade still replaces one after the other.
@@ -19,7 +19,12 @@ spec:
     metadata:
       labels:
         {{- include "corvo.selector" . | nindent 8 }}
-      {{- with .Values.podAnnotations }}
+      {{- $annotations := deepCopy .Values.podAnnotations }}
+      {{- if or .Values.config .Values.secrets.enabled }}
+      {{- /* Nodes read these settings at their start, so a change has to replace them. */}}
+      {{- $_ := set $annotations "checksum/codeq" (list .Values.config .Values.secrets | toJson | sha256sum) }}
+      {{- end }}
+      {{- with $annotations }}
       annotations:
         {{- toYaml . | nindent 8 }}
       {{- end }}
@@ -27,16 +32,13 @@ spec:
       # Kubernetes would set CORVO_PORT and others, which look like settings.
       enableServiceLinks: false
       automountServiceAccountToken: false
+      {{- with include "corvo.serviceAccount" . }}
+      serviceAccountName: {{ . }}
+      {{- end }}
       terminationGracePeriodSeconds: 30
       securityContext:
-        runAsNonRoot: true
-        runAsUser: 10001
-        runAsGroup: 10001
-        fsGroup: 10001
-        fsGroupChangePolicy: OnRootMismatch
-        seccompProfile:
-          type: RuntimeDefault
-      {{- with .Values.image.pullSecrets }}
+        {{- toYaml .Values.podSecurityContext | nindent 8 }}
+      {{- with concat .Values.image.pullSecrets .Values.imagePullSecrets }}
       imagePullSecrets:
         {{- toYaml . | nindent 8 }}
       {{- end }}
@@ -55,6 +57,10 @@ spec:
       tolerations:
         {{- toYaml . | nindent 8 }}
       {{- end }}
+      {{- with .Values.affinity }}
+      affinity:
+        {{- toYaml . | nindent 8 }}
+      {{- end }}
       containers:
         - name: corvo
           image: "{{ .Values.image.repository }}:{{ .Values.image.tag | default .Chart.AppVersion }}"
@@ -67,10 +73,10 @@ spec:
             - --advertise={{ $scheme }}://{{ $node }}:{{ .Values.port }}
             - --raft-bind=:{{ .Values.peerPort }}
             - --raft-advertise={{ $node }}:{{ .Values.peerPort }}
-            {{- if gt (int .Values.replicas) 1 }}
+            {{- if gt (int (include "corvo.replicas" .)) 1 }}
             - --discover=dns
             - --discover-dns-name={{ include "corvo.peers" . }}
-            - --expect={{ .Values.replicas }}
+            - --expect={{ include "corvo.replicas" . }}
             {{- end }}
             {{- if .Values.tls.secretName }}
             - --tls-cert=/tls/tls.crt
@@ -110,6 +116,17 @@ spec:
                   name: {{ include "corvo.name" . }}-callbacks
                   key: hmac-secret
             {{- end }}
+            {{- if .Values.persistence.artifacts.enabled }}
+            - name: LOCAL_ARTIFACTS_DIR
+              value: /artifacts
+            {{- end }}
+            {{- with .Values.extraEnv }}
+            {{- toYaml . | nindent 12 }}
+            {{- end }}
+          {{- with .Values.extraEnvFrom }}
+          envFrom:
+            {{- toYaml . | nindent 12 }}
+          {{- end }}
           ports:
             - name: http
               containerPort: {{ .Values.port }}
@@ -135,10 +152,7 @@ spec:
               # Until no service sends new connections here.
               exec: { command: ["sleep", "3"] }
           securityContext:
-            allowPrivilegeEscalation: false
-            readOnlyRootFilesystem: true
-            capabilities:
-              drop: [ALL]
+            {{- toYaml .Values.securityContext | nindent 12 }}
           resources:
             {{- toYaml .Values.resources | nindent 12 }}
           volumeMounts:
@@ -156,6 +170,13 @@ spec:
               mountPath: /codeq
               readOnly: true
             {{- end }}
+            {{- if .Values.persistence.artifacts.enabled }}
+            - name: artifacts
+              mountPath: /artifacts
+            {{- end }}
+            {{- with .Values.extraVolumeMounts }}
+            {{- toYaml . | nindent 12 }}
+            {{- end }}
       volumes:
         - name: tmp
           emptyDir: {}
@@ -168,6 +189,14 @@ spec:
         - name: codeq
           secret:
             secretName: {{ include "corvo.name" . }}-codeq
+        {{- end }}
+        {{- if .Values.persistence.artifacts.enabled }}
+        - name: artifacts
+          persistentVolumeClaim:
+            claimName: {{ include "corvo.name" . }}-artifacts
+        {{- end }}
+        {{- with .Values.extraVolumes }}
+        {{- toYaml . | nindent 8 }}
         {{- end }}
   volumeClaimTemplates:
     - metadata:
