@@ -67,3 +67,40 @@ test("the streams have codeQ's ports, others, or none", () => {
   expect(of({}, 0)).toEqual([undefined, undefined]);
   expect(of({ WORKER_STREAM_ADDR: ":7001", PRODUCER_STREAM_ADDR: "off" })).toEqual([7001, undefined]);
 });
+
+test("the settings of a cluster become flags: one node founds it, the others join their peers", () => {
+  const text = `
+port: 8181
+raft:
+  enabled: true
+  bindAddr: ":7000"
+  peers: {a: "a.local:7000", b: "b.local:7000", c: "c.local:7000"}
+  peerHTTPAddrs: {a: "https://a.example"}
+  electionMS: 500
+`;
+  const own = { bind: ":8181", "raft-bind": ":7000" };
+  const founder = withFile(text, { RAFT_SELF_ID: "a", RAFT_BOOTSTRAP: "1" });
+  expect(Object.fromEntries(founder.flags)).toEqual({
+    ...own,
+    ...{ "node-id": "a", "raft-advertise": "a.local:7000", advertise: "https://a.example" },
+  });
+  expect(founder.notices).toEqual([expect.stringContaining("raft.electionMS has no effect")]);
+  expect(Object.fromEntries(withFile(text, { RAFT_SELF_ID: "b" }).flags)).toEqual({
+    ...own,
+    ...{ "node-id": "b", "raft-advertise": "b.local:7000" },
+    ...{ bootstrap: "false", join: "https://a.example,http://c.local:8181" },
+  });
+  expect([...withFile(text, { RAFT_ENABLED: "false" }).flags.keys()]).toEqual(["bind"]);
+});
+
+test("traces go to the port of the collector for HTTP, with codeQ's name and ratio", () => {
+  expect(readCodeqSettings({ TRACING_ENABLED: "true" }).flags.size).toBe(0);
+  const { flags, settings, notices } = withFile("{tracingEnabled: true, tracingSampleRatio: 0.25}", {
+    TRACING_OTLP_ENDPOINT: "collector:4317",
+    TRACING_OTLP_INSECURE: "yes",
+  });
+  expect(flags.get("otel-endpoint")).toBe("http://collector:4318");
+  expect(notices).toEqual([expect.stringContaining("http://collector:4318")]);
+  expect(settings.tracingVariables).toMatchObject({ OTEL_SERVICE_NAME: "codeq", OTEL_TRACES_SAMPLER_ARG: "0.25" });
+  expect(withFile("tracingEnabled: true").flags.get("otel-endpoint")).toBe("https://localhost:4318");
+});

@@ -1,5 +1,7 @@
 import { existsSync, readFileSync } from "node:fs";
 import { parse as parseYaml } from "yaml";
+import { Given } from "./given.js";
+import { flagsOf, tracingVariables } from "./read-flags.js";
 import { type Providers, readProviders } from "./read-providers.js";
 import {
   type BackoffPolicy,
@@ -43,6 +45,18 @@ const names: Readonly<Record<string, readonly string[]>> = {
   resultWebhookBaseBackoffSeconds: ["RESULT_WEBHOOK_BASE_BACKOFF_SECONDS"],
   resultWebhookMaxBackoffSeconds: ["RESULT_WEBHOOK_MAX_BACKOFF_SECONDS"],
   localArtifactsDir: ["LOCAL_ARTIFACTS_DIR"],
+  attemptCounting: ["ATTEMPT_COUNTING"],
+  tracingEnabled: ["TRACING_ENABLED"],
+  tracingServiceName: ["TRACING_SERVICE_NAME"],
+  tracingOtlpEndpoint: ["TRACING_OTLP_ENDPOINT"],
+  tracingOtlpInsecure: ["TRACING_OTLP_INSECURE"],
+  tracingSampleRatio: ["TRACING_SAMPLE_RATIO"],
+  "raft.enabled": ["RAFT_ENABLED"],
+  "raft.selfId": ["RAFT_SELF_ID"],
+  "raft.bindAddr": ["RAFT_BIND_ADDR"],
+  "raft.bootstrap": ["RAFT_BOOTSTRAP"],
+  "raft.peers": ["RAFT_PEERS"],
+  "raft.peerHTTPAddrs": ["RAFT_PEER_HTTP_ADDRS"],
   tenancy: [],
   rateLimit: [],
 };
@@ -55,15 +69,22 @@ const ignored: Readonly<Record<string, readonly [variable: string, why: string]>
   persistenceConfig: ["PERSISTENCE_CONFIG", "use --data-dir"],
   sharding: ["", "Corvo needs no shards"],
   cluster: ["CLUSTER_ENABLED", "use --join and the other settings of a cluster"],
-  raft: ["RAFT_ENABLED", "use --join and the other settings of a cluster"],
-  tracingEnabled: ["TRACING_ENABLED", "use --otel-endpoint with a collector that speaks OTLP over HTTP"],
-  attemptCounting: ["", "each delivery counts once"],
+  "raft.heartbeatMS": ["RAFT_HEARTBEAT_MS", "Corvo has its own timing"],
+  "raft.electionMS": ["RAFT_ELECTION_MS", "Corvo has its own timing"],
+  "raft.leaderLeaseMS": ["RAFT_LEADER_LEASE_MS", "Corvo has its own timing"],
+  "raft.commitMS": ["RAFT_COMMIT_MS", "Corvo has its own timing"],
+  "raft.applyTimeoutSeconds": ["RAFT_APPLY_TIMEOUT_SECONDS", "Corvo has its own timing"],
+  subscriptionCleanupIntervalSeconds: ["SUBSCRIPTION_CLEANUP_INTERVAL_SECONDS", "subscriptions end at their time"],
   timezone: ["TIMEZONE", "times are in UTC"],
   requeueInspectLimit: ["REQUEUE_INSPECT_LIMIT", "delayed tasks return at their time"],
 };
 
 /** Many programs have these variables. They count only beside one that is codeQ's alone. */
-const common = new Set(["PORT", "ENV", "LOG_LEVEL", "LOG_FORMAT", "TIMEZONE"]);
+const common = new Set(["PORT", "ENV", "LOG_LEVEL", "LOG_FORMAT", "TIMEZONE", ...variablesOf("tracing")]);
+
+function variablesOf(prefix: string): string[] {
+  return Object.entries(names).flatMap(([name, variables]) => (name.startsWith(prefix) ? variables : []));
+}
 
 export interface CodeqFound {
   settings: CodeqSettings;
@@ -81,11 +102,11 @@ export function readCodeqSettings(env: Environment): CodeqFound {
   const isUsed = ["CODEQ_CONFIG_PATH", ...variables].some((name) => !common.has(name) && (env[name] ?? "") !== "");
   if (!isUsed) return { settings: codeqDefaults, flags: new Map(), notices: [] };
   const file = readFile(env.CODEQ_CONFIG_PATH);
-  const given = new Given(file, env);
+  const given = new Given(file, env, names);
   const notices = Object.entries(ignored)
-    .filter(([key, [variable]]) => file[key] !== undefined || (env[variable] ?? "") !== "")
+    .filter(([key, [variable]]) => given.inFile(key) !== undefined || (env[variable] ?? "") !== "")
     .map(([key, [, why]]) => `codeQ's setting ${key} has no effect: ${why}`);
-  return { settings: settingsOf(given, notices), flags: flagsOf(given), notices };
+  return { settings: settingsOf(given, notices), flags: flagsOf(given, notices), notices };
 }
 
 function settingsOf(given: Given, notices: string[]): CodeqSettings {
@@ -97,12 +118,13 @@ function settingsOf(given: Given, notices: string[]): CodeqSettings {
   return {
     ...codeqDefaults,
     ...providers,
-    allowProducerAsWorker: ["true", "1", "yes"].includes(given.text("allowProducerAsWorker")),
+    allowProducerAsWorker: given.isOn("allowProducerAsWorker"),
     isDevelopment: given.text("env") === "dev",
     tenancy: tenancy === "strict" || tenancy === "off" ? tenancy : "claims",
     allowedClockSkewMs: skewSeconds * 1000,
     defaultLeaseSeconds: seconds("defaultLeaseSeconds"),
     maxAttemptsDefault: seconds("maxAttemptsDefault"),
+    attemptCounting: given.text("attemptCounting") === "codeq" ? "codeq" : "deliveries",
     backoffPolicy: ["fixed", "linear", "exponential", "exp_equal_jitter"].includes(policy) ? policy : "exp_full_jitter",
     backoffBaseSeconds: seconds("backoffBaseSeconds"),
     backoffMaxSeconds: seconds("backoffMaxSeconds"),
@@ -115,6 +137,7 @@ function settingsOf(given: Given, notices: string[]): CodeqSettings {
     rateLimit: rateLimits(given.value("rateLimit")),
     workerStream: address(given.text("workerStreamAddr")),
     producerStream: address(given.text("producerStreamAddr")),
+    tracingVariables: tracingVariables(given),
   };
 }
 
@@ -129,17 +152,6 @@ function rateLimits(value: unknown): CodeqSettings["rateLimit"] {
     webhook: bucket("webhook"),
     admin: bucket("admin"),
   };
-}
-
-function flagsOf(given: Given): Map<string, string> {
-  const flags = new Map<string, string>();
-  const port = given.positive("port", 0);
-  if (port > 0) flags.set("bind", `:${port}`);
-  const level = given.text("logLevel").toLowerCase();
-  if (["debug", "info", "warn", "error"].includes(level)) flags.set("log-level", level);
-  const format = given.text("logFormat").toLowerCase();
-  if (format === "json" || format === "text") flags.set("log-format", format);
-  return flags;
 }
 
 const closed: StreamAddress = { host: "", port: 0, required: false };
@@ -167,29 +179,6 @@ export function withStreams(settings: CodeqSettings, { host, port }: { host: str
     workerStream: stream(settings.workerStream, 9091),
     producerStream: stream(settings.producerStream, 9092),
   };
-}
-
-/** Values by codeQ's names. */
-class Given {
-  constructor(
-    private readonly file: Readonly<Record<string, unknown>>,
-    private readonly env: Environment,
-  ) {}
-
-  value(name: string): unknown {
-    const variable = names[name]?.find((one) => (this.env[one] ?? "") !== "");
-    return variable === undefined ? this.file[name] : this.env[variable];
-  }
-
-  text(name: string): string {
-    const value = this.value(name);
-    return value === undefined || value === null || typeof value === "object" ? "" : String(value).trim();
-  }
-
-  positive(name: string, otherwise: number): number {
-    const value = Number(this.text(name));
-    return Number.isInteger(value) && value > 0 ? value : otherwise;
-  }
 }
 
 function readFile(path: string | undefined): Record<string, unknown> {

@@ -40,6 +40,8 @@ export interface CodeqSettings {
   allowedClockSkewMs: number;
   defaultLeaseSeconds: number;
   maxAttemptsDefault: number;
+  /** `codeq`: a NACK or an expired lease counts as an attempt, in addition to its delivery. */
+  attemptCounting: "deliveries" | "codeq";
   backoffPolicy: BackoffPolicy;
   backoffBaseSeconds: number;
   backoffMaxSeconds: number;
@@ -54,6 +56,8 @@ export interface CodeqSettings {
   /** Undefined: closed. */
   workerStream: StreamAddress | undefined;
   producerStream: StreamAddress | undefined;
+  /** Its settings for traces as OpenTelemetry's environment variables. */
+  tracingVariables: Readonly<Record<string, string>>;
 }
 
 const unlimited: BucketSettings = { requestsPerMinute: 0, burstSize: 0 };
@@ -68,6 +72,7 @@ export const codeqDefaults: CodeqSettings = {
   allowedClockSkewMs: 60_000,
   defaultLeaseSeconds: 300,
   maxAttemptsDefault: 5,
+  attemptCounting: "deliveries",
   backoffPolicy: "exp_full_jitter",
   backoffBaseSeconds: 5,
   backoffMaxSeconds: 900,
@@ -80,4 +85,5 @@ export const codeqDefaults: CodeqSettings = {
   rateLimit: { producer: unlimited, worker: unlimited, webhook: unlimited, admin: unlimited },
   workerStream: undefined,
   producerStream: undefined,
+  tracingVariables: {},
 };

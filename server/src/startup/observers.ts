@@ -34,7 +34,8 @@ export async function observe(group: Group): Promise<Observers> {
   moneyMetrics(metrics.registry, replica);
   if (group.membership) clusterMetrics(metrics.registry, group.membership, group);
   const { otelEndpoint: endpoint } = options;
-  const traces = endpoint === undefined ? undefined : await Tracing.start({ endpoint }, log);
+  const defaults = options.codeq.tracingVariables;
+  const traces = endpoint === undefined ? undefined : await Tracing.start({ endpoint, defaults }, log);
   for (const [number, shard] of group.shards.entries())
     shard.replica.onApplied = (index, commands, waitedMs, applyMs) => {
       metrics.entryApplied(waitedMs, applyMs);
