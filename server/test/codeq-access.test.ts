@@ -20,10 +20,14 @@ test("subscribers learn of the first task of a command, and of nobody else's", a
   expect([status, json]).toEqual([200, { subscriptionId: expect.any(String), expiresAt: expect.any(String) }]);
   for (let i = 0; i < 2; i++) await subscribe("worker", { deliveryMode: "group", groupId: "g" });
   await subscribe("worker-of-acme");
+  await subscribe("worker", { eventTypes: ["Last"] });
   await producer.add("news");
+  await receiver.until((received) => received.length >= 2);
+  // A queue that has a task already is no news. A notification of it would be sent before that of the last one.
   await producer.add("news");
-  const told = await receiver.until((received) => received.length === 2);
-  expect(told.map((one) => one.json)).toEqual(
+  await producer.add("last");
+  const told = await receiver.until((received) => received.some(({ json }) => json.eventType === "Last"));
+  expect(told.slice(0, -1).map((one) => one.json)).toEqual(
     Array(2).fill({
       eventType: "News",
       available: true,
@@ -143,12 +147,31 @@ describe("administrators", () => {
     expect((await admin.get("admin/topics/orders")).json).toEqual({ error: 'queue topic "default.orders" not found' });
   });
 
-  test("scrape codeQ's metrics without a credential", async () => {
-    await producer.add("GENERATE_MASTER");
-    const { text } = await server.rest.get("/metrics");
-    expect(text).toContain('codeq_queue_depth{command="GENERATE_MASTER",queue="ready"} 1');
-    expect(text).toContain('codeq_task_created_total{command="GENERATE_MASTER"} 1');
-    expect(text).toContain('codeq_dlq_depth{command="GENERATE_CREATIVE"} 0');
+  test("scrape all of codeQ's metrics without a credential", async () => {
+    const receiver = await new Receiver().start();
+    const command = "GENERATE_MASTER";
+    await worker.post("workers/subscriptions", { callbackUrl: receiver.url, eventTypes: [command] });
+    await producer.add(command, { webhook: receiver.url });
+    await producer.add(command);
+    await worker.post(`tasks/${await worker.take(command)}/result`, { status: "COMPLETED", result: {} });
+    const lines = async () => (await server.rest.get("/metrics")).text.replaceAll(command, "M").split("\n");
+    await expect
+      .poll(lines)
+      .toEqual(
+        expect.arrayContaining([
+          'codeq_task_created_total{command="M"} 2',
+          'codeq_task_claimed_total{command="M"} 1',
+          'codeq_task_completed_total{command="M",status="COMPLETED"} 1',
+          'codeq_task_processing_latency_seconds_bucket{command="M",status="COMPLETED",le="3600"} 1',
+          'codeq_task_processing_latency_seconds_count{command="M",status="COMPLETED"} 1',
+          'codeq_webhook_deliveries_total{kind="queue_ready",command="M",outcome="success"} 1',
+          'codeq_webhook_deliveries_total{kind="task_result",command="M",outcome="success"} 1',
+          'codeq_queue_depth{command="M",queue="ready"} 1',
+          'codeq_dlq_depth{command="GENERATE_CREATIVE"} 0',
+          'codeq_subscriptions_active{command="M"} 1',
+        ]),
+      );
+    await receiver.stop();
   });
 
   test("and everybody else see who leads", async () => {

@@ -4,7 +4,7 @@ import { exportJWK, generateKeyPair, type JWTPayload, SignJWT } from "jose";
 import { expect, test } from "vitest";
 import { withVirtualClock } from "../src/index.js";
 import { cleanUps } from "./clean-up.js";
-import { serveCodeq, testTokens } from "./codeq-server.js";
+import { devToken, serveCodeq, testTokens } from "./codeq-server.js";
 import { Receiver } from "./receiver.js";
 
 /** An identity service that publishes its key and signs tokens. */
@@ -33,7 +33,7 @@ test("a task passes from a producer of one issuer to a worker of another", async
   const ofWorker = { aud: "codeq-worker", scope: "codeq:claim codeq:result", eventTypes: ["GENERATE_MASTER"] };
   const producer = server.as(await people.sign({}));
   const worker = server.as(await machines.sign(ofWorker));
-  const claim = worker.post("tasks/claim", { commands: ["GENERATE_MASTER"], waitSeconds: 10 });
+  const claim = worker.post("tasks/claim", { commands: ["GENERATE_MASTER"], waitSeconds: 30 });
   const id = await producer.add("GENERATE_MASTER");
   expect((await claim).json).toMatchObject({ id, workerId: "machines" });
   expect((await worker.post(`tasks/${id}/nack`)).json).toEqual({ error: "missing scope" });
@@ -66,17 +66,35 @@ test("time decides: a task for later is delivered then, and a lease that expires
   await receiver.until((received) => received.length === 1);
   expect(receiver.received[0].json).toMatchObject({ taskId: id, status: "FAILED", error: "LEASE_EXPIRED" });
   expect((await producer.get(`tasks/${id}`)).json).toMatchObject({ status: "FAILED", lastKnownLocation: "DLQ_SET" });
+  expect((await server.rest.get("/metrics")).text).toContain('codeq_lease_expired_total{command="later"} 1');
   await receiver.stop();
 });
 
-test("workers with one token get each task once, and none of their results is refused", async () => {
-  const server = await serveCodeq();
-  const worker = server.as("worker");
+test("load tests with one token for all roles get each task once, and none of their results is refused", async () => {
+  const client = (await serveCodeq(devToken)).as("dev-token");
   const cycle = async (_: unknown, i: number): Promise<string> => {
-    await server.as("producer").add("shared", { priority: i % 11 });
-    const id = await worker.take("shared");
-    expect((await worker.post(`tasks/${id}/result`, { status: "COMPLETED", result: {} })).status).toBe(200);
+    await client.add("shared", { priority: i % 11 });
+    const id = await client.take("shared");
+    expect((await client.post(`tasks/${id}/result`, { status: "COMPLETED", result: {} })).status).toBe(200);
+    expect((await client.get("admin/queues/shared")).status).toBe(200);
     return id;
   };
   expect(new Set(await Promise.all(Array.from({ length: 100 }, cycle))).size).toBe(100);
+});
+
+test("with `attemptCounting: codeq`, a NACK and an expired lease count as attempts, too", async () => {
+  const settings = { ...testTokens, ATTEMPT_COUNTING: "codeq", BACKOFF_POLICY: "linear" };
+  const server = await serveCodeq(settings, {}, undefined, withVirtualClock);
+  const worker = server.as("worker");
+  const id = await server.as("producer").add("twice");
+  const claim = async () => {
+    await server.rest.post("dev/clock", { duration_ms: 3_600_000, settle: false });
+    return (await worker.post("tasks/claim", { commands: ["twice"] })).json;
+  };
+  expect(await claim()).toMatchObject({ attempts: 1, maxAttempts: 5 });
+  expect(await claim()).toMatchObject({ attempts: 3 });
+  expect((await worker.post(`tasks/${id}/nack`, {})).json).toEqual({ status: "requeued", delaySeconds: 3 * 5 });
+  expect(await claim()).toMatchObject({ attempts: 5 });
+  expect((await worker.post(`tasks/${id}/nack`, {})).json.status).toBe("dlq");
+  expect((await worker.get(`tasks/${id}`)).json).toMatchObject({ attempts: 6, maxAttempts: 5, error: "MAX_ATTEMPTS" });
 });

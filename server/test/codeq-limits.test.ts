@@ -1,19 +1,15 @@
 import { readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import type { Call, MessageSink, RpcError } from "@corvo/transport";
-import { afterEach, expect, test, vi } from "vitest";
+import { expect, test } from "vitest";
 import { storeArtifacts } from "../src/codeq/artifacts.js";
-import { workerStream } from "../src/codeq/streams/worker.js";
-import type { Group } from "../src/group.js";
+import { withVirtualClock } from "../src/index.js";
 import { serveCodeq, testTokens } from "./codeq-server.js";
 import { temporaryDirectory } from "./harness.js";
-
-afterEach(() => vi.useRealTimers());
 
 test("each valid token has a bucket of its own, and others have none", async () => {
   const CODEQ_CONFIG_PATH = join(temporaryDirectory(), "codeq.yaml");
   writeFileSync(CODEQ_CONFIG_PATH, "rateLimit: { producer: { requestsPerMinute: 1, burstSize: 2 } }");
-  const server = await serveCodeq({ ...testTokens, CODEQ_CONFIG_PATH });
+  const server = await serveCodeq({ ...testTokens, CODEQ_CONFIG_PATH }, {}, undefined, withVirtualClock);
   const add = (token: string) => server.as(token).post("tasks", { command: "limited", payload: 1 });
   for (let i = 0; i < 5; i++) expect((await add("invented")).status).toBe(401);
   expect([(await add("producer")).status, (await add("producer")).status]).toEqual([202, 202]);
@@ -23,7 +19,7 @@ test("each valid token has a bucket of its own, and others have none", async () 
     429,
     { error: "rate limit exceeded", scope: "producer", operation: "create_task", retryAfterSeconds: seconds },
   ]);
-  expect(seconds).toBeGreaterThan(50);
+  expect(seconds).toBe(60);
   expect((await add("producer-of-acme")).status).toBe(202);
   const { text } = await server.rest.get("/metrics");
   expect(text).toContain('codeq_rate_limit_hits_total{scope="producer",operation="create_task"} 1');
@@ -45,23 +41,6 @@ test("a result has at most 100 artifacts, because each one is a file", async () 
   await expect(storeArtifacts({ localArtifactsDir }, "task", files)).rejects.toThrow("more than 100 artifacts");
   expect(readdirSync(localArtifactsDir)).toEqual([]);
   expect(await storeArtifacts({ localArtifactsDir }, "task", files.slice(1))).toHaveLength(100);
-});
-
-test("the first event of a stream is short: nobody knows yet who sends it", () => {
-  vi.useFakeTimers();
-  const stream = workerStream({} as Group).open({ onAbort() {} } as unknown as Call, {} as MessageSink);
-  expect(() => stream.message(new Uint8Array(65_537))).toThrow("the first event is longer than 65536 bytes");
-});
-
-test("a stream that does not say who it is ends", () => {
-  vi.useFakeTimers();
-  const ends: (RpcError | undefined)[] = [];
-  const out = { send() {}, end: (why?: RpcError) => void ends.push(why) } as unknown as MessageSink;
-  workerStream({} as Group).open({ onAbort() {} } as unknown as Call, out);
-  vi.advanceTimersByTime(9_999);
-  expect(ends).toEqual([]);
-  vi.advanceTimersByTime(1);
-  expect(ends[0]?.reason).toBe("UNAUTHENTICATED");
 });
 
 test("a long request keeps all that it says", async () => {

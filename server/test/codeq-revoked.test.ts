@@ -1,5 +1,3 @@
-import { once } from "node:events";
-import { type AddressInfo, createServer } from "node:net";
 import type { MessageInitShape } from "@bufbuild/protobuf";
 import { Code, createClient } from "@connectrpc/connect";
 import { createGrpcTransport, Http2SessionManager } from "@connectrpc/connect-node";
@@ -15,16 +13,11 @@ let server: CodeqServer;
 let url: string;
 
 beforeAll(async () => {
-  const free = createServer().listen(0, "127.0.0.1");
-  await once(free, "listening");
-  const { port } = free.address() as AddressInfo;
-  free.close();
-  await once(free, "close");
   server = await serveCodeq(
-    { WORKER_STREAM_ADDR: `127.0.0.1:${port}`, PRODUCER_STREAM_ADDR: "off" },
+    { WORKER_STREAM_ADDR: "127.0.0.1:0", PRODUCER_STREAM_ADDR: "off" },
     { "admin-password": admin["x-api-key"] },
   );
-  url = `http://127.0.0.1:${port}`;
+  url = `http://127.0.0.1:${server.streamPorts[0]}`;
 });
 
 async function newKey(role: string): Promise<{ key: string; revoke: () => Promise<unknown> }> {

@@ -34,6 +34,13 @@ export const testTokens = {
   }),
 };
 
+/** One token for producers, workers and administrators, as in codeQ's development stack. */
+export const devToken = {
+  PRODUCER_AUTH_PROVIDER: "static",
+  PRODUCER_AUTH_CONFIG: JSON.stringify({ token: "dev-token", raw: { tid: "dev-tenant", role: "ADMIN" } }),
+  ALLOW_PRODUCER_AS_WORKER: "true",
+};
+
 /** Calls the API of codeQ as one of its clients. */
 export class CodeqClient {
   constructor(
@@ -69,6 +76,10 @@ export interface CodeqServer {
   dir: string;
   rest: Rest;
   as(token: string): CodeqClient;
+  /** Of the streams, if the settings open them. */
+  streamPorts: number[];
+  /** The number of claims that wait for a task. */
+  waitingClaims(): Promise<number>;
   stop(): Promise<void>;
 }
 
@@ -81,7 +92,11 @@ export async function serveCodeq(
 ): Promise<CodeqServer> {
   const given = { bind: "127.0.0.1:0", "data-dir": dir, ...smallFiles, "webhook-allow-private": "true" };
   const silent = (): void => {};
-  const log = { debug: silent, info: silent, warn: silent, error: silent };
+  const streamPorts: number[] = [];
+  const debug = (message: string, fields?: Record<string, unknown>): void => {
+    if (message.includes("codeQ's streams")) streamPorts.push(Number(fields?.port));
+  };
+  const log = { debug, info: silent, warn: silent, error: silent };
   const server = await startServer(change(resolveServerOptions({ ...given, ...flags }, env)), log);
   const { port } = server.address;
   const rest = new Rest(port);
@@ -91,5 +106,8 @@ export async function serveCodeq(
     return (stopped ??= server.stop());
   };
   cleanUps.push(stop);
-  return { url: `http://127.0.0.1:${port}`, port, dir, rest, as: (token) => new CodeqClient(rest, token), stop };
+  const waitingClaims = async (): Promise<number> =>
+    Number(/^corvo_fetch_waiters (\d+)/m.exec((await rest.get("metrics")).text)?.[1]);
+  const as = (token: string): CodeqClient => new CodeqClient(rest, token);
+  return { url: `http://127.0.0.1:${port}`, port, dir, rest, as, streamPorts, waitingClaims, stop };
 }

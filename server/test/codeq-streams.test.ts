@@ -1,19 +1,25 @@
 import type { MessageInitShape } from "@bufbuild/protobuf";
+import { timestampFromDate } from "@bufbuild/protobuf/wkt";
 import { createClient } from "@connectrpc/connect";
 import { createGrpcTransport, Http2SessionManager } from "@connectrpc/connect-node";
 import {
+  type CreateAckBatch,
+  type CreateTaskSchema,
   type ServerEvent as ProducerAnswer,
   type ProducerEventSchema,
   ProducerStream,
 } from "@corvo/gen/producerpb/producer_pb.js";
 import {
+  type ResultAckBatch,
+  type ResultSchema,
+  type TaskBatch,
   type ServerEvent as WorkerAnswer,
   type WorkerEventSchema,
   WorkerStream,
 } from "@corvo/gen/workerpb/worker_pb.js";
 import { beforeAll, expect, test } from "vitest";
 import { cleanUps } from "./clean-up.js";
-import { type CodeqServer, serveCodeq, testTokens } from "./codeq-server.js";
+import { type CodeqServer, devToken, serveCodeq, testTokens } from "./codeq-server.js";
 
 let server: CodeqServer;
 let transport: ReturnType<typeof createGrpcTransport>;
@@ -66,8 +72,8 @@ class Stream<Event, Answer> {
 
 type Init<M extends Parameters<typeof createClient>[0]["methods"][number]["input"]> = MessageInitShape<M>;
 
-const producers = (): Stream<Init<typeof ProducerEventSchema>, ProducerAnswer> => {
-  const client = createClient(ProducerStream, transport);
+const producers = (over = transport): Stream<Init<typeof ProducerEventSchema>, ProducerAnswer> => {
+  const client = createClient(ProducerStream, over);
   return new Stream((events) => client.stream(events));
 };
 const workers = (over = transport): Stream<Init<typeof WorkerEventSchema>, WorkerAnswer> => {
@@ -128,8 +134,9 @@ test("a worker gets a task for each Ready, however long that takes, and ends it 
   expect((await stream.next())?.event).toMatchObject({ case: "helloAck", value: { workerId: "w-7" } });
   stream.send({ event: { case: "ready", value: { commands: ["slow"], leaseSeconds: 60 } } });
   const waiting = stream.next();
-  await new Promise((resolve) => setTimeout(resolve, 100));
+  await expect.poll(server.waitingClaims).toBe(1);
   const id = await server.as("producer").add("slow");
+  expect(await server.waitingClaims()).toBe(0);
   const assigned = (await waiting)?.event;
   expect(assigned).toMatchObject({ case: "task", value: { task: { id, workerId: "w-7", attempts: 1 } } });
   const say = async (event: Init<typeof WorkerEventSchema>["event"]) => {
@@ -157,6 +164,125 @@ test("a worker gets a task for each Ready, however long that takes, and ends it 
   stream.send({ event: { case: "ready", value: { commands: ["never"] } } });
   stream.close();
   expect(await stream.next()).toBeUndefined();
+});
+
+/** Both streams after their Hello. Each function sends an event, and resolves with what the next answer contains. */
+async function sessions(to: CodeqServer, producerToken: string, workerToken: string, workerId = "") {
+  const over = transportTo(to);
+  const [producer, worker] = [producers(over), workers(over)];
+  cleanUps.push(() => [producer.close(), worker.close()]);
+  producer.send({ event: { case: "hello", value: { token: producerToken } } });
+  worker.send({ event: { case: "hello", value: { token: workerToken, workerId } } });
+  await Promise.all([producer.next(), worker.next()]);
+  return {
+    worker,
+    async create(tasks: Init<typeof CreateTaskSchema>[]) {
+      producer.send({ event: { case: "createBatch", value: { tasks } } });
+      return ((await producer.next())!.event.value as CreateAckBatch).acks;
+    },
+    async ready(command: string) {
+      worker.send({ event: { case: "ready", value: { commands: [command], count: 100 } } });
+      return ((await worker.next())!.event.value as TaskBatch).tasks;
+    },
+    /** The errors; empty for a result that was accepted. */
+    async end(results: Init<typeof ResultSchema>[]) {
+      worker.send({ event: { case: "resultBatch", value: { results } } });
+      const { acks } = (await worker.next())!.event.value as ResultAckBatch;
+      expect(acks.map(({ taskId, ok }) => [taskId, ok])).toEqual(
+        results.map((r, i) => [r.taskId, !acks[i].errorMessage]),
+      );
+      return acks.map(({ errorMessage }) => errorMessage);
+    },
+  };
+}
+
+const completed = (taskId: string, result: string | Buffer = "") => ({
+  taskId,
+  status: "COMPLETED",
+  resultJson: Buffer.from(result),
+});
+
+test.each([
+  ["1", "http://127.0.0.1:9/"],
+  ["3", ""],
+])("a batch keeps all that its tasks say, with %s shards", async (shards, webhook) => {
+  const own = await serveCodeq(devToken, { "raft-shards": shards });
+  const { create, ready, end } = await sessions(own, "dev-token", "dev-token", "w");
+  const first = { command: "Größe", priority: 7, webhook, maxAttempts: 2 };
+  const commands = ["größe", "a", "b", "c"];
+  const others = commands.map((command, i) => ({ seq: BigInt(i), command }));
+  const acks = await create([{ ...first, seq: 2n ** 40n, payload: Buffer.from('"ä"') }, ...others]);
+  expect(acks.map(({ seq }) => seq)).toEqual([2n ** 40n, 0n, 1n, 2n, 3n]);
+  const tasks = [];
+  for (const command of commands) tasks.push(...(await ready(command)));
+  expect(tasks.map(({ id }) => id)).toEqual(acks.map(({ taskId }) => taskId));
+  const { leaseUntil, createdAt, updatedAt } = (await own.as("dev-token").get(`tasks/${tasks[0].id}`)).json;
+  const times = {
+    createdAt: timestampFromDate(new Date(createdAt)),
+    updatedAt: timestampFromDate(new Date(updatedAt)),
+  };
+  expect(tasks[0]).toMatchObject({
+    ...first,
+    ...times,
+    leaseUntil,
+    attempts: 1,
+    workerId: "w",
+    tenantId: "dev-tenant",
+  });
+  expect(tasks.slice(0, 2).map(({ payload }) => Buffer.from(payload).toString())).toEqual(['"ä"', "null"]);
+  expect(await end(tasks.map(({ id }, i) => completed(id, i === 0 ? '{"n":1}' : "")))).toEqual(Array(5).fill(""));
+  const resultOf = async ({ id }: { id: string }) => (await own.as("dev-token").get(`tasks/${id}/result`)).json.result;
+  expect((await Promise.all(tasks.map(resultOf))).map(({ result }) => result)).toEqual([{ n: 1 }, {}, {}, {}, {}]);
+  const { text } = await own.rest.get("/metrics");
+  for (const series of ['created_total{command="Größe"}', 'completed_total{command="Größe",status="COMPLETED"}'])
+    expect(text).toContain(`codeq_task_${series} 2`);
+});
+
+test("the tasks of a batch are added or refused one by one, and once for each idempotency key", async () => {
+  const { create, ready } = await sessions(server, "producer", "worker");
+  const task = { command: "mixed" };
+  const keyed = { ...task, idempotencyKey: "mixed" };
+  const [one, same] = await create([keyed, keyed]);
+  expect([same.ok, same.taskId]).toEqual([true, one.taskId]);
+  const wrongs = [{ payload: Buffer.from("{") }, { webhook: "x" }, { command: "a::b" }, { command: "\u0001" }];
+  const errors = [];
+  for (const wrong of wrongs) errors.push((await create([task, { ...task, ...wrong }])).map((ack) => ack.errorMessage));
+  const expected = ["invalid payload", "invalid webhook url", "invalid command", "invalid command"];
+  expect(errors).toEqual(expected.map((error) => ["", error]));
+  const later = await create([
+    { ...task, runAt: { seconds: 4_000_000_000n } },
+    { ...task, delaySeconds: 3600 },
+  ]);
+  expect(later.map(({ ok }) => ok)).toEqual([true, true]);
+  expect(await ready("mixed")).toHaveLength(5);
+});
+
+test("the results of a batch are accepted or refused one by one, and only from the owner", async () => {
+  const { create, ready, end } = await sessions(server, "producer", "worker", "same-name");
+  await create(Array(4).fill({ command: "ends" }));
+  const [a, b, c, d] = (await ready("ends")).map(({ id }) => id);
+  expect(await (await sessions(server, "producer", "worker", "other")).end([completed(a)])).toEqual(["not-owner"]);
+  const foreign = await sessions(server, "producer", "worker-of-acme", "same-name");
+  expect(await foreign.end([completed(a)])).toEqual(["not-found"]);
+  const failed = { taskId: b, status: "FAILED", error: "e" };
+  const late = "not-in-progress";
+  expect(await end([completed(a), completed(a), failed, completed(b), completed("none"), completed(c, "[]")])).toEqual([
+    ...["", late, "", late],
+    ...["not-found", "invalid result_json"],
+  ]);
+  for (const wrong of ["{", Buffer.from('{"a":"\xff"}', "latin1")])
+    expect(await end([completed(c, wrong)])).toEqual(["invalid result_json"]);
+  expect(await end([completed(c, "{"), completed(d)])).toEqual(["invalid result_json", ""]);
+});
+
+test("each waiting slot gets a task, and one that still waits does not keep the server from stopping", async () => {
+  const own = await serveCodeq();
+  const { worker, create } = await sessions(own, "producer", "worker");
+  for (let slot = 0; slot < 4; slot++) worker.send({ event: { case: "ready", value: { commands: ["slots"] } } });
+  await expect.poll(own.waitingClaims).toBe(4);
+  await create(Array(3).fill({ command: "slots" }));
+  for (let slot = 0; slot < 3; slot++) expect((await worker.next())?.event.case).toBe("task");
+  await own.stop();
 });
 
 test("many slots that wait for tasks do not delay the results of others", async () => {

@@ -1,7 +1,8 @@
 import { createHmac } from "node:crypto";
 import { beforeAll, describe, expect, test } from "vitest";
+import { withVirtualClock } from "../src/index.js";
 import { type CodeqClient, type CodeqServer, serveCodeq, testTokens } from "./codeq-server.js";
-import { serve } from "./harness.js";
+import { serve, temporaryDirectory } from "./harness.js";
 import { Receiver } from "./receiver.js";
 
 let server: CodeqServer;
@@ -10,7 +11,7 @@ let worker: CodeqClient;
 let admin: CodeqClient;
 
 beforeAll(async () => {
-  server = await serveCodeq();
+  server = await serveCodeq({ ...testTokens, LOCAL_ARTIFACTS_DIR: temporaryDirectory() });
   [producer, worker, admin] = [server.as("producer"), server.as("worker"), server.as("admin")];
 });
 
@@ -105,15 +106,20 @@ describe("tasks", () => {
     expect((await worker.post("tasks/claim", { commands: ["order"] })).status).toBe(204);
   });
 
-  test("wake a waiting claim, also one for any command", async () => {
-    const waiting = worker.post("tasks/claim", { commands: ["wake"], waitSeconds: 20 });
-    await new Promise((resolve) => setTimeout(resolve, 50));
-    const startMs = performance.now();
+  test("wake a waiting claim at once, not at the end of its wait", async () => {
+    const waiting = worker.post("tasks/claim", { commands: ["wake"], waitSeconds: 30 });
+    await expect.poll(server.waitingClaims).toBe(1);
     const id = await producer.add("WAKE");
+    expect(await server.waitingClaims()).toBe(0);
+    await producer.add("after"); // comes after the claim in the log
+    expect((await producer.get(`tasks/${id}`)).json.status).toBe("IN_PROGRESS");
     expect((await waiting).json.id).toBe(id);
-    expect(performance.now() - startMs).toBeLessThan(19_000); // not by the end of its wait
-    await producer.add("any");
-    expect((await worker.post("tasks/claim", {})).status).toBe(200);
+  });
+
+  test("are found by a claim for any command, also if their command is new", async () => {
+    const waiting = server.as("worker-of-acme").post("tasks/claim", { waitSeconds: 30 });
+    const id = await server.as("producer-of-acme").add("any");
+    expect((await waiting).json.id).toBe(id);
   });
 
   test("have one idempotency key per tenant, whatever became of the first", async () => {
@@ -165,7 +171,7 @@ describe("tasks", () => {
 describe("a worker", () => {
   test("that holds a task can extend its lease, and nobody else can", async () => {
     await producer.add("beat");
-    const id = await worker.take("beat", 5);
+    const id = await worker.take("beat", 600);
     expect((await worker.post(`tasks/${id}/heartbeat`, { extendSeconds: 3000 })).json).toEqual({ ok: true });
     const { leaseUntil } = (await worker.get(`tasks/${id}`)).json;
     expect(Date.parse(leaseUntil) - Date.now()).toBeGreaterThan(2_900_000);
@@ -193,6 +199,8 @@ describe("a worker", () => {
   });
 
   test("refuses a task: it comes later, and at last it is a dead letter with a result", async () => {
+    const still = await serveCodeq(testTokens, {}, undefined, withVirtualClock);
+    const [producer, worker, admin] = [still.as("producer"), still.as("worker"), still.as("admin")];
     const id = await producer.add("nack", { maxAttempts: 2 });
     await worker.take("nack");
     const again = await worker.post(`tasks/${id}/nack`, { delaySeconds: 1, reason: "busy" });
@@ -202,7 +210,8 @@ describe("a worker", () => {
       lastKnownLocation: "DELAYED_ZSET",
     });
     expect((await worker.post(`tasks/${id}/nack`, {})).json).toEqual({ error: "not-owner" });
-    expect((await worker.post("tasks/claim", { commands: ["nack"], waitSeconds: 5 })).json.id).toBe(id);
+    await still.rest.post("dev/clock", { duration_ms: 1000, settle: false });
+    expect(await worker.take("nack")).toBe(id);
     expect((await worker.post(`tasks/${id}/nack`, {})).json).toEqual({ status: "dlq", delaySeconds: 0 });
     const { json } = await producer.get(`tasks/${id}/result`);
     expect(json).toMatchObject({
@@ -224,7 +233,7 @@ describe("a worker", () => {
   test("ends one of two tasks, and only its readers learn of it", async () => {
     const [first, second] = [await producer.add("two"), await producer.add("two")];
     const read = (id: string, seconds: number) => producer.get(`tasks/${id}/result?waitSeconds=${seconds}`);
-    const readers = Promise.all([read(first, 20), read(first, 20)]);
+    const readers = Promise.all([read(first, 60), read(first, 60)]);
     const other = read(second, 1);
     expect(await worker.take("two")).toBe(first);
     await worker.post(`tasks/${first}/result`, { status: "COMPLETED", result: { n: 1 } });
@@ -234,7 +243,7 @@ describe("a worker", () => {
 
   test("ends a task with what it found", async () => {
     const id = await producer.add("end");
-    const reader = producer.get(`tasks/${id}/result?waitSeconds=20`);
+    const reader = producer.get(`tasks/${id}/result?waitSeconds=60`);
     expect((await producer.get(`tasks/${id}/result`)).json).toEqual({ error: "result not found" });
     expect((await producer.get("tasks/none/result?waitSeconds=20")).json).toEqual({ error: "task not found" });
     expect((await producer.get("tasks/none")).json).toEqual({ error: "not found" });
@@ -294,7 +303,7 @@ describe("callbacks", () => {
     await worker.take("call");
     await worker.post(`tasks/${ids[0]}/result`, { status: "COMPLETED", result: { big: 1 } });
     await worker.take("call");
-    await worker.post(`tasks/${ids[1]}/nack`, { reason: "no" });
+    expect((await worker.post(`tasks/${ids[1]}/nack`, { reason: "no" })).json.status).toBe("dlq");
     await receiver.until((received) => received.length === 3);
     const said = receiver.received.map(({ json }) => json);
     expect(said).toContainEqual({

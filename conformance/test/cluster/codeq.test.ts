@@ -5,7 +5,12 @@ import { type ClusterNode, documented, leaderOf, nodesOf, until, voting } from "
 
 beforeEach(cleanUpFromHere);
 
-const settings = { RESULT_WEBHOOK_BASE_BACKOFF_SECONDS: "1", WEBHOOK_HMAC_SECRET: "between us" };
+const settings = {
+  RESULT_WEBHOOK_BASE_BACKOFF_SECONDS: "1",
+  RESULT_WEBHOOK_MAX_BACKOFF_SECONDS: "1",
+  RESULT_WEBHOOK_MAX_ATTEMPTS: "100",
+  WEBHOOK_HMAC_SECRET: "between us",
+};
 
 /** Calls the API of codeQ on one node. */
 async function codeq(node: ClusterNode, method: string, path: string, body?: unknown) {
@@ -15,10 +20,31 @@ async function codeq(node: ClusterNode, method: string, path: string, body?: unk
   return { status: response.status, json: text === "" ? undefined : JSON.parse(text) };
 }
 
-test("codeQ's clients can use any node, and the next leader delivers the callbacks of a killed one", async () => {
-  const nodes = await nodesOf(documented.map((command) => `${command} --webhook-allow-private`));
-  await nodes[0].start(settings);
-  await Promise.all(nodes.slice(1).map((node) => node.start(settings)));
+/** Three nodes that have nothing but codeQ's settings for a cluster. */
+async function startWithSettingsOfCodeq(): Promise<ClusterNode[]> {
+  const nodes = await nodesOf(documented);
+  const idOf = (node: ClusterNode): string => `node-${nodes.indexOf(node) + 1}`;
+  const peers = new Map(nodes.map((node) => [node, `127.0.0.1${/--raft-bind (\S+)/.exec(node.command)![1]}`]));
+  const start = (node: ClusterNode): Promise<void> => {
+    node.command = `bin/corvo server --data-dir ${idOf(node)} --webhook-allow-private`;
+    return node.start({
+      ...settings,
+      PORT: String(node.port),
+      RAFT_ENABLED: "true",
+      RAFT_SELF_ID: idOf(node),
+      RAFT_BIND_ADDR: peers.get(node)!,
+      RAFT_BOOTSTRAP: String(node === nodes[0]),
+      RAFT_PEERS: nodes.map((one) => `${idOf(one)}=${peers.get(one)}`).join(),
+      RAFT_PEER_HTTP_ADDRS: nodes.map((one) => `${idOf(one)}=${one.url}`).join(),
+    });
+  };
+  await start(nodes[0]);
+  await Promise.all(nodes.slice(1).map(start));
+  return nodes;
+}
+
+test("codeQ's clients can use any node, and the next leader has the callbacks and artifacts of a killed one", async () => {
+  const nodes = await startWithSettingsOfCodeq();
   await voting(nodes);
   const leader = await leaderOf(nodes);
   const [one, other] = nodes.filter((node) => node !== leader);
@@ -31,7 +57,9 @@ test("codeQ's clients can use any node, and the next leader delivers the callbac
   expect(added.map(({ status }) => status)).toEqual([202, 202]);
   const { id } = added[0].json;
   expect([added[1].json.id, (await claim).json.id]).toEqual([id, id]);
-  const ended = await codeq(other, "POST", `tasks/${id}/result`, { status: "COMPLETED", result: { ok: true } });
+  const artifacts = [{ name: "a.txt", contentBase64: btoa("hello"), contentType: "text/plain" }];
+  const result = { status: "COMPLETED", result: { ok: true }, artifacts };
+  const ended = await codeq(other, "POST", `tasks/${id}/result`, result);
   expect(ended.status).toBe(200);
 
   await receiver.until((received) => received.length > 0);
@@ -39,7 +67,10 @@ test("codeQ's clients can use any node, and the next leader delivers the callbac
   receiver.behave = () => 200;
   const told = await receiver.until((received) => received.some(({ status }) => status === 200));
   expect(told.at(-1)?.json).toMatchObject({ taskId: id, eventType: "Move", status: "COMPLETED", result: { ok: true } });
-  expect((await codeq(one, "GET", `tasks/${id}/result`)).json.result.result).toEqual({ ok: true });
+  const stored = (await codeq(one, "GET", `tasks/${id}/result`)).json.result;
+  expect(stored.result).toEqual({ ok: true });
+  const file = await fetch(stored.artifacts[0].url);
+  expect([file.headers.get("content-type"), await file.text()]).toEqual(["text/plain", "hello"]);
   await receiver.stop();
 });
 

@@ -1,6 +1,6 @@
 import { create, type MessageInitShape, toBinary } from "@bufbuild/protobuf";
 import { WorkerEventSchema } from "@corvo/gen/workerpb/worker_pb.js";
-import { type Call, type RpcError, refused } from "@corvo/transport";
+import { type Call, type MessageSink, type RpcError, refused } from "@corvo/transport";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { Identity } from "../auth/principal.js";
 import type { Group } from "../group.js";
@@ -111,4 +111,35 @@ test("each slot of a stream still waits for a task after ten idle minutes", asyn
   expect(server.looks).toBe(4 * 11);
   expect(out.send).toHaveBeenCalledOnce();
   expect(out.end).not.toHaveBeenCalled();
+});
+
+test("the first event of a stream is short: nobody knows yet who sends it", () => {
+  const stream = workerStream({} as Group).open({ onAbort() {} } as unknown as Call, {} as MessageSink);
+  expect(() => stream.message(new Uint8Array(65_537))).toThrow("the first event is longer than 65536 bytes");
+});
+
+test("a stream that does not say who it is ends", () => {
+  const ends: (RpcError | undefined)[] = [];
+  const out = { send() {}, end: (why?: RpcError) => void ends.push(why) } as unknown as MessageSink;
+  workerStream({} as Group).open({ onAbort() {} } as unknown as Call, out);
+  vi.advanceTimersByTime(9_999);
+  expect(ends).toEqual([]);
+  vi.advanceTimersByTime(1);
+  expect(ends[0]?.reason).toBe("UNAUTHENTICATED");
+});
+
+test("a Ready lets other work run when the server stops and fetches wait no more", async () => {
+  const server = new Idle();
+  server.group.replica.fetch = (_command, _queues, _ms, reply) => {
+    if (++server.looks < 100) reply.none();
+  };
+  const group = { ...server.group, codeq: { ofStream: async () => principal } };
+  const out = { send() {}, end() {} };
+  const stream = workerStream(group as never).open({ onAbort() {}, peer: "" } as unknown as Call, out);
+  const send = (event: MessageInitShape<typeof WorkerEventSchema>["event"]) =>
+    stream.message(toBinary(WorkerEventSchema, create(WorkerEventSchema, { event })));
+  await send({ case: "hello", value: { token: "t" } });
+  await send({ case: "ready", value: { commands: ["empty"] } });
+  await vi.advanceTimersByTimeAsync(10);
+  expect(server.looks).toBe(1);
 });

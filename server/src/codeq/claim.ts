@@ -5,13 +5,14 @@ import {
   FetchBatchResponseReader,
 } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { ReleaseRequestSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
-import { commandRule, limits, parseJobId, textOf, Verb } from "@corvo/protocol";
+import { commandRule, JobIdReader, limits, textOf, Verb } from "@corvo/protocol";
 import { type Call, refused } from "@corvo/transport";
 import type { Group } from "../group.js";
 import { fetchJobs } from "../native/fetch.js";
 import { validated } from "../rpc/commands.js";
 import { readsOf } from "../rpc/context.js";
 import { submit } from "../rpc/submit.js";
+import type { ReadAccess } from "../shards/interfaces.js";
 import { CallParts } from "./call-parts.js";
 import { codeqCaller } from "./caller.js";
 import { wrong } from "./create.js";
@@ -28,6 +29,25 @@ export interface Wish {
   bytesMax?: number;
 }
 
+/** A job that was just leased. Reading its whole record would take as long as the fetch. */
+export type Claimed = Pick<
+  JobRecord,
+  | "id"
+  | "queue"
+  | "payload"
+  | "tags"
+  | "priority"
+  | "callbackUrl"
+  | "attempt"
+  | "maxRetries"
+  | "failuresTotal"
+  | "workerId"
+  | "fence"
+  | "createdMs"
+  | "startedMs"
+  | "leaseExpiresMs"
+>;
+
 /** How often a claim for any command looks for new queues: now and then, or often if there is no queue yet. */
 const newQueuesMs = 1000;
 const noQueuesMs = 100;
@@ -42,7 +62,7 @@ export class TaskClaims {
   constructor(private readonly group: Group) {}
 
   /** Leases tasks for the caller, and waits for the first one. Empty: none came in time. */
-  async claim(call: Call, wish: Wish): Promise<JobRecord[]> {
+  async claim(call: Call, wish: Wish): Promise<Claimed[]> {
     const commands = allowedCommands(call, wish.commands);
     if (commands !== undefined) return lease(this.group, call, wish, commands.map(queueOf), wish.waitMs);
     const { namespace } = codeqCaller(call);
@@ -55,7 +75,7 @@ export class TaskClaims {
   }
 
   /** Queues can appear while it waits, so it looks again and again. */
-  private async any(call: Call, wish: Wish, namespace: string): Promise<JobRecord[]> {
+  private async any(call: Call, wish: Wish, namespace: string): Promise<Claimed[]> {
     const { readTurns, replica } = this.group;
     const untilMs = performance.now() + wish.waitMs;
     const looks = new CallParts(call);
@@ -88,7 +108,7 @@ export class TaskClaims {
 }
 
 /** Resolves after this time, or when the caller has left. */
-function pause(call: Call, ms: number): Promise<void> {
+export function pause(call: Call, ms: number): Promise<void> {
   return new Promise((resolve) => {
     const timer = setTimeout(resolve, ms);
     call.onAbort(() => {
@@ -129,7 +149,7 @@ async function lease(
   { leaseSeconds, count, bytesMax = Number.POSITIVE_INFINITY }: Wish,
   queues: readonly string[],
   waitMs: number,
-): Promise<JobRecord[]> {
+): Promise<Claimed[]> {
   const workerId = codeqCaller(call).rights.id;
   const leaseDuration = leaseSeconds > 0 ? leaseSeconds : group.options.codeq.defaultLeaseSeconds;
   const request = { queues: [...queues], workerId, count, leaseDuration: Math.min(leaseDuration, 86_400) };
@@ -138,37 +158,53 @@ async function lease(
   const query = { queues: request.queues, leaseSeconds: leaseDuration, workerId, hostname: "" };
   const answer = await fetchJobs(group, call, command, query, waitMs);
   if (answer === undefined) return [];
-  const jobs = leasesIn(answer);
-  if (call.aborted) {
-    for (const { jobId, fence } of jobs) void giveBack(group, call, jobId, fence);
-    return [];
-  }
-  const reads = readsOf(group, call);
-  const found = jobs.map(({ jobId }) => reads.findLive(parseJobId(jobId)!)).filter((job) => job !== undefined);
-  for (const { id, fence } of found.splice(fitting(found, bytesMax))) void giveBack(group, call, id, fence);
-  for (const job of found) group.codeqMetrics.taskClaimed(commandOf(job));
-  return found;
+  const jobs = claimedIn(answer, readsOf(group, call), workerId);
+  const kept = call.aborted ? 0 : fitting(jobs, bytesMax);
+  for (const { id, fence } of jobs.splice(kept)) void giveBack(group, call, id, fence);
+  for (const job of jobs) group.codeqMetrics.taskClaimed(commandOf(job));
+  return jobs;
 }
 
 const response = new FetchBatchResponseReader();
 const fetched = new FetchBatchJobReader();
+const jobId = new JobIdReader();
 
-function leasesIn(answer: Uint8Array): { jobId: string; fence: number }[] {
+/** Without those that were cancelled or deleted meanwhile. */
+function claimedIn(answer: Uint8Array, reads: ReadAccess, workerId: string): Claimed[] {
   const { jobsCount, jobsStart, jobsEnd } = response.read(answer);
-  return Array.from({ length: jobsCount }, (_, i) => {
-    const { jobIdStart, jobIdEnd, fence } = fetched.read(answer, jobsStart[i], jobsEnd[i]);
-    return { jobId: textOf(answer, jobIdStart, jobIdEnd), fence };
-  });
+  const jobs: Claimed[] = [];
+  for (let i = 0; i < jobsCount; i++) {
+    const r = fetched.read(answer, jobsStart[i], jobsEnd[i]);
+    const lease = jobId.read(answer, r.jobIdStart, r.jobIdEnd) ? reads.leaseOfLive(jobId) : undefined;
+    if (lease === undefined) continue;
+    jobs.push({
+      id: textOf(answer, r.jobIdStart, r.jobIdEnd),
+      queue: textOf(answer, r.queueStart, r.queueEnd),
+      payload: answer.subarray(r.payloadJsonStart, r.payloadJsonEnd),
+      tags: answer.subarray(r.tagsJsonStart, r.tagsJsonEnd),
+      priority: lease.priority,
+      callbackUrl: lease.callbackUrl,
+      attempt: r.attempt,
+      maxRetries: r.maxRetries,
+      failuresTotal: lease.failuresTotal,
+      workerId,
+      fence: r.fence,
+      createdMs: jobId.createdMs,
+      startedMs: lease.startedMs,
+      leaseExpiresMs: lease.leaseExpiresMs,
+    });
+  }
+  return jobs;
 }
 
 /** What a task needs on the wire beside its texts, at most. */
 const taskBytes = 256;
 
 /** How many of these jobs fit, at least one. */
-function fitting(jobs: readonly JobRecord[], bytesMax: number): number {
+function fitting(jobs: readonly Claimed[], bytesMax: number): number {
   let bytes = 0;
   for (const [i, { payload, tags, queue, workerId, callbackUrl }] of jobs.entries()) {
-    bytes += taskBytes + payload.length + tags.length + Buffer.byteLength(queue + workerId + callbackUrl);
+    bytes += taskBytes + payload.length + tags.length + 3 * (queue.length + workerId.length + callbackUrl.length);
     if (bytes > bytesMax) return Math.max(1, i);
   }
   return jobs.length;

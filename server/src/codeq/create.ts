@@ -2,25 +2,29 @@ import { createHash } from "node:crypto";
 import type { Timestamp } from "@bufbuild/protobuf/wkt";
 import type { JobRecord } from "@corvo/engine";
 import {
+  EnqueueBatchResponseReader,
   type EnqueueRequestInit,
   EnqueueResponseReader,
+  encodeEnqueueBatchRequest,
   encodeEnqueueRequest,
 } from "@corvo/gen/corvo/v1/worker_fast.js";
+import { EnqueueOutcome } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { limits, textOf, Verb } from "@corvo/protocol";
 import { type Call, RpcError, refused } from "@corvo/transport";
 import type { Group } from "../group.js";
 import { executeOwn } from "../rpc/commands.js";
 import { findJob } from "../rpc/find-job.js";
 import { timestamp } from "../rpc/messages.js";
+import { executeBatch } from "./batch.js";
 import type { BackoffPolicy, CodeqSettings } from "./settings.js";
-import { commandTag, queueOf, traceStateTag, turned } from "./task.js";
+import { commandTag, maxAttemptsTag, queueOf, traceStateTag, turned } from "./task.js";
 import { written } from "./written.js";
 
 /** A task to add, from any protocol. */
 export interface NewTask {
   command: string;
   /** JSON text. */
-  payload: string;
+  payload: string | Uint8Array;
   priority: number;
   webhook: string;
   maxAttempts: number;
@@ -35,6 +39,7 @@ export interface NewTask {
 const commandCharsMax = 256;
 const keyBytesMax = 128;
 const response = new EnqueueResponseReader();
+const batchResponse = new EnqueueBatchResponseReader();
 
 /** Adds tasks as jobs. */
 export class TaskCreator {
@@ -42,7 +47,7 @@ export class TaskCreator {
 
   /** Returns the new job, or the one that has the idempotency key. */
   async create(call: Call, task: NewTask): Promise<JobRecord> {
-    const key = keyOf(task.idempotencyKey.trim());
+    const key = keyOf(task.idempotencyKey);
     let suffix = "";
     for (;;) {
       const id = await this.add(call, task, key === "" ? "" : key + suffix);
@@ -57,6 +62,25 @@ export class TaskCreator {
   /** The same for a caller that needs only the ID of the job. */
   async createId(call: Call, task: NewTask): Promise<string> {
     return task.idempotencyKey === "" ? await this.add(call, task, "") : (await this.create(call, task)).id;
+  }
+
+  /**
+   * Adds tasks with one command, and returns the IDs of their jobs. A task without an ID was not added, because one of them is
+   * refused or its idempotency key is known: `createId` has its answer.
+   */
+  async addTogether(call: Call, tasks: readonly NewTask[]): Promise<(string | undefined)[]> {
+    const { group } = this;
+    if (!tasks.every(({ command }) => isCommand(command))) return [];
+    const nowMs = group.nowMs();
+    const jobs = tasks.map((task) => requestOf(task, keyOf(task.idempotencyKey), group.options.codeq, nowMs));
+    const answer = await executeBatch(group, call, Verb.ENQUEUE_BATCH, written(encodeEnqueueBatchRequest, { jobs }));
+    if (answer === undefined) return [];
+    const { jobIdsStart, jobIdsEnd, outcomes } = batchResponse.read(answer);
+    return tasks.map(({ command }, i) => {
+      if (outcomes[i] === EnqueueOutcome.DUPLICATE) return undefined;
+      group.codeqMetrics.taskCreated(command);
+      return textOf(answer, jobIdsStart[i], jobIdsEnd[i]);
+    });
   }
 
   private async add(call: Call, task: NewTask, key: string): Promise<string> {
@@ -82,16 +106,22 @@ export function wrong(message: string): RpcError {
   return refused("INVALID_VALUE", message);
 }
 
+function isCommand(command: string): boolean {
+  // biome-ignore lint/suspicious/noControlCharactersInRegex: they are what is refused
+  return command.trim() !== "" && command.length <= commandCharsMax && !/[\u0000-\u001f\u007f]/.test(command);
+}
+
 function requestOf(task: NewTask, idempotencyKey: string, settings: CodeqSettings, nowMs: number): EnqueueRequestInit {
   const { command, webhook, priority, maxAttempts, traceParent = "", traceState = "" } = task;
   const queue = queueOf(command);
-  // biome-ignore lint/suspicious/noControlCharactersInRegex: they are what is refused
-  if (command.trim() === "" || command.length > commandCharsMax || /[\u0000-\u001f\u007f]/.test(command))
-    throw wrong("invalid command");
+  if (!isCommand(command)) throw wrong("invalid command");
   const tags: Record<string, string> = {};
   // A callback needs the tag, too: it says that the job is a task.
   if (command !== queue || webhook !== "") tags[commandTag] = command;
   if (traceState !== "") tags[traceStateTag] = traceState.slice(0, 512);
+  const most = Math.min(maxAttempts > 0 ? maxAttempts : settings.maxAttemptsDefault, limits.attemptsMax);
+  const countsTwice = settings.attemptCounting === "codeq";
+  if (countsTwice) tags[maxAttemptsTag] = String(most);
   const { scheduledAt, delayMs } = timesOf(task, nowMs);
   const { retryBackoff, retryBaseDelayMs, retryMaxDelayMs } = retriesOf(settings);
   return {
@@ -99,7 +129,7 @@ function requestOf(task: NewTask, idempotencyKey: string, settings: CodeqSetting
     payloadJson: task.payload,
     priority: priorityWord(turned(Math.min(9, Math.max(0, priority)))),
     callbackUrl: webhook,
-    maxRetries: Math.min(maxAttempts > 0 ? maxAttempts : settings.maxAttemptsDefault, limits.attemptsMax),
+    maxRetries: countsTwice ? Math.ceil(most / 2) : most,
     idempotencyKey,
     scheduledAt,
     delayMs,
@@ -146,7 +176,8 @@ function retriesOf(settings: CodeqSettings): Retries {
 }
 
 /** Long keys are hashed, so that there is room for what follows them. */
-function keyOf(key: string): string {
+function keyOf(given: string): string {
+  const key = given.trim();
   return Buffer.byteLength(key) <= keyBytesMax ? key : createHash("sha256").update(key).digest("hex");
 }
 

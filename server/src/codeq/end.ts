@@ -1,27 +1,30 @@
 import { randomInt } from "node:crypto";
 import { fromBinary } from "@bufbuild/protobuf";
 import { type JobRecord, JobState } from "@corvo/engine";
-import { encodeAckRequest } from "@corvo/gen/corvo/v1/worker_fast.js";
+import { AckBatchResponseReader, encodeAckBatchRequest, encodeAckRequest } from "@corvo/gen/corvo/v1/worker_fast.js";
 import {
+  AckOutcome,
   FailRequestSchema,
   FailResponseSchema,
   HeartbeatRequestSchema,
   HeartbeatResponseSchema,
   ReleaseRequestSchema,
 } from "@corvo/gen/corvo/v1/worker_pb.js";
-import { type ClientVerb, Verb } from "@corvo/protocol";
+import { type ClientVerb, parseJobId, Verb } from "@corvo/protocol";
 import { type Call, RpcError, refused } from "@corvo/transport";
 import type { Group } from "../group.js";
 import { executeOwn } from "../rpc/commands.js";
+import { readsOf } from "../rpc/context.js";
 import { findJob } from "../rpc/find-job.js";
 import { encode } from "../rpc/messages.js";
-import { type ArtifactToStore, storeArtifacts } from "./artifacts.js";
+import { type ArtifactToStore, placeOf, storeArtifacts } from "./artifacts.js";
+import { executeBatch } from "./batch.js";
 import { codeqCaller } from "./caller.js";
 import { wrong } from "./create.js";
 import { findTask } from "./find-task.js";
-import { taskIdOf } from "./ids.js";
+import { jobIdOf, taskIdOf } from "./ids.js";
 import type { CodeqSettings } from "./settings.js";
-import { commandOf, type Outcome, type StoredArtifact } from "./task.js";
+import { attemptsOf, commandOf, type Outcome, type StoredArtifact, tagsOf } from "./task.js";
 import { written } from "./written.js";
 
 /** How a worker ends a task. */
@@ -32,6 +35,14 @@ export interface Ending {
   error: string;
   artifacts: readonly ArtifactToStore[];
 }
+
+/** A task that was completed, with the JSON text of an object and nothing else. */
+export interface Completion {
+  taskId: string;
+  result: string | Uint8Array;
+}
+
+const batchResponse = new AckBatchResponseReader();
 
 /** What workers do with the tasks that they hold. All errors have the words of codeQ. */
 export class TaskHolder {
@@ -59,8 +70,9 @@ export class TaskHolder {
   async nack(call: Call, id: string, delaySeconds: number, reason: string): Promise<number | undefined> {
     const job = await this.held(call, id, "not-owner");
     const { codeq } = this.group.options;
+    const { attempts } = attemptsOf(job, tagsOf(job));
     const isLast = job.attempt >= job.maxRetries;
-    const seconds = delaySeconds > 0 ? Math.min(delaySeconds, codeq.backoffMaxSeconds) : backoffOf(codeq, job.attempt);
+    const seconds = delaySeconds > 0 ? Math.min(delaySeconds, codeq.backoffMaxSeconds) : backoffOf(codeq, attempts);
     const request = {
       jobId: job.id,
       fence: BigInt(job.fence),
@@ -88,13 +100,37 @@ export class TaskHolder {
     // One at a time: a result that will be refused must not replace the files of the accepted one.
     const store = async (): Promise<string> => {
       await this.held(call, id, "not-in-progress");
-      const artifacts = await storeArtifacts(this.group.options.codeq, taskIdOf(job.id), ending.artifacts);
+      const artifacts = await storeArtifacts(placeOf(this.group), taskIdOf(job.id), ending.artifacts);
       return this.end(call, job, ending, artifacts);
     };
     const stored = this.storing.get(job.id)?.then(store, store) ?? store();
     this.storing.set(job.id, stored);
     return stored.finally(() => {
       if (this.storing.get(job.id) === stored) this.storing.delete(job.id);
+    });
+  }
+
+  /**
+   * Completes tasks with one command; the engine checks who holds them. Says of each whether it was completed. For the others,
+   * `finish` has the answer.
+   */
+  async completeTogether(call: Call, completions: readonly Completion[]): Promise<boolean[]> {
+    const { group } = this;
+    const workerId = codeqCaller(call).rights.id;
+    // Without a name, the engine would accept the result for any worker.
+    if (workerId === "" || completions.length === 0) return [];
+    const reads = readsOf(group, call);
+    const items = completions.map(({ taskId, result }) => ({ jobId: jobIdOf(taskId), workerId, resultJson: result }));
+    const ids = items.map(({ jobId }) => parseJobId(jobId));
+    const queues = ids.map((id) => id && reads.queueOfLive(id));
+    const answer = await executeBatch(group, call, Verb.ACK_BATCH, written(encodeAckBatchRequest, { items }));
+    if (answer === undefined) return [];
+    const { outcomes } = batchResponse.read(answer);
+    const nowMs = group.nowMs();
+    return ids.map((id, i) => {
+      if (id === undefined || outcomes[i] !== AckOutcome.ACKED) return false;
+      group.codeqMetrics.taskEnded(queues[i] ?? "", "COMPLETED", nowMs - id.createdMs);
+      return true;
     });
   }
 

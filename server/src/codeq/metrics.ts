@@ -1,6 +1,7 @@
 import { errorCause } from "@corvo/protocol";
 import { Turn } from "@corvo/transport";
-import { Counter, Gauge, Histogram, Registry } from "prom-client";
+import { Counter, Gauge, Registry } from "prom-client";
+import { Distribution, register } from "../metrics/distribution.js";
 import type { ReplicaAccess } from "../shards/interfaces.js";
 import type { LimitedOperation } from "./buckets.js";
 import { type Subscription, subscriptionPrefix, tenantPrefix } from "./subscriptions.js";
@@ -13,21 +14,24 @@ const commandsMax = 1000;
 const otherCommands = "other";
 const secondsBuckets = [0.1, 0.25, 0.5, 1, 2.5, 5, 10, 30, 60, 120, 300, 600, 1800, 3600];
 
+/** What has happened to the tasks of a command. The counters of prom-client would cost more than the tasks. */
+class Tally {
+  created = 0;
+  claimed = 0;
+  /** Seconds from creation to end. */
+  readonly ended = { COMPLETED: new Distribution(secondsBuckets), FAILED: new Distribution(secondsBuckets) };
+}
+
 /** codeQ's metrics, under its names and with its labels. Counters count what this node has served since its start. */
 export class CodeqMetrics {
   private readonly registry = new Registry();
   /** Commands by queue, as producers write them. */
   private readonly commands = new Map(builtIn.map((command) => [queueOf(command), command]));
+  /** By label. */
+  private readonly tallies = new Map<string, Tally>();
   private readonly created = this.counter("codeq_task_created_total", "Added tasks", ["command"]);
   private readonly claimed = this.counter("codeq_task_claimed_total", "Delivered tasks", ["command"]);
   private readonly ended = this.counter("codeq_task_completed_total", "Ended tasks", ["command", "status"]);
-  private readonly seconds = new Histogram({
-    name: "codeq_task_processing_latency_seconds",
-    help: "Time from the creation of a task to its end",
-    labelNames: ["command", "status"],
-    buckets: secondsBuckets,
-    registers: [this.registry],
-  });
   private readonly expired = this.counter("codeq_lease_expired_total", "Leases that ended", ["command"]);
   private readonly deliveries = this.counter("codeq_webhook_deliveries_total", "Notifications and callbacks", [
     "kind",
@@ -45,18 +49,21 @@ export class CodeqMetrics {
   /** The page that is being written. */
   private page: Promise<string> | undefined;
 
-  constructor(private readonly replica: ReplicaAccess) {}
+  constructor(private readonly replica: ReplicaAccess) {
+    const help = "Time from the creation of a task to its end";
+    register(this.registry, "codeq_task_processing_latency_seconds", help, () =>
+      this.endings().map(({ labels, seconds }) => ({ labels, ...seconds.read() })),
+    );
+  }
 
   taskCreated(command: string): void {
-    this.created.inc({ command: this.labelOf(command) });
+    this.tallyOf(command).created++;
   }
   taskClaimed(command: string): void {
-    this.claimed.inc({ command: this.labelOf(command) });
+    this.tallyOf(command).claimed++;
   }
   taskEnded(command: string, status: "COMPLETED" | "FAILED", ms: number): void {
-    const labels = { command: this.labelOf(command), status };
-    this.ended.inc(labels);
-    this.seconds.observe(labels, ms / 1000);
+    this.tallyOf(command).ended[status].add(ms / 1000);
   }
 
   /** A notification was sent, or a callback was delivered or given up. */
@@ -80,6 +87,7 @@ export class CodeqMetrics {
     const turn = new Turn();
     const { engine } = this.replica;
     for (const series of [this.depth, this.dead, this.expired, this.subscriptions]) series.reset();
+    this.readTallies();
     for (const command of builtIn) {
       this.addDepth(command, { pending: 0, scheduled: 0, retrying: 0, active: 0, dead: 0 });
       this.subscriptions.set({ command }, 0);
@@ -94,6 +102,30 @@ export class CodeqMetrics {
       await turn.end();
     }
     return this.registry.metrics();
+  }
+
+  private readTallies(): void {
+    for (const series of [this.created, this.claimed, this.ended]) series.reset();
+    for (const [command, { created, claimed }] of this.tallies) {
+      if (created > 0) this.created.inc({ command }, created);
+      if (claimed > 0) this.claimed.inc({ command }, claimed);
+    }
+    for (const { labels, seconds } of this.endings()) this.ended.inc(labels, seconds.count);
+  }
+
+  private endings(): { labels: { command: string; status: string }; seconds: Distribution }[] {
+    return [...this.tallies]
+      .flatMap(([command, { ended }]) =>
+        Object.entries(ended).map(([status, seconds]) => ({ labels: { command, status }, seconds })),
+      )
+      .filter(({ seconds }) => seconds.count > 0);
+  }
+
+  private tallyOf(command: string): Tally {
+    const label = this.labelOf(command);
+    let tally = this.tallies.get(label);
+    if (tally === undefined) this.tallies.set(label, (tally = new Tally()));
+    return tally;
   }
 
   /** Counts the subscriptions of single commands. Returns the number of those of all commands by tenant. */

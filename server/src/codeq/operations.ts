@@ -135,9 +135,19 @@ class JobsOf {
     this.search = searchService(group).searchJobs;
   }
 
+  /** A search without this log index may miss jobs that have just ended, if the read view is behind. */
+  private get now(): bigint {
+    return BigInt(this.group.replica.engine.appliedIndex);
+  }
+
   async deadLetters(context: HandlerContext, command: string, limit: number): Promise<JobSummary[]> {
     const most = limit >= 1 && limit <= pageMax ? limit : 100;
-    const request = create(SearchJobsRequestSchema, { queue: queueOf(command), state: ["dead"], limit: most });
+    const request = create(SearchJobsRequestSchema, {
+      queue: queueOf(command),
+      state: ["dead"],
+      limit: most,
+      minIndex: this.now,
+    });
     return ((await this.search(request, context)) as SearchJobsResponse).jobs;
   }
 
@@ -156,6 +166,7 @@ class JobsOf {
         order: "asc",
         limit: pageMax,
         cursor,
+        minIndex: this.now,
       });
       const page = (await this.search(request, context)) as SearchJobsResponse;
       const old = page.jobs.filter((job) => lastChangeMs(job) <= beforeMs).slice(0, most - deleted);

@@ -4,6 +4,8 @@ import { taskIdOf } from "./ids.js";
 /** Tag with the command as the producer wrote it, if its queue does not say it. Callbacks of such jobs are codeQ's. */
 export const commandTag = "codeq.command";
 export const traceStateTag = "codeq.trace_state";
+/** Tag with `maxAttempts`, if the task was added with `attemptCounting: codeq`. */
+export const maxAttemptsTag = "codeq.max_attempts";
 
 export interface StoredArtifact {
   name: string;
@@ -33,9 +35,21 @@ export function tagsOf({ tags }: Pick<JobRecord, "tags">): Record<string, unknow
 }
 
 /** The command of a job, as its producer wrote it. */
-export function commandOf(record: Pick<JobRecord, "tags" | "queue">): string {
-  const command = tagsOf(record)[commandTag];
+export function commandOf(record: Pick<JobRecord, "tags" | "queue">, tags = tagsOf(record)): string {
+  const command = tags[commandTag];
   return typeof command === "string" ? command : record.queue;
+}
+
+/** Each delivery counts, and for a task that counts like codeQ each NACK and each expired lease, too. */
+export function attemptsOf(
+  { attempt, maxRetries, failuresTotal }: Pick<JobRecord, "attempt" | "maxRetries" | "failuresTotal">,
+  tags: Record<string, unknown>,
+): { attempts: number; maxAttempts: number } {
+  const maxAttempts = Number(tags[maxAttemptsTag]);
+  if (!(Number.isInteger(maxAttempts) && Math.ceil(maxAttempts / 2) === maxRetries))
+    return { attempts: attempt, maxAttempts: maxRetries };
+  // A replay starts the attempts again, but keeps the failures.
+  return { attempts: attempt + Math.min(attempt, failuresTotal), maxAttempts };
 }
 
 export function outcomeOf({ checkpoint }: Pick<JobRecord, "checkpoint">): Outcome {
@@ -86,7 +100,7 @@ export function taskOf(record: JobRecord, tenant: string) {
   const changes = [record.createdMs, record.startedMs, record.completedMs, record.failedMs, record.cancelledMs];
   return {
     id: taskIdOf(record.id),
-    command: commandOf(record),
+    command: commandOf(record, tags),
     payload: decoder.decode(record.payload),
     priority: turned(record.priority),
     webhook: record.callbackUrl,
@@ -96,8 +110,7 @@ export function taskOf(record: JobRecord, tenant: string) {
     lastKnownLocation,
     workerId: record.state === JobState.active ? record.workerId : "",
     leaseUntil: record.leaseExpiresMs === 0 ? "" : wholeSeconds(record.leaseExpiresMs),
-    attempts: record.attempt,
-    maxAttempts: record.maxRetries,
+    ...attemptsOf(record, tags),
     error: errorOf(record),
     resultKey: isEnded(record.state) ? "codeq:results" : "",
     tenantId: tenant,
@@ -122,6 +135,12 @@ export function resultOf(record: JobRecord) {
   };
 }
 
+/** The leases of a batch end in the same second, and formatting takes longer than the rest of a task. */
+const formatted = { second: Number.NaN, text: "" };
+
 export function wholeSeconds(ms: number): string {
-  return new Date(ms).toISOString().replace(/\.\d+Z$/, "Z");
+  const second = Math.floor(ms / 1000);
+  if (second !== formatted.second) formatted.text = new Date(ms).toISOString().replace(/\.\d+Z$/, "Z");
+  formatted.second = second;
+  return formatted.text;
 }

@@ -2,11 +2,13 @@ import type { DescMethodUnary, MessageInitShape, MessageShape } from "@bufbuild/
 import type { JobRecord } from "@corvo/engine";
 import * as fast from "@corvo/gen/codeq/v1/task_fast.js";
 import { type CreateTaskRequest, TaskService } from "@corvo/gen/codeq/v1/task_pb.js";
+import { parseJobId } from "@corvo/protocol";
 import { type Call, type Route, RpcError, refused } from "@corvo/transport";
 import type { Group } from "../group.js";
+import { readsOf } from "../rpc/context.js";
 import { decode, encode } from "../rpc/messages.js";
 import { codeqCaller } from "./caller.js";
-import { TaskClaims } from "./claim.js";
+import { TaskClaims, type Wish } from "./claim.js";
 import { type NewTask, parseTime, TaskCreator, wrong } from "./create.js";
 import { TaskHolder } from "./end.js";
 import { findTask } from "./find-task.js";
@@ -33,6 +35,10 @@ export function taskRoutes(group: Group): Route[] {
     if (job === undefined) throw refused("NOT_FOUND", missing);
     return job;
   };
+  const claim = async (call: Call, wish: Wish): Promise<JobRecord[]> => {
+    const claimed = await claims.claim(call, wish);
+    return claimed.flatMap(({ id }) => readsOf(group, call).findLive(parseJobId(id)!) ?? []);
+  };
   return [
     direct(method.createTask, async (request, call) => {
       if (request.payloadJson === "" || request.command === "") throw wrong("invalid body");
@@ -53,13 +59,13 @@ export function taskRoutes(group: Group): Route[] {
     }),
     direct(method.claimTask, async ({ commands, leaseSeconds, waitSeconds }, call) => {
       const waitMs = Math.min(Math.max(0, Math.min(waitSeconds, claimWaitMax)) * 1000, claimWaitMsMax);
-      const [job] = await claims.claim(call, { commands, leaseSeconds, count: 1, waitMs });
+      const [job] = await claim(call, { commands, leaseSeconds, count: 1, waitMs });
       return written(fast.encodeClaimTaskResponse, { found: job !== undefined, task: job && shown(call, job) });
     }),
     direct(method.claimTasks, async ({ count, commands, leaseSeconds }, call) => {
       if (count < 1) throw wrong("invalid body");
       if (count > claimMax) throw wrong(`count exceeds maximum of ${claimMax}`);
-      const jobs = await claims.claim(call, { commands, leaseSeconds, count, waitMs: 0 });
+      const jobs = await claim(call, { commands, leaseSeconds, count, waitMs: 0 });
       const tasks = jobs.map((job) => shown(call, job));
       return written(fast.encodeClaimTasksResponse, { found: tasks.length > 0, tasks });
     }),

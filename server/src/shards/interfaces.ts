@@ -50,6 +50,7 @@ export interface ReadAccess
     | "jobWithIdempotencyKey"
     | "jobsAdded"
     | "leaseExpiresMs"
+    | "leaseOfLive"
     | "liveIterations"
     | "liveJobs"
     | "logTimeMs"

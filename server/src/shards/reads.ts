@@ -80,6 +80,9 @@ export class ShardedReads implements ReadAccess {
   leaseExpiresMs(id: Id) {
     return this.of(id).leaseExpiresMs(id);
   }
+  leaseOfLive(id: Id): ReturnType<Reads["leaseOfLive"]> {
+    return this.of(id).leaseOfLive(id);
+  }
   heldSinceMs(id: Id) {
     return this.of(id).heldSinceMs(id);
   }

@@ -5,8 +5,372 @@
 /* eslint-disable */
 
 import type { Writer } from "../corvo/fast/runtime.js";
-import { beginMessage, endMessage, grown, putBool, putInt64OrBigInt, putStringOrBytes, Reader, truncated } from "../corvo/fast/runtime.js";
+import { beginMessage, endMessage, grown, putBool, putInt32, putInt64OrBigInt, putStringOrBytes, Reader, truncated } from "../corvo/fast/runtime.js";
+import type { TimestampInit } from "../google/protobuf/timestamp_fast.js";
+import { encodeTimestamp } from "../google/protobuf/timestamp_fast.js";
 
+
+/** Reads producerpb.CreateTask. */
+export class CreateTaskReader extends Reader {
+  seq = -0;
+  seqLo = -0;
+  seqHi = -0;
+  commandStart = 0;
+  commandEnd = 0;
+  payloadStart = 0;
+  payloadEnd = 0;
+  priority = 0;
+  webhookStart = 0;
+  webhookEnd = 0;
+  maxAttempts = 0;
+  idempotencyKeyStart = 0;
+  idempotencyKeyEnd = 0;
+  runAtStart = 0;
+  runAtEnd = 0;
+  hasRunAt = false;
+  delaySeconds = 0;
+  traceParentStart = 0;
+  traceParentEnd = 0;
+  traceStateStart = 0;
+  traceStateEnd = 0;
+
+  read(buf: Uint8Array, start = 0, end = buf.length): this {
+    this.buf = buf;
+    this.start = start;
+    this.end = end;
+    this.hasUnknown = false;
+    this.seq = 0;
+    this.seqLo = 0;
+    this.seqHi = 0;
+    this.commandStart = 0;
+    this.commandEnd = 0;
+    this.payloadStart = 0;
+    this.payloadEnd = 0;
+    this.priority = 0;
+    this.webhookStart = 0;
+    this.webhookEnd = 0;
+    this.maxAttempts = 0;
+    this.idempotencyKeyStart = 0;
+    this.idempotencyKeyEnd = 0;
+    this.runAtStart = 0;
+    this.runAtEnd = 0;
+    this.hasRunAt = false;
+    this.delaySeconds = 0;
+    this.traceParentStart = 0;
+    this.traceParentEnd = 0;
+    this.traceStateStart = 0;
+    this.traceStateEnd = 0;
+    let pos = start;
+    while (pos < end) {
+      let tag = buf[pos++];
+      if (tag > 127) {
+        const b = pos < end ? buf[pos] : 128;
+        if (b < 128) {
+          tag = (tag & 127) | (b << 7);
+          pos++;
+        } else {
+          this.pos = pos - 1;
+          tag = this.tag();
+          pos = this.pos;
+        }
+      }
+      switch (tag >>> 3) {
+        case 1: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.seq = b;
+            this.seqLo = b;
+            this.seqHi = 0;
+          } else {
+            this.pos = pos;
+            this.varint64();
+            this.seq = this.hi * 4294967296 + this.lo;
+            this.seqLo = this.lo;
+            this.seqHi = this.hi;
+            pos = this.pos;
+          }
+          break;
+        }
+        case 2: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.commandEnd !== 0) this.hasUnknown = true;
+          this.commandStart = pos;
+          this.commandEnd = pos += n;
+          break;
+        }
+        case 3: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.payloadEnd !== 0) this.hasUnknown = true;
+          this.payloadStart = pos;
+          this.payloadEnd = pos += n;
+          break;
+        }
+        case 4: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.priority = b;
+          } else {
+            this.pos = pos;
+            this.priority = this.varint32() | 0;
+            pos = this.pos;
+          }
+          break;
+        }
+        case 5: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.webhookEnd !== 0) this.hasUnknown = true;
+          this.webhookStart = pos;
+          this.webhookEnd = pos += n;
+          break;
+        }
+        case 6: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.maxAttempts = b;
+          } else {
+            this.pos = pos;
+            this.maxAttempts = this.varint32() | 0;
+            pos = this.pos;
+          }
+          break;
+        }
+        case 7: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.idempotencyKeyEnd !== 0) this.hasUnknown = true;
+          this.idempotencyKeyStart = pos;
+          this.idempotencyKeyEnd = pos += n;
+          break;
+        }
+        case 8: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.runAtEnd !== 0) this.hasUnknown = true;
+          this.runAtStart = pos;
+          this.runAtEnd = pos += n;
+          this.hasRunAt = true;
+          break;
+        }
+        case 9: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.delaySeconds = b;
+          } else {
+            this.pos = pos;
+            this.delaySeconds = this.varint32() | 0;
+            pos = this.pos;
+          }
+          break;
+        }
+        case 10: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.traceParentEnd !== 0) this.hasUnknown = true;
+          this.traceParentStart = pos;
+          this.traceParentEnd = pos += n;
+          break;
+        }
+        case 11: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.traceStateEnd !== 0) this.hasUnknown = true;
+          this.traceStateStart = pos;
+          this.traceStateEnd = pos += n;
+          break;
+        }
+        default:
+          pos = this.unknown(tag, pos);
+      }
+    }
+    return this;
+  }
+}
+
+/** Tags of producerpb.CreateTask for the put functions. */
+export const CreateTaskTag = {
+  seq: 8,
+  command: 18,
+  payload: 26,
+  priority: 32,
+  webhook: 42,
+  maxAttempts: 48,
+  idempotencyKey: 58,
+  runAt: 66,
+  delaySeconds: 72,
+  traceParent: 82,
+  traceState: 90,
+} as const;
+
+/** What `encodeCreateTask` writes. What is absent or zero is not written. */
+export interface CreateTaskInit {
+  seq?: number | bigint;
+  command?: string | Uint8Array;
+  payload?: string | Uint8Array;
+  priority?: number;
+  webhook?: string | Uint8Array;
+  maxAttempts?: number;
+  idempotencyKey?: string | Uint8Array;
+  runAt?: TimestampInit;
+  delaySeconds?: number;
+  traceParent?: string | Uint8Array;
+  traceState?: string | Uint8Array;
+}
+
+let runAtOfCreateTask = 0;
+/** Writes the fields of producerpb.CreateTask, without a length before them. */
+export function encodeCreateTask(w: Writer, init: CreateTaskInit): void {
+  if (init.seq !== undefined && init.seq != 0) putInt64OrBigInt(w, 8, init.seq);
+  if (init.command !== undefined && init.command.length > 0) putStringOrBytes(w, 18, init.command);
+  if (init.payload !== undefined && init.payload.length > 0) putStringOrBytes(w, 26, init.payload);
+  if (init.priority !== undefined && init.priority !== 0) putInt32(w, 32, init.priority);
+  if (init.webhook !== undefined && init.webhook.length > 0) putStringOrBytes(w, 42, init.webhook);
+  if (init.maxAttempts !== undefined && init.maxAttempts !== 0) putInt32(w, 48, init.maxAttempts);
+  if (init.idempotencyKey !== undefined && init.idempotencyKey.length > 0) putStringOrBytes(w, 58, init.idempotencyKey);
+  if (init.runAt !== undefined) {
+    const at = beginMessage(w, 66, runAtOfCreateTask);
+    encodeTimestamp(w, init.runAt);
+    runAtOfCreateTask = endMessage(w, at);
+  }
+  if (init.delaySeconds !== undefined && init.delaySeconds !== 0) putInt32(w, 72, init.delaySeconds);
+  if (init.traceParent !== undefined && init.traceParent.length > 0) putStringOrBytes(w, 82, init.traceParent);
+  if (init.traceState !== undefined && init.traceState.length > 0) putStringOrBytes(w, 90, init.traceState);
+}
+
+/** Reads producerpb.CreateTaskBatch. */
+export class CreateTaskBatchReader extends Reader {
+  tasksCount = 0;
+  tasksStart: Int32Array<ArrayBuffer> = new Int32Array(8);
+  tasksEnd: Int32Array<ArrayBuffer> = new Int32Array(8);
+
+  read(buf: Uint8Array, start = 0, end = buf.length): this {
+    this.buf = buf;
+    this.start = start;
+    this.end = end;
+    this.hasUnknown = false;
+    this.tasksCount = 0;
+    let pos = start;
+    while (pos < end) {
+      let tag = buf[pos++];
+      if (tag > 127) {
+        const b = pos < end ? buf[pos] : 128;
+        if (b < 128) {
+          tag = (tag & 127) | (b << 7);
+          pos++;
+        } else {
+          this.pos = pos - 1;
+          tag = this.tag();
+          pos = this.pos;
+        }
+      }
+      switch (tag >>> 3) {
+        case 1: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          const i = this.tasksCount++;
+          if (i === this.tasksStart.length) {
+            this.tasksStart = grown(this.tasksStart);
+            this.tasksEnd = grown(this.tasksEnd);
+          }
+          this.tasksStart[i] = pos;
+          this.tasksEnd[i] = pos += n;
+          break;
+        }
+        default:
+          pos = this.unknown(tag, pos);
+      }
+    }
+    return this;
+  }
+}
+
+/** Tags of producerpb.CreateTaskBatch for the put functions. */
+export const CreateTaskBatchTag = {
+  tasks: 10,
+} as const;
+
+/** What `encodeCreateTaskBatch` writes. What is absent or zero is not written. */
+export interface CreateTaskBatchInit {
+  tasks?: readonly CreateTaskInit[];
+}
+
+let tasksOfCreateTaskBatch = 0;
+/** Writes the fields of producerpb.CreateTaskBatch, without a length before them. */
+export function encodeCreateTaskBatch(w: Writer, init: CreateTaskBatchInit): void {
+  if (init.tasks !== undefined) {
+    for (const one of init.tasks) {
+      const at = beginMessage(w, 10, tasksOfCreateTaskBatch);
+      encodeCreateTask(w, one);
+      tasksOfCreateTaskBatch = endMessage(w, at);
+    }
+  }
+}
 
 /** Reads producerpb.CreateAck. */
 export class CreateAckReader extends Reader {

@@ -343,6 +343,213 @@ export function encodeTask(w: Writer, init: TaskInit): void {
   }
 }
 
+/** Reads workerpb.Result. */
+export class ResultReader extends Reader {
+  taskIdStart = 0;
+  taskIdEnd = 0;
+  statusStart = 0;
+  statusEnd = 0;
+  resultJsonStart = 0;
+  resultJsonEnd = 0;
+  errorStart = 0;
+  errorEnd = 0;
+
+  read(buf: Uint8Array, start = 0, end = buf.length): this {
+    this.buf = buf;
+    this.start = start;
+    this.end = end;
+    this.hasUnknown = false;
+    this.taskIdStart = 0;
+    this.taskIdEnd = 0;
+    this.statusStart = 0;
+    this.statusEnd = 0;
+    this.resultJsonStart = 0;
+    this.resultJsonEnd = 0;
+    this.errorStart = 0;
+    this.errorEnd = 0;
+    let pos = start;
+    while (pos < end) {
+      let tag = buf[pos++];
+      if (tag > 127) {
+        const b = pos < end ? buf[pos] : 128;
+        if (b < 128) {
+          tag = (tag & 127) | (b << 7);
+          pos++;
+        } else {
+          this.pos = pos - 1;
+          tag = this.tag();
+          pos = this.pos;
+        }
+      }
+      switch (tag >>> 3) {
+        case 1: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.taskIdEnd !== 0) this.hasUnknown = true;
+          this.taskIdStart = pos;
+          this.taskIdEnd = pos += n;
+          break;
+        }
+        case 2: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.statusEnd !== 0) this.hasUnknown = true;
+          this.statusStart = pos;
+          this.statusEnd = pos += n;
+          break;
+        }
+        case 3: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.resultJsonEnd !== 0) this.hasUnknown = true;
+          this.resultJsonStart = pos;
+          this.resultJsonEnd = pos += n;
+          break;
+        }
+        case 4: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.errorEnd !== 0) this.hasUnknown = true;
+          this.errorStart = pos;
+          this.errorEnd = pos += n;
+          break;
+        }
+        default:
+          pos = this.unknown(tag, pos);
+      }
+    }
+    return this;
+  }
+}
+
+/** Tags of workerpb.Result for the put functions. */
+export const ResultTag = {
+  taskId: 10,
+  status: 18,
+  resultJson: 26,
+  error: 34,
+} as const;
+
+/** What `encodeResult` writes. What is absent or zero is not written. */
+export interface ResultInit {
+  taskId?: string | Uint8Array;
+  status?: string | Uint8Array;
+  resultJson?: string | Uint8Array;
+  error?: string | Uint8Array;
+}
+
+/** Writes the fields of workerpb.Result, without a length before them. */
+export function encodeResult(w: Writer, init: ResultInit): void {
+  if (init.taskId !== undefined && init.taskId.length > 0) putStringOrBytes(w, 10, init.taskId);
+  if (init.status !== undefined && init.status.length > 0) putStringOrBytes(w, 18, init.status);
+  if (init.resultJson !== undefined && init.resultJson.length > 0) putStringOrBytes(w, 26, init.resultJson);
+  if (init.error !== undefined && init.error.length > 0) putStringOrBytes(w, 34, init.error);
+}
+
+/** Reads workerpb.ResultBatch. */
+export class ResultBatchReader extends Reader {
+  resultsCount = 0;
+  resultsStart: Int32Array<ArrayBuffer> = new Int32Array(8);
+  resultsEnd: Int32Array<ArrayBuffer> = new Int32Array(8);
+
+  read(buf: Uint8Array, start = 0, end = buf.length): this {
+    this.buf = buf;
+    this.start = start;
+    this.end = end;
+    this.hasUnknown = false;
+    this.resultsCount = 0;
+    let pos = start;
+    while (pos < end) {
+      let tag = buf[pos++];
+      if (tag > 127) {
+        const b = pos < end ? buf[pos] : 128;
+        if (b < 128) {
+          tag = (tag & 127) | (b << 7);
+          pos++;
+        } else {
+          this.pos = pos - 1;
+          tag = this.tag();
+          pos = this.pos;
+        }
+      }
+      switch (tag >>> 3) {
+        case 1: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          const i = this.resultsCount++;
+          if (i === this.resultsStart.length) {
+            this.resultsStart = grown(this.resultsStart);
+            this.resultsEnd = grown(this.resultsEnd);
+          }
+          this.resultsStart[i] = pos;
+          this.resultsEnd[i] = pos += n;
+          break;
+        }
+        default:
+          pos = this.unknown(tag, pos);
+      }
+    }
+    return this;
+  }
+}
+
+/** Tags of workerpb.ResultBatch for the put functions. */
+export const ResultBatchTag = {
+  results: 10,
+} as const;
+
+/** What `encodeResultBatch` writes. What is absent or zero is not written. */
+export interface ResultBatchInit {
+  results?: readonly ResultInit[];
+}
+
+let resultsOfResultBatch = 0;
+/** Writes the fields of workerpb.ResultBatch, without a length before them. */
+export function encodeResultBatch(w: Writer, init: ResultBatchInit): void {
+  if (init.results !== undefined) {
+    for (const one of init.results) {
+      const at = beginMessage(w, 10, resultsOfResultBatch);
+      encodeResult(w, one);
+      resultsOfResultBatch = endMessage(w, at);
+    }
+  }
+}
+
 /** Reads workerpb.TaskAssignment. */
 export class TaskAssignmentReader extends Reader {
   taskStart = 0;

@@ -33,11 +33,18 @@ test("tasks are added, processed and read with codeQ's own commands", async () =
   expect(created).toEqual({ code: 0, said: expect.stringMatching(/^\[OK\] Task created: [0-9a-f-]{36}$/) });
   const id = idIn(created.said);
   expect((await codeq("queue inspect cli")).said).toBe("cli: ready=1 delayed=0 inProgress=0 dlq=0");
-  for (const ack of ["abandon", "none", "nack", "complete"]) {
-    if (ack === "nack" || ack === "complete") await codeq("task create --event Cli");
-    const worked = await codeq(`worker start --events cli --wait-seconds 1 --ack ${ack}`, undefined, "Task claimed");
-    expect(worked.code).toBe(0);
-  }
+  const work = async (ack: string): Promise<string> => {
+    const line = `worker start --events cli --lease-seconds 600 --nack-delay 600 --ack ${ack}`;
+    const { code, said } = await codeq(line, undefined, "Task claimed");
+    expect(code).toBe(0);
+    return idIn(said);
+  };
+  expect([await work("abandon"), await work("none")]).toEqual([id, id]);
+  for (let i = 0; i < 2; i++) await codeq("task create --event Cli");
+  await work("nack");
+  const { result } = JSON.parse((await codeq(`task result ${await work("complete")}`)).said);
+  expect(result).toMatchObject({ status: "COMPLETED", result: { handledBy: "codeq-cli" } });
+  expect((await codeq("queue inspect cli")).said).toBe("cli: ready=0 delayed=1 inProgress=1 dlq=0");
   expect(JSON.parse((await codeq(`task get ${id}`)).said)).toMatchObject({ id, command: "Cli", payload: '{"a":1}' });
   const none = await codeq(`task result ${id}`);
   expect(none).toEqual({ code: 1, said: 'Error: request failed: 404 {"error":"result not found"}\n' });

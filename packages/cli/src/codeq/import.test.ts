@@ -64,7 +64,8 @@ async function startRedis(): Promise<string> {
 }
 
 test("tasks become jobs with their states and results, once", async () => {
-  const { url } = await serve();
+  const server = await serve();
+  const { url } = server;
   const redis = await startRedis();
   const corvo = (...argv: string[]) => runCli([...argv, "--server", url]);
   const take = () => corvo("import", "codeq", "--redis", redis, "--redis-password", "secret", "-o", "json");
@@ -78,12 +79,14 @@ test("tasks become jobs with their states and results, once", async () => {
   });
   expect(first.code).toBe(7);
   await take();
+  const { applied_index } = (await server.rest.get("cluster/status")).json;
   const jobsOf = async (namespace: string) => {
     const rest = async (path: string, init: RequestInit = {}): Promise<Record<string, unknown>> => {
       const headers = { "Content-Type": "application/json", "X-Corvo-Namespace": namespace };
       return (await fetch(`${url}/api/v1/jobs/${path}`, { ...init, headers })).json() as never;
     };
-    const found = await rest("search", { method: "POST", body: '{"queue":"generate_master"}' });
+    const body = JSON.stringify({ queue: "generate_master", min_index: Number(applied_index) });
+    const found = await rest("search", { method: "POST", body });
     const jobs = await Promise.all((found.jobs as { id: string }[]).map(({ id }) => rest(id)));
     return jobs.sort((a, b) => Number(a.priority) - Number(b.priority));
   };

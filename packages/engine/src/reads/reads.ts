@@ -22,7 +22,15 @@ import { textBytes } from "../worker/fetch.js";
 import { contentDigest } from "./digest.js";
 import { checkInvariants, checkLists } from "./invariants.js";
 import { QueueReads } from "./queue-reads.js";
-import { archivedQueue, archivedRecord, type JobRecord, liveRecord, traceparentOf } from "./records.js";
+import {
+  archivedQueue,
+  archivedRecord,
+  type JobRecord,
+  type LeaseRecord,
+  leaseRecord,
+  liveRecord,
+  traceparentOf,
+} from "./records.js";
 import { markOf } from "./watched.js";
 
 const administrative: ReadonlySet<number> = new Set([
@@ -210,6 +218,12 @@ export class Reads extends QueueReads {
     const { jobs, pausedMs } = this.state;
     const row = findSeq40(this.state, this.tenant, id.createdMs, id.seq40);
     return row < 0 || jobs.state(row) !== JobState.active ? undefined : jobs.dueMs(row) + pausedMs;
+  }
+
+  /** The lease of an active job, without reading the job. Undefined: the job is not active. */
+  leaseOfLive(id: { createdMs: number; seq40: number }): LeaseRecord | undefined {
+    const row = findSeq40(this.state, this.tenant, id.createdMs, id.seq40);
+    return row < 0 || this.state.jobs.state(row) !== JobState.active ? undefined : leaseRecord(this.state, row);
   }
 
   /** Differs after every change of a live job, except that its lease is extended. Undefined: the job is not live. */

@@ -73,7 +73,7 @@ const decoder = new TextDecoder();
 
 /** Text of a range, for messages. */
 export function textOf(buf: Uint8Array, start = 0, end = buf.length): string {
-  return decoder.decode(buf.subarray(start, end));
+  return start === end ? "" : decoder.decode(buf.subarray(start, end));
 }
 
 /** Writes a field with a job ID. */

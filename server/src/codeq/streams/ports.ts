@@ -23,7 +23,7 @@ export async function openStreamPorts(group: Group, serving: ListenerOptions): P
       continue;
     }
     const listener = new Listener(serving);
-    listener.attach(port);
+    group.log.debug("port for codeQ's streams is open", { port: listener.attach(port).port });
     listeners.push(listener);
   }
   return {

@@ -5,19 +5,19 @@ import {
   ProducerEventSchema,
   ServerEventSchema,
 } from "@corvo/gen/producerpb/producer_pb.js";
+import { isUtf8Range } from "@corvo/protocol";
 import { type BidiHandler, type Call, type MessageSink, refused } from "@corvo/transport";
 import type { Group } from "../../group.js";
 import type { CodeqCaller } from "../caller.js";
-import { TaskCreator } from "../create.js";
+import { type NewTask, TaskCreator } from "../create.js";
 import { taskIdOf } from "../ids.js";
 import { writtenEvent } from "../written.js";
+import { batchMax, readTaskBatch } from "./read-batches.js";
 import { refusalText, type Sent, Session } from "./session.js";
 
 type Answer = Sent<typeof ServerEventSchema>;
 
 const { field } = ServerEventSchema;
-
-const batchMax = 1000;
 
 /** `producerpb.ProducerStream`. */
 export function producerStream(group: Group): BidiHandler {
@@ -43,6 +43,8 @@ class ProducerSession extends Session<typeof ProducerEventSchema, typeof ServerE
     return [caller, { event: { case: "helloAck", value } }];
   }
 
+  protected readFast = readTaskBatch;
+
   protected waits(): boolean {
     return false;
   }
@@ -55,8 +57,7 @@ class ProducerSession extends Session<typeof ProducerEventSchema, typeof ServerE
         const { tasks } = event.value;
         if (tasks.length === 0) return undefined;
         if (tasks.length > batchMax) return problem("InvalidArgument", `batch size exceeds maximum of ${batchMax}`);
-        const acks = await Promise.all(tasks.map((task) => this.create(task, call)));
-        return writtenEvent(field.createAckBatch, encodeCreateAckBatch, { acks });
+        return writtenEvent(field.createAckBatch, encodeCreateAckBatch, { acks: await this.createAll(tasks, call) });
       }
       case "hello":
         return problem("FailedPrecondition", "already-authenticated");
@@ -65,32 +66,43 @@ class ProducerSession extends Session<typeof ProducerEventSchema, typeof ServerE
     }
   }
 
-  private async create(task: CreateTask, call: Call): Promise<CreateAckInit> {
-    const { seq, payload } = task;
-    const command = task.command.trim();
-    if (command === "") return { seq, errorMessage: "command is required" };
-    if (task.delaySeconds < 0) return { seq, errorMessage: "delaySeconds must be >= 0" };
-    const text = payload.length === 0 ? "null" : utf8(payload);
-    if (text === undefined) return { seq, errorMessage: "invalid payload" };
+  private async createAll(tasks: readonly CreateTask[], call: Call): Promise<CreateAckInit[]> {
+    const checked = tasks.map(newTask);
+    let ids: (string | undefined)[] = [];
     try {
-      const id = await this.creator.createId(call, { ...task, command, payload: text });
-      return { seq, ok: true, taskId: taskIdOf(id) };
+      if (checked.every((task) => typeof task !== "string")) ids = await this.creator.addTogether(call, checked);
     } catch (cause) {
-      return { seq, errorMessage: refusalText(cause) };
+      const errorMessage = refusalText(cause);
+      return tasks.map(({ seq }) => ({ seq, errorMessage }));
+    }
+    return Promise.all(tasks.map((task, i) => (ids[i] === undefined ? this.create(task, call) : added(task, ids[i]))));
+  }
+
+  private async create(task: CreateTask, call: Call): Promise<CreateAckInit> {
+    const checked = newTask(task);
+    if (typeof checked === "string") return { seq: task.seq, errorMessage: checked };
+    try {
+      return added(task, await this.creator.createId(call, checked));
+    } catch (cause) {
+      return { seq: task.seq, errorMessage: refusalText(cause) };
     }
   }
 }
 
-function problem(code: string, message: string): Answer {
-  return { event: { case: "error", value: { code, message } } };
+/** A text: what is wrong with it. */
+function newTask(task: CreateTask): NewTask | string {
+  const { payload } = task;
+  const command = task.command.trim();
+  if (command === "") return "command is required";
+  if (task.delaySeconds < 0) return "delaySeconds must be >= 0";
+  if (!isUtf8Range(payload, 0, payload.length)) return "invalid payload";
+  return { ...task, command, payload: payload.length === 0 ? "null" : payload };
 }
 
-const strict = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
+function added({ seq }: CreateTask, jobId: string): CreateAckInit {
+  return { seq, ok: true, taskId: taskIdOf(jobId) };
+}
 
-function utf8(bytes: Uint8Array): string | undefined {
-  try {
-    return strict.decode(bytes);
-  } catch {
-    return undefined;
-  }
+function problem(code: string, message: string): Answer {
+  return { event: { case: "error", value: { code, message } } };
 }

@@ -55,6 +55,8 @@ export abstract class Session<Event extends DescMessage, Answer extends DescMess
 
   /** Returns the caller and the answer to its first event, or throws why the stream must end. */
   protected abstract hello(event: MessageShape<Event>): Promise<[CodeqCaller, Sent<Answer>]>;
+  /** Undefined: protobuf-es has to read it. */
+  protected abstract readFast(bytes: Uint8Array): MessageShape<Event> | undefined;
   protected abstract handle(event: MessageShape<Event>, call: Call): Promise<Sent<Answer> | undefined>;
   /** True: its answer can take as long as the stream. */
   protected abstract waits(event: MessageShape<Event>): boolean;
@@ -63,7 +65,8 @@ export abstract class Session<Event extends DescMessage, Answer extends DescMess
     const { anonymousMessageBytesMax: most } = transportLimits;
     if (this.caller === undefined && bytes.length > most)
       throw refused("TOO_LARGE", `the first event is longer than ${most} bytes`);
-    const event = decode(this.events, bytes.slice());
+    const own = bytes.slice();
+    const event = this.readFast(own) ?? decode(this.events, own);
     if (this.caller === undefined) return this.begin(event);
     const refusal = this.caller.isOfCorvo ? this.group.guard.refused(this.caller, undefined) : undefined;
     if (refusal !== undefined) throw refusal;

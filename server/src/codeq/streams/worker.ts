@@ -1,5 +1,3 @@
-import { setTimeout as sleep } from "node:timers/promises";
-import type { JobRecord } from "@corvo/engine";
 import * as fast from "@corvo/gen/workerpb/worker_fast.js";
 import {
   type Ready,
@@ -10,14 +8,14 @@ import {
 } from "@corvo/gen/workerpb/worker_pb.js";
 import { type BidiHandler, type Call, type MessageSink, RpcError, refused } from "@corvo/transport";
 import type { Group } from "../../group.js";
-import { timestamp } from "../../rpc/messages.js";
 import { CallParts } from "../call-parts.js";
 import { CodeqCaller } from "../caller.js";
-import { TaskClaims } from "../claim.js";
+import { type Claimed, pause, TaskClaims } from "../claim.js";
 import { TaskHolder } from "../end.js";
-import { taskIdOf } from "../ids.js";
-import { commandOf, turned, wholeSeconds } from "../task.js";
+import { jobIdOf, taskIdOf } from "../ids.js";
+import { attemptsOf, commandOf, tagsOf, turned, wholeSeconds } from "../task.js";
 import { writtenEvent } from "../written.js";
+import { batchMax, readResultBatch } from "./read-batches.js";
 import { refusalText, type Sent, Session } from "./session.js";
 
 type Answer = Sent<typeof ServerEventSchema>;
@@ -27,8 +25,6 @@ const { field } = ServerEventSchema;
 /** A Ready waits as long as its stream. It looks again after this time, and after an error that passes. */
 const waitMs = 60_000;
 const retryMs = 1000;
-/** Tasks that a Ready can ask for, and results in one event. */
-const countMax = 1000;
 /** Clients of gRPC end their stream if a message is longer. */
 const bytesMax = 4 * 1024 * 1024;
 
@@ -68,6 +64,8 @@ class WorkerSession extends Session<typeof WorkerEventSchema, typeof ServerEvent
     return [caller, { event: { case: "helloAck", value: { workerId: id, tenantId: caller.tenant } } }];
   }
 
+  protected readFast = readResultBatch;
+
   protected waits({ event }: WorkerEvent): boolean {
     return event.case === "ready";
   }
@@ -84,9 +82,10 @@ class WorkerSession extends Session<typeof WorkerEventSchema, typeof ServerEvent
       case "resultBatch": {
         const { results } = event.value;
         if (results.length === 0) return undefined;
-        if (results.length > countMax) return problem("InvalidArgument", `batch size exceeds maximum of ${countMax}`);
-        const acks = await Promise.all(results.map((result) => this.result(result, call)));
-        return writtenEvent(field.resultAckBatch, fast.encodeResultAckBatch, { acks });
+        if (results.length > batchMax) return problem("InvalidArgument", `batch size exceeds maximum of ${batchMax}`);
+        return writtenEvent(field.resultAckBatch, fast.encodeResultAckBatch, {
+          acks: await this.results(results, call),
+        });
       }
       case "nack": {
         const { taskId, delaySeconds, reason } = event.value;
@@ -111,12 +110,16 @@ class WorkerSession extends Session<typeof WorkerEventSchema, typeof ServerEvent
 
   /** Exactly one answer, when there are tasks. Clients never ask again, so an error that passes is no answer. */
   private async ready({ commands, leaseSeconds, count }: Ready, call: Call): Promise<Answer | undefined> {
-    const wish = { commands, leaseSeconds, count: Math.min(Math.max(1, count), countMax), waitMs, bytesMax };
+    const wish = { commands, leaseSeconds, count: Math.min(Math.max(1, count), batchMax), waitMs, bytesMax };
     const attempts = new CallParts(call);
+    const rest = (part: Call): Promise<void> => pause(part, retryMs);
     while (!call.aborted) {
       if (!this.group.replica.serving) throw refused("UNAVAILABLE", "another node leads now; connect again");
       try {
+        const startMs = performance.now();
         const jobs = await attempts.run((attempt) => this.claims.claim(attempt, wish));
+        // While the server stops, fetches do not wait. Without a pause, nothing else would ever run again.
+        if (jobs.length === 0 && performance.now() - startMs < retryMs) await attempts.run(rest);
         if (jobs.length === 0) continue;
         const tasks = jobs.map((job) => this.task(job));
         if (count > 1) return writtenEvent(field.taskBatch, fast.encodeTaskBatch, { tasks });
@@ -126,10 +129,36 @@ class WorkerSession extends Session<typeof WorkerEventSchema, typeof ServerEvent
         if (!(cause instanceof RpcError) || cause.reason === "TOO_MANY_STREAMS") throw cause;
         if (cause.reason === "FORBIDDEN") return problem("PermissionDenied", cause.message);
         if (cause.code === "invalid_argument") return problem("InvalidArgument", cause.message);
-        await sleep(retryMs);
+        await attempts.run(rest);
       }
     }
     return undefined;
+  }
+
+  /** Plain completions share one command, unless another result of their task comes before them. */
+  private async results(results: readonly Result[], call: Call): Promise<Acknowledged[]> {
+    const others = new Set<string>();
+    const plain = results.filter((result) => {
+      if (!isPlain(result)) others.add(jobIdOf(result.taskId));
+      return others.size === 0 || !others.has(jobIdOf(result.taskId));
+    });
+    const completions = plain.map(({ taskId, resultJson }) => ({
+      taskId,
+      result: resultJson.length > 0 ? resultJson : "{}",
+    }));
+    let completed: boolean[];
+    try {
+      completed = await this.holder.completeTogether(call, completions);
+    } catch (cause) {
+      const errorMessage = refusalText(cause);
+      return results.map(({ taskId }) => ({ taskId, errorMessage }));
+    }
+    let next = 0;
+    return Promise.all(
+      results.map((result) =>
+        result === plain[next] && completed[next++] ? { taskId: result.taskId, ok: true } : this.result(result, call),
+      ),
+    );
   }
 
   private async result({ taskId, status, resultJson, error }: Result, call: Call): Promise<Acknowledged> {
@@ -144,23 +173,31 @@ class WorkerSession extends Session<typeof WorkerEventSchema, typeof ServerEvent
     return acknowledged(taskId, async () => void (await this.holder.finish(call, taskId, ending)));
   }
 
-  private task(job: JobRecord): fast.TaskInit {
+  private task(job: Claimed): fast.TaskInit {
+    const tags = tagsOf(job);
+    const { attempts, maxAttempts } = attemptsOf(job, tags);
     return {
       id: taskIdOf(job.id),
-      command: commandOf(job),
+      command: commandOf(job, tags),
       payload: job.payload,
       priority: turned(job.priority),
       webhook: job.callbackUrl,
-      maxAttempts: job.maxRetries,
+      maxAttempts,
       status: "IN_PROGRESS",
       workerId: job.workerId,
       leaseUntil: wholeSeconds(job.leaseExpiresMs),
-      attempts: job.attempt,
+      attempts,
       tenantId: this.caller!.tenant,
       createdAt: timestamp(job.createdMs),
       updatedAt: timestamp(job.startedMs),
     };
   }
+}
+
+/** Without the BigInt of protobuf-es. */
+function timestamp(ms: number): { seconds: number; nanos: number } {
+  const seconds = Math.floor(ms / 1000);
+  return { seconds, nanos: (ms - seconds * 1000) * 1_000_000 };
 }
 
 interface Acknowledged {
@@ -177,6 +214,11 @@ async function acknowledged(taskId: string, run: () => Promise<Partial<Acknowled
   } catch (cause) {
     return { taskId, errorMessage: refusalText(cause) };
   }
+}
+
+/** Completed, with an object or nothing as its result. Whether that is valid JSON is checked with the command. */
+function isPlain({ status, resultJson, error }: Result): boolean {
+  return status === "COMPLETED" && error === "" && (resultJson.length === 0 || resultJson[0] === "{".charCodeAt(0));
 }
 
 function problem(code: string, message: string): Answer {

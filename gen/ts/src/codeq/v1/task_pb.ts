@@ -758,7 +758,7 @@ export type ArtifactInput = Message<"codeq.v1.ArtifactInput"> & {
   contentBase64: string;
 
   /**
-   * Its media type. Accepted for compatibility.
+   * Its media type. In a cluster, the `data:` URL of the content has it.
    *
    * @generated from field: string content_type = 4;
    */

@@ -1,0 +1,30 @@
+import { Verb } from "@corvo/protocol";
+import { type Call, RpcError } from "@corvo/transport";
+import type { Group } from "../group.js";
+import { executeOwn } from "../rpc/commands.js";
+import { endOfBatch } from "../tracing/spans.js";
+
+/** After these codes, the command may have been executed, or no other one would be. */
+const final = new Set(["unknown", "internal", "unavailable"]);
+
+/**
+ * Executes one command for many items. Undefined: it was refused and has changed nothing. Each item needs a command of its
+ * own then, because it succeeds or fails on its own.
+ */
+export async function executeBatch(
+  group: Group,
+  call: Call,
+  verb: Verb.ENQUEUE_BATCH | Verb.ACK_BATCH,
+  request: Uint8Array,
+): Promise<Uint8Array | undefined> {
+  const spans = endOfBatch(verb === Verb.ACK_BATCH ? "AckBatch" : "EnqueueBatch", call);
+  try {
+    const answer = await executeOwn(group, call, verb, request);
+    spans?.done(answer);
+    return answer;
+  } catch (cause) {
+    spans?.failed(cause instanceof RpcError ? cause.code : "internal");
+    if (cause instanceof RpcError && !final.has(cause.code)) return undefined;
+    throw cause;
+  }
+}
