@@ -96,7 +96,7 @@ function withLive(engine: EngineAccess, page: SearchJobsResponse): SearchJobsRes
   for (const job of page.jobs) {
     const id = job.state === JobState.ACTIVE || job.state === JobState.HELD ? parseJobId(job.id) : undefined;
     if (id === undefined) continue;
-    if (job.state === JobState.ACTIVE) job.leaseExpiresAt = timestamp(engine.leaseExpiresMs(id) ?? 0);
+    if (job.state === JobState.ACTIVE) job.leaseExpiresAt = timestamp(engine.leaseOfLive(id)?.leaseExpiresMs ?? 0);
     else job.heldAt = timestamp(engine.heldSinceMs(id));
   }
   return page;

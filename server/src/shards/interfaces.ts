@@ -49,7 +49,6 @@ export interface ReadAccess
     | "heldSinceMs"
     | "jobWithIdempotencyKey"
     | "jobsAdded"
-    | "leaseExpiresMs"
     | "leaseOfLive"
     | "liveIterations"
     | "liveJobs"

@@ -77,9 +77,6 @@ export class ShardedReads implements ReadAccess {
   traceparentOfLive(id: Id) {
     return this.of(id).traceparentOfLive(id);
   }
-  leaseExpiresMs(id: Id) {
-    return this.of(id).leaseExpiresMs(id);
-  }
   leaseOfLive(id: Id): ReturnType<Reads["leaseOfLive"]> {
     return this.of(id).leaseOfLive(id);
   }

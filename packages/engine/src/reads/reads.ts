@@ -21,16 +21,9 @@ import type { ViewFeed } from "../view/feed.js";
 import { textBytes } from "../worker/fetch.js";
 import { contentDigest } from "./digest.js";
 import { checkInvariants, checkLists } from "./invariants.js";
+import { type LeaseRecord, leaseRecord } from "./lease.js";
 import { QueueReads } from "./queue-reads.js";
-import {
-  archivedQueue,
-  archivedRecord,
-  type JobRecord,
-  type LeaseRecord,
-  leaseRecord,
-  liveRecord,
-  traceparentOf,
-} from "./records.js";
+import { archivedQueue, archivedRecord, type JobRecord, liveRecord, traceparentOf } from "./records.js";
 import { markOf } from "./watched.js";
 
 const administrative: ReadonlySet<number> = new Set([
@@ -211,13 +204,6 @@ export class Reads extends QueueReads {
   traceparentOfLive(id: { createdMs: number; seq40: number }): string | undefined {
     const row = findSeq40(this.state, this.tenant, id.createdMs, id.seq40);
     return row < 0 ? undefined : traceparentOf(this.state, row);
-  }
-
-  /** When the lease of an active job ends, in Unix milliseconds. Undefined: the job is not active. */
-  leaseExpiresMs(id: { createdMs: number; seq40: number }): number | undefined {
-    const { jobs, pausedMs } = this.state;
-    const row = findSeq40(this.state, this.tenant, id.createdMs, id.seq40);
-    return row < 0 || jobs.state(row) !== JobState.active ? undefined : jobs.dueMs(row) + pausedMs;
   }
 
   /** The lease of an active job, without reading the job. Undefined: the job is not active. */

@@ -174,23 +174,6 @@ export function liveRecord(s: State, tenant: Tenant, row: number): JobRecord {
   return record;
 }
 
-/** What the response to a fetch does not say of an active job. */
-export type LeaseRecord = Pick<
-  JobRecord,
-  "priority" | "callbackUrl" | "startedMs" | "leaseExpiresMs" | "failuresTotal"
->;
-
-export function leaseRecord({ jobs, arena, pausedMs }: State, row: number): LeaseRecord {
-  const r = request.read(arena.view(jobs.request(row)));
-  return {
-    priority: jobs.priority(row),
-    callbackUrl: textOf(r.buf, r.callbackUrlStart, r.callbackUrlEnd),
-    startedMs: jobs.startedMs(row),
-    leaseExpiresMs: jobs.dueMs(row) + pausedMs,
-    failuresTotal: jobs.document(row) === 0 ? 0 : document.read(arena.view(jobs.document(row))).failuresTotal,
-  };
-}
-
 export function traceparentOf({ jobs, arena }: State, row: number): string | undefined {
   const memory = arena.view(jobs.request(row));
   const r = request.read(memory, 0, memory.length);
