@@ -7,16 +7,16 @@ export interface Cursor {
 }
 
 /** The order of creation is the order of sequences. */
-const sorts: Record<string, string> = {
-  priority: "j.priority",
-  started_at: "ifnull(j.started, -1)",
-  completed_at: "ifnull(j.completed, -1)",
-  attempt: "j.attempt",
-};
+const sorts = new Map([
+  ["priority", "j.priority"],
+  ["started_at", "ifnull(j.started, -1)"],
+  ["completed_at", "ifnull(j.completed, -1)"],
+  ["attempt", "j.attempt"],
+]);
 
 /** The SQL expression and the direction by which a search sorts. */
 export function orderOf(query: { sort: string; order: string }): { sort: string; order: "ASC" | "DESC" } {
-  return { sort: sorts[query.sort] ?? "j.seq", order: query.order === "asc" ? "ASC" : "DESC" };
+  return { sort: sorts.get(query.sort) ?? "j.seq", order: query.order === "asc" ? "ASC" : "DESC" };
 }
 
 /** The cursor of a page that ends with this job. `key`: the value by which the search sorts. */

@@ -75,16 +75,16 @@ export interface QueueFacts {
   counts: readonly number[];
 }
 
-const stateNumbers: Record<string, number> = {
-  pending: 1,
-  active: 2,
-  held: 3,
-  completed: 4,
-  retrying: 5,
-  dead: 6,
-  cancelled: 7,
-  scheduled: 8,
-};
+const stateNumbers = new Map([
+  ["pending", 1],
+  ["active", 2],
+  ["held", 3],
+  ["completed", 4],
+  ["retrying", 5],
+  ["dead", 6],
+  ["cancelled", 7],
+  ["scheduled", 8],
+]);
 const allStates = [1, 2, 3, 4, 5, 6, 7, 8];
 /** With more sources, a union costs more than it saves. */
 const sourcesMax = 64;
@@ -99,7 +99,7 @@ export function planFilter(
 ): Plan {
   const nothing: Plan = { sources: [], rest: [], known: 0 };
   const states = filter.states?.length
-    ? [...new Set(filter.states.map((name) => stateNumbers[name]))].filter((n) => n !== undefined)
+    ? [...new Set(filter.states.map((name) => stateNumbers.get(name)))].filter((n) => n !== undefined)
     : allStates;
   const chosen = chosenQueues(filter, queues);
   if (states.length === 0 || chosen?.length === 0) return nothing;

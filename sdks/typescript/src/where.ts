@@ -81,7 +81,7 @@ function addTerm(
     needSign(term, ":");
     const tags = (filter.tags ?? {}) as Record<string, string>;
     const key = name.slice("tag.".length);
-    if (tags[key] !== undefined) throw new WhereError(`two conditions for ${name}`);
+    if (Object.hasOwn(tags, key)) throw new WhereError(`two conditions for ${name}`);
     filter.tags = { ...tags, [key]: value };
   } else if (name.startsWith("payload."))
     set("payload_jq", `.${name.slice("payload.".length)} ${sign === ":" ? "==" : sign} ${literal(value)}`);
@@ -108,7 +108,7 @@ function addTerm(
     if (value.slice(0, -1).includes("*"))
       throw new WhereError(`in "${value}" only the end may be *`, "for example queue:emails.*");
     set(value.endsWith("*") ? "queue_prefix" : "queue", value.replace(/\*$/, ""));
-  } else if (plain[name] !== undefined) {
+  } else if (Object.hasOwn(plain, name)) {
     needSign(term, ":");
     set(plain[name], value);
   } else {

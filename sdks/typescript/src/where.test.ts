@@ -1,0 +1,8 @@
+import { expect, test } from "vitest";
+import { whereFilter } from "./where.js";
+
+test.each(["constructor", "toString"])("%s is the name of a tag like any other, and of no condition", (name) => {
+  expect(whereFilter(`tag.${name}:a`, 0)).toEqual({ tags: { [name]: "a" } });
+  expect(() => whereFilter(`tag.${name}:a tag.${name}:b`, 0)).toThrow("two conditions");
+  expect(() => whereFilter(`queue:mail ${name}:a`, 0)).toThrow(`"${name}" is not known`);
+});
