@@ -5,6 +5,7 @@ import type { Call } from "@corvo/transport";
 import { defaultNamespace, Principal } from "../auth/principal.js";
 import { forbidden } from "../auth/refusals.js";
 import type { Group } from "../group.js";
+import { timeMsMax } from "../rpc/messages.js";
 
 const pieceBytes = 128 * 1024;
 const sliceJobs = 500;
@@ -128,5 +129,5 @@ function time(ms: number): string | undefined {
 
 /** The format of all times in REST, without zeros at the end of the fraction. */
 function goTime(ms: number): string {
-  return new Date(ms).toISOString().replace(/\.?0+Z$/, "Z");
+  return new Date(Math.min(ms, timeMsMax)).toISOString().replace(/\.?0+Z$/, "Z");
 }

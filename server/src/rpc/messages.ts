@@ -66,9 +66,13 @@ export function encodedField({ number: no }: DescField, bytes: Uint8Array): Unkn
   return { no, wireType: WireType.LengthDelimited, data: new BinaryWriter().bytes(bytes).finish() };
 }
 
+/** The last time that RFC 3339 and protobuf can express. The expiry of a job that is scheduled for then is later. */
+export const timeMsMax = Date.UTC(9999, 11, 31, 23, 59, 59, 999);
+
 /** From Unix milliseconds. 0: absent. */
-export function timestamp(ms: number): Timestamp | undefined {
-  if (ms === 0) return undefined;
+export function timestamp(atMs: number): Timestamp | undefined {
+  if (atMs === 0) return undefined;
+  const ms = Math.min(atMs, timeMsMax);
   const seconds = Math.floor(ms / 1000);
   return { $typeName: "google.protobuf.Timestamp", seconds: BigInt(seconds), nanos: (ms - seconds * 1000) * 1_000_000 };
 }

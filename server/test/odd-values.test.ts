@@ -1,0 +1,36 @@
+import { createClient } from "@connectrpc/connect";
+import { createConnectTransport } from "@connectrpc/connect-node";
+import { JobService } from "@corvo/gen/corvo/v1/job_pb.js";
+import { beforeAll, expect, test } from "vitest";
+import { serve, type TestServer } from "./harness.js";
+
+let server: TestServer;
+beforeAll(async () => {
+  server = await serve();
+});
+
+test.each(["constructor", "__proto__"])("%s is an unknown state and an unknown order like any other", async (word) => {
+  const { rest } = server;
+  const ids = [await rest.add(word, {}), await rest.add(word, {})];
+  const found = async (more: Record<string, unknown>): Promise<string[]> => {
+    const answer = await rest.post("jobs/search", { queue: word, order: "asc", ...more });
+    expect(answer.status, answer.text).toBe(200);
+    return answer.json.jobs.map((job: { id: string }) => job.id);
+  };
+  await expect.poll(() => found({})).toEqual(ids);
+  expect(await found({ sort: word })).toEqual(ids);
+  expect(await found({ state: [word] })).toEqual([]);
+  expect(await found({ state: [word, "pending"] })).toEqual(ids);
+});
+
+test("an expiry after the year 9999 is shown as the end of that year", async () => {
+  const { rest, url } = server;
+  const jobId = await rest.add("parked", { scheduled_at: "9999-12-31T23:59:59Z", expire_after: "24h" });
+  const end = "9999-12-31T23:59:59.999Z";
+  const transport = createConnectTransport({ baseUrl: url, httpVersion: "1.1", useBinaryFormat: false });
+  const { job } = await createClient(JobService, transport).getJob({ jobId });
+  expect(job?.expireAt?.seconds).toBe(253_402_300_799n);
+  expect((await rest.job(jobId)).expire_at).toBe(end);
+  const { jobs } = (await rest.get("admin/backup?format=json")).json;
+  expect(jobs).toContainEqual(expect.objectContaining({ id: jobId, expire_at: end }));
+});
