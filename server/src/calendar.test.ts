@@ -74,6 +74,18 @@ test.each([
   expect(slots(cron, zone, from, expected.length)).toEqual(expected);
 });
 
+test.each([
+  ["SUN-SUN", "03 10 17"],
+  ["0-sun", "03 10 17"],
+  ["7-7", "03 10 17"],
+  ["TUE,SUN-SUN", "03 05 10"],
+  ["SAT-SUN", "02 03 09"],
+  ["0-7", "02 03 04"],
+])("the weekdays %s are the days %s of January 2027", (weekdays, days) => {
+  const found = slots(`0 0 * * ${weekdays}`, "", "2027-01-01T12:00Z", 3);
+  expect(found.map((slot) => slot.slice(8, 10)).join(" ")).toBe(days);
+});
+
 const hourMs = 3_600_000;
 const zones = [
   "Europe/Madrid",

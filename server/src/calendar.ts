@@ -41,14 +41,20 @@ function comes(expression: string): boolean {
   return new Cron(inYears, { mode: "7-part", timezone: "UTC", paused: true }).nextRun(new Date("2000-12-31")) !== null;
 }
 
-function parsed(expression: string, timezone: string): Known {
-  const key = `${timezone} ${expression}`;
+/** croner reads `SUN` as 0 at the start of a range and as 7 at its end, so that `SUN-SUN` would be every day. */
+function withOneSunday(expression: string): string {
+  return expression.replace(/\b(SUN|0)-SUN\b/gi, "$1-0");
+}
+
+function parsed(written: string, timezone: string): Known {
+  const key = `${timezone} ${written}`;
   const found = known.get(key);
   if (found) {
     known.delete(key);
     known.set(key, found);
     return found;
   }
+  const expression = withOneSunday(written);
   const zone = timezone || "UTC";
   const { isFixedTime } = new CronPattern(expression, zone, form);
   const runs = !comes(expression) ? never : isFixedTime ? fixedRuns(expression, zone) : intervalRuns(expression, zone);
