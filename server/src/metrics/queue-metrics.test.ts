@@ -32,6 +32,14 @@ test("100,000 queues leave turns of the event loop to others, and all jobs are c
   }
 });
 
+test.each([2, 502])("no job of %i queues is missing if one of them is named _other", async (length) => {
+  const registry = new Registry();
+  const queues = Array.from({ length }, (_, i) => ({ ...zero, name: i ? `q${i}` : "_other", dead: 1 }) as QueueRecord);
+  queueMetrics(registry, { eachQueue: () => queues });
+  const series = (await registry.metrics()).matchAll(/^corvo_queue_jobs\{.*\} (\d+)$/gm);
+  expect([...series].reduce((sum, [, jobs]) => sum + Number(jobs), 0)).toBe(length);
+});
+
 test("workers are counted once for both series", async () => {
   const registry = new Registry();
   const workers = Array.from({ length: 50_000 }, (_, i) => ({ lastHeartbeatMs: 1_000_000 - i * 10 }) as WorkerRecord);

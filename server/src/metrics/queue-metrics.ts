@@ -4,6 +4,8 @@ import type { ReadAccess } from "../shards/interfaces.js";
 
 /** Maximum number of queues in labels, because a scrape of 2,000 series takes 15 ms. */
 export const queueLabelsMax = 500;
+/** The label for the sum of all other queues. A queue of this name is one of them. */
+const othersLabel = "_other";
 const states = ["pending", "active", "held", "completed", "dead", "scheduled", "retrying", "cancelled"] as const;
 type Counts = Record<(typeof states)[number], number>;
 
@@ -26,9 +28,11 @@ export function queueMetrics(registry: Registry, engine: Pick<ReadAccess, "eachQ
     const sums = noJobs();
     const others = noJobs();
     let queues = 0;
+    let hasOthers = false;
     byQueue.reset();
     for (const queue of engine.eachQueue()) {
-      const hasLabel = ++queues <= queueLabelsMax;
+      const hasLabel = ++queues <= queueLabelsMax && queue.name !== othersLabel;
+      hasOthers ||= !hasLabel;
       for (const state of states) {
         sums[state] += queue[state];
         if (hasLabel) byQueue.set({ queue: queue.name, state }, queue[state]);
@@ -38,7 +42,7 @@ export function queueMetrics(registry: Registry, engine: Pick<ReadAccess, "eachQ
     }
     for (const state of states) {
       byState.set({ state }, sums[state]);
-      if (queues > queueLabelsMax) byQueue.set({ queue: "_other", state }, others[state]);
+      if (hasOthers) byQueue.set({ queue: othersLabel, state }, others[state]);
     }
     total.set(queues);
   });
