@@ -81,7 +81,7 @@ export async function adopt(
   if (socket === undefined) throw new Error("this is not an address like host:9000");
   socket.setTimeout(answerMsMax, () => socket.destroy(new Error(`no answer within ${answerMsMax / 1000} s`)));
   try {
-    await once(socket, "secureConnect");
+    await once(socket, "secureConnect").catch(explainHandshake);
     socket.write(line(address));
     const node = JSON.parse(await lineReader(socket)()) as WaitingNode;
     const adoption = await add(node);
@@ -89,6 +89,13 @@ export async function adopt(
   } finally {
     socket.destroy();
   }
+}
+
+/** The messages of OpenSSL tell an operator nothing. */
+function explainHandshake(cause: NodeJS.ErrnoException): never {
+  if (!cause.code?.startsWith("ERR_SSL_") && cause.code !== "EPROTO") throw cause;
+  const message = "a member of a cluster, a node with another cluster key, or another program answers there";
+  throw new Error(message, { cause });
 }
 
 const line = (value: unknown): string => `${typeof value === "string" ? value : JSON.stringify(value)}\n`;
