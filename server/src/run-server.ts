@@ -47,12 +47,17 @@ export interface RunningServer {
 export interface RunOptions {
   /** Called with the URL when the server serves for the first time. */
   ready?: (url: string) => void;
+  /** Called after SIGTERM or SIGINT, before the server refuses anything. */
+  stopping?: () => void;
   /** True: time stands still until DevService.AdvanceClock moves it. */
   virtualClock?: boolean;
 }
 
 /** `corvo server`: runs until SIGTERM or SIGINT. Resolves with the exit code. */
-export async function runServer(given: GivenFlags, { ready, virtualClock }: RunOptions = {}): Promise<number> {
+export async function runServer(
+  given: GivenFlags,
+  { ready, stopping, virtualClock }: RunOptions = {},
+): Promise<number> {
   let options: ServerOptions;
   try {
     options = resolveServerOptions(given, process.env);
@@ -85,7 +90,10 @@ export async function runServer(given: GivenFlags, { ready, virtualClock }: RunO
     if (port === undefined) ready?.(urlOf(server.address, options));
     const why = await Promise.race([signalled, server.failed.then(() => "failed" as const), server.restart]);
     if (why === "failed") return 1;
-    if (typeof why === "string") log.info("received shutdown signal", { signal: why });
+    if (typeof why === "string") {
+      log.info("received shutdown signal", { signal: why });
+      stopping?.();
+    }
     await server.stop();
     port = typeof why === "string" ? undefined : why;
     if (port !== undefined) continue;

@@ -76,6 +76,21 @@ test("dev: a server with made-up contents, of which nothing is left", async () =
   expect(existsSync(data)).toBe(false);
 });
 
+test("dev --seed that is stopped while it adds the sample data reports no error", async () => {
+  const env = { PATH: process.env.PATH, HOME: tmpdir() };
+  const args = [launcher, "dev", "--seed", "--bind", "127.0.0.1:0"];
+  const child = spawn(process.execPath, args, { env, stdio: ["ignore", "pipe", "pipe"] });
+  onTestFinished(() => void child.kill("SIGKILL"));
+  let errors = "";
+  child.stderr.on("data", (bytes: Buffer) => {
+    errors += bytes.toString();
+  });
+  child.stdout.once("data", () => child.kill("SIGTERM"));
+  const code = await new Promise((resolve) => child.once("close", resolve));
+  expect(errors).not.toMatch(/^error: /m);
+  expect(code).toBe(0);
+});
+
 test("dev --data-dir keeps what is in it", async () => {
   const kept = mkdtempSync(join(tmpdir(), "corvo-dev-test-"));
   const { data, stop, ended, out } = await dev(["--data-dir", kept]);

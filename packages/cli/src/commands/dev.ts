@@ -52,13 +52,18 @@ export const dev: CommandSpec = {
         await welcome(there, url, folder, kept !== undefined, own.seed);
         if (own.seed && !own.virtualClock) await keepBusy(there, over.signal);
       } catch (error) {
-        printFailure(session.io, error, session.flags); // the server runs anyway
+        // The server runs anyway. If it is stopping, that is why the sample data could not be added.
+        if (!over.signal.aborted) printFailure(session.io, error, session.flags);
       } finally {
         there.close();
       }
     };
     try {
-      return await runServer(flags, { ready: (url) => void greet(url), virtualClock: own.virtualClock });
+      return await runServer(flags, {
+        ready: (url) => void greet(url),
+        stopping: () => over.abort(),
+        virtualClock: own.virtualClock,
+      });
     } finally {
       over.abort();
       if (kept === undefined) await session.io.removeFolder(folder);
