@@ -10,7 +10,7 @@ import { type FinishedState, JobFlag, JobState } from "../tables/job-table.js";
 import type { Queue } from "../tables/queues.js";
 import { countedAs } from "../transitions/finish.js";
 import { takeKey } from "../unique-key.js";
-import { expiryOf, priorityOf } from "../worker/enqueue.js";
+import { expiryOf, maxRetriesDefault, priorityOf } from "../worker/enqueue.js";
 import type { Command } from "./command.js";
 import { edit, writeEdited } from "./document.js";
 import { factsIn, JobFacts } from "./job-facts.js";
@@ -24,7 +24,6 @@ const reader = new ArchivedJobReader();
 const request = new EnqueueRequestReader();
 const w = new Writer(4096);
 const facts = new JobFacts();
-const maxRetriesDefault = 3;
 
 /** The record of the last `archivedState` call that returned a state. */
 export const record = reader;

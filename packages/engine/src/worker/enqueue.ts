@@ -26,7 +26,7 @@ import { endNew } from "./end-new.js";
 export const EnqueueOutcome = { pending: 1, scheduled: 2, duplicate: 3, refused: 4, ended: 5 } as const;
 const statusOf = ["", "pending", "scheduled", "duplicate", "refused", "ended"];
 
-const maxRetriesDefault = 3;
+export const maxRetriesDefault = 3;
 
 const reader = new EnqueueRequestReader();
 const timestamp = new TimestampReader();
