@@ -133,6 +133,16 @@ describe("Watch", () => {
     expect(seen).toEqual([...seen].sort((a, b) => Number(a - b)));
   });
 
+  it("sends the events of a second, at 1,000 a second, in fewer than the four responses of that second", async () => {
+    await server.rpc.worker.enqueueBatch({ jobs: Array.from({ length: 1001 }, () => ({ queue: "rapid" })) });
+    const { events } = (await server.rest.get("cluster/events?queues=rapid&types=enqueued&limit=1000")).json;
+    const page = new Page(server.url, { events: { queues: ["rapid"], lastEventId: BigInt(events[0].seq) } });
+    const sizes = () => page.responses.map((one) => one.events.length).filter((size) => size > 0);
+    await page.until(() => (sizes().reduce((sum, size) => sum + size, 0) >= events.length - 1 ? true : undefined));
+    expect(sizes().length).toBeLessThan(4);
+    page.close();
+  });
+
   it("continues events after the log index of a write", async () => {
     for (let i = 0; i < 2; i++) await server.rpc.worker.enqueue({ queue: "indexed" });
     const { events } = (await server.rest.get("cluster/events?queues=indexed&types=enqueued")).json;

@@ -6,8 +6,8 @@ import { EventFilter } from "../events/filter.js";
 import { eventMessage } from "../services/event.js";
 import type { Part } from "./board.js";
 
-/** Maximum number of events in one response. */
-const shownMax = 200;
+/** Maximum number of events in one response. With four responses a second, a reader keeps up with 2,000 events a second. */
+const shownMax = 500;
 /** Events that one step checks. If more are waiting, the oldest are left out. */
 const checkedMax = 2_000;
 const waitingMax = 10_000;

@@ -83,6 +83,7 @@ export class LiveHub {
     this.isRunning = true;
     this.timer = undefined;
     const used = new Map<string, Map<LiveTopic, Board>>();
+    const before = process.cpuUsage();
     let costMs = 0;
     let sinceMs = performance.now();
     this.changes.look();
@@ -99,7 +100,7 @@ export class LiveHub {
     for (const [tenant, untilMs] of this.rests) if (untilMs < nowMs) this.rests.delete(tenant);
     // Boards without readers are dropped.
     this.tenants = used;
-    this.notBeforeMs = nowMs + costMs * pauseFactor;
+    this.notBeforeMs = nowMs + pauseAfter(costMs, before);
     this.isRunning = false;
     if (this.readers.size > 0) this.plan(stepMs);
   }
@@ -163,11 +164,21 @@ export class LiveHub {
   /** Brings boards up to date. */
   private async look({ tenant, boards, call }: TenantView): Promise<Sources> {
     const index = this.group.replica.engine.appliedIndex;
+    const before = process.cpuUsage();
     let tookMs = 0;
     for (const board of boards.values()) tookMs += await board.look(call, index);
-    if (tookMs > sliceMs) this.rests.set(tenant, performance.now() + tookMs * pauseFactor);
+    if (tookMs > sliceMs) this.rests.set(tenant, performance.now() + pauseAfter(tookMs, before));
     return { tenant, boards, index };
   }
+}
+
+/**
+ * The pause after some work. On a busy machine its duration includes the time in which the process had no processor, which must not
+ * be multiplied: readers would wait so long that they take the server for gone.
+ */
+function pauseAfter(tookMs: number, before: NodeJS.CpuUsage): number {
+  const { user, system } = process.cpuUsage(before);
+  return Math.min(tookMs, (user + system) / 1000) * pauseFactor;
 }
 
 /** Callers with the same name see the same. */

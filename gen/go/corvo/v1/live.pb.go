@@ -224,7 +224,7 @@ type WatchResponse struct {
 	BulkTasks []*BulkTask `protobuf:"bytes,15,rep,name=bulk_tasks,json=bulkTasks,proto3" json:"bulk_tasks,omitempty"`
 	// New and changed groups of errors.
 	Errors []*ErrorGroup `protobuf:"bytes,16,rep,name=errors,proto3" json:"errors,omitempty"`
-	// Events in log order, up to 200 per response.
+	// Events in log order, up to 500 per response.
 	Events []*SubscribeEvent `protobuf:"bytes,17,rep,name=events,proto3" json:"events,omitempty"`
 	// Number of events that were left out because there were too many. They are older than `events`.
 	EventsLeftOut int64 `protobuf:"varint,18,opt,name=events_left_out,json=eventsLeftOut,proto3" json:"events_left_out,omitempty"`

@@ -210,7 +210,7 @@ export type WatchResponse = Message<"corvo.v1.WatchResponse"> & {
   errors: ErrorGroup[];
 
   /**
-   * Events in log order, up to 200 per response.
+   * Events in log order, up to 500 per response.
    *
    * @generated from field: repeated corvo.v1.SubscribeEvent events = 17;
    */

@@ -1,0 +1,43 @@
+import { create } from "@bufbuild/protobuf";
+import { WatchRequestSchema } from "@corvo/gen/corvo/v1/live_pb.js";
+import type { Call } from "@corvo/transport";
+import { expect, it, onTestFinished, vi } from "vitest";
+import type { Group } from "../group.js";
+import { LiveHub } from "./live-hub.js";
+
+it.each([
+  { processorMs: 1, pauseMs: 250 },
+  { processorMs: 1000, pauseMs: 24_000 },
+])(
+  "after a round of 1 s with $processorMs ms of processor time, pauses for $pauseMs ms",
+  async ({ processorMs, pauseMs }) => {
+    vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] });
+    onTestFinished(() => void vi.useRealTimers().restoreAllMocks());
+    let nowMs = 0;
+    vi.spyOn(performance, "now").mockImplementation(() => nowMs);
+    vi.spyOn(process, "cpuUsage").mockReturnValue({ user: processorMs * 1000, system: 0 });
+    // Each round looks at the events once.
+    let rounds = 0;
+    const events = {
+      get lastSeq(): number {
+        rounds++;
+        nowMs += 1000;
+        return 0;
+      },
+    };
+    const group = { replica: { engine: { events, appliedIndex: 1 } }, options: {}, readTurns: { next() {} } };
+    const hub = new LiveHub(group as unknown as Group);
+    onTestFinished(
+      hub.watch({} as Call, create(WatchRequestSchema), {
+        send() {},
+        end: (cause) => expect.unreachable(cause.message),
+      }),
+    );
+    await vi.advanceTimersByTimeAsync(0);
+    await new Promise(setImmediate); // a long round lets other work run
+    await vi.advanceTimersByTimeAsync(pauseMs - 1);
+    expect(rounds).toBe(1);
+    await vi.advanceTimersByTimeAsync(1);
+    expect(rounds).toBe(2);
+  },
+);
