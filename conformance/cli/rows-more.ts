@@ -33,6 +33,10 @@ const failed = async (world: World) => {
   await world.rest.post(`fail/${values.id}`, { error: "boom", fence: values.fence });
   return values;
 };
+const anErrorGroup = async (world: World) => {
+  const { queue } = await failed(world);
+  return { group: (await world.rest.get(`errors?queue=${queue}`)).json.groups[0].id as string };
+};
 const contexts = { env: { CORVO_CONFIG_DIR: "/config" } };
 const withServer = { load: { server: () => import("@corvo/server") } };
 
@@ -126,6 +130,15 @@ export const more: readonly CliRow[] = [
     ],
   },
   { command: "errors", cases: [{ line: "errors", given: failed, out: /^GROUP +QUEUE +FAILURES/ }] },
+  {
+    command: "error resolve, mute, open, note",
+    cases: [
+      { line: "error resolve {group}", given: anErrorGroup, out: "Group {group} is resolved\n" },
+      { line: "error mute {group}", given: anErrorGroup, out: "Group {group} is muted\n" },
+      { line: "error open {group}", given: anErrorGroup, out: "Group {group} is open\n" },
+      { line: "error note {group} known", given: anErrorGroup, out: "Note of group {group} saved\n" },
+    ],
+  },
   {
     command: "operations; op items, watch, cancel",
     cases: [

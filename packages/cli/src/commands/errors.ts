@@ -1,7 +1,7 @@
-import { type CommandSpec, text } from "../command.js";
+import { type CommandGroup, type CommandSpec, requestIdFlag, text } from "../command.js";
 import { printList } from "../listing.js";
 import { limitOf } from "../pages.js";
-import { queryOf } from "../urls.js";
+import { queryOf, segment } from "../urls.js";
 
 interface Group {
   id: string;
@@ -60,4 +60,40 @@ export const errors: CommandSpec = {
         `note: only the latest ${groups.length} of ${total} groups are shown; use --queue for a single queue`,
       );
   },
+};
+
+const example = "v1:0123456789abcdef";
+
+/** A command that gives a group of errors a state, or the note that is its second argument. */
+function change(name: string, summary: string, state?: string): CommandSpec {
+  const line = `corvo error ${name} ${example}${state === undefined ? " 'see INC-4412'" : ""}`;
+  return {
+    name,
+    args: state === undefined ? "<group> <text>" : "<group>",
+    group: "Jobs",
+    summary,
+    client: true,
+    mutates: true,
+    examples: [line, `${line} -q`, `${line} -o json`],
+    flags: [requestIdFlag],
+    async run(session, [id, note], flags) {
+      const answer = await session.client.call("POST", `/api/v1/errors/${segment(id)}`, {
+        body: JSON.stringify({ state, note }),
+        requestId: text(flags, "requestId"),
+      });
+      session.wrote(answer, id, state === undefined ? `Note of group ${id} saved` : `Group ${id} is ${state}`);
+    },
+  };
+}
+
+export const errorGroup: CommandGroup = {
+  name: "error",
+  group: "Jobs",
+  summary: "resolve, mute or describe a group of errors",
+  subcommands: [
+    change("resolve", "mark a group as repaired; it opens again with its next error", "resolved"),
+    change("mute", "mark a group as known, so that it needs no attention", "muted"),
+    change("open", "mark a group as needing attention", "open"),
+    change("note", "save a note for everybody; an empty text deletes it"),
+  ],
 };

@@ -7,7 +7,7 @@ import { Session } from "../session.js";
 import type { Column } from "../table.js";
 import { attempts, searchSorts } from "../words.js";
 import { bulk } from "./bulk.js";
-import { errors } from "./errors.js";
+import { errorGroup, errors } from "./errors.js";
 import { operationGroup, operations } from "./tasks.js";
 
 interface Found {
@@ -125,4 +125,12 @@ function jobTable(session: Session): Listing<Found> & { member: string } {
 }
 
 /** Search and bulk operations. */
-export const viewCommands: readonly AnyCommand[] = [search, listJobs, bulk, errors, operations, operationGroup];
+export const viewCommands: readonly AnyCommand[] = [
+  search,
+  listJobs,
+  bulk,
+  errors,
+  errorGroup,
+  operations,
+  operationGroup,
+];
