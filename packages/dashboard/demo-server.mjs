@@ -3,12 +3,13 @@ import { spawn } from "node:child_process";
 import { createInterface } from "node:readline";
 import { fileURLToPath } from "node:url";
 import { chromium } from "playwright-core";
+import { findBrowser } from "../../tools/browser.mjs";
 
 export const root = fileURLToPath(new URL("../..", import.meta.url));
 
 /** Calls `use` with the address of the server and a browser. Both end afterwards. */
 export async function withDemo(use) {
-  const server = spawn(process.execPath, [`${root}bin/corvo`, "dev", "--seed", "--bind", "127.0.0.1:28099"], {
+  const server = spawn(process.execPath, [`${root}bin/corvo`, "dev", "--seed", "--bind", "127.0.0.1:0"], {
     stdio: ["ignore", "pipe", "inherit"],
   });
   try {
@@ -18,8 +19,7 @@ export async function withDemo(use) {
       if (line.startsWith("pages")) break;
     }
     if (url === undefined) throw new Error("the server has not started");
-    const executablePath = process.env.CORVO_TEST_BROWSER ?? "/usr/bin/chromium";
-    const browser = await chromium.launch({ executablePath, args: ["--no-sandbox"] });
+    const browser = await chromium.launch({ executablePath: findBrowser(), args: ["--no-sandbox"] });
     try {
       await use(url, browser);
     } finally {

@@ -1,0 +1,105 @@
+// The measurements of `npm run bench:dashboard`.
+import { setTimeout as sleep } from "node:timers/promises";
+import { withDemo } from "./demo-server.mjs";
+
+const desk = { viewport: { width: 1440, height: 900 } };
+const quantile = (values, share) => values.toSorted((a, b) => a - b)[Math.ceil(values.length * share) - 1];
+
+/** Resolves with a table in Markdown. */
+export async function measure({ runs, inputs }) {
+  const rows = [];
+  await withDemo(async (url, browser) => {
+    const loads = [];
+    for (let run = 0; run < runs; run++) loads.push(Math.round(await coldLoad(url, browser)));
+    const spread = `${Math.min(...loads)} to ${Math.max(...loads)}`;
+    rows.push(
+      `| overview usable on a cold load, CPU slowed 4x | ${quantile(loads, 0.5)} ms (${spread}) | 1,500 | 800 |`,
+    );
+    const { delays, frames, leftOut, rate } = await inputsInFlood(url, browser, inputs);
+    rows.push(
+      `| input to next paint at 1,000 events a second, p98 | ${quantile(delays, 0.98)} ms | 200 | 50 |`,
+      `| frames a second meanwhile | ${Math.round(frames)} | 55 | 60 |`,
+      `\n${Math.round(rate)} jobs were added a second. The tail says: ${leftOut}`,
+    );
+  });
+  return `${["| measure | result | must | aim |", "|---|---|---|---|", ...rows].join("\n")}\n`;
+}
+
+/** Milliseconds from the start of the navigation until the numbers of the overview are painted, with nothing in the cache. */
+async function coldLoad(url, browser) {
+  const page = await browser.newPage(desk);
+  const session = await page.context().newCDPSession(page);
+  await session.send("Emulation.setCPUThrottlingRate", { rate: 4 });
+  await page.addInitScript(() => {
+    window.usable = new Promise((resolve) => {
+      const watcher = new MutationObserver(() => {
+        if (document.querySelector(".stats dd") === null) return;
+        watcher.disconnect();
+        requestAnimationFrame(() => setTimeout(() => resolve(performance.now())));
+      });
+      watcher.observe(document, { childList: true, subtree: true });
+    });
+  });
+  await page.goto(`${url}/ui/`, { waitUntil: "commit" });
+  const ms = await page.evaluate(() => window.usable);
+  await page.close();
+  return ms;
+}
+
+/** Types in the filter of the live tail, clicks and scrolls. The browser measures each input, in steps of 8 ms from 16 on. */
+async function inputsInFlood(url, browser, inputs) {
+  const page = await browser.newPage(desk);
+  await page.goto(`${url}/ui/tail`);
+  const stop = flood(url);
+  await page.locator('[role=table][aria-rowcount="5000"]').waitFor(); // as many as the page keeps
+  await page.evaluate(watchInputs);
+  await page.getByLabel("Filter").focus();
+  for (let i = 0; i < inputs; i++) {
+    // All events of the flood match each of these filters, so the list stays long.
+    if (i % 5 === 4) await page.getByLabel("Filter").click();
+    else await page.keyboard.press(["f", "l", "Backspace", "Backspace"][i % 5]);
+    await page.mouse.wheel(0, i % 10 < 5 ? 20 : -20);
+    await sleep(100);
+  }
+  const { slow, frames } = await page.evaluate(() => window.watched());
+  const leftOut = await page.locator(".answer").textContent();
+  const delays = [...slow, ...Array(Math.max(0, inputs - slow.length)).fill(16)];
+  return { delays, frames, leftOut, rate: await stop() };
+}
+
+/** Runs in the page. */
+function watchInputs() {
+  const slow = new Map();
+  new PerformanceObserver((list) => {
+    for (const { interactionId: id, duration } of list.getEntries())
+      if (id > 0) slow.set(id, Math.max(duration, slow.get(id) ?? 0));
+  }).observe({ type: "event", durationThreshold: 16 });
+  const startMs = performance.now();
+  let frames = 0;
+  const count = () => requestAnimationFrame(() => count(frames++));
+  count();
+  window.watched = () => ({ slow: [...slow.values()], frames: (frames * 1000) / (performance.now() - startMs) });
+}
+
+/** Adds 1,000 jobs a second until the returned function is called, which resolves with the rate that was reached. */
+function flood(url) {
+  const body = JSON.stringify({ jobs: Array(50).fill({ queue: "flood" }) });
+  const request = { method: "POST", headers: { "content-type": "application/json" }, body };
+  const startMs = performance.now();
+  let isOver = false;
+  const sending = (async () => {
+    let added = 0;
+    while (!isOver) {
+      const answer = await fetch(`${url}/corvo.v1.WorkerService/EnqueueBatch`, request);
+      const text = await answer.text();
+      if (!answer.ok) throw new Error(`the server has refused jobs: ${text}`);
+      added += 50;
+      await sleep(Math.max(0, startMs + added - performance.now()));
+    }
+    return (added * 1000) / (performance.now() - startMs);
+  })();
+  return () => {
+    isOver = true;
+    return sending;
+  };
+}
