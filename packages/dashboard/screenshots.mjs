@@ -34,7 +34,7 @@ async function allPages(url) {
 async function picturesWanted(url) {
   if (folder === undefined)
     return [
-      { file: `${root}docs/images/overview.png`, path: "", ...desk, colorScheme: "light" },
+      { file: `${root}docs/images/overview.png`, path: "?range=15m", ...desk, colorScheme: "light" },
       { file: `${root}docs/images/jobs.png`, path: "jobs", ...desk, colorScheme: "dark" },
     ];
   const pages = await allPages(url);

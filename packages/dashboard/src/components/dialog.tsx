@@ -1,5 +1,6 @@
 import { type FormEvent, type ReactNode, useEffect, useId, useRef, useState } from "react";
 import type { Call } from "../api/call.js";
+import { useLater } from "../live/pulse.js";
 import { Button } from "./button.js";
 import { copies } from "./copies.js";
 import { CopyButtons } from "./copy-buttons.js";
@@ -12,7 +13,7 @@ export interface DialogProps {
   action: string;
   /** It deletes or stops something: the button is red, and Enter does not press it. */
   danger?: boolean;
-  /** It does much at once: Enter does not press the button. */
+  /** It does much at once: Enter does not press the button, and nothing does in its first second. */
   careful?: boolean;
   /** Why it cannot be done yet. */
   blocked?: string;
@@ -23,6 +24,9 @@ export interface DialogProps {
   onClose(): void;
 }
 
+/** So that the second half of a double click does not confirm what nobody has read. */
+const armMs = 1000;
+
 /** Asks before something happens. The focus starts on a field, or on Cancel, and returns to where it was. */
 export function Dialog({
   title,
@@ -30,7 +34,7 @@ export function Dialog({
   action,
   danger,
   careful = danger,
-  blocked,
+  blocked: given,
   call,
   onAct,
   onClose,
@@ -38,6 +42,8 @@ export function Dialog({
   const dialog = useRef<HTMLDialogElement>(null);
   const [busy, setBusy] = useState(false);
   const id = useId();
+  const isArmed = useLater(armMs) || !careful;
+  const blocked = given ?? (isArmed ? undefined : "Read this first");
   useEffect(() => {
     const before = document.activeElement as HTMLElement | null;
     const shown = dialog.current!;

@@ -2,6 +2,7 @@ import { useMemo, useState } from "react";
 import { jsonLines } from "../words/json-lines.js";
 import { bytes } from "../words/numbers.js";
 import { Button } from "./button.js";
+import { copyText } from "./copy.js";
 import { saveFile } from "./save-file.js";
 
 /** Longer documents open as text, because a tree of them would take long. */
@@ -39,14 +40,17 @@ export function JsonView({ text, name, onValue }: JsonViewProps) {
         </p>
       )}
       {!isLarge && (
-        <span className="seg json-form">
-          <button type="button" aria-pressed={!wantsText} onClick={() => setWantsText(false)}>
-            Tree
-          </button>
-          <button type="button" aria-pressed={wantsText} onClick={() => setWantsText(true)}>
-            Text
-          </button>
-        </span>
+        <div className="json-form">
+          <span className="seg">
+            <button type="button" aria-pressed={!wantsText} onClick={() => setWantsText(false)}>
+              Tree
+            </button>
+            <button type="button" aria-pressed={wantsText} onClick={() => setWantsText(true)}>
+              Text
+            </button>
+          </span>
+          <Button kind="quiet" icon="copy" label="Copy the document" onClick={() => copyText(text)} />
+        </div>
       )}
       {isLarge || wantsText ? (
         // biome-ignore lint/a11y/noNoninteractiveTabindex: it scrolls

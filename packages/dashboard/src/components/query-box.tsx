@@ -1,4 +1,4 @@
-import { type KeyboardEvent, useState } from "react";
+import { type KeyboardEvent, useId } from "react";
 import { Button } from "./button.js";
 import { Icon } from "./icon.js";
 
@@ -14,14 +14,19 @@ export interface QueryBoxProps {
   /** Why the query cannot be understood. */
   fault?: { message: string; hint: string };
   placeholder: string;
+  /** Whole conditions that continue what is being typed, each with a remark. */
+  suggestions: readonly { text: string; note: string }[];
+  typed: string;
+  onType(typed: string): void;
   onAdd(typed: string): void;
   onRemove(index: number): void;
   onClear(): void;
 }
 
 /** Conditions as chips, and a field for the next one. Backspace at its beginning takes the last chip back into the field. */
-export function QueryBox({ chips, fault, placeholder, onAdd, onRemove, onClear }: QueryBoxProps) {
-  const [typed, setTyped] = useState("");
+export function QueryBox(props: QueryBoxProps) {
+  const { chips, fault, placeholder, suggestions, typed, onType: setTyped, onAdd, onRemove, onClear } = props;
+  const list = useId();
   const onKeyDown = (event: KeyboardEvent): void => {
     if (event.key === "Enter" && typed.trim() !== "") {
       onAdd(typed);
@@ -48,6 +53,7 @@ export function QueryBox({ chips, fault, placeholder, onAdd, onRemove, onClear }
         <input
           aria-label="Add a condition"
           data-query
+          list={list}
           placeholder={placeholder}
           value={typed}
           spellCheck={false}
@@ -56,6 +62,11 @@ export function QueryBox({ chips, fault, placeholder, onAdd, onRemove, onClear }
           onChange={(event) => setTyped(event.target.value)}
           onKeyDown={onKeyDown}
         />
+        <datalist id={list}>
+          {suggestions.map(({ text, note }) => (
+            <option key={text} value={text} label={note} />
+          ))}
+        </datalist>
         {(chips.length > 0 || fault) && (
           <Button kind="quiet" onClick={onClear}>
             Clear

@@ -1,4 +1,4 @@
-import { type ReactNode, useRef } from "react";
+import { type ReactNode, useEffect, useRef } from "react";
 import { Icon } from "./icon.js";
 import { useVisibleRows } from "./visible-rows.js";
 
@@ -44,13 +44,16 @@ export interface TableProps<Row> {
   selected?: ReadonlySet<string>;
   /** Number of all rows, of which `rows` are the first. -1: unknown. */
   total?: number;
+  /** Told which rows are drawn, when that changes. `end` is not included. */
+  onDrawn?(first: number, end: number): void;
 }
 
 /** Rows of one grid. They keep their places while their values change. Of long tables, only the rows in sight are drawn. */
 export function DataTable<Row>(props: TableProps<Row>) {
-  const { label, layout, columns, rows, idOf, top, look, selected, total } = props;
+  const { label, layout, columns, rows, idOf, top, look, selected, total, onDrawn } = props;
   const body = useRef<HTMLDivElement>(null);
   const { first, end, before, after } = useVisibleRows(rows.length, body);
+  useEffect(() => onDrawn?.(first, end), [onDrawn, first, end]);
   const isPart = end - first < rows.length || total !== undefined;
   return (
     <div className={layout} role="table" aria-label={label} aria-rowcount={isPart ? (total ?? rows.length) : undefined}>
@@ -129,8 +132,7 @@ export function useSteadyOrder<Row>(sorted: readonly Row[], idOf: (row: Row) => 
   if (order.current.key !== key) order.current = { key, ids: sorted.map(idOf) };
   const byId = new Map(sorted.map((row) => [idOf(row), row]));
   const known = order.current.ids.filter((id) => byId.has(id));
-  const added = [...byId.keys()].filter((id) => !order.current.ids.includes(id));
-  order.current.ids = [...known, ...added];
+  order.current.ids = [...new Set([...known, ...byId.keys()])];
   return order.current.ids.map((id) => byId.get(id)!);
 }
 

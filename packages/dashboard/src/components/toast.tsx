@@ -9,20 +9,28 @@ export interface ToastFacts {
 }
 
 let shown: (ToastFacts & { id: number }) | undefined;
+/** Stays after its toast has gone, for a screen reader that is still reading something else. */
+let last: typeof shown;
 let ids = 0;
 let timer: ReturnType<typeof setTimeout> | undefined;
 const listeners = new Set<() => void>();
 
 function show(next: typeof shown): void {
   shown = next;
+  last = next ?? last;
   for (const listener of listeners) listener();
 }
 
-/** Says what has happened, for 5 s, or 20 s if it can be undone or has failed. One at a time: the latest. */
+/** Says what has happened, for 5 s, or 20 s if it can be undone or has failed, and while the user is on it. One at a time: the latest. */
 export function toast(facts: ToastFacts): void {
   clearTimeout(timer);
   show({ ...facts, id: ++ids });
-  timer = setTimeout(() => show(undefined), facts.undo || facts.failed ? 20_000 : 5000);
+  hideAfter(facts.undo || facts.failed ? 20_000 : 5000);
+}
+
+function hideAfter(ms: number): void {
+  const isInUse = (): boolean => document.querySelector(".toast:is(:hover, :focus-within)") !== null;
+  timer = setTimeout(() => (isInUse() ? hideAfter(1000) : show(undefined)), ms);
 }
 
 export function Toasts() {
@@ -44,7 +52,7 @@ export function Toasts() {
   return (
     <>
       <div className="hidden" role="status">
-        {now?.text}
+        <span key={last?.id}>{last?.text}</span>
       </div>
       <div ref={place} className="toasts" popover="manual">
         {now && (

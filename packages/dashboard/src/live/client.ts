@@ -6,12 +6,14 @@ import { chosenNamespace, namespaceHeaders } from "../api/namespace.js";
 import { Connection, type News, type Place } from "./connection.js";
 import { noteAnswer, noteSilence } from "./pulse.js";
 import { type LiveState, LiveStore } from "./store.js";
-import type { Wanted } from "./wanted.js";
+import { nothing, union, type Wanted } from "./wanted.js";
 import type { ToWorker } from "./worker.js";
 
 const pingMs = 20_000;
 
 const eventListeners = new Set<(events: readonly SubscribeEvent[], leftOut: number) => void>();
+/** IDs of the jobs of each list on this page. */
+const lists = new Set<readonly string[]>();
 const store = new LiveStore((events, leftOut) => {
   for (const listener of eventListeners) listener(events, leftOut);
 });
@@ -42,7 +44,8 @@ export function watchServer(options: NonNullable<typeof start>): void {
 }
 
 function announce(): void {
-  if (start !== undefined) send?.({ topics: start.topics, events: eventListeners.size > 0 });
+  if (start === undefined) return;
+  send?.(union([{ topics: start.topics, events: eventListeners.size > 0, jobIds: [...lists].flat() }]));
 }
 
 function inWorker(place: Place): (wanted: Wanted) => void {
@@ -53,6 +56,8 @@ function inWorker(place: Place): (wanted: Wanted) => void {
   addEventListener("pagehide", () => post({ bye: true }));
   // A page that comes back from the cache of the browser has said goodbye.
   addEventListener("pageshow", (event) => event.persisted && announce());
+  // The jobs of other pages may have taken the place of ours.
+  document.addEventListener("visibilitychange", () => !document.hidden && announce());
   setInterval(() => post({ ping: true }), pingMs);
   return (wanted) => post({ place, who: start!.who, wanted });
 }
@@ -60,7 +65,7 @@ function inWorker(place: Place): (wanted: Wanted) => void {
 /** Some phones have no shared workers. There, only the page that is seen has a stream. */
 function inThisPage(place: Place): (wanted: Wanted) => void {
   let connection = new Connection(place, receive);
-  let last: Wanted = { topics: [], events: false };
+  let last: Wanted = nothing;
   document.addEventListener("visibilitychange", () => {
     connection.close();
     if (document.hidden) return;
@@ -83,6 +88,16 @@ export function useWatched<Part extends keyof LiveState>(part: Part): LiveState[
     },
     () => state[part],
   );
+}
+
+/** The state at this moment, for what is not drawn. */
+export const watchedNow = (): LiveState => state;
+
+/** Makes the stream tell the changes of these jobs. Returns a function that ends this when the stream is next opened. */
+export function followJobs(ids: readonly string[]): () => void {
+  lists.add(ids);
+  announce();
+  return () => void lists.delete(ids);
 }
 
 /** Calls back with new events, and with the number of those that were left out. Returns a function that ends this. */

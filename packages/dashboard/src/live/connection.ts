@@ -127,9 +127,10 @@ export class Connection {
     }
   }
 
-  private request({ topics, events }: Wanted): MessageInitShape<typeof WatchRequestSchema> {
+  private request({ topics, events, jobIds }: Wanted): MessageInitShape<typeof WatchRequestSchema> {
     return {
       topics: [...topics],
+      jobIds: [...jobIds],
       afterIndex: this.lastIndex,
       events: events ? { lastEventId: this.lastEvent, fromNow: this.lastEvent === 0n } : undefined,
     };

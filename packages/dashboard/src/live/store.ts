@@ -4,7 +4,7 @@ import type { Queue } from "@corvo/gen/corvo/v1/queue_pb.js";
 import type { JobSummary } from "@corvo/gen/corvo/v1/search_pb.js";
 import type { ErrorGroup } from "@corvo/gen/corvo/v1/stats_pb.js";
 import type { SubscribeEvent } from "@corvo/gen/corvo/v1/worker_pb.js";
-import type { Wanted } from "./wanted.js";
+import { nothing, type Wanted } from "./wanted.js";
 
 /** The state as pages read it. A part is undefined until the server has sent it. */
 export interface LiveState {
@@ -12,7 +12,11 @@ export interface LiveState {
   workers?: readonly Worker[];
   errors?: readonly ErrorGroup[];
   held?: readonly JobSummary[];
+  /** The jobs that pages follow, by their IDs. Null: it was deleted. */
+  jobs: ReadonlyMap<string, JobSummary | null>;
   cluster?: GetClusterStatusResponse;
+  /** The 99th percentile of commit times in milliseconds, by the minute since 1970 in which it was seen: the worst of each, for an hour. */
+  commitTimes: ReadonlyMap<number, number>;
   totals?: LiveTotals;
   attention?: readonly Attention[];
   leaderId?: string;
@@ -53,10 +57,12 @@ export class LiveStore {
   private readonly workers = new Rows<Worker>(({ id }) => id);
   private readonly errors = new Rows<ErrorGroup>(({ id }) => id);
   private readonly held = new Rows<JobSummary>(({ id }) => id);
+  private jobs: LiveState["jobs"] = new Map();
+  private readonly commitTimes = new Map<number, number>();
   private latest: Pick<LiveState, "cluster" | "totals" | "attention" | "leaderId" | "serverVersion"> = {};
   private logIndex = 0n;
   /** What the stream has. What it does not have is not known, which is something else than empty. */
-  private watched: Wanted = { topics: [], events: false };
+  private watched: Wanted = nothing;
 
   constructor(private readonly onEvents: (events: readonly SubscribeEvent[], leftOut: number) => void = () => {}) {}
 
@@ -69,6 +75,13 @@ export class LiveStore {
     this.workers.change(response.workers, response.goneWorkerIds);
     this.errors.change(response.errors, response.goneErrorIds);
     this.held.change(response.heldJobs, response.goneHeldJobIds);
+    const { whole, jobs, goneJobIds } = response;
+    if (whole || jobs.length + goneJobIds.length > 0)
+      this.jobs = new Map([
+        ...(whole ? [] : this.jobs),
+        ...jobs.map((job) => [job.id, job] as const),
+        ...goneJobIds.map((id) => [id, null] as const),
+      ]);
     const { cluster, totals, attention, leaderId, serverVersion } = response;
     this.latest = {
       cluster: cluster ?? this.latest.cluster,
@@ -77,17 +90,28 @@ export class LiveStore {
       leaderId,
       serverVersion,
     };
+    this.noteCommitTime(response);
     this.logIndex = response.logIndex;
     const leftOut = Number(response.eventsLeftOut);
     if (response.events.length > 0 || leftOut > 0) this.onEvents(response.events, leftOut);
   }
 
+  private noteCommitTime({ now }: WatchResponse): void {
+    const { commitTimes } = this;
+    const minute = Math.floor(Number(now?.seconds) / 60);
+    const ms = Number(this.latest.cluster?.commitP99Us) / 1000;
+    if (ms > (commitTimes.get(minute) ?? 0)) commitTimes.set(minute, ms);
+    for (const old of commitTimes.keys()) if (old <= minute - 60) commitTimes.delete(old);
+  }
+
   state(): LiveState {
-    const { logIndex, latest } = this;
+    const { logIndex, latest, jobs, commitTimes } = this;
     const has = (topic: LiveTopic): boolean => this.watched.topics.includes(topic);
     return {
       ...latest,
       logIndex,
+      jobs,
+      commitTimes,
       followsEvents: this.watched.events,
       queues: has(LiveTopic.QUEUES) ? this.queues.all() : undefined,
       workers: has(LiveTopic.WORKERS) ? this.workers.all() : undefined,

@@ -5,20 +5,25 @@ export interface Wanted {
   topics: readonly LiveTopic[];
   /** True: all events as well. */
   events: boolean;
+  jobIds: readonly string[];
 }
 
-/** One stream serves all pages, so it has what any of them wants. */
-export function union(all: Iterable<Wanted>): Wanted {
-  const topics = new Set<LiveTopic>();
-  let events = false;
-  for (const wanted of all) {
-    for (const topic of wanted.topics) topics.add(topic);
-    events ||= wanted.events;
-  }
-  return { topics: [...topics].sort((a, b) => a - b), events };
+export const nothing: Wanted = { topics: [], events: false, jobIds: [] };
+
+/** The server follows no more for one stream. */
+const jobIdsMax = 200;
+
+/** One stream serves all pages, so it has what any of them wants. If there are too many jobs, the first pages get theirs. */
+export function union(all: readonly Wanted[]): Wanted {
+  return {
+    topics: [...new Set(all.flatMap(({ topics }) => topics))].sort((a, b) => a - b),
+    events: all.some(({ events }) => events),
+    jobIds: [...new Set(all.flatMap(({ jobIds }) => jobIds))].slice(0, jobIdsMax),
+  };
 }
 
 /** True: `b` has nothing that `a` lacks. */
 export function covers(a: Wanted, b: Wanted): boolean {
-  return b.topics.every((topic) => a.topics.includes(topic)) && (a.events || !b.events);
+  const hasJobs = b.jobIds.every((id) => a.jobIds.includes(id));
+  return hasJobs && b.topics.every((topic) => a.topics.includes(topic)) && (a.events || !b.events);
 }

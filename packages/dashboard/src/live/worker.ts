@@ -1,6 +1,6 @@
 // Shared by all pages of a browser, so that they need one stream together: over HTTP/1.1 a browser opens six connections at most.
 import { Connection, type News, type Place } from "./connection.js";
-import { covers, union, type Wanted } from "./wanted.js";
+import { covers, nothing, union, type Wanted } from "./wanted.js";
 
 /** What a page sends. */
 export type ToWorker =
@@ -22,7 +22,7 @@ const gatherMs = 50;
 const pages = new Map<MessagePort, Page>();
 let connection: Connection | undefined;
 let watcher = "";
-let watched: Wanted = { topics: [], events: false };
+let watched: Wanted = nothing;
 let timer: ReturnType<typeof setTimeout> | undefined;
 
 const tell = (news: News): void => {
@@ -33,7 +33,7 @@ const tell = (news: News): void => {
 function gather(): void {
   clearTimeout(timer);
   timer = setTimeout(() => {
-    watched = union([...pages.values()].map((page) => page.wanted));
+    watched = union([...pages.values()].map((page) => page.wanted).reverse());
     connection?.watch(watched);
   }, gatherMs);
 }
@@ -53,6 +53,7 @@ function receive(port: MessagePort, message: ToWorker): void {
     return;
   }
   const { place, who, wanted } = message;
+  pages.delete(port); // the page that has spoken last is the last
   pages.set(port, { wanted, seenMs: Date.now() });
   const isOther = connection === undefined || who !== watcher;
   if (isOther) {

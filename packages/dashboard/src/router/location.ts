@@ -1,11 +1,12 @@
 import { useMemo, useSyncExternalStore } from "react";
+import { encodePart } from "./match.js";
 
 /** Path below which the pages live, with a slash at its end. A proxy may put anything before `/ui/`. */
 export const basePath = new URL(document.baseURI).pathname;
 
 /** A path below `/ui/`. Each part may contain any character, also `/` and `%`. */
 export function at(...parts: string[]): string {
-  return parts.map(encodeURIComponent).join("/");
+  return parts.map(encodePart).join("/");
 }
 
 /** Adds a query. Values that are undefined or empty are left out. */

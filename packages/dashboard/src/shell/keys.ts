@@ -1,6 +1,7 @@
-import { useEffect } from "react";
+import { useEffect, useRef } from "react";
 import { useSession } from "../api/session.js";
 import { callInReach, copyCall, copyKeys } from "../components/copies.js";
+import { copyText } from "../components/copy.js";
 import { navigate } from "../router/location.js";
 import { useDestinations } from "./destinations.js";
 
@@ -10,19 +11,23 @@ export const keyHelp: readonly (readonly [keys: string, effect: string])[] = [
   ["/", "type a condition or a name"],
   ["g, then a letter", "open a page: o q j f s w l i r c k b h"],
   ["j, k", "next and previous row"],
-  ["Enter", "open the row"],
-  ["x", "select the row"],
+  ["Enter, Space", "open the row, look at its job"],
+  ["x, shift X, Esc", "select the row, all rows up to it, none"],
+  [".", "open the menu of the row or the page"],
   ["n", "show new rows"],
   ["l", "pause the live tail"],
-  ["r, c, h", "retry, cancel, hold the selected jobs"],
+  ["r, c, h", "retry, cancel, hold the job or the selected jobs"],
   ["a, s, d", "approve, send back, reject"],
   ["y", "copy the id"],
   ["shift Y, shift C", "copy what is under the pointer, or the page: as a command, for curl"],
   ["?", "this help"],
 ];
 
-const isTyping = (element: Element | null): boolean =>
-  element?.matches("input:not([type=checkbox]), textarea, select") === true;
+/** False while the user types, with a modifier, and if single keys are switched off in the settings. */
+export function isShortcut({ metaKey, ctrlKey, altKey }: KeyboardEvent): boolean {
+  const isTyping = document.activeElement?.matches("input:not([type=checkbox]), textarea, select");
+  return !(metaKey || ctrlKey || altKey || isTyping) && localStorage.getItem("keys") !== "off";
+}
 
 /** The row that has the focus, and its neighbours. */
 function moveRow(step: number): void {
@@ -33,46 +38,54 @@ function moveRow(step: number): void {
   next?.scrollIntoView({ block: "nearest" });
 }
 
+/** Does what a key means on the page. False: nothing. */
+function press({ key, repeat, shiftKey }: KeyboardEvent): boolean {
+  const row = document.activeElement?.closest<HTMLElement>("[data-row]");
+  const find = (selector: string, place: ParentNode = document) => place.querySelector<HTMLElement>(selector);
+  if (key === "/") find("main [data-query], main input[type=search]")?.focus();
+  else if (key === "j" || key === "k") moveRow(key === "j" ? 1 : -1);
+  else if (row && (key === "x" || key === "X"))
+    find("input[type=checkbox]", row)?.dispatchEvent(new MouseEvent("click", { bubbles: true, shiftKey }));
+  else if (row && key === "y" && !find("main [data-key=y]")) void copyText(row.dataset.row!);
+  else if (key === ".") ((row && find("[aria-haspopup]", row)) ?? find(".page-head [data-copies=all]"))?.click();
+  else {
+    const button = /^([a-z]|Escape)$/.test(key) ? find(`main [data-key=${key}]`) : null;
+    // A key that is held down must not decide one job after the other.
+    if (repeat || !button?.checkVisibility()) return false;
+    button.click();
+  }
+  return true;
+}
+
 /** Single keys have no effect while the user types and in dialogs, and can be switched off in the settings. */
 export function useKeys(open: { palette(): void; help(): void }): void {
   const pages = useDestinations().flatMap((group) => group.pages);
   const isOpen = useSession().who.open;
+  // Outside of the effect, which begins anew whenever a number in the rail changes.
+  const lastKey = useRef("");
   useEffect(() => {
-    let afterG = 0;
     const onKey = (event: KeyboardEvent): void => {
       const { key } = event;
+      const isAfterG = lastKey.current === "g";
+      lastKey.current = "";
       if ((event.metaKey || event.ctrlKey) && key.toLowerCase() === "k") {
         event.preventDefault();
         if (!document.querySelector("dialog[open]")) open.palette();
         return;
       }
-      if (event.metaKey || event.ctrlKey || event.altKey || isTyping(document.activeElement)) return;
-      if (localStorage.getItem("keys") === "off") return;
+      if (!isShortcut(event)) return;
       const call = Object.hasOwn(copyKeys, key) ? callInReach() : undefined;
       if (call) {
         event.preventDefault();
         return copyCall(call, copyKeys[key as keyof typeof copyKeys], isOpen);
       }
       if (document.querySelector("dialog[open], .menu:popover-open")) return;
-      const isSecond = performance.now() - afterG < 1500;
-      afterG = 0;
-      if (isSecond) {
+      if (isAfterG) {
         const page = pages.find((each) => each.key === key);
         if (page) navigate(page.to);
-        return;
-      }
-      if (key === "g") afterG = performance.now();
+      } else if (key === "g") lastKey.current = key;
       else if (key === "?") open.help();
-      else if (key === "/") document.querySelector<HTMLElement>("main [data-query], main input[type=search]")?.focus();
-      else if (key === "j" || key === "k") moveRow(key === "j" ? 1 : -1);
-      else if (key === "x")
-        document.activeElement?.closest("[data-row]")?.querySelector<HTMLElement>("input[type=checkbox]")?.click();
-      else if (/^[a-z]$/.test(key)) {
-        const button = document.querySelector<HTMLElement>(`main [data-key="${key}"]`);
-        // A key that is held down must not decide one job after the other.
-        if (event.repeat || !button?.checkVisibility()) return;
-        button.click();
-      } else return;
+      else if (!press(event)) return;
       event.preventDefault();
     };
     addEventListener("keydown", onKey);

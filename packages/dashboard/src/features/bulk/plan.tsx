@@ -32,6 +32,8 @@ interface PlanFacts {
 }
 
 const minutesMax = 1440;
+/** Up to this many selected jobs, Enter starts an action that can be taken back. */
+const fewJobs = 100;
 
 /** Asks for the rest and does it. */
 export function Plan({ action, jobs, request, again, where, minutes = "", steps, children, ...props }: PlanFacts) {
@@ -82,7 +84,7 @@ export function Plan({ action, jobs, request, again, where, minutes = "", steps,
       title={text}
       action={text}
       danger={words.destroys}
-      careful={where !== undefined}
+      careful={words.destroys || where !== undefined || Number(jobs) > fewJobs}
       blocked={blocked}
       call={call(BulkService.method.bulk, { ...again, ...more }, command)}
       onAct={run}

@@ -3,6 +3,7 @@ import { useState } from "react";
 import { useAct } from "../../api/act.js";
 import { call } from "../../api/call.js";
 import { ActionButton } from "../../components/button.js";
+import { Chart } from "../../components/chart.js";
 import { copyText } from "../../components/copy.js";
 import { Age, Bar, StateMark } from "../../components/data.js";
 import { Dialog } from "../../components/dialog.js";
@@ -16,6 +17,7 @@ import { clusterAnswer, shardLeaders } from "../../words/cluster.js";
 import { age, amount, bytes, duration, exact, rate } from "../../words/numbers.js";
 import { corvo } from "../../words/shell.js";
 import { clock, msOf } from "../../words/time.js";
+import { BackupButton } from "./backup.js";
 
 const { getClusterStatus, transferLeadership } = ClusterService.method;
 const backup = corvo("backup", "corvo.backup");
@@ -29,7 +31,7 @@ export default function ClusterPage() {
       <PageHead
         title="Cluster"
         call={call(getClusterStatus, {}, corvo("cluster", "status"))}
-        menu={[{ label: "Copy the command for a backup", icon: "download", act: () => void copyText(backup) }]}
+        menu={[{ label: "Copy the command for a backup", icon: "terminal", act: () => void copyText(backup) }]}
         answer={
           answer && (
             <>
@@ -43,6 +45,7 @@ export default function ClusterPage() {
             Transfer leadership
           </ActionButton>
         )}
+        <BackupButton />
       </PageHead>
       {cluster === undefined ? (
         <Loading />
@@ -176,6 +179,25 @@ function Version({ node: { version, self } }: { node: ClusterNode }) {
 /** `0.4 ms`: most are below one. */
 const trip = (ms: number): string => (ms < 10 ? `${ms.toFixed(1)} ms` : duration(ms));
 
+/** The server keeps no history of commit times, so this has what the stream has told this tab. */
+function CommitChart() {
+  const times = useWatched("commitTimes");
+  const minute = Math.floor(useNow() / 60_000);
+  const minutes = Math.min(60, Math.max(5, minute - Math.min(minute, ...times.keys()) + 1));
+  const values = Array.from({ length: minutes }, (_, i) => times.get(minute - minutes + 1 + i));
+  return (
+    <Chart
+      title="Commit, p99"
+      note={<span className="t-12 muted">since this tab was opened</span>}
+      lines={[{ name: "p99", tone: "active", values }]}
+      bars
+      endMs={minute * 60_000}
+      stepMs={60_000}
+      format={trip}
+    />
+  );
+}
+
 /** What the cluster is made of, and who led it. */
 function Facts({ cluster }: { cluster: GetClusterStatusResponse }) {
   const now = useNow();
@@ -195,7 +217,8 @@ function Facts({ cluster }: { cluster: GetClusterStatusResponse }) {
   ];
   return (
     <section className="band" aria-label="State and leaders">
-      <div className="w3">
+      <CommitChart />
+      <div className="w2">
         <div className="cap">
           <h2>State</h2>
         </div>
@@ -208,7 +231,7 @@ function Facts({ cluster }: { cluster: GetClusterStatusResponse }) {
           ))}
         </dl>
       </div>
-      <div className="w3">
+      <div className="w2">
         <div className="cap">
           <h2>Changes of the leader</h2>
         </div>

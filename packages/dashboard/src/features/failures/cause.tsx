@@ -12,9 +12,11 @@ import { TextField } from "../../components/form.js";
 import type { IconName } from "../../components/icon.js";
 import { Menu, type MenuItem } from "../../components/menu.js";
 import { Loaded } from "../../components/panel-state.js";
+import { useFollowed } from "../../live/use-followed.js";
 import { useLive } from "../../live/use-live.js";
 import { Link } from "../../router/link.js";
 import { jobsWhere } from "../../words/addresses.js";
+import { corvo } from "../../words/shell.js";
 import { actionText, type BulkAction } from "../bulk/actions.js";
 import { PlanDialog } from "../bulk/plan-dialog.js";
 import { JobLink } from "../job/facts.js";
@@ -27,7 +29,7 @@ const { setErrorGroup } = StatsService.method;
 function useStillDead(group: ErrorGroup): bigint {
   const { searchJobs } = SearchService.method;
   const request = { errorGroup: group.id, state: ["dead"], limit: 1 };
-  const { data } = useLive(searchJobs, useSession().may(searchJobs) ? request : skipToken, { everyMs: 3000 });
+  const { data } = useFollowed(searchJobs, useSession().may(searchJobs) ? request : skipToken, 3000);
   return data === undefined || data.totalAtLeast ? group.dead : data.total;
 }
 
@@ -82,11 +84,14 @@ export function Cause({ group }: { group: ErrorGroup }) {
   );
 }
 
+/** Of the command line, for each state. */
+const verbs = { resolved: "resolve", muted: "mute", open: "open" } as const;
+
 /** Whether an operator still has to look at a cause. One that comes back after it was resolved is open again. */
 function StateMenu({ group: { id, state } }: { group: ErrorGroup }) {
   const act = useAct();
-  const item = (label: string, icon: IconName, next: string, done: string): MenuItem => {
-    const set = call(setErrorGroup, { id, state: next });
+  const item = (label: string, icon: IconName, next: keyof typeof verbs, done: string): MenuItem => {
+    const set = call(setErrorGroup, { id, state: next }, corvo("error", verbs[next], id));
     return { label, icon, call: set, act: () => void act(set, { done }) };
   };
   const items = [
@@ -102,7 +107,11 @@ function StateMenu({ group: { id, state } }: { group: ErrorGroup }) {
 function Note({ group: { id, note } }: { group: ErrorGroup }) {
   const act = useAct();
   const [text, setText] = useState(note);
-  const keep = call(setErrorGroup, { id, note: text });
+  const keep = call(
+    setErrorGroup,
+    { id, note: text },
+    text === "" ? `${corvo("error", "note", id)} ''` : corvo("error", "note", id, text),
+  );
   const save = (event: FormEvent): void => {
     event.preventDefault();
     void act(keep, { done: "The note is kept" });

@@ -18,9 +18,12 @@ import { CauseText } from "./cause-text.js";
 /** A cause that killed a job within this time is still alive. */
 const recentMs = 10 * 60_000;
 
+/** A cause that has come back after it was resolved is open again. */
+const stateOf = ({ state }: ErrorGroup): string => (state === "regressed" ? "open" : state);
+
 /** Causes of death first, then the latest. */
 function mostImportant(a: ErrorGroup, b: ErrorGroup): number {
-  const isOpen = ({ state, dead }: ErrorGroup): number => Number(state === "open" && dead > 0n);
+  const isOpen = (group: ErrorGroup): number => Number(stateOf(group) === "open" && group.dead > 0n);
   return isOpen(b) - isOpen(a) || (msOf(b.lastAt) ?? 0) - (msOf(a.lastAt) ?? 0);
 }
 
@@ -45,7 +48,7 @@ export default function FailuresPage() {
   const sinceMs = now - (periods.find(({ value }) => value === within)?.ms ?? now);
   const shown = groups?.filter(
     (group) =>
-      group.id === chosen || ((state === "all" || group.state === state) && (msOf(group.lastAt) ?? 0) >= sinceMs),
+      group.id === chosen || ((state === "all" || stateOf(group) === state) && (msOf(group.lastAt) ?? 0) >= sinceMs),
   );
   return (
     <>

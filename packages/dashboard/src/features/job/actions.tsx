@@ -32,32 +32,33 @@ export function useJobActions(onDeleted: () => void) {
           <ActionButton
             method={JobService.method.rejectJob}
             icon="dead"
+            data-key="d"
             onClick={() => setDialog(<RejectDialog jobId={id} onClose={close} />)}
           >
             Reject
           </ActionButton>
-          <ActionButton call={calls.approve(id)} kind="main" icon="completed" onClick={approve(id)}>
+          <ActionButton call={calls.approve(id)} kind="main" icon="completed" data-key="a" onClick={approve(id)}>
             Approve
           </ActionButton>
         </>
       )}
       {(state === JobState.DEAD || state === JobState.CANCELLED) && (
-        <ActionButton call={calls.retry(id)} kind="main" icon="retrying" onClick={retry(id)}>
+        <ActionButton call={calls.retry(id)} kind="main" icon="retrying" data-key="r" onClick={retry(id)}>
           Retry
         </ActionButton>
       )}
       {canWait.has(state) && state !== JobState.PENDING && (
-        <ActionButton call={calls.retry(id)} icon="resume" onClick={retry(id)}>
+        <ActionButton call={calls.retry(id)} icon="resume" data-key="r" onClick={retry(id)}>
           Run now
         </ActionButton>
       )}
       {state === JobState.PENDING && (
-        <ActionButton call={calls.hold(id)} icon="held" onClick={hold(id)}>
+        <ActionButton call={calls.hold(id)} icon="held" data-key="h" onClick={hold(id)}>
           Hold
         </ActionButton>
       )}
       {!finished.has(state) && state !== JobState.HELD && (
-        <ActionButton call={calls.cancel(id)} icon="cancelled" onClick={cancel(id)}>
+        <ActionButton call={calls.cancel(id)} icon="cancelled" data-key="c" onClick={cancel(id)}>
           Cancel
         </ActionButton>
       )}

@@ -39,11 +39,15 @@ export default function JobPage({ params: { id } }: PageProps) {
   const found = useLive(JobService.method.getJob, { jobId: id }, { everyMs: false });
   const { refetch } = found;
   const seen = useRef<bigint>(undefined);
-  const latest = events.at(-1)?.seq;
+  const latest = events.at(-1);
+  const readIndex = found.data?.logIndex;
   useEffect(() => {
-    if (seen.current !== undefined && latest !== seen.current) void refetch();
-    seen.current = latest;
-  }, [latest, refetch]);
+    if (latest === undefined || readIndex === undefined) return;
+    // The job may also have changed between the first reading of it and that of its events.
+    const isOld = seen.current === undefined ? latest.index > readIndex : latest.seq !== seen.current;
+    seen.current = latest.seq;
+    if (isOld) void refetch();
+  }, [latest, readIndex, refetch]);
   const job = found.data?.job;
   const { buttons, menu } = useJobActions(() => navigate("jobs"));
   return (

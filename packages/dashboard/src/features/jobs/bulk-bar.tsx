@@ -23,6 +23,7 @@ export function BulkBar({ selected, onAct, onAll, onClear }: BulkBarProps) {
       method={bulk}
       data-key={actionWords[action].key}
       kind="quiet"
+      className={action === "hold" ? "desk" : undefined}
       icon={actionWords[action].icon}
       onClick={() => onAct(action)}
     >
@@ -42,6 +43,7 @@ export function BulkBar({ selected, onAct, onAll, onClear }: BulkBarProps) {
       <span className="sep" />
       {button("retry")}
       {button("cancel")}
+      {button("hold")}
       <Menu
         kind="quiet"
         icon="more"
@@ -54,7 +56,7 @@ export function BulkBar({ selected, onAct, onAll, onClear }: BulkBarProps) {
         }))}
       />
       <span className="sep" />
-      <Button kind="quiet" icon="close" label="Clear the selection" onClick={onClear} />
+      <Button kind="quiet" icon="close" label="Clear the selection" data-key="Escape" onClick={onClear} />
     </section>
   );
 }

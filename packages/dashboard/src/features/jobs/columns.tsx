@@ -9,7 +9,7 @@ import { duration } from "../../words/numbers.js";
 import { stateName } from "../../words/states.js";
 import { msOf } from "../../words/time.js";
 import { summaryText } from "../../words/why.js";
-import type { ListedJob } from "./use-jobs.js";
+import type { ListedJob } from "./rows.js";
 
 const id: Column<ListedJob> = {
   title: "Job",

@@ -1,38 +1,43 @@
 import { fromJson, type JsonObject } from "@bufbuild/protobuf";
-import { SearchFilterSchema, SearchService } from "@corvo/gen/corvo/v1/search_pb.js";
+import { type JobSummary, SearchFilterSchema, SearchService } from "@corvo/gen/corvo/v1/search_pb.js";
 import { whereFilter } from "@corvo/sdk/where";
-import { useMemo } from "react";
+import { useMemo, useRef } from "react";
 import { StateMark } from "../../components/data.js";
-import { useLive } from "../../live/use-live.js";
+import { useSteadyOrder } from "../../components/table.js";
+import { useFollowed } from "../../live/use-followed.js";
 import { amount } from "../../words/numbers.js";
 import { stateNames } from "../../words/states.js";
-import { type Query, setTerm, withoutTerm } from "./query.js";
+import { countedField, type Query, setTerm, tagNames, withoutTerm } from "./query.js";
 
 const valuesShown = 12;
 
 /** The number of jobs by the values of a field, if its own condition were not there. */
-function useCounts(query: Query, name: "state" | "queue") {
+function useCounts(query: Query, name: string) {
   const others = withoutTerm(query, name);
   const filter = useMemo(
     () => (others === "" ? undefined : fromJson(SearchFilterSchema, whereFilter(others, Date.now()) as JsonObject)),
     [others],
   );
-  const { data } = useLive(
-    SearchService.method.countJobs,
-    { filter, by: [name], limit: valuesShown },
-    { everyMs: 5000 },
-  );
+  const by = [countedField(name)];
+  const { data } = useFollowed(SearchService.method.countJobs, { filter, by, limit: valuesShown }, 5000);
   const more = data?.atLeast ? "≥ " : "";
   return (data?.counts ?? []).map(({ value, count }) => ({ value, count: `${more}${amount(count)}` }));
 }
 
-/** States and queues to narrow a search, with what each would leave. */
-export function Facets({ query, onChange }: { query: Query; onChange(text: string): void }) {
+interface FacetProps {
+  query: Query;
+  onChange(text: string): void;
+}
+
+const termValue = (query: Query, name: string): string => query.terms.find((term) => term.name === name)?.value ?? "";
+
+/** States, queues and tags to narrow a search, with what each would leave. `sample`: jobs whose tags are offered. */
+export function Facets({ query, sample, onChange }: FacetProps & { sample: readonly JobSummary[] | undefined }) {
   const byState = useCounts(query, "state");
-  const byQueue = useCounts(query, "queue");
-  const termValue = (name: string): string => query.terms.find((term) => term.name === name)?.value ?? "";
-  const states = termValue("state").split(",").filter(Boolean);
-  const queue = termValue("queue");
+  const states = termValue(query, "state").split(",").filter(Boolean);
+  // They stay while the next search loads.
+  const tags = useRef<readonly string[]>([]);
+  tags.current = useMemo(() => sample && tagNames(query, sample), [query, sample]) ?? tags.current;
   const toggle = (state: string): void => {
     const next = states.includes(state) ? states.filter((each) => each !== state) : [...states, state];
     onChange(setTerm(query, "state", next.join(",")));
@@ -49,21 +54,34 @@ export function Facets({ query, onChange }: { query: Query; onChange(text: strin
           </label>
         ))}
       </fieldset>
-      <fieldset>
-        <legend>Queue</legend>
-        {byQueue.map(({ value, count }) => (
-          <label key={value} title={value}>
-            <input
-              type="checkbox"
-              className="check"
-              checked={queue === value}
-              onChange={() => onChange(setTerm(query, "queue", queue === value ? "" : value))}
-            />
-            <span>{value}</span>
-            <span className="n">{count}</span>
-          </label>
-        ))}
-      </fieldset>
+      <Values name="queue" title="Queue" query={query} onChange={onChange} />
+      {tags.current.map((name) => (
+        <Values key={name} name={name} title={name} query={query} onChange={onChange} />
+      ))}
     </form>
+  );
+}
+
+/** The most frequent values of a field, of which one can be chosen. */
+function Values({ name, title, query, onChange }: FacetProps & { name: string; title: string }) {
+  const chosen = termValue(query, name);
+  const counts = useCounts(query, name).filter(({ value }) => value !== "");
+  const steady = useSteadyOrder(counts, ({ value }) => value, withoutTerm(query, name) || "all");
+  return (
+    <fieldset>
+      <legend>{title}</legend>
+      {steady.map(({ value, count }) => (
+        <label key={value} title={value}>
+          <input
+            type="checkbox"
+            className="check"
+            checked={chosen === value}
+            onChange={() => onChange(setTerm(query, name, chosen === value ? "" : value))}
+          />
+          <span>{value}</span>
+          <span className="n">{count}</span>
+        </label>
+      ))}
+    </fieldset>
   );
 }

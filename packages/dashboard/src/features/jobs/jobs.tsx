@@ -16,6 +16,7 @@ import { Facets } from "./facets.js";
 import { JobList } from "./list.js";
 import { addTerm, readQuery, removeTerm, withoutTerm } from "./query.js";
 import { SavedViews } from "./saved-views.js";
+import { useSuggestions } from "./suggestions.js";
 import { useJobs } from "./use-jobs.js";
 
 /** Conditions on the time since a job was added. */
@@ -31,6 +32,8 @@ export default function JobsPage() {
   const [text, setText] = useQueryParameter("q");
   const [typedFault, setTypedFault] = useState<{ message: string; hint: string }>();
   const [adds, setAdds] = useState(false);
+  const [typing, setTyping] = useState("");
+  const suggestions = useSuggestions(typing);
   const query = useMemo(() => readQuery(text, Date.now()), [text]);
   const jobs = useJobs(query.request, text);
   const save = useExport(query.request);
@@ -85,6 +88,9 @@ export default function JobsPage() {
         }))}
         fault={typedFault ?? query.fault}
         placeholder={`Add a condition: payload.invoice.id:42, error~"timeout", age<1h, or an id`}
+        typed={typing}
+        onType={setTyping}
+        suggestions={suggestions}
         onAdd={(typed) => {
           const id = /^job_\w{20,}$/.exec(typed.trim())?.[0];
           if (id !== undefined) navigate(`jobs/${id}`);
@@ -94,7 +100,7 @@ export default function JobsPage() {
         onClear={() => change("")}
       />
       <div className="split">
-        <Facets query={query} onChange={change} />
+        <Facets query={query} sample={jobs.list.data?.pages[0].jobs} onChange={change} />
         <JobList key={text} jobs={jobs} query={text} />
       </div>
       {adds && <EnqueueDialog onClose={() => setAdds(false)} />}

@@ -8,7 +8,9 @@ import type { BulkAction } from "../bulk/actions.js";
 import { PlanDialog } from "../bulk/plan-dialog.js";
 import { BulkBar } from "./bulk-bar.js";
 import { jobColumns } from "./columns.js";
-import type { ListedJob, useJobs } from "./use-jobs.js";
+import { Peek } from "./peek.js";
+import type { ListedJob } from "./rows.js";
+import type { useJobs } from "./use-jobs.js";
 
 /** The jobs of a search, to read and to select. */
 export function JobList({ jobs: found, query }: { jobs: ReturnType<typeof useJobs>; query: string }) {
@@ -37,6 +39,7 @@ export function JobList({ jobs: found, query }: { jobs: ReturnType<typeof useJob
                 idOf={({ job }) => job.id}
                 look={({ gone }) => (gone ? "gone" : "")}
                 selected={selected}
+                onDrawn={found.onDrawn}
                 total={facts?.totalAtLeast ? -1 : Number(facts?.total ?? -1)}
               />
               <More list={list} />
@@ -52,6 +55,7 @@ export function JobList({ jobs: found, query }: { jobs: ReturnType<typeof useJob
           onClear={clear}
         />
       )}
+      <Peek rows={jobs ?? []} />
       {action && (
         <PlanDialog
           action={action}

@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { addTerm, readQuery, removeTerm, setTerm } from "./query.js";
+import { addTerm, readQuery, removeTerm, setTerm, tagNames } from "./query.js";
 
 const nowMs = Date.parse("2026-01-02T12:00:00Z");
 
@@ -23,4 +23,10 @@ it("takes a bare word for an id or for text in payloads", () => {
   expect(readQuery(addTerm("", `ada "the" first`), nowMs).request).toMatchObject({
     payloadContains: `ada "the" first`,
   });
+});
+
+it("offers the tags of the query and the most frequent ones, if a condition can name them", () => {
+  const tags = [`{"a":"1","b":"1","c":"1","x y":"1","o":{}}`, `{"c":"2","b":"2","x y":"2","o":{}}`, "", "null"];
+  const jobs = tags.map((tagsJson) => ({ tagsJson }));
+  expect(tagNames(readQuery("tag.z:1", nowMs), jobs)).toEqual(["tag.b", "tag.c", "tag.z"]);
 });

@@ -50,6 +50,24 @@ export function removeTerm(query: Query, gone: Term): string {
     .join(" ");
 }
 
+/** What `CountJobs` calls the field of a condition. */
+export function countedField(name: string): string {
+  return name === "worker" ? "worker_id" : name.replace(/^tag\./, "tags.");
+}
+
+const tagsShown = 3;
+
+/** Names of conditions on tags that are worth offering: those of the query, then the most frequent of some jobs. */
+export function tagNames(query: Query, jobs: readonly { tagsJson: string }[]): string[] {
+  const uses = new Map<string, number>();
+  for (const { tagsJson } of jobs)
+    for (const [key, value] of Object.entries(JSON.parse(tagsJson || "{}") ?? {}))
+      if (typeof value === "string" && /^[\w-]{1,64}$/.test(key)) uses.set(key, (uses.get(key) ?? 0) + 1);
+  const frequent = [...uses].sort((a, b) => b[1] - a[1]).map(([key]) => `tag.${key}`);
+  const asked = query.terms.map(({ name }) => name).filter((name) => name.startsWith("tag."));
+  return [...new Set([...asked, ...frequent])].slice(0, tagsShown).sort();
+}
+
 function quoted(value: string): string {
   return /^[^\s"]+$/.test(value) ? value : `"${value.replace(/["\\]/g, "\\$&")}"`;
 }

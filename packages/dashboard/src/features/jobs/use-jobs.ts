@@ -1,5 +1,5 @@
 import type { MessageInitShape } from "@bufbuild/protobuf";
-import { callUnaryMethod, useTransport } from "@connectrpc/connect-query";
+import { callUnaryMethod, skipToken, useTransport } from "@connectrpc/connect-query";
 import {
   type JobSummary,
   type SearchJobsRequestSchema,
@@ -7,24 +7,22 @@ import {
   SearchService,
 } from "@corvo/gen/corvo/v1/search_pb.js";
 import { type InfiniteData, useInfiniteQuery } from "@tanstack/react-query";
-import { useEffect, useMemo, useState } from "react";
-import { useLive } from "../../live/use-live.js";
-import { msOf } from "../../words/time.js";
+import { useCallback, useEffect, useMemo, useState } from "react";
+import { followJobs, useWatched } from "../../live/client.js";
+import { useFollowed } from "../../live/use-followed.js";
+import { currentRows } from "./rows.js";
 
 const { searchJobs } = SearchService.method;
 const pageSize = 100;
 type Pages = InfiniteData<SearchJobsResponse, string>;
 type Key = [kind: string, query: string, epoch: number];
 
-export interface ListedJob {
-  job: JobSummary;
-  /** It has changed and does not match any more. It stays until the list is read again. */
-  gone: boolean;
-}
+/** Rows are followed when the user has stopped scrolling for this time, because other rows need a new stream. */
+const settleMs = 200;
 
 /**
- * The jobs that match, newest first. Rows keep their places: values change in them, and new jobs are only counted until
- * `readAgain`.
+ * The jobs that match, newest first. Rows keep their places: the stream changes their values, and new jobs are only counted
+ * until `readAgain`.
  */
 export function useJobs(request: MessageInitShape<typeof SearchJobsRequestSchema> | undefined, key: string) {
   const transport = useTransport();
@@ -41,37 +39,22 @@ export function useJobs(request: MessageInitShape<typeof SearchJobsRequestSchema
     staleTime: Number.POSITIVE_INFINITY,
     meta: { keepsRows: true },
   });
-  const latest = useLive(
-    searchJobs,
-    { ...request, why: true, limit: pageSize },
-    { everyMs: request === undefined ? false : 3000 },
-  );
+  const latest = useFollowed(searchJobs, request ? { ...request, why: true, limit: pageSize } : skipToken, 3000);
   const pages = list.data?.pages;
   const now = latest.isPlaceholderData ? undefined : latest.data;
-
-  const { jobs, newer } = useMemo(() => {
-    const loaded = pages?.flatMap((page) => page.jobs) ?? [];
-    if (now === undefined) return { jobs: loaded.map((job): ListedJob => ({ job, gone: false })), newer: 0 };
-    const current = new Map(now.jobs.map((job) => [job.id, job]));
-    const oldest = now.hasMore ? (msOf(now.jobs.at(-1)?.createdAt) ?? 0) : 0;
-    // What is newer than this response says nothing about.
-    const newest = msOf(now.jobs[0]?.createdAt) ?? Number.POSITIVE_INFINITY;
+  const loaded = useMemo(() => pages?.flatMap((page) => page.jobs) ?? [], [pages]);
+  const onDrawn = useDrawnJobs(loaded);
+  const jobs = currentRows({ loaded, latest: now, streamed: useWatched("jobs"), states: request?.state ?? [] });
+  const newer = useMemo(() => {
     const known = new Set(loaded.map(({ id }) => id));
-    return {
-      jobs: loaded.map((job): ListedJob => {
-        const changed = current.get(job.id);
-        const addedMs = msOf(job.createdAt) ?? 0;
-        return { job: changed ?? job, gone: changed === undefined && addedMs > oldest && addedMs <= newest };
-      }),
-      newer: now.jobs.filter(({ id }) => !known.has(id)).length,
-    };
-  }, [pages, now]);
+    return now?.jobs.filter(({ id }) => !known.has(id)).length ?? 0;
+  }, [loaded, now]);
 
-  // Where no row can move, new jobs appear by themselves.
-  const isOver = pages !== undefined && newer > 0 && jobs.every(({ gone }) => gone);
+  // Where no row can move, new jobs appear by themselves: once for each search that finds some.
+  const overAt = pages !== undefined && newer > 0 && jobs.every(({ gone }) => gone) ? now : undefined;
   useEffect(() => {
-    if (isOver) setEpoch((old) => old + 1);
-  }, [isOver]);
+    if (overAt !== undefined) setEpoch((old) => old + 1);
+  }, [overAt]);
 
   return {
     list,
@@ -79,7 +62,27 @@ export function useJobs(request: MessageInitShape<typeof SearchJobsRequestSchema
     /** New jobs that are not in the list. At most one page is counted. */
     newer: pages && newer,
     readAgain: () => setEpoch((old) => old + 1),
+    /** For the table. */
+    onDrawn,
     /** About the latest search. */
     facts: now ?? pages?.[0],
   };
+}
+
+/** Follows the jobs whose rows are drawn. Returns what a table calls to say which these are. */
+function useDrawnJobs(loaded: readonly JobSummary[]): (first: number, end: number) => void {
+  const [[first, end], setDrawn] = useState([0, 0]);
+  useEffect(() => {
+    const ids = loaded.slice(first, end).map(({ id }) => id);
+    if (ids.length === 0) return;
+    let stop: (() => void) | undefined;
+    const timer = setTimeout(() => {
+      stop = followJobs(ids);
+    }, settleMs);
+    return () => {
+      clearTimeout(timer);
+      stop?.();
+    };
+  }, [loaded, first, end]);
+  return useCallback((from, to) => setDrawn([from, to]), []);
 }

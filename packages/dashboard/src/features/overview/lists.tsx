@@ -1,9 +1,10 @@
 import type { Queue } from "@corvo/gen/corvo/v1/queue_pb.js";
 import { SearchService } from "@corvo/gen/corvo/v1/search_pb.js";
+import { useState } from "react";
 import { Age, Amount, Slots, StateMark } from "../../components/data.js";
 import { Icon } from "../../components/icon.js";
 import { Empty } from "../../components/panel-state.js";
-import { type Column, DataTable } from "../../components/table.js";
+import { type Column, DataTable, useSteadyOrder } from "../../components/table.js";
 import { useWatched } from "../../live/client.js";
 import { useNow } from "../../live/pulse.js";
 import { useLive } from "../../live/use-live.js";
@@ -23,6 +24,11 @@ interface Row {
 /** The queues that need an operator first. */
 export function WorstQueues({ queues }: { queues: readonly Queue[] }) {
   const now = useNow();
+  const worst = queues.map((queue): Row => ({ queue, status: queueStatus(queue, now) })).sort(worseFirst);
+  // Under the pointer, the order stays as it was.
+  const [pointed, setPointed] = useState<string>();
+  const order = JSON.stringify(worst.slice(0, shown).map(({ queue }) => queue.name));
+  const rows = useSteadyOrder(worst, ({ queue }) => queue.name, pointed ?? order).slice(0, shown);
   if (queues.length === 0)
     return (
       <div className="w4">
@@ -31,12 +37,8 @@ export function WorstQueues({ queues }: { queues: readonly Queue[] }) {
         </Empty>
       </div>
     );
-  const rows = queues
-    .map((queue): Row => ({ queue, status: queueStatus(queue, now) }))
-    .sort((a, b) => b.status.rank - a.status.rank || Number(b.queue.pending - a.queue.pending))
-    .slice(0, shown);
   return (
-    <div className="w4 flush">
+    <div className="w4 flush" onPointerEnter={() => setPointed(order)} onPointerLeave={() => setPointed(undefined)}>
       <DataTable
         label="Queues, worst first"
         layout="t-worst"
@@ -127,4 +129,10 @@ export function RunningLongest() {
       ]}
     />
   );
+}
+
+/** Of equal ones, those that work come before those that rest. */
+function worseFirst(a: Row, b: Row): number {
+  const works = ({ queue }: Row): number => Number(queue.outPerSecond > 0);
+  return b.status.rank - a.status.rank || Number(b.queue.pending - a.queue.pending) || works(b) - works(a);
 }

@@ -253,6 +253,7 @@ function JobsIn({ queue, states }: { queue: string; states: string }) {
                 layout="t-qjobs"
                 columns={queueJobColumns}
                 rows={rows.slice(0, 20)}
+                onDrawn={found.onDrawn}
                 idOf={({ job }) => job.id}
                 look={({ gone }) => (gone ? "gone" : "")}
               />

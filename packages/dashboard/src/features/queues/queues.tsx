@@ -1,6 +1,7 @@
 import { type Queue, QueueService } from "@corvo/gen/corvo/v1/queue_pb.js";
 import { useState } from "react";
 import { call } from "../../api/call.js";
+import { Button } from "../../components/button.js";
 import { Age, Amount, Rate, Slots, Spark, StateMark } from "../../components/data.js";
 import { Icon } from "../../components/icon.js";
 import { Menu } from "../../components/menu.js";
@@ -16,16 +17,14 @@ import { corvo } from "../../words/shell.js";
 import { msOf } from "../../words/time.js";
 import { useQueueActions } from "../queue/actions.js";
 import { QueuesAnswer } from "./answer.js";
-
-interface Row {
-  queue: Queue;
-  status: QueueStatus;
-}
+import { byPrefix, type Row } from "./groups.js";
 
 export default function QueuesPage() {
   const queues = useWatched("queues");
   const now = useNow();
   const [filter, setFilter] = useQueryParameter("name");
+  const [group, setGroup] = useQueryParameter("group");
+  const grouped = group === "prefix";
   const rows = queues?.map((queue): Row => ({ queue, status: queueStatus(queue, now) }));
   return (
     <>
@@ -48,14 +47,18 @@ export default function QueuesPage() {
           />
           <kbd aria-hidden>/</kbd>
         </label>
+        <Button className="desk" aria-pressed={grouped} onClick={() => setGroup(grouped ? "" : "prefix")}>
+          Group by prefix
+        </Button>
       </PageHead>
-      {rows ? <QueueTable all={rows} filter={filter} /> : <Loading />}
+      {rows ? <QueueTable all={rows} filter={filter} grouped={grouped} /> : <Loading />}
     </>
   );
 }
 
-function QueueTable({ all, filter }: { all: readonly Row[]; filter: string }) {
+function QueueTable({ all, filter, grouped }: { all: readonly Row[]; filter: string; grouped: boolean }) {
   const [sorting, setSorting] = useState<Sorting>({ title: "Status", down: true });
+  const [opened, setOpened] = useState<readonly string[]>([]);
   const { menu, dialog } = useQueueActions();
   const steady = useSteadyOrder(sortRows(all, facts, sorting), nameOf, `${sorting.title}${sorting.down}`);
   if (all.length === 0)
@@ -66,13 +69,33 @@ function QueueTable({ all, filter }: { all: readonly Row[]; filter: string }) {
     );
   const matching = steady.filter(({ queue }) => queue.name.toLowerCase().includes(filter.trim().toLowerCase()));
   if (matching.length === 0) return <Empty title="No queue matches">{all.length} have other names.</Empty>;
+  const isOpen = (row: Row): boolean => opened.includes(nameOf(row));
+  const toggle = (row: Row): void =>
+    setOpened(isOpen(row) ? opened.filter((name) => name !== nameOf(row)) : [...opened, nameOf(row)]);
+  const shown = grouped
+    ? byPrefix(matching).flatMap((row) => [row, ...(isOpen(row) ? (row.members ?? []) : [])])
+    : matching;
+  const [first, ...others] = facts;
   const columns: Column<Row>[] = [
-    ...facts,
+    {
+      ...first,
+      cell: (row) =>
+        row.members ? (
+          <button type="button" className="group" aria-expanded={isOpen(row)} onClick={() => toggle(row)}>
+            <Icon name="down" small />
+            {nameOf(row)} <span className="faint">{row.members.length}</span>
+          </button>
+        ) : (
+          first.cell(row)
+        ),
+    },
+    ...others,
     {
       title: "Actions",
       quiet: true,
       className: "row-more",
-      cell: ({ queue }) => <Menu kind="quiet" icon="more" label={`More for ${queue.name}`} items={menu(queue)} />,
+      cell: ({ queue, members }) =>
+        !members && <Menu kind="quiet" icon="more" label={`More for ${queue.name}`} items={menu(queue)} />,
     },
   ];
   return (
@@ -81,8 +104,9 @@ function QueueTable({ all, filter }: { all: readonly Row[]; filter: string }) {
         label="Queues"
         layout="t-queues"
         columns={columns}
-        rows={matching}
-        idOf={nameOf}
+        rows={shown}
+        idOf={(row) => (row.members ? `${nameOf(row)}\n` : nameOf(row))}
+        look={(row) => (grouped && !row.members && shown.some(({ members }) => members?.includes(row)) ? "member" : "")}
         sorting={sorting}
         onSort={setSorting}
         top={<Sums rows={matching} />}
@@ -150,12 +174,12 @@ const facts: Column<Row>[] = [
     number: true,
     low: true,
     order: ({ queue }) => queue.workers,
-    cell: ({ queue }) => <Amount value={queue.workers} />,
+    cell: ({ queue, members }) => (members ? <Workers rows={members} /> : <Amount value={queue.workers} />),
   },
   {
     title: "Waiting, 30 min",
     low: true,
-    cell: ({ queue, status }) => <Spark values={queue.trend.map(Number)} tone={status.tone} />,
+    cell: ({ queue, status, members }) => !members && <Spark values={queue.trend.map(Number)} tone={status.tone} />,
   },
 ];
 
@@ -175,11 +199,14 @@ export function StatusText({ status }: { status: QueueStatus }) {
   return <StateMark state={status.tone ?? "pending"} icon={status.icon} word={status.text} />;
 }
 
-function Sums({ rows }: { rows: readonly Row[] }) {
+/** Not a sum: one worker can ask for jobs of many queues. */
+function Workers({ rows }: { rows: readonly Row[] }) {
   const names = new Set(rows.map(nameOf));
-  // One worker can ask for jobs of many queues.
-  const workers =
-    useWatched("workers")?.filter((worker) => queuesOf(worker).some((name) => names.has(name))).length ?? 0;
+  const workers = useWatched("workers")?.filter((worker) => queuesOf(worker).some((name) => names.has(name)));
+  return <Amount value={workers?.length ?? 0} />;
+}
+
+function Sums({ rows }: { rows: readonly Row[] }) {
   const sum = (of: (queue: Queue) => bigint): bigint => rows.reduce((all, { queue }) => all + of(queue), 0n);
   const oldest = Math.min(...rows.map(({ queue }) => msOf(queue.oldestPendingAt) ?? Number.POSITIVE_INFINITY));
   return (
@@ -207,7 +234,7 @@ function Sums({ rows }: { rows: readonly Row[] }) {
         <Amount value={sum((queue) => queue.dead)} />
       </span>
       <span role="cell" className="n lo">
-        <Amount value={workers} />
+        <Workers rows={rows} />
       </span>
       <span role="cell" className="lo" />
       <span role="cell" />

@@ -10,7 +10,8 @@ import { count, exact, money } from "../../words/numbers.js";
 import { corvo, flag } from "../../words/shell.js";
 import { jobColumns } from "../jobs/columns.js";
 import { Fresh, More } from "../jobs/list.js";
-import { type ListedJob, useJobs } from "../jobs/use-jobs.js";
+import type { ListedJob } from "../jobs/rows.js";
+import { useJobs } from "../jobs/use-jobs.js";
 
 const choices = [
   { value: "", label: "All" },
@@ -64,6 +65,7 @@ export default function RunsPage() {
                   layout="t-runs"
                   columns={columns}
                   rows={rows}
+                  onDrawn={found.onDrawn}
                   idOf={({ job }) => job.id}
                   look={({ gone }) => (gone ? "gone" : "")}
                 />

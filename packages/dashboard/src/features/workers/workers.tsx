@@ -23,9 +23,10 @@ const silentMs = 60_000;
 
 export default function WorkersPage() {
   const all = useWatched("workers");
-  const byName = all?.toSorted((a, b) => a.id.localeCompare(b.id)) ?? [];
-  const rows = useSteadyOrder(byName, ({ id }) => id, "name");
   const now = useNow();
+  const silentFirst = (a: Worker, b: Worker): number =>
+    Number(isSilent(b, now)) - Number(isSilent(a, now)) || a.id.localeCompare(b.id);
+  const rows = useSteadyOrder(all?.toSorted(silentFirst) ?? [], ({ id }) => id, "silence");
   const silent = all?.filter((worker) => isSilent(worker, now)).length ?? 0;
   return (
     <>

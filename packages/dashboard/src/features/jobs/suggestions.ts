@@ -1,0 +1,26 @@
+import { skipToken, useQuery } from "@connectrpc/connect-query";
+import { SearchService } from "@corvo/gen/corvo/v1/search_pb.js";
+import { useEffect, useState } from "react";
+import { count } from "../../words/numbers.js";
+import { countedField, setTerm } from "./query.js";
+
+/** The server counts when the user has stopped typing for this time. */
+const pauseMs = 200;
+
+/** The most frequent values that complete a condition like `tag.tenant:ac`, among all jobs. */
+export function useSuggestions(typed: string): { text: string; note: string }[] {
+  const [settled, setSettled] = useState("");
+  useEffect(() => {
+    const timer = setTimeout(() => setSettled(typed), pauseMs);
+    return () => clearTimeout(timer);
+  }, [typed]);
+  const [, name, prefix] =
+    /^(queue|state|priority|worker|(?:tag|payload)(?:\.\w+)+):([^\s"]{0,60})$/.exec(settled) ?? [];
+  const { data } = useQuery(SearchService.method.countJobs, name ? { by: [countedField(name)], prefix } : skipToken);
+  return (data?.counts ?? [])
+    .filter(({ value }) => value !== "")
+    .map(({ value, count: jobs }) => ({
+      text: setTerm({ terms: [] }, name, value),
+      note: `${data?.atLeast ? "at least " : ""}${count(jobs, "job")}`,
+    }));
+}

@@ -1,0 +1,33 @@
+import type { DescMessage, DescMethodUnary, MessageInitShape } from "@bufbuild/protobuf";
+import { type SkipToken, skipToken } from "@connectrpc/connect-query";
+import { useEffect, useRef } from "react";
+import { watchedNow } from "./client.js";
+import { useLive } from "./use-live.js";
+
+/**
+ * The response of a method that reads jobs. It is read again only when the stream shows that it may be old, at most every `everyMs`:
+ * the log has grown beyond the response, or a queue has changed. Without a stream, it is read again all the time.
+ */
+export function useFollowed<I extends DescMessage, O extends DescMessage>(
+  method: DescMethodUnary<I, O>,
+  input: MessageInitShape<I> | SkipToken,
+  everyMs: number,
+) {
+  const query = useLive(method, input, { everyMs: false });
+  const { data, isError, isFetching, refetch } = query;
+  const readIndex = (data as { logIndex?: bigint } | undefined)?.logIndex ?? 0n;
+  const seenQueues = useRef(watchedNow().queues);
+  const rests = input === skipToken || isFetching;
+  useEffect(() => {
+    if (rests) return;
+    const timer = setInterval(() => {
+      const { logIndex, queues } = watchedNow();
+      const isCurrent = !isError && queues !== undefined && queues === seenQueues.current && logIndex <= readIndex;
+      if (isCurrent || document.hidden) return;
+      seenQueues.current = queues;
+      void refetch({ cancelRefetch: false });
+    }, everyMs);
+    return () => clearInterval(timer);
+  }, [rests, isError, readIndex, refetch, everyMs]);
+  return query;
+}
