@@ -23,14 +23,20 @@ function sharedBrowser(): Promise<Browser> {
   return browser;
 }
 
+interface OpenOptions extends BrowserContextOptions {
+  /** The test can advance the time of the page. */
+  ownClock?: boolean;
+}
+
 /** Opens a page, until the test ends. What goes wrong in it is in `faults`: exceptions, errors in the console, refused and foreign requests. */
 export async function open(
   url: string,
-  options: BrowserContextOptions = {},
+  { ownClock, ...options }: OpenOptions = {},
 ): Promise<{ page: Page; faults: string[] }> {
   const context = await (await sharedBrowser()).newContext({ viewport: { width: 1440, height: 900 }, ...options });
   onTestFinished(() => context.close());
   context.setDefaultTimeout(patience.timeout);
+  if (ownClock) await context.clock.install();
   const page = await context.newPage();
   const faults: string[] = [];
   page.on("pageerror", (error) => faults.push(`exception: ${error.message}`));
@@ -45,11 +51,14 @@ export async function open(
   return { page, faults };
 }
 
-/** What was copied last. */
-export async function copied(page: Page): Promise<string> {
-  await page.getByRole("status").getByText("Copied").waitFor();
-  await page.context().grantPermissions(["clipboard-read"]);
-  return await page.evaluate(() => navigator.clipboard.readText());
+/** What an action copies. */
+export async function copied(page: Page, action: () => Promise<void>): Promise<string> {
+  await page.context().grantPermissions(["clipboard-read", "clipboard-write"]);
+  const read = () => page.evaluate(() => navigator.clipboard.readText());
+  await page.evaluate(() => navigator.clipboard.writeText("nothing"));
+  await action();
+  await expect.poll(read).not.toBe("nothing");
+  return await read();
 }
 
 const axe = readFileSync(createRequire(import.meta.url).resolve("axe-core/axe.min.js"), "utf8");

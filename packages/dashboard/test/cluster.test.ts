@@ -19,19 +19,20 @@ it("the live tail misses no event when the leader is killed, and the page of the
   };
   const shown = () =>
     page.locator("[data-row] .job-id").evaluateAll((ids) => ids.map((id) => id.getAttribute("title")));
+  // A request whose answer was lost with the leader may have added one more.
+  const known = async () => (await shown()).toReversed().filter((id) => added.includes(id!));
   await add(10);
-  await expect.poll(shown).toHaveLength(10);
+  await expect.poll(known).toEqual(added);
   const during = add(40);
   await leader.kill();
   await during;
-  await expect.poll(async () => (await shown()).length).toBeGreaterThanOrEqual(added.length);
-  // A request whose answer was lost with the leader may have added one more.
-  expect((await shown()).toReversed().filter((id) => added.includes(id!))).toEqual(added);
+  await expect.poll(known).toEqual(added);
   await page.getByText("None was left out").waitFor();
   await page.getByRole("link", { name: "Cluster" }).click();
   await page.getByText(`${leader.command.match(/--node-id (\S+)/)![1]} does not answer.`).waitFor();
-  const { json } = await others[0].rest.get("cluster/status");
-  await page.getByText(json.leader_id, { exact: true }).first().waitFor();
-  const reached = json.nodes.filter((node: { round_trip_us?: number }) => (node.round_trip_us ?? 0) > 0);
-  expect(reached.length).toBeGreaterThan(0);
+  const status = async () => (await others[0].rest.get("cluster/status")).json;
+  const named = page.locator("dl", { has: page.getByText("Leader", { exact: true }) });
+  await expect.poll(async () => named.getByText((await status()).leader_id || "?", { exact: true }).count()).toBe(1);
+  const isReached = (node: { round_trip_us?: number }) => (node.round_trip_us ?? 0) > 0;
+  await expect.poll(async () => (await status()).nodes.some(isReached)).toBe(true);
 });

@@ -24,12 +24,9 @@ async function run(line: string): Promise<string> {
   return (await promisify(execFile)("/bin/sh", ["-c", line], { env })).stdout;
 }
 
-async function press(page: Page, key: "Y" | "C"): Promise<string> {
-  await page.keyboard.press(`Shift+${key}`);
-  const text = await copied(page);
-  await page.getByRole("button", { name: "Close" }).click();
-  return text;
-}
+const press = (page: Page, key: "Y" | "C") => copied(page, () => page.keyboard.press(`Shift+${key}`));
+const copyFromDialog = (page: Page) =>
+  copied(page, () => page.getByRole("dialog").getByRole("button", { name: "Copy as command" }).click());
 
 it("every page copies what it shows as a command and for curl with one key, and both run", async () => {
   const { page } = await open(server.ui);
@@ -72,8 +69,7 @@ it("copies the action under the pointer, with a name that has quotes, slashes an
   await page.getByRole("menuitem", { name: "Pause with a note" }).click();
   const dialog = page.getByRole("dialog");
   await dialog.getByLabel("Why").fill(`it's "late" 🦉`);
-  await dialog.getByRole("button", { name: "Copy as command" }).click();
-  await run(await copied(page));
+  await run(await copyFromDialog(page));
   await dialog.getByRole("button", { name: "Cancel" }).click();
   await page.getByText(`it's "late" 🦉`).first().waitFor();
   expect(faults).toEqual([]);
@@ -88,8 +84,7 @@ it("copies a job as it will be added, and a search with its conditions", async (
   await dialog.getByLabel("Priority").selectOption("high");
   await dialog.getByLabel("Tries").fill("7");
   await dialog.getByLabel("Unique key").fill("copied 1");
-  await dialog.getByRole("button", { name: "Copy as command" }).click();
-  const [, id] = /(job_\w+)/.exec(await run(await copied(page)))!;
+  const [, id] = /(job_\w+)/.exec(await run(await copyFromDialog(page)))!;
   const text = (await server.rest.get(`jobs/${id}`)).text;
   expect(text).toContain("9007199254740993");
   expect(await server.rest.job(id)).toMatchObject({ queue: name, max_retries: 7, unique_key: "copied 1", priority: 1 });
@@ -99,6 +94,21 @@ it("copies a job as it will be added, and a search with its conditions", async (
   await page.getByText("1 match.").waitFor();
   await page.getByRole("heading", { level: 1 }).click();
   expect(await run(await press(page, "Y"))).toContain(id);
+});
+
+it("copies the state and the note of a cause as commands", async () => {
+  const [{ id }] = (await server.rest.get("errors")).json.groups;
+  const { page } = await open(`${server.ui}failures?group=${id}`);
+  await page.getByLabel("Note, for everybody").fill("it's known");
+  await page.getByRole("button", { name: "Keep note" }).focus();
+  const note = await press(page, "Y");
+  await page.getByRole("button", { name: "More for this cause" }).click();
+  await page.getByRole("menuitem", { name: "Mute" }).hover();
+  const mute = await press(page, "Y");
+  expect(mute).toBe(`corvo error mute ${id}`);
+  await run(`${note} && ${mute}`);
+  const { groups } = (await server.rest.get("errors")).json;
+  expect(groups).toContainEqual(expect.objectContaining({ id, state: "muted", note: "it's known" }));
 });
 
 it("copies where browsers have no clipboard, as over plain HTTP", async () => {

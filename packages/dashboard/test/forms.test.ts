@@ -1,6 +1,8 @@
+import { join } from "node:path";
 import { beforeAll, expect, it } from "vitest";
+import { restoreDirectory } from "../../../server/src/index.js";
 import { cleanUps } from "../../../server/test/clean-up.js";
-import { serve, type TestServer } from "../../../server/test/harness.js";
+import { serve, type TestServer, temporaryDirectory } from "../../../server/test/harness.js";
 import { Receiver } from "../../../server/test/receiver.js";
 import { open } from "./browser.js";
 
@@ -117,4 +119,52 @@ it("shows the jobs of the namespace that was chosen, and times in the zone that 
   await page.getByRole("link", { name: "Audit" }).click();
   await page.getByText(there).first().waitFor();
   expect(faults).toEqual([]);
+});
+
+it("saves a backup that can be restored, and draws how long commits take", async () => {
+  const source = await serve({ "admin-password": "correct horse" });
+  await source.rest.post("enqueue", { queue: "saved" }, { "x-api-key": "correct horse" });
+  const { page } = await open(`${source.url}/ui/cluster`);
+  await page.getByLabel("API key or admin password").fill("correct horse");
+  await page.keyboard.press("Enter");
+  const saved = page.waitForEvent("download");
+  await page.getByRole("button", { name: "Back up" }).click();
+  expect(await restoreDirectory(await (await saved).path(), join(temporaryDirectory(), "data"))).toMatchObject({
+    liveJobs: 1,
+  });
+  await source.rest.post("enqueue", { queue: "later" }, { "x-api-key": "correct horse" });
+  await page.getByRole("img", { name: /^Commit, p99: now p99 \d/ }).waitFor();
+});
+
+it("sets the limits of a queue and a budget, with every field as it was typed", async () => {
+  const own = await serve();
+  await own.rest.add("limited");
+  const { page } = await open(`${own.url}/ui/queues/limited`);
+  const dialog = page.getByRole("dialog");
+  for (const [title, value] of Object.entries({
+    "Running at once": 3,
+    "Starts in a second": 5,
+    "Waiting at most": 70,
+  })) {
+    await page.getByRole("button", { name: `Edit: ${title}` }).click();
+    const field = page.getByRole("textbox", { name: title });
+    await field.fill(String(value));
+    await field.press("Enter");
+    await field.waitFor({ state: "detached" });
+  }
+  const [queue] = (await own.rpc.queue.listQueues({})).queues;
+  expect(queue).toMatchObject({ maxConcurrency: 3, rateLimit: 5, rateWindowMs: 1000, maxDepth: 70 });
+
+  await page.getByRole("link", { name: "Cost and budgets" }).click();
+  await page.getByRole("button", { name: "Add budget" }).click();
+  await dialog.getByRole("combobox").first().selectOption("tag");
+  await dialog.getByLabel("Tag, like").fill("tenant:acme");
+  await dialog.getByLabel("Dollars a day").fill("12.5");
+  await dialog.getByLabel("Dollars a job").fill("0.25");
+  await dialog.getByLabel("When it is spent").selectOption("reject");
+  await dialog.getByRole("button", { name: "Set budget" }).click();
+  await dialog.waitFor({ state: "detached" });
+  expect((await own.rest.get("budgets")).json).toMatchObject([
+    { scope: "tag", target: "tenant:acme", daily_usd: 12.5, per_job_usd: 0.25, on_exceed: "reject" },
+  ]);
 });

@@ -1,4 +1,4 @@
-import type { Page } from "playwright-core";
+import type { Locator, Page } from "playwright-core";
 import { beforeAll, expect, it } from "vitest";
 import type { TestServer } from "../../../server/test/harness.js";
 import { open } from "./browser.js";
@@ -23,7 +23,6 @@ it("rows stay where they are and selected while jobs arrive; new ones wait behin
   await page.getByRole("button", { name: "5 new" }).waitFor();
   expect(await idsOf(page)).toEqual(before);
   expect(await page.getByLabel(`Select ${first}`).isChecked()).toBe(true);
-  // A job that does not match any more stays as well.
   await page.keyboard.press("n");
   await expect.poll(() => idsOf(page)).toHaveLength(6);
   expect(await page.getByLabel(`Select ${first}`).isChecked()).toBe(true);
@@ -39,12 +38,16 @@ it("a search that fails is not shown as an empty list", async () => {
 
 it("all pages have the same numbers as the API", async () => {
   const { page } = await open(server.ui);
-  const queues = (await server.rpc.queue.listQueues({})).queues;
-  const waiting = String(queues.reduce((sum, queue) => sum + queue.pending, 0n));
-  await page.locator("dl", { hasText: "Waiting" }).getByText(waiting, { exact: true }).waitFor();
+  // Read for each comparison: retries of the sample jobs become due meanwhile.
+  const showsWaiting = async (place: Locator): Promise<boolean> => {
+    const { queues } = await server.rpc.queue.listQueues({});
+    const waiting = String(queues.reduce((sum, queue) => sum + queue.pending, 0n));
+    return (await place.getByText(waiting, { exact: true }).count()) === 1;
+  };
+  await expect.poll(() => showsWaiting(page.locator("dl", { hasText: "Waiting" }))).toBe(true);
   await page.getByRole("link", { name: "Queues", exact: true }).click();
   const sums = page.getByRole("row", { name: /^All queues/ });
-  await expect.poll(() => sums.getByRole("cell").nth(2).textContent()).toBe(waiting);
+  await expect.poll(() => showsWaiting(sums.getByRole("cell").nth(2))).toBe(true);
 });
 
 it("finds a job by its id, by a part of its payload and by its queue", async () => {
@@ -61,6 +64,29 @@ it("finds a job by its id, by a part of its payload and by its queue", async () 
   await page.keyboard.type("looku");
   await page.getByRole("option", { name: "lookup" }).click();
   await page.getByRole("heading", { name: "lookup", level: 1 }).waitFor();
+});
+
+it("narrows a search by a tag that its jobs have, suggests its values, and keeps the search as a view", async () => {
+  const ids: string[] = [];
+  for (const relay of ["smtp-1", "smtp-1", "smtp 2"]) ids.push(await server.rest.add("tagged", { tags: { relay } }));
+  const { page } = await open(`${server.ui}jobs?q=queue:tagged`);
+  const facet = page.getByRole("group", { name: "tag.relay" });
+  await facet.getByRole("checkbox", { name: "smtp 2 1" }).check();
+  await expect.poll(() => idsOf(page)).toEqual([ids[2]]);
+  await facet.getByRole("checkbox", { name: "smtp-1 2" }).check();
+  await expect.poll(() => idsOf(page)).toEqual([ids[1], ids[0]]);
+  await page.getByRole("button", { name: "Views" }).click();
+  await page.getByRole("menuitem", { name: "Save this search" }).click();
+  await page.getByRole("dialog").getByLabel("Name").fill("first relay");
+  await page.keyboard.press("Enter");
+  await page.getByRole("dialog").waitFor({ state: "detached" });
+  await page.goto(`${server.ui}scheduled`); // an address of Corvo v0.3
+  await page.waitForURL("**/ui/jobs?q=state:scheduled");
+  await page.getByLabel("Add a condition").fill("tag.relay:smtp-");
+  await page.locator('datalist option[value="tag.relay:smtp-1"][label="2 jobs"]').waitFor({ state: "attached" });
+  await page.getByRole("button", { name: "Views" }).click();
+  await page.getByRole("menuitem", { name: "first relay" }).click();
+  await expect.poll(() => idsOf(page)).toEqual([ids[1], ids[0]]);
 });
 
 it("tells a queue without workers from one that is too slow", async () => {

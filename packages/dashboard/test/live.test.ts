@@ -1,9 +1,24 @@
+import type { Page } from "playwright-core";
 import { expect, it } from "vitest";
 import { serve } from "../../../server/test/harness.js";
 import { open, patience } from "./browser.js";
 import { startProxy } from "./proxy.js";
 
 const watch = ".LiveService/Watch";
+
+/** Advances the clock of a page, and counts the searches that it begins. In the page, because a browser holds back a seventh request. */
+async function searchesIn(page: Page, ms: number): Promise<number> {
+  const searches = await page.evaluateHandle(() => {
+    const [send, begun] = [fetch, [] as unknown[]];
+    window.fetch = (address, options) => {
+      if (/(Search|Count)Jobs$/.test(String(address))) begun.push(address);
+      return send(address, options);
+    };
+    return begun;
+  });
+  await page.clock.runFor(ms);
+  return await searches.evaluate((begun) => begun.length);
+}
 
 it("eight tabs share one stream, and go on when the first is closed", async () => {
   const { port, rest } = await serve();
@@ -18,7 +33,7 @@ it("eight tabs share one stream, and go on when the first is closed", async () =
   await first.close();
   await rest.add("second");
   for (const page of others) await page.getByRole("link", { name: "second", exact: true }).waitFor();
-  expect(proxy.open(watch)).toBe(1);
+  await expect.poll(() => proxy.open(watch), patience).toBe(1);
 });
 
 it("an idle page sends nothing, and tells when the server is gone and back", async () => {
@@ -27,6 +42,7 @@ it("an idle page sends nothing, and tells when the server is gone and back", asy
   const proxy = await startProxy(port);
   const { page } = await open(`${proxy.url}/ui/queues`);
   await page.getByRole("link", { name: "first", exact: true }).waitFor();
+  await expect.poll(() => proxy.total("/ListNamespaces")).toBe(1); // the frame asks once
   const before = proxy.total("");
   await rest.add("second");
   await page.getByRole("link", { name: "second", exact: true }).waitFor();
@@ -44,13 +60,18 @@ it("goes on after the server was started again, without signing in anew", async 
   const first = await serve({ "admin-password": "correct horse" });
   const admin = { "x-api-key": "correct horse" };
   await first.rest.post("enqueue", { queue: "first" }, admin);
-  const { page } = await open(`${first.url}/ui/queues`);
+  // The address stays that of the proxy: another program may take a port that has become free.
+  const proxy = await startProxy(first.port);
+  const { page } = await open(`${proxy.url}/ui/queues`);
   await page.getByLabel("API key or admin password").fill("correct horse");
   await page.keyboard.press("Enter");
   await page.getByRole("link", { name: "first", exact: true }).waitFor();
   await first.stop();
   await page.getByRole("alert").getByText("Not connected").waitFor();
-  const second = await serve({ "admin-password": "correct horse", bind: `127.0.0.1:${first.port}` }, first.dir);
+  proxy.connect(false);
+  const second = await serve({ "admin-password": "correct horse" }, first.dir);
+  proxy.moveTo(second.port);
+  proxy.connect(true);
   await second.rest.post("enqueue", { queue: "second" }, admin);
   await page.getByRole("link", { name: "second", exact: true }).waitFor();
   await page.getByRole("link", { name: "first", exact: true }).waitFor();
@@ -76,15 +97,39 @@ it("a slow server gets no second call of a kind, and the frame of the page waits
   await rest.add("first");
   const proxy = await startProxy(port);
   const release = ["/SearchJobs", "/ListNamespaces", "/CountJobs"].map((path) => proxy.hold(path));
-  const { page } = await open(`${proxy.url}/ui/jobs`);
+  const { page } = await open(`${proxy.url}/ui/jobs`, { ownClock: true });
   await page.getByRole("heading", { name: "Jobs", level: 1 }).waitFor();
   await page.getByRole("button", { name: "Add job" }).waitFor();
   await page.getByText("Still looking").waitFor();
-  await page.waitForTimeout(4000); // longer than the pause between two looks
   // The list, and what it is compared with.
-  expect(proxy.total("/SearchJobs")).toBe(2);
+  await expect.poll(() => proxy.total("/SearchJobs")).toBe(2);
+  expect(await searchesIn(page, 11_000)).toBe(0);
   for (const go of release) go();
   await page.getByText("1 stored.").waitFor();
+});
+
+it("rows of jobs follow the stream, without a search", async () => {
+  const { port, rest } = await serve();
+  const [held, deleted] = [await rest.add("followed"), await rest.add("followed"), await rest.add("followed")];
+  const proxy = await startProxy(port);
+  const { page } = await open(`${proxy.url}/ui/jobs?q=state:pending`);
+  await page.locator(`[data-row="${held}"]`).getByText("no worker").waitFor();
+  await page.route("**/SearchJobs", (route) => route.abort());
+  await rest.post(`jobs/${held}/hold`);
+  await rest.call("DELETE", `jobs/${deleted}`);
+  await page.locator(`[data-row="${held}"].gone`).getByText("held", { exact: true }).first().waitFor();
+  await page.locator(`[data-row="${deleted}"].gone`).waitFor();
+  expect(await page.locator("[data-row]:not(.gone)").count()).toBe(1);
+});
+
+it("a list of jobs searches again only after the stream has shown a change", async () => {
+  const { url, rest } = await serve();
+  const { page } = await open(`${url}/ui/queues`, { ownClock: true });
+  await page.getByText("No queues yet").waitFor();
+  await page.getByRole("link", { name: "Jobs", exact: true }).click();
+  await page.getByText("No jobs yet").waitFor();
+  expect(await searchesIn(page, 11_000)).toBe(0);
+  await page.locator(`[data-row="${await rest.add("first")}"]`).waitFor();
 });
 
 it("the tail says that it waits only when no event can be missed, and shows none twice when a tab opens", async () => {

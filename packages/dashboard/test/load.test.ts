@@ -30,29 +30,25 @@ it("a list of 100,000 jobs opens at once, and scrolls with few rows in the docum
   await rows.first().waitFor();
   await expect.poll(() => page.getByText(/100,000 match/).count(), { timeout: 60_000 }).toBe(1);
   const drawn: number[] = [];
-  for (let i = 0; i < 12; i++) {
+  const scroll = async (): Promise<number> => {
     await page.mouse.wheel(0, 4000);
-    await page.waitForTimeout(50);
     drawn.push(await rows.count());
-  }
-  expect(Math.max(...drawn)).toBeLessThan(160);
+    return await page.getByRole("table", { name: "Jobs" }).evaluate((table) => table.scrollHeight);
+  };
   // Further pages are loaded on the way.
-  await expect
-    .poll(() => page.getByRole("table", { name: "Jobs" }).evaluate((table) => table.scrollHeight))
-    .toBeGreaterThan(9000);
+  await expect.poll(scroll).toBeGreaterThan(12_000);
+  expect(Math.max(...drawn, await rows.count())).toBeLessThan(160);
   expect(await page.getByRole("table", { name: "Jobs" }).getAttribute("aria-rowcount")).toBe("100000");
 });
 
 it("1,000 events a second leave the page responsive, and are shown or counted", async () => {
   const { page } = await open(`${server.url}/ui/tail?q=flood`);
   await page.getByText("Waiting for events").waitFor();
-  let added = 0;
+  const added = 4000;
   const flood = async (): Promise<void> => {
-    const untilMs = performance.now() + 4000;
-    while (performance.now() < untilMs) {
+    for (let sent = 0; sent < added; sent += 250) {
       const nextMs = performance.now() + 250;
       await server.rpc.worker.enqueueBatch(batch("flood", 250));
-      added += 250;
       await new Promise((resolve) => setTimeout(resolve, nextMs - performance.now()));
     }
   };
@@ -69,7 +65,6 @@ it("1,000 events a second leave the page responsive, and are shown or counted", 
     await page.getByRole("button", { name: "Go on" }).click();
     await flooding;
   });
-  expect(added).toBeGreaterThan(1000);
   expect(busy).toBeLessThan(0.6);
   await expect
     .poll(async () => {
@@ -82,5 +77,5 @@ it("1,000 events a second leave the page responsive, and are shown or counted", 
       );
       return rows + left;
     })
-    .toBeGreaterThanOrEqual(Math.min(5000, added));
+    .toBeGreaterThanOrEqual(added);
 });

@@ -13,14 +13,17 @@ export interface Proxy {
   hold(path: string): () => void;
   /** False: every connection is cut, and new ones are refused. */
   connect(works: boolean): void;
+  /** Further requests go to this port. */
+  moveTo(port: number): void;
 }
 
 /** Hands on requests to a server, below a prefix that the server does not see. */
-export async function startProxy(port: number, prefix = ""): Promise<Proxy> {
+export async function startProxy(firstPort: number, prefix = ""): Promise<Proxy> {
   const running = new Set<string>();
   const seen: string[] = [];
   const held = new Map<string, (() => void)[]>();
   let works = true;
+  let port = firstPort;
   const server = createServer(async (req, res) => {
     const { method, headers, url = "" } = req;
     if (!works) return void req.destroy();
@@ -34,7 +37,7 @@ export async function startProxy(port: number, prefix = ""): Promise<Proxy> {
     if (waiting) await new Promise<void>((resolve) => waiting.push(resolve));
     const there = request({ port, host: "127.0.0.1", method, path, headers }, (answer) => {
       res.writeHead(answer.statusCode!, answer.headers);
-      answer.pipe(res);
+      answer.on("error", () => res.destroy()).pipe(res);
     });
     there.on("error", () => res.destroy());
     res.on("close", () => there.destroy());
@@ -56,6 +59,9 @@ export async function startProxy(port: number, prefix = ""): Promise<Proxy> {
         held.delete(path);
         for (const go of waiting) go();
       };
+    },
+    moveTo(next) {
+      port = next;
     },
     connect(next) {
       works = next;

@@ -15,7 +15,7 @@ it("pauses a queue from its row, and takes it back", async () => {
   await page.getByRole("button", { name: "More for emails.send" }).click();
   await page.getByRole("menuitem", { name: /^Pause start/ }).click();
   const row = page.getByRole("row", { name: /emails\.send/ });
-  await page.getByRole("button", { name: "Undo" }).waitFor();
+  await page.getByRole("button", { name: "Undo" }).hover(); // it stays while the pointer is on it
   expect((await queue("emails.send"))?.paused).toBe(true);
   await row.getByText("paused").waitFor();
   await page.getByRole("button", { name: "Undo" }).click();
@@ -41,4 +41,30 @@ it("destroys a queue only after its name was typed", async () => {
   await dialog.getByRole("button", { name: "Destroy" }).click();
   await dialog.waitFor({ state: "detached" });
   expect(await queue("thumbnails")).toBeUndefined();
+});
+
+it("joins queues of one prefix to a row with their sums, which opens", async () => {
+  for (const name of ["shop.orders", "shop.orders", "shop.returns", "shopping"]) await server.rest.add(name);
+  const { page } = await open(`${server.ui}queues?name=shop`);
+  const names = () => page.locator("[data-row] > .name").allTextContents();
+  const sorted = async () => (await names()).sort();
+  await page.getByRole("button", { name: "Group by prefix" }).click();
+  await expect.poll(sorted).toEqual(["shop.* 2", "shopping"]);
+  const group = page.getByRole("row", { name: /^shop\.\*/ });
+  expect(await group.getByRole("cell").nth(2).textContent()).toBe("3");
+  await group.getByRole("button").click();
+  await expect.poll(sorted).toEqual(["shop.* 2", "shop.orders", "shop.returns", "shopping"]);
+});
+
+it("opens queues whose names are dots, which browsers remove from addresses", async () => {
+  const names = ["..", ".", "@.."];
+  for (const name of names) await server.rpc.queue.pauseQueue({ name });
+  const { page } = await open(`${server.ui}queues`);
+  for (const name of names) {
+    await page.getByRole("link", { name, exact: true }).click();
+    await page.getByRole("heading", { name, level: 1, exact: true }).waitFor();
+    if (name === "..") await page.reload();
+    await page.getByRole("button", { name: "Resume" }).first().waitFor();
+    await page.goBack();
+  }
 });

@@ -29,12 +29,13 @@ it("puts no other job under Approve when another user decides the open one", asy
   expect(await approve.count()).toBe(0);
 });
 
+async function die(error: string): Promise<void> {
+  await server.rest.add("mail", { max_retries: 1 });
+  const { jobId, fence } = await server.rpc.worker.fetch({ queues: ["mail"], workerId: "w" });
+  await server.rpc.worker.fail({ jobId, fence, error });
+}
+
 it("keeps a cause and its dialog open when a job dies of another", async () => {
-  const die = async (error: string): Promise<void> => {
-    await server.rest.add("mail", { max_retries: 1 });
-    const { jobId, fence } = await server.rpc.worker.fetch({ queues: ["mail"], workerId: "w" });
-    await server.rpc.worker.fail({ jobId, fence, error });
-  };
   await die("wrong password");
   const { page } = await open(`${server.url}/ui/failures`);
   await page.getByRole("button", { name: "Retry 1 job" }).click();
@@ -45,6 +46,19 @@ it("keeps a cause and its dialog open when a job dies of another", async () => {
   await expect.poll(() => page.getByRole("dialog").count()).toBe(1);
 });
 
+it("lists a cause as open when it comes back after it was resolved", async () => {
+  await die("relay is down");
+  const { groups } = (await server.rest.get("errors")).json;
+  const { id } = groups.find(({ words }: { words: string }) => words === "relay is down");
+  const { page } = await open(`${server.url}/ui/failures`);
+  const cause = page.locator(`[data-row="${id}"]`);
+  await cause.waitFor();
+  await server.rest.post(`errors/${id}`, { state: "resolved" });
+  await cause.waitFor({ state: "detached" });
+  await die("relay is down");
+  await cause.waitFor();
+});
+
 it("moves no row on a phone when new jobs come", async () => {
   const id = await server.rest.add("news");
   const { page } = await open(`${server.url}/ui/jobs`, { viewport: { width: 390, height: 844 } });
@@ -53,4 +67,20 @@ it("moves no row on a phone when new jobs come", async () => {
   await server.rest.add("news");
   await page.getByRole("button", { name: "1 new" }).waitFor();
   expect(await top()).toBe(before);
+});
+
+it("sorts the queues of the overview anew only when the pointer has left them", async () => {
+  const { url, rest } = await serve();
+  for (const name of ["one", "one", "other"]) await rest.add(name);
+  const { page } = await open(`${url}/ui/`);
+  const rows = page.locator(".w4 [data-row]");
+  const names = () => rows.evaluateAll((all) => all.map((row) => row.getAttribute("data-row")));
+  await rows.nth(1).waitFor();
+  // Not with the mouse: a notice that appears above the table would move the table away from it.
+  await rows.nth(1).dispatchEvent("pointerover");
+  for (let i = 0; i < 6; i++) await rest.add("other");
+  await page.locator('[data-row="other"]').getByText("7", { exact: true }).waitFor();
+  expect(await names()).toEqual(["one", "other"]);
+  await rows.nth(1).dispatchEvent("pointerout");
+  await expect.poll(names).toEqual(["other", "one"]);
 });
