@@ -1,3 +1,4 @@
+import { setMaxListeners } from "node:events";
 import { Failure } from "../failure.js";
 import type { Session } from "../session.js";
 import { segment } from "../urls.js";
@@ -88,6 +89,7 @@ export async function seedOutage(session: Session): Promise<number> {
 
 /** Programs that add jobs and work on them until the signal fires, so that a server for experiments shows life. */
 export async function keepBusy(session: Session, signal: AbortSignal): Promise<void> {
+  setMaxListeners(0, signal); // each loop waits for it, and Node warns from the eleventh on
   const seeder = new Seeder(session);
   const forever = async (work: () => Promise<void>): Promise<void> => {
     while (!signal.aborted) {
