@@ -1,25 +1,41 @@
-import { TransportProvider, useQuery } from "@connectrpc/connect-query";
+import { createQueryOptions, TransportProvider, useQuery } from "@connectrpc/connect-query";
 import { AuthService } from "@corvo/gen/corvo/v1/auth_pb.js";
 import { QueryClient, QueryClientProvider } from "@tanstack/react-query";
 import { Suspense, useEffect, useMemo } from "react";
 import { isForbidden, isSignedOut, isSilence } from "./api/errors.js";
 import { chosenNamespace, enterNamespace } from "./api/namespace.js";
-import { Session, SessionContext } from "./api/session.js";
+import { auth, Session, SessionContext } from "./api/session.js";
 import { transport } from "./api/transport.js";
 import { Guarded } from "./components/guarded.js";
 import { PageHead } from "./components/page-head.js";
 import { Failed, Loading } from "./components/panel-state.js";
+import { prepareStream } from "./live/client.js";
 import { Link } from "./router/link.js";
-import { navigate, usePath } from "./router/location.js";
+import { currentPath, navigate, usePath } from "./router/location.js";
 import { match } from "./router/match.js";
 import { moved, routes } from "./router/routes.js";
-import { AppShell } from "./shell/shell.js";
+import { AppShell, followServer } from "./shell/shell.js";
 import { SignIn } from "./shell/sign-in.js";
 import { useZone } from "./shell/zone.js";
 
 const queries = new QueryClient({
   defaultOptions: { queries: { retry: (failures, cause) => isSilence(cause) && failures < 2, staleTime: 1000 } },
 });
+
+/**
+ * Starts side by side what the first numbers need: the session, the stream and the script of the page. Resolves when that script is
+ * there. Failures are shown later, by those who need the results.
+ */
+export async function prepare(): Promise<void> {
+  prepareStream();
+  const { queryKey } = createQueryOptions(AuthService.method.whoAmI, {}, { transport });
+  queries.fetchQuery({ queryKey, queryFn: () => auth.whoAmI({}) }).then(
+    (who) => followServer(new Session(who), queries),
+    () => {},
+  );
+  const page = routes.find(([pattern]) => match(pattern, currentPath()))?.[1];
+  await page?.load().catch(() => {});
+}
 
 export function App() {
   return (

@@ -3,6 +3,7 @@ import type { LiveTopic } from "@corvo/gen/corvo/v1/live_pb.js";
 import type { SubscribeEvent } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { useSyncExternalStore } from "react";
 import { chosenNamespace, namespaceHeaders } from "../api/namespace.js";
+import { apiUrl } from "../api/transport.js";
 import { Connection, type News, type Place } from "./connection.js";
 import { noteAnswer, noteSilence } from "./pulse.js";
 import { type LiveState, LiveStore } from "./store.js";
@@ -19,7 +20,7 @@ const store = new LiveStore((events, leftOut) => {
 });
 let state: LiveState = store.state();
 const listeners = new Set<() => void>();
-let start: { apiUrl: string; who: string; topics: readonly LiveTopic[]; onSignedOut(): void } | undefined;
+let start: { who: string; topics: readonly LiveTopic[]; onSignedOut(): void } | undefined;
 let send: ((wanted: Wanted) => void) | undefined;
 
 function receive(news: News): void {
@@ -35,11 +36,16 @@ function receive(news: News): void {
   for (const listener of listeners) listener();
 }
 
+/** Starts the worker, which takes a while, before it is known what the user may see. */
+export function prepareStream(): void {
+  const place = { apiUrl, headers: namespaceHeaders(chosenNamespace) };
+  send ??= typeof SharedWorker === "undefined" ? inThisPage(place) : inWorker(place);
+}
+
 /** Begins to follow the server. Called again for another user, it begins anew. */
 export function watchServer(options: NonNullable<typeof start>): void {
   start = options;
-  const place = { apiUrl: options.apiUrl, headers: namespaceHeaders(chosenNamespace) };
-  send ??= typeof SharedWorker === "undefined" ? inThisPage(place) : inWorker(place);
+  prepareStream();
   announce();
 }
 
@@ -68,7 +74,7 @@ function inThisPage(place: Place): (wanted: Wanted) => void {
   let last: Wanted = nothing;
   document.addEventListener("visibilitychange", () => {
     connection.close();
-    if (document.hidden) return;
+    if (document.hidden || start === undefined) return;
     connection = new Connection(place, receive);
     connection.watch(last);
   });

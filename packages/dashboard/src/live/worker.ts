@@ -30,12 +30,12 @@ const tell = (news: News): void => {
 };
 
 /** A new page has no state yet, so it needs a new stream even if the old one has all topics. */
-function gather(): void {
+function gather(waitMs: number): void {
   clearTimeout(timer);
   timer = setTimeout(() => {
     watched = union([...pages.values()].map((page) => page.wanted).reverse());
     connection?.watch(watched);
-  }, gatherMs);
+  }, waitMs);
 }
 
 function leave(port: MessagePort): void {
@@ -61,7 +61,7 @@ function receive(port: MessagePort, message: ToWorker): void {
     watcher = who;
     connection = new Connection(place, tell);
   }
-  if (isOther || page === undefined || !covers(watched, wanted)) gather();
+  if (isOther || page === undefined || !covers(watched, wanted)) gather(isOther ? 0 : gatherMs);
 }
 
 addEventListener("connect", (event) => {

@@ -40,8 +40,10 @@ function subscribe(listener: () => void): () => void {
 }
 
 /** The current path below `/ui/`, without the query. */
+export const currentPath = (): string => location.pathname.slice(basePath.length);
+
 export function usePath(): string {
-  return useSyncExternalStore(subscribe, () => location.pathname.slice(basePath.length));
+  return useSyncExternalStore(subscribe, currentPath);
 }
 
 /** One parameter of the query and how to change it. The default is not written to the address. */
@@ -54,7 +56,7 @@ export function useQueryParameter(name: string, fallback = ""): [string, (value:
       if (next === fallback) query.delete(name);
       else query.set(name, next);
       const text = query.toString();
-      const path = location.pathname.slice(basePath.length);
+      const path = currentPath();
       navigate(text === "" ? path : `${path}?${text}`, { replace });
     };
     return [value, set];

@@ -1,34 +1,44 @@
-import { type ComponentType, type LazyExoticComponent, lazy } from "react";
+import { type ComponentType, createElement, lazy, useState } from "react";
 import type { Params } from "./match.js";
 
 export interface PageProps {
   params: Params;
 }
 
-type Page = LazyExoticComponent<ComponentType<PageProps>>;
+type Page = ComponentType<PageProps> & { load(): Promise<void> };
+
+/** A page that was loaded before is drawn at once. React would show a placeholder first, for at least 300 ms. */
+function page(script: () => Promise<{ default: ComponentType<PageProps> }>): Page {
+  let known: ComponentType<PageProps> = lazy(script);
+  const load = async (): Promise<void> => {
+    known = (await script()).default;
+  };
+  const Drawn = (props: PageProps) => createElement(useState(() => known)[0], props);
+  return Object.assign(Drawn, { load });
+}
 
 /** Every page, by its path below `/ui/`. Each is a chunk of its own. */
 export const routes: readonly (readonly [pattern: string, page: Page])[] = [
-  ["", lazy(() => import("../features/overview/overview.js"))],
-  ["queues", lazy(() => import("../features/queues/queues.js"))],
-  ["queues/:name", lazy(() => import("../features/queue/queue.js"))],
-  ["jobs", lazy(() => import("../features/jobs/jobs.js"))],
-  ["jobs/:id", lazy(() => import("../features/job/job.js"))],
-  ["failures", lazy(() => import("../features/failures/failures.js"))],
-  ["schedules", lazy(() => import("../features/schedules/schedules.js"))],
-  ["workers", lazy(() => import("../features/workers/workers.js"))],
-  ["tail", lazy(() => import("../features/tail/tail.js"))],
-  ["inbox", lazy(() => import("../features/inbox/inbox.js"))],
-  ["runs", lazy(() => import("../features/runs/runs.js"))],
-  ["cost", lazy(() => import("../features/cost/cost.js"))],
-  ["cluster", lazy(() => import("../features/cluster/cluster.js"))],
-  ["operations", lazy(() => import("../features/operations/operations.js"))],
-  ["webhooks", lazy(() => import("../features/webhooks/webhooks.js"))],
-  ["api-keys", lazy(() => import("../features/access/keys.js"))],
-  ["roles", lazy(() => import("../features/access/roles.js"))],
-  ["namespaces", lazy(() => import("../features/access/namespaces.js"))],
-  ["audit-logs", lazy(() => import("../features/audit/audit.js"))],
-  ["settings", lazy(() => import("../features/settings/settings.js"))],
+  ["", page(() => import("../features/overview/overview.js"))],
+  ["queues", page(() => import("../features/queues/queues.js"))],
+  ["queues/:name", page(() => import("../features/queue/queue.js"))],
+  ["jobs", page(() => import("../features/jobs/jobs.js"))],
+  ["jobs/:id", page(() => import("../features/job/job.js"))],
+  ["failures", page(() => import("../features/failures/failures.js"))],
+  ["schedules", page(() => import("../features/schedules/schedules.js"))],
+  ["workers", page(() => import("../features/workers/workers.js"))],
+  ["tail", page(() => import("../features/tail/tail.js"))],
+  ["inbox", page(() => import("../features/inbox/inbox.js"))],
+  ["runs", page(() => import("../features/runs/runs.js"))],
+  ["cost", page(() => import("../features/cost/cost.js"))],
+  ["cluster", page(() => import("../features/cluster/cluster.js"))],
+  ["operations", page(() => import("../features/operations/operations.js"))],
+  ["webhooks", page(() => import("../features/webhooks/webhooks.js"))],
+  ["api-keys", page(() => import("../features/access/keys.js"))],
+  ["roles", page(() => import("../features/access/roles.js"))],
+  ["namespaces", page(() => import("../features/access/namespaces.js"))],
+  ["audit-logs", page(() => import("../features/audit/audit.js"))],
+  ["settings", page(() => import("../features/settings/settings.js"))],
 ];
 
 /** Paths of Corvo v0.3 and where they lead now. */

@@ -1,8 +1,7 @@
-import { useQueryClient } from "@tanstack/react-query";
+import { type QueryClient, useQueryClient } from "@tanstack/react-query";
 import { type ReactNode, useEffect, useMemo, useState } from "react";
 import { forgetProviderSignIn } from "../api/provider.js";
-import { signOut, useSession } from "../api/session.js";
-import { apiUrl } from "../api/transport.js";
+import { type Session, signOut, useSession } from "../api/session.js";
 import { Button } from "../components/button.js";
 import { Dialog } from "../components/dialog.js";
 import { Icon } from "../components/icon.js";
@@ -54,18 +53,18 @@ export function AppShell({ children }: { children: ReactNode }) {
 }
 
 /** Begins to follow the server, as far as this person may see it. */
+export function followServer(session: Session, queries: QueryClient): void {
+  watchServer({
+    who: `${session.who.namespace} ${session.who.principal}`,
+    topics: topicsFor((method) => session.may(method)),
+    onSignedOut: () => void queries.invalidateQueries(),
+  });
+}
+
 function useServer(): void {
   const session = useSession();
   const queries = useQueryClient();
-  useEffect(() => {
-    const topics = topicsFor((method) => session.may(method));
-    watchServer({
-      apiUrl,
-      who: `${session.who.namespace} ${session.who.principal}`,
-      topics,
-      onSignedOut: () => void queries.invalidateQueries(),
-    });
-  }, [session, queries]);
+  useEffect(() => followServer(session, queries), [session, queries]);
 }
 
 function TopBar({ onFind }: { onFind(): void }) {

@@ -6,7 +6,11 @@ export function msOf(at: Timestamp | undefined): number | undefined {
 }
 
 function formatsOf(timeZone: string | undefined) {
-  const format = (options: Intl.DateTimeFormatOptions) => new Intl.DateTimeFormat("en-GB", { timeZone, ...options });
+  // Each takes milliseconds to make, so it is made when it is first used.
+  const format = (options: Intl.DateTimeFormatOptions) => {
+    let made: Intl.DateTimeFormat | undefined;
+    return () => (made ??= new Intl.DateTimeFormat("en-GB", { timeZone, ...options }));
+  };
   return {
     second: format({ hour: "2-digit", minute: "2-digit", second: "2-digit" }),
     minute: format({ hour: "2-digit", minute: "2-digit" }),
@@ -25,24 +29,27 @@ export function writeTimesIn(timeZone: string | undefined): void {
 
 /** `UTC+1`. */
 export function offsetText(ms: number): string {
-  const part = formats.offset.formatToParts(ms).find(({ type }) => type === "timeZoneName");
+  const part = formats
+    .offset()
+    .formatToParts(ms)
+    .find(({ type }) => type === "timeZoneName");
   return part?.value.replace("GMT", "UTC").replace(/\+0$/, "") ?? "UTC";
 }
 
 /** `12:04:31`, with the day if it is more than 20 hours away. */
 export function clock(ms: number, nowMs: number, { seconds = true } = {}): string {
-  const time = (seconds ? formats.second : formats.minute).format(ms);
-  return Math.abs(nowMs - ms) < 20 * 3_600_000 ? time : `${formats.day.format(ms)}, ${time}`;
+  const time = (seconds ? formats.second : formats.minute)().format(ms);
+  return Math.abs(nowMs - ms) < 20 * 3_600_000 ? time : `${formats.day().format(ms)}, ${time}`;
 }
 
 /** `12:04:31.120`. */
 export function precise(ms: number): string {
-  return `${formats.second.format(ms)}.${String(Math.floor(ms) % 1000).padStart(3, "0")}`;
+  return `${formats.second().format(ms)}.${String(Math.floor(ms) % 1000).padStart(3, "0")}`;
 }
 
 /** For tooltips: the time with its zone, then UTC. */
 export function bothZones(ms: number): string {
-  return `${formats.full.format(ms)}\n${new Date(ms).toISOString()}`;
+  return `${formats.full().format(ms)}\n${new Date(ms).toISOString()}`;
 }
 
 /** Sentences of the server have times in UTC. Readers get theirs. */

@@ -1,6 +1,7 @@
 import type { LiveTotals } from "@corvo/gen/corvo/v1/live_pb.js";
 import type { Queue } from "@corvo/gen/corvo/v1/queue_pb.js";
 import { StatsService } from "@corvo/gen/corvo/v1/stats_pb.js";
+import { useDeferredValue } from "react";
 import { call } from "../../api/call.js";
 import { Chart } from "../../components/chart.js";
 import { PageHead } from "../../components/page-head.js";
@@ -23,6 +24,8 @@ export default function OverviewPage() {
   const attention = useWatched("attention");
   const held = useWatched("held")?.length ?? 0;
   const now = useNow();
+  // The numbers are painted first.
+  const hasRest = useDeferredValue(queues !== undefined && attention !== undefined, false);
   if (queues === undefined || attention === undefined)
     return (
       <>
@@ -61,6 +64,14 @@ export default function OverviewPage() {
       </PageHead>
       <AttentionRows items={attention} />
       {totals && <Numbers totals={totals} queues={queues} />}
+      {hasRest ? <Rest queues={queues} /> : <Loading />}
+    </>
+  );
+}
+
+function Rest({ queues }: { queues: readonly Queue[] }) {
+  return (
+    <>
       <Charts />
       <section className="band" aria-label="Queues and jobs">
         <WorstQueues queues={queues} />
