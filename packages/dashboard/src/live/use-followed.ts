@@ -4,6 +4,9 @@ import { useEffect, useRef } from "react";
 import { watchedNow } from "./client.js";
 import { useLive } from "./use-live.js";
 
+/** What responses about jobs say about themselves. */
+type Facts = Partial<{ logIndex: bigint; atLeast: boolean; totalAtLeast: boolean }>;
+
 /**
  * The response of a method that reads jobs. It is read again only when the stream shows that it may be old, at most every `everyMs`:
  * the log has grown beyond the response, or a queue has changed. Without a stream, it is read again all the time.
@@ -15,19 +18,21 @@ export function useFollowed<I extends DescMessage, O extends DescMessage>(
 ) {
   const query = useLive(method, input, { everyMs: false });
   const { data, isError, isFetching, refetch } = query;
-  const readIndex = (data as { logIndex?: bigint } | undefined)?.logIndex ?? 0n;
+  const { logIndex: readIndex = 0n, atLeast, totalAtLeast } = (data ?? {}) as Facts;
+  // A busy server stops counting. The next call may get further.
+  const isWhole = !isError && !atLeast && !totalAtLeast;
   const seenQueues = useRef(watchedNow().queues);
   const rests = input === skipToken || isFetching;
   useEffect(() => {
     if (rests) return;
     const timer = setInterval(() => {
       const { logIndex, queues } = watchedNow();
-      const isCurrent = !isError && queues !== undefined && queues === seenQueues.current && logIndex <= readIndex;
+      const isCurrent = isWhole && queues !== undefined && queues === seenQueues.current && logIndex <= readIndex;
       if (isCurrent || document.hidden) return;
       seenQueues.current = queues;
       void refetch({ cancelRefetch: false });
     }, everyMs);
     return () => clearInterval(timer);
-  }, [rests, isError, readIndex, refetch, everyMs]);
+  }, [rests, isWhole, readIndex, refetch, everyMs]);
   return query;
 }

@@ -1,6 +1,7 @@
-import { skipToken, useQuery } from "@connectrpc/connect-query";
+import { skipToken } from "@connectrpc/connect-query";
 import { SearchService } from "@corvo/gen/corvo/v1/search_pb.js";
 import { useEffect, useState } from "react";
+import { useFollowed } from "../../live/use-followed.js";
 import { count } from "../../words/numbers.js";
 import { countedField, setTerm } from "./query.js";
 
@@ -16,7 +17,9 @@ export function useSuggestions(typed: string): { text: string; note: string }[] 
   }, [typed]);
   const [, name, prefix] =
     /^(queue|state|priority|worker|(?:tag|payload)(?:\.\w+)+):([^\s"]{0,60})$/.exec(settled) ?? [];
-  const { data } = useQuery(SearchService.method.countJobs, name ? { by: [countedField(name)], prefix } : skipToken);
+  const request = name ? { by: [countedField(name)], prefix } : skipToken;
+  const { data, isPlaceholderData } = useFollowed(SearchService.method.countJobs, request, 5000);
+  if (!name || isPlaceholderData) return [];
   return (data?.counts ?? [])
     .filter(({ value }) => value !== "")
     .map(({ value, count: jobs }) => ({
