@@ -35,6 +35,7 @@ export function answers(server: FakeServer): void {
     dead: 40,
   };
   server.on("GET /api/v1/errors", 200, { groups: [group], total: 1 });
+  server.on("POST /api/v1/errors/v1:0123456789abcdef", 200, { status: "ok" });
   server.on("GET /api/v1/bulk/bulk_m3w_1", 200, {
     id: "bulk_m3w_1",
     status: "completed",
