@@ -23,3 +23,16 @@ export function findBrowser() {
   }
   return places[0];
 }
+
+/** Each window would load the popups of its address bar as pages of their own, which costs more than most tests. */
+const unneeded = ["WebUIOmniboxPopup", "WebUIOmniboxAimPopup", "PreloadTopChromeWebUI"];
+/** What Playwright switches off. Chromium reads only the last `--disable-features`. */
+const disturbing = `AvoidUnnecessaryBeforeUnloadCheckSync,DestroyProfileOnBrowserClose,HttpsUpgrades,HttpsFirstBalancedModeAutoEnable
+LensOverlay,MediaRouter,PaintHolding,ThirdPartyStoragePartitioning,AvoidCorsURLLoaderRestartOnRedirect,OptimizationHints
+NetworkTimeServiceQuerying,AimEnabled,PreconnectToSearch`.split(/\W/);
+
+/** Options for Playwright's `launch`. */
+export function launchOptions() {
+  const args = ["--no-sandbox", `--disable-features=${[...disturbing, ...unneeded].join(",")}`];
+  return { executablePath: findBrowser(), args };
+}

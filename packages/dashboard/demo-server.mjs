@@ -3,7 +3,7 @@ import { spawn } from "node:child_process";
 import { createInterface } from "node:readline";
 import { fileURLToPath } from "node:url";
 import { chromium } from "playwright-core";
-import { findBrowser } from "../../tools/browser.mjs";
+import { launchOptions } from "../../tools/browser.mjs";
 
 export const root = fileURLToPath(new URL("../..", import.meta.url));
 
@@ -19,7 +19,7 @@ export async function withDemo(use) {
       if (line.startsWith("pages")) break;
     }
     if (url === undefined) throw new Error("the server has not started");
-    const browser = await chromium.launch({ executablePath: findBrowser(), args: ["--no-sandbox"] });
+    const browser = await chromium.launch(launchOptions());
     try {
       await use(url, browser);
     } finally {

@@ -3,7 +3,7 @@ import { createRequire } from "node:module";
 import { type Browser, type BrowserContextOptions, chromium, type Page } from "playwright-core";
 import { expect, onTestFinished } from "vitest";
 import { cleanUps } from "../../../server/test/clean-up.js";
-import { findBrowser } from "../../../tools/browser.mjs";
+import { launchOptions } from "../../../tools/browser.mjs";
 
 /** For what has to happen, but may take long on a busy machine. */
 export const patience = { timeout: 90_000 };
@@ -13,7 +13,7 @@ let browser: Promise<Browser> | undefined;
 /** One browser for all tests of a file. */
 function sharedBrowser(): Promise<Browser> {
   if (browser === undefined) {
-    browser = chromium.launch({ executablePath: findBrowser(), args: ["--no-sandbox"] });
+    browser = chromium.launch(launchOptions());
     cleanUps.push(async () => {
       const last = browser;
       browser = undefined;
