@@ -24,7 +24,7 @@ export interface DialogProps {
   onClose(): void;
 }
 
-/** So that the second half of a double click does not confirm what nobody has read. */
+/** So that the second half of a double click does not confirm what the user has not read. */
 const armMs = 1000;
 
 /** Asks before something happens. The focus starts on a field, or on Cancel, and returns to where it was. */
