@@ -27,7 +27,8 @@ export function findBrowser() {
 /** Each window would load the popups of its address bar as pages of their own, which costs more than most tests. */
 const unneeded = ["WebUIOmniboxPopup", "WebUIOmniboxAimPopup", "PreloadTopChromeWebUI"];
 /** What Playwright switches off. Chromium reads only the last `--disable-features`. */
-const disturbing = `AvoidUnnecessaryBeforeUnloadCheckSync,DestroyProfileOnBrowserClose,HttpsUpgrades,HttpsFirstBalancedModeAutoEnable
+const disturbing =
+  `AvoidUnnecessaryBeforeUnloadCheckSync,DestroyProfileOnBrowserClose,HttpsUpgrades,HttpsFirstBalancedModeAutoEnable
 LensOverlay,MediaRouter,PaintHolding,ThirdPartyStoragePartitioning,AvoidCorsURLLoaderRestartOnRedirect,OptimizationHints
 NetworkTimeServiceQuerying,AimEnabled,PreconnectToSearch`.split(/\W/);
 
