@@ -33,6 +33,7 @@ const (
 type frameStream struct {
 	client *Client
 	open   *openStream
+	frames uint64
 	// cuts counts the streams that broke before their first answer, in a row.
 	cuts       int
 	answeredAt time.Time
@@ -51,6 +52,10 @@ type openStream struct {
 
 // exchange sends a frame and waits for its answer. If the server names the leader, the frame goes there.
 func (s *frameStream) exchange(ctx context.Context, f *frame) (*frameAnswer, error) {
+	if f.RequestId == 0 {
+		s.frames++
+		f.RequestId = s.frames
+	}
 	for follows := 0; ; follows++ {
 		answer, err := s.try(ctx, f)
 		if err != nil || answer.Error != string(NotLeader) {
@@ -66,7 +71,7 @@ func (s *frameStream) try(ctx context.Context, f *frame) (*frameAnswer, error) {
 	limit := time.Duration(f.WaitMs)*time.Millisecond + answerTime
 	ctx, cancel := context.WithTimeoutCause(ctx, limit, silent)
 	defer cancel()
-	if time.Now().Before(s.unaryUntil) {
+	if s.isUnary() {
 		return s.unary(ctx, f)
 	}
 	if s.open == nil {
@@ -100,6 +105,9 @@ func (s *frameStream) try(ctx context.Context, f *frame) (*frameAnswer, error) {
 	return answer, nil
 }
 
+// isUnary reports whether unary calls replace the stream. They are repeated like all calls.
+func (s *frameStream) isUnary() bool { return time.Now().Before(s.unaryUntil) }
+
 // isBroken reports whether something between client and server does not pass streams on. A server that is away cannot be
 // dialled, which is no such sign.
 func (s *frameStream) isBroken(open *openStream, err error) bool {
@@ -124,11 +132,16 @@ func (o *openStream) exchange(ctx context.Context, f *frame) (*frameAnswer, erro
 	if err := o.stream.Send(f); err != nil && !errors.Is(err, io.EOF) { // EOF: Receive has the reason
 		return nil, err
 	}
-	answer, err := o.stream.Receive()
-	if errors.Is(err, io.EOF) {
-		return nil, &Error{Reason: Unavailable, Code: "unavailable", Message: "the server ended the stream"}
+	for {
+		answer, err := o.stream.Receive()
+		if errors.Is(err, io.EOF) {
+			return nil, &Error{Reason: Unavailable, Code: "unavailable", Message: "the server ended the stream"}
+		}
+		// An earlier answer that comes twice must not pass for this one. A node that does not lead answers without a number.
+		if err != nil || answer.RequestId == f.RequestId || answer.RequestId == 0 {
+			return answer, err
+		}
 	}
-	return answer, err
 }
 
 // abort ends the stream from any goroutine. HTTP/2 notices the end of the context only when no more frames can follow.

@@ -2,6 +2,7 @@ package corvo
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	corvov1 "corvo.dev/corvo/gen/go/corvo/v1"
@@ -70,6 +71,30 @@ func (w *Worker) heartbeat(ctx context.Context, jobs []*Delivery, limit time.Dur
 			}
 		}
 	}
+}
+
+// confirmed renews leases that may have been granted long ago, and returns the jobs that are still this worker's. Only
+// the server knows: leases stand still while it is away.
+func (w *Worker) confirmed(ctx context.Context, jobs []*corvov1.FetchBatchJob) ([]*corvov1.FetchBatchJob, error) {
+	ctx, cancel := context.WithTimeout(ctx, w.o.lease/3)
+	defer cancel()
+	var kept []*corvov1.FetchBatchJob
+	for part := range slices.Chunk(jobs, jobsPerHeartbeat) {
+		request := &corvov1.HeartbeatRequest{Jobs: make(map[string]*corvov1.HeartbeatJobUpdate, len(part))}
+		for _, job := range part {
+			request.Jobs[job.JobId] = &corvov1.HeartbeatJobUpdate{Fence: job.Fence}
+		}
+		answer, err := call(ctx, w.client, w.client.rpc.worker.Heartbeat, request)
+		if err != nil {
+			return nil, err
+		}
+		for _, job := range part {
+			if said := answer.Jobs[job.JobId]; said == nil || !beatenOf(said).Lost {
+				kept = append(kept, job)
+			}
+		}
+	}
+	return kept, nil
 }
 
 // leave is the last heartbeat. A worker that stops does not wait for a server that does not answer.

@@ -185,19 +185,18 @@ func (w *Worker) fetch(ctx context.Context) error {
 			w.bell.wait(w.stopping)
 			continue
 		}
-		if unanswered == nil || time.Since(sent) > w.o.lease { // leases that are older have ended
+		repeated := unanswered != nil
+		if !repeated {
 			unanswered, sent = w.frame(room), time.Now()
 		}
-		answer, err := stream.exchange(ctx, unanswered)
+		jobs, err := w.granted(stream.exchange(ctx, unanswered))
+		if err == nil && (repeated || stream.isUnary()) && time.Since(sent) > w.o.lease/3 {
+			jobs, err = w.confirmed(ctx, jobs)
+		}
 		if err == nil {
-			unanswered, answered = nil, time.Now()
-			w.health.heard()
-			w.take(answer.Jobs)
-			if answer.Error == "" {
-				failures = 0
-				continue
-			}
-			err = overloaded(answer.Error)
+			unanswered, answered, failures = nil, time.Now(), 0
+			w.take(jobs)
+			continue
 		}
 		if e := toError(ctx, err); w.stopping.Err() == nil && e.final() {
 			return e
@@ -211,13 +210,26 @@ func (w *Worker) fetch(ctx context.Context) error {
 	return nil
 }
 
-// retryLater reports what did not reach the server, and waits.
+// granted returns the jobs of an answer, or why the server could not take its frame.
+func (w *Worker) granted(answer *frameAnswer, err error) ([]*corvov1.FetchBatchJob, error) {
+	if err != nil {
+		return nil, err
+	}
+	w.health.heard()
+	if answer.Error != "" && len(answer.Jobs) == 0 {
+		return nil, overloaded(answer.Error)
+	}
+	return answer.Jobs, nil
+}
+
+// retryLater reports what did not reach the server, and waits. The wait is short against a lease, because no heartbeat
+// renews the leases of an answer that was lost.
 func (w *Worker) retryLater(ctx context.Context, during string, err error, failures int) {
 	if ctx.Err() != nil {
 		return
 	}
 	e := toError(ctx, err)
-	wait := max(e.RetryAfter, w.client.backoff.wait(failures))
+	wait := max(e.RetryAfter, min(w.o.lease/3, w.client.backoff.wait(failures)))
 	w.tell(WorkerEvent{Type: EventConnectionLost, During: during, Err: e, RetryIn: wait})
 	pause(ctx, wait)
 }

@@ -6,6 +6,7 @@ import asyncio
 from collections.abc import AsyncIterator, Callable
 from concurrent import futures
 from contextlib import asynccontextmanager, suppress
+from functools import partial
 from typing import Any
 
 import grpc
@@ -14,6 +15,8 @@ from corvo.v1 import worker_pb2 as pb
 
 _REQUESTS = {
     "StreamLifecycle": pb.LifecycleStreamRequest,
+    "FetchBatch": pb.FetchBatchRequest,
+    "AckBatch": pb.AckBatchRequest,
     "Heartbeat": pb.HeartbeatRequest,
     "Enqueue": pb.EnqueueRequest,
     "Fail": pb.FailRequest,
@@ -58,16 +61,16 @@ class _Handler(grpc.GenericRpcHandler):
 
 
 @asynccontextmanager
-async def nothing_there() -> AsyncIterator[str]:
-    """The URL of something that speaks HTTP/2 and answers every request with the status 404."""
-    server = await asyncio.start_server(_refuse, "127.0.0.1", 0)
+async def refusing(status: int) -> AsyncIterator[str]:
+    """The URL of something that speaks HTTP/2 and answers every request with this status."""
+    server = await asyncio.start_server(partial(_refuse, status), "127.0.0.1", 0)
     try:
         yield f"http://127.0.0.1:{server.sockets[0].getsockname()[1]}"
     finally:
         server.close()
 
 
-async def _refuse(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
+async def _refuse(status: int, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
     """Frames have a head of 9 bytes: length, type, flags, stream (RFC 9113, section 4.1)."""
     headers, settings, ping, acknowledged = 1, 4, 6, 1
     with suppress(asyncio.IncompleteReadError, ConnectionError, asyncio.CancelledError):
@@ -78,8 +81,8 @@ async def _refuse(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) ->
             kind, flags, stream = head[3], head[4], head[5:]
             body = await reader.readexactly(int.from_bytes(head[:3]))
             if kind == headers:
-                end_of_headers_and_stream, status_404 = 5, 0x8D
-                writer.write(bytes([0, 0, 1, headers, end_of_headers_and_stream, *stream, status_404]))
+                end_of_headers_and_stream, field = 5, b"\x08\x03%d" % status  # `:status` with a value of 3 bytes
+                writer.write(bytes([0, 0, len(field), headers, end_of_headers_and_stream, *stream]) + field)
             elif kind in (settings, ping) and not flags & acknowledged:
                 answer = body if kind == ping else b""
                 writer.write(bytes([0, 0, len(answer), kind, acknowledged, 0, 0, 0, 0]) + answer)

@@ -6,13 +6,14 @@ from itertools import count
 
 import grpc
 import pytest
-from fake_server import FakeServer, nothing_there
+from fake_server import FakeServer, refusing
 from proxy import Proxy
 from real_server import RealServer
 from test_worker import Events, until
 
 import corvo
 from corvo.deliveries import Deliveries
+from corvo.frames import refuses_frames
 from corvo.v1 import worker_pb2 as pb
 
 
@@ -80,7 +81,7 @@ async def test_a_404_of_a_proxy_is_an_outage(server: RealServer, queue: str) -> 
         return task * 2
 
     async with (
-        nothing_there() as url,
+        refusing(404) as url,
         corvo.connect(server.url) as client,
         corvo.connect(f"{url},{server.url}") as lost,
         corvo.Worker(lost, [double]),
@@ -187,3 +188,45 @@ async def test_a_lost_answer_is_asked_for_again(queue: str) -> None:
     assert fetches[0] == fetches[1] != fetches[2]
     assert len(acks) == 2
     assert acks[0] == acks[1]
+
+
+async def test_calls_do_the_work_where_a_proxy_refuses_frames(queue: str) -> None:
+    """A call whose answer was lost goes again with the same ID."""
+    frames: list[object] = []
+    fetches: list[str] = []
+    acks: list[tuple[str, int, str]] = []
+
+    def answer(method: str, request) -> object:
+        if method == "Heartbeat":
+            return pb.HeartbeatResponse()
+        if method == "StreamLifecycle":
+            frames.append(request)
+            return grpc.StatusCode.UNIMPLEMENTED
+        if method == "AckBatch":
+            acks.extend((item.job_id, item.fence, item.result_json) for item in request.items)
+            return pb.AckBatchResponse(outcomes=[pb.ACK_OUTCOME_ACKED])
+        fetches.append(request.request_id)
+        if len(fetches) == 1:
+            return grpc.StatusCode.UNAVAILABLE
+        jobs = [pb.FetchBatchJob(job_id="job_1", queue=request.queues[0], payload_json="2", fence=7)]
+        return pb.FetchBatchResponse(jobs=jobs if len(fetches) == 2 else [])
+
+    @corvo.job(queue)
+    async def double(task: int) -> int:
+        return task * 2
+
+    events = Events()
+    with FakeServer(answer) as url:
+        async with corvo.connect(url) as client, corvo.Worker(client, [double], on_event=events):
+            await until(lambda: "acked" in events.types())
+    assert acks == [("job_1", 7, "4")]
+    assert fetches[0] == fetches[1] != ""
+    assert len(frames) == 2  # one to fetch, one to acknowledge
+
+
+async def test_a_proxy_that_passes_frames_on_over_http_1_is_noticed(queue: str) -> None:
+    """The server answers them with the status 505."""
+    async with refusing(505) as url, corvo.connect(url, tries=1) as client:
+        with pytest.raises(corvo.CorvoError) as refused:
+            await client.fetch([queue])
+    assert refuses_frames(refused.value)

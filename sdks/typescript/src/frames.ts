@@ -30,6 +30,7 @@ const answerMs = 30_000;
  */
 export class FrameStream {
   private open: OpenStream | undefined;
+  private frames = 0n;
   private cuts = 0;
   private trustedUntilMs = 0;
   private callsUntilMs = 0;
@@ -42,6 +43,7 @@ export class FrameStream {
    * there, and the frame goes out once more.
    */
   async exchange(frame: Frame): Promise<FrameAnswer> {
+    frame.requestId ??= ++this.frames;
     if (performance.now() < this.callsUntilMs) return this.call(frame);
     const answer = await this.tryExchange(frame);
     if (answer.error !== "NOT_LEADER") return answer;
@@ -139,11 +141,13 @@ class OpenStream {
       this.wanted = undefined;
       deliver({ done: false, value: frame });
     } else this.queued.push(frame);
-    const answer = await this.answers.next();
-    if (answer.done)
-      throw new CorvoError("the server ended the stream", { code: "unavailable", reason: "UNAVAILABLE" });
-    this.answered = true;
-    return answer.value;
+    for (;;) {
+      const { done, value } = await this.answers.next();
+      if (done) throw new CorvoError("the server ended the stream", { code: "unavailable", reason: "UNAVAILABLE" });
+      this.answered = true;
+      // An earlier answer that comes twice must not pass for this one. A node that does not lead answers without a number.
+      if (value.requestId === frame.requestId || value.requestId === 0n) return value;
+    }
   }
 
   end(): void {

@@ -54,6 +54,17 @@ export class LeaseKeeper {
     this.post({ hold: { ids: deliveries.map(({ job }) => job.id), fences: deliveries.map(({ job }) => job.fence) } });
   }
 
+  /**
+   * Renews leases that may have been granted long ago, and returns the jobs that are still this worker's. Only the server knows: leases stand
+   * still while it is away.
+   */
+  async confirmed<Job extends Lease>(jobs: Job[], signal: AbortSignal): Promise<Job[]> {
+    if (jobs.length === 0) return jobs;
+    const fences = new Map(jobs.map(({ id, fence }) => [id, { fence }]));
+    const answer = await this.client.beat(fences, { timeoutMs: this.o.leaseMs / 3, signal });
+    return jobs.filter(({ id }) => answer.jobs.get(id)?.status !== "cancel");
+  }
+
   drop(delivery: Delivery): void {
     const { id } = delivery.job;
     if (this.leases.get(id) !== delivery) return;

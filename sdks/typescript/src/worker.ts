@@ -185,6 +185,7 @@ export class Worker {
     // A frame whose answer was lost is sent again as it was: what it was granted comes again, and is not left to its lease.
     let unanswered: Frame | undefined;
     let sentMs = 0;
+    const beatMs = (this.o.leaseSeconds * 1000) / 3;
     for (let failures = 0; !signal.aborted; ) {
       if (this.client.closed) throw cancelled(new Error("the client was closed before its worker was stopped"));
       const room = this.order === "" ? this.deliveries.room() : 0;
@@ -193,25 +194,30 @@ export class Worker {
         continue;
       }
       try {
-        // What was granted longer ago than a lease lasts belongs to another worker by now.
-        if (performance.now() - sentMs > this.o.leaseSeconds * 1000) unanswered = undefined;
-        if (!unanswered) sentMs = performance.now();
+        const repeated = unanswered !== undefined;
+        if (!repeated) sentMs = performance.now();
         unanswered ??= this.frame(room);
         const answer = await this.fetching.exchange(unanswered);
-        unanswered = undefined;
         this.vitals.set("answeredAtMs", Date.now());
-        this.deliveries.take(answer.jobs.map((job) => new FetchedJob(job)));
+        if (answer.error !== "" && answer.jobs.length === 0)
+          throw new CorvoError(answer.error, { code: "resource_exhausted", reason: "OVERLOADED" });
+        let jobs = answer.jobs.map((job) => new FetchedJob(job));
+        if (repeated && performance.now() - sentMs > beatMs) jobs = await this.keeper.confirmed(jobs, signal);
+        unanswered = undefined;
+        this.deliveries.take(jobs);
         this.deliveries.startReady();
         // Handlers that end at once make room together: a fetch of one job costs the server as much as one of a hundred.
         await new Promise((resolve) => setImmediate(resolve));
-        if (answer.error !== "")
-          throw new CorvoError(answer.error, { code: "resource_exhausted", reason: "OVERLOADED" });
         failures = 0;
       } catch (thrown) {
         if (signal.aborted) return;
         const error = toCorvoError(thrown);
         if (finalCodes.has(error.code) && !error.outcomeUnknown) throw error;
-        const retryInMs = Math.max(error.retryAfterMs ?? 0, jitteredMs(failures++, this.client.backoff));
+        // No heartbeat renews the leases of an answer that was lost.
+        const retryInMs = Math.max(
+          error.retryAfterMs ?? 0,
+          Math.min(beatMs, jitteredMs(failures++, this.client.backoff)),
+        );
         this.tell({ type: "connection_lost", during: "fetch", error, retryInMs });
         await pause(retryInMs, signal);
       }

@@ -16,26 +16,36 @@ from .requests import new_request_id
 from .servers import Servers
 from .threads import post
 from .wire import Cancellable, run
-from .work_calls import frame_error
+from .work_calls import Heartbeat, WorkCalls, frame_error
 from .worker_options import WorkerEvent, WorkerOptions
 
 _GATHER_S = 0.002
 """How long after an answer a fetch waits for handlers that end at once: one job costs the server as much as many."""
 _ANSWER_S = 30.0
 """For an answer, beyond the time that the server may wait for jobs."""
+_CALLS_S = 300.0
+"""How long unary calls take the place of frames that a proxy refuses."""
+_WAIT_MAX_S = 60
+"""`FetchBatch` waits for a job as long as the lease, but not longer than this."""
+
+
+def refuses_frames(error: CorvoError) -> bool:
+    """Whether a proxy does not know the method of frames, or has passed one on over HTTP/1.1."""
+    return error.code == "unimplemented" or "status: 505" in str(error)
 
 
 class FrameLine:
     """Frames of a worker, one at a time, for one thread. Another thread can end them.
 
-    A frame is a `StreamLifecycle` of one request and one answer. So it passes proxies that know only such calls, and no
-    acknowledgement waits behind a fetch.
+    A frame is a `StreamLifecycle` of one request and one answer, so no acknowledgement waits behind a fetch. Where a
+    proxy refuses that method, or passes it on over HTTP/1.1, `FetchBatch` and `AckBatch` serve for five minutes.
     """
 
     def __init__(self, connection: Connection, servers: Servers) -> None:
         self.wire = Cancellable(servers)
         self.backoff = connection.backoff
         self._connection = replace(connection, wire=self.wire, tries=1)
+        self._calls_until = 0.0
 
     def exchange(self, frame: pb.LifecycleStreamRequest) -> pb.LifecycleStreamResponse:
         """The answer to a frame. Raises `CorvoError`; then the same frame can go again, and counts once."""
@@ -53,11 +63,43 @@ class FrameLine:
             raise error_of(answer.error, reason="OVERLOADED", code="resource_exhausted")
         return answer
 
+    def confirmed(self, jobs: Sequence[pb.FetchBatchJob], timeout: float) -> list[pb.FetchBatchJob]:
+        """Renews leases that may have been granted long ago, and returns the jobs that are still this worker's.
+
+        Only the server knows: leases stand still while it is away.
+        """
+        fences = {job.job_id: Heartbeat(fence=job.fence) for job in jobs}
+        leases = run(WorkCalls(self._connection).beat(fences, None, timeout)).jobs
+        return [job for job in jobs if job.job_id not in leases or leases[job.job_id].ok]
+
     def _exchange(self, frame: pb.LifecycleStreamRequest) -> pb.LifecycleStreamResponse:
-        timeout = frame.wait_ms / 1000 + _ANSWER_S
-        return run(
-            self._connection.call("WorkerService/StreamLifecycle", frame, pb.LifecycleStreamResponse, timeout=timeout)
+        if time.monotonic() >= self._calls_until:
+            method, timeout = "WorkerService/StreamLifecycle", frame.wait_ms / 1000 + _ANSWER_S
+            try:
+                return run(self._connection.call(method, frame, pb.LifecycleStreamResponse, timeout=timeout))
+            except CorvoError as error:
+                if not refuses_frames(error):
+                    raise
+            self._calls_until = time.monotonic() + _CALLS_S
+        return run(self._call(frame))
+
+    async def _call(self, frame: pb.LifecycleStreamRequest) -> pb.LifecycleStreamResponse:
+        """The work of a frame by a unary call. The ID of the frame makes it safe to repeat, too."""
+        call = self._connection.call
+        if frame.acks:
+            acks = pb.AckBatchRequest(items=frame.acks, request_id=frame.retry_id)
+            acked = await call("WorkerService/AckBatch", acks, pb.AckBatchResponse, timeout=_ANSWER_S)
+            return pb.LifecycleStreamResponse(outcomes=acked.outcomes)
+        fetch = pb.FetchBatchRequest(
+            queues=frame.queues,
+            worker_id=frame.worker_id,
+            hostname=frame.hostname,
+            lease_duration=frame.lease_duration,
+            count=frame.fetch_count,
+            request_id=frame.retry_id,
         )
+        fetched = await call("WorkerService/FetchBatch", fetch, pb.FetchBatchResponse, timeout=_WAIT_MAX_S + _ANSWER_S)
+        return pb.LifecycleStreamResponse(jobs=fetched.jobs)
 
 
 class Fetcher:
@@ -122,29 +164,32 @@ class Fetcher:
     def _run(self) -> None:
         frame: pb.LifecycleStreamRequest | None = None
         sent_at, failures = 0.0, 0
+        beat = self._options.lease / 3
         while (room := self._next_room()) > 0:
-            # A frame without an answer goes again unchanged, and the same jobs come back. After a lease they would
-            # belong to others.
-            if frame is None or time.monotonic() - sent_at > self._options.lease:
+            # A frame without an answer goes again unchanged, and the same jobs come back.
+            if frame is None:
                 frame, sent_at = self._frame(room), time.monotonic()
             try:
-                answer = self._line.exchange(frame)
+                jobs: Sequence[pb.FetchBatchJob] = self._line.exchange(frame).jobs
+                if jobs and failures and time.monotonic() - sent_at > beat:
+                    jobs = self._line.confirmed(jobs, beat)
             except CorvoError as error:
                 if self._line.wire.ended:
                     return
                 if final(error):
                     raise
-                wait = self._backoff.wait(failures, error.retry_after)
+                # No heartbeat renews the leases of an answer that was lost.
+                wait = max(error.retry_after or 0.0, min(beat, self._backoff.wait(failures)))
                 failures += 1
                 self._options.tell(WorkerEvent("connection_lost", error=error, retry_in=wait, detail="fetch"))
                 self._line.wire.back_off(wait, error.retry_after)
                 continue
             frame, failures = None, 0
             self.answered_at = time.monotonic()
-            if answer.jobs:
+            if jobs:
                 with self._changed:
-                    self._on_the_way += len(answer.jobs)
-                self._granted(answer.jobs)
+                    self._on_the_way += len(jobs)
+                self._granted(jobs)
 
     def _next_room(self) -> int:
         """Waits for room, and right after an answer also for half of the hands. 0: the worker stops."""

@@ -88,7 +88,7 @@ class Servers:
         self._current = urls[0]
         self._lost = ("", 0.0)
         self._proxied = False
-        self._methods: dict[tuple[str, str], Any] = {}
+        self._methods: dict[tuple[str, str, str], Any] = {}
         self._channels: dict[str, Any] = {}
         self._pid = os.getpid()
         self._closed = False
@@ -111,13 +111,13 @@ class Servers:
             raise error_of("the client is closed", reason="CANCELLED", code="canceled")
         if self._pid != os.getpid():  # a channel does not survive a fork
             self._pid, self._methods, self._channels = os.getpid(), {}, {}
-        found = self._methods.get((url, path))
+        found = self._methods.get((url, kind, path))
         if found is None:
             with self._lock:
                 channel = self._channels.get(url) or self._open(url)
                 make = getattr(channel, kind)
                 found = make(path, request_serializer=_bytes_of, response_deserializer=response)
-                self._methods[url, path] = found
+                self._methods[url, kind, path] = found
         return found
 
     def _open(self, url: str) -> Any:

@@ -177,11 +177,15 @@ class Cancellable(Blocking):
     ) -> Response:
         url = self._servers.current
         with translated(self._servers, url):
-            method = self._servers.method(url, "unary_unary", path, response.FromString)
-            self._call = method.future(request, timeout=timeout, metadata=metadata)
+            # Read as a stream: a unary call whose answer comes twice would hang until its deadline.
+            method = self._servers.method(url, "unary_stream", path, response.FromString)
+            self._call = method(request, timeout=timeout, metadata=metadata)
             if self._ended.is_set():
                 self._call.cancel()
-            answer: Response = answered(self._servers, url, self._call.result())
+            answers = list(self._call)
+            if not answers:
+                raise error_of("the server ended the call without an answer", reason="UNAVAILABLE", code="unavailable")
+            answer: Response = answered(self._servers, url, answers[0])
             return answer
 
     async def sleep(self, seconds: float) -> None:
