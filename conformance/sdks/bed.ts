@@ -1,72 +1,87 @@
-import { type ChildProcess, spawn } from "node:child_process";
-import { createInterface } from "node:readline";
 import { setTimeout as sleep } from "node:timers/promises";
-import { FaultyProxy } from "./proxy.js";
+import { DevCluster, DevServer } from "./dev-servers.js";
+import type { Weather } from "./proxy.js";
 
-/** The server of a run, behind a network that can fail. */
-export interface Bed {
-  /** What drivers connect to. */
-  readonly url: string;
-  readonly net: FaultyProxy;
-  /** Moves the clock, and returns the server's time in Unix milliseconds. */
-  advance(ms: number, settle: boolean): Promise<number>;
-  /** Deletes what a case has made: `queues/…`, `schedules/…`, `budgets/queue/…`. */
-  clean(paths: readonly string[]): Promise<void>;
-  close(): Promise<void>;
-}
+const dayMs = 86_400_000;
 
-/** One node with a virtual clock, in a process of its own. `program`: `bin/corvo`. */
-export async function startBed(program: string): Promise<Bed> {
-  const server = await DevServer.start(program);
-  const net = await FaultyProxy.listen(() => server.port);
-  const call = (method: string, path: string, body?: unknown): Promise<Response> =>
-    fetch(`http://127.0.0.1:${server.port}/api/v1/${path}`, {
-      method,
-      headers: { "content-type": "application/json" },
-      body: body === undefined ? undefined : JSON.stringify(body),
-    });
-  return {
-    url: `http://127.0.0.1:${net.port}`,
-    net,
-    async advance(ms, settle) {
-      const response = await call("POST", "dev/clock", { duration_ms: ms, settle });
-      const said = (await response.json()) as { now?: string; error?: string };
-      if (said.now === undefined) throw new Error(`the clock does not move: ${said.error}`);
-      return Date.parse(said.now);
-    },
-    async clean(paths) {
-      await Promise.all(paths.map(async (path) => (await call("DELETE", path)).arrayBuffer()));
-    },
-    async close() {
-      await net.close();
-      await server.stop();
-    },
-  };
-}
+/** The servers of a run, with a virtual clock, behind a network that can fail. */
+export class Bed {
+  private readonly cluster: DevCluster | undefined;
+  private nowMs = 0;
 
-class DevServer {
-  private constructor(
-    readonly port: number,
-    private readonly child: ChildProcess,
-  ) {}
-
-  static async start(program: string): Promise<DevServer> {
-    const args = [program, "dev", "--virtual-clock", "--bind", "127.0.0.1:0", "-o", "json"];
-    const child = spawn(process.execPath, args, { stdio: ["ignore", "pipe", "inherit"] });
-    const line = await Promise.race([
-      new Promise<string>((resolve) => createInterface({ input: child.stdout }).once("line", resolve)),
-      new Promise<never>((_, reject) =>
-        child.once("exit", (code) => reject(new Error(`corvo dev ended with ${code}`))),
-      ),
-    ]);
-    return new DevServer(Number(new URL((JSON.parse(line) as { url: string }).url).port), child);
+  private constructor(private readonly servers: readonly DevServer[]) {
+    if (servers.length > 1) this.cluster = new DevCluster(servers);
   }
 
-  async stop(): Promise<void> {
-    if (this.child.exitCode !== null) return;
-    const ended = new Promise((resolve) => this.child.once("exit", resolve));
-    this.child.kill("SIGTERM");
-    await Promise.race([ended, sleep(10_000, undefined, { ref: false }).then(() => this.child.kill("SIGKILL"))]);
-    await ended;
+  /** `program`: `bin/corvo`. */
+  static async start(program: string, nodes: number): Promise<Bed> {
+    const bed = new Bed(await Promise.all(Array.from({ length: nodes }, () => DevServer.of(program))));
+    try {
+      await (bed.cluster ?? bed.servers[0]).start();
+      await bed.advance(0, false);
+      // A node's clock begins at the real time of its start. It must not be ahead of the log when that node leads.
+      if (bed.cluster) await bed.advance(dayMs, false);
+    } catch (thrown) {
+      await bed.close();
+      throw thrown;
+    }
+    return bed;
+  }
+
+  /** What drivers connect to, with commas between. The founder of a cluster comes last, so calls begin at a follower. */
+  get url(): string {
+    return this.servers
+      .map(({ net }) => net.url)
+      .reverse()
+      .join(",");
+  }
+
+  /** What the network to each server does from now on. */
+  setWeather(weather: Weather): void {
+    for (const { net } of this.servers) net.set(weather);
+  }
+
+  /** How many answers have arrived twice. */
+  get duplicates(): number {
+    return this.servers.reduce((sum, { net }) => sum + net.duplicates, 0);
+  }
+
+  /** Its node stays away until `clean`. */
+  async killLeader(): Promise<void> {
+    if (!this.cluster) throw new Error("a single node has no leader to lose");
+    await this.cluster.killLeader();
+  }
+
+  /** Moves the clock, and returns the server's time in Unix milliseconds. */
+  async advance(ms: number, settle: boolean): Promise<number> {
+    const toMs = this.nowMs + ms;
+    // During a change of the leader the clock may have moved a part of the way. A step of 0 tells how far.
+    for (let stepMs = ms, failures = 0; ; ) {
+      const response = await this.call("POST", "dev/clock", { duration_ms: stepMs, settle });
+      const said = (await response.json()) as { now?: string; error?: string };
+      if (said.now !== undefined) {
+        this.nowMs = Date.parse(said.now);
+        if (this.nowMs >= toMs) return this.nowMs;
+        stepMs = toMs - this.nowMs;
+      } else if (this.cluster && response.status >= 500 && failures++ < 600) stepMs = await sleep(100, 0);
+      else throw new Error(`the clock does not move: ${said.error}`);
+    }
+  }
+
+  /** Brings killed nodes back, and deletes what a case has made: `queues/…`, `schedules/…`, `budgets/queue/…`. */
+  async clean(paths: readonly string[]): Promise<void> {
+    await this.cluster?.heal();
+    await Promise.all(paths.map(async (path) => (await this.call("DELETE", path)).arrayBuffer()));
+  }
+
+  async close(): Promise<void> {
+    await Promise.all(this.servers.map(({ net }) => net.close()));
+    // A single server deletes its data when it is asked to end.
+    await Promise.all(this.servers.map((server) => server.stop(this.cluster ? "SIGKILL" : "SIGTERM")));
+    this.cluster?.remove();
+  }
+
+  private call(...request: Parameters<DevServer["call"]>): Promise<Response> {
+    return (this.servers.find(({ runs }) => runs) ?? this.servers[0]).call(...request);
   }
 }

@@ -13,8 +13,19 @@ export interface Account {
   jobs: number;
   /** Jobs whose handler ran more than once, which is allowed. */
   handledAgain: number;
+  /** Attempts that ended with their lease: without having reached a handler, and after that. Allowed while the job has attempts left. */
+  undelivered: number;
+  unrenewed: number;
   /** Lost, stuck, doubled and mixed up jobs. */
   wrong: string[];
+}
+
+/** A job as REST has it. */
+interface Job {
+  id: string;
+  state: string;
+  attempt: number;
+  result: unknown;
 }
 
 const open = ["pending", "active", "held", "scheduled", "retrying"];
@@ -26,9 +37,12 @@ export class Busy {
   private driver!: Driver;
   /** Numbers of jobs by their IDs. */
   private readonly added = new Map<string, number>();
-  /** How often a job was given to a handler, and how often the SDK said that it is completed. */
-  private readonly handled = new Map<string, number>();
+  /** The attempts of a job that were given to a handler. */
+  private readonly handled = new Map<string, number[]>();
+  /** How often the SDK said that a job is completed. */
   private readonly acked = new Map<string, number>();
+  /** What else it said about a job, and when. */
+  private readonly told = new Map<string, string[]>();
   private stopped: (event: DriverEvent) => void = () => {};
 
   private constructor(
@@ -65,18 +79,31 @@ export class Busy {
     if (total !== this.added.size) wrong.push(`there are ${total} jobs, but ${this.added.size} were added`);
     const ids = [...this.added.keys()];
     const seen = new Set<string>();
+    const expired = { undelivered: 0, unrenewed: 0 };
     for (let at = 0; at < ids.length; at += 500) {
       const { jobs } = (await rest.post("jobs/bulk-get", { job_ids: ids.slice(at, at + 500) })).json;
-      for (const { id, state, result } of jobs) {
+      for (const { id, state, attempt, result } of jobs as Job[]) {
         seen.add(id);
-        if (state !== "completed") wrong.push(`${id} is ${state}`);
+        for (let n = 1; n < attempt + (state === "dead" ? 1 : 0); n++)
+          expired[this.handled.get(id)?.includes(n) ? "unrenewed" : "undelivered"]++;
+        if (state !== "completed") wrong.push(`${id} is ${state}${await this.history(rest, id)}`);
         else if (result !== this.added.get(id)) wrong.push(`${id} has the result ${result}, not ${this.added.get(id)}`);
       }
     }
     for (const id of ids) if (!seen.has(id)) wrong.push(`${id} is lost`);
     for (const [id, times] of this.acked) if (times > 1) wrong.push(`${id} was completed ${times} times`);
-    const handledAgain = [...this.handled.values()].filter((times) => times > 1).length;
-    return { sdk: this.sdk, jobs: ids.length, handledAgain, wrong };
+    const handledAgain = [...this.handled.values()].filter(({ length }) => length > 1).length;
+    return { sdk: this.sdk, jobs: ids.length, handledAgain, ...expired, wrong };
+  }
+
+  /** How each attempt of a job failed, whether its handler ran, and what the SDK said. */
+  private async history(rest: Rest, id: string): Promise<string> {
+    const { errors } = (await rest.get(`jobs/${id}`)).json;
+    const attempts = ((errors ?? []) as { attempt: number; error: string; created_at: string }[]).map(
+      ({ attempt, error, created_at }) =>
+        `attempt ${attempt} (${this.handled.get(id)?.includes(attempt) ? "handled" : "reached no handler"}): ${error} at ${created_at}`,
+    );
+    return [...attempts, ...(this.told.get(id) ?? [])].map((line) => `; ${line}`).join("");
   }
 
   /** Ends the worker, which must say so, and the driver. */
@@ -109,13 +136,16 @@ export class Busy {
   }
 
   private happened(event: DriverEvent): void {
-    const count = (times: Map<string, number>, id: string): unknown => times.set(id, (times.get(id) ?? 0) + 1);
+    const add = <T>(lists: Map<string, T[]>, id: string, one: T) => lists.set(id, [...(lists.get(id) ?? []), one]);
+    const jobId = String(event.jobId ?? "");
     if (event.event === "started") {
-      const { id, payload } = event.job as { id: string; payload: number };
-      count(this.handled, id);
+      const { id, attempt, payload } = event.job as { id: string; attempt: number; payload: number };
+      add(this.handled, id, attempt);
       void this.driver.request("finish", { run: event.run, outcome: { return: payload } });
-    } else if (event.type === "acked") count(this.acked, String(event.jobId));
+    } else if (event.type === "acked") this.acked.set(jobId, (this.acked.get(jobId) ?? 0) + 1);
     else if (event.event === "stopped") this.stopped(event);
+    else if (jobId !== "" && event.type !== "started")
+      add(this.told, jobId, `the SDK said ${event.type} at ${new Date().toISOString()}`);
   }
 
   private async must(verb: string, args: Args): Promise<Args> {
@@ -132,7 +162,7 @@ export class Busy {
 /** For people. */
 export function accountTable(accounts: readonly Account[]): string {
   return aligned([
-    ["SDK", "jobs", "handled again", "wrong"],
-    ...accounts.map(({ sdk, jobs, handledAgain, wrong }) => [sdk, jobs, handledAgain, wrong.length]),
+    ["SDK", "jobs", "handled again", "leases ended before a handler", "after it", "wrong"],
+    ...accounts.map((one) => [one.sdk, one.jobs, one.handledAgain, one.undelivered, one.unrenewed, one.wrong.length]),
   ]);
 }

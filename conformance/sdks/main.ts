@@ -12,6 +12,7 @@ export async function main(argv: readonly string[]): Promise<number> {
       driver: { type: "string" },
       text: { type: "string", short: "t" },
       verbose: { type: "boolean", short: "v" },
+      cluster: { type: "boolean" },
       json: { type: "string" },
       plant: { type: "string" },
     },
@@ -24,6 +25,7 @@ export async function main(argv: readonly string[]): Promise<number> {
   const report = await runSuite({
     drivers,
     text: values.text,
+    nodes: values.cluster ? 3 : 1,
     plant: values.plant === undefined ? undefined : plants[values.plant],
     onWrong: (driver, name, why) => process.stderr.write(`${driver}: ${name}\n    ${why}\n`),
     log: values.verbose ? (line) => process.stderr.write(`${line}\n`) : undefined,

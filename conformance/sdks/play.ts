@@ -24,7 +24,13 @@ const own: Record<string, (player: Player, args: Args) => Promise<unknown>> = {
   /** Waits in real time, where a thing must not happen. */
   pause: (_, { value }) => sleep(Number(value)),
   /** What the network does from now on; see `proxy.ts`. */
-  net: async ({ bed }, args) => bed.net.set(args),
+  net: async ({ bed }, args) => bed.setWeather(args),
+  /** Fails unless an answer has come twice during this case. */
+  async duplicated({ bed, duplicatesBefore }) {
+    if (bed.duplicates === duplicatesBefore) throw new Error("no answer has come twice");
+  },
+  /** Kills the leader's process. A single node does not play such cases. */
+  killLeader: ({ bed }) => bed.killLeader(),
   /** Adds a job and brings it into a state. */
   make: (player, args) => player.make(args),
 };
@@ -57,7 +63,7 @@ export async function play(one: Case, driver: Driver, bed: Bed): Promise<string 
   } catch (thrown) {
     return `step ${at}: ${(thrown as Error).message}`;
   } finally {
-    bed.net.set({});
+    bed.setWeather({});
     await player.end();
     await bed.clean([...[...names].map((name) => `queues/${name}`), ...player.made]);
   }
@@ -67,12 +73,15 @@ class Player {
   private readonly workers = new Set<string>();
   /** Paths of what does not end with its queue. */
   readonly made = new Set<string>();
+  readonly duplicatesBefore: number;
 
   constructor(
     readonly driver: Driver,
     readonly bed: Bed,
     readonly scope: Scope,
-  ) {}
+  ) {
+    this.duplicatesBefore = bed.duplicates;
+  }
 
   async run(step: Step): Promise<string | undefined> {
     const untilMs = performance.now() + eventuallyMs;

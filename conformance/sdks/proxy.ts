@@ -1,4 +1,5 @@
 import { createServer, connect as dial, type Server, type Socket } from "node:net";
+import { DataFrames } from "./data-frames.js";
 
 /** What the network does to connections through it. Nothing given: it is well. */
 export interface Weather {
@@ -10,6 +11,8 @@ export interface Weather {
   cutAnswerAfter?: number;
   /** Like `cutAnswerAfter`, for requests. */
   cutRequestAfter?: number;
+  /** The next piece of an answer's body arrives twice, once: on a stream of frames, that is a whole answer. Only over HTTP/2. */
+  duplicateAnswer?: boolean;
   /** Answers vanish while the connection stays open: what the caller sent has taken effect. */
   halfOpen?: boolean;
   /** Refuses new connections and ends the open ones. */
@@ -24,6 +27,8 @@ interface Pair {
   /** Bytes since the weather was set. */
   up: number;
   down: number;
+  /** Undefined: nothing was sent yet. False: it is not HTTP/2. */
+  frames?: DataFrames | false;
 }
 
 /** A TCP proxy on this machine that can fail in the ways of a network. */
@@ -33,6 +38,8 @@ export class FaultyProxy {
   private readonly pairs = new Set<Pair>();
   /** Connections that were cut, and answers that were swallowed. */
   cuts = 0;
+  /** Answers that were duplicated. */
+  duplicates = 0;
 
   private constructor(
     private readonly server: Server,
@@ -48,8 +55,8 @@ export class FaultyProxy {
     return proxy;
   }
 
-  get port(): number {
-    return (this.server.address() as { port: number }).port;
+  get url(): string {
+    return `http://127.0.0.1:${(this.server.address() as { port: number }).port}`;
   }
 
   /** `{}`: everything works again; half-open connections end, so that callers notice. */
@@ -79,8 +86,18 @@ export class FaultyProxy {
       socket.on("error", () => this.cut(pair));
       socket.on("close", () => this.cut(pair));
     }
-    near.on("data", (bytes) => this.pass(pair, bytes, pair.far, "up"));
-    pair.far.on("data", (bytes) => this.pass(pair, bytes, near, "down"));
+    near.on("data", (bytes) => {
+      pair.frames ??= bytes.toString("latin1", 0, 3) === "PRI" && new DataFrames(() => this.duplicatesNext());
+      this.pass(pair, bytes, pair.far, "up");
+    });
+    pair.far.on("data", (bytes) => this.pass(pair, pair.frames ? pair.frames.pass(bytes) : bytes, near, "down"));
+  }
+
+  private duplicatesNext(): boolean {
+    if (!this.weather.duplicateAnswer) return false;
+    this.weather = {};
+    this.duplicates++;
+    return true;
   }
 
   private pass(pair: Pair, bytes: Buffer, to: Socket, way: "up" | "down"): void {

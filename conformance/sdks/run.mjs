@@ -1,6 +1,6 @@
 #!/usr/bin/env node
 // Plays the cases of this folder with the drivers of the SDKs and with single calls of each protocol. Needs a build.
-//   node conformance/sdks/run.mjs [--driver go,python] [-t TEXT] [-v] [--json FILE] [--plant NAME]
+//   node conformance/sdks/run.mjs [--driver go,python] [-t TEXT] [-v] [--cluster] [--json FILE] [--plant NAME]
 import { register } from "tsx/esm/api";
 
 register();

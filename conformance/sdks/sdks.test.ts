@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import { readCases } from "./case.js";
 import { plants } from "./plants.js";
 import { table } from "./report.js";
-import { driverNames, runSuite, sdkNames } from "./suite.js";
+import { driverNames, runSuite, type Suite, sdkNames } from "./suite.js";
 
 test("there are cases for what clients rely on, each with a name of its own", () => {
   const names = readCases().map(({ name }) => name);
@@ -10,14 +10,24 @@ test("there are cases for what clients rely on, each with a name of its own", ()
   expect(names.filter((name, i) => names.indexOf(name) !== i)).toEqual([]);
 });
 
-/** Seven protocols play each case at least twice together; `npm run prove -- sdks` has them play all. */
-const share = process.env.CORVO_SDK_SECONDS === undefined ? 3 : 1;
+/** `npm run prove -- sdks` has every driver play all cases, on one node and on three. */
+const proves = process.env.CORVO_SDK_SECONDS !== undefined;
 
-test("every SDK and every protocol keeps to all cases", { timeout: 900_000 }, async () => {
-  const outcomes = await runSuite({ drivers: driverNames(), share });
+async function expectKept(suite: Suite): Promise<void> {
+  const outcomes = await runSuite(suite);
   console.log(table(outcomes));
   expect(outcomes.flatMap(({ driver, wrong }) => wrong.map((one) => ({ driver, ...one })))).toEqual([]);
-});
+  expect(outcomes.map(({ passed }) => passed)).not.toContain(0);
+}
+
+// With a share of 3, seven protocols play each case at least twice together.
+test("every SDK and every protocol keeps to all cases", { timeout: 900_000 }, () =>
+  expectKept({ drivers: driverNames(), share: proves ? 1 : 3 }),
+);
+
+test(`on three nodes, too: ${proves ? "all cases" : "a leader is killed"}`, { timeout: proves ? 3_600_000 : 600_000 }, () =>
+  expectKept({ nodes: 3, ...(proves ? { drivers: driverNames() } : { drivers: sdkNames(), text: "cluster: calls" }) }),
+);
 
 /** Each SDK has one of the bugs, in turn. */
 const planted = Object.entries(plants).map(([name, plant], i) => ({

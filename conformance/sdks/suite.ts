@@ -1,6 +1,6 @@
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
-import { startBed } from "./bed.js";
+import { Bed } from "./bed.js";
 import { type Case, readCases } from "./case.js";
 import { type Driver, type DriverEvent, type Prepared, ProcessDriver } from "./driver.js";
 import { type Plant, Planted } from "./plants.js";
@@ -15,6 +15,8 @@ export interface Suite {
   drivers: readonly string[];
   /** Only cases with this text in their name. */
   text?: string;
+  /** Servers: 1, the default, or a cluster of 3. */
+  nodes?: number;
   /** Each protocol plays one case in so many, each protocol others. Default 1: all. SDKs always play all. */
   share?: number;
   /** A bug between the cases and the SDK. */
@@ -50,16 +52,20 @@ export function knownFailures(): Record<string, Record<string, string>> {
   return JSON.parse(readFileSync(`${here}known-failures.json`, "utf8")) as Record<string, Record<string, string>>;
 }
 
-/** Plays all cases with each driver. SDKs have a server each and run side by side; the protocols share one. */
-export async function runSuite({ drivers, text, share = 1, plant, log, onWrong }: Suite): Promise<Outcome[]> {
-  const cases = readCases().filter(({ name }) => text === undefined || name.includes(text));
+/** Plays all cases with each driver. SDKs have a server each and run side by side; the protocols share one. All share a cluster. */
+export async function runSuite(suite: Suite): Promise<Outcome[]> {
+  const { drivers, text, nodes = 1, share = 1, plant, log, onWrong } = suite;
+  const cases = readCases()
+    .filter(({ name }) => text === undefined || name.includes(text))
+    .filter(({ steps }) => nodes > 1 || steps.every(({ verb }) => verb !== "killLeader"));
   const protocols = drivers.filter((name) => name in lines);
-  const lanes = [...drivers.filter((name) => !(name in lines)).map((name) => [name]), protocols];
+  const sdks = drivers.filter((name) => !(name in lines));
+  const lanes = nodes > 1 ? [drivers] : [...sdks.map((name) => [name]), protocols];
   const outcomes = await Promise.all(lanes.filter((lane) => lane.length > 0).map((lane) => playLane(lane)));
   return outcomes.flat();
 
   async function playLane(lane: readonly string[]): Promise<Outcome[]> {
-    const bed = await startBed(`${root}bin/corvo`);
+    const bed = await Bed.start(`${root}bin/corvo`, nodes);
     const done: Outcome[] = [];
     try {
       for (const name of lane) {
@@ -91,7 +97,7 @@ export async function startDriver(
 async function playAll(
   cases: readonly Case[],
   driver: Driver,
-  bed: Awaited<ReturnType<typeof startBed>>,
+  bed: Bed,
   log: (line: string) => void = () => {},
   onWrong: Suite["onWrong"] = () => {},
 ): Promise<Outcome> {
@@ -125,4 +131,4 @@ function canPlay({ verbs }: Driver, { steps, given }: Case): boolean {
 }
 
 /** A single call does not ride over a bad network. */
-const needsSdk = new Set(["event", "net"]);
+const needsSdk = new Set(["event", "net", "killLeader"]);

@@ -91,3 +91,59 @@
       eventually: true
     - job: { id: $many.jobs.0.id }
       gives: { state: completed, result: 1, attempt: 1 }
+
+# The job that becomes due is the next answer of the server.
+- name: a worker does not take an answer that comes twice for the next one
+  steps:
+    - work: { worker: =w, options: { concurrency: 2 }, handlers: [{ queue: =q }] }
+    - enqueue: { queue: =q, payload: 1, options: { delayMs: 1000 } }
+      as: first
+    - net: { duplicateAnswer: true }
+    - advance: 1000
+    - event: { event: started, worker: =w }
+      as: one
+      gives: { job: { id: $first.id } }
+    - duplicated:
+    - enqueue: { queue: =q, payload: 2 }
+      as: second
+    - event: { event: started, worker: =w }
+      as: two
+      gives: { job: { id: $second.id } }
+    - finish: { run: $one.run, outcome: { return: 1 } }
+    - finish: { run: $two.run, outcome: { return: 2 } }
+    - job: { id: $first.id }
+      gives: { state: completed, result: 1, attempt: 1 }
+      eventually: true
+
+# The server's clock stands still meanwhile, as leases do while a cluster has no leader.
+- name: a worker gets the job of a lost answer, however long the network was away
+  steps:
+    - work: { worker: =w, options: { leaseSeconds: 3 }, handlers: [{ queue: =q }] }
+    - enqueue: { queue: =q, payload: 1, options: { delayMs: 1000 } }
+      as: job
+    - net: { halfOpen: true }
+    - advance: 1000
+    - pause: 3100
+    - net: {}
+    - event: { event: started, worker: =w }
+      as: run
+      gives: { job: { id: $job.id, attempt: 1 } }
+    - finish: { run: $run.run, outcome: { return: 1 } }
+
+- name: a worker does not start the job of a lost answer after its lease has ended
+  steps:
+    - work: { worker: =w, options: { leaseSeconds: 3 }, handlers: [{ queue: =q }] }
+    - enqueue: { queue: =q, payload: 1, options: { delayMs: 1000, backoff: none } }
+      as: job
+    - net: { halfOpen: true }
+    - advance: 1000
+    - pause: 100
+    - advance: 3001
+    - pause: 1100
+    - net: {}
+    - event: { event: started, worker: =w }
+      as: run
+    - finish: { run: $run.run, outcome: { return: 7 } }
+    - job: { id: $job.id }
+      gives: { state: completed, result: 7 }
+      eventually: true

@@ -7,15 +7,16 @@ import { type Line, lines } from "./transports.js";
 export class RawDriver implements Driver {
   readonly verbs = new Set(["connect", "close", "queue", ...Object.keys(rawVerbs)]);
   private line: Line | undefined;
-  private url = "";
+  /** Calls go to the first one. */
+  private urls: string[] = [];
 
   constructor(readonly name: string) {}
 
   async request(verb: string, { client: _client, waitMs, ...args }: Args): Promise<Answer> {
     if (verb === "connect") {
       this.line?.close();
-      this.url = args.url;
-      this.line = lines[this.name](args.url);
+      this.urls = args.url.split(",");
+      this.line = lines[this.name](this.urls[0]);
       return { result: null };
     }
     if (verb === "close") return { result: null };
@@ -46,7 +47,8 @@ export class RawDriver implements Driver {
   }
 
   private async hasWaiters(): Promise<boolean> {
-    return /^corvo_fetch_waiters [1-9]/m.test(await (await fetch(`${this.url}/api/v1/metrics`)).text());
+    const metrics = await Promise.all(this.urls.map(async (url) => (await fetch(`${url}/api/v1/metrics`)).text()));
+    return metrics.some((text) => /^corvo_fetch_waiters [1-9]/m.test(text));
   }
 
   private async queue(queue: string): Promise<Answer> {
