@@ -6,7 +6,7 @@ import { environment, prepare as preparePython } from "../sdks/python/environmen
 import { root, run, step } from "./lib.mjs";
 import { findGo, requirePython } from "./toolchain.mjs";
 
-const versions = { bullmq: "6.7.12", asynq: "v0.26.0", dramatiq: "2.2.1", redis: "8" };
+const versions = { bullmq: "6.7.12", ioredis: "6.1.0", asynq: "v0.26.0", dramatiq: "2.2.1", redis: "8" };
 const cache = join(root, ".cache", "bench-sdks");
 const peers = join(root, "packages/bench/peers");
 const go = { ...process.env, GOFLAGS: "-buildvcs=false", GOWORK: "off" };
@@ -29,9 +29,10 @@ const programs = {
   },
 
   async bullmq() {
-    const folder = await installed(`bullmq-${versions.bullmq}`, async (cwd) => {
+    const folder = await installed(`bullmq-${versions.bullmq}-ioredis-${versions.ioredis}`, async (cwd) => {
       writeFileSync(join(cwd, "package.json"), '{"type":"module"}');
-      await run("npm", ["install", "--no-fund", "--no-audit", "--silent", `bullmq@${versions.bullmq}`], { cwd });
+      const packages = [`bullmq@${versions.bullmq}`, `ioredis@${versions.ioredis}`];
+      await run("npm", ["install", "--no-fund", "--no-audit", "--silent", ...packages], { cwd });
     });
     copyFileSync(join(peers, "bullmq.mjs"), join(folder, "bullmq.mjs"));
     return { command: process.execPath, args: [join(folder, "bullmq.mjs")] };
