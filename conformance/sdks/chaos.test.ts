@@ -45,7 +45,9 @@ test(`three nodes, leaders killed, a failing network: each SDK does each job onc
   console.log(`${accountTable(accounts)}\n${killed} leaders killed, ${cuts} connections cut or deaf`);
   const wrong = accounts.flatMap(({ sdk, wrong }) => wrong.slice(0, 50).map((line) => `${sdk}: ${line}`));
   expect(wrong.length, wrong.join("\n")).toBe(0);
-  const advertised = (await rest.get("cluster/status")).json.nodes.map((node: { client_url: string }) => node.client_url);
+  const advertised = (await rest.get("cluster/status")).json.nodes.map(
+    (node: { client_url: string }) => node.client_url,
+  );
   expect(advertised.sort()).toEqual(nets.map(({ url }) => url).sort());
   expect([killed, cuts, ...accounts.map(({ jobs }) => jobs)]).not.toContain(0);
   await Promise.all(all.map((busy) => busy.stop()));

@@ -25,8 +25,14 @@ test("every SDK and every protocol keeps to all cases", { timeout: 900_000 }, ()
   expectKept({ drivers: driverNames(), share: proves ? 1 : 3 }),
 );
 
-test(`on three nodes, too: ${proves ? "all cases" : "a leader is killed"}`, { timeout: proves ? 3_600_000 : 600_000 }, () =>
-  expectKept({ nodes: 3, ...(proves ? { drivers: driverNames() } : { drivers: sdkNames(), text: "cluster: calls" }) }),
+test(
+  `on three nodes, too: ${proves ? "all cases" : "a leader is killed"}`,
+  { timeout: proves ? 3_600_000 : 600_000 },
+  () =>
+    expectKept({
+      nodes: 3,
+      ...(proves ? { drivers: driverNames() } : { drivers: sdkNames(), text: "cluster: calls" }),
+    }),
 );
 
 /** Each SDK has one of the bugs, in turn. */

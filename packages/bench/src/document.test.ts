@@ -1,6 +1,7 @@
 import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
 import { updateDocument } from "./document.js";
+import { sdkRows } from "./rows-of-sdks.js";
 import { aloneRows, groups, type Row, type TableReport } from "./table.js";
 import { TestBed } from "./test-bed.js";
 
@@ -32,7 +33,7 @@ const row = (name: string): Row => ({
 test("the document has each row of the table, and its limits", async () => {
   const options = { corvo: "", directory: "", runs: 1, seconds: 1, only: "", say: () => {} };
   const bed = new TestBed(options, ceilings);
-  const plans = [...aloneRows(bed), ...(await groups(bed)).flatMap(({ rows }) => rows)];
+  const plans = [...aloneRows(bed), ...(await groups(bed)).flatMap(({ rows }) => rows), ...sdkRows()];
   const all = plans.map(({ name, must, aim }) => ({ ...row(name), must, aim }));
   const updated = updateDocument(document, report(all)).split("\n");
   const limits = (lines: string[]) => lines.filter((line) => line.startsWith("| ")).map((line) => line.split(" | "));
