@@ -1,4 +1,6 @@
 import { request } from "node:http";
+import { connect } from "node:net";
+import { text as readText } from "node:stream/consumers";
 import { beforeEach, expect, test, vi } from "vitest";
 import { clients, type Protocol } from "./harness.js";
 import { type Member, member, pair } from "./members.js";
@@ -142,4 +144,15 @@ test("the leader sees the address of the client, and nobody else can name one", 
   const right = { "x-api-key": "the right one" };
   expect(await from("127.0.0.9", guarded.follower.port, right)).toBe(429);
   expect(await from("127.0.0.1", guarded.follower.port, right)).toBe(200);
+});
+
+test("a follower answers like the leader what HTTP/1 allows and HTTP/2 does not", async () => {
+  const statusAt = async ({ port }: Member, headers: string): Promise<string> => {
+    const socket = connect(port, "127.0.0.1");
+    socket.write(`GET /api/v1/queues HTTP/1.0\r\n${headers}\r\n`);
+    return (await readText(socket)).split(" ")[1];
+  };
+  const many = Array.from({ length: 125 }, (_, i) => `x${i}: 1\r\n`).join("");
+  for (const headers of ["", "Host:\r\n", "Host: a b\r\n", `Host: localhost\r\n${many}`])
+    expect(await statusAt(follower, headers), headers).toBe(await statusAt(leader, headers));
 });

@@ -32,10 +32,18 @@ export function requestHeaders(request: NodeRequest, response: NodeResponse): Ou
     ":method": request.method,
     ":path": request.url,
     ":scheme": "http",
-    ":authority": host ?? request.headers[":authority"]?.toString() ?? "",
+    ":authority": authorityOf(host ?? request.headers[":authority"]?.toString()),
     "x-request-id": String(response.getHeader("x-request-id")),
     [clientHeader]: peerOf(request),
   };
+}
+
+/**
+ * HTTP/1 allows any host and none, but HTTP/2 resets such a request, as if the leader were lost. In protected mode, a
+ * request without a host counts as one for `localhost`.
+ */
+function authorityOf(host = "localhost"): string {
+  return host.replace(/[^\w.:[\]~%!$&'()*+,;=@-]|^$/g, "!");
 }
 
 /** The same headers, with less time for the leader: the client has waited `spentMs` already. */

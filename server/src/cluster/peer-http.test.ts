@@ -1,6 +1,6 @@
 import { once } from "node:events";
-import type { ClientHttp2Stream } from "node:http2";
-import { buffer } from "node:stream/consumers";
+import { type ClientHttp2Stream, constants, type Http2Stream } from "node:http2";
+import { buffer, text } from "node:stream/consumers";
 import { type Listener, TlsLinks } from "@corvo/raft";
 import { afterEach, expect, test } from "vitest";
 import { PeerHttp } from "./peer-http.js";
@@ -84,3 +84,39 @@ test("a ping measures the way to a member and back, and finds out that nobody an
   await listeners[1].close();
   expect(await one.http.ping(two.address)).toBeUndefined();
 });
+
+const closed = (stream: Http2Stream) => new Promise((resolve) => stream.on("error", () => {}).once("close", resolve));
+
+/** Runs `disturb` while a request is open, which must then get its answer. */
+async function besideRequest(disturb: (send: PeerHttp, serve: PeerHttp, address: string) => Promise<unknown>) {
+  const [one, two] = [await member(), await member()];
+  two.http.on("/echo", (stream) => {
+    stream.on("error", () => {}).respond({ ":status": 200 });
+    stream.pipe(stream);
+  });
+  const open = one.http.request(two.address, { ":method": "POST", ":path": "/echo" });
+  await once(open, "response");
+  await Promise.all([
+    expect(text(open)).resolves.toBe("still there"),
+    disturb(one.http, two.http, two.address).then(() => open.end("still there")),
+  ]);
+}
+
+test("many cancelled requests end no other one", () =>
+  besideRequest(async (send, serve, address) => {
+    const ends: Promise<unknown>[] = [];
+    serve.on("/wait", (stream) => {
+      ends.push(closed(stream));
+      stream.respond({ ":status": 200 });
+    });
+    const waiting = Array.from({ length: 1500 }, () => send.request(address, { ":path": "/wait" }));
+    await Promise.all(waiting.map((stream) => once(stream, "response")));
+    for (const stream of waiting) stream.on("error", () => {}).close(constants.NGHTTP2_CANCEL);
+    await Promise.all(ends);
+  }));
+
+test("many malformed requests end no other one", () =>
+  besideRequest(async (send, _serve, address) => {
+    const malformed = () => closed(send.request(address, { ":path": "/", ":authority": "a b" }));
+    for (let i = 0; i < 11; i++) await Promise.all(Array.from({ length: 100 }, malformed));
+  }));

@@ -1,18 +1,25 @@
 import http2 from "node:http2";
 import type { TlsLinks } from "@corvo/raft";
-import { keepSession } from "@corvo/transport";
+import { keepSession, transportLimits } from "@corvo/transport";
+import { ResetAllowance } from "./reset-allowance.js";
 
 const protocol = "h2";
 const pingIntervalMs = 1000;
+/** How often a node looks for connections that it needs no more. */
+const spareIntervalMs = 10_000;
 /** When so many PINGs in a row bring no byte, the other side is gone. */
 const unansweredMax = 3;
-/** Enough for all calls that one node can have open. */
+/** To one member, whose port must keep room for Raft. */
+const connectionsMax = 32;
+/** Of one connection. */
 const streamsMax = 16_384;
 /** This much waits for each client that does not read. It allows 250 MB/s at 1 ms. */
 const streamWindowBytes = 256 * 1024;
 const sessionWindowBytes = 16 * 1024 * 1024;
 /** Node refuses streams when a session holds more. */
 const sessionMemoryMiB = 256;
+/** Room for the headers that a node adds to a request which it forwards. */
+const addedHeadersMax = 32;
 const settings: http2.Settings = { enablePush: false, initialWindowSize: streamWindowBytes };
 
 export type PeerHandler = (
@@ -20,6 +27,12 @@ export type PeerHandler = (
   headers: http2.IncomingHttpHeaders,
   rawHeaders: string[],
 ) => void;
+
+interface Connection {
+  readonly address: string;
+  readonly session: http2.ClientHttp2Session;
+  readonly allowance: ResetAllowance;
+}
 
 type OnStream = (
   stream: http2.ServerHttp2Stream,
@@ -36,7 +49,7 @@ export class PeerHttp {
   readonly #links: TlsLinks;
   readonly #server: http2.Http2Server;
   readonly #handlers = new Map<string, PeerHandler>();
-  readonly #dialled = new Map<string, http2.ClientHttp2Session>();
+  readonly #dialled = new Set<Connection>();
   readonly #sessions = new Set<http2.Http2Session>();
 
   constructor(links: TlsLinks) {
@@ -44,6 +57,9 @@ export class PeerHttp {
     this.#server = http2.createServer({
       maxSessionMemory: sessionMemoryMiB,
       maxSessionRejectedStreams: streamsMax,
+      // What a client has sent must not end the calls of all others.
+      maxSessionInvalidFrames: 2 ** 32 - 1,
+      maxHeaderListPairs: transportLimits.headersMax + addedHeadersMax,
       settings: { ...settings, maxConcurrentStreams: streamsMax },
     });
     this.#server.on("session", (session) => this.#add(session));
@@ -53,7 +69,7 @@ export class PeerHttp {
   }
 
   /**
-   * Sends a request to a member's peer port (`host:9400`). Requests to one address share a connection. The stream emits `error` when the
+   * Sends a request to a member's peer port (`host:9400`). Requests to one address share connections. The stream emits `error` when the
    * member cannot be reached or does not answer any more.
    */
   request(
@@ -61,14 +77,16 @@ export class PeerHttp {
     headers: http2.OutgoingHttpHeaders,
     options?: http2.ClientSessionRequestOptions,
   ): http2.ClientHttp2Stream {
-    const stream = this.#sessionWith(peerAddress).request(headers, options);
+    const { session, allowance } = this.#connectionTo(peerAddress);
+    const stream = session.request(headers, options);
+    allowance.add(stream);
     keepSession(stream);
     return stream;
   }
 
   /** How long a message to a member and back takes, in milliseconds. Undefined: it does not answer within a second. */
   async ping(peerAddress: string): Promise<number | undefined> {
-    const session = this.#sessionWith(peerAddress);
+    const { session } = this.#connectionTo(peerAddress);
     return await new Promise((resolve) => {
       const timer = setTimeout(resolve, pingIntervalMs);
       const send = (): void =>
@@ -81,9 +99,18 @@ export class PeerHttp {
     });
   }
 
-  #sessionWith(address: string): http2.ClientHttp2Session {
-    const open = this.#dialled.get(address);
-    return open === undefined || open.closed || open.destroyed ? this.#dial(address) : open;
+  /** The oldest one with room for a request. When all that a node may have are full, only the newest one is put at risk. */
+  #connectionTo(address: string): Connection {
+    const open = [...this.#dialled].filter(
+      (one) => one.address === address && !one.session.closed && !one.session.destroyed,
+    );
+    return open.find(({ allowance }) => allowance.hasRoom) ?? open[connectionsMax - 1] ?? this.#dial(address);
+  }
+
+  /** Closes a connection without requests, unless it is the oldest one to its member. */
+  #closeIfSpare(connection: Connection): void {
+    const oldest = [...this.#dialled].find(({ address }) => address === connection.address);
+    if (connection !== oldest && connection.allowance.isIdle) connection.session.close();
   }
 
   /** Serves requests whose path starts with `path`, for example `/peer/copy`. The longest of all such paths counts. */
@@ -98,7 +125,7 @@ export class PeerHttp {
     await Promise.all(closed);
   }
 
-  #dial(address: string): http2.ClientHttp2Session {
+  #dial(address: string): Connection {
     const socket = this.#links.connect(address, protocol);
     if (socket === undefined) throw new RangeError(`${address} is not an address like host:9400`);
     socket.setNoDelay(true);
@@ -110,14 +137,17 @@ export class PeerHttp {
     });
     // Without an error, Node ends the streams as if this side had cancelled them.
     socket.prependListener("close", () => session.destroy(new Error(`the connection to ${address} ended`)));
+    const connection = { address, session, allowance: new ResetAllowance() };
+    const timer = setInterval(() => this.#closeIfSpare(connection), spareIntervalMs);
     // No new request takes a connection that ends.
     const forget = (): void => {
-      if (this.#dialled.get(address) === session) this.#dialled.delete(address);
+      clearInterval(timer);
+      this.#dialled.delete(connection);
     };
     session.on("goaway", forget).on("error", forget).on("close", forget);
-    this.#dialled.set(address, session);
+    this.#dialled.add(connection);
     this.#add(session);
-    return session;
+    return connection;
   }
 
   #add(session: http2.Http2Session): void {
