@@ -122,6 +122,18 @@ describe("a session", () => {
     expect(await whoIs({ cookie })).toContain("session is over");
   });
 
+  it("stays ended when its key is created again, and lasts when its key is changed", async () => {
+    const admin = { "x-api-key": "secret" };
+    const { key, hash } = await makeKey("bob");
+    const { cookie } = await signIn(key);
+    await call("AuthService/SetApiKey", { name: "robert", key }, admin);
+    expect(await whoIs({ cookie })).toBe("robert");
+    await call("AuthService/DeleteApiKey", { keyHash: hash }, admin);
+    await call("AuthService/SetApiKey", { name: "again", key }, admin);
+    expect(await whoIs({ cookie })).toContain("session is over");
+    expect(await whoIs(await signIn(key))).toBe("again");
+  });
+
   it("cannot be made up", async () => {
     const { cookie } = await signIn("secret");
     const [id, until, subject, signature] = cookie.slice("corvo_session=".length).split(".");

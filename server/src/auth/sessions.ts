@@ -83,17 +83,25 @@ export class Sessions {
     return isOver ? over() : undefined;
   }
 
-  /** A session ends when the password changes, or the settings that gave a person its roles. */
   private sign(signed: string): string {
-    const subject = signed.split(".")[2];
-    const mark = subject === passwordSubject ? this.directory.passwordMark : "";
-    const settings = subject.startsWith(ssoSubject) ? JSON.stringify(this.sso.settings) : "";
-    return this.directory.mac(`session ${signed} ${mark}${settings}`).toString("hex");
+    return this.directory.mac(`session ${signed} ${this.markOf(signed.split(".")[2])}`).toString("hex");
+  }
+
+  /**
+   * A session ends when this changes: the password, the settings that gave a person its roles, or the serial of a key. A
+   * key that is deleted and created again with the same text has another serial.
+   */
+  private markOf(subject: string): string {
+    if (subject === passwordSubject) return this.directory.passwordMark;
+    if (subject.startsWith(ssoSubject)) return JSON.stringify(this.sso.settings);
+    return String(this.engine.entity(EntityKind.apiKey, subject)?.serial);
   }
 }
 
+/** The engine finds the sign-outs of a key by its hash, to delete them together with it. */
 function userOf(subject: string): string {
-  return createHash("sha256").update(subject).digest("base64url");
+  const isKey = subject !== passwordSubject && !subject.startsWith(ssoSubject);
+  return isKey ? subject : createHash("sha256").update(subject).digest("base64url");
 }
 
 function over(): RpcError {

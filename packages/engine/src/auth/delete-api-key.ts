@@ -7,11 +7,11 @@ import { keyChanged } from "./set-api-key.js";
 
 const reader = new DeleteApiKeyRequestReader();
 
-/** Revokes a key with its roles. An unknown key is a success. */
+/** Revokes a key with its roles and sign-outs. An unknown key is a success. */
 export function deleteApiKey(s: State, c: Command): Refusal | undefined {
   const r = reader.read(c.buf, c.start, c.end);
   const { entities } = s;
-  for (const kind of [EntityKind.apiKey, EntityKind.keyRole])
+  for (const kind of [EntityKind.apiKey, EntityKind.keyRole, EntityKind.endedSession])
     for (const row of entities.all(kind, noNamespace, c.buf, r.keyHashStart, r.keyHashEnd)) entities.remove(row);
   keyChanged(s, c.buf, r.keyHashStart, r.keyHashEnd);
   if (s.answering) answerStatus(s.out, "deleted");

@@ -15,8 +15,13 @@ export const EndedSessionNumber = {
 const { expiresAtMs, allUntilMs } = EndedSessionNumber;
 const kind = EntityKind.endedSession;
 const reader = new EndSessionCommandReader();
-const sessionsMax = 100_000;
 const sessionsOfUserMax = 16;
+/** With so many rows, no user gets a further one, only a first one. */
+const crowded = 100_000;
+/** Keys alone cannot reach it: they have at most `crowded` rows, and one for each of at most 100,000 keys. */
+const sessionsMax = 300_000;
+/** Other users have shorter names. */
+const keyHashBytes = 64;
 
 /**
  * Remembers that a user has signed out, until the session would have ended. No ended session becomes valid again: when
@@ -27,10 +32,13 @@ export function endSession(s: State, c: Command): Refusal | undefined {
   const neededUntilMs = (row: number): number => Math.max(e.num(row, expiresAtMs), e.num(row, allUntilMs));
   while (e.first(kind) !== -1 && neededUntilMs(e.first(kind)) <= s.logTimeMs) e.remove(e.first(kind));
   const r = reader.read(c.buf, c.start, c.end);
+  const isKey = r.userEnd - r.userStart === keyHashBytes;
+  // The key was deleted a moment ago, which has ended its sessions.
+  if (isKey && e.find(EntityKind.apiKey, noNamespace, c.buf, r.userStart, r.userEnd) === -1) return undefined;
   const own = e.all(kind, noNamespace, c.buf, r.userStart, r.userEnd);
-  const replaced = own.length < sessionsOfUserMax ? -1 : own[0];
-  if (replaced === -1 && e.count(kind) >= sessionsMax)
-    return refuse("QUOTA_EXCEEDED", `too many sign-outs (max ${sessionsMax}); to end this session, delete its key`);
+  const replaced = own.length < (e.count(kind) < crowded ? sessionsOfUserMax : 1) ? -1 : own[0];
+  if (replaced === -1 && !isKey && e.count(kind) >= sessionsMax)
+    return refuse("QUOTA_EXCEEDED", `too many sign-outs (max ${sessionsMax}); try again later`);
   const row = e.add(kind, noNamespace, c.buf, r.userStart, r.userEnd, c.buf, r.idStart, r.idEnd);
   e.setNum(row, expiresAtMs, r.expiresAtMs);
   if (replaced === -1) return undefined;
