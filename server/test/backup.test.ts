@@ -3,8 +3,9 @@ import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "nod
 import { request } from "node:http";
 import { connect } from "node:http2";
 import { join } from "node:path";
-import { BackupEncoder, type BackupMeta, nodeDisk, openBackup, readBackup } from "@corvo/storage";
-import { expect, it } from "vitest";
+import { text as readText } from "node:stream/consumers";
+import { ArchiveSegments, BackupEncoder, type BackupMeta, nodeDisk, openBackup, readBackup } from "@corvo/storage";
+import { expect, it, onTestFinished, vi } from "vitest";
 import { headerFields } from "../../packages/engine/src/snapshot/format.js";
 import { examineBackupFile, restoreDirectory } from "../src/index.js";
 import { steady } from "./everything.js";
@@ -306,6 +307,21 @@ it("an export ends when its key is deleted", async () => {
   await closed;
   expect(bytes).toBeLessThan(800_000);
   expect(stream.rstCode).not.toBe(0);
+  session.close();
+  await server.stop();
+});
+
+it("an export that is not read keeps no old files from being deleted", async () => {
+  const drops = vi.spyOn(ArchiveSegments.prototype, "dropSegments");
+  onTestFinished(() => drops.mockRestore());
+  const server = await serve({ retention: "1s", "retention-interval": "1s" });
+  for (let i = 0; i < 8; i++) await server.rest.add("q", { payload: "x".repeat(200_000) });
+  const session = connect(server.url);
+  const stream = session.request({ ":path": "/api/v1/admin/backup?format=json" });
+  await once(stream, "response");
+  await server.rest.post(`jobs/${await server.rest.add("old")}/cancel`);
+  await expect.poll(() => drops.mock.settledResults.map(({ type }) => type)).toContain("fulfilled");
+  expect(JSON.parse(await readText(stream))).toMatchObject({ jobs: Array(8).fill({ queue: "q" }) });
   session.close();
   await server.stop();
 });

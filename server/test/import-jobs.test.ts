@@ -1,4 +1,6 @@
-import { afterAll, beforeAll, expect, it } from "vitest";
+import { Verb } from "@corvo/protocol";
+import { Replica } from "@corvo/replica";
+import { afterAll, beforeAll, expect, it, onTestFinished, vi } from "vitest";
 import { serve, type TestServer } from "./harness.js";
 
 let server: TestServer;
@@ -57,4 +59,20 @@ it("splits jobs with long chains into several commands", async () => {
   const before = await logIndex();
   expect(await restore(`{"jobs":[${jobs.join(",")}]}`)).toMatchObject({ restored_jobs: 40 });
   expect((await logIndex()) - before).toBeGreaterThanOrEqual(8);
+});
+
+it("ends when its key is deleted", async () => {
+  const { rest, stop } = await serve({ "admin-password": "secret" });
+  const admin = { "x-api-key": "secret" };
+  const { json: key } = await rest.post("auth/keys", { name: "importer", role: "admin" }, admin);
+  const { call } = Replica.prototype;
+  const calls = vi.spyOn(Replica.prototype, "call").mockImplementation(async function (this: Replica, ...given) {
+    if (given[0].verb === Verb.ENQUEUE_BATCH) await rest.call("DELETE", "auth/keys", { key_hash: key.key_hash }, admin);
+    return call.apply(this, given);
+  });
+  onTestFinished(() => calls.mockRestore());
+  const jobs = Array.from({ length: 1200 }, () => ({ queue: "q" }));
+  expect((await rest.post("admin/restore", { jobs }, { "x-api-key": key.api_key })).status).toBe(401);
+  expect((await rest.call("GET", "queues", undefined, admin)).json).toMatchObject([{ name: "q", pending: 500 }]);
+  await stop();
 });

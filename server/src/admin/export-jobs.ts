@@ -9,11 +9,13 @@ import { timeMsMax } from "../rpc/messages.js";
 
 const pieceBytes = 128 * 1024;
 const sliceJobs = 500;
+const archiveStart = { segment: 0, offset: 0 };
 
 /**
  * Streams jobs and queues in the format of Corvo v0.3:
  * `{"namespace","created_at","jobs":[…],"queues":[…],"meta":{"format":1}}`, with all jobs of the namespace, live ones
- * first. It is not a consistent snapshot: a job that ends in the meantime occurs once, in one of its states.
+ * first. It is not a consistent snapshot: a job that ends in the meantime occurs once, in one of its states. One
+ * whose retention ends may be missing: a slow reader must not keep old files from being deleted.
  */
 export async function* exportJobs(
   context: Group,
@@ -25,7 +27,6 @@ export async function* exportJobs(
     throw forbidden(`only the namespace ${who.namespace} is yours`);
   const owner = { flags: 0, namespace: namespace === defaultNamespace ? "" : namespace };
   const leave = context.open.exports.enter(caller);
-  const releases = context.shards.map(({ stores }) => stores.archive.hold());
   try {
     const parts = [
       `{"namespace":${JSON.stringify(namespace)},"created_at":${JSON.stringify(goTime(Date.now()))},"jobs":[`,
@@ -57,12 +58,11 @@ export async function* exportJobs(
         await context.readTurns.next(caller);
       }
       let read = 0;
-      for await (const { seq, bytes: record, place } of stores.archive.records(reads.archiveEnd)) {
+      for await (const { bytes: record, place } of stores.archive.recordsBetween(archiveStart, reads.archiveEnd)) {
         if (++read % sliceJobs === 0) await context.readTurns.next(caller);
-        if (seen.has(seq)) continue;
         const job = reads.readArchived(record, place);
-        if (job === undefined) continue;
-        seen.add(seq);
+        if (job === undefined || seen.has(job.seq)) continue;
+        seen.add(job.seq);
         add(job);
         if (bytes > pieceBytes) yield take();
       }
@@ -78,7 +78,6 @@ export async function* exportJobs(
     parts.push('],"meta":{"format":1}}\n');
     yield take();
   } finally {
-    for (const release of releases) release();
     leave();
   }
 }

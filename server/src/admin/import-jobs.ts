@@ -1,10 +1,21 @@
 import { create, type MessageInitShape, toBinary } from "@bufbuild/protobuf";
 import { timestampFromMs } from "@bufbuild/protobuf/wkt";
 import { jobStateNames } from "@corvo/engine";
+import { AdminService } from "@corvo/gen/corvo/v1/admin_pb.js";
 import { EnqueueBatchRequestSchema, type EnqueueRequestSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { checkEnqueueBatch, isJobIdText, isRefusal, namespacePattern, scanJsonValue, Verb } from "@corvo/protocol";
 import type { Command } from "@corvo/replica";
-import { invalidJson, JsonCursor, openBrace, openBracket, type RpcError, refused, Turn } from "@corvo/transport";
+import {
+  accessOf,
+  invalidJson,
+  JsonCursor,
+  openBrace,
+  openBracket,
+  type RpcError,
+  refused,
+  restExtensions,
+  Turn,
+} from "@corvo/transport";
 import { defaultNamespace, type Principal } from "../auth/principal.js";
 import { forbidden } from "../auth/refusals.js";
 import type { Group } from "../group.js";
@@ -17,6 +28,7 @@ const batchBytesMax = 1024 * 1024;
 const jobBytesMax = 4 * 1024 * 1024;
 const jobMembersMax = 1000;
 const chainBytesMax = 256 * 1024;
+const importAccess = accessOf(AdminService.method.importJobs, restExtensions);
 
 type Job = MessageInitShape<typeof EnqueueRequestSchema>;
 
@@ -37,13 +49,23 @@ export async function importJobs(
   const parts = await findParts(text);
   const namespace = wish.namespace || parts.namespace || "default";
   if (!namespacePattern.test(namespace)) throw invalid("namespace is not the name of a namespace", "namespace");
-  if (who !== undefined && !who.overAll && namespace !== who.namespace)
-    throw forbidden(`only the namespace ${who.namespace} is yours`);
+  checkAccess(context, who, namespace);
   const each = (take: (command: Command) => Promise<void>) =>
-    eachBatch(text, parts.jobsAt, wish.state, (jobs, from) => take(commandOf(context, namespace, jobs, from)));
+    eachBatch(text, parts.jobsAt, wish.state, (jobs, from) => {
+      checkAccess(context, who, namespace);
+      return take(commandOf(context, namespace, jobs, from));
+    });
   const counts = await each((command) => check(context, command));
   if (!wish.validateOnly) await each((command) => enqueue(context, command));
   return { ...counts, namespace };
+}
+
+/** Throws if the caller may not add jobs to the namespace now. Its key can change during a long import. */
+function checkAccess({ guard }: Group, who: Principal | undefined, namespace: string): void {
+  if (who === undefined) return;
+  const refusal = guard.refused(who, importAccess);
+  if (refusal !== undefined) throw refusal;
+  if (!who.overAll && namespace !== who.namespace) throw forbidden(`only the namespace ${who.namespace} is yours`);
 }
 
 /** Where the list of jobs begins (-1: there is none), and the namespace that the backup names. */
