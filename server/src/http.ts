@@ -10,6 +10,7 @@ import {
   type NodeResponse as ServerResponse,
   serverTiming,
 } from "@corvo/transport";
+import { httpAccess } from "./auth/http-access.js";
 import { eventViewOf } from "./auth/names.js";
 import type { Principal } from "./auth/principal.js";
 import { progressTask, serveBulkProgress } from "./bulk/sse.js";
@@ -98,7 +99,7 @@ export function httpHandler(context: HttpContext): NodeHandler {
         }
         res.once(
           "close",
-          context.guard.watch(asked as Principal, name, () => res.destroy()),
+          context.guard.watch(asked as Principal, httpAccess(name), () => res.destroy()),
         );
         stream(req, res, startMs, asked as Principal, path);
       } else if (route && asked === undefined) answer(route, send);

@@ -41,7 +41,10 @@ test("a revoked key gets no more events on the port of codeQ's workers", async (
   expect(await next).toBe(Code.Unauthenticated);
 });
 
-test("a revoked key gets no more tasks", async () => {
+test.each([
+  ["is revoked", Code.Unauthenticated],
+  ["loses its role", Code.PermissionDenied],
+])("a key that %s gets no more tasks", async (change, code) => {
   const { key: token, revoke } = await newKey("worker");
   const sessionManager = new Http2SessionManager(url);
   cleanUps.push(() => sessionManager.abort());
@@ -58,7 +61,9 @@ test("a revoked key gets no more tasks", async () => {
   const answers = worker.stream(events)[Symbol.asyncIterator]();
   expect((await answers.next()).value.event.case).toBe("helloAck");
   const next = codeOf(answers.next());
-  await revoke();
-  expect(await next).toBe(Code.Unauthenticated);
+  if (change === "is revoked") await revoke();
+  else await server.rest.post("auth/keys", { name: "worker", key: token, role: "readonly" }, admin);
+  await server.rest.post("enqueue", { queue: "secret" }, admin);
+  expect(await next).toBe(code);
   end();
 });

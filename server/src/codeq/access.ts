@@ -62,6 +62,12 @@ const limited: Readonly<Record<"producer" | "worker" | "admin", LimitedOperation
   admin: "cleanup",
 };
 
+/** What a credential of Corvo must allow for as long as its stream is open. */
+export const streamAccess = {
+  producer: accessOf(WorkerService.method.enqueue, restExtensions),
+  worker: accessOf(WorkerService.method.fetch, restExtensions),
+};
+
 /** How long a verified token is accepted without another look. */
 const knownMs = 60_000;
 const knownMax = 10_000;
@@ -181,8 +187,7 @@ export class CodeqAccess {
     const identity = this.guard.check(key, (name) => call.header(name), call.peer);
     if (identity instanceof RpcError) throw identity;
     const who = new Principal(identity, identity.namespace);
-    const { enqueue, fetch } = WorkerService.method;
-    const refusal = denied(who, accessOf(kind === "producer" ? enqueue : fetch, restExtensions));
+    const refusal = denied(who, streamAccess[kind]);
     if (refusal !== undefined) throw refusal;
     return ofCorvo(who) as CodeqCaller;
   }

@@ -67,7 +67,11 @@ export class Guard {
   /** By the path of the method. */
   private readonly rules = new Map<string, Access>();
   private readonly wrongCredentials: WrongCredentials;
-  private readonly streams = new Set<{ principal: Principal; access: HttpAccess | undefined; end: () => void }>();
+  private readonly streams = new Set<{
+    principal: Principal;
+    access: HttpAccess | undefined;
+    end: (why: RpcError) => void;
+  }>();
   private readonly principals = new Principals();
   private readonly anonymous: Principal;
 
@@ -221,19 +225,19 @@ export class Guard {
     return access === undefined ? this.anonymous : this.admit(header, peer, access);
   }
 
-  /**
-   * Registers an open stream. `end` is called when the caller loses access. `route`: of an event stream. Undefined: only
-   * the credential counts.
-   */
-  watch(principal: Principal, route: string | undefined, end: () => void): () => void {
-    const one = { principal, access: route === undefined ? undefined : httpAccess(route), end };
+  /** Registers an open stream. `end` is called when the caller loses access. */
+  watch(principal: Principal, access: HttpAccess | undefined, end: (why: RpcError) => void): () => void {
+    const one = { principal, access, end };
     this.streams.add(one);
     return () => this.streams.delete(one);
   }
 
   /** Ends the event streams of callers that have lost access. */
   endStreams(): void {
-    for (const { principal, access, end } of [...this.streams]) if (this.refused(principal, access)) end();
+    for (const { principal, access, end } of [...this.streams]) {
+      const why = this.refused(principal, access);
+      if (why !== undefined) end(why);
+    }
   }
 
   /** Adds authorization to the routes of Corvo. Throws if a method has no rule. */

@@ -8,6 +8,7 @@ import {
 import { isUtf8Range } from "@corvo/protocol";
 import { type BidiHandler, type Call, type MessageSink, refused } from "@corvo/transport";
 import type { Group } from "../../group.js";
+import { streamAccess } from "../access.js";
 import type { CodeqCaller } from "../caller.js";
 import { type NewTask, TaskCreator } from "../create.js";
 import { taskIdOf } from "../ids.js";
@@ -26,6 +27,8 @@ export function producerStream(group: Group): BidiHandler {
 }
 
 class ProducerSession extends Session<typeof ProducerEventSchema, typeof ServerEventSchema> {
+  protected readonly access = streamAccess.producer;
+
   constructor(
     group: Group,
     private readonly stream: Call,

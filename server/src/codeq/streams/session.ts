@@ -1,5 +1,6 @@
 import type { DescMessage, MessageInitShape, MessageShape } from "@bufbuild/protobuf";
 import {
+  type Access,
   type BidiStream,
   type Call,
   type MessageSink,
@@ -29,6 +30,8 @@ export type Sent<Answer extends DescMessage> = MessageInitShape<Answer> | Uint8A
 /** What both streams have in common: the first event authenticates, all others are handled side by side. */
 export abstract class Session<Event extends DescMessage, Answer extends DescMessage> implements BidiStream {
   protected caller: CodeqCaller | undefined;
+  /** What a credential of Corvo must allow. */
+  protected abstract readonly access: Access;
   private readonly busy = new Set<Promise<void>>();
   private readonly waiting = new Set<Promise<void>>();
   private readonly parts: CallParts;
@@ -68,7 +71,7 @@ export abstract class Session<Event extends DescMessage, Answer extends DescMess
     const own = bytes.slice();
     const event = this.readFast(own) ?? decode(this.events, own);
     if (this.caller === undefined) return this.begin(event);
-    const refusal = this.caller.isOfCorvo ? this.group.guard.refused(this.caller, undefined) : undefined;
+    const refusal = this.caller.isOfCorvo ? this.group.guard.refused(this.caller, this.access) : undefined;
     if (refusal !== undefined) throw refusal;
     const set = this.waits(event) ? this.waiting : this.busy;
     if (set === this.waiting && bytes.length > waitingBytesMax)
@@ -95,10 +98,7 @@ export abstract class Session<Event extends DescMessage, Answer extends DescMess
     clearTimeout(this.nameless);
     this.caller = caller;
     // A request for tasks can wait for months, and the key is not checked meanwhile.
-    if (caller.isOfCorvo)
-      this.leave = this.group.guard.watch(caller, undefined, () => {
-        this.out.end(refused("UNAUTHENTICATED", "the key is not valid any more"));
-      });
+    if (caller.isOfCorvo) this.leave = this.group.guard.watch(caller, this.access, (why) => this.out.end(why));
     await this.send(answer);
   }
 

@@ -8,6 +8,7 @@ import {
 } from "@corvo/gen/workerpb/worker_pb.js";
 import { type BidiHandler, type Call, type MessageSink, RpcError, refused } from "@corvo/transport";
 import type { Group } from "../../group.js";
+import { streamAccess } from "../access.js";
 import { CallParts } from "../call-parts.js";
 import { CodeqCaller } from "../caller.js";
 import { type Claimed, pause, TaskClaims } from "../claim.js";
@@ -45,6 +46,7 @@ export function workerStream(group: Group): BidiHandler {
 }
 
 class WorkerSession extends Session<typeof WorkerEventSchema, typeof ServerEventSchema> {
+  protected readonly access = streamAccess.worker;
   constructor(
     group: Group,
     private readonly stream: Call,
