@@ -142,6 +142,8 @@ it("a hostile archive changes nothing", async () => {
       .map(String)
       .filter((name) => !/reserve|^log\/|^view\b/.test(name)) // filled slowly
       .sort();
+  // A backup cuts the first snapshot, which would otherwise appear 30 s after the start.
+  await (await fetch(`${empty.url}/api/v1/admin/backup?format=archive`)).arrayBuffer();
   const at = content();
   const tar = Buffer.alloc(1024);
   tar.write("../../etc/passwd", 0);
