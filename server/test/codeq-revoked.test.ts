@@ -55,7 +55,7 @@ test.each([
   });
   const events = (async function* (): AsyncGenerator<MessageInitShape<typeof WorkerEventSchema>> {
     yield { event: { case: "hello", value: { token } } };
-    yield { event: { case: "ready", value: { commands: ["secret"] } } };
+    yield { event: { case: "ready", value: { commands: [`secret-${code}`] } } };
     await over;
   })();
   const answers = worker.stream(events)[Symbol.asyncIterator]();
@@ -63,7 +63,7 @@ test.each([
   const next = codeOf(answers.next());
   if (change === "is revoked") await revoke();
   else await server.rest.post("auth/keys", { name: "worker", key: token, role: "readonly" }, admin);
-  await server.rest.post("enqueue", { queue: "secret" }, admin);
+  await server.rest.post("enqueue", { queue: `secret-${code}` }, admin);
   expect(await next).toBe(code);
   end();
 });
