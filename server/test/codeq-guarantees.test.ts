@@ -1,10 +1,13 @@
+import { writeFileSync } from "node:fs";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
+import { join } from "node:path";
 import { exportJWK, generateKeyPair, type JWTPayload, SignJWT } from "jose";
 import { expect, test } from "vitest";
 import { withVirtualClock } from "../src/index.js";
 import { cleanUps } from "./clean-up.js";
 import { devToken, serveCodeq, testTokens } from "./codeq-server.js";
+import { temporaryDirectory } from "./harness.js";
 import { Receiver } from "./receiver.js";
 
 /** An identity service that publishes its key and signs tokens. */
@@ -46,6 +49,19 @@ test("a task passes from a producer of one issuer to a worker of another", async
   ])
     expect((await server.as(await machines.sign(claims)).post("tasks/claim", {})).status).toBe(401);
   expect((await server.as(await machines.sign({})).post("tasks", { command: "x", payload: {} })).status).toBe(401);
+});
+
+test("a JWT has one rate limit, however its signature is written", async () => {
+  const people = await issuer("people");
+  const CODEQ_CONFIG_PATH = join(temporaryDirectory(), "codeq.yaml");
+  writeFileSync(CODEQ_CONFIG_PATH, "rateLimit: { producer: { requestsPerMinute: 1, burstSize: 1 } }");
+  const env = { CODEQ_CONFIG_PATH, IDENTITY_JWKS_URL: people.jwksUrl, IDENTITY_ISSUER: people.name };
+  const server = await serveCodeq(env, {}, undefined, withVirtualClock);
+  const add = async (token: string) => (await server.as(token).post("tasks", { command: "x", payload: 1 })).status;
+  const token = await people.sign({});
+  // The last character of 256 bytes in Base64 has four bits that mean nothing.
+  const rewritten = token.slice(0, -1) + String.fromCharCode(token.charCodeAt(token.length - 1) + 1);
+  expect([await add(token), await add(rewritten)]).toEqual([202, 429]);
 });
 
 test("time decides: a task for later is delivered then, and a lease that expires is a failure", async () => {

@@ -31,7 +31,7 @@ test("an address that has guessed many tokens cannot use the right one either", 
   for (let i = 0; i < 25; i++) expect(await statusOf("producer")).toBe(401);
   expect(await statusOf("worker")).toBe(204);
   const found = [];
-  for (let i = 0; i < 25; i++) found.push(await statusOf(`guess-${i}`));
+  for (let i = 0; i < 25; i++) found.push(await statusOf(i % 2 === 0 ? `guess-${i}` : `a.guess.${i}`));
   expect([found[0], found.at(-1), await statusOf("worker")]).toEqual([401, 429, 429]);
 });
 

@@ -28,6 +28,22 @@ async function newKey(role: string): Promise<{ key: string; revoke: () => Promis
 
 const codeOf = (answer: Promise<unknown>): Promise<unknown> => answer.then(String, ({ code }) => code);
 
+/** The answers of a worker's stream after its Hello. */
+async function streamOf(token: string, event: MessageInitShape<typeof WorkerEventSchema>["event"]) {
+  const sessionManager = new Http2SessionManager(url);
+  cleanUps.push(() => sessionManager.abort());
+  const worker = createClient(WorkerStream, createGrpcTransport({ baseUrl: url, sessionManager }));
+  const over = new Promise<void>((resolve) => cleanUps.push(resolve));
+  const events = (async function* (): AsyncGenerator<MessageInitShape<typeof WorkerEventSchema>> {
+    yield { event: { case: "hello", value: { token } } };
+    yield { event };
+    await over;
+  })();
+  const answers = worker.stream(events)[Symbol.asyncIterator]();
+  expect((await answers.next()).value.event.case).toBe("helloAck");
+  return answers;
+}
+
 test("a revoked key gets no more events on the port of codeQ's workers", async () => {
   const { key, revoke } = await newKey("readonly");
   await server.rest.post("enqueue", { queue: "seen" }, admin);
@@ -46,24 +62,21 @@ test.each([
   ["loses its role", Code.PermissionDenied],
 ])("a key that %s gets no more tasks", async (change, code) => {
   const { key: token, revoke } = await newKey("worker");
-  const sessionManager = new Http2SessionManager(url);
-  cleanUps.push(() => sessionManager.abort());
-  const worker = createClient(WorkerStream, createGrpcTransport({ baseUrl: url, sessionManager }));
-  let end = (): void => {};
-  const over = new Promise<void>((resolve) => {
-    end = resolve;
-  });
-  const events = (async function* (): AsyncGenerator<MessageInitShape<typeof WorkerEventSchema>> {
-    yield { event: { case: "hello", value: { token } } };
-    yield { event: { case: "ready", value: { commands: [`secret-${code}`] } } };
-    await over;
-  })();
-  const answers = worker.stream(events)[Symbol.asyncIterator]();
-  expect((await answers.next()).value.event.case).toBe("helloAck");
+  const answers = await streamOf(token, { case: "ready", value: { commands: [`secret-${code}`] } });
   const next = codeOf(answers.next());
   if (change === "is revoked") await revoke();
   else await server.rest.post("auth/keys", { name: "worker", key: token, role: "readonly" }, admin);
   await server.rest.post("enqueue", { queue: `secret-${code}` }, admin);
   expect(await next).toBe(code);
-  end();
+});
+
+test("a key that may only fetch cannot end a task", async () => {
+  await server.rest.post(
+    "auth/roles",
+    { name: "taker", permissions: [{ resource: "fetch", actions: ["write"] }] },
+    admin,
+  );
+  const { key } = await newKey("taker");
+  const answers = await streamOf(key, { case: "result", value: { taskId: "any" } });
+  expect((await answers.next()).value.event).toMatchObject({ case: "error", value: { code: "PermissionDenied" } });
 });

@@ -36,3 +36,8 @@ export function cookieOf(header: (name: string) => string | undefined, name: str
   }
   return "";
 }
+
+/** True if a credential has the form of a signed JWT. API keys and passwords do not. */
+export function isJwt(credential: string): boolean {
+  return /^eyJ[\w-]+\.[\w-]+\.[\w-]+$/.test(credential);
+}

@@ -13,6 +13,7 @@ import {
   refused,
   restExtensions,
 } from "@corvo/transport";
+import { isJwt } from "../auth/credential.js";
 import { denied } from "../auth/permissions.js";
 import { Identity, Principal } from "../auth/principal.js";
 import type { Guard } from "../interceptors/authorize.js";
@@ -170,8 +171,7 @@ export class CodeqAccess {
     } catch (cause) {
       const isRefused = cause instanceof RpcError && cause.reason === "UNAUTHENTICATED";
       // A JWT is no guess: all of a provider become invalid when it replaces its keys.
-      if (isRefused && token.split(".").length !== 3 && !(await this.knows(token)))
-        this.guard.noteWrong(token, header, peer);
+      if (isRefused && !isJwt(token) && !(await this.knows(token))) this.guard.noteWrong(token, header, peer);
       throw cause;
     }
   }
@@ -282,8 +282,10 @@ async function verified(verifier: TokenVerifier | undefined, token: string): Pro
   }
 }
 
+/** Without the signature of a JWT: its holder can write that in several ways, which all are valid. */
 function hashOf(token: string): string {
-  return createHash("sha256").update(token).digest("base64");
+  const signed = token.startsWith("eyJ") ? token.split(".", 2).join(".") : token;
+  return createHash("sha256").update(signed).digest("base64");
 }
 
 function bearerOf(authorization: string | undefined): string {

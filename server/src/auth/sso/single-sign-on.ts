@@ -6,7 +6,7 @@ import type { VerifiedToken } from "@corvo/identity";
 import { type RpcError, refused } from "@corvo/transport";
 import type { EngineAccess } from "../../shards/interfaces.js";
 import { isIn } from "../addresses.js";
-import { credentialOf } from "../credential.js";
+import { credentialOf, isJwt } from "../credential.js";
 import { otherOrigin } from "../page-origin.js";
 import type { Identity } from "../principal.js";
 import { identityIn, namespaceOf, type Person, samlPerson } from "./person.js";
@@ -103,9 +103,4 @@ export class SingleSignOn {
       return refused("FORBIDDEN", (cause as Error).message);
     }
   }
-}
-
-/** True if a credential has the form of a signed JWT. API keys and passwords do not. */
-function isJwt(credential: string): boolean {
-  return /^eyJ[\w-]+\.[\w-]+\.[\w-]+$/.test(credential);
 }

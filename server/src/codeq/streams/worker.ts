@@ -1,3 +1,5 @@
+import type { DescMethod } from "@bufbuild/protobuf";
+import { TaskService } from "@corvo/gen/codeq/v1/task_pb.js";
 import * as fast from "@corvo/gen/workerpb/worker_fast.js";
 import {
   type Ready,
@@ -6,7 +8,15 @@ import {
   type WorkerEvent,
   WorkerEventSchema,
 } from "@corvo/gen/workerpb/worker_pb.js";
-import { type BidiHandler, type Call, type MessageSink, RpcError, refused } from "@corvo/transport";
+import {
+  accessOf,
+  type BidiHandler,
+  type Call,
+  type MessageSink,
+  RpcError,
+  refused,
+  restExtensions,
+} from "@corvo/transport";
 import type { Group } from "../../group.js";
 import { streamAccess } from "../access.js";
 import { CallParts } from "../call-parts.js";
@@ -29,14 +39,20 @@ const retryMs = 1000;
 /** Clients of gRPC end their stream if a message is longer. */
 const bytesMax = 4 * 1024 * 1024;
 
-const scopes = {
-  ready: "codeq:claim",
-  result: "codeq:result",
-  resultBatch: "codeq:result",
-  nack: "codeq:nack",
-  heartbeat: "codeq:heartbeat",
-  abandon: "codeq:abandon",
-} as const;
+/** What an event needs: the scope of a token, or the rights of a key for the same request over REST. */
+const needs = {
+  ready: need("codeq:claim", TaskService.method.claimTask),
+  result: need("codeq:result", TaskService.method.submitResult),
+  resultBatch: need("codeq:result", TaskService.method.submitResults),
+  nack: need("codeq:nack", TaskService.method.nackTask),
+  heartbeat: need("codeq:heartbeat", TaskService.method.heartbeatTask),
+  abandon: need("codeq:abandon", TaskService.method.abandonTask),
+};
+
+function need(scope: string, method: DescMethod): (caller: CodeqCaller) => boolean {
+  const access = accessOf(method, restExtensions);
+  return (caller) => (caller.isOfCorvo ? caller.identity.may(access) : caller.rights.scopes.includes(scope));
+}
 
 /** `workerpb.WorkerStream`. */
 export function workerStream(group: Group): BidiHandler {
@@ -75,7 +91,7 @@ class WorkerSession extends Session<typeof WorkerEventSchema, typeof ServerEvent
   protected async handle({ event }: WorkerEvent, call: Call): Promise<Answer | undefined> {
     if (event.case === "hello") return problem("FailedPrecondition", "already-authenticated");
     if (event.case === undefined) return problem("InvalidArgument", "unknown-event");
-    if (!this.caller!.rights.scopes.includes(scopes[event.case])) return problem("PermissionDenied", "missing scope");
+    if (!needs[event.case](this.caller!)) return problem("PermissionDenied", "missing scope");
     switch (event.case) {
       case "ready":
         return this.ready(event.value, call);
