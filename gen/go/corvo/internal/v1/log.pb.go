@@ -408,20 +408,32 @@ const (
 	NoteKind_NOTE_KIND_TAKE_JOB NoteKind = 7
 	// Takes the schedule that `request`, a PutScheduleRequest, puts. `seq` is its serial.
 	NoteKind_NOTE_KIND_TAKE_SCHEDULE NoteKind = 8
+	// Adds or changes the copy of `budget`.
+	NoteKind_NOTE_KIND_PUT_BUDGET NoteKind = 9
+	// Deletes the copy of `budget`.
+	NoteKind_NOTE_KIND_DROP_BUDGET NoteKind = 10
+	// This job has added a cost to `budget`. Without a job: the costs of today before the budget was set.
+	NoteKind_NOTE_KIND_BUDGET_SPENT NoteKind = 11
+	// With the cost of this job, `budget` has reached its daily limit.
+	NoteKind_NOTE_KIND_BUDGET_REACHED NoteKind = 12
 )
 
 // Enum value maps for NoteKind.
 var (
 	NoteKind_name = map[int32]string{
-		0: "NOTE_KIND_UNSPECIFIED",
-		1: "NOTE_KIND_ADD_JOB",
-		2: "NOTE_KIND_CALLBACK_ADDED",
-		3: "NOTE_KIND_WATCH_JOB",
-		4: "NOTE_KIND_JOB_COMPLETED",
-		5: "NOTE_KIND_BATCH_SEALED",
-		6: "NOTE_KIND_PART_ENDED",
-		7: "NOTE_KIND_TAKE_JOB",
-		8: "NOTE_KIND_TAKE_SCHEDULE",
+		0:  "NOTE_KIND_UNSPECIFIED",
+		1:  "NOTE_KIND_ADD_JOB",
+		2:  "NOTE_KIND_CALLBACK_ADDED",
+		3:  "NOTE_KIND_WATCH_JOB",
+		4:  "NOTE_KIND_JOB_COMPLETED",
+		5:  "NOTE_KIND_BATCH_SEALED",
+		6:  "NOTE_KIND_PART_ENDED",
+		7:  "NOTE_KIND_TAKE_JOB",
+		8:  "NOTE_KIND_TAKE_SCHEDULE",
+		9:  "NOTE_KIND_PUT_BUDGET",
+		10: "NOTE_KIND_DROP_BUDGET",
+		11: "NOTE_KIND_BUDGET_SPENT",
+		12: "NOTE_KIND_BUDGET_REACHED",
 	}
 	NoteKind_value = map[string]int32{
 		"NOTE_KIND_UNSPECIFIED":    0,
@@ -433,6 +445,10 @@ var (
 		"NOTE_KIND_PART_ENDED":     6,
 		"NOTE_KIND_TAKE_JOB":       7,
 		"NOTE_KIND_TAKE_SCHEDULE":  8,
+		"NOTE_KIND_PUT_BUDGET":     9,
+		"NOTE_KIND_DROP_BUDGET":    10,
+		"NOTE_KIND_BUDGET_SPENT":   11,
+		"NOTE_KIND_BUDGET_REACHED": 12,
 	}
 )
 
@@ -803,7 +819,9 @@ type Note struct {
 	// Number of the shard that wants an answer, plus one. 0: the one that writes this.
 	Asker uint32 `protobuf:"varint,11,opt,name=asker,proto3" json:"asker,omitempty"`
 	// A job that leaves its shard.
-	Moved         *MovedJob `protobuf:"bytes,12,opt,name=moved,proto3" json:"moved,omitempty"`
+	Moved *MovedJob `protobuf:"bytes,12,opt,name=moved,proto3" json:"moved,omitempty"`
+	// A budget that concerns all shards.
+	Budget        *BudgetNews `protobuf:"bytes,13,opt,name=budget,proto3" json:"budget,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -922,6 +940,131 @@ func (x *Note) GetMoved() *MovedJob {
 	return nil
 }
 
+func (x *Note) GetBudget() *BudgetNews {
+	if x != nil {
+		return x.Budget
+	}
+	return nil
+}
+
+// A budget of a tag or of all queues, as one shard tells another. Amounts are whole billionths of a US dollar.
+type BudgetNews struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Its key in the engine.
+	Name []byte `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	// Tells it from earlier budgets with this key that were deleted.
+	Origin uint64 `protobuf:"varint,2,opt,name=origin,proto3" json:"origin,omitempty"`
+	// The UTC day of `spent_nanos`, counted from 1970.
+	Day uint32 `protobuf:"varint,3,opt,name=day,proto3" json:"day,omitempty"`
+	// The sum of that day, or a cost that is added to it.
+	SpentNanos float64 `protobuf:"fixed64,4,opt,name=spent_nanos,json=spentNanos,proto3" json:"spent_nanos,omitempty"`
+	// Limit of a day. Below 0: none.
+	DailyNanos float64 `protobuf:"fixed64,5,opt,name=daily_nanos,json=dailyNanos,proto3" json:"daily_nanos,omitempty"`
+	// Limit of a job. Below 0: none.
+	PerJobNanos float64 `protobuf:"fixed64,6,opt,name=per_job_nanos,json=perJobNanos,proto3" json:"per_job_nanos,omitempty"`
+	// Number of what happens when a limit is reached.
+	OnExceed uint32 `protobuf:"varint,7,opt,name=on_exceed,json=onExceed,proto3" json:"on_exceed,omitempty"`
+	// Number of its scope.
+	Scope uint32 `protobuf:"varint,8,opt,name=scope,proto3" json:"scope,omitempty"`
+	// Full name of the queue of the note's job.
+	Queue         string `protobuf:"bytes,9,opt,name=queue,proto3" json:"queue,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *BudgetNews) Reset() {
+	*x = BudgetNews{}
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[5]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *BudgetNews) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*BudgetNews) ProtoMessage() {}
+
+func (x *BudgetNews) ProtoReflect() protoreflect.Message {
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[5]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use BudgetNews.ProtoReflect.Descriptor instead.
+func (*BudgetNews) Descriptor() ([]byte, []int) {
+	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{5}
+}
+
+func (x *BudgetNews) GetName() []byte {
+	if x != nil {
+		return x.Name
+	}
+	return nil
+}
+
+func (x *BudgetNews) GetOrigin() uint64 {
+	if x != nil {
+		return x.Origin
+	}
+	return 0
+}
+
+func (x *BudgetNews) GetDay() uint32 {
+	if x != nil {
+		return x.Day
+	}
+	return 0
+}
+
+func (x *BudgetNews) GetSpentNanos() float64 {
+	if x != nil {
+		return x.SpentNanos
+	}
+	return 0
+}
+
+func (x *BudgetNews) GetDailyNanos() float64 {
+	if x != nil {
+		return x.DailyNanos
+	}
+	return 0
+}
+
+func (x *BudgetNews) GetPerJobNanos() float64 {
+	if x != nil {
+		return x.PerJobNanos
+	}
+	return 0
+}
+
+func (x *BudgetNews) GetOnExceed() uint32 {
+	if x != nil {
+		return x.OnExceed
+	}
+	return 0
+}
+
+func (x *BudgetNews) GetScope() uint32 {
+	if x != nil {
+		return x.Scope
+	}
+	return 0
+}
+
+func (x *BudgetNews) GetQueue() string {
+	if x != nil {
+		return x.Queue
+	}
+	return ""
+}
+
 // A job that goes to a queue of another shard.
 type MovedJob struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -943,7 +1086,7 @@ type MovedJob struct {
 
 func (x *MovedJob) Reset() {
 	*x = MovedJob{}
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[5]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -955,7 +1098,7 @@ func (x *MovedJob) String() string {
 func (*MovedJob) ProtoMessage() {}
 
 func (x *MovedJob) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[5]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -968,7 +1111,7 @@ func (x *MovedJob) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MovedJob.ProtoReflect.Descriptor instead.
 func (*MovedJob) Descriptor() ([]byte, []int) {
-	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{5}
+	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *MovedJob) GetRecord() []byte {
@@ -1026,7 +1169,7 @@ type BatchPartCommand struct {
 
 func (x *BatchPartCommand) Reset() {
 	*x = BatchPartCommand{}
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[6]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1038,7 +1181,7 @@ func (x *BatchPartCommand) String() string {
 func (*BatchPartCommand) ProtoMessage() {}
 
 func (x *BatchPartCommand) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[6]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1051,7 +1194,7 @@ func (x *BatchPartCommand) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BatchPartCommand.ProtoReflect.Descriptor instead.
 func (*BatchPartCommand) Descriptor() ([]byte, []int) {
-	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{6}
+	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *BatchPartCommand) GetBatchId() string {
@@ -1081,7 +1224,7 @@ type SharedSettingsCommand struct {
 
 func (x *SharedSettingsCommand) Reset() {
 	*x = SharedSettingsCommand{}
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[7]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1093,7 +1236,7 @@ func (x *SharedSettingsCommand) String() string {
 func (*SharedSettingsCommand) ProtoMessage() {}
 
 func (x *SharedSettingsCommand) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[7]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1106,7 +1249,7 @@ func (x *SharedSettingsCommand) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SharedSettingsCommand.ProtoReflect.Descriptor instead.
 func (*SharedSettingsCommand) Descriptor() ([]byte, []int) {
-	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{7}
+	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *SharedSettingsCommand) GetSettings() []*SharedSetting {
@@ -1146,7 +1289,7 @@ type SharedSetting struct {
 
 func (x *SharedSetting) Reset() {
 	*x = SharedSetting{}
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[8]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1158,7 +1301,7 @@ func (x *SharedSetting) String() string {
 func (*SharedSetting) ProtoMessage() {}
 
 func (x *SharedSetting) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[8]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1171,7 +1314,7 @@ func (x *SharedSetting) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SharedSetting.ProtoReflect.Descriptor instead.
 func (*SharedSetting) Descriptor() ([]byte, []int) {
-	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{8}
+	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *SharedSetting) GetKind() uint32 {
@@ -1234,7 +1377,7 @@ type LeadershipCommand struct {
 
 func (x *LeadershipCommand) Reset() {
 	*x = LeadershipCommand{}
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[9]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1246,7 +1389,7 @@ func (x *LeadershipCommand) String() string {
 func (*LeadershipCommand) ProtoMessage() {}
 
 func (x *LeadershipCommand) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[9]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1259,7 +1402,7 @@ func (x *LeadershipCommand) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LeadershipCommand.ProtoReflect.Descriptor instead.
 func (*LeadershipCommand) Descriptor() ([]byte, []int) {
-	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{9}
+	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *LeadershipCommand) GetPauseMs() uint64 {
@@ -1284,7 +1427,7 @@ type StateHashCommand struct {
 
 func (x *StateHashCommand) Reset() {
 	*x = StateHashCommand{}
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[10]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1296,7 +1439,7 @@ func (x *StateHashCommand) String() string {
 func (*StateHashCommand) ProtoMessage() {}
 
 func (x *StateHashCommand) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[10]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1309,7 +1452,7 @@ func (x *StateHashCommand) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StateHashCommand.ProtoReflect.Descriptor instead.
 func (*StateHashCommand) Descriptor() ([]byte, []int) {
-	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{10}
+	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *StateHashCommand) GetIndex() uint64 {
@@ -1344,7 +1487,7 @@ type PurgeCommand struct {
 
 func (x *PurgeCommand) Reset() {
 	*x = PurgeCommand{}
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[11]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1356,7 +1499,7 @@ func (x *PurgeCommand) String() string {
 func (*PurgeCommand) ProtoMessage() {}
 
 func (x *PurgeCommand) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[11]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1369,7 +1512,7 @@ func (x *PurgeCommand) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PurgeCommand.ProtoReflect.Descriptor instead.
 func (*PurgeCommand) Descriptor() ([]byte, []int) {
-	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{11}
+	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *PurgeCommand) GetEndedBeforeMs() uint64 {
@@ -1390,7 +1533,7 @@ type ScheduleSlotsCommand struct {
 
 func (x *ScheduleSlotsCommand) Reset() {
 	*x = ScheduleSlotsCommand{}
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[12]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1402,7 +1545,7 @@ func (x *ScheduleSlotsCommand) String() string {
 func (*ScheduleSlotsCommand) ProtoMessage() {}
 
 func (x *ScheduleSlotsCommand) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[12]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1415,7 +1558,7 @@ func (x *ScheduleSlotsCommand) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScheduleSlotsCommand.ProtoReflect.Descriptor instead.
 func (*ScheduleSlotsCommand) Descriptor() ([]byte, []int) {
-	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{12}
+	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *ScheduleSlotsCommand) GetSlots() []*ScheduleSlots {
@@ -1436,7 +1579,7 @@ type ScheduleSlot struct {
 
 func (x *ScheduleSlot) Reset() {
 	*x = ScheduleSlot{}
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[13]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1448,7 +1591,7 @@ func (x *ScheduleSlot) String() string {
 func (*ScheduleSlot) ProtoMessage() {}
 
 func (x *ScheduleSlot) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[13]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1461,7 +1604,7 @@ func (x *ScheduleSlot) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScheduleSlot.ProtoReflect.Descriptor instead.
 func (*ScheduleSlot) Descriptor() ([]byte, []int) {
-	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{13}
+	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *ScheduleSlot) GetAtMs() uint64 {
@@ -1494,7 +1637,7 @@ type ScheduleSlots struct {
 
 func (x *ScheduleSlots) Reset() {
 	*x = ScheduleSlots{}
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[14]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1506,7 +1649,7 @@ func (x *ScheduleSlots) String() string {
 func (*ScheduleSlots) ProtoMessage() {}
 
 func (x *ScheduleSlots) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[14]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1519,7 +1662,7 @@ func (x *ScheduleSlots) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScheduleSlots.ProtoReflect.Descriptor instead.
 func (*ScheduleSlots) Descriptor() ([]byte, []int) {
-	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{14}
+	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *ScheduleSlots) GetSerial() uint64 {
@@ -1591,7 +1734,7 @@ type FinishedJobCommand struct {
 
 func (x *FinishedJobCommand) Reset() {
 	*x = FinishedJobCommand{}
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[15]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1603,7 +1746,7 @@ func (x *FinishedJobCommand) String() string {
 func (*FinishedJobCommand) ProtoMessage() {}
 
 func (x *FinishedJobCommand) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[15]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1616,7 +1759,7 @@ func (x *FinishedJobCommand) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FinishedJobCommand.ProtoReflect.Descriptor instead.
 func (*FinishedJobCommand) Descriptor() ([]byte, []int) {
-	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{15}
+	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *FinishedJobCommand) GetRequest() []byte {
@@ -1675,7 +1818,7 @@ type FinishedJobFact struct {
 
 func (x *FinishedJobFact) Reset() {
 	*x = FinishedJobFact{}
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[16]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1687,7 +1830,7 @@ func (x *FinishedJobFact) String() string {
 func (*FinishedJobFact) ProtoMessage() {}
 
 func (x *FinishedJobFact) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[16]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1700,7 +1843,7 @@ func (x *FinishedJobFact) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FinishedJobFact.ProtoReflect.Descriptor instead.
 func (*FinishedJobFact) Descriptor() ([]byte, []int) {
-	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{16}
+	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *FinishedJobFact) GetSeq() uint64 {
@@ -1773,7 +1916,7 @@ const file_corvo_internal_v1_log_proto_rawDesc = "" +
 	"\x05notes\x18\x03 \x03(\fR\x05notes:\x06\x9a\xb5\x18\x02\b\x01\"Q\n" +
 	"\x15NotesDeliveredCommand\x12\x16\n" +
 	"\x06target\x18\x01 \x01(\rR\x06target\x12\x18\n" +
-	"\athrough\x18\x02 \x01(\x04R\athrough:\x06\x9a\xb5\x18\x02\b\x01\"\x84\x03\n" +
+	"\athrough\x18\x02 \x01(\x04R\athrough:\x06\x9a\xb5\x18\x02\b\x01\"\xbb\x03\n" +
 	"\x04Note\x12/\n" +
 	"\x04kind\x18\x01 \x01(\x0e2\x1b.corvo.internal.v1.NoteKindR\x04kind\x12\x1c\n" +
 	"\tnamespace\x18\x02 \x01(\tR\tnamespace\x12\x10\n" +
@@ -1788,7 +1931,21 @@ const file_corvo_internal_v1_log_proto_rawDesc = "" +
 	"\adeleted\x18\n" +
 	" \x01(\x04R\adeleted\x12\x14\n" +
 	"\x05asker\x18\v \x01(\rR\x05asker\x121\n" +
-	"\x05moved\x18\f \x01(\v2\x1b.corvo.internal.v1.MovedJobR\x05moved:\x06\x9a\xb5\x18\x02\b\x01\"\xb8\x01\n" +
+	"\x05moved\x18\f \x01(\v2\x1b.corvo.internal.v1.MovedJobR\x05moved\x125\n" +
+	"\x06budget\x18\r \x01(\v2\x1d.corvo.internal.v1.BudgetNewsR\x06budget:\x06\x9a\xb5\x18\x02\b\x01\"\x81\x02\n" +
+	"\n" +
+	"BudgetNews\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\fR\x04name\x12\x16\n" +
+	"\x06origin\x18\x02 \x01(\x04R\x06origin\x12\x10\n" +
+	"\x03day\x18\x03 \x01(\rR\x03day\x12\x1f\n" +
+	"\vspent_nanos\x18\x04 \x01(\x01R\n" +
+	"spentNanos\x12\x1f\n" +
+	"\vdaily_nanos\x18\x05 \x01(\x01R\n" +
+	"dailyNanos\x12\"\n" +
+	"\rper_job_nanos\x18\x06 \x01(\x01R\vperJobNanos\x12\x1b\n" +
+	"\ton_exceed\x18\a \x01(\rR\bonExceed\x12\x14\n" +
+	"\x05scope\x18\b \x01(\rR\x05scope\x12\x14\n" +
+	"\x05queue\x18\t \x01(\tR\x05queue:\x06\x9a\xb5\x18\x02\b\x01\"\xb8\x01\n" +
 	"\bMovedJob\x12\x16\n" +
 	"\x06record\x18\x01 \x01(\fR\x06record\x12\x1f\n" +
 	"\x06due_ms\x18\x02 \x01(\x04B\b\x8a\xb5\x18\x042\x02msR\x05dueMs\x12\x1a\n" +
@@ -1933,7 +2090,7 @@ const file_corvo_internal_v1_log_proto_rawDesc = "" +
 	"\x14VERB_NOTES_DELIVERED\x10W\x12\x13\n" +
 	"\x0fVERB_BATCH_PART\x10X\x12\x18\n" +
 	"\x14VERB_SHARED_SETTINGS\x10Y\x12\x15\n" +
-	"\x11VERB_PUT_DOCUMENT\x10Z*\xfb\x01\n" +
+	"\x11VERB_PUT_DOCUMENT\x10Z*\xea\x02\n" +
 	"\bNoteKind\x12\x19\n" +
 	"\x15NOTE_KIND_UNSPECIFIED\x10\x00\x12\x15\n" +
 	"\x11NOTE_KIND_ADD_JOB\x10\x01\x12\x1c\n" +
@@ -1943,7 +2100,12 @@ const file_corvo_internal_v1_log_proto_rawDesc = "" +
 	"\x16NOTE_KIND_BATCH_SEALED\x10\x05\x12\x18\n" +
 	"\x14NOTE_KIND_PART_ENDED\x10\x06\x12\x16\n" +
 	"\x12NOTE_KIND_TAKE_JOB\x10\a\x12\x1b\n" +
-	"\x17NOTE_KIND_TAKE_SCHEDULE\x10\bB5Z3corvo.dev/corvo/gen/go/corvo/internal/v1;internalv1b\x06proto3"
+	"\x17NOTE_KIND_TAKE_SCHEDULE\x10\b\x12\x18\n" +
+	"\x14NOTE_KIND_PUT_BUDGET\x10\t\x12\x19\n" +
+	"\x15NOTE_KIND_DROP_BUDGET\x10\n" +
+	"\x12\x1a\n" +
+	"\x16NOTE_KIND_BUDGET_SPENT\x10\v\x12\x1c\n" +
+	"\x18NOTE_KIND_BUDGET_REACHED\x10\fB5Z3corvo.dev/corvo/gen/go/corvo/internal/v1;internalv1b\x06proto3"
 
 var (
 	file_corvo_internal_v1_log_proto_rawDescOnce sync.Once
@@ -1958,7 +2120,7 @@ func file_corvo_internal_v1_log_proto_rawDescGZIP() []byte {
 }
 
 var file_corvo_internal_v1_log_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_corvo_internal_v1_log_proto_msgTypes = make([]protoimpl.MessageInfo, 17)
+var file_corvo_internal_v1_log_proto_msgTypes = make([]protoimpl.MessageInfo, 18)
 var file_corvo_internal_v1_log_proto_goTypes = []any{
 	(Verb)(0),                     // 0: corvo.internal.v1.Verb
 	(NoteKind)(0),                 // 1: corvo.internal.v1.NoteKind
@@ -1967,33 +2129,35 @@ var file_corvo_internal_v1_log_proto_goTypes = []any{
 	(*NotesCommand)(nil),          // 4: corvo.internal.v1.NotesCommand
 	(*NotesDeliveredCommand)(nil), // 5: corvo.internal.v1.NotesDeliveredCommand
 	(*Note)(nil),                  // 6: corvo.internal.v1.Note
-	(*MovedJob)(nil),              // 7: corvo.internal.v1.MovedJob
-	(*BatchPartCommand)(nil),      // 8: corvo.internal.v1.BatchPartCommand
-	(*SharedSettingsCommand)(nil), // 9: corvo.internal.v1.SharedSettingsCommand
-	(*SharedSetting)(nil),         // 10: corvo.internal.v1.SharedSetting
-	(*LeadershipCommand)(nil),     // 11: corvo.internal.v1.LeadershipCommand
-	(*StateHashCommand)(nil),      // 12: corvo.internal.v1.StateHashCommand
-	(*PurgeCommand)(nil),          // 13: corvo.internal.v1.PurgeCommand
-	(*ScheduleSlotsCommand)(nil),  // 14: corvo.internal.v1.ScheduleSlotsCommand
-	(*ScheduleSlot)(nil),          // 15: corvo.internal.v1.ScheduleSlot
-	(*ScheduleSlots)(nil),         // 16: corvo.internal.v1.ScheduleSlots
-	(*FinishedJobCommand)(nil),    // 17: corvo.internal.v1.FinishedJobCommand
-	(*FinishedJobFact)(nil),       // 18: corvo.internal.v1.FinishedJobFact
+	(*BudgetNews)(nil),            // 7: corvo.internal.v1.BudgetNews
+	(*MovedJob)(nil),              // 8: corvo.internal.v1.MovedJob
+	(*BatchPartCommand)(nil),      // 9: corvo.internal.v1.BatchPartCommand
+	(*SharedSettingsCommand)(nil), // 10: corvo.internal.v1.SharedSettingsCommand
+	(*SharedSetting)(nil),         // 11: corvo.internal.v1.SharedSetting
+	(*LeadershipCommand)(nil),     // 12: corvo.internal.v1.LeadershipCommand
+	(*StateHashCommand)(nil),      // 13: corvo.internal.v1.StateHashCommand
+	(*PurgeCommand)(nil),          // 14: corvo.internal.v1.PurgeCommand
+	(*ScheduleSlotsCommand)(nil),  // 15: corvo.internal.v1.ScheduleSlotsCommand
+	(*ScheduleSlot)(nil),          // 16: corvo.internal.v1.ScheduleSlot
+	(*ScheduleSlots)(nil),         // 17: corvo.internal.v1.ScheduleSlots
+	(*FinishedJobCommand)(nil),    // 18: corvo.internal.v1.FinishedJobCommand
+	(*FinishedJobFact)(nil),       // 19: corvo.internal.v1.FinishedJobFact
 }
 var file_corvo_internal_v1_log_proto_depIdxs = []int32{
 	3,  // 0: corvo.internal.v1.LogEntry.commands:type_name -> corvo.internal.v1.Command
 	0,  // 1: corvo.internal.v1.Command.verb:type_name -> corvo.internal.v1.Verb
 	1,  // 2: corvo.internal.v1.Note.kind:type_name -> corvo.internal.v1.NoteKind
-	7,  // 3: corvo.internal.v1.Note.moved:type_name -> corvo.internal.v1.MovedJob
-	10, // 4: corvo.internal.v1.SharedSettingsCommand.settings:type_name -> corvo.internal.v1.SharedSetting
-	16, // 5: corvo.internal.v1.ScheduleSlotsCommand.slots:type_name -> corvo.internal.v1.ScheduleSlots
-	15, // 6: corvo.internal.v1.ScheduleSlots.past:type_name -> corvo.internal.v1.ScheduleSlot
-	18, // 7: corvo.internal.v1.FinishedJobCommand.others:type_name -> corvo.internal.v1.FinishedJobFact
-	8,  // [8:8] is the sub-list for method output_type
-	8,  // [8:8] is the sub-list for method input_type
-	8,  // [8:8] is the sub-list for extension type_name
-	8,  // [8:8] is the sub-list for extension extendee
-	0,  // [0:8] is the sub-list for field type_name
+	8,  // 3: corvo.internal.v1.Note.moved:type_name -> corvo.internal.v1.MovedJob
+	7,  // 4: corvo.internal.v1.Note.budget:type_name -> corvo.internal.v1.BudgetNews
+	11, // 5: corvo.internal.v1.SharedSettingsCommand.settings:type_name -> corvo.internal.v1.SharedSetting
+	17, // 6: corvo.internal.v1.ScheduleSlotsCommand.slots:type_name -> corvo.internal.v1.ScheduleSlots
+	16, // 7: corvo.internal.v1.ScheduleSlots.past:type_name -> corvo.internal.v1.ScheduleSlot
+	19, // 8: corvo.internal.v1.FinishedJobCommand.others:type_name -> corvo.internal.v1.FinishedJobFact
+	9,  // [9:9] is the sub-list for method output_type
+	9,  // [9:9] is the sub-list for method input_type
+	9,  // [9:9] is the sub-list for extension type_name
+	9,  // [9:9] is the sub-list for extension extendee
+	0,  // [0:9] is the sub-list for field type_name
 }
 
 func init() { file_corvo_internal_v1_log_proto_init() }
@@ -2008,7 +2172,7 @@ func file_corvo_internal_v1_log_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_corvo_internal_v1_log_proto_rawDesc), len(file_corvo_internal_v1_log_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   17,
+			NumMessages:   18,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

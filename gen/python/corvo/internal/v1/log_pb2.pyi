@@ -102,6 +102,10 @@ class NoteKind(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
     NOTE_KIND_PART_ENDED: _ClassVar[NoteKind]
     NOTE_KIND_TAKE_JOB: _ClassVar[NoteKind]
     NOTE_KIND_TAKE_SCHEDULE: _ClassVar[NoteKind]
+    NOTE_KIND_PUT_BUDGET: _ClassVar[NoteKind]
+    NOTE_KIND_DROP_BUDGET: _ClassVar[NoteKind]
+    NOTE_KIND_BUDGET_SPENT: _ClassVar[NoteKind]
+    NOTE_KIND_BUDGET_REACHED: _ClassVar[NoteKind]
 VERB_UNSPECIFIED: Verb
 VERB_ENQUEUE: Verb
 VERB_ENQUEUE_BATCH: Verb
@@ -191,6 +195,10 @@ NOTE_KIND_BATCH_SEALED: NoteKind
 NOTE_KIND_PART_ENDED: NoteKind
 NOTE_KIND_TAKE_JOB: NoteKind
 NOTE_KIND_TAKE_SCHEDULE: NoteKind
+NOTE_KIND_PUT_BUDGET: NoteKind
+NOTE_KIND_DROP_BUDGET: NoteKind
+NOTE_KIND_BUDGET_SPENT: NoteKind
+NOTE_KIND_BUDGET_REACHED: NoteKind
 
 class LogEntry(_message.Message):
     __slots__ = ()
@@ -258,6 +266,7 @@ class Note(_message.Message):
     DELETED_FIELD_NUMBER: _ClassVar[int]
     ASKER_FIELD_NUMBER: _ClassVar[int]
     MOVED_FIELD_NUMBER: _ClassVar[int]
+    BUDGET_FIELD_NUMBER: _ClassVar[int]
     kind: NoteKind
     namespace: str
     seq: int
@@ -270,7 +279,30 @@ class Note(_message.Message):
     deleted: int
     asker: int
     moved: MovedJob
-    def __init__(self, kind: _Optional[_Union[NoteKind, str]] = ..., namespace: _Optional[str] = ..., seq: _Optional[int] = ..., created_ms: _Optional[int] = ..., request: _Optional[bytes] = ..., batch_id: _Optional[str] = ..., succeeded: _Optional[int] = ..., failed: _Optional[int] = ..., cancelled: _Optional[int] = ..., deleted: _Optional[int] = ..., asker: _Optional[int] = ..., moved: _Optional[_Union[MovedJob, _Mapping]] = ...) -> None: ...
+    budget: BudgetNews
+    def __init__(self, kind: _Optional[_Union[NoteKind, str]] = ..., namespace: _Optional[str] = ..., seq: _Optional[int] = ..., created_ms: _Optional[int] = ..., request: _Optional[bytes] = ..., batch_id: _Optional[str] = ..., succeeded: _Optional[int] = ..., failed: _Optional[int] = ..., cancelled: _Optional[int] = ..., deleted: _Optional[int] = ..., asker: _Optional[int] = ..., moved: _Optional[_Union[MovedJob, _Mapping]] = ..., budget: _Optional[_Union[BudgetNews, _Mapping]] = ...) -> None: ...
+
+class BudgetNews(_message.Message):
+    __slots__ = ()
+    NAME_FIELD_NUMBER: _ClassVar[int]
+    ORIGIN_FIELD_NUMBER: _ClassVar[int]
+    DAY_FIELD_NUMBER: _ClassVar[int]
+    SPENT_NANOS_FIELD_NUMBER: _ClassVar[int]
+    DAILY_NANOS_FIELD_NUMBER: _ClassVar[int]
+    PER_JOB_NANOS_FIELD_NUMBER: _ClassVar[int]
+    ON_EXCEED_FIELD_NUMBER: _ClassVar[int]
+    SCOPE_FIELD_NUMBER: _ClassVar[int]
+    QUEUE_FIELD_NUMBER: _ClassVar[int]
+    name: bytes
+    origin: int
+    day: int
+    spent_nanos: float
+    daily_nanos: float
+    per_job_nanos: float
+    on_exceed: int
+    scope: int
+    queue: str
+    def __init__(self, name: _Optional[bytes] = ..., origin: _Optional[int] = ..., day: _Optional[int] = ..., spent_nanos: _Optional[float] = ..., daily_nanos: _Optional[float] = ..., per_job_nanos: _Optional[float] = ..., on_exceed: _Optional[int] = ..., scope: _Optional[int] = ..., queue: _Optional[str] = ...) -> None: ...
 
 class MovedJob(_message.Message):
     __slots__ = ()
