@@ -87,3 +87,10 @@ test("what a restore replaces is kept until the next one, whatever step the proc
     expect(kept().sort(), `killed behind step ${crashAt}`).toEqual(names.map((name) => `${name}: old`));
   }
 });
+
+test("lost+found stays where it is: only root may move it", async () => {
+  stage(true, true);
+  writeFileSync(join(root, "lost+found"), "of the disk");
+  await applyPendingRestore(root, quiet);
+  expect(contents()).toEqual({ ...allNew, "lost+found": "of the disk" });
+});

@@ -309,10 +309,13 @@ export async function applyPendingRestore(
   });
 }
 
-/** Moves everything except the lock and the directories of restores. */
+/** `lost+found`: the data directory is a disk of its own; only root may move it. */
+const staying = new Set([staging, previousData, lockFile, "lost+found"]);
+
+/** Moves everything that belongs to the data. */
 async function moveAll(from: string, to: string, moved: () => void): Promise<void> {
   for (const name of await readdir(from)) {
-    if (name === staging || name === previousData || name === lockFile) continue;
+    if (staying.has(name)) continue;
     await rename(join(from, name), join(to, name));
     moved();
   }
