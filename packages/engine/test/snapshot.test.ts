@@ -5,6 +5,7 @@ import { encodeEnqueueBatchRequest } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { EntryWriter, Verb } from "@corvo/protocol";
 import { expect, test } from "vitest";
 import { Engine, InvariantBroken } from "../src/index.js";
+import { ChunkKind, ObjectType, ObjectWriter, writeChunk } from "../src/snapshot/format.js";
 import { Bench, stream } from "./kit.js";
 
 function filled(jobs: number): Bench {
@@ -84,6 +85,22 @@ test("a queue that begins with a row far behind the last one is refused before m
   for (let list = 0; list < 3; list++) objects.writeInt32LE(0x7f7f7f7f, firstList + 12 * list);
   await expect(Engine.restore(bench.options, stream(chunks))).rejects.toThrow("has invalid rows");
 });
+
+test.each(["queue", "worker"] as const)(
+  "a %s with a huge number is refused before memory is taken for it",
+  async (type) => {
+    const bench = new Bench();
+    const w = new ObjectWriter();
+    w.begin(ObjectType[type]);
+    w.u32(2 ** 32 - 1);
+    w.append(new Uint8Array(1024));
+    w.end();
+    const { chunk } = writeChunk(ChunkKind.objects, w.pos, 0, w.pos);
+    chunk.set(w.copy(), chunk.length - w.pos);
+    const restored = Engine.restore(bench.options, stream([chunksOf(bench.engine)[0], chunk]));
+    await expect(restored).rejects.toThrow(`a ${type} has the number 4294967295`);
+  },
+);
 
 test("a cut that is given up leaves nothing behind; two at a time are not served", () => {
   const bench = filled(2000);

@@ -1,3 +1,4 @@
+import { ensure } from "../invariant.js";
 import type { State } from "../state/state.js";
 import type { ArchiveSegment } from "../tables/archive.js";
 import { listsPerQueue, Queue } from "../tables/queues.js";
@@ -94,7 +95,7 @@ export function readObject(s: State, type: number, bytes: Uint8Array, lists: Num
       readQueue(s, r);
       break;
     case ObjectType.worker: {
-      const number = r.u32();
+      const number = readNumber(r, "worker");
       const worker = new Worker(number, r.u32(), r.raw(), r.u32());
       worker.heardMs = r.f64();
       worker.startedMs = r.f64();
@@ -118,8 +119,18 @@ export function readObject(s: State, type: number, bytes: Uint8Array, lists: Num
   r.done();
 }
 
-function readQueue(s: State, r: ObjectReader): void {
+/** Far more queues or workers than fit into memory. */
+const numberMax = 2 ** 24;
+
+/** The number is a position in an array, and one that is too long ends the process. */
+function readNumber(r: ObjectReader, of: string): number {
   const number = r.u32();
+  ensure(number <= numberMax, `a ${of} has the number ${number}`);
+  return number;
+}
+
+function readQueue(s: State, r: ObjectReader): void {
+  const number = readNumber(r, "queue");
   const serial = r.f64();
   const q = new Queue({
     number,
