@@ -6,7 +6,7 @@ import { Budget, Listener } from "@corvo/transport";
 import { afterAll, expect, test } from "vitest";
 import { Rest } from "../../test/rest.js";
 import type { Cluster } from "./cluster.js";
-import { forwardCall } from "./forward-call.js";
+import { type ForwardedCall, forwardCall, readBody } from "./forward-call.js";
 import { PeerHttp } from "./peer-http.js";
 
 const budget = new Budget(100_000);
@@ -95,4 +95,17 @@ test.each([true, false])("a leader is lost while it executes a call: it may be r
   const { status, json } = await rest.post("a", "x");
   expect([status, json?.code, calls]).toEqual(mayRepeat ? [201, undefined, 2] : [504, "OUTCOME_UNKNOWN", 1]);
   rest.close();
+});
+
+test("the chunks of a body are copied, not kept: each takes far more memory than its bytes, which are counted", async () => {
+  async function* chunks(): AsyncGenerator<Buffer> {
+    const sent: Buffer[] = [];
+    for (const letter of "abcde") {
+      sent.push(Buffer.from(letter));
+      yield sent.at(-1)!;
+    }
+    for (const chunk of sent) chunk.fill(0);
+  }
+  const call = { req: Object.assign(chunks(), { headers: {} }) } as unknown as ForwardedCall;
+  expect(Buffer.from(await readBody(call, () => true)).toString()).toBe("abcde");
 });

@@ -1,6 +1,7 @@
 import { setTimeout as delay } from "node:timers/promises";
 import {
   answerError,
+  BodyBuffer,
   type Budget,
   type NodeRequest,
   type NodeResponse,
@@ -96,23 +97,24 @@ async function askLeaders(
   }
 }
 
-async function readBody({ req, admit }: ForwardedCall, hold: (bytes: number) => boolean): Promise<Buffer> {
-  const parts: Buffer[] = [];
-  let bytes = 0;
-  let isLong = Number(req.headers["content-length"] ?? 0) > shortBodyBytesMax;
+/** `hold`: counts the bytes so far; false if there is no room for them. */
+export async function readBody({ req, admit }: ForwardedCall, hold: (bytes: number) => boolean): Promise<Uint8Array> {
+  const body = new BodyBuffer();
+  const declared = Number(req.headers["content-length"]) || undefined;
+  let isLong = (declared ?? 0) > shortBodyBytesMax;
   if (isLong) await admit();
   for await (const part of req as AsyncIterable<Buffer>) {
-    parts.push(part);
-    bytes += part.length;
+    const bytes = body.length + part.length;
     if (bytes > bodyBytesMax)
       throw new RpcError("resource_exhausted", "", `the request has more than ${bodyBytesMax} bytes`);
     if (!hold(bytes)) throw outOfBudget();
+    body.add(part, declared);
     if (!isLong && bytes > shortBodyBytesMax) {
       isLong = true;
       await admit();
     }
   }
-  return parts.length === 1 ? parts[0] : Buffer.concat(parts);
+  return body.take();
 }
 
 export const leaderUnavailable = (): RpcError =>

@@ -4,7 +4,7 @@ import {
   type HeartbeatJobUpdateSchema,
   HeartbeatRequestSchema,
 } from "@corvo/gen/corvo/v1/worker_pb.js";
-import { scanJsonValue } from "@corvo/protocol";
+import { limits, scanJsonValue } from "@corvo/protocol";
 import { createRestHandler, type Route } from "@corvo/transport";
 import { expect, test } from "vitest";
 import { accesses } from "../../test/all-methods.js";
@@ -84,4 +84,18 @@ test("a call may be repeated when it changes nothing, or has a request ID: its o
     const isAdded = Object.keys(headers).length > 0 || !given.equals(body);
     expect([path, header, text, mayRepeat() ? (isAdded ? "added" : "own") : "none"]).toEqual([path, header, text, id]);
   }
+});
+
+test("a message with more parts than a request may have is not read to its end, and not repeated", () => {
+  const unknownFields = Buffer.alloc(3 * (limits.valuesMax + 1), Uint8Array.of(0xf8, 0x7f, 0));
+  const group = Buffer.concat([Uint8Array.of(0xf3, 0x7f), unknownFields, Uint8Array.of(0xf4, 0x7f)]);
+  for (const method of ["Enqueue", "Heartbeat"])
+    for (const body of [unknownFields, group]) {
+      const request = {
+        verb: "POST",
+        path: rpc(`WorkerService/${method}`),
+        header: { "content-type": "application/proto" },
+      };
+      expect([method, rules.repeatable(request, body).mayRepeat()]).toEqual([method, false]);
+    }
 });

@@ -1,10 +1,11 @@
 import { randomUUID } from "node:crypto";
-import { type DescField, type DescMethod, fromBinary, ScalarType } from "@bufbuild/protobuf";
+import { type DescField, type DescMethod, ScalarType } from "@bufbuild/protobuf";
 import { BinaryReader, BinaryWriter, WireType } from "@bufbuild/protobuf/wire";
 import { MethodOptions_IdempotencyLevel } from "@bufbuild/protobuf/wkt";
 import { HeartbeatRequestSchema, WorkerService } from "@corvo/gen/corvo/v1/worker_pb.js";
-import { nodeRequestIdPrefix } from "@corvo/protocol";
+import { limits, nodeRequestIdPrefix } from "@corvo/protocol";
 import type { IncomingRequest } from "@corvo/transport";
+import { decode } from "../rpc/messages.js";
 
 /** A request to a method, which may go to one leader after the other. */
 export interface Repeatable {
@@ -55,7 +56,7 @@ function mayReportUsage(message: Uint8Array, isJson: boolean): boolean {
     return text.includes('"usage"') || text.includes("\\u"); // names may be written with escapes
   }
   try {
-    return Object.values(fromBinary(HeartbeatRequestSchema, message).jobs).some(({ usage }) => usage !== undefined);
+    return Object.values(decode(HeartbeatRequestSchema, message).jobs).some(({ usage }) => usage !== undefined);
   } catch {
     return true;
   }
@@ -69,8 +70,10 @@ type Identified = Uint8Array | "given" | "unknown";
 function idInMessage(message: Uint8Array, { number }: DescField): Identified {
   try {
     const reader = new BinaryReader(message);
-    while (reader.pos < reader.len) {
+    for (let fields = 1; reader.pos < reader.len; fields++) {
       const [found, wire] = reader.tag();
+      // No other call is served meanwhile, and a group is skipped with all its fields at once.
+      if (fields > limits.valuesMax || wire === WireType.StartGroup) return "unknown";
       if (found === number) return wire === WireType.LengthDelimited && reader.uint32() > 0 ? "given" : "unknown";
       reader.skip(wire, found);
     }
