@@ -1,5 +1,6 @@
 import { createClient } from "@connectrpc/connect";
 import { createConnectTransport } from "@connectrpc/connect-node";
+import { BulkService } from "@corvo/gen/corvo/v1/bulk_pb.js";
 import { JobService } from "@corvo/gen/corvo/v1/job_pb.js";
 import { beforeAll, expect, test } from "vitest";
 import { serve, type TestServer } from "./harness.js";
@@ -33,4 +34,31 @@ test("an expiry after the year 9999 is shown as the end of that year", async () 
   expect((await rest.job(jobId)).expire_at).toBe(end);
   const { jobs } = (await rest.get("admin/backup?format=json")).json;
   expect(jobs).toContainEqual(expect.objectContaining({ id: jobId, expire_at: end }));
+});
+
+test("a filter with the tag __proto__ is refused, not taken without that condition", async () => {
+  const { rest, url } = server;
+  const queue = "tagged";
+  const id = await rest.add(queue, {});
+  const filter = { queue, tags: JSON.parse('{"__proto__": "x"}') };
+  const long = { ...filter, state: ["pending", "x".repeat(70_000)] };
+  for (const [path, body, field] of [
+    ["jobs/search", filter, "tags"],
+    ["jobs/bulk", { action: "delete", filter }, "filter.tags"],
+    ["jobs/bulk", { action: "delete", filter: long }, "filter.tags"],
+  ] as const) {
+    const { status, json } = await rest.post(path, body);
+    expect([status, json.field]).toEqual([400, field]);
+  }
+  const refusal = "filter.tags cannot have the key __proto__";
+  const transport = createConnectTransport({ baseUrl: url, httpVersion: "1.1", useBinaryFormat: true });
+  await expect(createClient(BulkService, transport).bulk({ action: "delete", filter })).rejects.toThrow(refusal);
+  const inJson = await fetch(`${url}/corvo.v1.BulkService/Bulk`, {
+    method: "POST",
+    headers: { "content-type": "application/json" },
+    body: JSON.stringify({ action: "delete", filter }),
+  });
+  expect(await inJson.json()).toMatchObject({ code: "invalid_argument", message: refusal });
+  expect((await rest.job(id)).state).toBe("pending");
+  expect((await rest.post("jobs/search", { queue, tags: { kind: "__proto__" } })).json.jobs).toEqual([]);
 });

@@ -10,6 +10,7 @@ export { outOfBudget } from "./core/envelope.js";
 export { invalidJson, JsonCursor, openBrace, openBracket } from "./core/json-cursor.js";
 export { keepSession } from "./core/native-session.js";
 export { OpenLimit } from "./core/open-limit.js";
+export { droppedKey, droppedKeyError } from "./core/reject-unknown-fields.js";
 export { SharedLimit } from "./core/shared-limit.js";
 export { timeoutMs } from "./core/timeout.js";
 export { inTurns, Turn } from "./core/turn.js";

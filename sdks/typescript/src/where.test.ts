@@ -6,3 +6,7 @@ test.each(["constructor", "toString"])("%s is the name of a tag like any other, 
   expect(() => whereFilter(`tag.${name}:a tag.${name}:b`, 0)).toThrow("two conditions");
   expect(() => whereFilter(`queue:mail ${name}:a`, 0)).toThrow(`"${name}" is not known`);
 });
+
+test("the tag __proto__ is refused: a message would lose that condition", () => {
+  expect(() => whereFilter("state:dead tag.__proto__:a", 0)).toThrow("tag.__proto__ cannot be a condition");
+});

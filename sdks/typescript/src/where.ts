@@ -81,6 +81,8 @@ function addTerm(
     needSign(term, ":");
     const tags = (filter.tags ?? {}) as Record<string, string>;
     const key = name.slice("tag.".length);
+    // protobuf-es drops this key, and the filter would match more than intended.
+    if (key === "__proto__") throw new WhereError(`${name} cannot be a condition`);
     if (Object.hasOwn(tags, key)) throw new WhereError(`two conditions for ${name}`);
     filter.tags = { ...tags, [key]: value };
   } else if (name.startsWith("payload."))

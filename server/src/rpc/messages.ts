@@ -15,6 +15,7 @@ import { JobState } from "@corvo/gen/corvo/v1/job_pb.js";
 import { messageParts, partsRefusal } from "@corvo/protocol";
 import { type RpcError, refused } from "@corvo/transport";
 import { toRpcError } from "./context.js";
+import { checkMapKeys } from "./dropped-key.js";
 
 /** Keeping an unknown field of 2 bytes takes 300: a body of 16 MiB would take all memory. */
 const known = { readUnknownFields: false };
@@ -26,6 +27,7 @@ const known = { readUnknownFields: false };
 export function decode<M extends DescMessage>(schema: M, bytes: Uint8Array): MessageShape<M> {
   const refusal = partsRefusal(schema, bytes);
   if (refusal !== undefined) throw toRpcError(refusal);
+  checkMapKeys(schema, bytes);
   try {
     return fromBinary(schema, bytes, known);
   } catch {
@@ -40,6 +42,7 @@ const partBytesMax = 64 * 1024;
 export function* decodeSteps<M extends DescMessage>(schema: M, bytes: Uint8Array): Generator<void, MessageShape<M>> {
   const message = create(schema);
   for (const part of messageParts(bytes, partBytesMax)) {
+    checkMapKeys(schema, part);
     try {
       mergeFromBinary(schema, message, part, known);
     } catch {
