@@ -62,3 +62,17 @@ test("a filter with the tag __proto__ is refused, not taken without that conditi
   expect((await rest.job(id)).state).toBe("pending");
   expect((await rest.post("jobs/search", { queue, tags: { kind: "__proto__" } })).json.jobs).toEqual([]);
 });
+
+test("a byte order mark at the start of a name stays: the queue is not taken for another one", async () => {
+  const { rest } = server;
+  const names = ["marked", "\ufeffmarked", "\ufeff"];
+  const ids: string[] = [];
+  for (const name of names) ids.push(await rest.add(name, {}));
+  const listed = (await rest.get("queues")).json.map(({ name }: { name: string }) => name);
+  expect(names.map((name) => listed.filter((one: string) => one === name).length)).toEqual([1, 1, 1]);
+  const { jobs } = (await rest.get("admin/backup?format=json")).json;
+  for (const [i, id] of ids.entries()) {
+    expect(jobs).toContainEqual(expect.objectContaining({ id, queue: names[i] }));
+    expect((await rest.job(id)).queue).toBe(names[i]);
+  }
+});

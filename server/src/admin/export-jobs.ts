@@ -82,7 +82,7 @@ export async function* exportJobs(
   }
 }
 
-const text = new TextDecoder();
+const text = new TextDecoder("utf-8", { ignoreBOM: true });
 
 function jobText(job: JobRecord): string {
   const json = (bytes: Uint8Array | undefined): string =>

@@ -1,7 +1,7 @@
 import { eventTypes } from "@corvo/engine";
 
 const budgetExceeded = eventTypes.indexOf("budget_exceeded");
-const decoder = new TextDecoder();
+const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
 
 /**
  * True if a daily limit of the whole server is reached. The limit and the total cost are not visible to single

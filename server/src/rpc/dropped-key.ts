@@ -22,7 +22,7 @@ function fieldWithKey(schema: DescMessage, bytes: Uint8Array): string | undefine
   return undefined;
 }
 
-const decoder = new TextDecoder();
+const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
 
 function isDropped(entry: Uint8Array): boolean {
   return [...partsOf(entry)].some(([number, key]) => number === 1 && decoder.decode(key) === droppedKey);

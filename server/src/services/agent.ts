@@ -13,7 +13,7 @@ import { readsOf } from "../rpc/context.js";
 import { jobNotFound, readFinished } from "../rpc/find-job.js";
 import { timestamp } from "../rpc/messages.js";
 
-const text = new TextDecoder();
+const text = new TextDecoder("utf-8", { ignoreBOM: true });
 
 export const agentService = (group: Group): ServiceImpl<typeof AgentService> => {
   const { engine } = group.replica;

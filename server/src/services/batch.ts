@@ -13,7 +13,7 @@ import { timestamp } from "../rpc/messages.js";
 import { getChildren } from "./children.js";
 import { dependencies } from "./dependencies.js";
 
-const text = new TextDecoder();
+const text = new TextDecoder("utf-8", { ignoreBOM: true });
 
 export const batchService = (group: Group): ServiceImpl<typeof pb.BatchService> => {
   const changes = commands(group, pb.BatchService, { createBatch: Verb.CREATE_BATCH, sealBatch: Verb.SEAL_BATCH });

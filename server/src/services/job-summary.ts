@@ -5,7 +5,7 @@ import type { JobSummarySchema } from "@corvo/gen/corvo/v1/search_pb.js";
 import { errorCause, errorWords, firstLine } from "@corvo/protocol";
 import { timestamp } from "../rpc/messages.js";
 
-const text = new TextDecoder();
+const text = new TextDecoder("utf-8", { ignoreBOM: true });
 const lastErrorMax = 256;
 
 /** A job as searches return it. */

@@ -66,7 +66,7 @@ async function fullJob(group: Group, call: Call, record: JobRecord): Promise<Mes
   return message;
 }
 
-const text = new TextDecoder();
+const text = new TextDecoder("utf-8", { ignoreBOM: true });
 
 function jobMessage(r: JobRecord): MessageInitShape<typeof JobSchema> {
   return {

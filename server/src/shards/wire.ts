@@ -21,7 +21,7 @@ function* fieldsOf(message: Uint8Array): Generator<Field> {
   }
 }
 
-const decoder = new TextDecoder();
+const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
 
 /** The text of a field. Empty: there is none. */
 export function stringField(message: Uint8Array, number: number): string {

@@ -6,7 +6,7 @@ import { configOf } from "../worker/acknowledge.js";
 
 const facts = new JobFacts();
 const nothing = new Uint8Array(0);
-const decoder = new TextDecoder();
+const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
 
 /**
  * Starts an iteration of an agent job: its timeout is measured in serving time like leases, so that an outage does not

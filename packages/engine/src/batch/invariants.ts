@@ -9,7 +9,7 @@ import { FamilyNumber } from "./children.js";
 import { EdgeNumber, HeadNumber } from "./dependencies.js";
 
 const request = new EnqueueRequestReader();
-const decoder = new TextDecoder();
+const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
 
 /**
  * Counts the members of batches and parents and the edges of dependencies again, and compares them. Throws

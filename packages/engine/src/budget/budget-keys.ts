@@ -13,7 +13,7 @@ export const Scope = { queue: 1, tag: 2, global: 3 } as const;
 const ofNamespace = 16;
 
 const encoder = new TextEncoder();
-const decoder = new TextDecoder();
+const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
 const none = new Uint8Array(0);
 const defaultBytes = encoder.encode(defaultNamespace);
 const colon = 0x3a;

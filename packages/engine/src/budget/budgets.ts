@@ -38,7 +38,7 @@ const nothing = new Uint8Array(0);
 const globalTarget = new TextEncoder().encode("*");
 
 const encoder = new TextEncoder();
-const decoder = new TextDecoder();
+const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
 const request = new EnqueueRequestReader();
 const facts = new JobFacts();
 

@@ -30,7 +30,7 @@ export const UsageNumber = {
 const key = new Uint8Array(9 + 3 * (2 + 255) + limits.namespaceBytesMax + 2);
 const view = new DataView(key.buffer);
 const nothing = new Uint8Array(0);
-const decoder = new TextDecoder();
+const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
 
 function keyOf(grain: number, startMs: number): number {
   key[0] = grain;

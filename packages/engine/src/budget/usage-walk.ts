@@ -17,7 +17,7 @@ export interface UsageTotals {
   count: number;
 }
 
-const decoder = new TextDecoder();
+const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
 /** Queue, model and provider follow each other in a key, each with its length first. */
 const places = { queue: 0, namespace: 0, model: 1, provider: 2 } as const;
 

@@ -17,7 +17,7 @@ export interface DocumentRecord {
   expiresMs: number;
 }
 
-const decoder = new TextDecoder();
+const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
 const encoder = new TextEncoder();
 
 /** The document of the tenant with this name. */

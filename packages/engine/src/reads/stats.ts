@@ -8,7 +8,7 @@ import { EntityKind, noNamespace } from "../tables/entities.js";
 import { List, priorities } from "../tables/queues.js";
 
 const text = new ErrorGroupTextReader();
-const decoder = new TextDecoder();
+const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
 
 /** Similar errors of one queue. */
 export interface ErrorGroupRecord {

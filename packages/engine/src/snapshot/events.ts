@@ -3,7 +3,7 @@ import { type EventExtra, type EventQueue, type EventsCopy, EventType, type Even
 import { type ObjectReader, ObjectType, type ObjectWriter } from "./format.js";
 
 const encoder = new TextEncoder();
-const decoder = new TextDecoder();
+const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
 const nothing = new Uint8Array(0);
 
 /** Number of events in one object of the snapshot, which is written in under a millisecond. */

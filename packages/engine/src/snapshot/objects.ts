@@ -8,7 +8,7 @@ import { readEvents } from "./events.js";
 import { ObjectReader, ObjectType, type ObjectWriter } from "./format.js";
 
 const encoder = new TextEncoder();
-const decoder = new TextDecoder();
+const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
 
 /** Lists of numbers outside the tables. */
 export const NumberList = { freeQueues: 1, freeWorkers: 2, garbage: 3, dyingQueues: 4, dyingAfter: 5 } as const;

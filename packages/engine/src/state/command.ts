@@ -69,7 +69,7 @@ export class Command {
  */
 export const staleLookup: Refusal = refuse("WRONG_STATE", "the job changed while its archived record was read");
 
-const decoder = new TextDecoder();
+const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
 
 /** Text of a range, for messages. */
 export function textOf(buf: Uint8Array, start = 0, end = buf.length): string {

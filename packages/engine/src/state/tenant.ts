@@ -104,7 +104,7 @@ export function namespacesRestored({ entities, namespaceNames }: State): void {
     namespaceNames[entities.int4(row, 0)] = decoder.decode(entities.keyOf(row));
 }
 
-const decoder = new TextDecoder();
+const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
 const defaultBytes = new TextEncoder().encode("default");
 
 function isDefault(buf: Uint8Array, start: number, end: number): boolean {

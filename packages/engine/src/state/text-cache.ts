@@ -1,7 +1,7 @@
 import { sameBytes } from "../tables/hash-index.js";
 
 const namesMax = 64;
-const decoder = new TextDecoder();
+const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
 
 /** Caches the last few decoded texts, because the same ones occur again and again. */
 export class TextCache {

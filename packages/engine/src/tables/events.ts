@@ -84,7 +84,7 @@ export type EventLog = Pick<
 };
 
 const nothing = new Uint8Array(0);
-const decoder = new TextDecoder();
+const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
 /** Size of an event in the ring, without additional fields. */
 const eventBytes = 1 + 4 * 8 + 4 + 4 * 8;
 const extraBytes = 96;

@@ -32,7 +32,7 @@ export function listOf(state: number, priority: number, waits: number): number {
   }
 }
 
-const decoder = new TextDecoder();
+const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
 
 /**
  * A queue with its settings, lists and counters. There are few queues (`limits.queuesMax`), so each one is an object.

@@ -61,7 +61,7 @@ export interface WebhookDeliveryRecord {
 
 const hook = new WebhookTextReader();
 const text = new WebhookDeliveryTextReader();
-const decoder = new TextDecoder();
+const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
 
 /** The webhooks that a tenant may see, oldest first. */
 export function webhookRecords(s: State, tenant: Tenant): WebhookRecord[] {
