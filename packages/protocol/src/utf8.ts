@@ -12,7 +12,12 @@ export function isUtf8Range(buf: Uint8Array, start: number, end: number): boolea
 
 const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
 
-/** Decodes a range as text. Invalid bytes become U+FFFD. */
+/** Invalid bytes become U+FFFD. Unlike with a plain `TextDecoder`, a leading U+FEFF stays: it may be part of a name. */
+export function decodeUtf8(bytes: Uint8Array | undefined): string {
+  return decoder.decode(bytes);
+}
+
+/** The same for a range. */
 export function textOf(buf: Uint8Array, start: number, end: number): string {
   return start === end ? "" : decoder.decode(buf.subarray(start, end));
 }

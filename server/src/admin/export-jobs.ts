@@ -1,6 +1,6 @@
 import type { JobRecord, QueueRecord } from "@corvo/engine";
 import { jobStateNames } from "@corvo/engine";
-import { formatJobId } from "@corvo/protocol";
+import { decodeUtf8, formatJobId } from "@corvo/protocol";
 import type { Call } from "@corvo/transport";
 import { defaultNamespace, Principal } from "../auth/principal.js";
 import { forbidden } from "../auth/refusals.js";
@@ -82,11 +82,9 @@ export async function* exportJobs(
   }
 }
 
-const text = new TextDecoder("utf-8", { ignoreBOM: true });
-
 function jobText(job: JobRecord): string {
   const json = (bytes: Uint8Array | undefined): string =>
-    bytes === undefined || bytes.length === 0 ? "null" : text.decode(bytes);
+    bytes === undefined || bytes.length === 0 ? "null" : decodeUtf8(bytes);
   const facts = {
     id: job.id === "" ? formatJobId(job.createdMs, job.seq) : job.id,
     queue: job.queue,

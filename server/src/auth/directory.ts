@@ -3,6 +3,7 @@ import { fromBinary } from "@bufbuild/protobuf";
 import { EntityKind, KeyNumber, NamespaceNumber, RoleNumber, Settings } from "@corvo/engine";
 import { type ApiKeyCommand, ApiKeyCommandSchema } from "@corvo/gen/corvo/internal/v1/auth_pb.js";
 import { type SetRoleRequest, SetRoleRequestSchema } from "@corvo/gen/corvo/v1/auth_pb.js";
+import { decodeUtf8 } from "@corvo/protocol";
 import { type RpcError, refused } from "@corvo/transport";
 import type { EngineAccess } from "../shards/interfaces.js";
 import { defaultNamespace, Identity } from "./principal.js";
@@ -283,10 +284,8 @@ export class Directory {
   }
 }
 
-const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
-
 function textOf(bytes: Uint8Array): string {
-  return decoder.decode(bytes);
+  return decodeUtf8(bytes);
 }
 
 function digest(text: string): Buffer {

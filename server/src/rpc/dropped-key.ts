@@ -1,5 +1,6 @@
 import { type DescMessage, ScalarType } from "@bufbuild/protobuf";
 import { BinaryReader, WireType } from "@bufbuild/protobuf/wire";
+import { decodeUtf8 } from "@corvo/protocol";
 import { droppedKey, droppedKeyError } from "@corvo/transport";
 
 /** Throws if decoding would lose an entry of a map of scalars, like a tag of a filter. */
@@ -22,10 +23,8 @@ function fieldWithKey(schema: DescMessage, bytes: Uint8Array): string | undefine
   return undefined;
 }
 
-const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
-
 function isDropped(entry: Uint8Array): boolean {
-  return [...partsOf(entry)].some(([number, key]) => number === 1 && decoder.decode(key) === droppedKey);
+  return [...partsOf(entry)].some(([number, key]) => number === 1 && decodeUtf8(key) === droppedKey);
 }
 
 /** The fields with a length, up to the first malformed one. */

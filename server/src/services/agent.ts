@@ -2,7 +2,7 @@ import type { MessageInitShape } from "@bufbuild/protobuf";
 import type { ServiceImpl } from "@connectrpc/connect";
 import type { IterationInfo } from "@corvo/engine";
 import { AgentService, type IterationSchema } from "@corvo/gen/corvo/v1/agent_pb.js";
-import { parseJobId, Verb } from "@corvo/protocol";
+import { decodeUtf8, parseJobId, Verb } from "@corvo/protocol";
 import type { Call } from "@corvo/transport";
 import { principalOf } from "../auth/principal.js";
 import { forbidden } from "../auth/refusals.js";
@@ -12,8 +12,6 @@ import { commands } from "../rpc/commands.js";
 import { readsOf } from "../rpc/context.js";
 import { jobNotFound, readFinished } from "../rpc/find-job.js";
 import { timestamp } from "../rpc/messages.js";
-
-const text = new TextDecoder("utf-8", { ignoreBOM: true });
 
 export const agentService = (group: Group): ServiceImpl<typeof AgentService> => {
   const { engine } = group.replica;
@@ -53,9 +51,9 @@ function iterationMessage(jobId: string, one: IterationInfo): MessageInitShape<t
     jobId,
     iteration: one.iteration,
     status: one.status,
-    checkpointJson: text.decode(one.checkpoint),
+    checkpointJson: decodeUtf8(one.checkpoint),
     holdReason: one.holdReason,
-    resultJson: text.decode(one.result),
+    resultJson: decodeUtf8(one.result),
     inputTokens: BigInt(one.inputTokens),
     outputTokens: BigInt(one.outputTokens),
     cacheCreationTokens: BigInt(one.cacheCreationTokens),

@@ -2,7 +2,7 @@ import type { MessageInitShape } from "@bufbuild/protobuf";
 import type { ServiceImpl } from "@connectrpc/connect";
 import type { BatchRecord, ChainRecord, ChainStepRecord } from "@corvo/engine";
 import * as pb from "@corvo/gen/corvo/v1/batch_pb.js";
-import { limits, Verb } from "@corvo/protocol";
+import { decodeUtf8, limits, Verb } from "@corvo/protocol";
 import { type Call, refused } from "@corvo/transport";
 import type { Group } from "../group.js";
 import { callOf } from "../rpc/call-context.js";
@@ -12,8 +12,6 @@ import { findJob, jobNotFound } from "../rpc/find-job.js";
 import { timestamp } from "../rpc/messages.js";
 import { getChildren } from "./children.js";
 import { dependencies } from "./dependencies.js";
-
-const text = new TextDecoder("utf-8", { ignoreBOM: true });
 
 export const batchService = (group: Group): ServiceImpl<typeof pb.BatchService> => {
   const changes = commands(group, pb.BatchService, { createBatch: Verb.CREATE_BATCH, sealBatch: Verb.SEAL_BATCH });
@@ -69,7 +67,7 @@ function batchMessage(b: BatchRecord): MessageInitShape<typeof pb.BatchSchema> {
     cancelled: BigInt(b.cancelled),
     deleted: BigInt(b.deleted),
     callbackQueue: b.callbackQueue,
-    callbackPayloadJson: text.decode(b.callbackPayload),
+    callbackPayloadJson: decodeUtf8(b.callbackPayload),
     callbackJobId: b.callbackJobId,
     createdAt: timestamp(b.createdMs),
     completedAt: timestamp(b.completedMs),

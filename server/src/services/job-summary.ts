@@ -2,10 +2,9 @@ import type { MessageInitShape } from "@bufbuild/protobuf";
 import type { JobRecord } from "@corvo/engine";
 import { JobState } from "@corvo/gen/corvo/v1/job_pb.js";
 import type { JobSummarySchema } from "@corvo/gen/corvo/v1/search_pb.js";
-import { errorCause, errorWords, firstLine } from "@corvo/protocol";
+import { decodeUtf8, errorCause, errorWords, firstLine } from "@corvo/protocol";
 import { timestamp } from "../rpc/messages.js";
 
-const text = new TextDecoder("utf-8", { ignoreBOM: true });
 const lastErrorMax = 256;
 
 /** A job as searches return it. */
@@ -15,14 +14,14 @@ export function jobSummary(r: JobRecord): MessageInitShape<typeof JobSummarySche
     id: r.id,
     queue: r.queue,
     state: r.state,
-    payloadJson: text.decode(r.payload),
+    payloadJson: decodeUtf8(r.payload),
     priority: r.priority,
     attempt: r.attempt,
     maxRetries: r.maxRetries,
     uniqueKey: r.uniqueKey,
     batchId: r.batchId,
     workerId: r.workerId,
-    tagsJson: text.decode(r.tags),
+    tagsJson: decodeUtf8(r.tags),
     parentId: r.parentId,
     chainId: r.chainId,
     chainStep: r.chainStep,

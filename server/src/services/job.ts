@@ -2,7 +2,7 @@ import type { MessageInitShape } from "@bufbuild/protobuf";
 import type { ServiceImpl } from "@connectrpc/connect";
 import type { JobRecord } from "@corvo/engine";
 import { type JobSchema, JobService } from "@corvo/gen/corvo/v1/job_pb.js";
-import { limits, Verb } from "@corvo/protocol";
+import { decodeUtf8, limits, Verb } from "@corvo/protocol";
 import { type Call, refused } from "@corvo/transport";
 import type { Group } from "../group.js";
 import { callOf } from "../rpc/call-context.js";
@@ -66,14 +66,12 @@ async function fullJob(group: Group, call: Call, record: JobRecord): Promise<Mes
   return message;
 }
 
-const text = new TextDecoder("utf-8", { ignoreBOM: true });
-
 function jobMessage(r: JobRecord): MessageInitShape<typeof JobSchema> {
   return {
     id: r.id,
     queue: r.queue,
     state: r.state,
-    payloadJson: text.decode(r.payload),
+    payloadJson: decodeUtf8(r.payload),
     priority: r.priority,
     attempt: r.attempt,
     maxRetries: r.maxRetries,
@@ -84,10 +82,10 @@ function jobMessage(r: JobRecord): MessageInitShape<typeof JobSchema> {
     callbackUrl: r.callbackUrl,
     workerId: r.workerId,
     hostname: r.hostname,
-    tagsJson: text.decode(r.tags),
-    progressJson: text.decode(r.progress),
-    checkpointJson: text.decode(r.checkpoint),
-    resultJson: text.decode(r.result),
+    tagsJson: decodeUtf8(r.tags),
+    progressJson: decodeUtf8(r.progress),
+    checkpointJson: decodeUtf8(r.checkpoint),
+    resultJson: decodeUtf8(r.result),
     leaseExpiresAt: timestamp(r.leaseExpiresMs),
     scheduledAt: timestamp(r.scheduledMs),
     expireAt: timestamp(r.expireMs),
@@ -95,7 +93,7 @@ function jobMessage(r: JobRecord): MessageInitShape<typeof JobSchema> {
     batchId: r.batchId,
     chainId: r.chainId,
     chainStep: r.chainStep,
-    chainConfigJson: text.decode(r.chainConfig),
+    chainConfigJson: decodeUtf8(r.chainConfig),
     createdAt: timestamp(r.createdMs),
     startedAt: timestamp(r.startedMs),
     completedAt: timestamp(r.completedMs),

@@ -1,4 +1,5 @@
 import { BinaryReader, BinaryWriter, WireType } from "@bufbuild/protobuf/wire";
+import { decodeUtf8 } from "@corvo/protocol";
 
 /** A field of a message with content: text, bytes or another message. */
 interface Field {
@@ -21,11 +22,9 @@ function* fieldsOf(message: Uint8Array): Generator<Field> {
   }
 }
 
-const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
-
 /** The text of a field. Empty: there is none. */
 export function stringField(message: Uint8Array, number: number): string {
-  return decoder.decode(messageField(message, number));
+  return decodeUtf8(messageField(message, number));
 }
 
 /** The content of a field. The last one counts. */

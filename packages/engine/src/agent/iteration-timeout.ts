@@ -1,4 +1,4 @@
-import { durationMs } from "@corvo/protocol";
+import { decodeUtf8, durationMs } from "@corvo/protocol";
 import { changeDocument, edit } from "../state/document.js";
 import { factsOf, JobFacts } from "../state/job-facts.js";
 import type { State } from "../state/state.js";
@@ -6,7 +6,6 @@ import { configOf } from "../worker/acknowledge.js";
 
 const facts = new JobFacts();
 const nothing = new Uint8Array(0);
-const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
 
 /**
  * Starts an iteration of an agent job: its timeout is measured in serving time like leases, so that an outage does not
@@ -39,5 +38,5 @@ export function iterationTimedOut(s: State, row: number): string | undefined {
   const { iterationEndsMs } = factsOf(s, row, facts);
   if (iterationEndsMs === 0 || s.jobs.dueMs(row) < iterationEndsMs) return undefined;
   const config = configOf(s, row)!;
-  return `iteration_timeout exceeded (${decoder.decode(config.buf.subarray(config.iterationTimeoutStart, config.iterationTimeoutEnd))})`;
+  return `iteration_timeout exceeded (${decodeUtf8(config.buf.subarray(config.iterationTimeoutStart, config.iterationTimeoutEnd))})`;
 }

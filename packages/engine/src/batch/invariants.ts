@@ -1,4 +1,5 @@
 import { EnqueueRequestReader } from "@corvo/gen/corvo/v1/worker_fast.js";
+import { decodeUtf8 } from "@corvo/protocol";
 import { ensure } from "../invariant.js";
 import { tenantOfJob } from "../state/resolve.js";
 import type { State } from "../state/state.js";
@@ -9,7 +10,6 @@ import { FamilyNumber } from "./children.js";
 import { EdgeNumber, HeadNumber } from "./dependencies.js";
 
 const request = new EnqueueRequestReader();
-const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
 
 /**
  * Counts the members of batches and parents and the edges of dependencies again, and compares them. Throws
@@ -37,16 +37,16 @@ export function checkRelations(s: State): void {
     const address = jobs.request(row);
     const start = s.arena.start(address);
     const r = request.read(s.arena.memory(address), start, start + s.arena.length(address));
-    const parent = `${tenantOfJob(s, row).namespace}/${decoder.decode(r.buf.subarray(r.parentIdStart, r.parentIdEnd))}`;
+    const parent = `${tenantOfJob(s, row).namespace}/${decodeUtf8(r.buf.subarray(r.parentIdStart, r.parentIdEnd))}`;
     children.set(parent, (children.get(parent) ?? 0) + 1);
   }
   ensure(waits.size === 0, "a dependency of a job that does not exist");
   for (let e = entities.first(EntityKind.batch); e !== -1; e = entities.following(e)) {
     const live = members.get(entities.serial(e)) ?? 0;
-    checkSum(s, e, BatchNumber.deleted, `batch ${decoder.decode(entities.keyOf(e))}`);
+    checkSum(s, e, BatchNumber.deleted, `batch ${decodeUtf8(entities.keyOf(e))}`);
     ensure(
       entities.num(e, BatchNumber.pending) === live,
-      `batch ${decoder.decode(entities.keyOf(e))} has ${live} members, not ${entities.num(e, 1)}`,
+      `batch ${decodeUtf8(entities.keyOf(e))} has ${live} members, not ${entities.num(e, 1)}`,
     );
   }
   const open = openBatches(s);
@@ -57,7 +57,7 @@ export function checkRelations(s: State): void {
     );
   }
   for (let e = entities.first(EntityKind.child); e !== -1; e = entities.following(e)) {
-    const parent = `${entities.namespace(e)}/${decoder.decode(entities.keyOf(e))}`;
+    const parent = `${entities.namespace(e)}/${decodeUtf8(entities.keyOf(e))}`;
     checkSum(s, e, FamilyNumber.deleted, `family of ${parent}`);
     ensure(entities.num(e, FamilyNumber.pending) === (children.get(parent) ?? 0), `children of ${parent}: wrong count`);
   }

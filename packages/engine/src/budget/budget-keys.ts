@@ -1,3 +1,4 @@
+import { decodeUtf8 } from "@corvo/protocol";
 import { addToCount, countOf } from "../state/counts.js";
 import { defaultNamespace, isOther } from "../state/namespace-quotas.js";
 import type { State } from "../state/state.js";
@@ -13,7 +14,6 @@ export const Scope = { queue: 1, tag: 2, global: 3 } as const;
 const ofNamespace = 16;
 
 const encoder = new TextEncoder();
-const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
 const none = new Uint8Array(0);
 const defaultBytes = encoder.encode(defaultNamespace);
 const colon = 0x3a;
@@ -50,7 +50,7 @@ export function namespaceOf(queue: Uint8Array): Uint8Array {
 /** Empty: the whole server. */
 export function namespaceOfBudget(s: State, budget: number): string {
   const key = s.entities.keyOf(budget);
-  return key[0] < ofNamespace ? "" : decoder.decode(key.subarray(1, key.indexOf(0)));
+  return key[0] < ofNamespace ? "" : decodeUtf8(key.subarray(1, key.indexOf(0)));
 }
 
 export function targetBytesOf(s: State, budget: number): Uint8Array {
@@ -59,7 +59,7 @@ export function targetBytesOf(s: State, budget: number): Uint8Array {
 }
 
 export function targetOf(s: State, budget: number): string {
-  return decoder.decode(targetBytesOf(s, budget));
+  return decodeUtf8(targetBytesOf(s, budget));
 }
 
 /**

@@ -1,5 +1,5 @@
 import { EnqueueRequestReader } from "@corvo/gen/corvo/v1/worker_fast.js";
-import { type Refusal, refuse } from "@corvo/protocol";
+import { decodeUtf8, type Refusal, refuse } from "@corvo/protocol";
 import { budgetJobsMax } from "../limits.js";
 import { addToCount, countOf } from "../state/counts.js";
 import { changeDocument, edit } from "../state/document.js";
@@ -38,7 +38,6 @@ const nothing = new Uint8Array(0);
 const globalTarget = new TextEncoder().encode("*");
 
 const encoder = new TextEncoder();
-const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
 const request = new EnqueueRequestReader();
 const facts = new JobFacts();
 
@@ -76,7 +75,7 @@ export function tagsOf(s: State, row: number): [key: string, value: string][] {
   const start = s.arena.start(address);
   const r = request.read(memory, start, start + s.arena.length(address));
   if (r.tagsJsonEnd === r.tagsJsonStart) return [];
-  const tags = parsed(decoder.decode(memory.subarray(r.tagsJsonStart, r.tagsJsonEnd)));
+  const tags = parsed(decodeUtf8(memory.subarray(r.tagsJsonStart, r.tagsJsonEnd)));
   if (typeof tags !== "object" || tags === null || Array.isArray(tags)) return [];
   return Object.entries(tags).filter((tag): tag is [string, string] => typeof tag[1] === "string");
 }
@@ -148,7 +147,7 @@ function spentTag(s: State, row: number): string | undefined {
 /** Why a fetch from this queue is refused, or undefined. */
 export function fetchRefusal(s: State, queue: Uint8Array, nowMs = s.logTimeMs): Refusal | undefined {
   if (queueVerdict(s, queue, nowMs) !== OnExceed.reject) return undefined;
-  const own = decoder.decode(queue).replace(/^[a-z0-9-]+::/, "");
+  const own = decodeUtf8(queue).replace(/^[a-z0-9-]+::/, "");
   return refuse("BUDGET_EXCEEDED", `budget exceeded for queue "${own}"`);
 }
 

@@ -1,4 +1,4 @@
-import { limits } from "@corvo/protocol";
+import { decodeUtf8, limits } from "@corvo/protocol";
 import { usageRowsMax } from "../limits.js";
 import type { State } from "../state/state.js";
 import { EntityKind, noNamespace } from "../tables/entities.js";
@@ -30,7 +30,6 @@ export const UsageNumber = {
 const key = new Uint8Array(9 + 3 * (2 + 255) + limits.namespaceBytesMax + 2);
 const view = new DataView(key.buffer);
 const nothing = new Uint8Array(0);
-const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
 
 function keyOf(grain: number, startMs: number): number {
   key[0] = grain;
@@ -138,7 +137,7 @@ export function spentToday(s: State, queue: Uint8Array | undefined, ofQueue?: (q
     if (startMs < fromMs) break;
     if (startMs >= fromMs + dayMs) continue; // recorded before the clock was set back
     if (queue !== undefined && !sameName(bytes, queue)) continue;
-    if (ofQueue === undefined || ofQueue(decoder.decode(bytes.subarray(11, nameEnd(bytes, 9)))))
+    if (ofQueue === undefined || ofQueue(decodeUtf8(bytes.subarray(11, nameEnd(bytes, 9)))))
       sum += e.num(row, UsageNumber.cost);
   }
   return sum;
@@ -189,7 +188,7 @@ export function usageSince(s: State, fromMs: number): UsageRecord[] {
     const text = (): string => {
       const from = at + 2;
       at = nameEnd(bytes, at);
-      return decoder.decode(bytes.subarray(from, at));
+      return decodeUtf8(bytes.subarray(from, at));
     };
     const [queue, model, provider] = [text(), text(), text()];
     records.push({

@@ -1,3 +1,4 @@
+import { decodeUtf8 } from "@corvo/protocol";
 import type { State } from "../state/state.js";
 import { EntityKind } from "../tables/entities.js";
 import { Grain, grainMs, nameEnd, UsageNumber } from "./ledger.js";
@@ -17,7 +18,6 @@ export interface UsageTotals {
   count: number;
 }
 
-const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
 /** Queue, model and provider follow each other in a key, each with its length first. */
 const places = { queue: 0, namespace: 0, model: 1, provider: 2 } as const;
 
@@ -84,7 +84,7 @@ export class UsageWalk {
   private nameOf(key: Uint8Array, names: number, by: keyof typeof places): string {
     let at = names;
     for (let left: number = places[by]; left > 0; left--) at = nameEnd(key, at);
-    const name = decoder.decode(key.subarray(at + 2, nameEnd(key, at)));
+    const name = decodeUtf8(key.subarray(at + 2, nameEnd(key, at)));
     if (by !== "namespace") return name;
     const end = name.indexOf("::");
     return end > 0 ? name.slice(0, end) : "default";

@@ -1,3 +1,4 @@
+import { decodeUtf8 } from "@corvo/protocol";
 import type { State } from "../state/state.js";
 import type { Tenant } from "../state/tenant.js";
 import { EntityKind } from "../tables/entities.js";
@@ -17,7 +18,6 @@ export interface DocumentRecord {
   expiresMs: number;
 }
 
-const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
 const encoder = new TextEncoder();
 
 /** The document of the tenant with this name. */
@@ -39,8 +39,8 @@ export function allDocuments(s: State, prefix: string): DocumentRecord[] {
 
 function documentRecord({ entities: e }: State, row: number): DocumentRecord {
   return {
-    name: decoder.decode(e.keyOf(row)),
-    text: decoder.decode(e.textOf(row)),
+    name: decodeUtf8(e.keyOf(row)),
+    text: decodeUtf8(e.textOf(row)),
     namespace: e.namespace(row),
     revision: e.num(row, DocumentNumber.revision),
     createdMs: e.num(row, DocumentNumber.createdMs),

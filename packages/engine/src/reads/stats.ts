@@ -1,5 +1,5 @@
 import { ErrorGroupTextReader } from "@corvo/gen/corvo/internal/v1/stats_fast.js";
-import { formatJobId } from "@corvo/protocol";
+import { decodeUtf8, formatJobId } from "@corvo/protocol";
 import { errorGroupStates } from "../errors/set-error-group.js";
 import { textOf } from "../state/command.js";
 import type { State } from "../state/state.js";
@@ -8,7 +8,6 @@ import { EntityKind, noNamespace } from "../tables/entities.js";
 import { List, priorities } from "../tables/queues.js";
 
 const text = new ErrorGroupTextReader();
-const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
 
 /** Similar errors of one queue. */
 export interface ErrorGroupRecord {
@@ -58,7 +57,7 @@ function groupRecord(s: State, row: number): ErrorGroupRecord {
   const bytes = entities.textOf(row);
   const t = text.read(bytes, 0, bytes.length);
   return {
-    id: decoder.decode(entities.keyOf(row)),
+    id: decodeUtf8(entities.keyOf(row)),
     queue: textOf(bytes, t.queueStart, t.queueEnd),
     words: textOf(bytes, t.wordsStart, t.wordsEnd),
     sample: textOf(bytes, t.sampleStart, t.sampleEnd),

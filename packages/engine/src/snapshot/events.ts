@@ -1,9 +1,9 @@
+import { decodeUtf8 } from "@corvo/protocol";
 import type { State } from "../state/state.js";
 import { type EventExtra, type EventQueue, type EventsCopy, EventType, type EventWorker } from "../tables/events.js";
 import { type ObjectReader, ObjectType, type ObjectWriter } from "./format.js";
 
 const encoder = new TextEncoder();
-const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
 const nothing = new Uint8Array(0);
 
 /** Number of events in one object of the snapshot, which is written in under a millisecond. */
@@ -66,13 +66,13 @@ export function readEvents(s: State, r: ObjectReader): void {
   const count = r.u32();
   const queues: EventQueue[] = [];
   for (let left = r.u32(); left > 0; left--) {
-    const name = decoder.decode(r.raw());
+    const name = decodeUtf8(r.raw());
     queues.push(s.queues.byName.get(name) ?? { name });
   }
   const workers: EventWorker[] = [];
   for (let left = r.u32(); left > 0; left--) workers.push({ name: r.raw(), idBytes: r.u32() });
   const actors: string[] = [];
-  for (let left = r.u32(); left > 0; left--) actors.push(decoder.decode(r.raw()));
+  for (let left = r.u32(); left > 0; left--) actors.push(decodeUtf8(r.raw()));
   for (let i = 0; i < count; i++) {
     const type = r.u32();
     const jobSeq = r.f64();

@@ -1,3 +1,4 @@
+import { decodeUtf8 } from "@corvo/protocol";
 import { ensure } from "../invariant.js";
 import type { State } from "../state/state.js";
 import type { ArchiveSegment } from "../tables/archive.js";
@@ -8,7 +9,6 @@ import { readEvents } from "./events.js";
 import { ObjectReader, ObjectType, type ObjectWriter } from "./format.js";
 
 const encoder = new TextEncoder();
-const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
 
 /** Lists of numbers outside the tables. */
 export const NumberList = { freeQueues: 1, freeWorkers: 2, garbage: 3, dyingQueues: 4, dyingAfter: 5 } as const;
@@ -101,7 +101,7 @@ export function readObject(s: State, type: number, bytes: Uint8Array, lists: Num
       worker.startedMs = r.f64();
       worker.fetchedFence = r.f64();
       worker.version = r.raw();
-      for (let left = r.u32(); left > 0; left--) worker.queues.push(decoder.decode(r.raw()));
+      for (let left = r.u32(); left > 0; left--) worker.queues.push(decodeUtf8(r.raw()));
       s.workers.put(worker);
       break;
     }

@@ -1,6 +1,6 @@
 import { putText, putUint32, putVarint, type Writer } from "@corvo/gen/corvo/fast/runtime.js";
 import { FinishedJobCommandReader, FinishedJobFactReader } from "@corvo/gen/corvo/internal/v1/log_fast.js";
-import { commandFlags, jobIdBytes, putJobId, type Refusal, refuse, type Verb } from "@corvo/protocol";
+import { commandFlags, decodeUtf8, jobIdBytes, putJobId, type Refusal, refuse, type Verb } from "@corvo/protocol";
 
 const wrapped = new FinishedJobCommandReader();
 const fact = new FinishedJobFactReader();
@@ -69,11 +69,9 @@ export class Command {
  */
 export const staleLookup: Refusal = refuse("WRONG_STATE", "the job changed while its archived record was read");
 
-const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
-
 /** Text of a range, for messages. */
 export function textOf(buf: Uint8Array, start = 0, end = buf.length): string {
-  return start === end ? "" : decoder.decode(buf.subarray(start, end));
+  return start === end ? "" : decodeUtf8(buf.subarray(start, end));
 }
 
 /** Writes a field with a job ID. */

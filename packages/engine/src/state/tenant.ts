@@ -1,4 +1,4 @@
-import { commandFlags, readQueueScope } from "@corvo/protocol";
+import { commandFlags, decodeUtf8, readQueueScope } from "@corvo/protocol";
 import { EntityKind, noNamespace } from "../tables/entities.js";
 import { wholeServer } from "../tables/entity-counts.js";
 import type { State } from "./state.js";
@@ -94,17 +94,16 @@ export function numberedNamespace(s: State, buf: Uint8Array, start: number, end:
   if (number > namespacesMax || end - start > namespaceBytesMax) return unknownNamespace;
   const row = entities.add(EntityKind.namespaceNumber, noNamespace, buf, start, end, nothing, 0, 0);
   entities.setInt4(row, 0, number);
-  s.namespaceNames[number] = decoder.decode(buf.subarray(start, end));
+  s.namespaceNames[number] = decodeUtf8(buf.subarray(start, end));
   return number;
 }
 
 /** After a restore: what follows from the entities. */
 export function namespacesRestored({ entities, namespaceNames }: State): void {
   for (let row = entities.first(EntityKind.namespaceNumber); row !== -1; row = entities.following(row))
-    namespaceNames[entities.int4(row, 0)] = decoder.decode(entities.keyOf(row));
+    namespaceNames[entities.int4(row, 0)] = decodeUtf8(entities.keyOf(row));
 }
 
-const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
 const defaultBytes = new TextEncoder().encode("default");
 
 function isDefault(buf: Uint8Array, start: number, end: number): boolean {

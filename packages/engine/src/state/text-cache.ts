@@ -1,7 +1,7 @@
+import { decodeUtf8 } from "@corvo/protocol";
 import { sameBytes } from "../tables/hash-index.js";
 
 const namesMax = 64;
-const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
 
 /** Caches the last few decoded texts, because the same ones occur again and again. */
 export class TextCache {
@@ -13,7 +13,7 @@ export class TextCache {
     for (let i = 0; i < this.bytes.length; i++) {
       if (sameBytes(this.bytes[i], 0, this.bytes[i].length, buf, start, end)) return this.texts[i];
     }
-    const text = decoder.decode(buf.subarray(start, end));
+    const text = decodeUtf8(buf.subarray(start, end));
     this.bytes[this.next] = buf.slice(start, end);
     this.texts[this.next] = text;
     this.next = (this.next + 1) % namesMax;

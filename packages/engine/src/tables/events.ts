@@ -1,3 +1,4 @@
+import { decodeUtf8 } from "@corvo/protocol";
 import { eventTypes } from "./event-types.js";
 
 export { EventType, eventTypes } from "./event-types.js";
@@ -84,7 +85,6 @@ export type EventLog = Pick<
 };
 
 const nothing = new Uint8Array(0);
-const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
 /** Size of an event in the ring, without additional fields. */
 const eventBytes = 1 + 4 * 8 + 4 + 4 * 8;
 const extraBytes = 96;
@@ -285,9 +285,9 @@ export class Events {
       queue: this.queues[at]?.name ?? "",
       atMs: this.times[at],
       attempt: this.attempts[at],
-      workerId: worker === undefined ? "" : decoder.decode(worker.name.subarray(0, worker.idBytes)),
+      workerId: worker === undefined ? "" : decodeUtf8(worker.name.subarray(0, worker.idBytes)),
       actor: this.actors[at],
-      reason: extra === undefined ? "" : decoder.decode(extra.reason),
+      reason: extra === undefined ? "" : decodeUtf8(extra.reason),
       data: extra?.data ?? nothing,
     };
   }

@@ -1,3 +1,4 @@
+import { decodeUtf8 } from "@corvo/protocol";
 import { Activity } from "./activity.js";
 import { HashIndex, hashBytes, hashMore, sameBytes } from "./hash-index.js";
 import { JobState } from "./job-table.js";
@@ -31,8 +32,6 @@ export function listOf(state: number, priority: number, waits: number): number {
       return List.scheduled;
   }
 }
-
-const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
 
 /**
  * A queue with its settings, lists and counters. There are few queues (`limits.queuesMax`), so each one is an object.
@@ -122,7 +121,7 @@ export class Queue {
     this.serial = given.serial;
     this.namespace = given.namespace;
     this.nameBytes = given.nameBytes;
-    this.name = decoder.decode(given.nameBytes);
+    this.name = decodeUtf8(given.nameBytes);
     const ownStart = given.namespace === 0 ? 0 : this.name.indexOf("::") + 2;
     this.ownName = this.name.slice(ownStart);
     this.ownBytes = given.nameBytes.subarray(ownStart);

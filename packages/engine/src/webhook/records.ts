@@ -1,5 +1,5 @@
 import { WebhookDeliveryTextReader, WebhookTextReader } from "@corvo/gen/corvo/internal/v1/webhook_fast.js";
-import { formatJobId } from "@corvo/protocol";
+import { decodeUtf8, formatJobId } from "@corvo/protocol";
 import { textOf } from "../state/command.js";
 import { reachesOwner } from "../state/namespace-quotas.js";
 import { ownNameFor } from "../state/shown-names.js";
@@ -61,7 +61,6 @@ export interface WebhookDeliveryRecord {
 
 const hook = new WebhookTextReader();
 const text = new WebhookDeliveryTextReader();
-const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
 
 /** The webhooks that a tenant may see, oldest first. */
 export function webhookRecords(s: State, tenant: Tenant): WebhookRecord[] {
@@ -74,7 +73,7 @@ export function webhookRecords(s: State, tenant: Tenant): WebhookRecord[] {
       Array.from({ length: count }, (_, i) => textOf(t.buf, starts[i], ends[i]));
     records.push({
       serial: entities.serial(row),
-      id: decoder.decode(entities.keyOf(row)),
+      id: decodeUtf8(entities.keyOf(row)),
       url: textOf(t.buf, t.urlStart, t.urlEnd),
       events: all(t.eventsCount, t.eventsStart, t.eventsEnd),
       queues: all(t.queuesCount, t.queuesStart, t.queuesEnd).map((name) => ownNameFor(s, tenant, name)),
@@ -105,7 +104,7 @@ export function webhookDelivery(s: State, serial: number): WebhookDeliveryRecord
     serial,
     webhook: entities.num(row, DeliveryNum.webhook),
     url: textOf(t.buf, t.urlStart, t.urlEnd),
-    eventId: decoder.decode(entities.keyOf(row)),
+    eventId: decodeUtf8(entities.keyOf(row)),
     seq: t.seq,
     index: t.index,
     type: textOf(t.buf, t.typeStart, t.typeEnd),
