@@ -3,8 +3,8 @@ import { Reader } from "./reader.js";
 import type { GuideSection } from "./row.js";
 import { firstLine } from "./rows/usage-server.js";
 
-/** Upper limit for one line on a busy machine. */
-const timeout = 120_000;
+/** Only so that a line that hangs ends. One compiles the Go SDK, which takes minutes on a new, busy machine. */
+const timeout = 600_000;
 
 /** One test per line. */
 export function typeLines(sections: readonly GuideSection[]): void {
