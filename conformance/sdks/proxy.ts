@@ -1,4 +1,5 @@
 import { createServer, connect as dial, type Server, type Socket } from "node:net";
+import { setTimeout as delay } from "node:timers/promises";
 import { DataFrames } from "./data-frames.js";
 
 /** What the network does to connections through it. Nothing given: it is well. */
@@ -36,6 +37,8 @@ export class FaultyProxy {
   private weather: Weather = {};
   private clearing: NodeJS.Timeout | undefined;
   private readonly pairs = new Set<Pair>();
+  /** Resolves when all delayed bytes for a socket are written. */
+  private readonly delayed = new Map<Socket, Promise<void>>();
   /** Connections that were cut, and answers that were swallowed. */
   cuts = 0;
   /** Answers that were duplicated. */
@@ -114,8 +117,18 @@ export class FaultyProxy {
       pair.far.pause();
       setTimeout(() => pair.far.resume(), (bytes.length / bytesPerSecond) * 1000);
     }
-    if (delayMs > 0) setTimeout(() => to.writable && to.write(bytes), delayMs);
-    else to.write(bytes);
+    this.write(to, bytes, delayMs);
+  }
+
+  /** Keeps the order of the bytes when the delay changes, as TCP does. */
+  private write(to: Socket, bytes: Buffer, delayMs: number): void {
+    const before = this.delayed.get(to);
+    if (before === undefined && delayMs === 0) return void to.write(bytes);
+    const written = Promise.all([before, delay(delayMs)]).then(() => {
+      if (to.writable) to.write(bytes);
+      if (this.delayed.get(to) === written) this.delayed.delete(to);
+    });
+    this.delayed.set(to, written);
   }
 
   private cut(pair: Pair): void {
