@@ -1,4 +1,4 @@
-import { cpSync, existsSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, it } from "vitest";
 import { serve, temporaryDirectory } from "./harness.js";
@@ -31,6 +31,7 @@ async function copies(): Promise<{ dir: string; names: string[]; ids: Record<"do
 
 it("a directory with nothing but copied snapshots is served: every job as it was", async () => {
   const { dir, names, ids } = await copies();
+  mkdirSync(join(dir, "lost+found"));
   const first = await serve({}, dir);
   expect(await first.rest.job(ids.waits)).toMatchObject({ state: "pending", payload: { n: 1 } });
   expect(await first.rest.job(ids.later)).toMatchObject({ state: "scheduled", scheduled_at: "2100-01-01T00:00:00Z" });

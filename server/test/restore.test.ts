@@ -1,8 +1,9 @@
 import { once } from "node:events";
-import { cpSync, mkdirSync, readdirSync, rmSync, writeFileSync } from "node:fs";
+import { cpSync, mkdirSync, readdirSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { request } from "node:http";
 import { join } from "node:path";
 import { expect, it } from "vitest";
+import { isDataFile } from "../src/data-files.js";
 import { examineBackupFile, restoreDirectory } from "../src/index.js";
 import { cleanUps } from "./clean-up.js";
 import { AdminRest, fillEverything, readEverything } from "./everything.js";
@@ -128,6 +129,35 @@ it("the command line verifies and restores the file that curl wrote", async () =
   const restored = await serve({}, join(dir, "data"));
   expect(await restored.rest.job(id)).toEqual(await server.rest.job(id));
   for (const one of [server, restored]) await one.stop();
+});
+
+it("the command line restores into a directory that exists without replacing it, as a mount point needs", async () => {
+  const server = await serve();
+  const id = await server.rest.add("mail");
+  const [file, bad] = ["good", "bad"].map((name) => join(temporaryDirectory(), name));
+  writeFileSync(file, (await server.rest.get("admin/backup")).text);
+  writeFileSync(bad, "CORVOSEG");
+  await server.stop();
+  const dir = temporaryDirectory();
+  const { ino } = statSync(dir);
+  mkdirSync(join(dir, "lost+found"));
+  await expect(restoreDirectory(bad, dir)).rejects.toThrow("cannot be used");
+  expect(readdirSync(dir).sort()).toEqual(["lock", "lost+found"]);
+  mkdirSync(join(dir, "restore", "data", "log"), { recursive: true }); // of a restore that was killed
+  writeFileSync(join(dir, "restore", "of the user"), "");
+  await expect(restoreDirectory(file, dir)).rejects.toThrow("not empty");
+  rmSync(join(dir, "restore", "of the user"));
+  expect(await restoreDirectory(file, dir)).toMatchObject({ liveJobs: 1 });
+  expect(statSync(dir).ino).toBe(ino);
+  const restored = await serve({}, dir);
+  expect((await restored.rest.job(id)).state).toBe("pending");
+  await restored.stop();
+  // A name that is missing here would survive a restore.
+  expect(
+    readdirSync(dir)
+      .filter((name) => !isDataFile(name))
+      .sort(),
+  ).toEqual(["lock", "lost+found"]);
 });
 
 it("a node that starts with copied snapshots has everything that they hold", async () => {

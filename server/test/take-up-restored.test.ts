@@ -88,6 +88,14 @@ test("what a restore replaces is kept until the next one, whatever step the proc
   }
 });
 
+test.each([true, false])("files of the user stay, and no file of the old data does (kept: %s)", async (keep) => {
+  stage(true, keep);
+  const old = ["cluster.json", "cluster.json.copy", "identity.tmp", "log-level", "shard-01", "shards.json", "view"];
+  for (const name of [...old, "corvo.backup", "log.txt"]) writeFileSync(join(root, name), "old");
+  await applyPendingRestore(root, quiet);
+  expect(contents()).toEqual({ ...allNew, "corvo.backup": "old", "log.txt": "old" });
+});
+
 test("lost+found stays where it is: only root may move it", async () => {
   stage(true, true);
   writeFileSync(join(root, "lost+found"), "of the disk");

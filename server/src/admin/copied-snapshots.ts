@@ -5,7 +5,7 @@ import { copiedContent, restoreBackup } from "@corvo/replica";
 import { BackupDamaged, copiedSnapshots, lockFile, nodeDisk, SnapshotDamaged } from "@corvo/storage";
 import type { Log } from "../log.js";
 import type { ServerOptions } from "../startup/options.js";
-import { applyPendingRestore, previousData, staging, writeSynced } from "./restore.js";
+import { applyPendingRestore, lostAndFound, previousData, staging, writeSynced } from "./restore.js";
 import { openFresh } from "./restore-parts.js";
 
 /**
@@ -52,5 +52,7 @@ export async function restoreCopiedSnapshots(
 
 async function holdsSnapshotsOnly(root: string): Promise<boolean> {
   if (!existsSync(join(root, "snapshots"))) return false;
-  return (await readdir(root)).every((name) => ["snapshots", lockFile, staging, previousData].includes(name));
+  return (await readdir(root)).every((name) =>
+    ["snapshots", lockFile, staging, previousData, lostAndFound].includes(name),
+  );
 }

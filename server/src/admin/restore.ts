@@ -14,6 +14,7 @@ import {
   nodeDisk,
 } from "@corvo/storage";
 import { type RpcError, refused } from "@corvo/transport";
+import { isDataFile } from "../data-files.js";
 import type { Group } from "../group.js";
 import type { Log } from "../log.js";
 import { killAtFailpoint } from "../startup/failpoints.js";
@@ -29,6 +30,8 @@ import { examine, type RestoreRequest, restoreInto } from "./restore-parts.js";
 export const staging = "restore";
 /** Contains the data that the last restore replaced, until the next restore. */
 export const previousData = "before-restore";
+/** A disk of its own has it, also when it is empty. */
+export const lostAndFound = "lost+found";
 /** Number of received bytes between two checks of the free disk space. */
 const roomCheckBytes = 16 * 1024 * 1024;
 const restores = new WeakMap<Group, OneAtATime>();
@@ -161,7 +164,7 @@ export function asRefusal(cause: unknown): unknown {
 }
 
 /**
- * `corvo restore`: restores into a directory that is empty or does not exist. After an error, nothing is left behind.
+ * `corvo restore`: restores into a directory that is empty or does not exist. After an error, no data are left behind.
  */
 export async function restoreDirectory(
   path: string,
@@ -171,6 +174,7 @@ export async function restoreDirectory(
   killAtFailpoint(process.env.CORVO_FAILPOINT);
   const target = resolve(dataDir);
   await assertEmpty(target);
+  if (existsSync(target)) return restoreInside(path, target, request);
   const made = `${target}.restoring`;
   const unlock = await lockForRestore(made);
   try {
@@ -188,8 +192,34 @@ export async function restoreDirectory(
   }
 }
 
+/** A directory that exists is not replaced: it may be a mount point or a link, and it keeps its owner and its mode. */
+async function restoreInside(path: string, target: string, request: RestoreRequest): Promise<RestoredBackup> {
+  const dir = join(target, staging);
+  const unlock = await lockForRestore(target);
+  try {
+    await assertEmpty(target); // a server may have run there in the meantime
+    await rm(dir, { recursive: true, force: true });
+    await mkdir(dir);
+    try {
+      const found = await withArchive(path, join(dir, "archive"), (file) =>
+        restoreInto(join(dir, "data"), file, request),
+      );
+      await writeSynced(join(dir, "ready"));
+      return found;
+    } finally {
+      await applyPendingRestore(target, { info: () => {} }); // deletes what is not ready
+    }
+  } finally {
+    unlock();
+  }
+}
+
+/** What a restore left that was killed before it was ready does not count. */
 async function assertEmpty(directory: string): Promise<void> {
-  if (existsSync(directory) && (await readdir(directory)).some((name) => name !== lockFile))
+  if (!existsSync(directory)) return;
+  const names = (await readdir(directory)).filter((name) => name !== lockFile && name !== lostAndFound);
+  const left = names.includes(staging) ? await readdir(join(directory, staging)) : [];
+  if (names.some((name) => name !== staging) || left.some((name) => name !== "archive" && name !== "data"))
     throw new RestoreRefused(`${directory} is not empty; restore into a new data directory`);
 }
 
@@ -284,12 +314,14 @@ export async function applyPendingRestore(
   const before = join(dir, "before");
   if (!existsSync(join(dir, "moved"))) {
     await mkdir(before, { recursive: true });
-    await moveAll(root, before, stepDone);
+    const restored = await readdir(join(dir, "data"));
+    const replaced = (await readdir(root)).filter((name) => isDataFile(name) || restored.includes(name));
+    await move(replaced, root, before, stepDone);
     await syncDirectory(root);
     await writeSynced(join(dir, "moved"));
     stepDone();
   }
-  await moveAll(join(dir, "data"), root, stepDone);
+  await move(await readdir(join(dir, "data")), join(dir, "data"), root, stepDone);
   const keep = existsSync(join(dir, "keep"));
   if (keep && existsSync(before)) {
     await rm(join(root, previousData), { recursive: true, force: true });
@@ -309,13 +341,9 @@ export async function applyPendingRestore(
   });
 }
 
-/** `lost+found`: the data directory is a disk of its own; only root may move it. */
-const staying = new Set([staging, previousData, lockFile, "lost+found"]);
-
-/** Moves everything that belongs to the data. */
-async function moveAll(from: string, to: string, moved: () => void): Promise<void> {
-  for (const name of await readdir(from)) {
-    if (staying.has(name)) continue;
+async function move(names: readonly string[], from: string, to: string, moved: () => void): Promise<void> {
+  for (const name of names) {
+    if (name === lockFile) continue;
     await rename(join(from, name), join(to, name));
     moved();
   }

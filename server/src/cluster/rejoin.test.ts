@@ -7,10 +7,10 @@ import { Mender } from "./mender.js";
 import { readmit } from "./readmit.js";
 import { rejoinsTooOften, setAside } from "./rejoin.js";
 
-test("damaged data are set aside, without what belongs to the node or to the disk", async () => {
+test("damaged data are set aside, without what belongs to the node, the disk or the user", async () => {
   const dir = mkdtempSync(join(tmpdir(), "corvo-rejoin-"));
   try {
-    const staying = ["before-20260101T000000000Z", "cluster.json", "cluster.json.copy", "lock", "lost+found"];
+    const staying = ["before-20260101T000000000Z", "cluster.json", "cluster.json.copy", "lock", "lost+found", "tls"];
     for (const name of [...staying, "identity", "log", "snapshots"]) mkdirSync(join(dir, name));
     const target = await setAside(dir);
     expect(readdirSync(target).sort()).toEqual(["identity", "log", "snapshots"]);

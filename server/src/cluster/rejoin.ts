@@ -2,7 +2,7 @@ import { mkdir, readdir, rename, rm } from "node:fs/promises";
 import { join, resolve } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { TlsLinks } from "@corvo/raft";
-import { lockFile } from "@corvo/storage";
+import { isDataFile } from "../data-files.js";
 import type { Log } from "../log.js";
 import type { ServerOptions } from "../startup/options.js";
 import { serverVersion } from "../version.js";
@@ -101,16 +101,13 @@ async function askAll(http: PeerHttp, others: readonly string[], request: Rejoin
   return best;
 }
 
-/** Not of the old ID. `lost+found`: the data directory is a disk of its own; only root may move it. */
-const staying = new Set([lockFile, "lost+found", ...clusterFileNames]);
-
 /** Moves everything away that belongs to the old ID. Can be repeated after a crash. */
 export async function setAside(dataDir: string): Promise<string> {
   const root = resolve(dataDir);
   const target = join(root, `before-${new Date().toISOString().replaceAll(/[-:.]/g, "")}`);
   await mkdir(target);
   for (const name of await readdir(root)) {
-    if (staying.has(name) || name.startsWith("before-")) continue;
+    if (!isDataFile(name) || clusterFileNames.includes(name)) continue;
     await rename(join(root, name), join(target, name));
   }
   return target;
