@@ -6,6 +6,7 @@ import { defaultNamespace, Principal } from "../auth/principal.js";
 import { forbidden } from "../auth/refusals.js";
 import type { Group } from "../group.js";
 import { timeMsMax } from "../rpc/messages.js";
+import { SequenceSet } from "./sequence-set.js";
 
 const pieceBytes = 128 * 1024;
 const sliceJobs = 500;
@@ -33,7 +34,7 @@ export async function* exportJobs(
     ];
     let bytes = 0;
     let first = true;
-    const seen = new Set<number>();
+    const seen = new SequenceSet();
     const add = (job: JobRecord): void => {
       const text = jobText(job);
       parts.push(first ? text : `,${text}`);
@@ -48,11 +49,7 @@ export async function* exportJobs(
       const reads = replica.engine.reads(owner);
       for (let row: number | undefined = 0; row !== undefined; ) {
         const slice = reads.liveFrom(row, sliceJobs);
-        for (const job of slice.jobs) {
-          if (seen.has(job.seq)) continue;
-          seen.add(job.seq);
-          add(job);
-        }
+        for (const job of slice.jobs) if (seen.add(job.seq)) add(job);
         row = slice.next;
         if (bytes > pieceBytes) yield take();
         await context.readTurns.next(caller);
@@ -61,8 +58,7 @@ export async function* exportJobs(
       for await (const { bytes: record, place } of stores.archive.recordsBetween(archiveStart, reads.archiveEnd)) {
         if (++read % sliceJobs === 0) await context.readTurns.next(caller);
         const job = reads.readArchived(record, place);
-        if (job === undefined || seen.has(job.seq)) continue;
-        seen.add(job.seq);
+        if (job === undefined || !seen.add(job.seq)) continue;
         add(job);
         if (bytes > pieceBytes) yield take();
       }

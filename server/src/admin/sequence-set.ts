@@ -1,0 +1,19 @@
+/** So many bits fit an integer that needs no memory of its own. */
+const wordBits = 30;
+
+/**
+ * A set of sequence numbers of jobs, in which neighbours share an entry. A `Set` needs an entry on the heap for each, and
+ * throws above 16,777,216 of them.
+ */
+export class SequenceSet {
+  private readonly words = new Map<number, number>();
+
+  /** False: it was in the set already. */
+  add(seq: number): boolean {
+    const at = Math.floor(seq / wordBits);
+    const bit = 1 << (seq % wordBits);
+    const word = this.words.get(at) ?? 0;
+    this.words.set(at, word | bit);
+    return (word & bit) === 0;
+  }
+}
