@@ -171,7 +171,13 @@ it("namespaces", async () => {
   expect(await refusal("auth/roles", { name: "keys", permissions: [{ resource: "*", actions: ["*"] }] }, all)).toBe(
     "403 only the namespace default is yours",
   );
+  expect(await newRole("keys", "auth*", ["read"], all)).toBe(403);
+  const remove = async (key: string) =>
+    (await server.rest.call("DELETE", "auth/roles/keys", undefined, { "x-api-key": key })).status;
+  expect(await remove(all)).toBe(403);
+  expect(await newRole("keys", "auth*", ["*"], all)).toBe(200); // no change
   expect(await newRole("keys", "*")).toBe(200);
+  expect(await remove(password)).toBe(200);
 });
 
 it("two callers with the same request id get two keys", async () => {

@@ -213,6 +213,7 @@ describe("the dashboard", () => {
     const token = bearer(await provider.token("eve", { groups: ["acme"] }));
     expect(await whoIs(token)).toMatchObject({ role: "readonly", namespace: "acme" });
     await server.rest.post("settings/sso", {}, admin);
+    expect((await whoIs(session)).error).toBe("the session is over; sign in again");
   });
 });
 
@@ -256,7 +257,12 @@ it("an operator changes the rights of people in its own namespace only", async (
   expect(await map(roles, admin)).toBe(200);
   for (const group of ["root", "a", "b"]) expect([group, await map({ ...roles, [group]: [] })]).toEqual([group, 403]);
   for (const name of ["of-acme", "of-all"]) expect([name, await role(name, ["read", "cancel"])]).toEqual([name, 403]);
+  for (const name of ["of-acme", "of-all"]) expect([name, await role(name, ["cancel"])]).toEqual([name, 403]);
+  const remove = async (name: string) =>
+    (await server.rest.call("DELETE", `auth/roles/${name}`, undefined, operator)).status;
+  for (const name of ["of-acme", "of-all"]) expect([name, await remove(name)]).toEqual([name, 403]);
   expect(await role("of-default", ["read", "cancel"])).toBe(200);
+  expect(await remove("of-default")).toBe(200);
   expect(await map({ ...roles, c: [] })).toBe(200);
   await server.rest.post("settings/sso", {}, admin);
 });

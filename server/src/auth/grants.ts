@@ -53,19 +53,37 @@ export class Granting {
 
   /**
    * Throws if a custom role would have permissions that the caller does not have, or would extend the rights of keys
-   * or people with more access than the caller.
+   * or people with more access than the caller, or would take rights from those of other namespaces.
    */
   permissions(who: Principal, role: string, permissions: readonly Grant[]): void {
     const allowed = (list: readonly Grant[], access: Access): boolean =>
       list.some((one) => grants(one, access.resource, access.action));
     this.methods(who.identity, (access) => allowed(permissions, access));
     const before = this.directory.roles().find(({ request }) => request.name === role)?.request.permissions ?? [];
+    if (this.accesses().some((access) => allowed(before, access) && !allowed(permissions, access)))
+      this.withdraw(who, role);
     if (!this.accesses().some((access) => allowed(permissions, access) && !allowed(before, access))) return;
-    for (const identity of this.directory.identities())
-      if (identity.role === role || identity.roles.includes(role)) this.reach(who, identity);
+    for (const key of this.keysWith(role)) this.reach(who, key);
+    for (const grant of this.grantsOf(role)) this.people(who, grant);
+  }
+
+  /** Throws if a custom role that is deleted or loses permissions is used in a namespace that is not the caller's. */
+  withdraw(who: Principal, role: string): void {
+    if (who.overAll) return;
+    const users = [...this.keysWith(role), ...this.grantsOf(role).map(readGrant)];
+    if (users.some(({ namespace }) => namespace !== who.namespace))
+      throw forbidden(`other namespaces use the role "${role}"; only the namespace ${who.namespace} is yours`);
+  }
+
+  private keysWith(role: string): Identity[] {
+    return [...this.directory.identities()].filter((key) => key.role === role || key.roles.includes(role));
+  }
+
+  /** How the settings of single sign-on give people this role. */
+  private grantsOf(role: string): string[] {
     const { groupRoles, defaultRole } = this.sso.settings;
-    for (const grant of [...Object.values(groupRoles).flat(), defaultRole])
-      if (grant !== "" && readGrant(grant).role === role) this.people(who, grant);
+    const all = [...Object.values(groupRoles).flat(), defaultRole];
+    return all.filter((grant) => grant !== "" && readGrant(grant).role === role);
   }
 
   /** Throws if people with a role of single sign-on have more access than the caller. Without `@`, it applies in any namespace. */

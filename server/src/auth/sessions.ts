@@ -1,5 +1,5 @@
 import { createHash, randomBytes, timingSafeEqual } from "node:crypto";
-import { EndedSessionNumber, EntityKind, type EntityRecord } from "@corvo/engine";
+import { EndedSessionNumber, EntityKind, type EntityRecord, Settings } from "@corvo/engine";
 import { RpcError } from "@corvo/transport";
 import type { EngineAccess } from "../shards/interfaces.js";
 import { type Directory, unauthenticated } from "./directory.js";
@@ -89,11 +89,15 @@ export class Sessions {
 
   /**
    * A session ends when this changes: the password, the settings that gave a person its roles, or the serial of a key. A
-   * key that is deleted and created again with the same text has another serial.
+   * key that is deleted and created again with the same text has another serial, and settings that are changed back
+   * have another time.
    */
   private markOf(subject: string): string {
     if (subject === passwordSubject) return this.directory.passwordMark;
-    if (subject.startsWith(ssoSubject)) return JSON.stringify(this.sso.settings);
+    if (subject.startsWith(ssoSubject)) {
+      const storedMs = this.engine.entity(EntityKind.setting, Settings.sso)?.nums[0] ?? "";
+      return `${JSON.stringify(this.sso.settings)}${storedMs}`;
+    }
     return String(this.engine.entity(EntityKind.apiKey, subject)?.serial);
   }
 }

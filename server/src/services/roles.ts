@@ -39,6 +39,7 @@ export const roleMethods = (group: Group): RoleMethods => ({
     const call = callOf(context);
     checkText("name", request.name, 64);
     if (isBuiltIn(request.name)) throw invalid("name", `"${request.name}" is a built-in role`);
+    group.guard.granting.withdraw(principal(call), request.name);
     if (request.validateOnly) return dryRun(group, call, Verb.DELETE_ROLE, pb.DeleteRoleRequestSchema, request);
     await submit(group, call, Verb.DELETE_ROLE, pb.DeleteRoleRequestSchema, request);
     return { status: "deleted" };
