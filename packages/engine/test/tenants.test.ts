@@ -204,3 +204,13 @@ test("no namespace takes the queues or the remembered request IDs of others", ()
   expect(once("default", "order")).toBe(first);
   bench.engine.checkInvariants();
 });
+
+test("one step through a tenant's live jobs passes a limited number of other jobs", () => {
+  const { bench, acme, beta } = callers();
+  const jobs = Array.from({ length: 1000 }, () => ({ queue: "mail" }));
+  for (let i = 0; i < 11; i++) beta.apply(Verb.ENQUEUE_BATCH, (w) => encodeEnqueueBatchRequest(w, { jobs }));
+  const id = acme.enqueue({ queue: "mail" });
+  const reads = bench.engine.reads({ flags: 0, namespace: "acme" });
+  expect(reads.liveFrom(0, 500)).toEqual({ jobs: [], next: 10_000 });
+  expect(reads.liveFrom(10_000, 500)).toMatchObject({ jobs: [{ id }], next: undefined });
+});

@@ -37,6 +37,8 @@ const administrative: ReadonlySet<number> = new Set([
 
 /** Size of the jobs that `liveFrom` reads in one go: about a millisecond. */
 const liveBytesMax = 1024 * 1024;
+/** Rows that it looks at in one go, also those of other tenants and free ones. */
+const liveRowsMax = 10_000;
 
 const encoder = new TextEncoder();
 const jobRequest = new CancelJobRequestReader();
@@ -372,14 +374,15 @@ export class Reads extends QueueReads {
   }
 
   /**
-   * Up to `max` live jobs of the tenant starting at this row, fewer if they are large, and the next row. Undefined: there
-   * are no more.
+   * Up to `max` live jobs of the tenant starting at this row, fewer or none if they are large or far apart, and the next
+   * row. Undefined: there are no more.
    */
   liveFrom(row: number, max: number): { jobs: JobRecord[]; next: number | undefined } {
     const s = this.state;
     const jobs: JobRecord[] = [];
     let at = row;
-    for (let bytes = 0; at < s.jobs.rows && jobs.length < max && bytes < liveBytesMax; at++) {
+    const end = Math.min(s.jobs.rows, row + liveRowsMax);
+    for (let bytes = 0; at < end && jobs.length < max && bytes < liveBytesMax; at++) {
       if (s.jobs.state(at) === 0 || !isVisible(s, at)) continue;
       if (!reaches(this.tenant, s.queues.of(s.jobs.queue(at)))) continue;
       jobs.push(liveRecord(s, this.tenant, at));
