@@ -7,6 +7,7 @@ import { text as readText } from "node:stream/consumers";
 import { ArchiveSegments, BackupEncoder, type BackupMeta, nodeDisk, openBackup, readBackup } from "@corvo/storage";
 import { expect, it, onTestFinished, vi } from "vitest";
 import { headerFields } from "../../packages/engine/src/snapshot/format.js";
+import { staging } from "../src/admin/restore.js";
 import { examineBackupFile, restoreDirectory } from "../src/index.js";
 import { steady } from "./everything.js";
 import { serve, type TestServer, temporaryDirectory } from "./harness.js";
@@ -102,7 +103,7 @@ it("a backup made while the node works is restored to the same content, offline 
     cluster_id: whose(source.dir),
   });
   expect(await everything(empty, ids)).toEqual(before);
-  expect(readdirSync(empty.dir)).not.toContain("restore");
+  expect(readdirSync(empty.dir)).not.toContain(staging);
   expect(readdirSync(empty.dir)).not.toContain("before-restore"); // it was empty
   await empty.stop();
   await source.stop();

@@ -3,6 +3,7 @@ import { closeSync, existsSync, mkdirSync, openSync, readdirSync, rmSync, writeS
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { afterAll, beforeAll, expect, it, vi } from "vitest";
+import { staging } from "../src/admin/restore.js";
 import { temporaryDirectory } from "./harness.js";
 import { type ServerProcess, startProcess } from "./process.js";
 import { Rest } from "./rest.js";
@@ -198,7 +199,7 @@ it.skipIf(!possible)(
       const told = await corvo("restore", backup, "--yes", "--server", `http://127.0.0.1:${target.server.port}`);
       expect(told.code).not.toBe(0);
       expect(told.err).toMatch(/room|full/);
-      expect(readdirSync(dir)).not.toContain("restore");
+      expect(readdirSync(dir)).not.toContain(staging);
       await until(async () => (await target.rest.post("enqueue", { queue: "q" })).status === 201);
       expect(await target.server.signal("SIGTERM")).toBe(0);
     }

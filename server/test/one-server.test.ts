@@ -2,6 +2,7 @@ import { spawn, spawnSync } from "node:child_process";
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
+import { staging } from "../src/admin/restore.js";
 import { cleanUps } from "./clean-up.js";
 import { temporaryDirectory } from "./harness.js";
 import { corvo, ServerProcess, spawnServer, startProcess } from "./process.js";
@@ -62,8 +63,8 @@ test.skipIf(!mayUnshare)("a server in another container with the same volume is 
 test("the commands that change or read a data directory are refused while a server has it, and leave what it has staged", async () => {
   const dir = temporaryDirectory();
   const server = await startProcess(dir);
-  mkdirSync(join(dir, "restore"));
-  writeFileSync(join(dir, "restore", "archive"), "an upload that is under way");
+  mkdirSync(join(dir, staging));
+  writeFileSync(join(dir, staging, "archive"), "an upload that is under way");
   const run = (...args: string[]) => {
     const { status, stderr } = spawnSync(process.execPath, [corvo, ...args], { encoding: "utf8" });
     return { status, stderr };
@@ -78,6 +79,6 @@ test("the commands that change or read a data directory are refused while a serv
     expect([args[0], status]).not.toEqual([args[0], 0]);
     expect(stderr).toMatch(/in use by process \d+/);
   }
-  expect(readFileSync(join(dir, "restore", "archive"), "utf8")).toBe("an upload that is under way");
+  expect(readFileSync(join(dir, staging, "archive"), "utf8")).toBe("an upload that is under way");
   expect(await server.signal("SIGTERM")).toBe(0);
 });

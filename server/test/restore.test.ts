@@ -3,6 +3,7 @@ import { cpSync, mkdirSync, readdirSync, rmSync, statSync, writeFileSync } from 
 import { request } from "node:http";
 import { join } from "node:path";
 import { expect, it } from "vitest";
+import { staging } from "../src/admin/restore.js";
 import { isDataFile } from "../src/data-files.js";
 import { examineBackupFile, restoreDirectory } from "../src/index.js";
 import { cleanUps } from "./clean-up.js";
@@ -106,7 +107,7 @@ it("files that are cut or damaged anywhere change nothing, and the answer says w
     expect([what, status, json.error]).toEqual([what, 400, expect.stringMatching(says)]);
   }
   expect((await server.rest.job(id)).state).toBe("pending");
-  expect(readdirSync(server.dir)).not.toContain("restore");
+  expect(readdirSync(server.dir)).not.toContain(staging);
   // An editor may have reformatted it, and jobs after the archive do not matter.
   const formatted = `\n${JSON.stringify(JSON.parse(whole.toString()), undefined, 2)}`;
   expect((await server.rest.post("admin/restore?validate_only=true", formatted)).json).toMatchObject({ live_jobs: 1 });
@@ -143,10 +144,10 @@ it("the command line restores into a directory that exists without replacing it,
   mkdirSync(join(dir, "lost+found"));
   await expect(restoreDirectory(bad, dir)).rejects.toThrow("cannot be used");
   expect(readdirSync(dir).sort()).toEqual(["lock", "lost+found"]);
-  mkdirSync(join(dir, "restore", "data", "log"), { recursive: true }); // of a restore that was killed
-  writeFileSync(join(dir, "restore", "of the user"), "");
+  mkdirSync(join(dir, staging, "data", "log"), { recursive: true }); // of a restore that was killed
+  writeFileSync(join(dir, staging, "of the user"), "");
   await expect(restoreDirectory(file, dir)).rejects.toThrow("not empty");
-  rmSync(join(dir, "restore", "of the user"));
+  rmSync(join(dir, staging, "of the user"));
   expect(await restoreDirectory(file, dir)).toMatchObject({ liveJobs: 1 });
   expect(statSync(dir).ino).toBe(ino);
   const restored = await serve({}, dir);

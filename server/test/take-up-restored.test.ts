@@ -2,7 +2,7 @@ import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSyn
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { applyPendingRestore } from "../src/admin/restore.js";
+import { applyPendingRestore, staging } from "../src/admin/restore.js";
 
 const names = ["archive", "hard-state", "identity", "log", "snapshots"];
 const quiet = { info: () => {} };
@@ -23,8 +23,8 @@ function stage(ready: boolean, keep = false): void {
     for (const name of files) writeFileSync(join(dir, name), content);
   };
   put(root, "old", [...names, "lock"]);
-  put(join(root, "restore", "data"), "new", names);
-  put(join(root, "restore"), "", ["archive", ...(ready ? ["ready"] : []), ...(keep ? ["keep"] : [])]);
+  put(join(root, staging, "data"), "new", names);
+  put(join(root, staging), "", ["archive", ...(ready ? ["ready"] : []), ...(keep ? ["keep"] : [])]);
   if (keep) put(join(root, "before-restore"), "older", names);
 }
 
@@ -94,6 +94,16 @@ test.each([true, false])("files of the user stay, and no file of the old data do
   for (const name of [...old, "corvo.backup", "log.txt"]) writeFileSync(join(root, name), "old");
   await applyPendingRestore(root, quiet);
   expect(contents()).toEqual({ ...allNew, "corvo.backup": "old", "log.txt": "old" });
+});
+
+test("a folder of the user that is named restore stays", async () => {
+  const file = join(root, "restore", "archive");
+  mkdirSync(join(root, "restore"));
+  writeFileSync(file, "of the user");
+  await applyPendingRestore(root, quiet);
+  stage(true);
+  await applyPendingRestore(root, quiet);
+  expect(readFileSync(file, "utf8")).toBe("of the user");
 });
 
 test("lost+found stays where it is: only root may move it", async () => {

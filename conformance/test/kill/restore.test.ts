@@ -51,7 +51,7 @@ function upload(port: number): Promise<number> {
 async function hasAll(dir: string): Promise<void> {
   await living(dir, flags, async ({ rest }) => {
     expect(await counts(rest, ids)).toEqual(expected);
-    expect(readdirSync(dir)).not.toContain("restore");
+    expect(readdirSync(dir)).not.toContain("corvo-restore.tmp");
     await rest.add("after");
   });
 }

@@ -23,11 +23,12 @@ import { OneAtATime } from "./one-at-a-time.js";
 import { examine, type RestoreRequest, restoreInto } from "./restore-parts.js";
 
 /**
- * Restoring while the server runs: the archive is received into `restore/` in the data directory and converted to a
+ * Restoring while the server runs: the archive is received into this folder of the data directory and converted to a
  * data directory of its own. A file `ready` marks it as complete. At the next start, `applyPendingRestore` replaces the
- * old data. A crash at any point leaves either the old data or the new ones.
+ * old data. A crash at any point leaves either the old data or the new ones. The folder is deleted with all that it
+ * contains, so it has a name that no user chooses.
  */
-export const staging = "restore";
+export const staging = "corvo-restore.tmp";
 /** Contains the data that the last restore replaced, until the next restore. */
 export const previousData = "before-restore";
 /** A disk of its own has it, also when it is empty. */
