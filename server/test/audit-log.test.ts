@@ -1,3 +1,5 @@
+import { once } from "node:events";
+import { connect } from "node:net";
 import { describe, expect, it } from "vitest";
 import { AuthServer, admin, as } from "./auth-server.js";
 
@@ -66,5 +68,29 @@ describe("the audit log", () => {
     expect(statuses).toEqual([200, 200, 400]);
     const { json } = await call("GET", "/audit-logs?principal=importer", undefined, admin);
     expect(json.audit_logs).toMatchObject([{ path: "/api/v1/admin/restore", status_code: 200 }]);
+  });
+
+  it("has no import whose upload was broken off", async () => {
+    const key = await newKey({ name: "leaver", role: "operator" });
+    const { hostname, port } = new URL(auth.server.url);
+    const socket = connect(Number(port), hostname).on("error", () => {});
+    const head = ["POST /api/v1/admin/restore?first HTTP/1.1", `Host: ${hostname}`, `X-API-Key: ${key}`];
+    socket.write([...head, "Content-Length: 100", "Expect: 100-continue", "", ""].join("\r\n"));
+    await once(socket, "data");
+    await new Promise((closed) => socket.end('{"jobs":[').on("close", closed).resume());
+    await call("POST", "/admin/restore?second", { jobs: [{ queue: "imported" }] }, as(key));
+    await expect
+      .poll(async () => (await call("GET", "/audit-logs?principal=leaver", undefined, admin)).json.audit_logs)
+      .toMatchObject([{ metadata: { query: "second" } }]);
+  });
+
+  it("names a deleted key by its hash, and never by its text", async () => {
+    const revoker = as(await newKey({ name: "revoker", role: "admin", namespace: "acme" }));
+    const foreign = await newKey({ name: "foreign" });
+    const hash = "0".repeat(64);
+    for (const key_hash of [foreign, hash]) await call("DELETE", "/auth/keys", { key_hash }, revoker);
+    const { json } = await call("GET", "/audit-logs?principal=revoker", undefined, admin);
+    expect(json.audit_logs).toMatchObject([{ subject: hash }, { method: "DELETE" }]);
+    expect(JSON.stringify(json)).not.toContain(foreign);
   });
 });

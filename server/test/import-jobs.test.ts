@@ -61,8 +61,8 @@ it("splits jobs with long chains into several commands", async () => {
   expect((await logIndex()) - before).toBeGreaterThanOrEqual(8);
 });
 
-it("ends when its key is deleted", async () => {
-  const { rest, stop } = await serve({ "admin-password": "secret" });
+it.each(["REST", "RPC"])("ends when its key is deleted, and is in the audit log (%s)", async (protocol) => {
+  const { rest, url, stop } = await serve({ "admin-password": "secret" });
   const admin = { "x-api-key": "secret" };
   const { json: key } = await rest.post("auth/keys", { name: "importer", role: "admin" }, admin);
   const { call } = Replica.prototype;
@@ -72,7 +72,15 @@ it("ends when its key is deleted", async () => {
   });
   onTestFinished(() => calls.mockRestore());
   const jobs = Array.from({ length: 1200 }, () => ({ queue: "q" }));
-  expect((await rest.post("admin/restore", { jobs }, { "x-api-key": key.api_key })).status).toBe(401);
+  const [path, body] =
+    protocol === "REST"
+      ? ["/api/v1/admin/restore", { jobs }]
+      : ["/corvo.v1.AdminService/ImportJobs", { data: btoa(JSON.stringify({ jobs })) }];
+  const headers = { "x-api-key": key.api_key, "content-type": "application/json" };
+  expect((await fetch(url + path, { method: "POST", headers, body: JSON.stringify(body) })).status).toBe(401);
+  await expect
+    .poll(async () => (await rest.call("GET", "audit-logs?principal=importer", undefined, admin)).json.audit_logs)
+    .toMatchObject([{ path, status_code: 401 }]);
   expect((await rest.call("GET", "queues", undefined, admin)).json).toMatchObject([{ name: "q", pending: 500 }]);
   await stop();
 });

@@ -177,3 +177,13 @@ describe("rate limits", () => {
     ]);
   });
 });
+
+it("limits guesses of keys by deleting them, but not the deletion of one's own", async () => {
+  const guesser = as(await newKey({ name: "guesser", role: "admin", namespace: "deleting" }));
+  const own = await newKey({ name: "own", namespace: "deleting" });
+  const remove = async (key_hash: string) => (await call("DELETE", "/auth/keys", { key_hash }, guesser)).status;
+  const statuses = await Promise.all(Array.from({ length: 50 }, (_, i) => remove(`is-this-a-key-of-yours-${i}`)));
+  expect(new Set(statuses)).toEqual(new Set([200, 429]));
+  expect(await remove(own)).toBe(200);
+  expect((await call("GET", "/queues", undefined, as(own))).status).toBe(401);
+});

@@ -58,6 +58,8 @@ interface Request {
   lostAccess(): RpcError | undefined;
   /** The data of the node were replaced. */
   restored?: true;
+  /** Jobs were enqueued, whatever the response is. */
+  imported?: true;
 }
 
 interface Place {
@@ -196,14 +198,20 @@ async function serve(context: AdminHttp, place: Place, call: Request): Promise<v
   const who = await allow(context, call, place.verb, place.method(call.query));
   call.who = principalOf(who);
   call.access = accessOf(who.method, restExtensions);
-  if (place.verb === "POST")
-    call.res.once("close", () => {
-      const { statusCode } = call.res;
-      // After a restore, the log has been closed. Refused requests and dry runs change nothing.
-      const changes = !call.restored && (statusCode < 400 || statusCode >= 500);
-      if (changes && call.query.get("validate_only") !== "true") context.audit(who, statusCode, call.startMs);
-    });
-  await place.serve(context, call);
+  const audit = (status: number): void => {
+    // After a restore, the log has been closed. Dry runs change nothing.
+    if (place.verb === "POST" && !call.restored && call.query.get("validate_only") !== "true")
+      context.audit(who, status, call.startMs);
+  };
+  try {
+    await place.serve(context, call);
+  } catch (cause) {
+    const { status } = restError(cause, { errorCode: place.code });
+    // An internal error may hide a change that happened.
+    if (call.imported || (status >= 500 && !callerLeft(cause))) audit(status);
+    throw cause;
+  }
+  audit(200);
 }
 
 async function allow(context: AdminHttp, { req, res }: Request, verb: string, method: string): Promise<Call> {
@@ -260,7 +268,9 @@ async function restore(context: AdminHttp, call: Request): Promise<void> {
         restoredJobs,
         skippedJobs,
         namespace: into,
-      } = await importJobs(context, received.json, { namespace, validateOnly, state }, call.who);
+      } = await importJobs(context, received.json, { namespace, validateOnly, state }, call.who, () => {
+        call.imported = true;
+      });
       const skipped = state.length > 0 ? { skipped_jobs: skippedJobs } : {};
       return json(call, { status: "ok", restored_jobs: restoredJobs, ...skipped, namespace: into });
     }

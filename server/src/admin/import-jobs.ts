@@ -35,13 +35,14 @@ type Job = MessageInitShape<typeof EnqueueRequestSchema>;
 /**
  * Enqueues every job of a JSON backup anew, as Corvo does: pending, with a new id; queue, payload, priority, tags, checkpoint and chain are kept.
  * With `state`: only jobs that had one of these states, scheduled jobs at their time. All jobs are checked before the first one is enqueued. The text is read twice and job by job, so that others get their turn and no memory is
- * taken beside it.
+ * taken beside it. `onEnqueued` is called after each batch: it stays if a later one is refused.
  */
 export async function importJobs(
   context: Group,
   bytes: Uint8Array,
   wish: { namespace: string; validateOnly: boolean; state: readonly string[] },
   who: Principal | undefined,
+  onEnqueued: () => void,
 ): Promise<{ restoredJobs: number; skippedJobs: number; namespace: string }> {
   const unknown = wish.state.find((word) => !(jobStateNames as readonly string[]).includes(word));
   if (unknown !== undefined) throw invalid(`state "${unknown}" is not known: ${jobStateNames.join(", ")}`, "state");
@@ -56,7 +57,7 @@ export async function importJobs(
       return take(commandOf(context, namespace, jobs, from));
     });
   const counts = await each((command) => check(context, command));
-  if (!wish.validateOnly) await each((command) => enqueue(context, command));
+  if (!wish.validateOnly) await each((command) => enqueue(context, command).then(onEnqueued));
   return { ...counts, namespace };
 }
 

@@ -33,6 +33,8 @@ export interface NamespaceRecord {
   limits: Partial<Limits>;
 }
 
+export const keyHashPattern = /^[0-9a-f]{64}$/;
+
 export const limitNames = ["readRps", "readBurst", "writeRps", "writeBurst"] as const;
 
 export function unauthenticated(message: string): RpcError {

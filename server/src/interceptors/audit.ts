@@ -4,12 +4,19 @@ import { Writer } from "@corvo/gen/corvo/fast/runtime.js";
 import { encodeAuditEntry } from "@corvo/gen/corvo/internal/v1/auth_fast.js";
 import { Verb } from "@corvo/protocol";
 import { accessOf, type Call, methodPath, restBindings, restExtensions } from "@corvo/transport";
+import { keyHashPattern } from "../auth/directory.js";
 import { type Principal, principalOf } from "../auth/principal.js";
 import { restStatusOf } from "../auth/refusals.js";
 import { callIn } from "../rpc/call-context.js";
 import type { ReplicaAccess } from "../shards/interfaces.js";
 
 const textMax = 1024;
+const changing = new WeakSet<Call>();
+
+/** For calls that work in steps: what they have changed stays if they are refused later, so they get a record anyway. */
+export function noteChange(call: Call): void {
+  changing.add(call);
+}
 
 /**
  * Records changes that administrators make. Rejected requests and dry runs change nothing and get no record (J26), so
@@ -33,7 +40,7 @@ export const audit =
       // SignIn sets the principal.
       const principal = principalOf(call)!;
       // Callers without a credential could fill the log: who signs out without a session changes nothing.
-      if (!principal.anonymous && (status < 400 || status >= 500) && validateOnly !== true)
+      if (!principal.anonymous && (status < 400 || status >= 500 || changing.has(call)) && validateOnly !== true)
         await log.add(principal, call, status, startedMs, subjectOf(request.method, request.message), note);
     }
   };
@@ -45,7 +52,9 @@ const identifying = /^(id|name|queue|key_hash|.+_id)$/;
 function subjectOf({ input }: DescMethod, message: object): string {
   const field = input.fields.find(({ number }) => number === 1);
   const value = field && identifying.test(field.name) ? message[field.localName as keyof typeof message] : "";
-  return typeof value === "string" ? value : "";
+  if (typeof value !== "string") return "";
+  // The key itself can be given in place of its hash.
+  return field?.name === "key_hash" && !keyHashPattern.test(value) ? "" : value;
 }
 
 const audited = new Map<DescMethod, boolean>();

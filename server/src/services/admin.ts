@@ -7,6 +7,7 @@ import { captureProfile } from "../admin/profile.js";
 import { IncomingBackup } from "../admin/restore.js";
 import { principalOf } from "../auth/principal.js";
 import type { Group } from "../group.js";
+import { noteChange } from "../interceptors/audit.js";
 import { callOf } from "../rpc/call-context.js";
 
 /** AdminService over RPC. Its functions are in `../admin` and are also available over HTTP. */
@@ -18,7 +19,8 @@ export const adminService = (group: Group): ServiceImpl<typeof AdminService> => 
     for await (const data of exportJobs(group, namespace || "default", callOf(context))) yield { data };
   },
   async importJobs(request, context) {
-    const imported = await importJobs(group, request.data, request, principalOf(callOf(context)));
+    const call = callOf(context);
+    const imported = await importJobs(group, request.data, request, principalOf(call), () => noteChange(call));
     const { restoredJobs, skippedJobs, namespace } = imported;
     return { restoredJobs: BigInt(restoredJobs), skippedJobs: BigInt(skippedJobs), namespace };
   },

@@ -4,6 +4,7 @@ import { ApiKeyCommandSchema, AuthSecretCommandSchema } from "@corvo/gen/corvo/i
 import { type AuthService, DeleteApiKeyRequestSchema } from "@corvo/gen/corvo/v1/auth_pb.js";
 import { limits, namespacePattern, queueScopeFault, scopeWithin, Verb } from "@corvo/protocol";
 import { type Call, refused } from "@corvo/transport";
+import { keyHashPattern } from "../auth/directory.js";
 import { defaultNamespace, type Principal } from "../auth/principal.js";
 import { forbidden, mustExistHeader, noNamespace } from "../auth/refusals.js";
 import { guesses } from "../auth/wrong-credentials.js";
@@ -91,6 +92,7 @@ export const apiKeyMethods = (group: Group): ApiKeyMethods => ({
     checkText("key_hash", request.keyHash, 255);
     const hash = hashGiven(group.guard, request.keyHash);
     if (request.validateOnly) return dryRun(group, call, Verb.DELETE_API_KEY, DeleteApiKeyRequestSchema, request);
+    if (hash !== undefined && hash !== request.keyHash) limitChoices(group.guard, principal(call), hash);
     if (hash !== undefined && reachable(group.guard, principal(call), hash))
       await submit(group, call, Verb.DELETE_API_KEY, DeleteApiKeyRequestSchema, {
         keyHash: hash,
@@ -157,8 +159,8 @@ export async function needSecret(group: Group, call: Call): Promise<void> {
 }
 
 /**
- * The text of a key that another namespace has is refused, so the answer tells that it exists. Callers may therefore try
- * new texts only as often as credentials.
+ * The text of a key that another namespace has is refused, and deleting it adds no log entry, so the answer tells that
+ * it exists. Callers may therefore try new texts only as often as credentials.
  */
 function limitChoices(guard: Guard, who: Principal, keyHash: string): void {
   if (who.seesAll || (guard.directory.identityOf(keyHash) !== undefined && reachable(guard, who, keyHash))) return;
@@ -184,6 +186,6 @@ export function reachable(guard: Guard, who: Principal, keyHash: string): boolea
 
 /** Hash of a key that is given by its hash or its text. Undefined: there are no keys. */
 function hashGiven(guard: Guard, text: string): string | undefined {
-  if (/^[0-9a-f]{64}$/.test(text)) return text;
+  if (keyHashPattern.test(text)) return text;
   return guard.directory.hasSecret ? guard.directory.hashOf(text.trim()) : undefined;
 }
