@@ -33,19 +33,19 @@ export const planted: Record<string, InjectedBug> = {
     state.pausedMs++;
     return outcome;
   }),
-  "an ack that keeps the unique key": foundBy(5, keptBy("ack")),
-  "a cancelled job that keeps the unique key": foundBy(35, keptBy("cancel")),
-  "fences that are not checked": foundBy(11, (_model, command, run) =>
+  "an ack that keeps the unique key": foundBy(1, keptBy("ack")),
+  "a cancelled job that keeps the unique key": foundBy(1, keptBy("cancel")),
+  "fences that are not checked": foundBy(1, (_model, command, run) =>
     run(command.verb === "fail" ? { ...command, fence: 0 } : command),
   ),
-  "a retry that keeps the attempts": foundBy(10, ({ state }, command, run) => {
+  "a retry that keeps the attempts": foundBy(1, ({ state }, command, run) => {
     const job = command.verb === "retry" ? state.jobs.get(command.jobId) : undefined;
     const attempt = job?.attempt;
     const outcome = run(command);
     if (job && attempt !== undefined) job.attempt = attempt;
     return outcome;
   }),
-  "an approved job that jumps the queue": foundBy(16, ({ state }, command, run) => {
+  "an approved job that jumps the queue": foundBy(1, ({ state }, command, run) => {
     const outcome = run(command);
     const job = command.verb === "approve" && outcome.kind === "done" ? state.jobs.get(command.jobId) : undefined;
     const line = job && state.queue(job.queue).lines[job.priority];
@@ -58,24 +58,24 @@ export const planted: Record<string, InjectedBug> = {
     if (job && outcome.kind === "acked") job.iteration++;
     return outcome;
   }),
-  "a budget for all that looks at one queue only": foundBy(1, ({ state }, command, run) => {
+  "a budget for all that looks at one queue only": foundBy(17, ({ state }, command, run) => {
     const reports = command.verb === "setBudget" && command.scope === "global" ? state.reports.splice(0) : [];
     state.reports.push(...reports.filter(({ queue }) => queue === "a"));
     const outcome = run(command);
     if (reports.length > 0) state.reports.splice(0, state.reports.length, ...reports);
     return outcome;
   }),
-  "attempts of earlier iterations that count": foundBy(16, ({ state }, command, run) => {
+  "attempts of earlier iterations that count": foundBy(14, ({ state }, command, run) => {
     if (command.verb === "fail") for (const job of state.jobs.values()) job.attemptsBefore = 0;
     return run(command);
   }),
-  "a requeue that gives new attempts": foundBy(5, ({ state }, command, run) => {
+  "a requeue that gives new attempts": foundBy(1, ({ state }, command, run) => {
     const outcome = run(command);
     const job = command.verb === "requeue" && outcome.kind === "done" ? state.jobs.get(command.jobId) : undefined;
     if (job) job.attempt = 0;
     return outcome;
   }),
-  "held jobs that count as waiting ones": foundBy(13, ({ state }, command, run) => {
+  "held jobs that count as waiting ones": foundBy(5, ({ state }, command, run) => {
     const held = [...state.jobs.values()].filter((job) => job.state === "held");
     if (command.verb !== "enqueue") return run(command);
     for (const job of held) job.state = "retrying";
@@ -83,7 +83,7 @@ export const planted: Record<string, InjectedBug> = {
     for (const job of held) job.state = "held";
     return outcome;
   }),
-  "a member that runs again and does not count": foundBy(12, ({ state }, command, run) => {
+  "a member that runs again and does not count": foundBy(7, ({ state }, command, run) => {
     const fates = [...state.batches.values()].map((batch) => ({ batch, before: new Map(batch.fates) }));
     const outcome = run(command);
     if (command.verb === "retry")
@@ -91,19 +91,19 @@ export const planted: Record<string, InjectedBug> = {
         if (before.has(command.jobId)) batch.fates.set(command.jobId, before.get(command.jobId)!);
     return outcome;
   }),
-  "a callback for each time that a batch is done": foundBy(34, ({ state }, command, run) => {
+  "a callback for each time that a batch is done": foundBy(54, ({ state }, command, run) => {
     if (command.verb === "retry")
       for (const batch of state.batches.values()) if (batch.fates.has(command.jobId)) batch.completedMs = undefined;
     return run(command);
   }),
-  "a chain that goes on twice": foundBy(10, ({ state }, command, run) => {
+  "a chain that goes on twice": foundBy(19, ({ state }, command, run) => {
     const outcome = run(command);
     const job = command.verb === "retry" && outcome.kind === "done" ? state.jobs.get(command.jobId) : undefined;
     for (const chain of state.chains)
       if (job && chain.id === job.chainId && (job.chainStep ?? 0) >= 0) chain.cursor = job.chainStep ?? 0;
     return outcome;
   }),
-  "a named chain that goes on from each of its jobs": foundBy(13, ({ state }, command, run) => {
+  "a named chain that goes on from each of its jobs": foundBy(11, ({ state }, command, run) => {
     const job = command.verb === "ack" ? state.jobs.get(command.jobId) : undefined;
     const chain = job?.chainId === "mine" ? state.chains.find(({ id }) => id === "mine") : undefined;
     if (chain && job?.chainStep !== undefined && job.chainStep >= 0) chain.cursor = job.chainStep;
@@ -115,12 +115,12 @@ export const planted: Record<string, InjectedBug> = {
       for (const job of state.jobs.values()) if (job.dependsOn.includes(command.jobId)) job.met.add(command.jobId);
     return outcome;
   }),
-  "children that are not counted when they are deleted": foundBy(8, ({ state }, command, run) => {
+  "children that are not counted when they are deleted": foundBy(1, ({ state }, command, run) => {
     const outcome = run(command);
     if (command.verb === "delete") for (const { fates } of state.families.values()) fates.delete(command.jobId);
     return outcome;
   }),
-  "a bulk action that takes jobs from the wrong state": foundBy(16, ({ state }, command, run) => {
+  "a bulk action that takes jobs from the wrong state": foundBy(11, ({ state }, command, run) => {
     const held =
       command.verb === "bulk" && command.action === "retry"
         ? [...state.jobs.values()].filter((job) => job.state === "held")
@@ -130,7 +130,7 @@ export const planted: Record<string, InjectedBug> = {
     for (const job of held) if (job.state === "dead") job.state = "held";
     return outcome;
   }),
-  "a bulk task whose jobs have another turn when a step comes twice": foundBy(17, ({ state }, command, run) => {
+  "a bulk task whose jobs have another turn when a step comes twice": foundBy(42, ({ state }, command, run) => {
     const task =
       command.verb === "bulk" && command.of
         ? state.bulkTasks.find(({ id }) => serialOfTask(id) === command.of?.serial)
@@ -140,7 +140,7 @@ export const planted: Record<string, InjectedBug> = {
     if (words?.includes("waiting")) words.fill("waiting");
     return run(command);
   }),
-  "a bulk task that goes on after it was cancelled": foundBy(3, ({ state }, command, run) => {
+  "a bulk task that goes on after it was cancelled": foundBy(1, ({ state }, command, run) => {
     const task = command.verb === "cancelBulkTask" ? state.bulkTasks.find(({ id }) => id === command.id) : undefined;
     const ran = task?.state === "running";
     const outcome = run(command);
@@ -154,17 +154,17 @@ export const planted: Record<string, InjectedBug> = {
         state.bulkTasks.splice(state.bulkTasks.indexOf(task), 1);
     return outcome;
   }),
-  "request ids that are the same in all namespaces": foundBy(2, (_model, { namespace: _namespace, ...command }, run) =>
+  "request ids that are the same in all namespaces": foundBy(4, (_model, { namespace: _namespace, ...command }, run) =>
     run(command as Command),
   ),
-  "items whose request ids are the same in all namespaces": foundBy(19, ({ state }, command, run) => {
+  "items whose request ids are the same in all namespaces": foundBy(47, ({ state }, command, run) => {
     const key = state.itemKey;
     state.itemKey = ({ id }) => id;
     const outcome = run(command);
     state.itemKey = key;
     return outcome;
   }),
-  "a chain that goes on although its step said exit": foundBy(21, (_model, command, run) => {
+  "a chain that goes on although its step said exit": foundBy(32, (_model, command, run) => {
     if (command.verb === "ack")
       return run({
         ...command,
@@ -172,22 +172,22 @@ export const planted: Record<string, InjectedBug> = {
       });
     return run(command);
   }),
-  "a slot that does not ask whether the job before has ended": foundBy(10, (_model, command, run) =>
+  "a slot that does not ask whether the job before has ended": foundBy(2, (_model, command, run) =>
     run(
       command.verb === "putSchedule" && command.overlap !== "cancel_previous"
         ? { ...command, overlap: "allow" }
         : command,
     ),
   ),
-  "missed slots that are made up for although they are to pass": foundBy(4, (_model, command, run) =>
+  "missed slots that are made up for although they are to pass": foundBy(9, (_model, command, run) =>
     run(command.verb === "putSchedule" && command.catchUp === "none" ? { ...command, catchUp: "last" } : command),
   ),
-  "a schedule whose slots count anew when it is put again": foundBy(1, ({ state }, command, run) => {
+  "a schedule whose slots count anew when it is put again": foundBy(2, ({ state }, command, run) => {
     const known = command.verb === "putSchedule" ? state.schedules.get(command.name) : undefined;
     if (known) known.content = { ...known.content, cron: "@every 1h" };
     return run(command);
   }),
-  "a slot that is not put off": foundBy(20, ({ state }, command, run) => {
+  "a slot that is not put off": foundBy(2, ({ state }, command, run) => {
     const { jitterMs } = state;
     if (command.verb === "tick") state.jitterMs = () => 0;
     const outcome = run(command);
