@@ -20,6 +20,8 @@ it("--raft-max-fetch-inflight: more fetches of one queue at a time are OVERLOADE
       await new Promise((resolve) => setTimeout(resolve, ms));
     }
   };
+  // On open connections all fetches arrive in one turn of the event loop. New ones are accepted one a turn.
+  await Promise.all(Array.from({ length: 40 }, () => rest.get("/healthz")));
   const ids = await Promise.all(Array.from({ length: 40 }, fetchOne));
   expect(new Set(ids).size).toBe(40);
   expect(refused).toBeGreaterThan(0);

@@ -12,6 +12,7 @@ test.each([
 ])("a divided request is refused: %s", async (_, refusals: (Refusal | undefined)[], reason) => {
   const parts = refusals.map((refusal) => ({
     counters: {},
+    engine: { hasBudgets: false },
     submit: (_command: unknown, reply: Reply) =>
       refusal === undefined ? reply.answer(new Uint8Array(0), 0) : reply.refused(refusal),
   }));
