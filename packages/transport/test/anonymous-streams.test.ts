@@ -106,9 +106,12 @@ describe("streams that need no credential", () => {
 
 it.each([
   ["after a while", { readerTimeoutMs: 200 }],
-  ["when all of them take too much memory", { messageBytesMax: 1000, bufferedBytesMax: 1000 }],
+  [
+    "when all of them take too much memory",
+    { messageBytesMax: 1000, bufferedBytesMax: 1000, readerTimeoutMs: 3_600_000 },
+  ],
 ])("an answer that nobody reads is ended %s, whatever made it", async (_when, limits) => {
-  served = await serve({ limits });
+  served = await serve({ limits, http: (_request, response) => void response.end(Buffer.alloc(2000)) });
   const raw = await RawHttp2.open(served.port, Buffer.from([0, 4, 0, 0, 0, 0])); // a window of 0 bytes
   raw.write(
     frame(
