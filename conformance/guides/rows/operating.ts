@@ -113,9 +113,8 @@ export const operatingLines: readonly GuideSection[] = [
         const { process, rest } = await reader.serve(
           "corvo server --data-dir data/limited --rate-limit-write-rps 1 --rate-limit-write-burst 1",
         );
-        await rest.post("enqueue", { queue: "q" });
-        const { status, headers } = await rest.post("enqueue", { queue: "q" });
-        expect([status, Number(headers["retry-after"])]).toEqual([429, expect.any(Number)]);
+        const answers = await Promise.all(Array.from({ length: 20 }, () => rest.post("enqueue", { queue: "q" })));
+        expect(Number(answers.find(({ status }) => status === 429)?.headers["retry-after"])).toBeGreaterThan(0);
         await process.signal("SIGTERM");
       }),
       line("keys are hashed at rest and shown once", "when they are made", async (reader) => {

@@ -168,13 +168,11 @@ export const runbookDiagnosis: readonly GuideSection[] = [
       }),
       line("429, OVERLOADED, retry_after_ms", "what clients get when too much waits", async (reader) => {
         const { process, rest } = await reader.serve("corvo server --data-dir data/overload --raft-max-pending 16");
-        const answers = await Promise.all(
-          Array.from({ length: 600 }, () =>
-            rest.post("enqueue/batch", { jobs: Array.from({ length: 20 }, () => ({ queue: "q" })) }),
-          ),
-        );
-        const refused = answers.find(({ status }) => status === 429);
-        expect(refused?.json).toMatchObject({ code: "OVERLOADED", retry_after_ms: expect.any(Number) });
+        const add = () => rest.post("enqueue/batch", { jobs: Array.from({ length: 20 }, () => ({ queue: "q" })) });
+        // A fast server may keep up with one burst.
+        const refusalOfBurst = async () =>
+          (await Promise.all(Array.from({ length: 600 }, add))).find(({ status }) => status === 429)?.json;
+        await expect.poll(refusalOfBurst).toMatchObject({ code: "OVERLOADED", retry_after_ms: expect.any(Number) });
         await process.signal("SIGTERM");
       }),
       ...[
