@@ -176,7 +176,9 @@ const tickMs = 10;
 
 /** Processor time of a process or of its main thread: user and system. */
 export function cpuMs(pid: number, threads: "main" | "all"): number {
-  const stat = readFileSync(threads === "main" ? `/proc/${pid}/task/${pid}/stat` : `/proc/${pid}/stat`, "utf8");
+  // In nanoseconds, so that short turns can be compared.
+  if (threads === "main") return Number.parseInt(readFileSync(`/proc/${pid}/schedstat`, "utf8"), 10) / 1e6;
+  const stat = readFileSync(`/proc/${pid}/stat`, "utf8");
   const fields = stat.slice(stat.lastIndexOf(")") + 2).split(" ");
   return (Number(fields[11]) + Number(fields[12])) * tickMs;
 }
