@@ -2,7 +2,7 @@
 // as long. The threads of the read view have their own file, packages/view/dist/worker.mjs, because each thread loads
 // its modules again.
 import { readFileSync } from "node:fs";
-import { dirname, relative } from "node:path";
+import { basename, dirname, join, relative } from "node:path";
 import { fileURLToPath } from "node:url";
 import { build } from "esbuild";
 
@@ -20,7 +20,7 @@ export async function buildServer() {
     minifySyntax: true,
     // Native addons, and packages that are loaded only on demand.
     external: ["classic-level", "better-sqlite3", "@opentelemetry/*"],
-    plugins: [placesStay],
+    plugins: [engineFromSource, placesStay],
     banner: { js: 'import { createRequire } from "node:module";\nconst require = createRequire(import.meta.url);' },
     sourcemap: true,
     logLevel: "warning",
@@ -39,6 +39,21 @@ export async function buildServer() {
     logLevel: "warning",
   });
 }
+
+/**
+ * The engine names the columns of its tables with enums. The compiler of TypeScript makes objects of them, which are
+ * read at each access; esbuild writes their numbers.
+ */
+const engineFromSource = {
+  name: "engine-from-source",
+  setup(bundle) {
+    bundle.onLoad({ filter: /[\\/]engine[\\/]dist[\\/]tables[\\/][^\\/]*\.js$/ }, ({ path }) => ({
+      contents: readFileSync(join(dirname(path), "../../src/tables", `${basename(path, ".js")}.ts`), "utf8"),
+      resolveDir: dirname(path),
+      loader: "ts",
+    }));
+  },
+};
 
 /**
  * Our modules look for some files beside themselves (a worker, the Raft core, the OpenAPI document). This lets them

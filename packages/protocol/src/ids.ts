@@ -14,12 +14,21 @@ for (let i = 0; i < 16; i++) digits[i] = "0123456789abcdef".charCodeAt(i);
 const values = new Uint8Array(256).fill(16);
 for (let i = 0; i < 16; i++) values[digits[i]] = i;
 
+/** The ID that was written last. Jobs of one entry have the same time, so most IDs only need new digits of the sequence. */
+const last = new TextEncoder().encode(`job_${"0".repeat(jobIdBytes - 4)}`);
+const lastCreatedMs = new Float64Array(1);
+
 /** Writes the 30 bytes of an ID at `at`. `createdMs`: whole Unix milliseconds from 0. `seq`: a whole number from 0. */
 export function putJobId(target: Uint8Array, at: number, createdMs: number, seq: number): void {
-  target[at] = 0x6a;
-  target[at + 1] = 0x6f;
-  target[at + 2] = 0x62;
-  target[at + 3] = 0x5f;
+  if (createdMs !== lastCreatedMs[0]) putTime(createdMs);
+  const top = Math.floor(seq / 0x100000000) & 255;
+  last[20] = digits[top >>> 4];
+  last[21] = digits[top & 15];
+  put8(last, 22, seq >>> 0);
+  target.set(last, at);
+}
+
+function putTime(createdMs: number): void {
   // createdMs * 10^6 in two halves of 32 bits, through parts that a double represents exactly. `%` on doubles would be
   // a function call.
   const high = Math.floor(createdMs / 0x1000000);
@@ -27,12 +36,9 @@ export function putJobId(target: Uint8Array, at: number, createdMs: number, seq:
   const upperHigh = Math.floor(upper / 256);
   const lower = (createdMs - high * 0x1000000) * 1e6 + (upper - upperHigh * 256) * 0x1000000;
   const hi = upperHigh + Math.floor(lower / 0x100000000);
-  put8(target, at + 4, hi >>> 0);
-  put8(target, at + 12, lower >>> 0);
-  const top = Math.floor(seq / 0x100000000) & 255;
-  target[at + 20] = digits[top >>> 4];
-  target[at + 21] = digits[top & 15];
-  put8(target, at + 22, seq >>> 0);
+  put8(last, 4, hi >>> 0);
+  put8(last, 12, lower >>> 0);
+  lastCreatedMs[0] = createdMs;
 }
 
 function put8(target: Uint8Array, at: number, value: number): void {

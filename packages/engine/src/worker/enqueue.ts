@@ -83,18 +83,19 @@ type JobNumbers = Pick<Inserted, "seq" | "createdMs">;
 function add(s: State, r: EnqueueRequestReader, given: JobNumbers | undefined): Inserted | Refusal {
   const { jobs } = s;
   const { buf } = r;
-  const refusal = checkItem(s, r);
+  const known = findQueue(s, buf, r.queueStart, r.queueEnd);
+  const refusal = known === undefined ? checkItem(s, r) : requestIdRefusal(r);
   if (refusal !== undefined) return refusal;
   const dueMs = dueOf(s, r);
   if (r.hasAgent) agent.read(buf, r.agentStart, r.agentEnd);
-  if (s.shards > 1 && isForElsewhere(s, r)) return addElsewhere(s, r, dueMs);
+  if (known === undefined && isForElsewhere(s, r)) return addElsewhere(s, r, dueMs);
   const joins = hasRelations(s, r);
   const no = joins ? relationsRefusal(s, r) : undefined;
   if (no !== undefined) return no;
   const again = heldIdempotencyKey(s, r);
   if (again !== -1)
     return { outcome: EnqueueOutcome.duplicate, seq: s.locks.seq(again), createdMs: s.locks.createdMs(again) };
-  const queue = createQueue(s, buf, r.queueStart, r.queueEnd);
+  const queue = known ?? createQueue(s, buf, r.queueStart, r.queueEnd);
   if ("refused" in queue) return queue;
   if (s.tenant.namespace === unknownNamespace) s.tenant = tenantOf(queue.namespace);
   const unique = r.uniqueKeyEnd > r.uniqueKeyStart;
@@ -132,8 +133,7 @@ function add(s: State, r: EnqueueRequestReader, given: JobNumbers | undefined): 
 
 /** A new queue of another shard: the server sends all other jobs to their shard itself. */
 function isForElsewhere(s: State, r: EnqueueRequestReader): boolean {
-  if (findQueue(s, r.buf, r.queueStart, r.queueEnd) !== undefined) return false;
-  return shardOfName(s, r.buf, r.queueStart, r.queueEnd) !== s.shard;
+  return s.shards > 1 && shardOfName(s, r.buf, r.queueStart, r.queueEnd) !== s.shard;
 }
 
 /** A step adds a job to a queue of another shard, which gets it as a note. Its ID is known now. */
@@ -150,8 +150,11 @@ function addElsewhere(s: State, r: EnqueueRequestReader, dueMs: number): Inserte
 
 /** What makes an item impossible whatever else there is. Validation has said most of it before; here it keeps a bad entry from doing harm. */
 export function checkItem(s: State, r: EnqueueRequestReader): Refusal | undefined {
-  const refusal = queueRefusal(s, r.buf, r.queueStart, r.queueEnd);
-  if (refusal !== undefined || r.requestIdEnd - r.requestIdStart <= limits.requestIdBytesMax) return refusal;
+  return queueRefusal(s, r.buf, r.queueStart, r.queueEnd) ?? requestIdRefusal(r);
+}
+
+function requestIdRefusal(r: EnqueueRequestReader): Refusal | undefined {
+  if (r.requestIdEnd - r.requestIdStart <= limits.requestIdBytesMax) return undefined;
   return refuse("TOO_LARGE", `request_id is longer than ${limits.requestIdBytesMax} bytes`, {
     field: "request_id",
   });
