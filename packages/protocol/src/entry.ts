@@ -12,6 +12,7 @@ import {
 import { CommandReader, CommandTag, LogEntryReader, LogEntryTag } from "@corvo/gen/corvo/internal/v1/log_fast.js";
 import { Verb } from "@corvo/gen/corvo/internal/v1/log_pb.js";
 import { lowerAscii } from "./ascii.js";
+import { shortCopy } from "./short-copy.js";
 
 export { Verb };
 
@@ -96,7 +97,7 @@ export class EntryWriter {
   }
 
   /**
-   * Returns the entry in its own memory. A given log time replaces the one from `start`, because the last value of a
+   * Returns the entry, which later calls do not change. A given log time replaces the one from `start`, because the last value of a
    * field counts. `freeMemoryBytes`: see `LogEntry.free_memory_bytes`.
    */
   finish(logTimeMs?: number, clockStepMs = 0, freeMemoryBytes?: number): Uint8Array<ArrayBuffer> {
@@ -104,7 +105,7 @@ export class EntryWriter {
     if (clockStepMs !== 0) putInt64(this.w, LogEntryTag.clockStepMs, clockStepMs);
     if (freeMemoryBytes !== undefined) putInt64(this.w, LogEntryTag.freeMemoryBytes, freeMemoryBytes);
     const { w } = this;
-    if (w.pos <= copyBytesMax || w.pos < w.buf.length * 0.9) return w.copy();
+    if (w.pos <= copyBytesMax || w.pos < w.buf.length * 0.9) return shortCopy(w.view());
     this.w = new Writer(bufferBytes);
     return w.view();
   }

@@ -18,5 +18,6 @@ export * from "./reasons.js";
 export * from "./refusal.js";
 export * from "./request-id.js";
 export * from "./shards.js";
+export * from "./short-copy.js";
 export * from "./utf8.js";
 export * from "./validation/index.js";

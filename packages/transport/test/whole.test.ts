@@ -1,7 +1,7 @@
 import { fromBinary } from "@bufbuild/protobuf";
 import { EnqueueResponseSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { afterEach, describe, expect, it } from "vitest";
-import { bodyBytesMax, readHead } from "../src/http1/head.js";
+import { bodyBytesMax, HeadReader, readHead } from "../src/http1/head.js";
 import type { RpcError } from "../src/index.js";
 import { enqueueBytes, type Served, serve } from "./harness.js";
 import { until } from "./healthy.js";
@@ -208,6 +208,17 @@ describe("heads", () => {
     });
     const whole = head("X: y");
     for (let at = 0; at < whole.length; at++) expect(readHead(whole.subarray(0, at))).toBe("unfinished");
+  });
+
+  it("of one connection are read alike, whichever came before", () => {
+    const [one, other, odd] = [head("X: 1"), head("X: 2"), head("X: 1", "Expect: 100-continue")];
+    const heads = [one, other, odd, one.subarray(0, -1), Buffer.concat([one, other])];
+    for (const first of heads)
+      for (const next of heads) {
+        const reader = new HeadReader();
+        for (const bytes of [first, first, first, next, first, next, next, next])
+          expect(reader.read(bytes)).toEqual(readHead(bytes));
+      }
   });
 
   it.each([

@@ -5,7 +5,7 @@ import {
   EnqueueResponseReader,
   EnqueueResponseTag,
 } from "@corvo/gen/corvo/v1/worker_fast.js";
-import { commandRule, Verb } from "@corvo/protocol";
+import { commandRule, shortCopy, Verb } from "@corvo/protocol";
 import type { Call, UnaryHandler } from "@corvo/transport";
 import type { Group } from "../group.js";
 import { commandHandler } from "../rpc/commands.js";
@@ -19,13 +19,13 @@ const w = new Writer(1024);
  */
 export function enqueueHandler(group: Group): UnaryHandler {
   return commandHandler(group, commandRule(Verb.ENQUEUE), (answer, call, request) =>
-    isNewerRoute(call) ? withJob(answer, request) : answer.slice(),
+    isNewerRoute(call) ? withJob(answer, request) : shortCopy(answer),
   );
 }
 
 /** The call was sent to `POST /enqueue`. */
 export function isNewerRoute({ rest }: Call): boolean {
-  return rest !== undefined && /\/enqueue(\?|$)/.test(rest.url);
+  return rest !== undefined && (rest.url.endsWith("/enqueue") || rest.url.includes("/enqueue?"));
 }
 
 function withJob(answer: Uint8Array, request: Uint8Array): Uint8Array {
@@ -42,5 +42,5 @@ function withJob(answer: Uint8Array, request: Uint8Array): Uint8Array {
     putRange(w, EnqueuedJobTag.state, answer, a.statusStart, a.statusEnd);
     endMessage(w, job);
   }
-  return w.copy();
+  return shortCopy(w.view());
 }

@@ -15,6 +15,7 @@ import {
   commandRule,
   isRefusal,
   type Refusal,
+  shortCopy,
   type ValidRequest,
   Verb,
 } from "@corvo/protocol";
@@ -59,7 +60,7 @@ export function command<I extends DescMessage, O extends DescMessage>(
 type Respond = (answer: Uint8Array, call: Call, request: Uint8Array) => Uint8Array;
 
 /** The handler of a verb: check, submit, answer. Without `respond`, the response is that of the engine. */
-export function commandHandler(group: Group, rule: CommandRule, respond: Respond = copyOf): UnaryHandler {
+export function commandHandler(group: Group, rule: CommandRule, respond: Respond = shortCopy): UnaryHandler {
   return {
     kind: "unary",
     handle(call, request) {
@@ -79,10 +80,8 @@ export function commandHandler(group: Group, rule: CommandRule, respond: Respond
 export function executeOwn(group: Group, call: Call, verb: ClientVerb, request: Uint8Array): Promise<Uint8Array> {
   const rule = commandRule(verb);
   if (rule.addsJobs) acceptNewJobs(group, call);
-  return execute(group, call, rule, copyOf, request, undefined);
+  return execute(group, call, rule, shortCopy, request, undefined);
 }
-
-const copyOf: Respond = (answer) => answer.slice();
 
 function execute(
   group: Group,

@@ -3,6 +3,9 @@ import { SharedLimit } from "./shared-limit.js";
 /** Names under which a call is counted (see SharedLimit). `principal`: undefined before authentication. */
 export type ClientNames = (principal: unknown, peer: string) => readonly string[];
 
+/** A complete message up to this size takes less memory than its call, and is not counted. */
+export const uncountedBytesMax = 4096;
+
 /** Memory that all unfinished messages of a server share. */
 export class Budget {
   readonly #limit: SharedLimit;

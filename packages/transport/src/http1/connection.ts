@@ -5,7 +5,7 @@ import type { Budget, BudgetPart } from "../core/budget.js";
 import type { SocketGuard } from "../core/connection-guard.js";
 import { requestIdOf } from "../core/request-id.js";
 import { readerPatienceMs, type TransportLimits } from "../limits.js";
-import { type Head, readHead } from "./head.js";
+import { type Head, HeadReader, readHead } from "./head.js";
 
 /** Methods that a connection needs from the listener. */
 export interface BufferedHost {
@@ -39,6 +39,7 @@ const aheadBytesMax = 64 * 1024;
 export class BufferedConnection {
   readonly socket: Socket;
   #held: Buffer | undefined;
+  readonly #heads = new HeadReader();
   readonly #memory: BudgetPart;
   /** True: a part of a request has arrived. */
   #begun = false;
@@ -93,7 +94,10 @@ export class BufferedConnection {
     if (typeof body === "string" || body.length <= oneWriteBytesMax) {
       const text =
         typeof body === "string" ? body : Buffer.from(body.buffer, body.byteOffset, body.byteLength).toString("latin1");
-      this.socket.write(head + text, "latin1", this.#onTaken);
+      this.socket.write(head + text, "latin1");
+      // The kernel takes most responses at once. A callback would then cost another round of Node's queues.
+      if (this.socket.writableLength === 0 && this.#held === undefined) this.#onTaken();
+      else this.socket.write("", this.#onTaken);
     } else {
       this.socket.cork();
       this.socket.write(head, "latin1");
@@ -146,7 +150,7 @@ export class BufferedConnection {
   /** Only bytes that wait count towards the memory of all connections: most requests are complete. */
   #serve(bytes: Buffer): void {
     this.#held = bytes;
-    const head = readHead(bytes);
+    const head = this.#heads.read(bytes);
     if (head === "unusual") return this.#leave();
     const end = head === "unfinished" ? Number.POSITIVE_INFINITY : head.bytes + head.bodyBytes;
     if (head === "unfinished" || bytes.length < end) {

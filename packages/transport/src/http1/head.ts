@@ -35,11 +35,32 @@ export function readHead(bytes: Buffer): Head | "unfinished" | "unusual" {
   if (known !== undefined) return known;
   const head = parse(text);
   if (head === undefined) return "unusual";
-  if (!ids.test(head.url) && head.headers[requestIdHeader] === undefined) {
-    if (heads.size >= headsMax) heads.clear();
-    heads.set(text, head);
+  if (ids.test(head.url) || head.headers[requestIdHeader] !== undefined) return head;
+  if (heads.size >= headsMax) heads.clear();
+  const kept = { ...head, url: ownText(head.url) };
+  heads.set(text, kept);
+  return kept;
+}
+
+/** V8 compares a slice of another string slowly, and every request looks up its URL several times. */
+const ownText = (slice: string): string => Buffer.from(slice, "latin1").toString("latin1");
+
+/** Reads the heads of one connection, most of which equal the one before. */
+export class HeadReader {
+  #last: Head | undefined;
+  /** The bytes of the last head, once it has come twice in a row. */
+  #repeated: Buffer | undefined;
+
+  read(bytes: Buffer): ReturnType<typeof readHead> {
+    const known = this.#repeated;
+    if (known !== undefined && bytes.length >= known.length && known.compare(bytes, 0, known.length) === 0)
+      return this.#last!;
+    const head = readHead(bytes);
+    if (typeof head === "string") return head;
+    this.#repeated = head === this.#last ? Buffer.copyBytesFrom(bytes, 0, head.bytes) : undefined;
+    this.#last = head;
+    return head;
   }
-  return head;
 }
 
 /**

@@ -1,5 +1,5 @@
 import type { OutgoingHttpHeaders } from "node:http2";
-import type { BudgetPart } from "../core/budget.js";
+import { type BudgetPart, uncountedBytesMax } from "../core/budget.js";
 import { binaryCodec, type MessageCodec } from "../core/codec.js";
 import type { RpcType } from "../core/content-type.js";
 import type { ServerContext } from "../core/context.js";
@@ -13,8 +13,6 @@ import { checkVersion } from "./unary.js";
 
 /** Maximum number of input bytes that wait while the handler of a stream is busy. Then the caller must stop sending. */
 const inputBytesMax = 64 * 1024;
-/** A complete message up to this size takes less memory than its stream, and is not counted. */
-const uncountedBytesMax = 4096;
 
 let dirty: StreamCall[] = [];
 /** Sends all responses of one turn of the event loop together, with one write per stream. */

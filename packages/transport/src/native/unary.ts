@@ -1,6 +1,6 @@
 import type { OutgoingHttpHeaders } from "node:http2";
 import { BodyBuffer } from "../core/body-buffer.js";
-import type { BudgetPart } from "../core/budget.js";
+import { type BudgetPart, uncountedBytesMax } from "../core/budget.js";
 import type { MessageCodec } from "../core/codec.js";
 import { httpStatus } from "../core/codes.js";
 import type { RpcType } from "../core/content-type.js";
@@ -41,7 +41,6 @@ export class UnaryCall extends NativeCall {
   }
 
   protected begin(): void {
-    this.#memory = this.lane.budget.part(this.principal, this.peer);
     this.exchange.read();
   }
 
@@ -53,7 +52,9 @@ export class UnaryCall extends NativeCall {
       return;
     }
     this.#body.add(chunk, this.#declared);
-    if (!this.#memory!.set(this.#body.held)) this.fail(outOfBudget());
+    if (size === this.#declared && size <= uncountedBytesMax) return;
+    this.#memory ??= this.lane.budget.part(this.principal, this.peer);
+    if (!this.#memory.set(this.#body.held)) this.fail(outOfBudget());
   }
 
   ended(): void {

@@ -190,7 +190,11 @@ export class Exchange extends OpenCall implements Call {
     if (this.over) return;
     this.checkedRequest = request;
     const answer = this.route.handler.handle(this, request);
-    return answer instanceof Promise ? answer.then((bytes) => this.answer(bytes)) : this.answer(answer);
+    if (!(answer instanceof Promise)) return this.answer(answer);
+    answer.then(
+      (bytes) => this.attempt(() => this.answer(bytes)),
+      (e: unknown) => this.fail(e),
+    );
   }
 
   // The end
