@@ -8,3 +8,22 @@ it("a text from outside starts no line of its own and gives the terminal no orde
   write.mockRestore();
   expect(line).toContain('path="/a\\nlevel=ERROR\\u001b[2J\\u009b2J\\u202e\\u2028é"\n');
 });
+
+it("a line that is repeated all the time is counted, and leaves room for others", () => {
+  vi.useFakeTimers();
+  const write = vi.spyOn(process.stderr, "write").mockReturnValue(true);
+  const log = openLog("info", "text");
+  for (let i = 0; i < 1000; i++) log.warn("abuse", { i });
+  log.warn("other");
+  vi.advanceTimersByTime(10_000);
+  log.warn("abuse");
+  const lines = write.mock.calls.map(([line]) => String(line).replace(/^.*?msg=/, ""));
+  write.mockRestore();
+  vi.useRealTimers();
+  expect(lines.slice(99)).toEqual([
+    "abuse i=99\n",
+    "other\n",
+    '"repeated lines were left out" of=abuse lines=900\n',
+    "abuse\n",
+  ]);
+});

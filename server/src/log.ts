@@ -15,6 +15,37 @@ const levels = ["debug", "info", "warn", "error"] as const;
  * pipe never blocks the event loop. If the reader is too slow for a long time, lines are dropped.
  */
 export function openLog(level: (typeof levels)[number], format: "text" | "json"): Log {
+  return withoutFloods(openOutput(level, format));
+}
+
+/** Maximum number of lines with the same message within `floodMs`. */
+const sameLinesMax = 100;
+const floodMs = 10_000;
+
+/**
+ * Callers can cause many lines as often as they like, and would fill the disk and push out the others. Those above the
+ * limit are only counted. Level `debug` has no limit: who selects it wants every request.
+ */
+function withoutFloods(log: Log): Log {
+  const counts = new Map<string, { level: "info" | "warn" | "error"; lines: number }>();
+  const sumUp = (): void => {
+    for (const [message, { level, lines }] of counts)
+      if (lines > sameLinesMax)
+        log[level]("repeated lines were left out", { of: message, lines: lines - sameLinesMax });
+    counts.clear();
+  };
+  const limited =
+    (level: "info" | "warn" | "error"): Log["info"] =>
+    (message, facts) => {
+      if (counts.size === 0) setTimeout(sumUp, floodMs).unref();
+      const count = counts.get(message) ?? { level, lines: 0 };
+      counts.set(message, count);
+      if (++count.lines <= sameLinesMax) log[level](message, facts);
+    };
+  return { debug: log.debug, info: limited("info"), warn: limited("warn"), error: limited("error") };
+}
+
+function openOutput(level: (typeof levels)[number], format: "text" | "json"): Log {
   if (format === "json") {
     const destination = pino.destination({ dest: 2, sync: false, maxLength: 1 << 20 });
     destination.on("error", dropLines);
