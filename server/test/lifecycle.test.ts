@@ -2,7 +2,8 @@ import { connect } from "node:http2";
 import { Code, ConnectError } from "@connectrpc/connect";
 import { JobState } from "@corvo/gen/corvo/v1/job_pb.js";
 import { AckOutcome, EnqueueOutcome } from "@corvo/gen/corvo/v1/worker_pb.js";
-import { beforeAll, describe, expect, it } from "vitest";
+import { FrameCheck } from "@corvo/protocol";
+import { beforeAll, describe, expect, it, vi } from "vitest";
 import { type Clients, clients, serve, type TestServer } from "./harness.js";
 import { Stream } from "./lifecycle-stream.js";
 
@@ -336,4 +337,14 @@ describe("one exchange as an ordinary POST (spec/rpc.md §4.6)", () => {
     expect([answer.status, answer.json.code]).toEqual([400, "invalid_argument"]);
     expect((await server.rest.post(path, "{}", { "content-type": "application/connect+json" })).status).toBe(505);
   });
+});
+
+it("an idle stream keeps nothing of its last frame", async () => {
+  const check = vi.spyOn(FrameCheck.prototype, "check");
+  const stream = new Stream(rpc.worker);
+  await stream.ask({ hostname: "h".repeat(100_000) });
+  const [used] = check.mock.contexts as FrameCheck[];
+  check.mockRestore();
+  expect([used.bytes.length, used.frame.buf.length]).toEqual([0, 0]);
+  stream.cancel();
 });

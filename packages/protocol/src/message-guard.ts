@@ -1,9 +1,9 @@
 import { type DescField, type DescMessage, ScalarType } from "@bufbuild/protobuf";
-import { BinaryReader, WireType } from "@bufbuild/protobuf/wire";
+import { WireType } from "@bufbuild/protobuf/wire";
 import { limits } from "./limits.js";
 import { isRefusal, type Refusal, refuse } from "./refusal.js";
 
-const { itemsMax, jsonDepthMax, valuesMax } = limits;
+const { jsonDepthMax, valuesMax } = limits;
 /** A message in a message counts as so many values. */
 const valuesOfMessage = 5;
 
@@ -23,59 +23,97 @@ const shapes = new WeakMap<DescMessage, Shape>();
 /**
  * Refuses binary messages with more parts than JSON may have. Each empty part has two bytes on the wire, but an object
  * when protobuf-es decodes it, and no other call is served meanwhile. Also refuses malformed messages: protobuf-es ignores
- * wrong wire types and reads on after the end of a part, so it would find parts that are not counted here.
+ * wrong wire types and reads on after the end of a part, so it would find parts that are not counted here. `itemsMax`:
+ * for each list of messages.
  */
-export function partsRefusal(type: DescMessage, bytes: Uint8Array): Refusal | undefined {
+export function partsRefusal(
+  type: DescMessage,
+  bytes: Uint8Array,
+  itemsMax: number = limits.itemsMax,
+): Refusal | undefined {
   // Each part has at least two bytes.
   if (bytes.length <= 2 * itemsMax) return undefined;
   try {
-    count(shapeOf(type), bytes, valuesMax, 1);
+    new PartCounter(bytes, itemsMax).count(shapeOf(type), bytes.length, 1);
     return undefined;
   } catch (thrown) {
     return isRefusal(thrown) ? thrown : refuse("INVALID_MESSAGE", `invalid ${type.name}: malformed protobuf`);
   }
 }
 
-/** Returns how many of the allowed parts are left. Throws if the message is malformed. */
-function count({ fields, isEntry }: Shape, bytes: Uint8Array, allowed: number, depth: number): number {
-  if (depth > jsonDepthMax) throw tooMany(`messages in more than ${jsonDepthMax} others`);
-  const items = new Map<number, number>();
-  const reader = new BinaryReader(bytes);
-  let left = allowed;
-  while (reader.pos < reader.len) {
-    const [number, wire] = reader.tag();
-    if (--left < 0) throw tooMany(`more than ${valuesMax} values`);
-    // Corvo has none, and the decoder would skip one of eight million parts at once.
-    if (wire === WireType.StartGroup) throw new Error("group");
-    const field = fields.get(number);
-    if (field === undefined && isEntry) throw new Error("unknown field in an entry of a map");
-    if (field === undefined || (wire === field.wire && field.inner === undefined)) {
-      reader.skip(wire, number);
-      continue;
-    }
-    if (wire !== WireType.LengthDelimited || (field.inner === undefined && !field.isPacked))
-      throw new Error("wrong wire type");
-    const part = reader.bytes();
-    if (field.inner === undefined) {
-      left -= packedValues(field.wire, part);
-      continue;
-    }
-    const found = (items.get(number) ?? 0) + 1;
-    if (found > itemsMax) throw tooMany(`a list of more than ${itemsMax} messages`);
-    items.set(number, found);
-    const inner = field.inner();
-    // Even an empty one takes the decoder about a microsecond.
-    if (!inner.isEntry && (left -= valuesOfMessage - 1) < 0) throw tooMany(`more than ${valuesMax} values`);
-    if (part.length > 0) left = count(inner, part, left, depth + 1);
-  }
-  return left;
-}
+/** Makes no object for a part, because it also reads the frames of workers. Throws if the message is malformed. */
+class PartCounter {
+  private pos = 0;
+  private left: number = valuesMax;
 
-/** An upper limit for the number of values in a packed list. Throws if the last one is cut. */
-function packedValues(wire: WireType, part: Uint8Array): number {
-  const size = wire === WireType.Bit64 ? 8 : wire === WireType.Bit32 ? 4 : 1;
-  if (part.length % size !== 0 || (size === 1 && part.length > 0 && part.at(-1)! > 127)) throw new Error("cut list");
-  return part.length / size;
+  constructor(
+    private readonly bytes: Uint8Array,
+    private readonly itemsMax: number,
+  ) {}
+
+  /** Reads a message from `pos` to `end`. */
+  count({ fields, isEntry }: Shape, end: number, depth: number): void {
+    if (depth > jsonDepthMax) throw tooMany(`messages in more than ${jsonDepthMax} others`);
+    let items: Map<number, number> | undefined;
+    while (this.pos < end) {
+      const tag = this.varint(end);
+      const number = tag >>> 3;
+      const wire = tag & 7;
+      if (number === 0 || tag > 0xffffffff) throw new Error("illegal tag");
+      this.spend(1);
+      const field = fields.get(number);
+      if (field === undefined && isEntry) throw new Error("unknown field in an entry of a map");
+      const size = this.sizeOf(wire, end);
+      const partEnd = this.pos + size;
+      if (partEnd > end) throw new Error("cut field");
+      if (field?.inner !== undefined && wire === field.wire) {
+        const found = ((items ??= new Map()).get(number) ?? 0) + 1;
+        if (found > this.itemsMax) throw tooMany(`a list of more than ${limits.itemsMax} messages`);
+        items.set(number, found);
+        const inner = field.inner();
+        // Even an empty one takes the decoder about a microsecond.
+        if (!inner.isEntry) this.spend(valuesOfMessage - 1);
+        if (size > 0) this.count(inner, partEnd, depth + 1);
+      } else if (field !== undefined && wire !== field.wire) {
+        if (wire !== WireType.LengthDelimited || !field.isPacked) throw new Error("wrong wire type");
+        this.spend(this.packedValues(field.wire, size));
+      }
+      this.pos = partEnd;
+    }
+  }
+
+  private spend(values: number): void {
+    if ((this.left -= values) < 0) throw tooMany(`more than ${valuesMax} values`);
+  }
+
+  /** Reads what precedes the content of a field. Returns the size of the rest. */
+  private sizeOf(wire: WireType, end: number): number {
+    if (wire === WireType.LengthDelimited) return this.varint(end);
+    if (wire === WireType.Bit64) return 8;
+    if (wire === WireType.Bit32) return 4;
+    // Corvo has none, and the decoder would skip one of eight million parts at once.
+    if (wire !== WireType.Varint) throw new Error("group");
+    this.varint(end);
+    return 0;
+  }
+
+  private varint(end: number): number {
+    let value = 0;
+    for (let scale = 1, read = 0; read < 10 && this.pos < end; scale *= 128, read++) {
+      const byte = this.bytes[this.pos++];
+      value += (byte & 127) * scale;
+      if (byte < 128) return value;
+    }
+    throw new Error("cut varint");
+  }
+
+  /** An upper limit for the number of values in the packed list at `pos`. Throws if the last one is cut. */
+  private packedValues(wire: WireType, bytes: number): number {
+    const size = wire === WireType.Bit64 ? 8 : wire === WireType.Bit32 ? 4 : 1;
+    if (bytes % size !== 0 || (size === 1 && bytes > 0 && this.bytes[this.pos + bytes - 1] > 127))
+      throw new Error("cut list");
+    return bytes / size;
+  }
 }
 
 function shapeOf(type: DescMessage): Shape {

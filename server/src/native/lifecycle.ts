@@ -111,8 +111,7 @@ class LifecycleStream implements BidiStream {
   message(request: Uint8Array): Promise<void> {
     const delayMs = this.paceMs();
     if (delayMs < 0.5) return this.frame(request);
-    const kept = request.slice();
-    return new Promise((resolve, reject) => setTimeout(() => this.frame(kept).then(resolve, reject), delayMs));
+    return new Promise((resolve, reject) => setTimeout(() => this.frame(request).then(resolve, reject), delayMs));
   }
 
   end(): void {
@@ -147,14 +146,17 @@ class LifecycleStream implements BidiStream {
       this.context.replica.refusesNewWork(namespaceOfJobs(this.call)),
     );
     if (report.refused) throw toRpcError(report.refused);
-    if (!report.hasWork) return this.answer(report, report.answer(undefined));
-    const turn = this.slots.take();
-    if (turn) await turn;
-    this.holdsSlot = true;
     try {
+      if (!report.hasWork) return await this.answer(report, report.answer(undefined));
+      const turn = this.slots.take();
+      if (turn) await turn;
+      this.holdsSlot = true;
       await this.work(report);
     } finally {
       this.giveSlot();
+      // The transport counts a frame only until here.
+      this.check.forget();
+      this.stopSleeping = undefined;
     }
   }
 

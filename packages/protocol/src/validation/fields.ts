@@ -150,7 +150,8 @@ const colon = 58;
 
 /** Start of a name without the namespace that the server adds, which does not count towards its length. */
 export function behindNamespace(buf: Uint8Array, start: number, end: number): number {
-  for (let i = start; i + 1 < end; i++) {
+  // What is longer is no namespace, and must count towards the limit of its field.
+  for (let i = start; i + 1 < end && i - start <= limits.namespaceBytesMax; i++) {
     if (buf[i] === colon && buf[i + 1] === colon && i > start) return i + 2;
     const letter = (buf[i] >= 97 && buf[i] <= 122) || (buf[i] >= 48 && buf[i] <= 57) || buf[i] === 45;
     if (!letter) return start;

@@ -46,6 +46,23 @@ describe("frames", () => {
     expect(say({ workerId: "w".repeat(300) })).toMatchObject({ same: true, ...good });
   });
 
+  test("nothing of a frame is left after `forget`", () => {
+    say({ hostname: "h".repeat(1000), acks: Array(2000).fill({ jobId: "x" }) });
+    check.forget();
+    expect([check.bytes.length, check.frame.buf.length, check.frame.acksStart.length]).toEqual([0, 0, 8]);
+  });
+
+  test("the items of a list that is too long are not read", () => {
+    const malformedAcks = Buffer.alloc(3 * 10_001, Buffer.from([0x3a, 1, 0xff]));
+    expect(say(malformedAcks)).toMatchObject({ error: "ack: too many items: 10001 (max 10000)" });
+  });
+
+  test("a hostname is short, also if it seems to begin with a namespace", () => {
+    const fetch = (bytes: number) =>
+      say({ queues: ["a"], fetchCount: 1, hostname: `${"n".repeat(bytes)}::${"h".repeat(255)}` });
+    expect([fetch(63), fetch(64)]).toMatchObject([{ fetch: false }, { fetch: true }]);
+  });
+
   test("bad items are left out, the others stay byte for byte", () => {
     const frame: Frame = {
       requestId: 2n ** 63n + 5n,

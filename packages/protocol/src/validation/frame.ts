@@ -21,13 +21,17 @@ import {
   violation,
 } from "./validate-request.js";
 
+const nothing = new Uint8Array(0);
+/** The reader of a stream keeps room for lists of this length. */
+const keptItemsMax = 1024;
+
 /**
  * Validates `corvo.v1.LifecycleStreamRequest`: one frame. Invalid items do not make the whole frame invalid. One
- * reusable instance per stream; its results are valid until the next `check`. Allocates nothing for a valid frame.
+ * reusable instance per stream; its results are valid until `check` or `forget`. Allocates nothing for a valid frame.
  */
 export class FrameCheck {
   /** The bytes to log: the frame without its invalid parts. */
-  bytes: Uint8Array = new Uint8Array(0);
+  bytes: Uint8Array = nothing;
   /**
    * First error, as LifecycleStreamResponse.error returns it (spec/rpc.md §4.4). Acks come first, then the fetch, then
    * the enqueues. Empty: none.
@@ -42,7 +46,18 @@ export class FrameCheck {
   /** One of its jobs depends on other jobs. */
   dependsOn = false;
   /** Reads `bytes`. Handlers can use it to see the content of the frame. */
-  readonly frame = new LifecycleStreamRequestReader();
+  frame = new LifecycleStreamRequestReader();
+
+  /** Drops all of the last frame. Otherwise an idle stream would keep up to 16 MiB that no limit counts. */
+  forget(): void {
+    const { queuesStart, acksStart, enqueuesStart } = this.frame;
+    if (Math.max(queuesStart.length, acksStart.length, enqueuesStart.length) > keptItemsMax)
+      this.frame = new LifecycleStreamRequestReader();
+    this.bytes = this.frame.buf = nothing;
+    this.error = "";
+    if (this.refusedAcks.length > 0) this.refusedAcks = [];
+    if (this.refusedEnqueues.length > 0) this.refusedEnqueues = [];
+  }
 
   /** Validates a frame. Returns a refusal only if the bytes are not a valid message. */
   check(bytes: Uint8Array, options: ValidationOptions = defaultOptions): Refusal | undefined {
@@ -84,10 +99,14 @@ export class FrameCheck {
   }
 
   private inspectAcks(r: LifecycleStreamRequestReader, options: ValidationOptions): boolean {
-    const excess = r.acksCount > limits.itemsMax ? tooMany(r.acksCount, "acks") : undefined;
+    if (r.acksCount > limits.itemsMax) {
+      this.refusedAcks = positions(r.acksCount);
+      this.fail("ack", tooMany(r.acksCount, "acks"));
+      return true;
+    }
     for (let i = 0; i < r.acksCount; i++) {
       const ack = item.read(r.buf, r.acksStart[i], r.acksEnd[i]);
-      const fault = inspectItem(ack, "job_id is required", options) ?? excess;
+      const fault = inspectItem(ack, "job_id is required", options);
       if (item.hasUnknown) return false;
       if (fault === undefined) continue;
       this.refusedAcks.push(i);
@@ -108,10 +127,13 @@ export class FrameCheck {
   }
 
   private inspectEnqueues(r: LifecycleStreamRequestReader, options: ValidationOptions): boolean {
-    const excess = r.enqueuesCount > limits.itemsMax ? tooMany(r.enqueuesCount, "enqueues") : undefined;
+    if (r.enqueuesCount > limits.itemsMax) {
+      this.refusedEnqueues = positions(r.enqueuesCount);
+      this.fail("enqueue", tooMany(r.enqueuesCount, "enqueues"));
+      return true;
+    }
     for (let i = 0; i < r.enqueuesCount; i++) {
-      const fault =
-        inspectJob(job.read(r.buf, r.enqueuesStart[i], r.enqueuesEnd[i]), options) ?? nestedDryRun(job) ?? excess;
+      const fault = inspectJob(job.read(r.buf, r.enqueuesStart[i], r.enqueuesEnd[i]), options) ?? nestedDryRun(job);
       if (job.hasUnknown) return false;
       if (job.dependsOnCount > 0) this.dependsOn = true;
       if (fault === undefined) continue;
@@ -167,6 +189,8 @@ function copyAllBut(refused: readonly number[], count: number, copy: (i: number)
 
 const item = new AckBatchItemReader();
 const job = new EnqueueRequestReader();
+
+const positions = (count: number): number[] => Array.from({ length: count }, (_, i) => i);
 
 function tooMany(count: number, field: string): Violation {
   return violation("TOO_LARGE", field, `too many items: ${count} (max ${limits.itemsMax})`);
