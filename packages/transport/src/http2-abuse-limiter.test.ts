@@ -16,7 +16,7 @@ test.each([
     const guard = new Http2AbuseLimiter(transportLimits, {});
     guard.add(
       session as unknown as ServerHttp2Session,
-      { emitter: () => {}, socket: { bytesRead: 1 } } as unknown as SocketGuard,
+      { emitter: () => {}, whenKnown: () => {}, socket: { bytesRead: 1 } } as unknown as SocketGuard,
     );
     guard.check(performance.now()); // bytes arrived
     session.destroyed = destroyed;

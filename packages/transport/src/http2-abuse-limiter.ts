@@ -1,7 +1,7 @@
 import { constants, type Http2Session, type ServerHttp2Session, type ServerHttp2Stream } from "node:http2";
 import type { SocketGuard } from "./core/connection-guard.js";
 import type { Observer } from "./core/context.js";
-import { SharedLimit } from "./core/shared-limit.js";
+import { Strangers } from "./core/strangers.js";
 import type { TransportLimits } from "./limits.js";
 
 /** Allows a number of events at once, and a rate per second after that. */
@@ -26,6 +26,9 @@ export class TokenBucket {
 interface Session {
   readonly session: ServerHttp2Session;
   readonly connection: SocketGuard;
+  readonly client: string;
+  /** Its streams that count as those of strangers. */
+  readonly unknown: Set<StrangerStream>;
   readonly resets: TokenBucket;
   readonly control: TokenBucket;
   streams: number;
@@ -38,6 +41,11 @@ interface Session {
   active: boolean;
 }
 
+interface StrangerStream {
+  readonly stream: ServerHttp2Stream;
+  readonly of: Session;
+}
+
 /**
  * Watches every HTTP/2 session: counts repeated resets, PING and SETTINGS frames and destroys abusive sessions, closes
  * idle ones, and detects dead peers by PING. After a protocol error nghttp2 sends a GOAWAY and stops reading, but Node
@@ -46,11 +54,11 @@ interface Session {
  */
 export class Http2AbuseLimiter {
   readonly #sessions = new Map<Http2Session, Session>();
+  /** Streams on connections without a valid credential. */
+  readonly #strangers = new Strangers<StrangerStream>();
   constructor(
     readonly limits: TransportLimits,
     readonly observe: Observer,
-    /** Streams on connections without a valid credential. */
-    private readonly anonymous = new SharedLimit(limits.anonymousStreamsMax),
     private readonly namesOf: (peer: string) => readonly string[] = () => [],
   ) {}
 
@@ -61,6 +69,8 @@ export class Http2AbuseLimiter {
     const guarded: Session = {
       session,
       connection,
+      client: this.namesOf(connection.peer).join(),
+      unknown: new Set(),
       resets: new TokenBucket(limits.resetsBurst, limits.resetsPerSecond, nowMs),
       control: new TokenBucket(limits.controlFramesBurst, limits.controlFramesPerSecond, nowMs),
       streams: 0,
@@ -71,6 +81,9 @@ export class Http2AbuseLimiter {
       active: false,
     };
     this.#sessions.set(session, guarded);
+    connection.whenKnown(() => {
+      for (const one of guarded.unknown) this.#forget(one);
+    });
     const control = (): void => {
       if (!guarded.control.take(performance.now())) this.#destroy(guarded, "control frames");
     };
@@ -95,15 +108,15 @@ export class Http2AbuseLimiter {
     const { session } = stream;
     const guarded = session === undefined ? undefined : this.#sessions.get(session);
     if (guarded === undefined || guarded.session.destroyed) return undefined;
-    const client = guarded.connection.known ? undefined : this.namesOf(guarded.connection.peer);
-    if (client !== undefined && !this.anonymous.add(client, 1)) {
+    const stranger = guarded.connection.known ? undefined : { stream, of: guarded };
+    if (stranger !== undefined && !this.#admit(stranger)) {
       stream.close(constants.NGHTTP2_REFUSED_STREAM);
       return undefined;
     }
     guarded.connection.emitter(stream);
     guarded.streams++;
     stream.on("close", () => {
-      if (client !== undefined) this.anonymous.add(client, -1);
+      if (stranger !== undefined) this.#forget(stranger);
       if (--guarded.streams === 0) guarded.idleSinceMs = performance.now();
       if (
         (stream.aborted || stream.rstCode !== constants.NGHTTP2_NO_ERROR) &&
@@ -113,6 +126,38 @@ export class Http2AbuseLimiter {
       }
     });
     return guarded.connection;
+  }
+
+  #admit(stranger: StrangerStream): boolean {
+    const { of } = stranger;
+    const max = this.limits.anonymousStreamsMax;
+    const own = this.#strangers.of(of.client);
+    // A proxy has no name, and many clients.
+    const hasItsShare = of.client !== "" && own.size >= max / 2;
+    if (hasItsShare || this.#strangers.size >= max) {
+      if (!this.#endOldest(hasItsShare ? own : this.#strangers.most(), of)) return false;
+    }
+    this.#strangers.add(of.client, stranger);
+    of.unknown.add(stranger);
+    return true;
+  }
+
+  /** False: all are of the newcomer's own connection. */
+  #endOldest(streams: ReadonlySet<StrangerStream>, newcomer: Session): boolean {
+    for (const one of streams) {
+      if (one.of === newcomer) continue;
+      this.#forget(one);
+      // Not REFUSED_STREAM, which would promise that nothing has happened.
+      one.stream.on("error", () => {}).close(constants.NGHTTP2_ENHANCE_YOUR_CALM);
+      one.stream.destroy();
+      return true;
+    }
+    return false;
+  }
+
+  #forget(one: StrangerStream): void {
+    one.of.unknown.delete(one);
+    this.#strangers.delete(one.of.client, one);
   }
 
   check(nowMs: number): void {

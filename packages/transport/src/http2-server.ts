@@ -15,7 +15,6 @@ import type { ServerContext } from "./core/context.js";
 import type { Cors } from "./core/cors.js";
 import { keepSession } from "./core/native-session.js";
 import { requestIdHeader, requestIdOf } from "./core/request-id.js";
-import { SharedLimit } from "./core/shared-limit.js";
 import { limitChunks } from "./core/small-chunks.js";
 import type { UnreadAnswers } from "./core/unread-answers.js";
 import { Http2AbuseLimiter } from "./http2-abuse-limiter.js";
@@ -45,9 +44,7 @@ export class Http2Server {
     private readonly unread: UnreadAnswers,
   ) {
     const { limits, observe, budget } = context;
-    this.abuse = new Http2AbuseLimiter(limits, observe, new SharedLimit(limits.anonymousStreamsMax), (peer) =>
-      budget.namesOf(undefined, peer),
-    );
+    this.abuse = new Http2AbuseLimiter(limits, observe, (peer) => budget.namesOf(undefined, peer));
     this.server = createServer({
       maxSessionMemory: limits.sessionMemoryMiB,
       maxHeaderListPairs: limits.headersMax + 8,

@@ -2,14 +2,15 @@
 export interface TransportLimits {
   /**
    * Maximum number of open connections; another one is closed at once. One address can have as many as are left (see
-   * SharedLimit). 10,000: half of what a process with 20,000 descriptors can hold beside its files.
+   * SharedLimit), or take the place of a connection without a credential (see Strangers).
+   * 10,000: half of what a process with 20,000 descriptors can hold beside its files.
    */
   connectionsMax: number;
   /** Maximum number of open streams per HTTP/2 connection, announced in SETTINGS. 2048: clients of v0.3 rely on it. */
   streamsPerConnectionMax: number;
   /**
    * Maximum number of open HTTP/2 streams on all connections without a valid credential, and of open streams of methods
-   * that need none. 1024.
+   * that need none. 1024. One address can have half. Beyond, a new stream ends an old one (see Strangers).
    */
   anonymousStreamsMax: number;
   /**
@@ -31,6 +32,8 @@ export interface TransportLimits {
   messageBytesMax: number;
   /** The same for callers without a credential. 64 KiB: they can only ask for health, reflection and the version. */
   anonymousMessageBytesMax: number;
+  /** Maximum number of messages in a stream without a credential. 1000: reflection of all services needs far fewer. */
+  anonymousMessagesMax: number;
   /**
    * Maximum size of one value in a long JSON message of Connect and gRPC, for example a job or a payload, because it is
    * decoded at once. 4 MiB.
@@ -117,6 +120,7 @@ export const transportLimits: TransportLimits = {
   headersMax: 128,
   messageBytesMax: 16 * 1024 * 1024,
   anonymousMessageBytesMax: 64 * 1024,
+  anonymousMessagesMax: 1000,
   jsonValueBytesMax: 4 * 1024 * 1024,
   bufferedBytesMax: 256 * 1024 * 1024,
   sendBufferBytes: 256 * 1024,

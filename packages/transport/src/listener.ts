@@ -4,9 +4,10 @@ import type { NodeHandler } from "./connect/drain-request.js";
 import { Budget } from "./core/budget.js";
 import { Codecs } from "./core/codec.js";
 import { ConnectionGuard, setGuard } from "./core/connection-guard.js";
+import { ConnectionShares } from "./core/connection-shares.js";
 import { type Authenticate, type Observer, type OnError, OpenCalls, type ServerContext } from "./core/context.js";
 import { Cors } from "./core/cors.js";
-import { SharedLimit } from "./core/shared-limit.js";
+import { SharedTurns } from "./core/shared-turns.js";
 import { UnreadAnswers } from "./core/unread-answers.js";
 import { detectProtocol } from "./detect-protocol.js";
 import { type BufferedHandler, BufferedLane } from "./http1/lane.js";
@@ -62,7 +63,7 @@ export class Listener {
   /** HTTP/1.1 connections on which nothing unusual was asked yet. */
   private readonly buffered: BufferedLane;
   private readonly guards = new Set<ConnectionGuard>();
-  private readonly shares: SharedLimit;
+  private readonly shares: ConnectionShares;
   private readonly unread: UnreadAnswers;
   private readonly clock: NodeJS.Timeout;
   private readonly memoryClock: NodeJS.Timeout;
@@ -74,7 +75,9 @@ export class Listener {
     this.context = contextOf(options);
     const cors = new Cors(options.corsOrigins ?? []);
     const router = new Router(this.context, options.http);
-    this.shares = new SharedLimit(this.context.limits.connectionsMax);
+    this.shares = new ConnectionShares(this.context.limits.connectionsMax, (peer) =>
+      this.context.observe.abuse?.("connections", peer),
+    );
     this.unread = new UnreadAnswers(this.context, this.guards);
     this.http1 = new Http1Server(this.context, router, cors, this.unread);
     this.http2 = new Http2Server(this.context, router, cors, this.unread);
@@ -153,13 +156,8 @@ export class Listener {
   private accept(socket: Socket): void {
     const { observe, limits, budget } = this.context;
     const peer = socket.remoteAddress ?? "";
-    const client = budget.namesOf(undefined, peer);
-    if (!this.shares.add(client, 1)) {
-      observe.abuse?.("connections", peer);
-      socket.destroy();
-      return;
-    }
     const guard = new ConnectionGuard(socket, (cause, where, peer) => observe.failed?.(cause, where, peer), peer);
+    if (!this.shares.add(guard, budget.namesOf(undefined, peer))) return;
     setGuard(socket, guard);
     this.guards.add(guard);
     socket.on("error", () => {
@@ -168,7 +166,6 @@ export class Listener {
     let speaks: "1.1" | "2" | undefined;
     socket.on("close", () => {
       this.guards.delete(guard);
-      this.shares.add(client, -1);
       if (speaks !== undefined) observe.connection?.(-1, speaks);
       if (this.guards.size === 0) this.allClosed?.();
     });
@@ -229,6 +226,7 @@ function contextOf(options: ListenerOptions): ServerContext {
     codecs: new Codecs(options.registry, limits.jsonValueBytesMax),
     compression: options.compression ?? false,
     budget: options.budget ?? new Budget(limits.bufferedBytesMax),
+    turns: new SharedTurns(),
     open: new OpenCalls(),
     closing: false,
   };

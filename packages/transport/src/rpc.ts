@@ -67,6 +67,11 @@ export interface Call {
   readonly aborted: boolean;
   /** Calls back once when the caller disconnects or its deadline passes; at once if that has happened already. */
   onAbort(run: () => void): void;
+  /**
+   * For a stream whose credential comes in a message: its handler has accepted it. Until then, the limits of callers
+   * without a credential apply. `principal` of the call stays as it is.
+   */
+  identified?(principal: unknown): void;
   /** The request, if the transport knows that all its JSON texts are valid. Only REST reads them. */
   readonly checkedRequest?: Uint8Array | undefined;
   /** Set by the server's authentication. The transport does not use it. */

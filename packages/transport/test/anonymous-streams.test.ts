@@ -87,9 +87,10 @@ describe("calls that need no credential", () => {
 describe("streams that need no credential", () => {
   it("are few on connections of strangers, on however many they come", async () => {
     await serveAll(1000);
-    let opened = 0;
-    for (let i = 0; i < 4; i++) opened += await open(watch, 30);
-    expect(opened).toBe(20); // of 40, the half that one address may have
+    for (let i = 0; i < 4; i++) {
+      expect(await open(watch, 30)).toBe(20); // of 40, the half that one address may have
+      await until(() => served.listener.calls === 20); // they have ended those of the connection before
+    }
     await leave();
     await until(() => served.listener.calls === 0);
     expect(await open(watch, 20)).toBe(20);

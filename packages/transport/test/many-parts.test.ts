@@ -1,5 +1,3 @@
-import { once } from "node:events";
-import { connect } from "node:http2";
 import { gzipSync } from "node:zlib";
 import { create, toBinary } from "@bufbuild/protobuf";
 import { JobService } from "@corvo/gen/corvo/v1/job_pb.js";
@@ -16,7 +14,7 @@ function inEnvelope(flag: number, message: Buffer): Buffer {
 }
 
 /** Sends messages to EnqueueBatch. Returns status, code and the number of calls that reached the handler. */
-async function send(contentType: string, body: Buffer, headers: Record<string, string> = {}) {
+async function send(contentType: string, body: Buffer, headers: Record<string, string> = {}, hot = false) {
   let calls = 0;
   const answer = toBinary(EnqueueBatchResponseSchema, create(EnqueueBatchResponseSchema));
   const handle = () => {
@@ -24,7 +22,7 @@ async function send(contentType: string, body: Buffer, headers: Record<string, s
     return answer;
   };
   const { listener, url } = await serve({
-    routes: [{ method: WorkerService.method.enqueueBatch, hot: false, handler: { kind: "unary", handle } }],
+    routes: [{ method: WorkerService.method.enqueueBatch, hot, handler: { kind: "unary", handle } }],
     compression: true,
   });
   const response = await fetch(`${url}/corvo.v1.WorkerService/EnqueueBatch`, {
@@ -72,31 +70,14 @@ test("a GET cannot bring more than a short message, however well it is compresse
   await listener.close({ graceMs: 0 });
 });
 
-test("thousands of empty messages leave turns of the event loop to others", async () => {
-  const messages = 20_000;
-  let received = 0;
-  let turns = 0;
-  const open = () => ({ message: () => void received++, end: () => {} });
-  const method = WorkerService.method.streamLifecycle;
-  const { listener, url } = await serve({
-    routes: [{ method, hot: false, singleExchange: true, handler: { kind: "bidi", open } }],
-  });
-  const count = (): void => {
-    turns++;
-    if (received < messages) setImmediate(count);
-  };
-  const session = connect(url);
-  const request = session.request({
-    ":method": "POST",
-    ":path": "/corvo.v1.WorkerService/StreamLifecycle",
-    "content-type": "application/connect+proto",
-  });
-  request.end(Buffer.alloc(5 * messages));
-  count();
-  request.resume();
-  await once(request, "end");
-  session.close();
-  await listener.close({ graceMs: 0 });
-  expect(received).toBe(messages);
-  expect(turns).toBeGreaterThan(messages / 200);
+test("the native path gives its handlers lists that are somewhat too long, but no longer ones", async () => {
+  expect(await send("application/proto", jobs(20_000), {}, true)).toMatchObject({ status: 200, calls: 1 });
+  const refused = await send("application/proto", jobs(20_001), {}, true);
+  expect(refused).toMatchObject({ text: expect.stringMatching(tooMany), calls: 0 });
+});
+
+test.each([true, false])("the values in all items of a long JSON text count together (native: %s)", async (hot) => {
+  const body = JSON.stringify({ jobs: Array(501).fill({ dependsOn: Array(1000).fill("") }) });
+  const refused = await send("application/json", Buffer.from(body), {}, hot);
+  expect(refused).toMatchObject({ text: expect.stringContaining("more than 500000 values"), calls: 0 });
 });

@@ -3,10 +3,12 @@ import type { DescMethod } from "@bufbuild/protobuf";
 import {
   type Budget,
   type IncomingRequest,
+  isOnKnownConnection,
   type Listener,
   methodPath,
   type NodeHandler,
   type NodeRequest,
+  noteCaller,
   type OnError,
   type Placement,
   peerOf,
@@ -35,7 +37,7 @@ const newKeyMs = 1_000;
 
 /**
  * Sends requests to the leader. A request reaches it as it came, so that one state decides about keys, limits and names. This node
- * checks the credential only before it reads a long request.
+ * checks the credential only before it reads a long request, and to know who is on a connection.
  */
 export class Forwarding implements Placement {
   readonly #rounds: ReadRounds;
@@ -110,6 +112,7 @@ export class Forwarding implements Placement {
     const request = { verb: req.method ?? "", path, header: req.headers };
     const isRpc = rules.isRpc(path);
     const method = rules.methodOf(request.verb, path);
+    if (method !== undefined) this.#recognize(req, method).catch((cause) => onError(cause, "forward"));
     const done =
       method?.methodKind === "unary"
         ? forwardCall(cluster, budget, leaderWaitMs, {
@@ -126,6 +129,14 @@ export class Forwarding implements Placement {
       res.destroy();
     });
   };
+
+  /** The leader may answer after a minute. Until then, strangers could push out the calls of a new connection. */
+  async #recognize(req: NodeRequest, method: DescMethod): Promise<void> {
+    if (isOnKnownConnection(req) || !this.cluster.isRecent) return;
+    const asked = this.shared.authenticate(headerOf(req), methodPath(method), peerOf(req));
+    const caller = asked instanceof Promise ? await asked : asked;
+    if (!(caller instanceof RpcError)) noteCaller(req, caller);
+  }
 
   /** Throws if a caller may not send a long request. */
   async #admit(req: NodeRequest, method: DescMethod): Promise<void> {

@@ -113,9 +113,16 @@ test("each slot of a stream still waits for a task after ten idle minutes", asyn
   expect(out.end).not.toHaveBeenCalled();
 });
 
-test("the first event of a stream is short: nobody knows yet who sends it", () => {
-  const stream = workerStream({} as Group).open({ onAbort() {} } as unknown as Call, {} as MessageSink);
-  expect(() => stream.message(new Uint8Array(65_537))).toThrow("the first event is longer than 65536 bytes");
+test("a stream tells the transport who it is, and has its client wait while much is worked on", async () => {
+  const group = { codeq: { ofStream: async () => principal } };
+  const call = { onAbort() {}, peer: "", identified: vi.fn() };
+  const stream = workerStream(group as never).open(call as unknown as Call, { send() {}, end() {} });
+  const send = (event: MessageInitShape<typeof WorkerEventSchema>["event"]) =>
+    stream.message(toBinary(WorkerEventSchema, create(WorkerEventSchema, { event })));
+  await send({ case: "hello", value: { token: "t" } });
+  expect(call.identified).toHaveBeenCalledOnce();
+  const result = { case: "result", value: { resultJson: new Uint8Array(3 * 2 ** 20) } } as const;
+  expect([send(result), send(result)]).toEqual([undefined, expect.any(Promise)]);
 });
 
 test("a stream that does not say who it is ends", () => {

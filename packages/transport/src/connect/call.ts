@@ -23,6 +23,7 @@ export class ConnectCall implements Call {
     private readonly lane: ServerContext,
     route: Route,
     private readonly request: NodeRequest,
+    readonly identified: (principal: unknown) => void,
   ) {
     this.method = route.method;
     this.protocol = rpcType(request.headers["content-type"])?.protocol ?? "connect";

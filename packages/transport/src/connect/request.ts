@@ -1,12 +1,12 @@
-import { setImmediate as nextTurn } from "node:timers/promises";
 import { createContextKey } from "@connectrpc/connect";
 import { chunkOverheadBytes } from "../core/body-buffer.js";
 import type { BudgetPart } from "../core/budget.js";
 import { httpStatus } from "../core/codes.js";
-import { isAnonymous, noteCaller } from "../core/connection-guard.js";
+import { noteCaller } from "../core/connection-guard.js";
 import type { ServerContext } from "../core/context.js";
 import { messageTooLarge, outOfBudget } from "../core/envelope.js";
 import { toConnectError, toRpcError } from "../core/error-wire.js";
+import { MessageLimits } from "../core/message-limits.js";
 import { requestIdHeader } from "../core/request-id.js";
 import { methodPath, type Route, RpcError } from "../rpc.js";
 import type { MessageFormat } from "./adapt-request.js";
@@ -14,9 +14,6 @@ import { ConnectCall } from "./call.js";
 import { checkMessage } from "./check-message.js";
 import type { NodeRequest, NodeResponse } from "./drain-request.js";
 import { decompress, WholeMessages } from "./whole-messages.js";
-
-/** A chunk can contain thousands of empty messages. Without a pause between them, connect-node serves no other call. */
-const messagesPerTurn = 100;
 
 export const requestKey = createContextKey<ConnectRequest | undefined>(undefined);
 
@@ -30,6 +27,9 @@ export class ConnectRequest {
   readonly id: string;
   #admitted: Promise<unknown> | undefined;
   #memory: BudgetPart | undefined;
+  /** Set by the authentication. */
+  #limits!: MessageLimits;
+  #messages: WholeMessages | undefined;
   #held = 0;
   #closed = false;
 
@@ -40,11 +40,11 @@ export class ConnectRequest {
     response: NodeResponse,
     readonly format: MessageFormat,
   ) {
-    this.call = new ConnectCall(lane, route, request);
+    this.call = new ConnectCall(lane, route, request, (principal) => this.#identified(principal));
     this.id = String(response.getHeader(requestIdHeader));
     response.once("close", () => {
       this.#closed = true;
-      this.holds(0);
+      this.#hold(0);
     });
     this.#readBody(request);
     // At once: until then it counts among the streams of strangers.
@@ -66,9 +66,24 @@ export class ConnectRequest {
     return message;
   }
 
-  get #messageBytesMax(): number {
-    const { messageBytesMax, anonymousMessageBytesMax } = this.lane.limits;
-    return isAnonymous(this.call.principal) ? anonymousMessageBytesMax : messageBytesMax;
+  #identified(principal: unknown): void {
+    this.#limits.identified(principal);
+    this.#memory?.set(0);
+    this.#memory = this.lane.budget.part(principal, this.call.peer);
+    noteCaller(this.request, principal);
+  }
+
+  #wholeMessages(): WholeMessages {
+    const limits = this.#limits;
+    return (this.#messages ??= new WholeMessages({
+      enveloped: this.format.type.enveloped,
+      gzip: this.format.gzip,
+      get messageBytesMax() {
+        return limits.messageBytesMax;
+      },
+      check: (message) => this.#check(message),
+      grow: (bytes) => this.#grow(bytes),
+    }));
   }
 
   #check(message: Uint8Array): void {
@@ -76,8 +91,12 @@ export class ConnectRequest {
     if (!this.format.type.json) checkMessage(this.route.method.input, message);
   }
 
-  /** Sets the memory that the request needs. Throws if all requests together need too much. */
+  /** Sets the memory of the message that the handler gets. Throws if all requests together need too much. */
   holds(bytes: number): void {
+    this.#hold(bytes + (this.#messages?.held ?? 0));
+  }
+
+  #hold(bytes: number): void {
     this.#held = this.#closed ? 0 : bytes;
     this.#memory ??= this.lane.budget.part(this.call.principal, this.call.peer);
     if (!this.#memory.set(this.#held)) throw outOfBudget();
@@ -86,7 +105,7 @@ export class ConnectRequest {
   #grow(bytes: number): void {
     // A closed request is not counted any more.
     if (this.#closed) throw canceled();
-    this.holds(this.#held + bytes);
+    this.#hold(this.#held + bytes);
   }
 
   async #authenticate(): Promise<void> {
@@ -97,6 +116,7 @@ export class ConnectRequest {
       const principal = answer instanceof Promise ? await answer : answer;
       if (principal instanceof RpcError) throw principal;
       call.principal = principal;
+      this.#limits = new MessageLimits(lane, principal, call.peer);
       noteCaller(this.request, principal);
     } catch (thrown) {
       throw toRpcError(thrown, (cause) => lane.onError(cause, path, this.id));
@@ -108,10 +128,9 @@ export class ConnectRequest {
     const { call, format, lane, route } = this;
     const { enveloped } = format.type;
     const declared = Number(request.headers["content-length"] ?? 0);
-    let messages: WholeMessages | undefined;
     const ready: Uint8Array[] = [];
     let ended = false;
-    let served = 0;
+    const isStream = route.method.methodKind === "client_streaming" || route.method.methodKind === "bidi_streaming";
     const startedMs = performance.now();
     const body = request[Symbol.asyncIterator].bind(request);
     request[Symbol.asyncIterator] = () => {
@@ -120,23 +139,20 @@ export class ConnectRequest {
       chunks.next = async () => {
         try {
           await this.admit();
-          messages ??= new WholeMessages({
-            enveloped,
-            gzip: format.gzip,
-            messageBytesMax: this.#messageBytesMax,
-            check: (message) => this.#check(message),
-            grow: (bytes) => this.#grow(bytes),
-          });
-          if (declared > this.#messageBytesMax && !enveloped) throw messageTooLarge(declared, this.#messageBytesMax);
-          if (ready.length === 0 && messages.hasMore) ready.push(...(await messages.more()));
+          const messages = this.#wholeMessages();
+          const { messageBytesMax } = this.#limits;
+          if (declared > messageBytesMax && !enveloped) throw messageTooLarge(declared, messageBytesMax);
+          const isNext = ready.length === 0;
+          if (isNext && messages.hasMore) ready.push(...(await messages.more()));
           while (ready.length === 0 && !ended) {
             const chunk = await next();
             ended = chunk.done === true;
             const part = ended ? undefined : (chunk.value as Buffer);
-            if (part !== undefined) this.holds(this.#held + part.length + chunkOverheadBytes);
+            if (part !== undefined) this.#hold(this.#held + part.length + chunkOverheadBytes);
             ready.push(...(await messages.take(part)));
           }
-          if (++served % messagesPerTurn === 0) await nextTurn();
+          // connect-node refuses the second message of other methods.
+          if (isStream && isNext && ready.length > 0) await this.#limits.turn();
           const value = ready.shift();
           return value === undefined ? { done: true, value } : { done: false, value };
         } catch (caught) {

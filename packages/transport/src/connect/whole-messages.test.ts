@@ -34,7 +34,10 @@ test.each([1, 2, 3, 5, 7, 1000])("a body in chunks of %i bytes passes whole mess
   const checked: number[] = [];
   const whole = new WholeMessages({ ...options, check: (message) => void checked.push(message.length) });
   const passed: Uint8Array[] = [];
-  for (let at = 0; at < body.length; at += size) passed.push(...(await whole.take(body.subarray(at, at + size))));
+  for (let at = 0; at < body.length; at += size) {
+    passed.push(...(await whole.take(body.subarray(at, at + size))));
+    while (whole.hasMore) passed.push(...(await whole.more()));
+  }
   expect(messagesIn(passed)).toEqual(messages);
   expect(checked).toEqual([2, 0, 200]);
   expect(await whole.take(undefined)).toEqual([]);
@@ -77,6 +80,20 @@ test("compressed messages of one chunk are decompressed one at a time", async ()
   const chunk = Buffer.concat(["one", "two"].map((text) => envelope(gzipSync(text), 1)));
   expect([messagesIn(await whole.take(chunk)).join(), whole.hasMore]).toEqual(["one", true]);
   expect([messagesIn(await whole.more()).join(), whole.hasMore]).toEqual(["two", false]);
+});
+
+test("a chunk of thousands of messages is split only as far as they are asked for", async () => {
+  const whole = new WholeMessages(options);
+  expect([messagesIn(await whole.take(Buffer.alloc(60_000))).length, whole.held]).toEqual([1, 59_995]);
+});
+
+test("what follows a long message does not keep it in memory", async () => {
+  const whole = new WholeMessages({ ...options, messageBytesMax: 2 ** 20 });
+  const chunk = Buffer.alloc(5 + 2 ** 20 + 1);
+  chunk.writeUInt32BE(2 ** 20, 1);
+  await whole.take(chunk);
+  const [rest] = await whole.take(undefined);
+  expect(rest.buffer).not.toBe(chunk.buffer);
 });
 
 test("decompression ends when there is no more room", async () => {

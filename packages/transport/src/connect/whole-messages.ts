@@ -4,12 +4,15 @@ import { RpcError } from "../rpc.js";
 import { bytesValueHead } from "./message-bytes.js";
 
 const compressedFlag = 1;
+/** As much as Node reads at once. */
+const keptBytesMax = 64 * 1024;
 
 export interface WholeMessagesOptions {
   enveloped: boolean;
   /** True: messages can be compressed with gzip. */
   gzip: boolean;
-  messageBytesMax: number;
+  /** Read for each message. */
+  readonly messageBytesMax: number;
   /** Throws if a message is not allowed. */
   check: (message: Uint8Array) => void;
   /** Counts bytes that decompression has added. Throws if there is no room for them. */
@@ -44,42 +47,42 @@ export class WholeMessages {
     return [bytesValueHead(message.length), message];
   }
 
+  /** Number of bytes that have not passed yet. */
+  get held(): number {
+    return this.#held;
+  }
+
   /** True: call `more` before the next `take`. */
   get hasMore(): boolean {
     return this.options.enveloped && this.#held >= this.#wanted;
   }
 
-  /** The next messages that are held. Only one is decompressed at a time: a chunk can grow a thousandfold. */
+  /** The next message, if it is whole. Only one: a chunk can have thousands, or grow a thousandfold. */
   async more(): Promise<Uint8Array[]> {
     const { gzip, messageBytesMax } = this.options;
-    const passed: Uint8Array[] = [];
-    while (this.#held >= this.#wanted) {
-      if (this.#wanted === envelopeBytes) {
-        const length = this.#joined().readUInt32BE(1);
-        if (length > messageBytesMax) throw messageTooLarge(length, messageBytesMax);
-        this.#wanted += length;
-        if (length > 0) continue;
-      }
-      const envelope = this.#release(this.#wanted)[0]!;
-      this.#wanted = envelopeBytes;
-      const flags = envelope[0]!;
-      const isCompressed = (flags & compressedFlag) !== 0;
-      // connect-node refuses compressed messages if the headers name no compression.
-      if (isCompressed && !gzip) passed.push(envelope);
-      else {
-        const message = await this.#checked(envelope.subarray(envelopeBytes), isCompressed);
-        passed.push(...enveloped(flags & ~compressedFlag, message));
-        if (isCompressed) break;
-      }
+    if (this.#held < this.#wanted) return [];
+    if (this.#wanted === envelopeBytes) {
+      const length = this.#joined().readUInt32BE(1);
+      if (length > messageBytesMax) throw messageTooLarge(length, messageBytesMax);
+      this.#wanted += length;
+      if (this.#held < this.#wanted) return [];
     }
-    return passed;
+    const envelope = this.#release(this.#wanted)[0]!;
+    this.#wanted = envelopeBytes;
+    const flags = envelope[0]!;
+    const isCompressed = (flags & compressedFlag) !== 0;
+    // connect-node refuses compressed messages if the headers name no compression.
+    if (isCompressed && !gzip) return [envelope];
+    return enveloped(flags & ~compressedFlag, await this.#checked(envelope.subarray(envelopeBytes), isCompressed));
   }
 
   /** The first bytes that are held, in one piece. */
   #release(bytes: number): Uint8Array[] {
     if (bytes === 0) return [];
     const all = this.#joined();
-    this.#parts = bytes < all.length ? [all.subarray(bytes)] : [];
+    const rest = all.subarray(bytes);
+    // The rest must not keep a long message in memory.
+    this.#parts = rest.length === 0 ? [] : [bytes > keptBytesMax ? Buffer.from(rest) : rest];
     this.#held -= bytes;
     return [all.subarray(0, bytes)];
   }

@@ -7,6 +7,7 @@ import {
   toBinary,
   toJsonString,
 } from "@bufbuild/protobuf";
+import { limits, partsRefusal } from "@corvo/protocol";
 import { type Call, RpcError, refused } from "../rpc.js";
 import { type JsonExcess, jsonDepthMax, jsonExcess, jsonItemsMax, jsonValuesMax } from "./json-guard.js";
 import { jsonSteps } from "./json-steps.js";
@@ -83,18 +84,50 @@ export function unreadable(cause: unknown): RpcError {
   return refused("INVALID_MESSAGE", message);
 }
 
+/**
+ * Handlers of the native path answer a list that is somewhat too long themselves: they name its field, and a stream goes
+ * on. Above this, they do not get the message.
+ */
+const nativeItemsMax = 2 * limits.itemsMax;
+
+/** The readers of these handlers have no limits, because they also read the log. */
+function withFewParts(method: DescMethod, codec: MessageCodec): MessageCodec {
+  const checked = (message: Uint8Array): Uint8Array => {
+    const refusal = partsRefusal(method.input, message, nativeItemsMax);
+    if (refusal !== undefined) throw new RpcError(refusal.code, refusal.reason, refusal.message);
+    return message;
+  };
+  return {
+    ...codec,
+    request(wire) {
+      const message = codec.request(wire);
+      return message instanceof Promise ? message.then(checked) : checked(message);
+    },
+  };
+}
+
 /** The codecs of all methods, created when they are first needed. */
 export class Codecs {
   readonly #json = new Map<DescMethod, MessageCodec>();
+  readonly #binary = new Map<DescMethod, MessageCodec>();
   constructor(
     private readonly registry: Registry | undefined,
     private readonly valueBytesMax: number,
   ) {}
 
+  /** Same as `of`, but it also counts the parts of binary requests, as `checkMessage` does for connect-node. */
+  native(method: DescMethod, json: boolean): MessageCodec {
+    if (json) return this.of(method, json);
+    let codec = this.#binary.get(method);
+    if (codec === undefined) this.#binary.set(method, (codec = withFewParts(method, binaryCodec)));
+    return codec;
+  }
+
   of(method: DescMethod, json: boolean): MessageCodec {
     if (!json) return binaryCodec;
     let codec = this.#json.get(method);
-    if (codec === undefined) this.#json.set(method, (codec = jsonCodec(method, this.registry, this.valueBytesMax)));
+    if (codec === undefined)
+      this.#json.set(method, (codec = withFewParts(method, jsonCodec(method, this.registry, this.valueBytesMax))));
     return codec;
   }
 }

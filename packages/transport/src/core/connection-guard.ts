@@ -28,6 +28,12 @@ export function noteCaller(request: object, principal: unknown): void {
   (stream ?? socket)?.[guardOf]?.admitted(principal);
 }
 
+/** True: a caller on the connection of this request has shown a credential. */
+export function isOnKnownConnection(request: object): boolean {
+  const { stream, socket } = request as { stream?: Guarded; socket?: Guarded };
+  return (stream ?? socket)?.[guardOf]?.known === true;
+}
+
 /** Address of the client: of the other side of the connection or, for a request that another node has handed on, of that node's client. */
 export function peerOf(request: { socket?: { remoteAddress?: string | undefined } | null }): string {
   const { stream, socket } = request as { stream?: Guarded; socket?: Guarded };
@@ -51,6 +57,7 @@ export class ConnectionGuard<Connection extends Duplex = Duplex> {
   known = false;
   /** The caller with the last credential on it. */
   caller: unknown;
+  readonly #whenKnown: (() => void)[] = [];
   readonly #emit: EventEmitter["emit"];
 
   constructor(
@@ -73,8 +80,15 @@ export class ConnectionGuard<Connection extends Duplex = Duplex> {
   /** A caller was authenticated on this connection. */
   admitted(principal: unknown): void {
     if (isAnonymous(principal)) return;
-    this.known = true;
     this.caller = principal;
+    if (this.known) return;
+    this.known = true;
+    for (const run of this.#whenKnown.splice(0)) run();
+  }
+
+  /** Calls back when `known` becomes true. */
+  whenKnown(run: () => void): void {
+    this.#whenKnown.push(run);
   }
 
   /** Number of bytes that wait for the socket, without those that wait for the window of an HTTP/2 stream. */

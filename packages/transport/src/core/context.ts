@@ -4,6 +4,7 @@ import type { Placement } from "../placement.js";
 import type { Call, Route, RpcCode, RpcError } from "../rpc.js";
 import type { Budget } from "./budget.js";
 import type { Codecs } from "./codec.js";
+import type { SharedTurns } from "./shared-turns.js";
 
 /** Authenticates a caller by its request headers. Returns the principal, or returns or throws an RpcError. */
 export type Authenticate = (
@@ -66,6 +67,7 @@ export interface ServerContext {
   /** True: gzip is supported in both directions. */
   readonly compression: boolean;
   readonly budget: Budget;
+  readonly turns: SharedTurns;
   /** Calls in progress. */
   readonly open: OpenCalls;
   /** True after `close` was called: responses close their connections. */

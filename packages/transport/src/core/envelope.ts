@@ -22,7 +22,7 @@ export class EnvelopeReader {
   /** Length of the current message. -1: its envelope is being read. */
   #length = -1;
 
-  constructor(readonly messageBytesMax: number) {}
+  constructor(public messageBytesMax: number) {}
 
   /** Memory in use for incomplete messages. */
   get held(): number {

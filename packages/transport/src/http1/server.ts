@@ -5,6 +5,7 @@ import type { SocketGuard } from "../core/connection-guard.js";
 import type { ServerContext } from "../core/context.js";
 import type { Cors } from "../core/cors.js";
 import { requestIdHeader, requestIdOf } from "../core/request-id.js";
+import { anonymousClient } from "../core/shared-turns.js";
 import { limitChunks } from "../core/small-chunks.js";
 import type { UnreadAnswers } from "../core/unread-answers.js";
 import { Http1Exchange } from "../native/exchange.js";
@@ -18,9 +19,18 @@ interface Connection {
    * carries every response into the old generation (10 ms scavenges instead of 0.2 ms).
    */
   readonly responses: ServerResponse[];
+  /** Number of requests that Node has answered itself, for example those without a host. */
+  refusedByNode: number;
   /** Path of the last request that this node did not serve itself. */
   elsewhere?: string;
 }
+
+/** Node's parser of a connection. It calls `onIncoming` for the head of each request. */
+interface Parser {
+  onIncoming(request: IncomingMessage, keepAlive: boolean): number;
+}
+/** A result of `onIncoming`: the remaining bytes are not HTTP. */
+const stopParsing = 2;
 
 /** Serves HTTP/1.1 connections with Node's parser. */
 export class Http1Server {
@@ -56,7 +66,8 @@ export class Http1Server {
   add(guard: SocketGuard): void {
     const { socket } = guard;
     const responses: ServerResponse[] = [];
-    this.connections.set(socket, { guard, responses });
+    const connection = { guard, responses, refusedByNode: 0 };
+    this.connections.set(socket, connection);
     socket.on("close", () => {
       this.connections.delete(socket);
       setImmediate(() => {
@@ -68,6 +79,25 @@ export class Http1Server {
       });
     });
     this.server.emit("connection", socket);
+    this.limitParser(connection);
+  }
+
+  /** Node parses all that it has read, also after the connection was closed, and one read can bring 2,400 requests. */
+  private limitParser(connection: Connection): void {
+    const { guard, responses } = connection;
+    const { limits, observe } = this.context;
+    const { parser } = guard.socket as Socket & { parser: Parser };
+    const { onIncoming } = parser;
+    parser.onIncoming = (request, keepAlive) => {
+      if (guard.socket.destroyed) return stopParsing;
+      if (responses.length + connection.refusedByNode >= limits.pipelinedRequestsMax) {
+        observe.abuse?.("pipelining", guard.peer);
+        guard.drop();
+        return stopParsing;
+      }
+      connection.refusedByNode++; // until `request` gets it
+      return onIncoming.call(parser, request, keepAlive);
+    };
   }
 
   /** Idle connections end now, the others after the responses that they carry. */
@@ -88,31 +118,33 @@ export class Http1Server {
       req.socket.destroy();
       return;
     }
-    const { guard } = connection;
+    connection.refusedByNode--;
+    const { guard, responses } = connection;
     guard.emitter(req);
     guard.emitter(res);
     guard.method(res, "writeHead");
     limitChunks(req, this.context.budget, guard.peer, () => guard.drop());
-    try {
-      this.serve(connection, req, res);
-    } catch (cause) {
-      guard.fail(cause, "request");
-    }
-  }
-
-  private serve(connection: Connection, req: IncomingMessage, res: ServerResponse): void {
-    const { guard, responses } = connection;
-    const { limits, observe, closing } = this.context;
-    if (responses.length >= limits.pipelinedRequestsMax) {
-      observe.abuse?.("pipelining", guard.peer);
-      req.socket.destroy();
-      return;
-    }
     responses.push(res);
     res.on("close", () => {
       const at = responses.indexOf(res);
       if (at >= 0) responses.splice(at, 1);
     });
+    const serve = (): void => {
+      try {
+        if (!guard.socket.destroyed) this.serve(connection, req, res);
+      } catch (cause) {
+        guard.fail(cause, "request");
+      }
+    };
+    // Their credentials are not read yet. One line for all also keeps their order.
+    const turn = responses.length > 1 ? this.context.turns.wait(anonymousClient) : undefined;
+    if (turn === undefined) serve();
+    else void turn.then(serve);
+  }
+
+  private serve(connection: Connection, req: IncomingMessage, res: ServerResponse): void {
+    const { guard } = connection;
+    const { limits, observe, closing } = this.context;
     if (closing) res.shouldKeepAlive = false;
     const id = requestIdOf(req.headers);
     const verb = req.method ?? "";

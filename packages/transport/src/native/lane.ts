@@ -48,7 +48,7 @@ export class NativeLane {
   constructor(readonly context: ServerContext) {}
 
   serve(route: Route, path: string, type: RpcType, exchange: Exchange): void {
-    const codec = this.context.codecs.of(route.method, type.json);
+    const codec = this.context.codecs.native(route.method, type.json);
     const call = type.enveloped
       ? new StreamCall(this.context, route, exchange, type, codec)
       : new UnaryCall(this.context, route, exchange, type, codec);

@@ -1,11 +1,12 @@
 import type { OutgoingHttpHeaders } from "node:http2";
 import { type BudgetPart, uncountedBytesMax } from "../core/budget.js";
-import { binaryCodec, type MessageCodec } from "../core/codec.js";
+import type { MessageCodec } from "../core/codec.js";
 import type { RpcType } from "../core/content-type.js";
 import type { ServerContext } from "../core/context.js";
 import { EnvelopeReader, endStreamFlag, outOfBudget } from "../core/envelope.js";
 import { EnvelopeWriter } from "../core/envelope-writer.js";
 import { connectErrorJson, grpcErrorTrailers } from "../core/error-wire.js";
+import { MessageLimits } from "../core/message-limits.js";
 import { type BidiStream, type MessageSink, type Route, RpcError, refused } from "../rpc.js";
 import { addMetadata, isPromise, NativeCall } from "./call.js";
 import type { Exchange } from "./exchange.js";
@@ -34,6 +35,7 @@ export class StreamCall extends NativeCall implements MessageSink {
   readonly #out = new EnvelopeWriter();
   #framesOut = 0;
   #memory: BudgetPart | undefined;
+  #limits!: MessageLimits;
   #bidi: BidiStream | undefined;
   /** The message of a method that accepts only one. */
   #single: Uint8Array | undefined;
@@ -69,6 +71,8 @@ export class StreamCall extends NativeCall implements MessageSink {
 
   protected begin(): void {
     this.#memory = this.lane.budget.part(this.principal, this.peer);
+    this.#limits = new MessageLimits(this.lane, this.principal, this.peer);
+    this.#reader.messageBytesMax = this.#limits.messageBytesMax;
     const { handler } = this.route;
     if (handler.kind !== "unary") {
       this.#counted = true;
@@ -84,6 +88,15 @@ export class StreamCall extends NativeCall implements MessageSink {
       this.waits = "handler";
     }
     if (!this.finished) this.exchange.read();
+  }
+
+  identified(principal: unknown): void {
+    if (this.finished) return;
+    this.#limits.identified(principal);
+    this.#reader.messageBytesMax = this.#limits.messageBytesMax;
+    this.#memory!.set(0);
+    this.#memory = this.lane.budget.part(principal, this.peer);
+    this.exchange.connection.admitted(principal);
   }
 
   // ---- in
@@ -143,12 +156,15 @@ export class StreamCall extends NativeCall implements MessageSink {
 
   #deliver(message: Uint8Array): void {
     this.#deliveredBytes = message.length;
+    const turn = this.#bidi === undefined ? undefined : this.#limits.turn();
+    const done = turn === undefined ? this.#decode(message) : turn.then(() => this.#decode(message));
+    if (isPromise(done)) this.#work(done);
+  }
+
+  #decode(message: Uint8Array): void | Promise<void> {
+    if (this.finished) return;
     const request = this.codec.request(message);
-    if (isPromise(request)) this.#work(request.then((decoded) => this.#receive(decoded)));
-    else {
-      const done = this.#receive(request);
-      if (isPromise(done)) this.#work(done);
-    }
+    return isPromise(request) ? request.then((decoded) => this.#receive(decoded)) : this.#receive(request);
   }
 
   #receive(request: Uint8Array): void | Promise<void> {
@@ -224,7 +240,7 @@ export class StreamCall extends NativeCall implements MessageSink {
   }
 
   get sendEnvelopes(): ((envelopes: Uint8Array, count: number) => void | Promise<void>) | undefined {
-    if (this.codec !== binaryCodec) return undefined;
+    if (this.type.json) return undefined;
     return (envelopes, count) => {
       if (this.finished) return;
       this.#out.addReady(envelopes);

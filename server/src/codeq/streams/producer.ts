@@ -31,7 +31,7 @@ class ProducerSession extends Session<typeof ProducerEventSchema, typeof ServerE
 
   constructor(
     group: Group,
-    private readonly stream: Call,
+    stream: Call,
     out: MessageSink,
     private readonly creator: TaskCreator,
   ) {

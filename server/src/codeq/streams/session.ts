@@ -1,14 +1,5 @@
 import type { DescMessage, MessageInitShape, MessageShape } from "@bufbuild/protobuf";
-import {
-  type Access,
-  type BidiStream,
-  type Call,
-  type MessageSink,
-  RpcError,
-  refused,
-  Turn,
-  transportLimits,
-} from "@corvo/transport";
+import { type Access, type BidiStream, type Call, type MessageSink, RpcError, refused } from "@corvo/transport";
 import type { Group } from "../../group.js";
 import { decode, encode } from "../../rpc/messages.js";
 import { CallParts } from "../call-parts.js";
@@ -16,6 +7,8 @@ import type { CodeqCaller } from "../caller.js";
 
 /** Events of one stream that are worked on at a time. Above it, the client has to wait. */
 const busyMax = 256;
+/** The same for their size: the transport counts an event only while the client has to wait for it. */
+const busyBytesMax = 4 * 1024 * 1024;
 /** Events of one stream that wait for tasks. They must not keep the results of others from being read. */
 const waitingMax = 10_000;
 /** Each of them stays in memory: 100 names of queues fit. */
@@ -33,15 +26,15 @@ export abstract class Session<Event extends DescMessage, Answer extends DescMess
   /** What a credential of Corvo must allow. */
   protected abstract readonly access: Access;
   private readonly busy = new Set<Promise<void>>();
+  private busyBytes = 0;
   private readonly waiting = new Set<Promise<void>>();
   private readonly parts: CallParts;
-  private readonly turn = new Turn();
   private readonly nameless: NodeJS.Timeout;
   private leave = (): void => {};
 
   constructor(
     protected readonly group: Group,
-    call: Call,
+    protected readonly stream: Call,
     private readonly out: MessageSink,
     private readonly events: Event,
     private readonly answers: Answer,
@@ -49,8 +42,8 @@ export abstract class Session<Event extends DescMessage, Answer extends DescMess
     this.nameless = setTimeout(() => {
       out.end(refused("UNAUTHENTICATED", `no Hello within ${helloMs / 1000} s`));
     }, helloMs);
-    this.parts = new CallParts(call);
-    call.onAbort(() => {
+    this.parts = new CallParts(stream);
+    stream.onAbort(() => {
       clearTimeout(this.nameless);
       this.leave();
     });
@@ -65,9 +58,6 @@ export abstract class Session<Event extends DescMessage, Answer extends DescMess
   protected abstract waits(event: MessageShape<Event>): boolean;
 
   message(bytes: Uint8Array): void | Promise<void> {
-    const { anonymousMessageBytesMax: most } = transportLimits;
-    if (this.caller === undefined && bytes.length > most)
-      throw refused("TOO_LARGE", `the first event is longer than ${most} bytes`);
     const own = bytes.slice();
     const event = this.readFast(own) ?? decode(this.events, own);
     if (this.caller === undefined) return this.begin(event);
@@ -77,12 +67,17 @@ export abstract class Session<Event extends DescMessage, Answer extends DescMess
     if (set === this.waiting && bytes.length > waitingBytesMax)
       throw refused("TOO_LARGE", `a request for tasks is longer than ${waitingBytesMax} bytes`);
     if (set.size >= waitingMax) throw refused("OVERLOADED", `more than ${waitingMax} events wait for tasks`);
+    const size = set === this.busy ? bytes.length : 0;
+    this.busyBytes += size;
     const work: Promise<void> = this.parts
       .run((call) => this.answer(event, call), this.caller)
-      .finally(() => set.delete(work));
+      .finally(() => {
+        set.delete(work);
+        this.busyBytes -= size;
+      });
     set.add(work);
-    // Thousands of events can arrive at once.
-    return this.busy.size >= busyMax ? Promise.race(this.busy) : this.turn.end();
+    if (size > 0 && this.busyBytes > busyBytesMax) return work;
+    if (this.busy.size >= busyMax) return Promise.race(this.busy);
   }
 
   /** The client sends no more. What runs is finished; what waits for tasks ends. */
@@ -97,6 +92,7 @@ export abstract class Session<Event extends DescMessage, Answer extends DescMess
     const [caller, answer] = await this.hello(event);
     clearTimeout(this.nameless);
     this.caller = caller;
+    this.stream.identified?.(caller);
     // A request for tasks can wait for months, and the key is not checked meanwhile.
     if (caller.isOfCorvo) this.leave = this.group.guard.watch(caller, this.access, (why) => this.out.end(why));
     await this.send(answer);

@@ -65,7 +65,7 @@ class WorkerSession extends Session<typeof WorkerEventSchema, typeof ServerEvent
   protected readonly access = streamAccess.worker;
   constructor(
     group: Group,
-    private readonly stream: Call,
+    stream: Call,
     out: MessageSink,
     private readonly claims: TaskClaims,
     private readonly holder: TaskHolder,
