@@ -82,6 +82,28 @@ describe.skipIf(!hasOpenssl)("the HTTP port with TLS", () => {
     await port.close();
   });
 
+  test("connections that begin no handshake keep nobody out of a port that is nearly full", async () => {
+    const tls = { cert: readFileSync(ours.cert), key: readFileSync(ours.key) };
+    const port = await Port.open({ port: 0, host: "127.0.0.1", connectionsMax: 11, tls, handshakeTimeoutMs: 600_000 });
+    const sockets: Socket[] = [];
+    const arrive = (): Promise<string> =>
+      new Promise((resolve) => {
+        const connected = (socket: Socket) => {
+          sockets.push(socket.on("error", () => {}));
+          resolve("served");
+        };
+        port.attach({ connected, dropped: () => resolve("dropped"), failed: (cause) => resolve(String(cause)) });
+        const client = connectTls({ port: port.address.port, host: "127.0.0.1", ca: authority.pem });
+        sockets.push(client.on("error", () => {}));
+      });
+    for (let i = 0; i < 10; i++) await arrive();
+    const idle = Array.from({ length: 3 }, () => connectTcp(port.address.port, "127.0.0.1").on("error", () => {}));
+    await Promise.race(idle.map((socket) => new Promise((resolve) => socket.once("close", resolve).resume())));
+    expect(await arrive()).toBe("served");
+    for (const socket of [...sockets, ...idle]) socket.destroy();
+    await port.close();
+  });
+
   test("a stop does not wait for a handshake that does not come", async () => {
     const stopped = await serve({ "tls-cert": ours.cert, "tls-key": ours.key });
     const silent = connectTcp(stopped.port, "127.0.0.1");

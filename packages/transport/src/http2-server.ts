@@ -15,11 +15,12 @@ import type { ServerContext } from "./core/context.js";
 import type { Cors } from "./core/cors.js";
 import { keepSession } from "./core/native-session.js";
 import { requestIdHeader, requestIdOf } from "./core/request-id.js";
+import { anonymousClient } from "./core/shared-turns.js";
 import { limitChunks } from "./core/small-chunks.js";
 import type { UnreadAnswers } from "./core/unread-answers.js";
 import { Http2AbuseLimiter } from "./http2-abuse-limiter.js";
 import { Http2Exchange } from "./native/exchange.js";
-import { type Router, refuse } from "./router.js";
+import { type IncomingRequest, type Router, refuse } from "./router.js";
 
 /** A request that another node has handed on. */
 export interface ForwardedRequest {
@@ -128,7 +129,7 @@ export class Http2Server {
     reportHttp2(this.context.observe, id, header, stream, guard.peer);
     const exchange = (): Http2Exchange => new Http2Exchange(stream, header, guard, this.context.limits, more);
     if (verb === "CONNECT") return refuse(exchange(), 405, { allow: "GET, POST" });
-    this.router.route({
+    const incoming: IncomingRequest = {
       path: pathOf(header[":path"] as string),
       verb,
       header,
@@ -150,7 +151,13 @@ export class Http2Server {
         this.unread.add(request, response, guard.peer, () => stream.close(constants.NGHTTP2_CANCEL));
         handler(request, response);
       },
-    });
+    };
+    // One read can bring hundreds of streams. The first one shows whether the connection is that of a stranger.
+    const mayWait = !forwarded && !guard.known && stream.id !== 1;
+    const turn = mayWait ? this.context.turns.wait(anonymousClient) : undefined;
+    if (turn === undefined) return this.router.route(incoming);
+    stream.on("error", () => {});
+    turn.then(() => (incoming.gone ? undefined : this.router.route(incoming))).catch((cause) => guard.fail(cause, "stream"));
   }
 }
 

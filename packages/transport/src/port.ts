@@ -42,6 +42,9 @@ export class Port {
   /** Connections that have not completed their TLS handshake, by the address of the client. */
   private readonly unproven = new Map<string, Socket>();
 
+  /** Number of open TLS connections, with these. */
+  private encrypted = 0;
+
   private constructor(
     private readonly server: Server | tls.Server,
     private readonly unprovenMax: number,
@@ -75,7 +78,8 @@ export class Port {
             handshakeTimeout: options.handshakeTimeoutMs ?? 10_000,
             requestCert: options.tls.clientCa !== undefined,
           });
-    server.maxConnections = options.connectionsMax;
+    // With TLS there is room for handshakes, even when the listener has all its connections.
+    server.maxConnections = Math.ceil(options.connectionsMax * (options.tls === undefined ? 1 : 1.1));
     return new Promise((resolve, reject) => {
       server.once("error", reject);
       server.listen({ port: options.port, host: options.host, backlog: 1024 }, () => {
@@ -116,16 +120,21 @@ export class Port {
     return new Promise((resolve) => this.server.close(() => resolve()));
   }
 
-  /** Clients that begin no handshake leave room for others: above half of all connections, the oldest one is closed. */
+  /**
+   * Clients that begin no handshake leave room for others: above half of all connections, or when the port is full, the
+   * oldest one is closed.
+   */
   private prove(socket: Socket): void {
     const client = clientOf(socket);
     const [oldest] = this.unproven;
-    if (this.unproven.size >= this.unprovenMax) {
+    const isFull = ++this.encrypted >= this.server.maxConnections && oldest !== undefined;
+    if (isFull || this.unproven.size >= this.unprovenMax) {
       this.unproven.delete(oldest[0]);
       oldest[1].destroy();
     }
     this.unproven.set(client, socket);
     socket.once("close", () => {
+      this.encrypted--;
       if (this.unproven.get(client) === socket) this.unproven.delete(client);
     });
   }

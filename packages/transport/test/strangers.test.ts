@@ -103,6 +103,15 @@ describe.each([true, false])("messages of streams (native: %s)", (hot) => {
   });
 });
 
+test("new streams of strangers share one time budget in a turn of the event loop", async () => {
+  const pieces = new Pieces();
+  served = await serve({ http: pieces.run });
+  const client = await session();
+  for (let i = 0; i < 100; i++) client.request({ ":path": "/" }).on("error", () => {});
+  await until(() => pieces.all === 100);
+  expect(pieces.mostInTurn).toBeLessThan(25);
+});
+
 describe("a caller with a credential is served", () => {
   test.each(["a", "another"])("when strangers hold all streams (from address %s)", async (from) => {
     await serveStream(silent, true, { limits: { anonymousStreamsMax: 8 } });
