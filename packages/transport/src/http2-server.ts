@@ -157,7 +157,9 @@ export class Http2Server {
     const turn = mayWait ? this.context.turns.wait(anonymousClient) : undefined;
     if (turn === undefined) return this.router.route(incoming);
     stream.on("error", () => {});
-    turn.then(() => (incoming.gone ? undefined : this.router.route(incoming))).catch((cause) => guard.fail(cause, "stream"));
+    turn
+      .then(() => (incoming.gone ? undefined : this.router.route(incoming)))
+      .catch((cause) => guard.fail(cause, "stream"));
   }
 }
 

@@ -4,6 +4,7 @@ import { type ClientHttp2Session, type ClientHttp2Stream, connect } from "node:h
 import { connect as connectTcp, type Socket } from "node:net";
 import { WorkerService } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { afterEach, describe, expect, test, vi } from "vitest";
+import { SharedTurns } from "../src/core/shared-turns.js";
 import { type BidiHandler, Budget, type ListenerOptions } from "../src/index.js";
 import { envelope } from "./frames.js";
 import { routes, type Served, serve } from "./harness.js";
@@ -154,6 +155,14 @@ describe("pipelined requests", () => {
     const socket = send(request.repeat(1000));
     await new Promise((resolve) => socket.on("close", resolve));
     expect([parsed.mock.calls.length, served.abuse]).toEqual([65, ["pipelining"]]);
+  });
+
+  test("of strangers do not pile up while they wait for their turn", async () => {
+    vi.spyOn(SharedTurns.prototype, "wait").mockReturnValue(new Promise(() => {}));
+    served = await serve({ http: () => {}, limits: { pipelinedRequestsMax: 10_000 } });
+    const socket = send(get.repeat(4098));
+    await new Promise((resolve) => socket.on("close", resolve));
+    expect(served.abuse).toEqual(["pipelining"]);
   });
 
   test("of all connections share one time budget in a turn of the event loop", async () => {

@@ -31,11 +31,14 @@ interface Parser {
 }
 /** A result of `onIncoming`: the remaining bytes are not HTTP. */
 const stopParsing = 2;
+/** When so many pipelined requests wait for their turn, another one closes its connection, unless that has a credential. */
+const waitingRequestsMax = 4096;
 
 /** Serves HTTP/1.1 connections with Node's parser. */
 export class Http1Server {
   private readonly server;
   private readonly connections = new Map<Socket, Connection>();
+  private waitingRequests = 0;
 
   constructor(
     private readonly context: ServerContext,
@@ -90,7 +93,8 @@ export class Http1Server {
     const { onIncoming } = parser;
     parser.onIncoming = (request, keepAlive) => {
       if (guard.socket.destroyed) return stopParsing;
-      if (responses.length + connection.refusedByNode >= limits.pipelinedRequestsMax) {
+      const isCrowded = responses.length > 0 && !guard.known && this.waitingRequests >= waitingRequestsMax;
+      if (isCrowded || responses.length + connection.refusedByNode >= limits.pipelinedRequestsMax) {
         observe.abuse?.("pipelining", guard.peer);
         guard.drop();
         return stopParsing;
@@ -138,8 +142,12 @@ export class Http1Server {
     };
     // Their credentials are not read yet. One line for all also keeps their order.
     const turn = responses.length > 1 ? this.context.turns.wait(anonymousClient) : undefined;
-    if (turn === undefined) serve();
-    else void turn.then(serve);
+    if (turn === undefined) return serve();
+    this.waitingRequests++;
+    void turn.then(() => {
+      this.waitingRequests--;
+      serve();
+    });
   }
 
   private serve(connection: Connection, req: IncomingMessage, res: ServerResponse): void {
