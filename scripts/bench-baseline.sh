@@ -7,7 +7,7 @@
 #   CI=true ./scripts/bench-baseline.sh    at most 10,000 jobs, 8 workers, concurrency 16
 #
 # STORE: log store (default: segments). SHARDS: number of shards (default: 1). DURABLE, DATA_BASE: see scripts/server.sh
-# A report is bench-results/COMMIT/MODE-LOAD-wWORKERS-cCONCURRENCY-sSHARDS-nNODES-jJOBS.json
+# A report is bench-results/COMMIT/MODE-LOAD-wWORKERS-cCONCURRENCY-sSHARDS-nNODES-jJOBS.json, with -STORE if that is set.
 set -euo pipefail
 mode=${1:-standard}
 case $mode in
@@ -27,7 +27,7 @@ for j in $jobs; do
   for w in $workers; do
     for c in $concurrency; do
       for load in separate combined; do
-        report=$results/$mode-$load-w$w-c$c-s${SHARDS:-1}-n1-j$j.json
+        report=$results/$mode-$load-w$w-c$c-s${SHARDS:-1}-n1-j$j${STORE:+-$STORE}.json
         flags=(--jobs "$j" --workers "$w" --concurrency "$c" --save "$report")
         [ $load = separate ] || flags+=(--combined)
         echo "== $report"

@@ -4,6 +4,9 @@
 #   ./scripts/bench-compare.sh bench-results/abc1234 bench-results/def5678
 set -euo pipefail
 [ $# = 2 ] || { echo "usage: $0 BASELINE-FOLDER CURRENT-FOLDER" >&2; exit 2; }
+for folder in "$@"; do
+  [ -d "$folder" ] || { echo "error: there is no folder $folder; ./scripts/bench-baseline.sh makes one" >&2; exit 1; }
+done
 corvo=$(dirname "$0")/../bin/corvo
 common=0
 for baseline in "$1"/*.json; do

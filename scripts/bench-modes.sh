@@ -21,12 +21,16 @@ done
 [ "${COMBINED:-false}" = false ] || flags+=(--combined)
 [ "${WORKER_QUEUES:-false}" = false ] || flags+=(--worker-queues)
 
+# Reports of other loads must not replace those of the usual one.
+load=${PRESET:+-$PRESET}
+[ "${COMBINED:-false}" = false ] || load+=-combined
+
 for store in ${STORES:-segments level}; do
   for shards in ${SHARDS:-1}; do
     echo "== store $store, shards: $shards"
     if [ "${PRESET:-}" = cluster ]; then start_cluster --raft-store "$store"
     else start_server --raft-store "$store" --raft-shards "$shards"; fi
-    bin/corvo bench --server "$SERVER_URL" "${flags[@]}" --save "$results/modes-$store-s$shards.json"
+    bin/corvo bench --server "$SERVER_URL" "${flags[@]}" --save "$results/modes-$store-s$shards$load.json"
     stop_servers
   done
 done

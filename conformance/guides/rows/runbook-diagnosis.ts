@@ -183,11 +183,16 @@ export const runbookDiagnosis: readonly GuideSection[] = [
         "--idle-fetch-sleep 10ms --fetch-poll-interval 10ms --stream-max-fps 0 --apply-multi-mode indexed",
         "--snapshot-threshold 1000000",
       ].map((flags) => line(flags, "what the runbook says to change", accepted)),
-      line("--raft-shards 2", "spreads writes", accepted),
+      line("--raft-shards 2", "spreads writes; existing data move to another number of shards by a backup", accepted),
       line("SHARD_COUNT_MISMATCH", "refuses a node with another number of shards", async (reader) => {
-        const { rest } = await firstNode(reader);
+        const { rest, process } = await firstNode(reader);
         const { status, json } = await rest.post("cluster/join", { ...nobody, shard_count: 9 });
         expect([status, json.code]).toEqual([409, "SHARD_COUNT_MISMATCH"]);
+        const ports = `--bind 127.0.0.1:0 --raft-bind 127.0.0.1:${await freePort(2)}`;
+        const flags = `--node-id other --data-dir data/other --raft-shards 2 --bootstrap=false --join ${process.url}`;
+        const out = await reader.type(`corvo server ${ports} ${flags} 2>&1 || true`);
+        expect(out).toContain("(SHARD_COUNT_MISMATCH); start this node with the same --raft-shards");
+        expect(out).not.toContain("trying again");
       }),
       line("JOIN_ERROR", "a join that failed", async (reader) => {
         const { rest } = await firstNode(reader);
@@ -198,7 +203,7 @@ export const runbookDiagnosis: readonly GuideSection[] = [
       }),
       line(
         `curl -X POST http://leader:8080/api/v1/cluster/join -d '{"node_id":"node-2","addr":"node-2-host:9000"}'`,
-        "takes a node into the cluster by hand",
+        "takes a node into the cluster by hand; from another machine it needs an admin's credential",
         async (reader, text) => {
           const first = await firstNode(reader);
           const address = `127.0.0.1:${await freePort()}`;

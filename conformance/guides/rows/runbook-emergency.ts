@@ -118,7 +118,7 @@ export const runbookEmergency: readonly GuideSection[] = [
       }),
       line(
         "curl -o backup.tar.gz http://localhost:8080/api/v1/admin/backup",
-        "saves all there is",
+        "saves all there is, in Corvo's own format whatever the file is called",
         async (reader, text) => {
           await reader.type(text);
           expect(statSync(join(reader.folder, "backup.tar.gz")).size).toBeGreaterThan(1000);

@@ -95,7 +95,11 @@ export const usageBench: readonly GuideSection[] = [
         "measures a series that a small machine bears",
         begins(/standard-separate-.*j10000\.json/),
       ),
-      line("STORE=pebble ./scripts/bench-baseline.sh", "measures with another log store", begins(/standard-separate-/)),
+      line(
+        "STORE=pebble ./scripts/bench-baseline.sh",
+        "measures with another log store",
+        begins(/standard-separate-.*-pebble\.json/),
+      ),
       line(
         "./scripts/bench-compare.sh bench-results/abc1234 bench-results/def5678",
         "compares two series",

@@ -25,7 +25,7 @@ export const usageHttp: readonly GuideSection[] = [
       }),
       line(
         `POST /api/v1/fetch {"queues":["q"],"worker_id":"w1","timeout":30}`,
-        "waits up to 30 s for a job",
+        "waits up to 30 s for a job, and leases it for as long",
         async (reader, text) => {
           const queue = reader.queue();
           const waiting = reader.ask(text, { '"q"': `"${queue}"` });

@@ -67,7 +67,7 @@ export async function joinCluster(
         signal.throwIfAborted();
         if (!(answer instanceof Error) && answer.status === 200) return fileOf(answer, member, options);
         const why = answer instanceof Error ? reasonOf(answer) : refusalIn(answer.text);
-        if (!(answer instanceof Error) && isFinal(answer.status, patienceMs - (untilMs - performance.now())))
+        if (!(answer instanceof Error) && isFinal(answer, patienceMs - (untilMs - performance.now())))
           throw new JoinRefused(`${target}: ${why}`);
         if (performance.now() > untilMs) throw new JoinRefused(`${target}: ${why}; gave up after 5 minutes`);
         log.warn("cannot join the cluster yet; trying again", { member: target, reason: why });
@@ -83,8 +83,10 @@ export async function joinCluster(
  * Without a leader, under load, and while the outcome of a change is unknown, another try may succeed. The name of a node that was lost with
  * its data is free when the leader has not heard it for 10 s.
  */
-const isFinal = (status: number, sinceMs: number): boolean =>
-  status < 500 && status !== 429 && !(status === 409 && sinceMs < nameTakenMsMax);
+const isFinal = ({ status, text }: Answer, sinceMs: number): boolean =>
+  status === 409 ? sinceMs >= nameTakenMsMax || text.includes(otherShards) : status < 500 && status !== 429;
+/** The runbook tells operators to look for this code. */
+const otherShards = "SHARD_COUNT_MISMATCH";
 
 function fileOf({ text, peerAddress }: Answer, member: number, { cluster }: ServerOptions): ClusterFile {
   const { cluster_id, founders, cluster_key = "", peer_addresses: others } = JSON.parse(text) as Joined;
@@ -166,7 +168,8 @@ function reasonOf(cause: Error): string {
 
 function refusalIn(text: string): string {
   try {
-    return (JSON.parse(text) as { error: string }).error;
+    const { error, code } = JSON.parse(text) as { error: string; code: string };
+    return code === otherShards ? `${error} (${code}); start this node with the same --raft-shards` : error;
   } catch {
     return text.slice(0, 200);
   }
