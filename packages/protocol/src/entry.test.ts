@@ -4,6 +4,7 @@ import { encodeLogEntry } from "@corvo/gen/corvo/internal/v1/log_fast.js";
 import { LogEntrySchema } from "@corvo/gen/corvo/internal/v1/log_pb.js";
 import { expect, test } from "vitest";
 import { commandFlags, EntryReader, EntryWriter, Verb, verbNames } from "./entry.js";
+import { shortCopy } from "./short-copy.js";
 import { textOf } from "./utf8.js";
 
 const bytes = (text: string) => new TextEncoder().encode(text);
@@ -55,9 +56,20 @@ test("an entry keeps its bytes, whatever is written after it", () => {
     expect([reader.read(entry).count, reader.logTimeMs, reader.clockStepMs]).toEqual([2, 2, 3]);
     const { buf, bodyStart, bodyEnd } = reader.command(0);
     expect(Buffer.from(buf.subarray(bodyStart, bodyEnd)).equals(Buffer.alloc(length, i))).toBe(true);
-    // Hardly any memory is kept beside the entry.
-    expect(entry.buffer.byteLength).toBeLessThan(entry.length * 1.2);
+    // Hardly any memory is kept beside a large entry.
+    if (entry.length > 1024) expect(entry.buffer.byteLength).toBeLessThan(entry.length * 1.2);
   }
+});
+
+test("small entries share their memory with each other alone, so that a cache of them holds hardly more", () => {
+  const writer = new EntryWriter();
+  const entries = Array.from({ length: 1000 }, (_, size) => {
+    shortCopy(new Uint8Array(1000));
+    writer.start(1).add({ verb: Verb.ENQUEUE, body: new Uint8Array(size) });
+    return writer.finish();
+  });
+  const keptBytes = [...new Set(entries.map(({ buffer }) => buffer))].reduce((sum, one) => sum + one.byteLength, 0);
+  expect(keptBytes).toBeLessThan(entries.reduce((sum, { length }) => sum + length, 0) * 1.2);
 });
 
 test("golden: bytes of version 1 stay readable for ever", () => {

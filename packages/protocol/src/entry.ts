@@ -12,7 +12,7 @@ import {
 import { CommandReader, CommandTag, LogEntryReader, LogEntryTag } from "@corvo/gen/corvo/internal/v1/log_fast.js";
 import { Verb } from "@corvo/gen/corvo/internal/v1/log_pb.js";
 import { lowerAscii } from "./ascii.js";
-import { shortCopy } from "./short-copy.js";
+import { SharedBlocks } from "./short-copy.js";
 
 export { Verb };
 
@@ -64,6 +64,7 @@ export class EntryWriter {
   /** Number of commands so far. */
   count = 0;
   private w = new Writer(bufferBytes);
+  private readonly blocks = new SharedBlocks();
 
   start(logTimeMs: number): this {
     this.count = 0;
@@ -105,7 +106,7 @@ export class EntryWriter {
     if (clockStepMs !== 0) putInt64(this.w, LogEntryTag.clockStepMs, clockStepMs);
     if (freeMemoryBytes !== undefined) putInt64(this.w, LogEntryTag.freeMemoryBytes, freeMemoryBytes);
     const { w } = this;
-    if (w.pos <= copyBytesMax || w.pos < w.buf.length * 0.9) return shortCopy(w.view());
+    if (w.pos <= copyBytesMax || w.pos < w.buf.length * 0.9) return this.blocks.copy(w.view());
     this.w = new Writer(bufferBytes);
     return w.view();
   }

@@ -1,22 +1,29 @@
 const blockBytes = 8 * 1024;
 const sharedBytesMax = 1024;
 
-let block = new ArrayBuffer(blockBytes);
-let used = 0;
-
 /**
- * A copy of bytes that is dropped soon, such as a response. Small copies share a block of memory, because a buffer of
- * their own costs more than a job in the engine. Each keeps its block alive, so do not store them.
+ * Makes small copies in shared blocks of memory, because a buffer of their own costs more than a job in the engine. Each
+ * copy keeps its block alive, so all copies of one instance must be dropped in about the order of their making.
  */
-export function shortCopy(bytes: Uint8Array): Uint8Array<ArrayBuffer> {
-  const { length } = bytes;
-  if (length > sharedBytesMax) return new Uint8Array(bytes);
-  if (used + length > blockBytes) {
-    block = new ArrayBuffer(blockBytes);
-    used = 0;
+export class SharedBlocks {
+  #block = new ArrayBuffer(0);
+  #used = 0;
+
+  copy(bytes: Uint8Array): Uint8Array<ArrayBuffer> {
+    const { length } = bytes;
+    if (length > sharedBytesMax) return new Uint8Array(bytes);
+    if (this.#used + length > this.#block.byteLength) {
+      this.#block = new ArrayBuffer(blockBytes);
+      this.#used = 0;
+    }
+    const copy = new Uint8Array(this.#block, this.#used, length);
+    copy.set(bytes);
+    this.#used += length;
+    return copy;
   }
-  const copy = new Uint8Array(block, used, length);
-  copy.set(bytes);
-  used += length;
-  return copy;
 }
+
+const blocks = new SharedBlocks();
+
+/** A copy of bytes that is dropped soon, such as a response. */
+export const shortCopy = (bytes: Uint8Array): Uint8Array<ArrayBuffer> => blocks.copy(bytes);
