@@ -15,11 +15,10 @@ const unitNumbers = new RegExp(`\\b\\d+(\\.\\d+)?(?= ?(${units.map(anyCase).join
  * and numbers of more than three digits are replaced by their kind in angle brackets.
  */
 export function errorWords(error: string): string {
-  const words = firstLine(error)
+  const line = firstLine(error)
     .slice(0, inspectedCharsMax)
-    .replace(/"[^"]*"|'[^']*'|`[^`]*`/g, "<text>")
-    .replace(/[\w.+-]+@[\w-]+(\.[\w-]+)+/g, "<email>")
-    .replace(/\b[a-zA-Z][a-zA-Z0-9+.-]*:\/\/[^ \t-\r<>]+/g, "<url>")
+    .replace(/"[^"]*"|'[^']*'|`[^`]*`/g, "<text>");
+  const words = withoutAddresses(line)
     .replace(/\b[0-9a-fA-F]{8}(-[0-9a-fA-F]{4}){3}-[0-9a-fA-F]{12}\b/g, "<uuid>")
     .replace(/\b\d{1,3}(\.\d{1,3}){3}\b/g, "<ip>")
     .replace(/\b(job|batch|chn|budget|sched|bulk|wh)_[0-9a-z_]+\b/g, "<id>")
@@ -31,6 +30,13 @@ export function errorWords(error: string): string {
     .replace(unitNumbers, "<n>")
     .replace(/[ \t-\r]+/g, " ");
   return trimAscii(words).slice(0, wordsMax);
+}
+
+/** Both patterns also match a word without its rest. Otherwise they would try it again from each of its letters. */
+function withoutAddresses(line: string): string {
+  const as = (kind: string) => (word: string, rest: string | undefined) => (rest === undefined ? word : kind);
+  const text = line.includes("@") ? line.replace(/[\w.+-]+(@[\w-]+(?:\.[\w-]+)+)?/g, as("<email>")) : line;
+  return text.includes("://") ? text.replace(/\b[a-zA-Z][a-zA-Z0-9+.-]*(:\/\/[^ \t-\r<>]+)?/g, as("<url>")) : text;
 }
 
 /** ID of the group of errors with this text in a queue: the version and 16 hexadecimal digits. */

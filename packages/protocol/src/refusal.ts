@@ -19,9 +19,30 @@ export interface Refusal {
 /** What a refusal may say besides its reason. */
 type More = Pick<Refusal, "field" | "retryAfterMs">;
 
+const messageCharsMax = 2000;
+const fieldCharsMax = 400;
+
+/** Errors quote the request, whose texts can have megabytes. The end stays, because it says what is wrong. */
+function shortened(text: string, charsMax: number): string {
+  if (text.length <= charsMax) return text;
+  const kept = charsMax / 2 - 1;
+  return `${text.slice(0, kept)}…${text.slice(-kept)}`.replace(/\p{Surrogate}/gu, "");
+}
+
+/** The sentence of an error within its limit. */
+export function shortMessage(message: string): string {
+  return shortened(message, messageCharsMax);
+}
+
+/** The facts of an error with the name of its field within its limit. */
+export function withShortField<T extends { readonly field?: string | undefined } | undefined>(more: T): T {
+  if (more?.field === undefined || more.field.length <= fieldCharsMax) return more;
+  return { ...more, field: shortened(more.field, fieldCharsMax) };
+}
+
 /** The code follows from the reason. */
 export function refuse(reason: Reason, message: string, more?: More): Refusal {
-  return { refused: true, code: reasons[reason].code, reason, message, ...more };
+  return { refused: true, code: reasons[reason].code, reason, message: shortMessage(message), ...withShortField(more) };
 }
 
 /**
@@ -29,7 +50,7 @@ export function refuse(reason: Reason, message: string, more?: More): Refusal {
  * differ: its status follows from the reason.
  */
 export function refuseAsInvalid(reason: "NOT_FOUND" | "WRONG_STATE", message: string, more?: More): Refusal {
-  return { refused: true, code: "invalid_argument", reason, message, ...more };
+  return { refused: true, code: "invalid_argument", reason, message: shortMessage(message), ...withShortField(more) };
 }
 
 export function isRefusal(value: unknown): value is Refusal {

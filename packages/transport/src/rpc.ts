@@ -1,5 +1,5 @@
 import type { DescMethod } from "@bufbuild/protobuf";
-import { type Reason, reasons } from "@corvo/protocol";
+import { type Reason, reasons, shortMessage, withShortField } from "@corvo/protocol";
 
 /** Codes of Connect and gRPC, in lower snake case. */
 export type RpcCode = string;
@@ -30,7 +30,8 @@ export class RpcError extends Error {
       details?: readonly { type: string; value: Uint8Array }[];
     } = {},
   ) {
-    super(message, { cause: more.cause });
+    super(shortMessage(message), { cause: more.cause });
+    this.more = withShortField(more);
     this.name = "RpcError";
   }
 }
@@ -48,6 +49,8 @@ export interface Call {
   readonly get?: boolean;
   /** For REST: HTTP method and URL of the request. */
   readonly rest?: { readonly verb: string; readonly url: string };
+  /** For streams that authenticate with a message: the limits of this caller replace those of anonymous ones. */
+  identified?(principal: unknown): void;
   /** Value of a request header, by its name in lower case. Several values are joined by a comma. */
   header(name: string): string | undefined;
   /** All request headers, names in lower case. */

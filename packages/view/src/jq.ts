@@ -107,7 +107,7 @@ function jsonPath(parts: string): string {
 }
 
 function sqlitePart(key: string): string {
-  const inner = key.replace(/^\.?\[\s*|\s*\]$|^\./g, "");
+  const inner = key.replace(/^\.?\[|\]$|^\./g, "").trim();
   if (key.includes("[") && /^\d+$/.test(inner)) return `[${inner}]`;
   return `.${JSON.stringify(inner.startsWith('"') ? unquoted(inner) : inner)}`;
 }

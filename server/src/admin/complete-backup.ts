@@ -44,7 +44,9 @@ export class ArchiveInJson {
     const head = firstBytes.toString("latin1", 0, openingBytesMax);
     const found = opening.exec(head);
     if (found !== null) return { reader: new ArchiveInJson(found[0].length), offset: found[0].length };
-    return head.length < openingBytesMax && /^\s*(\{\s*("[archive]{0,7}"?\s*:?\s*)?)?$/.test(head) ? "more" : undefined;
+    return head.length < openingBytesMax && /^\s*(\{\s*("[archive]{0,7}"?\s*(:\s*)?)?)?$/.test(head)
+      ? "more"
+      : undefined;
   }
 
   /** Returns the bytes of the archive in the next part of the file. Throws `BackupDamaged`. */

@@ -35,7 +35,7 @@ export function isLoopback(address: string): boolean {
 export function plainAddress(address: string): string {
   if (isIP(address) === 4) return address;
   const bare = /^\[(.*)\](:\d+)?$/.exec(address)?.[1] ?? /^([\d.]+):\d+$/.exec(address)?.[1] ?? address;
-  return /^::ffff:([\d.]+)$/i.exec(bare)?.[1] ?? bare.replace(/%.*$/, "");
+  return /^::ffff:([\d.]+)$/i.exec(bare)?.[1] ?? bare.split("%", 1)[0];
 }
 
 /**

@@ -41,7 +41,7 @@ for (const [network, prefix] of networks) blocked.addSubnet(network, prefix, isI
 
 /** True for a public address. False also for invalid ones. */
 export function isPublicAddress(address: string): boolean {
-  const plain = address.replace(/%.*$/, "");
+  const [plain] = address.split("%", 1);
   if (isIPv4(plain)) return !blocked.check(plain, "ipv4");
   if (!isIPv6(plain)) return false;
   const embedded = embeddedIpv4(plain);

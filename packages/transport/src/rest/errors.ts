@@ -1,5 +1,5 @@
 import type { DescMessage } from "@bufbuild/protobuf";
-import type { Answered } from "@corvo/protocol";
+import { type Answered, shortMessage } from "@corvo/protocol";
 import { answerTo, reasonOf } from "../core/reasons.js";
 import { RpcError } from "../rpc.js";
 import { restFieldPath, restSentence } from "./field-path.js";
@@ -50,7 +50,7 @@ export function restError(thrown: unknown, place: RestErrorPlace): RestError {
     code: restCode ?? code,
     reason,
     error: name === undefined ? thrown.message : restSentence(thrown.message, field as string, name),
-    ...(thrown instanceof BodyError && thrown.detail !== undefined ? { detail: thrown.detail } : {}),
+    ...(thrown instanceof BodyError && thrown.detail !== undefined ? { detail: shortMessage(thrown.detail) } : {}),
     ...(name !== undefined ? { field: name } : {}),
     ...(restRetryAfter !== undefined
       ? { retryAfter: restRetryAfter }

@@ -8,7 +8,7 @@ import { restField } from "./rules.js";
  */
 export function restFieldPath(message: DescMessage, path: string): string {
   let at: DescMessage | undefined = message;
-  return path.replaceAll(/(\[[^\]]*\])|(\w+)/g, (part, key: string | undefined) => {
+  return path.replaceAll(/(\[[^\]]*\]?)|(\w+)/g, (part, key: string | undefined) => {
     const desc = key === undefined ? at?.fields.find((field) => field.name === part) : undefined;
     if (desc === undefined) return part;
     at = desc.message;
@@ -18,6 +18,6 @@ export function restFieldPath(message: DescMessage, path: string): string {
 
 /** Same within a sentence about the field: `payload_json is required` becomes `payload is required`. */
 export function restSentence(text: string, path: string, restPath: string): string {
-  const [from, to] = [path, restPath].map((one) => /\w+$/.exec(one)?.[0] ?? "");
+  const [from, to] = [path, restPath].map((one) => /\b\w+$/.exec(one)?.[0] ?? "");
   return from === to || from === "" ? text : text.replaceAll(new RegExp(`\\b${from}\\b`, "g"), () => to);
 }
