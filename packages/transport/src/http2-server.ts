@@ -119,7 +119,7 @@ export class Http2Server {
       stream.close(constants.NGHTTP2_ENHANCE_YOUR_CALM);
       stream.destroy(); // a closed stream would wait until its chunks are read
     };
-    limitChunks(stream, this.context.budget, guard.peer, drop);
+    limitChunks(stream, this.context.budget, guard, drop);
     if (stream.destroyed) return;
     const verb = header[":method"] as string;
     // All protocols see the host under one name.
@@ -146,7 +146,7 @@ export class Http2Server {
         const response = responseOn(stream, guard);
         for (const [name, value] of Object.entries(more)) response.setHeader(name, value);
         const request = new CompatRequest(stream, header, undefined, rawHeaders);
-        limitChunks(request, this.context.budget, guard.peer, drop);
+        limitChunks(request, this.context.budget, guard, drop);
         if (stream.readableEnded) request.push(null); // an empty body, whose end Node reported before there was a request
         this.unread.add(request, response, guard.peer, () => stream.close(constants.NGHTTP2_CANCEL));
         handler(request, response);

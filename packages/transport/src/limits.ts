@@ -30,7 +30,7 @@ export interface TransportLimits {
    * body is read.
    */
   messageBytesMax: number;
-  /** The same for callers without a credential. 64 KiB: they can only ask for health, reflection and the version. */
+  /** The same for callers without a credential. 64 KiB: they can only sign in and ask for health, reflection and the version. */
   anonymousMessageBytesMax: number;
   /** Maximum number of messages in a stream without a credential. 1000: reflection of all services needs far fewer. */
   anonymousMessagesMax: number;
@@ -40,8 +40,9 @@ export interface TransportLimits {
    */
   jsonValueBytesMax: number;
   /**
-   * Maximum size of all unfinished messages together, shared by the clients (see SharedLimit). 256 MiB. Beyond:
-   * `resource_exhausted`. What callers leave unread may take as much again; beyond, the responses of the client with the
+   * Maximum size of all unfinished messages together, shared by the clients (see SharedLimit). 256 MiB, of which
+   * callers without a credential get an eighth. Beyond: `resource_exhausted`.
+   * What callers leave unread may take as much again; beyond, the responses of the client with the
    * most are ended.
    */
   bufferedBytesMax: number;

@@ -49,8 +49,6 @@ export interface Call {
   readonly get?: boolean;
   /** For REST: HTTP method and URL of the request. */
   readonly rest?: { readonly verb: string; readonly url: string };
-  /** For streams that authenticate with a message: the limits of this caller replace those of anonymous ones. */
-  identified?(principal: unknown): void;
   /** Value of a request header, by its name in lower case. Several values are joined by a comma. */
   header(name: string): string | undefined;
   /** All request headers, names in lower case. */

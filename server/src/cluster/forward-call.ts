@@ -42,14 +42,19 @@ export type CountForwarded = (outcome: "answered" | "repeated" | "unavailable" |
 /** Has the leader answer a call that consists of one request and one answer. When it is gone, the next leader is asked. */
 export async function forwardCall(cluster: Cluster, budget: Budget, waitMs: number, call: ForwardedCall) {
   const { req, res } = call;
-  const memory = budget.part(undefined, peerOf(req));
+  const peer = peerOf(req);
+  const [anonymous, known] = [budget.anonymousPart(peer), budget.part(undefined, peer)];
   const gone = new AbortController();
   res.once("close", () => {
-    memory.set(0);
+    anonymous.set(0);
+    known.set(0);
     gone.abort();
   });
   try {
-    const body = await readBody(call, (bytes) => memory.set(bytes));
+    const body = await readBody(call, (bytes, isAdmitted) => {
+      if (gone.signal.aborted) return false;
+      return isAdmitted ? anonymous.set(0) && known.set(bytes) : anonymous.set(bytes);
+    });
     await askLeaders(cluster, waitMs, call, body, gone.signal);
   } catch (thrown) {
     if (gone.signal.aborted) return;
@@ -97,22 +102,28 @@ async function askLeaders(
   }
 }
 
-/** `hold`: counts the bytes so far; false if there is no room for them. */
-export async function readBody({ req, admit }: ForwardedCall, hold: (bytes: number) => boolean): Promise<Uint8Array> {
+/**
+ * `hold`: counts the bytes so far; false if there is no room for them. The credential is checked only if the body is
+ * long, or the memory for anonymous callers is used up.
+ */
+export async function readBody(
+  { req, admit }: ForwardedCall,
+  hold: (bytes: number, isAdmitted: boolean) => boolean,
+): Promise<Uint8Array> {
   const body = new BodyBuffer();
   const declared = Number(req.headers["content-length"]) || undefined;
-  let isLong = (declared ?? 0) > shortBodyBytesMax;
-  if (isLong) await admit();
+  let isAdmitted = (declared ?? 0) > shortBodyBytesMax;
+  if (isAdmitted) await admit();
   for await (const part of req as AsyncIterable<Buffer>) {
     const bytes = body.length + part.length;
     if (bytes > bodyBytesMax)
       throw new RpcError("resource_exhausted", "", `the request has more than ${bodyBytesMax} bytes`);
-    if (!hold(bytes)) throw outOfBudget();
     body.add(part, declared);
-    if (!isLong && bytes > shortBodyBytesMax) {
-      isLong = true;
+    if (!isAdmitted && (bytes > shortBodyBytesMax || !hold(bytes, false))) {
+      isAdmitted = true;
       await admit();
     }
+    if (isAdmitted && !hold(bytes, true)) throw outOfBudget();
   }
   return body.take();
 }

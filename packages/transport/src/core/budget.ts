@@ -1,3 +1,4 @@
+import { isAnonymous } from "./connection-guard.js";
 import { SharedLimit } from "./shared-limit.js";
 
 /** Names under which a call is counted (see SharedLimit). `principal`: undefined before authentication. */
@@ -6,15 +7,20 @@ export type ClientNames = (principal: unknown, peer: string) => readonly string[
 /** A complete message up to this size takes less memory than its call, and is not counted. */
 export const uncountedBytesMax = 4096;
 
+/** Callers without a credential can have any number of addresses, so all of them together get only this much. */
+const anonymousShare = 1 / 8;
+
 /** Memory that all unfinished messages of a server share. */
 export class Budget {
   readonly #limit: SharedLimit;
+  readonly #anonymous: SharedLimit;
 
   constructor(
     bytesMax: number,
     readonly namesOf: ClientNames = () => [],
   ) {
     this.#limit = new SharedLimit(bytesMax);
+    this.#anonymous = new SharedLimit(bytesMax * anonymousShare);
   }
 
   get used(): number {
@@ -23,7 +29,13 @@ export class Budget {
 
   /** The part of one request or connection; it holds nothing yet. */
   part(principal: unknown, peer: string): BudgetPart {
-    return new BudgetPart(this.#limit, this.namesOf(principal, peer));
+    if (isAnonymous(principal)) return this.anonymousPart(peer);
+    return new BudgetPart(this.#limit, this.namesOf(principal, peer), undefined);
+  }
+
+  /** The same for a caller that has not shown a credential, or not yet. */
+  anonymousPart(peer: string): BudgetPart {
+    return new BudgetPart(this.#limit, this.namesOf(undefined, peer), this.#anonymous);
   }
 }
 
@@ -34,12 +46,19 @@ export class BudgetPart {
   constructor(
     private readonly limit: SharedLimit,
     private readonly client: readonly string[],
+    /** A smaller limit that applies too. */
+    private readonly share: SharedLimit | undefined,
   ) {}
 
   /** False: there is no room for so much, and nothing has changed. */
   set(bytes: number): boolean {
     if (bytes === this.#bytes) return true;
-    if (!this.limit.add(this.client, bytes - this.#bytes)) return false;
+    const more = bytes - this.#bytes;
+    if (this.share?.add(this.client, more) === false) return false;
+    if (!this.limit.add(this.client, more)) {
+      this.share?.add(this.client, -more);
+      return false;
+    }
     this.#bytes = bytes;
     return true;
   }

@@ -2,6 +2,7 @@ import { EventEmitter } from "node:events";
 import type { ServerHttp2Stream } from "node:http2";
 import type { Socket } from "node:net";
 import type { Duplex } from "node:stream";
+import type { TransportLimits } from "../limits.js";
 
 const guardOf = Symbol("guard");
 type Guarded = { [guardOf]?: ConnectionGuard };
@@ -43,6 +44,11 @@ export function peerOf(request: { socket?: { remoteAddress?: string | undefined 
 /** What `Authenticate` returns for a call that needs no credential has `anonymous: true`. */
 export function isAnonymous(principal: unknown): boolean {
   return (principal as { anonymous?: boolean } | undefined)?.anonymous === true;
+}
+
+/** Maximum size of one message of this caller. */
+export function messageBytesMaxOf(principal: unknown, limits: TransportLimits): number {
+  return isAnonymous(principal) ? limits.anonymousMessageBytesMax : limits.messageBytesMax;
 }
 
 /** Reports an exception that closed a connection. `where`: the event or method that threw it. */

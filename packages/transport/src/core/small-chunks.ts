@@ -1,6 +1,7 @@
 import type { Readable } from "node:stream";
 import { chunkOverheadBytes } from "./body-buffer.js";
 import type { Budget, BudgetPart } from "./budget.js";
+import type { ConnectionGuard } from "./connection-guard.js";
 
 /** A chunk may keep this many times its size in memory. */
 const keptFactorMax = 4;
@@ -11,15 +12,24 @@ const uncountedChunks = 64;
  * Limits the memory of the chunks of a request. Flow control counts only their bytes. But each chunk is an object, and
  * over HTTP/2 a part of all that Node has read at once: a frame of one byte keeps up to 64 KiB. `drop` ends the request.
  */
-export function limitChunks(stream: Readable, budget: Budget, peer: string, drop: () => void): void {
+export function limitChunks(
+  stream: Readable,
+  budget: Budget,
+  from: Pick<ConnectionGuard, "peer" | "known">,
+  drop: () => void,
+): void {
   const { push } = stream;
   // Node reports a stream of HTTP/2 after the frames that came together with its headers.
   let waiting = chunksIn(stream);
   let isFirst = waiting === 0;
   let memory: BudgetPart | undefined;
+  /** What was known about the connection when `memory` was made. */
+  let wasKnown: boolean | undefined;
   const fits = (): boolean => {
-    if (waiting > uncountedChunks && memory === undefined) {
-      const part = budget.part(undefined, peer);
+    if (waiting > uncountedChunks && wasKnown !== from.known) {
+      wasKnown = from.known;
+      memory?.set(0);
+      const part = wasKnown ? budget.part(undefined, from.peer) : budget.anonymousPart(from.peer);
       stream.once("close", () => part.set(0));
       memory = part;
     }

@@ -62,7 +62,7 @@ export class BufferedConnection {
   ) {
     const { socket } = guard;
     this.socket = socket;
-    this.#memory = host.budget.part(undefined, guard.peer);
+    this.#memory = host.budget.anonymousPart(guard.peer);
     socket.on("data", this.#onData).on("end", this.#onEnd).on("error", this.#onError).on("close", this.#onClose);
   }
 

@@ -127,7 +127,7 @@ export class Http1Server {
     guard.emitter(req);
     guard.emitter(res);
     guard.method(res, "writeHead");
-    limitChunks(req, this.context.budget, guard.peer, () => guard.drop());
+    limitChunks(req, this.context.budget, guard, () => guard.drop());
     responses.push(res);
     res.on("close", () => {
       const at = responses.indexOf(res);

@@ -3,6 +3,7 @@ import { BodyBuffer } from "../core/body-buffer.js";
 import { type BudgetPart, uncountedBytesMax } from "../core/budget.js";
 import type { MessageCodec } from "../core/codec.js";
 import { httpStatus } from "../core/codes.js";
+import { messageBytesMaxOf } from "../core/connection-guard.js";
 import type { RpcType } from "../core/content-type.js";
 import type { ServerContext } from "../core/context.js";
 import { messageTooLarge, outOfBudget } from "../core/envelope.js";
@@ -47,8 +48,9 @@ export class UnaryCall extends NativeCall {
   data(chunk: Uint8Array): void {
     if (this.finished) return;
     const size = this.#body.length + chunk.length;
-    if (size > this.lane.limits.messageBytesMax) {
-      this.fail(messageTooLarge(size, this.lane.limits.messageBytesMax));
+    const bytesMax = messageBytesMaxOf(this.principal, this.lane.limits);
+    if (size > bytesMax) {
+      this.fail(messageTooLarge(size, bytesMax));
       return;
     }
     this.#body.add(chunk, this.#declared);

@@ -3,7 +3,7 @@ import type { Http2ServerRequest, Http2ServerResponse } from "node:http2";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import type { DescMethod } from "@bufbuild/protobuf";
 import type { BudgetPart } from "../core/budget.js";
-import { noteCaller, peerOf } from "../core/connection-guard.js";
+import { messageBytesMaxOf, noteCaller, peerOf } from "../core/connection-guard.js";
 import { OpenCall } from "../core/context.js";
 import { sendContinue } from "../core/continue.js";
 import { drain } from "../core/drain.js";
@@ -145,7 +145,7 @@ export class Exchange extends OpenCall implements Call {
     const { context, req, route } = this;
     const { limits } = context;
     const rules = {
-      bytesMax: route.body === "raw" ? context.rawBodyBytesMax : limits.messageBytesMax,
+      bytesMax: route.body === "raw" ? context.rawBodyBytesMax : messageBytesMaxOf(this.principal, limits),
       mustBeJson: route.body === "json" && route.plainErrors === undefined,
     };
     if (route.body === "none" || announcedBytes(req, rules) === 0) {
