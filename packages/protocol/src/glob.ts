@@ -10,7 +10,8 @@ export function readGlob(pattern: string): (text: string) => boolean {
   const between = parts.slice(1, -1).filter((part) => part !== "");
   return (text) => {
     const end = text.length - last.length;
-    if (end < first.length || !text.startsWith(first) || !text.endsWith(last)) return false;
+    // For long parts, `startsWith` takes several times as long.
+    if (end < first.length || text.slice(0, first.length) !== first || text.slice(end) !== last) return false;
     let at = first.length;
     for (const part of between) {
       const found = text.indexOf(part, at);

@@ -1,7 +1,7 @@
 import fc from "fast-check";
 import { expect, it } from "vitest";
 import { readGlob } from "./glob.js";
-import { scopeWithin } from "./queue-scope.js";
+import { queueScopeFault, scopeWithin } from "./queue-scope.js";
 
 /** The definition: slow, but short enough to be obviously correct. */
 function matches(pattern: string, text: string): boolean {
@@ -36,4 +36,12 @@ it("more stars do not make a match slower", () => {
   };
   cost(100);
   expect(cost(100)).toBeLessThan(1000); // with backtracking, it would not end
+});
+
+it("limits the work of matching a scope", () => {
+  const scope = (pattern: string, count: number): string => Array(count).fill(pattern).join();
+  for (const good of [scope("a", 100), scope("a*b", 25), scope("*a*", 4)])
+    expect(queueScopeFault(good)).toBeUndefined();
+  expect(queueScopeFault(scope("a*b", 26))).toMatch(/25 patterns with/);
+  expect(queueScopeFault("*a*a*a*,*a*a*")).toMatch(/4 texts between/);
 });

@@ -2,6 +2,11 @@ import { trimAscii } from "./ascii.js";
 import { readGlob } from "./glob.js";
 
 const patternsMax = 100;
+/** A scope is matched against every queue of a list, so these two limit the time of one match. */
+const wildcardPatternsMax = 25;
+const searchedPartsMax = 4;
+/** No name is longer, and no pattern of another scope. */
+const nameCharsMax = 4096;
 
 /**
  * Parses the queue scope of a key: patterns separated by commas, in which `*` matches any text. Undefined (an empty
@@ -9,16 +14,24 @@ const patternsMax = 100;
  */
 export function readQueueScope(scope: string): ((queue: string) => boolean) | undefined {
   if (scope === "") return undefined;
-  const patterns = patternsOf(scope).map(readGlob);
-  return (queue) => patterns.some((matches) => matches(queue));
+  const patterns = patternsOf(scope);
+  const names = new Set(patterns.filter((one) => !hasWildcard(one)));
+  const globs = patterns.filter(hasWildcard).map(readGlob);
+  return (queue) => queue.length <= nameCharsMax && (names.has(queue) || globs.some((matches) => matches(queue)));
 }
 
 /** Why a text is not a valid queue scope. Undefined: it is valid. */
 export function queueScopeFault(scope: string): string | undefined {
   if (scope === "") return undefined;
-  const { length } = patternsOf(scope);
-  if (length === 0) return "queue_scope contains no queue; leave it empty for all queues";
-  return length > patternsMax ? `queue_scope has more than ${patternsMax} patterns` : undefined;
+  const patterns = patternsOf(scope);
+  if (patterns.length === 0) return "queue_scope contains no queue; leave it empty for all queues";
+  if (patterns.length > patternsMax) return `queue_scope has more than ${patternsMax} patterns`;
+  if (patterns.filter(hasWildcard).length > wildcardPatternsMax)
+    return `queue_scope has more than ${wildcardPatternsMax} patterns with *`;
+  const searched = patterns.flatMap((one) => one.split("*").slice(1, -1)).filter((part) => part !== "");
+  return searched.length > searchedPartsMax
+    ? `queue_scope has more than ${searchedPartsMax} texts between two *`
+    : undefined;
 }
 
 /**
@@ -33,6 +46,8 @@ export function scopeWithin(inner: string, outer: string): boolean {
   // matches.
   return patterns.length > 0 && patterns.every((one) => outside(one));
 }
+
+const hasWildcard = (pattern: string): boolean => pattern.includes("*");
 
 function patternsOf(scope: string): string[] {
   return scope

@@ -4,12 +4,13 @@ import { ApiKeyCommandSchema, AuthSecretCommandSchema } from "@corvo/gen/corvo/i
 import { type AuthService, DeleteApiKeyRequestSchema } from "@corvo/gen/corvo/v1/auth_pb.js";
 import { limits, namespacePattern, queueScopeFault, scopeWithin, Verb } from "@corvo/protocol";
 import { type Call, refused } from "@corvo/transport";
-import { keyHashPattern } from "../auth/directory.js";
-import { defaultNamespace, type Principal } from "../auth/principal.js";
+import { type KeyRecord, keyHashPattern } from "../auth/directory.js";
+import { defaultNamespace, type Identity, type Principal, withAccessOfNow } from "../auth/principal.js";
 import { forbidden, mustExistHeader, noNamespace } from "../auth/refusals.js";
 import { guesses } from "../auth/wrong-credentials.js";
 import type { Group } from "../group.js";
 import type { Guard } from "../interceptors/authorize.js";
+import { LongRead } from "../read-turns.js";
 import { callOf } from "../rpc/call-context.js";
 import { timestamp } from "../rpc/messages.js";
 import { dryRun, submit } from "../rpc/submit.js";
@@ -18,10 +19,8 @@ import { checkText, invalid, principal } from "./auth-checks.js";
 type ApiKeyMethods = Pick<ServiceImpl<typeof AuthService>, "listApiKeys" | "setApiKey" | "deleteApiKey">;
 
 export const apiKeyMethods = (group: Group): ApiKeyMethods => ({
-  listApiKeys(_request, context) {
-    const { guard } = group;
-    const who = principal(callOf(context));
-    const keys = guard.directory.keys((hash) => reachable(guard, who, hash)).reverse();
+  async listApiKeys(_request, context) {
+    const keys = await keysOf(group, callOf(context));
     return {
       keys: keys.map(({ command, createdMs, lastUsedMs }) => ({
         keyHash: command.keyHash,
@@ -102,6 +101,21 @@ export const apiKeyMethods = (group: Group): ApiKeyMethods => ({
   },
 });
 
+/** The keys that the caller may see, newest first. Comparing 10,000 scopes with its own takes several turns. */
+async function keysOf({ guard, readTurns }: Group, call: Call): Promise<KeyRecord[]> {
+  const who = principal(withAccessOfNow(call));
+  const { directory } = guard;
+  directory.refresh();
+  const read = new LongRead(readTurns, call);
+  const shown = new Set<string>();
+  for (const key of [...directory.identities()]) {
+    if (call.aborted) return [];
+    if (sees(who, key)) shown.add(key.keyHash);
+    await read.end();
+  }
+  return directory.keys((hash) => shown.has(hash)).reverse();
+}
+
 /**
  * Limits the keys of a namespace, so that one tenant cannot use up the limit of the server. The new key counts as on its
  * way until the result is called.
@@ -177,11 +191,12 @@ function mayChange(guard: Guard, who: Principal, keyHash: string, role: string):
 
 /** Whether the caller may see a key. True if the key does not exist. */
 export function reachable(guard: Guard, who: Principal, keyHash: string): boolean {
-  if (who.seesAll) return true;
   const known = guard.directory.identityOf(keyHash);
-  return (
-    known === undefined || (known.namespace === who.namespace && scopeWithin(known.queueScope, who.identity.queueScope))
-  );
+  return known === undefined || sees(who, known);
+}
+
+function sees(who: Principal, key: Identity): boolean {
+  return who.seesAll || (key.namespace === who.namespace && scopeWithin(key.queueScope, who.identity.queueScope));
 }
 
 /** Hash of a key that is given by its hash or its text. Undefined: there are no keys. */
