@@ -1,41 +1,41 @@
 import type { DescField } from "@bufbuild/protobuf";
+import { WireError } from "@corvo/gen/corvo/fast/runtime.js";
+import * as fast from "@corvo/gen/corvo/v1/worker_fast.js";
+import * as pb from "@corvo/gen/corvo/v1/worker_pb.js";
 
-/**
- * Number of values of a repeated field in a message, or the value of a number field, at least 1. Used as the cost of a
- * call. Invalid messages count 1.
- */
-export function countField(bytes: Uint8Array, field: Pick<DescField, "number" | "fieldKind">): number {
-  let count = 0;
-  let value = 0;
-  let pos = 0;
-  while (pos < bytes.length) {
-    let tag = 0;
-    [tag, pos] = varint(bytes, pos);
-    const found = Math.floor(tag / 8) === field.number;
-    const wire = tag % 8;
-    if (found) count++;
-    let n = 0;
-    if (wire === 0) [n, pos] = varint(bytes, pos);
-    else if (wire === 1) pos += 8;
-    else if (wire === 5) pos += 4;
-    else if (wire === 2) {
-      [n, pos] = varint(bytes, pos);
-      pos += n;
-    } else break;
-    if (found && wire === 0) value = n;
-  }
-  if (field.fieldKind === "list") return count;
-  return Math.max(1, value > 0x7fffffff ? 1 : value);
+/** A number in a request. Undefined: the request is malformed. */
+export type Count = (request: Uint8Array) => number | undefined;
+
+/** A reader keeps its lists as long as they ever were, so longer requests get one of their own. */
+const sharedBytesMax = 256 * 1024;
+
+function counter<R extends { read(buf: Uint8Array): R }>(Reader: new () => R, count: (reader: R) => number): Count {
+  const shared = new Reader();
+  return (request) => {
+    try {
+      return count((request.length > sharedBytesMax ? new Reader() : shared).read(request));
+    } catch (cause) {
+      if (cause instanceof WireError) return undefined;
+      throw cause;
+    }
+  };
 }
 
-function varint(bytes: Uint8Array, at: number): [value: number, next: number] {
-  let value = 0;
-  let factor = 1;
-  for (let pos = at; pos < bytes.length && pos < at + 10; pos++) {
-    const b = bytes[pos];
-    value += (b & 127) * factor;
-    if (b < 128) return [value, pos + 1];
-    factor *= 128;
-  }
-  return [0, bytes.length];
+const counters = new Map<DescField, Count>([
+  [pb.EnqueueBatchRequestSchema.field.jobs, counter(fast.EnqueueBatchRequestReader, (r) => r.jobsCount)],
+  [pb.FetchBatchRequestSchema.field.count, counter(fast.FetchBatchRequestReader, (r) => r.count)],
+  [pb.AckBatchRequestSchema.field.items, counter(fast.AckBatchRequestReader, (r) => r.itemsCount)],
+  [pb.StepRequestSchema.field.jobs, counter(fast.StepRequestReader, (r) => r.jobsCount)],
+  [pb.LifecycleStreamRequestSchema.field.acks, counter(fast.LifecycleStreamRequestReader, (r) => r.acksCount)],
+  [pb.LifecycleStreamRequestSchema.field.enqueues, counter(fast.LifecycleStreamRequestReader, (r) => r.enqueuesCount)],
+]);
+
+/**
+ * Reads the number of items of a list, or the value of a number field. It uses the readers of the handlers: with
+ * another parser, a request could mean one thing to authorization and another to its handler.
+ */
+export function countOf(field: DescField): Count {
+  const count = counters.get(field);
+  if (count === undefined) throw new Error(`no reader counts ${field}`);
+  return count;
 }

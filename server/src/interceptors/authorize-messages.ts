@@ -15,7 +15,7 @@ import type { CallLimits } from "../auth/call-limits.js";
 import type { Directory } from "../auth/directory.js";
 import { type Identity, type Principal, principalOf } from "../auth/principal.js";
 import { forbidden } from "../auth/refusals.js";
-import { countField } from "../auth/wire.js";
+import { countOf } from "../auth/wire.js";
 
 interface Checks {
   directory: Directory;
@@ -58,12 +58,14 @@ export function authorizeMessages(access: Access, handler: Handler, checks: Chec
 
 /** A batch costs as much as the calls that it replaces. */
 function batch(access: Access, cost: DescField, inner: UnaryHandler, limits: CallLimits): UnaryHandler {
+  const count = countOf(cost);
   return {
     kind: "unary",
     handle(call, request) {
       const principal = principalOf(call);
       const limited =
-        principal && limits.spend(principal, access, countField(request, cost), (name) => call.header(name), call.peer);
+        principal &&
+        limits.spend(principal, access, Math.max(1, count(request) ?? 1), (name) => call.header(name), call.peer);
       if (limited !== undefined) throw limited;
       return inner.handle(call, request);
     },
@@ -96,9 +98,12 @@ function eachMessage(access: Access, inner: BidiHandler, checks: Checks): BidiHa
 
 /** Parts of a frame that need the permission of another method: a custom role may allow to fetch but not to enqueue. */
 const frameParts = [
-  { field: LifecycleStreamRequestSchema.field.acks, access: accessOf(WorkerService.method.ackBatch, restExtensions) },
   {
-    field: LifecycleStreamRequestSchema.field.enqueues,
+    count: countOf(LifecycleStreamRequestSchema.field.acks),
+    access: accessOf(WorkerService.method.ackBatch, restExtensions),
+  },
+  {
+    count: countOf(LifecycleStreamRequestSchema.field.enqueues),
     access: accessOf(WorkerService.method.enqueueBatch, restExtensions),
   },
 ];
@@ -106,5 +111,5 @@ const frameParts = [
 function mayParts(identity: Identity, { method }: Access, request: Uint8Array): boolean {
   // All built-in roles that may open the stream may do all of it.
   if (method !== WorkerService.method.streamLifecycle || identity.grants.length === 0) return true;
-  return frameParts.every(({ field, access }) => identity.may(access) || countField(request, field) === 0);
+  return frameParts.every(({ count, access }) => identity.may(access) || count(request) === 0);
 }
