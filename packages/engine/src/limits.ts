@@ -30,7 +30,7 @@ export const compactBytesMax = 32 * 1024;
 /** Number of recent state hashes that are kept for comparison with the leader. */
 export const hashesKept = 1024;
 
-/** Maximum number of rows in the audit log. The oldest are removed. */
+/** Maximum number of rows in the audit log. The oldest of the caller with the most are removed. */
 export const auditRowsMax = 10_000;
 /** Per namespace except `default`. All these together have the same maximum as `default`. */
 export const auditRowsOfNamespaceMax = 1000;
