@@ -22,6 +22,7 @@ import { clientHeader, knownHeader, leadsHeader } from "./forward-headers.js";
 import type { ForwardRules } from "./forward-rules.js";
 import { forwardStream } from "./forward-stream.js";
 import { ReadRounds } from "./read-rounds.js";
+import { SharedPoll } from "./shared-poll.js";
 
 /** A call waits so long for a leader: long enough for three failed elections. */
 const leaderWaitMs = 10_000;
@@ -29,8 +30,6 @@ const leaderWaitMs = 10_000;
 const readWaitMs = 500;
 /** Time between two questions to a majority that did not confirm anything. */
 const pauseMs = 25;
-/** Time between two looks at the lease of a leader. A new leader has one after a round trip. */
-const leasePauseMs = 5;
 const staleHeader = "Corvo-Stale";
 /** A new key, or a new right, is known to this node after this time. */
 const newKeyMs = 1_000;
@@ -41,6 +40,11 @@ const newKeyMs = 1_000;
  */
 export class Forwarding implements Placement {
   readonly #rounds: ReadRounds;
+  /** A new leader has a lease after a round trip. */
+  readonly #lease = new SharedPoll(() => {
+    const { leads, takesWrites, leadsUntilMs } = this.cluster;
+    return `${leads} ${takesWrites} ${leadsUntilMs}`;
+  });
 
   constructor(
     private readonly cluster: Cluster,
@@ -74,7 +78,7 @@ export class Forwarding implements Placement {
       if (!request.forwarded && (await cluster.whenLeader(leftMs)) === undefined) break;
       if (!cluster.leads || request.gone) return false;
       if (cluster.takesWrites && cameMs < cluster.leadsUntilMs) return true;
-      await delay(leasePauseMs);
+      await this.#lease.changed();
     }
     if (request.forwarded) return false;
     if (this.rules.worksWithoutLeader(request)) {

@@ -33,6 +33,7 @@ import { NodeReports } from "./node-reports.js";
 import { PeerHttp } from "./peer-http.js";
 import { readmit } from "./readmit.js";
 import { deleteFormerData } from "./rejoin.js";
+import { SharedPoll } from "./shared-poll.js";
 
 /** While this node started, it got a copy of the state, or its data turned out to be damaged: it must start again. */
 export class MustReopen extends Error {
@@ -73,6 +74,7 @@ export class Membership implements Cluster {
   private watch: Watch | undefined;
   private health: LeaderHealth | undefined;
   private readonly lag = new Lag();
+  private readonly elected = new SharedPoll(() => this.takesWrites || this.members.leader?.id);
   private readonly lease = new LeaderLease(nodeClock, (timeoutMs) => this.confirm(timeoutMs));
   readonly addresses: Addresses;
   /** Those of this node in the groups of the other shards. */
@@ -281,7 +283,7 @@ export class Membership implements Cluster {
       const leader = await this.members.whenLeader(untilMs - performance.now());
       if (leader?.id !== this.self.id || this.takesWrites) return leader;
       if (performance.now() >= untilMs) return undefined;
-      await new Promise((resolve) => setTimeout(resolve, electedPauseMs)); // it serves when its first entry is applied
+      await this.elected.changed(); // it serves when its first entry is applied
     }
   }
 
@@ -387,5 +389,4 @@ export class Membership implements Cluster {
 }
 
 const recentMsMax = 60_000;
-const electedPauseMs = 5;
 const startMsMax = 5000;

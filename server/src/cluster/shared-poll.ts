@@ -1,0 +1,25 @@
+import { setTimeout as delay } from "node:timers/promises";
+
+const pauseMs = 5;
+const looksMax = 20;
+
+/** Polls a value for any number of callers with one timer, so that the cost does not grow with their number. */
+export class SharedPoll {
+  private running: Promise<void> | undefined;
+
+  constructor(private readonly value: () => unknown) {}
+
+  /** Resolves when the value has changed, and after 100 ms at the latest. */
+  changed(): Promise<void> {
+    return (this.running ??= this.poll());
+  }
+
+  private async poll(): Promise<void> {
+    const before = this.value();
+    for (let looks = 0; looks < looksMax; looks++) {
+      await delay(pauseMs);
+      if (this.value() !== before) break;
+    }
+    this.running = undefined;
+  }
+}
