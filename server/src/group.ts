@@ -4,12 +4,14 @@ import type { ClientNames } from "@corvo/transport";
 import type { View } from "@corvo/view";
 import { limitNames } from "./auth/principal.js";
 import { ProtectedMode } from "./auth/protected-mode.js";
+import { flagsSinceMs } from "./auth/sso/flags-since.js";
 import type { Cluster } from "./cluster/cluster.js";
 import type { Membership } from "./cluster/membership.js";
 import { NodeReports } from "./cluster/node-reports.js";
 import { CodeqAccess } from "./codeq/access.js";
 import { CodeqMetrics } from "./codeq/metrics.js";
 import { EventHub } from "./events/event-hub.js";
+import { IndexWaits } from "./index-waits.js";
 import { Guard } from "./interceptors/authorize.js";
 import type { Log } from "./log.js";
 import { RecentTimes } from "./metrics/recent-times.js";
@@ -69,6 +71,7 @@ export interface Group {
   /** How much callers may have open. */
   readonly open: OpenLimits;
   readonly readTurns: ReadTurns;
+  readonly indexWaits: IndexWaits;
   /** Connected workers, with their reported data. */
   readonly workers: WorkerRegistry;
   /** Orders of operators to workers. */
@@ -112,7 +115,9 @@ export async function openGroup(given: GroupOptions): Promise<Group> {
     const workers = new WorkerRegistry(nodeClock.nowMs);
     const reports = membership?.reports ?? new NodeReports(options.dataDir);
     reports.snapshotMs = () => Math.max(...shards.map(({ snapshotter }) => snapshotter.latestMs));
-    const guard = createGuard(replica, options, log);
+    const ssoSinceMs = await flagsSinceMs(options.dataDir, options.sso, nowOf(options)(), log);
+    const guard = createGuard(replica, options, log, ssoSinceMs);
+    const indexWaits = new IndexWaits(replica.engine);
     const codeqMetrics = new CodeqMetrics(replica);
     return {
       options,
@@ -121,7 +126,10 @@ export async function openGroup(given: GroupOptions): Promise<Group> {
       archive,
       replica,
       view,
-      applied,
+      applied(shard) {
+        applied(shard);
+        indexWaits.applied();
+      },
       holdNotes,
       events: new EventHub(replica.engine.events),
       cluster,
@@ -134,6 +142,7 @@ export async function openGroup(given: GroupOptions): Promise<Group> {
       clientNames,
       open: openLimits(options, clientNames),
       readTurns: new ReadTurns(clientNames),
+      indexWaits,
       workers,
       workerOrders: new WorkerOrders(replica, workers),
       streams: { open: 0, opened: 0, framesInFlight: 0, frames: 0, idleFetches: 0, overloaded: 0 },
@@ -183,11 +192,12 @@ function nowOf({ virtualClock }: ServerOptions): () => number {
   return () => (virtualClock ?? nodeClock).nowMs();
 }
 
-function createGuard(replica: ReplicaAccess, options: ServerOptions, log: Log): Guard {
+function createGuard(replica: ReplicaAccess, options: ServerOptions, log: Log, ssoSinceMs: number): Guard {
   return new Guard({
     replica,
     adminPassword: options.adminPassword,
     sso: options.sso,
+    ssoSinceMs,
     limits: options.rateLimits,
     trustedProxies: options.trustedProxies,
     protectedMode: options.insecureOpen ? undefined : new ProtectedMode(options.trustedProxies, options.corsOrigins),

@@ -6,6 +6,8 @@ const eventStreamsMax = 12_000;
 const waitingFetchesMax = 60_000;
 /** Searches that run or wait. One client alone gets half of them. */
 const searchesMax = 256;
+/** Reads that wait for a log index, in the engine or in the read view. */
+const waitingReadsMax = 6000;
 /** Exports of jobs. Each remembers which jobs it has seen. */
 const exportsMax = 8;
 
@@ -15,6 +17,7 @@ export interface OpenLimits {
   readonly lifecycleStreams: OpenLimit | undefined;
   readonly eventStreams: OpenLimit;
   readonly waitingFetches: OpenLimit;
+  readonly waitingReads: OpenLimit;
   readonly searches: OpenLimit;
   readonly exports: OpenLimit;
 }
@@ -32,6 +35,7 @@ export function openLimits({ streamsOpenMax }: ServerOptions, namesOf: ClientNam
       streamsOpenMax === 0 ? undefined : new OpenLimit("open lifecycle streams", 2 * streamsOpenMax, tenants),
     eventStreams: new OpenLimit("open event streams", eventStreamsMax, namesOf),
     waitingFetches: new OpenLimit("waiting fetches", waitingFetchesMax, namesOf),
+    waitingReads: new OpenLimit("reads that wait for a log index", waitingReadsMax, namesOf, "OVERLOADED"),
     searches: new OpenLimit("searches", searchesMax, tenants, "OVERLOADED"),
     exports: new OpenLimit("exports", exportsMax, tenants, "OVERLOADED"),
   };

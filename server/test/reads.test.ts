@@ -35,6 +35,8 @@ for (const file of readdirSync(folder).filter((name) => name.endsWith("_pb.ts"))
     }
   }
 }
+/** It needs no credential, so it does not wait. */
+const anonymous = "GetIdentityProvider";
 /** Without these fields, the request is rejected before anything is read. */
 const needed: Record<string, object> = {
   SearchFulltext: { q: "x" },
@@ -131,7 +133,8 @@ describe.each(names)("over %s", (transport) => {
     await all(transport, 0); // arrive after them and are answered before them
     expect(over).toBe(false);
     await server.rest.add("seen");
-    expect((await asked).filter(({ said }) => !(said.index >= wanted))).toEqual([]);
+    const early = (await asked).filter(({ said }) => !(said.index >= wanted));
+    expect(early.filter(({ method }) => method !== anonymous)).toEqual([]);
   });
 
   it("an index that does not come is BEHIND", async () => {

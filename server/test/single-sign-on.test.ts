@@ -200,6 +200,16 @@ describe("the dashboard", () => {
     );
   });
 
+  it("ends sessions for good when the flags change", async () => {
+    const { url, cookie } = await begin();
+    const session = { ...own, cookie: cookieIn(await finish(await provider.visit(url, "ada"), cookie)) };
+    for (const others of [{ ...flags, "oidc-group-roles": "ops=readonly" }, flags]) {
+      await server.stop();
+      server = await serve(others, dir);
+      expect((await whoIs(session)).error).toBe("the session is over; sign in again");
+    }
+  });
+
   it("ends sessions when groups get other roles, and keeps them after a restart", async () => {
     const { url, cookie } = await begin();
     const session = { ...own, cookie: cookieIn(await finish(await provider.visit(url, "eve"), cookie)) };

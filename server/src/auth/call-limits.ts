@@ -24,7 +24,7 @@ export class CallLimits {
 
   /** Counts a call. Undefined: it is allowed. */
   spend(
-    { identity }: Principal,
+    { identity, overAll }: Principal,
     { action }: HttpAccess,
     cost: number,
     header: (name: string) => string | undefined,
@@ -38,7 +38,8 @@ export class CallLimits {
       const client = clientNetwork(clientAddress(header, peer, trustedProxies));
       return this.limiter.spend(`peer ${client}`, kind, cost, limits);
     }
-    const own = this.directory.limitsOf(identity.namespace);
+    // Operators set the limits of namespaces, and must not lock out the admins who can undo that.
+    const own = overAll ? undefined : this.directory.limitsOf(identity.namespace);
     return this.limiter.spend(
       `${identity.credential} ${identity.keyHash}`,
       kind,

@@ -34,6 +34,8 @@ export class Sessions {
     private readonly directory: Directory,
     private readonly sso: SingleSignOn,
     private readonly nowMs: () => number,
+    /** People who signed in before this time must do so again. */
+    private readonly ssoSinceMs: number,
   ) {}
 
   /** A new session for an identity with a credential. The cluster must have a secret. */
@@ -71,6 +73,7 @@ export class Sessions {
   private identityOf(subject: string, { expiresAtMs }: Session, wanted: string): Identity | undefined {
     if (subject === passwordSubject) return this.directory.passwordIdentity;
     if (!subject.startsWith(ssoSubject)) return this.directory.identityOf(subject);
+    if (expiresAtMs - this.sso.settings.sessionMs < this.ssoSinceMs) return undefined;
     const person: Person = JSON.parse(Buffer.from(subject.slice(ssoSubject.length), "base64url").toString());
     return this.sso.identityOf({ person, expiresAtMs, settings: this.sso.settings }, wanted);
   }

@@ -43,12 +43,18 @@ export async function choose(group: BulkContext, call: Call, request: BulkReques
 }
 
 export async function select(group: BulkContext, call: Call, given: SearchFilter, minIndex = 0) {
+  // A search takes other words for `normal`. Here, a typing error would change the wrong jobs.
+  if (!/^(critical|high|normal|[2-9])?$/.test(given.priority))
+    throw refused("INVALID_VALUE", `unknown priority in the filter: "${given.priority}"`, {
+      field: "filter.priority",
+      restCode: "VALIDATION_ERROR",
+    });
   const filter = filterOf(call, given);
   const conditions = Object.values(filter).filter(
     (value) => value !== undefined && value !== "" && value !== false && !(Array.isArray(value) && value.length === 0),
   );
   if (conditions.length === 0) throw required("a bulk filter needs at least one condition", "filter");
-  const view = await fresh(group, minIndex);
+  const view = await fresh(group, call, minIndex);
   const selection = await queryView(group, call, (by) =>
     view.select({ ...filter, ...within(group, call) }, bulkJobsMax, selectMsMax, by),
   );

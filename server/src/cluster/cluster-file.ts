@@ -107,7 +107,7 @@ async function readIfExists(path: string): Promise<string | undefined> {
   }
 }
 
-async function replaceFile(root: string, name: string, text: string): Promise<void> {
+export async function replaceFile(root: string, name: string, text: string): Promise<void> {
   const path = join(root, name);
   const made = await open(`${path}.tmp`, "w", 0o600);
   try {

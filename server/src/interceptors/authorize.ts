@@ -34,6 +34,8 @@ export interface GuardOptions extends CallLimitOptions {
   replica: ReplicaAccess;
   adminPassword: string;
   sso: SsoSettings;
+  /** When these flags were last changed, in Unix milliseconds. */
+  ssoSinceMs: number;
   /** Decides which requests are accepted while no credential exists. Undefined: all. */
   protectedMode?: ProtectedMode;
   /** Unix milliseconds. */
@@ -80,7 +82,7 @@ export class Guard {
     const { adminPassword, nowMs, sso: flags, trustedProxies } = options;
     this.directory = new Directory(engine, adminPassword, nowMs, flags.issuer !== "" || flags.samlHeaders);
     this.sso = new SingleSignOn({ engine, flags, trustedProxies, nowMs });
-    this.sessions = new Sessions(engine, this.directory, this.sso, nowMs);
+    this.sessions = new Sessions(engine, this.directory, this.sso, nowMs, options.ssoSinceMs);
     this.audit = new AuditLog(options.replica, options.onError);
     this.granting = new Granting(this.directory, this.sso, () => this.accesses());
     this.limits = new CallLimits(this.directory, options);
@@ -138,11 +140,12 @@ export class Guard {
     if (principal.namespace !== identity.namespace && this.unknownNamespace(principal.namespace, header, access))
       return noNamespace(principal.namespace);
     identity.used = true;
-    if (!access.unlimited && access.cost === undefined) {
+    const refusal = denied(principal, access);
+    // A denied call is logged, so it counts whatever its method is.
+    if (refusal !== undefined || (!access.unlimited && access.cost === undefined)) {
       const limited = this.limits.spend(principal, access, 1, header, peer);
       if (limited !== undefined) return limited;
     }
-    const refusal = denied(principal, access);
     if (refusal === undefined) return principal;
     this.options.onDenied?.(principal, call === undefined ? access.resource : methodPath(call.method), refusal.message);
     return refusal;

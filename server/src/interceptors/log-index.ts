@@ -2,12 +2,12 @@ import type { DescMethod } from "@bufbuild/protobuf";
 import { MethodOptions_IdempotencyLevel } from "@bufbuild/protobuf/wkt";
 import type { Interceptor } from "@connectrpc/connect";
 import { type Call, type RpcError, refused, seenHeader } from "@corvo/transport";
+import { principalOf } from "../auth/principal.js";
 import type { Group } from "../group.js";
 import { callIn } from "../rpc/call-context.js";
 
 /** How long a read waits for an index that this node has not applied. */
 export const waitMsMax = 5_000;
-const pollMs = 5;
 
 /**
  * Reads of the engine wait for the log index that the caller asks for. They report the index that they have seen in the
@@ -51,21 +51,16 @@ export function setLogIndex(call: Call, index: number): void {
 /** No node catches up with a larger difference in time. */
 const behindMax = 100_000;
 
-/** Waits until this node has applied an index. */
+/** Waits until this node has applied an index. Callers without a credential do not wait. */
 export async function applied(group: Group, call: Call, index: number): Promise<void> {
   const { engine } = group.replica;
-  mustBeNear(engine.appliedIndex, index);
-  const untilMs = Math.min(performance.now() + waitMsMax, call.deadlineMs ?? Number.POSITIVE_INFINITY);
-  while (engine.appliedIndex < index && !call.aborted) {
-    const leftMs = untilMs - performance.now();
-    if (leftMs <= 0) throw behind(engine.appliedIndex, index);
-    await new Promise<void>((resolve) => setTimeout(resolve, Math.min(leftMs, pollMs)));
-  }
-}
-
-/** Throws if this node cannot reach the index in time. */
-export function mustBeNear(seen: number, wanted: number): void {
-  if (wanted - seen > behindMax) throw behind(seen, wanted);
+  if (engine.appliedIndex >= index) return;
+  if (index - engine.appliedIndex > behindMax || principalOf(call)?.anonymous) throw behind(engine.appliedIndex, index);
+  const leftMs = (call.deadlineMs ?? Number.POSITIVE_INFINITY) - performance.now();
+  const leave = group.open.waitingReads.enter(call);
+  await group.indexWaits.wait(call, index, Math.max(0, Math.min(waitMsMax, leftMs)));
+  leave();
+  if (engine.appliedIndex < index) throw behind(engine.appliedIndex, index);
 }
 
 export function behind(seen: number, wanted: number): RpcError {

@@ -21,7 +21,7 @@ import { type Asker, BadCondition, type JobFilter, TooSlow, ViewUnavailable } fr
 import { fullName, ownName } from "../auth/names.js";
 import { principalOf } from "../auth/principal.js";
 import type { Group } from "../group.js";
-import { behind, mustBeNear, setLogIndex, waitMsMax } from "../interceptors/log-index.js";
+import { applied, behind, setLogIndex, waitMsMax } from "../interceptors/log-index.js";
 import { tenantOf } from "../open-limits.js";
 import { callOf } from "../rpc/call-context.js";
 import { readsOf } from "../rpc/context.js";
@@ -127,7 +127,7 @@ export async function ask(
   minIndex: number,
   run: (view: ViewAccess, timeMs: number, by: Asker) => Promise<Uint8Array>,
 ): Promise<Uint8Array> {
-  const view = await fresh(group, minIndex);
+  const view = await fresh(group, call, minIndex);
   const leftMs = (call.deadlineMs ?? Number.POSITIVE_INFINITY) - performance.now();
   setLogIndex(call, view.index);
   const found = await queryView(group, call, (by) => run(view, Math.max(1, Math.min(searchMsMax, leftMs)), by));
@@ -149,14 +149,14 @@ export async function queryView<T>(group: Group, call: Call, run: (by: Asker) =>
 }
 
 /** The view, after it contains earlier writes. It must contain a requested index. */
-export async function fresh(group: Group, minIndex: number): Promise<ViewAccess> {
+export async function fresh(group: Group, call: Call, minIndex: number): Promise<ViewAccess> {
   const view = viewOf(group);
   const { engine } = group.replica;
-  mustBeNear(engine.appliedIndex, minIndex);
-  const seen = await view.whenSeen(
-    Math.max(minIndex, engine.appliedIndex),
-    minIndex > view.index || view.opening ? waitMsMax : freshMsMax,
-  );
+  await applied(group, call, minIndex);
+  const leave = group.open.waitingReads.enter(call);
+  const seen = await view
+    .whenSeen(engine.appliedIndex, minIndex > view.index || view.opening ? waitMsMax : freshMsMax)
+    .finally(leave);
   if (!seen && view.index < minIndex) throw behind(view.index, minIndex);
   return view;
 }

@@ -1,0 +1,43 @@
+import { expect, it } from "vitest";
+import { AuthServer, admin, as } from "./auth-server.js";
+
+const auth = new AuthServer();
+const { call, newKey } = auth;
+
+it("errors quote only the ends of a long text", async () => {
+  const jobs = { ["a".repeat(20_000)]: { lease_duration: 2e9 } };
+  const { status, json } = await call("POST", "/heartbeat", { jobs }, admin);
+  expect(status).toBe(400);
+  expect(json.field).toMatch(/^jobs\["a{1,200}…a{1,200}"\]\.lease_duration$/);
+  const unknown = await call("POST", "/jobs/bulk", { action: "a".repeat(20_000), job_ids: ["x"] }, admin);
+  expect(unknown.json.error.length).toBeLessThanOrEqual(2000);
+});
+
+it("a caller without a credential can send only short messages", async () => {
+  const long = { key: "k", padding: " ".repeat(70_000) };
+  expect((await call("POST", "/auth/session", long)).json.reason).toBe("PAYLOAD_TOO_LARGE");
+  const envelope = Buffer.from([0, 0, 1, 0, 1]);
+  for (const path of ["corvo.v1.WorkerService/GetServerInfo", "grpc.health.v1.Health/Check"]) {
+    const send = (type: string, body: string | Buffer): Promise<Response> =>
+      fetch(`${auth.server.url}/${path}`, { method: "POST", headers: { "content-type": type }, body });
+    expect(await (await send("application/json", JSON.stringify(long))).text()).toContain("65536");
+    const web = await send("application/grpc-web+proto", envelope);
+    expect(`${web.headers.get("grpc-message")} ${await web.text()}`).toContain("65536");
+  }
+});
+
+it("a bulk filter refuses an unknown priority", async () => {
+  const bulk = (priority: string) => call("POST", "/jobs/bulk", { action: "delete", filter: { priority } }, admin);
+  expect(await bulk("hihg")).toMatchObject({ status: 400, json: { field: "filter.priority" } });
+  expect((await bulk("high")).status).toBe(200);
+});
+
+it("denied batches count, and the limit of default does not lock out its admins", async () => {
+  const [operator, reader] = [await newKey({ name: "o", role: "operator" }), await newKey({ name: "r" })];
+  const limit = (body: object, who: Record<string, string>) => call("PUT", "/namespaces/default/rate-limit", body, who);
+  expect((await limit({ write_rps: 1e-9, write_burst: 1 }, as(operator))).status).toBe(200);
+  const batch = async () => (await call("POST", "/enqueue/batch", { jobs: [{ queue: "q" }] }, as(reader))).status;
+  expect([await batch(), await batch()]).toEqual([403, 429]);
+  expect((await call("POST", "/queues/q/pause", {}, admin)).status).toBe(200);
+  expect((await limit({}, admin)).status).toBe(200);
+});
