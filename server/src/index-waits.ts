@@ -3,7 +3,7 @@ import type { Call } from "@corvo/transport";
 /** Callers that wait for a log index. An applied entry concerns only those of its index, so waiting costs no time. */
 export class IndexWaits {
   private readonly waiting = new Map<number, Set<() => void>>();
-  /** Nobody waits for this index or an earlier one. */
+  /** No caller waits for this index or an earlier one. */
   private seen = 0;
 
   constructor(private readonly engine: { readonly appliedIndex: number }) {}
