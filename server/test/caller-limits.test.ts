@@ -16,9 +16,9 @@ it("errors quote only the ends of a long text", async () => {
 it("a caller without a credential can send only short messages", async () => {
   const long = { key: "k", padding: " ".repeat(70_000) };
   expect((await call("POST", "/auth/session", long)).json.reason).toBe("PAYLOAD_TOO_LARGE");
-  const envelope = Buffer.from([0, 0, 1, 0, 1]);
+  const envelope = Uint8Array.from([0, 0, 1, 0, 1]);
   for (const path of ["corvo.v1.WorkerService/GetServerInfo", "grpc.health.v1.Health/Check"]) {
-    const send = (type: string, body: string | Buffer): Promise<Response> =>
+    const send = (type: string, body: string | Uint8Array<ArrayBuffer>): Promise<Response> =>
       fetch(`${auth.server.url}/${path}`, { method: "POST", headers: { "content-type": type }, body });
     expect(await (await send("application/json", JSON.stringify(long))).text()).toContain("65536");
     const web = await send("application/grpc-web+proto", envelope);
