@@ -1,10 +1,11 @@
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import { Engine } from "../index.js";
 import { contentDigest } from "../reads/digest.js";
 import { checkInvariants } from "../reads/invariants.js";
 import { cutState } from "../snapshot/cut.js";
 import { restoreState } from "../snapshot/restore.js";
 import { State } from "../state/state.js";
+import { checkEntities } from "./check-entities.js";
 import { EntityKind, noNamespace } from "./entities.js";
 
 const options = { archive: { append() {}, drop() {} }, archiveRecordOverheadBytes: 24, archiveSegmentBytesMax: 1e6 };
@@ -146,4 +147,14 @@ test("the snapshot of an engine without entities has none", async () => {
     })(),
   );
   expect(restored.contentDigest()).toBe(engine.contentDigest());
+});
+
+test("the check looks a key up once, however many rows have it", () => {
+  const s = new State(options);
+  for (let i = 0; i < 100; i++) add(s, EntityKind.keyRole, `key ${i % 2}`);
+  const all = vi.spyOn(s.entities, "all");
+  checkEntities(s.entities);
+  expect(all).toHaveBeenCalledTimes(2);
+  all.mockImplementation(() => [0, 1]);
+  expect(() => checkEntities(s.entities)).toThrow("row 2 is not found by its key");
 });
