@@ -12,6 +12,7 @@ import { restoreState } from "./snapshot/restore.js";
 import { adoptRecord, keepOwnPart } from "./snapshot/split.js";
 import { textOf } from "./state/command.js";
 import { tooManyNamespaces } from "./state/resolve.js";
+import { fenceAfter } from "./state/restored-fences.js";
 import { type EngineOptions, State } from "./state/state.js";
 import {
   everyTenant,
@@ -29,9 +30,6 @@ import { run } from "./verbs.js";
 import { badMessage } from "./worker/enqueue.js";
 import { idleFrame } from "./worker/lifecycle.js";
 import { RequestKeys, reused } from "./worker/request-ids.js";
-
-/** A cluster would have to lease a million jobs per second for an hour after its backup to reach this number. */
-const fencesSkipped = 2 ** 32;
 
 /**
  * Receives the responses to the commands of an entry. Called at most once per command, in order, and not at all for
@@ -228,12 +226,12 @@ export class Engine extends Reads {
 
   /**
    * Call it once after a restore from a backup, before the node serves. The original cluster may still be running, and
-   * its workers may have fences that this one has not used yet. So fences continue at a much higher number. The members
-   * of that cluster are not members of this one.
+   * its workers may have fences that this one has not used yet, like those of earlier restores. So fences continue above
+   * `fenceFloor` (see `fenceFloorAt`). The members of that cluster are not members of this one.
    */
-  restoredFromBackup(): void {
+  restoredFromBackup(fenceFloor: number): void {
     const s = this.state;
-    s.lastFence += fencesSkipped;
+    s.lastFence = fenceAfter(s.lastFence, fenceFloor);
     forgetMembers(s);
     s.hash.mix(97, s.lastFence, s.lastSeq);
     s.hash.keep(s.appliedIndex);

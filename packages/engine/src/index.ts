@@ -29,6 +29,7 @@ export type { SnapshotCut } from "./snapshot/cut.js";
 export { snapshotArchiveEnd } from "./snapshot/format.js";
 export { Durations, type Histograms, jobSecondsBuckets } from "./state/histograms.js";
 export { isOther, mayKnow, queuesOf } from "./state/namespace-quotas.js";
+export { fenceFloorAt } from "./state/restored-fences.js";
 export type { EngineOptions } from "./state/state.js";
 export type { ArchivePlace, ArchiveSink } from "./tables/archive.js";
 export { type CountRecord, histogramBoundsMs } from "./tables/counters.js";

@@ -54,7 +54,7 @@ test("a state that is restored from a backup belongs to another cluster, without
   const { bench, set, remove, list } = memberBench();
   for (const id of [1, 2, 3]) set(id);
   remove(2);
-  bench.engine.restoredFromBackup();
+  bench.engine.restoredFromBackup(1000);
   expect(list()).toEqual([]);
   expect(set(2)).toBeUndefined();
 });

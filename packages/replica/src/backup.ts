@@ -158,11 +158,12 @@ export async function examineBackup(
 
 /**
  * Restores a backup into an empty data directory, which becomes a new cluster of one member with its own ID. `open` is
- * called after the backup was checked. Fences continue at a number that the old cluster cannot reach.
+ * called after the backup was checked. Fences continue above `fenceFloor`, which the old cluster cannot reach.
  */
 export async function restoreBackup(
   backup: BackupContent,
   open: () => Promise<Storage>,
+  fenceFloor: number,
   cluster?: string,
 ): Promise<RestoredBackup> {
   const { engine, ...found } = await examineBackup(backup, cluster);
@@ -183,7 +184,7 @@ export async function restoreBackup(
     }
     await archive.sync();
     if (backup.withoutFinished) engine.restoredWithoutArchive();
-    await writeRestored(engine, storage);
+    await writeRestored(engine, storage, fenceFloor);
   } finally {
     await storage.close();
   }
@@ -198,6 +199,7 @@ export async function divideBackup(
   backup: BackupContent,
   shards: number,
   open: (shard: number) => Promise<Storage>,
+  fenceFloor: number,
   cluster?: string,
 ): Promise<RestoredBackup> {
   const { engine, ...found } = await examineBackup(backup, cluster);
@@ -220,7 +222,7 @@ export async function divideBackup(
         await archive.sync();
       }
       await archive.sync();
-      await writeRestored(part, storage);
+      await writeRestored(part, storage, fenceFloor);
     } finally {
       await storage.close();
     }
@@ -238,8 +240,8 @@ async function* chunksOfCut(engine: Engine): AsyncIterable<Uint8Array> {
 }
 
 /** Writes the state from which the restored server starts. */
-async function writeRestored(engine: Engine, storage: Storage): Promise<void> {
-  engine.restoredFromBackup();
+async function writeRestored(engine: Engine, storage: Storage, fenceFloor: number): Promise<void> {
+  engine.restoredFromBackup(fenceFloor);
   const cut = engine.cut();
   const writer = await storage.snapshots.create({
     index: engine.appliedIndex,

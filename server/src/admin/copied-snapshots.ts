@@ -1,6 +1,7 @@
 import { existsSync } from "node:fs";
 import { mkdir, readdir } from "node:fs/promises";
 import { join, resolve } from "node:path";
+import { fenceFloorAt } from "@corvo/engine";
 import { copiedContent, restoreBackup } from "@corvo/replica";
 import { BackupDamaged, copiedSnapshots, lockFile, nodeDisk, SnapshotDamaged } from "@corvo/storage";
 import type { Log } from "../log.js";
@@ -26,8 +27,10 @@ export async function restoreCopiedSnapshots(
       const content = await copiedContent(disk, name);
       try {
         await mkdir(dir, { recursive: true });
-        const { liveJobs, finishedJobs, queues } = await restoreBackup(content, () =>
-          openFresh(join(dir, "data"), options.logBackend),
+        const { liveJobs, finishedJobs, queues } = await restoreBackup(
+          content,
+          () => openFresh(join(dir, "data"), options.logBackend),
+          fenceFloorAt(Date.now()),
         );
         log.info("restored from a copied snapshot", {
           snapshot: name,

@@ -1,4 +1,5 @@
 import { mkdir } from "node:fs/promises";
+import { fenceFloorAt } from "@corvo/engine";
 import {
   backupFile,
   divideBackup,
@@ -17,6 +18,8 @@ export interface RestoreRequest {
   logBackend?: "segments" | "level";
   /** Of the restored server. Undefined: as many as the backup has. */
   shards?: number;
+  /** Fences of all shards continue above it. Default: that of the present time. */
+  fenceFloor?: number;
 }
 
 /**
@@ -24,14 +27,14 @@ export interface RestoreRequest {
  * `RestoreImpossible` for others.
  */
 export async function restoreInto(root: string, file: BackupFile, request: RestoreRequest): Promise<RestoredBackup> {
-  const { cluster, logBackend = "segments" } = request;
+  const { cluster, logBackend = "segments", fenceFloor = fenceFloorAt(Date.now()) } = request;
   const parts = await partsOfBackup(file);
   const { shards = parts.length } = request;
   if (shards !== parts.length && parts.length > 1)
     throw new RestoreImpossible(
       `the backup has ${parts.length} shards and cannot be restored into ${shards}: restore it into a directory of its own, and start a server there with --raft-shards ${parts.length}`,
     );
-  if (shards === 1) return restoreBackup(backupFile(file), () => openFresh(root, logBackend), cluster);
+  if (shards === 1) return restoreBackup(backupFile(file), () => openFresh(root, logBackend), fenceFloor, cluster);
   let clusterId: string | undefined;
   const open = async (shard: number): Promise<Storage> => {
     const directory = directoryOfShard(root, shard);
@@ -41,10 +44,10 @@ export async function restoreInto(root: string, file: BackupFile, request: Resto
     return stores;
   };
   const restored: RestoredBackup[] = [];
-  if (parts.length === 1) restored.push(await divideBackup(backupFile(file), shards, open, cluster));
+  if (parts.length === 1) restored.push(await divideBackup(backupFile(file), shards, open, fenceFloor, cluster));
   else
     for (const [shard, part] of parts.entries())
-      restored.push(await restoreBackup(backupFile(part, { shard, shards }), () => open(shard), cluster));
+      restored.push(await restoreBackup(backupFile(part, { shard, shards }), () => open(shard), fenceFloor, cluster));
   await noteShards(root, shards);
   return together(restored);
 }

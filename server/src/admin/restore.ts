@@ -2,6 +2,7 @@ import { createReadStream, existsSync } from "node:fs";
 import { type FileHandle, mkdir, mkdtemp, open, readdir, rename, rm, statfs, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { basename, dirname, join, resolve } from "node:path";
+import { fenceFloorAt } from "@corvo/engine";
 import { failpoint, refuse } from "@corvo/protocol";
 import { type RestoredBackup, RestoreImpossible } from "@corvo/replica";
 import {
@@ -50,11 +51,7 @@ export class IncomingBackup {
 
   /** `bytes`: size of the archive, if known. */
   static async begin(context: Group, bytes = 0): Promise<IncomingBackup> {
-    if (context.membership?.hasPeers)
-      throw refused(
-        "WRONG_STATE",
-        "a cluster of several nodes cannot be replaced by a backup. Stop all nodes, run corvo restore FILE --data-dir DIR for one of them, and let the others join it with empty data directories",
-      );
+    assertAlone(context);
     let gate = restores.get(context);
     if (!gate) restores.set(context, (gate = new OneAtATime("RESTORE_RUNNING", "a restore")));
     const leave = gate.enter();
@@ -93,12 +90,18 @@ export class IncomingBackup {
     try {
       failpoint("restore-received");
       const file = await nodeDisk(dir).open("archive", "read");
+      const fenceFloor = fenceFloorAt(Date.now(), lastFenceOf(context));
       let found: RestoredBackup;
       try {
         if (request.validateOnly) return await examine(file, request.cluster);
         await assertRoom(context, this.at);
         const { logBackend, shards } = context.options;
-        found = await restoreInto(join(dir, "data"), file, { cluster: request.cluster, logBackend, shards });
+        found = await restoreInto(join(dir, "data"), file, {
+          cluster: request.cluster,
+          logBackend,
+          shards,
+          fenceFloor,
+        });
       } finally {
         await file.close();
       }
@@ -109,6 +112,10 @@ export class IncomingBackup {
         }),
       );
       try {
+        // The server has worked since the upload began. From here on, nothing changes.
+        assertAlone(context);
+        if (lastFenceOf(context) > fenceFloor)
+          throw refused("WRONG_STATE", "the server has used the fences of the restored data meanwhile; restore again");
         if (!replica.engine.unused) await writeSynced(join(dir, "keep"));
         await writeSynced(join(dir, "ready"));
         failpoint("restore-ready");
@@ -141,6 +148,16 @@ export class IncomingBackup {
     await rm(this.dir, { recursive: true, force: true }).finally(this.leave);
   }
 }
+
+function assertAlone({ shards }: Group): void {
+  if (shards.some(({ membership }) => membership?.hasPeers))
+    throw refused(
+      "WRONG_STATE",
+      "a cluster of several nodes cannot be replaced by a backup. Stop all nodes, run corvo restore FILE --data-dir DIR for one of them, and let the others join it with empty data directories",
+    );
+}
+
+const lastFenceOf = ({ shards }: Group): number => Math.max(...shards.map(({ replica }) => replica.engine.lastFence));
 
 const mebibytes = (bytes: number): string => `${Math.ceil(bytes / 1048576)} MiB`;
 

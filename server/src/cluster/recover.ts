@@ -1,7 +1,7 @@
 import { existsSync } from "node:fs";
 import { mkdir, rm } from "node:fs/promises";
 import { join, resolve } from "node:path";
-import type { Engine } from "@corvo/engine";
+import { type Engine, fenceFloorAt } from "@corvo/engine";
 import { type BackupContent, openReplica, type RestoredBackup, restoreBackup } from "@corvo/replica";
 import {
   type BackupStep,
@@ -76,6 +76,7 @@ async function copyStates(
     for (const stores of opened) engines.push(await replayed(stores, dirs.length));
     for (const engine of engines) for (const other of engines) if (other !== engine) engine.agreeOnNotesOf(other);
     const copies: RestoredBackup[] = [];
+    const fenceFloor = fenceFloorAt(Date.now());
     let clusterId: string | undefined;
     for (const [shard, stores] of opened.entries()) {
       const open = async (): Promise<Storage> => {
@@ -87,7 +88,7 @@ async function copyStates(
         return fresh;
       };
       const place = dirs.length === 1 ? undefined : { shard, shards: dirs.length };
-      copies.push(await restoreBackup({ ...contentOf(stores, engines[shard]), place }, open));
+      copies.push(await restoreBackup({ ...contentOf(stores, engines[shard]), place }, open, fenceFloor));
     }
     if (dirs.length > 1) await noteShards(target, dirs.length);
     const ends = opened.map(({ log }) => log.found);
