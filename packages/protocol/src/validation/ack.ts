@@ -21,7 +21,15 @@ import { limits } from "../limits.js";
 import type { Refusal } from "../refusal.js";
 import { textOf } from "../utf8.js";
 import { inspectJob, nestedDryRun, normalizeJob, unlessBlank } from "./enqueue.js";
-import { delayViolation, jsonViolation, mustBeUtf8, textViolation, usageViolation } from "./fields.js";
+import {
+  cut,
+  delayViolation,
+  jsonViolation,
+  mustBeUtf8,
+  normalizeUsage,
+  textViolation,
+  usageViolation,
+} from "./fields.js";
 import {
   admit,
   defaultOptions,
@@ -35,6 +43,7 @@ import {
 /** `corvo.v1.AckRequest`. */
 export function validateAck(bytes: Uint8Array, options: ValidationOptions = defaultOptions): ValidRequest | Refusal {
   return admit(ack, AckRequestSchema, bytes, options, inspectAck, (message) => {
+    normalizeUsage(message.usage);
     message.resultJson = unlessBlank(message.resultJson);
     message.checkpointJson = unlessBlank(message.checkpointJson);
   });
@@ -53,14 +62,15 @@ export function validateAckBatch(
 /** `corvo.v1.FailRequest`. Texts over 64 KiB are truncated at the end of a character, also in the logged bytes. */
 export function validateFail(bytes: Uint8Array, options: ValidationOptions = defaultOptions): ValidRequest | Refusal {
   return admit(fail, FailRequestSchema, bytes, options, inspectFail, (message) => {
-    message.error = cut(message.error);
-    message.backtrace = cut(message.backtrace);
+    message.error = cut(message.error, limits.errorBytesMax);
+    message.backtrace = cut(message.backtrace, limits.errorBytesMax);
   });
 }
 
 /** `corvo.v1.StepRequest`. */
 export function validateStep(bytes: Uint8Array, options: ValidationOptions = defaultOptions): ValidRequest | Refusal {
   return admit(step, StepRequestSchema, bytes, options, inspectStep, (message) => {
+    normalizeUsage(message.usage);
     message.resultJson = unlessBlank(message.resultJson);
     message.checkpointJson = unlessBlank(message.checkpointJson);
     message.jobs.forEach(normalizeJob);
@@ -238,6 +248,7 @@ export function inspectItem(
 }
 
 export function normalizeItem(message: AckBatchItem): void {
+  normalizeUsage(message.usage);
   message.resultJson = unlessBlank(message.resultJson);
   message.checkpointJson = unlessBlank(message.checkpointJson);
 }
@@ -283,14 +294,6 @@ function inspectFail(r: FailRequestReader): Violation | undefined {
 
 function exclusive(field: string, other: string): Violation {
   return violation("INVALID_VALUE", field, `${field} is not allowed together with ${other}`);
-}
-
-function cut(text: string): string {
-  const bytes = new TextEncoder().encode(text);
-  if (bytes.length <= limits.errorBytesMax) return text;
-  let end: number = limits.errorBytesMax;
-  while ((bytes[end] & 0xc0) === 0x80) end--;
-  return textOf(bytes, 0, end);
 }
 
 /** Adds the job ID to an error about JSON: `invalid result_json for job_…: …`. */

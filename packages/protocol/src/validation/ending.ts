@@ -1,7 +1,7 @@
 import { type EnqueueRequestReader, JobEndingReader } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { limits } from "../limits.js";
 import { textOf } from "../utf8.js";
-import { jsonViolation, tooLarge } from "./fields.js";
+import { jsonViolation, mustBeUtf8, tooLarge } from "./fields.js";
 import { type ValidationOptions, type Violation, violation } from "./validate-request.js";
 
 const ending = new JobEndingReader();
@@ -14,7 +14,11 @@ export function endingViolation(r: EnqueueRequestReader, { checkedJson }: Valida
   if (other !== undefined)
     return violation("INVALID_VALUE", "ending", `a job that has ended cannot have ${other}; leave out one of them`);
   const e = ending.read(r.buf, r.endingStart, r.endingEnd);
-  const state = textOf(e.buf, e.stateStart, e.stateEnd);
+  mustBeUtf8(e.buf, e.errorStart, e.errorEnd, "ending.error");
+  // The request is stored as it is logged.
+  if (e.hasUnknown || e.errorEnd - e.errorStart > limits.errorBytesMax) r.hasUnknown = true;
+  mustBeUtf8(e.buf, e.stateStart, e.stateEnd, "ending.state");
+  const state = textOf(e.buf, e.stateStart, e.stateEnd).slice(0, 64);
   if (!states.includes(state))
     return violation("INVALID_VALUE", "ending.state", `ending.state must be ${states.join(", ")}, not "${state}"`);
   if (e.resultJsonEnd > e.resultJsonStart && state !== "completed")

@@ -13,6 +13,7 @@ import { endingViolation } from "./ending.js";
 import {
   agentViolation,
   behindNamespace,
+  cut,
   delayViolation,
   durationViolation,
   jsonViolation,
@@ -146,11 +147,12 @@ function hasBlankJson(r: EnqueueRequestReader): boolean {
   return blank(r.tagsJsonStart, r.tagsJsonEnd) || blank(r.checkpointJsonStart, r.checkpointJsonEnd);
 }
 
-/** Removes JSON that consists only of white space. */
+/** Removes JSON that consists only of white space, and truncates the error of a job that has ended. */
 export function normalizeJob(message: EnqueueRequest | LifecycleEnqueueItem): void {
   message.payloadJson = unlessBlank(message.payloadJson);
   message.tagsJson = unlessBlank(message.tagsJson);
   message.checkpointJson = unlessBlank(message.checkpointJson);
+  if (message.ending) message.ending.error = cut(message.ending.error, limits.errorBytesMax);
   normalizeRelations(message);
 }
 

@@ -139,16 +139,41 @@ export function usageViolation(parent: Parent, start: number, end: number): Viol
   if (usage.hasUnknown) parent.hasUnknown = true;
   mustBeUtf8(buf, usage.modelStart, usage.modelEnd, "usage.model");
   mustBeUtf8(buf, usage.providerStart, usage.providerEnd, "usage.provider");
+  if (
+    usage.modelEnd - usage.modelStart > usageNameBytesMax ||
+    usage.providerEnd - usage.providerStart > usageNameBytesMax
+  )
+    parent.hasUnknown = true;
   if (usage.costUsd <= costUsdMax) return undefined;
   const reason = Number.isNaN(usage.costUsd) ? "INVALID_VALUE" : "TOO_LARGE";
   return violation(reason, "usage.cost_usd", `invalid usage.cost_usd: must be at most ${costUsdMax}`);
 }
 /** Maximum cost in one report. */
 const costUsdMax = 1_000_000;
+/** The iterations of an agent keep a report as it is logged. The engine shows only the beginning of its names. */
+const usageNameBytesMax = 1024;
+
+export function normalizeUsage(report: { model: string; provider: string } | undefined): void {
+  if (report === undefined) return;
+  report.model = cut(report.model, usageNameBytesMax);
+  report.provider = cut(report.provider, usageNameBytesMax);
+}
+
+/** Truncates a text at the end of a character. */
+export function cut(text: string, bytesMax: number): string {
+  const bytes = new TextEncoder().encode(text);
+  if (bytes.length <= bytesMax) return text;
+  let end = bytesMax;
+  while ((bytes[end] & 0xc0) === 0x80) end--;
+  return textOf(bytes, 0, end);
+}
 
 const colon = 58;
 
-/** Start of a name without the namespace that the server adds, which does not count towards its length. */
+/**
+ * Start of a name without the namespace that the server adds, which does not count towards its length. A prefix that is
+ * longer than any namespace is a part of the name.
+ */
 export function behindNamespace(buf: Uint8Array, start: number, end: number): number {
   // What is longer is no namespace, and must count towards the limit of its field.
   for (let i = start; i + 1 < end && i - start <= limits.namespaceBytesMax; i++) {

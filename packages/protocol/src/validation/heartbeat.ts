@@ -15,6 +15,7 @@ import {
   jsonObjectViolation,
   mustBeUtf8,
   nameViolation,
+  normalizeUsage,
   textViolation,
   tooLarge,
   usageViolation,
@@ -35,6 +36,7 @@ export function validateHeartbeat(
 ): ValidRequest | Refusal {
   return admit(heartbeat, HeartbeatRequestSchema, bytes, options, inspectHeartbeat, (message) => {
     for (const update of Object.values(message.jobs)) {
+      normalizeUsage(update.usage);
       update.progressJson = unlessBlank(update.progressJson);
       update.checkpointJson = unlessBlank(update.checkpointJson);
     }
