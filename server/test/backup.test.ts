@@ -245,7 +245,13 @@ it("Corvo's JSON: all jobs, with and without documents; every one comes back as 
   expect(json.queues.map((queue: { name: string }) => queue.name).sort()).toEqual(["mail", "slow", "work"]);
   const target = await serve();
   const answer = await target.rest.post("admin/restore", json);
-  expect(answer.json).toEqual({ status: "ok", restored_jobs: 8, namespace: "default" });
+  const warnings = ["earlier attempts", "held", "of the queue"].map((words) => expect.stringContaining(words));
+  expect(answer.json).toEqual({
+    status: "ok",
+    restored_jobs: 8,
+    namespace: "default",
+    warnings: expect.arrayContaining(warnings),
+  });
   const queues = (await target.rest.get("queues")).json;
   expect(queues.map((queue: { name: string; pending: number }) => [queue.name, queue.pending])).toEqual([
     ["mail", 4],
@@ -267,7 +273,8 @@ it("Corvo's JSON with states: finished jobs do not run again, scheduled ones kee
   json.jobs.push({ queue: "by-hand" }); // without a state
   const target = await serve();
   const path = "admin/restore?state=pending,active,retrying,scheduled";
-  const answer = { status: "ok", restored_jobs: 5, skipped_jobs: 4, namespace: "default" };
+  const warnings = ["earlier attempts", "of the queue"].map((words) => expect.stringContaining(words));
+  const answer = { status: "ok", restored_jobs: 5, skipped_jobs: 4, namespace: "default", warnings };
   expect((await target.rest.post(`${path}&validate_only=true`, json)).json).toEqual(answer);
   expect((await target.rest.get("queues")).json).toEqual([]);
   expect((await target.rest.post(path, json)).json).toEqual(answer);

@@ -33,7 +33,7 @@ it("keeps documents as they are written", async () => {
 it.each([
   ['{"jobs":[{"queue":"bad"},{}]}', "queue is required for each job", "jobs[1].queue"],
   ['{"jobs":[{"queue":"bad"},[]]}', "jobs[1] must be an object", "jobs[1]"],
-  ['{"jobs":[{"queue":"bad"},{"queue":"bad","payload":{]}]}', "invalid JSON", undefined],
+  ['{"jobs":[{"queue":"bad"},{"queue":"bad","payload":{]}]}', "invalid JSON", "jobs[1].payload"],
   ['{"jobs":[{"queue":"bad"}', "invalid JSON", undefined],
   ['{"jobs":[{"queue":"bad"}]} 1', "invalid JSON", undefined],
   ['{"jobs":[{"queue":"bad","max_retries":1e300}]}', "max_retries must be a whole number", "jobs[0].max_retries"],

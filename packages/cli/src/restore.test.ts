@@ -28,5 +28,7 @@ test("jobs as JSON: finished and held ones are left out unless they are asked fo
   });
   server.on(`${path}dead`, 200, { status: "ok", restored_jobs: 1, skipped_jobs: 0 });
   expect((await corvo("restore jobs.json --state dead", { files })).out).toBe("Restored: 1 jobs added\n");
+  server.on(`${path}held`, 200, { status: "ok", restored_jobs: 1, warnings: ["jobs[0]: held"] });
+  expect((await corvo("restore jobs.json --state held", { files })).err).toContain("jobs[0]: held");
   expect(await corvo("restore jobs.json --state daed", { files })).toMatchObject({ code: 2 });
 });

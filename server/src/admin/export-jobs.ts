@@ -1,22 +1,26 @@
-import type { JobRecord, QueueRecord } from "@corvo/engine";
+import type { JobRecord, QueueRecord, Reads } from "@corvo/engine";
 import { jobStateNames } from "@corvo/engine";
-import { decodeUtf8, formatJobId } from "@corvo/protocol";
+import { ArchivedJobReader } from "@corvo/gen/corvo/internal/v1/job_fast.js";
+import { decodeUtf8, formatJobId, jobIdSequences } from "@corvo/protocol";
 import type { Call } from "@corvo/transport";
 import { defaultNamespace, Principal } from "../auth/principal.js";
 import { forbidden } from "../auth/refusals.js";
-import type { Group } from "../group.js";
+import type { Group, Shard } from "../group.js";
 import { timeMsMax } from "../rpc/messages.js";
+import type { ReadAccess } from "../shards/interfaces.js";
 import { SequenceSet } from "./sequence-set.js";
 
 const pieceBytes = 128 * 1024;
 const sliceJobs = 500;
 const archiveStart = { segment: 0, offset: 0 };
+const archived = new ArchivedJobReader();
 
 /**
  * Streams jobs and queues in the format of Corvo v0.3:
  * `{"namespace","created_at","jobs":[…],"queues":[…],"meta":{"format":1}}`, with all jobs of the namespace, live ones
- * first. It is not a consistent snapshot: a job that ends in the meantime occurs once, in one of its states. One
- * whose retention ends may be missing: a slow reader must not keep old files from being deleted.
+ * first. It is not a consistent snapshot: a job that ends or runs again in the meantime occurs once, in one of its
+ * states. One whose retention ends may be missing: a slow reader must not keep old files from being deleted. So may one
+ * that is moved to a shard that has been read.
  */
 export async function* exportJobs(
   context: Group,
@@ -35,8 +39,9 @@ export async function* exportJobs(
     let bytes = 0;
     let first = true;
     const seen = new SequenceSet();
+    const all = context.replica.engine.reads(owner);
     const add = (job: JobRecord): void => {
-      const text = jobText(job);
+      const text = jobText(job, all);
       parts.push(first ? text : `,${text}`);
       first = false;
       bytes += text.length;
@@ -54,18 +59,15 @@ export async function* exportJobs(
         if (bytes > pieceBytes) yield take();
         await context.readTurns.next(caller);
       }
-      let read = 0;
-      for await (const { bytes: record, place } of stores.archive.recordsBetween(archiveStart, reads.archiveEnd)) {
-        if (++read % sliceJobs === 0) await context.readTurns.next(caller);
-        const job = reads.readArchived(record, place);
-        if (job === undefined || !seen.add(job.seq)) continue;
+      const pause = (): unknown => context.readTurns.next(caller);
+      for await (const job of archivedJobs(stores, reads, all, seen, pause)) {
         add(job);
         if (bytes > pieceBytes) yield take();
       }
     }
     parts.push('],"queues":[');
     let queues = 0;
-    for (const queue of context.replica.engine.reads(owner).eachQueue()) {
+    for (const queue of all.eachQueue()) {
       parts.push(queues === 0 ? queueText(queue) : `,${queueText(queue)}`);
       if (++queues % sliceJobs !== 0) continue;
       yield take();
@@ -78,7 +80,37 @@ export async function* exportJobs(
   }
 }
 
-function jobText(job: JobRecord): string {
+/**
+ * The jobs in the archive of a shard that are not in `seen`, to which they are added. The record of a job is void if it
+ * was retried or moved since the export began: it is then live, or has a later record, which a further round looks for.
+ */
+async function* archivedJobs(
+  { archive }: Shard["stores"],
+  shard: Pick<Reads, "archiveEnd" | "readArchived">,
+  all: Pick<ReadAccess, "findLive">,
+  seen: SequenceSet,
+  pause: () => unknown,
+): AsyncGenerator<JobRecord> {
+  let read = 0;
+  let from = archiveStart;
+  let wanted: SequenceSet | undefined;
+  do {
+    const to = shard.archiveEnd;
+    let missing: SequenceSet | undefined;
+    for await (const { bytes, place } of archive.recordsBetween(from, to)) {
+      if (++read % sliceJobs === 0) await pause();
+      const { seq, createdMs } = archived.read(bytes, 0, bytes.length);
+      if (seen.has(seq) || wanted?.has(seq) === false) continue;
+      const job = shard.readArchived(bytes, place) ?? all.findLive({ createdMs, seq40: seq % jobIdSequences });
+      if (job === undefined) (missing ??= new SequenceSet()).add(seq);
+      else if (seen.add(seq)) yield job;
+    }
+    from = to;
+    wanted = missing;
+  } while (wanted !== undefined);
+}
+
+function jobText(job: JobRecord, reads: Pick<ReadAccess, "stillWaits">): string {
   const json = (bytes: Uint8Array | undefined): string =>
     bytes === undefined || bytes.length === 0 ? "null" : decodeUtf8(bytes);
   const facts = {
@@ -93,6 +125,18 @@ function jobText(job: JobRecord): string {
     retry_max_delay_ms: job.retryMaxDelayMs,
     unique_key: job.uniqueKey === "" ? undefined : job.uniqueKey,
     parent_id: job.parentId === "" ? undefined : job.parentId,
+    batch_id: job.batchId || undefined,
+    chain_id: job.chainId || undefined,
+    chain_step: job.chainStep ?? (job.chainId === "" ? undefined : 0),
+    unmet_dependencies: unmetDependencies(job, reads),
+    callback_url: job.callbackUrl || undefined,
+    traceparent: job.traceparent || undefined,
+    agent: job.agent && {
+      max_iterations: job.agent.maxIterations,
+      max_cost_usd: job.agent.maxCostUsd,
+      iteration_timeout: job.agent.iterationTimeout,
+      iteration: job.agent.iteration,
+    },
     created_at: time(job.createdMs),
     scheduled_at: time(job.scheduledMs),
     expire_at: time(job.expireMs),
@@ -103,6 +147,12 @@ function jobText(job: JobRecord): string {
   };
   const documents = `"payload":${json(job.payload)},"tags":${json(job.tags)},"checkpoint":${json(job.checkpoint)},"result":${json(job.result)},"chain_config":${json(job.chainConfig)}`;
   return `${JSON.stringify(facts).slice(0, -1)},${documents}}`;
+}
+
+/** Undefined: it has no dependencies, or has ended, and what it waited for is not known any more. */
+function unmetDependencies(job: JobRecord, reads: Pick<ReadAccess, "stillWaits">): string[] | undefined {
+  if (job.dependsOn.length === 0 || job.endedIndex !== 0) return undefined;
+  return job.waits === 0 ? [] : job.dependsOn.filter((id) => reads.stillWaits(job, id));
 }
 
 function queueText(queue: QueueRecord): string {

@@ -68,7 +68,7 @@ interface Place {
   method(query: URLSearchParams): string;
   /** Code for errors without their own code. */
   code: string;
-  serve(context: AdminHttp, call: Request): Promise<void>;
+  serve(context: AdminHttp, call: Request, caller: Call): Promise<void>;
 }
 
 /** A client that reads nothing for this time is disconnected, because a backup keeps old files. */
@@ -204,7 +204,7 @@ async function serve(context: AdminHttp, place: Place, call: Request): Promise<v
       context.audit(who, status, call.startMs);
   };
   try {
-    await place.serve(context, call);
+    await place.serve(context, call, who);
   } catch (cause) {
     const { status } = restError(cause, { errorCode: place.code });
     // An internal error may hide a change that happened.
@@ -220,6 +220,10 @@ async function allow(context: AdminHttp, { req, res }: Request, verb: string, me
     return typeof value === "string" ? value : value?.join(", ");
   };
   const peer = peerOf(req);
+  let closed = false;
+  res.once("close", () => {
+    closed = true;
+  });
   const asCall: Call = {
     method: AdminService.method[`${method[0].toLowerCase()}${method.slice(1)}` as keyof typeof AdminService.method],
     protocol: "rest",
@@ -230,7 +234,9 @@ async function allow(context: AdminHttp, { req, res }: Request, verb: string, me
     addTrailer() {},
     peer,
     deadlineMs: undefined,
-    aborted: false,
+    get aborted() {
+      return closed;
+    },
     onAbort: (run) => void res.once("close", run),
     principal: undefined,
   };
@@ -245,7 +251,7 @@ async function allow(context: AdminHttp, { req, res }: Request, verb: string, me
  * A complete backup replaces all data of the node. JSON jobs are added to it. After the response, new connections use
  * the restored data.
  */
-async function restore(context: AdminHttp, call: Request): Promise<void> {
+async function restore(context: AdminHttp, call: Request, caller: Call): Promise<void> {
   const { req, query } = call;
   const validateOnly = query.get("validate_only") === "true";
   const namespace = query.get("namespace") ?? "";
@@ -264,15 +270,16 @@ async function restore(context: AdminHttp, call: Request): Promise<void> {
     });
     if ("json" in received) {
       const state = (query.get("state") ?? "").split(",").filter((word) => word !== "");
-      const {
-        restoredJobs,
-        skippedJobs,
-        namespace: into,
-      } = await importJobs(context, received.json, { namespace, validateOnly, state }, call.who, () => {
+      const done = await importJobs(context, received.json, { namespace, validateOnly, state }, caller, () => {
         call.imported = true;
       });
-      const skipped = state.length > 0 ? { skipped_jobs: skippedJobs } : {};
-      return json(call, { status: "ok", restored_jobs: restoredJobs, ...skipped, namespace: into });
+      return json(call, {
+        status: "ok",
+        restored_jobs: done.restoredJobs,
+        skipped_jobs: state.length > 0 ? done.skippedJobs : undefined,
+        namespace: done.namespace,
+        warnings: done.warnings.length > 0 ? done.warnings : undefined,
+      });
     }
   } finally {
     hold(0);

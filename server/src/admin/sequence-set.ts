@@ -8,6 +8,10 @@ const wordBits = 30;
 export class SequenceSet {
   private readonly words = new Map<number, number>();
 
+  has(seq: number): boolean {
+    return ((this.words.get(Math.floor(seq / wordBits)) ?? 0) & (1 << (seq % wordBits))) !== 0;
+  }
+
   /** False: it was in the set already. */
   add(seq: number): boolean {
     const at = Math.floor(seq / wordBits);

@@ -5,7 +5,6 @@ import { exportJobs } from "../admin/export-jobs.js";
 import { importJobs } from "../admin/import-jobs.js";
 import { captureProfile } from "../admin/profile.js";
 import { IncomingBackup } from "../admin/restore.js";
-import { principalOf } from "../auth/principal.js";
 import type { Group } from "../group.js";
 import { noteChange } from "../interceptors/audit.js";
 import { callOf } from "../rpc/call-context.js";
@@ -20,9 +19,9 @@ export const adminService = (group: Group): ServiceImpl<typeof AdminService> => 
   },
   async importJobs(request, context) {
     const call = callOf(context);
-    const imported = await importJobs(group, request.data, request, principalOf(call), () => noteChange(call));
-    const { restoredJobs, skippedJobs, namespace } = imported;
-    return { restoredJobs: BigInt(restoredJobs), skippedJobs: BigInt(skippedJobs), namespace };
+    const imported = await importJobs(group, request.data, request, call, () => noteChange(call));
+    const { restoredJobs, skippedJobs, namespace, warnings } = imported;
+    return { restoredJobs: BigInt(restoredJobs), skippedJobs: BigInt(skippedJobs), namespace, warnings };
   },
   async captureProfile({ kind, seconds }, context) {
     const call = callOf(context);

@@ -437,7 +437,9 @@ type ImportJobsResponse struct {
 	// Namespace of these jobs.
 	Namespace string `protobuf:"bytes,2,opt,name=namespace,proto3" json:"namespace,omitempty"`
 	// Number of jobs that were skipped because of their state.
-	SkippedJobs   uint64 `protobuf:"varint,3,opt,name=skipped_jobs,json=skippedJobs,proto3" json:"skipped_jobs,omitempty"`
+	SkippedJobs uint64 `protobuf:"varint,3,opt,name=skipped_jobs,json=skippedJobs,proto3" json:"skipped_jobs,omitempty"`
+	// What was not imported as it is in the JSON: one sentence per kind, with the number of cases and the first one.
+	Warnings      []string `protobuf:"bytes,4,rep,name=warnings,proto3" json:"warnings,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -491,6 +493,13 @@ func (x *ImportJobsResponse) GetSkippedJobs() uint64 {
 		return x.SkippedJobs
 	}
 	return 0
+}
+
+func (x *ImportJobsResponse) GetWarnings() []string {
+	if x != nil {
+		return x.Warnings
+	}
+	return nil
 }
 
 // Selects the profile to record.
@@ -624,11 +633,12 @@ const file_corvo_v1_admin_proto_rawDesc = "" +
 	"\x04data\x18\x01 \x01(\fR\x04data\x12\x1c\n" +
 	"\tnamespace\x18\x02 \x01(\tR\tnamespace\x12\x14\n" +
 	"\x05state\x18\x03 \x03(\tR\x05state\x12$\n" +
-	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly\"z\n" +
+	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly\"\x96\x01\n" +
 	"\x12ImportJobsResponse\x12#\n" +
 	"\rrestored_jobs\x18\x01 \x01(\x04R\frestoredJobs\x12\x1c\n" +
 	"\tnamespace\x18\x02 \x01(\tR\tnamespace\x12!\n" +
-	"\fskipped_jobs\x18\x03 \x01(\x04R\vskippedJobs\"E\n" +
+	"\fskipped_jobs\x18\x03 \x01(\x04R\vskippedJobs\x12\x1a\n" +
+	"\bwarnings\x18\x04 \x03(\tR\bwarnings\"E\n" +
 	"\x15CaptureProfileRequest\x12\x12\n" +
 	"\x04kind\x18\x01 \x01(\tR\x04kind\x12\x18\n" +
 	"\aseconds\x18\x02 \x01(\rR\aseconds\",\n" +

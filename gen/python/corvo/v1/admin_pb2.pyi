@@ -72,10 +72,12 @@ class ImportJobsResponse(_message.Message):
     RESTORED_JOBS_FIELD_NUMBER: _ClassVar[int]
     NAMESPACE_FIELD_NUMBER: _ClassVar[int]
     SKIPPED_JOBS_FIELD_NUMBER: _ClassVar[int]
+    WARNINGS_FIELD_NUMBER: _ClassVar[int]
     restored_jobs: int
     namespace: str
     skipped_jobs: int
-    def __init__(self, restored_jobs: _Optional[int] = ..., namespace: _Optional[str] = ..., skipped_jobs: _Optional[int] = ...) -> None: ...
+    warnings: _containers.RepeatedScalarFieldContainer[str]
+    def __init__(self, restored_jobs: _Optional[int] = ..., namespace: _Optional[str] = ..., skipped_jobs: _Optional[int] = ..., warnings: _Optional[_Iterable[str]] = ...) -> None: ...
 
 class CaptureProfileRequest(_message.Message):
     __slots__ = ()

@@ -136,6 +136,7 @@ const restore: CommandSpec = {
         ? `${restored.restored_jobs} jobs added${skipped}`
         : `${restored.live_jobs} live and ${restored.finished_jobs} finished jobs`;
     session.wrote(answer, path, `Restored: ${what}`);
+    for (const warning of (JSON.parse(answer.text) as { warnings?: string[] }).warnings ?? []) session.note(warning);
   },
 };
 

@@ -1,0 +1,128 @@
+import { checkJson, jsonFaultText } from "@corvo/protocol";
+import { invalidJson, JsonCursor, openBrace, openBracket, type RpcError, refused, type Turn } from "@corvo/transport";
+
+const membersMax = 1000;
+/** A name of 255 bytes, all of them escaped. */
+const shortBytesMax = 2 + 255 * 6;
+
+/**
+ * A value in a JSON backup, of which only the structure has been read. Each document in it is checked by itself when it
+ * is needed, so that it may nest as deeply as in a request, wherever it stands. Errors name its place.
+ */
+export class FileValue {
+  private constructor(
+    private readonly text: Buffer,
+    /** For example `jobs[7].payload`. */
+    readonly field: string,
+    private readonly turn: Turn,
+  ) {}
+
+  /** The value at the cursor, which moves behind it. */
+  static async at(cursor: JsonCursor, field: string, turn: Turn): Promise<FileValue> {
+    cursor.peek();
+    const start = cursor.at;
+    await cursor.skip(turn);
+    return new FileValue(cursor.text.subarray(start, cursor.at), field, turn);
+  }
+
+  /** The members of a whole file that have these names. */
+  static async ofFile(text: Buffer, names: ReadonlySet<string>, turn: Turn): Promise<Members> {
+    const cursor = new JsonCursor(text);
+    const found = await FileValue.membersAt(cursor, "", names, turn);
+    if (cursor.peek() !== undefined) throw invalidJson();
+    return found;
+  }
+
+  private static async membersAt(
+    cursor: JsonCursor,
+    field: string,
+    names: ReadonlySet<string>,
+    turn: Turn,
+  ): Promise<Members> {
+    const found = new Members();
+    let count = 0;
+    for (const name of cursor.members()) {
+      if (++count > membersMax) throw invalid(`${field || "the file"} has more than ${membersMax} members`, field);
+      if (names.has(name)) found.set(name, await FileValue.at(cursor, field ? `${field}.${name}` : name, turn));
+      else await cursor.skip(turn);
+    }
+    return found;
+  }
+
+  get bytes(): number {
+    return this.text.length;
+  }
+
+  get isNull(): boolean {
+    return this.text.length === 4 && this.text.toString() === "null";
+  }
+
+  /** Of an object: the members that have these names. */
+  members(names: ReadonlySet<string>): Promise<Members> {
+    if (this.text[0] !== openBrace) throw this.wrong("must be an object");
+    return FileValue.membersAt(new JsonCursor(this.text), this.field, names, this.turn);
+  }
+
+  /** Of a list. */
+  async *items(max = Number.POSITIVE_INFINITY): AsyncGenerator<FileValue> {
+    if (this.text[0] !== openBracket) throw this.wrong("must be a list");
+    const cursor = new JsonCursor(this.text);
+    let count = 0;
+    for (const _ of cursor.items()) {
+      if (count === max) throw this.wrong(`has more than ${max} items`);
+      yield await FileValue.at(cursor, `${this.field}[${count++}]`, this.turn);
+      await this.turn.end();
+    }
+  }
+
+  /** As it is written. */
+  document(bytesMax: number): string {
+    if (this.text.length > bytesMax) throw this.wrong("is too long");
+    const fault = checkJson(this.text, 0, this.text.length);
+    if (fault !== undefined) throw this.wrong(`is invalid JSON: ${jsonFaultText(fault)}`);
+    return this.text.toString();
+  }
+
+  /** A short value. Longer ones fit no field. */
+  parsed(bytesMax = shortBytesMax): unknown {
+    return JSON.parse(this.document(bytesMax));
+  }
+
+  wrong(what: string): RpcError {
+    return invalid(`${this.field} ${what}`, this.field);
+  }
+}
+
+/** Members of an object. One that has another type than is asked for counts as absent. */
+export class Members extends Map<string, FileValue> {
+  /** Undefined: absent or null. */
+  given(name: string): FileValue | undefined {
+    const value = this.get(name);
+    return value?.isNull ? undefined : value;
+  }
+
+  string(name: string, bytesMax?: number): string {
+    const value = this.get(name)?.parsed(bytesMax);
+    return typeof value === "string" ? value : "";
+  }
+
+  number(name: string): number | undefined {
+    const value = this.get(name)?.parsed();
+    return typeof value === "number" ? value : undefined;
+  }
+
+  int32(name: string): number | undefined {
+    const value = this.number(name);
+    if (value === undefined || value === (value | 0)) return value;
+    throw invalid(`${name} must be a whole number`, this.get(name)!.field);
+  }
+
+  /** In Unix milliseconds. NaN: none. */
+  time(name: string): number {
+    return Date.parse(this.string(name));
+  }
+}
+
+export function invalid(message: string, field: string): RpcError {
+  return refused("INVALID_VALUE", message, field === "" ? {} : { field });
+}

@@ -1,0 +1,194 @@
+import { limits } from "@corvo/protocol";
+import { refused } from "@corvo/transport";
+import { type FileValue, invalid, type Members } from "./import-file.js";
+
+/** IDs that jobs name, and chains. More than 64 MiB of an export can have of either, unless jobs have many dependencies. */
+const relationsMax = 500_000;
+const onExitStep = -1;
+
+const jobMembers = new Set([
+  ...["id", "state", "queue", "payload", "tags", "checkpoint", "priority", "unique_key", "callback_url", "traceparent"],
+  ...["attempt", "max_retries", "retry_backoff", "retry_base_delay_ms", "retry_max_delay_ms", "agent"],
+  ...["scheduled_at", "expire_at", "started_at"],
+  ...["parent_id", "batch_id", "chain_id", "chain_step", "chain_config", "unmet_dependencies"],
+]);
+const configMembers = new Set(["steps", "on_failure", "on_exit", "depends_on"]);
+const finishedStates = ["completed", "dead", "cancelled"];
+
+/** A job of the file. */
+export class FileJob {
+  /** A job that was written by hand without a state is pending. */
+  readonly state: string;
+
+  private constructor(
+    readonly value: FileValue,
+    readonly members: Members,
+    /** The members of `chain_config`. */
+    readonly config: Members | undefined,
+  ) {
+    this.state = members.string("state") || "pending";
+  }
+
+  static async of(value: FileValue): Promise<FileJob> {
+    const members = await value.members(jobMembers);
+    return new FileJob(value, members, await members.given("chain_config")?.members(configMembers));
+  }
+
+  get isFinished(): boolean {
+    return finishedStates.includes(this.state);
+  }
+
+  get hasStarted(): boolean {
+    return this.members.given("started_at") !== undefined;
+  }
+
+  /** When it dies unless a worker has fetched it. NaN: never. */
+  get expiresMs(): number {
+    return this.isFinished || this.hasStarted ? Number.NaN : this.members.time("expire_at");
+  }
+
+  dependencies(): Promise<string[]> {
+    return idsIn(this.config?.given("depends_on"));
+  }
+
+  /** Undefined: the file does not say which ones it still waited for. */
+  async unmetDependencies(): Promise<Set<string> | undefined> {
+    const list = this.members.given("unmet_dependencies");
+    return list === undefined && !this.hasStarted ? undefined : new Set(await idsIn(list));
+  }
+}
+
+async function idsIn(list: FileValue | undefined): Promise<string[]> {
+  const ids: string[] = [];
+  for await (const item of list?.items(limits.itemsMax) ?? []) {
+    const id = item.parsed();
+    if (typeof id !== "string") throw item.wrong("is not a job ID");
+    ids.push(id.trim());
+  }
+  return ids;
+}
+
+/** An imported job that names others, or is named. */
+interface Related {
+  readonly value: FileValue;
+  readonly names: readonly string[];
+  /** It is added after all jobs of lower levels, whose new IDs it needs. -1: not known yet. */
+  level: number;
+  newId?: string;
+}
+
+/** Which jobs of a file are imported, in which order, and how they are related. */
+export class ImportPlan {
+  /** By their place in the file. */
+  private readonly related = new Map<string, Related>();
+  /** By the old ID. `completed`, `absent`: it is not imported. */
+  private readonly named = new Map<string, Related | "completed" | "absent">();
+  /** By the old ID of a chain: its newest imported job. */
+  private readonly newest = new Map<string, { step: number; field: string }>();
+  private readonly nowMs = Date.now();
+  private relations = 0;
+
+  private constructor(
+    private readonly list: FileValue | undefined,
+    readonly states: readonly string[],
+  ) {}
+
+  /** `states`: only jobs that had one of them. None: all. */
+  static async of(list: FileValue | undefined, states: readonly string[]): Promise<ImportPlan> {
+    const plan = new ImportPlan(list, states);
+    for await (const job of plan.all()) if (plan.fate(job) === "imported") await plan.noteRelations(job);
+    if (plan.named.size > 0) for await (const job of plan.all()) plan.noteIfNamed(job);
+    for (const one of plan.related.values()) plan.findLevel(one);
+    return plan;
+  }
+
+  fate(job: FileJob): "imported" | "skipped" | "expired" {
+    if (this.states.length > 0 && !this.states.includes(job.state)) return "skipped";
+    return job.expiresMs <= this.nowMs ? "expired" : "imported";
+  }
+
+  /** Every job of the file, by level and then in the order of the file. */
+  async *inOrder(): AsyncGenerator<{ job: FileJob; level: number }> {
+    for await (const job of this.all()) if (this.levelOf(job) === 0) yield { job, level: 0 };
+    const later = [...this.related.values()].filter(({ level }) => level > 0).sort((a, b) => a.level - b.level);
+    for (const { value, level } of later) yield { job: await FileJob.of(value), level };
+  }
+
+  added(field: string, newId: string): void {
+    const one = this.related.get(field);
+    if (one !== undefined) one.newId = newId;
+  }
+
+  /** What became of the job that `job` names by this ID. Its new ID is undefined until it is added. */
+  find(job: FileJob, id: string): { readonly newId?: string } | "completed" | "absent" {
+    const other = this.named.get(id) ?? "absent";
+    return typeof other === "string" || other.level < this.levelOf(job) ? other : "absent";
+  }
+
+  /** False: the chain of this job goes on behind a later one, or has ended. */
+  continuesChain({ members, value }: FileJob): boolean {
+    const newest = this.newest.get(members.string("chain_id"));
+    return (members.int32("chain_step") ?? 0) >= 0 && (newest === undefined || newest.field === value.field);
+  }
+
+  private async *all(): AsyncGenerator<FileJob> {
+    for await (const value of this.list?.items() ?? []) yield await FileJob.of(value);
+  }
+
+  private levelOf({ value }: FileJob): number {
+    return this.related.get(value.field)?.level ?? 0;
+  }
+
+  private async noteRelations(job: FileJob): Promise<void> {
+    const { members, value, config } = job;
+    if (members.string("queue") === "") throw invalid("queue is required for each job", `${value.field}.queue`);
+    const names = [members.string("parent_id"), ...(await job.dependencies())].filter((id) => id !== "");
+    for (const id of names) this.named.set(id, "absent");
+    if (names.length > 0) this.related.set(value.field, { value, names, level: -1 });
+    const chain = config?.given("steps") === undefined ? "" : members.string("chain_id");
+    if (chain !== "") {
+      const given = members.int32("chain_step") ?? 0;
+      const step = given === onExitStep ? Number.POSITIVE_INFINITY : given;
+      if (step > (this.newest.get(chain)?.step ?? -1)) this.newest.set(chain, { step, field: value.field });
+    }
+    this.relations += names.length;
+    if (this.relations + this.newest.size <= relationsMax) return;
+    const text = `the jobs have more than ${relationsMax} parents, dependencies and chains; use a backup with format=archive`;
+    throw refused("TOO_LARGE", text, { field: value.field });
+  }
+
+  private noteIfNamed(job: FileJob): void {
+    const { value } = job;
+    const id = job.members.string("id");
+    if (this.named.get(id) !== "absent") return;
+    if (this.fate(job) === "imported") {
+      const one = this.related.get(value.field) ?? { value, names: [], level: 0 };
+      this.related.set(value.field, one);
+      this.named.set(id, one);
+    } else if (job.state === "completed") this.named.set(id, "completed");
+  }
+
+  /** Without recursion, since jobs can wait for each other in a long line. A name that closes a circle does not count. */
+  private findLevel(first: Related): void {
+    if (first.level !== -1) return;
+    const path = [{ one: first, next: 0, level: 0 }];
+    const onPath = new Set([first]);
+    for (let top = path.at(-1); top !== undefined; top = path.at(-1)) {
+      if (top.next === top.one.names.length) {
+        top.one.level = top.level;
+        onPath.delete(top.one);
+        path.pop();
+        continue;
+      }
+      const other = this.named.get(top.one.names[top.next])!;
+      if (typeof other === "string" || onPath.has(other)) top.next++;
+      else if (other.level === -1) {
+        path.push({ one: other, next: 0, level: 0 });
+        onPath.add(other);
+      } else {
+        top.level = Math.max(top.level, other.level + 1);
+        top.next++;
+      }
+    }
+  }
+}

@@ -1,0 +1,152 @@
+import type { MessageInitShape } from "@bufbuild/protobuf";
+import { timestampFromMs } from "@bufbuild/protobuf/wkt";
+import type { EnqueueRequestSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
+import { formatJobId, isJobIdText, limits } from "@corvo/protocol";
+import type { FileValue, Members } from "./import-file.js";
+import type { FileJob, ImportPlan } from "./import-plan.js";
+import type { ImportWarnings } from "./import-warnings.js";
+
+export type JobRequest = Exclude<MessageInitShape<typeof EnqueueRequestSchema>, { $typeName: string }>;
+
+const stepMembers = new Set(["queue", "payload"]);
+const agentMembers = new Set(["max_iterations", "max_cost_usd", "iteration_timeout", "iteration"]);
+/** Stands for a new ID while the jobs are checked. */
+const idToCome = formatJobId(1, 1);
+
+/** Makes the requests that add the jobs of a file. Documents stay the text that they are. */
+export class ImportRequests {
+  constructor(
+    private readonly plan: ImportPlan,
+    private readonly warnings: ImportWarnings,
+    private readonly hasCallbacks: boolean,
+  ) {}
+
+  async of(job: FileJob): Promise<JobRequest> {
+    const { members, value } = job;
+    if (job.state === "held") this.warnings.add("held", value.field);
+    if (!job.isFinished && (members.number("attempt") ?? 0) > 0) this.warnings.add("attempts", value.field);
+    if (members.string("batch_id") !== "") this.warnings.add("batch", value.field);
+    return {
+      queue: members.string("queue"),
+      payloadJson: members.get("payload")?.document(limits.messageBytesMax),
+      tagsJson: members.given("tags")?.document(limits.tagsBytesMax),
+      checkpointJson: members.given("checkpoint")?.document(limits.checkpointBytesMax),
+      priority: priorityOf(members),
+      // A finished job has given its key up, and must not take it from the one that holds it now.
+      uniqueKey: job.isFinished ? "" : members.string("unique_key"),
+      traceparent: members.string("traceparent"),
+      callbackUrl: this.callbackOf(job),
+      agent: await this.agentOf(job),
+      parentId: this.parentOf(job),
+      dependsOn: await this.dependenciesOf(job),
+      ...retriesOf(members),
+      ...this.timesOf(job),
+      ...(await this.chainOf(job)),
+    };
+  }
+
+  private timesOf({ members, expiresMs }: FileJob): JobRequest {
+    const nowMs = Date.now();
+    const atMs = this.plan.states.length > 0 ? members.time("scheduled_at") : Number.NaN;
+    const isLater = atMs > nowMs;
+    const leftMs = Math.min(Math.max(1, expiresMs - (isLater ? atMs : nowMs)), limits.delayMsMax);
+    return {
+      scheduledAt: isLater ? timestampFromMs(atMs) : undefined,
+      expireAfterMs: Number.isNaN(leftMs) ? undefined : BigInt(leftMs),
+    };
+  }
+
+  private callbackOf({ members, value }: FileJob): string {
+    const url = members.string("callback_url", 6 * limits.webhookUrlBytesMax);
+    if (url === "" || this.hasCallbacks) return url;
+    this.warnings.add("callback", value.field);
+    return "";
+  }
+
+  private async agentOf({ members, value }: FileJob): Promise<JobRequest["agent"]> {
+    const agent = await members.given("agent")?.members(agentMembers);
+    if (agent === undefined) return undefined;
+    if ((agent.number("iteration") ?? 1) > 1) this.warnings.add("agent", value.field);
+    return {
+      maxIterations: agent.int32("max_iterations"),
+      maxCostUsd: agent.number("max_cost_usd"),
+      iterationTimeout: agent.string("iteration_timeout"),
+    };
+  }
+
+  private parentOf(job: FileJob): string {
+    const id = job.members.string("parent_id");
+    const parent = this.plan.find(job, id);
+    if (typeof parent !== "string") return parent.newId ?? idToCome;
+    if (isJobIdText(id)) this.warnings.add("parent", job.value.field);
+    return id;
+  }
+
+  /** Dependencies that were met are left out, unless they run again. */
+  private async dependenciesOf(job: FileJob): Promise<string[]> {
+    const unmet = await job.unmetDependencies();
+    const ids: string[] = [];
+    const kinds = new Set<"dependency" | "noId">();
+    const given = new Set(await job.dependencies());
+    if (given.size > limits.dependsOnMax) throw job.value.wrong(`has more than ${limits.dependsOnMax} dependencies`);
+    for (const id of given) {
+      const other = this.plan.find(job, id);
+      if (typeof other !== "string") ids.push(other.newId ?? idToCome);
+      else if (other === "completed" || unmet?.has(id) === false) continue;
+      // Corvo v0.3 let jobs depend on texts that are no IDs. Here they would be refused, and the whole file with them.
+      else if (!isJobIdText(id)) kinds.add("noId");
+      else {
+        kinds.add("dependency");
+        ids.push(id);
+      }
+    }
+    for (const kind of kinds) this.warnings.add(kind, job.value.field);
+    return ids;
+  }
+
+  /** A chain gets a new ID: under its old one, this server may have it at another step. */
+  private async chainOf(job: FileJob): Promise<JobRequest> {
+    const { members, config, value } = job;
+    const chainStep = members.int32("chain_step");
+    const list = config?.given("steps");
+    if (config === undefined || list === undefined) {
+      const own = config?.has("steps") || config?.has("depends_on") ? undefined : members.given("chain_config");
+      return { chainId: members.string("chain_id"), chainStep, chainConfigJson: own?.document(limits.chainBytesMax) };
+    }
+    if (!this.plan.continuesChain(job)) {
+      this.warnings.add("chainOver", value.field);
+      return {};
+    }
+    if (chainStep === undefined) this.warnings.add("chainStep", value.field);
+    const steps = [];
+    for await (const step of list.items(limits.chainStepsMax)) steps.push(await stepOf(step));
+    const [failure, exit] = [config.given("on_failure"), config.given("on_exit")];
+    const onFailure = failure && (await stepOf(failure));
+    const onExit = exit && (await stepOf(exit));
+    return { chainStep, chain: { steps, onFailure, onExit, raw: true } };
+  }
+}
+
+async function stepOf(value: FileValue): Promise<{ queue: string; payloadJson: string | undefined }> {
+  const step = await value.members(stepMembers);
+  return { queue: step.string("queue"), payloadJson: step.get("payload")?.document(limits.chainBytesMax) };
+}
+
+function priorityOf(members: Members): string {
+  const number = members.number("priority");
+  return number === undefined ? members.string("priority") : (["critical", "high", "normal"][number] ?? String(number));
+}
+
+function retriesOf(members: Members): JobRequest {
+  const [base, max] = [members.number("retry_base_delay_ms"), members.number("retry_max_delay_ms")];
+  const above0 = (ms = 0): bigint | undefined => (Number.isSafeInteger(ms) && ms > 0 ? BigInt(ms) : undefined);
+  return {
+    maxRetries: members.int32("max_retries"),
+    retryBackoff: members.string("retry_backoff"),
+    retryBaseDelayMs: above0(base),
+    retryMaxDelayMs: above0(max),
+    // In the fields for milliseconds, 0 means the default.
+    retryBaseDelay: base === 0 ? "0s" : "",
+    retryMaxDelay: max === 0 ? "0s" : "",
+  };
+}

@@ -1,0 +1,193 @@
+import { Engine, type JobRecord, type Reads } from "@corvo/engine";
+import { expect, it, onTestFinished, vi } from "vitest";
+import { CallLimits } from "../src/auth/call-limits.js";
+import { rateLimited } from "../src/auth/rate-limit.js";
+import { ReadTurns } from "../src/read-turns.js";
+import { serve } from "./harness.js";
+import type { Rest } from "./rest.js";
+
+const unfinished = "?state=pending,active,retrying,scheduled";
+const allReads = Object.getPrototypeOf(Engine.prototype) as Reads;
+const exported = async (rest: Rest) => await rest.get("admin/backup?format=json");
+const nested = (levels: number): unknown => JSON.parse("[".repeat(levels) + "]".repeat(levels));
+
+async function servers(flags: Record<string, string> = {}): Promise<{ source: Rest; target: Rest }> {
+  const [source, target] = [await serve(), await serve(flags)];
+  onTestFinished(async () => void (await Promise.all([source.stop(), target.stop()])));
+  return { source: source.rest, target: target.rest };
+}
+
+async function complete(rest: Rest, queue: string): Promise<string> {
+  const { job_id } = await rest.take(queue, 60);
+  await rest.post(`ack/${job_id}`, {});
+  return job_id;
+}
+
+const jobsIn = async (rest: Rest, queue: string) =>
+  (await exported(rest)).json.jobs.filter((job: { queue: string }) => job.queue === queue);
+
+/** A new field of jobs needs a decision here, and a row in docs/operations.md. */
+const fates: Record<keyof JobRecord, "same" | "related" | "history"> = {
+  ...{ queue: "same", state: "same", payload: "same", priority: "same", tags: "same", checkpoint: "same" },
+  ...{ maxRetries: "same", retryBackoff: "same", retryBaseDelayMs: "same", retryMaxDelayMs: "same", agent: "same" },
+  ...{ uniqueKey: "same", callbackUrl: "same", traceparent: "same", scheduledMs: "same", expireMs: "same" },
+  ...{ chainStep: "same", chainConfig: "same", parentId: "same" },
+  ...{ id: "related", seq: "related", chainId: "related", dependsOn: "related", waits: "related", batchId: "related" },
+  ...{ attempt: "history", workerId: "history", hostname: "history", hasWorker: "history", progress: "history" },
+  ...{ result: "history", leaseExpiresMs: "history", createdMs: "history", startedMs: "history", fence: "history" },
+  ...{ completedMs: "history", failedMs: "history", cancelledMs: "history", failures: "history", heldMs: "history" },
+  ...{ failuresTotal: "history", holdReason: "history", revisionNote: "history", revisions: "history" },
+  ...{ releases: "history", releaseReason: "history", costUsd: "history", endedIndex: "history" },
+  ...{ scheduleId: "history", scheduleSlotMs: "history" },
+} as const;
+
+it("everything that an enqueue can say about a job comes back, at any depth that it may have", async () => {
+  const { source, target } = await servers();
+  const full = {
+    queue: "\u0001".repeat(255),
+    payload: nested(128),
+    tags: { a: "b" },
+    checkpoint: nested(128),
+    priority: "7",
+    max_retries: 9,
+    retry_backoff: "linear",
+    retry_base_delay: "0s",
+    retry_max_delay: "0s",
+    unique_key: "only",
+    callback_url: "https://example.com/done",
+    traceparent: `00-${"1".repeat(32)}-${"2".repeat(16)}-01`,
+    scheduled_at: "2100-01-01T00:00:00Z",
+    expire_after: "1h",
+    parent_id: "order-7",
+    agent: { max_iterations: 3, max_cost_usd: 1.5, iteration_timeout: "90s" },
+  };
+  const steps = [{ queue: full.queue }, { queue: "b", payload: nested(128) }];
+  await source.add(full.queue, { ...full, chain: { steps, on_failure: { queue: "f" }, on_exit: { queue: "e" } } });
+  await source.add("empty", { payload: null });
+  const read = vi.spyOn(allReads, "liveFrom");
+  onTestFinished(() => read.mockRestore());
+  const { text } = await exported(source);
+  const answer = await target.post(`admin/restore${unfinished}`, text);
+  expect(answer.json).toEqual({ status: "ok", restored_jobs: 2, skipped_jobs: 0, namespace: "default" });
+  await exported(target);
+  const [before, after] = read.mock.results.map(({ value }) =>
+    value.jobs.map((job: JobRecord) =>
+      Object.entries(job).filter(([name]) => fates[name as keyof JobRecord] === "same"),
+    ),
+  );
+  expect(before).toHaveLength(2);
+  expect(after).toEqual(before);
+
+  expect((await target.post("admin/restore", text)).json).toMatchObject({
+    restored_jobs: 1,
+    warnings: ["jobs[0]: left out, because another job holds the unique key"],
+  });
+});
+
+it.each([unfinished, ""])("a chain goes on where it was, and each step runs once (%s)", async (query) => {
+  const { source, target } = await servers();
+  await source.add("c1", { chain: { steps: [{ queue: "c1" }, { queue: "c2" }, { queue: "c3" }] } });
+  await complete(source, "c1");
+  await target.post(`admin/restore${query}`, (await exported(source)).text);
+  for (const queue of [...(query === "" ? ["c1"] : []), "c2", "c3"]) await complete(target, queue);
+  const { jobs } = (await exported(target)).json;
+  expect(jobs.map(({ queue, state }: Record<string, string>) => `${queue} ${state}`)).toEqual([
+    ...(query === "" ? ["c1 completed"] : []),
+    "c2 completed",
+    "c3 completed",
+  ]);
+});
+
+it.each(["1", "4"])("dependencies and parents get their new IDs, in any order (%s shards)", async (shards) => {
+  const { source, target } = await servers({ "raft-shards": shards });
+  const [done, deleted] = [await source.add("done"), await source.add("deleted")];
+  const first = await source.add("first");
+  const second = await source.add("second", { depends_on: [done, deleted, first], parent_id: first });
+  await source.add("third", { depends_on: [second] });
+  for (const queue of ["done", "deleted"]) await complete(source, queue);
+  await source.delete(`jobs/${deleted}`);
+  const { json } = await exported(source);
+  json.jobs.reverse();
+  const answer = await target.post(`admin/restore${unfinished}`, json);
+  expect(answer.json).toEqual({ status: "ok", restored_jobs: 3, skipped_jobs: 1, namespace: "default" });
+  const [{ id }] = await jobsIn(target, "first");
+  expect(await jobsIn(target, "second")).toMatchObject([{ parent_id: id, unmet_dependencies: [id] }]);
+  for (const queue of ["first", "second", "third"]) await complete(target, queue);
+});
+
+it("the answer says what is not imported as it was, and which job is wrong", async () => {
+  const { rest, stop } = await serve();
+  const [a, b, gone] = [1, 2, 3].map((n) => `job_${"0".repeat(25)}${n}`);
+  const jobs = [
+    { expire_at: "2001-01-01T00:00:00Z" },
+    { state: "held", attempt: 1, batch_id: "batch_1", agent: { iteration: 2 } },
+    { parent_id: gone, chain_config: { depends_on: [gone, "no ID"], steps: [{ queue: "q" }] } },
+    { chain_id: "c", chain_step: -1, chain_config: { steps: [{ queue: "q" }] } },
+    { id: a, parent_id: b },
+    { id: b, parent_id: a },
+  ].map((job) => ({ queue: "q", ...job }));
+  const { json } = await rest.post("admin/restore", { jobs, queues: [{ paused: false }, { paused: true }] });
+  expect(json.restored_jobs).toBe(5);
+  expect(json.warnings).toEqual(
+    [
+      "jobs[0]: expired",
+      "jobs[1]: held",
+      "jobs[1]: earlier attempts",
+      "jobs[1]: no longer in a batch",
+      "jobs[1]: iterations",
+      "jobs[2] and 1 more: the parent",
+      "jobs[2]: waits for a job that is not imported",
+      "jobs[2]: a dependency that is not a job ID",
+      "jobs[2]: no chain_step",
+      "jobs[3]: added without its chain",
+      "queues[1]: pause",
+    ].map((start) => expect.stringContaining(start)),
+  );
+  for (const [wrong, field] of [
+    [{ payload: nested(129) }, "jobs[6].payload"],
+    [{ unique_key: "k".repeat(256) }, "jobs[6].unique_key"],
+  ] as const)
+    expect((await rest.post("admin/restore", { jobs: [...jobs, { queue: "q", ...wrong }] })).json.field).toBe(field);
+  await stop();
+});
+
+it("each imported job counts for the rate limit, for which the import waits", async () => {
+  const { rest, stop } = await serve({ "admin-password": "secret" });
+  const { spend } = CallLimits.prototype;
+  const admin = { "x-api-key": "secret" };
+  let spent = 0;
+  let refusals = 0;
+  const spy = vi.spyOn(CallLimits.prototype, "spend").mockImplementation(function (this: CallLimits, ...given) {
+    if (spent === 10 && refusals++ < 2) return rateLimited(1);
+    spent += given[2];
+    return spend.apply(this, given);
+  });
+  onTestFinished(() => spy.mockRestore());
+  const jobs = Array.from({ length: 30 }, () => ({ queue: "q" }));
+  expect((await rest.post("admin/restore", { jobs }, admin)).json.restored_jobs).toBe(30);
+  expect(spent).toBeGreaterThan(30);
+  expect(refusals).toBe(3);
+  await stop();
+});
+
+it("an export has the dead jobs that run again while it reads the archive", async () => {
+  const { rest, stop } = await serve();
+  const ended = (queue: string) => ({ queue, ending: { state: "dead" } });
+  const jobs = [...Array.from({ length: 600 }, () => ended("early")), ended("live"), ended("again")];
+  const ids: string[] = (await rest.post("enqueue/batch", { jobs })).json.job_ids;
+  const reads = vi.spyOn(allReads, "readArchived");
+  const { next } = ReadTurns.prototype;
+  const turns = vi.spyOn(ReadTurns.prototype, "next").mockImplementation(async function (this: ReadTurns, ...given) {
+    if (reads.mock.calls.length > 0) {
+      turns.mockRestore();
+      for (const id of ids.slice(-2)) await rest.post(`jobs/${id}/retry`);
+      await complete(rest, "again");
+    }
+    return next.apply(this, given);
+  });
+  onTestFinished(() => void vi.restoreAllMocks());
+  const found = (await exported(rest)).json.jobs;
+  expect(found.map((job: { id: string }) => job.id)).toEqual(ids);
+  expect(found.slice(-2)).toMatchObject([{ state: "pending" }, { state: "completed" }]);
+  await stop();
+});
