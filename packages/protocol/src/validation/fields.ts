@@ -175,7 +175,6 @@ const colon = 58;
  * longer than any namespace is a part of the name.
  */
 export function behindNamespace(buf: Uint8Array, start: number, end: number): number {
-  // What is longer is no namespace, and must count towards the limit of its field.
   for (let i = start; i + 1 < end && i - start <= limits.namespaceBytesMax; i++) {
     if (buf[i] === colon && buf[i + 1] === colon && i > start) return i + 2;
     const letter = (buf[i] >= 97 && buf[i] <= 122) || (buf[i] >= 48 && buf[i] <= 57) || buf[i] === 45;
