@@ -1,5 +1,5 @@
 import { STATUS_CODES } from "node:http";
-import type { Socket } from "node:net";
+import { Socket } from "node:net";
 import { callerGone } from "../core/answered.js";
 import type { Budget, BudgetPart } from "../core/budget.js";
 import type { SocketGuard } from "../core/connection-guard.js";
@@ -63,6 +63,7 @@ export class BufferedConnection {
     const { socket } = guard;
     this.socket = socket;
     this.#memory = host.budget.anonymousPart(guard.peer);
+    socket.push = pushAtOnce;
     socket.on("data", this.#onData).on("end", this.#onEnd).on("error", this.#onError).on("close", this.#onClose);
   }
 
@@ -205,6 +206,7 @@ export class BufferedConnection {
   }
 
   #forget(): void {
+    this.socket.push = Socket.prototype.push;
     this.socket
       .off("data", this.#onData)
       .off("end", this.#onEnd)
@@ -227,6 +229,14 @@ export class BufferedConnection {
     this.#forget();
     this.#over();
   };
+}
+
+/** `push` of a socket without its bookkeeping, which queues a task after each read that finds nothing to do. */
+function pushAtOnce(this: Socket, chunk: Buffer | null): boolean {
+  if (chunk === null || this.readableFlowing !== true || this.readableLength > 0)
+    return Socket.prototype.push.call(this, chunk);
+  this.emit("data", chunk);
+  return true;
 }
 
 /** Like Node: smaller bodies are written together with their head. */
