@@ -25,6 +25,7 @@ import {
 } from "./state/tenant.js";
 import { TextCache } from "./state/text-cache.js";
 import { stepClock } from "./step-clock.js";
+import { Hashed } from "./tables/rolling-hash.js";
 import { addFollowersOfSweep, runContinuations } from "./transitions/run-continuations.js";
 import { run } from "./verbs.js";
 import { badMessage } from "./worker/enqueue.js";
@@ -115,7 +116,7 @@ export class Engine extends Reads {
     addFollowersOfSweep(s);
     s.outbox.flush();
     s.arena.compact(s, compactBytesMax, s.freeBytes !== Infinity);
-    s.hash.mix(98, index, s.logTimeMs);
+    s.hash.mix(Hashed.entry, index, s.logTimeMs);
     s.hash.keep(index);
   }
 
@@ -233,7 +234,7 @@ export class Engine extends Reads {
     const s = this.state;
     s.lastFence = fenceAfter(s.lastFence, fenceFloor);
     forgetMembers(s);
-    s.hash.mix(97, s.lastFence, s.lastSeq);
+    s.hash.mix(Hashed.restored, s.lastFence, s.lastSeq);
     s.hash.keep(s.appliedIndex);
   }
 

@@ -1,6 +1,7 @@
 import type { EnqueueRequestReader } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { formatJobId } from "@corvo/protocol";
 import type { State } from "./state/state.js";
+import { Hashed } from "./tables/rolling-hash.js";
 
 /**
  * Idempotency keys of jobs: for a day, a caller that adds a job with the same key in the same namespace gets the first one.
@@ -45,5 +46,5 @@ export function takeIdempotencyKey(s: State, job: Answer, namespace: number, r: 
   const scope = { serial: ofNamespace(namespace), namespace };
   const lock = s.locks.add(scope, buf, start, end, seq, createdMs);
   s.locks.keepUntil(lock, s.logTimeMs + keepMs);
-  s.hash.mix(33, seq, s.logTimeMs);
+  s.hash.mix(Hashed.idempotencyKey, seq, s.logTimeMs);
 }

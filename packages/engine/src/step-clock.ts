@@ -5,6 +5,7 @@ import { clockPutBack } from "./schedule/schedule.js";
 import type { State } from "./state/state.js";
 import { EntityKind } from "./tables/entities.js";
 import { JobState } from "./tables/job-table.js";
+import { Hashed } from "./tables/rolling-hash.js";
 
 const request = new EnqueueRequestReader();
 
@@ -14,7 +15,7 @@ const request = new EnqueueRequestReader();
  * jobs, schedules, days.
  */
 export function stepClock(s: State, ms: number): void {
-  s.hash.mix(99, Math.abs(ms), ms < 0 ? 1 : 0);
+  s.hash.mix(Hashed.clockStep, Math.abs(ms), ms < 0 ? 1 : 0);
   s.logTimeMs += ms;
   s.putBackMs += Math.max(0, -ms);
   s.pausedMs += ms; // serving time, which leases use, continues

@@ -5,6 +5,7 @@ import { findQueueByFullName, findQueueOf, isVisible, keptJob } from "./state/re
 import type { State } from "./state/state.js";
 import { tenantOf } from "./state/tenant.js";
 import type { Queue } from "./tables/queues.js";
+import { Hashed } from "./tables/rolling-hash.js";
 
 /**
  * A live job holds its unique key. After its completion, it keeps the key for its `unique_period`, if it has one. The
@@ -33,7 +34,7 @@ export function takeKey(s: State, row: number, queue: Queue, r: EnqueueRequestRe
   if (before !== -1) s.locks.remove(before);
   const seq = s.jobs.seq(row);
   s.jobs.setLock(row, s.locks.add(queue, r.buf, r.uniqueKeyStart, r.uniqueKeyEnd, seq, s.jobs.createdMs(row)));
-  s.hash.mix(32, seq, 0);
+  s.hash.mix(Hashed.uniqueKey, seq, 0);
 }
 
 /** Releases the key of a job that ends, if it still holds it. */
@@ -54,7 +55,7 @@ export function keepKey(s: State, row: number): void {
   s.locks.keepUntil(lock, untilMs);
   s.jobs.keep(row);
   s.jobs.setLock(row, -1);
-  s.hash.mix(32, s.jobs.seq(row), untilMs);
+  s.hash.mix(Hashed.uniqueKey, s.jobs.seq(row), untilMs);
 }
 
 /** The job of a record: its request and its sequence. */

@@ -46,6 +46,8 @@ export const limits = {
   longPollMsMax: 60_000,
   longPollMsDefault: 30_000,
   attemptsMax: 1_000_000,
+  /** For a job without `max_retries`, which counts all attempts. */
+  attemptsDefault: 3,
   delayMsMax: 366 * 86_400_000,
   failuresKeptMax: 100,
   messageBytesMax: 16 * 1024 * 1024,

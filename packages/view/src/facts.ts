@@ -1,6 +1,6 @@
 import { JobDocumentReader, JobFailureReader } from "@corvo/gen/corvo/internal/v1/job_fast.js";
 import { AgentConfigReader, EnqueueRequestReader } from "@corvo/gen/corvo/v1/worker_fast.js";
-import { errorCause, errorWords, isServerChainId } from "@corvo/protocol";
+import { errorCause, errorWords, isServerChainId, limits } from "@corvo/protocol";
 import type { AgentFacts } from "./agent.js";
 import { priorityNumber } from "./priorities.js";
 
@@ -15,7 +15,7 @@ const errorCharsMax = 64 * 1024;
 /** Searchable fields of a job's request. One object is reused. */
 const asked = {
   priority: 2,
-  maxRetries: 3,
+  maxRetries: limits.attemptsDefault as number,
   payload: emptyObject as Buffer,
   tags: null as string | null,
   uniqueKey: null as string | null,
@@ -30,7 +30,7 @@ const asked = {
 export function factsOfRequest(bytes: Buffer, start: number, end: number): typeof asked {
   const r = request.read(bytes, start, end);
   asked.priority = priorityNumber(bytes.toString("latin1", r.priorityStart, r.priorityEnd));
-  asked.maxRetries = r.hasMaxRetries ? r.maxRetries : 3;
+  asked.maxRetries = r.hasMaxRetries ? r.maxRetries : limits.attemptsDefault;
   asked.payload =
     r.payloadJsonEnd > r.payloadJsonStart ? bytes.subarray(r.payloadJsonStart, r.payloadJsonEnd) : emptyObject;
   asked.tags = textOrNull(bytes, r.tagsJsonStart, r.tagsJsonEnd);

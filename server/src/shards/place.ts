@@ -1,7 +1,11 @@
+import { getOption } from "@bufbuild/protobuf";
+import { field as fieldRules, Names } from "@corvo/gen/corvo/options/v1/options_pb.js";
 import { EnqueueRequestReader } from "@corvo/gen/corvo/v1/worker_fast.js";
 import {
   type ClientVerb,
+  clientVerbs,
   commandFlags,
+  commandRule,
   parseEntityId,
   parseJobId,
   type Refusal,
@@ -38,7 +42,7 @@ export class Places {
   ) {}
 
   of(command: Command): Destination {
-    const rule = rules[command.verb as keyof typeof rules];
+    const rule = rules[command.verb as Verb];
     return rule === undefined ? unsupported(`verb ${command.verb}`) : rule(this, command);
   }
 
@@ -132,17 +136,24 @@ function stepFault(job: Uint8Array): Refusal | undefined {
   return needs && unsupported(`a step that adds a job with ${needs} to queue "${queue}" of another shard`, "jobs");
 }
 
-const rules: Record<ClientVerb | ServerVerb, Rule> = {
+/** A request that begins with a job or a queue goes to its shard. */
+function ruleOfSubject(verb: ClientVerb): Rule | undefined {
+  const first = commandRule(verb).schema.fields.find(({ number }) => number === 1);
+  if (first?.name === "job_id") return ofJob;
+  return first && getOption(first, fieldRules).names === Names.QUEUE ? ofQueue : undefined;
+}
+
+export const rules: Partial<Record<Verb, Rule>> = {
+  ...Object.fromEntries(clientVerbs.map((verb) => [verb, ruleOfSubject(verb)])),
+
+  [Verb.FETCH]: ofQueue,
+  [Verb.FETCH_BATCH]: ofQueue,
   [Verb.ENQUEUE]: (place, command) => {
     const shard = place.queue(command, stringField(command.body, 1));
     return relationsFault(place, command, command.body, shard) ?? shard;
   },
   [Verb.ENQUEUE_BATCH]: (place, command) => adding(place, command, 1),
-  [Verb.FETCH]: ofQueue,
-  [Verb.FETCH_BATCH]: ofQueue,
-  [Verb.ACK]: ofJob,
   [Verb.ACK_BATCH]: (place, command) => parts(command, { 1: (ack) => place.job(stringField(ack, 1)) }),
-  [Verb.FAIL]: ofJob,
   [Verb.STEP]: (place, command) => {
     const home = ofJob(place, command) as number;
     let fault: Refusal | undefined;
@@ -152,34 +163,12 @@ const rules: Record<ClientVerb | ServerVerb, Rule> = {
     }
     return fault ?? home;
   },
-  [Verb.RELEASE]: ofJob,
   [Verb.HEARTBEAT]: (place, command) => parts(command, { 1: (entry) => place.job(stringField(entry, 1)) }),
   [Verb.LIFECYCLE]: (place, command) =>
     adding(place, command, 8, {
       2: (queue) => place.queue(command, Buffer.from(queue).toString()),
       7: (ack) => place.job(stringField(ack, 1)),
     }),
-
-  [Verb.RETRY]: ofJob,
-  [Verb.CANCEL]: ofJob,
-  [Verb.HOLD]: ofJob,
-  [Verb.APPROVE]: ofJob,
-  [Verb.REJECT]: ofJob,
-  [Verb.DELETE]: ofJob,
-  [Verb.REQUEUE]: ofJob,
-  [Verb.CHANGE_PRIORITY]: ofJob,
-  [Verb.REPLAY]: ofJob,
-  [Verb.MOVE]: ofJob,
-
-  [Verb.PAUSE_QUEUE]: ofQueue,
-  [Verb.RESUME_QUEUE]: ofQueue,
-  [Verb.DRAIN_QUEUE]: ofQueue,
-  [Verb.CLEAR_QUEUE]: ofQueue,
-  [Verb.DESTROY_QUEUE]: ofQueue,
-  [Verb.SET_CONCURRENCY]: ofQueue,
-  [Verb.SET_DEPTH_LIMIT]: ofQueue,
-  [Verb.SET_THROTTLE]: ofQueue,
-  [Verb.REMOVE_THROTTLE]: ofQueue,
 
   [Verb.PUT_SCHEDULE]: (place, command) => {
     const job = messageField(command.body, 4);
@@ -241,25 +230,3 @@ const rules: Record<ClientVerb | ServerVerb, Rule> = {
   [Verb.END_SESSION]: ofServer,
   [Verb.PUT_DOCUMENT]: ofServer,
 };
-
-/** Commands that the server itself sends for a call. */
-type ServerVerb =
-  | Verb.LIFECYCLE
-  | Verb.BULK_START
-  | Verb.BULK_CHUNK
-  | Verb.SET_ERROR_GROUP
-  | Verb.SET_API_KEY
-  | Verb.DELETE_API_KEY
-  | Verb.SET_ROLE
-  | Verb.DELETE_ROLE
-  | Verb.ASSIGN_ROLE
-  | Verb.UNASSIGN_ROLE
-  | Verb.CREATE_NAMESPACE
-  | Verb.DELETE_NAMESPACE
-  | Verb.SET_NAMESPACE_RATE_LIMIT
-  | Verb.SET_SSO_SETTINGS
-  | Verb.AUDIT
-  | Verb.KEYS_USED
-  | Verb.AUTH_SECRET
-  | Verb.END_SESSION
-  | Verb.PUT_DOCUMENT;

@@ -22,6 +22,7 @@ import { tenantOf } from "../state/tenant.js";
 import { EntityKind } from "../tables/entities.js";
 import { EventType } from "../tables/events.js";
 import { JobFlag, JobState } from "../tables/job-table.js";
+import { Hashed } from "../tables/rolling-hash.js";
 
 /**
  * A job with dependencies has `JobTable.waits` above 0 and is in a separate list of its queue, from which no jobs are
@@ -186,7 +187,7 @@ export function release(s: State, seq: number, createdMs: number, namespace: num
 function waitsForLess(s: State, row: number): void {
   const { jobs } = s;
   const waits = jobs.waits(row) - 1;
-  s.hash.mix(21, jobs.seq(row), waits);
+  s.hash.mix(Hashed.dependencies, jobs.seq(row), waits);
   jobs.touch(row);
   if (waits > 0 || jobs.state(row) !== JobState.pending || !isVisible(s, row)) return jobs.setWaits(row, waits);
   const queue = leave(s, row);

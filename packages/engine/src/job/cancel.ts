@@ -1,6 +1,6 @@
 import type { Refusal } from "@corvo/protocol";
 import { answerStatus, type Command } from "../state/command.js";
-import { JobNotFound, job, wrongState } from "../state/named-job.js";
+import { job, jobNotFound, wrongState } from "../state/named-job.js";
 import type { State } from "../state/state.js";
 import { JobState, jobStateNames } from "../tables/job-table.js";
 import { cancelJob } from "../transitions/finish.js";
@@ -13,7 +13,7 @@ export function cancel(s: State, c: Command): Refusal | undefined {
   const refusal = job.find(s, c);
   if (refusal !== undefined) return refusal;
   const { row, state } = job;
-  if (state === 0) return JobNotFound();
+  if (state === 0) return jobNotFound();
   if (row < 0 || state === JobState.held)
     return wrongState(`job "${job.id}" cannot be cancelled from state "${jobStateNames[state]}"`);
   cancelJob(s, row);

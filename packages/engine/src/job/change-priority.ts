@@ -5,10 +5,11 @@ import { type Refusal, refuse } from "@corvo/protocol";
 import { answerStatus, type Command } from "../state/command.js";
 import { replaceRequest } from "../state/job-memory.js";
 import { enter, leave } from "../state/lists.js";
-import { JobNotFound, job, wrongState } from "../state/named-job.js";
+import { job, jobNotFound, wrongState } from "../state/named-job.js";
 import type { State } from "../state/state.js";
 import { EventType } from "../tables/events.js";
 import { JobState, jobStateNames } from "../tables/job-table.js";
+import { Hashed } from "../tables/rolling-hash.js";
 import { priorityName, priorityOf } from "../worker/enqueue.js";
 
 const reader = new ChangeJobPriorityRequestReader();
@@ -22,7 +23,7 @@ export function changePriority(s: State, c: Command): Refusal | undefined {
   const refusal = job.find(s, c);
   if (refusal !== undefined) return refusal;
   const { row, state } = job;
-  if (state === 0) return JobNotFound();
+  if (state === 0) return jobNotFound();
   if (row < 0 || (state !== JobState.pending && state !== JobState.scheduled)) {
     return wrongState(`the priority of job "${job.id}" cannot be changed in state "${jobStateNames[state]}"`);
   }
@@ -30,7 +31,7 @@ export function changePriority(s: State, c: Command): Refusal | undefined {
   s.jobs.setPriority(row, priority);
   rewrite(s, row, priority);
   enter(s, row, queue, state);
-  s.hash.mix(22, s.jobs.seq(row), priority);
+  s.hash.mix(Hashed.priority, s.jobs.seq(row), priority);
   s.events.add(EventType.priorityChanged, s.jobs.seq(row), s.jobs.createdMs(row), queue, s.logTimeMs);
   if (s.answering) answerStatus(s.out, "changed");
   return undefined;

@@ -3,9 +3,10 @@ import { onJobEnded } from "../batch/ended.js";
 import { record, voidRecord } from "../state/archive-record.js";
 import { answerStatus, type Command } from "../state/command.js";
 import { leave } from "../state/lists.js";
-import { JobNotFound, job } from "../state/named-job.js";
+import { job, jobNotFound } from "../state/named-job.js";
 import type { State } from "../state/state.js";
 import { EventType } from "../tables/events.js";
+import { Hashed } from "../tables/rolling-hash.js";
 import { forget } from "../transitions/finish.js";
 import { releaseFinishedKey } from "../unique-key.js";
 
@@ -14,7 +15,7 @@ export function deleteJob(s: State, c: Command): Refusal | undefined {
   const refusal = job.find(s, c);
   if (refusal !== undefined) return refusal;
   const { row, state } = job;
-  if (state === 0) return JobNotFound();
+  if (state === 0) return jobNotFound();
   if (row < 0) {
     const queue = voidRecord(s, c);
     releaseFinishedKey(s, record);
@@ -27,7 +28,7 @@ export function deleteJob(s: State, c: Command): Refusal | undefined {
     s.events.add(EventType.deleted, seq, s.jobs.createdMs(row), leave(s, row), s.logTimeMs);
     s.deleted.add(seq, s.archive.next.segment);
     s.feed?.deleted(seq);
-    s.hash.mix(19, seq, state);
+    s.hash.mix(Hashed.deleted, seq, state);
     forget(s, row);
   }
   if (s.answering) answerStatus(s.out, "deleted");

@@ -21,6 +21,7 @@ import { MarkKind } from "../tables/archive-marks.js";
 import { TextKind } from "../tables/arena.js";
 import { EventType } from "../tables/events.js";
 import { JobFlag, JobState } from "../tables/job-table.js";
+import { Hashed } from "../tables/rolling-hash.js";
 import { countedAs, forget, putJob } from "../transitions/finish.js";
 
 const w = new Writer(4096);
@@ -88,7 +89,7 @@ function takeJob(s: State, row: number, queue: Uint8Array): MovedJobInit {
   };
   leave(s, row);
   s.feed?.deleted(seq);
-  s.hash.mix(23, seq, state);
+  s.hash.mix(Hashed.movedAway, seq, state);
   forget(s, row);
   return note;
 }
@@ -105,7 +106,7 @@ export function takeMoved(s: State, n: NoteReader): void {
     s.touchQueue(queue);
     queue.countFinished(r.state, 1);
     s.marks.set(r.seq, MarkKind.moved, place.segment, place.offset);
-    s.hash.mix(18, r.seq, queue.serial);
+    s.hash.mix(Hashed.recordMoved, r.seq, queue.serial);
   } else {
     const row = addRow(s, r, m);
     reviveIterations(s, r, queue.namespace);

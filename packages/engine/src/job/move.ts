@@ -8,7 +8,7 @@ import { rearchive, record } from "../state/archive-record.js";
 import { answerStatus, type Command } from "../state/command.js";
 import { countJobMemory } from "../state/job-memory.js";
 import { enter, leave } from "../state/lists.js";
-import { JobNotFound, job, wrongState } from "../state/named-job.js";
+import { job, jobNotFound, wrongState } from "../state/named-job.js";
 import { createQueue, queueRefusal, tenantOfJob, tenantOfQueue } from "../state/resolve.js";
 import type { State } from "../state/state.js";
 import { EventType } from "../tables/events.js";
@@ -23,7 +23,7 @@ export function move(s: State, c: Command): Refusal | undefined {
   const refusal = queueRefusal(s, r.buf, r.queueStart, r.queueEnd) ?? job.find(s, c);
   if (refusal !== undefined) return refusal;
   const { row, state } = job;
-  if (state === 0) return JobNotFound();
+  if (state === 0) return jobNotFound();
   if (shardOfName(s, r.buf, r.queueStart, r.queueEnd) !== s.shard) {
     const refusal = moveAway(s, c, row, fullNameFor(s, r.buf, r.queueStart, r.queueEnd));
     if (refusal === undefined && s.answering) answerStatus(s.out, "moved");

@@ -7,7 +7,7 @@ import { archivedRecords, checkpointIn, liveRecords } from "../agent/iterations.
 import { depthRefusal } from "../queue/depth.js";
 import { record } from "../state/archive-record.js";
 import { type Command, putJobIdField } from "../state/command.js";
-import { JobNotFound, job } from "../state/named-job.js";
+import { job, jobNotFound } from "../state/named-job.js";
 import type { State } from "../state/state.js";
 import { checkpointOf } from "../worker/acknowledge.js";
 import { insert, noMemoryFor, priorityName } from "../worker/enqueue.js";
@@ -29,7 +29,7 @@ export function replay(s: State, c: Command): Refusal | undefined {
   const refusal = job.find(s, c);
   if (refusal !== undefined) return refusal;
   const { row, state } = job;
-  if (state === 0) return JobNotFound();
+  if (state === 0) return jobNotFound();
   const bytes =
     row < 0 ? record.buf.slice(record.requestStart, record.requestEnd) : s.arena.view(s.jobs.request(row)).slice();
   const queue =

@@ -4,7 +4,7 @@ import { isFinished, queueOfRecord, record, revivable, revive } from "../state/a
 import { answerStatus, type Command, staleLookup } from "../state/command.js";
 import { assign, enter, leave } from "../state/lists.js";
 import { memoryRefusal } from "../state/memory-share.js";
-import { JobNotFound, job, wrongState } from "../state/named-job.js";
+import { job, jobNotFound, wrongState } from "../state/named-job.js";
 import { takeLease } from "../state/stale-fence.js";
 import type { State } from "../state/state.js";
 import { countRun } from "../state/statistics.js";
@@ -46,7 +46,7 @@ export function retry(s: State, c: Command): Refusal | undefined {
   const refusal = job.find(s, c);
   if (refusal !== undefined) return refusal;
   const { row, state } = job;
-  if (state === 0) return JobNotFound();
+  if (state === 0) return jobNotFound();
   if (row < 0 && isFinished(state)) {
     const held = keyRefusal(s, record, job.id, "retried") ?? memoryRefusal(s, queueOfRecord(s).namespace);
     if (held !== undefined) return held;

@@ -1,6 +1,7 @@
 import { LeadershipCommandReader } from "@corvo/gen/corvo/internal/v1/log_fast.js";
 import type { Command } from "../state/command.js";
 import type { State } from "../state/state.js";
+import { Hashed } from "../tables/rolling-hash.js";
 
 const reader = new LeadershipCommandReader();
 
@@ -11,5 +12,5 @@ const reader = new LeadershipCommandReader();
 export function leadership(s: State, c: Command, beforeMs: number): void {
   const { pauseMs } = reader.read(c.buf, c.start, c.end);
   s.pausedMs = Math.max(s.pausedMs, Math.min(s.pausedMs + pauseMs, s.logTimeMs - beforeMs));
-  s.hash.mix(96, s.pausedMs, pauseMs);
+  s.hash.mix(Hashed.leadership, s.pausedMs, pauseMs);
 }

@@ -5,6 +5,7 @@ import type { State } from "../state/state.js";
 import type { FinishedCounts } from "../tables/archive.js";
 import { EventType } from "../tables/events.js";
 import type { Queue } from "../tables/queues.js";
+import { Hashed } from "../tables/rolling-hash.js";
 
 const reader = new PurgeCommandReader();
 const encoder = new TextEncoder();
@@ -29,7 +30,7 @@ export function purgeEnded(s: State, endedBeforeMs: number): void {
   s.feed?.purged(last);
   s.marks.dropThrough(last);
   s.deleted.dropThrough(last);
-  s.hash.mix(97, last, s.archive.next.segment);
+  s.hash.mix(Hashed.purged, last, s.archive.next.segment);
   reportPurge(s, endedBeforeMs, counts);
 }
 

@@ -4,7 +4,8 @@ import type { State } from "../state/state.js";
 import { EventType } from "../tables/events.js";
 import { JobState } from "../tables/job-table.js";
 import { blockedList, listOf, priorities } from "../tables/queues.js";
-import { knownQueue, Setting } from "./named-queue.js";
+import { Hashed } from "../tables/rolling-hash.js";
+import { knownQueue } from "./named-queue.js";
 
 /**
  * Deletes the pending and scheduled jobs of a queue. Takes the same short time for any number of jobs, because the
@@ -20,7 +21,7 @@ export function clearQueue(s: State, c: Command): Refusal | undefined {
     queue.epoch++;
     s.queueChanged(EventType.queueCleared, queue);
     s.feed?.cleared(queue);
-    s.hash.mix(Setting.cleared, queue.serial, queue.epoch);
+    s.hash.mix(Hashed.cleared, queue.serial, queue.epoch);
   }
   if (s.answering) answerStatus(s.out, "cleared");
   return undefined;

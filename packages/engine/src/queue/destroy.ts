@@ -3,8 +3,9 @@ import { answerStatus, type Command } from "../state/command.js";
 import type { State } from "../state/state.js";
 import { EventType } from "../tables/events.js";
 import { listsPerQueue } from "../tables/queues.js";
+import { Hashed } from "../tables/rolling-hash.js";
 import { forgetDepthLimit } from "./depth.js";
-import { knownQueue, Setting } from "./named-queue.js";
+import { knownQueue } from "./named-queue.js";
 
 /**
  * Deletes a queue with its jobs in every state, its settings and its unique keys. Live jobs are freed later. Finished
@@ -20,7 +21,7 @@ export function destroyQueue(s: State, c: Command): Refusal | undefined {
     s.queueChanged(EventType.queueDeleted, queue);
     s.feed?.destroyed(queue);
     s.garbage.dying.push({ queue, after: s.garbage.unhooked });
-    s.hash.mix(Setting.destroyed, queue.serial, 0);
+    s.hash.mix(Hashed.destroyed, queue.serial, 0);
   }
   if (s.answering) answerStatus(s.out, "deleted");
   return undefined;

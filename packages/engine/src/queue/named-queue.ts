@@ -35,6 +35,3 @@ function readName(s: State, c: Command): Refusal | undefined {
   reader.read(c.buf, c.start, c.end);
   return queueRefusal(s, c.buf, reader.nameStart, reader.nameEnd, "name");
 }
-
-/** Numbers of settings in the state hash. */
-export const Setting = { paused: 65, concurrency: 66, throttle: 67, cleared: 68, destroyed: 69 } as const;

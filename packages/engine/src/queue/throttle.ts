@@ -3,8 +3,9 @@ import { isRefusal, type Refusal, refuse } from "@corvo/protocol";
 import { answerStatus, type Command } from "../state/command.js";
 import type { State } from "../state/state.js";
 import { EventType } from "../tables/events.js";
+import { Hashed } from "../tables/rolling-hash.js";
 import { ThrottleLog } from "../tables/throttle-log.js";
-import { Setting, settledQueue } from "./named-queue.js";
+import { settledQueue } from "./named-queue.js";
 
 const reader = new SetThrottleRequestReader();
 
@@ -18,7 +19,7 @@ export function setThrottle(s: State, c: Command): Refusal | undefined {
   if (isRefusal(queue)) return queue;
   if (queue.throttle === undefined) queue.throttle = new ThrottleLog(rate, windowMs);
   else queue.throttle.change(rate, windowMs, s.logTimeMs);
-  s.hash.mix(Setting.throttle, queue.serial, rate * 2 ** 21 + windowMs);
+  s.hash.mix(Hashed.throttle, queue.serial, rate * 2 ** 21 + windowMs);
   if (queue.pending > 0) s.wake(queue);
   s.queueChanged(EventType.queueLimitsChanged, queue);
   if (s.answering) answerStatus(s.out, "ok");

@@ -5,7 +5,7 @@ import {
   ChainStepReader,
   EnqueueRequestReader,
 } from "@corvo/gen/corvo/v1/worker_fast.js";
-import { formatJobId } from "@corvo/protocol";
+import { formatJobId, limits } from "@corvo/protocol";
 import { usdOf } from "../budget/money.js";
 import { visibleRecord } from "../state/archive-record.js";
 import { textOf } from "../state/command.js";
@@ -235,7 +235,7 @@ function recordOf(shown: Shown, seq: number, createdMs: number, state: number, b
       r.payloadJsonEnd > r.payloadJsonStart ? source.subarray(r.payloadJsonStart, r.payloadJsonEnd) : emptyObject,
     priority: priorityOf(source, r.priorityStart, r.priorityEnd),
     attempt: 0,
-    maxRetries: r.hasMaxRetries ? r.maxRetries : 3,
+    maxRetries: r.hasMaxRetries ? r.maxRetries : limits.attemptsDefault,
     retryBackoff: textOf(source, r.retryBackoffStart, r.retryBackoffEnd) || "exponential",
     retryBaseDelayMs: baseDelayMs(r),
     retryMaxDelayMs: maxDelayMs(r),

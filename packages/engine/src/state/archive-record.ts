@@ -1,6 +1,7 @@
 import { putBool, putRange, putUint32, putUint64, Writer } from "@corvo/gen/corvo/fast/runtime.js";
 import { ArchivedJobReader, ArchivedJobTag } from "@corvo/gen/corvo/internal/v1/job_fast.js";
 import { EnqueueRequestReader } from "@corvo/gen/corvo/v1/worker_fast.js";
+import { limits } from "@corvo/protocol";
 import { reviveIterations } from "../agent/iterations.js";
 import { dependenciesUnknown } from "../batch/dependencies.js";
 import { relinkJob } from "../batch/join.js";
@@ -8,9 +9,10 @@ import { MarkKind } from "../tables/archive-marks.js";
 import { TextKind } from "../tables/arena.js";
 import { type FinishedState, JobFlag, JobState } from "../tables/job-table.js";
 import type { Queue } from "../tables/queues.js";
+import { Hashed } from "../tables/rolling-hash.js";
 import { countedAs } from "../transitions/finish.js";
 import { takeKey } from "../unique-key.js";
-import { expiryOf, maxRetriesDefault, priorityOf } from "../worker/enqueue.js";
+import { expiryOf, priorityOf } from "../worker/enqueue.js";
 import type { Command } from "./command.js";
 import { edit, writeEdited } from "./document.js";
 import { factsIn, JobFacts } from "./job-facts.js";
@@ -74,7 +76,7 @@ export function voidRecord(s: State, c: Command): Queue {
   s.touchQueue(queue);
   queue.countFinished(state, -1);
   s.archive.uncount(c.segment, queue.serial, countedAs[state]);
-  s.hash.mix(17, reader.seq, state);
+  s.hash.mix(Hashed.recordVoided, reader.seq, state);
   return queue;
 }
 
@@ -106,7 +108,7 @@ export function revive(s: State, c: Command): Queue {
   const row = jobs.add(r.seq);
   jobs.setCreatedMs(row, r.createdMs);
   jobs.setPriority(row, priorityOf(r.buf, q.priorityStart, q.priorityEnd));
-  jobs.setMaxRetries(row, q.hasMaxRetries ? q.maxRetries : maxRetriesDefault);
+  jobs.setMaxRetries(row, q.hasMaxRetries ? q.maxRetries : limits.attemptsDefault);
   jobs.setExpireMs(row, expiryOf(q, s.logTimeMs));
   jobs.setStartedMs(row, r.startedMs);
   jobs.setFence(row, r.fence);
@@ -140,7 +142,7 @@ export function rearchive(s: State, c: Command, target: Queue): void {
   s.touchQueue(target);
   target.countFinished(state, 1);
   s.marks.set(r.seq, MarkKind.moved, place.segment, place.offset);
-  s.hash.mix(18, r.seq, target.serial);
+  s.hash.mix(Hashed.recordMoved, r.seq, target.serial);
 }
 
 /** Copies the record that was read last, for another queue. */

@@ -45,7 +45,7 @@ export class NamedJob {
 export const job = new NamedJob();
 
 /** `job "<id>" not found`. */
-export function JobNotFound(): Refusal {
+export function jobNotFound(): Refusal {
   return refuse("NOT_FOUND", `job "${job.id}" not found`);
 }
 

@@ -3,6 +3,7 @@ import { wholeServer } from "../tables/entity-counts.js";
 import { EventType } from "../tables/events.js";
 import { JobState } from "../tables/job-table.js";
 import type { Queue } from "../tables/queues.js";
+import { Hashed } from "../tables/rolling-hash.js";
 import { textOf } from "./command.js";
 import { shareExceeded } from "./namespace-quotas.js";
 import type { State } from "./state.js";
@@ -179,7 +180,7 @@ export function createQueue(
   const queue = s.queues.create(namespace, nameBytes, s.logTimeMs, segment, offset);
   queue.cutSerial = s.cut?.serial ?? 0;
   s.feed?.queue(queue);
-  s.hash.mix(64, queue.serial, nameBytes.length);
+  s.hash.mix(Hashed.queueCreated, queue.serial, nameBytes.length);
   s.queueChanged(EventType.queueCreated, queue);
   return queue;
 }

@@ -5,6 +5,34 @@ const marksMax = 8;
 /** Multiplying by this gives the upper 32 bits of a number. */
 const upper = 2 ** -32;
 
+/** Kinds of changes in the hash. 1 to 8 are the states of jobs; `entities.ts` has those from 112. */
+export enum Hashed {
+  archived = 16,
+  recordVoided = 17,
+  recordMoved = 18,
+  deleted = 19,
+  leaseExtended = 20,
+  requeued = 21,
+  priority = 22,
+  movedAway = 23,
+  dependencies = 24,
+  uniqueKey = 32,
+  idempotencyKey = 33,
+  queueCreated = 64,
+  paused = 65,
+  concurrency = 66,
+  throttle = 67,
+  cleared = 68,
+  destroyed = 69,
+  answerKept = 80,
+  itemKept = 81,
+  restored = 95,
+  leadership = 96,
+  purged = 97,
+  entry = 98,
+  clockStep = 99,
+}
+
 /**
  * Two 32-bit lanes that include every change of a row or queue. Equal logs give equal hashes; a replica with a
  * different state has a different hash from then on. It detects faults, not attacks.

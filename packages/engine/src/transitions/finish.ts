@@ -15,6 +15,7 @@ import { MarkKind } from "../tables/archive-marks.js";
 import { EventType } from "../tables/events.js";
 import { type FinishedState, JobFlag, JobState } from "../tables/job-table.js";
 import type { Queue } from "../tables/queues.js";
+import { Hashed } from "../tables/rolling-hash.js";
 import { releaseKey } from "../unique-key.js";
 import { callBack } from "../webhook/callbacks.js";
 
@@ -53,7 +54,7 @@ export function finish(s: State, row: number, state: FinishedState, change: Docu
   queue.countFinished(state, 1);
   if (jobs.revived(row)) s.marks.set(seq, MarkKind.moved, place.segment, place.offset);
   s.hash.mix(state, seq, s.logTimeMs);
-  s.hash.mix(16, place.segment, place.offset);
+  s.hash.mix(Hashed.archived, place.segment, place.offset);
   if (jobs.hasCallback(row)) callBack(s, row, state, queue);
   forget(s, row);
   return queue;

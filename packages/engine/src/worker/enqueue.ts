@@ -26,8 +26,6 @@ import { endNew } from "./end-new.js";
 export const EnqueueOutcome = { pending: 1, scheduled: 2, duplicate: 3, refused: 4, ended: 5 } as const;
 const statusOf = ["", "pending", "scheduled", "duplicate", "refused", "ended"];
 
-export const maxRetriesDefault = 3;
-
 const reader = new EnqueueRequestReader();
 const timestamp = new TimestampReader();
 const agent = new AgentConfigReader();
@@ -111,7 +109,7 @@ function add(s: State, r: EnqueueRequestReader, given: JobNumbers | undefined): 
   const row = jobs.add(seq);
   jobs.setCreatedMs(row, createdMs);
   jobs.setPriority(row, priorityOf(buf, r.priorityStart, r.priorityEnd));
-  jobs.setMaxRetries(row, r.hasMaxRetries ? r.maxRetries : maxRetriesDefault);
+  jobs.setMaxRetries(row, r.hasMaxRetries ? r.maxRetries : limits.attemptsDefault);
   jobs.setDueMs(row, dueMs);
   jobs.setExpireMs(row, expiryOf(r, Math.max(nowMs, dueMs)));
   jobs.setRequest(row, joins ? linkJob(s, row, r) : s.arena.put(TextKind.request, row, buf, r.start, r.end));

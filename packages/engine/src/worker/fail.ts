@@ -153,12 +153,10 @@ function delayMs(r: EnqueueRequestReader, attempt: number, seq: number): number 
   else delay = base * 2 ** Math.min(attempt - 1, 64);
   if (cap > 0) delay = Math.min(delay, cap);
   delay = Math.max(0, Math.min(delay, limits.delayMsMax));
-  const fixed = rangeIs(buf, start, end, "full_jitter")
-    ? 0
-    : rangeIs(buf, start, end, "equal_jitter")
-      ? Math.floor(delay / 2)
-      : delay;
-  return fixed === delay ? delay : fixed + jitterMs(seq, attempt, delay - fixed);
+  if (rangeIs(buf, start, end, "full_jitter")) return jitterMs(seq, attempt, delay);
+  if (!rangeIs(buf, start, end, "equal_jitter")) return delay;
+  const half = Math.floor(delay / 2);
+  return half + jitterMs(seq, attempt, delay - half);
 }
 
 /** Between 0 and `maxMs` milliseconds, always the same for an attempt of a job. */

@@ -23,6 +23,7 @@ import type { State } from "../state/state.js";
 import { EventType } from "../tables/events.js";
 import { sameBytes } from "../tables/hash-index.js";
 import { JobFlag, JobState } from "../tables/job-table.js";
+import { Hashed } from "../tables/rolling-hash.js";
 import { cancelJob } from "../transitions/finish.js";
 
 const reader = new HeartbeatRequestReader();
@@ -113,7 +114,7 @@ export function renewLease(s: State, row: number, buf: Uint8Array, update: JobNe
   jobs.keep(row);
   jobs.setDueMs(row, dueMs);
   s.leases.move(row, dueMs, jobs.fence(row));
-  s.hash.mix(20, jobs.seq(row), dueMs);
+  s.hash.mix(Hashed.leaseExtended, jobs.seq(row), dueMs);
   const change = edit.clear(buf);
   if (update.progressJsonEnd > update.progressJsonStart) {
     change.progressStart = update.progressJsonStart;

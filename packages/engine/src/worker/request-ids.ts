@@ -3,6 +3,7 @@ import { limits, type Refusal, refuse } from "@corvo/protocol";
 import type { State } from "../state/state.js";
 import { hashBytes } from "../tables/hash-index.js";
 import { requestHashBytes } from "../tables/idempotency.js";
+import { Hashed } from "../tables/rolling-hash.js";
 import type { Inserted } from "./enqueue.js";
 
 /** Key of an entry: verb, number of the namespace, ID. */
@@ -53,7 +54,7 @@ export class RequestKeys {
       s.out.pos,
       s.logTimeMs,
     );
-    s.hash.mix(80, s.appliedIndex, s.out.pos);
+    s.hash.mix(Hashed.answerKept, s.appliedIndex, s.out.pos);
   }
 }
 
@@ -151,6 +152,6 @@ export const ItemKeys = {
     answerNumbers[1] = createdMs;
     answerNumbers[2] = seq;
     s.remembered.add(s.tenant.namespace, key, keyBytes, hash, 0, answer, 0, answer.length, s.logTimeMs);
-    s.hash.mix(81, seq, outcome);
+    s.hash.mix(Hashed.itemKept, seq, outcome);
   },
 };

@@ -107,6 +107,7 @@ const rules = {
 
 /** Commands that clients send. */
 export type ClientVerb = keyof typeof rules;
+export const clientVerbs = Object.keys(rules).map(Number) as readonly ClientVerb[];
 
 export function commandRule(verb: ClientVerb): CommandRule {
   return { verb, ...rules[verb] };

@@ -11,7 +11,14 @@ export { validateCreateBatch as checkCreateBatch, validateSealBatch as checkSeal
 export * from "./budget.js";
 export * from "./bulk.js";
 export { type CheckedJson, checkJsonTexts } from "./checked-json.js";
-export { type ClientVerb, type CommandRule, commandRule, enqueueWebhookRule, mayNeedArchive } from "./command-rules.js";
+export {
+  type ClientVerb,
+  type CommandRule,
+  clientVerbs,
+  commandRule,
+  enqueueWebhookRule,
+  mayNeedArchive,
+} from "./command-rules.js";
 export { validateEnqueue as checkEnqueue, validateEnqueueBatch as checkEnqueueBatch } from "./enqueue.js";
 export { validateFetch as checkFetch, validateFetchBatch as checkFetchBatch } from "./fetch.js";
 export { FieldLimits } from "./field-limits.js";
