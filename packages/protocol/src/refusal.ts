@@ -26,7 +26,8 @@ const fieldCharsMax = 400;
 function shortened(text: string, charsMax: number): string {
   if (text.length <= charsMax) return text;
   const kept = charsMax / 2 - 1;
-  return `${text.slice(0, kept)}…${text.slice(-kept)}`.replace(/\p{Surrogate}/gu, "");
+  // Without halves of surrogate pairs.
+  return `${text.slice(0, kept).replace(/[\ud800-\udbff]$/, "")}…${text.slice(-kept).replace(/^[\udc00-\udfff]/, "")}`;
 }
 
 /** The sentence of an error within its limit. */

@@ -5,7 +5,10 @@ const marksMax = 8;
 /** Multiplying by this gives the upper 32 bits of a number. */
 const upper = 2 ** -32;
 
-/** Kinds of changes in the hash. 1 to 8 are the states of jobs; `entities.ts` has those from 112. */
+/**
+ * Kinds of changes in the hash. 1 to 8 are the states of jobs; `entities.ts` has those from 112. Logs contain hashes, so
+ * a number never changes.
+ */
 export enum Hashed {
   archived = 16,
   recordVoided = 17,
@@ -13,9 +16,9 @@ export enum Hashed {
   deleted = 19,
   leaseExtended = 20,
   requeued = 21,
+  dependencies = requeued,
   priority = 22,
   movedAway = 23,
-  dependencies = 24,
   uniqueKey = 32,
   idempotencyKey = 33,
   queueCreated = 64,
@@ -26,9 +29,9 @@ export enum Hashed {
   destroyed = 69,
   answerKept = 80,
   itemKept = 81,
-  restored = 95,
   leadership = 96,
   purged = 97,
+  restored = purged,
   entry = 98,
   clockStep = 99,
 }
