@@ -1,4 +1,4 @@
-import { expect, it } from "vitest";
+import { expect, it, vi } from "vitest";
 import { JsonCursor } from "./json-cursor.js";
 import { Turn } from "./turn.js";
 
@@ -24,33 +24,28 @@ it.each(['{"a" 1}', '{"a":1,}', "{1:2}", '{"a":1 "b":2}', "[]", '{"a":1'])("has 
   }).toThrow("invalid JSON");
 });
 
-it.each(["[]", "{}", '"a",', "1,"])("lets others have their turn in a long list of %s", async (item) => {
-  const separator = item.endsWith(",") ? "" : ",";
-  const text = `[${(item + separator).repeat(8_000_000 / (item + separator).length)}1]`;
-  expect(await turnsDuringSkip(text)).toBeGreaterThan(3);
-});
-
-it("lets others have their turn in a long string of escaped quotes", async () => {
-  expect(await turnsDuringSkip(`"${'\\"'.repeat(4_000_000)}"`)).toBeGreaterThan(3);
-});
-
-it("refuses names and numbers that take long to read", async () => {
-  for (const name of ["a".repeat(100_000), '\\"'.repeat(20_000)])
-    expect(() => cursor(`{"${name}":1}`).members().next()).toThrow("invalid JSON");
-  await expect(cursor(`[${"1".repeat(100_000)}]`).skip(new Turn())).rejects.toThrow("invalid JSON");
-});
-
-async function turnsDuringSkip(text: string): Promise<number> {
-  const at = cursor(text);
-  let turns = 0;
-  let over = false;
-  const count = (): void => {
-    turns++;
-    if (!over) setImmediate(count);
-  };
-  count();
-  await at.skip(new Turn());
-  over = true;
+const long = 1_000_000;
+it.each([
+  ...["[],", "{},", '"a",', "1,", " "].map((item) => `[${item.repeat(long / item.length)}1]`),
+  ...['\\"', "\\\\", "a", 'a\\"'].map((part) => `"${part.repeat(long / part.length)}"`),
+  "1".repeat(long),
+])("offers a pause every few kilobytes of text %#", async (text) => {
+  const [at, turn] = [cursor(text), new Turn()];
+  const offers = vi.spyOn(turn, "end");
+  await at.skip(turn);
   expect(at.at).toBe(text.length);
-  return turns;
-}
+  expect(offers.mock.calls.length).toBeGreaterThan(long / 20_000);
+});
+
+it("counts names and white space between short values", async () => {
+  const member = `${" ".repeat(10_000)}"${"a".repeat(10_000)}":1`;
+  const [at, turn] = [cursor(`{${Array(50).fill(member).join(",")}}`), new Turn()];
+  const offers = vi.spyOn(turn, "end");
+  for (const _ of at.members()) await at.skip(turn);
+  expect(offers).toHaveBeenCalledTimes(50);
+});
+
+it("refuses names that take long to read", () => {
+  for (const name of ["a".repeat(100_000), '\\"'.repeat(50_000)])
+    expect(() => cursor(`{"${name}":1}`).members().next()).toThrow("invalid JSON");
+});

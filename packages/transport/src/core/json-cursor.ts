@@ -11,24 +11,26 @@ const closeBracket = 0x5d;
 export const openBrace = 0x7b;
 const closeBrace = 0x7d;
 
-/** White space between two tokens, a number, or the name of a member. */
-const tokenBytesMax = 64 * 1024;
-/** Tokens, or quotes in a string, that are passed over between two looks at the clock. */
-const skipTokens = 10_000;
+/** Bytes that are passed over between two looks at the clock. */
+const stepBytes = 16 * 1024;
 
 /** A place in a long JSON text. Nothing is made of the text but what is asked for. */
 export class JsonCursor {
   /** Where the name of the present member begins, with its quote. */
   nameAt = 0;
+  at = 0;
+  private stepEnd = stepBytes;
+
+  /** `tokenBytesMax`: of what is read without a pause: the name of a member, or white space around members and items. */
   constructor(
     readonly text: Buffer,
-    public at = 0,
+    private readonly tokenBytesMax = 64 * 1024,
   ) {}
 
   /** The next byte that is not white space. */
   peek(): number | undefined {
     const { text } = this;
-    const last = this.at + tokenBytesMax;
+    const last = this.at + this.tokenBytesMax;
     for (let byte = text[this.at]; ; byte = text[++this.at]) {
       if (byte !== 0x20 && byte !== 0x0a && byte !== 0x0d && byte !== 0x09) return byte;
       if (this.at === last) throw invalidJson();
@@ -45,7 +47,7 @@ export class JsonCursor {
       const start = this.at + 1;
       this.nameAt = this.at;
       this.at++;
-      if (!this.endString() || this.at - start > tokenBytesMax) throw invalidJson();
+      if (!this.endString(start + this.tokenBytesMax)) throw invalidJson();
       const name = this.text.toString("latin1", start, Math.min(this.at - 1, start + 100));
       if (this.peek() !== colon) throw invalidJson();
       this.at++;
@@ -96,41 +98,38 @@ export class JsonCursor {
   async skip(turn: Turn): Promise<void> {
     const { text } = this;
     this.peek();
-    for (let depth = 0, tokens = 1; ; tokens++) {
-      const kind = kinds[text[this.at] ?? comma];
-      if (kind === Kind.string) {
-        this.at++;
-        while (!this.endString()) await turn.end();
-      } else if (kind === Kind.word) this.skipWord();
-      else if (kind === Kind.other || (depth === 0 && kind !== Kind.open)) throw invalidJson();
-      else {
-        if (kind === Kind.open) depth++;
-        else if (kind === Kind.close) depth--;
-        this.at++;
-      }
-      if (depth === 0) return;
-      if (this.at >= text.length) throw invalidJson();
-      if (tokens % skipTokens === 0) await turn.end();
-    }
+    let depth = 0;
+    do {
+      if (this.at >= this.stepEnd) await this.nextStep(turn);
+      const kind = kinds[text[this.at++] ?? 0];
+      if (kind === Kind.string) while (!this.endString(this.stepEnd)) await this.nextStep(turn);
+      else if (kind === Kind.word) while (!this.endWord(this.stepEnd)) await this.nextStep(turn);
+      else if (kind === Kind.open) depth++;
+      else if (kind === Kind.other || depth === 0) throw invalidJson();
+      else if (kind === Kind.close) depth--;
+    } while (depth > 0);
   }
 
-  /** In a string: moves behind its end. False: many quotes belong to it, and it goes on here. */
-  private endString(): boolean {
+  private nextStep(turn: Turn): Promise<void> | undefined {
+    this.stepEnd = this.at + stepBytes;
+    return turn.end();
+  }
+
+  /** In a string: moves behind its end. False: it goes on behind `last`, where the cursor is now. */
+  private endString(last: number): boolean {
     const { text } = this;
-    for (let quotes = 0; quotes < skipTokens; quotes++) {
-      const end = text.indexOf(quote, this.at);
-      if (end < 0) throw invalidJson();
-      let first = end;
-      while (text[first - 1] === backslash && first > this.at) first--;
-      this.at = end + 1;
-      if ((end - first) % 2 === 0) return true;
-    }
-    return false;
+    const end = Math.min(last, text.length);
+    let { at } = this;
+    while (at < end && text[at] !== quote) at += text[at] === backslash ? 2 : 1;
+    if (at >= text.length) throw invalidJson();
+    this.at = at < end ? at + 1 : at;
+    return at < end;
   }
 
-  private skipWord(): void {
-    const last = this.at + tokenBytesMax;
-    while (kinds[this.text[this.at]] === Kind.word) if (++this.at === last) throw invalidJson();
+  /** The same for a number. */
+  private endWord(last: number): boolean {
+    for (; this.at < last; this.at++) if (kinds[this.text[this.at] ?? 0] !== Kind.word) return true;
+    return false;
   }
 }
 

@@ -7,11 +7,15 @@ const turnMs = 2;
 export class Turn {
   private sinceMs = performance.now();
 
+  /** `resumed` is called after each pause. If it throws, so does `end`. */
+  constructor(private readonly resumed?: () => void) {}
+
   /** Undefined: the turn is not over. */
   end(): Promise<void> | undefined {
     if (performance.now() - this.sinceMs < turnMs) return undefined;
     return nextTurn().then(() => {
       this.sinceMs = performance.now();
+      this.resumed?.();
     });
   }
 }
