@@ -2,6 +2,7 @@ import type { OpenedReplica } from "@corvo/replica";
 import type { Storage } from "@corvo/storage";
 import type { ClientNames } from "@corvo/transport";
 import type { View } from "@corvo/view";
+import { AdminShared } from "./admin/shared.js";
 import { limitNames } from "./auth/principal.js";
 import { ProtectedMode } from "./auth/protected-mode.js";
 import { flagsSinceMs } from "./auth/sso/flags-since.js";
@@ -70,6 +71,7 @@ export interface Group {
   readonly clientNames: ClientNames;
   /** How much callers may have open. */
   readonly open: OpenLimits;
+  readonly admin: AdminShared;
   readonly readTurns: ReadTurns;
   readonly indexWaits: IndexWaits;
   /** Connected workers, with their reported data. */
@@ -141,6 +143,7 @@ export async function openGroup(given: GroupOptions): Promise<Group> {
       guard,
       clientNames,
       open: openLimits(options, clientNames),
+      admin: new AdminShared(clientNames),
       readTurns: new ReadTurns(clientNames),
       indexWaits,
       workers,

@@ -10,6 +10,8 @@ const searchesMax = 256;
 const waitingReadsMax = 6000;
 /** Exports of jobs. Each remembers which jobs it has seen. */
 const exportsMax = 8;
+/** Imports of jobs. Each takes a part of every turn of the event loop. */
+const importsMax = 8;
 
 /** What callers may have open at once. No namespace can use up what others need. */
 export interface OpenLimits {
@@ -20,6 +22,7 @@ export interface OpenLimits {
   readonly waitingReads: OpenLimit;
   readonly searches: OpenLimit;
   readonly exports: OpenLimit;
+  readonly imports: OpenLimit;
 }
 
 /** The client that takes turns with others: the first of the names under which limits count a caller. */
@@ -37,6 +40,7 @@ export function openLimits({ streamsOpenMax }: ServerOptions, namesOf: ClientNam
     waitingFetches: new OpenLimit("waiting fetches", waitingFetchesMax, namesOf),
     waitingReads: new OpenLimit("reads that wait for a log index", waitingReadsMax, namesOf, "OVERLOADED"),
     searches: new OpenLimit("searches", searchesMax, tenants, "OVERLOADED"),
-    exports: new OpenLimit("exports", exportsMax, tenants, "OVERLOADED"),
+    exports: new OpenLimit("exports", exportsMax, namesOf, "OVERLOADED"),
+    imports: new OpenLimit("imports", importsMax, namesOf, "OVERLOADED"),
   };
 }

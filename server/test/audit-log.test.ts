@@ -74,14 +74,14 @@ describe("the audit log", () => {
     const key = await newKey({ name: "leaver", role: "operator" });
     const { hostname, port } = new URL(auth.server.url);
     const socket = connect(Number(port), hostname).on("error", () => {});
-    const head = ["POST /api/v1/admin/restore?first HTTP/1.1", `Host: ${hostname}`, `X-API-Key: ${key}`];
+    const head = ["POST /api/v1/admin/restore?state=pending HTTP/1.1", `Host: ${hostname}`, `X-API-Key: ${key}`];
     socket.write([...head, "Content-Length: 100", "Expect: 100-continue", "", ""].join("\r\n"));
     await once(socket, "data");
     await new Promise((closed) => socket.end('{"jobs":[').on("close", closed).resume());
-    await call("POST", "/admin/restore?second", { jobs: [{ queue: "imported" }] }, as(key));
+    await call("POST", "/admin/restore?format=json", { jobs: [{ queue: "imported" }] }, as(key));
     await expect
       .poll(async () => (await call("GET", "/audit-logs?principal=leaver", undefined, admin)).json.audit_logs)
-      .toMatchObject([{ metadata: { query: "second" } }]);
+      .toMatchObject([{ metadata: { query: "format=json" } }]);
   });
 
   it("names a deleted key by its hash, and never by its text", async () => {

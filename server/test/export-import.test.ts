@@ -1,9 +1,12 @@
+import { create, toBinary } from "@bufbuild/protobuf";
 import { Engine, type JobRecord, type Reads } from "@corvo/engine";
+import { ChainSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
+import { limits, parseJobId } from "@corvo/protocol";
 import { expect, it, onTestFinished, vi } from "vitest";
 import { CallLimits } from "../src/auth/call-limits.js";
 import { rateLimited } from "../src/auth/rate-limit.js";
 import { ReadTurns } from "../src/read-turns.js";
-import { serve } from "./harness.js";
+import { clients, serve } from "./harness.js";
 import type { Rest } from "./rest.js";
 
 const unfinished = "?state=pending,active,retrying,scheduled";
@@ -31,7 +34,7 @@ const fates: Record<keyof JobRecord, "same" | "related" | "history"> = {
   ...{ queue: "same", state: "same", payload: "same", priority: "same", tags: "same", checkpoint: "same" },
   ...{ maxRetries: "same", retryBackoff: "same", retryBaseDelayMs: "same", retryMaxDelayMs: "same", agent: "same" },
   ...{ uniqueKey: "same", callbackUrl: "same", traceparent: "same", scheduledMs: "same", expireMs: "same" },
-  ...{ chainStep: "same", chainConfig: "same", parentId: "same" },
+  ...{ uniquePeriod: "same", idempotencyKey: "history", chainStep: "same", chainConfig: "same", parentId: "same" },
   ...{ id: "related", seq: "related", chainId: "related", dependsOn: "related", waits: "related", batchId: "related" },
   ...{ attempt: "history", workerId: "history", hostname: "history", hasWorker: "history", progress: "history" },
   ...{ result: "history", leaseExpiresMs: "history", createdMs: "history", startedMs: "history", fence: "history" },
@@ -54,6 +57,7 @@ it("everything that an enqueue can say about a job comes back, at any depth that
     retry_base_delay: "0s",
     retry_max_delay: "0s",
     unique_key: "only",
+    unique_period: 60,
     callback_url: "https://example.com/done",
     traceparent: `00-${"1".repeat(32)}-${"2".repeat(16)}-01`,
     scheduled_at: "2100-01-01T00:00:00Z",
@@ -144,7 +148,7 @@ it("the answer says what is not imported as it was, and which job is wrong", asy
     ].map((start) => expect.stringContaining(start)),
   );
   for (const [wrong, field] of [
-    [{ payload: nested(129) }, "jobs[6].payload"],
+    [{ payload: nested(130) }, "jobs[6].payload"],
     [{ unique_key: "k".repeat(256) }, "jobs[6].unique_key"],
   ] as const)
     expect((await rest.post("admin/restore", { jobs: [...jobs, { queue: "q", ...wrong }] })).json.field).toBe(field);
@@ -189,5 +193,53 @@ it("an export has the dead jobs that run again while it reads the archive", asyn
   const found = (await exported(rest)).json.jobs;
   expect(found.map((job: { id: string }) => job.id)).toEqual(ids);
   expect(found.slice(-2)).toMatchObject([{ state: "pending" }, { state: "completed" }]);
+  await stop();
+});
+
+it("an import takes the longest and deepest documents that jobs can have", async () => {
+  const [from, to] = [await serve(), await serve()];
+  onTestFinished(async () => void (await Promise.all([from.stop(), to.stop()])));
+  const { worker } = clients(from.url);
+  const space = " ".repeat(100_000);
+  const many = JSON.stringify(Object.fromEntries(Array.from({ length: 1001 }, (_, i) => [`k${i}`, 0])));
+  for (const chainConfigJson of [many, `{"${"n".repeat(100_000)}"${space}:1}`])
+    await worker.enqueue({ queue: "q", payloadJson: space + "1".repeat(66_000), chainConfigJson });
+  await worker.enqueue({ queue: "q", idempotencyKey: "once" });
+  const text = (bytes: number): string => `"${"x".repeat(bytes - 2)}"`;
+  const fullChain = { steps: [{ queue: "q" }, { queue: "q", payloadJson: text(limits.chainBytesMax - 16) }] };
+  expect(toBinary(ChainSchema, create(ChainSchema, fullChain))).toHaveLength(limits.chainBytesMax);
+  await worker.enqueue({ queue: "q", chain: fullChain });
+  const second = { queue: "second", payload: { own: "x".repeat(200_000) } };
+  for (const result of [nested(128), { long: "x".repeat(200_000) }]) {
+    await from.rest.add("first", { chain: { steps: [{ queue: "first" }, second] } });
+    await from.rest.post(`ack/${(await from.rest.take("first", 60)).job_id}`, { result });
+  }
+  const { json } = await to.rest.post(`admin/restore${unfinished}`, (await exported(from.rest)).text);
+  expect(json).toMatchObject({ restored_jobs: 6, warnings: [expect.stringContaining("jobs[2]: idempotency_key")] });
+  const payloads = async (rest: Rest) => (await jobsIn(rest, "second")).map((job: { payload: object }) => job.payload);
+  expect(await payloads(to.rest)).toEqual(await payloads(from.rest));
+});
+
+it.each([1, Number.POSITIVE_INFINITY])("an export has a job that changes its shard %d times", async (moves) => {
+  const { rest, stop } = await serve({ "raft-shards": "2" });
+  const inShard: { queue: string; id: string }[] = [];
+  for (const queue of "abcdefghijklmnop") {
+    const id = await rest.add(queue);
+    inShard[parseJobId(id)!.seq40 % 2] = { queue, id };
+  }
+  const { id } = inShard[1];
+  let moved = 0;
+  const { next } = ReadTurns.prototype;
+  // After a shard is read, the job moves into it.
+  const turns = vi.spyOn(ReadTurns.prototype, "next").mockImplementation(async function (this: ReadTurns, ...given) {
+    if (moved < moves) await rest.post(`jobs/${id}/move`, { queue: inShard[moved++ % 2].queue });
+    return next.apply(this, given);
+  });
+  onTestFinished(() => turns.mockRestore());
+  const { json } = await exported(rest);
+  turns.mockRestore();
+  expect(json.jobs).toHaveLength(moves === 1 ? 16 : 15);
+  const { warnings } = (await rest.post("admin/restore?validate_only=true", json)).json;
+  expect(warnings).toEqual(moves === 1 ? undefined : [expect.stringContaining("may be missing")]);
   await stop();
 });

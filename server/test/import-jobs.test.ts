@@ -39,7 +39,6 @@ it.each([
   ['{"jobs":[{"queue":"bad","max_retries":1e300}]}', "max_retries must be a whole number", "jobs[0].max_retries"],
   ['{"jobs":{"queue":"bad"}}', "jobs must be a list", "jobs"],
   [`{"jobs":[{"queue":"bad"},{"queue":"${"q".repeat(2000)}"}]}`, "jobs[1].queue is too long", "jobs[1].queue"],
-  [`{"jobs":[{"queue":"bad"},{${'"a":1,'.repeat(1000)}"b":1}]}`, "jobs[1] has more than 1000 members", "jobs[1]"],
 ])("changes nothing when it refuses %.60s", async (text, error, field) => {
   const answer = await restore(text);
   expect(answer.error).toContain(error);

@@ -12,6 +12,8 @@ test("a backup replaces a server's content only after a question, or with --yes"
     err: expect.stringContaining("There is no terminal to ask on\nhint:  add --yes"),
   });
   expect(await corvo("restore all.backup", { files, tty: true, typed: "" })).toMatchObject({ code: 1 });
+  for (const flags of ["--yes --state dead", "--yes --namespace acme", "--data-dir data --state dead"])
+    expect(await corvo(`restore all.backup ${flags}`, { files })).toMatchObject({ code: 2 });
   expect(calls()).toEqual([]);
   expect(await corvo("restore all.backup --yes", { files })).toMatchObject({ code: 0, asked: [] });
   expect(await corvo("restore all.backup", { files, tty: true, typed: "y" })).toMatchObject({ code: 0 });

@@ -5,18 +5,14 @@ import { refused } from "@corvo/transport";
 import type { Group, Shard } from "../group.js";
 import { nodeRandom } from "../startup/node-platform.js";
 import { serverVersion } from "../version.js";
-import { OneAtATime } from "./one-at-a-time.js";
 
 /** Maximum size of one part of a backup. */
 const pieceBytesMax = 1024 * 1024;
-const backups = new WeakMap<Group, OneAtATime>();
 
 /** Streams the archive of all data. Without an error, it always contains its end record. */
 export async function* backupArchive(context: Group): AsyncGenerator<Uint8Array> {
   const { log, shards } = context;
-  let gate = backups.get(context);
-  if (!gate) backups.set(context, (gate = new OneAtATime("BACKUP_RUNNING", "a backup")));
-  const leave = gate.enter();
+  const leave = context.admin.backup.enter();
   const startMs = performance.now();
   const parts = shards.map((one, shard) => {
     const place = shards.length === 1 ? undefined : { shard, shards: shards.length };

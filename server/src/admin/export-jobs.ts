@@ -1,17 +1,23 @@
+import { setTimeout as sleep } from "node:timers/promises";
 import type { JobRecord, QueueRecord, Reads } from "@corvo/engine";
 import { jobStateNames } from "@corvo/engine";
 import { ArchivedJobReader } from "@corvo/gen/corvo/internal/v1/job_fast.js";
+import { AdminService } from "@corvo/gen/corvo/v1/admin_pb.js";
 import { decodeUtf8, formatJobId, jobIdSequences } from "@corvo/protocol";
-import type { Call } from "@corvo/transport";
 import { defaultNamespace, Principal } from "../auth/principal.js";
 import { forbidden } from "../auth/refusals.js";
 import type { Group, Shard } from "../group.js";
 import { timeMsMax } from "../rpc/messages.js";
 import type { ReadAccess } from "../shards/interfaces.js";
+import { assertCaller, type Caller, chosenNamespace } from "./caller.js";
 import { SequenceSet } from "./sequence-set.js";
 
 const pieceBytes = 128 * 1024;
 const sliceJobs = 500;
+/** How often the shards are read while jobs move between them. */
+const roundsMax = 3;
+/** A round waits so long for jobs that are between two shards. */
+const arrivalWaits = { count: 500, ms: 20 };
 const archiveStart = { segment: 0, offset: 0 };
 const archived = new ArchivedJobReader();
 
@@ -19,19 +25,20 @@ const archived = new ArchivedJobReader();
  * Streams jobs and queues in the format of Corvo v0.3:
  * `{"namespace","created_at","jobs":[…],"queues":[…],"meta":{"format":1}}`, with all jobs of the namespace, live ones
  * first. It is not a consistent snapshot: a job that ends or runs again in the meantime occurs once, in one of its
- * states. One whose retention ends may be missing: a slow reader must not keep old files from being deleted. So may one
- * that is moved to a shard that has been read.
+ * states. One whose retention ends may be missing: a slow reader must not keep old files from being deleted. A job can
+ * move to a shard that has been read, so all are read again after moves. If moves go on, `meta` has `"incomplete":true`.
  */
-export async function* exportJobs(
-  context: Group,
-  namespace: string,
-  caller: Pick<Call, "principal" | "peer">,
-): AsyncGenerator<Uint8Array> {
+export async function* exportJobs(context: Group, asked: string, caller: Caller): AsyncGenerator<Uint8Array> {
+  const namespace = asked || chosenNamespace(caller) || defaultNamespace;
   const who = caller.principal instanceof Principal ? caller.principal : undefined;
   if (who !== undefined && !who.overAll && namespace !== who.namespace)
     throw forbidden(`only the namespace ${who.namespace} is yours`);
   const owner = { flags: 0, namespace: namespace === defaultNamespace ? "" : namespace };
   const leave = context.open.exports.enter(caller);
+  const pause = async (): Promise<void> => {
+    await context.readTurns.next(caller);
+    assertCaller(context, caller, AdminService.method.exportJobs);
+  };
   try {
     const parts = [
       `{"namespace":${JSON.stringify(namespace)},"created_at":${JSON.stringify(goTime(Date.now()))},"jobs":[`,
@@ -50,20 +57,26 @@ export async function* exportJobs(
       bytes = 0;
       return Buffer.from(parts.splice(0).join(""));
     };
-    for (const { replica, stores } of context.shards) {
-      const reads = replica.engine.reads(owner);
-      for (let row: number | undefined = 0; row !== undefined; ) {
-        const slice = reads.liveFrom(row, sliceJobs);
-        for (const job of slice.jobs) if (seen.add(job.seq)) add(job);
-        row = slice.next;
-        if (bytes > pieceBytes) yield take();
-        await context.readTurns.next(caller);
+    const moves = (): number => context.replica.engine.eventsOf("moved");
+    let isComplete = false;
+    for (let round = 0; round < roundsMax && !isComplete; round++) {
+      const movesBefore = moves();
+      for (const { replica, stores } of context.shards) {
+        const reads = replica.engine.reads(owner);
+        for (let row: number | undefined = 0; row !== undefined; ) {
+          const slice = reads.liveFrom(row, sliceJobs);
+          for (const job of slice.jobs) if (seen.add(job.seq)) add(job);
+          row = slice.next;
+          if (bytes > pieceBytes) yield take();
+          await pause();
+        }
+        for await (const job of archivedJobs(stores, reads, all, seen, pause)) {
+          add(job);
+          if (bytes > pieceBytes) yield take();
+        }
       }
-      const pause = (): unknown => context.readTurns.next(caller);
-      for await (const job of archivedJobs(stores, reads, all, seen, pause)) {
-        add(job);
-        if (bytes > pieceBytes) yield take();
-      }
+      if (!(await haveArrived(context.shards, pause))) break;
+      isComplete = context.shards.length === 1 || moves() === movesBefore;
     }
     parts.push('],"queues":[');
     let queues = 0;
@@ -71,13 +84,28 @@ export async function* exportJobs(
       parts.push(queues === 0 ? queueText(queue) : `,${queueText(queue)}`);
       if (++queues % sliceJobs !== 0) continue;
       yield take();
-      await context.readTurns.next(caller);
+      await pause();
     }
-    parts.push('],"meta":{"format":1}}\n');
+    parts.push(`],"meta":{"format":1${isComplete ? "" : ',"incomplete":true'}}}\n`);
     yield take();
   } finally {
     leave();
   }
+}
+
+/** Waits until the notes that shards have sent so far are delivered: a moved job is in one. False: it took too long. */
+async function haveArrived(shards: readonly Shard[], pause: () => unknown): Promise<boolean> {
+  const sent = shards.map(({ replica }) => replica.engine.noteSerials.newest);
+  const isSending = ({ replica }: Shard, shard: number): boolean => {
+    const { oldest } = replica.engine.noteSerials;
+    return oldest !== 0 && oldest <= sent[shard];
+  };
+  for (let waits = 0; shards.some(isSending); waits++) {
+    if (waits === arrivalWaits.count) return false;
+    await sleep(arrivalWaits.ms);
+    await pause();
+  }
+  return true;
 }
 
 /**
@@ -112,7 +140,7 @@ async function* archivedJobs(
 
 function jobText(job: JobRecord, reads: Pick<ReadAccess, "stillWaits">): string {
   const json = (bytes: Uint8Array | undefined): string =>
-    bytes === undefined || bytes.length === 0 ? "null" : decodeUtf8(bytes);
+    bytes === undefined || bytes.length === 0 ? "null" : decodeUtf8(bytes).trim();
   const facts = {
     id: job.id === "" ? formatJobId(job.createdMs, job.seq) : job.id,
     queue: job.queue,
@@ -124,6 +152,8 @@ function jobText(job: JobRecord, reads: Pick<ReadAccess, "stillWaits">): string 
     retry_base_delay_ms: job.retryBaseDelayMs,
     retry_max_delay_ms: job.retryMaxDelayMs,
     unique_key: job.uniqueKey === "" ? undefined : job.uniqueKey,
+    unique_period: job.uniquePeriod || undefined,
+    idempotency_key: job.idempotencyKey || undefined,
     parent_id: job.parentId === "" ? undefined : job.parentId,
     batch_id: job.batchId || undefined,
     chain_id: job.chainId || undefined,

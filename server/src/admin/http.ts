@@ -29,6 +29,7 @@ import { importJobs } from "./import-jobs.js";
 import { goroutines, type PprofPage, type Wait, waits } from "./pprof-waits.js";
 import { captureProfile, pprofCpu, pprofHeap } from "./profile.js";
 import { receiveBackup } from "./restore-http.js";
+import { isDryRun, RestoreQuery } from "./restore-query.js";
 
 export interface AdminHttp extends Group {
   /** Authenticates callers. Receives the path of the method, as for RPC. */
@@ -88,10 +89,8 @@ function profile(
     verb: "GET",
     method: () => "CaptureProfile",
     code: "PROFILE_ERROR",
-    serve(_context, call) {
-      const [type, name, pieces] = make(call, Number(call.query.get("seconds") ?? 0), (run) =>
-        call.res.once("close", run),
-      );
+    serve(_context, call, caller) {
+      const [type, name, pieces] = make(call, Number(call.query.get("seconds") ?? 0), caller.onAbort);
       return stream(call, type, name, pieces);
     },
   };
@@ -133,18 +132,17 @@ const places: Record<string, Place> = {
     verb: "GET",
     method: (query) => (query.get("format") === "archive" ? "Backup" : "ExportJobs"),
     code: "BACKUP_ERROR",
-    serve(context, call) {
+    serve(context, call, caller) {
       const format = call.query.get("format") ?? "";
       const namespace = call.query.get("namespace") ?? "";
+      if (format === "archive" && namespace !== "")
+        throw refused("INVALID_VALUE", "an archive contains all namespaces; use format=json", { field: "namespace" });
       if (format === "archive")
         return stream(call, "application/vnd.corvo.backup", "corvo.backup", backupArchive(context));
       if (format !== "json" && format !== "")
         throw refused("INVALID_VALUE", "format must be json or archive", { field: "format" });
-      const jobs = exportJobs(context, namespace || "default", {
-        principal: call.who,
-        peer: peerOf(call.req),
-      });
       const complete = format === "" && namespace === "" && context.maySaveAll(call.who);
+      const jobs = exportJobs(context, complete ? "default" : namespace, caller);
       if (complete) call.access = accessOf(AdminService.method.backup, restExtensions);
       return stream(
         call,
@@ -200,8 +198,7 @@ async function serve(context: AdminHttp, place: Place, call: Request): Promise<v
   call.access = accessOf(who.method, restExtensions);
   const audit = (status: number): void => {
     // After a restore, the log has been closed. Dry runs change nothing.
-    if (place.verb === "POST" && !call.restored && call.query.get("validate_only") !== "true")
-      context.audit(who, status, call.startMs);
+    if (place.verb === "POST" && !call.restored && !isDryRun(call.query)) context.audit(who, status, call.startMs);
   };
   try {
     await place.serve(context, call, who);
@@ -237,7 +234,7 @@ async function allow(context: AdminHttp, { req, res }: Request, verb: string, me
     get aborted() {
       return closed;
     },
-    onAbort: (run) => void res.once("close", run),
+    onAbort: (run) => void (closed ? run() : res.once("close", run)),
     principal: undefined,
   };
   const who = await context.authenticate?.(header, `/corvo.v1.AdminService/${method}`, peer, asCall);
@@ -252,25 +249,23 @@ async function allow(context: AdminHttp, { req, res }: Request, verb: string, me
  * the restored data.
  */
 async function restore(context: AdminHttp, call: Request, caller: Call): Promise<void> {
-  const { req, query } = call;
-  const validateOnly = query.get("validate_only") === "true";
-  const namespace = query.get("namespace") ?? "";
-  const jobsOnly = namespace !== "" || query.get("format") === "json";
+  const { req } = call;
+  const query = new RestoreQuery(call.query);
+  const { validateOnly, state } = query;
   const memory = context.budget.part(call.who, peerOf(req));
   const hold = (bytes: number): void => {
     if (!memory.set(bytes)) throw outOfBudget();
   };
   let received: Awaited<ReturnType<typeof receiveBackup>>;
   try {
-    received = await receiveBackup(context, req, {
-      jobsOnly,
+    received = await receiveBackup(context, req, caller, {
+      jobsOnly: query.jobsOnly,
       hold,
-      mayImport: () => allow(context, call, "POST", "ImportJobs"),
-      mayReplace: () => allow(context, call, "POST", "Restore"),
+      mayImport: () => allow(context, call, "POST", "ImportJobs").then(() => query.assertFits("json")),
+      mayReplace: () => allow(context, call, "POST", "Restore").then(() => query.assertFits("archive")),
     });
     if ("json" in received) {
-      const state = (query.get("state") ?? "").split(",").filter((word) => word !== "");
-      const done = await importJobs(context, received.json, { namespace, validateOnly, state }, caller, () => {
+      const done = await importJobs(context, received.json, query, caller, () => {
         call.imported = true;
       });
       return json(call, {
@@ -284,7 +279,7 @@ async function restore(context: AdminHttp, call: Request, caller: Call): Promise
   } finally {
     hold(0);
   }
-  const found = await received.finish({ cluster: query.get("cluster_id") || undefined, validateOnly });
+  const found = await received.finish(query);
   if (!validateOnly) {
     call.restored = true;
     await context.restored();

@@ -1,9 +1,11 @@
-import { checkJson, jsonFaultText } from "@corvo/protocol";
+import { checkJson, jsonFaultText, limits } from "@corvo/protocol";
 import { invalidJson, JsonCursor, openBrace, openBracket, type RpcError, refused, type Turn } from "@corvo/transport";
 
-const membersMax = 1000;
 /** A name of 255 bytes, all of them escaped. */
 const shortBytesMax = 2 + 255 * 6;
+
+/** A `chain_config` is stored as it was written, so one name or white space can fill all of it. */
+const cursorOn = (text: Buffer): JsonCursor => new JsonCursor(text, limits.chainBytesMax);
 
 /**
  * A value in a JSON backup, of which only the structure has been read. Each document in it is checked by itself when it
@@ -11,7 +13,9 @@ const shortBytesMax = 2 + 255 * 6;
  */
 export class FileValue {
   private constructor(
-    private readonly text: Buffer,
+    private readonly source: Buffer,
+    private readonly start: number,
+    readonly bytes: number,
     /** For example `jobs[7].payload`. */
     readonly field: string,
     private readonly turn: Turn,
@@ -22,12 +26,12 @@ export class FileValue {
     cursor.peek();
     const start = cursor.at;
     await cursor.skip(turn);
-    return new FileValue(cursor.text.subarray(start, cursor.at), field, turn);
+    return new FileValue(cursor.text, start, cursor.at - start, field, turn);
   }
 
   /** The members of a whole file that have these names. */
   static async ofFile(text: Buffer, names: ReadonlySet<string>, turn: Turn): Promise<Members> {
-    const cursor = new JsonCursor(text);
+    const cursor = cursorOn(text);
     const found = await FileValue.membersAt(cursor, "", names, turn);
     if (cursor.peek() !== undefined) throw invalidJson();
     return found;
@@ -40,33 +44,31 @@ export class FileValue {
     turn: Turn,
   ): Promise<Members> {
     const found = new Members();
-    let count = 0;
     for (const name of cursor.members()) {
-      if (++count > membersMax) throw invalid(`${field || "the file"} has more than ${membersMax} members`, field);
       if (names.has(name)) found.set(name, await FileValue.at(cursor, field ? `${field}.${name}` : name, turn));
       else await cursor.skip(turn);
     }
     return found;
   }
 
-  get bytes(): number {
-    return this.text.length;
+  private get text(): Buffer {
+    return this.source.subarray(this.start, this.start + this.bytes);
   }
 
   get isNull(): boolean {
-    return this.text.length === 4 && this.text.toString() === "null";
+    return this.bytes === 4 && this.text.toString() === "null";
   }
 
   /** Of an object: the members that have these names. */
   members(names: ReadonlySet<string>): Promise<Members> {
     if (this.text[0] !== openBrace) throw this.wrong("must be an object");
-    return FileValue.membersAt(new JsonCursor(this.text), this.field, names, this.turn);
+    return FileValue.membersAt(cursorOn(this.text), this.field, names, this.turn);
   }
 
   /** Of a list. */
   async *items(max = Number.POSITIVE_INFINITY): AsyncGenerator<FileValue> {
     if (this.text[0] !== openBracket) throw this.wrong("must be a list");
-    const cursor = new JsonCursor(this.text);
+    const cursor = cursorOn(this.text);
     let count = 0;
     for (const _ of cursor.items()) {
       if (count === max) throw this.wrong(`has more than ${max} items`);
@@ -76,9 +78,9 @@ export class FileValue {
   }
 
   /** As it is written. */
-  document(bytesMax: number): string {
-    if (this.text.length > bytesMax) throw this.wrong("is too long");
-    const fault = checkJson(this.text, 0, this.text.length);
+  document(bytesMax: number, depthMax: number = limits.jsonDepthMax): string {
+    if (this.bytes > bytesMax) throw this.wrong("is too long");
+    const fault = checkJson(this.text, 0, this.bytes, depthMax);
     if (fault !== undefined) throw this.wrong(`is invalid JSON: ${jsonFaultText(fault)}`);
     return this.text.toString();
   }

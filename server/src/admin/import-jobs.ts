@@ -9,14 +9,15 @@ import {
 } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { checkEnqueueBatch, isRefusal, limits, namespacePattern, type Refusal, Verb } from "@corvo/protocol";
 import type { Command } from "@corvo/replica";
-import { accessOf, type Call, restExtensions, Turn } from "@corvo/transport";
+import { accessOf, type BudgetPart, restExtensions, Turn } from "@corvo/transport";
 import { defaultNamespace, Principal } from "../auth/principal.js";
 import { forbidden } from "../auth/refusals.js";
 import type { Group } from "../group.js";
 import { toRpcError } from "../rpc/context.js";
+import { assertCaller, type Caller, chosenNamespace } from "./caller.js";
 import { FileValue, invalid } from "./import-file.js";
 import { ImportPlan } from "./import-plan.js";
-import { ImportRequests, type JobRequest } from "./import-request.js";
+import { ImportRequests, type JobRequest, payloadLimits } from "./import-request.js";
 import { ImportWarnings } from "./import-warnings.js";
 
 /** Jobs and bytes of one log entry. */
@@ -26,10 +27,15 @@ const batchBytesMax = 1024 * 1024;
 const waitMsMin = 20;
 const waitMsMax = 1000;
 const importAccess = accessOf(AdminService.method.importJobs, restExtensions);
-const fileMembers = new Set(["namespace", "jobs", "queues"]);
+const fileMembers = new Set(["namespace", "jobs", "queues", "meta"]);
+const metaMembers = new Set(["incomplete"]);
 const queueSettings = new Set(["paused", "max_concurrency", "rate_limit"]);
 
-type Caller = Pick<Call, "principal" | "peer" | "header" | "aborted">;
+interface Wish {
+  namespace: string;
+  validateOnly: boolean;
+  state: readonly string[];
+}
 
 interface Imported {
   restoredJobs: number;
@@ -50,38 +56,58 @@ interface Batch {
  * Enqueues every job of a JSON backup anew, as Corvo does: pending, with a new ID. With `state`: only jobs that had one
  * of these states, scheduled jobs at their time. All jobs are checked before the first one is enqueued. The text is
  * read several times and job by job, so that others get their turn and only the relations take memory beside it.
- * `onEnqueued` is called after each batch: it stays if a later one is refused.
+ * `onEnqueued` is called after each batch: it stays if a later one is refused, or the caller leaves.
  */
 export async function importJobs(
   context: Group,
   bytes: Uint8Array,
-  wish: { namespace: string; validateOnly: boolean; state: readonly string[] },
+  wish: Wish,
   caller: Caller,
   onEnqueued: () => void,
 ): Promise<Imported> {
   const unknown = wish.state.find((word) => !(jobStateNames as readonly string[]).includes(word));
-  if (unknown !== undefined) throw invalid(`state "${unknown}" is not known: ${jobStateNames.join(", ")}`, "state");
-  const turn = new Turn();
+  if (unknown !== undefined)
+    throw invalid(`state "${unknown.slice(0, 32)}" is not known: ${jobStateNames.join(", ")}`, "state");
+  const leave = context.open.imports.enter(caller);
+  const memory = context.admin.plans.part(caller.principal, caller.peer);
+  try {
+    return await importFile(context, bytes, wish, caller, memory, onEnqueued);
+  } finally {
+    memory.set(0);
+    leave();
+  }
+}
+
+async function importFile(
+  context: Group,
+  bytes: Uint8Array,
+  wish: Wish,
+  caller: Caller,
+  memory: BudgetPart,
+  onEnqueued: () => void,
+): Promise<Imported> {
+  const turn = new Turn(() => assertCaller(context, caller, AdminService.method.importJobs));
   const file = await FileValue.ofFile(Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length), fileMembers, turn);
-  const namespace = wish.namespace || file.string("namespace") || "default";
+  const namespace = wish.namespace || chosenNamespace(caller) || file.string("namespace") || "default";
   if (!namespacePattern.test(namespace)) throw invalid("namespace is not the name of a namespace", "namespace");
   checkAccess(context, caller, namespace);
-  const plan = await ImportPlan.of(file.given("jobs"), wish.state);
-  const withSettings = new ImportWarnings();
-  for await (const queue of file.given("queues")?.items(limits.queuesMax) ?? [])
+  const plan = await ImportPlan.of(file.given("jobs"), wish.state, memory, turn);
+  const ofFile = new ImportWarnings();
+  if ((await file.given("meta")?.members(metaMembers))?.has("incomplete")) ofFile.add("incomplete", "meta");
+  for await (const queue of file.given("queues")?.items() ?? [])
     if ([...(await queue.members(queueSettings)).values()].some((value) => value.parsed()))
-      withSettings.add("queue", queue.field);
+      ofFile.add("queue", queue.field);
   const run = new Import(context, caller, namespace, plan, turn);
   const checked = await run.check();
   const done = wish.validateOnly ? checked : await run.enqueue(onEnqueued);
-  return { ...done, warnings: [...done.warnings, ...withSettings.sentences()] };
+  return { ...done, warnings: [...done.warnings, ...ofFile.sentences()] };
 }
 
 /** Throws if the caller may not add jobs to the namespace now. Its key can change during a long import. */
-function checkAccess({ guard }: Group, { principal: who }: Caller, namespace: string): void {
+function checkAccess(context: Group, caller: Caller, namespace: string): void {
+  assertCaller(context, caller, AdminService.method.importJobs);
+  const who = caller.principal;
   if (!(who instanceof Principal)) return;
-  const refusal = guard.refused(who, importAccess);
-  if (refusal !== undefined) throw refusal;
   if (!who.overAll && namespace !== who.namespace) throw forbidden(`only the namespace ${who.namespace} is yours`);
 }
 
@@ -127,7 +153,8 @@ class Import {
   ): Promise<Imported> {
     const { plan, namespace } = this;
     const warnings = new ImportWarnings();
-    const requests = new ImportRequests(plan, warnings, this.context.shards.length === 1);
+    const { shards, options } = this.context;
+    const requests = new ImportRequests(plan, warnings, shards.length === 1, payloadLimits(options.payloadBytesMax));
     const counts = { restoredJobs: 0, skippedJobs: 0 };
     let batch: Batch = { jobs: [], fields: [], bytes: 0, level: 0 };
     const flush = async (level: number): Promise<void> => {
@@ -135,6 +162,7 @@ class Import {
       batch = { jobs: [], fields: [], bytes: 0, level };
     };
     for await (const { job, level } of plan.inOrder()) {
+      await this.turn.end();
       const { field, bytes } = job.value;
       const fate = plan.fate(job);
       if (fate === "skipped") counts.skippedJobs++;
@@ -146,7 +174,6 @@ class Import {
       batch.jobs.push(await requests.of(job));
       batch.fields.push(field);
       batch.bytes += bytes;
-      await this.turn.end();
     }
     await flush(0);
     return { ...counts, namespace, warnings: warnings.sentences() };
@@ -161,7 +188,6 @@ class Import {
       const limited = context.guard.limits.spend(caller.principal, importAccess, 1, header, caller.peer);
       if (limited === undefined) return;
       await sleep(Math.min(Math.max(limited.more.retryAfterMs ?? 0, waitMsMin), waitMsMax));
-      if (caller.aborted) throw limited;
       checkAccess(context, caller, this.namespace);
     }
   }
@@ -171,7 +197,7 @@ class Import {
     const { payloadBytesMax } = this.context.options;
     const body = toBinary(EnqueueBatchRequestSchema, create(EnqueueBatchRequestSchema, { jobs: batch.jobs }));
     if (body.length > limits.messageBytesMax) throw invalid(`${batch.fields[0]} is too long`, batch.fields[0]);
-    const valid = checkEnqueueBatch(body, { payloadBytesMax, rest: false });
+    const valid = checkEnqueueBatch(body, { ...payloadLimits(payloadBytesMax), rest: false });
     if (isRefusal(valid)) {
       const { message, field = "jobs" } = inFile(valid, batch);
       throw invalid(message, field);

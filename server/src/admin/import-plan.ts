@@ -1,14 +1,16 @@
 import { limits } from "@corvo/protocol";
-import { refused } from "@corvo/transport";
+import { type BudgetPart, outOfBudget, refused, type Turn } from "@corvo/transport";
 import { type FileValue, invalid, type Members } from "./import-file.js";
+import { planBytesMax } from "./shared.js";
 
-/** IDs that jobs name, and chains. More than 64 MiB of an export can have of either, unless jobs have many dependencies. */
-const relationsMax = 500_000;
+/** Memory of a related job, of an ID that it names, and of a chain. The last two without their text. */
+const bytesOf = { job: 320, name: 64, chain: 192 };
 const onExitStep = -1;
 
 const jobMembers = new Set([
   ...["id", "state", "queue", "payload", "tags", "checkpoint", "priority", "unique_key", "callback_url", "traceparent"],
   ...["attempt", "max_retries", "retry_backoff", "retry_base_delay_ms", "retry_max_delay_ms", "agent"],
+  ...["unique_period", "idempotency_key"],
   ...["scheduled_at", "expire_at", "started_at"],
   ...["parent_id", "batch_id", "chain_id", "chain_step", "chain_config", "unmet_dependencies"],
 ]);
@@ -86,19 +88,25 @@ export class ImportPlan {
   /** By the old ID of a chain: its newest imported job. */
   private readonly newest = new Map<string, { step: number; field: string }>();
   private readonly nowMs = Date.now();
-  private relations = 0;
+  private bytes = 0;
 
   private constructor(
     private readonly list: FileValue | undefined,
     readonly states: readonly string[],
+    private readonly memory: BudgetPart,
   ) {}
 
-  /** `states`: only jobs that had one of them. None: all. */
-  static async of(list: FileValue | undefined, states: readonly string[]): Promise<ImportPlan> {
-    const plan = new ImportPlan(list, states);
+  /** `states`: only jobs that had one of them. None: all. The plan is counted in `memory`, which the caller frees. */
+  static async of(
+    list: FileValue | undefined,
+    states: readonly string[],
+    memory: BudgetPart,
+    turn: Turn,
+  ): Promise<ImportPlan> {
+    const plan = new ImportPlan(list, [...new Set(states)], memory);
     for await (const job of plan.all()) if (plan.fate(job) === "imported") await plan.noteRelations(job);
     if (plan.named.size > 0) for await (const job of plan.all()) plan.noteIfNamed(job);
-    for (const one of plan.related.values()) plan.findLevel(one);
+    for (const one of plan.related.values()) await plan.findLevel(one, turn);
     return plan;
   }
 
@@ -143,37 +151,51 @@ export class ImportPlan {
     const { members, value, config } = job;
     if (members.string("queue") === "") throw invalid("queue is required for each job", `${value.field}.queue`);
     const names = [members.string("parent_id"), ...(await job.dependencies())].filter((id) => id !== "");
-    for (const id of names) this.named.set(id, "absent");
-    if (names.length > 0) this.related.set(value.field, { value, names, level: -1 });
+    for (const id of names) {
+      this.hold(bytesOf.name + id.length, value);
+      this.named.set(id, "absent");
+    }
+    if (names.length > 0) this.relate(value, names, -1);
     const chain = config?.given("steps") === undefined ? "" : members.string("chain_id");
     if (chain !== "") {
       const given = members.int32("chain_step") ?? 0;
       const step = given === onExitStep ? Number.POSITIVE_INFINITY : given;
+      if (!this.newest.has(chain)) this.hold(bytesOf.chain + chain.length, value);
       if (step > (this.newest.get(chain)?.step ?? -1)) this.newest.set(chain, { step, field: value.field });
     }
-    this.relations += names.length;
-    if (this.relations + this.newest.size <= relationsMax) return;
-    const text = `the jobs have more than ${relationsMax} parents, dependencies and chains; use a backup with format=archive`;
-    throw refused("TOO_LARGE", text, { field: value.field });
+  }
+
+  private relate(value: FileValue, names: readonly string[], level: number): Related {
+    this.hold(bytesOf.job, value);
+    const one = { value, names: names.slice(), level }; // a copy has no spare room
+    this.related.set(value.field, one);
+    return one;
+  }
+
+  private hold(bytes: number, { field }: FileValue): void {
+    this.bytes += bytes;
+    if (this.bytes > planBytesMax) {
+      const text = "the jobs have too many parents, dependencies and chains; use a backup with format=archive";
+      throw refused("TOO_LARGE", text, { field });
+    }
+    if (!this.memory.set(this.bytes)) throw outOfBudget();
   }
 
   private noteIfNamed(job: FileJob): void {
     const { value } = job;
     const id = job.members.string("id");
     if (this.named.get(id) !== "absent") return;
-    if (this.fate(job) === "imported") {
-      const one = this.related.get(value.field) ?? { value, names: [], level: 0 };
-      this.related.set(value.field, one);
-      this.named.set(id, one);
-    } else if (job.state === "completed") this.named.set(id, "completed");
+    if (this.fate(job) === "imported") this.named.set(id, this.related.get(value.field) ?? this.relate(value, [], 0));
+    else if (job.state === "completed") this.named.set(id, "completed");
   }
 
   /** Without recursion, since jobs can wait for each other in a long line. A name that closes a circle does not count. */
-  private findLevel(first: Related): void {
+  private async findLevel(first: Related, turn: Turn): Promise<void> {
     if (first.level !== -1) return;
     const path = [{ one: first, next: 0, level: 0 }];
     const onPath = new Set([first]);
     for (let top = path.at(-1); top !== undefined; top = path.at(-1)) {
+      await turn.end();
       if (top.next === top.one.names.length) {
         top.one.level = top.level;
         onPath.delete(top.one);

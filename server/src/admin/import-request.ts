@@ -13,12 +13,23 @@ const agentMembers = new Set(["max_iterations", "max_cost_usd", "iteration_timeo
 /** Stands for a new ID while the jobs are checked. */
 const idToCome = formatJobId(1, 1);
 
+/**
+ * The limits of an imported payload. A chain adds the result or the error of the step before to what its caller gave: one
+ * level deeper, and an error with all of its bytes escaped.
+ */
+export function payloadLimits(givenBytesMax: number): { payloadBytesMax: number; payloadDepthMax: number } {
+  const addedBytesMax = Math.max(limits.resultBytesMax, 6 * limits.errorBytesMax) + 1024;
+  const payloadBytesMax = givenBytesMax === 0 ? limits.messageBytesMax : givenBytesMax + addedBytesMax;
+  return { payloadBytesMax, payloadDepthMax: limits.jsonDepthMax + 1 };
+}
+
 /** Makes the requests that add the jobs of a file. Documents stay the text that they are. */
 export class ImportRequests {
   constructor(
     private readonly plan: ImportPlan,
     private readonly warnings: ImportWarnings,
     private readonly hasCallbacks: boolean,
+    private readonly payload: ReturnType<typeof payloadLimits>,
   ) {}
 
   async of(job: FileJob): Promise<JobRequest> {
@@ -26,14 +37,16 @@ export class ImportRequests {
     if (job.state === "held") this.warnings.add("held", value.field);
     if (!job.isFinished && (members.number("attempt") ?? 0) > 0) this.warnings.add("attempts", value.field);
     if (members.string("batch_id") !== "") this.warnings.add("batch", value.field);
+    if (members.string("idempotency_key") !== "") this.warnings.add("idempotency", value.field);
     return {
       queue: members.string("queue"),
-      payloadJson: members.get("payload")?.document(limits.messageBytesMax),
+      payloadJson: members.get("payload")?.document(this.payload.payloadBytesMax, this.payload.payloadDepthMax),
       tagsJson: members.given("tags")?.document(limits.tagsBytesMax),
       checkpointJson: members.given("checkpoint")?.document(limits.checkpointBytesMax),
       priority: priorityOf(members),
       // A finished job has given its key up, and must not take it from the one that holds it now.
       uniqueKey: job.isFinished ? "" : members.string("unique_key"),
+      uniquePeriod: BigInt(members.int32("unique_period") ?? 0),
       traceparent: members.string("traceparent"),
       callbackUrl: this.callbackOf(job),
       agent: await this.agentOf(job),
@@ -118,6 +131,13 @@ export class ImportRequests {
       return {};
     }
     if (chainStep === undefined) this.warnings.add("chainStep", value.field);
+    let bytesLeft: number = limits.chainBytesMax;
+    const stepOf = async (given: FileValue): Promise<{ queue: string; payloadJson: string | undefined }> => {
+      const step = await given.members(stepMembers);
+      const payloadJson = step.get("payload")?.document(bytesLeft);
+      bytesLeft -= step.get("payload")?.bytes ?? 0;
+      return { queue: step.string("queue"), payloadJson };
+    };
     const steps = [];
     for await (const step of list.items(limits.chainStepsMax)) steps.push(await stepOf(step));
     const [failure, exit] = [config.given("on_failure"), config.given("on_exit")];
@@ -125,11 +145,6 @@ export class ImportRequests {
     const onExit = exit && (await stepOf(exit));
     return { chainStep, chain: { steps, onFailure, onExit, raw: true } };
   }
-}
-
-async function stepOf(value: FileValue): Promise<{ queue: string; payloadJson: string | undefined }> {
-  const step = await value.members(stepMembers);
-  return { queue: step.string("queue"), payloadJson: step.get("payload")?.document(limits.chainBytesMax) };
 }
 
 function priorityOf(members: Members): string {

@@ -4,6 +4,7 @@ const texts = {
   held: "held, and now pending without approval",
   attempts: "earlier attempts and their errors are not counted",
   agent: "iterations and cost of the agent are counted from the start",
+  idempotency: "idempotency_key is left out, so a repeated enqueue with it adds another job",
   batch: "no longer in a batch, whose callback does not follow",
   callback: "callback_url is left out, because a server with several shards has no callbacks",
   chainStep: "no chain_step, so the chain goes on with its second step",
@@ -12,6 +13,7 @@ const texts = {
   dependency:
     "waits for a job that is not imported, by its old ID, and does not run unless this server completes that job",
   noId: "a dependency that is not a job ID is left out",
+  incomplete: "jobs that were moved to another shard during the export may be missing",
   queue: "pause, concurrency and throttle of the queue are not imported",
 };
 

@@ -1,6 +1,7 @@
 import { backupMagic } from "@corvo/storage";
 import { BodyBuffer, type NodeRequest, type RpcError, refused } from "@corvo/transport";
 import type { Group } from "../group.js";
+import type { Caller } from "./caller.js";
 import { ArchiveInJson } from "./complete-backup.js";
 import { asRefusal, IncomingBackup } from "./restore.js";
 
@@ -18,6 +19,7 @@ type ReadArchive = (part: Buffer) => Iterable<Uint8Array>;
 export async function receiveBackup(
   context: Group,
   req: NodeRequest,
+  caller: Caller,
   options: {
     jobsOnly: boolean;
     hold: (bytes: number) => void;
@@ -46,7 +48,7 @@ export async function receiveBackup(
         }
         await options.mayReplace();
         const plain = part === found.rest;
-        incoming = await IncomingBackup.begin(context, plain ? Number(req.headers["content-length"] ?? 0) : 0);
+        incoming = await IncomingBackup.begin(context, caller, plain ? Number(req.headers["content-length"] ?? 0) : 0);
         read = found.read;
         part = found.rest;
         held.take();

@@ -3,6 +3,7 @@ import { type FileHandle, mkdir, mkdtemp, open, readdir, rename, rm, statfs, wri
 import { tmpdir } from "node:os";
 import { basename, dirname, join, resolve } from "node:path";
 import { fenceFloorAt } from "@corvo/engine";
+import { AdminService } from "@corvo/gen/corvo/v1/admin_pb.js";
 import { failpoint, refuse } from "@corvo/protocol";
 import { type RestoredBackup, RestoreImpossible } from "@corvo/replica";
 import {
@@ -19,8 +20,8 @@ import { isDataFile } from "../data-files.js";
 import type { Group } from "../group.js";
 import type { Log } from "../log.js";
 import { killAtFailpoint } from "../startup/failpoints.js";
+import { assertCaller, type Caller, chosenNamespace } from "./caller.js";
 import { ArchiveInJson } from "./complete-backup.js";
-import { OneAtATime } from "./one-at-a-time.js";
 import { examine, type RestoreRequest, restoreInto } from "./restore-parts.js";
 
 /**
@@ -36,7 +37,6 @@ export const previousData = "before-restore";
 export const lostAndFound = "lost+found";
 /** Number of received bytes between two checks of the free disk space. */
 const roomCheckBytes = 16 * 1024 * 1024;
-const restores = new WeakMap<Group, OneAtATime>();
 
 /** An archive that is being received. */
 export class IncomingBackup {
@@ -44,23 +44,24 @@ export class IncomingBackup {
   private checkedAt = 0;
   private constructor(
     private readonly context: Group,
+    private readonly caller: Caller,
     private readonly dir: string,
     private readonly file: FileHandle,
     private readonly leave: () => void,
   ) {}
 
   /** `bytes`: size of the archive, if known. */
-  static async begin(context: Group, bytes = 0): Promise<IncomingBackup> {
+  static async begin(context: Group, caller: Caller, bytes = 0): Promise<IncomingBackup> {
+    if (chosenNamespace(caller) !== "")
+      throw refused("INVALID_VALUE", "a backup of everything replaces all namespaces; leave out X-Corvo-Namespace");
     assertAlone(context);
-    let gate = restores.get(context);
-    if (!gate) restores.set(context, (gate = new OneAtATime("RESTORE_RUNNING", "a restore")));
-    const leave = gate.enter();
+    const leave = context.admin.restore.enter();
     const dir = join(resolve(context.options.dataDir), staging);
     try {
       await rm(dir, { recursive: true, force: true });
       await mkdir(dir, { recursive: true });
       await assertRoom(context, 2 * bytes);
-      return new IncomingBackup(context, dir, await open(join(dir, "archive"), "wx"), leave);
+      return new IncomingBackup(context, caller, dir, await open(join(dir, "archive"), "wx"), leave);
     } catch (cause) {
       leave();
       throw asRefusal(cause);
@@ -82,7 +83,7 @@ export class IncomingBackup {
 
   /**
    * The archive is complete: examines it and, unless this is a dry run, prepares the next start of this server with its
-   * data.
+   * data. Nothing is replaced for a caller that has left, or has lost its access, while they were built.
    */
   async finish(request: { cluster?: string; validateOnly: boolean }): Promise<RestoredBackup> {
     const { context, dir } = this;
@@ -106,6 +107,7 @@ export class IncomingBackup {
         await file.close();
       }
       failpoint("restore-made");
+      assertCaller(context, this.caller, AdminService.method.restore);
       await replica.close(
         refuse("SHUTTING_DOWN", "restore finished; restarting with the restored data", {
           retryAfterMs: 1000,

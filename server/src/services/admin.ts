@@ -1,5 +1,6 @@
 import type { ServiceImpl } from "@connectrpc/connect";
 import type { AdminService } from "@corvo/gen/corvo/v1/admin_pb.js";
+import { refused } from "@corvo/transport";
 import { backupArchive } from "../admin/backup.js";
 import { exportJobs } from "../admin/export-jobs.js";
 import { importJobs } from "../admin/import-jobs.js";
@@ -9,13 +10,16 @@ import type { Group } from "../group.js";
 import { noteChange } from "../interceptors/audit.js";
 import { callOf } from "../rpc/call-context.js";
 
+/** A response is held in memory as a whole. */
+const profileBytesMax = 128 * 1024 * 1024;
+
 /** AdminService over RPC. Its functions are in `../admin` and are also available over HTTP. */
 export const adminService = (group: Group): ServiceImpl<typeof AdminService> => ({
   async *backup() {
     for await (const data of backupArchive(group)) yield { data };
   },
   async *exportJobs({ namespace }, context) {
-    for await (const data of exportJobs(group, namespace || "default", callOf(context))) yield { data };
+    for await (const data of exportJobs(group, namespace, callOf(context))) yield { data };
   },
   async importJobs(request, context) {
     const call = callOf(context);
@@ -26,21 +30,30 @@ export const adminService = (group: Group): ServiceImpl<typeof AdminService> => 
   async captureProfile({ kind, seconds }, context) {
     const call = callOf(context);
     const parts: Uint8Array[] = [];
-    for await (const part of captureProfile(kind, seconds, (run) => call.onAbort(run))) parts.push(Buffer.from(part));
+    let bytes = 0;
+    for await (const part of captureProfile(kind, seconds, (run) => call.onAbort(run))) {
+      if (call.aborted) throw refused("CANCELED", "canceled by the caller");
+      bytes += part.length;
+      if (bytes > profileBytesMax)
+        throw refused("TOO_LARGE", "the profile is too large; use GET /api/v1/debug/profile");
+      parts.push(Buffer.from(part));
+    }
     return { data: Buffer.concat(parts) };
   },
-  async restore(requests) {
+  async restore(requests, context) {
     let incoming: IncomingBackup | undefined;
     let first = { clusterId: "", validateOnly: false };
     try {
       for await (const part of requests) {
         if (incoming === undefined) {
-          first = part;
-          incoming = await IncomingBackup.begin(group);
+          first = { clusterId: part.clusterId, validateOnly: part.validateOnly };
+          incoming = await IncomingBackup.begin(group, callOf(context));
         }
+        if (part.validateOnly && !first.validateOnly) throw tooLate("validate_only");
+        if (part.clusterId !== "" && part.clusterId !== first.clusterId) throw tooLate("cluster_id");
         await incoming.write(part.data);
       }
-      incoming ??= await IncomingBackup.begin(group);
+      incoming ??= await IncomingBackup.begin(group, callOf(context));
       const { clusterId, validateOnly } = first;
       const found = await incoming.finish({ cluster: clusterId || undefined, validateOnly });
       if (!validateOnly) await group.restored();
@@ -57,3 +70,5 @@ export const adminService = (group: Group): ServiceImpl<typeof AdminService> => 
     }
   },
 });
+
+const tooLate = (field: string): Error => refused("INVALID_VALUE", `${field} must be in the first message`, { field });

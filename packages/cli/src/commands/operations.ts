@@ -115,11 +115,13 @@ const restore: CommandSpec = {
     const cluster = text(flags, "clusterId");
     const directory = text(flags, "dataDir");
     const shards = text(flags, "raftShards");
+    const replaces = directory !== undefined || (await holdsEverything(session, path));
+    if (replaces && (text(flags, "state") !== undefined || session.flags.namespace))
+      throw usageFailure("--state and --namespace need jobs as JSON", "a backup of everything is restored as a whole");
     if (directory !== undefined)
       return await restoreOffline(session, path, directory, { cluster, shards: shardsGiven(shards) });
     if (shards !== undefined)
       throw usageFailure("--raft-shards needs --data-dir", "a server keeps its number of shards");
-    const replaces = await holdsEverything(session, path);
     if (replaces && !(await session.confirm(`Replace everything that ${session.client.server} holds with ${path}?`)))
       return exitCodes.failed;
     const query = new URLSearchParams(replaces ? {} : { state: statesGiven(flags) });

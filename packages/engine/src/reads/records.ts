@@ -49,6 +49,9 @@ export interface JobRecord {
   /** 0: no maximum. */
   retryMaxDelayMs: number;
   uniqueKey: string;
+  /** Seconds for which the key stays taken after the job is completed. */
+  uniquePeriod: number;
+  idempotencyKey: string;
   /** URL that receives a POST when it ends. Empty: none. */
   callbackUrl: string;
   /** W3C trace context of its producer. Empty: none. */
@@ -240,6 +243,8 @@ function recordOf(shown: Shown, seq: number, createdMs: number, state: number, b
     retryBaseDelayMs: baseDelayMs(r),
     retryMaxDelayMs: maxDelayMs(r),
     uniqueKey: textOf(source, r.uniqueKeyStart, r.uniqueKeyEnd),
+    uniquePeriod: Math.max(0, r.uniquePeriod),
+    idempotencyKey: textOf(source, r.idempotencyKeyStart, r.idempotencyKeyEnd),
     callbackUrl: textOf(source, r.callbackUrlStart, r.callbackUrlEnd),
     traceparent: textOf(source, r.traceparentStart, r.traceparentEnd),
     workerId: "",

@@ -5,6 +5,7 @@ import {
   EnqueueRequestSchema,
   type LifecycleEnqueueItem,
 } from "@corvo/gen/corvo/v1/worker_pb.js";
+import { checkJson } from "../json.js";
 import { isBlank } from "../json-members.js";
 import { limits } from "../limits.js";
 import type { Refusal } from "../refusal.js";
@@ -138,8 +139,10 @@ function payloadViolation(r: EnqueueRequestReader, options: ValidationOptions): 
   if (max > 0 && end - start > max)
     return violation("PAYLOAD_TOO_LARGE", "payload_json", `payload too large: ${end - start} bytes (max ${max})`);
   const fault = jsonViolation(buf, start, end, 0, "payload_json", options.checkedJson);
-  if (fault !== undefined && isBlank(buf, start, end)) r.hasUnknown = true;
-  return fault;
+  if (fault === undefined) return undefined;
+  if (isBlank(buf, start, end)) r.hasUnknown = true;
+  const { payloadDepthMax } = options;
+  return payloadDepthMax !== undefined && checkJson(buf, start, end, payloadDepthMax) === undefined ? undefined : fault;
 }
 
 function hasBlankJson(r: EnqueueRequestReader): boolean {

@@ -16,6 +16,8 @@ import { type ValidationOptions, type Violation, violation } from "./validate-re
 const chain = new ChainReader();
 const step = new ChainStepReader();
 const callback = new BatchCallbackReader();
+/** Of the field `raw`. It does not count, so that every chain can be given again in raw form. */
+const rawMarkBytes = 2;
 const found = { start: 0, end: 0 };
 
 /** Checks the relations of a job to others: chain, dependencies, batch. */
@@ -39,7 +41,8 @@ export function relationsViolation(r: EnqueueRequestReader, options: ValidationO
 function chainViolation(r: EnqueueRequestReader, options: ValidationOptions): Violation | undefined {
   const { buf } = r;
   const bytes = r.chainEnd - r.chainStart;
-  if (bytes > limits.chainBytesMax)
+  const excess = bytes - limits.chainBytesMax;
+  if (excess > rawMarkBytes || (excess > 0 && !chain.read(buf, r.chainStart, r.chainEnd).raw))
     return violation("TOO_LARGE", "chain", `chain too large: ${bytes} bytes (max ${limits.chainBytesMax})`);
   chain.read(buf, r.chainStart, r.chainEnd);
   if (chain.hasUnknown) r.hasUnknown = true;

@@ -15,6 +15,8 @@ export interface ValidationOptions {
    * limits.payloadBytesMax.
    */
   readonly payloadBytesMax: number;
+  /** Levels of the payload of a job, if it may have one more than other JSON. */
+  readonly payloadDepthMax?: number;
   /** True: the request came over REST, which has its own limits and messages. Default: false. */
   readonly rest: boolean;
   /** The JSON texts that were checked before. Default: none. */

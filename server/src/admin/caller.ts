@@ -1,0 +1,20 @@
+import type { DescMethod } from "@bufbuild/protobuf";
+import { accessOf, type Call, refused, restExtensions } from "@corvo/transport";
+import { defaultNamespace, Principal } from "../auth/principal.js";
+import type { Group } from "../group.js";
+
+export type Caller = Pick<Call, "principal" | "peer" | "header" | "aborted">;
+
+/** Long work calls it after each pause: throws if its caller may not call the method any more, or has left. */
+export function assertCaller({ guard }: Group, { principal, aborted }: Caller, method: DescMethod): void {
+  const refusal =
+    principal instanceof Principal ? guard.refused(principal, accessOf(method, restExtensions)) : undefined;
+  if (refusal !== undefined) throw refusal;
+  if (aborted) throw refused("CANCELED", "canceled by the caller");
+}
+
+/** The namespace that the caller has chosen with its header. Empty: none, or `default`, which clients send unasked. */
+export function chosenNamespace(caller: Caller): string {
+  const name = caller.header("x-corvo-namespace") ?? "";
+  return name === defaultNamespace ? "" : name;
+}

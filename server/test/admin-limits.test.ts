@@ -1,0 +1,136 @@
+import { createClient } from "@connectrpc/connect";
+import { createConnectTransport, Http2SessionManager } from "@connectrpc/connect-node";
+import { AdminService } from "@corvo/gen/corvo/v1/admin_pb.js";
+import { Budget, Turn } from "@corvo/transport";
+import { afterAll, afterEach, beforeAll, expect, it, vi } from "vitest";
+import type { Caller } from "../src/admin/caller.js";
+import { exportJobs } from "../src/admin/export-jobs.js";
+import { importJobs } from "../src/admin/import-jobs.js";
+import { ImportPlan } from "../src/admin/import-plan.js";
+import { IncomingBackup } from "../src/admin/restore.js";
+import type { Group } from "../src/group.js";
+import { serve, type TestServer } from "./harness.js";
+
+let server: TestServer;
+let session: Http2SessionManager;
+/** As REST has it. */
+let group: Group;
+let archive: Buffer;
+let whole: string;
+let kept: string;
+beforeAll(async () => {
+  server = await serve();
+  session = new Http2SessionManager(server.url);
+  archive = Buffer.from(await (await fetch(`${server.url}/api/v1/admin/backup?format=archive`)).arrayBuffer());
+  whole = (await server.rest.get("admin/backup")).text;
+  kept = await server.rest.add("kept");
+  const begun = vi.spyOn(IncomingBackup, "begin");
+  await server.rest.post("admin/restore?validate_only=true", archive);
+  [group] = begun.mock.calls[0];
+});
+afterEach(async () => {
+  vi.restoreAllMocks();
+  expect((await server.rest.job(kept)).state).toBe("pending");
+});
+afterAll(async () => {
+  session.abort();
+  await server.stop();
+});
+
+const rpc = () =>
+  createClient(
+    AdminService,
+    createConnectTransport({ baseUrl: server.url, httpVersion: "2", sessionManager: session }),
+  );
+const callerAt = (peer: string) => ({ principal: undefined, peer, header: () => undefined, aborted: false });
+const file = (job: string, count: number): Buffer => Buffer.from(`{"jobs":[${Array(count).fill(job).join(",")}]}`);
+const dryRun = (bytes: Buffer, caller: Caller, on = group) =>
+  importJobs(on, bytes, { namespace: "", validateOnly: true, state: ["pending"] }, caller, () => {});
+async function* messages<T>(...all: T[]): AsyncGenerator<T> {
+  yield* all;
+}
+
+it("an import ends at its next pause when its caller has left", async () => {
+  const { end } = Turn.prototype;
+  vi.spyOn(Turn.prototype, "end").mockImplementation(function (this: Turn) {
+    return end.call(Object.assign(this, { sinceMs: Number.NEGATIVE_INFINITY }));
+  });
+  const caller = callerAt("10.0.0.1");
+  const read = vi.spyOn(ImportPlan.prototype, "fate").mockImplementation(() => {
+    caller.aborted = true;
+    return "skipped";
+  });
+  await expect(dryRun(file("{}", 100), caller)).rejects.toThrow("canceled");
+  expect(read).toHaveBeenCalledTimes(1);
+});
+
+it("an export ends, and a restore replaces nothing, when the caller has left", async () => {
+  const caller = { ...callerAt("10.0.0.1"), aborted: true };
+  await expect(exportJobs(group, "", caller).next()).rejects.toThrow("canceled");
+  const incoming = await IncomingBackup.begin(group, caller);
+  await incoming.write(archive);
+  await expect(incoming.finish({ validateOnly: false })).rejects.toThrow("canceled");
+});
+
+it("one caller gets only a share of the imports, and gets it back", async () => {
+  for (let round = 0; round < 2; round++) {
+    const peers = [...Array(5).fill("10.0.0.1"), "10.0.0.2"];
+    const ends = await Promise.allSettled(peers.map((peer) => dryRun(file('{"queue":"a"}', 1), callerAt(peer))));
+    expect(ends.map((one) => (one.status === "rejected" ? one.reason.message : ""))).toEqual([
+      ...["", "", "", ""],
+      ...["too many imports", ""],
+    ]);
+  }
+});
+
+it.each(['"parent_id":"x"', '"chain_config":{"depends_on":["x"]}'])("the memory for %s is counted", async (member) => {
+  const plans = new Budget(100_000);
+  const small = { ...group, admin: { ...group.admin, plans } };
+  const some = (count: number) => dryRun(file(`{"queue":"a",${member}}`, count), callerAt("10.0.0.1"), small);
+  await expect(some(300)).rejects.toMatchObject({ code: "resource_exhausted" });
+  expect(await some(10)).toMatchObject({ restoredJobs: 10 });
+  expect(plans.used).toBe(0);
+});
+
+it("REST and RPC share one restore and one backup", async () => {
+  const incoming = await IncomingBackup.begin(group, callerAt("10.0.0.1"));
+  await expect(rpc().restore(messages({ data: archive, validateOnly: true }))).rejects.toThrow("already running");
+  await incoming.end();
+  const leave = group.admin.backup.enter();
+  await expect(rpc().backup({})[Symbol.asyncIterator]().next()).rejects.toThrow("already running");
+  leave();
+});
+
+it.each([
+  ["validate_only=1", "validate_only"],
+  ["validate_only=True", "validate_only"],
+  ["validate_only=false&validate_only=true", "validate_only"],
+  ["validateOnly=true", "validateOnly"],
+  ["namespace=acme", "namespace"],
+  ["cluster_id=", "cluster_id"],
+  ["state=dead", "state"],
+  ["format=json", "format"],
+  ["format=tar", "format"],
+])("an archive with %s is refused", async (query, field) => {
+  expect(await server.rest.post(`admin/restore?${query}`, archive)).toMatchObject({ status: 400, json: { field } });
+});
+
+it("nothing else that a caller says about a restore or a backup is ignored", async () => {
+  const { rest } = server;
+  const jobs = { jobs: [{ queue: "a" }] };
+  const acme = { "x-corvo-namespace": "acme" };
+  expect((await rest.post("admin/restore?state=dead", whole)).json.field).toBe("state");
+  expect((await rest.post("admin/restore?cluster_id=1", jobs)).json.field).toBe("cluster_id");
+  expect((await rest.post("admin/restore?format=archive", jobs)).json.field).toBe("format");
+  expect((await rest.post("admin/restore?validate_only", archive)).status).toBe(200);
+  expect((await rest.post("admin/restore", archive, acme)).json.error).toContain("replaces all namespaces");
+  expect((await rest.post("admin/restore?validate_only=true", jobs, acme)).json.namespace).toBe("acme");
+  expect((await rest.call("GET", "admin/backup?format=json", undefined, acme)).json.namespace).toBe("acme");
+  expect((await rest.get("admin/backup?format=archive&namespace=acme")).json.field).toBe("namespace");
+});
+
+it.each([{ validateOnly: true }, { clusterId: "1" }])("%o after the first message is refused", async (late) => {
+  const ended = vi.spyOn(IncomingBackup.prototype, "end");
+  await expect(rpc().restore(messages<object>({ data: archive }, late))).rejects.toThrow("in the first message");
+  await ended.mock.results[0].value;
+});
