@@ -1,6 +1,7 @@
 import { EventEmitter } from "node:events";
 import type { ServerHttp2Session } from "node:http2";
 import { expect, test } from "vitest";
+import { Budget } from "./core/budget.js";
 import type { SocketGuard } from "./core/connection-guard.js";
 import { Http2AbuseLimiter } from "./http2-abuse-limiter.js";
 import { transportLimits } from "./limits.js";
@@ -13,7 +14,7 @@ test.each([
   (destroyed, expected) => {
     let pings = 0;
     const session = Object.assign(new EventEmitter(), { destroyed: false, ping: () => ++pings > 0 });
-    const guard = new Http2AbuseLimiter(transportLimits, {});
+    const guard = new Http2AbuseLimiter(transportLimits, {}, new Budget(1));
     guard.add(
       session as unknown as ServerHttp2Session,
       { emitter: () => {}, whenKnown: () => {}, socket: { bytesRead: 1 } } as unknown as SocketGuard,

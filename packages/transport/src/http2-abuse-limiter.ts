@@ -1,6 +1,9 @@
 import { constants, type Http2Session, type ServerHttp2Session, type ServerHttp2Stream } from "node:http2";
-import type { SocketGuard } from "./core/connection-guard.js";
+import type { Budget, BudgetPart } from "./core/budget.js";
+import { isAnonymous, type SocketGuard, whenAuthenticated } from "./core/connection-guard.js";
 import type { Observer } from "./core/context.js";
+import { headerBytes, requestMemory } from "./core/request-memory.js";
+import { resetStream, wasReset } from "./core/reset-stream.js";
 import { Strangers } from "./core/strangers.js";
 import type { TransportLimits } from "./limits.js";
 
@@ -16,10 +19,10 @@ export class TokenBucket {
     this.#tokens = burst;
     this.#atMs = nowMs;
   }
-  take(nowMs: number): boolean {
+  take(nowMs: number, tokens = 1): boolean {
     this.#tokens = Math.min(this.burst, this.#tokens + ((nowMs - this.#atMs) / 1000) * this.perSecond);
     this.#atMs = nowMs;
-    return (this.#tokens -= 1) >= 0;
+    return (this.#tokens -= tokens) >= 0;
   }
 }
 
@@ -28,7 +31,7 @@ interface Session {
   readonly connection: SocketGuard;
   readonly client: string;
   /** Its streams that count as those of strangers. */
-  readonly unknown: Set<StrangerStream>;
+  readonly unknown: Set<OpenStream>;
   readonly resets: TokenBucket;
   readonly control: TokenBucket;
   streams: number;
@@ -41,10 +44,19 @@ interface Session {
   active: boolean;
 }
 
-interface StrangerStream {
+/** It counts either towards the memory of its caller, or among the streams of strangers. */
+interface OpenStream {
   readonly stream: ServerHttp2Stream;
   readonly of: Session;
+  readonly bytes: number;
+  /** Until it is authenticated, the last caller of its connection. */
+  caller: unknown;
+  /** Undefined: it counts as that of a stranger. */
+  memory: BudgetPart | undefined;
 }
+
+/** A refused stream counts as one reset for so many bytes of headers, which a few bytes of HPACK can stand for. */
+const headerBytesPerReset = 4096;
 
 /**
  * Watches every HTTP/2 session: counts repeated resets, PING and SETTINGS frames and destroys abusive sessions, closes
@@ -54,12 +66,13 @@ interface StrangerStream {
  */
 export class Http2AbuseLimiter {
   readonly #sessions = new Map<Http2Session, Session>();
-  /** Streams on connections without a valid credential. */
-  readonly #strangers = new Strangers<StrangerStream>();
+  /** Streams without a valid credential, and those beyond the share of their caller. */
+  readonly #strangers = new Strangers<OpenStream>();
   constructor(
     readonly limits: TransportLimits,
     readonly observe: Observer,
-    private readonly namesOf: (peer: string) => readonly string[] = () => [],
+    /** For `openRequestBytesMax`. */
+    private readonly requests: Budget,
   ) {}
 
   add(session: ServerHttp2Session, connection: SocketGuard): void {
@@ -69,7 +82,7 @@ export class Http2AbuseLimiter {
     const guarded: Session = {
       session,
       connection,
-      client: this.namesOf(connection.peer).join(),
+      client: this.requests.namesOf(undefined, connection.peer).join(),
       unknown: new Set(),
       resets: new TokenBucket(limits.resetsBurst, limits.resetsPerSecond, nowMs),
       control: new TokenBucket(limits.controlFramesBurst, limits.controlFramesPerSecond, nowMs),
@@ -82,7 +95,7 @@ export class Http2AbuseLimiter {
     };
     this.#sessions.set(session, guarded);
     connection.whenKnown(() => {
-      for (const one of guarded.unknown) this.#forget(one);
+      for (const one of guarded.unknown) if (!isAnonymous(one.caller)) this.#count(one, connection.caller);
     });
     const control = (): void => {
       if (!guarded.control.take(performance.now())) this.#destroy(guarded, "control frames");
@@ -104,31 +117,51 @@ export class Http2AbuseLimiter {
    * Counts a new stream and guards its listeners. Returns its connection. Undefined: its session has ended, or the stream
    * is refused.
    */
-  stream(stream: ServerHttp2Stream): SocketGuard | undefined {
+  stream(stream: ServerHttp2Stream, rawHeaders: readonly string[]): SocketGuard | undefined {
     const { session } = stream;
     const guarded = session === undefined ? undefined : this.#sessions.get(session);
     if (guarded === undefined || guarded.session.destroyed) return undefined;
-    const stranger = guarded.connection.known ? undefined : { stream, of: guarded };
-    if (stranger !== undefined && !this.#admit(stranger)) {
-      stream.close(constants.NGHTTP2_REFUSED_STREAM);
+    const { connection } = guarded;
+    const bytes = requestMemory(rawHeaders);
+    const one: OpenStream = { stream, of: guarded, bytes, caller: undefined, memory: undefined };
+    if (!this.#count(one, connection.caller)) {
+      resetStream(stream, constants.NGHTTP2_REFUSED_STREAM);
+      this.#countResets(guarded, headerBytes(rawHeaders) / headerBytesPerReset);
       return undefined;
     }
-    guarded.connection.emitter(stream);
+    connection.emitter(stream);
     guarded.streams++;
-    stream.on("close", () => {
-      if (stranger !== undefined) this.#forget(stranger);
-      if (--guarded.streams === 0) guarded.idleSinceMs = performance.now();
-      if (
-        (stream.aborted || stream.rstCode !== constants.NGHTTP2_NO_ERROR) &&
-        !guarded.resets.take(performance.now())
-      ) {
-        this.#destroy(guarded, "rapid reset");
-      }
+    whenAuthenticated(stream, (caller) => {
+      if (stream.destroyed || (caller === one.caller && one.memory !== undefined)) return;
+      // Its call is still being set up.
+      if (!this.#count(one, caller)) process.nextTick(resetStream, stream, constants.NGHTTP2_ENHANCE_YOUR_CALM);
     });
-    return guarded.connection;
+    stream.on("close", () => {
+      if (one.memory === undefined) this.#forget(one);
+      else one.memory.set(0);
+      if (--guarded.streams === 0) guarded.idleSinceMs = performance.now();
+      if (wasReset(stream)) this.#countResets(guarded, 1);
+    });
+    return connection;
   }
 
-  #admit(stranger: StrangerStream): boolean {
+  #countResets(guarded: Session, resets: number): void {
+    if (!guarded.resets.take(performance.now(), resets)) this.#destroy(guarded, "rapid reset");
+  }
+
+  /** Counts a stream as one of this caller from now on. False: there is no room for it. */
+  #count(one: OpenStream, caller: unknown): boolean {
+    const { connection, unknown } = one.of;
+    one.memory?.set(0);
+    one.caller = caller;
+    const part = connection.known && !isAnonymous(caller) ? this.requests.part(caller, connection.peer) : undefined;
+    one.memory = part?.set(one.bytes) ? part : undefined;
+    if (one.memory === undefined) return unknown.has(one) || this.#admit(one);
+    if (unknown.size > 0) this.#forget(one);
+    return true;
+  }
+
+  #admit(stranger: OpenStream): boolean {
     const { of } = stranger;
     const max = this.limits.anonymousStreamsMax;
     const own = this.#strangers.of(of.client);
@@ -143,19 +176,18 @@ export class Http2AbuseLimiter {
   }
 
   /** False: all are of the newcomer's own connection. */
-  #endOldest(streams: ReadonlySet<StrangerStream>, newcomer: Session): boolean {
+  #endOldest(streams: ReadonlySet<OpenStream>, newcomer: Session): boolean {
     for (const one of streams) {
       if (one.of === newcomer) continue;
       this.#forget(one);
       // Not REFUSED_STREAM, which would promise that nothing has happened.
-      one.stream.on("error", () => {}).close(constants.NGHTTP2_ENHANCE_YOUR_CALM);
-      one.stream.destroy();
+      resetStream(one.stream, constants.NGHTTP2_ENHANCE_YOUR_CALM);
       return true;
     }
     return false;
   }
 
-  #forget(one: StrangerStream): void {
+  #forget(one: OpenStream): void {
     one.of.unknown.delete(one);
     this.#strangers.delete(one.of.client, one);
   }

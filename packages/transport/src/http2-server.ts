@@ -10,11 +10,13 @@ import {
 } from "node:http2";
 import type { NodeRequest, NodeResponse } from "./connect/drain-request.js";
 import { pathOf, reportHttp2 } from "./core/answered.js";
+import type { Budget } from "./core/budget.js";
 import { ConnectionGuard, type SocketGuard, setGuard } from "./core/connection-guard.js";
 import type { ServerContext } from "./core/context.js";
 import type { Cors } from "./core/cors.js";
 import { keepSession } from "./core/native-session.js";
 import { requestIdHeader, requestIdOf } from "./core/request-id.js";
+import { freeWhenAbandoned, resetStream } from "./core/reset-stream.js";
 import { anonymousClient } from "./core/shared-turns.js";
 import { limitChunks } from "./core/small-chunks.js";
 import type { UnreadAnswers } from "./core/unread-answers.js";
@@ -43,9 +45,10 @@ export class Http2Server {
     private readonly router: Router,
     private readonly cors: Cors,
     private readonly unread: UnreadAnswers,
+    requests: Budget,
   ) {
-    const { limits, observe, budget } = context;
-    this.abuse = new Http2AbuseLimiter(limits, observe, (peer) => budget.namesOf(undefined, peer));
+    const { limits, observe } = context;
+    this.abuse = new Http2AbuseLimiter(limits, observe, requests);
     this.server = createServer({
       maxSessionMemory: limits.sessionMemoryMiB,
       maxHeaderListPairs: limits.headersMax + 8,
@@ -100,10 +103,9 @@ export class Http2Server {
 
   private stream(stream: ServerHttp2Stream, header: IncomingHttpHeaders, rawHeaders: string[]): void {
     keepSession(stream);
-    const guard = this.abuse.stream(stream);
-    if (guard !== undefined) return this.request(stream, header, rawHeaders, guard, false);
-    stream.on("error", () => {});
-    stream.destroy();
+    const guard = this.abuse.stream(stream, rawHeaders);
+    if (guard === undefined) resetStream(stream);
+    else this.request(stream, header, rawHeaders, guard, false);
   }
 
   private request(
@@ -114,12 +116,9 @@ export class Http2Server {
     forwarded: boolean,
   ): void {
     setGuard(stream, guard);
-    const drop = (): void => {
-      stream.on("error", () => {});
-      stream.close(constants.NGHTTP2_ENHANCE_YOUR_CALM);
-      stream.destroy(); // a closed stream would wait until its chunks are read
-    };
-    limitChunks(stream, this.context.budget, guard, drop);
+    freeWhenAbandoned(stream);
+    const drop = (): void => resetStream(stream, constants.NGHTTP2_ENHANCE_YOUR_CALM);
+    limitChunks(stream, this.context.budget, this.unread, guard, drop);
     if (stream.destroyed) return;
     const verb = header[":method"] as string;
     // All protocols see the host under one name.
@@ -146,9 +145,10 @@ export class Http2Server {
         const response = responseOn(stream, guard);
         for (const [name, value] of Object.entries(more)) response.setHeader(name, value);
         const request = new CompatRequest(stream, header, undefined, rawHeaders);
-        limitChunks(request, this.context.budget, guard, drop);
+        stream.removeAllListeners("trailers"); // the request would keep them, and nothing reads them
+        limitChunks(request, this.context.budget, this.unread, guard, drop);
         if (stream.readableEnded) request.push(null); // an empty body, whose end Node reported before there was a request
-        this.unread.add(request, response, guard.peer, () => stream.close(constants.NGHTTP2_CANCEL));
+        this.unread.add(request, response, guard.peer, () => resetStream(stream));
         handler(request, response);
       },
     };

@@ -11,6 +11,7 @@ export { invalidJson, JsonCursor, openBrace, openBracket } from "./core/json-cur
 export { keepSession } from "./core/native-session.js";
 export { OpenLimit } from "./core/open-limit.js";
 export { droppedKey, droppedKeyError } from "./core/reject-unknown-fields.js";
+export { resetStream } from "./core/reset-stream.js";
 export { SharedLimit } from "./core/shared-limit.js";
 export { timeoutMs } from "./core/timeout.js";
 export { inTurns, Turn } from "./core/turn.js";

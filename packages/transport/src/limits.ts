@@ -9,10 +9,17 @@ export interface TransportLimits {
   /** Maximum number of open streams per HTTP/2 connection, announced in SETTINGS. 2048: clients of v0.3 rely on it. */
   streamsPerConnectionMax: number;
   /**
-   * Maximum number of open HTTP/2 streams on all connections without a valid credential, and of open streams of methods
-   * that need none. 1024. One address can have half. Beyond, a new stream ends an old one (see Strangers).
+   * Maximum number of open HTTP/2 streams on all connections without a valid credential and of anonymous calls on others,
+   * and of open streams of methods that need none.
+   * 1024. One address can have half. Beyond, a new stream ends an old one (see Strangers).
    */
   anonymousStreamsMax: number;
+  /**
+   * Maximum memory of open HTTP/2 streams and pipelined HTTP/1.1 requests without their bodies (see `requestMemory`),
+   * shared by the clients. 1 GiB: about 100,000 with usual headers, which is more than all waiting fetches and streams.
+   * Beyond, a stream counts as that of a stranger, and a pipelined request closes its connection.
+   */
+  openRequestBytesMax: number;
   /**
    * Maximum number of concurrent HTTP/1.1 requests per connection (pipelining); another one closes the connection. 64:
    * normal clients need fewer.
@@ -116,6 +123,7 @@ export const transportLimits: TransportLimits = {
   connectionsMax: 10_000,
   streamsPerConnectionMax: 2048,
   anonymousStreamsMax: 1024,
+  openRequestBytesMax: 1024 * 1024 * 1024,
   pipelinedRequestsMax: 64,
   headerBytesMax: 32 * 1024,
   headersMax: 128,

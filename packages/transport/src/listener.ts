@@ -79,8 +79,9 @@ export class Listener {
       this.context.observe.abuse?.("connections", peer),
     );
     this.unread = new UnreadAnswers(this.context, this.guards);
-    this.http1 = new Http1Server(this.context, router, cors, this.unread);
-    this.http2 = new Http2Server(this.context, router, cors, this.unread);
+    const requests = new Budget(this.context.limits.openRequestBytesMax, this.context.budget.namesOf);
+    this.http1 = new Http1Server(this.context, router, cors, this.unread, requests);
+    this.http2 = new Http2Server(this.context, router, cors, this.unread, requests);
     this.buffered = new BufferedLane(this.context, router.native, options.whole, (guard) => this.http1.add(guard));
     this.clock = setInterval(() => this.check(), checkIntervalMs(this.context.limits));
     this.clock.unref();

@@ -29,7 +29,6 @@ export const cases: Case[] = [
     type: "application/connect+proto",
     body: Buffer.from("hello world"),
     code: "invalid_argument",
-    slow: "resource_exhausted",
   },
   {
     name: "unknown flags",
@@ -37,7 +36,6 @@ export const cases: Case[] = [
     type: "application/connect+proto",
     body: envelope(frameBytes(1n), 0x40),
     code: "invalid_argument",
-    slow: "ok",
   },
   {
     name: "unknown flags, gRPC",
@@ -45,7 +43,6 @@ export const cases: Case[] = [
     type: "application/grpc",
     body: envelope(ok, 0x40),
     code: "invalid_argument",
-    slow: "ok",
   },
   {
     name: "an end-of-stream flag",
@@ -53,7 +50,6 @@ export const cases: Case[] = [
     type: "application/connect+proto",
     body: envelope(Buffer.from("{}"), 2),
     code: "invalid_argument",
-    slow: "ok",
   },
   {
     name: "a compressed flag without an encoding",

@@ -1,5 +1,5 @@
 import { constants, type OutgoingHttpHeaders } from "node:http2";
-import { misdirected } from "@corvo/transport";
+import { misdirected, resetStream } from "@corvo/transport";
 import type { Answer } from "./forward-answer.js";
 import { leadsHeader } from "./forward-headers.js";
 import type { PeerHttp } from "./peer-http.js";
@@ -23,7 +23,7 @@ export function askLeader(
     const answer: Answer = { headers: {}, trailers: {}, parts: [], rest: undefined };
     let isEnded = false;
     let bytes = 0;
-    const cancel = (): void => stream.close(constants.NGHTTP2_CANCEL);
+    const cancel = (): void => resetStream(stream);
     const hold = (part: Buffer): void => {
       answer.parts.push(part);
       bytes += part.length;

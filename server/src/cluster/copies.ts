@@ -4,6 +4,7 @@ import { pipeline } from "node:stream/promises";
 import { decodeConf, type SnapshotWanted } from "@corvo/raft";
 import type { OpenedReplica } from "@corvo/replica";
 import type { ArchivePlace, ArchiveStore } from "@corvo/storage";
+import { resetStream } from "@corvo/transport";
 import type { Log } from "../log.js";
 import { decodeCopy, encodeCopy } from "./copy-format.js";
 import type { PeerHttp } from "./peer-http.js";
@@ -114,7 +115,7 @@ export class Copies {
       this.log.info("sent a copy of the state", { to: address, index: transfer.meta.index, taken: answer });
       return answer === "yes";
     } finally {
-      stream.close();
+      resetStream(stream);
     }
   }
 

@@ -7,7 +7,7 @@ import {
   type OutgoingHttpHeaders,
   type ServerHttp2Stream,
 } from "node:http2";
-import { type NodeRequest, type NodeResponse, noteCaller } from "@corvo/transport";
+import { type NodeRequest, type NodeResponse, noteCaller, resetStream } from "@corvo/transport";
 import { knownHeader, withoutConnection } from "./forward-headers.js";
 import { whenRoom } from "./room.js";
 
@@ -71,6 +71,6 @@ async function pump(from: ClientHttp2Stream, res: ServerResponse): Promise<boole
 
 /** Tells the client that the answer is not complete. Over HTTP/2, this reset means `unavailable`. */
 function cut(response: NodeResponse): void {
-  if ("stream" in response) response.stream.close(constants.NGHTTP2_REFUSED_STREAM);
+  if ("stream" in response) resetStream(response.stream, constants.NGHTTP2_REFUSED_STREAM);
   else response.destroy();
 }

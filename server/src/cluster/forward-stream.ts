@@ -1,6 +1,13 @@
 import { once } from "node:events";
-import { type ClientHttp2Stream, constants } from "node:http2";
-import { answerError, type NodeRequest, type NodeResponse, type RpcError, refused } from "@corvo/transport";
+import type { ClientHttp2Stream } from "node:http2";
+import {
+  answerError,
+  type NodeRequest,
+  type NodeResponse,
+  type RpcError,
+  refused,
+  resetStream,
+} from "@corvo/transport";
 import type { Cluster } from "./cluster.js";
 import { passOn } from "./forward-answer.js";
 import type { CountForwarded } from "./forward-call.js";
@@ -18,7 +25,7 @@ export async function forwardStream(
   count(leader === undefined ? "unavailable" : "answered");
   if (leader === undefined) return answerError(req, res, isRpc, leaderGone());
   const stream = http.request(leader.peerAddress, requestHeaders(req, res), { endStream: false });
-  res.once("close", () => stream.close(constants.NGHTTP2_CANCEL));
+  res.once("close", () => resetStream(stream));
   stream.on("error", () => {}); // `close` follows
   void send(req, stream);
   const trailers = {};
@@ -38,7 +45,7 @@ async function send(req: NodeRequest, stream: ClientHttp2Stream): Promise<void> 
     }
     stream.end();
   } catch {
-    stream.close(constants.NGHTTP2_CANCEL);
+    resetStream(stream);
   }
 }
 

@@ -4,9 +4,9 @@ import type { Readable } from "node:stream";
 import { sendContinue } from "../core/continue.js";
 import { drain } from "../core/drain.js";
 import { MessageEnds } from "../core/envelope.js";
+import { closeAfterEndStream } from "../core/reset-stream.js";
 import { BodyPatience } from "../core/stall.js";
 import type { TransportLimits } from "../limits.js";
-import { closeAfterEndStream } from "../native/exchange.js";
 
 export type NodeRequest = IncomingMessage | Http2ServerRequest;
 export type NodeResponse = ServerResponse | Http2ServerResponse;
@@ -61,7 +61,7 @@ export function drainRequest(
     if (stream !== undefined) {
       stream.once("finish", () => {
         void leave().then((ended) => {
-          if (!ended) closeAfterEndStream(stream);
+          if (!ended) closeAfterEndStream(stream, limits);
         });
       });
     } else {

@@ -73,10 +73,16 @@ export class ConnectRequest {
     noteCaller(this.request, principal);
   }
 
+  get #isStream(): boolean {
+    const { methodKind } = this.route.method;
+    return methodKind === "client_streaming" || methodKind === "bidi_streaming";
+  }
+
   #wholeMessages(): WholeMessages {
     const limits = this.#limits;
     return (this.#messages ??= new WholeMessages({
       enveloped: this.format.type.enveloped,
+      single: !this.#isStream,
       gzip: this.format.gzip,
       get messageBytesMax() {
         return limits.messageBytesMax;
@@ -130,7 +136,6 @@ export class ConnectRequest {
     const declared = Number(request.headers["content-length"] ?? 0);
     const ready: Uint8Array[] = [];
     let ended = false;
-    const isStream = route.method.methodKind === "client_streaming" || route.method.methodKind === "bidi_streaming";
     const startedMs = performance.now();
     const body = request[Symbol.asyncIterator].bind(request);
     request[Symbol.asyncIterator] = () => {
@@ -151,8 +156,7 @@ export class ConnectRequest {
             if (part !== undefined) this.#hold(this.#held + part.length + chunkOverheadBytes);
             ready.push(...(await messages.take(part)));
           }
-          // connect-node refuses the second message of other methods.
-          if (isStream && isNext && ready.length > 0) await this.#limits.turn();
+          if (this.#isStream && isNext && ready.length > 0) await this.#limits.turn();
           const value = ready.shift();
           return value === undefined ? { done: true, value } : { done: false, value };
         } catch (caught) {

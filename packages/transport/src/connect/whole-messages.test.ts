@@ -7,6 +7,7 @@ import { WholeMessages, type WholeMessagesOptions } from "./whole-messages.js";
 
 const options: WholeMessagesOptions = {
   enveloped: true,
+  single: false,
   gzip: false,
   messageBytesMax: 300,
   check: () => {},
@@ -56,6 +57,17 @@ test("compressed messages pass decompressed, and unchanged if the headers name n
   const compressed = envelope(gzipSync("hello"), 1);
   expect(messagesIn(await new WholeMessages({ ...options, gzip: true }).take(compressed)).join()).toBe("hello");
   expect(await new WholeMessages(options).take(compressed)).toEqual([compressed]);
+});
+
+test.each([2, 3, 0x40, 0x80, 0x81])("an envelope with the flags %i is refused, not skipped", async (flags) => {
+  const taken = new WholeMessages(options).take(envelope(Buffer.alloc(0), flags));
+  await expect(taken).rejects.toMatchObject({ code: "invalid_argument" });
+});
+
+test("a second message is refused by its envelope if the method takes one", async () => {
+  const whole = new WholeMessages({ ...options, single: true });
+  await whole.take(envelope(Buffer.alloc(1)));
+  await expect(whole.take(envelope(Buffer.alloc(9)).subarray(0, 5))).rejects.toMatchObject({ code: "unimplemented" });
 });
 
 test("an incomplete message passes, so that connect-node reports it", async () => {

@@ -1,5 +1,5 @@
 import { createGunzip } from "node:zlib";
-import { envelopeBytes, messageTooLarge } from "../core/envelope.js";
+import { envelopeBytes, invalidFlags, messageTooLarge, secondMessage } from "../core/envelope.js";
 import { RpcError } from "../rpc.js";
 import { bytesValueHead } from "./message-bytes.js";
 
@@ -9,6 +9,8 @@ const keptBytesMax = 64 * 1024;
 
 export interface WholeMessagesOptions {
   enveloped: boolean;
+  /** True: the method takes one message. */
+  single: boolean;
   /** True: messages can be compressed with gzip. */
   gzip: boolean;
   /** Read for each message. */
@@ -26,6 +28,7 @@ export interface WholeMessagesOptions {
 export class WholeMessages {
   #parts: Buffer[] = [];
   #held = 0;
+  #hasPassed = false;
   /** Bytes that are needed before there is something to check. */
   #wanted = envelopeBytes;
 
@@ -62,18 +65,22 @@ export class WholeMessages {
     const { gzip, messageBytesMax } = this.options;
     if (this.#held < this.#wanted) return [];
     if (this.#wanted === envelopeBytes) {
-      const length = this.#joined().readUInt32BE(1);
+      const head = this.#joined();
+      // connect-node would skip any number of envelopes with the flags of trailers.
+      if (head[0]! > compressedFlag) throw invalidFlags(head[0]!);
+      if (this.#hasPassed && this.options.single) throw secondMessage();
+      const length = head.readUInt32BE(1);
       if (length > messageBytesMax) throw messageTooLarge(length, messageBytesMax);
       this.#wanted += length;
       if (this.#held < this.#wanted) return [];
     }
     const envelope = this.#release(this.#wanted)[0]!;
     this.#wanted = envelopeBytes;
-    const flags = envelope[0]!;
-    const isCompressed = (flags & compressedFlag) !== 0;
+    this.#hasPassed = true;
+    const isCompressed = envelope[0] === compressedFlag;
     // connect-node refuses compressed messages if the headers name no compression.
     if (isCompressed && !gzip) return [envelope];
-    return enveloped(flags & ~compressedFlag, await this.#checked(envelope.subarray(envelopeBytes), isCompressed));
+    return enveloped(await this.#checked(envelope.subarray(envelopeBytes), isCompressed));
   }
 
   /** The first bytes that are held, in one piece. */
@@ -122,10 +129,9 @@ export async function decompress(
   return Buffer.concat(parts);
 }
 
-function enveloped(flags: number, message: Uint8Array): Uint8Array[] {
+function enveloped(message: Uint8Array): Uint8Array[] {
   const head = bytesValueHead(message.length);
   const start = Buffer.alloc(envelopeBytes + head.length);
-  start[0] = flags;
   start.writeUInt32BE(head.length + message.length, 1);
   start.set(head, envelopeBytes);
   return message.length === 0 ? [start] : [start, message];

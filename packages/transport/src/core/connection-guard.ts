@@ -5,11 +5,17 @@ import type { Duplex } from "node:stream";
 import type { TransportLimits } from "../limits.js";
 
 const guardOf = Symbol("guard");
-type Guarded = { [guardOf]?: ConnectionGuard };
+const onCaller = Symbol("onCaller");
+type Guarded = { [guardOf]?: ConnectionGuard; [onCaller]?: (principal: unknown) => void };
 
 /** Notes whose stream or socket this is, for `noteCaller`. */
 export function setGuard(stream: ServerHttp2Stream | Socket, guard: ConnectionGuard): void {
   (stream as Guarded)[guardOf] = guard;
+}
+
+/** Calls back each time the caller of this stream was authenticated, also as anonymous. */
+export function whenAuthenticated(stream: ServerHttp2Stream, run: (principal: unknown) => void): void {
+  (stream as Guarded)[onCaller] = run;
 }
 
 const callerKey = Symbol("caller");
@@ -26,7 +32,7 @@ export function callerOf(request: object): unknown {
 export function noteCaller(request: object, principal: unknown): void {
   (request as { [callerKey]?: unknown })[callerKey] = principal;
   const { stream, socket } = request as { stream?: Guarded; socket?: Guarded };
-  (stream ?? socket)?.[guardOf]?.admitted(principal);
+  (stream ?? socket)?.[guardOf]?.admitted(principal, stream);
 }
 
 /** True: a caller on the connection of this request has shown a credential. */
@@ -83,13 +89,16 @@ export class ConnectionGuard<Connection extends Duplex = Duplex> {
     this.emitter(socket);
   }
 
-  /** A caller was authenticated on this connection. */
-  admitted(principal: unknown): void {
-    if (isAnonymous(principal)) return;
-    this.caller = principal;
-    if (this.known) return;
-    this.known = true;
-    for (const run of this.#whenKnown.splice(0)) run();
+  /** A caller was authenticated on this connection. `stream`: that of its request, over HTTP/2. */
+  admitted(principal: unknown, stream?: object): void {
+    if (!isAnonymous(principal)) {
+      this.caller = principal;
+      if (!this.known) {
+        this.known = true;
+        for (const run of this.#whenKnown.splice(0)) run();
+      }
+    }
+    (stream as Guarded | undefined)?.[onCaller]?.(principal);
   }
 
   /** Calls back when `known` becomes true. */

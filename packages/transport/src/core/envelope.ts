@@ -95,14 +95,7 @@ export class EnvelopeReader {
     const length = ((bytes[at + 1]! << 24) | (bytes[at + 2]! << 16) | (bytes[at + 3]! << 8) | bytes[at + 4]!) >>> 0;
     if (flags === compressedFlag)
       throw new RpcError("internal", "", "protocol error: compressed message without a declared encoding");
-    if (flags === endStreamFlag)
-      throw new RpcError("invalid_argument", "", "protocol error: end-of-stream flag in a request");
-    if (flags !== 0)
-      throw new RpcError(
-        "invalid_argument",
-        "",
-        `protocol error: unknown envelope flags 0x${flags.toString(16).padStart(2, "0")}`,
-      );
+    if (flags !== 0) throw invalidFlags(flags);
     if (length > this.messageBytesMax) throw messageTooLarge(length, this.messageBytesMax);
     return length;
   }
@@ -154,6 +147,17 @@ export class MessageEnds {
   }
 }
 
+/** For flags other than "compressed", which no request may have. */
+export function invalidFlags(flags: number): RpcError {
+  const what =
+    flags === endStreamFlag
+      ? "end-of-stream flag in a request"
+      : `unknown envelope flags 0x${flags.toString(16).padStart(2, "0")}`;
+  return new RpcError("invalid_argument", "", `protocol error: ${what}`);
+}
+export function secondMessage(): RpcError {
+  return new RpcError("unimplemented", "", "protocol error: more than one message for a unary method");
+}
 export function messageTooLarge(bytes: number, bytesMax: number): RpcError {
   return new RpcError("resource_exhausted", "", `message size ${bytes} is larger than the limit of ${bytesMax} bytes`);
 }

@@ -1,7 +1,8 @@
 import type { Readable } from "node:stream";
 import { chunkOverheadBytes } from "./body-buffer.js";
-import type { Budget, BudgetPart } from "./budget.js";
+import { type Budget, type BudgetPart, uncountedBytesMax } from "./budget.js";
 import type { ConnectionGuard } from "./connection-guard.js";
+import type { UnreadAnswers } from "./unread-answers.js";
 
 /** A chunk may keep this many times its size in memory. */
 const keptFactorMax = 4;
@@ -15,13 +16,14 @@ const uncountedChunks = 64;
 export function limitChunks(
   stream: Readable,
   budget: Budget,
-  from: Pick<ConnectionGuard, "peer" | "known">,
+  unread: UnreadAnswers,
+  from: ConnectionGuard,
   drop: () => void,
 ): void {
   const { push } = stream;
   // Node reports a stream of HTTP/2 after the frames that came together with its headers.
   let waiting = chunksIn(stream);
-  let isFirst = waiting === 0;
+  let isWatched = false;
   let memory: BudgetPart | undefined;
   /** What was known about the connection when `memory` was made. */
   let wasKnown: boolean | undefined;
@@ -37,16 +39,36 @@ export function limitChunks(
     drop();
     return false;
   };
+  const watch = (): void => {
+    if (isWatched || stream.readableLength <= uncountedBytesMax || stream.destroyed) return;
+    isWatched = true;
+    unread.addInput(stream, from, drop);
+  };
   if (!fits()) return;
+  if (waiting > 0) detachWaiting(stream);
+  watch();
   stream.push = (chunk: Buffer | null): boolean => {
     if (chunk === null || stream.destroyed) return push.call(stream, chunk);
     waiting = Math.min(waiting, chunksIn(stream)) + 1;
     if (!fits()) return false;
-    // Most requests have one chunk, which is not worth a copy.
-    const mayStay = isFirst || chunk.length * keptFactorMax >= chunk.buffer.byteLength;
-    isFirst = false;
-    return push.call(stream, mayStay ? chunk : copyOf(chunk));
+    const hasRoom = push.call(stream, detached(chunk));
+    watch();
+    return hasRoom;
   };
+}
+
+/** The chunk, or a copy if it would keep much more than itself in memory. */
+function detached(chunk: Buffer): Buffer {
+  return chunk.length * keptFactorMax >= chunk.buffer.byteLength ? chunk : copyOf(chunk);
+}
+
+type Link = { data: Buffer; next: Link } | null;
+
+/** Node 20 has them in a linked list, newer versions in an array. */
+function detachWaiting(stream: Readable): void {
+  const chunks = (stream as Readable & { readableBuffer: Buffer[] | { head: Link } }).readableBuffer;
+  if (Array.isArray(chunks)) for (const [i, chunk] of chunks.entries()) chunks[i] = detached(chunk);
+  else for (let link = chunks.head; link !== null; link = link.next) link.data = detached(link.data);
 }
 
 /** Newer versions of Node also count some chunks that were read. */

@@ -1,3 +1,4 @@
+import type { Readable } from "node:stream";
 import type { NodeResponse } from "../connect/drain-request.js";
 import { readerPatienceMs } from "../limits.js";
 import { type ConnectionGuard, callerOf } from "./connection-guard.js";
@@ -25,6 +26,13 @@ export class UnreadAnswers {
     const answer = new Answer(this.context, request, response, peer, destroy);
     this.#answers.add(answer);
     response.once("close", () => this.#answers.delete(answer));
+  }
+
+  /** Adds a request whose bytes wait for a handler that is busy or reads none. Flow control limits only each by itself. */
+  addInput(request: Readable, from: ConnectionGuard, drop: () => void): void {
+    const input = new Input(request, from, drop);
+    this.#answers.add(input);
+    request.once("close", () => this.#answers.delete(input));
   }
 
   /** Ends responses that wait too long for their reader. */
@@ -76,6 +84,31 @@ export class UnreadAnswers {
 interface Client {
   unread: number;
   readers: { reader: Unread; unread: number }[];
+}
+
+class Input extends OpenCall {
+  constructor(
+    private readonly request: Readable,
+    private readonly from: ConnectionGuard,
+    private readonly destroy: () => void,
+  ) {
+    super();
+  }
+  get peer(): string {
+    return this.from.peer;
+  }
+  override get caller(): unknown {
+    return this.from.caller;
+  }
+  override get unread(): number {
+    return this.request.readableLength;
+  }
+  override drop(): void {
+    this.destroy();
+  }
+  check(): void {}
+  shutdown(): void {}
+  cut(): void {}
 }
 
 class Answer extends OpenCall {

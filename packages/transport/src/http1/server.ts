@@ -1,10 +1,12 @@
 import { createServer, type IncomingMessage, type ServerResponse } from "node:http";
 import type { Socket } from "node:net";
 import { pathOf, reportHttp1 } from "../core/answered.js";
+import type { Budget } from "../core/budget.js";
 import type { SocketGuard } from "../core/connection-guard.js";
 import type { ServerContext } from "../core/context.js";
 import type { Cors } from "../core/cors.js";
 import { requestIdHeader, requestIdOf } from "../core/request-id.js";
+import { requestMemory } from "../core/request-memory.js";
 import { anonymousClient } from "../core/shared-turns.js";
 import { limitChunks } from "../core/small-chunks.js";
 import type { UnreadAnswers } from "../core/unread-answers.js";
@@ -34,6 +36,8 @@ const stopParsing = 2;
 /** When so many pipelined requests wait for their turn, another one closes its connection, unless that has a credential. */
 const waitingRequestsMax = 4096;
 
+const ignore = (): void => {};
+
 /** Serves HTTP/1.1 connections with Node's parser. */
 export class Http1Server {
   private readonly server;
@@ -45,6 +49,8 @@ export class Http1Server {
     private readonly router: Router,
     private readonly cors: Cors,
     private readonly unread: UnreadAnswers,
+    /** For `openRequestBytesMax`. */
+    private readonly requests: Budget,
   ) {
     const { limits } = context;
     this.server = createServer({
@@ -127,7 +133,10 @@ export class Http1Server {
     guard.emitter(req);
     guard.emitter(res);
     guard.method(res, "writeHead");
-    limitChunks(req, this.context.budget, guard, () => guard.drop());
+    if (responses.length > 0 && !this.countPipelined(guard, req, res)) return;
+    // Node would keep trailers, and nothing reads them.
+    (req as IncomingMessage & { _addHeaderLines(): void })._addHeaderLines = ignore;
+    limitChunks(req, this.context.budget, this.unread, guard, () => guard.drop());
     responses.push(res);
     res.on("close", () => {
       const at = responses.indexOf(res);
@@ -148,6 +157,16 @@ export class Http1Server {
       this.waitingRequests--;
       serve();
     });
+  }
+
+  /** The first request is limited by the number of connections. False: there is no room, and the connection is closed. */
+  private countPipelined(guard: SocketGuard, req: IncomingMessage, res: ServerResponse): boolean {
+    const memory = guard.known ? this.requests.part(guard.caller, guard.peer) : this.requests.anonymousPart(guard.peer);
+    res.on("close", () => memory.set(0));
+    if (memory.set(requestMemory(req.rawHeaders) + req.url!.length)) return true;
+    this.context.observe.abuse?.("pipelining", guard.peer);
+    guard.drop();
+    return false;
   }
 
   private serve(connection: Connection, req: IncomingMessage, res: ServerResponse): void {

@@ -95,7 +95,7 @@ export abstract class NativeCall extends OpenCall implements Call, ExchangeSink 
       return;
     }
     this.principal = principal;
-    this.exchange.connection.admitted(principal);
+    this.exchange.connection.admitted(principal, this.exchange.stream);
     this.begin();
   }
 

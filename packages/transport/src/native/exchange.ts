@@ -1,9 +1,10 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
-import { constants, type IncomingHttpHeaders, type OutgoingHttpHeaders, type ServerHttp2Stream } from "node:http2";
+import type { IncomingHttpHeaders, OutgoingHttpHeaders, ServerHttp2Stream } from "node:http2";
 import type { ConnectionGuard } from "../core/connection-guard.js";
 import { sendContinue } from "../core/continue.js";
 import { drain } from "../core/drain.js";
 import { requestIdHeader } from "../core/request-id.js";
+import { closeAfterEndStream, resetStream } from "../core/reset-stream.js";
 import type { TransportLimits } from "../limits.js";
 
 /** Events of an exchange for its call. */
@@ -28,6 +29,8 @@ export interface Exchange {
   /** Same as in the response. */
   readonly requestId: string;
   readonly connection: ConnectionGuard;
+  /** Only HTTP/2. */
+  readonly stream?: ServerHttp2Stream;
   readonly peer: string;
   readonly header: IncomingHttpHeaders;
   readonly responded: boolean;
@@ -179,7 +182,7 @@ export class Http2Exchange implements Exchange {
     void drain(stream, limits.drainBytesMax, limits.drainMs).then(run);
   }
   destroy(): void {
-    if (!this.stream.destroyed) this.stream.close(constants.NGHTTP2_CANCEL);
+    resetStream(this.stream);
   }
   /** The response is complete; the caller may still be sending. */
   #leave(): void {
@@ -187,7 +190,7 @@ export class Http2Exchange implements Exchange {
     if (stream.readableEnded) return;
     this.#unread();
     void drain(stream, limits.drainBytesMax, limits.drainMs).then((ended) => {
-      if (!ended) closeAfterEndStream(stream);
+      if (!ended) closeAfterEndStream(stream, limits);
     });
   }
 }
@@ -196,19 +199,6 @@ export class Http2Exchange implements Exchange {
  * Bodies up to this size are written together with their head. Above 8 KiB, copying costs more than a second buffer.
  */
 const oneWriteBytesMax = 8 * 1024;
-
-/**
- * Tells a caller to stop sending, but only after END_STREAM was sent: an earlier reset would overtake body and
- * trailers. `stream`: that of a response, which has none any more after a reset.
- */
-export function closeAfterEndStream(stream: ServerHttp2Stream | undefined): void {
-  const look = (): void => {
-    if (stream === undefined || stream.destroyed) return;
-    if (stream.state.localClose === 1) stream.close(constants.NGHTTP2_NO_ERROR);
-    else setTimeout(look, 10).unref();
-  };
-  look();
-}
 
 export class Http1Exchange implements Exchange {
   readonly http2 = false;

@@ -3,7 +3,7 @@ import { type BudgetPart, uncountedBytesMax } from "../core/budget.js";
 import type { MessageCodec } from "../core/codec.js";
 import type { RpcType } from "../core/content-type.js";
 import type { ServerContext } from "../core/context.js";
-import { EnvelopeReader, endStreamFlag, outOfBudget } from "../core/envelope.js";
+import { EnvelopeReader, endStreamFlag, outOfBudget, secondMessage } from "../core/envelope.js";
 import { EnvelopeWriter } from "../core/envelope-writer.js";
 import { connectErrorJson, grpcErrorTrailers } from "../core/error-wire.js";
 import { MessageLimits } from "../core/message-limits.js";
@@ -96,7 +96,7 @@ export class StreamCall extends NativeCall implements MessageSink {
     this.#reader.messageBytesMax = this.#limits.messageBytesMax;
     this.#memory!.set(0);
     this.#memory = this.lane.budget.part(principal, this.peer);
-    this.exchange.connection.admitted(principal);
+    this.exchange.connection.admitted(principal, this.exchange.stream);
   }
 
   // ---- in
@@ -174,8 +174,7 @@ export class StreamCall extends NativeCall implements MessageSink {
       this.#sendHeadersSoon();
       return done;
     }
-    if (this.#single !== undefined)
-      throw new RpcError("unimplemented", "", "protocol error: more than one message for a unary method");
+    if (this.#single !== undefined) throw secondMessage();
     this.#single = request;
   }
 

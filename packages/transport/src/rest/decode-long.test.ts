@@ -2,6 +2,7 @@ import {
   AckBatchRequestSchema,
   EnqueueBatchRequestSchema,
   EnqueueRequestSchema,
+  FetchRequestSchema,
   HeartbeatRequestSchema,
 } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { scanJsonValue } from "@corvo/protocol";
@@ -80,6 +81,13 @@ test.each([
 
 const repeated = (start: string, part: string, end: string, bytes = 16 * 1024 * 1024): Buffer =>
   Buffer.from(start + part.repeat((bytes - start.length - end.length) / part.length) + end);
+
+test("a list is read only as far as a message may have values", async () => {
+  const decoder = new Decoder(scanJsonValue, valueBytesMax);
+  const body = repeated('{"queues":[', '"a",', '"a"]}', 4_000_000);
+  await expect(long(FetchRequestSchema, body, decoder)).rejects.toThrow("more than 500000 values");
+  expect(decoder.bytesRead).toBeLessThan(2_000_100);
+});
 
 describe("16 MiB", () => {
   test.each<[string, Buffer, string]>([

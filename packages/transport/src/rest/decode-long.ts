@@ -4,8 +4,8 @@ import type { ScanJson } from "./json-reader.js";
 import { type FieldPlan, Kind, type MessagePlan } from "./plan.js";
 
 /**
- * Maximum number of objects in one list or map; no request needs more. There can be any number of strings, for example
- * the job IDs of a bulk action.
+ * Maximum number of objects in one list or map; no request needs more. There can be more strings, for example the job
+ * IDs of a bulk action.
  */
 const objectsMax = 10_000;
 

@@ -1,3 +1,4 @@
+import { limits } from "@corvo/protocol";
 import { JsonValues } from "./decode-values.js";
 import { BodyError } from "./errors.js";
 import { fold, foldName, hashFolded, isFolded } from "./field-names.js";
@@ -17,6 +18,8 @@ export class JsonToProto extends JsonValues {
   protected seenTop = 0;
   /** Number of bytes that may still be moved because of repeated names. It keeps the cost of hostile bodies linear. */
   private movesLeft = 0;
+  /** Number of items that all lists and maps together may still have. */
+  private itemsLeft = 0;
   /** For a list that represents a map: the member of its objects that is the key. */
   private listKey: Uint8Array = empty;
 
@@ -46,6 +49,7 @@ export class JsonToProto extends JsonValues {
     this.pos = 0;
     this.end = bytes.length;
     this.checked = 0;
+    this.itemsLeft = limits.valuesMax;
     this.movesLeft = (1 << 20) + 2 * bytes.length;
     this.preface = "invalid JSON: ";
     this.space();
@@ -239,6 +243,8 @@ export class JsonToProto extends JsonValues {
   }
 
   protected item(field: FieldPlan, close: number, at: number, index: number): void {
+    if (--this.itemsLeft < 0)
+      throw new BodyError(`the message has more than ${limits.valuesMax} values`, undefined, { reason: "TOO_LARGE" });
     if (field.repeated) {
       this.trail[at] = index;
       this.element(field, field.packed ? 0 : field.tag);

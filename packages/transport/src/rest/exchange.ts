@@ -9,9 +9,9 @@ import { sendContinue } from "../core/continue.js";
 import { drain } from "../core/drain.js";
 import { outOfBudget } from "../core/envelope.js";
 import { requestIdHeader } from "../core/request-id.js";
+import { closeAfterEndStream } from "../core/reset-stream.js";
 import { inTurns } from "../core/turn.js";
 import { BufferedRequest, type BufferedResponse } from "../http1/messages.js";
-import { closeAfterEndStream } from "../native/exchange.js";
 import type { Call } from "../rpc.js";
 import { RpcError } from "../rpc.js";
 import { hasList } from "./body-start.js";
@@ -283,7 +283,7 @@ export class Exchange extends OpenCall implements Call {
     void drain(req, drainBytesMax, drainMs).then((ended) => {
       if (ended) return;
       if (req.httpVersionMajor === 1) req.socket?.destroy();
-      else closeAfterEndStream((res as Http2ServerResponse).stream);
+      else closeAfterEndStream((res as Http2ServerResponse).stream, this.context.limits);
     });
   }
 
