@@ -31,6 +31,7 @@ import type { Group } from "./group.js";
 import { audit } from "./interceptors/audit.js";
 import { fieldLimits } from "./interceptors/field-limits.js";
 import { logIndex } from "./interceptors/log-index.js";
+import { oneChange } from "./interceptors/one-change.js";
 import { readTurns } from "./interceptors/read-turns.js";
 import { nativeHandlers } from "./native/methods.js";
 import { methodRoutes, serviceRoutes } from "./rpc/service.js";
@@ -59,6 +60,7 @@ import type { Tracing } from "./tracing/spans.js";
 export function publicRoutes(group: Group, traces: Tracing | undefined): Route[] {
   const tracing = traces === undefined ? [] : [traces.interceptor];
   const interceptors = [audit(group.guard.audit), ...tracing, logIndex(group), fieldLimits, readTurns(group)];
+  const ofAccess = [...interceptors, oneChange(group)];
   const native = nativeRoutes(group);
   const live = liveService(group);
   return [
@@ -79,8 +81,8 @@ export function publicRoutes(group: Group, traces: Tracing | undefined): Route[]
     ...serviceRoutes(AgentService, agentService(group), interceptors),
     ...serviceRoutes(BudgetService, budgetService(group), interceptors),
     ...serviceRoutes(ClusterService, clusterService(group), interceptors),
-    ...serviceRoutes(AuthService, authService(group), interceptors),
-    ...serviceRoutes(NamespaceService, namespaceService(group), interceptors),
+    ...serviceRoutes(AuthService, authService(group), ofAccess),
+    ...serviceRoutes(NamespaceService, namespaceService(group), ofAccess),
     ...serviceRoutes(AdminService, adminService(group), interceptors),
     ...serviceRoutes(DevService, devService(group), interceptors),
     ...taskRoutes(group),

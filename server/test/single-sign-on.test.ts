@@ -277,6 +277,23 @@ it("an operator changes the rights of people in its own namespace only", async (
   await server.rest.post("settings/sso", {}, admin);
 });
 
+it("an operator cannot draw people of other namespaces into its own", async () => {
+  const map = async (to: TestServer, group_role_mappings: object): Promise<number> => {
+    const { json } = await to.rest.post("auth/keys", { name: "op", role: "operator" }, admin);
+    return (await to.rest.post("settings/sso", { group_role_mappings }, { "x-api-key": json.api_key })).status;
+  };
+  await server.rest.post("settings/sso", { group_role_mappings: { mail: ["operator@acme", "worker@beta"] } }, admin);
+  expect(await map(server, { mail: ["worker", "worker@beta", "operator@acme"], all: "worker" })).toBe(200);
+  const token = bearer(await provider.token("eve", { groups: ["all", "mail"] }));
+  expect(await whoIs(token)).toMatchObject({ role: "operator", namespace: "acme" });
+  expect(await whoIs({ ...token, "x-corvo-namespace": "default" })).toMatchObject({ role: "worker" });
+  await server.rest.post("settings/sso", {}, admin);
+
+  const other = await serve({ ...flags, "oidc-group-roles": "", "oidc-default-role": "worker@acme" });
+  expect(await map(other, { all: "worker" })).toBe(403);
+  await other.stop();
+});
+
 it("headers of a SAML proxy count only from trusted proxies, and not for pages of other sites", async () => {
   const headers = { "x-corvo-saml-subject": "bob", "x-corvo-saml-role": "operator", "x-corvo-saml-namespace": "acme" };
   expect(await whoIs(headers)).toMatchObject({ principal: "bob", role: "operator", namespace: "acme" });

@@ -1,48 +1,34 @@
 import { createHmac, timingSafeEqual } from "node:crypto";
-import { fromBinary } from "@bufbuild/protobuf";
-import { EntityKind, KeyNumber, NamespaceNumber, RoleNumber, Settings } from "@corvo/engine";
-import { type ApiKeyCommand, ApiKeyCommandSchema } from "@corvo/gen/corvo/internal/v1/auth_pb.js";
-import { type SetRoleRequest, SetRoleRequestSchema } from "@corvo/gen/corvo/v1/auth_pb.js";
+import { EntityKind, Settings } from "@corvo/engine";
+import type { ApiKeyCommand } from "@corvo/gen/corvo/internal/v1/auth_pb.js";
 import { decodeUtf8 } from "@corvo/protocol";
 import { type RpcError, refused } from "@corvo/transport";
 import type { EngineAccess } from "../shards/interfaces.js";
 import { defaultNamespace, Identity } from "./principal.js";
 import type { Limits } from "./rate-limit.js";
-import { type Grant, isBuiltIn } from "./roles.js";
-
-/** An API key from the state. */
-export interface KeyRecord {
-  command: ApiKeyCommand;
-  createdMs: number;
-  /** 0: never. */
-  lastUsedMs: number;
-}
-
-/** A custom role from the state. */
-export interface RoleRecord {
-  request: SetRoleRequest;
-  createdMs: number;
-  /** 0: never changed. */
-  updatedMs: number;
-}
-
-/** A namespace from the state. */
-export interface NamespaceRecord {
-  name: string;
-  createdMs: number;
-  limits: Partial<Limits>;
-}
+import {
+  type KeyRecord,
+  keyRecord,
+  type NamespaceRecord,
+  namespaceRecord,
+  type RoleRecord,
+  roleRecord,
+  type SignOuts,
+  signOuts,
+} from "./records.js";
 
 export const keyHashPattern = /^[0-9a-f]{64}$/;
 
-export const limitNames = ["readRps", "readBurst", "writeRps", "writeBurst"] as const;
+/** Users whose sign-outs are kept decoded. */
+const usersMax = 100_000;
 
 export function unauthenticated(message: string): RpcError {
   return refused("UNAUTHENTICATED", message);
 }
 
 /**
- * All API keys, roles and namespaces, decoded from the state after each change. Credentials are found by their text;
+ * All API keys, roles and namespaces, decoded from the state; a change reads only what it concerns.
+ * Credentials are found by their text;
  * only one that is new to this node costs an HMAC. The lookup uses the HMAC, which clients cannot control without the
  * secret of the cluster, so its duration reveals nothing about keys.
  */
@@ -52,15 +38,17 @@ export class Directory {
   private hasKeys = false;
   private readonly byText = new Map<string, Identity>();
   private readonly byHash = new Map<string, Identity>();
-  private limits = new Map<string, Partial<Limits>>();
-  /** Permissions of custom roles. */
-  private permissions = new Map<string, readonly Grant[]>();
-  /** Namespaces that were not created but have a key or a queue. Cached until keys change. */
-  private readonly used = new Set<string>();
+  private readonly textOfKey = new Map<Identity, string>();
+  private readonly keyCounts = new Map<string, number>();
+  private readonly namespaceRecords = new Map<string, NamespaceRecord>();
+  private readonly roleRecords = new Map<string, RoleRecord>();
+  /** Rises with each change of permissions. An identity follows when it is checked next. */
+  private rolesVersion = 0;
+  private readonly signOuts = new Map<string, SignOuts>();
   private readonly password: Identity | undefined;
   private readonly passwordDigest: Buffer;
   private readonly anonymous = new Identity("none", "");
-  /** Called after identities have changed. */
+  /** Called after a change that can end open calls. */
   onChanged: () => void = () => {};
 
   constructor(
@@ -116,7 +104,10 @@ export class Directory {
     if (text === "") return unauthenticated("missing API key");
     const identity = this.secret === undefined ? undefined : this.byHash.get(this.hashOf(text));
     if (identity === undefined || identity.gone !== undefined) return unauthenticated("invalid API key");
-    if (credential === text) this.byText.set(text, identity);
+    if (credential === text && !this.textOfKey.has(identity)) {
+      this.byText.set(text, identity);
+      this.textOfKey.set(identity, text);
+    }
     return this.valid(identity);
   }
 
@@ -128,119 +119,155 @@ export class Directory {
     const isPerson = identity.credential === "sso";
     if (identity.expiresAtMs !== 0 && identity.expiresAtMs <= this.nowMs())
       return unauthenticated(isPerson ? "the token has expired; sign in again" : "expired API key");
-    if (isPerson && identity.grantsVersion !== this.version) this.setGrants(identity);
+    if (identity.grantsVersion !== this.rolesVersion) this.setGrants(identity);
     return identity;
   }
 
   /** Decodes all changes. Existing identities are updated. */
   refresh(): void {
-    const { engine, version } = this;
+    const { engine, version, rolesVersion, hasKeys } = this;
     if (version === engine.authVersion) return;
     this.version = engine.authVersion;
-    const changed = engine.takeChangedKeys();
+    const changes = engine.takeAuthChanges();
     const secret = engine.entity(EntityKind.setting, Settings.authSecret);
     this.secret = secret?.text;
     this.hasKeys = secret !== undefined && secret.ints[0] === 1;
-    if (version === -1) for (const { command } of this.keys()) this.setKey(command);
-    else for (const hash of new Set(changed)) this.readKey(hash);
-    if (version === -1 || engine.authVersion - version > changed.length) this.readRoles();
-    for (const [text, identity] of this.byText) if (identity.gone !== undefined) this.byText.delete(text);
-    this.used.clear();
-    this.onChanged();
+    if (version === -1) return this.readAll();
+    let endsCalls = hasKeys !== this.hasKeys;
+    for (const { what, name } of changes) {
+      if (what === "key") endsCalls = this.readKey(name) || endsCalls;
+      if (what === "key" || what === "sign-out") this.signOuts.delete(name);
+      if (what === "deleted role") this.unassign(name);
+      if (what === "role" || what === "deleted role") this.readRole(name);
+      if (what === "namespace") this.readNamespace(name);
+      if (what === "sso") endsCalls = true;
+    }
+    if (endsCalls || rolesVersion !== this.rolesVersion) this.onChanged();
   }
 
-  private readKey(hash: string): void {
+  private readAll(): void {
+    const { engine } = this;
+    for (const one of engine.entities(EntityKind.role).map(roleRecord)) this.roleRecords.set(one.request.name, one);
+    for (const one of engine.entities(EntityKind.namespace).map(namespaceRecord))
+      this.namespaceRecords.set(one.name, one);
+    for (const { command } of this.keys()) this.setKey(command);
+  }
+
+  /** True: a key that existed is gone or has changed. */
+  private readKey(hash: string): boolean {
     const record = this.engine.entity(EntityKind.apiKey, hash);
-    const roles = this.engine.entitiesOf(EntityKind.keyRole, hash).map(({ text }) => textOf(text));
-    if (record !== undefined) return this.setKey(fromBinary(ApiKeyCommandSchema, record.text), roles.sort());
-    const identity = this.byHash.get(hash);
-    if (identity !== undefined) identity.gone = unauthenticated("invalid API key");
+    const known = this.byHash.get(hash);
+    if (known !== undefined) this.countKey(known, -1);
+    if (record !== undefined) return this.setKey(keyRecord(record).command) && known !== undefined;
+    if (known === undefined) return false;
+    this.revoke(known);
     this.byHash.delete(hash);
+    return true;
   }
 
-  private setKey(command: ApiKeyCommand, roles: readonly string[] = []): void {
+  /** True: it differs from what it was. */
+  private setKey(command: ApiKeyCommand): boolean {
     let identity = this.byHash.get(command.keyHash);
     if (identity === undefined) this.byHash.set(command.keyHash, (identity = new Identity("key", command.keyHash)));
+    const { edition, expiresAtMs, gone } = identity;
+    const before = rightsOf(identity);
     identity.name = command.name;
     identity.role = command.role;
-    identity.roles = roles;
+    identity.roles = this.engine
+      .entitiesOf(EntityKind.keyRole, command.keyHash)
+      .map(({ text }) => decodeUtf8(text))
+      .sort();
     identity.namespace = command.namespace || defaultNamespace;
     identity.setScope(command.queueScope);
     identity.expiresAtMs = Number(command.expiresAtMs);
-    identity.gone = command.disabled ? unauthenticated("invalid API key") : undefined;
+    if (command.disabled) this.revoke(identity);
+    else identity.gone = undefined;
+    if (rightsOf(identity) !== before) identity.changed();
     this.setGrants(identity);
+    this.countKey(identity, 1);
+    return edition !== identity.edition || expiresAtMs !== identity.expiresAtMs || gone !== identity.gone;
   }
 
-  /** Reads custom roles, their assignment to keys, and limits. */
-  private readRoles(): void {
-    this.permissions = new Map(this.roles().map(({ request }) => [request.name, request.permissions]));
-    this.limits = new Map(this.namespaces().map(({ name, limits }) => [name, limits]));
-    const assigned = new Map<string, string[]>();
-    for (const { key, text } of this.engine.entities(EntityKind.keyRole)) {
-      const hash = textOf(key);
-      const roles = assigned.get(hash);
-      if (roles === undefined) assigned.set(hash, [textOf(text)]);
-      else roles.push(textOf(text));
-    }
-    for (const [hash, identity] of this.byHash) {
-      identity.roles = assigned.get(hash)?.sort() ?? [];
-      this.setGrants(identity);
-    }
+  private revoke(identity: Identity): void {
+    identity.gone ??= unauthenticated("invalid API key");
+    const text = this.textOfKey.get(identity);
+    if (text !== undefined) this.byText.delete(text);
+    this.textOfKey.delete(identity);
+  }
+
+  private countKey({ namespace }: Identity, by: number): void {
+    this.keyCounts.set(namespace, this.countKeys(namespace) + by);
+  }
+
+  /** The engine has taken a deleted role from all keys. */
+  private unassign(role: string): void {
+    for (const identity of this.byHash.values())
+      if (identity.roles.includes(role)) identity.roles = identity.roles.filter((one) => one !== role);
+  }
+
+  private readRole(name: string): void {
+    const row = this.engine.entity(EntityKind.role, name);
+    const [before, now] = [this.roleRecords.get(name), row && roleRecord(row)];
+    const isSame = before !== undefined && before.role.text === now?.role.text;
+    if (now === undefined) this.roleRecords.delete(name);
+    else this.roleRecords.set(name, isSame ? { ...now, role: before.role } : now);
+    if (!isSame) this.rolesVersion++;
+  }
+
+  private readNamespace(name: string): void {
+    const row = this.engine.entity(EntityKind.namespace, name);
+    if (row === undefined) this.namespaceRecords.delete(name);
+    else this.namespaceRecords.set(name, namespaceRecord(row));
   }
 
   private setGrants(identity: Identity): void {
-    const custom = isBuiltIn(identity.role) ? identity.roles : [identity.role, ...identity.roles];
-    identity.grants = custom.flatMap((name) => this.permissions.get(name) ?? []);
-    identity.grantsVersion = this.version;
+    const grants = [identity.role, ...identity.roles].flatMap((name) => this.roleRecords.get(name)?.role ?? []);
+    identity.grantsVersion = this.rolesVersion;
+    if (grants.length === identity.grants.length && grants.every((role, i) => role === identity.grants[i])) return;
+    identity.grants = grants;
     identity.changed();
   }
 
   /** Rate limits for the keys of a namespace that differ from those of the server. */
   limitsOf(namespace: string): Partial<Limits> | undefined {
-    return this.limits.get(namespace);
+    return this.namespaceRecords.get(namespace)?.limits;
   }
 
-  /** All keys, or those with a selected hash, oldest first. */
-  keys(wanted: (keyHash: string) => boolean = () => true): KeyRecord[] {
-    const found = this.engine.entities(EntityKind.apiKey).filter(({ key }) => wanted(textOf(key)));
-    return found.map(({ text, nums }) => ({
-      command: fromBinary(ApiKeyCommandSchema, text),
-      createdMs: nums[KeyNumber.createdMs],
-      lastUsedMs: nums[KeyNumber.lastUsedMs],
-    }));
+  /** All keys, oldest first. */
+  private keys(): KeyRecord[] {
+    return this.engine.entities(EntityKind.apiKey).map(keyRecord);
   }
 
-  roles(): RoleRecord[] {
-    return this.engine.entities(EntityKind.role).map(({ text, nums }) => ({
-      request: fromBinary(SetRoleRequestSchema, text),
-      createdMs: nums[RoleNumber.createdMs],
-      updatedMs: nums[RoleNumber.updatedMs],
-    }));
+  key(hash: string): KeyRecord | undefined {
+    const row = this.engine.entity(EntityKind.apiKey, hash);
+    return row && keyRecord(row);
   }
 
-  namespaces(): NamespaceRecord[] {
-    return this.engine.entities(EntityKind.namespace).map(({ key, nums, ints }) => ({
-      name: textOf(key),
-      createdMs: nums[NamespaceNumber.createdMs],
-      limits: Object.fromEntries(
-        limitNames.flatMap((name, i) => ((ints[0] >> i) & 1 ? [[name, nums[NamespaceNumber.limits + i]]] : [])),
-      ),
-    }));
-  }
-
-  /** True if the namespace was created, has a key or has any data. */
-  knowsNamespace(name: string): boolean {
-    const { engine } = this;
-    if (name === defaultNamespace || engine.entity(EntityKind.namespace, name) !== undefined) return true;
-    if (engine.entity(EntityKind.namespaceNumber, name) !== undefined) return true;
+  /** The custom roles by name. */
+  get roles(): ReadonlyMap<string, RoleRecord> {
     this.refresh();
-    if (this.used.has(name)) return true;
-    const prefix = `${name}::`;
-    const used =
-      [...this.identities()].some(({ namespace }) => namespace === name) ||
-      [...engine.queueNames()].some((queue) => queue.startsWith(prefix));
-    if (used) this.used.add(name);
-    return used;
+    return this.roleRecords;
+  }
+
+  /** The namespaces that were created, by name. */
+  get namespaces(): ReadonlyMap<string, NamespaceRecord> {
+    this.refresh();
+    return this.namespaceRecords;
+  }
+
+  /** They are read from the state once after each sign-out of this user. */
+  signOutsOf(user: string): SignOuts {
+    this.refresh();
+    let known = this.signOuts.get(user);
+    if (known !== undefined) return known;
+    if (this.signOuts.size >= usersMax) this.signOuts.clear();
+    this.signOuts.set(user, (known = signOuts(this.engine.entitiesOf(EntityKind.endedSession, user))));
+    return known;
+  }
+
+  /** True if the namespace was ever created, or ever had a key or any data. */
+  knowsNamespace(name: string): boolean {
+    return name === defaultNamespace || this.engine.entity(EntityKind.namespaceNumber, name) !== undefined;
   }
 
   /** True if a credential is an API key, also if it is disabled or expired. */
@@ -255,12 +282,10 @@ export class Directory {
   }
 
   countKeys(namespace: string): number {
-    let count = 0;
-    for (const identity of this.identities()) if (identity.namespace === namespace) count++;
-    return count;
+    return this.keyCounts.get(namespace) ?? 0;
   }
 
-  /** All identities with a key. */
+  /** All identities with a key, oldest first. */
   identities(): Iterable<Identity> {
     return this.byHash.values();
   }
@@ -286,8 +311,9 @@ export class Directory {
   }
 }
 
-function textOf(bytes: Uint8Array): string {
-  return decodeUtf8(bytes);
+/** What an open call may have kept of a key, apart from the permissions of its custom roles. */
+function rightsOf({ name, role, roles, namespace, queueScope }: Identity): string {
+  return JSON.stringify([name, role, roles, namespace, queueScope]);
 }
 
 function digest(text: string): Buffer {

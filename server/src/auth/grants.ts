@@ -1,10 +1,10 @@
 import { scopeWithin } from "@corvo/protocol";
-import type { Access } from "@corvo/transport";
 import { refused } from "@corvo/transport";
 import type { Directory } from "./directory.js";
+import { type HttpAccess, httpAccesses } from "./http-access.js";
 import type { Identity, Principal } from "./principal.js";
 import { forbidden } from "./refusals.js";
-import { allows, type Grant, grants, isBuiltIn } from "./roles.js";
+import { allows, CustomRole, isBuiltIn } from "./roles.js";
 import { readGrant } from "./sso/settings.js";
 import type { SingleSignOn } from "./sso/single-sign-on.js";
 
@@ -24,20 +24,24 @@ export class Granting {
   constructor(
     private readonly directory: Directory,
     private readonly sso: SingleSignOn,
-    private readonly accesses: () => readonly Access[],
+    private readonly rules: () => readonly HttpAccess[],
   ) {}
+
+  private accesses(): HttpAccess[] {
+    return [...this.rules(), ...httpAccesses()];
+  }
 
   /** Throws if one of the roles has permissions that the caller does not have. */
   roles({ identity }: Principal, roles: readonly string[]): void {
     if (identity.role === "admin") return;
     // An admin may also choose namespaces, which is not visible in the list of methods.
     if (roles.includes("admin")) throw forbidden('only an admin may grant the role "admin"');
-    const custom = this.directory.roles().filter(({ request }) => roles.includes(request.name));
-    const missing = roles.find((role) => !isBuiltIn(role) && !custom.some(({ request }) => request.name === role));
+    const known = this.directory.roles;
+    const missing = roles.find((role) => !isBuiltIn(role) && !known.has(role));
     // The role could get permissions later, from another caller.
     if (missing !== undefined) throw refused("NOT_FOUND", `role "${missing}" not found`, { field: "role" });
-    const permissions = custom.flatMap(({ request }) => request.permissions);
-    this.methods(identity, (access) => roles.some((role) => allows(access, role, permissions)));
+    const custom = roles.flatMap((role) => known.get(role)?.role ?? []);
+    this.methods(identity, (access) => allows(access, roles, custom));
   }
 
   /** Throws if a key has more access than the caller. */
@@ -53,21 +57,23 @@ export class Granting {
 
   /**
    * Throws if a custom role would have permissions that the caller does not have, or would extend the rights of keys
-   * or people with more access than the caller, or would take rights from those of other namespaces.
+   * or people with more access than the caller, or if other namespaces have it: each change ends their open calls.
    */
-  permissions(who: Principal, role: string, permissions: readonly Grant[]): void {
-    const allowed = (list: readonly Grant[], access: Access): boolean =>
-      list.some((one) => grants(one, access.resource, access.action));
-    this.methods(who.identity, (access) => allowed(permissions, access));
-    const before = this.directory.roles().find(({ request }) => request.name === role)?.request.permissions ?? [];
-    if (this.accesses().some((access) => allowed(before, access) && !allowed(permissions, access)))
-      this.withdraw(who, role);
-    if (!this.accesses().some((access) => allowed(permissions, access) && !allowed(before, access))) return;
+  permissions(who: Principal, role: string, wanted: CustomRole): void {
+    if (who.overAll && who.identity.expiresAtMs === 0) return;
+    this.methods(who.identity, (access) => wanted.allows(access));
+    const before = this.directory.roles.get(role)?.role ?? new CustomRole([]);
+    if (before.text === wanted.text) return;
+    if (this.accesses().some((access) => wanted.allows(access) && !before.allows(access))) this.extend(who, role);
+    this.withdraw(who, role);
+  }
+
+  private extend(who: Principal, role: string): void {
     for (const key of this.keysWith(role)) this.reach(who, key);
     for (const grant of this.grantsOf(role)) this.people(who, grant);
   }
 
-  /** Throws if a custom role that is deleted or loses permissions is used in a namespace that is not the caller's. */
+  /** Throws if a custom role that is deleted or changed is used in a namespace that is not the caller's. */
   withdraw(who: Principal, role: string): void {
     if (who.overAll) return;
     const users = [...this.keysWith(role), ...this.grantsOf(role).map(readGrant)];
@@ -96,7 +102,7 @@ export class Granting {
     this.reach(who, { namespace: namespace ?? who.namespace, queueScope: "", expiresAtMs: 0 });
   }
 
-  private methods(identity: Identity, granted: (access: Access) => boolean): void {
+  private methods(identity: Identity, granted: (access: HttpAccess) => boolean): void {
     const tooMuch = this.accesses().find((access) => granted(access) && !identity.may(access));
     if (tooMuch !== undefined) throw forbidden(`you may not grant ${tooMuch.resource}:${tooMuch.action}`);
   }

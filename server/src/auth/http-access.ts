@@ -19,6 +19,11 @@ const rules = new Map<string, HttpAccess>([
   ["/api/v1/bulk/{id}/progress", { ...readersOfAll, resource: "bulk", scope: Scope.namespace }],
 ]);
 
+/** A rule for each permission that such requests need. */
+export function httpAccesses(): HttpAccess[] {
+  return ["/api/v1/events", "/api/v1/bulk/{id}/progress", "/api/v1/metrics", "/debug"].map((one) => httpAccess(one)!);
+}
+
 /** The rule of a route as metrics name it, without IDs. Undefined: no credential is needed. */
 export function httpAccess(route: string): HttpAccess | undefined {
   if (publicRoutes.has(route)) return undefined;

@@ -3,21 +3,21 @@ import { readQueueScope } from "@corvo/protocol";
 import type { Call, ClientNames, RpcError } from "@corvo/transport";
 import { clientNetwork, isIn } from "./addresses.js";
 import type { HttpAccess } from "./http-access.js";
-import { allows, type Grant } from "./roles.js";
+import { allows, type CustomRole } from "./roles.js";
 import type { Session } from "./sessions.js";
 
 /** Namespace of all callers without another one. */
 export const defaultNamespace = "default";
 
 /**
- * The current permissions of a credential. When keys or roles change, the same object is updated, so that open calls
- * follow.
+ * The current permissions of a credential. When keys or roles change, the same object is updated and gets a new
+ * `edition`, which ends its open calls.
  */
 export class Identity {
   name = "";
   role = "";
   roles: readonly string[] = [];
-  grants: readonly Grant[] = [];
+  grants: readonly CustomRole[] = [];
   namespace = defaultNamespace;
   queueScope = "";
   inScope: ((queue: string) => boolean) | undefined;
@@ -27,7 +27,9 @@ export class Identity {
   gone: RpcError | undefined;
   /** Used since the last record of its use. */
   used = false;
-  /** Version of the directory that gave it the permissions of its custom roles. */
+  /** Rises when its name, roles, permissions, namespace or scope change. */
+  edition = 0;
+  /** Version of the custom roles from which it has its `grants`. */
   grantsVersion = -1;
   private known = new Map<HttpAccess, boolean>();
 
@@ -45,15 +47,15 @@ export class Identity {
     this.inScope = readQueueScope(queueScope);
   }
 
-  /** Permissions have changed. */
   changed(): void {
+    this.edition++;
     this.known = new Map();
   }
 
   may(access: HttpAccess): boolean {
     let answer = this.known.get(access);
     if (answer !== undefined) return answer;
-    answer = [this.role, ...this.roles].some((role) => allows(access, role, this.grants));
+    answer = allows(access, [this.role, ...this.roles], this.grants);
     this.known.set(access, answer);
     return answer;
   }
@@ -65,6 +67,8 @@ export class Principal {
   readonly prefix: string;
   /** Under these names limits count what it takes; undefined: it has no credential, and its address counts. */
   readonly limitNames: readonly string[] | undefined;
+  /** That of its identity when it was made. */
+  readonly edition: number;
 
   constructor(
     readonly identity: Identity,
@@ -73,6 +77,7 @@ export class Principal {
     readonly session?: Session,
   ) {
     const { credential, keyHash } = identity;
+    this.edition = identity.edition;
     if (credential === "key" || credential === "password" || credential === "sso")
       this.limitNames = [`namespace ${namespace}`, `${credential} ${keyHash}`];
     this.prefix = namespace === defaultNamespace ? "" : `${namespace}::`;

@@ -15,7 +15,11 @@ export class Principals {
     const namespace = wanted === "" ? identity.namespace : wanted;
     let byNamespace = this.known.get(identity);
     if (byNamespace === undefined) this.known.set(identity, (byNamespace = new Map()));
-    const own = byNamespace.get(namespace);
+    let own = byNamespace.get(namespace);
+    if (own !== undefined && own.edition !== identity.edition) {
+      byNamespace.clear();
+      own = undefined;
+    }
     if (namespace === identity.namespace) {
       if (own !== undefined) return own;
     } else {

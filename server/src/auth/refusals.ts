@@ -20,6 +20,11 @@ export function restStatusOf(thrown: unknown): number {
   return restError(thrown, { errorCode: "" }).status;
 }
 
+/** Ends a call that began with other rights than its caller has now. Clients call again, and get the new ones. */
+export function accessChanged(): RpcError {
+  return refused("OUTCOME_UNKNOWN", "the access of the caller has changed during the call; repeat it");
+}
+
 /**
  * Ends a call that has lasted longer than its token. Clients give up at `UNAUTHENTICATED`. After this error they call
  * again, with the token that they have by now, and are refused if it is still the old one.

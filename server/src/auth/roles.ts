@@ -7,20 +7,36 @@ export interface Grant {
   actions: readonly string[];
 }
 
-/** A custom role. */
-export interface CustomRole {
-  name: string;
-  grants: readonly Grant[];
+/** The permissions of a custom role. All who have the role share it, so its list is searched once for each method. */
+export class CustomRole {
+  private readonly known = new Map<HttpAccess, boolean>();
+  /** Its resources and actions together. */
+  readonly size: number;
+  /** Equal for equal permissions. */
+  readonly text: string;
+
+  constructor(private readonly permissions: readonly Grant[]) {
+    this.size = permissions.reduce((sum, { actions }) => sum + 1 + actions.length, 0);
+    this.text = JSON.stringify(permissions.map(({ resource, actions }) => [resource, actions]));
+  }
+
+  allows(access: HttpAccess): boolean {
+    let answer = this.known.get(access);
+    if (answer !== undefined) return answer;
+    answer = this.permissions.some((grant) => grants(grant, access.resource, access.action));
+    this.known.set(access, answer);
+    return answer;
+  }
 }
 
 export function isBuiltIn(role: string): boolean {
   return (builtInRoles as readonly string[]).includes(role);
 }
 
-/** True if these roles allow a method. `custom`: the permissions of all custom roles of the caller. */
-export function allows(access: HttpAccess, role: string, custom: readonly Grant[]): boolean {
+/** True if one of these roles allows a method. `custom`: those of them that are custom roles. */
+export function allows(access: HttpAccess, roles: readonly string[], custom: readonly CustomRole[]): boolean {
   if (access.caller === Caller.anybody || access.caller === Caller.known) return true;
-  return access.roles.includes(role) || custom.some((grant) => grants(grant, access.resource, access.action));
+  return roles.some((role) => access.roles.includes(role)) || custom.some((role) => role.allows(access));
 }
 
 /** spec/rest.md §2.3: `write` includes every action except `read`. A `*` at the end of a resource matches any text. */

@@ -1,5 +1,5 @@
 import { createHash, randomBytes, timingSafeEqual } from "node:crypto";
-import { EndedSessionNumber, EntityKind, type EntityRecord, Settings } from "@corvo/engine";
+import { EntityKind } from "@corvo/engine";
 import { RpcError } from "@corvo/transport";
 import type { EngineAccess } from "../shards/interfaces.js";
 import { type Directory, unauthenticated } from "./directory.js";
@@ -80,9 +80,8 @@ export class Sessions {
 
   /** Why a session is over. Undefined: it is not. */
   fault({ id, user, expiresAtMs }: Session): RpcError | undefined {
-    const endsIt = ({ text, nums }: EntityRecord): boolean =>
-      expiresAtMs <= nums[EndedSessionNumber.allUntilMs] || Buffer.from(text).toString() === id;
-    const isOver = expiresAtMs <= this.nowMs() || this.engine.entitiesOf(EntityKind.endedSession, user).some(endsIt);
+    const { ids, allUntilMs } = this.directory.signOutsOf(user);
+    const isOver = expiresAtMs <= Math.max(allUntilMs, this.nowMs()) || ids.includes(id);
     return isOver ? over() : undefined;
   }
 
@@ -97,10 +96,7 @@ export class Sessions {
    */
   private markOf(subject: string): string {
     if (subject === passwordSubject) return this.directory.passwordMark;
-    if (subject.startsWith(ssoSubject)) {
-      const storedMs = this.engine.entity(EntityKind.setting, Settings.sso)?.nums[0] ?? "";
-      return `${JSON.stringify(this.sso.settings)}${storedMs}`;
-    }
+    if (subject.startsWith(ssoSubject)) return this.sso.mark;
     return String(this.engine.entity(EntityKind.apiKey, subject)?.serial);
   }
 }

@@ -13,6 +13,7 @@ afterEach(() => vi.useRealTimers());
 
 const wish = { commands: [], leaseSeconds: 60, count: 1, waitMs: 60_000 };
 const rights = { id: "worker", scopes: ["codeq:claim"], eventTypes: ["*"] };
+const method = { methodKind: "bidi_streaming" };
 const principal = new CodeqCaller(new Identity("key", "worker"), "default", rights);
 
 /** A server with one queue without tasks. Counts how often claims look for one. */
@@ -47,7 +48,7 @@ class Idle {
 
 test("a claim for any command registers once, however long it waits, and ends with its caller", async () => {
   const aborts: (() => void)[] = [];
-  const call = { principal, peer: "", onAbort: (run: () => void) => aborts.push(run), aborted: false };
+  const call = { method, principal, peer: "", onAbort: (run: () => void) => aborts.push(run), aborted: false };
   const server = new Idle();
   const claimed = new TaskClaims(server.group).claim(call as unknown as Call, wish);
   await vi.advanceTimersByTimeAsync(10_500);
@@ -64,14 +65,14 @@ test("a claim for any command ends when the server stops and fetches wait no mor
     if (++server.looks > 1) throw new Error("it looks again without a pause");
     reply.none();
   };
-  const call = { principal, peer: "", onAbort() {}, aborted: false } as unknown as Call;
+  const call = { method, principal, peer: "", onAbort() {}, aborted: false } as unknown as Call;
   expect(await new TaskClaims(server.group).claim(call, wish)).toEqual([]);
 });
 
 test("a thousand claims for any command do not look for new queues a thousand times a second", async () => {
   const server = new Idle();
   const claims = new TaskClaims(server.group);
-  const call = { principal, peer: "", onAbort() {}, aborted: false } as unknown as Call;
+  const call = { method, principal, peer: "", onAbort() {}, aborted: false } as unknown as Call;
   for (let i = 0; i < 1000; i++) void claims.claim(call, wish);
   await vi.advanceTimersByTimeAsync(5000);
   expect(server.looks).toBeGreaterThan(1000);
@@ -87,7 +88,7 @@ test.each([1, 0])("a stream ends when too many claims wait already, with %i queu
   const group = { ...server.group, codeq: { ofStream: async () => principal }, open: { waitingFetches: { enter } } };
   const ends: (RpcError | undefined)[] = [];
   const out = { send() {}, end: (why?: RpcError) => void ends.push(why) };
-  const stream = workerStream(group as never).open({ onAbort() {}, peer: "" } as unknown as Call, out);
+  const stream = workerStream(group as never).open({ method, onAbort() {}, peer: "" } as unknown as Call, out);
   const send = (event: MessageInitShape<typeof WorkerEventSchema>["event"]) =>
     stream.message(toBinary(WorkerEventSchema, create(WorkerEventSchema, { event })));
   await send({ case: "hello", value: { token: "t" } });
@@ -102,7 +103,7 @@ test("each slot of a stream still waits for a task after ten idle minutes", asyn
   const server = new Idle();
   const group = { ...server.group, codeq: { ofStream: async () => principal } };
   const out = { send: vi.fn(), end: vi.fn() };
-  const stream = workerStream(group as never).open({ onAbort() {}, peer: "" } as unknown as Call, out);
+  const stream = workerStream(group as never).open({ method, onAbort() {}, peer: "" } as unknown as Call, out);
   const send = (event: MessageInitShape<typeof WorkerEventSchema>["event"]) =>
     stream.message(toBinary(WorkerEventSchema, create(WorkerEventSchema, { event })));
   await send({ case: "hello", value: { token: "t" } });
@@ -142,7 +143,7 @@ test("a Ready lets other work run when the server stops and fetches wait no more
   };
   const group = { ...server.group, codeq: { ofStream: async () => principal } };
   const out = { send() {}, end() {} };
-  const stream = workerStream(group as never).open({ onAbort() {}, peer: "" } as unknown as Call, out);
+  const stream = workerStream(group as never).open({ method, onAbort() {}, peer: "" } as unknown as Call, out);
   const send = (event: MessageInitShape<typeof WorkerEventSchema>["event"]) =>
     stream.message(toBinary(WorkerEventSchema, create(WorkerEventSchema, { event })));
   await send({ case: "hello", value: { token: "t" } });

@@ -17,11 +17,11 @@ export class JobEnds {
     group.events.onEntry(() => this.look());
   }
 
-  /** Resolves when a job has ended or was deleted, when the time is over, or when the caller has left. */
+  /** Resolves when a job has ended or was deleted, when the time is over, or when the caller has left. Rejects if it has lost access. */
   wait(call: Call, jobId: string, forMs: number): Promise<void> {
     const id = parseJobId(jobId)!;
     const leave = this.group.open.waitingFetches.enter(call);
-    return new Promise((resolve) => {
+    return new Promise<void>((resolve) => {
       let over = false;
       const done = (): void => {
         if (over) return;
@@ -38,7 +38,7 @@ export class JobEnds {
       this.add(id.seq40, check);
       call.onAbort(done);
       check();
-    });
+    }).then(() => this.group.guard.checkAgain(call));
   }
 
   private add(seq: number, check: () => void): void {

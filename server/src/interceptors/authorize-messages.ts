@@ -21,7 +21,7 @@ interface Checks {
   directory: Directory;
   limits: CallLimits;
   /** Why a caller that was allowed before may not do it any more. */
-  refused(principal: Principal, access: Access): RpcError | undefined;
+  lost(principal: Principal, access: Access): RpcError | undefined;
 }
 
 /**
@@ -35,7 +35,7 @@ export function authorizeMessages(access: Access, handler: Handler, checks: Chec
   if (handler.kind === "bidi") return eachMessage(access, handler, checks);
   const checkAgain = (call: Call): void => {
     const principal = principalOf(call);
-    const refusal = principal && checks.refused(principal, access);
+    const refusal = principal && checks.lost(principal, access);
     if (refusal !== undefined) throw refusal;
   };
   if (handler.kind === "server_stream")
@@ -84,7 +84,7 @@ function eachMessage(access: Access, inner: BidiHandler, checks: Checks): BidiHa
       return {
         message(request) {
           const valid = checks.directory.valid(identity);
-          if (valid instanceof RpcError) throw checks.refused(principal, access) ?? valid;
+          if (valid instanceof RpcError) throw checks.lost(principal, access) ?? valid;
           identity.used = true;
           if (!identity.may(access) || !mayParts(identity, access, request))
             throw forbidden("insufficient role permissions");

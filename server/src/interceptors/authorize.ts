@@ -9,18 +9,20 @@ import {
   RpcError,
   restExtensions,
 } from "@corvo/transport";
+import { AccessChanges } from "../auth/access-changes.js";
 import { clientAddress } from "../auth/addresses.js";
 import { type CallLimitOptions, CallLimits } from "../auth/call-limits.js";
 import { credentialOf, sessionOf } from "../auth/credential.js";
 import { Directory, unauthenticated } from "../auth/directory.js";
 import { Granting } from "../auth/grants.js";
 import { type HttpAccess, httpAccess } from "../auth/http-access.js";
+import { WatchedCalls } from "../auth/open-calls.js";
 import { denied } from "../auth/permissions.js";
-import { defaultNamespace, type Identity, Principal } from "../auth/principal.js";
+import { defaultNamespace, type Identity, Principal, principalOf } from "../auth/principal.js";
 import { Principals } from "../auth/principals.js";
 import type { ProtectedMode } from "../auth/protected-mode.js";
 import { RateLimiter } from "../auth/rate-limit.js";
-import { forbidden, mustExistHeader, noNamespace, tokenOutlived } from "../auth/refusals.js";
+import { accessChanged, forbidden, mustExistHeader, noNamespace, tokenOutlived } from "../auth/refusals.js";
 import { type Session, Sessions } from "../auth/sessions.js";
 import type { SsoSettings } from "../auth/sso/settings.js";
 import { SingleSignOn } from "../auth/sso/single-sign-on.js";
@@ -64,16 +66,12 @@ export class Guard {
   readonly limits: CallLimits;
   /** New keys whose text their makers have chosen, by namespace. */
   readonly chosenKeys = new RateLimiter(() => performance.now());
-  /** Namespaces of new keys whose commands have no answer yet, by hash. */
-  readonly keysOnTheirWay = new Map<string, string>();
+  readonly changes = new AccessChanges();
+  readonly watched = new WatchedCalls((principal, access) => this.refused(principal, access));
   /** By the path of the method. */
   private readonly rules = new Map<string, Access>();
   private readonly wrongCredentials: WrongCredentials;
-  private readonly streams = new Set<{
-    principal: Principal;
-    access: HttpAccess | undefined;
-    end: (why: RpcError) => void;
-  }>();
+  private readonly rulesOfMethods = new Map<DescMethod, Access>();
   private readonly principals = new Principals();
   private readonly anonymous: Principal;
 
@@ -228,19 +226,9 @@ export class Guard {
     return access === undefined ? this.anonymous : this.admit(header, peer, access);
   }
 
-  /** Registers an open stream. `end` is called when the caller loses access. */
+  /** Registers an open call. `end` is called when the caller loses access. */
   watch(principal: Principal, access: HttpAccess | undefined, end: (why: RpcError) => void): () => void {
-    const one = { principal, access, end };
-    this.streams.add(one);
-    return () => this.streams.delete(one);
-  }
-
-  /** Ends the event streams of callers that have lost access. */
-  endStreams(): void {
-    for (const { principal, access, end } of [...this.streams]) {
-      const why = this.refused(principal, access);
-      if (why !== undefined) end(why);
-    }
+    return this.watched.add({ principal, access, end });
   }
 
   /** Adds authorization to the routes of Corvo. Throws if a method has no rule. */
@@ -248,6 +236,7 @@ export class Guard {
     return routes.map((route) => {
       const access = accessOf(route.method, restExtensions);
       this.rules.set(methodPath(route.method), access);
+      this.rulesOfMethods.set(route.method, access);
       return { ...route, handler: authorizeMessages(access, route.handler, this) };
     });
   }
@@ -258,18 +247,36 @@ export class Guard {
   }
 
   /**
-   * Why an open call must end now: its caller was revoked, or lost the permission. Only for streams and long polls.
-   * Other calls are checked when they have been read and end soon; one of them may have revoked its own key.
+   * Why an open stream must end now. Waiting fetches are `watched`. Other calls are checked before they run and end soon;
+   * one of them may have revoked its own key.
    */
   mustEnd(principal: unknown, method: DescMethod | undefined): RpcError | undefined {
-    if (!(principal instanceof Principal) || principal === this.anonymous) return undefined;
-    const access = method && this.rules.get(methodPath(method));
-    if (method?.methodKind === "unary" && access?.resource !== "fetch") return undefined;
-    return this.refused(principal, access);
+    if (method?.methodKind === "unary" || !(principal instanceof Principal) || principal === this.anonymous)
+      return undefined;
+    return this.refused(principal, method && this.rulesOfMethods.get(method));
+  }
+
+  /** The rule of the method of a call. */
+  ruleOf({ method }: Call): Access | undefined {
+    return this.rulesOfMethods.get(method);
+  }
+
+  /** Throws if the caller has lost access while its call waited to begin. */
+  checkAgain(call: Call): void {
+    const [principal, access] = [principalOf(call), this.ruleOf(call)];
+    const refusal = principal && access?.caller !== Caller.anybody ? this.lost(principal, access) : undefined;
+    if (refusal !== undefined) throw refusal;
+  }
+
+  /** Why a call that has begun must end. It may have kept anything of its identity, so each change ends it. */
+  refused(principal: Principal, access: HttpAccess | undefined): RpcError | undefined {
+    return (
+      this.lost(principal, access) ?? (principal.edition === principal.identity.edition ? undefined : accessChanged())
+    );
   }
 
   /** Why a caller that was allowed before may not do it any more. */
-  refused(principal: Principal, access: HttpAccess | undefined): RpcError | undefined {
+  lost(principal: Principal, access: HttpAccess | undefined): RpcError | undefined {
     const valid = this.directory.valid(principal.identity);
     if (valid instanceof RpcError) return this.hasOldToken(principal) ? tokenOutlived() : valid;
     const isOver = principal.session && this.sessions.fault(principal.session);

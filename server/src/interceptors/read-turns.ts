@@ -6,7 +6,7 @@ import { callIn } from "../rpc/call-context.js";
 
 /** Reads run when it is their caller's turn, see ReadTurns. */
 export const readTurns =
-  ({ readTurns }: Group): Interceptor =>
+  ({ readTurns, guard }: Group): Interceptor =>
   (next) =>
   async (request) => {
     if (request.stream || request.method.idempotency !== MethodOptions_IdempotencyLevel.NO_SIDE_EFFECTS)
@@ -14,5 +14,6 @@ export const readTurns =
     const call = callIn(request.contextValues);
     await readTurns.next(call);
     if (call.aborted) throw new RpcError("canceled", "", "canceled by the caller");
+    guard.checkAgain(call); // it may have waited for seconds
     return next(request);
   };

@@ -1,6 +1,6 @@
 import { type CommandRule, limits, type Refusal } from "@corvo/protocol";
 import type { Command, WaitingFetch } from "@corvo/replica";
-import type { Call, UnaryHandler } from "@corvo/transport";
+import type { Call, RpcError, UnaryHandler } from "@corvo/transport";
 import { fullName } from "../auth/names.js";
 import { principalOf } from "../auth/principal.js";
 import type { Group } from "../group.js";
@@ -47,6 +47,9 @@ export function fetchJobs(
   { queues: wanted, workerId, hostname }: FetchQuery,
   forMs: number,
 ): Promise<Uint8Array | undefined> {
+  // A stream is ended as a whole.
+  const who = call.method.methodKind === "unary" ? principalOf(call) : undefined;
+  const lostAccess = (): RpcError | undefined => who && group.guard.refused(who, group.guard.ruleOf(call));
   const names = wanted.map((queue) => fullName(principalOf(call), queue));
   const { command, queues } = group.workerOrders.allowed(asked, names, workerId);
   return new Promise((resolve, reject) => {
@@ -55,22 +58,32 @@ export function fetchJobs(
     let over = false;
     let awake = (): void => {};
     let leave: (() => void) | undefined;
+    let unwatch: (() => void) | undefined;
     const answered = (bytes: Uint8Array | undefined): void => {
       leave?.();
+      unwatch?.();
       awake();
       resolve(bytes);
     };
-    const refused = (refusal: Refusal): void => {
+    const fail = (error: RpcError): void => {
       leave?.();
+      unwatch?.();
       awake();
-      reject(toRpcError(refusal));
+      reject(error);
     };
+    const refused = (refusal: Refusal): void => fail(toRpcError(refusal));
     const onWaiting = (started: WaitingFetch): void => {
       const first = stop === undefined;
       stop = () => {
         started.cancel();
         answered(undefined);
       };
+      // Access can have ended while a command was in flight.
+      const lost = lostAccess();
+      if (lost !== undefined) {
+        started.cancel();
+        return fail(lost);
+      }
       if (first) {
         try {
           leave = group.open.waitingFetches.enter(call);
@@ -79,6 +92,12 @@ export function fetchJobs(
           return reject(tooMany);
         }
         call.onAbort(() => stop?.());
+        unwatch =
+          who &&
+          group.guard.watch(who, group.guard.ruleOf(call), (why) => {
+            over = true;
+            if (waiting?.cancel()) group.guard.watched.later(() => fail(why));
+          });
         awake = group.workerOrders.sleeps(asked.namespace ?? "", { workerId, hostname, queues: wanted }, () => {
           over = true;
           if (waiting?.cancel()) answered(undefined); // otherwise a command is in flight, and its result is returned
@@ -90,7 +109,9 @@ export function fetchJobs(
       if (over || call.aborted) stop();
     };
     const reply = { answer: (bytes: Uint8Array) => answered(bytes.slice()), refused, none: () => answered(undefined) };
-    group.replica.fetch(command, queues, forMs, reply, onWaiting);
+    const lost = lostAccess(); // a claim of codeQ fetches several times
+    if (lost === undefined) group.replica.fetch(command, queues, forMs, reply, onWaiting);
+    else fail(lost);
   });
 }
 

@@ -4,8 +4,9 @@ import { ApiKeyCommandSchema, AuthSecretCommandSchema } from "@corvo/gen/corvo/i
 import { type AuthService, DeleteApiKeyRequestSchema } from "@corvo/gen/corvo/v1/auth_pb.js";
 import { limits, namespacePattern, queueScopeFault, scopeWithin, Verb } from "@corvo/protocol";
 import { type Call, refused } from "@corvo/transport";
-import { type KeyRecord, keyHashPattern } from "../auth/directory.js";
+import { keyHashPattern } from "../auth/directory.js";
 import { defaultNamespace, type Identity, type Principal, withAccessOfNow } from "../auth/principal.js";
+import type { KeyRecord } from "../auth/records.js";
 import { forbidden, mustExistHeader, noNamespace } from "../auth/refusals.js";
 import { guesses } from "../auth/wrong-credentials.js";
 import type { Group } from "../group.js";
@@ -73,7 +74,7 @@ export const apiKeyMethods = (group: Group): ApiKeyMethods => ({
     await needSecret(group, call);
     const key = text();
     const keyHash = guard.directory.hashOf(key);
-    const leave = guard.directory.identityOf(keyHash) === undefined ? takeRoom(guard, namespace, keyHash) : undefined;
+    if (guard.directory.identityOf(keyHash) === undefined) checkRoom(guard, namespace);
     await submit(group, call, Verb.SET_API_KEY, ApiKeyCommandSchema, {
       keyHash,
       name: request.name,
@@ -83,7 +84,7 @@ export const apiKeyMethods = (group: Group): ApiKeyMethods => ({
       disabled: request.enabled === false,
       expiresAtMs: BigInt(expiresAtMs),
       requestId: request.requestId,
-    }).finally(leave);
+    });
     return { status: "ok", apiKey: key, keyHash };
   },
   async deleteApiKey(request, context) {
@@ -107,26 +108,21 @@ async function keysOf({ guard, readTurns }: Group, call: Call): Promise<KeyRecor
   const { directory } = guard;
   directory.refresh();
   const read = new LongRead(readTurns, call);
-  const shown = new Set<string>();
+  const shown: KeyRecord[] = [];
   for (const key of [...directory.identities()]) {
     if (call.aborted) return [];
-    if (sees(who, key)) shown.add(key.keyHash);
-    await read.end();
+    const record = sees(who, key) ? directory.key(key.keyHash) : undefined;
+    if (record !== undefined) shown.push(record);
+    const pause = read.end();
+    if (pause !== undefined) await pause;
   }
-  return directory.keys((hash) => shown.has(hash)).reverse();
+  return shown.reverse();
 }
 
-/**
- * Limits the keys of a namespace, so that one tenant cannot use up the limit of the server. The new key counts as on its
- * way until the result is called.
- */
-function takeRoom({ directory, keysOnTheirWay }: Guard, namespace: string, hash: string): () => void {
+/** Limits the keys of a namespace, so that one tenant cannot use up the limit of the server. */
+function checkRoom({ directory }: Guard, namespace: string): void {
   const most = namespace === defaultNamespace ? 10_000 : 1000;
-  const coming = [...keysOnTheirWay].filter(([key, of]) => of === namespace && !directory.identityOf(key));
-  if (directory.countKeys(namespace) + coming.length < most) {
-    keysOnTheirWay.set(hash, namespace);
-    return () => keysOnTheirWay.delete(hash);
-  }
+  if (directory.countKeys(namespace) < most) return;
   throw refused(
     "QUOTA_EXCEEDED",
     `the namespace ${namespace} already has ${most} keys (max ${most}); revoke some first`,

@@ -1,4 +1,5 @@
 import type { ServiceImpl } from "@connectrpc/connect";
+import { EntityKind } from "@corvo/engine";
 import * as pb from "@corvo/gen/corvo/v1/namespace_pb.js";
 import { namespacePattern, Verb } from "@corvo/protocol";
 import { type Call, type RpcError, refused } from "@corvo/transport";
@@ -13,7 +14,8 @@ export const namespaceService = (group: Group): ServiceImpl<typeof pb.NamespaceS
   listNamespaces(_request, context) {
     const call = callOf(context);
     const only = onlyNamespace(call);
-    const known = group.guard.directory.namespaces().filter(({ name }) => only === undefined || name === only);
+    const { namespaces } = group.guard.directory;
+    const known = only === undefined ? [...namespaces.values()] : [namespaces.get(only) ?? []].flat();
     if ((only ?? defaultNamespace) === defaultNamespace && !known.some((one) => one.name === defaultNamespace))
       known.push({ name: defaultNamespace, createdMs: 0, limits: {} });
     known.sort((a, b) => (a.name < b.name ? -1 : 1));
@@ -35,6 +37,7 @@ export const namespaceService = (group: Group): ServiceImpl<typeof pb.NamespaceS
         "name must be 1 to 63 lower-case letters, digits and dashes, and not begin or end with a dash",
         "VALIDATION_ERROR",
       );
+    if (!principal(call).overAll) checkRoom(group, request.name);
     if (request.validateOnly)
       return dryRun(group, call, Verb.CREATE_NAMESPACE, pb.CreateNamespaceRequestSchema, request);
     await submit(group, call, Verb.CREATE_NAMESPACE, pb.CreateNamespaceRequestSchema, request);
@@ -75,8 +78,24 @@ export const namespaceService = (group: Group): ServiceImpl<typeof pb.NamespaceS
   },
 });
 
+/** The number of a namespace is never free again, so only admins may take those above this one. */
+const namesOfOperatorsMax = 1000;
+const crowded = new WeakSet<Group>();
+
+function checkRoom(group: Group, name: string): void {
+  if (group.guard.directory.knowsNamespace(name)) return;
+  if (!crowded.has(group) && group.replica.engine.entities(EntityKind.namespaceNumber).length < namesOfOperatorsMax)
+    return;
+  crowded.add(group);
+  throw refused(
+    "QUOTA_EXCEEDED",
+    `the server has had ${namesOfOperatorsMax} namespaces; only an admin of the namespace default may create more`,
+    { field: "name" },
+  );
+}
+
 function known({ guard }: Group, name: string) {
-  const found = guard.directory.namespaces().find((one) => one.name === name);
+  const found = guard.directory.namespaces.get(name);
   if (found === undefined) throw namespaceNotFound(name);
   return found;
 }

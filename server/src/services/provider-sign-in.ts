@@ -43,6 +43,7 @@ export const providerMethods = (group: Group): ProviderMethods => ({
     const call = callOf(context);
     const { guard } = group;
     const page = pageOf(call, pageUrl);
+    const { settings } = guard.sso;
     const provider = await providerOf(group);
     await needSecret(group, call);
     const transaction = cookieOf((name) => call.header(name), signInCookie);
@@ -54,7 +55,7 @@ export const providerMethods = (group: Group): ProviderMethods => ({
       if (refusal.reason === "UNAUTHENTICATED") guard.noteWrong(page.search, header, call.peer);
       throw refusal;
     });
-    const signedIn = guard.sso.personOf(token);
+    const signedIn = guard.sso.personOf(token, settings);
     if ("refusal" in signedIn) throw signedIn.refusal;
     const begun = guard.sessions.beginFor(signedIn.person);
     if (begun === undefined)

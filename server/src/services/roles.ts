@@ -2,7 +2,8 @@ import type { ServiceImpl } from "@connectrpc/connect";
 import * as pb from "@corvo/gen/corvo/v1/auth_pb.js";
 import { Verb } from "@corvo/protocol";
 import { refused } from "@corvo/transport";
-import { isBuiltIn } from "../auth/roles.js";
+import type { Directory } from "../auth/directory.js";
+import { CustomRole, isBuiltIn } from "../auth/roles.js";
 import type { Group } from "../group.js";
 import { callOf } from "../rpc/call-context.js";
 import { timestamp } from "../rpc/messages.js";
@@ -15,10 +16,14 @@ type RoleMethods = Pick<
   "listRoles" | "setRole" | "deleteRole" | "listKeyRoles" | "assignRole" | "unassignRole"
 >;
 
+/** Every reader can list all roles in one response, so they are limited together. */
+const rolesMax = 1000;
+const sizeOfAllMax = 20_000;
+const rolesOfKeyMax = 32;
+
 export const roleMethods = (group: Group): RoleMethods => ({
   listRoles: () => ({
-    roles: group.guard.directory
-      .roles()
+    roles: [...group.guard.directory.roles.values()]
       .sort((a, b) => (a.request.name < b.request.name ? -1 : 1))
       .map(({ request, createdMs, updatedMs }) => ({
         name: request.name,
@@ -30,7 +35,9 @@ export const roleMethods = (group: Group): RoleMethods => ({
   async setRole(request, context) {
     const call = callOf(context);
     if (isBuiltIn(request.name)) throw invalid("name", `"${request.name}" is a built-in role`);
-    group.guard.granting.permissions(principal(call), request.name, request.permissions);
+    const role = new CustomRole(request.permissions);
+    checkRoom(group.guard.directory, request.name, role);
+    group.guard.granting.permissions(principal(call), request.name, role);
     if (request.validateOnly) return dryRun(group, call, Verb.SET_ROLE, pb.SetRoleRequestSchema, request);
     await submit(group, call, Verb.SET_ROLE, pb.SetRoleRequestSchema, request);
     return { status: "ok" };
@@ -60,6 +67,8 @@ export const roleMethods = (group: Group): RoleMethods => ({
     group.guard.granting.roles(who, [request.role]);
     const key = group.guard.directory.identityOf(request.keyHash);
     if (key !== undefined) group.guard.granting.reach(who, key);
+    if (key !== undefined && key.roles.length >= rolesOfKeyMax && !key.roles.includes(request.role))
+      throw refused("QUOTA_EXCEEDED", `the key has too many roles (max ${rolesOfKeyMax})`, { field: "role" });
     if (request.validateOnly) return dryRun(group, call, Verb.ASSIGN_ROLE, pb.AssignRoleRequestSchema, request);
     await submit(group, call, Verb.ASSIGN_ROLE, pb.AssignRoleRequestSchema, request);
     return { status: "ok" };
@@ -74,3 +83,14 @@ export const roleMethods = (group: Group): RoleMethods => ({
     return { status: "deleted" };
   },
 });
+
+/** A role can always be made smaller. */
+function checkRoom({ roles }: Directory, name: string, wanted: CustomRole): void {
+  if (!roles.has(name) && roles.size >= rolesMax)
+    throw refused("QUOTA_EXCEEDED", `there are too many roles (max ${rolesMax}); delete some first`, { field: "name" });
+  const more = wanted.size - (roles.get(name)?.role.size ?? 0);
+  if (more > 0 && [...roles.values()].reduce((sum, { role }) => sum + role.size, more) > sizeOfAllMax)
+    throw refused("QUOTA_EXCEEDED", `all roles together name too many resources and actions (max ${sizeOfAllMax})`, {
+      field: "permissions",
+    });
+}

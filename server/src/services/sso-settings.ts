@@ -69,6 +69,13 @@ function mayChange({ guard, options, replica }: Group, who: Principal, request: 
   guard.granting.roles(who, [...new Set(added.map((grant) => readGrant(grant).role))]);
   for (const grant of added) guard.granting.people(who, grant);
   if (who.overAll) return;
+  // People lose the default role with their first role of a group, and would add their jobs in the caller's namespace.
+  const { defaultRole } = guard.sso.settings;
+  const usual = readGrant(defaultRole || "readonly");
+  if (added.length > 0 && usual.role !== "readonly" && usual.namespace !== who.namespace)
+    throw forbidden(
+      `people of other namespaces have the default role "${defaultRole}", so only an admin of the namespace default may give roles to groups`,
+    );
   for (const grant of grantsOnlyIn(now, next)) {
     const { role, namespace } = readGrant(grant);
     if (role === "admin" || namespace !== who.namespace)

@@ -78,7 +78,7 @@ export interface ReadAccess
     | "stateHash"
     | "stateOfLive"
     | "stillWaits"
-    | "takeChangedKeys"
+    | "takeAuthChanges"
     | "traceparentOfLive"
     | "unused"
     | "waitingFor"

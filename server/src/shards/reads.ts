@@ -331,8 +331,8 @@ export class ShardedReads implements ReadAccess {
   auditRecords(query: Given<"auditRecords">[0]): Found<"auditRecords"> {
     return this.first.auditRecords(query);
   }
-  takeChangedKeys() {
-    return this.first.takeChangedKeys();
+  takeAuthChanges(): Found<"takeAuthChanges"> {
+    return this.first.takeAuthChanges();
   }
   get authVersion() {
     return this.first.authVersion;

@@ -187,17 +187,20 @@ function counted(handler: BufferedHandler, { metrics }: Observers): BufferedHand
  * that stops this.
  */
 function endForbiddenCalls({ guard, log }: Group, all: readonly Pick<Listener | RestHandler, "open">[]): () => void {
-  const endForbidden = (): void => {
-    guard.endStreams();
-    for (const { open } of all)
+  const endForbidden = (): number => {
+    let checked = guard.watched.sweep();
+    for (const { open } of all) {
+      checked += open.size;
       open.visit((call) => {
         const why = guard.mustEnd(call.principal, (call as { method?: DescMethod }).method);
         if (why) call.cut(why);
       });
+    }
+    return checked;
   };
   let wasOpen = guard.directory.open;
   guard.directory.onChanged = () => {
-    endForbidden();
+    guard.changes.checked(endForbidden());
     if (wasOpen && !guard.directory.open) log.info("authentication is now required");
     wasOpen = guard.directory.open;
   };

@@ -4,7 +4,7 @@ import { answerStatus, type Command, textOf } from "../state/command.js";
 import type { State } from "../state/state.js";
 import { EntityKind, noNamespace } from "../tables/entities.js";
 import { sameBytes } from "../tables/hash-index.js";
-import { keyChanged } from "./set-api-key.js";
+import { changed } from "./changes.js";
 
 const reader = new AssignRoleRequestReader();
 
@@ -20,7 +20,7 @@ export function assignRole(s: State, c: Command): Refusal | undefined {
     });
   if (keyRole(s, c.buf, r.keyHashStart, r.keyHashEnd, r.roleStart, r.roleEnd) === -1) {
     entities.add(EntityKind.keyRole, noNamespace, c.buf, r.keyHashStart, r.keyHashEnd, c.buf, r.roleStart, r.roleEnd);
-    keyChanged(s, c.buf, r.keyHashStart, r.keyHashEnd);
+    changed(s, "key", c.buf, r.keyHashStart, r.keyHashEnd);
   }
   if (s.answering) answerStatus(s.out, "ok");
   return undefined;

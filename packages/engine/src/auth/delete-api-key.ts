@@ -3,7 +3,7 @@ import type { Refusal } from "@corvo/protocol";
 import { answerStatus, type Command } from "../state/command.js";
 import type { State } from "../state/state.js";
 import { EntityKind, noNamespace } from "../tables/entities.js";
-import { keyChanged } from "./set-api-key.js";
+import { changed } from "./changes.js";
 
 const reader = new DeleteApiKeyRequestReader();
 
@@ -11,9 +11,10 @@ const reader = new DeleteApiKeyRequestReader();
 export function deleteApiKey(s: State, c: Command): Refusal | undefined {
   const r = reader.read(c.buf, c.start, c.end);
   const { entities } = s;
+  const isKnown = entities.find(EntityKind.apiKey, noNamespace, c.buf, r.keyHashStart, r.keyHashEnd) !== -1;
   for (const kind of [EntityKind.apiKey, EntityKind.keyRole, EntityKind.endedSession])
     for (const row of entities.all(kind, noNamespace, c.buf, r.keyHashStart, r.keyHashEnd)) entities.remove(row);
-  keyChanged(s, c.buf, r.keyHashStart, r.keyHashEnd);
+  if (isKnown) changed(s, "key", c.buf, r.keyHashStart, r.keyHashEnd);
   if (s.answering) answerStatus(s.out, "deleted");
   return undefined;
 }

@@ -4,6 +4,7 @@ import { answerStatus, type Command } from "../state/command.js";
 import type { State } from "../state/state.js";
 import { EntityKind, noNamespace } from "../tables/entities.js";
 import { sameBytes } from "../tables/hash-index.js";
+import { changed } from "./changes.js";
 
 const reader = new DeleteRoleRequestReader();
 
@@ -13,7 +14,7 @@ export function deleteRole(s: State, c: Command): Refusal | undefined {
   const { entities } = s;
   const row = entities.find(EntityKind.role, noNamespace, c.buf, r.nameStart, r.nameEnd);
   if (row !== -1) entities.remove(row);
-  for (let one = entities.first(EntityKind.keyRole); one !== -1; ) {
+  for (let one = row === -1 ? -1 : entities.first(EntityKind.keyRole); one !== -1; ) {
     const next = entities.following(one);
     if (
       sameBytes(entities.textMemory(one), entities.textStart(one), entities.textEnd(one), c.buf, r.nameStart, r.nameEnd)
@@ -21,7 +22,7 @@ export function deleteRole(s: State, c: Command): Refusal | undefined {
       entities.remove(one);
     one = next;
   }
-  s.authVersion++;
+  if (row !== -1) changed(s, "deleted role", c.buf, r.nameStart, r.nameEnd);
   if (s.answering) answerStatus(s.out, "deleted");
   return undefined;
 }

@@ -3,6 +3,7 @@ import { type Refusal, refuse } from "@corvo/protocol";
 import type { Command } from "../state/command.js";
 import type { State } from "../state/state.js";
 import { EntityKind, noNamespace } from "../tables/entities.js";
+import { changed } from "./changes.js";
 
 /** Numbers of an ended session, in Unix milliseconds. */
 export const EndedSessionNumber = {
@@ -41,6 +42,7 @@ export function endSession(s: State, c: Command): Refusal | undefined {
     return refuse("QUOTA_EXCEEDED", `too many sign-outs (max ${sessionsMax}); try again later`);
   const row = e.add(kind, noNamespace, c.buf, r.userStart, r.userEnd, c.buf, r.idStart, r.idEnd);
   e.setNum(row, expiresAtMs, r.expiresAtMs);
+  changed(s, "sign-out", c.buf, r.userStart, r.userEnd);
   if (replaced === -1) return undefined;
   e.setNum(row, allUntilMs, neededUntilMs(replaced));
   e.remove(replaced);

@@ -3,6 +3,7 @@ import { textOf } from "../state/command.js";
 import type { State } from "../state/state.js";
 import { numberedNamespace, unknownNamespace } from "../state/tenant.js";
 import { EntityKind, noNamespace } from "../tables/entities.js";
+import { changed } from "./changes.js";
 
 const nothing = new Uint8Array(0);
 
@@ -13,7 +14,7 @@ export function namespaceOf(s: State, buf: Uint8Array, start: number, end: numbe
   if (numberedNamespace(s, buf, start, end) === unknownNamespace) return -1;
   const row = s.entities.add(EntityKind.namespace, noNamespace, buf, start, end, nothing, 0, 0);
   s.entities.setNum(row, NamespaceNumber.createdMs, s.logTimeMs);
-  s.authVersion++;
+  changed(s, "namespace", buf, start, end);
   return row;
 }
 

@@ -1,11 +1,12 @@
 import { ApiKeyCommandReader } from "@corvo/gen/corvo/internal/v1/auth_fast.js";
 import { type Refusal, refuse } from "@corvo/protocol";
-import { answerStatus, type Command, textOf } from "../state/command.js";
+import { answerStatus, type Command } from "../state/command.js";
 import { tooMany } from "../state/namespace-quotas.js";
 import { tooManyNamespaces } from "../state/resolve.js";
 import type { State } from "../state/state.js";
 import { EntityKind, noNamespace } from "../tables/entities.js";
 import { sameBytes } from "../tables/hash-index.js";
+import { changed } from "./changes.js";
 import { namespaceOf } from "./namespaces.js";
 import { Settings, settingRow } from "./settings.js";
 
@@ -47,15 +48,9 @@ export function setApiKey(s: State, c: Command): Refusal | undefined {
   }
   const secret = settingRow(s, Settings.authSecret);
   if (!r.disabled && secret !== -1 && entities.int4(secret, 0) === 0) entities.setInt4(secret, 0, 1);
-  keyChanged(s, c.buf, r.keyHashStart, r.keyHashEnd);
+  changed(s, "key", c.buf, r.keyHashStart, r.keyHashEnd);
   if (s.answering) answerStatus(s.out, "ok");
   return undefined;
-}
-
-/** Marks a key as changed, together with its roles, so that a node reads only this key again. */
-export function keyChanged(s: State, buf: Uint8Array, hashStart: number, hashEnd: number): void {
-  s.authVersion++;
-  s.changedKeys.push(textOf(buf, hashStart, hashEnd));
 }
 
 const defaultName = new TextEncoder().encode("default");

@@ -3,6 +3,7 @@ import type { Refusal } from "@corvo/protocol";
 import { answerStatus, type Command, textOf } from "../state/command.js";
 import type { State } from "../state/state.js";
 import { EntityKind, noNamespace } from "../tables/entities.js";
+import { changed } from "./changes.js";
 import { NamespaceNotFound, NamespaceNumber, namespaceOf } from "./namespaces.js";
 
 const reader = new SetNamespaceRateLimitRequestReader();
@@ -22,7 +23,7 @@ export function setNamespaceRateLimit(s: State, c: Command): Refusal | undefined
     s.entities.setNum(row, NamespaceNumber.limits + i, given[i] ? values[i] : 0);
   }
   s.entities.setInt4(row, 0, bits);
-  s.authVersion++;
+  changed(s, "namespace", c.buf, r.nameStart, r.nameEnd);
   if (s.answering) answerStatus(s.out, "updated");
   return undefined;
 }

@@ -4,6 +4,7 @@ import { answerStatus, type Command } from "../state/command.js";
 import { tooMany } from "../state/namespace-quotas.js";
 import type { State } from "../state/state.js";
 import { EntityKind, noNamespace } from "../tables/entities.js";
+import { changed } from "./changes.js";
 
 const reader = new SetRoleRequestReader();
 const rolesMax = 10_000;
@@ -25,7 +26,7 @@ export function setRole(s: State, c: Command): Refusal | undefined {
     const row = entities.add(EntityKind.role, noNamespace, c.buf, r.nameStart, r.nameEnd, c.buf, c.start, c.end);
     entities.setNum(row, RoleNumber.createdMs, s.logTimeMs);
   }
-  s.authVersion++;
+  changed(s, "role", c.buf, r.nameStart, r.nameEnd);
   if (s.answering) answerStatus(s.out, "ok");
   return undefined;
 }

@@ -3,7 +3,7 @@ import type { Refusal } from "@corvo/protocol";
 import { answerStatus, type Command } from "../state/command.js";
 import type { State } from "../state/state.js";
 import { keyRole } from "./assign-role.js";
-import { keyChanged } from "./set-api-key.js";
+import { changed } from "./changes.js";
 
 const reader = new UnassignRoleRequestReader();
 
@@ -13,7 +13,7 @@ export function unassignRole(s: State, c: Command): Refusal | undefined {
   const row = keyRole(s, c.buf, r.keyHashStart, r.keyHashEnd, r.roleStart, r.roleEnd);
   if (row !== -1) {
     s.entities.remove(row);
-    keyChanged(s, c.buf, r.keyHashStart, r.keyHashEnd);
+    changed(s, "key", c.buf, r.keyHashStart, r.keyHashEnd);
   }
   if (s.answering) answerStatus(s.out, "deleted");
   return undefined;

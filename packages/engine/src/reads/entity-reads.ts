@@ -276,14 +276,9 @@ export class EntityReads {
     return this.state.authVersion;
   }
 
-  /**
-   * Hashes of the keys that changed, or whose roles changed, since the last call. Each one is one step of
-   * `authVersion`.
-   */
-  takeChangedKeys(): string[] {
-    const { changedKeys } = this.state;
-    this.state.changedKeys = [];
-    return changedKeys;
+  /** What has changed since the last call. */
+  takeAuthChanges(): State["authChanges"] {
+    return this.state.authChanges.splice(0);
   }
 
   /** All members of the cluster and former ones, in the order in which they joined. */

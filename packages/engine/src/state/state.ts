@@ -137,8 +137,8 @@ export class State implements TextOwners {
 
   /** Incremented when keys, roles, namespaces or limits change. Not part of the state. */
   authVersion = 1;
-  /** Hashes of the keys that changed, or whose roles changed, since the last `takeChangedKeys`. */
-  changedKeys: string[] = [];
+  /** Since the last `takeAuthChanges`. */
+  authChanges: AuthChange[] = [];
   /** Incremented when the members of the cluster change. Not part of the state. */
   membersVersion = 1;
   /** Work that the end of jobs causes. */
@@ -318,4 +318,10 @@ export class State implements TextOwners {
       tickets.bytes
     );
   }
+}
+
+/** A change of who may do what. A key is named by its hash and includes its roles; sign-outs are named by their user. */
+export interface AuthChange {
+  what: "key" | "role" | "deleted role" | "namespace" | "sign-out" | "sso";
+  name: string;
 }

@@ -57,6 +57,7 @@ function rolesOfGroups(groups: readonly string[], { groupRoles }: SsoSettings, o
   for (const group of groups.filter((one) => Object.hasOwn(groupRoles, one))) {
     for (const { role, namespace = own } of groupRoles[group].map(readGrant)) (roles[namespace] ??= []).push(role);
   }
+  for (const namespace of Object.keys(roles)) roles[namespace] = [...new Set(roles[namespace])];
   return roles;
 }
 
@@ -80,12 +81,18 @@ const strongest = ["admin", "operator", "worker", "readonly"];
 
 /**
  * The namespace whose roles apply to a call. `wanted`: the one that the call names. Who has no role there keeps those of
- * another namespace, and the call is rejected unless the person is admin of all.
+ * another namespace, and the call is rejected unless the person is admin of all. `default` comes last, and the order of
+ * the roles does not count: the operators of `default` give its roles, and must not draw the jobs of others into it.
  */
 export function namespaceOf({ roles }: Person, wanted: string): string {
   const isOverAll = roles[defaultNamespace]?.includes("admin") === true;
-  const found = [isOverAll ? defaultNamespace : wanted, defaultNamespace].find((one) => Object.hasOwn(roles, one));
-  return found ?? Object.keys(roles)[0];
+  if (isOverAll) return defaultNamespace;
+  if (Object.hasOwn(roles, wanted)) return wanted;
+  return (
+    Object.keys(roles)
+      .filter((one) => one !== defaultNamespace)
+      .sort()[0] ?? defaultNamespace
+  );
 }
 
 /** What a person may do in one of its namespaces. `settings`: those that gave it its roles. */

@@ -1,3 +1,4 @@
+import { hash } from "node:crypto";
 import type { BlockList } from "node:net";
 import { fromBinary } from "@bufbuild/protobuf";
 import { EntityKind, Settings } from "@corvo/engine";
@@ -27,6 +28,8 @@ export interface SsoOptions {
 export class SingleSignOn {
   private version = -1;
   private stored = "";
+  private marked: { settings: SsoSettings; mark: string } | undefined;
+  private storedMs = 0;
   private current: SsoSettings;
   private tokens: TokenPeople | undefined;
   private readonly identities = new WeakMap<Person, Map<string, Identity>>();
@@ -43,11 +46,21 @@ export class SingleSignOn {
     this.version = engine.authVersion;
     const record = engine.entity(EntityKind.setting, Settings.sso);
     const stored = record === undefined ? "" : Buffer.from(record.text).toString("latin1");
-    if (stored === this.stored) return this.current;
+    const storedMs = record?.nums[0] ?? 0;
+    if (stored === this.stored && storedMs === this.storedMs) return this.current;
     this.stored = stored;
+    this.storedMs = storedMs;
     this.current = withStored(flags, record && fromBinary(SetSsoSettingsRequestSchema, record.text));
     this.tokens = this.tokensOf(this.current);
     return this.current;
+  }
+
+  /** A short text that differs for all settings, and for each time that they are stored. */
+  get mark(): string {
+    const { settings } = this;
+    if (this.marked?.settings !== settings)
+      this.marked = { settings, mark: hash("sha256", `${JSON.stringify(settings)}${this.storedMs}`) };
+    return this.marked.mark;
   }
 
   /** True: there is a provider or a SAML proxy. */
@@ -60,9 +73,9 @@ export class SingleSignOn {
     return this.settings.issuer === "" ? undefined : this.tokens?.provider;
   }
 
-  /** Who a token belongs to that the provider has just sent. */
-  personOf(token: VerifiedToken): SignedIn {
-    return this.tokens?.personOf(token) ?? { refusal: refused("UNAUTHENTICATED", "sign in again"), isGuess: false };
+  /** Who a token belongs to that the provider has just sent. `settings`: those in force when it was asked. */
+  personOf(token: VerifiedToken, settings: SsoSettings): SignedIn {
+    return settings === this.settings && this.tokens !== undefined ? this.tokens.personOf(token) : changedMeanwhile();
   }
 
   private tokensOf(settings: SsoSettings): TokenPeople | undefined {
@@ -76,7 +89,12 @@ export class SingleSignOn {
   find(header: Headers, peer: string): SignedIn | Promise<SignedIn> | undefined {
     const { settings, tokens } = this;
     const credential = tokens === undefined ? "" : credentialOf(header);
-    if (isJwt(credential)) return tokens!.find(credential);
+    if (isJwt(credential)) {
+      const found = tokens!.find(credential);
+      return found instanceof Promise
+        ? found.then((one) => (settings === this.settings ? one : changedMeanwhile()))
+        : found;
+    }
     const person = settings.samlHeaders ? this.behindProxy(header, peer) : undefined;
     if (person === undefined) return undefined;
     return "roles" in person ? { person, expiresAtMs: 0, settings } : { refusal: person, isGuess: false };
@@ -103,4 +121,11 @@ export class SingleSignOn {
       return refused("FORBIDDEN", (cause as Error).message);
     }
   }
+}
+
+function changedMeanwhile(): SignedIn {
+  return {
+    refusal: refused("UNAVAILABLE", "the settings of single sign-on have just changed; try again"),
+    isGuess: false,
+  };
 }

@@ -1,0 +1,54 @@
+import type { RpcError } from "@corvo/transport";
+import type { HttpAccess } from "./http-access.js";
+import type { Principal } from "./principal.js";
+
+/** So many refusals are sent in one turn of the event loop. */
+const answersPerTurn = 200;
+
+interface Watcher {
+  principal: Principal;
+  access: HttpAccess | undefined;
+  end: (why: RpcError) => void;
+}
+
+/** Open calls that end themselves when their caller loses access: waiting fetches, event streams over REST. */
+export class WatchedCalls {
+  private readonly watchers = new Set<Watcher>();
+  private readonly answers: (() => void)[] = [];
+
+  constructor(
+    private readonly refused: (principal: Principal, access: HttpAccess | undefined) => RpcError | undefined,
+  ) {}
+
+  add(watcher: Watcher): () => void {
+    this.watchers.add(watcher);
+    return () => this.watchers.delete(watcher);
+  }
+
+  /** Ends the calls that have lost access. Returns how many it has checked. */
+  sweep(): number {
+    const { size } = this.watchers;
+    let last: Watcher | undefined;
+    let why: RpcError | undefined;
+    for (const one of this.watchers) {
+      if (one.principal !== last?.principal || one.access !== last.access)
+        why = this.refused(one.principal, one.access);
+      last = one;
+      if (why === undefined) continue;
+      this.watchers.delete(one);
+      one.end(why);
+    }
+    return size;
+  }
+
+  /** Sends the refusal of a call that has stopped already. One key can have 20,000 of them. */
+  later(answer: () => void): void {
+    if (this.answers.push(answer) === 1) setImmediate(this.answerSome);
+  }
+
+  private readonly answerSome = (): void => {
+    const some = this.answers.splice(0, answersPerTurn);
+    if (this.answers.length > 0) setImmediate(this.answerSome);
+    for (const answer of some) answer();
+  };
+}
