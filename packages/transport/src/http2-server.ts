@@ -153,13 +153,16 @@ export class Http2Server {
       },
     };
     // One read can bring hundreds of streams. The first one shows whether the connection is that of a stranger.
-    const mayWait = !forwarded && !guard.known && stream.id !== 1;
-    const turn = mayWait ? this.context.turns.wait(anonymousClient) : undefined;
+    const turn = forwarded || stream.id === 1 ? undefined : this.context.turns.wait(this.clientOf(guard));
     if (turn === undefined) return this.router.route(incoming);
     stream.on("error", () => {});
     turn
       .then(() => (incoming.gone ? undefined : this.router.route(incoming)))
       .catch((cause) => guard.fail(cause, "stream"));
+  }
+
+  private clientOf({ known, caller, peer }: ConnectionGuard): string {
+    return known ? (this.context.budget.namesOf(caller, peer)[0] ?? "") : anonymousClient;
   }
 }
 

@@ -104,10 +104,11 @@ describe.each([true, false])("messages of streams (native: %s)", (hot) => {
   });
 });
 
-test("new streams of strangers share one time budget in a turn of the event loop", async () => {
+test.each([false, true])("new streams share one time budget in a turn (known connection: %s)", async (isKnown) => {
   const pieces = new Pieces();
-  served = await serve({ http: pieces.run });
+  await serveStream(silent, true, { http: pieces.run });
   const client = await session();
+  if (isKnown) await enqueue(client);
   for (let i = 0; i < 100; i++) client.request({ ":path": "/" }).on("error", () => {});
   await until(() => pieces.all === 100);
   expect(pieces.mostInTurn).toBeLessThan(25);

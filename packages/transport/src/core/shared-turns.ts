@@ -6,7 +6,7 @@ export const anonymousClient = "anonymous";
 
 /**
  * One time budget in each turn of the event loop for work of which a single read can bring thousands of pieces: messages
- * of streams, pipelined requests, and new streams of strangers. A budget for each stream would grow with their number.
+ * of streams, pipelined requests, and new streams. A budget for each stream would grow with their number.
  * When it is used up, the clients take turns, one piece each.
  */
 export class SharedTurns {
