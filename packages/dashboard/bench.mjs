@@ -15,10 +15,11 @@ export async function measure({ runs, inputs }) {
     rows.push(
       `| overview usable on a cold load, CPU slowed 4x | ${quantile(loads, 0.5)} ms (${spread}) | 1,500 | 800 |`,
     );
-    const { delays, frames, leftOut, rate } = await inputsInFlood(url, browser, inputs);
+    const { delays, frames, busy, leftOut, rate } = await inputsInFlood(url, browser, inputs);
     rows.push(
       `| input to next paint at 1,000 events a second, p98 | ${quantile(delays, 0.98)} ms | 200 | 50 |`,
       `| frames a second meanwhile | ${Math.round(frames)} | 55 | 60 |`,
+      `| main thread busy meanwhile | ${Math.round(busy * 100)} % | 60 | |`,
       `\n${Math.round(rate)} jobs were added a second. The tail says: ${leftOut}`,
     );
   });
@@ -54,6 +55,7 @@ async function inputsInFlood(url, browser, inputs) {
   await page.locator('[role=table][aria-rowcount="5000"]').waitFor(); // as many as the page keeps
   await page.evaluate(watchInputs);
   await page.getByLabel("Filter").focus();
+  const busyShare = await watchThread(page);
   for (let i = 0; i < inputs; i++) {
     // All events of the flood match each of these filters, so the list stays long.
     if (i % 5 === 4) await page.getByLabel("Filter").click();
@@ -62,9 +64,22 @@ async function inputsInFlood(url, browser, inputs) {
     await sleep(100);
   }
   const { slow, frames } = await page.evaluate(() => window.watched());
+  const busy = await busyShare();
   const leftOut = await page.locator(".answer").textContent();
   const delays = [...slow, ...Array(Math.max(0, inputs - slow.length)).fill(16)];
-  return { delays, frames, leftOut, rate: await stop() };
+  return { delays, frames, busy, leftOut, rate: await stop() };
+}
+
+/** Returns a function that tells the share of the time since then in which the thread of the page has computed. */
+async function watchThread(page) {
+  const session = await page.context().newCDPSession(page);
+  await session.send("Performance.enable", { timeDomain: "threadTicks" });
+  const seconds = async () => {
+    const { metrics } = await session.send("Performance.getMetrics");
+    return metrics.find(({ name }) => name === "TaskDuration").value;
+  };
+  const [before, startMs] = [await seconds(), performance.now()];
+  return async () => ((await seconds()) - before) / ((performance.now() - startMs) / 1000);
 }
 
 /** Runs in the page. */
