@@ -5,6 +5,7 @@ import { fileURLToPath } from "node:url";
 import { brotliCompressSync, constants, gzipSync } from "node:zlib";
 import react from "@vitejs/plugin-react";
 import { build } from "vite";
+import { withPackedFile } from "./pack-descriptors.mjs";
 
 const here = fileURLToPath(new URL(".", import.meta.url));
 
@@ -22,6 +23,14 @@ const liveWorker = {
   },
 };
 
+const packedDescriptors = {
+  name: "packed-descriptors",
+  transform: {
+    filter: { id: /_pb\.js$/ },
+    handler: (code) => withPackedFile(code, join(here, "src/api/descriptors.ts")),
+  },
+};
+
 export async function buildDashboard(outDir = join(here, "dist", "ui")) {
   rmSync(outDir, { recursive: true, force: true });
   // A test may have started this, and React's files for development are twice as large.
@@ -32,7 +41,7 @@ export async function buildDashboard(outDir = join(here, "dist", "ui")) {
     configFile: false,
     logLevel: "warn",
     mode: "production",
-    plugins: [react(), liveWorker],
+    plugins: [react(), liveWorker, packedDescriptors],
     // The Content-Security-Policy of the pages refuses data: URLs.
     build: { outDir, emptyOutDir: true, assetsInlineLimit: 0, modulePreload: { polyfill: false }, target: "es2022" },
   });

@@ -121,6 +121,17 @@ it("shows the jobs of the namespace that was chosen, and times in the zone that 
   expect(faults).toEqual([]);
 });
 
+it("writes times in the zone of the computer until another is chosen", async () => {
+  await server.rest.post("namespaces", { name: "audited" });
+  const timeZone = "Pacific/Marquesas";
+  const { page } = await open(`${server.url}/ui/audit-logs`, { timezoneId: timeZone });
+  const { json } = await server.rest.get("audit-logs?limit=1");
+  const there = new Date(json.audit_logs[0].created_at).toLocaleTimeString("en-GB", { timeZone });
+  await page.getByText(there).first().waitFor();
+  await page.getByRole("button", { name: "UTC-9:30" }).click();
+  await page.getByRole("menuitem", { name: `This computer, ${timeZone}` }).waitFor();
+});
+
 it("saves a backup that can be restored, and draws how long commits take", async () => {
   const source = await serve({ "admin-password": "correct horse" });
   await source.rest.post("enqueue", { queue: "saved" }, { "x-api-key": "correct horse" });

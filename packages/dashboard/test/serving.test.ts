@@ -21,9 +21,16 @@ function scriptsOf(page: string): Set<string> {
 
 it.each(["overview", "queues"])("the browser loads at most 170 KB of scripts for the first numbers of %s", (page) => {
   const scripts = [...scriptsOf(page)];
-  expect(scripts.length).toBeGreaterThan(4);
+  expect(scripts.length).toBeGreaterThan(1);
   const bytes = scripts.reduce((sum, name) => sum + statSync(`${built}/assets/${name}.gz`).size, 0);
   expect(bytes).toBeLessThanOrEqual(170 * 1024);
+});
+
+it("the pages decode no descriptor: the build has done that", () => {
+  const scripts = readdirSync(`${built}/assets`).filter((name) => name.endsWith(".js"));
+  const having = (text: string) => scripts.filter((name) => readFileSync(`${built}/assets/${name}`).includes(text));
+  expect(having("corvo/v1/live.proto")).toHaveLength(1);
+  expect(having("google/protobuf/descriptor.proto")).toEqual([]);
 });
 
 it("serves compressed files for ever, and the document with a strict policy", async () => {

@@ -21,12 +21,14 @@ export interface MenuItem {
   act(): void;
 }
 
+type Items = readonly (MenuItem | null)[];
+
 /** A button that opens a list of things to do. `null` draws a line. The browser closes it on Escape and on a click elsewhere. */
 export function Menu({
   items,
   children,
   ...button
-}: { items: readonly (MenuItem | null)[]; children?: ReactNode } & ButtonProps) {
+}: { items: Items | (() => Items); children?: ReactNode } & ButtonProps) {
   const id = useId();
   const list = useRef<HTMLDivElement>(null);
   const opener = useRef<HTMLSpanElement>(null);
@@ -68,7 +70,7 @@ export function Menu({
         onToggle={(event) => setOpen(event.newState === "open")}
       >
         {open &&
-          items.map((item, i) => {
+          (typeof items === "function" ? items() : items).map((item, i) => {
             // biome-ignore lint/suspicious/noArrayIndexKey: lines have no other name
             if (item === null) return <hr key={i} />;
             const method = item.call?.method ?? item.method;

@@ -1,4 +1,5 @@
 import { type ComponentType, createElement, lazy, useState } from "react";
+import OverviewPage from "../features/overview/overview.js";
 import type { Params } from "./match.js";
 
 export interface PageProps {
@@ -17,9 +18,9 @@ function page(script: () => Promise<{ default: ComponentType<PageProps> }>): Pag
   return Object.assign(Drawn, { load });
 }
 
-/** Every page, by its path below `/ui/`. Each is a chunk of its own. */
+/** Every page, by its path below `/ui/`. Each is a chunk of its own, but the first: most visits begin there. */
 export const routes: readonly (readonly [pattern: string, page: Page])[] = [
-  ["", page(() => import("../features/overview/overview.js"))],
+  ["", page(async () => ({ default: OverviewPage }))],
   ["queues", page(() => import("../features/queues/queues.js"))],
   ["queues/:name", page(() => import("../features/queue/queue.js"))],
   ["jobs", page(() => import("../features/jobs/jobs.js"))],

@@ -42,7 +42,6 @@ export function NamespaceMenu() {
 /** The time zone in which the pages write times. */
 export function ZoneMenu() {
   const zone = useZone();
-  const own = ownZone();
   const choice = (name: string, label: string): MenuItem => ({
     label,
     icon: "scheduled",
@@ -53,10 +52,11 @@ export function ZoneMenu() {
     <Menu
       kind="quiet"
       className="zone"
-      title={`Times are in ${zone || own}`}
-      items={[
-        choice("", `This computer, ${own}`),
-        ...(own === "UTC" ? [] : [choice("UTC", "UTC")]),
+      title={`Times are in ${zone || "the zone of this computer"}`}
+      // The browser takes a while to find the name of its zone.
+      items={() => [
+        choice("", `This computer, ${ownZone()}`),
+        ...(ownZone() === "UTC" ? [] : [choice("UTC", "UTC")]),
         ...(zone === "" || zone === "UTC" ? [] : [choice(zone, zone)]),
         null,
         { label: "Another one", icon: "settings", act: () => navigate("settings") },

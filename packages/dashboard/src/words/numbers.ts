@@ -1,17 +1,18 @@
-const whole = new Intl.NumberFormat("en", { maximumFractionDigits: 0 });
+/** Commas between thousands. Not by `Intl`, whose first use delays the first numbers of a page. */
+const grouped = (digits: string): string => digits.replace(/\d+/, (whole) => whole.replace(/\B(?=(\d{3})+$)/g, ","));
 
 /** `1,234` up to 9,999, then `12.3k`, `1.2M`. */
 export function amount(value: number | bigint): string {
   const n = Number(value);
-  if (Math.abs(n) < 10_000) return whole.format(n);
+  if (Math.abs(n) < 10_000) return exact(n);
   const [size, unit] = n < 999_950 ? [1e3, "k"] : n < 999_950_000 ? [1e6, "M"] : [1e9, "G"];
   const scaled = n / size;
-  return `${scaled < 100 ? trimmed(scaled) : whole.format(scaled)}${unit}`;
+  return `${scaled < 100 ? trimmed(scaled) : exact(scaled)}${unit}`;
 }
 
 /** All digits: `12,345,678`. */
 export function exact(value: number | bigint): string {
-  return whole.format(value);
+  return grouped(typeof value === "bigint" ? String(value) : value.toFixed(0));
 }
 
 const trimmed = (value: number): string => value.toFixed(1).replace(/\.0$/, "");
@@ -46,7 +47,7 @@ export function age(ms: number): string {
 export function money(dollars: number): string {
   const isWholeCents = Math.abs(dollars * 100 - Math.round(dollars * 100)) < 1e-6;
   const digits = dollars === 0 || dollars >= 1000 ? 0 : dollars >= 0.095 || isWholeCents ? 2 : 4;
-  return `$${new Intl.NumberFormat("en", { minimumFractionDigits: digits, maximumFractionDigits: digits }).format(dollars)}`;
+  return `$${grouped(dollars.toFixed(digits))}`;
 }
 
 /** `12 B`, `3.4 KB`, `210 GB`. */

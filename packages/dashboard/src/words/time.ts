@@ -12,8 +12,8 @@ function formatsOf(timeZone: string | undefined) {
     return () => (made ??= new Intl.DateTimeFormat("en-GB", { timeZone, ...options }));
   };
   return {
+    isOwn: timeZone === undefined,
     second: format({ hour: "2-digit", minute: "2-digit", second: "2-digit" }),
-    minute: format({ hour: "2-digit", minute: "2-digit" }),
     day: format({ day: "numeric", month: "short" }),
     full: format({ dateStyle: "medium", timeStyle: "long" }),
     offset: format({ timeZoneName: "shortOffset" }),
@@ -27,8 +27,22 @@ export function writeTimesIn(timeZone: string | undefined): void {
   formats = formatsOf(timeZone);
 }
 
+const two = (value: number): string => String(value).padStart(2, "0");
+
+/** `12:04:31`. `Date` knows the zone of this computer without `Intl`, whose first use delays the first numbers of a page. */
+function timeOfDay(ms: number): string {
+  if (!formats.isOwn) return formats.second().format(ms);
+  const date = new Date(ms);
+  return [date.getHours(), date.getMinutes(), date.getSeconds()].map(two).join(":");
+}
+
 /** `UTC+1`. */
 export function offsetText(ms: number): string {
+  if (formats.isOwn) {
+    const behind = new Date(ms).getTimezoneOffset();
+    const [hours, minutes] = [Math.floor(Math.abs(behind) / 60), Math.abs(behind) % 60];
+    return behind === 0 ? "UTC" : `UTC${behind > 0 ? "-" : "+"}${hours}${minutes === 0 ? "" : `:${two(minutes)}`}`;
+  }
   const part = formats
     .offset()
     .formatToParts(ms)
@@ -38,13 +52,13 @@ export function offsetText(ms: number): string {
 
 /** `12:04:31`, with the day if it is more than 20 hours away. */
 export function clock(ms: number, nowMs: number, { seconds = true } = {}): string {
-  const time = (seconds ? formats.second : formats.minute)().format(ms);
+  const time = timeOfDay(ms).slice(0, seconds ? 8 : 5);
   return Math.abs(nowMs - ms) < 20 * 3_600_000 ? time : `${formats.day().format(ms)}, ${time}`;
 }
 
 /** `12:04:31.120`. */
 export function precise(ms: number): string {
-  return `${formats.second().format(ms)}.${String(Math.floor(ms) % 1000).padStart(3, "0")}`;
+  return `${timeOfDay(ms)}.${String(Math.floor(ms) % 1000).padStart(3, "0")}`;
 }
 
 /** For tooltips: the time with its zone, then UTC. */

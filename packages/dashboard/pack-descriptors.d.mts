@@ -1,0 +1,2 @@
+export function withPackedFile(code: string, runtime: string): string | undefined;
+export function packFile(base64: string): string;
