@@ -1,8 +1,5 @@
-import { EventService } from "@corvo/gen/corvo/v1/event_pb.js";
-import { ExplainService } from "@corvo/gen/corvo/v1/explain_pb.js";
 import { type Job, JobService, JobState } from "@corvo/gen/corvo/v1/job_pb.js";
 import type { SubscribeEvent } from "@corvo/gen/corvo/v1/worker_pb.js";
-import { useEffect, useRef } from "react";
 import { call } from "../../api/call.js";
 import { Button } from "../../components/button.js";
 import { copyText } from "../../components/copy.js";
@@ -11,7 +8,6 @@ import { JsonView } from "../../components/json-view.js";
 import { PageHead } from "../../components/page-head.js";
 import { Empty, Failed, Loading } from "../../components/panel-state.js";
 import { type Tab, Tabs } from "../../components/tabs.js";
-import { useLive } from "../../live/use-live.js";
 import { Link } from "../../router/link.js";
 import { at, navigate } from "../../router/location.js";
 import type { PageProps } from "../../router/routes.js";
@@ -27,28 +23,11 @@ import { Events } from "./events.js";
 import { JobFacts } from "./facts.js";
 import { Relations } from "./relations.js";
 import { Timeline } from "./timeline.js";
+import { useJob } from "./use-job.js";
 import { Why } from "./why.js";
 
-const eventsShown = 500;
-
 export default function JobPage({ params: { id } }: PageProps) {
-  const explained = useLive(ExplainService.method.explainJob, { jobId: id });
-  const history = useLive(EventService.method.listEvents, { jobIds: [id], limit: eventsShown });
-  const events = history.data?.events ?? [];
-  // A job can have megabytes, so it is read again only when something has happened to it.
-  const found = useLive(JobService.method.getJob, { jobId: id }, { everyMs: false });
-  const { refetch } = found;
-  const seen = useRef<bigint>(undefined);
-  const latest = events.at(-1);
-  const readIndex = found.data?.logIndex;
-  useEffect(() => {
-    if (latest === undefined || readIndex === undefined) return;
-    // The job may also have changed between the first reading of it and that of its events.
-    const isOld = seen.current === undefined ? latest.index > readIndex : latest.seq !== seen.current;
-    seen.current = latest.seq;
-    if (isOld) void refetch();
-  }, [latest, readIndex, refetch]);
-  const job = found.data?.job;
+  const { job, found, explained, events, isDeleted } = useJob(id);
   const { buttons, menu } = useJobActions(() => navigate("jobs"));
   return (
     <>
@@ -74,6 +53,8 @@ export default function JobPage({ params: { id } }: PageProps) {
           <Timeline events={events} startsMs={msOf(explained.data?.estimatedStartAt) ?? msOf(job.scheduledAt)} />
           <Details job={job} events={events} />
         </>
+      ) : isDeleted ? (
+        <Empty title="This job was deleted" />
       ) : found.error ? (
         <Failed error={found.error} retry={() => void found.refetch()} />
       ) : (

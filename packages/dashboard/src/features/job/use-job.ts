@@ -1,0 +1,60 @@
+import { Code, ConnectError } from "@connectrpc/connect";
+import { EventService } from "@corvo/gen/corvo/v1/event_pb.js";
+import { ExplainService } from "@corvo/gen/corvo/v1/explain_pb.js";
+import { JobService, JobState } from "@corvo/gen/corvo/v1/job_pb.js";
+import { SearchService } from "@corvo/gen/corvo/v1/search_pb.js";
+import type { UseQueryResult } from "@tanstack/react-query";
+import { useEffect, useRef } from "react";
+import { useSession } from "../../api/session.js";
+import { followJobs, useWatched } from "../../live/client.js";
+import { useLive } from "../../live/use-live.js";
+
+const eventsShown = 500;
+const pollMs = 2000;
+const finished = [JobState.COMPLETED, JobState.DEAD, JobState.CANCELLED];
+
+/** A job with its events and its explanation, read again when the stream shows a change. Without a stream, from time to time. */
+export function useJob(id: string) {
+  const found = useLive(JobService.method.getJob, { jobId: id }, { everyMs: false });
+  // The stream has jobs only for those who may search.
+  const follows = useSession().may(SearchService.method.searchJobs);
+  useEffect(() => (follows ? followJobs([id]) : undefined), [id, follows]);
+  const streamed = useWatched("jobs").get(id);
+  const history = useLive(
+    EventService.method.listEvents,
+    { jobIds: [id], limit: eventsShown },
+    { everyMs: streamed === undefined && pollMs },
+  );
+  // Its place in line changes although nothing happens to the job itself.
+  const rests = streamed === null || (streamed !== undefined && finished.includes(streamed.state));
+  const explained = useLive(ExplainService.method.explainJob, { jobId: id }, { everyMs: !rests && pollMs });
+  useReadAgain(history, streamed);
+  useReadAgain(explained, streamed);
+
+  // A job can have megabytes, so it is read again only if an event is newer, or if the stream has another state.
+  const events = history.data?.events ?? [];
+  const latest = events.at(-1);
+  const isOld = latest !== undefined && found.data !== undefined && latest.index > found.data.logIndex;
+  const differs = found.data !== undefined && streamed?.state !== found.data.job?.state;
+  useReadAgain(found, isOld ? latest.seq : undefined);
+  useReadAgain(found, differs ? streamed : undefined);
+  const isDeleted = found.data !== undefined && isNotFound(found.error);
+  return { found, explained, events, isDeleted, job: isDeleted ? undefined : found.data?.job };
+}
+
+const isNotFound = (error: unknown): boolean => error !== null && ConnectError.from(error).code === Code.NotFound;
+
+/** Reads once for each new `cause`, after the call that is under way: that one may have begun before the change. */
+function useReadAgain({ isFetching, error, refetch }: UseQueryResult<unknown, unknown>, cause: unknown): void {
+  const seen = useRef<unknown>(undefined);
+  useEffect(() => {
+    if (isFetching || cause === undefined) return;
+    if (seen.current !== cause) {
+      seen.current = cause;
+      return void refetch();
+    }
+    if (error === null || isNotFound(error)) return;
+    const timer = setTimeout(refetch, pollMs);
+    return () => clearTimeout(timer);
+  }, [isFetching, error, refetch, cause]);
+}
