@@ -8,6 +8,7 @@ import { build } from "vite";
 import { withPackedFile } from "./pack-descriptors.mjs";
 
 const here = fileURLToPath(new URL(".", import.meta.url));
+const { version } = JSON.parse(readFileSync(join(here, "package.json"), "utf8"));
 
 /**
  * Emits the shared worker as one more entry of the same bundle, so that it loads the files that the page has loaded. Vite's own
@@ -41,6 +42,7 @@ export async function buildDashboard(outDir = join(here, "dist", "ui")) {
     configFile: false,
     logLevel: "warn",
     mode: "production",
+    define: { pageVersion: JSON.stringify(version) },
     plugins: [react(), liveWorker, packedDescriptors],
     // The Content-Security-Policy of the pages refuses data: URLs.
     build: { outDir, emptyOutDir: true, assetsInlineLimit: 0, modulePreload: { polyfill: false }, target: "es2022" },

@@ -3,3 +3,6 @@ declare module "virtual:live-worker" {
   const url: string;
   export default url;
 }
+
+/** The version of Corvo that these pages were built with. */
+declare const pageVersion: string;

@@ -2,7 +2,7 @@ import { expect, it } from "vitest";
 import { leaderOf, threeVoters } from "../../../conformance/test/cluster/nodes.js";
 import { open } from "./browser.js";
 
-it("the live tail misses no event when the leader is killed, and the page of the cluster tells who leads now", async () => {
+it("the live tail misses no event when the leader is killed, and the pages tell who leads now, or that nobody does", async () => {
   const nodes = await threeVoters();
   const leader = await leaderOf(nodes);
   const others = nodes.filter((node) => node !== leader);
@@ -35,4 +35,7 @@ it("the live tail misses no event when the leader is killed, and the page of the
   await expect.poll(async () => named.getByText((await status()).leader_id || "?", { exact: true }).count()).toBe(1);
   const isReached = (node: { round_trip_us?: number }) => (node.round_trip_us ?? 0) > 0;
   await expect.poll(async () => (await status()).nodes.some(isReached)).toBe(true);
+  await expect.poll(() => page.getByText("No leader for").count()).toBe(0);
+  await others[1].kill();
+  await page.getByRole("alert").getByText("No leader for").waitFor();
 });

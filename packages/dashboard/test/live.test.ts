@@ -1,5 +1,6 @@
 import type { Page } from "playwright-core";
 import { expect, it } from "vitest";
+import { serverVersion } from "../../../server/src/version.js";
 import { serve } from "../../../server/test/harness.js";
 import { open, patience } from "./browser.js";
 import { startProxy } from "./proxy.js";
@@ -156,4 +157,37 @@ it("the tail says that it waits only when no event can be missed, and shows none
   await rest.add("third");
   await queues.getByText("third").waitFor();
   expect(await queues.allTextContents()).toEqual(["third", "second", "first"]);
+});
+
+it("the page of a job follows it without asking from time to time, until it is deleted", async () => {
+  const { url, rest, rpc } = await serve();
+  const id = await rest.add("followed");
+  const { page } = await open(`${url}/healthz`);
+  await page.addInitScript("window.setInterval = () => 0"); // nothing is polled
+  await page.goto(`${url}/ui/jobs/${id}`);
+  const state = page.locator(".answer .chip");
+  await state.getByText("pending").waitFor();
+  await page.getByRole("tab", { name: "Events 1" }).waitFor();
+  const { fence } = await rpc.worker.fetch({ queues: ["followed"], workerId: "w" });
+  await state.getByText("active").waitFor();
+  await rpc.worker.ack({ jobId: id, fence });
+  await state.getByText("completed").waitFor();
+  await page.getByRole("heading", { name: /It was completed/ }).waitFor();
+  await rest.call("DELETE", `jobs/${id}`);
+  await page.getByText("This job was deleted").waitFor();
+});
+
+it("offers to load the pages again when they are of another version than the server", async () => {
+  const { url } = await serve();
+  const { page } = await open(`${url}/healthz`);
+  await page.route("**/index-*.js", async (route) => {
+    const script = await (await route.fetch()).text();
+    await route.fulfill({ contentType: "text/javascript", body: script.replaceAll(serverVersion, "0.0.1") });
+  });
+  await page.goto(`${url}/ui/queues`);
+  await page.getByRole("alert").getByText(`The server runs ${serverVersion} now. This page is of 0.0.1.`).waitFor();
+  await page.unrouteAll();
+  await Promise.all([page.waitForEvent("load"), page.getByRole("button", { name: "Reload" }).click()]);
+  await page.getByText("No queues yet").waitFor();
+  expect(await page.getByRole("alert").count()).toBe(0);
 });

@@ -4,6 +4,7 @@ import type { Queue } from "@corvo/gen/corvo/v1/queue_pb.js";
 import type { JobSummary } from "@corvo/gen/corvo/v1/search_pb.js";
 import type { ErrorGroup } from "@corvo/gen/corvo/v1/stats_pb.js";
 import type { SubscribeEvent } from "@corvo/gen/corvo/v1/worker_pb.js";
+import { msOf } from "../words/time.js";
 import { nothing, type Wanted } from "./wanted.js";
 
 /** The state as pages read it. A part is undefined until the server has sent it. */
@@ -19,7 +20,8 @@ export interface LiveState {
   commitTimes: ReadonlyMap<number, number>;
   totals?: LiveTotals;
   attention?: readonly Attention[];
-  leaderId?: string;
+  /** Time of the server at which it first said that there is no leader. Undefined: there is one. */
+  leaderlessSinceMs?: number;
   serverVersion?: string;
   logIndex: bigint;
   /** True: the server sends events, so each later one arrives or is counted as left out. */
@@ -59,7 +61,7 @@ export class LiveStore {
   private readonly held = new Rows<JobSummary>(({ id }) => id);
   private jobs: LiveState["jobs"] = new Map();
   private readonly commitTimes = new Map<number, number>();
-  private latest: Pick<LiveState, "cluster" | "totals" | "attention" | "leaderId" | "serverVersion"> = {};
+  private latest: Pick<LiveState, "cluster" | "totals" | "attention" | "leaderlessSinceMs" | "serverVersion"> = {};
   private logIndex = 0n;
   /** What the stream has. What it does not have is not known, which is something else than empty. */
   private watched: Wanted = nothing;
@@ -87,7 +89,7 @@ export class LiveStore {
       cluster: cluster ?? this.latest.cluster,
       totals: totals ?? this.latest.totals,
       attention: attention?.items ?? this.latest.attention,
-      leaderId,
+      leaderlessSinceMs: leaderId === "" ? (this.latest.leaderlessSinceMs ?? msOf(response.now)) : undefined,
       serverVersion,
     };
     this.noteCommitTime(response);

@@ -9,8 +9,9 @@ import { Toasts } from "../components/toast.js";
 import { watchServer } from "../live/client.js";
 import { topicsFor } from "../live/topics.js";
 import { usePath, useQueryParameter } from "../router/location.js";
+import { Banners } from "./banners.js";
 import { keyHelp, useKeys } from "./keys.js";
-import { LiveBadge, SilenceBanner } from "./live-badge.js";
+import { LiveBadge } from "./live-badge.js";
 import { Palette } from "./palette.js";
 import { PhoneBar, Rail } from "./rail.js";
 import { NamespaceMenu, ZoneMenu } from "./switches.js";
@@ -41,7 +42,7 @@ export function AppShell({ children }: { children: ReactNode }) {
       <Rail />
       <TopBar onFind={open.palette} />
       <main id="main" tabIndex={-1}>
-        <SilenceBanner />
+        <Banners />
         {children}
       </main>
       <PhoneBar onMore={open.palette} />
