@@ -1,7 +1,8 @@
 import type { Locator, Page } from "playwright-core";
 import { beforeAll, expect, it } from "vitest";
 import type { TestServer } from "../../../server/test/harness.js";
-import { open } from "./browser.js";
+import { money } from "../src/words/numbers.js";
+import { expectAccessible, open } from "./browser.js";
 import { serveDemo } from "./demo.js";
 
 let server: TestServer & { ui: string };
@@ -62,6 +63,8 @@ it("finds a job by its id, by a part of its payload and by its queue", async () 
   await page.getByRole("heading", { name: id }).waitFor();
   await page.keyboard.press("Control+k");
   await page.keyboard.type("looku");
+  await page.getByRole("option", { name: "lookup" }).waitFor();
+  await expectAccessible(page);
   await page.getByRole("option", { name: "lookup" }).click();
   await page.getByRole("heading", { name: "lookup", level: 1 }).waitFor();
 });
@@ -87,6 +90,47 @@ it("narrows a search by a tag that its jobs have, suggests its values, and keeps
   await page.getByRole("button", { name: "Views" }).click();
   await page.getByRole("menuitem", { name: "first relay" }).click();
   await expect.poll(() => idsOf(page)).toEqual([ids[1], ids[0]]);
+});
+
+it("narrows a search on a phone", async () => {
+  const [, held] = [await server.rest.add("pocket"), await server.rest.add("pocket")];
+  await server.rest.post(`jobs/${held}/hold`);
+  const { page } = await open(`${server.ui}jobs?q=queue:pocket`, { viewport: { width: 390, height: 844 } });
+  await page.getByRole("button", { name: "Narrow down" }).click();
+  await page.getByRole("dialog").getByRole("checkbox", { name: "held 1" }).check();
+  await expectAccessible(page);
+  await page.getByRole("button", { name: "Show jobs" }).click();
+  await expect.poll(() => idsOf(page)).toEqual([held]);
+});
+
+it("shows the columns that were chosen, also parts of the payload and tags, and remembers them", async () => {
+  await server.rest.add("wide", { priority: "high", payload: { invoice: { id: 42 } }, tags: { "a.b": "c" } });
+  const { page } = await open(`${server.ui}jobs?q=queue:wide`);
+  await page.getByRole("button", { name: "Columns" }).click();
+  const dialog = page.getByRole("dialog");
+  for (const name of ["Why", "Age", "Ran", "Try", "Priority"]) await dialog.getByRole("checkbox", { name }).click();
+  await dialog.getByRole("textbox").fill("invoice");
+  await dialog.getByText("invoice is not like").waitFor();
+  await expectAccessible(page);
+  await dialog.getByRole("textbox").fill("payload.invoice.id, tag.a.b");
+  await page.keyboard.press("Enter");
+  const cells = async () => (await page.locator("[data-row] [role=cell]").allTextContents()).slice(2);
+  await expect.poll(cells).toEqual(["wide", "pending", "high", "42", "c"]);
+  await page.reload();
+  await expect.poll(cells).toEqual(["wide", "pending", "high", "42", "c"]);
+});
+
+it("shows the values of a chart as a table, each in the row of its time", async () => {
+  const { groups } = (await server.rest.get("usage/summary?period=24h&group_by=hour")).json;
+  const { key, cost_usd: dollars } = groups.find((group: { cost_usd?: number }) => group.cost_usd);
+  const { page } = await open(`${server.ui}cost?period=24h`, { timezoneId: "UTC" });
+  await page.getByRole("button", { name: "Dollars an hour as a table" }).click();
+  const row = page.getByRole("region", { name: "Dollars an hour" }).getByRole("row", { name: key.slice(11, 16) });
+  await row.getByRole("cell", { name: money(dollars) }).waitFor();
+  await page.goto(`${server.ui}queues/emails.send?range=15m`);
+  await page.getByRole("button", { name: "Run time as a table" }).click();
+  await expect.poll(() => page.getByRole("region", { name: "Run time" }).getByRole("rowheader").count()).toBe(15);
+  await expectAccessible(page);
 });
 
 it("tells a queue without workers from one that is too slow", async () => {

@@ -1,6 +1,8 @@
-import type { ReactNode } from "react";
+import { type ReactNode, useState } from "react";
 import { roundUp } from "../words/series.js";
 import { clock } from "../words/time.js";
+import { Button } from "./button.js";
+import { ChartTable, type Intervals, type Series } from "./chart-table.js";
 import type { StateName } from "./data.js";
 
 export interface Line {
@@ -19,7 +21,7 @@ export interface ChartProps {
   lines: readonly Line[];
   /** Drawn as bars, with a single line. */
   bars?: boolean;
-  /** Time of the last value. */
+  /** When the last interval begins. */
   endMs: number;
   /** Length of an interval. */
   stepMs: number;
@@ -57,7 +59,12 @@ export function Chart({ title, lines, bars, endMs, stepMs, format, note, wide }:
       }
       marks={[top, top / 2, 0].map(format)}
       endMs={endMs}
-      spanMs={(lines[0].values.length - 1) * stepMs}
+      stepMs={stepMs}
+      steps={lines[0].values.length}
+      series={lines.map(({ name, values }) => ({
+        name,
+        text: (step) => (values[step] === undefined ? undefined : format(values[step])),
+      }))}
     >
       {lines.map((line) =>
         bars ? <Bars key={line.name} line={line} top={top} /> : <Curve key={line.name} line={line} top={top} />,
@@ -66,7 +73,7 @@ export function Chart({ title, lines, bars, endMs, stepMs, format, note, wide }:
   );
 }
 
-interface FrameProps {
+interface FrameProps extends Intervals {
   title: string;
   wide?: boolean;
   /** For those who do not see it. */
@@ -75,55 +82,73 @@ interface FrameProps {
   note: ReactNode;
   /** At the right edge, from the top to the bottom. */
   marks: readonly string[];
-  endMs: number;
-  spanMs: number;
+  /** For the table. */
+  series: Series[];
   /** Drawn on `chartWidth` x `chartHeight`. */
   children: ReactNode;
 }
 
-/** Title, axes and lines of a chart. */
-export function ChartFrame({ title, wide, said, note, marks, endMs, spanMs, children }: FrameProps) {
+/** The title of a chart, and its picture or its table. */
+export function ChartFrame(props: FrameProps) {
+  const { title, wide, note } = props;
+  const [isTable, setIsTable] = useState(false);
   return (
     <figure className={wide ? "w6" : "w2"}>
       <figcaption className="cap">
         <h2>{title}</h2>
-        {note}
+        <span className="chart-tools">
+          {!isTable && note}
+          <Button
+            kind="quiet"
+            icon="table"
+            label={`${title} as a table`}
+            aria-pressed={isTable}
+            onClick={() => setIsTable(!isTable)}
+          />
+        </span>
       </figcaption>
-      <svg className="chart" height={height + 26} role="img" aria-label={`${title}: ${said}`}>
-        <svg
-          className="plot"
-          y="6"
-          height={height}
-          viewBox={`0 0 ${width} ${height}`}
-          preserveAspectRatio="none"
-          aria-hidden
-        >
-          <path className="base" d={`M0 ${height}H${width}`} />
-          <path className="grid" d={`M0 ${height / 2}H${width}M0 0H${width}`} />
-          {children}
-        </svg>
-        {marks.map((mark, i) => {
-          const y = 10 + (i * height) / (marks.length - 1);
-          return (
-            <text key={y} className="y" x="100%" y={y}>
-              {mark}
-            </text>
-          );
-        })}
-        <svg className="plot" height={height + 26} aria-hidden>
-          {[0, 0.25, 0.5, 0.75, 1].map((share, i) => (
-            <text
-              key={share}
-              x={`${i * 25}%`}
-              y={height + 22}
-              textAnchor={i === 0 ? "start" : i === 4 ? "end" : "middle"}
-            >
-              {clock(endMs - (1 - share) * spanMs, endMs, { seconds: false })}
-            </text>
-          ))}
-        </svg>
-      </svg>
+      {isTable ? <ChartTable {...props} /> : <Picture {...props} />}
     </figure>
+  );
+}
+
+function Picture({ title, said, marks, endMs, steps, stepMs, children }: FrameProps) {
+  const spanMs = (steps - 1) * stepMs;
+  return (
+    <svg className="chart" height={height + 26} role="img" aria-label={`${title}: ${said}`}>
+      <svg
+        className="plot"
+        y="6"
+        height={height}
+        viewBox={`0 0 ${width} ${height}`}
+        preserveAspectRatio="none"
+        aria-hidden
+      >
+        <path className="base" d={`M0 ${height}H${width}`} />
+        <path className="grid" d={`M0 ${height / 2}H${width}M0 0H${width}`} />
+        {children}
+      </svg>
+      {marks.map((mark, i) => {
+        const y = 10 + (i * height) / (marks.length - 1);
+        return (
+          <text key={y} className="y" x="100%" y={y}>
+            {mark}
+          </text>
+        );
+      })}
+      <svg className="plot" height={height + 26} aria-hidden>
+        {[0, 0.25, 0.5, 0.75, 1].map((share, i) => (
+          <text
+            key={share}
+            x={`${i * 25}%`}
+            y={height + 22}
+            textAnchor={i === 0 ? "start" : i === 4 ? "end" : "middle"}
+          >
+            {clock(endMs - (1 - share) * spanMs, endMs, { seconds: false })}
+          </text>
+        ))}
+      </svg>
+    </svg>
   );
 }
 

@@ -1,5 +1,6 @@
 import { heatOf } from "../words/heat.js";
-import { duration } from "../words/numbers.js";
+import { duration, exact } from "../words/numbers.js";
+import { quantile } from "../words/series.js";
 import { ChartFrame, chartHeight, chartWidth } from "./chart.js";
 
 export interface HeatProps {
@@ -18,6 +19,10 @@ export interface HeatProps {
 export function HeatChart({ title, histograms, boundsMs, said, endMs, stepMs }: HeatProps) {
   const { cells, rows, edges } = heatOf(histograms, boundsMs);
   const [stepX, stepY] = [chartWidth / Math.max(1, histograms.length), chartHeight / rows];
+  const below = (share: number) => (step: number) => {
+    const ms = quantile(histograms[step], boundsMs, share);
+    return ms === undefined ? undefined : duration(ms);
+  };
   return (
     <ChartFrame
       title={title}
@@ -25,7 +30,13 @@ export function HeatChart({ title, histograms, boundsMs, said, endMs, stepMs }: 
       note={<span className="t-12 muted">stronger: more jobs</span>}
       marks={edges.map((ms) => duration(ms))}
       endMs={endMs}
-      spanMs={(histograms.length - 1) * stepMs}
+      stepMs={stepMs}
+      steps={histograms.length}
+      series={[
+        { name: "jobs", text: (step) => exact(histograms[step].reduce((sum, jobs) => sum + jobs, 0n)) },
+        { name: "median", text: below(0.5) },
+        { name: "p95", text: below(0.95) },
+      ]}
     >
       {cells.map(({ column, row, share }) => (
         <rect

@@ -1,4 +1,4 @@
-import { type ReactNode, useEffect, useRef } from "react";
+import { type CSSProperties, type ReactNode, useEffect, useRef } from "react";
 import { Icon } from "./icon.js";
 import { useVisibleRows } from "./visible-rows.js";
 
@@ -19,6 +19,8 @@ export interface Column<Row> {
   /** A value to sort by. Undefined: the column does not sort. */
   order?(row: Row): number | string;
   className?: string;
+  /** A track of the grid. Only for tables whose columns the user chooses: all of them need one. */
+  width?: string;
 }
 
 export interface Sorting {
@@ -55,8 +57,16 @@ export function DataTable<Row>(props: TableProps<Row>) {
   const { first, end, before, after } = useVisibleRows(rows.length, body);
   useEffect(() => onDrawn?.(first, end), [onDrawn, first, end]);
   const isPart = end - first < rows.length || total !== undefined;
+  const widths = columns.map(({ width }) => width);
+  const style = widths.every(Boolean) ? ({ "--cols": widths.join(" ") } as CSSProperties) : undefined;
   return (
-    <div className={layout} role="table" aria-label={label} aria-rowcount={isPart ? (total ?? rows.length) : undefined}>
+    <div
+      className={layout}
+      style={style}
+      role="table"
+      aria-label={label}
+      aria-rowcount={isPart ? (total ?? rows.length) : undefined}
+    >
       <div role="rowgroup">
         <Head {...props} />
         {top}

@@ -37,13 +37,18 @@ export function eachStep<T>(
   { steps, stepMs }: Pick<Range, "steps" | "stepMs">,
   of: (step: Step) => T,
 ): T[] {
-  const last = Math.floor((nowMs - shortestMs) / stepMs);
+  const last = lastStepMs(nowMs, { stepMs }) / stepMs;
   const groups = Array.from({ length: steps }, (): StatsPoint[] => []);
   for (const point of points) groups[Math.floor((msOf(point.at) ?? 0) / stepMs) - last + steps - 1]?.push(point);
   return groups.map((group, i) => {
     const passedMs = i === steps - 1 ? Math.min(stepMs, nowMs - last * stepMs) : stepMs;
     return of({ points: group, seconds: passedMs / 1000 });
   });
+}
+
+/** When the last interval of `eachStep` begins. */
+export function lastStepMs(nowMs: number, { stepMs }: Pick<Range, "stepMs">): number {
+  return Math.floor((nowMs - shortestMs) / stepMs) * stepMs;
 }
 
 /** The sum of a number of all points. */

@@ -1,12 +1,14 @@
 import { JobState } from "@corvo/gen/corvo/v1/job_pb.js";
 import type { JobSummary } from "@corvo/gen/corvo/v1/search_pb.js";
+import { useMemo } from "react";
 import { Age, JobId, StateMark } from "../../components/data.js";
 import type { Column } from "../../components/table.js";
 import { useNow } from "../../live/pulse.js";
 import { Link } from "../../router/link.js";
 import { at } from "../../router/location.js";
-import { duration } from "../../words/numbers.js";
-import { stateName } from "../../words/states.js";
+import { valueAt } from "../../words/json-value.js";
+import { duration, money } from "../../words/numbers.js";
+import { priorityNames, stateName } from "../../words/states.js";
 import { msOf } from "../../words/time.js";
 import { summaryText } from "../../words/why.js";
 import type { ListedJob } from "./rows.js";
@@ -50,6 +52,46 @@ export const jobColumns = [id, queue, state, why, tries, age, ran];
 /** Where the queue is known. */
 export const queueJobColumns = [id, state, why, tries, age, ran];
 
+const none = <span className="zero">–</span>;
+const upTo = (pixels: number): string => `minmax(0, ${pixels}px)`;
+
+/** What the list of all jobs can show after the id. */
+const choices: readonly Column<ListedJob>[] = [
+  { ...queue, width: upTo(142) },
+  { ...state, width: "96px" },
+  { ...why, width: "minmax(120px, 1fr)" },
+  { title: "Priority", width: upTo(64), cell: ({ job }) => priorityNames[job.priority] ?? job.priority },
+  { title: "Worker", width: upTo(120), cell: ({ job }) => job.workerId || none },
+  { title: "Unique key", width: upTo(140), cell: ({ job }) => job.uniqueKey || none },
+  { title: "Cost", width: upTo(64), number: true, cell: ({ job }) => (job.costUsd > 0 ? money(job.costUsd) : none) },
+  { ...tries, width: "40px" },
+  { ...age, width: upTo(68) },
+  { ...ran, width: upTo(68) },
+];
+export const columnNames = choices.map(({ title }) => title);
+export const usualColumns = jobColumns.slice(1).map(({ title }) => title);
+
+/** True: it names a part of the payload, or a tag. */
+export const isValueColumn = (name: string): boolean => /^(payload|tag)(\.[^.\s]+)+$/.test(name);
+
+export function columnsNamed(names: readonly string[]): Column<ListedJob>[] {
+  const named = (name: string): Column<ListedJob> =>
+    choices.find(({ title }) => title === name) ?? {
+      title: name,
+      width: upTo(150),
+      cell: ({ job }) => <Value json={name.startsWith("tag.") ? job.tagsJson : job.payloadJson} name={name} />,
+    };
+  return [{ ...id, width: "122px" }, ...names.map(named)];
+}
+
+function Value({ json, name }: { json: string; name: string }) {
+  const value = useMemo(() => {
+    const [source, ...path] = name.split(".");
+    return valueAt(json, source === "tag" ? [path.join(".")] : path);
+  }, [json, name]);
+  return value === undefined ? none : <span title={value}>{value}</span>;
+}
+
 function Why({ job }: { job: JobSummary }) {
   return summaryText(job, useNow());
 }
@@ -58,8 +100,8 @@ function Why({ job }: { job: JobSummary }) {
 function Ran({ job }: { job: JobSummary }) {
   const now = useNow();
   const start = msOf(job.startedAt);
-  if (start === undefined) return <span className="zero">–</span>;
+  if (start === undefined) return none;
   const end = job.state === JobState.ACTIVE ? now : (msOf(job.completedAt) ?? msOf(job.failedAt));
-  if (end === undefined || end < start) return <span className="zero">–</span>;
+  if (end === undefined || end < start) return none;
   return duration(end - start);
 }

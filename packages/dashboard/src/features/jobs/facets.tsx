@@ -1,13 +1,14 @@
 import { fromJson, type JsonObject } from "@bufbuild/protobuf";
 import { type JobSummary, SearchFilterSchema, SearchService } from "@corvo/gen/corvo/v1/search_pb.js";
 import { whereFilter } from "@corvo/sdk/where";
-import { useMemo, useRef } from "react";
+import { useMemo, useRef, useState } from "react";
 import { StateMark } from "../../components/data.js";
+import { Dialog } from "../../components/dialog.js";
 import { useSteadyOrder } from "../../components/table.js";
 import { useFollowed } from "../../live/use-followed.js";
 import { amount } from "../../words/numbers.js";
 import { stateNames } from "../../words/states.js";
-import { countedField, type Query, setTerm, tagNames, withoutTerm } from "./query.js";
+import { countedField, type Query, readQuery, setTerm, tagNames, withoutTerm } from "./query.js";
 
 const valuesShown = 12;
 
@@ -29,10 +30,15 @@ interface FacetProps {
   onChange(text: string): void;
 }
 
+interface Sample {
+  /** Jobs whose tags are offered. */
+  sample: readonly JobSummary[] | undefined;
+}
+
 const termValue = (query: Query, name: string): string => query.terms.find((term) => term.name === name)?.value ?? "";
 
-/** States, queues and tags to narrow a search, with what each would leave. `sample`: jobs whose tags are offered. */
-export function Facets({ query, sample, onChange }: FacetProps & { sample: readonly JobSummary[] | undefined }) {
+/** States, queues and tags to narrow a search, with what each would leave. */
+export function Facets({ query, sample, onChange }: FacetProps & Sample) {
   const byState = useCounts(query, "state");
   const states = termValue(query, "state").split(",").filter(Boolean);
   // They stay while the next search loads.
@@ -43,7 +49,7 @@ export function Facets({ query, sample, onChange }: FacetProps & { sample: reado
     onChange(setTerm(query, "state", next.join(",")));
   };
   return (
-    <form className="facets" aria-label="Narrow down">
+    <section className="facets" aria-label="Narrow down">
       <fieldset>
         <legend>State</legend>
         {stateNames.map((state) => (
@@ -58,7 +64,18 @@ export function Facets({ query, sample, onChange }: FacetProps & { sample: reado
       {tags.current.map((name) => (
         <Values key={name} name={name} title={name} query={query} onChange={onChange} />
       ))}
-    </form>
+    </section>
+  );
+}
+
+/** For a phone, which has no room beside the list. The search changes when the user is done. */
+export function FacetSheet(props: Sample & { text: string; onChange(text: string): void; onClose(): void }) {
+  const [text, setText] = useState(props.text);
+  const query = useMemo(() => readQuery(text, Date.now()), [text]);
+  return (
+    <Dialog title="Narrow down" action="Show jobs" onAct={() => props.onChange(text)} onClose={props.onClose}>
+      <Facets query={query} sample={props.sample} onChange={setText} />
+    </Dialog>
   );
 }
 

@@ -2,7 +2,7 @@ import { SearchService } from "@corvo/gen/corvo/v1/search_pb.js";
 import { WorkerService } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { useMemo, useState } from "react";
 import { call } from "../../api/call.js";
-import { ActionButton } from "../../components/button.js";
+import { ActionButton, Button } from "../../components/button.js";
 import { Choice } from "../../components/choice.js";
 import { copyText } from "../../components/copy.js";
 import { PageHead } from "../../components/page-head.js";
@@ -11,8 +11,9 @@ import { navigate, useQueryParameter } from "../../router/location.js";
 import { exact } from "../../words/numbers.js";
 import { corvo, flag } from "../../words/shell.js";
 import { EnqueueDialog } from "../enqueue/enqueue-dialog.js";
+import { ColumnsDialog, useChosenColumns } from "./column-choice.js";
 import { useExport } from "./export.js";
-import { Facets } from "./facets.js";
+import { FacetSheet, Facets } from "./facets.js";
 import { JobList } from "./list.js";
 import { addTerm, readQuery, removeTerm, withoutTerm } from "./query.js";
 import { SavedViews } from "./saved-views.js";
@@ -31,7 +32,9 @@ const ages = [
 export default function JobsPage() {
   const [text, setText] = useQueryParameter("q");
   const [typedFault, setTypedFault] = useState<{ message: string; hint: string }>();
-  const [adds, setAdds] = useState(false);
+  const [dialog, setDialog] = useState<"add" | "facets" | "columns">();
+  const close = (): void => setDialog(undefined);
+  const [columns, chooseColumns] = useChosenColumns();
   const [typing, setTyping] = useState("");
   const suggestions = useSuggestions(typing);
   const query = useMemo(() => readQuery(text, Date.now()), [text]);
@@ -43,6 +46,7 @@ export default function JobsPage() {
     if (fault === undefined) setText(next);
   };
   const { facts } = jobs;
+  const sample = jobs.list.data?.pages[0].jobs;
   return (
     <>
       <PageHead
@@ -75,8 +79,14 @@ export default function JobsPage() {
           choices={ages}
           onChoose={(age) => change(`${withoutTerm(query, "age")} ${age}`.trim())}
         />
+        <Button className="phone" icon="filter" onClick={() => setDialog("facets")}>
+          Narrow down
+        </Button>
+        <Button className="desk" icon="columns" onClick={() => setDialog("columns")}>
+          Columns
+        </Button>
         <SavedViews query={text} onOpen={change} />
-        <ActionButton method={WorkerService.method.enqueue} icon="plus" onClick={() => setAdds(true)}>
+        <ActionButton method={WorkerService.method.enqueue} icon="plus" onClick={() => setDialog("add")}>
           Add job
         </ActionButton>
       </PageHead>
@@ -100,10 +110,12 @@ export default function JobsPage() {
         onClear={() => change("")}
       />
       <div className="split">
-        <Facets query={query} sample={jobs.list.data?.pages[0].jobs} onChange={change} />
-        <JobList key={text} jobs={jobs} query={text} />
+        <Facets query={query} sample={sample} onChange={change} />
+        <JobList key={text} jobs={jobs} query={text} columns={columns} />
       </div>
-      {adds && <EnqueueDialog onClose={() => setAdds(false)} />}
+      {dialog === "add" && <EnqueueDialog onClose={close} />}
+      {dialog === "facets" && <FacetSheet text={text} sample={sample} onChange={change} onClose={close} />}
+      {dialog === "columns" && <ColumnsDialog chosen={columns} onChoose={chooseColumns} onClose={close} />}
     </>
   );
 }

@@ -7,13 +7,20 @@ import { exact } from "../../words/numbers.js";
 import type { BulkAction } from "../bulk/actions.js";
 import { PlanDialog } from "../bulk/plan-dialog.js";
 import { BulkBar } from "./bulk-bar.js";
-import { jobColumns } from "./columns.js";
+import { columnsNamed } from "./columns.js";
 import { Peek } from "./peek.js";
 import type { ListedJob } from "./rows.js";
 import type { useJobs } from "./use-jobs.js";
 
+interface Props {
+  jobs: ReturnType<typeof useJobs>;
+  query: string;
+  /** Their names. */
+  columns: readonly string[];
+}
+
 /** The jobs of a search, to read and to select. */
-export function JobList({ jobs: found, query }: { jobs: ReturnType<typeof useJobs>; query: string }) {
+export function JobList({ jobs: found, query, columns }: Props) {
   const { list, jobs, facts } = found;
   const [selected, setSelected] = useState<ReadonlySet<string>>(new Set());
   const [all, setAll] = useState(false);
@@ -34,7 +41,7 @@ export function JobList({ jobs: found, query }: { jobs: ReturnType<typeof useJob
               <DataTable
                 label="Jobs"
                 layout="t-jobs"
-                columns={[selection(rows, selected, setSelected), ...jobColumns]}
+                columns={[selection(rows, selected, setSelected), ...columnsNamed(columns)]}
                 rows={rows}
                 idOf={({ job }) => job.id}
                 look={({ gone }) => (gone ? "gone" : "")}
@@ -98,6 +105,7 @@ function selection(
   const every = ids.length > 0 && ids.every((id) => selected.has(id));
   return {
     title: "Select",
+    width: "16px",
     className: "over",
     head: (
       <input

@@ -13,7 +13,7 @@ import { useNow } from "../../live/pulse.js";
 import { useStats } from "../../live/use-stats.js";
 import { amount, duration, exact, money, rate } from "../../words/numbers.js";
 import { queueStatus } from "../../words/queues.js";
-import { addUp, eachStep, quantile, sumOf } from "../../words/series.js";
+import { addUp, eachStep, lastStepMs, quantile, sumOf } from "../../words/series.js";
 import { corvo } from "../../words/shell.js";
 import { AttentionRows } from "./attention.js";
 import { LatestDeaths, RunningLongest, WorstQueues } from "./lists.js";
@@ -129,7 +129,7 @@ function Charts() {
     <section className="band" aria-label={range.label}>
       <Chart
         title="Jobs per second"
-        endMs={now}
+        endMs={lastStepMs(now, range)}
         stepMs={range.stepMs}
         format={rate}
         lines={[
@@ -139,7 +139,7 @@ function Charts() {
       />
       <Chart
         title="Wait until start"
-        endMs={now}
+        endMs={lastStepMs(now, range)}
         stepMs={range.stepMs}
         format={duration}
         lines={[
@@ -149,7 +149,7 @@ function Charts() {
       />
       <Chart
         title="Failed attempts per minute"
-        endMs={now}
+        endMs={lastStepMs(now, range)}
         stepMs={range.stepMs}
         format={rate}
         bars

@@ -26,7 +26,7 @@ import type { PageProps } from "../../router/routes.js";
 import { jobsWhere } from "../../words/addresses.js";
 import { amount, duration, exact, rate } from "../../words/numbers.js";
 import { queueStatus, queuesOf } from "../../words/queues.js";
-import { addUp, eachStep, quantile, type Range, sumOf } from "../../words/series.js";
+import { addUp, eachStep, lastStepMs, quantile, type Range, sumOf } from "../../words/series.js";
 import { corvo, flag } from "../../words/shell.js";
 import { msOf } from "../../words/time.js";
 import { auditColumns } from "../audit/columns.js";
@@ -213,7 +213,7 @@ function Charts({ stats, now, range }: { stats?: GetStatsResponse; now: number; 
     <>
       <Chart
         title="Jobs per second"
-        endMs={now}
+        endMs={lastStepMs(now, range)}
         stepMs={range.stepMs}
         format={rate}
         lines={[
@@ -226,7 +226,7 @@ function Charts({ stats, now, range }: { stats?: GetStatsResponse; now: number; 
         histograms={runs}
         boundsMs={bounds}
         said={median === undefined ? "no job has ended" : `half of the jobs took less than ${duration(median)}`}
-        endMs={now}
+        endMs={lastStepMs(now, range)}
         stepMs={range.stepMs}
       />
     </>

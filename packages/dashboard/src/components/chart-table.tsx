@@ -1,0 +1,47 @@
+import { clock } from "../words/time.js";
+
+/** The values of a chart. */
+export interface Series {
+  name: string;
+  /** Of one interval; 0 is the oldest. Undefined: not measured. */
+  text(step: number): string | undefined;
+}
+
+export interface Intervals {
+  steps: number;
+  /** Length of an interval. */
+  stepMs: number;
+  /** When the last one begins. */
+  endMs: number;
+}
+
+/** In the place of a chart, the latest interval first. */
+export function ChartTable({ title, series, steps, stepMs, endMs }: Intervals & { title: string; series: Series[] }) {
+  const rows = Array.from({ length: steps }, (_, i) => ({ step: steps - 1 - i, ms: endMs - i * stepMs }));
+  return (
+    // biome-ignore lint/a11y/noNoninteractiveTabindex: keys scroll it
+    <section className="chart-table" aria-label={`${title}, values`} tabIndex={0}>
+      <table>
+        <thead>
+          <tr>
+            {["From", ...series.map(({ name }) => name)].map((name) => (
+              <th key={name} scope="col">
+                {name}
+              </th>
+            ))}
+          </tr>
+        </thead>
+        <tbody>
+          {rows.map(({ step, ms }) => (
+            <tr key={ms}>
+              <th scope="row">{clock(ms, endMs, { seconds: stepMs < 60_000 })}</th>
+              {series.map(({ name, text }) => (
+                <td key={name}>{text(step) ?? "–"}</td>
+              ))}
+            </tr>
+          ))}
+        </tbody>
+      </table>
+    </section>
+  );
+}

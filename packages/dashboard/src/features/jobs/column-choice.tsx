@@ -1,0 +1,67 @@
+import { useState } from "react";
+import { Dialog } from "../../components/dialog.js";
+import { TextField } from "../../components/form.js";
+import { columnNames, isValueColumn, usualColumns } from "./columns.js";
+
+const storageKey = "jobs.columns";
+/** More do not fit into a window. */
+const columnsMax = 12;
+
+function storedColumns(): readonly string[] {
+  const names = localStorage.getItem(storageKey)?.split("\n") ?? usualColumns;
+  return [...new Set(names)].filter((name) => columnNames.includes(name) || isValueColumn(name)).slice(0, columnsMax);
+}
+
+/** Names of the columns that follow the id of a job. They are kept in this browser. */
+export function useChosenColumns(): [readonly string[], (names: readonly string[]) => void] {
+  const [names, setNames] = useState(storedColumns);
+  const choose = (next: readonly string[]): void => {
+    localStorage.setItem(storageKey, next.join("\n"));
+    setNames(next);
+  };
+  return [names, choose];
+}
+
+interface Props {
+  chosen: readonly string[];
+  onChoose(names: readonly string[]): void;
+  onClose(): void;
+}
+
+export function ColumnsDialog({ chosen, onChoose, onClose }: Props) {
+  const [ticked, setTicked] = useState(chosen);
+  const [typed, setTyped] = useState("");
+  const offered = [...columnNames, ...chosen.filter(isValueColumn)];
+  const added = typed.split(/[\s,]+/).filter(Boolean);
+  const wrong = added.find((name) => !isValueColumn(name));
+  const fault = wrong && `${wrong} is not like payload.x or tag.x`;
+  const names = [...new Set([...offered.filter((name) => ticked.includes(name)), ...added])];
+  const toggle = (name: string): void =>
+    setTicked(ticked.includes(name) ? ticked.filter((each) => each !== name) : [...ticked, name]);
+  return (
+    <Dialog
+      title="Columns"
+      action="Show columns"
+      blocked={fault ?? (names.length > columnsMax ? `Choose ${columnsMax} at most` : undefined)}
+      onAct={() => onChoose(names)}
+      onClose={onClose}
+    >
+      <div className="column-choice">
+        {offered.map((name) => (
+          <label key={name}>
+            <input type="checkbox" className="check" checked={ticked.includes(name)} onChange={() => toggle(name)} />
+            <span>{name}</span>
+          </label>
+        ))}
+      </div>
+      <TextField
+        label="Add values of the jobs"
+        placeholder="payload.invoice.id, tag.tenant"
+        value={typed}
+        onText={setTyped}
+        fault={fault}
+        maxLength={500}
+      />
+    </Dialog>
+  );
+}

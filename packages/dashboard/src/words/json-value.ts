@@ -1,0 +1,17 @@
+/** Longer documents would slow down a list that shows a value of each. */
+const lengthMax = 65_536;
+
+/** The value at a path in a JSON document, short enough for a cell. Numbers keep their digits. Undefined: there is none. */
+export function valueAt(json: string, path: readonly string[]): string | undefined {
+  if (json === "") return undefined;
+  if (json.length > lengthMax) return "too large";
+  const quoted = json.replace(/"(?:[^"\\]|\\.)*"|(-?\d[\d.eE+-]*)/g, (all, number) => (number ? `"${all}"` : all));
+  let value: unknown = JSON.parse(quoted);
+  for (const key of path) {
+    if (!isObject(value) || !Object.hasOwn(value, key)) return undefined;
+    value = value[key];
+  }
+  return isObject(value) ? (Array.isArray(value) ? "[…]" : "{…}") : String(value);
+}
+
+const isObject = (value: unknown): value is Record<string, unknown> => typeof value === "object" && value !== null;
