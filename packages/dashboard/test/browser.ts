@@ -63,7 +63,7 @@ export async function copied(page: Page, action: () => Promise<void>): Promise<s
 
 const axe = readFileSync(createRequire(import.meta.url).resolve("axe-core/axe.min.js"), "utf8");
 
-/** Fails with the rule and the elements if a page breaks WCAG 2.2 AA in either theme, as far as a program can tell. */
+/** Fails with the rule and the elements if a page, or its open dialog, breaks WCAG 2.2 AA in either theme, as far as a program can tell. */
 export async function expectAccessible(page: Page): Promise<void> {
   await page.evaluate(axe);
   const found: string[] = [];
@@ -77,7 +77,10 @@ export async function expectAccessible(page: Page): Promise<void> {
       await Promise.all(ending.map((animation) => animation.finished.catch(() => {})));
       const { run } = (window as unknown as { axe: typeof import("axe-core") }).axe;
       const runOnly = tags.length > 0 ? tags : { type: "rule" as const, values: ["color-contrast"] };
-      const { violations } = await run(document, { runOnly, resultTypes: ["violations"] });
+      const { violations } = await run(document.querySelector("dialog[open]") ?? document, {
+        runOnly,
+        resultTypes: ["violations"],
+      });
       return violations.map(({ id, nodes }) => `${id}: ${nodes.map((node) => node.html.slice(0, 160)).join("\n  ")}`);
     }, rules);
     found.push(...violations.map((each) => `${colorScheme}: ${each}`));

@@ -1,6 +1,6 @@
 import { beforeAll, expect, it } from "vitest";
 import { serve, type TestServer } from "../../../server/test/harness.js";
-import { open } from "./browser.js";
+import { expectAccessible, open } from "./browser.js";
 
 const failed = 300;
 let server: TestServer;
@@ -46,6 +46,8 @@ it("retries 300 failures of one cause after a canary, exactly those that were co
   await server.rpc.worker.ack({ jobId: canary.jobId, fence: canary.fence });
   await dialog.getByText("The others can follow").waitFor();
   await dialog.getByRole("textbox", { name: "Note" }).fill("new password, INC-4412");
+  await dialog.locator(".foot .main:not([aria-disabled])").waitFor();
+  await expectAccessible(page);
   await dialog.getByRole("button", { name: `Retry ${failed - 1} jobs` }).click();
   await dialog.waitFor({ state: "detached" });
   await expect.poll(dead).toBe(1);

@@ -4,7 +4,7 @@ import { restoreDirectory } from "../../../server/src/index.js";
 import { cleanUps } from "../../../server/test/clean-up.js";
 import { serve, type TestServer, temporaryDirectory } from "../../../server/test/harness.js";
 import { Receiver } from "../../../server/test/receiver.js";
-import { open } from "./browser.js";
+import { expectAccessible, open } from "./browser.js";
 
 let server: TestServer;
 beforeAll(async () => {
@@ -23,6 +23,7 @@ it("adds a job with every field as it was typed", async () => {
   await dialog.getByLabel("Tries").fill("9");
   await dialog.getByLabel("Unique key").fill("only one");
   await dialog.getByLabel("Start at").fill("2099-05-04T03:02");
+  await expectAccessible(page);
   await dialog.getByRole("button", { name: "Add job" }).click();
   await page.getByRole("heading", { name: /^job_/ }).waitFor();
   const job = await server.rest.job(new URL(page.url()).pathname.split("/").at(-1)!);
@@ -39,6 +40,7 @@ it("creates a role, changes what it may do, and deletes it", async () => {
   await dialog.getByLabel("Name").fill("triage");
   await dialog.getByRole("group", { name: "queues", exact: true }).getByLabel("pause").check();
   await dialog.getByRole("group", { name: "jobs", exact: true }).getByLabel("every change").check();
+  await expectAccessible(page);
   await dialog.getByRole("button", { name: "Create role" }).click();
   await page.getByText("jobs:write, queues:pause").waitFor();
   expect((await roles())[0]).toMatchObject({
@@ -72,6 +74,7 @@ it("shows the events that a webhook has not got, and sends one again", async () 
   await dialog.getByLabel("Address").fill(url);
   await dialog.getByLabel("Events, * for all").fill("enqueued");
   await dialog.getByLabel("Only of these queues").fill("hooked");
+  await expectAccessible(page);
   await dialog.getByRole("button", { name: "Add webhook" }).click();
   await dialog.getByText(/^whsec_/).waitFor();
   await dialog.getByRole("button", { name: "Close" }).last().click();
@@ -173,6 +176,7 @@ it("sets the limits of a queue and a budget, with every field as it was typed", 
   await dialog.getByLabel("Dollars a day").fill("12.5");
   await dialog.getByLabel("Dollars a job").fill("0.25");
   await dialog.getByLabel("When it is spent").selectOption("reject");
+  await expectAccessible(page);
   await dialog.getByRole("button", { name: "Set budget" }).click();
   await dialog.waitFor({ state: "detached" });
   expect((await own.rest.get("budgets")).json).toMatchObject([

@@ -1,0 +1,111 @@
+import type { Page } from "playwright-core";
+import { beforeAll, expect, it } from "vitest";
+import { serve, type TestServer } from "../../../server/test/harness.js";
+import { expectAccessible, open } from "./browser.js";
+
+let server: TestServer;
+beforeAll(async () => {
+  server = await serve();
+});
+
+/** Chooses from the menu of a row. */
+async function choose(page: Page, row: string, item: string): Promise<void> {
+  await page.getByRole("button", { name: `More for ${row}` }).click();
+  await page.getByRole("menuitem", { name: item }).click();
+}
+
+/** Confirms a dialog that deletes, as soon as it lets one. */
+async function confirm(page: Page): Promise<void> {
+  const button = page.getByRole("dialog").locator(".danger:not([aria-disabled])");
+  await button.waitFor();
+  await expectAccessible(page);
+  await button.click();
+  await page.getByRole("dialog").waitFor({ state: "detached" });
+}
+
+it("creates a key that can do what was chosen, and deletes it", async () => {
+  const { url, rest } = await serve({ "admin-password": "correct horse" });
+  const { page } = await open(`${url}/ui/api-keys`);
+  await page.getByLabel("API key or admin password").fill("correct horse");
+  await page.keyboard.press("Enter");
+  await page.getByRole("button", { name: "Create key" }).click();
+  const dialog = page.getByRole("dialog");
+  await dialog.getByLabel("Name").fill("mailer");
+  await dialog.getByLabel("Role").selectOption("operator");
+  await dialog.getByLabel("Queues, like").fill("emails.*");
+  await dialog.getByLabel("Expires").selectOption("30");
+  await expectAccessible(page);
+  await dialog.getByRole("button", { name: "Create key" }).click();
+  await dialog.getByText("Copy it now").waitFor();
+  const key = { "x-api-key": await dialog.locator("code").innerText() };
+  await dialog.getByRole("button", { name: "Close" }).click();
+  const [stored] = (await rest.get("auth/keys", { "x-api-key": "correct horse" })).json;
+  expect(stored).toMatchObject({ name: "mailer", role: "operator", queue_scope: "emails.*" });
+  expect(Math.round((Date.parse(stored.expires_at) - Date.parse(stored.created_at)) / 86_400_000)).toBe(30);
+  const adding = async (queue: string) => (await rest.post("enqueue", { queue }, key)).status;
+  expect([await adding("emails.send"), await adding("reports")]).toEqual([201, 403]);
+  await choose(page, "mailer", "Delete");
+  await dialog.getByRole("textbox").fill("mailer");
+  await confirm(page);
+  expect(await adding("emails.send")).toBe(401);
+});
+
+it("creates a namespace, looks into it, and deletes it", async () => {
+  const names = async () => (await server.rest.get("namespaces")).json.map(({ name }: { name: string }) => name);
+  const { page } = await open(`${server.url}/ui/namespaces`);
+  await page.getByRole("button", { name: "Create namespace" }).click();
+  const dialog = page.getByRole("dialog");
+  await dialog.getByLabel("Name").fill("Acme");
+  await dialog.getByText("Lower-case letters").waitFor();
+  await expectAccessible(page);
+  await dialog.getByLabel("Name").fill("acme");
+  await page.keyboard.press("Enter");
+  await dialog.waitFor({ state: "detached" });
+  expect(await names()).toContain("acme");
+  await server.rest.post("enqueue", { queue: "theirs" }, { "x-corvo-namespace": "acme" });
+  await choose(page, "acme", "Look into it");
+  await page.getByRole("table", { name: "Queues" }).getByRole("link", { name: "theirs" }).waitFor();
+  await page.goto(`${server.url}/ui/namespaces?ns=`);
+  await choose(page, "acme", "Delete");
+  await dialog.getByRole("textbox").fill("acme");
+  await confirm(page);
+  await expect.poll(names).toEqual(["default"]);
+});
+
+it("runs, pauses, resumes and deletes a schedule", async () => {
+  await server.rest.post("schedules", { name: "leap", cron: "0 0 29 2 *", job: { queue: "reports" } });
+  const schedules = async () => (await server.rest.get("schedules")).json.schedules;
+  const { page, faults } = await open(`${server.url}/ui/schedules`);
+  await choose(page, "leap", "Run now");
+  await page.getByRole("status").getByText("leap has added a job").waitFor();
+  expect((await server.rest.post("jobs/search", { queue: "reports" })).json.total).toBe(1);
+  const paused = page.getByRole("table").getByText("paused");
+  await choose(page, "leap", "Pause");
+  await paused.waitFor();
+  expect(await schedules()).toMatchObject([{ paused: true }]);
+  await choose(page, "leap", "Resume");
+  await paused.waitFor({ state: "detached" });
+  expect(await schedules()).toMatchObject([{ paused: false }]);
+  await choose(page, "leap", "Delete");
+  await confirm(page);
+  expect(await schedules()).toEqual([]);
+  expect(faults).toEqual([]);
+});
+
+it("gives a worker no new jobs, gives it jobs again, and stops it", async () => {
+  const heartbeat = () => server.rpc.worker.heartbeat({ worker: { workerId: "mail-3", queues: ["work"] } });
+  await heartbeat();
+  const workers = async () => (await server.rpc.cluster.listWorkers({})).workers;
+  const { page, faults } = await open(`${server.url}/ui/workers`);
+  for (const [item, status, order] of [
+    ["Give it no new jobs", "quiet", "quiet"],
+    ["Give it jobs again", "waits for jobs", ""],
+    ["Stop", "stops", "stop"],
+  ]) {
+    await choose(page, "mail-3", item);
+    await expect.poll(workers).toMatchObject([{ id: "mail-3", order }]);
+    await heartbeat(); // with which it learns its order
+    await page.getByRole("table").getByText(status).waitFor();
+  }
+  expect(faults).toEqual([]);
+});
