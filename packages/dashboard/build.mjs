@@ -44,8 +44,14 @@ export async function buildDashboard(outDir = join(here, "dist", "ui")) {
     mode: "production",
     define: { pageVersion: JSON.stringify(version) },
     plugins: [react(), liveWorker, packedDescriptors],
-    // The Content-Security-Policy of the pages refuses data: URLs.
-    build: { outDir, emptyOutDir: true, assetsInlineLimit: 0, modulePreload: { polyfill: false }, target: "es2022" },
+    build: {
+      outDir,
+      emptyOutDir: true,
+      assetsInlineLimit: 0, // the Content-Security-Policy of the pages refuses data: URLs
+      modulePreload: { polyfill: false },
+      target: "es2022",
+      rolldownOptions: { checks: { ineffectiveDynamicImport: false } }, // that of the overview: see src/main.tsx
+    },
   });
   for (const name of readdirSync(outDir, { recursive: true })) {
     if (!/\.(js|css|svg)$/.test(name)) continue;

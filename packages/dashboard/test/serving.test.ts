@@ -26,6 +26,10 @@ it.each(["overview", "queues"])("the browser loads at most 170 KB of scripts for
   expect(bytes).toBeLessThanOrEqual(170 * 1024);
 });
 
+it("the overview needs no script that the document does not name", () => {
+  expect(scriptsOf("overview")).toEqual(scriptsOf("index"));
+});
+
 it("the pages decode no descriptor: the build has done that", () => {
   const scripts = readdirSync(`${built}/assets`).filter((name) => name.endsWith(".js"));
   const having = (text: string) => scripts.filter((name) => readFileSync(`${built}/assets/${name}`).includes(text));

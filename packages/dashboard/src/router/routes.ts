@@ -1,5 +1,4 @@
 import { type ComponentType, createElement, lazy, useState } from "react";
-import OverviewPage from "../features/overview/overview.js";
 import type { Params } from "./match.js";
 
 export interface PageProps {
@@ -18,9 +17,9 @@ function page(script: () => Promise<{ default: ComponentType<PageProps> }>): Pag
   return Object.assign(Drawn, { load });
 }
 
-/** Every page, by its path below `/ui/`. Each is a chunk of its own, but the first: most visits begin there. */
+/** Every page, by its path below `/ui/`. Each is a chunk of its own, but the first: see main.tsx. */
 export const routes: readonly (readonly [pattern: string, page: Page])[] = [
-  ["", page(async () => ({ default: OverviewPage }))],
+  ["", page(() => import("../features/overview/overview.js"))],
   ["queues", page(() => import("../features/queues/queues.js"))],
   ["queues/:name", page(() => import("../features/queue/queue.js"))],
   ["jobs", page(() => import("../features/jobs/jobs.js"))],
