@@ -93,8 +93,7 @@ it("runs, pauses, resumes and deletes a schedule", async () => {
 });
 
 it("gives a worker no new jobs, gives it jobs again, and stops it", async () => {
-  const heartbeat = () => server.rpc.worker.heartbeat({ worker: { workerId: "mail-3", queues: ["work"] } });
-  await heartbeat();
+  await server.rpc.worker.heartbeat({ worker: { workerId: "mail-3", queues: ["work"] } });
   const workers = async () => (await server.rpc.cluster.listWorkers({})).workers;
   const { page, faults } = await open(`${server.url}/ui/workers`);
   for (const [item, status, order] of [
@@ -104,7 +103,6 @@ it("gives a worker no new jobs, gives it jobs again, and stops it", async () => 
   ]) {
     await choose(page, "mail-3", item);
     await expect.poll(workers).toMatchObject([{ id: "mail-3", order }]);
-    await heartbeat(); // with which it learns its order
     await page.getByRole("table").getByText(status).waitFor();
   }
   expect(faults).toEqual([]);

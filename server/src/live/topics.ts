@@ -62,7 +62,7 @@ function workers(group: Group): Topic<WorkerRow> {
   return {
     method: ClusterService.method.listWorkers,
     rows: async (call, read) => (await workerRows(group, call, read)).map((row) => [row.id, row]),
-    changed: (row) => ({ workers: [workerMessage(group, row)] }),
+    changed: (row) => ({ workers: [workerMessage(row)] }),
     gone: (goneWorkerIds) => ({ goneWorkerIds }),
   };
 }

@@ -34,7 +34,7 @@ export const clusterService = (group: Group): ServiceImpl<typeof ClusterService>
     const read = new LongRead(group.readTurns, call);
     const workers: UnknownField[] = [];
     for (const row of await workerRows(group, call, read)) {
-      const bytes = encode(WorkerSchema, workerMessage(group, row));
+      const bytes = encode(WorkerSchema, workerMessage(row));
       workers.push(encodedField(ListWorkersResponseSchema.field.workers, bytes));
       await read.end();
     }

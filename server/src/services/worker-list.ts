@@ -12,7 +12,11 @@ import { type ReportedWorker, workerKey } from "../workers/worker-registry.js";
 export interface WorkerRow extends WorkerRecord {
   /** What it reports about itself. Undefined: nothing within the last hour. */
   said: ReportedWorker | undefined;
+  /** What an operator has told it. Empty: nothing. */
+  order: string;
 }
+
+type WithoutOrder = Omit<WorkerRow, "order">;
 
 /**
  * Workers that have fetched jobs, and those that have only sent heartbeats, with their reported data, the latest first. A
@@ -22,10 +26,11 @@ export async function workerRows(group: Group, call: Call, read: LongRead, withJ
   const who = principalOf(call);
   const reported = group.workers.all();
   const rows: WorkerRow[] = [];
-  const add = (row: WorkerRow): void => {
+  const add = (row: WithoutOrder): void => {
     const inScope = who?.identity.inScope;
     const queues = inScope === undefined ? row.queues : row.queues.filter(inScope);
-    if (queues.length > 0) rows.push({ ...row, queues });
+    if (queues.length > 0)
+      rows.push({ ...row, queues, order: group.replica.engine.workerOrder(row.namespace, row.id) });
   };
   for (const w of readsOf(group, call).eachWorker(withJobs)) {
     const key = workerKey(w.namespace === defaultNamespace ? "" : w.namespace, w.id, w.hostname);
@@ -42,7 +47,7 @@ export async function workerRows(group: Group, call: Call, read: LongRead, withJ
 }
 
 /** A worker that has fetched no job, with those of its queues that the caller may know. */
-function idleRow(said: ReportedWorker, who: Principal | undefined): WorkerRow {
+function idleRow(said: ReportedWorker, who: Principal | undefined): WithoutOrder {
   const { workerId: id, hostname } = said.facts;
   const prefix = said.namespace === "" ? "" : `${said.namespace}::`;
   const full = said.facts.queues.map((name) => (name.startsWith(prefix) ? name : prefix + name));
@@ -51,7 +56,7 @@ function idleRow(said: ReportedWorker, who: Principal | undefined): WorkerRow {
   return { id, namespace, hostname, queues, said, lastHeartbeatMs, startedMs, active: 0, jobIds: [] };
 }
 
-export function workerMessage({ replica }: Group, { said, ...w }: WorkerRow): MessageInitShape<typeof WorkerSchema> {
+export function workerMessage({ said, ...w }: WorkerRow): MessageInitShape<typeof WorkerSchema> {
   return {
     id: w.id,
     hostname: w.hostname,
@@ -62,7 +67,7 @@ export function workerMessage({ replica }: Group, { said, ...w }: WorkerRow): Me
     sdk: said?.facts.sdk,
     sdkVersion: said?.facts.sdkVersion,
     slots: said?.facts.slots,
-    order: replica.engine.workerOrder(w.namespace, w.id),
+    order: w.order,
     capabilities: said?.facts.capabilities,
     version: said?.facts.version,
     jobIds: [...w.jobIds],
