@@ -20,6 +20,8 @@ interface Host {
 /** Fetches that can wait for jobs. A fetch that would find no job is never proposed. */
 export class LongPolls {
   private readonly waker: FetchWaker;
+  /** Waiting fetches with a request ID, by their content. Each function makes one of them ask the log. */
+  private readonly copies = new Map<string, Set<() => void>>();
   private ended = false;
 
   constructor(
@@ -52,7 +54,11 @@ export class LongPolls {
       if (refusal !== undefined) return reply.refused(refusal);
       if (mayBeRemembered || this.engine.fetchable(queues, this.clock.nowMs()) > 0) {
         mayBeRemembered = false;
-        const answer: Reply["answer"] = (bytes, granted) => (granted > 0 ? reply.answer(bytes, granted) : sleep(last));
+        const answer: Reply["answer"] = (bytes, granted) => {
+          if (granted === 0) return sleep(last);
+          reply.answer(bytes, granted);
+          this.wakeCopies(own);
+        };
         return this.submit(own, queues, { answer, refused: reply.refused });
       }
       const budget = this.engine.refusesFetch(queues, this.clock.nowMs());
@@ -63,7 +69,12 @@ export class LongPolls {
       const leftMs = untilMs - this.clock.monotonicMs();
       if (last || leftMs <= 0 || this.ended) return reply.none();
       this.waker.watchThrottles(queues);
-      onSleep(this.waiters.sleep(queues, leftMs, attempt));
+      onSleep(
+        this.sleep(own, queues, leftMs, attempt, () => {
+          mayBeRemembered = true;
+          attempt(false);
+        }),
+      );
     };
     attempt(waitMs <= 0);
   }
@@ -104,10 +115,52 @@ export class LongPolls {
     return requestHash !== undefined && (this.host.hasPending() || this.engine.remembers(verb, namespace, body));
   }
 
+  /**
+   * A client repeats a fetch whose connection broke, but this node may not have noticed that. Then both copies wait, and
+   * the jobs go to the older one. `copyGranted` is called instead of `wake`, so that the other one gets the same response.
+   */
+  private sleep(
+    command: Command,
+    queues: readonly string[],
+    waitMs: number,
+    wake: (byDeadline: boolean) => void,
+    copyGranted: () => void,
+  ): WaitingFetch {
+    if (command.requestHash === undefined) return this.waiters.sleep(queues, waitMs, wake);
+    const key = contentOf(command);
+    const copies = this.copies.get(key) ?? new Set();
+    const leave = (): void => {
+      if (copies.delete(granted) && copies.size === 0) this.copies.delete(key);
+    };
+    const waiting = this.waiters.sleep(queues, waitMs, (byDeadline) => {
+      leave();
+      wake(byDeadline);
+    });
+    const cancel = (): boolean => {
+      leave();
+      return waiting.cancel();
+    };
+    const granted = (): void => {
+      if (cancel()) copyGranted();
+    };
+    this.copies.set(key, copies.add(granted));
+    return { cancel };
+  }
+
+  private wakeCopies(command: Command): void {
+    if (command.requestHash === undefined || this.copies.size === 0) return;
+    for (const granted of [...(this.copies.get(contentOf(command)) ?? [])]) granted();
+  }
+
   private submit(command: Command, queues: readonly string[], reply: Reply): void {
     const permitted = this.permits === undefined ? reply : this.permits.take(queues[0], reply);
     if (!isRefusal(permitted)) return this.host.submit(command, permitted);
     this.host.overloaded();
     reply.refused(permitted);
   }
+}
+
+/** The same for all copies of a request. The body contains the request ID. */
+function contentOf({ verb, namespace, body }: Command): string {
+  return `${verb} ${namespace} ${Buffer.from(body.buffer, body.byteOffset, body.length).toString("latin1")}`;
 }

@@ -1,5 +1,11 @@
+import { create, fromBinary, toBinary } from "@bufbuild/protobuf";
 import { Engine } from "@corvo/engine";
-import { isRefusal, type Refusal, Verb } from "@corvo/protocol";
+import {
+  EnqueueRequestSchema,
+  FetchBatchRequestSchema,
+  FetchBatchResponseSchema,
+} from "@corvo/gen/corvo/v1/worker_pb.js";
+import { isRefusal, type Refusal, requestHash, Verb } from "@corvo/protocol";
 import { confOf, type RaftNode } from "@corvo/raft";
 import { expect, test } from "vitest";
 import { FakeClock } from "./fake-clock.js";
@@ -100,4 +106,34 @@ test("when the core drops an entry, those who wait for a place in the next one g
   expect(answers).toHaveLength(301);
   expect(answers.filter((answer) => isRefusal(answer) && answer.reason === "NOT_LEADER")).toHaveLength(257);
   expect(replica.pending).toBe(0);
+});
+
+test("a repeated fetch that waits beside its first copy gets the job that the first one is granted", () => {
+  const { clock, lead, replica } = node();
+  lead();
+  clock.endTurn();
+  const answers: Record<string, string[] | string> = {};
+  const fetch = (name: string, requestId: string): void => {
+    const request = create(FetchBatchRequestSchema, { queues: ["q"], workerId: "w", count: 1, requestId });
+    const body = toBinary(FetchBatchRequestSchema, request);
+    const hash = requestHash(FetchBatchRequestSchema, body);
+    const said = (what: string[] | string): void => {
+      answers[name] = what;
+    };
+    const reply = {
+      answer: (bytes: Uint8Array) => said(fromBinary(FetchBatchResponseSchema, bytes).jobs.map(({ jobId }) => jobId)),
+      refused: ({ reason }: Refusal) => said(reason),
+      none: () => said("none"),
+    };
+    replica.fetch({ ...pause("a"), verb: Verb.FETCH_BATCH, requestHash: hash, body }, ["q"], 20_000, reply, () => {});
+  };
+  fetch("first", "id-1"); // its connection is dead
+  fetch("other", "id-2");
+  fetch("repeated", "id-1");
+
+  const body = toBinary(EnqueueRequestSchema, create(EnqueueRequestSchema, { queue: "q", payloadJson: "{}" }));
+  void replica.call({ ...pause("b"), verb: Verb.ENQUEUE, body });
+  clock.endTurn();
+  expect(answers).toEqual({ first: [expect.stringMatching(/^job_/)], repeated: answers.first });
+  expect(replica.waiters.size).toBe(1);
 });
