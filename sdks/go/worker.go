@@ -24,6 +24,9 @@ const (
 	lastWordsTime = 2 * time.Second
 	// gatherTime is how long after an answer a fetch waits for handlers that end at once.
 	gatherTime = 2 * time.Millisecond
+	// triesPerLease is how many waits between the tries of a frame fit into a lease at least. With the default lease,
+	// that is the largest back-off.
+	triesPerLease = 12
 )
 
 // Worker processes jobs. Register handlers with [Handle], then call Run.
@@ -222,14 +225,14 @@ func (w *Worker) granted(answer *frameAnswer, err error) ([]*corvov1.FetchBatchJ
 	return answer.Jobs, nil
 }
 
-// retryLater reports what did not reach the server, and waits. The wait is short against a lease, because no heartbeat
-// renews the leases of an answer that was lost.
+// retryLater reports what did not reach the server, and waits. No heartbeat renews the leases of an answer that was
+// lost, so many tries must fit into one lease: after a leader change, several may fail before one reaches the leader.
 func (w *Worker) retryLater(ctx context.Context, during string, err error, failures int) {
 	if ctx.Err() != nil {
 		return
 	}
 	e := toError(ctx, err)
-	wait := max(e.RetryAfter, min(w.o.lease/3, w.client.backoff.wait(failures)))
+	wait := max(e.RetryAfter, min(w.o.lease/triesPerLease, w.client.backoff.wait(failures)))
 	w.tell(WorkerEvent{Type: EventConnectionLost, During: during, Err: e, RetryIn: wait})
 	pause(ctx, wait)
 }

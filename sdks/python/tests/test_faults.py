@@ -14,6 +14,7 @@ from test_worker import Events, until
 import corvo
 from corvo.deliveries import Deliveries
 from corvo.frames import refuses_frames
+from corvo.retry import Backoff
 from corvo.v1 import worker_pb2 as pb
 
 
@@ -188,6 +189,26 @@ async def test_a_lost_answer_is_asked_for_again(queue: str) -> None:
     assert fetches[0] == fetches[1] != fetches[2]
     assert len(acks) == 2
     assert acks[0] == acks[1]
+
+
+async def test_a_fetch_is_tried_twelve_times_within_a_lease(queue: str, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(Backoff, "wait", lambda *_: 5.0)
+    waits: list[float | None] = []
+
+    def answer(method: str, request) -> object:
+        return pb.HeartbeatResponse() if method == "Heartbeat" else grpc.StatusCode.UNAVAILABLE
+
+    def note(event: corvo.WorkerEvent) -> None:
+        if event.detail == "fetch":
+            waits.append(event.retry_in)
+
+    @corvo.job(queue)
+    async def nothing(task: int) -> None: ...
+
+    with FakeServer(answer) as url:
+        async with corvo.connect(url) as client, corvo.Worker(client, [nothing], lease=3, on_event=note):
+            await until(lambda: waits)
+    assert waits[0] == 0.25
 
 
 async def test_calls_do_the_work_where_a_proxy_refuses_frames(queue: str) -> None:

@@ -1,8 +1,9 @@
 import { Code, ConnectError } from "@connectrpc/connect";
 import { AckOutcome } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { expect, test, vi } from "vitest";
-import { during, gate } from "./testing/events.js";
-import { type FakeServer, never } from "./testing/fake-server.js";
+import { Worker } from "./index.js";
+import { during, Events, gate } from "./testing/events.js";
+import { type FakeServer, fakeClient, never } from "./testing/fake-server.js";
 import { leased, make, serving } from "./testing/fake-worker.js";
 
 test("a payload that cannot be read fails its job; the others are done", async () => {
@@ -72,6 +73,20 @@ test("an overloaded server is asked again, for acknowledgements and for jobs", a
     "fetch OVERLOADED",
     "ack OVERLOADED",
   ]);
+});
+
+test("a fetch without an answer is tried twelve times within a lease, however long the back-off is", async () => {
+  const server: FakeServer = {
+    frame: () => {
+      throw new ConnectError("the connection broke", Code.Unavailable);
+    },
+  };
+  const events = new Events();
+  const client = fakeClient(server, { backoff: { baseMs: 1e9, capMs: 1e9 } });
+  const worker = new Worker(client, { signals: false, leaseSeconds: 3, onEvent: events.onEvent });
+  worker.handle("q", () => {});
+  await during(worker, () => events.until("connection_lost"));
+  expect(events.of("connection_lost")[0].retryInMs).toBeLessThanOrEqual(250);
 });
 
 test("where a proxy breaks streams, calls do their work", async () => {

@@ -40,6 +40,11 @@ export interface HandlerOptions {
 const lastAnswerMs = 250;
 /** For the last heartbeat: a worker that stops must not wait for a server that does not answer. */
 const leaveMs = 1_000;
+/**
+ * No heartbeat renews the leases of an answer that was lost, so at least this many tries of a fetch fit into a lease: after a leader change,
+ * several may fail before one reaches the leader. With the default lease, that is the largest back-off.
+ */
+const triesPerLease = 12;
 
 /**
  * Does jobs: fetches over one lifecycle stream, acknowledges over another, so that an acknowledgement never waits behind a fetch that waits
@@ -213,10 +218,9 @@ export class Worker {
         if (signal.aborted) return;
         const error = toCorvoError(thrown);
         if (finalCodes.has(error.code) && !error.outcomeUnknown) throw error;
-        // No heartbeat renews the leases of an answer that was lost.
         const retryInMs = Math.max(
           error.retryAfterMs ?? 0,
-          Math.min(beatMs, jitteredMs(failures++, this.client.backoff)),
+          Math.min((this.o.leaseSeconds * 1000) / triesPerLease, jitteredMs(failures++, this.client.backoff)),
         );
         this.tell({ type: "connection_lost", during: "fetch", error, retryInMs });
         await pause(retryInMs, signal);

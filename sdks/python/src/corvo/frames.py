@@ -21,6 +21,12 @@ from .worker_options import WorkerEvent, WorkerOptions
 
 _GATHER_S = 0.002
 """How long after an answer a fetch waits for handlers that end at once: one job costs the server as much as many."""
+_TRIES_PER_LEASE = 12
+"""No heartbeat renews the leases of an answer that was lost, so at least this many tries of a fetch fit into a lease.
+
+After a leader change, several may fail before one reaches the leader. With the default lease, that is the largest
+back-off.
+"""
 _ANSWER_S = 30.0
 """For an answer, beyond the time that the server may wait for jobs."""
 _CALLS_S = 300.0
@@ -178,8 +184,8 @@ class Fetcher:
                     return
                 if final(error):
                     raise
-                # No heartbeat renews the leases of an answer that was lost.
-                wait = max(error.retry_after or 0.0, min(beat, self._backoff.wait(failures)))
+                longest = self._options.lease / _TRIES_PER_LEASE
+                wait = max(error.retry_after or 0.0, min(longest, self._backoff.wait(failures)))
                 failures += 1
                 self._options.tell(WorkerEvent("connection_lost", error=error, retry_in=wait, detail="fetch"))
                 self._line.wire.back_off(wait, error.retry_after)

@@ -1,0 +1,27 @@
+package corvo
+
+import (
+	"context"
+	"testing"
+	"time"
+)
+
+func TestAFrameIsTriedTwelveTimesWithinALease(t *testing.T) {
+	client, err := Connect()
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer client.Close()
+	for range 100 { // the waits are random
+		ctx, cancel := context.WithCancel(context.Background())
+		var wait time.Duration
+		worker := NewWorker(client, WithLease(3*time.Second), WithOnEvent(func(event WorkerEvent) {
+			wait = event.RetryIn
+			cancel()
+		}))
+		worker.retryLater(ctx, "fetch", silent, 20)
+		if ctx.Err() == nil || wait > 250*time.Millisecond {
+			t.Fatalf("after a long outage it waits %v", wait)
+		}
+	}
+}
