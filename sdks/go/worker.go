@@ -24,6 +24,8 @@ const (
 	lastWordsTime = 2 * time.Second
 	// gatherTime is how long after an answer a fetch waits for handlers that end at once.
 	gatherTime = 2 * time.Millisecond
+	// fetchCountMax is the server's limit for one fetch.
+	fetchCountMax = 10_000
 	// triesPerLease is how many waits between the tries of a frame fit into a lease at least. With the default lease,
 	// that is the largest back-off.
 	triesPerLease = 12
@@ -182,8 +184,9 @@ func (w *Worker) fetch(ctx context.Context) error {
 	// A frame whose answer was lost goes out again as it was: the server returns the jobs that it has granted.
 	var unanswered *frame
 	var sent, answered time.Time
+	backlog := false // the last answer had all jobs that were asked for
 	for failures := 0; w.stopping.Err() == nil; {
-		room := w.gatheredRoom(answered)
+		room := w.gatheredRoom(answered, backlog)
 		if room <= 0 {
 			w.bell.wait(w.stopping)
 			continue
@@ -197,6 +200,7 @@ func (w *Worker) fetch(ctx context.Context) error {
 			jobs, err = w.confirmed(ctx, jobs)
 		}
 		if err == nil {
+			backlog = len(jobs) == int(unanswered.FetchCount)
 			unanswered, answered, failures = nil, time.Now(), 0
 			w.take(jobs)
 			continue
@@ -238,12 +242,17 @@ func (w *Worker) retryLater(ctx context.Context, during string, err error, failu
 }
 
 // gatheredRoom is room, after the first handlers of the last answer had a chance to end together: a fetch of one job costs the
-// server as much as one of a hundred.
-func (w *Worker) gatheredRoom(answered time.Time) int {
+// server as much as one of a hundred. With a backlog it waits for all slots; otherwise each fetch would get the half that
+// the one before has left.
+func (w *Worker) gatheredRoom(answered time.Time, backlog bool) int {
+	wanted := w.o.concurrency + w.o.prefetch
+	if !backlog {
+		wanted = (wanted + 1) / 2
+	}
 	for {
 		room := w.room()
 		left := gatherTime - time.Since(answered)
-		if left <= 0 || 2*room >= w.o.concurrency+w.o.prefetch {
+		if left <= 0 || room >= min(wanted, fetchCountMax) {
 			return room
 		}
 		timer := time.NewTimer(left)
@@ -263,7 +272,7 @@ func (w *Worker) room() int {
 	if w.order != "" || len(w.held)-inHand >= unackedMax {
 		return 0
 	}
-	return min(w.o.concurrency+w.o.prefetch-inHand, 10_000)
+	return min(w.o.concurrency+w.o.prefetch-inHand, fetchCountMax)
 }
 
 func (w *Worker) frame(room int) *frame {
