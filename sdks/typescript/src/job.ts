@@ -117,6 +117,7 @@ export function queueOf(job: AnyJob): string {
 }
 
 function checkedQueue(queue: string): string {
+  if (queue.length > 0 && queue.length <= 85) return queue; // a UTF-16 unit takes at most 3 bytes
   const bytes = new TextEncoder().encode(queue).length;
   if (bytes === 0 || bytes > 255)
     throw new RangeError(`a queue's name has 1 to 255 bytes, "${queue.slice(0, 40)}" has ${bytes}`);

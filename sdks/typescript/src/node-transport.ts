@@ -2,6 +2,7 @@ import { readFileSync } from "node:fs";
 import type { ClientHttp2Stream } from "node:http2";
 import { Code, ConnectError, type Transport } from "@connectrpc/connect";
 import { createConnectTransport, Http2SessionManager } from "@connectrpc/connect-node";
+import { encodeJobs } from "./job-encoding.js";
 import { messageBytesMax } from "./message-size.js";
 import { Servers } from "./servers.js";
 import { baseUrlOf, type Credentials, identify } from "./transport-options.js";
@@ -26,7 +27,7 @@ export function openTransport(
   { urls, tls, ...credentials }: Connecting,
   { impatient = false } = {},
 ): { transport: Transport; close: () => void } {
-  const interceptors = [identify(credentials)];
+  const interceptors = [identify(credentials), encodeJobs];
   const opened: Http2SessionManager[] = [];
   // A session that is closed while it connects leaves its socket open, for minutes if the host is gone.
   const life = new AbortController();

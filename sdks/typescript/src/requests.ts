@@ -1,6 +1,6 @@
-import { create, type MessageInitShape } from "@bufbuild/protobuf";
+import { create } from "@bufbuild/protobuf";
 import { timestampFromDate } from "@bufbuild/protobuf/wkt";
-import { type EnqueueRequest, EnqueueRequestSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
+import { AgentConfigSchema, ChainSchema, type EnqueueRequest } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { agentConfig } from "./agent.js";
 import { type AnyJob, type ChainOptions, type ChainStep, type EnqueueOptions, queueOf } from "./job.js";
 import { validated } from "./schema.js";
@@ -14,7 +14,10 @@ export function enqueueRequest(
   const options = typeof job === "string" ? given : { ...job.options, ...given };
   if (options.delayMs !== undefined && options.scheduledAt !== undefined)
     throw new RangeError("delayMs and scheduledAt exclude each other");
-  const init: MessageInitShape<typeof EnqueueRequestSchema> = {
+  const agent = agentConfig(options.agent);
+  // All fields are written out, because `create` takes longer than everything else that is done for a job.
+  return {
+    $typeName: "corvo.v1.EnqueueRequest",
     queue: queueOf(job),
     payloadJson: jsonText(payload, "payload"),
     priority: options.priority ?? "",
@@ -25,20 +28,29 @@ export function enqueueRequest(
     retryBaseDelay: duration("backoffBaseMs", options.backoffBaseMs),
     retryMaxDelay:
       options.backoffMaxMs === Number.POSITIVE_INFINITY ? "0s" : duration("backoffMaxMs", options.backoffMaxMs),
-    scheduledAt: options.scheduledAt && timestampFromDate(validDate("scheduledAt", options.scheduledAt)),
+    scheduledAt: options.scheduledAt ? timestampFromDate(validDate("scheduledAt", options.scheduledAt)) : undefined,
     delayMs: BigInt(checkedDelayMs("delayMs", options.delayMs ?? 0)),
     expireAfterMs: whole("expireAfterMs", options.expireAfterMs),
     tagsJson: jsonText(options.tags, "tags"),
     checkpointJson: jsonText(options.checkpoint, "checkpoint"),
     parentId: options.parentId ?? "",
     traceparent: options.traceparent ?? "",
-    chain: options.chain && chainOf(queueOf(job), options.chain),
+    chain: options.chain ? create(ChainSchema, chainOf(queueOf(job), options.chain)) : undefined,
     dependsOn: [...(options.dependsOn ?? [])],
     batchId: options.batchId ?? "",
-    agent: agentConfig(options.agent),
+    agent: agent ? create(AgentConfigSchema, agent) : undefined,
     requestId: options.requestId ?? "",
+    expireAfter: "",
+    retryBaseDelayMs: 0n,
+    retryMaxDelayMs: 0n,
+    scheduleId: "",
+    scheduleSlotMs: 0n,
+    chainId: "",
+    chainConfigJson: "",
+    idempotencyKey: "",
+    callbackUrl: "",
+    validateOnly: false,
   };
-  return create(EnqueueRequestSchema, init);
 }
 
 /** The same, after the job's schema has accepted the payload as the worker will get it. */
