@@ -1,6 +1,7 @@
 from __future__ import annotations
 
 import asyncio
+import threading
 import time
 from itertools import count
 
@@ -13,9 +14,9 @@ from test_worker import Events, until
 
 import corvo
 from corvo.deliveries import Deliveries
-from corvo.frames import refuses_frames
 from corvo.retry import Backoff
 from corvo.v1 import worker_pb2 as pb
+from corvo.work_calls import refuses_frames
 
 
 async def test_a_silent_connection_loses_no_acknowledgement(
@@ -243,6 +244,35 @@ async def test_calls_do_the_work_where_a_proxy_refuses_frames(queue: str) -> Non
     assert acks == [("job_1", 7, "4")]
     assert fetches[0] == fetches[1] != ""
     assert len(frames) == 2  # one to fetch, one to acknowledge
+
+
+@pytest.mark.parametrize("blocking", [False, True])
+async def test_fetch_uses_a_unary_call_where_a_proxy_refuses_frames(queue: str, blocking: bool) -> None:
+    """The first answer never comes. The call ends with its wait, and goes again with the same ID."""
+    fetches: list[pb.FetchBatchRequest] = []
+    over = threading.Event()
+
+    def answer(method: str, request) -> object:
+        if method == "StreamLifecycle":
+            return grpc.StatusCode.UNIMPLEMENTED
+        fetches.append(request)
+        if len(fetches) == 1:
+            over.wait()
+        return pb.FetchBatchResponse(jobs=[pb.FetchBatchJob(job_id="job_1", queue=queue, payload_json="2", fence=7)])
+
+    with FakeServer(answer) as url:
+        try:
+            if blocking:
+                with corvo.connect_sync(url) as sync_client:
+                    jobs = sync_client.fetch([queue], count=5, lease=9, wait=0)
+            else:
+                async with corvo.connect(url) as client:
+                    jobs = await client.fetch([queue], count=5, lease=9, wait=0)
+        finally:
+            over.set()
+    assert [(job.id, job.payload, job.fence) for job in jobs] == [("job_1", 2, 7)]
+    assert (fetches[0].queues, fetches[0].count, fetches[0].lease_duration) == ([queue], 5, 9)
+    assert fetches[0].request_id == fetches[1].request_id != ""
 
 
 async def test_a_proxy_that_passes_frames_on_over_http_1_is_noticed(queue: str) -> None:

@@ -184,7 +184,7 @@ class Client(JobCalls):
             if error.reason != "TIMEOUT":
                 await self._connection.wire.sleep(min(timeout, self._connection.backoff.wait(3)))
         finally:
-            await stream.aclose()  # type: ignore[attr-defined]
+            await stream.aclose()
         return after
 
     async def subscribe(
@@ -219,7 +219,7 @@ class Client(JobCalls):
                 if not (error.retryable or error.outcome_unknown) or error.reason == "CANCELLED":
                     raise
             finally:
-                await stream.aclose()  # type: ignore[attr-defined]
+                await stream.aclose()
             await self._connection.wire.sleep(self._connection.backoff.wait(failures))
             failures += 1
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import time
 import uuid
-from collections.abc import AsyncIterator, Callable
+from collections.abc import AsyncGenerator, Callable
 from dataclasses import dataclass, field
 from typing import TypeVar
 
@@ -70,12 +70,19 @@ class Connection:
             raise error_of(f"bearer_token: {error}", reason="UNAVAILABLE", code="unavailable") from error
 
     async def call(
-        self, method: str, request: Message, response: type[Response], *, timeout: float | None = None
+        self,
+        method: str,
+        request: Message,
+        response: type[Response],
+        *,
+        timeout: float | None = None,
+        try_timeout: Callable[[int], float] | None = None,
     ) -> Response:
         """Calls `Service/Method`. Only for requests that are safe to repeat: reads, or with a request ID or a fence.
 
         Args:
             timeout: Instead of the connection's, in seconds.
+            try_timeout: Longest time of a try in seconds, by its number from 0. Default: all that is left.
         """
         self._complete(method, request)
         path = f"/corvo.v1.{method}"
@@ -84,6 +91,8 @@ class Connection:
         while True:
             try:
                 left = max(0.001, until - time.monotonic())
+                if try_timeout:
+                    left = min(left, try_timeout(attempt))
                 return await self.wire.unary(path, request, response, left, self.metadata())
             except CorvoError as error:
                 again = error.reason != "CANCELLED" and (error.retryable or error.outcome_unknown)
@@ -95,7 +104,7 @@ class Connection:
 
     def stream(
         self, method: str, request: Message, response: type[Response], timeout: float | None = None
-    ) -> AsyncIterator[Response]:
+    ) -> AsyncGenerator[Response, None]:
         """Calls a method with many answers. Nothing is repeated."""
         if self.validate_only:
             raise _not_checkable(method)

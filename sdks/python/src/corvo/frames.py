@@ -16,7 +16,7 @@ from .requests import new_request_id
 from .servers import Servers
 from .threads import post
 from .wire import Cancellable, run
-from .work_calls import Heartbeat, WorkCalls, frame_error
+from .work_calls import Heartbeat, WorkCalls, frame_error, refuses_frames, unary_fetch
 from .worker_options import WorkerEvent, WorkerOptions
 
 _GATHER_S = 0.002
@@ -33,11 +33,6 @@ _CALLS_S = 300.0
 """How long unary calls take the place of frames that a proxy refuses."""
 _WAIT_MAX_S = 60
 """`FetchBatch` waits for a job as long as the lease, but not longer than this."""
-
-
-def refuses_frames(error: CorvoError) -> bool:
-    """Whether a proxy does not know the method of frames, or has passed one on over HTTP/1.1."""
-    return error.code == "unimplemented" or "status: 505" in str(error)
 
 
 class FrameLine:
@@ -96,14 +91,7 @@ class FrameLine:
             acks = pb.AckBatchRequest(items=frame.acks, request_id=frame.retry_id)
             acked = await call("WorkerService/AckBatch", acks, pb.AckBatchResponse, timeout=_ANSWER_S)
             return pb.LifecycleStreamResponse(outcomes=acked.outcomes)
-        fetch = pb.FetchBatchRequest(
-            queues=frame.queues,
-            worker_id=frame.worker_id,
-            hostname=frame.hostname,
-            lease_duration=frame.lease_duration,
-            count=frame.fetch_count,
-            request_id=frame.retry_id,
-        )
+        fetch = unary_fetch(frame)
         fetched = await call("WorkerService/FetchBatch", fetch, pb.FetchBatchResponse, timeout=_WAIT_MAX_S + _ANSWER_S)
         return pb.LifecycleStreamResponse(jobs=fetched.jobs)
 

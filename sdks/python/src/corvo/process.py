@@ -8,7 +8,7 @@ import multiprocessing
 import pickle
 import signal
 import sys
-from collections.abc import AsyncIterator, Iterable
+from collections.abc import AsyncGenerator, Iterable
 from multiprocessing.connection import Connection as Pipe
 from typing import Any, TypeVar
 
@@ -144,7 +144,7 @@ class _Forwarding:
 
     def stream(
         self, path: str, request: Message, response: type[Response], timeout: float | None, metadata: Metadata
-    ) -> AsyncIterator[Response]:
+    ) -> AsyncGenerator[Response, None]:
         raise NotImplementedError("a job in its own process has no streams")
 
     async def sleep(self, seconds: float) -> None:

@@ -5,7 +5,7 @@
 
 from __future__ import annotations
 
-from collections.abc import AsyncIterator, Callable, Sequence
+from collections.abc import AsyncGenerator, Callable, Sequence
 from dataclasses import dataclass, field
 from typing import Any, TypeVar
 
@@ -81,7 +81,7 @@ class _Recording:
 
     def stream(
         self, path: str, request: Message, response: type[Response], timeout: float | None, metadata: Metadata
-    ) -> AsyncIterator[Response]:
+    ) -> AsyncGenerator[Response, None]:
         """There are no events."""
         raise error_of("events need a server: use the fixture corvo_server", reason="UNSUPPORTED", code="unimplemented")
 
@@ -136,8 +136,10 @@ class Recorder(Client):
     @property
     def added(self) -> list[Added]:
         """Jobs in the order in which they were added."""
-        record: _Record = self._connection.wire.record  # type: ignore[attr-defined]
-        return record.added
+        wire = self._connection.wire
+        if not isinstance(wire, _Recording):
+            raise TypeError("a Recorder is made by recorder()")
+        return wire.record.added
 
 
 def recorder() -> Recorder:

@@ -10,7 +10,7 @@ import asyncio
 import threading
 import time
 from collections import deque
-from collections.abc import AsyncIterator, Coroutine, Iterator
+from collections.abc import AsyncGenerator, AsyncIterator, Coroutine, Iterator
 from typing import Any, Protocol, TypeVar
 
 import grpc
@@ -39,7 +39,7 @@ class Wire(Protocol):
 
     def stream(
         self, path: str, request: Message, response: type[Response], timeout: float | None, metadata: Metadata
-    ) -> AsyncIterator[Response]:
+    ) -> AsyncGenerator[Response, None]:
         """One request, many answers. Raises `CorvoError`."""
         ...
 
@@ -82,7 +82,7 @@ class Awaiting:
 
     async def stream(
         self, path: str, request: Message, response: type[Response], timeout: float | None, metadata: Metadata
-    ) -> AsyncIterator[Response]:
+    ) -> AsyncGenerator[Response, None]:
         """A thread reads, at most 1,000 messages ahead."""
         url = self._servers.current
         loop = asyncio.get_running_loop()
@@ -146,7 +146,7 @@ class Blocking:
 
     async def stream(
         self, path: str, request: Message, response: type[Response], timeout: float | None, metadata: Metadata
-    ) -> AsyncIterator[Response]:
+    ) -> AsyncGenerator[Response, None]:
         url = self._servers.current
         with translated(self._servers, url):
             method = self._servers.method(url, "unary_stream", path, response.FromString)
@@ -230,10 +230,14 @@ def run(coroutine: Coroutine[Any, Any, T]) -> T:
 
 def iterate(items: AsyncIterator[T]) -> Iterator[T]:
     """What an asynchronous generator that uses a `Blocking` wire yields."""
+
+    async def following() -> T:
+        return await anext(items)
+
     try:
         while True:
             try:
-                item: T = run(items.__anext__())  # type: ignore[arg-type]
+                item = run(following())
             except StopAsyncIteration:
                 return
             yield item

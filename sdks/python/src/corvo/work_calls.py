@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import math
+import time
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from datetime import datetime
@@ -10,6 +11,7 @@ from typing import Any, Literal
 
 from corvo.v1 import worker_pb2 as pb
 
+from .connection import fill
 from .durations import Duration, millis, seconds, whole
 from .enqueue_calls import EnqueueCalls
 from .errors import CorvoError, error_of
@@ -22,6 +24,8 @@ from .views import time_of
 
 HEARTBEATS_PER_CALL = 1_000
 """One call must not hold up the others of a busy server."""
+_FETCH_ANSWER_S = 0.1
+"""Added to the wait of a unary fetch. The server ends its wait 50 ms before the deadline of the call."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -111,7 +115,8 @@ class WorkCalls(EnqueueCalls):
             queues: Up to 100, in the order in which they are asked.
             count: Jobs at most, 1 to 10,000.
             lease: 1 to 86,400 s.
-            wait: How long to wait for the first job, 0 to 60 s. An empty list is a success.
+            wait: How long to wait for the first job, 0 to 60 s. An empty list is a success. Where a proxy refuses
+                `StreamLifecycle`, `FetchBatch` is used, which waits at most as long as the lease.
             worker_id, hostname: Shown to operators, at most 255 bytes.
         """
         request = pb.LifecycleStreamRequest(
@@ -126,24 +131,36 @@ class WorkCalls(EnqueueCalls):
         if not queues:
             raise ValueError("queues: the list is empty")
         timeout = self._connection.timeout + request.wait_ms / 1000
-        answer = await self._connection.call(
-            "WorkerService/StreamLifecycle", request, pb.LifecycleStreamResponse, timeout=timeout
-        )
+        try:
+            answer = await self._connection.call(
+                "WorkerService/StreamLifecycle", request, pb.LifecycleStreamResponse, timeout=timeout
+            )
+        except CorvoError as error:
+            if not refuses_frames(error):
+                raise
+            answer = await self._fetch_unary(request, timeout)
         if answer.error and not answer.jobs:
             await self._explain(request)
             raise frame_error(answer.error)
         return [FetchedJob(job, parsed) for job in answer.jobs]
 
+    async def _fetch_unary(self, frame: pb.LifecycleStreamRequest, timeout: float) -> pb.LifecycleStreamResponse:
+        """The deadline of `FetchBatch` is its wait. If that leaves too little for the answer, the next try has more."""
+        until = time.monotonic() + frame.wait_ms / 1000
+
+        def try_timeout(attempt: int) -> float:
+            return max(0.0, until - time.monotonic()) + _FETCH_ANSWER_S * 2.0 ** min(attempt, 30)
+
+        method, request = "WorkerService/FetchBatch", unary_fetch(frame)
+        fetched = await self._connection.call(
+            method, request, pb.FetchBatchResponse, timeout=timeout, try_timeout=try_timeout
+        )
+        return pb.LifecycleStreamResponse(jobs=fetched.jobs)
+
     async def _explain(self, frame: pb.LifecycleStreamRequest) -> None:
         """A refused frame has only a sentence. A dry run of the same fetch raises it with its reason and field."""
-        request = pb.FetchBatchRequest(
-            queues=frame.queues,
-            worker_id=frame.worker_id,
-            hostname=frame.hostname,
-            lease_duration=frame.lease_duration,
-            count=frame.fetch_count,
-            validate_only=True,
-        )
+        request = unary_fetch(frame)
+        fill(request, validate_only=True)
         await self._connection.call("WorkerService/FetchBatch", request, pb.FetchBatchResponse)
 
     async def ack(
@@ -328,3 +345,20 @@ def frame_error(text: str) -> CorvoError:
     busy = text.startswith("OVERLOADED")
     reason, code = ("OVERLOADED", "resource_exhausted") if busy else ("INVALID_ARGUMENT", "invalid_argument")
     return error_of(text, reason=reason, code=code)
+
+
+def refuses_frames(error: CorvoError) -> bool:
+    """Whether a proxy does not know the method of frames, or has passed one on over HTTP/1.1."""
+    return error.code == "unimplemented" or "status: 505" in str(error)
+
+
+def unary_fetch(frame: pb.LifecycleStreamRequest) -> pb.FetchBatchRequest:
+    """The fetch of a frame as a unary call. The ID of the frame makes it safe to repeat, too."""
+    return pb.FetchBatchRequest(
+        queues=frame.queues,
+        worker_id=frame.worker_id,
+        hostname=frame.hostname,
+        lease_duration=frame.lease_duration,
+        count=frame.fetch_count,
+        request_id=frame.retry_id,
+    )
