@@ -1,10 +1,12 @@
 import { constants, type Http2Session, type ServerHttp2Session, type ServerHttp2Stream } from "node:http2";
+import { TLSSocket } from "node:tls";
 import type { Budget, BudgetPart } from "./core/budget.js";
 import { isAnonymous, type SocketGuard, whenAuthenticated } from "./core/connection-guard.js";
 import type { Observer } from "./core/context.js";
 import { headerBytes, requestMemory } from "./core/request-memory.js";
 import { resetStream, wasReset } from "./core/reset-stream.js";
 import { Strangers } from "./core/strangers.js";
+import { UnsentOutput } from "./core/unsent-output.js";
 import type { TransportLimits } from "./limits.js";
 
 /** Allows a number of events at once, and a rate per second after that. */
@@ -27,6 +29,7 @@ export class TokenBucket {
 }
 
 interface Session {
+  readonly output: UnsentOutput | undefined;
   readonly session: ServerHttp2Session;
   readonly connection: SocketGuard;
   readonly client: string;
@@ -82,6 +85,7 @@ export class Http2AbuseLimiter {
     const guarded: Session = {
       session,
       connection,
+      output: connection.socket instanceof TLSSocket ? undefined : new UnsentOutput(connection, session),
       client: this.requests.namesOf(undefined, connection.peer).join(),
       unknown: new Set(),
       resets: new TokenBucket(limits.resetsBurst, limits.resetsPerSecond, nowMs),
@@ -130,6 +134,7 @@ export class Http2AbuseLimiter {
       return undefined;
     }
     connection.emitter(stream);
+    guarded.output?.watch(stream);
     guarded.streams++;
     whenAuthenticated(stream, (caller) => {
       if (stream.destroyed || (caller === one.caller && one.memory !== undefined)) return;
@@ -195,6 +200,7 @@ export class Http2AbuseLimiter {
   check(nowMs: number): void {
     const { idleTimeoutMs, keepaliveMs, keepaliveTimeoutMs } = this.limits;
     for (const guarded of this.#sessions.values()) {
+      guarded.output?.release();
       if (guarded.session.destroyed) continue; // `close` is still to come, and a ping would throw
       const { bytesRead } = guarded.connection.socket;
       const quiet = bytesRead === guarded.read;

@@ -69,6 +69,8 @@ export class ConnectionGuard<Connection extends Duplex = Duplex> {
   known = false;
   /** The caller with the last credential on it. */
   caller: unknown;
+  /** See UnsentOutput. */
+  keptBytes = 0;
   readonly #whenKnown: (() => void)[] = [];
   readonly #emit: EventEmitter["emit"];
 
@@ -110,7 +112,7 @@ export class ConnectionGuard<Connection extends Duplex = Duplex> {
   get unread(): number {
     // Node writes HTTP/2 frames past the socket object.
     const { _handle } = this.socket as unknown as { _handle?: { writeQueueSize?: number } | null };
-    return Math.max(this.socket.writableLength, _handle?.writeQueueSize ?? 0);
+    return Math.max(this.socket.writableLength, _handle?.writeQueueSize ?? 0) + this.keptBytes;
   }
 
   drop(): void {

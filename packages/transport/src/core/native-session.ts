@@ -27,7 +27,7 @@ function destroy(this: Http2Stream, error: Error | null, done: (error?: Error | 
 let key: symbol | undefined;
 
 /** The native part of a session or stream. Undefined: it has none yet, or none any more. */
-function nativeOf(object: object): object | undefined {
+export function nativeOf(object: object): object | undefined {
   key ??= Object.getOwnPropertySymbols(object).find((symbol) => symbol.description === "kHandle");
   return key === undefined ? undefined : (object as Record<symbol, object | undefined>)[key];
 }

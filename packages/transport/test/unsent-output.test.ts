@@ -1,0 +1,50 @@
+import type { Http2ServerRequest, Http2Stream } from "node:http2";
+import { afterEach, expect, it } from "vitest";
+import { resetStream } from "../src/core/reset-stream.js";
+import { DATA, END_HEADERS, END_STREAM, frame, HEADERS, post, RawHttp2, uint32, WINDOW_UPDATE } from "./frames.js";
+import { type Served, serve } from "./harness.js";
+import { until } from "./healthy.js";
+
+let served: Served;
+afterEach(() => served.listener.close({ graceMs: 0 }));
+
+const streamCount = 40;
+const windowBytes = 500_000;
+
+it("a blocked socket sends nothing but the response of a stream that was destroyed meanwhile", async () => {
+  const streams: Http2Stream[] = [];
+  let reused = 0;
+  served = await serve({
+    limits: { readerTimeoutMs: 3_600_000, sessionMemoryMiB: 100 },
+    http: (request) => {
+      const { stream } = request as Http2ServerRequest;
+      const own = Buffer.alloc(2 * windowBytes, "a");
+      stream.respond();
+      // After the callback, the memory may hold anything.
+      stream.write(own, () => {
+        own.fill("X");
+        reused++;
+      });
+      streams.push(stream);
+    },
+  });
+  const raw = await RawHttp2.open(served.port, Buffer.from([0, 4, 0, 0, 0, 0]));
+  const ids = Array.from({ length: streamCount }, (_, i) => 1 + 2 * i);
+  raw.write(...ids.map((id) => frame(HEADERS, END_HEADERS | END_STREAM, id, post("/long", "text/plain"))));
+  await until(() => streams.length === streamCount);
+
+  // Half of each response, which is more than the kernel takes.
+  raw.socket.pause();
+  raw.write(...ids.map((id) => frame(WINDOW_UPDATE, 0, id, uint32(windowBytes))));
+  const { socket } = streams[0].session!;
+  await until(() => (socket as unknown as { _handle: { writeQueueSize: number } })._handle.writeQueueSize > 0);
+  for (const stream of streams) resetStream(stream);
+  for (const _turn of [1, 2]) await new Promise(setImmediate);
+
+  raw.socket.resume();
+  await until(() => reused === streamCount);
+  const received = (): Buffer[] => raw.frames.filter(({ type }) => type === DATA).map(({ payload }) => payload);
+  await until(() => received().reduce((sum, { length }) => sum + length, 0) === streamCount * windowBytes);
+  expect(received().filter((payload) => payload.includes("X")).length).toBe(0);
+  raw.socket.destroy();
+});
