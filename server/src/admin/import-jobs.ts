@@ -23,6 +23,8 @@ import { ImportWarnings } from "./import-warnings.js";
 /** Jobs and bytes of one log entry. */
 const batchJobsMax = 500;
 const batchBytesMax = 1024 * 1024;
+/** Dependencies and steps of chains, which can have few bytes in the file. */
+const batchPartsMax = 10_000;
 /** While an import waits for its rate limit, it looks at its caller at these intervals. */
 const waitMsMin = 20;
 const waitMsMax = 1000;
@@ -49,6 +51,7 @@ interface Batch {
   jobs: JobRequest[];
   fields: string[];
   bytes: number;
+  parts: number;
   level: number;
 }
 
@@ -156,10 +159,10 @@ class Import {
     const { shards, options } = this.context;
     const requests = new ImportRequests(plan, warnings, shards.length === 1, payloadLimits(options.payloadBytesMax));
     const counts = { restoredJobs: 0, skippedJobs: 0 };
-    let batch: Batch = { jobs: [], fields: [], bytes: 0, level: 0 };
+    let batch: Batch = { jobs: [], fields: [], bytes: 0, parts: 0, level: 0 };
     const flush = async (level: number): Promise<void> => {
       if (batch.jobs.length > 0) counts.restoredJobs += await take(batch, warnings);
-      batch = { jobs: [], fields: [], bytes: 0, level };
+      batch = { jobs: [], fields: [], bytes: 0, parts: 0, level };
     };
     for await (const { job, level } of plan.inOrder()) {
       await this.turn.end();
@@ -169,9 +172,11 @@ class Import {
       if (fate === "expired") warnings.add("expired", field);
       if (fate !== "imported") continue;
       const isFull = batch.jobs.length === batchJobsMax || batch.bytes + bytes > batchBytesMax;
-      if (isFull || level !== batch.level) await flush(level);
+      if (isFull || batch.parts >= batchPartsMax || level !== batch.level) await flush(level);
       if (isLimited) await this.waitForRateLimit();
-      batch.jobs.push(await requests.of(job));
+      const request = await requests.of(job);
+      batch.jobs.push(request);
+      batch.parts += (request.dependsOn?.length ?? 0) + (request.chain?.steps?.length ?? 0);
       batch.fields.push(field);
       batch.bytes += bytes;
     }

@@ -126,6 +126,13 @@ function callbackUrlViolation({ buf, callbackUrlStart: start, callbackUrlEnd: en
 
 const bothTimes = violation("INVALID_VALUE", "delay_ms", "only one of delay_ms and scheduled_at is allowed");
 
+/** `total`: of this job and those before it in the same request. */
+export function tooManyDependencies(r: EnqueueRequestReader, total: number): Violation | undefined {
+  const max = limits.dependsOnOfRequestMax;
+  if (r.dependsOnCount === 0 || total <= max) return undefined;
+  return violation("TOO_LARGE", "depends_on", `the jobs of one request have more than ${max} dependencies together`);
+}
+
 /** A job in a list cannot be a dry run of its own. */
 export function nestedDryRun(r: EnqueueRequestReader): Violation | undefined {
   return r.validateOnly
@@ -172,8 +179,10 @@ function inspectBatch(
   if (r.jobsCount === 0) return violation("REQUIRED", "jobs", "jobs array is required");
   if (r.jobsCount > limits.itemsMax)
     return violation("TOO_LARGE", "jobs", `too many jobs: ${r.jobsCount} (max ${limits.itemsMax})`);
+  let dependencies = 0;
   for (let i = 0; i < r.jobsCount; i++) {
-    const fault = inspectJob(job.read(r.buf, r.jobsStart[i], r.jobsEnd[i]), options) ?? nestedDryRun(job);
+    dependencies += job.read(r.buf, r.jobsStart[i], r.jobsEnd[i]).dependsOnCount;
+    const fault = tooManyDependencies(job, dependencies) ?? inspectJob(job, options) ?? nestedDryRun(job);
     if (job.hasUnknown) {
       r.hasUnknown = true; // the request is encoded and checked again
       return undefined;

@@ -1,10 +1,11 @@
 import { create, fromBinary, type MessageInitShape, toBinary } from "@bufbuild/protobuf";
-import { LifecycleStreamRequestSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
+import { EnqueueBatchRequestSchema, LifecycleStreamRequestSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
+import { formatJobId } from "../ids.js";
 import { isRefusal } from "../refusal.js";
 import { validateAckBatch } from "./ack.js";
-import { validateEnqueue } from "./enqueue.js";
+import { validateEnqueue, validateEnqueueBatch } from "./enqueue.js";
 import { FrameCheck } from "./frame.js";
 import { defaultOptions } from "./validate-request.js";
 
@@ -187,6 +188,15 @@ describe("frames", () => {
       { numRuns: 500 },
     );
   });
+});
+
+test("the jobs of a frame or a batch have a limit for their dependencies together", () => {
+  const dependsOn = Array.from({ length: 1000 }, (_, i) => formatJobId(1, i));
+  const jobs = [...Array(51).fill({ queue: "q", dependsOn }), { queue: "q" }];
+  expect(check.check(encode({ enqueues: jobs }))).toBeUndefined();
+  expect(check.refusedEnqueues).toEqual([50]);
+  const batch = toBinary(EnqueueBatchRequestSchema, create(EnqueueBatchRequestSchema, { jobs }));
+  expect(validateEnqueueBatch(batch)).toMatchObject({ reason: "TOO_LARGE", field: "jobs[50].depends_on" });
 });
 
 /** The acks of a frame as an AckBatchRequest, whose items have another field number. */

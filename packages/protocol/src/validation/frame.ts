@@ -9,7 +9,7 @@ import { LifecycleStreamRequestSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { limits } from "../limits.js";
 import { isRefusal, type Refusal } from "../refusal.js";
 import { inspectItem, normalizeItem } from "./ack.js";
-import { inspectJob, nestedDryRun, normalizeJob } from "./enqueue.js";
+import { inspectJob, nestedDryRun, normalizeJob, tooManyDependencies } from "./enqueue.js";
 import { workerViolation } from "./fetch.js";
 import { mustBeUtf8, textViolation } from "./fields.js";
 import {
@@ -132,8 +132,10 @@ export class FrameCheck {
       this.fail("enqueue", tooMany(r.enqueuesCount, "enqueues"));
       return true;
     }
+    let dependencies = 0;
     for (let i = 0; i < r.enqueuesCount; i++) {
-      const fault = inspectJob(job.read(r.buf, r.enqueuesStart[i], r.enqueuesEnd[i]), options) ?? nestedDryRun(job);
+      dependencies += job.read(r.buf, r.enqueuesStart[i], r.enqueuesEnd[i]).dependsOnCount;
+      const fault = tooManyDependencies(job, dependencies) ?? inspectJob(job, options) ?? nestedDryRun(job);
       if (job.hasUnknown) return false;
       if (job.dependsOnCount > 0) this.dependsOn = true;
       if (fault === undefined) continue;
