@@ -4,6 +4,7 @@ import { JobState } from "@corvo/gen/corvo/v1/job_pb.js";
 import { AckOutcome, EnqueueOutcome } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { FrameCheck } from "@corvo/protocol";
 import { beforeAll, describe, expect, it, vi } from "vitest";
+import { Slots } from "../src/native/lifecycle.js";
 import { type Clients, clients, serve, type TestServer } from "./harness.js";
 import { Stream } from "./lifecycle-stream.js";
 
@@ -213,6 +214,26 @@ describe("pacing and waiting", () => {
     const { jobId } = await rpc.worker.enqueue({ queue: "leave" });
     expect(await state(jobId)).toBe(JobState.PENDING);
     await until(async () => (await metric("corvo_lifecycle_streams_open")) === 0);
+  });
+
+  it("a frame whose stream ends while it waits for its turn is not executed", async () => {
+    const { take } = Slots.prototype;
+    let go: (() => void) | undefined;
+    const held = vi.spyOn(Slots.prototype, "take").mockImplementationOnce(async function (this: Slots) {
+      await new Promise<void>((resolve) => (go = resolve));
+      await take.call(this);
+    });
+    const stream = new Stream(rpc.worker);
+    const answer = stream.ask({ enqueues: [{ queue: "too-late" }] }).catch(() => "gone");
+    await until(async () => go !== undefined);
+    stream.cancel();
+    expect(await answer).toBe("gone");
+    await until(async () => (await metric("corvo_lifecycle_streams_open")) === 0);
+    go!();
+    held.mockRestore();
+    const { jobId } = await rpc.worker.enqueue({ queue: "too-late" });
+    const { jobs } = await rpc.worker.fetchBatch({ queues: ["too-late"], count: 2 });
+    expect(jobs.map((job) => job.jobId)).toEqual([jobId]);
   });
 
   it("frames are spaced by --stream-max-fps, and a stream that sends bad frames is slowed down, never closed", async () => {

@@ -151,7 +151,8 @@ class LifecycleStream implements BidiStream {
       const turn = this.slots.take();
       if (turn) await turn;
       this.holdsSlot = true;
-      await this.work(report);
+      // It may have waited, and a stream is cut when its caller loses access.
+      if (!this.call.aborted) await this.work(report);
     } finally {
       this.giveSlot();
       // The transport counts a frame only until here.
@@ -291,7 +292,7 @@ class LifecycleStream implements BidiStream {
 }
 
 /** Frames that are worked on at a time; the others wait in line. */
-class Slots {
+export class Slots {
   private readonly waiting: (() => void)[] = [];
   constructor(
     private readonly max: number,
