@@ -59,7 +59,13 @@ import type { Tracing } from "./tracing/spans.js";
 /** Every method of the public API with its handler. */
 export function publicRoutes(group: Group, traces: Tracing | undefined): Route[] {
   const tracing = traces === undefined ? [] : [traces.interceptor];
-  const interceptors = [audit(group.guard.audit), ...tracing, logIndex(group), fieldLimits, readTurns(group)];
+  const interceptors = [
+    audit(group.guard.audit, group.guard.directory),
+    ...tracing,
+    logIndex(group),
+    fieldLimits,
+    readTurns(group),
+  ];
   const ofAccess = [...interceptors, oneChange(group)];
   const native = nativeRoutes(group);
   const live = liveService(group);

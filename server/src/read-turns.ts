@@ -1,4 +1,4 @@
-import type { Call, ClientNames } from "@corvo/transport";
+import { type Call, type ClientNames, refused } from "@corvo/transport";
 import { FairQueue } from "@corvo/view";
 import { tenantOf } from "./open-limits.js";
 
@@ -7,6 +7,8 @@ const turnMs = 5;
 /** After this time, a long read waits for its next turn. */
 const stepMs = 2;
 
+const ignore = (): void => {};
+
 /**
  * Lets reads run one after another, with pauses for other work. Clients take turns. Otherwise, many large reads of one
  * client would follow each other in one turn of the event loop, and everybody else would wait for all of them.
@@ -14,6 +16,8 @@ const stepMs = 2;
 export class ReadTurns {
   readonly #waiting = new FairQueue<() => void>();
   #running = false;
+  /** By client: resolves when its last long read has ended. */
+  readonly #longReads = new Map<string, Promise<unknown>>();
 
   constructor(
     private readonly namesOf: ClientNames,
@@ -26,6 +30,26 @@ export class ReadTurns {
       this.#waiting.add(tenantOf(this.namesOf(principal, peer)), resolve);
       if (!this.#running) void this.#run();
     });
+  }
+
+  /**
+   * Runs a read that collects its response over several turns, after the other such reads of its client. Side by side
+   * they would not end earlier, and each would hold most of a response.
+   */
+  async long<T>(call: Pick<Call, "principal" | "peer" | "aborted">, run: (read: LongRead) => Promise<T>): Promise<T> {
+    const client = tenantOf(this.namesOf(call.principal, call.peer));
+    const before = this.#longReads.get(client);
+    const start = async (): Promise<T> => {
+      if (before !== undefined) await before.then(() => this.next(call));
+      if (call.aborted) throw refused("CANCELED", "canceled by the caller");
+      return run(new LongRead(this, call));
+    };
+    const result = start();
+    const ended = result.then(ignore, ignore);
+    this.#longReads.set(client, ended);
+    await ended;
+    if (this.#longReads.get(client) === ended) this.#longReads.delete(client);
+    return result;
   }
 
   async #run(): Promise<void> {

@@ -134,3 +134,10 @@ it.each([{ validateOnly: true }, { clusterId: "1" }])("%o after the first messag
   await expect(rpc().restore(messages<object>({ data: archive }, late))).rejects.toThrow("in the first message");
   await ended.mock.results[0].value;
 });
+
+it("exports of others do not prevent a complete backup", async () => {
+  vi.spyOn(group.open.exports, "enter").mockImplementation(() => {
+    throw new Error("all are taken");
+  });
+  expect(JSON.parse((await server.rest.get("admin/backup")).text).jobs).toHaveLength(1);
+});

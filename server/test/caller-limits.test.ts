@@ -41,3 +41,23 @@ it("denied batches count, and the limit of default does not lock out its admins"
   expect((await call("POST", "/queues/q/pause", {}, admin)).status).toBe(200);
   expect((await limit({}, admin)).status).toBe(200);
 });
+
+it("a key that looks like a hash is revoked by its text, which no audit record has", async () => {
+  const key = "0123456789abcdef".repeat(4);
+  await call("POST", "/auth/keys", { name: "hex", key }, admin);
+  expect((await call("GET", "/queues", undefined, as(key))).status).toBe(200);
+  await call("DELETE", `/auth/keys/${key}/roles/none`, undefined, admin);
+  expect((await call("DELETE", "/auth/keys", { key_hash: key }, admin)).status).toBe(200);
+  expect((await call("GET", "/queues", undefined, as(key))).status).toBe(401);
+  const records = JSON.stringify((await call("GET", "/audit-logs", undefined, admin)).json);
+  expect(records).toContain("DeleteApiKey");
+  expect(records).not.toContain(key);
+});
+
+it("the scopes of a namespace have a limit together", async () => {
+  const add = (namespace: string) =>
+    call("POST", "/auth/keys", { name: "long", namespace, queue_scope: "a".repeat(4000) }, admin);
+  for (let i = 0; i < 125; i++) expect((await add("wide")).status).toBe(200);
+  expect((await add("wide")).json).toMatchObject({ reason: "QUOTA_EXCEEDED", field: "queue_scope" });
+  expect((await add("other")).status).toBe(200);
+});

@@ -24,3 +24,22 @@ it("reads that wait for something do not keep others waiting", async () => {
   await reads.next(client); // and never ends
   await reads.next(client);
 });
+
+it("long reads of one client run one after another, beside those of others, and not for callers that have left", async () => {
+  const reads = turns();
+  const order: string[] = [];
+  const read = (client: string, what: string, aborted = false): Promise<string> => {
+    const call = { principal: client, peer: "", aborted };
+    return reads.long(call, async () => {
+      order.push(what);
+      await reads.next(call);
+      order.push(`${what}'`);
+      if (what === "a1") throw new Error("failed");
+      return what;
+    });
+  };
+  const all = [read("acme", "a1"), read("acme", "a2", true), read("acme", "a3"), read("beta", "b1")];
+  const results = await Promise.all(all.map((one) => one.catch(({ message }) => message)));
+  expect(results).toEqual(["failed", "canceled by the caller", "a3", "b1"]);
+  expect(order.join(" ")).toBe("a1 b1 a1' b1' a3 a3'");
+});

@@ -12,6 +12,7 @@ export function mayKnowQueue(principal: Principal | undefined, queue: string): b
   if (principal === undefined) return true;
   const { prefix, identity } = principal;
   if (prefix === "" ? queue.includes("::") && !principal.overAll : !queue.startsWith(prefix)) return false;
+  if (prefix !== "" && queue === prefix) return false; // `acme::` is a queue of `default`
   return identity.inScope === undefined || identity.inScope(queue.slice(prefix.length));
 }
 

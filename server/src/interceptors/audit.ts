@@ -4,7 +4,7 @@ import { Writer } from "@corvo/gen/corvo/fast/runtime.js";
 import { encodeAuditEntry } from "@corvo/gen/corvo/internal/v1/auth_fast.js";
 import { Verb } from "@corvo/protocol";
 import { accessOf, type Call, methodPath, restBindings, restExtensions } from "@corvo/transport";
-import { keyHashPattern } from "../auth/directory.js";
+import { type Directory, keyHashPattern } from "../auth/directory.js";
 import { type Principal, principalOf } from "../auth/principal.js";
 import { restStatusOf } from "../auth/refusals.js";
 import { callIn } from "../rpc/call-context.js";
@@ -23,12 +23,17 @@ export function noteChange(call: Call): void {
  * that bad input causes no log entries. An internal error may hide a change that happened.
  */
 export const audit =
-  (log: AuditLog): Interceptor =>
+  (log: AuditLog, keys: Pick<Directory, "isKey">): Interceptor =>
   (next) =>
   async (request) => {
     const call = callIn(request.contextValues);
     if (request.stream || principalOf(call) === undefined || !isAudited(request.method)) return next(request);
     const startedMs = performance.now();
+    // The key itself can be given in place of its hash, also in the URL. After the call it may be unknown.
+    const { keyHash = "" } = request.message as { keyHash?: string };
+    const hasKey = keyHash !== "" && (!keyHashPattern.test(keyHash) || keys.isKey(keyHash));
+    const place = hasKey ? withoutUrl(call) : call;
+    const subject = hasKey ? "" : subjectOf(request.method, request.message);
     let status = successStatusOf(request.method);
     try {
       return await next(request);
@@ -41,9 +46,14 @@ export const audit =
       const principal = principalOf(call)!;
       // Callers without a credential could fill the log: who signs out without a session changes nothing.
       if (!principal.anonymous && (status < 400 || status >= 500 || changing.has(call)) && validateOnly !== true)
-        await log.add(principal, call, status, startedMs, subjectOf(request.method, request.message), note);
+        await log.add(principal, place, status, startedMs, subject, note);
     }
   };
+
+const withoutUrl = ({ method, rest }: Call): Pick<Call, "method" | "rest"> => ({
+  method,
+  rest: rest && { verb: rest.verb, url: methodPath(method) },
+});
 
 /** Fields that identify an object. Others may be secrets. */
 const identifying = /^(id|name|queue|key_hash|.+_id)$/;
@@ -52,9 +62,7 @@ const identifying = /^(id|name|queue|key_hash|.+_id)$/;
 function subjectOf({ input }: DescMethod, message: object): string {
   const field = input.fields.find(({ number }) => number === 1);
   const value = field && identifying.test(field.name) ? message[field.localName as keyof typeof message] : "";
-  if (typeof value !== "string") return "";
-  // The key itself can be given in place of its hash.
-  return field?.name === "key_hash" && !keyHashPattern.test(value) ? "" : value;
+  return typeof value === "string" ? value : "";
 }
 
 const audited = new Map<DescMethod, boolean>();
@@ -80,7 +88,14 @@ export class AuditLog {
   /**
    * Resolves when the record is on disk, or cannot be written: a change is not undone because its record is missing.
    */
-  add(principal: Principal, call: Call, status: number, startedMs: number, subject = "", note = ""): Promise<void> {
+  add(
+    principal: Principal,
+    call: Pick<Call, "method" | "rest">,
+    status: number,
+    startedMs: number,
+    subject = "",
+    note = "",
+  ): Promise<void> {
     const { rest } = call;
     const url = rest === undefined ? methodPath(call.method) : rest.url;
     const query = url.indexOf("?");

@@ -1,7 +1,8 @@
 import { MethodOptions_IdempotencyLevel } from "@bufbuild/protobuf/wkt";
 import type { Interceptor } from "@connectrpc/connect";
-import { RpcError } from "@corvo/transport";
+import { type Call, RpcError } from "@corvo/transport";
 import type { Group } from "../group.js";
+import type { LongRead } from "../read-turns.js";
 import { callIn } from "../rpc/call-context.js";
 
 /** Reads run when it is their caller's turn, see ReadTurns. */
@@ -17,3 +18,11 @@ export const readTurns =
     guard.checkAgain(call); // it may have waited for seconds
     return next(request);
   };
+
+/** See `ReadTurns.long`. */
+export function longRead<T>({ readTurns, guard }: Group, call: Call, run: (read: LongRead) => Promise<T>): Promise<T> {
+  return readTurns.long(call, (read) => {
+    guard.checkAgain(call);
+    return run(read);
+  });
+}

@@ -11,7 +11,8 @@ import { forbidden, mustExistHeader, noNamespace } from "../auth/refusals.js";
 import { guesses } from "../auth/wrong-credentials.js";
 import type { Group } from "../group.js";
 import type { Guard } from "../interceptors/authorize.js";
-import { LongRead } from "../read-turns.js";
+import { longRead } from "../interceptors/read-turns.js";
+import type { LongRead } from "../read-turns.js";
 import { callOf } from "../rpc/call-context.js";
 import { timestamp } from "../rpc/messages.js";
 import { dryRun, submit } from "../rpc/submit.js";
@@ -21,7 +22,8 @@ type ApiKeyMethods = Pick<ServiceImpl<typeof AuthService>, "listApiKeys" | "setA
 
 export const apiKeyMethods = (group: Group): ApiKeyMethods => ({
   async listApiKeys(_request, context) {
-    const keys = await keysOf(group, callOf(context));
+    const call = callOf(context);
+    const keys = await longRead(group, call, (read) => keysOf(group, call, read));
     return {
       keys: keys.map(({ command, createdMs, lastUsedMs }) => ({
         keyHash: command.keyHash,
@@ -75,6 +77,7 @@ export const apiKeyMethods = (group: Group): ApiKeyMethods => ({
     const key = text();
     const keyHash = guard.directory.hashOf(key);
     if (guard.directory.identityOf(keyHash) === undefined) checkRoom(guard, namespace);
+    checkScopes(guard, namespace, keyHash, request.queueScope);
     await submit(group, call, Verb.SET_API_KEY, ApiKeyCommandSchema, {
       keyHash,
       name: request.name,
@@ -90,7 +93,7 @@ export const apiKeyMethods = (group: Group): ApiKeyMethods => ({
   async deleteApiKey(request, context) {
     const call = callOf(context);
     checkText("key_hash", request.keyHash, 255);
-    const hash = hashGiven(group.guard, request.keyHash);
+    const hash = hashGiven(group.guard, principal(call), request.keyHash);
     if (request.validateOnly) return dryRun(group, call, Verb.DELETE_API_KEY, DeleteApiKeyRequestSchema, request);
     if (hash !== undefined && hash !== request.keyHash) limitChoices(group.guard, principal(call), hash);
     if (hash !== undefined && reachable(group.guard, principal(call), hash))
@@ -103,11 +106,10 @@ export const apiKeyMethods = (group: Group): ApiKeyMethods => ({
 });
 
 /** The keys that the caller may see, newest first. Comparing 10,000 scopes with its own takes several turns. */
-async function keysOf({ guard, readTurns }: Group, call: Call): Promise<KeyRecord[]> {
+async function keysOf({ guard }: Group, call: Call, read: LongRead): Promise<KeyRecord[]> {
   const who = principal(withAccessOfNow(call));
   const { directory } = guard;
   directory.refresh();
-  const read = new LongRead(readTurns, call);
   const shown: KeyRecord[] = [];
   for (const key of [...directory.identities()]) {
     if (call.aborted) return [];
@@ -127,6 +129,19 @@ function checkRoom({ directory }: Guard, namespace: string): void {
     "QUOTA_EXCEEDED",
     `the namespace ${namespace} already has ${most} keys (max ${most}); revoke some first`,
   );
+}
+
+/** The scopes of all keys of a namespace, in characters. The server's admins get those of all namespaces in one response. */
+const scopesCharsMax = 500_000;
+
+function checkScopes({ directory }: Guard, namespace: string, keyHash: string, scope: string): void {
+  if (scope === "") return;
+  let chars = scope.length;
+  for (const key of directory.identities())
+    if (key.namespace === namespace && key.keyHash !== keyHash) chars += key.queueScope.length;
+  if (chars <= scopesCharsMax) return;
+  const text = `the queue scopes of the namespace ${namespace} are too long together (max ${scopesCharsMax} characters)`;
+  throw refused("QUOTA_EXCEEDED", text, { field: "queue_scope" });
 }
 
 /**
@@ -196,7 +211,10 @@ function sees(who: Principal, key: Identity): boolean {
 }
 
 /** Hash of a key that is given by its hash or its text. Undefined: there are no keys. */
-function hashGiven(guard: Guard, text: string): string | undefined {
-  if (keyHashPattern.test(text)) return text;
-  return guard.directory.hasSecret ? guard.directory.hashOf(text.trim()) : undefined;
+function hashGiven(guard: Guard, who: Principal, text: string): string | undefined {
+  const { directory } = guard;
+  const ofText = directory.hasSecret ? directory.hashOf(text.trim()) : undefined;
+  // A chosen text can look like a hash.
+  const isKey = ofText !== undefined && directory.identityOf(ofText) !== undefined && reachable(guard, who, ofText);
+  return keyHashPattern.test(text) && !isKey ? text : ofText;
 }

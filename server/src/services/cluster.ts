@@ -15,7 +15,7 @@ import { removeNode, transferLeadership } from "../cluster/changes.js";
 import { leaderChanges, leaderSince, memberRows } from "../cluster/status.js";
 import type { Group, Shard } from "../group.js";
 import { nodeStatus } from "../health.js";
-import { LongRead } from "../read-turns.js";
+import { longRead } from "../interceptors/read-turns.js";
 import { callOf } from "../rpc/call-context.js";
 import { readsOf } from "../rpc/context.js";
 import { encode, encodedField, timestamp } from "../rpc/messages.js";
@@ -29,16 +29,17 @@ export const clusterService = (group: Group): ServiceImpl<typeof ClusterService>
     admit(group.membership, request, (requestHeader.get("host") ?? "").replace(/:\d+$/, "")),
   removeNode: ({ name }) => removeNode(group.membership, name),
   transferLeadership: ({ nodeId }) => transferLeadership(group.membership, nodeId),
-  async listWorkers(_request, context) {
+  listWorkers(_request, context) {
     const call = callOf(context);
-    const read = new LongRead(group.readTurns, call);
-    const workers: UnknownField[] = [];
-    for (const row of await workerRows(group, call, read)) {
-      const bytes = encode(WorkerSchema, workerMessage(row));
-      workers.push(encodedField(ListWorkersResponseSchema.field.workers, bytes));
-      await read.end();
-    }
-    return Object.assign(create(ListWorkersResponseSchema), { $unknown: workers });
+    return longRead(group, call, async (read) => {
+      const workers: UnknownField[] = [];
+      for (const row of await workerRows(group, call, read)) {
+        const bytes = encode(WorkerSchema, workerMessage(row));
+        workers.push(encodedField(ListWorkersResponseSchema.field.workers, bytes));
+        await read.end();
+      }
+      return Object.assign(create(ListWorkersResponseSchema), { $unknown: workers });
+    });
   },
   quietWorker: orderMethod(group, ClusterService.method.quietWorker, Verb.QUIET_WORKER),
   stopWorker: orderMethod(group, ClusterService.method.stopWorker, Verb.STOP_WORKER),

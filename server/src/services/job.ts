@@ -5,6 +5,7 @@ import { type JobSchema, JobService } from "@corvo/gen/corvo/v1/job_pb.js";
 import { decodeUtf8, limits, Verb } from "@corvo/protocol";
 import { type Call, refused } from "@corvo/transport";
 import type { Group } from "../group.js";
+import { longRead } from "../interceptors/read-turns.js";
 import { callOf } from "../rpc/call-context.js";
 import { commands } from "../rpc/commands.js";
 import { findJob, jobNotFound } from "../rpc/find-job.js";
@@ -36,22 +37,26 @@ export const jobService = (group: Group): ServiceImpl<typeof JobService> => ({
       throw refused("TOO_LARGE", `job_ids exceeds maximum of ${limits.bulkGetIdsMax} items`, {
         field: "job_ids",
       });
-    const jobs: MessageInitShape<typeof JobSchema>[] = [];
-    let bytes = 0;
-    for (const id of jobIds) {
-      const record = await findJob(group, call, id);
-      if (record === undefined) continue;
-      bytes += textBytes(record);
-      if (bytes > limits.messageBytesMax)
-        throw refused("TOO_LARGE", "the jobs are larger than 16 MiB; ask for fewer", {
-          field: "job_ids",
-        });
-      jobs.push(await fullJob(group, call, record));
-      await group.readTurns.next(call);
-    }
-    return { jobs };
+    return { jobs: await longRead(group, call, () => jobsWithIds(group, call, jobIds)) };
   },
 });
+
+async function jobsWithIds(group: Group, call: Call, jobIds: readonly string[]) {
+  const jobs: MessageInitShape<typeof JobSchema>[] = [];
+  let bytes = 0;
+  for (const id of jobIds) {
+    const record = await findJob(group, call, id);
+    if (record === undefined) continue;
+    bytes += textBytes(record);
+    if (bytes > limits.messageBytesMax)
+      throw refused("TOO_LARGE", "the jobs are larger than 16 MiB; ask for fewer", {
+        field: "job_ids",
+      });
+    jobs.push(await fullJob(group, call, record));
+    await group.readTurns.next(call);
+  }
+  return jobs;
+}
 
 function textBytes(r: JobRecord): number {
   const documents = [r.payload, r.tags, r.progress, r.checkpoint, r.result, r.chainConfig];

@@ -5,7 +5,7 @@ import { ListQueuesResponseSchema, QueueSchema, QueueService } from "@corvo/gen/
 import { Verb } from "@corvo/protocol";
 import type { Call } from "@corvo/transport";
 import type { Group } from "../group.js";
-import { LongRead } from "../read-turns.js";
+import { longRead } from "../interceptors/read-turns.js";
 import { callOf } from "../rpc/call-context.js";
 import { commands } from "../rpc/commands.js";
 import { readsOf } from "../rpc/context.js";
@@ -25,18 +25,19 @@ export const queueService = (group: Group): ServiceImpl<typeof QueueService> => 
     setThrottle: Verb.SET_THROTTLE,
     removeThrottle: Verb.REMOVE_THROTTLE,
   }),
-  async listQueues({ trend }, context) {
+  listQueues({ trend }, context) {
     const call = callOf(context);
-    const read = new LongRead(group.readTurns, call);
-    const found: { name: string; field: UnknownField }[] = [];
-    const workers = await workersByQueue(group, call, read);
-    for (const row of queueRows(group, call, workers, trend)) {
-      const bytes = encode(QueueSchema, queueMessage(row));
-      found.push({ name: row.name, field: encodedField(ListQueuesResponseSchema.field.queues, bytes) });
-      await read.end();
-    }
-    const queues = found.sort((a, b) => (a.name < b.name ? -1 : 1)).map(({ field }) => field);
-    return Object.assign(create(ListQueuesResponseSchema), { $unknown: queues });
+    return longRead(group, call, async (read) => {
+      const found: { name: string; field: UnknownField }[] = [];
+      const workers = await workersByQueue(group, call, read);
+      for (const row of queueRows(group, call, workers, trend)) {
+        const bytes = encode(QueueSchema, queueMessage(row));
+        found.push({ name: row.name, field: encodedField(ListQueuesResponseSchema.field.queues, bytes) });
+        await read.end();
+      }
+      const queues = found.sort((a, b) => (a.name < b.name ? -1 : 1)).map(({ field }) => field);
+      return Object.assign(create(ListQueuesResponseSchema), { $unknown: queues });
+    });
   },
 });
 

@@ -11,6 +11,7 @@ import { type Call, refused } from "@corvo/transport";
 import { mayKnowQueue, ownName } from "../auth/names.js";
 import { principalOf } from "../auth/principal.js";
 import type { Group } from "../group.js";
+import { longRead } from "../interceptors/read-turns.js";
 import { timestamp } from "../rpc/messages.js";
 import type { UsageAccess } from "../shards/interfaces.js";
 
@@ -96,7 +97,7 @@ export async function usageSummary(
   const { period, ms } = settledPeriod(request.period);
   const by = groupingOf(request.groupBy);
   const toMs = Math.max(Date.now(), engine.logTimeMs);
-  const { totals, groups } = await summed(group, call, toMs - ms, by);
+  const { totals, groups } = await longRead(group, call, () => summed(group, call, toMs - ms, by));
   const nameOf = (key: string): string => (by === "queue" ? ownName(principalOf(call), key) : key);
   return {
     period,
@@ -124,7 +125,9 @@ export async function billingSummary(
 ): Promise<MessageInitShape<typeof GetBillingSummaryResponseSchema>> {
   const { engine } = group.replica;
   const { period, ms } = settledPeriod(request.period);
-  const { groups } = await summed(group, call, Math.max(Date.now(), engine.logTimeMs) - ms, "namespace");
+  const { groups } = await longRead(group, call, () =>
+    summed(group, call, Math.max(Date.now(), engine.logTimeMs) - ms, "namespace"),
+  );
   const summary = sorted(groups).map(({ key, totals }) => {
     const { count, ...sums } = wire(totals);
     return { namespace: key, rows: count, ...sums };
