@@ -12,6 +12,7 @@ const kills = 30;
 /** A node that is too slow for this has failed. */
 const patienceMs = 120_000;
 const turns = 3;
+const warmCalls = 10_000;
 
 interface Node {
   home: string;
@@ -111,10 +112,13 @@ async function enqueueRatio(bed: TestBed, { alone, members }: Nodes): Promise<Re
   const leader = await leaderOf(members);
   const one: number[] = [];
   const three: number[] = [];
+  const load = { concurrency: 1, protocol: "connect", what: "enqueue" } as const;
+  // Streams make few entries, so the code of each entry is still cold. Both get as many calls to compile it.
+  for (const server of [alone, leader.process]) await bed.unary(server, { ...load, jobs: warmCalls, ms: patienceMs });
   let errors = 0;
   for (let turn = 0; turn < turns; turn++)
     for (const [server, times] of [[alone, one] as const, [leader.process, three] as const]) {
-      const measured = await bed.unary(server, { concurrency: 1, protocol: "connect", what: "enqueue" });
+      const measured = await bed.unary(server, load);
       errors += measured.errors;
       times.push(measured.latencies.percentileUs(50) / 1000);
     }

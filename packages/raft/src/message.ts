@@ -18,6 +18,10 @@ import {
  */
 export const wireVersion = 1;
 const prefixBytes = 5;
+/** Offsets in the header of a message. */
+const termAt = 24;
+const indexAt = 40;
+const commitAt = 48;
 
 /** An entry of a message whose payload is sent separately. */
 export interface EntryPlace {
@@ -71,6 +75,32 @@ export function hasNoEntries(message: Uint8Array): boolean {
   const view = new DataView(message.buffer, message.byteOffset, message.byteLength);
   return view.getUint32(4, true) === 0 && view.getUint32(messageHeaderBytes, true) === 0;
 }
+
+/** One append message with the entries of both and the later commit index. Undefined: `next` does not continue `first`. */
+export function joinAppends(first: Uint8Array, next: Uint8Array): Uint8Array | undefined {
+  const [one, other] = [viewOf(first), viewOf(next)];
+  if (one.getUint32(4, true) !== 0 || other.getUint32(4, true) !== 0) return undefined;
+  const count = one.getUint32(messageHeaderBytes, true);
+  if (getU64(one, termAt) !== getU64(other, termAt) || getU64(one, indexAt) + count !== getU64(other, indexAt))
+    return undefined;
+  const entries = next.subarray(messageHeaderBytes + 4);
+  const joined = new Uint8Array(first.length + entries.length);
+  joined.set(first);
+  joined.set(entries, first.length);
+  const view = viewOf(joined);
+  setU64(view, commitAt, getU64(other, commitAt));
+  view.setUint32(messageHeaderBytes, count + other.getUint32(messageHeaderBytes, true), true);
+  return joined;
+}
+
+/** The index up to which a follower confirms its log. Undefined: the frame is no such confirmation. */
+export function acknowledgedIndex({ type, message }: Frame): number | undefined {
+  if (type !== MessageType.AppendResponse) return undefined;
+  const view = viewOf(message);
+  return view.getUint32(4, true) & messageFlag.rejects ? undefined : getU64(view, indexAt);
+}
+
+const viewOf = (bytes: Uint8Array): DataView => new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
 
 export function encodeFrame(message: Uint8Array, payloads: readonly Uint8Array[] = []): Uint8Array {
   let size = prefixBytes + message.length;

@@ -1,23 +1,30 @@
 import type { LoggedEntry } from "@corvo/storage";
 import { type Message, MessageType } from "./contract.js";
 import { decodeConf } from "./layout.js";
-import { type EntryPlace, encodeFrame, hasNoEntries, keptEntries, snapshotIndexOf, withSnapshot } from "./message.js";
+import { type EntryPlace, encodeFrame, hasNoEntries, joinAppends, keptEntries, snapshotIndexOf, withSnapshot } from "./message.js";
 import type { ResolvedOptions, SnapshotWanted } from "./options.js";
 import type { PayloadCache } from "./payloads.js";
+import { LastQuorum } from "./quorum.js";
 
-/** How long a follower may not hear that entries are committed, if nothing else is sent to it. */
-const commitDelayMs = 5;
+/** How long an append message may wait for the next one. So much later an entry is committed when a needed follower fails. */
+const deferMs = 5;
+/** Payload bytes that may wait. Under load entries are larger, and one message for each costs little. */
+const deferredBytesMax = 8 * 1024;
+
+const isSmall = ({ bytes }: Message): boolean =>
+  keptEntries(bytes).reduce((sum, { size }) => sum + size, 0) <= deferredBytesMax;
 
 /**
  * Turns messages of the core into frames: adds the payloads from the cache or, for slow followers, from the log. A
  * message that waits for the log delays only later append messages to the same follower.
  */
 export class Outbox {
+  readonly quorum = new LastQuorum();
   /** Followers whose append messages wait for the log. */
   readonly #waiting = new Map<number, Promise<void>>();
-  /** Append messages without entries, by follower. The next message to it makes them unnecessary, or takes them along. */
-  readonly #commits = new Map<number, Message>();
-  #cancelCommits: (() => void) | undefined;
+  /** Append messages for which nothing waits, by follower. The next message to it takes them along. */
+  readonly #deferred = new Map<number, Message>();
+  #cancelDeferred: (() => void) | undefined;
 
   constructor(
     readonly options: ResolvedOptions,
@@ -32,41 +39,48 @@ export class Outbox {
 
   send(messages: readonly Message[]): void {
     for (const message of messages) {
-      if (message.type === MessageType.Append) {
-        if (hasNoEntries(message.bytes)) this.#commitSoon(message);
-        else this.#append(message);
-      } else if (message.type === MessageType.Snapshot) this.#offer(message);
+      if (message.type === MessageType.Append) this.#appendOrDefer(message);
+      else if (message.type === MessageType.Snapshot) this.#offer(message);
       else {
-        this.#sendCommit(message.to);
+        this.#sendDeferred(message.to);
         this.options.network?.send(message.to, encodeFrame(message.bytes));
       }
     }
   }
 
   stop(): void {
-    this.#cancelCommits?.();
-    this.#cancelCommits = undefined;
-    this.#commits.clear();
+    this.#cancelDeferred?.();
+    this.#cancelDeferred = undefined;
+    this.#deferred.clear();
   }
 
-  /** While requests come one after the other, the next entry follows at once and tells the same. */
-  #commitSoon(message: Message): void {
-    this.#commits.set(message.to, message);
-    this.#cancelCommits ??= this.options.clock.after(commitDelayMs, () => {
-      for (const to of [...this.#commits.keys()]) this.#sendCommit(to);
-    });
+  /**
+   * While requests come one after the other, the next entry follows at once and tells the commit index, too. A follower that the
+   * majority does not need gets small entries together, so that it wakes, syncs and answers once for all of them.
+   */
+  #appendOrDefer(next: Message): void {
+    const { to } = next;
+    const deferred = this.#deferred.get(to);
+    const joined = deferred && !hasNoEntries(deferred.bytes) ? joinAppends(deferred.bytes, next.bytes) : next.bytes;
+    if (joined === undefined) this.#sendDeferred(to);
+    const message = { ...next, bytes: joined ?? next.bytes };
+    this.#deferred.set(to, message);
+    if (hasNoEntries(message.bytes) || (this.quorum.isSpare(to) && isSmall(message)))
+      this.#cancelDeferred ??= this.options.clock.after(deferMs, () => {
+        for (const id of [...this.#deferred.keys()]) this.#sendDeferred(id);
+      });
+    else this.#sendDeferred(to);
   }
 
-  #sendCommit(to: number): void {
-    const message = this.#commits.get(to);
+  #sendDeferred(to: number): void {
+    const message = this.#deferred.get(to);
     if (message === undefined) return;
-    this.#commits.delete(to);
+    this.#deferred.delete(to);
+    if (this.#deferred.size === 0) this.stop();
     this.#append(message);
   }
 
   #append(message: Message): void {
-    this.#commits.delete(message.to);
-    if (this.#commits.size === 0) this.stop();
     const places = keptEntries(message.bytes);
     const payloads = this.#cached(places);
     const before = this.#waiting.get(message.to);
