@@ -13,7 +13,7 @@ export class CatchUp {
     private readonly clock: Clock,
   ) {}
 
-  /** This node does not lead: what it measured says nothing about the next time. */
+  /** This node does not lead, or has no learners: what it measured says nothing about the next time. */
   reset(): void {
     this.samples = [];
   }

@@ -286,6 +286,7 @@ export class Members {
   private follow(): void {
     const { raft, replica, clock } = this.options;
     if (!replica.serving) return this.catchUp.reset();
+    if (raft.members.learners.length === 0) this.catchUp.reset();
     this.logAnnounced();
     const records = this.records();
     const changes = nextChange(records, raft.members, (id) => this.catchUp.isDone(id));

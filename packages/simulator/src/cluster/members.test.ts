@@ -74,6 +74,21 @@ test("a member whose copy takes long under load catches up with one copy", async
   healthy(cluster);
 });
 
+test("a learner is measured against the log of now, not against that of an earlier join", async () => {
+  const cluster = await clusterOf(3, { coreEntriesKept: 5000 });
+  await work(cluster, 20);
+  await wait(cluster, 3000);
+  const old = followerOf(cluster);
+  old.end("kill");
+  const again = cluster.add(old.name);
+  await cluster.join(again);
+  const { raft } = (await cluster.serving()).process!.opened;
+  // The leader needs a second to know what the last entry was a second ago.
+  await wait(cluster, 900);
+  expect(raft.members.learners).toEqual([again.id]);
+  await cluster.until(() => raft.members.voters.includes(again.id), "it votes");
+});
+
 test("a member that lost its disk joins again under its name and takes its old place", async () => {
   const cluster = await clusterOf(3);
   const old = followerOf(cluster);
