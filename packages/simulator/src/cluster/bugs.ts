@@ -1,16 +1,38 @@
-import { type DiskFile, SimulatedDisk, type SimulatedDiskOptions } from "@corvo/storage";
+import type { RaftNode } from "@corvo/raft";
+import {
+  type DiskFile,
+  type HardState,
+  LogDamaged,
+  type LogStore,
+  openStorage,
+  SimulatedDisk,
+  type SimulatedDiskOptions,
+  type Storage,
+  type StorageOptions,
+} from "@corvo/storage";
+import type { Fault } from "./nemesis.js";
 
-/**
- * Bugs that a run can contain, and the seed that last found each. It is tried first, to save time. Checks that do not
- * find a bug prove nothing.
- */
+export interface Search {
+  /** The seed that last found the bug. It is tried first, to save time. */
+  seed: number;
+  /** The faults that bring it out. Runs with all faults find it, too, but need many more seeds. */
+  kinds: readonly Fault[];
+  /** What the check says. */
+  finding: RegExp;
+}
+
+/** Bugs that a run can contain. Checks that do not find a bug prove nothing. */
 export const bugs = {
-  "answers before the sync": 6,
-  "copies without finished jobs": 3,
-  "lost commands reported as failed": 44,
-  "commands sent again under another ID": 20,
-  "reads without a majority": 1,
-};
+  "answers before the sync": { seed: 5, kinds: ["blackout"], finding: /LogDamaged|RecoveryError|J1/ },
+  "copies without finished jobs": { seed: 1, kinds: ["disk"], finding: /./ },
+  "lost commands reported as failed": { seed: 1, kinds: ["kill", "slowDisk"], finding: /./ },
+  "commands sent again under another ID": { seed: 1, kinds: ["kill", "slowDisk"], finding: /./ },
+  "reads without a majority": { seed: 5, kinds: ["isolate", "heal"], finding: /a read saw entry/ },
+  "votes with a damaged end of the log": { seed: 5, kinds: ["damage"], finding: /has acknowledged entry/ },
+  "newest commit index written with old entries": { seed: 1, kinds: ["kill", "slowDisk"], finding: /were committed/ },
+  "learners promoted early": { seed: 5, kinds: ["grow", "isolate", "heal"], finding: /votes without entry/ },
+  "wall clock as log time": { seed: 5, kinds: ["clock"], finding: /log time is/ },
+} satisfies Record<string, Search>;
 /** Two votes in one term need a power cut in the right millisecond: `votes.test.ts` aims at it. */
 export type Bug = keyof typeof bugs | "votes before the sync";
 
@@ -18,6 +40,52 @@ export function diskOf(bug: Bug | undefined, random: () => number): SimulatedDis
   if (bug === "answers before the sync") return new LyingDisk("log/", { random });
   if (bug === "votes before the sync") return new LyingDisk("", { random }); // the log has the vote, too
   return new SimulatedDisk({ random });
+}
+
+/** With the bug, a damaged last record is removed like a torn one, and the member goes on under its ID. */
+export async function storageOf(bug: Bug | undefined, options: StorageOptions): Promise<Storage> {
+  try {
+    return await openStorage(options);
+  } catch (cause) {
+    if (bug !== "votes with a damaged end of the log" || !(cause instanceof LogDamaged)) throw cause;
+    await (await openStorage({ ...options, durable: false })).close();
+    return await openStorage(options);
+  }
+}
+
+/** With the bug, an append that waits for earlier ones takes the hard state of the moment when it is written. */
+export function logOf(bug: Bug | undefined, log: LogStore): LogStore {
+  if (bug !== "newest commit index written with old entries") return log;
+  let newest: HardState | undefined;
+  let written = Promise.resolve();
+  return replacing(log, {
+    append({ entries, hardState }) {
+      newest = hardState ?? newest;
+      written = written.then(() => log.append({ entries, hardState: newest }));
+      return written;
+    },
+  });
+}
+
+/** What `Members` sees of the group. With the bug, every member seems to have the whole log. */
+export function raftOf(bug: Bug | undefined, raft: RaftNode): RaftNode {
+  if (bug !== "learners promoted early") return raft;
+  return replacing(raft, {
+    status() {
+      const { conf, progress } = raft.status();
+      return { conf, progress: progress.map((one) => ({ ...one, match: raft.lastIndex })) };
+    },
+  });
+}
+
+/** The object with other methods. */
+function replacing<T extends object>(real: T, methods: Partial<T>): T {
+  return new Proxy(real, {
+    get(_, name) {
+      const value = Reflect.get(methods, name) ?? Reflect.get(real, name);
+      return typeof value === "function" ? value.bind(real) : value;
+    },
+  });
 }
 
 /** Reports syncs of some files without executing them. */

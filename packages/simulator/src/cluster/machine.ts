@@ -9,9 +9,10 @@ import {
   type OpenedReplica,
   openReplica,
 } from "@corvo/replica";
-import { openStorage, type SimulatedDisk, type Storage } from "@corvo/storage";
+import type { LogStore, SimulatedDisk, Storage } from "@corvo/storage";
 import { SimulatedNode } from "../node.js";
 import { archiveSegmentBytesMax } from "../subject.js";
+import { logOf, raftOf, storageOf } from "./bugs.js";
 import type { Cluster } from "./cluster.js";
 
 /** What runs on a machine between a start and its end. */
@@ -43,6 +44,7 @@ export class Machine {
   /** Addresses that it knows from its join, as in `cluster.json`. */
   contacts: ReadonlyMap<number, string> = new Map();
   isStarting = false;
+  private log: LogStore | undefined;
   private life = 0;
   private endProcess = (): void => {};
 
@@ -68,6 +70,11 @@ export class Machine {
     return this.process?.opened.replica.engine;
   }
 
+  /** Last index of its log, or what it was when its process ended. */
+  get lastIndex(): number {
+    return this.log?.lastIndex ?? 0;
+  }
+
   /** Resolves when the log is replayed. */
   async start(): Promise<void> {
     this.isStarting = true;
@@ -89,7 +96,7 @@ export class Machine {
     this.fatal = undefined;
     links.powerOn(this.name);
     const end = (cause: unknown) => this.cluster.ended(this, alive(), cause);
-    const storage = await openStorage({
+    const storage = await storageOf(options.bug, {
       disk: this.disk,
       identity: { clusterId, nodeId: this.id },
       random: world.random,
@@ -99,6 +106,7 @@ export class Machine {
       inlineSyncMsMax: options.syncMsMax ? 0 : 1, // on a fast disk, small records are synced on the calling thread
       onFailure: end,
     });
+    this.log = storage.log;
     let opened: OpenedReplica | undefined;
     const heard = new Map<number, MemberFacts>();
     const peers = new Peers({
@@ -113,7 +121,7 @@ export class Machine {
       }),
       onReport: (from, { stateHashes, wallTimeMs, acknowledged }) => {
         this.process?.acknowledgements.heard(acknowledged);
-        clock.heard(from, Number(wallTimeMs));
+        if (options.bug !== "wall clock as log time") clock.heard(from, Number(wallTimeMs));
         this.process?.agreement.compare(from, stateHashes);
       },
       hasLeader: () => (opened?.raft.leaderId ?? 0) !== 0,
@@ -131,7 +139,7 @@ export class Machine {
     await peers.listen(this.address);
     peers.update(this.contacts);
     opened = await openReplica({
-      log: storage.log,
+      log: logOf(options.bug, storage.log),
       archive: storage.archive,
       snapshots: storage.snapshots,
       core,
@@ -158,7 +166,7 @@ export class Machine {
     });
     if (!alive()) return;
     const { replica, raft } = opened;
-    const members = new Members({ replica, raft, clock, heardMs: (id) => peers.heardMs(id) });
+    const members = new Members({ replica, raft: raftOf(options.bug, raft), clock, heardMs: (id) => peers.heardMs(id) });
     members.onChanged = () => {
       this.follow();
       this.cluster.changed(this);

@@ -1,3 +1,4 @@
+import { type Disk, LogDamaged, readWholeFile } from "@corvo/storage";
 import type { Rng } from "../random.js";
 import type { Cluster } from "./cluster.js";
 import type { Machine } from "./machine.js";
@@ -15,6 +16,8 @@ const weights = {
   handOver: 3,
   clock: 2,
   disk: 1,
+  damage: 1,
+  slowDisk: 1,
   grow: 1,
   shrink: 1,
 } as const;
@@ -23,21 +26,24 @@ export type Fault = keyof typeof weights;
 /** Breaks one thing after the other. Never more than what a cluster survives: at most one disk is lost at a time. */
 export class Nemesis {
   readonly log: string[] = [];
+  /** Machines whose wall clock was set. */
+  readonly wrongClocks = new Set<Machine>();
   private readonly rng: Rng;
   /** Machines that are on their way back. */
   private readonly returning = new Set<Machine>();
+  private readonly slow = new Set<Machine>();
   private over = false;
 
   constructor(private readonly cluster: Cluster) {
     this.rng = cluster.world.rng;
   }
 
-  /** Runs `faults` faults, then repairs everything. */
-  async run(faults: number): Promise<void> {
+  /** Runs `faults` faults, then repairs everything. `kinds`: only these, each as likely. */
+  async run(faults: number, kinds?: readonly Fault[]): Promise<void> {
     const { world } = this.cluster;
     for (let n = 0; n < faults; n++) {
       await world.sleep(this.rng.pick([20, 100, 300, 700, 1500]));
-      const fault = this.rng.weighted(weights);
+      const fault = kinds === undefined ? this.rng.weighted(weights) : this.rng.pick(kinds);
       this.log.push(`${Math.round(world.nowMs)} ${fault} ${this.strike(fault) ?? "-"}`);
     }
     this.over = true;
@@ -73,15 +79,27 @@ export class Nemesis {
         void this.cluster.leader?.process?.members.handOver();
         return this.cluster.leader?.name;
       case "clock":
-        one.wallOffsetMs = this.rng.pick([-3_600_000, -500, -50, 0, 50, 500, 5000]);
-        return `${one.name} ${one.wallOffsetMs}`;
+        return this.setClock(one);
       case "disk":
         return this.loseDisk(one);
+      case "damage":
+        return this.damage(one);
+      case "slowDisk":
+        return this.slowDisk(one);
       case "grow":
         return this.grow();
       case "shrink":
         return this.shrink(one);
     }
+  }
+
+  /** In runs with odd seeds it is always the same clock: then the right time is known. */
+  private setClock(any: Machine): string {
+    const [first = any] = this.wrongClocks;
+    const machine = this.cluster.world.seed % 2 === 1 ? first : any;
+    this.wrongClocks.add(machine);
+    machine.wallOffsetMs = this.rng.pick([-3_600_000, -500, -50, 0, 50, 500, 5000]);
+    return `${machine.name} ${machine.wallOffsetMs}`;
   }
 
   private end(machine: Machine, how: "kill" | "power"): string | undefined {
@@ -116,9 +134,44 @@ export class Nemesis {
     const { cluster } = this;
     if (!this.isComplete() || machine === cluster.leader) return undefined;
     machine.end("kill");
+    this.replace(machine);
+    return machine.name;
+  }
+
+  /** A byte of the last record changes. The member must notice that, and is then treated like one that lost its disk. */
+  private damage(machine: Machine): string | undefined {
+    if (!this.isComplete() || machine === this.cluster.leader) return undefined;
+    machine.end("kill");
+    this.returning.add(machine);
+    void damageEndOfLog(machine.disk).then(async () => {
+      await machine.start();
+      this.returning.delete(machine);
+      if (!(machine.fatal instanceof LogDamaged)) return;
+      machine.fatal = undefined;
+      this.replace(machine);
+    });
+    return machine.name;
+  }
+
+  /** For three seconds, each sync in the thread pool takes 300 ms. */
+  private slowDisk(machine: Machine): string | undefined {
+    if (this.slow.has(machine)) return undefined;
+    const { world } = this.cluster;
+    const { disk } = machine;
+    const { delay } = disk;
+    this.slow.add(machine);
+    disk.delay = ({ kind }) => (kind === "sync" ? world.sleep(300) : undefined);
+    world.plan(3000, () => {
+      disk.delay = delay;
+      this.slow.delete(machine);
+    });
+    return machine.name;
+  }
+
+  private replace(machine: Machine): void {
+    const { cluster } = this;
     cluster.gone.add(machine);
     void cluster.joining(cluster.add(machine.name));
-    return machine.name;
   }
 
   private grow(): string | undefined {
@@ -151,5 +204,21 @@ export class Nemesis {
       [...conf.voters, ...conf.learners].length === ids.size &&
       conf.voters.every((id) => ids.has(id))
     );
+  }
+}
+
+const segmentHeaderBytes = 4096;
+
+/** Changes the last byte but one of the newest segment that has records, and not to zero. */
+async function damageEndOfLog(disk: Disk): Promise<void> {
+  const names = (await disk.list("log")).filter((name) => !name.endsWith(".tmp"));
+  for (const name of names.sort().reverse()) {
+    const bytes = (await readWholeFile(disk, `log/${name}`)) as Uint8Array;
+    const at = bytes.findLastIndex((byte) => byte !== 0) - 1;
+    if (at < segmentHeaderBytes) continue;
+    const file = await disk.open(`log/${name}`, "write");
+    await file.write([Uint8Array.of(bytes[at] === 1 ? 2 : 1)], at);
+    await file.sync();
+    return await file.close();
   }
 }

@@ -1,7 +1,7 @@
 import { readFileSync } from "node:fs";
 import { coreUrl } from "@corvo/raft";
 import { beforeAll, expect, test } from "vitest";
-import { type Bug, bugs } from "./bugs.js";
+import { bugs, type Search } from "./bugs.js";
 import { ClusterRun } from "./run.js";
 
 const proveMs = Number(process.env.CORVO_PROVE_SECONDS ?? 0) * 1_000;
@@ -14,8 +14,8 @@ beforeAll(async () => {
   core = await WebAssembly.compile(readFileSync(coreUrl));
 });
 
-async function run(seed: number, bug?: Bug) {
-  const one = new ClusterRun({ seed, core, bug });
+async function run(seed: number, bug?: keyof typeof bugs) {
+  const one = new ClusterRun({ seed, core, bug, kinds: bug && bugs[bug].kinds });
   try {
     return await one.run();
   } catch (cause) {
@@ -47,11 +47,11 @@ test("a cluster on which one thing after the other breaks loses nothing", {
 });
 
 /** If a planted bug is not found, the runs above prove nothing. */
-test.each(Object.entries(bugs) as [Bug, number][])("found: %s", async (bug, foundBy) => {
+test.each(Object.entries(bugs) as [keyof typeof bugs, Search][])("found: %s", async (bug, { seed: foundBy, finding }) => {
   const isFound = (seed: number) =>
     run(seed, bug).then(
       () => false,
-      () => true,
+      ({ message }: Error) => finding.test(message),
     );
   for (let seed = foundBy; seed < foundBy + 40; seed++) {
     if (!(await isFound(seed))) continue;

@@ -1,14 +1,18 @@
 import type { Engine } from "@corvo/engine";
+import { Verb } from "@corvo/protocol";
+import type { ConfState } from "@corvo/raft";
 import { checkHistory } from "../checkers.js";
 import { Clients } from "../clients.js";
 import type { Command, JobRecord, Outcome } from "../model/command.js";
 import { Cluster, type ClusterOptions } from "./cluster.js";
 import type { Machine, Process } from "./machine.js";
-import { Nemesis } from "./nemesis.js";
+import { type Fault, Nemesis } from "./nemesis.js";
 
 export interface ClusterRunOptions extends ClusterOptions {
   /** Number of faults. Default 9. */
   faults?: number;
+  /** Default: all. */
+  kinds?: readonly Fault[];
 }
 
 export interface ClusterReport {
@@ -25,11 +29,18 @@ export interface ClusterReport {
 
 /** Time after the last fault in which all work must end. */
 const healMs = 120_000;
+/** A learner must hold what was the last entry a second ago. The leader measures that four times a second. */
+const behindMsMax = 2000;
+/** Time in which members connect again and report their clocks. */
+const reportsMs = 4500;
+/** Tolerance of the median, and what log time follows slowly. */
+const logTimeErrorMsMax = 250;
 
 /**
  * A cluster with its clients, on which one thing after the other breaks. It checks all the time that there is one leader
- * a term and that all members have the same state after each entry; at the end, that all jobs are worked off, that every
- * member has the same state, and that the history of the clients is right.
+ * a term, that all members have the same state after each entry, and that a learner votes only after it has caught up; at
+ * the end, that all jobs are worked off, that every member has the same state, that the history of the clients is right,
+ * and that one wrong clock is not the time of the log.
  */
 export class ClusterRun {
   readonly cluster: Cluster;
@@ -38,6 +49,11 @@ export class ClusterRun {
   /** State hash after each entry. */
   private readonly hashes = new Map<number, string>();
   private readonly leaders = new Map<number, number>();
+  /** When each entry was applied for the first time. */
+  private readonly appliedMs = new Map<number, number>();
+  /** Since when each learner is one. */
+  private readonly learners = new Map<number, number>();
+  private readonly voters = new Set<number>();
   private breach: Error | undefined;
   /** Highest log index that a client has seen. */
   private seenIndex = 0;
@@ -63,7 +79,7 @@ export class ClusterRun {
     clients.start((command) => this.call(command));
     void this.read();
     let broken = false;
-    void nemesis.run(this.options.faults ?? 9).then(() => {
+    void nemesis.run(this.options.faults ?? 9, this.options.kinds).then(() => {
       broken = true;
     });
     await this.until(() => broken, "the faults end");
@@ -71,6 +87,7 @@ export class ClusterRun {
     await this.until(() => this.left() === 0 && !clients.unsettled, "all jobs are worked off");
     await this.until(() => this.agree(), "all members have the same state");
     for (const machine of cluster.running) await this.check(machine);
+    if (nemesis.wrongClocks.size === 1) await this.checkLogTime();
     return {
       faults: nemesis.log,
       terms: this.leaders.size,
@@ -126,7 +143,7 @@ export class ClusterRun {
     const isOver = await this.cluster.world.run(() => this.breach !== undefined || holds(), healMs);
     if (this.breach !== undefined) throw this.breach;
     const fatal = this.cluster.machines.find((machine) => machine.fatal !== undefined);
-    if (fatal !== undefined) throw new Error(`${fatal.name} has ended by itself`, { cause: fatal.fatal });
+    if (fatal !== undefined) throw new Error(`${fatal.name} has ended by itself: ${fatal.fatal}`, { cause: fatal.fatal });
     if (!isOver) throw new Error(`in ${healMs} ms it did not come about that ${what}: ${this.describe()}`);
   }
 
@@ -142,6 +159,7 @@ export class ClusterRun {
   private applied({ name }: Machine, index: number, { stateHash }: Engine): void {
     const hash = `${stateHash.high}.${stateHash.low}`;
     const known = this.hashes.get(index);
+    if (known === undefined) this.appliedMs.set(index, this.cluster.world.nowMs);
     if (known === undefined) this.hashes.set(index, hash);
     else if (known !== hash)
       this.breach ??= new Error(`${name} has another state after entry ${index} than the others`);
@@ -149,10 +167,35 @@ export class ClusterRun {
 
   private changed({ id, process }: Machine): void {
     const raft = process?.opened.raft;
+    if (raft !== undefined) this.checkPromotions(raft.members);
     if (raft?.role !== "leader") return;
     const other = this.leaders.get(raft.term);
     if (other !== undefined && other !== id) this.breach ??= new Error(`${other} and ${id} lead in term ${raft.term}`);
     this.leaders.set(raft.term, id);
+  }
+
+  private checkPromotions({ voters, learners }: ConfState): void {
+    const { world, machines } = this.cluster;
+    for (const id of learners) if (!this.learners.has(id)) this.learners.set(id, world.nowMs);
+    for (const { id, name, lastIndex } of machines) {
+      if (!voters.includes(id) || this.voters.has(id)) continue;
+      this.voters.add(id);
+      const dueMs = (this.learners.get(id) ?? 0) - behindMsMax;
+      const [missing] = [...this.appliedMs].findLast(([index, atMs]) => index > lastIndex && atMs < dueMs) ?? [];
+      if (missing !== undefined) this.breach ??= new Error(`${name} votes without entry ${missing}`);
+    }
+  }
+
+  /** The time of a new entry is the true one, whichever member leads. */
+  private async checkLogTime(): Promise<void> {
+    const { cluster } = this;
+    await cluster.world.run(() => false, reportsMs);
+    const { replica } = ((await cluster.serving()).process as Process).opened;
+    const [before, sentMs] = [replica.engine.appliedIndex, cluster.world.clock.nowMs()];
+    replica.submitInternal(Verb.TICK, new Uint8Array());
+    await this.until(() => replica.engine.appliedIndex > before, "an entry is applied");
+    const errorMs = replica.engine.logTimeMs - sentMs;
+    if (Math.abs(errorMs) > logTimeErrorMsMax) throw new Error(`log time is ${errorMs} ms off, and one clock is wrong`);
   }
 
   /** Number of jobs that a worker could have. Leases of workers that forgot their job may last for a minute. */
