@@ -25,6 +25,8 @@ export interface ClientOptions {
   timeoutMs: number;
   /** Receives one line per call. Undefined: no output. */
   log?: (line: string) => void;
+  /** Called for each response that a node gave from its own state, without a leader. */
+  onStale?: (server: string) => void;
 }
 
 export interface CallOptions {
@@ -264,6 +266,7 @@ export class Client {
         },
         (response) => {
           clearTimeout(timer);
+          if (response.headers["corvo-stale"] === "true") this.options.onStale?.(this.server);
           resolve(response);
         },
       );

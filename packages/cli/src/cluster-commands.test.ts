@@ -1,5 +1,6 @@
 import { expect, test } from "vitest";
 import { fakeCli } from "./testing/fake-cli.js";
+import { jobA, jobB } from "./testing/fake-server.js";
 
 const { server, corvo } = fakeCli();
 
@@ -13,4 +14,25 @@ test("cluster status says which node leads which shard, and which shard has no l
   expect(out).toMatch(/^b +- +yes +yes +1 /m);
   server.on("GET /api/v1/cluster/status", 200, { state: "Leader", leader_id: "a", nodes });
   expect((await corvo("cluster status")).out).not.toContain("SHARDS");
+});
+
+test("a stale read is printed as usual, with one warning on stderr", async () => {
+  const fresh = await corvo("queues -o json");
+  expect(fresh.err).toBe("");
+  server.onCall("GET /api/v1/queues", (_seen, response) => {
+    response.writeHead(200, { "Corvo-Stale": "true" }).end(fresh.out);
+  });
+  const warning = `warning: stale read: ${server.url} reaches no leader, so its answer may be out of date\n`;
+  expect(await corvo("queues -o json")).toMatchObject({ code: 0, out: fresh.out, err: warning });
+  expect((await corvo("queues -q")).err).toBe(warning);
+});
+
+test("a command with several stale answers warns once", async () => {
+  for (const id of [jobA, jobB])
+    server.onCall(`GET /api/v1/jobs/${id}`, (_seen, response) => {
+      response.writeHead(200, { "Corvo-Stale": "true" }).end(JSON.stringify({ id, queue: "q", state: "dead" }));
+    });
+  const { err } = await corvo(`inspect ${jobA} ${jobB} -o json`);
+  expect(server.seen).toHaveLength(2);
+  expect(err.match(/stale read/g)).toHaveLength(1);
 });

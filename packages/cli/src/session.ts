@@ -52,6 +52,11 @@ export class Session {
   readonly colors: Colors;
   /** For stderr. */
   readonly errorColors: Colors;
+  /** Says that an answer may be out of date: once, and also with -q. A command that draws the whole screen replaces it. */
+  warnStale = (warning: string): void => {
+    this.io.stderr(`${this.errorColors.yellow("warning:")} ${warning}\n`);
+    this.warnStale = () => {};
+  };
   private opened: Client | undefined;
 
   constructor(
@@ -95,6 +100,7 @@ export class Session {
       },
       validateOnly: this.dryRun,
       timeoutMs,
+      onStale: (server) => this.warnStale(`stale read: ${server} reaches no leader, so its answer may be out of date`),
       log:
         this.flags.verbose || this.flags.logLevel === "debug"
           ? (line) => this.io.stderr(`${this.errorColors.dim(line)}\n`)

@@ -76,6 +76,15 @@ test("a server that goes away leaves the last numbers, and says how old they are
   expect(out).toContain("leader unavailable; numbers of 12:00:0");
 });
 
+test("stale numbers are marked on the screen, and nothing is printed into it", async () => {
+  server.onCall("GET /api/v1/queues", (_seen, response) => {
+    response.writeHead(200, { "Corvo-Stale": "true" }).end("[]");
+  });
+  const { out, err } = await corvo("top", { tty: true, keys: ["q"] });
+  expect(out).toContain("stale read: ");
+  expect(err).toBe("");
+});
+
 test("a narrow terminal loses columns, not names; nothing is wider than it", async () => {
   const { out } = await corvo("top", { tty: true, columns: 60, keys: ["q"] });
   const [first] = out.split("QUEUE").slice(1);

@@ -58,8 +58,12 @@ async function live(session: Session, watcher: Watcher, intervalMs: number): Pro
   const interrupted = io.interruption();
   interrupted.addEventListener("abort", () => end.abort());
   let choice = start();
+  let stale: string | undefined;
+  session.warnStale = (warning) => {
+    stale = warning;
+  };
   let picture = await watcher.refresh();
-  let trouble: string | undefined;
+  let trouble = stale;
   // Result of the last action, shown until the next key.
   let message: string | undefined;
   const hurry = new Hurry();
@@ -106,8 +110,9 @@ async function live(session: Session, watcher: Watcher, intervalMs: number): Pro
       await io.sleep(intervalMs, AbortSignal.any([end.signal, hurry.signal()]));
       if (end.signal.aborted) return interrupted.aborted ? exitCodes.interrupted : exitCodes.ok;
       try {
+        stale = undefined;
         picture = await watcher.refresh();
-        trouble = undefined;
+        trouble = stale;
       } catch (error) {
         // The last numbers stay visible, marked as old. The next refresh may succeed.
         if (!(error instanceof Failure)) throw error;
