@@ -8,6 +8,7 @@ import { generator } from "../kill/random.js";
 import { type Fault, faultsOf, strike } from "./faults.js";
 import { canMakeMachines } from "./machines.js";
 import { type ClusterNode, documented, leaderOf, nodesOf, nodesOnMachines, settled, until, voting } from "./nodes.js";
+import { Pace } from "./pace.js";
 
 beforeEach(cleanUpFromHere);
 
@@ -24,6 +25,8 @@ const queues = ["kill.q", "kill.r", "kill.s", "kill.t"];
 /** Small, so that the log often starts new segments and snapshots. */
 const small = "--snapshot-threshold 20 --snapshot-log-min 0 --log-segment-size 64KiB";
 const healMsMax = 60_000;
+/** Between two questions whether the cluster has healed. */
+const askMs = 150;
 /** Some faults start nodes several times, which takes long on a busy machine. */
 const strikeMsMax = 3 * healMsMax;
 
@@ -51,16 +54,22 @@ async function healed(nodes: readonly ClusterNode[]): Promise<void> {
     if (nodes.some(({ process }) => process.gone)) throw new Error("a node has ended by itself");
     return over.signal.aborted;
   });
-  const whole = voting(nodes).then(async () => {
+  const whole = voting(nodes, askMs).then(async () => {
     const reached = Number((await (await leaderOf(nodes)).status())?.applied_index);
     await until(async () => {
       const all = await Promise.all(nodes.map((node) => node.status()));
       return all.every((one) => Number(one?.applied_index) >= reached);
-    });
+    }, askMs);
   });
   await Promise.race([whole, ended]);
   over.abort();
   await ended;
+}
+
+/** Resolves when the cluster has acknowledged so many more jobs. */
+async function served(history: History, jobs: number): Promise<void> {
+  const wanted = history.jobs.size + jobs;
+  await until(async () => history.jobs.size >= wanted || history.faults.length > 0);
 }
 
 /** Completes what is left. */
@@ -88,10 +97,13 @@ async function tormented(plan: readonly Fault[], from: number, before = 0, shard
   const stopped = new Promise<void>((resolve) => {
     stop = resolve;
   });
-  const loads = Promise.all(clients.map((client) => load(client, history, generator(from), stopped, true)));
+  const pace = new Pace(generator(from));
+  const loads = Promise.all(clients.map((client) => load(client, history, generator(from), stopped, pace)));
   for (const [i, fault] of plan.entries()) {
-    await sleep(200 + random() * 300);
-    const what = await inTime(fault, nodes, strike(fault, nodes, random, history), strikeMsMax);
+    pace.full();
+    await inTime("jobs are added", nodes, served(history, 50 + random() * 50));
+    const what = await inTime(fault, nodes, strike(fault, nodes, random, history, pace), strikeMsMax);
+    pace.slowSoon();
     const atMs = performance.now();
     await inTime(what, nodes, healed(nodes));
     const healMs = Math.round(performance.now() - atMs);
@@ -99,6 +111,7 @@ async function tormented(plan: readonly Fault[], from: number, before = 0, shard
     if (history.faults.length > 0) break;
   }
   stop();
+  pace.full();
   await inTime("the load ends", nodes, loads);
   await inTime("all jobs are there", nodes, examine(clients[0], history));
   if (history.faults.length === 0) {

@@ -16,6 +16,7 @@ import { clusterFileName, readClusterFile, writeClusterFile } from "../../../ser
 import type { History } from "../kill/history.js";
 import { type MachineFault, machineFaults, strikeMachine } from "./machine-faults.js";
 import { type ClusterNode, leaderOf, until } from "./nodes.js";
+import type { Pace } from "./pace.js";
 
 /** What happens to a cluster under load. `rolledBack` loses acknowledged jobs: it shows that the checks notice. */
 export type Fault = "killed" | "paused" | "lost" | "oldDisk" | "powerCut" | "rolledBack" | Damage | MachineFault;
@@ -42,11 +43,14 @@ export async function strike(
   nodes: readonly ClusterNode[],
   random: () => number,
   history: History,
+  pace: Pace,
 ): Promise<string> {
   const [byRole, which, first, second, third] = Array.from({ length: 5 }, random);
   // Every second time it is a leader.
   const node = byRole < 0.5 ? await leaderOfSome(nodes, which) : nodes[Math.floor(which * nodes.length)];
   const name = `node ${nodes.indexOf(node) + 1}`;
+  // A full disk needs writes that use up the reserves. Some stalled nodes shall fall behind as far as possible.
+  if (fault !== "diskFull" && (fault !== "stalled" || third >= 0.25)) pace.slowSoon();
   switch (fault) {
     case "killed":
       await node.kill();

@@ -108,20 +108,20 @@ export async function nodesOnMachines(commands: readonly string[]): Promise<Clus
 }
 
 /** Polls until the condition holds. The test's timeout limits it. */
-export async function until<T>(look: () => Promise<T | undefined | false>): Promise<T> {
+export async function until<T>(look: () => Promise<T | undefined | false>, pauseMs = 20): Promise<T> {
   for (;;) {
     const found = await look();
     if (found) return found;
-    await new Promise((resolve) => setTimeout(resolve, 20));
+    await new Promise((resolve) => setTimeout(resolve, pauseMs));
   }
 }
 
 /** The node that leads and serves. */
-export function leaderOf(nodes: readonly ClusterNode[]): Promise<ClusterNode> {
+export function leaderOf(nodes: readonly ClusterNode[], pauseMs?: number): Promise<ClusterNode> {
   return until(async () => {
     const all = await Promise.all(nodes.map(async (node) => ({ node, status: await node.status() })));
     return all.find(({ status }) => status?.state === "Leader" && /healthy|degraded/.test(status.status))?.node;
-  });
+  }, pauseMs);
 }
 
 /** Resolves with the status of each when all have applied the same entries. Rejects if their states differ. */
@@ -148,8 +148,8 @@ export async function threeVoters(prepare = async (_first: ClusterNode) => {}): 
 }
 
 /** Resolves when the leader says that three nodes vote and answer. */
-export const voting = (nodes: readonly ClusterNode[]) =>
+export const voting = (nodes: readonly ClusterNode[], pauseMs?: number) =>
   until(async () => {
-    const status = await (await leaderOf(nodes)).status();
+    const status = await (await leaderOf(nodes, pauseMs)).status();
     return status?.nodes.length === 3 && status.nodes.every(({ voter, reachable }) => voter && reachable);
-  });
+  }, pauseMs);

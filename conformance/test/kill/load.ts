@@ -3,30 +3,31 @@ import type { History } from "./history.js";
 
 /**
  * Clients that enqueue, fetch and acknowledge until their server has exited or `until` resolves. Everything they
- * observe is recorded in the history. With `goesOn` a call without an answer does not mean that the server has exited:
- * it is one of several.
+ * observe is recorded in the history. With `cluster`, a call without an answer does not mean that the server has exited:
+ * it is one of several. Clients then pause between their calls as it says.
  */
 export async function load(
   client: CorvoClient,
   history: History,
   random: () => number,
   until: Promise<unknown>,
-  goesOn = false,
+  cluster?: { pause(wasIdle: boolean): Promise<void> },
 ): Promise<void> {
   let over = false;
   void until.then(() => {
     over = true;
     history.wake();
   });
-  const loop = async (work: () => Promise<void>): Promise<void> => {
+  const loop = async (work: () => Promise<unknown>): Promise<void> => {
     while (!over) {
       try {
-        await work();
+        const done = await work();
+        await cluster?.pause(done === 0);
       } catch (thrown) {
         if (thrown instanceof CorvoError && !thrown.outcomeUnknown && !thrown.retryable)
           history.faults.push(`${thrown.reason}: ${thrown.message}`);
         else if (!(thrown instanceof CorvoError)) history.faults.push(String(thrown));
-        if (!goesOn || history.faults.length > 0) return; // the server has exited
+        if (cluster === undefined || history.faults.length > 0) return; // the server has exited
       }
     }
   };
@@ -89,7 +90,8 @@ async function addMany(client: CorvoClient, history: History, random: () => numb
   await add(client, history, requestId, numbers);
 }
 
-export async function workSome(client: CorvoClient, history: History, random: () => number): Promise<void> {
+/** Resolves with the number of jobs that it got. */
+export async function workSome(client: CorvoClient, history: History, random: () => number): Promise<number> {
   const sentMs = performance.now();
   const count = 1 + Math.floor(random() * 20);
   const jobs = await client.fetch(history.queues, { count, leaseSeconds: 1, workerId: "w" });
@@ -100,6 +102,7 @@ export async function workSome(client: CorvoClient, history: History, random: ()
   const kept = jobs.filter(() => random() >= 0.2); // the others are abandoned until their leases end
   const acks = await Promise.allSettled(kept.map((job) => complete(client, history, job)));
   for (const ack of acks) if (ack.status === "rejected") throw ack.reason;
+  return jobs.length;
 }
 
 async function complete(client: CorvoClient, history: History, { id, fence }: FetchedJob): Promise<void> {
