@@ -56,8 +56,10 @@ describe("three members", () => {
       if (from === leader.id) writesWhenSent.push(writes());
     };
     propose(leader, "b");
-    expect(writesWhenSent).toEqual([before, before]); // one frame to each follower, in the same turn
+    expect(writesWhenSent).toEqual([before]); // to the follower that the majority needs
     expect(writes()).toBe(before + 1);
+    propose(leader, "c".repeat(9000));
+    expect(writesWhenSent.slice(1)).toEqual([before + 1, before + 1]); // a large one to both
   });
 
   test("a follower takes no proposal", async () => {

@@ -1,7 +1,15 @@
 import type { LoggedEntry } from "@corvo/storage";
 import { type Message, MessageType } from "./contract.js";
 import { decodeConf } from "./layout.js";
-import { type EntryPlace, encodeFrame, hasNoEntries, joinAppends, keptEntries, snapshotIndexOf, withSnapshot } from "./message.js";
+import {
+  type EntryPlace,
+  encodeFrame,
+  hasNoEntries,
+  joinAppends,
+  keptEntries,
+  snapshotIndexOf,
+  withSnapshot,
+} from "./message.js";
 import type { ResolvedOptions, SnapshotWanted } from "./options.js";
 import type { PayloadCache } from "./payloads.js";
 import { LastQuorum } from "./quorum.js";

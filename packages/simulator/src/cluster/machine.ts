@@ -166,7 +166,12 @@ export class Machine {
     });
     if (!alive()) return;
     const { replica, raft } = opened;
-    const members = new Members({ replica, raft: raftOf(options.bug, raft), clock, heardMs: (id) => peers.heardMs(id) });
+    const members = new Members({
+      replica,
+      raft: raftOf(options.bug, raft),
+      clock,
+      heardMs: (id) => peers.heardMs(id),
+    });
     members.onChanged = () => {
       this.follow();
       this.cluster.changed(this);

@@ -47,16 +47,19 @@ test("a cluster on which one thing after the other breaks loses nothing", {
 });
 
 /** If a planted bug is not found, the runs above prove nothing. */
-test.each(Object.entries(bugs) as [keyof typeof bugs, Search][])("found: %s", async (bug, { seed: foundBy, finding }) => {
-  const isFound = (seed: number) =>
-    run(seed, bug).then(
-      () => false,
-      ({ message }: Error) => finding.test(message),
-    );
-  for (let seed = foundBy; seed < foundBy + 40; seed++) {
-    if (!(await isFound(seed))) continue;
-    if (seed !== foundBy) console.log(`bugs.ts can name seed ${seed} for "${bug}"`);
-    return;
-  }
-  throw new Error("40 runs did not find it");
-});
+test.each(Object.entries(bugs) as [keyof typeof bugs, Search][])(
+  "found: %s",
+  async (bug, { seed: foundBy, finding }) => {
+    const isFound = (seed: number) =>
+      run(seed, bug).then(
+        () => false,
+        ({ message }: Error) => finding.test(message),
+      );
+    for (let seed = foundBy; seed < foundBy + 40; seed++) {
+      if (!(await isFound(seed))) continue;
+      if (seed !== foundBy) console.log(`bugs.ts can name seed ${seed} for "${bug}"`);
+      return;
+    }
+    throw new Error("40 runs did not find it");
+  },
+);

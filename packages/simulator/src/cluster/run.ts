@@ -143,7 +143,8 @@ export class ClusterRun {
     const isOver = await this.cluster.world.run(() => this.breach !== undefined || holds(), healMs);
     if (this.breach !== undefined) throw this.breach;
     const fatal = this.cluster.machines.find((machine) => machine.fatal !== undefined);
-    if (fatal !== undefined) throw new Error(`${fatal.name} has ended by itself: ${fatal.fatal}`, { cause: fatal.fatal });
+    if (fatal !== undefined)
+      throw new Error(`${fatal.name} has ended by itself: ${fatal.fatal}`, { cause: fatal.fatal });
     if (!isOver) throw new Error(`in ${healMs} ms it did not come about that ${what}: ${this.describe()}`);
   }
 

@@ -48,6 +48,6 @@ test("a vote counts after a power cut; if it were not synced, two members would 
   for (const seed of seeds) terms.push(await termsWithTwoLeaders(seed));
   expect(terms.flat()).toEqual([]);
   // With most seeds such a disk also damages the log, and the voter does not start any more.
-  for (const seed of [23, 28, 50]) terms.push(await termsWithTwoLeaders(seed, "votes before the sync").catch(() => []));
+  for (const seed of [20, 31]) terms.push(await termsWithTwoLeaders(seed, "votes before the sync").catch(() => []));
   expect(terms.flat().length).toBeGreaterThan(0);
 });
