@@ -225,7 +225,7 @@ describe("pacing and waiting", () => {
     });
     const stream = new Stream(rpc.worker);
     const answer = stream.ask({ enqueues: [{ queue: "too-late" }] }).catch(() => "gone");
-    await until(async () => go !== undefined);
+    await expect.poll(() => go).toBeDefined();
     stream.cancel();
     expect(await answer).toBe("gone");
     await until(async () => (await metric("corvo_lifecycle_streams_open")) === 0);
