@@ -10,8 +10,9 @@ const startBytesMax = 256 * 1024;
  * error is reported when it is read.
  */
 export function hasList(body: Uint8Array, name: string, scanJson: ScanJson): boolean {
-  const start = Buffer.from(body.buffer, body.byteOffset, Math.min(body.length, startBytesMax));
-  if (!start.includes(`"${name}"`)) return false;
+  const length = Math.min(body.length, startBytesMax);
+  if (!hasQuoted(body, length, name)) return false;
+  const start = Buffer.from(body.buffer, body.byteOffset, length);
   const cursor = new JsonCursor(start);
   try {
     for (const member of cursor.members()) {
@@ -20,6 +21,17 @@ export function hasList(body: Uint8Array, name: string, scanJson: ScanJson): boo
     }
   } catch (e) {
     if (!(e instanceof RpcError)) throw e;
+  }
+  return false;
+}
+
+/** True if an ASCII name occurs in quotes. For the usual short body, this costs less than a call of `includes`. */
+function hasQuoted(body: Uint8Array, length: number, name: string): boolean {
+  for (let at = 0; at + name.length + 1 < length; at++) {
+    if (body[at] !== 0x22 || body[at + name.length + 1] !== 0x22) continue;
+    let same = 0;
+    while (same < name.length && body[at + 1 + same] === name.charCodeAt(same)) same++;
+    if (same === name.length) return true;
   }
   return false;
 }

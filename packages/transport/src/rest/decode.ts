@@ -128,7 +128,8 @@ export class JsonToProto extends JsonValues {
       grown.set(this.seen);
       this.seen = grown;
     }
-    this.seen.fill(-1, base, base + slots);
+    const { seen } = this;
+    for (let i = base; i < base + slots; i++) seen[i] = -1; // `fill` is a call into the runtime
     this.seenTop = base + slots;
     if (this.seenTop > 100_000) this.syntax("nested too deeply");
     return base;

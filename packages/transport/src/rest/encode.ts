@@ -88,9 +88,9 @@ export class ProtoToJson extends ProtoValues {
       grown.set(this.slots);
       this.slots = grown;
     }
-    this.slots.fill(0, base, top);
     this.top = top;
     const { slots } = this;
+    for (let i = base; i < top; i++) slots[i] = 0; // `fill` is a call into the runtime
     const { byNumber } = plan;
     this.pos = start;
     while (this.pos < end) {
