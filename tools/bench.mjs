@@ -14,7 +14,7 @@ Examples:
   npm run bench -- --compare before.json                all rows, and the change against it
 
   --runs N          how often each row is measured; the median counts (default: 3)
-  --seconds N       how long each run of a rate lasts (default: 5)
+  --seconds N       how long each run of a rate lasts (default: 5); with --against also a part of a second
   --only "A|B"      rows whose name contains A or B, as it stands in the table; upper or lower case (default: all)
   --save FILE       write the report as JSON
   --compare FILE    print the change against a saved report
@@ -45,7 +45,9 @@ const options = {
 main(
   async (values) => {
     const runs = whole("runs", values.runs);
-    const seconds = whole("seconds", values.seconds);
+    // Short turns are affected least by other work on the machine.
+    const isShort = values.against && /^0\.\d*[1-9]$/.test(values.seconds);
+    const seconds = isShort ? Number(values.seconds) : whole("seconds", values.seconds);
     await ensureBuilt();
     const { runTable, renderTable, compareCpu, compareTables, readReport, saveReport, updateDocument } = await import(
       "@corvo/bench"

@@ -146,10 +146,14 @@ async function compareSize(
     bytes[side].push((residentBytes(server.pid) - emptyBytes) / filled.completed);
     errors += filled.errors;
     await server.stop("SIGKILL");
+    // Without the warm-up, which lasts a fixed time: the faster server would have more log to read.
+    const cold = await start(corvos[side], `restart-${side}`);
+    errors += (await bed.fill(cold, pendingJobs)).errors;
+    await cold.stop("SIGKILL");
   }
   for (let run = 0; run < runs; run++) {
     for (const side of [0, 1] as const) {
-      const server = await start(corvos[side], `size-${side}`);
+      const server = await start(corvos[side], `restart-${side}`);
       ms[side].push(cpuMs(server.pid, "all"));
       await server.stop("SIGKILL");
     }
