@@ -23,7 +23,7 @@ import { Restart } from "./startup/restart.js";
 import { startFailure } from "./startup/start-failure.js";
 import { activateRestored, closeStores, openStores } from "./startup/stores.js";
 import { startTimers } from "./startup/timers.js";
-import { tuneV8 } from "./startup/tune-v8.js";
+import { tuneV8, tuneV8ForServing } from "./startup/tune-v8.js";
 import { withVirtualClock } from "./startup/virtual-clock.js";
 import { onUncaught } from "./uncaught.js";
 
@@ -87,6 +87,7 @@ export async function runServer(
       process.stderr.write(`error: ${message}\nhint:  ${hint}\n`);
       return 1;
     }
+    tuneV8ForServing();
     if (port === undefined) ready?.(urlOf(server.address, options));
     const why = await Promise.race([signalled, server.failed.then(() => "failed" as const), server.restart]);
     if (why === "failed") return 1;

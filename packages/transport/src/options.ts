@@ -1,17 +1,18 @@
-import { type DescExtension, type DescField, type DescMethod, getOption, hasOption } from "@bufbuild/protobuf";
+import { type DescExtension, type DescField, type DescMethod, getOption } from "@bufbuild/protobuf";
 
-const known = new WeakMap<DescMethod | DescField, Map<DescExtension, unknown>>();
+/** By their bytes. */
+const known = new WeakMap<DescExtension, Map<string, unknown>>();
 
 /**
- * Reads an option of a message type, which is identified by its name. Undefined: not set. Cached, because the library
- * parses all options of the descriptor each time, and a start reads thousands.
+ * Reads an option of a method or a field. Undefined: not set. Do not change the result: equal options are decoded once,
+ * because that is slow, and a start reads thousands.
  */
 export function optionOf<T>(desc: DescMethod | DescField, extension: DescExtension): T | undefined {
-  let options = known.get(desc);
-  if (options === undefined) known.set(desc, (options = new Map()));
-  if (!options.has(extension)) {
-    const [any, option] = [desc as never, extension as never];
-    options.set(extension, hasOption(any, option) ? getOption(any, option) : undefined);
-  }
-  return options.get(extension) as T | undefined;
+  const parts = desc.proto.options?.$unknown?.filter(({ no }) => no === extension.number) ?? [];
+  if (parts.length === 0) return undefined;
+  const key = Buffer.concat(parts.map(({ data }) => data)).toString("latin1");
+  let options = known.get(extension);
+  if (options === undefined) known.set(extension, (options = new Map()));
+  if (!options.has(key)) options.set(key, getOption(desc as never, extension as never));
+  return options.get(key) as T;
 }

@@ -11,8 +11,8 @@ import { setFlagsFromString } from "node:v8";
  *    turned off.
  *
  * 2. Inlining. The engine calls some hundred small functions per job (a column of a row, a field of a message). V8
- *    inlines at most 920 bytes of bytecode per function. With 6,000 the engine needs a quarter less time per job
- *    (`packages/engine/bench/cycle.ts`).
+ *    inlines at most 920 bytes of bytecode per function. With 2,000 the engine needs a sixth less time per job
+ *    (`packages/engine/bench/cycle.ts`); see `tuneV8ForServing` for more.
  *
  * 3. WebAssembly. The Go runtime in the Raft core begins with loops that run once and look hot. V8 would optimize them
  *    in the background, a third of a second of processor time during the start (`schedstat` of its threads). With ten
@@ -30,10 +30,18 @@ import { setFlagsFromString } from "node:v8";
  */
 export function tuneV8(): void {
   setFlagsFromString("--no-allocation-site-pretenuring");
-  setFlagsFromString("--max-inlined-bytecode-size-cumulative=6000");
-  setFlagsFromString("--max-inlined-bytecode-size-absolute=8000");
+  setFlagsFromString("--max-inlined-bytecode-size-cumulative=2000");
   setFlagsFromString("--wasm-tiering-budget=18000000");
   setFlagsFromString("--wasm-lazy-validation");
   setFlagsFromString("--no-parallel-scavenge");
   setFlagsFromString("--heap-growing-percent=300");
+}
+
+/**
+ * With a budget of 6,000 bytes for inlining, the engine needs another sixth less time per job. But compiling takes longer,
+ * which would add 200 ms of processor time to a start that reads a long log.
+ */
+export function tuneV8ForServing(): void {
+  setFlagsFromString("--max-inlined-bytecode-size-cumulative=6000");
+  setFlagsFromString("--max-inlined-bytecode-size-absolute=8000");
 }
