@@ -94,14 +94,15 @@ export function httpHandler(context: HttpContext): NodeHandler {
       else if (stream) {
         try {
           res.once("close", context.open.eventStreams.enter({ principal: asked, peer: peerOf(req) }));
-        } catch (tooMany) {
-          return sendRefusal(send, tooMany as RpcError);
+          res.once(
+            "close",
+            context.guard.watch(asked as Principal, httpAccess(name), () => res.destroy()),
+          );
+          stream(req, res, startMs, asked as Principal, path);
+        } catch (thrown) {
+          if (!(thrown instanceof RpcError)) throw thrown;
+          sendRefusal(send, thrown);
         }
-        res.once(
-          "close",
-          context.guard.watch(asked as Principal, httpAccess(name), () => res.destroy()),
-        );
-        stream(req, res, startMs, asked as Principal, path);
       } else if (route && asked === undefined) answer(route, send);
       // Metrics of many queues take long, so callers take turns as with other reads.
       else if (route)

@@ -146,6 +146,18 @@ describe("GET /api/v1/events", () => {
     live.close();
   });
 
+  it("refuses a filter with more than 1,000 names", async () => {
+    const queues = Array.from({ length: 1001 }, (_, i) => `q${i}`);
+    for (const path of ["events", "cluster/events"])
+      expect((await server.rest.get(`${path}?queues=${queues.join()}`)).json).toMatchObject({
+        reason: "TOO_LARGE",
+        field: "queues",
+      });
+    expect((await server.rest.get(`cluster/events?queues=${queues.slice(1).join()}`)).status).toBe(200);
+    const subscribed = server.rpc.worker.subscribe({ queues })[Symbol.asyncIterator]().next();
+    await expect(subscribed).rejects.toThrow("more than 1000 names");
+  });
+
   it("a list of events is the same events", async () => {
     const id = await life("list");
     const reader = await new Reader(`${server.url}/api/v1/events?queues=list`).open();

@@ -40,7 +40,8 @@ export async function* exportJobs(
   if (who !== undefined && !who.overAll && namespace !== who.namespace)
     throw forbidden(`only the namespace ${who.namespace} is yours`);
   const owner = { flags: 0, namespace: namespace === defaultNamespace ? "" : namespace };
-  const leave = isLimited ? context.open.exports.enter(caller) : undefined;
+  // Readers must not keep the server's admins from saving its data.
+  const leave = isLimited && who?.seesAll !== true ? context.open.exports.enter(caller) : undefined;
   const pause = async (): Promise<void> => {
     await context.readTurns.next(caller);
     assertCaller(context, caller, AdminService.method.exportJobs);

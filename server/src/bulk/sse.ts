@@ -45,10 +45,12 @@ export function serveBulkProgress(
     call.aborted = true;
     clearInterval(life);
   });
-  void sendProgress(out, id, progressOf(engine, id, call)).then(
-    () => out.end(),
-    (cause: Error) => out.destroy(cause),
-  );
+  void sendProgress(out, id, progressOf(engine, id, call))
+    .finally(() => clearInterval(life))
+    .then(
+      () => out.end(),
+      (cause: Error) => out.destroy(cause),
+    );
 }
 
 async function sendProgress(out: ServerResponse, id: string, progress: AsyncIterable<Progress>): Promise<void> {

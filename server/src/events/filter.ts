@@ -1,11 +1,31 @@
 import { eventTypes } from "@corvo/engine";
 import { parseJobId } from "@corvo/protocol";
+import { refused } from "@corvo/transport";
 
 /** Selects events. Empty lists match everything. */
 export interface EventQuery {
   readonly queues: readonly string[];
   readonly jobIds: readonly string[];
   readonly types: readonly string[];
+}
+
+/** Of each list. An open stream keeps its filter in memory. */
+const namesMax = 1000;
+
+/** Throws if a list is too long. */
+export function checkQuery<Query extends EventQuery>(query: Query): Query {
+  const lists = { queues: query.queues, job_ids: query.jobIds, types: query.types };
+  for (const [field, { length }] of Object.entries(lists))
+    if (length > namesMax) throw refused("TOO_LARGE", `${field} has more than ${namesMax} names`, { field });
+  return query;
+}
+
+/** The same for lists whose elements can have several names, separated by commas. */
+export function splitQuery({ queues, jobIds, types }: EventQuery): EventQuery {
+  const split = (given: readonly string[]): string[] => given.join(",").split(",", namesMax + 1);
+  const names = (parts: readonly string[]): string[] => parts.map((text) => text.trim()).filter((text) => text !== "");
+  const parts = checkQuery({ queues: split(queues), jobIds: split(jobIds), types: split(types) });
+  return { queues: names(parts.queues), jobIds: names(parts.jobIds), types: names(parts.types) };
 }
 
 /**

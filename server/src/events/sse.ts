@@ -2,7 +2,7 @@ import type { ServerResponse } from "node:http";
 import { type NodeRequest, type NodeResponse, seenHeader, serverTiming } from "@corvo/transport";
 import { withoutChunks } from "./block.js";
 import type { EventHub, EventSink, Subscription } from "./event-hub.js";
-import { EventFilter, type EventView } from "./filter.js";
+import { EventFilter, type EventView, splitQuery } from "./filter.js";
 
 const keepaliveText = ":keepalive\n\n";
 const keepaliveChunk = Buffer.from(`${keepaliveText.length.toString(16)}\r\n${keepaliveText}\r\n`);
@@ -23,13 +23,8 @@ export function serveEvents(
   const url = req.url ?? "";
   const mark = url.indexOf("?");
   const query = new URLSearchParams(mark < 0 ? "" : url.slice(mark + 1));
-  const list = (name: string): string[] =>
-    query
-      .getAll(name)
-      .flatMap((text) => text.split(","))
-      .map((text) => text.trim())
-      .filter((text) => text !== "");
-  const filter = new EventFilter({ queues: list("queues"), jobIds: list("job_ids"), types: list("types") }, view);
+  const given = { queues: query.getAll("queues"), jobIds: query.getAll("job_ids"), types: query.getAll("types") };
+  const filter = new EventFilter(splitQuery(given), view);
   const header = req.headers["last-event-id"];
   // A reconnecting browser sends its last position in this header. The query contains only the initial one.
   const after =

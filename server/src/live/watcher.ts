@@ -8,6 +8,7 @@ import { eventViewOf } from "../auth/names.js";
 import { denied } from "../auth/permissions.js";
 import { principalOf } from "../auth/principal.js";
 import { taskMessage } from "../bulk/progress.js";
+import { checkQuery } from "../events/filter.js";
 import type { Group } from "../group.js";
 import { readsOf } from "../rpc/context.js";
 import { timestamp } from "../rpc/messages.js";
@@ -56,6 +57,7 @@ export class Watcher {
     readonly request: WatchRequest,
   ) {
     const { jobIds, events, newJobs, afterIndex } = request;
+    if (events !== undefined) checkQuery(events);
     this.jobs = new WatchedJobs(group, changes, jobIds);
     this.events = events && new EventTail(group.replica.engine.events, events, Number(afterIndex));
     this.newJobs = newJobs && new NewJobs(group, newJobs);

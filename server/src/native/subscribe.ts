@@ -4,7 +4,7 @@ import { type MessageSink, refused, type ServerStreamHandler } from "@corvo/tran
 import { eventViewOf } from "../auth/names.js";
 import { principalOf } from "../auth/principal.js";
 import { envelopeBytes } from "../events/encode.js";
-import { EventFilter } from "../events/filter.js";
+import { checkQuery, EventFilter } from "../events/filter.js";
 import type { Group } from "../group.js";
 import { setLogIndex } from "../interceptors/log-index.js";
 import { decode } from "../rpc/messages.js";
@@ -22,7 +22,7 @@ export function subscribeHandler(group: Group): ServerStreamHandler {
     handle(call, request, out) {
       if (request.length > filterBytesMax)
         throw refused("TOO_LARGE", `the filter is longer than ${filterBytesMax} bytes`);
-      const wish = decode(SubscribeRequestSchema, request);
+      const wish = checkQuery(decode(SubscribeRequestSchema, request));
       const after =
         wish.lastEventId > BigInt(Number.MAX_SAFE_INTEGER) ? Number.MAX_SAFE_INTEGER : Number(wish.lastEventId);
       setLogIndex(call, group.replica.engine.appliedIndex);

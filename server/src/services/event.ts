@@ -9,7 +9,7 @@ import { eventViewOf } from "../auth/names.js";
 import { principalOf } from "../auth/principal.js";
 import { revealsOthers } from "../events/budget-data.js";
 import { gapType } from "../events/encode.js";
-import { EventFilter, type EventView } from "../events/filter.js";
+import { EventFilter, type EventView, splitQuery } from "../events/filter.js";
 import type { Group } from "../group.js";
 import { callOf } from "../rpc/call-context.js";
 
@@ -31,10 +31,7 @@ function listEvents(
   request: ListEventsRequest,
 ): MessageInitShape<typeof ListEventsResponseSchema> {
   const view = eventViewOf(principalOf(call));
-  const filter = new EventFilter(
-    { queues: listOf(request.queues), jobIds: listOf(request.jobIds), types: listOf(request.types) },
-    view,
-  );
+  const filter = new EventFilter(splitQuery(request), view);
   const log = replica.engine.events;
   const limit = request.limit >= 1 && request.limit <= limitMax ? request.limit : limitDefault;
   const events: EventMessage[] = [];
@@ -50,14 +47,6 @@ function listEvents(
     events.push(eventMessage(log.record(after + 1), eventTypes[type], view));
   }
   return { events, nextAfterSeq: BigInt(after), firstSeq: BigInt(log.firstSeq), lastSeq: BigInt(log.lastSeq) };
-}
-
-/** Splits elements at commas, like the stream over REST. */
-function listOf(given: string[]): string[] {
-  return given
-    .flatMap((text) => text.split(","))
-    .map((text) => text.trim())
-    .filter((text) => text !== "");
 }
 
 function gap(from: number, to: number): EventMessage {
