@@ -17,7 +17,11 @@ test.each([
     const guard = new Http2AbuseLimiter(transportLimits, {}, new Budget(1));
     guard.add(
       session as unknown as ServerHttp2Session,
-      { emitter: () => {}, whenKnown: () => {}, socket: { bytesRead: 1 } } as unknown as SocketGuard,
+      {
+        emitter: () => {},
+        whenKnown: () => {},
+        socket: Object.assign(new EventEmitter(), { bytesRead: 1 }),
+      } as unknown as SocketGuard,
     );
     guard.check(performance.now()); // bytes arrived
     session.destroyed = destroyed;

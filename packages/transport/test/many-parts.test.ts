@@ -41,18 +41,20 @@ test.each<[string, string, (message: Buffer) => Buffer, Record<string, string>]>
   ["Connect", "application/proto", (m: Buffer) => m, {}],
   ["Connect with gzip", "application/proto", gzipSync, { "content-encoding": "gzip" }],
   ["gRPC-Web", "application/grpc-web+proto", (m: Buffer) => inEnvelope(0, m), {}],
-  ...[1, 5].map((flag): [string, string, (message: Buffer) => Buffer, Record<string, string>] => [
-    `gRPC-Web with gzip and flag ${flag}`,
-    "application/grpc-web+proto",
-    (m: Buffer) => inEnvelope(flag, gzipSync(m)),
-    { "grpc-encoding": "gzip" },
-  ]),
+  ["gRPC-Web with gzip", "application/grpc-web+proto", (m) => inEnvelope(1, gzipSync(m)), { "grpc-encoding": "gzip" }],
 ])("%s: connect-node does not decode a message with too many parts", async (_, type, wrap, headers) => {
   const refused = await send(type, wrap(jobs(500_000)), headers);
   expect(decodeURIComponent(refused.text)).toMatch(tooMany);
   expect(refused.calls).toBe(0);
   const taken = await send(type, wrap(jobs(10_000)), headers);
   expect(taken).toMatchObject({ status: 200, calls: 1 });
+});
+
+test("a compressed message with a further flag is refused before it is read", async () => {
+  const body = inEnvelope(5, gzipSync(jobs(500_000)));
+  const { text, calls } = await send("application/grpc-web+proto", body, { "grpc-encoding": "gzip" });
+  expect(decodeURIComponent(text)).toContain("unknown envelope flags 0x05");
+  expect(calls).toBe(0);
 });
 
 test("a GET cannot bring more than a short message, however well it is compressed", async () => {
