@@ -27,15 +27,18 @@ interface Handle {
  */
 export class UnsentOutput {
   readonly #kept: Kept[] = [];
-  /** Its memory has the headers of the frames. */
-  readonly session: object | undefined;
+  /** Its memory has the headers of the frames. Only until the socket closes: it can keep this object alive. */
+  session: object | undefined;
 
   constructor(
     private readonly connection: SocketGuard,
     session: Http2Session,
   ) {
     this.session = nativeOf(session);
-    connection.socket.once("close", () => this.release());
+    connection.socket.once("close", () => {
+      this.session = undefined;
+      this.release();
+    });
   }
 
   /** Call it for each new stream, before its first write. */
