@@ -252,6 +252,9 @@ class LifecycleStream implements BidiStream {
         const { cluster } = this.context;
         if (refusal.reason === "NOT_LEADER" && cluster?.hasPeers) {
           endWithLeader(cluster, this.out, report.requestId);
+          // The transport reports nothing after an end without an error.
+          this.stopSleeping = undefined;
+          this.closed();
           return done();
         }
         if (

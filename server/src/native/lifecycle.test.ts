@@ -1,0 +1,32 @@
+import { create, toBinary } from "@bufbuild/protobuf";
+import { LifecycleStreamRequestSchema, WorkerService } from "@corvo/gen/corvo/v1/worker_pb.js";
+import { refuse } from "@corvo/protocol";
+import { type Call, OpenLimit } from "@corvo/transport";
+import { expect, test, vi } from "vitest";
+import type { Group } from "../group.js";
+import { lifecycleHandler } from "./lifecycle.js";
+
+test("a stream that is sent to the new leader is not counted any more", async () => {
+  const group = {
+    options: { framesInFlightMax: 1, framesPerSecondMax: 0, payloadBytesMax: 1000 },
+    open: { lifecycleStreams: new OpenLimit("streams", 1) },
+    cluster: { hasPeers: true, leads: true },
+    replica: {
+      serving: true,
+      refusesNewWork: () => undefined,
+      submit: (_command: unknown, reply: { refused(why: unknown): void }) => reply.refused(refuse("NOT_LEADER", "")),
+    },
+  } as unknown as Group;
+  const counters = { open: 0, opened: 0, framesInFlight: 0, frames: 0, idleFetches: 0, overloaded: 0 };
+  const handler = lifecycleHandler(group, counters);
+  const call = {
+    method: WorkerService.method.streamLifecycle,
+    header: () => undefined,
+    onAbort() {},
+  } as unknown as Call;
+  const out = { send() {}, end: vi.fn() };
+  const frame = create(LifecycleStreamRequestSchema, { requestId: 1n, enqueues: [{ queue: "mail" }] });
+  await handler.open(call, out).message(toBinary(LifecycleStreamRequestSchema, frame));
+  expect([out.end.mock.calls, counters.open]).toEqual([[[]], 0]);
+  expect(() => handler.open(call, out)).not.toThrow();
+});
