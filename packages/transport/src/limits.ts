@@ -2,7 +2,8 @@
 export interface TransportLimits {
   /**
    * Maximum number of open connections; another one is closed at once. One address can have as many as are left (see
-   * SharedLimit), or take the place of a connection without a credential (see Strangers).
+   * SharedLimit), or take the place of a connection without a credential (see Strangers). When
+   * callers with a credential hold most of them, there are 5 % spare ones (see ConnectionShares).
    * 10,000: half of what a process with 20,000 descriptors can hold beside its files.
    */
   connectionsMax: number;

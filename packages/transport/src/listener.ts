@@ -75,7 +75,7 @@ export class Listener {
     this.context = contextOf(options);
     const cors = new Cors(options.corsOrigins ?? []);
     const router = new Router(this.context, options.http);
-    this.shares = new ConnectionShares(this.context.limits.connectionsMax, (peer) =>
+    this.shares = new ConnectionShares(this.context.limits.connectionsMax, this.context.budget.namesOf, (peer) =>
       this.context.observe.abuse?.("connections", peer),
     );
     this.unread = new UnreadAnswers(this.context, this.guards);
@@ -155,10 +155,10 @@ export class Listener {
   }
 
   private accept(socket: Socket): void {
-    const { observe, limits, budget } = this.context;
+    const { observe, limits } = this.context;
     const peer = socket.remoteAddress ?? "";
     const guard = new ConnectionGuard(socket, (cause, where, peer) => observe.failed?.(cause, where, peer), peer);
-    if (!this.shares.add(guard, budget.namesOf(undefined, peer))) return;
+    if (!this.shares.add(guard)) return;
     setGuard(socket, guard);
     this.guards.add(guard);
     socket.on("error", () => {

@@ -78,8 +78,8 @@ export class Port {
             handshakeTimeout: options.handshakeTimeoutMs ?? 10_000,
             requestCert: options.tls.clientCa !== undefined,
           });
-    // With TLS there is room for handshakes, even when the listener has all its connections.
-    server.maxConnections = Math.ceil(options.connectionsMax * (options.tls === undefined ? 1 : 1.1));
+    // There is room for spare connections and TLS handshakes, even when the listener has all its connections.
+    server.maxConnections = Math.ceil(options.connectionsMax * 1.1);
     return new Promise((resolve, reject) => {
       server.once("error", reject);
       server.listen({ port: options.port, host: options.host, backlog: 1024 }, () => {

@@ -174,3 +174,25 @@ describe("pipelined requests", () => {
     expect(pieces.mostInTurn).toBeLessThan(30);
   });
 });
+
+test("a tenant that holds all connections gives one up for another tenant, but none for a stranger", async () => {
+  await serveStream(silent, true, {
+    limits: { connectionsMax: 20 },
+    authenticate: () => address.split(" ")[0],
+    budget: new Budget(2 ** 28, (principal) => [String(principal ?? address)]),
+  });
+  const held: ClientHttp2Session[] = [];
+  for (let i = 0; i < 19; i++) {
+    held.push(await session(`acme ${i}`));
+    await enqueue(held[i]);
+  }
+  const stranger = await session("nobody 1");
+  const other = await session("beta 1");
+  await until(() => stranger.destroyed);
+  expect([served.abuse.length, held.some(({ destroyed }) => destroyed)]).toEqual([1, false]);
+  expect(await enqueue(other)).toContain("mail");
+  await until(() => held[0].destroyed);
+  await session("nobody 2");
+  for (const client of [other, ...held.slice(1)]) expect(await enqueue(client)).toContain("mail");
+  expect(served.abuse).toHaveLength(2);
+});
