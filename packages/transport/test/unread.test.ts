@@ -1,5 +1,6 @@
+import { WorkerService } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { afterEach, expect, it } from "vitest";
-import { Budget } from "../src/index.js";
+import { type BidiHandler, Budget } from "../src/index.js";
 import { DATA, END_HEADERS, envelope, frame, HEADERS, post, RawHttp2, RST_STREAM, SETTINGS, uint32 } from "./frames.js";
 import { enqueueBytes, frameBytes, type Served, serve } from "./harness.js";
 import { until } from "./healthy.js";
@@ -93,4 +94,21 @@ it("a stream of connect-node that is not read is reset", async () => {
   ask(client, "acme", 1, 500_000);
   expect(await client.find(({ type }) => type === RST_STREAM)).toBeDefined();
   expect(served.errors).toEqual([]);
+});
+
+it("responses count while they wait for connect-node", async () => {
+  const open: BidiHandler["open"] = (_call, out) => ({
+    message() {
+      for (let i = 0; i < 20; i++) void out.send(Buffer.alloc(100_000));
+    },
+    end() {},
+  });
+  served = await serve({
+    routes: [{ method: WorkerService.method.streamLifecycle, hot: false, handler: { kind: "bidi", open } }],
+    limits: { messageBytesMax: mb, bufferedBytesMax: mb, readerTimeoutMs: 3_600_000 },
+  });
+  const client = await connect(noWindow);
+  ask(client, "acme", 1, 0);
+  await until(() => client.frames.some(({ type }) => type === RST_STREAM));
+  expect([served.abuse, served.errors]).toEqual([["unread responses"], []]);
 });

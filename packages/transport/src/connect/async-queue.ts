@@ -12,6 +12,17 @@ export class AsyncQueue<T> implements AsyncIterable<T> {
   get over(): boolean {
     return this.#ended || this.#error !== undefined;
   }
+  /** Weight of the items that wait. */
+  get weight(): number {
+    return this.#weight;
+  }
+  /** Forgets the items that wait, and takes no more. */
+  drop(thrown: unknown): void {
+    this.#items = [];
+    this.#weight = 0;
+    this.#error ??= { thrown };
+    this.#release();
+  }
   push(item: T, weight: number): void | Promise<void> {
     if (this.over) return;
     this.#items.push({ item, weight });

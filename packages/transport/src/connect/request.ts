@@ -8,6 +8,7 @@ import { messageTooLarge, outOfBudget } from "../core/envelope.js";
 import { toConnectError, toRpcError } from "../core/error-wire.js";
 import { MessageLimits } from "../core/message-limits.js";
 import { requestIdHeader } from "../core/request-id.js";
+import { resetStream } from "../core/reset-stream.js";
 import { methodPath, type Route, RpcError } from "../rpc.js";
 import type { MessageFormat } from "./adapt-request.js";
 import { ConnectCall } from "./call.js";
@@ -37,7 +38,7 @@ export class ConnectRequest {
     private readonly lane: ServerContext,
     private readonly route: Route,
     private readonly request: NodeRequest,
-    response: NodeResponse,
+    private readonly response: NodeResponse,
     readonly format: MessageFormat,
   ) {
     this.call = new ConnectCall(lane, route, request, (principal) => this.#identified(principal));
@@ -64,6 +65,12 @@ export class ConnectRequest {
     const message = this.format.gzip ? await decompress(given, bytesMax, (bytes) => this.#grow(bytes)) : given;
     this.#check(message);
     return message;
+  }
+
+  /** Ends the response without its rest. */
+  drop(): void {
+    if ("stream" in this.response) resetStream(this.response.stream);
+    else this.request.socket.destroy();
   }
 
   #identified(principal: unknown): void {

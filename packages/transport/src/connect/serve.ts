@@ -109,7 +109,8 @@ async function runOne(lane: ServerContext, route: Route, request: BytesValue, co
     const opened = await open(context, call);
     const { query, type } = opened.format;
     const codec = lane.codecs.of(method, type.json);
-    const bytes = await codec.request(query === undefined ? request.value : await opened.messageOf(query));
+    const decoded = codec.request(query === undefined ? request.value : await opened.messageOf(query), opened.call);
+    const bytes = await (decoded instanceof Promise ? Promise.race([decoded, call.aborted]) : decoded);
     opened.holds(bytes.length);
     const answer = await Promise.race([handler.handle(opened.call, bytes), call.aborted]);
     return call.finish("ok", encodedMessage(await codec.onlyAnswer(answer, opened.call)));
@@ -135,7 +136,7 @@ async function* runStream(
     end: (error) => (error === undefined ? answers.end() : answers.fail(error)),
   };
   guard.aborted.catch((error) => answers.fail(error));
-  guard.onShutdown = (error) => answers.fail(error);
+  guard.answers = answers;
   try {
     const opened = await open(context, guard);
     const { call, format } = opened;
@@ -145,7 +146,7 @@ async function* runStream(
         const stream = handler.open(call, out);
         for await (const request of requests) {
           if (answers.over) return;
-          const bytes = await codec.request(request.value);
+          const bytes = await codec.request(request.value, call);
           opened.holds(bytes.length);
           lane.observe.frames?.(route, "in", 1, bytes.length);
           await stream.message(bytes);
@@ -154,7 +155,7 @@ async function* runStream(
         if (!answers.over) await stream.end();
       } else if (handler.kind === "server_stream") {
         for await (const request of requests) {
-          const bytes = await codec.request(request.value);
+          const bytes = await codec.request(request.value, call);
           opened.holds(bytes.length);
           await handler.handle(call, bytes, out);
         }
@@ -181,7 +182,8 @@ class OpenConnectCall extends OpenCall {
   readonly #startedMs = performance.now();
   /** Rejects if the caller disconnected or the deadline passed. */
   readonly aborted: Promise<never>;
-  onShutdown: ((error: RpcError) => void) | undefined;
+  /** Of a stream: responses that connect-node has not taken yet. */
+  answers: AsyncQueue<Uint8Array> | undefined;
   #over = false;
   #stop!: () => void;
   #reject!: (error: RpcError) => void;
@@ -214,11 +216,18 @@ class OpenConnectCall extends OpenCall {
   get peer(): string {
     return this.call?.peer ?? "";
   }
+  override get unread(): number {
+    return this.answers?.weight ?? 0;
+  }
+  override drop(): void {
+    this.answers?.drop(new RpcError("canceled", "", "the caller does not read its responses"));
+    this.context.values.get(requestKey)!.drop();
+  }
   check(): void {
     // connect-node reads and writes, so the limits are those of the session and of Node.
   }
   shutdown(): void {
-    this.onShutdown?.(refused("SHUTTING_DOWN", "the server is shutting down", { retryAfterMs: 100 }));
+    this.answers?.fail(refused("SHUTTING_DOWN", "the server is shutting down", { retryAfterMs: 100 }));
   }
   /** The call as its handler sees it, after authentication. */
   call: ConnectCall | undefined;

@@ -13,18 +13,19 @@ import { type JsonExcess, jsonDepthMax, jsonExcess, jsonItemsMax, jsonValuesMax 
 import { jsonSteps } from "./json-steps.js";
 import { type DecodePart, decodeInParts, shortJsonBytesMax } from "./long-json.js";
 import { rejectUnknownFields, strictFields } from "./reject-unknown-fields.js";
-import { inTurns } from "./turn.js";
+import { inTurns, Turn } from "./turn.js";
 
 const excessText: Record<JsonExcess, string> = {
   depth: `JSON deeper than ${jsonDepthMax}`,
   values: `JSON of more than ${jsonValuesMax} values`,
   items: `JSON with a list of more than ${jsonItemsMax} objects`,
+  members: `JSON with an object of more than ${jsonItemsMax} members`,
 };
 
 /** Converts between the format on the wire and the binary protobuf of the handlers. */
 export interface MessageCodec {
-  /** A promise for long texts, which are decoded in parts. */
-  request(wire: Uint8Array): Uint8Array | Promise<Uint8Array>;
+  /** A promise for long texts, which are decoded in parts while the caller waits. */
+  request(wire: Uint8Array, call?: Pick<Call, "aborted">): Uint8Array | Promise<Uint8Array>;
   /** One of many responses, converted at once. */
   answer(binary: Uint8Array): Uint8Array;
   /** The only response. A promise for long messages, which are converted step by step while the caller waits. */
@@ -40,6 +41,8 @@ export const binaryCodec: MessageCodec = {
 
 /** Messages up to this size become JSON in about a millisecond. */
 const shortAnswerBytesMax = 64 * 1024;
+
+const canceled = (): RpcError => new RpcError("canceled", "", "canceled by the caller");
 
 const utf8 = new TextDecoder("utf-8", { fatal: true });
 
@@ -64,13 +67,18 @@ export function jsonCodec(method: DescMethod, registry: Registry | undefined, va
     }
   };
   return {
-    request: (wire) =>
-      wire.length <= shortJsonBytesMax ? decode(wire, 0) : decodeInParts(method.input, wire, decode, valueBytesMax),
+    request(wire, call) {
+      if (wire.length <= shortJsonBytesMax) return decode(wire, 0);
+      const turn = new Turn(() => {
+        if (call?.aborted) throw canceled();
+      });
+      return decodeInParts(method.input, wire, decode, turn, valueBytesMax);
+    },
     answer,
     onlyAnswer(binary, call) {
       if (binary.length <= shortAnswerBytesMax) return answer(binary);
       return inTurns(jsonSteps(method.output, binary, registry), () => !call.aborted).then((json) => {
-        if (json === undefined) throw new RpcError("canceled", "", "canceled by the caller");
+        if (json === undefined) throw canceled();
         return json;
       });
     },
@@ -99,8 +107,8 @@ function withFewParts(method: DescMethod, codec: MessageCodec): MessageCodec {
   };
   return {
     ...codec,
-    request(wire) {
-      const message = codec.request(wire);
+    request(wire, call) {
+      const message = codec.request(wire, call);
       return message instanceof Promise ? message.then(checked) : checked(message);
     },
   };

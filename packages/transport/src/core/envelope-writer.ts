@@ -10,6 +10,10 @@ class ByteBuffer {
   filled = 0;
   /** Number of parts that are not sent yet, plus one while the buffer is being written. */
   #users = 1;
+  constructor() {
+    slabs++;
+    lost.register(this.bytes.buffer, undefined, this);
+  }
   hold(): void {
     this.#users++;
   }
@@ -18,11 +22,17 @@ class ByteBuffer {
     this.filled = 0;
     this.#users = 1;
     if (free.length < freeMax) free.push(this);
+    else if (lost.unregister(this)) slabs--;
   }
 }
 const slabBytes = 256 * 1024;
 const freeMax = 16;
 const free: ByteBuffer[] = [];
+/** An unsent response of a few bytes keeps its whole buffer. Above this number of buffers (64 MiB), responses are copied. */
+export const slabsMax = 256;
+let slabs = 0;
+/** Only the garbage collector knows when the buffer of a failed write is gone. */
+const lost = new FinalizationRegistry<undefined>(() => slabs--);
 let current = new ByteBuffer();
 
 interface Piece {
@@ -80,16 +90,25 @@ export class EnvelopeWriter {
     });
   }
 
-  take(): Outgoing {
+  /** `waits`: earlier bytes of the stream are not sent yet, so these may wait long and must not keep shared memory. */
+  take(waits = false): Outgoing {
+    const { length } = this;
     const pieces = this.#pieces;
     this.#pieces = [];
     this.length = 0;
-    if (pieces.length === 1) {
+    const copies = waits || slabs > slabsMax;
+    if (pieces.length === 1 && (!copies || pieces[0]!.slab === undefined)) {
       const { bytes, slab } = pieces[0]!;
       return { bytes, sent: slab && ((error) => void (error ?? slab.release())) };
     }
-    const bytes = Buffer.concat(pieces.map((piece) => piece.bytes));
-    for (const { slab } of pieces) slab?.release();
+    // Short buffers of `allocUnsafe` share memory too.
+    const bytes = copies ? Buffer.allocUnsafeSlow(length) : Buffer.allocUnsafe(length);
+    let at = 0;
+    for (const piece of pieces) {
+      bytes.set(piece.bytes, at);
+      at += piece.bytes.length;
+      piece.slab?.release();
+    }
     return { bytes, sent: undefined };
   }
 

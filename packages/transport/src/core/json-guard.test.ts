@@ -24,3 +24,9 @@ it("leaves broken texts to the parser", () => {
   for (const text of ['"'.padEnd(300, "["), "]".repeat(300), `${"a".repeat(300)}"\\`])
     expect(excess(text)).toBeUndefined();
 });
+
+it("counts the members of each object by itself", () => {
+  const object = (members: number) => `{${Array(members).fill('"k":""')}}`;
+  expect(excess(`{"a":${object(jsonItemsMax)},"b":${object(jsonItemsMax)}}`)).toBeUndefined();
+  expect(excess(`{"tags":${object(jsonItemsMax + 1)}}`)).toBe("members");
+});

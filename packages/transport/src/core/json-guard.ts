@@ -10,15 +10,17 @@ export const jsonValuesMax = limits.valuesMax;
 
 /**
  * Maximum number of lists and objects in one list or object; no request needs more (`limits.itemsMax`). There may be
- * more strings.
+ * more strings in a list. Also the maximum number of members of an object: the longest map is that of a heartbeat.
  */
 export const jsonItemsMax = 10_000;
 
 /** The exceeded limit, for the error message. */
-export type JsonExcess = "depth" | "values" | "items";
+export type JsonExcess = "depth" | "values" | "items" | "members";
 
 /** Number of lists and objects in each open one. Reused, because reading is synchronous. */
 const items = new Uint32Array(jsonDepthMax + 1);
+/** Number of commas that each open one may still have. */
+const commasLeft = new Int32Array(jsonDepthMax + 1);
 
 export function jsonExcess(text: Uint8Array): JsonExcess | undefined {
   // Every value except the first needs at least two bytes.
@@ -40,10 +42,12 @@ export function jsonExcess(text: Uint8Array): JsonExcess | undefined {
       if (++depth > jsonDepthMax) return "depth";
       if (++values > jsonValuesMax) return "values";
       items[depth] = 0;
+      commasLeft[depth] = byte === openBrace ? jsonItemsMax - 1 : jsonValuesMax;
     } else if (byte === closeBrace || byte === closeBracket) {
       if (depth > 0) depth--;
     } else if (byte === comma) {
       if (++values > jsonValuesMax) return "values";
+      if (depth > 0 && --commasLeft[depth] < 0) return "members";
     }
   }
   return undefined;

@@ -1,9 +1,9 @@
 import { type DescMethod, fromBinary, fromJsonString } from "@bufbuild/protobuf";
 import { WorkerService } from "@corvo/gen/corvo/v1/worker_pb.js";
-import { expect, it } from "vitest";
+import { expect, it, onTestFinished, vi } from "vitest";
 import { jsonCodec } from "./codec.js";
 
-const { enqueueBatch, enqueue, streamLifecycle } = WorkerService.method;
+const { enqueueBatch, enqueue, heartbeat, streamLifecycle } = WorkerService.method;
 const decode = async (method: DescMethod, text: string): Promise<Uint8Array> =>
   jsonCodec(method, undefined).request(Buffer.from(text));
 
@@ -55,4 +55,18 @@ it("lets others have their turn while it decodes 16 MiB", async () => {
   over = true;
   expect(message.jobs).toHaveLength(9_901);
   expect(turns).toBeGreaterThan(5);
+});
+
+it("takes the longest map, but only once", async () => {
+  const map = `"jobs":{${Array.from({ length: 10_000 }, (_, i) => `"job_${i}":{}`)}}`;
+  expect(Object.keys(fromBinary(heartbeat.input, await decode(heartbeat, `{${map}}`)).jobs)).toHaveLength(10_000);
+  await expect(decode(heartbeat, `{${map},"jobs":{}}`)).rejects.toThrow("jobs is given twice");
+});
+
+it("stops when its caller is gone", async () => {
+  let nowMs = 0;
+  const clock = vi.spyOn(performance, "now").mockImplementation(() => (nowMs += 10));
+  onTestFinished(() => clock.mockRestore());
+  const decoded = jsonCodec(enqueueBatch, undefined).request(Buffer.from(`{"jobs":[${jobs}]}`), { aborted: true });
+  await expect(decoded).rejects.toMatchObject({ code: "canceled" });
 });

@@ -2,7 +2,7 @@ import type { DescMessage } from "@bufbuild/protobuf";
 import { type RpcError, refused } from "../rpc.js";
 import { JsonCursor, openBracket } from "./json-cursor.js";
 import { jsonItemsMax, jsonValuesMax } from "./json-guard.js";
-import { Turn } from "./turn.js";
+import type { Turn } from "./turn.js";
 
 /** Longer texts are decoded in parts. */
 export const shortJsonBytesMax = 64 * 1024;
@@ -20,21 +20,27 @@ export async function decodeInParts(
   message: DescMessage,
   json: Uint8Array,
   decode: DecodePart,
+  turn: Turn,
   valueBytesMax = Number.POSITIVE_INFINITY,
 ): Promise<Uint8Array> {
-  const lists = new Set(message.fields.filter((f) => f.fieldKind === "list").flatMap((f) => [f.name, f.jsonName]));
+  const namesOf = (kind: string): Set<string> =>
+    new Set(message.fields.filter((f) => f.fieldKind === kind).flatMap((f) => [f.name, f.jsonName]));
+  const lists = namesOf("list");
+  const maps = namesOf("map");
   const text = Buffer.from(json.buffer, json.byteOffset, json.length);
   const cursor = new JsonCursor(text);
-  const turn = new Turn();
   const parts: Uint8Array[] = [];
   const seen = new Set<string>();
   let members = 0;
   for (const name of cursor.members()) {
     if (++members > jsonItemsMax) throw tooMuch(`an object of more than ${jsonItemsMax} members`);
     const { nameAt, at } = cursor;
-    if (lists.has(name) && text[at] === openBracket) {
+    const isList = lists.has(name) && text[at] === openBracket;
+    if (isList || maps.has(name)) {
       if (seen.has(name)) throw refused("INVALID_JSON", `invalid JSON: ${name} is given twice`);
       seen.add(name);
+    }
+    if (isList) {
       await eachPiece(cursor, turn, valueBytesMax, (start, end, first) =>
         parts.push(
           decode(

@@ -163,7 +163,7 @@ export class StreamCall extends NativeCall implements MessageSink {
 
   #decode(message: Uint8Array): void | Promise<void> {
     if (this.finished) return;
-    const request = this.codec.request(message);
+    const request = this.codec.request(message, this);
     return isPromise(request) ? request.then((decoded) => this.#receive(decoded)) : this.#receive(request);
   }
 
@@ -294,7 +294,7 @@ export class StreamCall extends NativeCall implements MessageSink {
     if (this.#out.length === 0) return;
     this.lane.observe.frames?.(this.route, "out", this.#framesOut, this.#out.length);
     this.#framesOut = 0;
-    const { bytes, sent } = this.#out.take();
+    const { bytes, sent } = this.#out.take(this.exchange.unsent > 0);
     this.exchange.write(bytes, sent);
   }
 

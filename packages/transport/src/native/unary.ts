@@ -63,7 +63,7 @@ export class UnaryCall extends NativeCall {
     if (this.finished) return;
     this.waits = "handler";
     try {
-      const request = this.codec.request(this.#body.take());
+      const request = this.codec.request(this.#body.take(), this);
       if (isPromise(request)) this.after(request, (bytes) => this.#handle(bytes));
       else this.#handle(request);
     } catch (thrown) {
