@@ -1,5 +1,5 @@
+import { FairQueue } from "@corvo/protocol";
 import { type Call, type ClientNames, refused } from "@corvo/transport";
-import { FairQueue } from "@corvo/view";
 import { tenantOf } from "./open-limits.js";
 
 /** After this time of reads, other work has its turn. One read may take longer. */

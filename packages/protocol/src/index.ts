@@ -5,6 +5,7 @@ export * from "./entry.js";
 export * from "./error-cause.js";
 export * from "./every.js";
 export * from "./failpoint.js";
+export * from "./fair-queue.js";
 export * from "./ids.js";
 export * from "./json.js";
 export * from "./json-members.js";

@@ -1,7 +1,6 @@
 export type { CountQuery } from "./count.js";
 export { cursorAfter } from "./cursor.js";
 export { viewDigest } from "./digest.js";
-export { FairQueue } from "./fair-queue.js";
 export type { JobFilter } from "./filter.js";
 export { BadCondition, jqCondition } from "./jq.js";
 export { type Asker, ViewUnavailable } from "./readers.js";

@@ -1,5 +1,5 @@
 import { Worker } from "node:worker_threads";
-import { FairQueue } from "./fair-queue.js";
+import { FairQueue } from "@corvo/protocol";
 import { BadCondition } from "./jq.js";
 import type { FromReader, ToReader, ViewQuery } from "./messages.js";
 import { TooSlow } from "./search.js";

@@ -1,6 +1,6 @@
 import { setImmediate, setTimeout } from "node:timers/promises";
+import { FairQueue } from "@corvo/protocol";
 import { type Call, OpenLimit } from "@corvo/transport";
-import { FairQueue } from "@corvo/view";
 import { limitNames, principalOf } from "./principal.js";
 
 /** One key may have a third of them. */

@@ -1,3 +1,5 @@
+import { FairQueue } from "@corvo/protocol";
+
 /** How long the waiting work of all clients together may hold the event loop at a time. */
 const turnMs = 10;
 
@@ -10,20 +12,15 @@ export const anonymousClient = "anonymous";
  * When it is used up, the clients take turns, one piece each.
  */
 export class SharedTurns {
-  /** By client, the next one first. */
-  readonly #waiting = new Map<string, (() => void)[]>();
+  readonly #waiting = new FairQueue<() => void>();
   /** Undefined: there was no work in this turn. */
   #untilMs: number | undefined;
 
   /** Call it before each piece. Undefined: it may run now. */
   wait(client: string): Promise<void> | undefined {
     if (this.#untilMs === undefined) this.#begin();
-    else if (this.#waiting.size > 0 || performance.now() >= this.#untilMs)
-      return new Promise((resolve) => {
-        const line = this.#waiting.get(client);
-        if (line === undefined) this.#waiting.set(client, [resolve]);
-        else line.push(resolve);
-      });
+    else if (!this.#waiting.isEmpty || performance.now() >= this.#untilMs)
+      return new Promise((resolve) => this.#waiting.add(client, resolve));
     return undefined;
   }
 
@@ -34,21 +31,18 @@ export class SharedTurns {
 
   readonly #nextTurn = (): void => {
     this.#untilMs = undefined;
-    if (this.#waiting.size === 0) return;
+    if (this.#waiting.isEmpty) return;
     this.#begin();
     this.#runNext();
   };
 
   #runNext(): void {
-    const [[client, line]] = this.#waiting;
-    this.#waiting.delete(client);
-    line.shift()!();
-    if (line.length > 0) this.#waiting.set(client, line);
+    this.#waiting.take()!();
     // A tick from a microtask runs after all microtasks, so the piece has then taken its time.
     queueMicrotask(() => process.nextTick(this.#goOn));
   }
 
   readonly #goOn = (): void => {
-    if (this.#waiting.size > 0 && performance.now() < this.#untilMs!) this.#runNext();
+    if (!this.#waiting.isEmpty && performance.now() < this.#untilMs!) this.#runNext();
   };
 }

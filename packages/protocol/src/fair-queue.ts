@@ -3,6 +3,10 @@ export class FairQueue<Item> {
   /** The client whose turn is next comes first. */
   readonly #waiting = new Map<string, Item[]>();
 
+  get isEmpty(): boolean {
+    return this.#waiting.size === 0;
+  }
+
   add(client: string, item: Item): void {
     const items = this.#waiting.get(client);
     if (items === undefined) this.#waiting.set(client, [item]);
