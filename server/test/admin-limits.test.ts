@@ -135,9 +135,11 @@ it.each([{ validateOnly: true }, { clusterId: "1" }])("%o after the first messag
   await ended.mock.results[0].value;
 });
 
-it("exports of others do not prevent a complete backup", async () => {
+it("exports of others do not prevent the backups of an admin", async () => {
   vi.spyOn(group.open.exports, "enter").mockImplementation(() => {
     throw new Error("all are taken");
   });
-  expect(JSON.parse((await server.rest.get("admin/backup")).text).jobs).toHaveLength(1);
+  for (const query of ["", "?format=json"])
+    expect(JSON.parse((await server.rest.get(`admin/backup${query}`)).text).jobs).toHaveLength(1);
+  await expect(exportJobs(group, "", callerAt("10.0.0.1")).next()).rejects.toThrow("all are taken");
 });

@@ -27,21 +27,15 @@ const archived = new ArchivedJobReader();
  * first. It is not a consistent snapshot: a job that ends or runs again in the meantime occurs once, in one of its
  * states. One whose retention ends may be missing: a slow reader must not keep old files from being deleted. A job can
  * move to a shard that has been read, so all are read again after moves. If moves go on, `meta` has `"incomplete":true`.
- * `isLimited`: false for the part of a complete backup, of which only one runs at a time and which no reader may prevent.
  */
-export async function* exportJobs(
-  context: Group,
-  asked: string,
-  caller: Caller,
-  isLimited = true,
-): AsyncGenerator<Uint8Array> {
+export async function* exportJobs(context: Group, asked: string, caller: Caller): AsyncGenerator<Uint8Array> {
   const namespace = asked || chosenNamespace(caller) || defaultNamespace;
   const who = caller.principal instanceof Principal ? caller.principal : undefined;
   if (who !== undefined && !who.overAll && namespace !== who.namespace)
     throw forbidden(`only the namespace ${who.namespace} is yours`);
   const owner = { flags: 0, namespace: namespace === defaultNamespace ? "" : namespace };
   // Readers must not keep the server's admins from saving its data.
-  const leave = isLimited && who?.seesAll !== true ? context.open.exports.enter(caller) : undefined;
+  const leave = who?.overAll ? undefined : context.open.exports.enter(caller);
   const pause = async (): Promise<void> => {
     await context.readTurns.next(caller);
     assertCaller(context, caller, AdminService.method.exportJobs);

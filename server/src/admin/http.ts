@@ -142,7 +142,7 @@ const places: Record<string, Place> = {
       if (format !== "json" && format !== "")
         throw refused("INVALID_VALUE", "format must be json or archive", { field: "format" });
       const complete = format === "" && namespace === "" && context.maySaveAll(call.who);
-      const jobs = exportJobs(context, complete ? "default" : namespace, caller, !complete);
+      const jobs = exportJobs(context, complete ? "default" : namespace, caller);
       if (complete) call.access = accessOf(AdminService.method.backup, restExtensions);
       return stream(
         call,
