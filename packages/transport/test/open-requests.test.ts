@@ -123,7 +123,7 @@ it("a request keeps neither its trailers nor what was read together with its fir
   expect([chunk.buffer.byteLength, requests[0].rawTrailers]).toEqual([1, []]);
 });
 
-it("a stream whose END_STREAM cannot be sent is looked at a few times, and then reset", () => {
+it("a stream whose END_STREAM cannot be sent is checked a few times, and then reset", () => {
   vi.useFakeTimers();
   const state = vi.fn(() => ({ localClose: 0 }));
   const stream = Object.assign(new EventEmitter(), { writableLength: 0, close: vi.fn(), destroy: vi.fn() });

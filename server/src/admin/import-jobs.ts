@@ -25,7 +25,7 @@ const batchJobsMax = 500;
 const batchBytesMax = 1024 * 1024;
 /** Dependencies and steps of chains, which can have few bytes in the file. */
 const batchPartsMax = 10_000;
-/** While an import waits for its rate limit, it looks at its caller at these intervals. */
+/** While an import waits for its rate limit, it checks its caller at these intervals. */
 const waitMsMin = 20;
 const waitMsMax = 1000;
 const importAccess = accessOf(AdminService.method.importJobs, restExtensions);
@@ -33,7 +33,7 @@ const fileMembers = new Set(["namespace", "jobs", "queues", "meta"]);
 const metaMembers = new Set(["incomplete"]);
 const queueSettings = new Set(["paused", "max_concurrency", "rate_limit"]);
 
-interface Wish {
+interface ImportQuery {
   namespace: string;
   validateOnly: boolean;
   state: readonly string[];
@@ -64,17 +64,17 @@ interface Batch {
 export async function importJobs(
   context: Group,
   bytes: Uint8Array,
-  wish: Wish,
+  query: ImportQuery,
   caller: Caller,
   onEnqueued: () => void,
 ): Promise<Imported> {
-  const unknown = wish.state.find((word) => !(jobStateNames as readonly string[]).includes(word));
+  const unknown = query.state.find((word) => !(jobStateNames as readonly string[]).includes(word));
   if (unknown !== undefined)
     throw invalid(`state "${unknown.slice(0, 32)}" is not known: ${jobStateNames.join(", ")}`, "state");
   const leave = context.open.imports.enter(caller);
   const memory = context.admin.plans.part(caller.principal, caller.peer);
   try {
-    return await importFile(context, bytes, wish, caller, memory, onEnqueued);
+    return await importFile(context, bytes, query, caller, memory, onEnqueued);
   } finally {
     memory.set(0);
     leave();
@@ -84,17 +84,17 @@ export async function importJobs(
 async function importFile(
   context: Group,
   bytes: Uint8Array,
-  wish: Wish,
+  query: ImportQuery,
   caller: Caller,
   memory: BudgetPart,
   onEnqueued: () => void,
 ): Promise<Imported> {
   const turn = new Turn(() => assertCaller(context, caller, AdminService.method.importJobs));
   const file = await FileValue.ofFile(Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length), fileMembers, turn);
-  const namespace = wish.namespace || chosenNamespace(caller) || file.string("namespace") || "default";
+  const namespace = query.namespace || chosenNamespace(caller) || file.string("namespace") || "default";
   if (!namespacePattern.test(namespace)) throw invalid("namespace is not the name of a namespace", "namespace");
   checkAccess(context, caller, namespace);
-  const plan = await ImportPlan.of(file.given("jobs"), wish.state, memory, turn);
+  const plan = await ImportPlan.of(file.given("jobs"), query.state, memory, turn);
   const ofFile = new ImportWarnings();
   if ((await file.given("meta")?.members(metaMembers))?.has("incomplete")) ofFile.add("incomplete", "meta");
   for await (const queue of file.given("queues")?.items() ?? [])
@@ -102,7 +102,7 @@ async function importFile(
       ofFile.add("queue", queue.field);
   const run = new Import(context, caller, namespace, plan, turn);
   const checked = await run.check();
-  const done = wish.validateOnly ? checked : await run.enqueue(onEnqueued);
+  const done = query.validateOnly ? checked : await run.enqueue(onEnqueued);
   return { ...done, warnings: [...done.warnings, ...ofFile.sentences()] };
 }
 

@@ -37,7 +37,7 @@ function push(this: Http2Stream, chunk: Buffer | null): boolean {
 
 /**
  * Tells a caller to stop sending, but only after END_STREAM was sent: an earlier reset would overtake body and trailers.
- * Node has no event for that either, so this looks at growing intervals, and resets the stream of a slow reader.
+ * Node has no event for that either, so this checks at growing intervals, and resets the stream of a slow reader.
  * `stream`: that of a response, which has none any more after a reset.
  */
 export function closeAfterEndStream(stream: Http2Stream | undefined, limits: TransportLimits): void {

@@ -82,7 +82,7 @@ const strongest = ["admin", "operator", "worker", "readonly"];
 /**
  * The namespace whose roles apply to a call. `wanted`: the one that the call names. Who has no role there keeps those of
  * another namespace, and the call is rejected unless the person is admin of all. `default` comes last, and the order of
- * the roles does not count: the operators of `default` give its roles, and must not draw the jobs of others into it.
+ * the roles does not count: the operators of `default` give its roles, and must not make another tenant's jobs go there.
  */
 export function namespaceOf({ roles }: Person, wanted: string): string {
   const isOverAll = roles[defaultNamespace]?.includes("admin") === true;
