@@ -96,10 +96,13 @@ it("a stream of connect-node that is not read is reset", async () => {
   expect(served.errors).toEqual([]);
 });
 
-it("responses count while they wait for connect-node", async () => {
+it.each([
+  [20, 100_000],
+  [20_000, 10],
+])("%i responses of %i bytes count while they wait for connect-node", async (count, bytes) => {
   const open: BidiHandler["open"] = (_call, out) => ({
     message() {
-      for (let i = 0; i < 20; i++) void out.send(Buffer.alloc(100_000));
+      for (let i = 0; i < count; i++) void out.send(Buffer.alloc(bytes));
     },
     end() {},
   });

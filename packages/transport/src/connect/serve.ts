@@ -8,6 +8,7 @@ import type { BytesValue, Empty } from "@bufbuild/protobuf/wkt";
 import { Code, ConnectError, type ConnectRouter, createContextValues, type HandlerContext } from "@connectrpc/connect";
 import type { UniversalHandler } from "@connectrpc/connect/protocol";
 import { compressionGzip, connectNodeAdapter } from "@connectrpc/connect-node";
+import { chunkOverheadBytes } from "../core/body-buffer.js";
 import { codeName } from "../core/codes.js";
 import { OpenCall, type ServerContext } from "../core/context.js";
 import { toConnectError, toRpcError } from "../core/error-wire.js";
@@ -131,7 +132,7 @@ async function* runStream(
   const out: MessageSink = {
     send: (message) => {
       lane.observe.frames?.(route, "out", 1, message.length);
-      return answers.push(Buffer.from(message), message.length);
+      return answers.push(Buffer.from(message), message.length + chunkOverheadBytes);
     },
     end: (error) => (error === undefined ? answers.end() : answers.fail(error)),
   };
