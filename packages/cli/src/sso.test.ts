@@ -1,6 +1,7 @@
 import { mkdtempSync, utimesSync, writeFileSync } from "node:fs";
+import { readdir } from "node:fs/promises";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import { beforeAll, expect, test } from "vitest";
 import { serve, type TestServer } from "../../../server/test/harness.js";
 import { IdentityProvider } from "../../../server/test/identity-provider.js";
@@ -93,7 +94,7 @@ test("only one process renews a token at a time, and one that has ended does not
     Array.from({ length: 5 }, () =>
       exclusively(path, async () => {
         const now = ++running;
-        await new Promise(setImmediate);
+        await readdir(dirname(path));
         running--;
         return now;
       }),
