@@ -171,9 +171,10 @@ async function rolledBack(nodes: readonly ClusterNode[], history: History): Prom
   const again = () => Promise.all(nodes.map((node) => node.start()));
   await Promise.all(nodes.map((node) => node.kill()));
   for (const node of nodes) cpSync(dataDirOf(node), `${dataDirOf(node)}.old`, { recursive: true });
+  // Only jobs that are sent from now on are surely missing in the copy: an earlier one can be in it without a response.
+  const firstNew = history.next;
   await again();
-  const before = history.jobs.size;
-  await until(async () => history.jobs.size > before + 20);
+  await until(async () => [...history.jobs.values()].some(({ n }) => n >= firstNew));
   await Promise.all(nodes.map((node) => node.kill()));
   for (const node of nodes) {
     rmSync(dataDirOf(node), { recursive: true });
