@@ -9,6 +9,16 @@ import { build } from "esbuild";
 const here = fileURLToPath(new URL(".", import.meta.url));
 const outdir = `${here}dist`;
 
+/** For the libraries that are CommonJS. */
+const requireOfBundle =
+  'import { createRequire as requireFor } from "node:module";\nconst require = requireFor(import.meta.url);';
+
+/** Loading parses the descriptors of all protos, once. V8 would optimize that code for 0.2 s, and then discard it. */
+const whileLoading = {
+  banner: 'require("node:v8").setFlagsFromString("--no-turbofan");',
+  footer: 'require("node:v8").setFlagsFromString("--turbofan");',
+};
+
 export async function buildServer() {
   await build({
     entryPoints: [`${outdir}/index.js`],
@@ -18,10 +28,13 @@ export async function buildServer() {
     format: "esm",
     target: "node20",
     minifySyntax: true,
+    minifyWhitespace: true,
+    lineLimit: 200,
     // Native addons, and packages that are loaded only on demand.
     external: ["classic-level", "better-sqlite3", "@opentelemetry/*"],
-    plugins: [engineFromSource, placesStay],
-    banner: { js: 'import { createRequire } from "node:module";\nconst require = createRequire(import.meta.url);' },
+    plugins: [engineFromSource, placesStay, withoutDefaultMetrics],
+    banner: { js: `${requireOfBundle}\n${whileLoading.banner}` },
+    footer: { js: whileLoading.footer },
     sourcemap: true,
     logLevel: "warning",
   });
@@ -52,6 +65,14 @@ const engineFromSource = {
       resolveDir: dirname(path),
       loader: "ts",
     }));
+  },
+};
+
+/** The server has metrics of its own for the process. Those of prom-client load OpenTelemetry, which takes 30 ms. */
+const withoutDefaultMetrics = {
+  name: "without-default-metrics",
+  setup(bundle) {
+    bundle.onLoad({ filter: /prom-client[\\/]lib[\\/]defaultMetrics\.js$/ }, () => ({ contents: "" }));
   },
 };
 

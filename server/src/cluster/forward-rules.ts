@@ -77,7 +77,7 @@ export class ForwardRules {
   repeatable({ verb, path, header }: Pick<IncomingRequest, "verb" | "path" | "header">, body: Uint8Array): Repeatable {
     const method = this.methodOf(verb, path);
     if (method === undefined) return { headers: {}, body, mayRepeat: () => verb === "GET" };
-    const restBody = this.isRpc(path) ? undefined : this.table.match(path)?.verbs.get(verb)?.body;
+    const restBody = this.isRpc(path) ? undefined : this.table.match(path)?.verbs.get(verb)?.binding.body;
     return repeatable(method, header, body, restBody);
   }
 }

@@ -1,5 +1,5 @@
 import { existsSync, readFileSync } from "node:fs";
-import { parse as parseYaml } from "yaml";
+import { parseYaml } from "../yaml.js";
 import { Given } from "./given.js";
 import { flagsOf, tracingVariables } from "./read-flags.js";
 import { type Providers, readProviders } from "./read-providers.js";

@@ -2,12 +2,12 @@ import { existsSync, readFileSync } from "node:fs";
 import type { BlockList } from "node:net";
 import { parseDuration } from "@corvo/protocol";
 import type { VirtualClock } from "@corvo/replica";
-import { parse as parseYaml } from "yaml";
 import { readNetworks } from "../auth/addresses.js";
 import type { SsoSettings } from "../auth/sso/settings.js";
 import { readCodeqSettings, withStreams } from "../codeq/read-settings.js";
 import type { CodeqSettings } from "../codeq/settings.js";
 import { memoryBytes } from "../memory.js";
+import { parseYaml } from "../yaml.js";
 import { type TlsFiles, tlsFiles, wrongTls } from "./certificates.js";
 import {
   type ClusterOptions,

@@ -46,7 +46,8 @@ export class RequestObserver {
   /** Names of routes in metrics. */
   nameRoutes(routes: readonly Route[], rest: RestHandler["table"]): void {
     for (const route of routes) this.rpcPlaces.set(route, { verb: "POST", path: methodPath(route.method) });
-    for (const { route, verb, template } of rest.routes) this.restPlaces.set(route, { verb, path: template });
+    for (const { route, binding } of rest.endpoints)
+      this.restPlaces.set(route, { verb: binding.verb, path: binding.template });
   }
 
   readonly connectionFailed = (cause: unknown, where: string, peer = ""): void => {

@@ -113,7 +113,7 @@ export class Exchange extends OpenCall implements Call {
     this.context.open.add(this);
     const { authenticate } = this.context;
     this.attempt(() => {
-      const who = authenticate?.((name) => this.header(name), this.context.pathOf(this.route), this.peer, this);
+      const who = authenticate?.((name) => this.header(name), this.route.rpcPath, this.peer, this);
       if (!(who instanceof Promise)) return this.admit(who);
       req.pause();
       return who.then((principal) => {

@@ -6,14 +6,13 @@ import type { BufferedRequest, BufferedResponse } from "../http1/messages.js";
 import type { TransportLimits } from "../limits.js";
 import { resolveLimits } from "../limits.js";
 import type { Route } from "../rpc.js";
-import { methodPath } from "../rpc.js";
 import { JsonToProto } from "./decode.js";
 import { ProtoToJson } from "./encode.js";
 import type { Request, Response } from "./exchange.js";
 import { Exchange, writeHead } from "./exchange.js";
 import { serverTiming } from "./headers.js";
 import type { ScanJson } from "./json-reader.js";
-import type { RestMatch, RestRoute } from "./routes.js";
+import type { RestMatch } from "./routes.js";
 import { RestTable } from "./routes.js";
 
 export interface RestOptions {
@@ -85,7 +84,6 @@ export interface RestContext {
    * string.
    */
   rawText(body: Uint8Array): Uint8Array;
-  pathOf(route: RestRoute): string;
 }
 
 /**
@@ -96,13 +94,11 @@ export interface RestContext {
 export function createRestHandler(options: RestOptions): RestHandler {
   const table = new RestTable(options.routes);
   for (const { template, member, by } of options.lists ?? []) {
-    const one = table.routes.find((route) => route.template === template);
-    const route = table.routes.find((other) => other.template === by);
-    if (one !== undefined && route !== undefined) one.list = { member, route };
+    const [one, many] = [template, by].map((wanted) => table.endpoints.find((it) => it.binding.template === wanted));
+    if (one !== undefined && many !== undefined) one.list = { member, by: many };
   }
   const limits = resolveLimits(options.limits);
   const { scanJson, nowMs } = options;
-  const paths = new Map(table.routes.map((r) => [r, methodPath(r.route.method)]));
   const context: RestContext = {
     scanJson,
     valueBytesMax: options.valueBytesMax ?? 1024 * 1024,
@@ -118,7 +114,6 @@ export function createRestHandler(options: RestOptions): RestHandler {
     budget: options.budget ?? new Budget(limits.bufferedBytesMax),
     open: new OpenCalls(),
     rawText: (body) => rawText(body, scanJson),
-    pathOf: (route) => paths.get(route) ?? "",
   };
   const plain = (res: Response, status: number, startedMs: number, ...more: string[]): void => {
     writeHead(res, status, ["Server-Timing", serverTiming(nowMs() - startedMs), "Content-Length", "0", ...more]);
@@ -132,7 +127,7 @@ export function createRestHandler(options: RestOptions): RestHandler {
     const url = req.url ?? "/";
     const mark = url.indexOf("?");
     const match = table.match(mark < 0 ? url : url.slice(0, mark));
-    const route = match?.verbs.get(req.method ?? "");
+    const route = match?.verbs.get(req.method ?? "")?.restRoute;
     if (match === undefined || route === undefined || (hotOnly && !route.route.hot)) return match;
     new Exchange(context, route, match.values, mark < 0 ? "" : url.slice(mark + 1), req, res).start();
     return true;

@@ -1,5 +1,5 @@
 import { optionOf } from "../options.js";
-import type { Route, UnaryHandler } from "../rpc.js";
+import { methodPath, type Route, type UnaryHandler } from "../rpc.js";
 import type { FieldPlan, MessagePlan } from "./plan.js";
 import { extensions, planOf } from "./plan.js";
 import type { RestBinding, RestVerb } from "./rules.js";
@@ -9,6 +9,8 @@ import { requestIdField, restBindings, validateOnlyField } from "./rules.js";
 export interface RestRoute {
   readonly route: Route;
   readonly handler: UnaryHandler;
+  /** Path of its method in Connect and gRPC. */
+  readonly rpcPath: string;
   readonly verb: RestVerb;
   /** As in the proto, for example `/api/v1/ack/{job_id}`. */
   readonly template: string;
@@ -41,12 +43,29 @@ export interface RestRoute {
    */
   readonly plainErrors: string | undefined;
   /** Route for a body that has a list with this name (see RestOptions.lists). */
-  list?: { member: string; route: RestRoute };
+  readonly list: { member: string; route: RestRoute } | undefined;
+}
+
+/** One HTTP method and path. Its `RestRoute` is made for the first request: all of them would delay a start by 0.1 s. */
+export class RestEndpoint {
+  /** See `RestRoute.list`. */
+  list: { member: string; by: RestEndpoint } | undefined;
+  private made: RestRoute | undefined;
+
+  constructor(
+    readonly route: Route,
+    readonly binding: RestBinding,
+  ) {}
+
+  get restRoute(): RestRoute {
+    this.made ??= restRoute(this);
+    return this.made;
+  }
 }
 
 /** Result of a path: its HTTP methods and the values of its variables. */
 export interface RestMatch {
-  readonly verbs: ReadonlyMap<string, RestRoute>;
+  readonly verbs: ReadonlyMap<string, RestEndpoint>;
   /** `GET, POST`. */
   readonly allow: string;
   /** True: other HTTP methods of this path do not exist, as in the other product. */
@@ -57,13 +76,13 @@ export interface RestMatch {
 
 /** All REST routes by path. Fixed segments win over variables, so `/ack/batch` is not the job `batch`. */
 export class RestTable {
-  readonly routes: RestRoute[] = [];
+  readonly endpoints: RestEndpoint[] = [];
   private readonly exact = new Map<string, Leaf>();
   private readonly root = new Node();
 
   constructor(routes: readonly Route[]) {
     for (const route of routes)
-      for (const binding of restBindings(route.method, extensions)) this.add(restRoute(route, binding), binding);
+      for (const binding of restBindings(route.method, extensions)) this.add(new RestEndpoint(route, binding));
   }
 
   /** Undefined: the path does not exist. */
@@ -76,26 +95,27 @@ export class RestTable {
     return found && { verbs: found.verbs, allow: found.allow, isForeign: found.isForeign, values };
   }
 
-  private add(route: RestRoute, binding: RestBinding): void {
+  private add(endpoint: RestEndpoint): void {
+    const { binding } = endpoint;
     let leaf: Leaf;
     if (binding.segments.every((s) => typeof s === "string")) {
-      leaf = this.exact.get(route.template) ?? new Leaf();
-      this.exact.set(route.template, leaf);
+      leaf = this.exact.get(binding.template) ?? new Leaf();
+      this.exact.set(binding.template, leaf);
     } else {
       let node = this.root;
       for (const segment of binding.segments) node = typeof segment === "string" ? node.word(segment) : node.variable();
       leaf = node.leaf ??= new Leaf();
     }
-    if (leaf.verbs.has(route.verb)) throw new Error(`two methods for ${route.verb} ${route.template}`);
-    leaf.verbs.set(route.verb, route);
+    if (leaf.verbs.has(binding.verb)) throw new Error(`two methods for ${binding.verb} ${binding.template}`);
+    leaf.verbs.set(binding.verb, endpoint);
     leaf.allow = [...leaf.verbs.keys()].join(", ");
-    leaf.isForeign ||= route.plainErrors !== undefined;
-    this.routes.push(route);
+    leaf.isForeign ||= binding.rules.plainErrors !== "";
+    this.endpoints.push(endpoint);
   }
 }
 
 class Leaf implements RestMatch {
-  readonly verbs = new Map<string, RestRoute>();
+  readonly verbs = new Map<string, RestEndpoint>();
   allow = "";
   isForeign = false;
   readonly values: readonly string[] = [];
@@ -133,7 +153,7 @@ function find(node: Node, path: string, from: number, values: string[]): Leaf | 
   return leaf;
 }
 
-function restRoute(route: Route, binding: RestBinding): RestRoute {
+function restRoute({ route, binding, list }: RestEndpoint): RestRoute {
   const { method, rules } = binding;
   if (route.handler.kind !== "unary") throw new Error(`${method.name}: REST needs a unary handler`);
   const input = planOf(method.input);
@@ -149,6 +169,8 @@ function restRoute(route: Route, binding: RestBinding): RestRoute {
   return {
     route,
     handler: route.handler,
+    rpcPath: methodPath(method),
+    list: list && { member: list.member, route: list.by.restRoute },
     verb: binding.verb,
     template: binding.template,
     body: binding.body,
