@@ -13,7 +13,7 @@ const bundle = fileURLToPath(new URL("../../../server/dist/server.mjs", import.m
  */
 const message = (text: string, says: string): GuideLine =>
   line(`"${text}"`, says, async () => {
-    expect(readFileSync(bundle, "utf8")).toContain(text);
+    expect(readFileSync(bundle, "utf8").replaceAll("\\\n", "")).toContain(text);
   });
 
 /** Takes a profile with the guide's curl command, and reads it as the guide does. */
