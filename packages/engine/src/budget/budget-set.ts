@@ -33,10 +33,10 @@ import {
   dailyExceeded,
   dayOf,
   onExceedNames,
-  releaseLater,
   scopeNames,
   spentBy,
 } from "./budgets.js";
+import { releaseLater } from "./holds.js";
 import { dayMs, spentToday } from "./ledger.js";
 import { nanosOf, usdOf } from "./money.js";
 import { isShared, share } from "./spend.js";

@@ -1,6 +1,7 @@
 import { ArchivedJobReader } from "@corvo/gen/corvo/internal/v1/job_fast.js";
+import { isRefusal } from "@corvo/protocol";
 import type { Command } from "../state/command.js";
-import { job } from "../state/named-job.js";
+import { namedJob } from "../state/named-job.js";
 import type { State } from "../state/state.js";
 
 const archived = new ArchivedJobReader();
@@ -17,7 +18,9 @@ export interface Since {
  * has started or ended since.
  */
 export function hasChanged(s: State, c: Command, expected: number, { ms, index }: Since): boolean {
-  if (ms === 0 || job.find(s, c) !== undefined) return false; // the verb reports what is wrong
+  if (ms === 0) return false;
+  const job = namedJob(s, c);
+  if (isRefusal(job)) return false; // the verb reports what is wrong
   const { row, state } = job;
   if (row < 0) {
     if (!c.hasRecord) return false;

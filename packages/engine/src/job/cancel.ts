@@ -1,6 +1,6 @@
-import type { Refusal } from "@corvo/protocol";
+import { isRefusal, type Refusal } from "@corvo/protocol";
 import { answerStatus, type Command } from "../state/command.js";
-import { job, jobNotFound, wrongState } from "../state/named-job.js";
+import { explainEvent, jobNotFound, namedJob, wrongState } from "../state/named-job.js";
 import type { State } from "../state/state.js";
 import { JobState, jobStateNames } from "../tables/job-table.js";
 import { cancelJob } from "../transitions/finish.js";
@@ -10,14 +10,14 @@ import { cancelJob } from "../transitions/finish.js";
  * next heartbeat.
  */
 export function cancel(s: State, c: Command): Refusal | undefined {
-  const refusal = job.find(s, c);
-  if (refusal !== undefined) return refusal;
+  const job = namedJob(s, c);
+  if (isRefusal(job)) return job;
   const { row, state } = job;
-  if (state === 0) return jobNotFound();
+  if (state === 0) return jobNotFound(job);
   if (row < 0 || state === JobState.held)
     return wrongState(`job "${job.id}" cannot be cancelled from state "${jobStateNames[state]}"`);
   cancelJob(s, row);
-  job.explainEvent(s);
+  explainEvent(s, c);
   if (s.answering) answerStatus(s.out, state === JobState.active ? "cancelling" : "cancelled");
   return undefined;
 }

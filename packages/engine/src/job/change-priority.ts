@@ -1,11 +1,11 @@
 import { putRaw, putText, Writer } from "@corvo/gen/corvo/fast/runtime.js";
 import { ChangeJobPriorityRequestReader } from "@corvo/gen/corvo/v1/job_fast.js";
 import { EnqueueRequestTag } from "@corvo/gen/corvo/v1/worker_fast.js";
-import { type Refusal, refuse } from "@corvo/protocol";
+import { isRefusal, type Refusal, refuse } from "@corvo/protocol";
 import { answerStatus, type Command } from "../state/command.js";
 import { replaceRequest } from "../state/job-memory.js";
 import { enter, leave } from "../state/lists.js";
-import { job, jobNotFound, wrongState } from "../state/named-job.js";
+import { jobNotFound, namedJob, wrongState } from "../state/named-job.js";
 import type { State } from "../state/state.js";
 import { EventType } from "../tables/events.js";
 import { JobState, jobStateNames } from "../tables/job-table.js";
@@ -20,10 +20,10 @@ export function changePriority(s: State, c: Command): Refusal | undefined {
   const r = reader.read(c.buf, c.start, c.end);
   if (r.priorityEnd === r.priorityStart) return refuse("REQUIRED", "priority is required", { field: "priority" });
   const priority = priorityOf(c.buf, r.priorityStart, r.priorityEnd);
-  const refusal = job.find(s, c);
-  if (refusal !== undefined) return refusal;
+  const job = namedJob(s, c);
+  if (isRefusal(job)) return job;
   const { row, state } = job;
-  if (state === 0) return jobNotFound();
+  if (state === 0) return jobNotFound(job);
   if (row < 0 || (state !== JobState.pending && state !== JobState.scheduled)) {
     return wrongState(`the priority of job "${job.id}" cannot be changed in state "${jobStateNames[state]}"`);
   }

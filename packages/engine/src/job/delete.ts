@@ -1,9 +1,9 @@
-import type { Refusal } from "@corvo/protocol";
+import { isRefusal, type Refusal } from "@corvo/protocol";
 import { onJobEnded } from "../batch/ended.js";
 import { record, voidRecord } from "../state/archive-record.js";
 import { answerStatus, type Command } from "../state/command.js";
 import { leave } from "../state/lists.js";
-import { job, jobNotFound } from "../state/named-job.js";
+import { jobNotFound, namedJob } from "../state/named-job.js";
 import type { State } from "../state/state.js";
 import { EventType } from "../tables/events.js";
 import { Hashed } from "../tables/rolling-hash.js";
@@ -12,10 +12,10 @@ import { releaseFinishedKey } from "../unique-key.js";
 
 /** Deletes a job in any state. The deletion is remembered until the archive segment of that time is dropped. */
 export function deleteJob(s: State, c: Command): Refusal | undefined {
-  const refusal = job.find(s, c);
-  if (refusal !== undefined) return refusal;
+  const job = namedJob(s, c);
+  if (isRefusal(job)) return job;
   const { row, state } = job;
-  if (state === 0) return jobNotFound();
+  if (state === 0) return jobNotFound(job);
   if (row < 0) {
     const queue = voidRecord(s, c);
     releaseFinishedKey(s, record);

@@ -1,9 +1,9 @@
-import type { Refusal } from "@corvo/protocol";
+import { isRefusal, type Refusal } from "@corvo/protocol";
 import { answerStatus, type Command } from "../state/command.js";
 import { changeDocument, edit } from "../state/document.js";
 import { factsOf, JobFacts } from "../state/job-facts.js";
 import { assign, enter, leave } from "../state/lists.js";
-import { cannotBe, job } from "../state/named-job.js";
+import { cannotBe, explainEvent, namedJob } from "../state/named-job.js";
 import { takeLease } from "../state/stale-fence.js";
 import type { State } from "../state/state.js";
 import { EventType } from "../tables/events.js";
@@ -16,10 +16,10 @@ const facts = new JobFacts();
  * waits.
  */
 export function hold(s: State, c: Command): Refusal | undefined {
-  const refusal = job.find(s, c);
-  if (refusal !== undefined) return refusal;
+  const job = namedJob(s, c);
+  if (isRefusal(job)) return job;
   const { row } = job;
-  if (row < 0 || job.state === JobState.held) return cannotBe("held");
+  if (row < 0 || job.state === JobState.held) return cannotBe(job, "held");
   const waits = job.state === JobState.scheduled || job.state === JobState.retrying;
   if (job.state === JobState.active) takeLease(s, row);
   const queue = leave(s, row);
@@ -31,7 +31,7 @@ export function hold(s: State, c: Command): Refusal | undefined {
   changeDocument(s, row, change);
   enter(s, row, queue, JobState.held);
   s.events.add(EventType.held, s.jobs.seq(row), s.jobs.createdMs(row), queue, s.logTimeMs);
-  job.explainEvent(s);
+  explainEvent(s, c);
   if (s.answering) answerStatus(s.out, "held");
   return undefined;
 }

@@ -6,7 +6,7 @@ import { isRefusal, type Refusal, refuse } from "@corvo/protocol";
 import { archiveIterations, reviveIterations } from "../agent/iterations.js";
 import { hasDependents } from "../batch/dependencies.js";
 import { isLinked } from "../batch/ended.js";
-import { keepHold } from "../budget/budgets.js";
+import { keepHold } from "../budget/holds.js";
 import { NoteKind } from "../notes/kinds.js";
 import { sendNote } from "../notes/send.js";
 import { namespaceIn, shardOfFullName } from "../notes/shard-of.js";

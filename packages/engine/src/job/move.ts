@@ -2,13 +2,13 @@ import { MoveJobRequestReader } from "@corvo/gen/corvo/v1/job_fast.js";
 import { isRefusal, type Refusal } from "@corvo/protocol";
 import { putIterations, takeIterations } from "../agent/iterations.js";
 import { isLinked } from "../batch/ended.js";
-import { keepHold } from "../budget/budgets.js";
+import { keepHold } from "../budget/holds.js";
 import { fullNameFor, shardOfName } from "../notes/shard-of.js";
 import { rearchive, record } from "../state/archive-record.js";
 import { answerStatus, type Command } from "../state/command.js";
 import { countJobMemory } from "../state/job-memory.js";
 import { enter, leave } from "../state/lists.js";
-import { job, jobNotFound, wrongState } from "../state/named-job.js";
+import { jobNotFound, namedJob, wrongState } from "../state/named-job.js";
 import { createQueue, queueRefusal, tenantOfJob, tenantOfQueue } from "../state/resolve.js";
 import type { State } from "../state/state.js";
 import { EventType } from "../tables/events.js";
@@ -20,10 +20,10 @@ const reader = new MoveJobRequestReader();
 /** Moves a job to the end of another queue. Keeps state, lease, times and unique key. */
 export function move(s: State, c: Command): Refusal | undefined {
   const r = reader.read(c.buf, c.start, c.end);
-  const refusal = queueRefusal(s, r.buf, r.queueStart, r.queueEnd) ?? job.find(s, c);
-  if (refusal !== undefined) return refusal;
+  const job = queueRefusal(s, r.buf, r.queueStart, r.queueEnd) ?? namedJob(s, c);
+  if (isRefusal(job)) return job;
   const { row, state } = job;
-  if (state === 0) return jobNotFound();
+  if (state === 0) return jobNotFound(job);
   if (shardOfName(s, r.buf, r.queueStart, r.queueEnd) !== s.shard) {
     const refusal = moveAway(s, c, row, fullNameFor(s, r.buf, r.queueStart, r.queueEnd));
     if (refusal === undefined && s.answering) answerStatus(s.out, "moved");

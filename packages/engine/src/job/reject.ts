@@ -1,14 +1,14 @@
 import { putRange, putRaw, Writer } from "@corvo/gen/corvo/fast/runtime.js";
 import { RejectJobRequestReader } from "@corvo/gen/corvo/v1/job_fast.js";
 import { EnqueueRequestTag } from "@corvo/gen/corvo/v1/worker_fast.js";
-import { type Refusal, refuse } from "@corvo/protocol";
+import { isRefusal, type Refusal, refuse } from "@corvo/protocol";
 import { noteBytesMax } from "../limits.js";
 import { answerStatus, type Command } from "../state/command.js";
 import { changeDocument, cutText, edit } from "../state/document.js";
 import { factsOf, JobFacts } from "../state/job-facts.js";
 import { replaceRequest } from "../state/job-memory.js";
 import { releaseHeld } from "../state/lists.js";
-import { cannotBe, job } from "../state/named-job.js";
+import { cannotBe, namedJob } from "../state/named-job.js";
 import type { State } from "../state/state.js";
 import { EventType } from "../tables/events.js";
 import { JobState, jobStateNames } from "../tables/job-table.js";
@@ -23,10 +23,10 @@ const w = new Writer(4096);
  * and is held. 2. A revision has content.
  */
 export function reject(s: State, c: Command): Refusal | undefined {
-  const refusal = job.find(s, c);
-  if (refusal !== undefined) return refusal;
+  const job = namedJob(s, c);
+  if (isRefusal(job)) return job;
   const { row } = job;
-  if (row < 0 || job.state !== JobState.held) return cannotBe("rejected");
+  if (row < 0 || job.state !== JobState.held) return cannotBe(job, "rejected");
   const r = reader.read(c.buf, c.start, c.end);
   if (r.revise) {
     const content = r.payloadJsonEnd + r.checkpointJsonEnd + r.noteEnd > 0;

@@ -7,7 +7,7 @@ import { archivedRecords, checkpointIn, liveRecords } from "../agent/iterations.
 import { depthRefusal } from "../queue/depth.js";
 import { record } from "../state/archive-record.js";
 import { type Command, putJobIdField } from "../state/command.js";
-import { job, jobNotFound } from "../state/named-job.js";
+import { jobNotFound, namedJob } from "../state/named-job.js";
 import type { State } from "../state/state.js";
 import { checkpointOf } from "../worker/acknowledge.js";
 import { insert, noMemoryFor, priorityName } from "../worker/enqueue.js";
@@ -26,10 +26,10 @@ const w = new Writer(4096);
 export function replay(s: State, c: Command): Refusal | undefined {
   const { from } = reader.read(c.buf, c.start, c.end);
   if (from <= 0) return refuse("INVALID_VALUE", "from must be > 0", { field: "from" });
-  const refusal = job.find(s, c);
-  if (refusal !== undefined) return refusal;
+  const job = namedJob(s, c);
+  if (isRefusal(job)) return job;
   const { row, state } = job;
-  if (state === 0) return jobNotFound();
+  if (state === 0) return jobNotFound(job);
   const bytes =
     row < 0 ? record.buf.slice(record.requestStart, record.requestEnd) : s.arena.view(s.jobs.request(row)).slice();
   const queue =

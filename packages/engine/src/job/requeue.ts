@@ -1,8 +1,8 @@
-import type { Refusal } from "@corvo/protocol";
+import { isRefusal, type Refusal } from "@corvo/protocol";
 import { queueOfRecord, record, revivable, revive } from "../state/archive-record.js";
 import { answerStatus, type Command, staleLookup } from "../state/command.js";
 import { memoryRefusal } from "../state/memory-share.js";
-import { job, jobNotFound, wrongState } from "../state/named-job.js";
+import { jobNotFound, namedJob, wrongState } from "../state/named-job.js";
 import { keptJob } from "../state/resolve.js";
 import type { State } from "../state/state.js";
 import { EventType } from "../tables/events.js";
@@ -12,10 +12,10 @@ import { keyRefusal } from "../unique-key.js";
 
 /** Runs a dead job again without new attempts: the next failure ends it. */
 export function requeue(s: State, c: Command): Refusal | undefined {
-  const refusal = job.find(s, c);
-  if (refusal !== undefined) return refusal;
+  const job = namedJob(s, c);
+  if (isRefusal(job)) return job;
   const { row, state } = job;
-  if (state === 0) return jobNotFound();
+  if (state === 0) return jobNotFound(job);
   if (row >= 0 || state !== JobState.dead)
     return wrongState(`job "${job.id}" cannot be requeued from state "${jobStateNames[state]}"`);
   const held = keyRefusal(s, record, job.id, "requeued") ?? memoryRefusal(s, queueOfRecord(s).namespace);

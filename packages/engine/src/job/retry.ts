@@ -1,10 +1,10 @@
 import { EnqueueRequestReader } from "@corvo/gen/corvo/v1/worker_fast.js";
-import type { Refusal } from "@corvo/protocol";
+import { isRefusal, type Refusal } from "@corvo/protocol";
 import { isFinished, queueOfRecord, record, revivable, revive } from "../state/archive-record.js";
 import { answerStatus, type Command, staleLookup } from "../state/command.js";
 import { assign, enter, leave } from "../state/lists.js";
 import { memoryRefusal } from "../state/memory-share.js";
-import { job, jobNotFound, wrongState } from "../state/named-job.js";
+import { jobNotFound, namedJob, wrongState } from "../state/named-job.js";
 import { takeLease } from "../state/stale-fence.js";
 import type { State } from "../state/state.js";
 import { countRun } from "../state/statistics.js";
@@ -43,10 +43,10 @@ function bringForward(s: State, row: number): Queue {
  * restart jobs that are running normally.
  */
 export function retry(s: State, c: Command): Refusal | undefined {
-  const refusal = job.find(s, c);
-  if (refusal !== undefined) return refusal;
+  const job = namedJob(s, c);
+  if (isRefusal(job)) return job;
   const { row, state } = job;
-  if (state === 0) return jobNotFound();
+  if (state === 0) return jobNotFound(job);
   if (row < 0 && isFinished(state)) {
     const held = keyRefusal(s, record, job.id, "retried") ?? memoryRefusal(s, queueOfRecord(s).namespace);
     if (held !== undefined) return held;

@@ -1,4 +1,4 @@
-import { budgetDue, releaseDue } from "../budget/budgets.js";
+import { budgetDue, releaseDue } from "../budget/holds.js";
 import { usageDue } from "../budget/ledger.js";
 import { forgetTask } from "../bulk/bulk.js";
 import { scheduleDue } from "../schedule/schedule.js";

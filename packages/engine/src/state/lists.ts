@@ -1,6 +1,6 @@
 import { JobFlag, JobState } from "../tables/job-table.js";
 import { listOf, priorities, type Queue } from "../tables/queues.js";
-import { dropBudgetHold } from "./budget-holds.js";
+import { dropBudgetHold } from "./drop-budget-hold.js";
 import type { State } from "./state.js";
 
 /**

@@ -9,43 +9,35 @@ import type { State } from "./state.js";
 const reader = new CancelJobRequestReader();
 
 /** The job that a command of JobService names. */
-export class NamedJob {
+export interface NamedJob {
+  /** As the command gives it. */
+  readonly id: string;
   /** Its row. Below 0: it is not live. */
-  row = -1;
-  /** Number of its state. */
-  state = 0;
-  private c: Command | undefined;
-
-  /** Finds the job, live or in the record of the command. Returns why that is not possible. */
-  find(s: State, c: Command): Refusal | undefined {
-    this.c = c;
-    reader.read(c.buf, c.start, c.end);
-    if (reader.jobIdEnd === reader.jobIdStart) return refuse("REQUIRED", "job_id is required", { field: "job_id" });
-    this.row = findJob(s, c.buf, reader.jobIdStart, reader.jobIdEnd);
-    if (this.row >= 0) {
-      this.state = s.jobs.state(this.row);
-      // The leader found it finished, but it runs again. The record in the command is outdated and not needed.
-      return undefined;
-    }
-    this.state = this.row === notFound ? 0 : archivedState(s, c);
-    if (this.state < 0) return staleLookup;
-    return undefined;
-  }
-
-  /** Gives the latest event the note of the command as its reason. */
-  explainEvent(s: State): void {
-    s.events.because(this.c!.buf, reader.noteStart, reader.noteEnd);
-  }
-
-  get id(): string {
-    return textOf(this.c!.buf, reader.jobIdStart, reader.jobIdEnd);
-  }
+  readonly row: number;
+  /** Number of its state. 0: it does not exist. */
+  readonly state: number;
 }
 
-export const job = new NamedJob();
+/** Finds the job, live or in the record of the command. */
+export function namedJob(s: State, c: Command): NamedJob | Refusal {
+  const { jobIdStart, jobIdEnd } = reader.read(c.buf, c.start, c.end);
+  if (jobIdEnd === jobIdStart) return refuse("REQUIRED", "job_id is required", { field: "job_id" });
+  const id = textOf(c.buf, jobIdStart, jobIdEnd);
+  const row = findJob(s, c.buf, jobIdStart, jobIdEnd);
+  // If the leader found it finished, it runs again. The record in the command is then outdated and not needed.
+  if (row >= 0) return { id, row, state: s.jobs.state(row) };
+  const state = row === notFound ? 0 : archivedState(s, c);
+  return state < 0 ? staleLookup : { id, row, state };
+}
+
+/** Gives the latest event the note of the command as its reason. */
+export function explainEvent(s: State, c: Command): void {
+  const { noteStart, noteEnd } = reader.read(c.buf, c.start, c.end);
+  s.events.because(c.buf, noteStart, noteEnd);
+}
 
 /** `job "<id>" not found`. */
-export function jobNotFound(): Refusal {
+export function jobNotFound(job: NamedJob): Refusal {
   return refuse("NOT_FOUND", `job "${job.id}" not found`);
 }
 
@@ -54,7 +46,7 @@ export function wrongState(message: string): Refusal {
 }
 
 /** Corvo v0.3 has one text for both errors of hold, approve and reject. */
-export function cannotBe(done: string): Refusal {
+export function cannotBe(job: NamedJob, done: string): Refusal {
   const message = `job "${job.id}" not found or cannot be ${done} from current state`;
   return job.state === 0 ? refuse("NOT_FOUND", message) : wrongState(message);
 }

@@ -23,7 +23,8 @@ import {
 } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { limits, type Refusal, refuse } from "@corvo/protocol";
 import { beginIteration } from "../agent/iteration-timeout.js";
-import { fetchRefusal, hasBudgets, holdForBudget, mustHold, queueVerdict } from "../budget/budgets.js";
+import { fetchRefusal, hasBudgets, queueVerdict } from "../budget/budgets.js";
+import { holdForBudget, mustHold } from "../budget/holds.js";
 import { usdOf } from "../budget/money.js";
 import { budgetJobsMax, fetchBytesMax } from "../limits.js";
 import { type Command, putJobIdField, textOf } from "../state/command.js";

@@ -8,7 +8,8 @@ import {
 } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { formatJobId, limits, type Refusal, refuse } from "@corvo/protocol";
 import { withinIteration } from "../agent/iteration-timeout.js";
-import { alert, BudgetInt, BudgetNum, holdForBudget, OnExceed, perJobBudget } from "../budget/budgets.js";
+import { alert, BudgetInt, BudgetNum, OnExceed, perJobBudget } from "../budget/budgets.js";
+import { holdForBudget } from "../budget/holds.js";
 import { enterUsage } from "../budget/ledger.js";
 import { spend } from "../budget/spend.js";
 import { UsageReport } from "../budget/usage-report.js";
