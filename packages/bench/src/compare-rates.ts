@@ -2,23 +2,27 @@ import type { Measured } from "./loads.js";
 import { median, type Result, rate, round, type TestBed } from "./test-bed.js";
 
 /**
- * Number of pairs in a comparison. Differences of a few per cent are smaller than the noise of one pair. One additional
- * pair runs first.
+ * Least number of pairs in a comparison; `--runs` can ask for more. Differences of a few per cent are smaller than the
+ * noise of one pair. One additional pair runs first.
  */
-const pairs = 7;
+const pairsMin = 7;
 
 /**
  * Measures how much a feature reduces a rate, in per cent: the same load in turns without and with it, in alternating
  * order, so that changes in the speed of the machine affect both. Returns the median of the ratios.
  */
-export async function costOf(without: () => Promise<Measured>, having: () => Promise<Measured>): Promise<Result> {
+export async function costOf(
+  bed: TestBed,
+  without: () => Promise<Measured>,
+  having: () => Promise<Measured>,
+): Promise<Result> {
   const ratios: number[] = [];
   const bare: number[] = [];
   const loaded: number[] = [];
   let errors = 0;
   await without();
   await having();
-  for (let i = 0; i < pairs; i++) {
+  for (let i = 0; i < Math.max(pairsMin, bed.options.runs); i++) {
     const order = i % 2 === 0 ? [without, having] : [having, without];
     const results = [rate(await order[0]()), rate(await order[1]())];
     if (i % 2 === 1) results.reverse();
@@ -27,12 +31,20 @@ export async function costOf(without: () => Promise<Measured>, having: () => Pro
     ratios.push(results[1].value / results[0].value);
     errors += results[0].errors + results[1].errors;
   }
-  const spread = ratios.map((ratio) => `${round(100 - 100 * ratio)}`).join(", ");
+  const [low, high] = medianInterval(ratios.map((ratio) => round(100 - 100 * ratio)));
+  const spread = `${ratios.length} pairs, 95 % interval ${low} to ${high} %`;
   return {
     value: round(100 - 100 * median(ratios)),
     errors,
-    note: `${Math.round(median(bare))} jobs/s without, ${Math.round(median(loaded))} with; pairs: ${spread} %`,
+    note: `${Math.round(median(bare))} jobs/s without, ${Math.round(median(loaded))} with; ${spread}`,
   };
+}
+
+/** Contains the true median with a probability of at least 95 %, for any distribution (order statistics of the sign test). */
+export function medianInterval(values: readonly number[]): [low: number, high: number] {
+  const sorted = values.toSorted((a, b) => a - b);
+  const outside = Math.max(0, Math.floor((sorted.length - 1 - 1.96 * Math.sqrt(sorted.length)) / 2));
+  return [sorted[outside], sorted[sorted.length - 1 - outside]];
 }
 
 /** Duration of one half of a pair. */

@@ -29,7 +29,7 @@ export function scrapeGroup(bed: TestBed): Group<ServerProcess> {
 
 function scraped(bed: TestBed, server: ServerProcess): Promise<Result> {
   const load = (): Promise<Measured> => bed.stream(server, { ms: halfMs(bed) });
-  return costOf(load, async () => {
+  return costOf(bed, load, async () => {
     let failed = 0;
     const scrape = (): void =>
       void series(server.url, "corvo_raft_applied_index").then(
@@ -94,26 +94,26 @@ export function tracingGroup(bed: TestBed): Group<Traced> {
       {
         ...bounds,
         name: "one trace in a hundred, cost of the cycle's rate",
-        run: (on) => checked(costOf(streams(on.bare), streams(on.sampled)), on),
+        run: (on) => checked(costOf(bed, streams(on.bare), streams(on.sampled)), on),
       },
       {
         ...bounds,
         name: "one trace in a hundred, cost of one job a request, c=10",
-        run: (on) => checked(costOf(calls(on.bare), calls(on.sampled)), on),
+        run: (on) => checked(costOf(bed, calls(on.bare), calls(on.sampled)), on),
       },
       {
         ...bounds,
         must: 10,
         aim: 5,
         name: "all traces, cost of the cycle's rate",
-        run: (on) => checked(costOf(streams(on.bare), streams(on.all)), on),
+        run: (on) => checked(costOf(bed, streams(on.bare), streams(on.all)), on),
       },
       {
         ...bounds,
         must: 30,
         aim: 15,
         name: "all traces, cost of one job a request, c=10",
-        run: (on) => checked(costOf(calls(on.bare), calls(on.all)), on),
+        run: (on) => checked(costOf(bed, calls(on.bare), calls(on.all)), on),
       },
     ],
   };

@@ -11,6 +11,7 @@ export function codeqGroup(bed: TestBed): Group<ServerProcess> {
   const rest = (what: "enqueue" | "cycle") => (server: ServerProcess) => {
     const shape = { ...load, queue: `bench.${what}`, concurrency: 10, what };
     return costOf(
+      bed,
       () => bed.unary(server, { ...shape, protocol: "rest" }),
       () => codeqRestLoad(server.url, shape),
     );
@@ -18,6 +19,7 @@ export function codeqGroup(bed: TestBed): Group<ServerProcess> {
   const streams = (server: ServerProcess) => {
     const shape = { ...load, streams: 16, streamsPerConnection: 4, enqueue: 64, fetch: 64 };
     return costOf(
+      bed,
       () => bed.stream(server, shape),
       () => codeqStreamLoad(server.url, shape),
     );

@@ -32,7 +32,7 @@ export function dashboardGroup(bed: TestBed): Group<ServerProcess> {
 async function cost(bed: TestBed, server: ServerProcess): Promise<Result> {
   const load = () => bed.stream(server, { ms: halfMs(bed) });
   const sum: Shown = { bytes: 0, errors: 0 };
-  const result = await costOf(load, async () => {
+  const result = await costOf(bed, load, async () => {
     const child = fork(fileURLToPath(new URL("dashboards-process.js", import.meta.url)), [
       server.url,
       String(dashboards),

@@ -43,6 +43,7 @@ export function scheduleGroup(bed: TestBed): Group<Scheduled> {
         once: true,
         run: ({ empty, full }) =>
           costOf(
+            bed,
             () => bed.stream(empty, { ms: halfMs(bed) }),
             () => bed.stream(full, { ms: halfMs(bed) }),
           ),

@@ -60,7 +60,7 @@ async function cost(bed: TestBed, server: ServerProcess, kinds: readonly string[
     await readers.stop(server);
     return measured;
   };
-  const result = await costOf(load, heardBy);
+  const result = await costOf(bed, load, heardBy);
   const perSecond = (count: number): string => Math.round((count * 1000) / sum.ms).toLocaleString("en-US");
   const share = (ms: number, of: number): string => `${Math.round((100 * ms) / of)} %`;
   const heard = `${perSecond(sum.events)} events/s delivered, ${perSecond(sum.missed)}/s left out by gaps; ${share(sum.busyMs, sum.busyOfMs)} of the server's loop, ${share(sum.cpuMs, sum.ms)} of a core for the readers`;
