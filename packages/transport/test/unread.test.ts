@@ -55,6 +55,23 @@ it.each([{ hot: true }, { hot: false }])(
   },
 );
 
+it("callers without a credential are one client, however many names they have", async () => {
+  let strangers = 0;
+  served = await serve({
+    hot: true,
+    limits: { messageBytesMax: 10 * mb, bufferedBytesMax: 10 * mb },
+    authenticate: (header) =>
+      header("x-api-key") === "beta" ? { name: "beta" } : { anonymous: true, name: strangers++ },
+    budget: new Budget(10 * mb, (principal) => [String((principal as { name?: unknown } | undefined)?.name)]),
+  });
+  const beta = await connect(noWindow);
+  ask(beta, "beta", 1, 3 * mb);
+  for (let i = 0; i < 12; i++) ask(await connect(noWindow), "none", 1, mb);
+  const isReset = (client: RawHttp2): boolean => client.frames.some(({ type }) => type === RST_STREAM);
+  await until(() => clients.filter(isReset).length >= 5 || isReset(beta));
+  expect(isReset(beta)).toBe(false);
+});
+
 it.each([{ hot: true }, { hot: false }])("a connection that is not read is closed, hot=$hot", async ({ hot }) => {
   await serveTenants(hot);
   const beta = await connect();

@@ -89,7 +89,7 @@ async function importFile(
   memory: BudgetPart,
   onEnqueued: () => void,
 ): Promise<Imported> {
-  const turn = new Turn(() => assertCaller(context, caller, AdminService.method.importJobs));
+  const turn = new Turn(caller.principal, () => assertCaller(context, caller, AdminService.method.importJobs));
   const file = await FileValue.ofFile(Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length), fileMembers, turn);
   const namespace = query.namespace || chosenNamespace(caller) || file.string("namespace") || "default";
   if (!namespacePattern.test(namespace)) throw invalid("namespace is not the name of a namespace", "namespace");

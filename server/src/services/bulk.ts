@@ -223,7 +223,7 @@ async function begin(group: BulkContext, call: Call, request: pb.BulkRequest, ch
       : requestHash(pb.BulkRequestSchema, toBinary(pb.BulkRequestSchema, request, { writeUnknownFields: false }));
   const w = new Writer(64 * 1024);
   const blocks: Uint8Array[] = [];
-  const turn = new Turn();
+  const turn = new Turn(call.principal);
   for (let from = 0; from < chosen.seqs.length; from += bulkBlockJobs) {
     await group.readTurns.next(call);
     const to = Math.min(from + bulkBlockJobs, chosen.seqs.length);

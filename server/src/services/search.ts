@@ -112,7 +112,7 @@ const finished: ReadonlySet<JobState> = new Set([
 
 /** Adds why jobs are not running. */
 async function explainAll(group: Group, call: Call, jobs: readonly JobSummary[]): Promise<void> {
-  const turn = new Turn();
+  const turn = new Turn(call.principal);
   for (const job of jobs.slice(0, explainedMax)) {
     if (finished.has(job.state)) continue;
     job.why = firstReason(group, call, job.id);

@@ -14,7 +14,8 @@ import type { MessageFormat } from "./adapt-request.js";
 import { ConnectCall } from "./call.js";
 import { checkMessage } from "./check-message.js";
 import type { NodeRequest, NodeResponse } from "./drain-request.js";
-import { decompress, WholeMessages } from "./whole-messages.js";
+import { decompress } from "./gzip.js";
+import { WholeMessages } from "./whole-messages.js";
 
 export const requestKey = createContextKey<ConnectRequest | undefined>(undefined);
 

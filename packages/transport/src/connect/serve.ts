@@ -7,7 +7,7 @@ import type {
 import type { BytesValue, Empty } from "@bufbuild/protobuf/wkt";
 import { Code, ConnectError, type ConnectRouter, createContextValues, type HandlerContext } from "@connectrpc/connect";
 import type { UniversalHandler } from "@connectrpc/connect/protocol";
-import { compressionGzip, connectNodeAdapter } from "@connectrpc/connect-node";
+import { connectNodeAdapter } from "@connectrpc/connect-node";
 import { chunkOverheadBytes } from "../core/body-buffer.js";
 import { codeName } from "../core/codes.js";
 import { OpenCall, type ServerContext } from "../core/context.js";
@@ -18,6 +18,7 @@ import { cutTimeouts, formatOf, hasAuthority, serveAsBytes } from "./adapt-reque
 import { AsyncQueue } from "./async-queue.js";
 import type { ConnectCall } from "./call.js";
 import type { NodeHandler } from "./drain-request.js";
+import { responseGzip } from "./gzip.js";
 import { encodedMessage, headBytesMax, methodOfBytes } from "./message-bytes.js";
 import { ConnectRequest, requestKey } from "./request.js";
 
@@ -32,7 +33,7 @@ export function connectHandler(lane: ServerContext): NodeHandler {
       for (const route of lane.routes.values()) register(router, lane, route);
       router.handlers.splice(0, Infinity, ...router.handlers.map(withContentType));
     },
-    acceptCompression: lane.compression ? [compressionGzip] : [],
+    acceptCompression: lane.compression ? [responseGzip] : [],
     readMaxBytes: lane.limits.messageBytesMax + headBytesMax,
     // Called while the adapter runs.
     contextValues: () => createContextValues().set(requestKey, current),

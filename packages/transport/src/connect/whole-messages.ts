@@ -1,6 +1,5 @@
-import { createGunzip } from "node:zlib";
 import { envelopeBytes, invalidFlags, messageTooLarge, secondMessage } from "../core/envelope.js";
-import { RpcError } from "../rpc.js";
+import { decompress } from "./gzip.js";
 import { bytesValueHead } from "./message-bytes.js";
 
 const compressedFlag = 1;
@@ -104,29 +103,6 @@ export class WholeMessages {
     this.options.check(whole);
     return whole;
   }
-}
-
-/** Throws an RpcError for what is no gzip, or is longer than `bytesMax`. `grow`: see `WholeMessagesOptions`. */
-export async function decompress(
-  message: Uint8Array,
-  bytesMax: number,
-  grow: WholeMessagesOptions["grow"],
-): Promise<Uint8Array> {
-  if (message.length === 0) return message;
-  const parts: Buffer[] = [];
-  let bytes = 0;
-  try {
-    for await (const part of createGunzip().end(message) as AsyncIterable<Buffer>) {
-      bytes += part.length;
-      if (bytes > bytesMax)
-        throw new RpcError("resource_exhausted", "", `message is larger than ${bytesMax} bytes after decompression`);
-      grow(part.length);
-      parts.push(part);
-    }
-  } catch (cause) {
-    throw cause instanceof RpcError ? cause : new RpcError("invalid_argument", "", "decompression failed");
-  }
-  return Buffer.concat(parts);
 }
 
 function enveloped(message: Uint8Array): Uint8Array[] {

@@ -25,11 +25,11 @@ const excessText: Record<JsonExcess, string> = {
 /** Converts between the format on the wire and the binary protobuf of the handlers. */
 export interface MessageCodec {
   /** A promise for long texts, which are decoded in parts while the caller waits. */
-  request(wire: Uint8Array, call?: Pick<Call, "aborted">): Uint8Array | Promise<Uint8Array>;
+  request(wire: Uint8Array, call?: Pick<Call, "aborted" | "principal">): Uint8Array | Promise<Uint8Array>;
   /** One of many responses, converted at once. */
   answer(binary: Uint8Array): Uint8Array;
   /** The only response. A promise for long messages, which are converted step by step while the caller waits. */
-  onlyAnswer(binary: Uint8Array, call: Pick<Call, "aborted">): Uint8Array | Promise<Uint8Array>;
+  onlyAnswer(binary: Uint8Array, call: Pick<Call, "aborted" | "principal">): Uint8Array | Promise<Uint8Array>;
 }
 
 /** Binary on both sides, without conversion. */
@@ -69,7 +69,7 @@ export function jsonCodec(method: DescMethod, registry: Registry | undefined, va
   return {
     request(wire, call) {
       if (wire.length <= shortJsonBytesMax) return decode(wire, 0);
-      const turn = new Turn(() => {
+      const turn = new Turn(call?.principal, () => {
         if (call?.aborted) throw canceled();
       });
       return decodeInParts(method.input, wire, decode, turn, valueBytesMax);
@@ -77,7 +77,7 @@ export function jsonCodec(method: DescMethod, registry: Registry | undefined, va
     answer,
     onlyAnswer(binary, call) {
       if (binary.length <= shortAnswerBytesMax) return answer(binary);
-      return inTurns(jsonSteps(method.output, binary, registry), () => !call.aborted).then((json) => {
+      return inTurns(jsonSteps(method.output, binary, registry), call.principal, () => !call.aborted).then((json) => {
         if (json === undefined) throw canceled();
         return json;
       });

@@ -23,6 +23,7 @@ export async function decodeInParts(
   turn: Turn,
   valueBytesMax = Number.POSITIVE_INFINITY,
 ): Promise<Uint8Array> {
+  await turn.next(); // many texts can end at the same moment
   const namesOf = (kind: string): Set<string> =>
     new Set(message.fields.filter((f) => f.fieldKind === kind).flatMap((f) => [f.name, f.jsonName]));
   const lists = namesOf("list");

@@ -2,6 +2,7 @@ import { FairQueue } from "@corvo/protocol";
 
 /** How long the waiting work of all clients together may hold the event loop at a time. */
 const turnMs = 10;
+const restMsMax = 200;
 
 /** Callers without a credential are one client, from however many addresses they come. */
 export const anonymousClient = "anonymous";
@@ -12,12 +13,18 @@ export const anonymousClient = "anonymous";
  * When it is used up, the clients take turns, one piece each.
  */
 export class SharedTurns {
-  readonly #waiting = new FairQueue<() => void>();
+  readonly #waiting = new FairQueue<() => void, unknown>();
   /** Undefined: there was no work in this turn. */
   #untilMs: number | undefined;
 
+  /**
+   * `restAfterMs`: after a turn that took so much too long, all pieces wait for as long again. A request needs several
+   * turns of the event loop, and would otherwise meet a long piece in each.
+   */
+  constructor(private readonly restAfterMs = Number.POSITIVE_INFINITY) {}
+
   /** Call it before each piece. Undefined: it may run now. */
-  wait(client: string): Promise<void> | undefined {
+  wait(client: unknown): Promise<void> | undefined {
     if (this.#untilMs === undefined) this.#begin();
     else if (!this.#waiting.isEmpty || performance.now() >= this.#untilMs)
       return new Promise((resolve) => this.#waiting.add(client, resolve));
@@ -26,8 +33,14 @@ export class SharedTurns {
 
   #begin(): void {
     this.#untilMs = performance.now() + turnMs;
-    setImmediate(this.#nextTurn);
+    setImmediate(this.#endTurn);
   }
+
+  readonly #endTurn = (): void => {
+    const lateMs = performance.now() - this.#untilMs!;
+    if (lateMs > this.restAfterMs && !this.#waiting.isEmpty) setTimeout(this.#nextTurn, Math.min(lateMs, restMsMax));
+    else this.#nextTurn();
+  };
 
   readonly #nextTurn = (): void => {
     this.#untilMs = undefined;

@@ -1,22 +1,36 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
+import { SharedTurns } from "./shared-turns.js";
 
 /** How long work may hold the event loop at a time. */
 const turnMs = 2;
+
+/** Of the process, like its event loop. Without it, each piece of long work would add its time to every turn. */
+const longWork = new SharedTurns(50);
 
 /** Shares the event loop: long work calls `end` again and again. */
 export class Turn {
   private sinceMs = performance.now();
 
-  /** `resumed` is called after each pause. If it throws, so does `end`. */
-  constructor(private readonly resumed?: () => void) {}
+  /**
+   * `principal`: for whom the work is done. Principals take turns. `resumed` is called after each pause. If it throws, so
+   * does `end`.
+   */
+  constructor(
+    private readonly principal?: unknown,
+    private readonly resumed?: () => void,
+  ) {}
 
   /** Undefined: the turn is not over. */
   end(): Promise<void> | undefined {
-    if (performance.now() - this.sinceMs < turnMs) return undefined;
-    return nextTurn().then(() => {
-      this.sinceMs = performance.now();
-      this.resumed?.();
-    });
+    return performance.now() - this.sinceMs < turnMs ? undefined : this.next();
+  }
+
+  /** Ends the turn now, and resolves at the next one. */
+  async next(): Promise<void> {
+    await nextTurn();
+    await longWork.wait(this.principal);
+    this.sinceMs = performance.now();
+    this.resumed?.();
   }
 }
 
@@ -24,8 +38,12 @@ export class Turn {
  * Does long work step by step, and lets other work run in between. Returns its result. Undefined: it was given up,
  * because `wanted` returned false.
  */
-export async function inTurns<T>(work: Iterator<void, T>, wanted: () => boolean): Promise<T | undefined> {
-  const turn = new Turn();
+export async function inTurns<T>(
+  work: Iterator<void, T>,
+  principal: unknown,
+  wanted: () => boolean,
+): Promise<T | undefined> {
+  const turn = new Turn(principal);
   for (;;) {
     const step = work.next();
     if (step.done === true) return step.value;

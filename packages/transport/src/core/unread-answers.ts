@@ -1,8 +1,9 @@
 import type { Readable } from "node:stream";
 import type { NodeResponse } from "../connect/drain-request.js";
 import { readerPatienceMs } from "../limits.js";
-import { type ConnectionGuard, callerOf } from "./connection-guard.js";
+import { type ConnectionGuard, callerOf, isAnonymous } from "./connection-guard.js";
 import { OpenCall, OpenCalls, type ServerContext } from "./context.js";
+import { anonymousClient } from "./shared-turns.js";
 
 /** Something in which written bytes wait for their reader: a connection, a stream of HTTP/2, or a pipelined response. */
 interface Unread {
@@ -42,7 +43,7 @@ export class UnreadAnswers {
 
   /**
    * If callers leave more than `bufferedBytesMax` unread, ends streams and connections until they do not: always the
-   * fullest one of the client that has the most.
+   * fullest one of the client that has the most. Callers without a credential are one client.
    */
   limit(): void {
     const { budget, limits, observe } = this.context;
@@ -55,7 +56,8 @@ export class UnreadAnswers {
     this.#visit((reader) => {
       const { unread, caller, peer } = reader;
       if (unread === 0) return;
-      const [name = ""] = budget.namesOf(caller, peer);
+      const isKnown = caller !== undefined && !isAnonymous(caller);
+      const name = isKnown ? (budget.namesOf(caller, peer)[0] ?? "") : anonymousClient;
       const client = clients.get(name) ?? { unread: 0, readers: [] };
       clients.set(name, client);
       client.unread += unread;

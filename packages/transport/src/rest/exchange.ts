@@ -181,7 +181,7 @@ export class Exchange extends OpenCall implements Call {
       return this.handle(requestMessage(context, head, bytes));
     // For the message, which is about as long as the body.
     if (this.memory?.set(bytes.length * 2) === false) throw outOfBudget();
-    return longRequestMessage(context, head, bytes, () => !this.over).then(
+    return longRequestMessage(context, head, bytes, this.principal, () => !this.over).then(
       (request) => request && this.handle(request),
     );
   }
@@ -230,7 +230,7 @@ export class Exchange extends OpenCall implements Call {
     encoder.open(route.output, bytes);
     const status = statusOf(route, encoder);
     if (status === 204) return this.send(204, "", "ok");
-    const body = await inTurns(encoder.steps(route.output, route.responseBody), () => !this.over);
+    const body = await inTurns(encoder.steps(route.output, route.responseBody), this.principal, () => !this.over);
     if (body !== undefined && !this.over) this.send(status, body, "ok");
   }
 

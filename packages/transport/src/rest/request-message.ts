@@ -47,11 +47,12 @@ export async function longRequestMessage(
   { scanJson, valueBytesMax }: RestContext,
   head: RequestHead,
   body: Uint8Array,
+  principal: unknown,
   wanted: () => boolean,
 ): Promise<Uint8Array | undefined> {
   const decoder = new LongJsonToProto(scanJson, valueBytesMax);
   addHead(decoder, head);
-  return inTurns(decoder.steps(head.route.input, body), wanted);
+  return inTurns(decoder.steps(head.route.input, body), principal, wanted);
 }
 
 /** Starts the message with what path, headers and query say. A request ID in the body wins, because it comes later. */
