@@ -10,7 +10,7 @@ import { keepHold } from "../budget/holds.js";
 import { NoteKind } from "../notes/kinds.js";
 import { sendNote } from "../notes/send.js";
 import { namespaceIn, shardOfFullName } from "../notes/shard-of.js";
-import { isFinished, putRecord, record, voidRecord } from "../state/archive-record.js";
+import { isFinished, keepFence, putRecord, record, voidRecord } from "../state/archive-record.js";
 import type { Command } from "../state/command.js";
 import { addToCount, countOf } from "../state/counts.js";
 import { countJobMemory } from "../state/job-memory.js";
@@ -129,8 +129,7 @@ function addRow(s: State, r: ArchivedJobReader, m: MovedJobReader): number {
   jobs.setAttempt(row, r.attempt);
   jobs.setStartedMs(row, r.startedMs);
   jobs.setFailedMs(row, r.failedMs);
-  jobs.setFence(row, r.fence);
-  s.lastFence = Math.max(s.lastFence, r.fence);
+  keepFence(s, row, r.fence);
   jobs.setFlags(row, m.flags & (JobFlag.agent | JobFlag.hasChildren | JobFlag.overruled));
   // It was here before.
   if (s.marks.find(r.seq) !== -1) jobs.setRevived(row);

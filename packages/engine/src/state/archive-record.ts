@@ -111,7 +111,7 @@ export function revive(s: State, c: Command): Queue {
   jobs.setMaxRetries(row, q.hasMaxRetries ? q.maxRetries : limits.attemptsDefault);
   jobs.setExpireMs(row, expiryOf(q, s.logTimeMs));
   jobs.setStartedMs(row, r.startedMs);
-  jobs.setFence(row, r.fence);
+  keepFence(s, row, r.fence);
   jobs.setRevived(row);
   if (q.callbackUrlEnd > q.callbackUrlStart) jobs.setHasCallback(row);
   jobs.setRequest(row, arena.put(TextKind.request, row, r.buf, r.requestStart, r.requestEnd));
@@ -129,6 +129,12 @@ export function revive(s: State, c: Command): Queue {
   enter(s, row, queue, JobState.pending);
   countJobMemory(s, row, 1);
   return queue;
+}
+
+/** Gives a job the fence that it had, perhaps in another shard. Its next one must be higher. */
+export function keepFence(s: State, row: number, fence: number): void {
+  s.jobs.setFence(row, fence);
+  s.lastFence = Math.max(s.lastFence, fence);
 }
 
 /** Moves a finished job to another queue by writing a new record. */

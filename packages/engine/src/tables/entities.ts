@@ -44,7 +44,7 @@ const Change = { added: 112, removed: 113, text: 114, number: 115, integer: 116,
  * `entity-timers.ts`. Each kind defines the meaning of its numbers and its text in its own file.
  *
  * All changes use the setters, which preserve data for snapshots and update the state hash. Invariant: `kind` 0 means
- * that the row is free; entities of one kind are linked in the order of their creation.
+ * that the row is free; entities of one kind are linked in the order of their serials.
  */
 export class EntityTable extends Pages {
   /** Entities with a timer, by (time, serial). */
@@ -135,17 +135,28 @@ export class EntityTable extends Pages {
     return serial;
   }
 
+  /** Links a row in the order of serials: at the end, unless it comes from another shard. */
   private hook(row: number, kind: number): void {
-    const tail = this.tails[kind];
-    this.setInt(row, I.next, -1);
-    this.setInt(row, I.prev, tail);
-    if (tail === -1) this.heads[kind] = row;
-    else {
-      this.touch(tail);
-      this.setInt(tail, I.next, row);
-    }
-    this.tails[kind] = row;
+    let prev = this.tails[kind];
+    while (prev !== -1 && this.serial(prev) > this.serial(row)) prev = this.preceding(prev);
+    const next = prev === -1 ? this.heads[kind] : this.following(prev);
+    this.join(kind, prev, row);
+    this.join(kind, row, next);
     this.counts.add(kind, this.namespace(row), 1, this.bytesOf(row));
+  }
+
+  /** Makes two rows neighbours. -1: the end of the list. */
+  private join(kind: number, prev: number, next: number): void {
+    if (prev === -1) this.heads[kind] = next;
+    else {
+      this.touch(prev);
+      this.setInt(prev, I.next, next);
+    }
+    if (next === -1) this.tails[kind] = prev;
+    else {
+      this.touch(next);
+      this.setInt(next, I.prev, prev);
+    }
   }
 
   remove(row: number): void {
@@ -159,18 +170,7 @@ export class EntityTable extends Pages {
     if (key !== 0) this.arena.free(key);
     const text = this.textAddress(row);
     if (text !== 0) this.arena.free(text);
-    const next = this.int(row, I.next);
-    const prev = this.int(row, I.prev);
-    if (prev === -1) this.heads[kind] = next;
-    else {
-      this.touch(prev);
-      this.setInt(prev, I.next, next);
-    }
-    if (next === -1) this.tails[kind] = prev;
-    else {
-      this.touch(next);
-      this.setInt(next, I.prev, prev);
-    }
+    this.join(kind, this.preceding(row), this.following(row));
     this.bySerials.remove(this.serial(row));
     this.hash.mix(Change.removed, this.serial(row), kind);
     this.setByte(row, kindAt, 0);
