@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from "node:timers/promises";
-import type { JobRecord, QueueRecord, Reads } from "@corvo/engine";
+import type { ArchivePlace, JobRecord, QueueRecord, Reads } from "@corvo/engine";
 import { jobStateNames } from "@corvo/engine";
 import { ArchivedJobReader } from "@corvo/gen/corvo/internal/v1/job_fast.js";
 import { AdminService } from "@corvo/gen/corvo/v1/admin_pb.js";
@@ -14,8 +14,8 @@ import { SequenceSet } from "./sequence-set.js";
 
 const pieceBytes = 128 * 1024;
 const sliceJobs = 500;
-/** How often the shards are read while jobs move between them. */
-const roundsMax = 3;
+/** How often the shards are read while jobs move between them or follow each other. */
+const roundsMax = 5;
 /** A round waits so long for jobs that are between two shards. */
 const arrivalWaits = { count: 500, ms: 20 };
 const archiveStart = { segment: 0, offset: 0 };
@@ -26,7 +26,8 @@ const archived = new ArchivedJobReader();
  * `{"namespace","created_at","jobs":[…],"queues":[…],"meta":{"format":1}}`, with all jobs of the namespace, live ones
  * first. It is not a consistent snapshot: a job that ends or runs again in the meantime occurs once, in one of its
  * states. One whose retention ends may be missing: a slow reader must not keep old files from being deleted. A job can
- * move to a shard that has been read, so all are read again after moves. If moves go on, `meta` has `"incomplete":true`.
+ * move to a shard that has been read, and one that ends can add others (the next step of a chain, children, a callback) in
+ * rows that have been read. Then all shards are read again. If that goes on, `meta` has `"incomplete":true`.
  */
 export async function* exportJobs(context: Group, asked: string, caller: Caller): AsyncGenerator<Uint8Array> {
   const namespace = asked || chosenNamespace(caller) || defaultNamespace;
@@ -60,9 +61,14 @@ export async function* exportJobs(context: Group, asked: string, caller: Caller)
     };
     const moves = (): number => context.replica.engine.eventsOf("moved");
     let isComplete = false;
+    const unread = context.shards.map(() => archiveStart);
     for (let round = 0; round < roundsMax && !isComplete; round++) {
       const movesBefore = moves();
-      for (const { replica, stores } of context.shards) {
+      // What follows from the jobs that have ended by now exists before the rows are read.
+      const ends = context.shards.map(({ replica }) => replica.engine.archiveEnd);
+      const hadArrived = await haveArrived(context.shards, pause);
+      let mayLackSuccessors = false;
+      for (const [shard, { replica, stores }] of context.shards.entries()) {
         const reads = replica.engine.reads(owner);
         for (let row: number | undefined = 0; row !== undefined; ) {
           const slice = reads.liveFrom(row, sliceJobs);
@@ -71,13 +77,17 @@ export async function* exportJobs(context: Group, asked: string, caller: Caller)
           if (bytes > pieceBytes) yield take();
           await pause();
         }
-        for await (const job of archivedJobs(stores, reads, all, seen, pause)) {
+        const from = unread[shard];
+        unread[shard] = reads.archiveEnd;
+        for await (const { job, place } of archivedJobs(stores, from, reads, all, seen, pause)) {
           add(job);
+          // After the first round, a job without relations was enqueued during the export: nothing is owed for it.
+          if (!isBefore(place, ends[shard]) && (round === 0 || hasRelations(job))) mayLackSuccessors = true;
           if (bytes > pieceBytes) yield take();
         }
       }
-      if (!(await haveArrived(context.shards, pause))) break;
-      isComplete = context.shards.length === 1 || moves() === movesBefore;
+      if (!hadArrived || !(await haveArrived(context.shards, pause))) break;
+      isComplete = !mayLackSuccessors && (context.shards.length === 1 || moves() === movesBefore);
     }
     parts.push('],"queues":[');
     let queues = 0;
@@ -94,7 +104,11 @@ export async function* exportJobs(context: Group, asked: string, caller: Caller)
   }
 }
 
-/** Waits until the notes that shards have sent so far are delivered: a moved job is in one. False: it took too long. */
+const isBefore = (a: ArchivePlace, b: ArchivePlace): boolean => (a.segment - b.segment || a.offset - b.offset) < 0;
+
+const hasRelations = (job: JobRecord): boolean => job.chainId !== "" || job.parentId !== "" || job.batchId !== "";
+
+/** Waits until the notes that shards have sent so far are delivered: a job can be in one. False: it took too long. */
 async function haveArrived(shards: readonly Shard[], pause: () => unknown): Promise<boolean> {
   const sent = shards.map(({ replica }) => replica.engine.noteSerials.newest);
   const isSending = ({ replica }: Shard, shard: number): boolean => {
@@ -110,18 +124,19 @@ async function haveArrived(shards: readonly Shard[], pause: () => unknown): Prom
 }
 
 /**
- * The jobs in the archive of a shard that are not in `seen`, to which they are added. The record of a job is void if it
- * was retried or moved since the export began: it is then live, or has a later record, which a further round looks for.
+ * The jobs in the archive of a shard from `start` on that are not in `seen`, to which they are added. A record is void if
+ * its job was retried or moved since the export began: it is then live, or has a later record, which a further round looks for.
  */
 async function* archivedJobs(
   { archive }: Shard["stores"],
+  start: ArchivePlace,
   shard: Pick<Reads, "archiveEnd" | "readArchived">,
   all: Pick<ReadAccess, "findLive">,
   seen: SequenceSet,
   pause: () => unknown,
-): AsyncGenerator<JobRecord> {
+): AsyncGenerator<{ job: JobRecord; place: ArchivePlace }> {
   let read = 0;
-  let from = archiveStart;
+  let from = start;
   let wanted: SequenceSet | undefined;
   do {
     const to = shard.archiveEnd;
@@ -132,7 +147,7 @@ async function* archivedJobs(
       if (seen.has(seq) || wanted?.has(seq) === false) continue;
       const job = shard.readArchived(bytes, place) ?? all.findLive({ createdMs, seq40: seq % jobIdSequences });
       if (job === undefined) (missing ??= new SequenceSet()).add(seq);
-      else if (seen.add(seq)) yield job;
+      else if (seen.add(seq)) yield { job, place };
     }
     from = to;
     wanted = missing;
