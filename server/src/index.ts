@@ -1,4 +1,5 @@
 export { examineBackupFile, RestoreRefused, restoreDirectory } from "./admin/restore.js";
+export { RestoreWarnings } from "./admin/restore-warnings.js";
 export { type RecoveredCluster, recoverCluster } from "./cluster/recover.js";
 export { type Log, openLog } from "./log.js";
 export { type RunningServer, type RunOptions, runServer, startServer } from "./run-server.js";

@@ -243,3 +243,41 @@ it.each([1, Number.POSITIVE_INFINITY])("an export has a job that changes its sha
   expect(warnings).toEqual(moves === 1 ? undefined : [expect.stringContaining("may be missing")]);
   await stop();
 });
+
+it.each([
+  ["1", 1],
+  ["2", 1],
+  ["1", Number.POSITIVE_INFINITY],
+])("an export of %s shards has the next step of a chain that advances %d times, or says so", async (shards, times) => {
+  const { rest, stop } = await serve({ "raft-shards": shards });
+  const steps = Array.from({ length: 20 }, (_, step) => ({ queue: "q", payload: { step } }));
+  const { job_id } = (await rest.post("enqueue", { ...steps[0], chain: { steps } })).json;
+  // There is a pause after each shard.
+  let advanced = -(parseJobId(job_id)!.seq40 % Number(shards));
+  const { next } = ReadTurns.prototype;
+  // The step that was read and the next one end, so the one after them is in a row that has been read.
+  const turns = vi.spyOn(ReadTurns.prototype, "next").mockImplementation(async function (this: ReadTurns, ...given) {
+    if (++advanced > 0 && advanced <= times) for (let i = 0; i < 2; i++) await complete(rest, "q");
+    return next.apply(this, given);
+  });
+  onTestFinished(() => turns.mockRestore());
+  const { json } = await exported(rest);
+  turns.mockRestore();
+  if (times === 1) expect(json.jobs).toContainEqual(expect.objectContaining({ chain_step: 2, state: "pending" }));
+  expect(json.meta.incomplete).toBe(times === 1 ? undefined : true);
+  await stop();
+});
+
+it("the header chooses the namespace of an import, also if it says default", async () => {
+  const { url, stop } = await serve();
+  const namespaceWith = async (headers: Record<string, string>) => {
+    const body = JSON.stringify({ namespace: "acme", jobs: [{ queue: "q" }] });
+    const answer = await fetch(`${url}/api/v1/admin/restore`, { method: "POST", headers, body });
+    return ((await answer.json()) as { namespace: string }).namespace;
+  };
+  expect([await namespaceWith({}), await namespaceWith({ "x-corvo-namespace": "default" })]).toEqual([
+    "acme",
+    "default",
+  ]);
+  await stop();
+});

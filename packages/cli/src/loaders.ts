@@ -7,7 +7,7 @@ type OpenId = typeof import("openid-client");
 /** Modules that are loaded on demand, so that small commands start fast. */
 export interface Loaders {
   server(): Promise<Pick<Server, "serverFlags" | "runServer" | "resolveServerOptions">>;
-  backups(): Promise<Pick<Server, "restoreDirectory" | "examineBackupFile" | "recoverCluster">>;
+  backups(): Promise<Pick<Server, "restoreDirectory" | "examineBackupFile" | "RestoreWarnings" | "recoverCluster">>;
   bench(): Promise<Pick<Bench, "runBench">>;
   storage(): Promise<Pick<Storage, "verifyDataDirectory">>;
   yaml(): Promise<Pick<Yaml, "parseDocument">>;

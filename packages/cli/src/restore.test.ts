@@ -12,7 +12,12 @@ test("a backup replaces a server's content only after a question, or with --yes"
     err: expect.stringContaining("There is no terminal to ask on\nhint:  add --yes"),
   });
   expect(await corvo("restore all.backup", { files, tty: true, typed: "" })).toMatchObject({ code: 1 });
-  for (const flags of ["--yes --state dead", "--yes --namespace acme", "--data-dir data --state dead"])
+  for (const flags of [
+    "--yes --state dead",
+    "--yes --namespace acme",
+    "--data-dir data --state dead",
+    "--yes --accept-inconsistent",
+  ])
     expect(await corvo(`restore all.backup ${flags}`, { files })).toMatchObject({ code: 2 });
   expect(calls()).toEqual([]);
   expect(await corvo("restore all.backup --yes", { files })).toMatchObject({ code: 0, asked: [] });

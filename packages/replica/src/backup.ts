@@ -97,6 +97,10 @@ export interface BackupContent {
   withoutFinished?: boolean;
   /** Which shard it is of how many. Undefined: the only one. */
   place?: { shard: number; shards: number };
+  /** Gets the first invariant that its state breaks, if its structure is sound. Default: the backup is refused. */
+  onInconsistent?: (what: string) => void;
+  /** Gets its state, after all checks. */
+  onExamined?: (engine: Engine) => void;
 }
 
 export function backupFile(file: BackupFile, place?: BackupContent["place"]): BackupContent {
@@ -139,13 +143,14 @@ export async function examineBackup(
   }
   const engine = await asBackupAsync(async () => {
     const restored = await Engine.restore({ ...engineOptions, ...backup.place }, chunksOf(backup));
-    restored.examine();
+    restored.examine(backup.onInconsistent ?? refuseInconsistent);
     return restored;
   });
   const { segment, offset } = engine.archiveEnd;
   if (engine.appliedIndex !== meta.index || segment !== meta.archiveEnd.segment || offset !== meta.archiveEnd.offset) {
     throw new BackupDamaged(0, "the hash of its state is wrong");
   }
+  backup.onExamined?.(engine);
   return {
     meta,
     engine,
@@ -273,6 +278,13 @@ async function* chunksOf(backup: BackupContent): AsyncIterable<Uint8Array> {
     if (step.type === "chunk") yield step.bytes;
     else return;
   }
+}
+
+function refuseInconsistent(what: string): never {
+  throw new BackupDamaged(
+    0,
+    `its content is inconsistent: ${what}. If you trust the file and have no other: corvo restore FILE --data-dir DIR --accept-inconsistent`,
+  );
 }
 
 /** Any error while reading a foreign file means that the file is damaged. */

@@ -18,6 +18,8 @@ export interface Restored {
   queues: number;
   /** Cluster that the archive was taken from. */
   clusterId: string;
+  /** Names the API keys that become valid through the restore, such as those revoked since the backup. */
+  warnings: string[];
 }
 
 type Admin = Client<typeof AdminService>;
@@ -35,7 +37,7 @@ export async function restoreBytes(
   parts: AsyncIterable<Uint8Array>,
   options: RestoreOptions,
 ): Promise<Restored> {
-  const { contentDigest, liveJobs, finishedJobs, queues, clusterId } = await admin
+  const { contentDigest, liveJobs, finishedJobs, queues, clusterId, warnings } = await admin
     .restore(requests(parts, options))
     .catch((thrown: unknown) => {
       throw toCorvoError(thrown);
@@ -46,6 +48,7 @@ export async function restoreBytes(
     finishedJobs: Number(finishedJobs),
     queues: Number(queues),
     clusterId,
+    warnings,
   };
 }
 

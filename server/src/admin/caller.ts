@@ -1,6 +1,6 @@
 import type { DescMethod } from "@bufbuild/protobuf";
 import { accessOf, type Call, refused, restExtensions } from "@corvo/transport";
-import { defaultNamespace, Principal } from "../auth/principal.js";
+import { Principal } from "../auth/principal.js";
 import type { Group } from "../group.js";
 
 export type Caller = Pick<Call, "principal" | "peer" | "header" | "aborted">;
@@ -13,8 +13,7 @@ export function assertCaller({ guard }: Group, { principal, aborted }: Caller, m
   if (aborted) throw refused("CANCELED", "canceled by the caller");
 }
 
-/** The namespace that the caller has chosen with its header. Empty: none, or `default`, which clients send unasked. */
+/** The namespace that the caller has chosen with its header. Empty: none. */
 export function chosenNamespace(caller: Caller): string {
-  const name = caller.header("x-corvo-namespace") ?? "";
-  return name === defaultNamespace ? "" : name;
+  return caller.header("x-corvo-namespace") ?? "";
 }

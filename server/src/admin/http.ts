@@ -293,6 +293,7 @@ async function restore(context: AdminHttp, call: Request, caller: Call): Promise
     content_digest: found.contentDigest,
     cluster_id: found.meta.clusterId,
     log_index: found.meta.index,
+    warnings: found.warnings.length > 0 ? found.warnings : undefined,
   });
 }
 

@@ -1,6 +1,7 @@
 import { mkdir } from "node:fs/promises";
 import { fenceFloorAt } from "@corvo/engine";
 import {
+  type BackupContent,
   backupFile,
   divideBackup,
   examineBackup,
@@ -11,6 +12,7 @@ import {
 import { type BackupFile, nodeDisk, openStorage, partsOfBackup, type Storage } from "@corvo/storage";
 import { directoryOfShard, noteShards } from "../shards/directory.js";
 import { nodeRandom } from "../startup/node-platform.js";
+import { RestoreWarnings } from "./restore-warnings.js";
 
 export interface RestoreRequest {
   /** The only cluster from which the backup may come. */
@@ -20,6 +22,7 @@ export interface RestoreRequest {
   shards?: number;
   /** Fences of all shards continue above it. Default: that of the present time. */
   fenceFloor?: number;
+  warnings?: RestoreWarnings;
 }
 
 /**
@@ -30,11 +33,12 @@ export async function restoreInto(root: string, file: BackupFile, request: Resto
   const { cluster, logBackend = "segments", fenceFloor = fenceFloorAt(Date.now()) } = request;
   const parts = await partsOfBackup(file);
   const { shards = parts.length } = request;
+  const contents = contentsOf(parts, request);
   if (shards !== parts.length && parts.length > 1)
     throw new RestoreImpossible(
       `the backup has ${parts.length} shards and cannot be restored into ${shards}: restore it into a directory of its own, and start a server there with --raft-shards ${parts.length}`,
     );
-  if (shards === 1) return restoreBackup(backupFile(file), () => openFresh(root, logBackend), fenceFloor, cluster);
+  if (shards === 1) return restoreBackup(contents[0], () => openFresh(root, logBackend), fenceFloor, cluster);
   let clusterId: string | undefined;
   const open = async (shard: number): Promise<Storage> => {
     const directory = directoryOfShard(root, shard);
@@ -44,24 +48,30 @@ export async function restoreInto(root: string, file: BackupFile, request: Resto
     return stores;
   };
   const restored: RestoredBackup[] = [];
-  if (parts.length === 1) restored.push(await divideBackup(backupFile(file), shards, open, fenceFloor, cluster));
+  if (parts.length === 1) restored.push(await divideBackup(contents[0], shards, open, fenceFloor, cluster));
   else
-    for (const [shard, part] of parts.entries())
-      restored.push(await restoreBackup(backupFile(part, { shard, shards }), () => open(shard), fenceFloor, cluster));
+    for (const [shard, part] of contents.entries())
+      restored.push(await restoreBackup(part, () => open(shard), fenceFloor, cluster));
   await noteShards(root, shards);
   return together(restored);
 }
 
 /** Reads a backup to its end, without writing anything. */
-export async function examine(file: BackupFile, cluster?: string): Promise<RestoredBackup> {
-  const parts = await partsOfBackup(file);
+export async function examine(file: BackupFile, request: RestoreRequest = {}): Promise<RestoredBackup> {
   const found: RestoredBackup[] = [];
-  for (const [shard, part] of parts.entries()) {
-    const place = parts.length === 1 ? undefined : { shard, shards: parts.length };
-    const { engine: _, ...one } = await examineBackup(backupFile(part, place), cluster);
+  for (const part of contentsOf(await partsOfBackup(file), request)) {
+    const { engine: _, ...one } = await examineBackup(part, request.cluster);
     found.push(one);
   }
   return together(found);
+}
+
+function contentsOf(
+  parts: readonly BackupFile[],
+  { warnings = new RestoreWarnings() }: RestoreRequest,
+): BackupContent[] {
+  const shards = parts.length;
+  return parts.map((part, shard) => warnings.watch(backupFile(part, shards === 1 ? undefined : { shard, shards })));
 }
 
 /** The parts of a server with several shards, or its only one. */

@@ -16,6 +16,7 @@ import {
   nodeDisk,
 } from "@corvo/storage";
 import { type RpcError, refused } from "@corvo/transport";
+import { defaultNamespace } from "../auth/principal.js";
 import { isDataFile } from "../data-files.js";
 import type { Group } from "../group.js";
 import type { Log } from "../log.js";
@@ -23,6 +24,7 @@ import { killAtFailpoint } from "../startup/failpoints.js";
 import { assertCaller, type Caller, chosenNamespace } from "./caller.js";
 import { ArchiveInJson } from "./complete-backup.js";
 import { examine, type RestoreRequest, restoreInto } from "./restore-parts.js";
+import { RestoreWarnings } from "./restore-warnings.js";
 
 /**
  * Restoring while the server runs: the archive is received into this folder of the data directory and converted to a
@@ -38,6 +40,8 @@ export const lostAndFound = "lost+found";
 /** Number of received bytes between two checks of the free disk space. */
 const roomCheckBytes = 16 * 1024 * 1024;
 
+type Restored = RestoredBackup & { warnings: string[] };
+
 /** An archive that is being received. */
 export class IncomingBackup {
   private at = 0;
@@ -52,7 +56,7 @@ export class IncomingBackup {
 
   /** `bytes`: size of the archive, if known. */
   static async begin(context: Group, caller: Caller, bytes = 0): Promise<IncomingBackup> {
-    if (chosenNamespace(caller) !== "")
+    if (!["", defaultNamespace].includes(chosenNamespace(caller)))
       throw refused("INVALID_VALUE", "a backup of everything replaces all namespaces; leave out X-Corvo-Namespace");
     assertAlone(context);
     const leave = context.admin.restore.enter();
@@ -85,24 +89,21 @@ export class IncomingBackup {
    * The archive is complete: examines it and, unless this is a dry run, prepares the next start of this server with its
    * data. Nothing is replaced for a caller that has left, or has lost its access, while they were built.
    */
-  async finish(request: { cluster?: string; validateOnly: boolean }): Promise<RestoredBackup> {
+  async finish(request: { cluster?: string; validateOnly: boolean }): Promise<Restored> {
     const { context, dir } = this;
     const { replica, log } = context;
     try {
       failpoint("restore-received");
       const file = await nodeDisk(dir).open("archive", "read");
       const fenceFloor = fenceFloorAt(Date.now(), lastFenceOf(context));
+      const asked = { cluster: request.cluster, warnings: new RestoreWarnings() };
+      const warned = (): string[] => asked.warnings.sentences(context.shards[0].replica.engine);
       let found: RestoredBackup;
       try {
-        if (request.validateOnly) return await examine(file, request.cluster);
+        if (request.validateOnly) return { ...(await examine(file, asked)), warnings: warned() };
         await assertRoom(context, this.at);
         const { logBackend, shards } = context.options;
-        found = await restoreInto(join(dir, "data"), file, {
-          cluster: request.cluster,
-          logBackend,
-          shards,
-          fenceFloor,
-        });
+        found = await restoreInto(join(dir, "data"), file, { ...asked, logBackend, shards, fenceFloor });
       } finally {
         await file.close();
       }
@@ -132,7 +133,9 @@ export class IncomingBackup {
         finished_jobs: found.finishedJobs,
         content_digest: found.contentDigest,
       });
-      return found;
+      const warnings = warned();
+      for (const warning of warnings) log.warn("the restore changes who has access", { warning });
+      return { ...found, warnings };
     } catch (cause) {
       throw asRefusal(cause);
     } finally {
@@ -265,10 +268,10 @@ async function takePlace(made: string, target: string): Promise<void> {
 }
 
 /** `corvo verify FILE`. Throws BackupDamaged. */
-export async function examineBackupFile(path: string): Promise<RestoredBackup> {
+export async function examineBackupFile(path: string, request?: RestoreRequest): Promise<RestoredBackup> {
   const scratch = await mkdtemp(join(tmpdir(), "corvo-verify-"));
   try {
-    return await withArchive(path, join(scratch, "archive"), (file) => examine(file));
+    return await withArchive(path, join(scratch, "archive"), (file) => examine(file, request));
   } finally {
     await rm(scratch, { recursive: true, force: true });
   }

@@ -64,6 +64,7 @@ export const adminService = (group: Group): ServiceImpl<typeof AdminService> => 
         queues: BigInt(found.queues),
         clusterId: found.meta.clusterId,
         logIndex: BigInt(found.meta.index),
+        warnings: found.warnings,
       };
     } finally {
       await incoming?.end();

@@ -186,7 +186,9 @@ type RestoreResponse struct {
 	// Cluster from which the archive was taken.
 	ClusterId string `protobuf:"bytes,5,opt,name=cluster_id,json=clusterId,proto3" json:"cluster_id,omitempty"`
 	// Log index of that cluster at which the archive was taken.
-	LogIndex      uint64 `protobuf:"varint,6,opt,name=log_index,json=logIndex,proto3" json:"log_index,omitempty"`
+	LogIndex uint64 `protobuf:"varint,6,opt,name=log_index,json=logIndex,proto3" json:"log_index,omitempty"`
+	// Names the API keys that become valid through the restore, such as those revoked since the backup.
+	Warnings      []string `protobuf:"bytes,7,rep,name=warnings,proto3" json:"warnings,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -261,6 +263,13 @@ func (x *RestoreResponse) GetLogIndex() uint64 {
 		return x.LogIndex
 	}
 	return 0
+}
+
+func (x *RestoreResponse) GetWarnings() []string {
+	if x != nil {
+		return x.Warnings
+	}
+	return nil
 }
 
 // Selects the jobs to export.
@@ -616,7 +625,7 @@ const file_corvo_v1_admin_proto_rawDesc = "" +
 	"\x04data\x18\x01 \x01(\fR\x04data\x12\x1d\n" +
 	"\n" +
 	"cluster_id\x18\x02 \x01(\tR\tclusterId\x12$\n" +
-	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly\"\xce\x01\n" +
+	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly\"\xea\x01\n" +
 	"\x0fRestoreResponse\x12%\n" +
 	"\x0econtent_digest\x18\x01 \x01(\tR\rcontentDigest\x12\x1b\n" +
 	"\tlive_jobs\x18\x02 \x01(\x04R\bliveJobs\x12#\n" +
@@ -624,7 +633,8 @@ const file_corvo_v1_admin_proto_rawDesc = "" +
 	"\x06queues\x18\x04 \x01(\x04R\x06queues\x12\x1d\n" +
 	"\n" +
 	"cluster_id\x18\x05 \x01(\tR\tclusterId\x12\x1b\n" +
-	"\tlog_index\x18\x06 \x01(\x04R\blogIndex\"1\n" +
+	"\tlog_index\x18\x06 \x01(\x04R\blogIndex\x12\x1a\n" +
+	"\bwarnings\x18\a \x03(\tR\bwarnings\"1\n" +
 	"\x11ExportJobsRequest\x12\x1c\n" +
 	"\tnamespace\x18\x01 \x01(\tR\tnamespace\"(\n" +
 	"\x12ExportJobsResponse\x12\x12\n" +

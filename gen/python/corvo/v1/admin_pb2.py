@@ -25,7 +25,7 @@ _sym_db = _symbol_database.Default()
 from corvo.options.v1 import options_pb2 as corvo_dot_options_dot_v1_dot_options__pb2
 
 
-DESCRIPTOR = _descriptor_pool.Default().AddSerializedFile(b'\n\x14\x63orvo/v1/admin.proto\x12\x08\x63orvo.v1\x1a\x1e\x63orvo/options/v1/options.proto\"\x0f\n\rBackupRequest\"$\n\x0e\x42\x61\x63kupResponse\x12\x12\n\x04\x64\x61ta\x18\x01 \x01(\x0cR\x04\x64\x61ta\"i\n\x0eRestoreRequest\x12\x12\n\x04\x64\x61ta\x18\x01 \x01(\x0cR\x04\x64\x61ta\x12\x1d\n\ncluster_id\x18\x02 \x01(\tR\tclusterId\x12$\n\rvalidate_only\x18\xbe\x01 \x01(\x08R\x0cvalidateOnly\"\xce\x01\n\x0fRestoreResponse\x12%\n\x0e\x63ontent_digest\x18\x01 \x01(\tR\rcontentDigest\x12\x1b\n\tlive_jobs\x18\x02 \x01(\x04R\x08liveJobs\x12#\n\rfinished_jobs\x18\x03 \x01(\x04R\x0c\x66inishedJobs\x12\x16\n\x06queues\x18\x04 \x01(\x04R\x06queues\x12\x1d\n\ncluster_id\x18\x05 \x01(\tR\tclusterId\x12\x1b\n\tlog_index\x18\x06 \x01(\x04R\x08logIndex\"1\n\x11\x45xportJobsRequest\x12\x1c\n\tnamespace\x18\x01 \x01(\tR\tnamespace\"(\n\x12\x45xportJobsResponse\x12\x12\n\x04\x64\x61ta\x18\x01 \x01(\x0cR\x04\x64\x61ta\"\x81\x01\n\x11ImportJobsRequest\x12\x12\n\x04\x64\x61ta\x18\x01 \x01(\x0cR\x04\x64\x61ta\x12\x1c\n\tnamespace\x18\x02 \x01(\tR\tnamespace\x12\x14\n\x05state\x18\x03 \x03(\tR\x05state\x12$\n\rvalidate_only\x18\xbe\x01 \x01(\x08R\x0cvalidateOnly\"\x96\x01\n\x12ImportJobsResponse\x12#\n\rrestored_jobs\x18\x01 \x01(\x04R\x0crestoredJobs\x12\x1c\n\tnamespace\x18\x02 \x01(\tR\tnamespace\x12!\n\x0cskipped_jobs\x18\x03 \x01(\x04R\x0bskippedJobs\x12\x1a\n\x08warnings\x18\x04 \x03(\tR\x08warnings\"E\n\x15\x43\x61ptureProfileRequest\x12\x12\n\x04kind\x18\x01 \x01(\tR\x04kind\x12\x18\n\x07seconds\x18\x02 \x01(\rR\x07seconds\",\n\x16\x43\x61ptureProfileResponse\x12\x12\n\x04\x64\x61ta\x18\x01 \x01(\x0cR\x04\x64\x61ta2\xf6\x03\n\x0c\x41\x64minService\x12W\n\x06\x42\x61\x63kup\x12\x17.corvo.v1.BackupRequest\x1a\x18.corvo.v1.BackupResponse\"\x18\x90\x02\x01\xa2\xb5\x18\x11\n\x05\x61\x64min\x12\x04read\x18\x07 \x05\x30\x01\x12X\n\x07Restore\x12\x18.corvo.v1.RestoreRequest\x1a\x19.corvo.v1.RestoreResponse\"\x16\xa2\xb5\x18\x12\n\x05\x61\x64min\x12\x05write\x18\x07 \x05(\x01\x12\x63\n\nExportJobs\x12\x1b.corvo.v1.ExportJobsRequest\x1a\x1c.corvo.v1.ExportJobsResponse\"\x18\x90\x02\x01\xa2\xb5\x18\x11\n\x05\x61\x64min\x12\x04read\x18\x03 \x05\x30\x01\x12_\n\nImportJobs\x12\x1b.corvo.v1.ImportJobsRequest\x1a\x1c.corvo.v1.ImportJobsResponse\"\x16\xa2\xb5\x18\x12\n\x05\x61\x64min\x12\x05write\x18\x06 \x05\x12m\n\x0e\x43\x61ptureProfile\x12\x1f.corvo.v1.CaptureProfileRequest\x1a .corvo.v1.CaptureProfileResponse\"\x18\x90\x02\x01\xa2\xb5\x18\x11\n\x05\x64\x65\x62ug\x12\x04read\x18\x07 \x05\x42)Z\'corvo.dev/corvo/gen/go/corvo/v1;corvov1b\x06proto3')
+DESCRIPTOR = _descriptor_pool.Default().AddSerializedFile(b'\n\x14\x63orvo/v1/admin.proto\x12\x08\x63orvo.v1\x1a\x1e\x63orvo/options/v1/options.proto\"\x0f\n\rBackupRequest\"$\n\x0e\x42\x61\x63kupResponse\x12\x12\n\x04\x64\x61ta\x18\x01 \x01(\x0cR\x04\x64\x61ta\"i\n\x0eRestoreRequest\x12\x12\n\x04\x64\x61ta\x18\x01 \x01(\x0cR\x04\x64\x61ta\x12\x1d\n\ncluster_id\x18\x02 \x01(\tR\tclusterId\x12$\n\rvalidate_only\x18\xbe\x01 \x01(\x08R\x0cvalidateOnly\"\xea\x01\n\x0fRestoreResponse\x12%\n\x0e\x63ontent_digest\x18\x01 \x01(\tR\rcontentDigest\x12\x1b\n\tlive_jobs\x18\x02 \x01(\x04R\x08liveJobs\x12#\n\rfinished_jobs\x18\x03 \x01(\x04R\x0c\x66inishedJobs\x12\x16\n\x06queues\x18\x04 \x01(\x04R\x06queues\x12\x1d\n\ncluster_id\x18\x05 \x01(\tR\tclusterId\x12\x1b\n\tlog_index\x18\x06 \x01(\x04R\x08logIndex\x12\x1a\n\x08warnings\x18\x07 \x03(\tR\x08warnings\"1\n\x11\x45xportJobsRequest\x12\x1c\n\tnamespace\x18\x01 \x01(\tR\tnamespace\"(\n\x12\x45xportJobsResponse\x12\x12\n\x04\x64\x61ta\x18\x01 \x01(\x0cR\x04\x64\x61ta\"\x81\x01\n\x11ImportJobsRequest\x12\x12\n\x04\x64\x61ta\x18\x01 \x01(\x0cR\x04\x64\x61ta\x12\x1c\n\tnamespace\x18\x02 \x01(\tR\tnamespace\x12\x14\n\x05state\x18\x03 \x03(\tR\x05state\x12$\n\rvalidate_only\x18\xbe\x01 \x01(\x08R\x0cvalidateOnly\"\x96\x01\n\x12ImportJobsResponse\x12#\n\rrestored_jobs\x18\x01 \x01(\x04R\x0crestoredJobs\x12\x1c\n\tnamespace\x18\x02 \x01(\tR\tnamespace\x12!\n\x0cskipped_jobs\x18\x03 \x01(\x04R\x0bskippedJobs\x12\x1a\n\x08warnings\x18\x04 \x03(\tR\x08warnings\"E\n\x15\x43\x61ptureProfileRequest\x12\x12\n\x04kind\x18\x01 \x01(\tR\x04kind\x12\x18\n\x07seconds\x18\x02 \x01(\rR\x07seconds\",\n\x16\x43\x61ptureProfileResponse\x12\x12\n\x04\x64\x61ta\x18\x01 \x01(\x0cR\x04\x64\x61ta2\xf6\x03\n\x0c\x41\x64minService\x12W\n\x06\x42\x61\x63kup\x12\x17.corvo.v1.BackupRequest\x1a\x18.corvo.v1.BackupResponse\"\x18\x90\x02\x01\xa2\xb5\x18\x11\n\x05\x61\x64min\x12\x04read\x18\x07 \x05\x30\x01\x12X\n\x07Restore\x12\x18.corvo.v1.RestoreRequest\x1a\x19.corvo.v1.RestoreResponse\"\x16\xa2\xb5\x18\x12\n\x05\x61\x64min\x12\x05write\x18\x07 \x05(\x01\x12\x63\n\nExportJobs\x12\x1b.corvo.v1.ExportJobsRequest\x1a\x1c.corvo.v1.ExportJobsResponse\"\x18\x90\x02\x01\xa2\xb5\x18\x11\n\x05\x61\x64min\x12\x04read\x18\x03 \x05\x30\x01\x12_\n\nImportJobs\x12\x1b.corvo.v1.ImportJobsRequest\x1a\x1c.corvo.v1.ImportJobsResponse\"\x16\xa2\xb5\x18\x12\n\x05\x61\x64min\x12\x05write\x18\x06 \x05\x12m\n\x0e\x43\x61ptureProfile\x12\x1f.corvo.v1.CaptureProfileRequest\x1a .corvo.v1.CaptureProfileResponse\"\x18\x90\x02\x01\xa2\xb5\x18\x11\n\x05\x64\x65\x62ug\x12\x04read\x18\x07 \x05\x42)Z\'corvo.dev/corvo/gen/go/corvo/v1;corvov1b\x06proto3')
 
 _globals = globals()
 _builder.BuildMessageAndEnumDescriptors(DESCRIPTOR, _globals)
@@ -50,19 +50,19 @@ if not _descriptor._USE_C_DESCRIPTORS:
   _globals['_RESTOREREQUEST']._serialized_start=121
   _globals['_RESTOREREQUEST']._serialized_end=226
   _globals['_RESTORERESPONSE']._serialized_start=229
-  _globals['_RESTORERESPONSE']._serialized_end=435
-  _globals['_EXPORTJOBSREQUEST']._serialized_start=437
-  _globals['_EXPORTJOBSREQUEST']._serialized_end=486
-  _globals['_EXPORTJOBSRESPONSE']._serialized_start=488
-  _globals['_EXPORTJOBSRESPONSE']._serialized_end=528
-  _globals['_IMPORTJOBSREQUEST']._serialized_start=531
-  _globals['_IMPORTJOBSREQUEST']._serialized_end=660
-  _globals['_IMPORTJOBSRESPONSE']._serialized_start=663
-  _globals['_IMPORTJOBSRESPONSE']._serialized_end=813
-  _globals['_CAPTUREPROFILEREQUEST']._serialized_start=815
-  _globals['_CAPTUREPROFILEREQUEST']._serialized_end=884
-  _globals['_CAPTUREPROFILERESPONSE']._serialized_start=886
-  _globals['_CAPTUREPROFILERESPONSE']._serialized_end=930
-  _globals['_ADMINSERVICE']._serialized_start=933
-  _globals['_ADMINSERVICE']._serialized_end=1435
+  _globals['_RESTORERESPONSE']._serialized_end=463
+  _globals['_EXPORTJOBSREQUEST']._serialized_start=465
+  _globals['_EXPORTJOBSREQUEST']._serialized_end=514
+  _globals['_EXPORTJOBSRESPONSE']._serialized_start=516
+  _globals['_EXPORTJOBSRESPONSE']._serialized_end=556
+  _globals['_IMPORTJOBSREQUEST']._serialized_start=559
+  _globals['_IMPORTJOBSREQUEST']._serialized_end=688
+  _globals['_IMPORTJOBSRESPONSE']._serialized_start=691
+  _globals['_IMPORTJOBSRESPONSE']._serialized_end=841
+  _globals['_CAPTUREPROFILEREQUEST']._serialized_start=843
+  _globals['_CAPTUREPROFILEREQUEST']._serialized_end=912
+  _globals['_CAPTUREPROFILERESPONSE']._serialized_start=914
+  _globals['_CAPTUREPROFILERESPONSE']._serialized_end=958
+  _globals['_ADMINSERVICE']._serialized_start=961
+  _globals['_ADMINSERVICE']._serialized_end=1463
 # @@protoc_insertion_point(module_scope)

@@ -35,13 +35,15 @@ class RestoreResponse(_message.Message):
     QUEUES_FIELD_NUMBER: _ClassVar[int]
     CLUSTER_ID_FIELD_NUMBER: _ClassVar[int]
     LOG_INDEX_FIELD_NUMBER: _ClassVar[int]
+    WARNINGS_FIELD_NUMBER: _ClassVar[int]
     content_digest: str
     live_jobs: int
     finished_jobs: int
     queues: int
     cluster_id: str
     log_index: int
-    def __init__(self, content_digest: _Optional[str] = ..., live_jobs: _Optional[int] = ..., finished_jobs: _Optional[int] = ..., queues: _Optional[int] = ..., cluster_id: _Optional[str] = ..., log_index: _Optional[int] = ...) -> None: ...
+    warnings: _containers.RepeatedScalarFieldContainer[str]
+    def __init__(self, content_digest: _Optional[str] = ..., live_jobs: _Optional[int] = ..., finished_jobs: _Optional[int] = ..., queues: _Optional[int] = ..., cluster_id: _Optional[str] = ..., log_index: _Optional[int] = ..., warnings: _Optional[_Iterable[str]] = ...) -> None: ...
 
 class ExportJobsRequest(_message.Message):
     __slots__ = ()

@@ -100,6 +100,10 @@ const restore: CommandSpec = {
       flags: "--raft-shards <number>",
       description: "with --data-dir: divide the data of one shard among several; start the server with the same number",
     },
+    {
+      flags: "--accept-inconsistent",
+      description: "with --data-dir: restore a backup whose checksums are right but whose state fails a check",
+    },
     { flags: "--cluster-id <id>", description: "reject a backup of another cluster" },
     {
       flags: "--state <names>",
@@ -107,7 +111,7 @@ const restore: CommandSpec = {
     },
   ],
   notes: [
-    "A backup of everything replaces what the server holds, after a question; a script needs --yes. The old data stays in before-restore of the server's data directory. The backup is read to its end first: a damaged one changes nothing. --dry-run only reads it. The restored node is a cluster of its own.",
+    "A backup of everything replaces what the server holds, after a question; a script needs --yes. The old data stays in before-restore of the server's data directory. The backup is read to its end first: a damaged one changes nothing. --dry-run only reads it. The restored node is a cluster of its own. Keys that were revoked after the backup are valid again.",
     "Jobs as JSON (of corvo backup --format json, or of Corvo v0.3) are added to what the server holds, as new jobs. Finished and held ones are left out; --state dead runs the dead ones again.",
   ],
   async run(session, [path], flags) {
@@ -118,8 +122,10 @@ const restore: CommandSpec = {
     const replaces = directory !== undefined || (await holdsEverything(session, path));
     if (replaces && (text(flags, "state") !== undefined || session.flags.namespace))
       throw usageFailure("--state and --namespace need jobs as JSON", "a backup of everything is restored as a whole");
+    const accepts = flags.acceptInconsistent === true;
     if (directory !== undefined)
-      return await restoreOffline(session, path, directory, { cluster, shards: shardsGiven(shards) });
+      return await restoreOffline(session, path, directory, { cluster, shards: shardsGiven(shards) }, accepts);
+    if (accepts) throw usageFailure("--accept-inconsistent needs --data-dir", "a running server takes no such backup");
     if (shards !== undefined)
       throw usageFailure("--raft-shards needs --data-dir", "a server keeps its number of shards");
     if (replaces && !(await session.confirm(`Replace everything that ${session.client.server} holds with ${path}?`)))
@@ -161,10 +167,15 @@ async function restoreOffline(
   path: string,
   directory: string,
   request: { cluster: string | undefined; shards: number | undefined },
+  acceptsInconsistent: boolean,
 ): Promise<void> {
-  const { restoreDirectory, examineBackupFile } = await session.io.load.backups();
+  const { restoreDirectory, examineBackupFile, RestoreWarnings } = await session.io.load.backups();
   try {
-    const found = session.dryRun ? await examineBackupFile(path) : await restoreDirectory(path, directory, request);
+    const asked = { ...request, warnings: new RestoreWarnings(acceptsInconsistent) };
+    const found = session.dryRun
+      ? await examineBackupFile(path, asked)
+      : await restoreDirectory(path, directory, asked);
+    for (const warning of asked.warnings.sentences()) session.note(warning);
     const restored = {
       content_digest: found.contentDigest,
       live_jobs: found.liveJobs,

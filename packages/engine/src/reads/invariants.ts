@@ -181,8 +181,31 @@ function checkCounts(s: State): void {
   }
 }
 
-/** Every list of jobs has as many rows as its counter says. */
-export function checkLists(s: State): void {
+/**
+ * Checks a state from another source. Throws if its lists are broken, so that nothing could walk them. The first other
+ * invariant that does not hold goes to `onInconsistent`.
+ */
+export function examine(s: State, onInconsistent: (what: string) => void): void {
+  checkLists(s);
+  try {
+    checkInvariants(s);
+  } catch (cause) {
+    if (!(cause instanceof InvariantBroken)) throw cause;
+    onInconsistent(cause.message);
+  }
+}
+
+/** Every list of jobs or entities ends, and has no more rows than its counter says. */
+function checkLists(s: State): void {
+  const { entities: e } = s;
+  for (let kind = 1; kind < entityKindsMax; kind++) {
+    let row = e.first(kind);
+    for (let left = e.count(kind); left > 0 && row !== -1; left--) {
+      ensure(row >= 0 && row < e.rows && e.kind(row) === kind, `entity row ${row} is in the wrong list`);
+      row = e.following(row);
+    }
+    ensure(row === -1, `the list of entities of kind ${kind} has the wrong end`);
+  }
   for (const queue of s.queues.bySerial.values()) {
     for (let list = 0; list < listsPerQueue; list++) {
       let row = queue.head[list];

@@ -20,7 +20,7 @@ import { JobState } from "../tables/job-table.js";
 import type { ViewFeed } from "../view/feed.js";
 import { textBytes } from "../worker/fetch.js";
 import { contentDigest } from "./digest.js";
-import { checkInvariants, checkLists } from "./invariants.js";
+import { checkInvariants, examine } from "./invariants.js";
 import { type LeaseRecord, leaseRecord } from "./lease.js";
 import { QueueReads } from "./queue-reads.js";
 import { archivedQueue, archivedRecord, type JobRecord, liveRecord, traceparentOf } from "./records.js";
@@ -367,10 +367,9 @@ export class Reads extends QueueReads {
     return lastSeq < shards && queues.size === 0 && things === 0;
   }
 
-  /** Throws InvariantBroken if lists are cyclic or other data are inconsistent. For a state from another source. */
-  examine(): void {
-    checkLists(this.state);
-    checkInvariants(this.state);
+  /** For a state from another source. Throws InvariantBroken if lists are broken, and reports other inconsistent data. */
+  examine(onInconsistent: (what: string) => void): void {
+    examine(this.state, onInconsistent);
   }
 
   /**

@@ -1,0 +1,58 @@
+import { type Engine, EntityKind } from "@corvo/engine";
+import { ApiKeyCommandReader } from "@corvo/gen/corvo/internal/v1/auth_fast.js";
+import { decodeUtf8 } from "@corvo/protocol";
+import type { BackupContent } from "@corvo/replica";
+
+type Keys = Pick<Engine, "entities">;
+
+const namesMax = 100;
+const key = new ApiKeyCommandReader();
+
+/** Collects what an operator must know about a backup while it is read. */
+export class RestoreWarnings {
+  private keys = new Map<string, string>();
+  private readonly inconsistent: string[] = [];
+
+  /** Only for a restore without a server: no request may give a server a state that it cannot rely on. */
+  constructor(private readonly acceptsInconsistent = false) {}
+
+  /** The same part of a backup, which reports to this. */
+  watch(part: BackupContent): BackupContent {
+    const shard = part.place?.shard ?? 0;
+    const accept = (what: string): void =>
+      void this.inconsistent.push(`the state of shard ${shard} is inconsistent, and is taken as it is: ${what}`);
+    return {
+      ...part,
+      onInconsistent: this.acceptsInconsistent ? accept : undefined,
+      onExamined: (engine) => {
+        if (shard === 0) this.keys = validKeys(engine);
+      },
+    };
+  }
+
+  /** `replaced`: the state that the backup replaces. Without one, nothing says which keys were revoked. */
+  sentences(replaced?: Keys): string[] {
+    const valid = replaced && validKeys(replaced);
+    const names = [...this.keys].filter(([hash]) => !valid?.has(hash)).map(([, name]) => name);
+    if (names.length === 0) return this.inconsistent;
+    const more = names.length > namesMax ? ` and ${names.length - namesMax} more` : "";
+    const what =
+      valid === undefined
+        ? "these API keys are valid after the restore, also if they were revoked since the backup"
+        : "these API keys are not valid before the restore, and are valid after it";
+    return [...this.inconsistent, `${what}: ${names.slice(0, namesMax).join(", ")}${more}`];
+  }
+}
+
+/** Names by hash. */
+function validKeys(engine: Keys): Map<string, string> {
+  const found = new Map<string, string>();
+  for (const { text } of engine.entities(EntityKind.apiKey)) {
+    const r = key.read(text, 0, text.length);
+    if (r.disabled || (r.expiresAtMs !== 0 && r.expiresAtMs <= Date.now())) continue;
+    const name = JSON.stringify(decodeUtf8(text.subarray(r.nameStart, r.nameEnd)));
+    const namespace = JSON.stringify(decodeUtf8(text.subarray(r.namespaceStart, r.namespaceEnd)));
+    found.set(decodeUtf8(text.subarray(r.keyHashStart, r.keyHashEnd)), `${name} in ${namespace}`);
+  }
+  return found;
+}
