@@ -1,0 +1,35 @@
+import { Verb } from "@corvo/protocol";
+import { expect, test } from "vitest";
+import { Dice } from "./dice.js";
+import { RandomShards } from "./shards-fuzz.js";
+
+/** `SEED=7` runs one seed, `SEEDS=300` so many. */
+const { SEED, SEEDS = "3" } = process.env;
+const seeds = SEED === undefined ? Array.from({ length: Number(SEEDS) }, (_, i) => i + 1) : [Number(SEED)];
+const steps = 2000;
+
+/** A run in which one of these is always refused would check less than it seems to. */
+const needed = [
+  ...[Verb.MOVE, Verb.RETRY, Verb.STEP, Verb.BULK_CHUNK, Verb.NOTES, Verb.PUT_SCHEDULE, Verb.BATCH_PART],
+  ...[Verb.SEAL_BATCH, Verb.SET_BUDGET, Verb.SET_WEBHOOK, Verb.SHARED_SETTINGS, Verb.DESTROY_QUEUE],
+];
+
+test.each(seeds)("several shards reach only states that a restore accepts (SEED=%d)", async (seed) => {
+  const run = new RandomShards(new Dice(seed), 2 + (seed % 3));
+  let step = 0;
+  const fail = (what: string): never => {
+    throw new Error(`step ${step}: ${what}`);
+  };
+  while (++step <= steps) {
+    run.step();
+    if (step % 50 === 0) for (const { engine } of run.shards) engine.examine(fail);
+    if (step !== steps / 2) continue;
+    for (const shard of run.shards) {
+      const restored = await shard.restored();
+      restored.examine(fail);
+      expect(restored.contentDigest()).toBe(shard.engine.contentDigest());
+      shard.engine = restored;
+    }
+  }
+  expect(needed.filter((verb) => !run.done.has(verb))).toEqual([]);
+});
