@@ -1,37 +1,39 @@
 import { expect, it } from "vitest";
 import { temporaryDirectory } from "../../server/test/harness.js";
 import { type ServerProcess, startProcess } from "../../server/test/process.js";
-import { besides, type Fuzzed, fuzz } from "./fuzz.js";
+import { type Amount, besides, type Fuzzed, fuzz } from "./fuzz.js";
 
 /** With CORVO_SEED, only that connection, repeatedly, because its effect can depend on timing. */
 const given = process.env.CORVO_SEED;
 const proveMs = Number(process.env.CORVO_PROVE_SECONDS ?? 0) * 1000;
 const first = Number(given ?? process.env.CORVO_FROM_SEED ?? (proveMs > 0 ? Date.now() % 1_000_000_000 : 1));
 /** Until caches are full and code is compiled. */
-const warmUpMs = 10_000;
-const runMs = proveMs > 0 ? proveMs : 20_000;
+const warmUp: Amount = { connections: 2_000 };
+const measured: Amount = proveMs > 0 ? { ms: proveMs } : { connections: 2_000 };
+/** Node and V8 may remember the last object of a kind. A leak keeps dozens. */
+const keptSocketsMax = 4;
 /** Upper limit for a call of a healthy client, even on a busy machine. */
 const patienceMs = 5_000;
 const key = "a-key-of-the-frame-fuzzer";
 
 it(`frames of all kinds end their own connection at most, from CORVO_SEED=${first}`, {
-  timeout: warmUpMs + runMs + 300_000,
+  timeout: proveMs + 900_000,
 }, async () => {
   const server = await startProcess(
     temporaryDirectory(),
     { "rate-limit-enabled": "false", durable: "false", "admin-password": key, "trusted-proxies": "127.0.0.1" },
     { NODE_OPTIONS: `--import ${new URL("settle.mjs", import.meta.url).href}` },
   );
-  const run = async (from: number, ms: number): Promise<Fuzzed> => {
-    const fuzzed = await fuzz(server.port, key, from, ms, given !== undefined);
+  const run = async (from: number, amount: Amount): Promise<Fuzzed> => {
+    const fuzzed = await fuzz(server.port, key, from, amount, given !== undefined);
     const again = `one of these connections: ${fuzzed.last.map((seed) => `CORVO_SEED=${seed}`).join(" ")}\nagain: CORVO_SEED=N npx vitest run conformance/frames`;
     expect(server.gone, `the server ended: ${server.lines.slice(-45).join("\n")}\n${again}`).toBe(false);
     return fuzzed;
   };
 
-  const [warm] = await besides(server.url, key, () => run(first, warmUpMs));
+  const [warm] = await besides(server.url, key, () => run(first, warmUp));
   const before = await settled(server);
-  const [fuzzed, calls, slowestMs] = await besides(server.url, key, () => run(first + warm.played, runMs));
+  const [fuzzed, calls, slowestMs] = await besides(server.url, key, () => run(first + warm.played, measured));
   const after = await settled(server);
   console.log(
     `${warm.played + fuzzed.played} connections; beside them ${calls} calls, the slowest ${slowestMs.toFixed(0)} ms; memory in MB:`,
@@ -45,13 +47,20 @@ it(`frames of all kinds end their own connection at most, from CORVO_SEED=${firs
   expect(await server.signal("SIGTERM")).toBe(0);
 });
 
-/** Waits until no connection, request or stream is left. Returns the used memory in MB after a garbage collection. */
+/**
+ * Waits until no connection, request or stream is left, and the objects of the connections are collected. Returns the used
+ * memory in MB.
+ */
 async function settled(server: ServerProcess): Promise<number> {
-  for (;;) {
+  // Timers can hold an ended connection for a moment.
+  for (let attempts = 100; ; ) {
     const seen = server.lines.length;
     server.child.kill("SIGUSR2");
-    const [, used, sockets] = await server.line(/^memory used=(\d+) sockets=(\d+)/, seen);
-    if (Number(sockets) === 0 && (await openCalls(server)) === "1 0") return Number(used) / 1e6;
+    const [, used, sockets, kept] = await server.line(/^memory used=(\d+) sockets=(\d+) kept=(\d+)/, seen);
+    if (Number(sockets) === 0 && (await openCalls(server)) === "1 0") {
+      if (Number(kept) <= keptSocketsMax) return Number(used) / 1e6;
+      if (--attempts === 0) throw new Error(`the server keeps ${kept} ended connections in memory`);
+    }
     await new Promise((resolve) => setTimeout(resolve, 100));
   }
 }

@@ -15,14 +15,25 @@ export interface Fuzzed {
   last: number[];
 }
 
-/** Opens connections in parallel until the time is over or the server has exited. Their seeds are consecutive. */
-export async function fuzz(port: number, key: string, first: number, ms: number, onlyFirst: boolean): Promise<Fuzzed> {
-  const endMs = performance.now() + ms;
+/** How much to fuzz: a number of connections, or a time. */
+export type Amount = { connections: number } | { ms: number };
+
+/** Opens connections in parallel until the amount is reached or the server has exited. Their seeds are consecutive. */
+export async function fuzz(
+  port: number,
+  key: string,
+  first: number,
+  amount: Amount,
+  onlyFirst: boolean,
+): Promise<Fuzzed> {
+  const startMs = performance.now();
+  const goesOn = (): boolean =>
+    "ms" in amount ? performance.now() - startMs < amount.ms : played < amount.connections;
   const last: number[] = [];
   let played = 0;
   let alive = true;
   const player = async (): Promise<void> => {
-    while (alive && performance.now() < endMs) {
+    while (alive && goesOn()) {
       const seed = onlyFirst ? first : first + played;
       played++;
       last.push(seed);

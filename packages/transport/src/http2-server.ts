@@ -14,7 +14,7 @@ import type { Budget } from "./core/budget.js";
 import { ConnectionGuard, type SocketGuard, setGuard } from "./core/connection-guard.js";
 import type { ServerContext } from "./core/context.js";
 import type { Cors } from "./core/cors.js";
-import { keepSession } from "./core/native-session.js";
+import { freeSettingsOnClose, keepSession } from "./core/native-session.js";
 import { requestIdHeader, requestIdOf } from "./core/request-id.js";
 import { freeWhenAbandoned, resetStream } from "./core/reset-stream.js";
 import { anonymousClient } from "./core/shared-turns.js";
@@ -75,6 +75,7 @@ export class Http2Server {
     const { socket } = guard;
     socket.allowHalfOpen = false;
     const onSession = (session: ServerHttp2Session): void => {
+      freeSettingsOnClose(session);
       session.setLocalWindowSize(this.context.limits.connectionWindowBytes);
       this.abuse.add(session, guard);
     };

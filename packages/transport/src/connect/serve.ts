@@ -51,6 +51,7 @@ export function connectHandler(lane: ServerContext): NodeHandler {
     const format = formatOf(request, lane.compression);
     current = new ConnectRequest(lane, route, request, response, format);
     serveAsBytes(request, format, () => serve(request, response));
+    current = undefined;
   };
 }
 

@@ -72,6 +72,7 @@ export class ConnectionGuard<Connection extends Duplex = Duplex> {
   /** See UnsentOutput. */
   keptBytes = 0;
   readonly #whenKnown: (() => void)[] = [];
+  #whenClosed: Set<() => void> | undefined;
   readonly #emit: EventEmitter["emit"];
 
   constructor(
@@ -106,6 +107,25 @@ export class ConnectionGuard<Connection extends Duplex = Duplex> {
   /** Calls back when `known` becomes true. */
   whenKnown(run: () => void): void {
     this.#whenKnown.push(run);
+  }
+
+  /**
+   * Calls back once, when a request or this connection has closed. Node never closes a request of HTTP/1.1 that was answered
+   * before all of it was read.
+   */
+  whenOver(request: EventEmitter, run: () => void): void {
+    if (this.socket.destroyed) return process.nextTick(run);
+    if (this.#whenClosed === undefined) {
+      this.#whenClosed = new Set();
+      this.socket.once("close", () => {
+        for (const over of this.#whenClosed!) over();
+      });
+    }
+    const over = (): void => {
+      if (this.#whenClosed!.delete(over)) run();
+    };
+    this.#whenClosed.add(over);
+    request.once("close", over);
   }
 
   /** Number of bytes that wait for the socket, without those that wait for the window of an HTTP/2 stream. */

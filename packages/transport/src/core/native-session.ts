@@ -1,4 +1,4 @@
-import type { Http2Stream } from "node:http2";
+import type { Http2Session, Http2Stream } from "node:http2";
 
 /**
  * Native sessions, each held until a stream of it is collected.
@@ -22,6 +22,41 @@ function destroy(this: Http2Stream, error: Error | null, done: (error?: Error | 
     if (native !== undefined && session !== undefined) sessions.register(native, session);
   }
   Object.getPrototypeOf(this)._destroy.call(this, error, done);
+}
+
+type Acknowledged = (...values: unknown[]) => void;
+interface NativeSession {
+  settings(acknowledged: Acknowledged): boolean;
+}
+
+/** Callbacks of the SETTINGS frames that a native session has sent. */
+const callbacks = new WeakMap<object, Acknowledged[]>();
+let isWrapped = false;
+
+/**
+ * Lets a session be collected although its peer has never acknowledged its SETTINGS.
+ *
+ * The native session holds the callback of that frame, and so the session, as a root of the garbage collector. After a protocol error, the
+ * session holds the native one through the stack trace of the error, and both stay for ever. Seen in Node 20. Node sends the frame before it
+ * shows the session, so this takes effect from the second session of the process on.
+ */
+export function freeSettingsOnClose(session: Http2Session): void {
+  const native = nativeOf(session);
+  if (native === undefined) return;
+  if (!isWrapped) wrapSettings(Object.getPrototypeOf(native));
+  const own = callbacks.get(native);
+  session.once("close", () => own?.splice(0));
+}
+
+function wrapSettings(prototype: NativeSession): void {
+  isWrapped = true;
+  const { settings } = prototype;
+  prototype.settings = function (acknowledged) {
+    const own = callbacks.get(this) ?? [];
+    callbacks.set(this, own);
+    const at = own.push(acknowledged) - 1;
+    return settings.call(this, (...values) => own[at]?.(...values));
+  };
 }
 
 let key: symbol | undefined;

@@ -32,7 +32,7 @@ export function limitChunks(
       wasKnown = from.known;
       memory?.set(0);
       const part = wasKnown ? budget.part(undefined, from.peer) : budget.anonymousPart(from.peer);
-      stream.once("close", () => part.set(0));
+      from.whenOver(stream, () => part.set(0));
       memory = part;
     }
     if (memory?.set(Math.max(0, waiting - uncountedChunks) * chunkOverheadBytes) !== false) return true;

@@ -33,7 +33,7 @@ export class UnreadAnswers {
   addInput(request: Readable, from: ConnectionGuard, drop: () => void): void {
     const input = new Input(request, from, drop);
     this.#answers.add(input);
-    request.once("close", () => this.#answers.delete(input));
+    from.whenOver(request, () => this.#answers.delete(input));
   }
 
   /** Ends responses that wait too long for their reader. */
