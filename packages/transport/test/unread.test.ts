@@ -1,10 +1,22 @@
 import { WorkerService } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { afterEach, expect, it } from "vitest";
-import { type BidiHandler, Budget } from "../src/index.js";
-import { DATA, END_HEADERS, envelope, frame, HEADERS, post, RawHttp2, RST_STREAM, SETTINGS, uint32 } from "./frames.js";
+import { type BidiHandler, Budget, type ServerStreamHandler } from "../src/index.js";
+import {
+  DATA,
+  END_HEADERS,
+  END_STREAM,
+  envelope,
+  frame,
+  HEADERS,
+  post,
+  RawHttp2,
+  RST_STREAM,
+  SETTINGS,
+  uint32,
+} from "./frames.js";
 import { enqueueBytes, frameBytes, type Served, serve } from "./harness.js";
 import { until } from "./healthy.js";
-import { RawHttp1 } from "./http1.js";
+import { RawHttp1, request1 } from "./http1.js";
 
 const mb = 1_000_000;
 const noWindow = Buffer.from([0, 4, 0, 0, 0, 0]);
@@ -130,5 +142,45 @@ it.each([
   const client = await connect(noWindow);
   ask(client, "acme", 1, 0);
   await until(() => client.frames.some(({ type }) => type === RST_STREAM));
+  expect([served.abuse, served.errors]).toEqual([["unread responses"], []]);
+});
+
+/** A stream of 1,000 messages of 10 bytes, each in its own write. Their bytes reach no limit. */
+async function serveSmallWrites(hot: boolean): Promise<void> {
+  const handle: ServerStreamHandler["handle"] = async (call, _request, out) => {
+    for (let i = 0; i < 1000; i++) {
+      await out.send(Buffer.alloc(10));
+      await new Promise(setImmediate);
+    }
+    await new Promise<void>((resolve) => call.onAbort(resolve));
+  };
+  served = await serve({
+    routes: [{ method: WorkerService.method.subscribe, hot, handler: { kind: "server_stream", handle } }],
+    limits: { messageBytesMax: mb, bufferedBytesMax: mb, readerTimeoutMs: 3_600_000 },
+  });
+}
+
+it.each([
+  ["application/grpc", true],
+  ["application/grpc-web+proto", false],
+])("small writes of %s count with their objects while they wait in a stream", async (type, hot) => {
+  await serveSmallWrites(hot);
+  const client = await connect(noWindow);
+  const headers = post("/corvo.v1.WorkerService/Subscribe", type);
+  client.write(frame(HEADERS, END_HEADERS, 1, headers), frame(DATA, END_STREAM, 1, envelope(Buffer.alloc(0))));
+  expect(await client.find(({ type }) => type === RST_STREAM)).toBeDefined();
+  expect([served.abuse, served.errors]).toEqual([["unread responses"], []]);
+});
+
+it.each([{ hot: true }, { hot: false }])("small writes count behind an earlier response, hot=$hot", async ({ hot }) => {
+  await serveSmallWrites(hot);
+  const raw = await RawHttp1.open(served.port);
+  const subscribe = request1(
+    "/corvo.v1.WorkerService/Subscribe",
+    "application/connect+proto",
+    envelope(Buffer.alloc(0)),
+  );
+  raw.write(...subscribe, ...subscribe);
+  await raw.untilClosed();
   expect([served.abuse, served.errors]).toEqual([["unread responses"], []]);
 });

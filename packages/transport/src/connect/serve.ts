@@ -134,7 +134,8 @@ async function* runStream(
   const out: MessageSink = {
     send: (message) => {
       lane.observe.frames?.(route, "out", 1, message.length);
-      return answers.push(Buffer.from(message), message.length + chunkOverheadBytes);
+      // Not a Buffer from Node's pool, of which it would keep 8 KiB.
+      return answers.push(new Uint8Array(message), message.length + chunkOverheadBytes);
     },
     end: (error) => (error === undefined ? answers.end() : answers.fail(error)),
   };

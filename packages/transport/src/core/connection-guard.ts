@@ -3,6 +3,7 @@ import type { ServerHttp2Stream } from "node:http2";
 import type { Socket } from "node:net";
 import type { Duplex } from "node:stream";
 import type { TransportLimits } from "../limits.js";
+import { waitingMemory } from "./waiting-writes.js";
 
 const guardOf = Symbol("guard");
 const onCaller = Symbol("onCaller");
@@ -128,11 +129,11 @@ export class ConnectionGuard<Connection extends Duplex = Duplex> {
     request.once("close", over);
   }
 
-  /** Number of bytes that wait for the socket, without those that wait for the window of an HTTP/2 stream. */
+  /** Memory of the output that waits for the socket, without what waits for the window of an HTTP/2 stream. */
   get unread(): number {
     // Node writes HTTP/2 frames past the socket object.
     const { _handle } = this.socket as unknown as { _handle?: { writeQueueSize?: number } | null };
-    return Math.max(this.socket.writableLength, _handle?.writeQueueSize ?? 0) + this.keptBytes;
+    return Math.max(waitingMemory(this.socket), _handle?.writeQueueSize ?? 0) + this.keptBytes;
   }
 
   drop(): void {

@@ -93,7 +93,7 @@ export abstract class OpenCall {
   get caller(): unknown {
     return this.principal;
   }
-  /** Number of written bytes that wait in an HTTP/2 stream, or behind an earlier response of HTTP/1.1. */
+  /** Memory of the output that waits in an HTTP/2 stream, or behind an earlier response of HTTP/1.1. */
   get unread(): number {
     return 0;
   }

@@ -4,6 +4,7 @@ import { readerPatienceMs } from "../limits.js";
 import { type ConnectionGuard, callerOf, isAnonymous } from "./connection-guard.js";
 import { OpenCall, OpenCalls, type ServerContext } from "./context.js";
 import { anonymousClient } from "./shared-turns.js";
+import { pipelinedMemory, waitingMemory } from "./waiting-writes.js";
 
 /** Something in which written bytes wait for their reader: a connection, a stream of HTTP/2, or a pipelined response. */
 interface Unread {
@@ -129,8 +130,8 @@ class Answer extends OpenCall {
   }
   override get unread(): number {
     const { response } = this;
-    if ("stream" in response) return response.stream?.writableLength ?? 0;
-    return response.socket === null ? response.writableLength : 0; // pipelined, and not yet passed to the connection
+    if (!("stream" in response)) return pipelinedMemory(response);
+    return response.stream === undefined ? 0 : waitingMemory(response.stream);
   }
   override drop(): void {
     this.destroy();
@@ -144,7 +145,7 @@ class Answer extends OpenCall {
       if (this.#sinceMs === undefined) writable.once("drain", () => (this.#sinceMs = undefined));
     }
     this.#sinceMs ??= nowMs;
-    const unsent = "stream" in response ? this.unread : response.writableLength;
+    const unsent = writable?.writableLength ?? 0;
     if (nowMs - this.#sinceMs > readerPatienceMs(this.context.limits, unsent)) this.destroy();
   }
   shutdown(): void {}

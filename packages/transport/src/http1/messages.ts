@@ -58,7 +58,7 @@ export class BufferedResponse {
 /** Same as an exchange of the native path. */
 export class BufferedExchange implements Exchange {
   readonly http2 = false;
-  readonly queued = false;
+  readonly queuedMemory = 0;
   responded = false;
   #status = 200;
   #headers: string[] = [];

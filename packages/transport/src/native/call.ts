@@ -194,7 +194,7 @@ export abstract class NativeCall extends OpenCall implements Call, ExchangeSink 
   }
 
   override get unread(): number {
-    return this.exchange.queued ? this.exchange.unsent : 0;
+    return this.exchange.queuedMemory;
   }
   override drop(): void {
     this.exchange.destroy();

@@ -5,6 +5,7 @@ import { sendContinue } from "../core/continue.js";
 import { drain } from "../core/drain.js";
 import { requestIdHeader } from "../core/request-id.js";
 import { closeAfterEndStream, resetStream } from "../core/reset-stream.js";
+import { pipelinedMemory, waitingMemory } from "../core/waiting-writes.js";
 import type { TransportLimits } from "../limits.js";
 
 /** Events of an exchange for its call. */
@@ -36,8 +37,8 @@ export interface Exchange {
   readonly responded: boolean;
   /** Number of written bytes that the caller has not received. */
   readonly unsent: number;
-  /** True: these bytes wait in the exchange, so its connection does not count them. */
-  readonly queued: boolean;
+  /** Memory of those that wait in the exchange, which its connection does not count. */
+  readonly queuedMemory: number;
   attach(sink: ExchangeSink): void;
   read(): void;
   pause(): void;
@@ -78,7 +79,6 @@ const streamOver = new Error("the stream has ended");
 
 export class Http2Exchange implements Exchange {
   readonly http2 = true;
-  readonly queued = true;
   #trailers: OutgoingHttpHeaders | undefined;
   #waitForTrailers = false;
   #sink: ExchangeSink | undefined;
@@ -105,6 +105,9 @@ export class Http2Exchange implements Exchange {
   }
   get unsent(): number {
     return this.stream.writableLength;
+  }
+  get queuedMemory(): number {
+    return waitingMemory(this.stream);
   }
   attach(sink: ExchangeSink): void {
     this.#sink = sink;
@@ -226,8 +229,8 @@ export class Http1Exchange implements Exchange {
   get unsent(): number {
     return this.res.writableLength;
   }
-  get queued(): boolean {
-    return this.res.socket === null;
+  get queuedMemory(): number {
+    return pipelinedMemory(this.res);
   }
   #sink: ExchangeSink | undefined;
   #onData: ((chunk: Uint8Array) => void) | undefined;
