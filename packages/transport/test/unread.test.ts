@@ -184,3 +184,21 @@ it.each([{ hot: true }, { hot: false }])("small writes count behind an earlier r
   await raw.untilClosed();
   expect([served.abuse, served.errors]).toEqual([["unread responses"], []]);
 });
+
+it("a stream of connect-node that is reset while responses wait is no error of the server", async () => {
+  const open: BidiHandler["open"] = (_call, out) => ({
+    message() {
+      for (let i = 0; i < 5; i++) void out.send(Buffer.alloc(100_000));
+    },
+    end() {},
+  });
+  served = await serve({
+    routes: [{ method: WorkerService.method.streamLifecycle, hot: false, handler: { kind: "bidi", open } }],
+  });
+  const client = await connect(noWindow);
+  ask(client, "acme", 1, 0);
+  await client.find(({ type }) => type === HEADERS);
+  client.write(frame(RST_STREAM, 0, 1, uint32(8)));
+  await until(() => served.listener.calls === 0);
+  expect(served.errors).toEqual([]);
+});

@@ -171,7 +171,15 @@ async function* runStream(
       () => answers.end(),
       (thrown) => answers.fail(thrown),
     );
-    for await (const answer of answers) yield encodedMessage(codec.answer(answer));
+    for await (const answer of answers) {
+      const message = encodedMessage(codec.answer(answer));
+      try {
+        yield message;
+      } catch (thrown) {
+        // connect-node throws the error of a failed write in here.
+        throw thrown instanceof ConnectError ? thrown : new RpcError("canceled", "", "canceled by the caller");
+      }
+    }
     guard.finish("ok", undefined);
   } catch (thrown) {
     throw guard.fail(thrown);
