@@ -61,3 +61,10 @@ export async function play(port: number, program: readonly Step[]): Promise<bool
   await closed;
   return true;
 }
+
+/** Resolves when the server has accepted all earlier connections, which it does in order, or has exited. */
+export function accepted(port: number): Promise<void> {
+  const socket = connect({ port, host: "127.0.0.1" }).on("error", () => {});
+  socket.resume().write("GET /livez HTTP/1.1\r\nHost: 127.0.0.1\r\nConnection: close\r\n\r\n");
+  return new Promise((resolve) => socket.once("close", () => resolve()));
+}

@@ -2,11 +2,16 @@ import { createClient } from "@connectrpc/connect";
 import { createConnectTransport, Http2SessionManager } from "@connectrpc/connect-node";
 import { WorkerService } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { Rng } from "../../packages/simulator/src/random.js";
-import { play, steps } from "./connection.js";
+import { accepted, play, steps } from "./connection.js";
 import { http1 } from "./http1.js";
 import { http2 } from "./http2.js";
 
 const atOnce = 8;
+/**
+ * After so many connections, a player waits until the server has accepted them. Otherwise hundreds wait in the backlog of a
+ * slow server, and the healthy client behind them measures the machine.
+ */
+const aheadMax = 4;
 
 export interface Fuzzed {
   /** Number of connections. */
@@ -33,13 +38,14 @@ export async function fuzz(
   let played = 0;
   let alive = true;
   const player = async (): Promise<void> => {
-    while (alive && goesOn()) {
+    for (let own = 1; alive && goesOn(); own++) {
       const seed = onlyFirst ? first : first + played;
       played++;
       last.push(seed);
       if (last.length > 4 * atOnce) last.shift();
       const rng = new Rng(seed);
       alive &&= await play(port, steps(rng, rng.oneIn(3) ? http1(rng, key) : http2(rng, key)));
+      if (own % aheadMax === 0) await accepted(port);
     }
   };
   await Promise.all(Array.from({ length: atOnce }, player));
