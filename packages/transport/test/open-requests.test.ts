@@ -50,9 +50,15 @@ const streamOf = (request: NodeRequest): Http2Stream => (request as Http2ServerR
 /** Opens a connection with streams. Returns how many stay open. */
 async function open(paths: string[], headerBytes = 0): Promise<number> {
   const raw = await RawHttp2.open(served!.port);
+  const before = requests.length;
   raw.write(head(1, paths[0], headerBytes));
   await until(() => requests.some(({ socket }) => socket?.remotePort === raw.socket.localPort));
   raw.write(...paths.slice(1).map((path, i) => head(3 + 2 * i, path, headerBytes)));
+  // Streams take turns, so on a busy machine some reach the handler much later.
+  const isDecided = (id: number): boolean =>
+    requests.slice(before).some((request) => streamOf(request).id === id) ||
+    raw.frames.some(({ type, stream }) => type === RST_STREAM && stream === id);
+  await until(() => paths.every((_path, i) => isDecided(1 + 2 * i)));
   // What a frame causes is sent at the latest with the response to the second PING after it.
   for (const round of [1, 2, 3]) {
     raw.write(frame(PING, 0, 0, uint32(0, round)));
