@@ -117,6 +117,23 @@ test("a name before which a tenant writes its own namespace is the same, one wit
   ]);
 });
 
+test("no queue has a name that its namespace uses for another one", () => {
+  const { bench, acme, admin } = callers();
+  const some = new Caller(bench, "acme", "a*");
+  acme.enqueue({ queue: "secret" });
+  const queue = "acme::acme::secret";
+  for (const one of [some, acme, admin]) {
+    expect(one.enqueue({ queue })).toBe("INVALID_VALUE");
+    expect(one.enqueue({ queue: "acme::a", chain: { steps: [{ queue: "a" }, { queue }] } })).toBe("INVALID_VALUE");
+  }
+  expect(admin.enqueue({ queue: "new::new::mail" })).toBe("INVALID_VALUE");
+  for (const name of ["acme::secret", "acme::acme2::secret"]) acme.enqueue({ queue: name });
+  expect(bench.engine.queues().map(({ name, pending }) => `${name} ${pending}`)).toEqual([
+    "acme::acme2::secret 1",
+    "acme::secret 2",
+  ]);
+});
+
 test("a key with a queue scope reaches only these queues and their jobs", () => {
   const { bench, acme } = callers();
   const some = new Caller(bench, "acme", "mail.*,news");

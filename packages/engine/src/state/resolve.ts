@@ -1,6 +1,7 @@
 import { JobIdReader, jobIdSequences, limits, type Refusal, refuse } from "@corvo/protocol";
 import { wholeServer } from "../tables/entity-counts.js";
 import { EventType } from "../tables/events.js";
+import { sameBytes } from "../tables/hash-index.js";
 import { JobState } from "../tables/job-table.js";
 import type { Queue } from "../tables/queues.js";
 import { Hashed } from "../tables/rolling-hash.js";
@@ -150,9 +151,18 @@ export function queueRefusal(
     return refuse("FORBIDDEN", `queue "${textOf(buf, start, end)}" is in another namespace`, {
       field,
     });
+  // A name that exists is not taken apart, so such a queue would get the jobs of another one.
+  if (repeatsNamespace(buf, start, name.start, end))
+    return refuse("INVALID_VALUE", `${field} "${textOf(buf, start, end)}" names its namespace twice`, { field });
   const own = tenant.inScope === undefined ? "" : textOf(buf, name.start, end);
   if (tenant.inScope === undefined || tenant.inScope(own)) return undefined;
   return refuse("FORBIDDEN", `queue "${own}" is outside the key's queue scope`, { field });
+}
+
+/** True for `acme::acme::mail`. `ownStart`: where the name begins behind its namespace. */
+function repeatsNamespace(buf: Uint8Array, start: number, ownStart: number, end: number): boolean {
+  const at = ownStart === start ? -1 : qualifierEnd(buf, ownStart, end);
+  return at !== -1 && sameBytes(buf, start, ownStart - 2, buf, ownStart, at);
 }
 
 /** The queue of this name, made if it is new. `evenTooMany`: no quota applies. */
