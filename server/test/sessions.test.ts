@@ -95,7 +95,8 @@ describe("a session", () => {
     for (let i = 0; i < 3; i++) expect((await call("AuthService/SignOut", {})).status).toBe(200);
     expect(await signOuts()).toBe(before);
     const { cookie } = await signIn("secret");
-    await call("AuthService/SignOut", {}, { cookie });
+    const repeated = await Promise.all(Array.from({ length: 30 }, () => call("AuthService/SignOut", {}, { cookie })));
+    expect(new Set(repeated.map(({ status }) => status))).toEqual(new Set([200]));
     expect(await signOuts()).toBe(before + 1);
   });
 
@@ -132,6 +133,17 @@ describe("a session", () => {
     await call("AuthService/SetApiKey", { name: "again", key }, admin);
     expect(await whoIs({ cookie })).toContain("session is over");
     expect(await whoIs(await signIn(key))).toBe("again");
+  });
+
+  it("stays ended when its key is enabled again", async () => {
+    const { key } = await makeKey("paused");
+    for (let i = 0; i < 2; i++) {
+      const { cookie } = await signIn(key);
+      expect(await whoIs({ cookie })).toBe("paused");
+      for (const enabled of [false, true])
+        await call("AuthService/SetApiKey", { name: "paused", key, enabled }, { "x-api-key": "secret" });
+      expect(await whoIs({ cookie })).toContain("session is over");
+    }
   });
 
   it("cannot be made up", async () => {

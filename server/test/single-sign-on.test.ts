@@ -222,6 +222,11 @@ describe("the dashboard", () => {
     expect((await whoIs(session)).error).toBe("the session is over; sign in again");
     const token = bearer(await provider.token("eve", { groups: ["acme"] }));
     expect(await whoIs(token)).toMatchObject({ role: "readonly", namespace: "acme" });
+    const again = await begin();
+    const later = { ...own, cookie: cookieIn(await finish(await provider.visit(again.url, "eve"), again.cookie)) };
+    const same = { group_role_mappings: { acme: ["readonly@acme"] }, request_id: "the same again" };
+    expect((await server.rest.post("settings/sso", same, admin)).status).toBe(200);
+    expect(await whoIs(later)).toMatchObject({ principal: "eve" });
     await server.rest.post("settings/sso", {}, admin);
     expect((await whoIs(session)).error).toBe("the session is over; sign in again");
   });

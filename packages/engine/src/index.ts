@@ -2,7 +2,7 @@ export type { IterationInfo } from "./agent/iterations.js";
 export type { PolicyRecord } from "./agent/policies.js";
 export { EndedSessionNumber } from "./auth/end-session.js";
 export { NamespaceNumber } from "./auth/namespaces.js";
-export { KeyNumber } from "./auth/set-api-key.js";
+export { KeyNumber, keyDisablings } from "./auth/set-api-key.js";
 export { RoleNumber } from "./auth/set-role.js";
 export { Settings } from "./auth/settings.js";
 export type { BatchRecord, ChainRecord, ChainStepRecord, FamilyRecord } from "./batch/records.js";

@@ -1,5 +1,5 @@
 import { createHash, randomBytes, timingSafeEqual } from "node:crypto";
-import { EntityKind } from "@corvo/engine";
+import { EntityKind, keyDisablings } from "@corvo/engine";
 import { RpcError } from "@corvo/transport";
 import type { EngineAccess } from "../shards/interfaces.js";
 import { type Directory, unauthenticated } from "./directory.js";
@@ -29,6 +29,9 @@ export interface Session {
  * accepts it, also after a change of the leader. The log contains only those that were ended by their users.
  */
 export class Sessions {
+  /** Sign-outs on their way to the log, by the ID of their session. */
+  readonly ending = new Map<string, Promise<unknown>>();
+
   constructor(
     private readonly engine: EngineAccess,
     private readonly directory: Directory,
@@ -90,14 +93,15 @@ export class Sessions {
   }
 
   /**
-   * A session ends when this changes: the password, the settings that gave a person its roles, or the serial of a key. A
-   * key that is deleted and created again with the same text has another serial, and settings that are changed back
-   * have another time.
+   * A session ends when this changes: the password, the settings that gave a person its roles, or the serial of a key and
+   * how often it was disabled. A key that is deleted and created again with the same text has another serial, and
+   * settings that are changed back have another time.
    */
   private markOf(subject: string): string {
     if (subject === passwordSubject) return this.directory.passwordMark;
     if (subject.startsWith(ssoSubject)) return this.sso.mark;
-    return String(this.engine.entity(EntityKind.apiKey, subject)?.serial);
+    const key = this.engine.entity(EntityKind.apiKey, subject);
+    return `${key?.serial} ${key?.ints[keyDisablings]}`;
   }
 }
 

@@ -38,10 +38,19 @@ export const sessionMethods = (group: Group): Pick<ServiceImpl<typeof AuthServic
     const call = callOf(context);
     const found = group.guard.sessions.find(sessionOf((name) => call.header(name)));
     if (!(found instanceof RpcError)) {
-      call.principal = new Principal(found.identity, found.identity.namespace);
+      // No rate limit may keep a session alive. Each one is written and audited once, and SignIn has paid for that.
       const { id, user, expiresAtMs } = found.session;
-      const command = { id: Buffer.from(id), user: Buffer.from(user), expiresAtMs: BigInt(expiresAtMs) };
-      await submit(group, call, Verb.END_SESSION, EndSessionCommandSchema, command);
+      const { ending } = group.guard.sessions;
+      if (!ending.has(id)) {
+        call.principal = new Principal(found.identity, found.identity.namespace);
+        const command = { id: Buffer.from(id), user: Buffer.from(user), expiresAtMs: BigInt(expiresAtMs) };
+        const written = submit(group, call, Verb.END_SESSION, EndSessionCommandSchema, command);
+        ending.set(
+          id,
+          written.finally(() => ending.delete(id)),
+        );
+      }
+      await ending.get(id);
     }
     setCookie(call, "", 0);
     return { status: "signed_out" };

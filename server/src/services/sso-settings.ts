@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from "node:util";
 import { create, fromBinary } from "@bufbuild/protobuf";
 import type { ServiceImpl } from "@connectrpc/connect";
 import { EntityKind, Settings } from "@corvo/engine";
@@ -5,7 +6,14 @@ import * as pb from "@corvo/gen/corvo/v1/auth_pb.js";
 import { Verb } from "@corvo/protocol";
 import type { Principal } from "../auth/principal.js";
 import { forbidden } from "../auth/refusals.js";
-import { issuerFault, readGrant, readGroupRolesJson, type SsoSettings, withStored } from "../auth/sso/settings.js";
+import {
+  issuerFault,
+  readGrant,
+  readGroupRolesJson,
+  type SsoSettings,
+  storedGroupRoles,
+  withStored,
+} from "../auth/sso/settings.js";
 import type { Group } from "../group.js";
 import { callOf } from "../rpc/call-context.js";
 import { timestamp } from "../rpc/messages.js";
@@ -49,19 +57,32 @@ export const ssoMethods = (group: Group): SsoMethods => ({
     const roles = readRoles(request.groupRoleMappingsJson);
     if (!who.overAll && Object.keys(roles).length > 0)
       request.groupRoleMappingsJson = JSON.stringify(inOwnNamespace(who, roles, group.guard.sso.settings.groupRoles));
-    mayChange(group, who, request);
+    const record = group.replica.engine.entity(EntityKind.setting, Settings.sso);
+    const before = record === undefined ? create(pb.SetSsoSettingsRequestSchema) : stored(record.text);
+    mayChange(group, who, before, request);
     if (request.validateOnly)
       return dryRun(group, call, Verb.SET_SSO_SETTINGS, pb.SetSsoSettingsRequestSchema, request);
-    await submit(group, call, Verb.SET_SSO_SETTINGS, pb.SetSsoSettingsRequestSchema, request);
+    // Storing ends the sessions and open calls of everybody who uses single sign-on.
+    if (!isDeepStrictEqual(meaningOf(before), meaningOf(request)))
+      await submit(group, call, Verb.SET_SSO_SETTINGS, pb.SetSsoSettingsRequestSchema, request);
     return { status: "ok" };
   },
 });
 
+const identifying = ["provider", "oidcIssuerUrl", "oidcClientId", "oidcGroupClaim", "samlEnabled"] as const;
+
+/** Equal for equal settings, however their JSON is written. */
+function meaningOf(settings: pb.SetSsoSettingsRequest): unknown[] {
+  return [...identifying.map((name) => settings[name]), storedGroupRoles(settings)];
+}
+
 /** The provider decides who callers are, so only an admin of everything may change it. Others may grant and withdraw what they have. */
-function mayChange({ guard, options, replica }: Group, who: Principal, request: pb.SetSsoSettingsRequest): void {
-  const record = replica.engine.entity(EntityKind.setting, Settings.sso);
-  const before = record === undefined ? create(pb.SetSsoSettingsRequestSchema) : stored(record.text);
-  const identifying = ["provider", "oidcIssuerUrl", "oidcClientId", "oidcGroupClaim", "samlEnabled"] as const;
+function mayChange(
+  { guard, options }: Group,
+  who: Principal,
+  before: pb.SetSsoSettingsRequest,
+  request: pb.SetSsoSettingsRequest,
+): void {
   if (!who.overAll && identifying.some((name) => request[name] !== before[name]))
     throw forbidden("only an admin of the namespace default may change the identity provider");
   const [now, next] = [guard.sso.settings.groupRoles, withStored(options.sso, request).groupRoles];

@@ -15,6 +15,8 @@ const keysMax = 100_000;
 
 /** Numbers of a key's entity. */
 export const KeyNumber = { createdMs: 0, lastUsedMs: 1 } as const;
+/** Integer of a key's entity: how often it was disabled. Each time ends its sessions. */
+export const keyDisablings = 0;
 
 /**
  * Creates a key, or changes the one with this hash. Log and state contain only the hash. Also creates its namespace.
@@ -31,8 +33,10 @@ export function setApiKey(s: State, c: Command): Refusal | undefined {
     return tooManyNamespaces();
   const { entities } = s;
   const known = entities.find(EntityKind.apiKey, noNamespace, c.buf, r.keyHashStart, r.keyHashEnd);
-  if (known !== -1) entities.setText(known, c.buf, c.start, c.end);
-  else {
+  if (known !== -1) {
+    entities.setText(known, c.buf, c.start, c.end);
+    if (r.disabled) entities.setInt4(known, keyDisablings, entities.int4(known, keyDisablings) + 1);
+  } else {
     if (entities.count(EntityKind.apiKey) >= keysMax) return tooMany(`there are already ${keysMax} keys`, keysMax);
     const row = entities.add(
       EntityKind.apiKey,

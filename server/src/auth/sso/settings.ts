@@ -89,7 +89,7 @@ export function withStored(flags: SsoSettings, stored: SetSsoSettingsRequest | u
     clientSecret: stored.oidcIssuerUrl === flags.issuer ? flags.clientSecret : "",
     cliClientId: stored.oidcClientId === flags.clientId ? flags.cliClientId : stored.oidcClientId,
   };
-  const groupRoles = stored.groupRoleMappingsJson === "" ? {} : readStored(stored.groupRoleMappingsJson);
+  const groupRoles = storedGroupRoles(stored);
   return {
     ...flags,
     ...provider,
@@ -100,9 +100,9 @@ export function withStored(flags: SsoSettings, stored: SetSsoSettingsRequest | u
 }
 
 /** Settings that were stored before their values were checked may be wrong. They grant nothing then. */
-function readStored(json: string): Record<string, string[]> {
+export function storedGroupRoles({ groupRoleMappingsJson: json }: SetSsoSettingsRequest): Record<string, string[]> {
   try {
-    return readGroupRolesJson(json);
+    return json === "" ? {} : readGroupRolesJson(json);
   } catch {
     return {};
   }
