@@ -69,6 +69,8 @@ export class Principal {
   readonly limitNames: readonly string[] | undefined;
   /** That of its identity when it was made. */
   readonly edition: number;
+  /** Its line in the fair share of the log. Undefined: it has no name, and its address counts. */
+  readonly client: string | undefined;
 
   constructor(
     readonly identity: Identity,
@@ -78,6 +80,7 @@ export class Principal {
   ) {
     const { credential, keyHash } = identity;
     this.edition = identity.edition;
+    this.client = clientOf(namespace, identity.name);
     if (credential === "key" || credential === "password" || credential === "sso")
       this.limitNames = [`namespace ${namespace}`, `${credential} ${keyHash}`];
     this.prefix = namespace === defaultNamespace ? "" : `${namespace}::`;
@@ -86,6 +89,11 @@ export class Principal {
   /** It called something that needs no credential. */
   get anonymous(): boolean {
     return this.identity.credential === undefined;
+  }
+
+  /** False: the rate limits of keys do not apply to it. */
+  get hasRateLimit(): boolean {
+    return true;
   }
 
   /** True: can select any namespace, and access the whole server. */
@@ -108,6 +116,11 @@ export class Principal {
   get name(): string {
     return this.identity.name;
   }
+}
+
+/** Each namespace chooses the names of its keys, so names can be equal. Empty namespace: `default`. */
+export function clientOf(namespace: string, name: string): string | undefined {
+  return name === "" ? undefined : `${namespace || defaultNamespace} ${name}`;
 }
 
 /** A call's principal; calls without authentication (tests without a guard) have none. */

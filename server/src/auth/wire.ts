@@ -1,7 +1,10 @@
-import type { DescField } from "@bufbuild/protobuf";
+import type { DescField, DescMessage, MessageShape } from "@bufbuild/protobuf";
+import * as codeq from "@corvo/gen/codeq/v1/task_pb.js";
 import { WireError } from "@corvo/gen/corvo/fast/runtime.js";
 import * as fast from "@corvo/gen/corvo/v1/worker_fast.js";
 import * as pb from "@corvo/gen/corvo/v1/worker_pb.js";
+import { RpcError } from "@corvo/transport";
+import { decode } from "../rpc/messages.js";
 
 /** A number in a request. Undefined: the request is malformed. */
 export type Count = (request: Uint8Array) => number | undefined;
@@ -21,6 +24,18 @@ function counter<R extends { read(buf: Uint8Array): R }>(Reader: new () => R, co
   };
 }
 
+/** The same for handlers that read with protobuf-es. */
+function decoding<M extends DescMessage>(schema: M, count: (request: MessageShape<M>) => number): Count {
+  return (request) => {
+    try {
+      return count(decode(schema, request));
+    } catch (cause) {
+      if (cause instanceof RpcError) return undefined;
+      throw cause;
+    }
+  };
+}
+
 const counters = new Map<DescField, Count>([
   [pb.EnqueueBatchRequestSchema.field.jobs, counter(fast.EnqueueBatchRequestReader, (r) => r.jobsCount)],
   [pb.FetchBatchRequestSchema.field.count, counter(fast.FetchBatchRequestReader, (r) => r.count)],
@@ -28,6 +43,9 @@ const counters = new Map<DescField, Count>([
   [pb.StepRequestSchema.field.jobs, counter(fast.StepRequestReader, (r) => r.jobsCount)],
   [pb.LifecycleStreamRequestSchema.field.acks, counter(fast.LifecycleStreamRequestReader, (r) => r.acksCount)],
   [pb.LifecycleStreamRequestSchema.field.enqueues, counter(fast.LifecycleStreamRequestReader, (r) => r.enqueuesCount)],
+  [codeq.CreateTasksRequestSchema.field.tasks, decoding(codeq.CreateTasksRequestSchema, (r) => r.tasks.length)],
+  [codeq.ClaimTasksRequestSchema.field.count, decoding(codeq.ClaimTasksRequestSchema, (r) => r.count)],
+  [codeq.SubmitResultsRequestSchema.field.results, decoding(codeq.SubmitResultsRequestSchema, (r) => r.results.length)],
 ]);
 
 /**

@@ -14,7 +14,6 @@ import {
   restExtensions,
 } from "@corvo/transport";
 import { isJwt } from "../auth/credential.js";
-import { denied } from "../auth/permissions.js";
 import { Identity, Principal } from "../auth/principal.js";
 import type { Guard } from "../interceptors/authorize.js";
 import { Buckets, type LimitedOperation } from "./buckets.js";
@@ -148,7 +147,7 @@ export class CodeqAccess {
   /** Who opened a stream with this token. Throws if it is refused. */
   async ofStream(kind: "producer" | "worker", token: string, call: Call): Promise<CodeqCaller> {
     try {
-      if (!this.hasTokens(kind)) return this.withKey(kind, token, call);
+      if (!this.hasTokens(kind)) return await this.withKey(kind, token, call);
       const header = (name: string): string | undefined => call.header(name);
       return await this.unlessGuessed(token, header, call.peer, () => this.callerOf(kind, token, false));
     } catch (cause) {
@@ -182,13 +181,11 @@ export class CodeqAccess {
     return (await Promise.allSettled(found)).some((one) => one.status === "fulfilled" && one.value !== undefined);
   }
 
-  /** The same with a credential of Corvo. */
-  private withKey(kind: "producer" | "worker", key: string, call: Call): CodeqCaller {
-    const identity = this.guard.check(key, (name) => call.header(name), call.peer);
-    if (identity instanceof RpcError) throw identity;
-    const who = new Principal(identity, identity.namespace);
-    const refusal = denied(who, streamAccess[kind]);
-    if (refusal !== undefined) throw refusal;
+  /** Who opened a stream with a credential of Corvo. It is admitted like a call that has it in its header. */
+  private async withKey(kind: "producer" | "worker", key: string, call: Call): Promise<CodeqCaller> {
+    const header = (name: string): string | undefined => (name === "x-api-key" ? key : call.header(name));
+    const who = await this.guard.admit(header, call.peer, streamAccess[kind], call);
+    if (who instanceof RpcError) throw who;
     return ofCorvo(who) as CodeqCaller;
   }
 
@@ -267,7 +264,7 @@ export class CodeqAccess {
     identity.role = role;
     identity.namespace = namespace;
     identity.expiresAtMs = expiresMs === undefined ? 0 : expiresMs + this.settings.allowedClockSkewMs;
-    return new CodeqCaller(identity, namespace, { id: subject, scopes, eventTypes });
+    return new CodeqCaller({ identity, namespace }, { id: subject, scopes, eventTypes });
   }
 }
 
@@ -304,5 +301,5 @@ function isAdministrator(role: string | undefined): boolean {
 function ofCorvo(who: unknown): unknown {
   if (!(who instanceof Principal)) return who;
   const rights = { id: who.name === "" ? "worker" : who.name, scopes: workerScopes, eventTypes: ["*"] };
-  return new CodeqCaller(who.identity, who.namespace, rights, true);
+  return new CodeqCaller(who, rights, true);
 }

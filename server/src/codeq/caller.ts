@@ -1,7 +1,7 @@
 import type { VerifiedToken } from "@corvo/identity";
 import { namespacePattern } from "@corvo/protocol";
 import { type Call, refused } from "@corvo/transport";
-import { defaultNamespace, type Identity, Principal, principalOf } from "../auth/principal.js";
+import { defaultNamespace, Principal, principalOf } from "../auth/principal.js";
 import type { CodeqSettings } from "./settings.js";
 
 /** What a worker may do. */
@@ -20,13 +20,17 @@ export const workerScopes = ["claim", "heartbeat", "abandon", "nack", "result", 
 /** Who calls the API of codeQ. It reaches only its own tenant, whatever it may do elsewhere. */
 export class CodeqCaller extends Principal {
   constructor(
-    identity: Identity,
-    namespace: string,
+    { identity, namespace, session }: Pick<Principal, "identity" | "namespace" | "session">,
     readonly rights: WorkerRights,
     /** True: it has a credential of Corvo, which can be revoked at any time. */
     readonly isOfCorvo = false,
   ) {
-    super(identity, namespace);
+    super(identity, namespace, session);
+  }
+
+  /** Tokens have the limits of codeQ's settings. */
+  override get hasRateLimit(): boolean {
+    return this.isOfCorvo;
   }
 
   override get seesAll(): boolean {

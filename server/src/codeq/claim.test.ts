@@ -14,7 +14,7 @@ afterEach(() => vi.useRealTimers());
 const wish = { commands: [], leaseSeconds: 60, count: 1, waitMs: 60_000 };
 const rights = { id: "worker", scopes: ["codeq:claim"], eventTypes: ["*"] };
 const method = { methodKind: "bidi_streaming" };
-const principal = new CodeqCaller(new Identity("key", "worker"), "default", rights);
+const principal = new CodeqCaller({ identity: new Identity("key", "worker"), namespace: "default" }, rights);
 
 /** A server with one queue without tasks. Counts how often claims look for one. */
 class Idle {
@@ -22,6 +22,7 @@ class Idle {
   queues = [{ name: "empty", pending: 0 }];
   readonly group = {
     options: { codeq: { defaultLeaseSeconds: 60 } },
+    guard: { checkAgain: () => {} },
     readTurns: { next: async () => {} },
     open: { waitingFetches: { enter: () => () => {} } },
     workerOrders: {

@@ -82,6 +82,7 @@ export class TaskClaims {
     for (;;) {
       // There can be 100,000 queues, and as many claims.
       await readTurns.next(call);
+      this.group.guard.checkAgain(call); // no fetch was watched while it paused
       const queues = busiest(this.group, call);
       const leftMs = Math.max(0, untilMs - performance.now());
       const others = this.waiting.get(namespace)! - 1;

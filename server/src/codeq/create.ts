@@ -9,7 +9,7 @@ import {
   encodeEnqueueRequest,
 } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { EnqueueOutcome } from "@corvo/gen/corvo/v1/worker_pb.js";
-import { limits, textOf, Verb } from "@corvo/protocol";
+import { commandRule, isRefusal, limits, textOf, Verb } from "@corvo/protocol";
 import { type Call, RpcError, refused } from "@corvo/transport";
 import type { Group } from "../group.js";
 import { executeOwn } from "../rpc/commands.js";
@@ -34,6 +34,13 @@ export interface NewTask {
   delaySeconds: number;
   traceParent?: string;
   traceState?: string;
+}
+
+/** A task of a batch, and its place there. */
+interface Item {
+  at: number;
+  command: string;
+  job: EnqueueRequestInit;
 }
 
 const commandCharsMax = 256;
@@ -65,22 +72,41 @@ export class TaskCreator {
   }
 
   /**
-   * Adds tasks with one command, and returns the IDs of their jobs. A task without an ID was not added, because one of them is
-   * refused or its idempotency key is known: `createId` has its answer.
+   * Adds tasks with one command, and returns the IDs of their jobs. If it is refused, the valid tasks share one, and then
+   * those of each queue. A task without an ID was left out, is refused, or its idempotency key is known: `createId` has
+   * its answer.
    */
-  async addTogether(call: Call, tasks: readonly NewTask[]): Promise<(string | undefined)[]> {
-    const { group } = this;
-    if (!tasks.every(({ command }) => isCommand(command))) return [];
-    const nowMs = group.nowMs();
-    const jobs = tasks.map((task) => requestOf(task, keyOf(task.idempotencyKey), group.options.codeq, nowMs));
-    const answer = await executeBatch(group, call, Verb.ENQUEUE_BATCH, written(encodeEnqueueBatchRequest, { jobs }));
-    if (answer === undefined) return [];
+  async addTogether(call: Call, tasks: readonly (NewTask | undefined)[]): Promise<(string | undefined)[]> {
+    const { codeq, payloadBytesMax } = this.group.options;
+    const nowMs = this.group.nowMs();
+    const ids = new Array<string | undefined>(tasks.length).fill(undefined);
+    const all: Item[] = [];
+    for (const [at, task] of tasks.entries())
+      if (task !== undefined && isCommand(task.command))
+        all.push({ at, command: task.command, job: requestOf(task, keyOf(task.idempotencyKey), codeq, nowMs) });
+    if (await this.addItems(call, all, ids)) return ids;
+    const rule = commandRule(Verb.ENQUEUE);
+    const options = { payloadBytesMax, rest: false };
+    const valid = all.filter(({ job }) => !isRefusal(rule.validate(written(encodeEnqueueRequest, job), options)));
+    if (valid.length < all.length && (await this.addItems(call, valid, ids))) return ids;
+    const parts = byQueue(valid).filter(({ length }) => length > 1 && length < valid.length);
+    await Promise.all(parts.map((items) => this.addItems(call, items, ids)));
+    return ids;
+  }
+
+  /** Writes the IDs of new jobs into `ids`. False: the command was refused and has changed nothing. */
+  private async addItems(call: Call, items: readonly Item[], ids: (string | undefined)[]): Promise<boolean> {
+    if (items.length === 0) return true;
+    const request = written(encodeEnqueueBatchRequest, { jobs: items.map(({ job }) => job) });
+    const answer = await executeBatch(this.group, call, Verb.ENQUEUE_BATCH, request);
+    if (answer === undefined) return false;
     const { jobIdsStart, jobIdsEnd, outcomes } = batchResponse.read(answer);
-    return tasks.map(({ command }, i) => {
-      if (outcomes[i] === EnqueueOutcome.DUPLICATE) return undefined;
-      group.codeqMetrics.taskCreated(command);
-      return textOf(answer, jobIdsStart[i], jobIdsEnd[i]);
-    });
+    for (const [i, { at, command }] of items.entries()) {
+      if (outcomes[i] === EnqueueOutcome.DUPLICATE) continue;
+      this.group.codeqMetrics.taskCreated(command);
+      ids[at] = textOf(answer, jobIdsStart[i], jobIdsEnd[i]);
+    }
+    return true;
   }
 
   private async add(call: Call, task: NewTask, key: string): Promise<string> {
@@ -99,6 +125,16 @@ export class TaskCreator {
       throw cause;
     }
   }
+}
+
+function byQueue(items: readonly Item[]): Item[][] {
+  const queues = new Map<unknown, Item[]>();
+  for (const item of items) {
+    const known = queues.get(item.job.queue);
+    if (known === undefined) queues.set(item.job.queue, [item]);
+    else known.push(item);
+  }
+  return [...queues.values()];
 }
 
 /** Why a request is not accepted. */

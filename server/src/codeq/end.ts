@@ -9,9 +9,11 @@ import {
   HeartbeatRequestSchema,
   HeartbeatResponseSchema,
   ReleaseRequestSchema,
+  WorkerService,
 } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { type ClientVerb, parseJobId, Verb } from "@corvo/protocol";
-import { type Call, RpcError, refused } from "@corvo/transport";
+import { accessOf, type Call, RpcError, refused, restExtensions } from "@corvo/transport";
+import { denied } from "../auth/permissions.js";
 import type { Group } from "../group.js";
 import { executeOwn } from "../rpc/commands.js";
 import { readsOf } from "../rpc/context.js";
@@ -42,6 +44,8 @@ export interface Completion {
   result: string | Uint8Array;
 }
 
+/** `FAILED` cancels the job, as Release does. */
+const releaseAccess = accessOf(WorkerService.method.release, restExtensions);
 const batchResponse = new AckBatchResponseReader();
 
 /** What workers do with the tasks that they hold. All errors have the words of codeQ. */
@@ -96,6 +100,8 @@ export class TaskHolder {
   async finish(call: Call, id: string, ending: Ending): Promise<string> {
     const job = await this.held(call, id, "not-in-progress");
     checkEnding(ending);
+    const refusal = ending.status === "FAILED" ? denied(codeqCaller(call), releaseAccess) : undefined;
+    if (refusal !== undefined) throw refusal;
     if (ending.artifacts.length === 0) return this.end(call, job, ending, []);
     // One at a time: a result that will be refused must not replace the files of the accepted one.
     const store = async (): Promise<string> => {

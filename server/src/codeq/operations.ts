@@ -9,10 +9,10 @@ import { type Call, RpcError } from "@corvo/transport";
 import { memberRows } from "../cluster/status.js";
 import type { Group } from "../group.js";
 import { callOf } from "../rpc/call-context.js";
+import { executeOwn } from "../rpc/commands.js";
 import { readsOf } from "../rpc/context.js";
 import { findJob } from "../rpc/find-job.js";
-import { timestamp } from "../rpc/messages.js";
-import { submit } from "../rpc/submit.js";
+import { encode, timestamp } from "../rpc/messages.js";
 import { searchService } from "../services/search.js";
 import { deleteArtifacts } from "./artifacts.js";
 import { codeqCaller } from "./caller.js";
@@ -181,7 +181,7 @@ class JobsOf {
     const done = await Promise.all(
       jobs.map(async ({ id }) => {
         try {
-          await submit(this.group, call, verb, schemas[verb], { jobId: id });
+          await executeOwn(this.group, call, verb, encode(schemas[verb], { jobId: id }));
         } catch (cause) {
           if (cause instanceof RpcError && (cause.reason === "NOT_FOUND" || cause.reason === "WRONG_STATE"))
             return false;

@@ -2,6 +2,7 @@ import { parseJobId } from "@corvo/protocol";
 import type { Call } from "@corvo/transport";
 import type { Group } from "../group.js";
 import { readsOf } from "../rpc/context.js";
+import { codeqCaller } from "./caller.js";
 
 /** IDs contain this part of the sequence of a job. */
 const seqMax = 2 ** 40;
@@ -21,7 +22,8 @@ export class JobEnds {
   wait(call: Call, jobId: string, forMs: number): Promise<void> {
     const id = parseJobId(jobId)!;
     const leave = this.group.open.waitingFetches.enter(call);
-    return new Promise<void>((resolve) => {
+    const { guard } = this.group;
+    return new Promise<void>((resolve, reject) => {
       let over = false;
       const done = (): void => {
         if (over) return;
@@ -29,16 +31,21 @@ export class JobEnds {
         clearTimeout(timer);
         this.remove(id.seq40, check);
         leave();
+        unwatch();
         resolve();
       };
       const check = (): void => {
         if (readsOf(this.group, call).stateOfLive(id) === undefined) done();
       };
       const timer = setTimeout(done, forMs);
+      const unwatch = guard.watch(codeqCaller(call), guard.ruleOf(call), (why) => {
+        reject(why);
+        done();
+      });
       this.add(id.seq40, check);
       call.onAbort(done);
       check();
-    }).then(() => this.group.guard.checkAgain(call));
+    }).then(() => guard.checkAgain(call));
   }
 
   private add(seq: number, check: () => void): void {

@@ -63,9 +63,9 @@ function batch(access: Access, cost: DescField, inner: UnaryHandler, limits: Cal
     kind: "unary",
     handle(call, request) {
       const principal = principalOf(call);
-      const limited =
-        principal &&
-        limits.spend(principal, access, Math.max(1, count(request) ?? 1), (name) => call.header(name), call.peer);
+      const limited = principal?.hasRateLimit
+        ? limits.spend(principal, access, Math.max(1, count(request) ?? 1), (name) => call.header(name), call.peer)
+        : undefined;
       if (limited !== undefined) throw limited;
       return inner.handle(call, request);
     },

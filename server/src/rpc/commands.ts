@@ -21,6 +21,7 @@ import {
 } from "@corvo/protocol";
 import type { Command } from "@corvo/replica";
 import type { Call, RpcError, UnaryHandler } from "@corvo/transport";
+import { principalOf } from "../auth/principal.js";
 import type { Group } from "../group.js";
 import { traceAcks, tracing, withTrace } from "../tracing/carry.js";
 import { callOf } from "./call-context.js";
@@ -166,7 +167,7 @@ export function toCommand(
     queueScope,
     requestHash,
     dependsOn,
-    client: principal || call.peer,
+    client: principalOf(call)?.client ?? call.peer,
     body,
   };
 }

@@ -10,6 +10,7 @@ import {
   type Reply,
   type Router,
 } from "@corvo/replica";
+import { clientOf } from "../auth/principal.js";
 import { askLeader } from "../cluster/ask-leader.js";
 import type { Answer as HttpAnswer } from "../cluster/forward-answer.js";
 import type { Membership } from "../cluster/membership.js";
@@ -234,12 +235,13 @@ function commandsIn(entry: Buffer): Command[] {
     const c = reader.command(i);
     const text = (start: number, end: number): string => entry.toString("utf8", start, end);
     const principal = text(c.principalStart, c.principalEnd);
+    const namespace = text(c.namespaceStart, c.namespaceEnd);
     return {
       verb: c.verb,
       flags: c.flags,
-      namespace: text(c.namespaceStart, c.namespaceEnd),
+      namespace,
       principal,
-      client: principal || undefined,
+      client: clientOf(namespace, principal),
       queueScope: text(c.queueScopeStart, c.queueScopeEnd),
       requestHash:
         c.requestHashEnd > c.requestHashStart ? entry.subarray(c.requestHashStart, c.requestHashEnd) : undefined,

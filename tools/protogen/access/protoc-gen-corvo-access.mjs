@@ -6,6 +6,8 @@ import { createEcmaScriptPlugin, runNodeJs } from "@bufbuild/protoplugin";
 import { accessOf, builtInRoles, namesIn, Scope } from "../../../packages/transport/src/access.ts";
 import { restBindings } from "../../../packages/transport/src/rest/rules.ts";
 
+const isOfCodeq = (service) => !service.typeName.startsWith("corvo.");
+
 runNodeJs(
   createEcmaScriptPlugin({
     name: "protoc-gen-corvo-access",
@@ -20,7 +22,8 @@ runNodeJs(
       };
       const services = schema.files
         .flatMap((file) => file.services)
-        .filter((service) => service.typeName.startsWith("corvo."));
+        .filter((service) => /^(corvo|codeq|producerpb|workerpb)\./.test(service.typeName))
+        .sort((a, b) => Number(isOfCodeq(a)) - Number(isOfCodeq(b)));
       if (services.length === 0) return;
       const extensions = {
         http: extension("google.api.http"),
@@ -50,7 +53,8 @@ const scopes = Object.fromEntries(Object.entries(Scope).map(([name, value]) => [
 function table(rules, extensions) {
   const rows = rules.map((rule) => {
     const rest = restBindings(rule.method, extensions).map((b) => `\`${b.verb} ${b.template}\``);
-    const may = builtInRoles.map((role) => (rule.caller === 1 ? "anybody" : rule.roles.includes(role) ? "yes" : "–"));
+    const open = isOfCodeq(rule.method.parent) ? "by Hello" : "anybody";
+    const may = builtInRoles.map((role) => (rule.caller === 1 ? open : rule.roles.includes(role) ? "yes" : "–"));
     return [
       `\`${rule.method.parent.name}/${rule.method.name}\``,
       rest.join("<br>") || "–",
@@ -66,6 +70,7 @@ function table(rules, extensions) {
     "",
     "Every method with what it needs. The same rule holds over Connect, gRPC, gRPC-Web and REST. A custom role grants by `resource:action`;",
     "what a method touches (queue, job, namespace, cluster) is checked against the caller's namespace and queue scope.",
+    "The methods of codeQ come last. Its streams check the key in their first event, Hello, and each event needs the permission of the same request over REST.",
     "",
     `| method | REST | permission | touches | ${builtInRoles.join(" | ")} | audited |`,
     `|---|---|---|---|${builtInRoles.map(() => "---|").join("")}---|`,

@@ -54,13 +54,16 @@ class ProducerSession extends Session<typeof ProducerEventSchema, typeof ServerE
 
   protected async handle({ event }: ProducerEvent, call: Call): Promise<Answer | undefined> {
     switch (event.case) {
-      case "create":
-        return writtenEvent(field.createAck, encodeCreateAck, await this.create(event.value, call));
+      case "create": {
+        const ack = this.limited([event.value])?.[0] ?? (await this.create(event.value, call));
+        return writtenEvent(field.createAck, encodeCreateAck, ack);
+      }
       case "createBatch": {
         const { tasks } = event.value;
         if (tasks.length === 0) return undefined;
         if (tasks.length > batchMax) return problem("InvalidArgument", `batch size exceeds maximum of ${batchMax}`);
-        return writtenEvent(field.createAckBatch, encodeCreateAckBatch, { acks: await this.createAll(tasks, call) });
+        const acks = this.limited(tasks) ?? (await this.createAll(tasks, call));
+        return writtenEvent(field.createAckBatch, encodeCreateAckBatch, { acks });
       }
       case "hello":
         return problem("FailedPrecondition", "already-authenticated");
@@ -69,11 +72,20 @@ class ProducerSession extends Session<typeof ProducerEventSchema, typeof ServerE
     }
   }
 
+  /** Counts tasks like the jobs of EnqueueBatch. Undefined: they are within the rate limit. */
+  private limited(tasks: readonly CreateTask[]): CreateAckInit[] | undefined {
+    const { caller, stream, access } = this;
+    if (!caller?.hasRateLimit) return undefined;
+    const header = (name: string): string | undefined => stream.header(name);
+    const refusal = this.group.guard.limits.spend(caller, access, tasks.length, header, stream.peer);
+    return refusal && tasks.map(({ seq }) => ({ seq, errorMessage: refusal.message }));
+  }
+
   private async createAll(tasks: readonly CreateTask[], call: Call): Promise<CreateAckInit[]> {
-    const checked = tasks.map(newTask);
-    let ids: (string | undefined)[] = [];
+    const checked = tasks.map(newTask).map((task) => (typeof task === "string" ? undefined : task));
+    let ids: (string | undefined)[];
     try {
-      if (checked.every((task) => typeof task !== "string")) ids = await this.creator.addTogether(call, checked);
+      ids = await this.creator.addTogether(call, checked);
     } catch (cause) {
       const errorMessage = refusalText(cause);
       return tasks.map(({ seq }) => ({ seq, errorMessage }));

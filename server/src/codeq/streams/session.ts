@@ -63,6 +63,7 @@ export abstract class Session<Event extends DescMessage, Answer extends DescMess
     if (this.caller === undefined) return this.begin(event);
     const refusal = this.caller.isOfCorvo ? this.group.guard.refused(this.caller, this.access) : undefined;
     if (refusal !== undefined) throw refusal;
+    this.caller.identity.used = true;
     const set = this.waits(event) ? this.waiting : this.busy;
     if (set === this.waiting && bytes.length > waitingBytesMax)
       throw refused("TOO_LARGE", `a request for tasks is longer than ${waitingBytesMax} bytes`);

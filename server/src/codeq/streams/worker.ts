@@ -78,7 +78,7 @@ class WorkerSession extends Session<typeof WorkerEventSchema, typeof ServerEvent
     if (event.value.token === "") throw refused("UNAUTHENTICATED", "auth failed: missing token");
     const found = await this.group.codeq.ofStream("worker", event.value.token, this.stream);
     const id = event.value.workerId.trim() || found.rights.id;
-    const caller = new CodeqCaller(found.identity, found.namespace, { ...found.rights, id }, found.isOfCorvo);
+    const caller = new CodeqCaller(found, { ...found.rights, id }, found.isOfCorvo);
     return [caller, { event: { case: "helloAck", value: { workerId: id, tenantId: caller.tenant } } }];
   }
 
