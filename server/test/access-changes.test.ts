@@ -3,7 +3,7 @@ import { EntityKind } from "@corvo/engine";
 import { RpcError } from "@corvo/transport";
 import { afterEach, expect, it, vi } from "vitest";
 import { AccessChanges } from "../src/auth/access-changes.js";
-import { Directory } from "../src/auth/directory.js";
+import { Directory } from "../src/auth/key-directory.js";
 import { WatchedCalls } from "../src/auth/open-calls.js";
 import { Identity, Principal } from "../src/auth/principal.js";
 import type { EngineAccess } from "../src/shards/interfaces.js";

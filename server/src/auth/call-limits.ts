@@ -1,8 +1,8 @@
 import type { BlockList } from "node:net";
 import type { RpcError } from "@corvo/transport";
 import { clientAddress, clientNetwork } from "./addresses.js";
-import type { Directory } from "./directory.js";
 import type { HttpAccess } from "./http-access.js";
+import type { Directory } from "./key-directory.js";
 import type { Principal } from "./principal.js";
 import { type Limits, RateLimiter } from "./rate-limit.js";
 

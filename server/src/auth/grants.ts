@@ -1,7 +1,7 @@
 import { scopeWithin } from "@corvo/protocol";
 import { refused } from "@corvo/transport";
-import type { Directory } from "./directory.js";
 import { type HttpAccess, httpAccesses } from "./http-access.js";
+import type { Directory } from "./key-directory.js";
 import type { Identity, Principal } from "./principal.js";
 import { forbidden } from "./refusals.js";
 import { allows, CustomRole, isBuiltIn } from "./roles.js";

@@ -2,7 +2,7 @@ import { Writer } from "@corvo/gen/corvo/fast/runtime.js";
 import { encodeKeysUsedCommand } from "@corvo/gen/corvo/internal/v1/auth_fast.js";
 import { Verb } from "@corvo/protocol";
 import type { ReplicaAccess } from "../shards/interfaces.js";
-import type { Directory } from "./directory.js";
+import type { Directory } from "./key-directory.js";
 
 /** Maximum number of keys in one command. */
 const keysMax = 1000;

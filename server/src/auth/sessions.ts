@@ -2,7 +2,7 @@ import { createHash, randomBytes, timingSafeEqual } from "node:crypto";
 import { EntityKind, keyDisablings } from "@corvo/engine";
 import { RpcError } from "@corvo/transport";
 import type { EngineAccess } from "../shards/interfaces.js";
-import { type Directory, unauthenticated } from "./directory.js";
+import { type Directory, unauthenticated } from "./key-directory.js";
 import type { Identity } from "./principal.js";
 import type { Person } from "./sso/person.js";
 import type { SingleSignOn } from "./sso/single-sign-on.js";

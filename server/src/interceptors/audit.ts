@@ -4,7 +4,7 @@ import { Writer } from "@corvo/gen/corvo/fast/runtime.js";
 import { encodeAuditEntry } from "@corvo/gen/corvo/internal/v1/auth_fast.js";
 import { Verb } from "@corvo/protocol";
 import { accessOf, type Call, methodPath, restBindings, restExtensions } from "@corvo/transport";
-import { type Directory, keyHashPattern } from "../auth/directory.js";
+import { type Directory, keyHashPattern } from "../auth/key-directory.js";
 import { type Principal, principalOf } from "../auth/principal.js";
 import { restStatusOf } from "../auth/refusals.js";
 import { callIn } from "../rpc/call-context.js";

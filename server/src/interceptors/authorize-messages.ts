@@ -12,7 +12,7 @@ import {
   type UnaryHandler,
 } from "@corvo/transport";
 import type { CallLimits } from "../auth/call-limits.js";
-import type { Directory } from "../auth/directory.js";
+import type { Directory } from "../auth/key-directory.js";
 import { type Identity, type Principal, principalOf } from "../auth/principal.js";
 import { forbidden } from "../auth/refusals.js";
 import { countOf } from "../auth/wire.js";

@@ -13,13 +13,13 @@ import { AccessChanges } from "../auth/access-changes.js";
 import { clientAddress } from "../auth/addresses.js";
 import { type CallLimitOptions, CallLimits } from "../auth/call-limits.js";
 import { credentialOf, sessionOf } from "../auth/credential.js";
-import { Directory, unauthenticated } from "../auth/directory.js";
 import { Granting } from "../auth/grants.js";
 import { type HttpAccess, httpAccess } from "../auth/http-access.js";
+import { Directory, unauthenticated } from "../auth/key-directory.js";
 import { WatchedCalls } from "../auth/open-calls.js";
 import { denied } from "../auth/permissions.js";
 import { defaultNamespace, type Identity, Principal, principalOf } from "../auth/principal.js";
-import { Principals } from "../auth/principals.js";
+import { PrincipalCache } from "../auth/principal-cache.js";
 import type { ProtectedMode } from "../auth/protected-mode.js";
 import { RateLimiter } from "../auth/rate-limit.js";
 import { accessChanged, forbidden, mustExistHeader, noNamespace, tokenOutlived } from "../auth/refusals.js";
@@ -72,7 +72,7 @@ export class Guard {
   private readonly rules = new Map<string, Access>();
   private readonly wrongCredentials: WrongCredentials;
   private readonly rulesOfMethods = new Map<DescMethod, Access>();
-  private readonly principals = new Principals();
+  private readonly principals = new PrincipalCache();
   private readonly anonymous: Principal;
 
   constructor(private readonly options: GuardOptions) {

@@ -4,7 +4,7 @@ import { ApiKeyCommandSchema, AuthSecretCommandSchema } from "@corvo/gen/corvo/i
 import { type AuthService, DeleteApiKeyRequestSchema } from "@corvo/gen/corvo/v1/auth_pb.js";
 import { limits, namespacePattern, queueScopeFault, scopeWithin, Verb } from "@corvo/protocol";
 import { type Call, refused } from "@corvo/transport";
-import { keyHashPattern } from "../auth/directory.js";
+import { keyHashPattern } from "../auth/key-directory.js";
 import { defaultNamespace, type Identity, type Principal, withAccessOfNow } from "../auth/principal.js";
 import type { KeyRecord } from "../auth/records.js";
 import { forbidden, mustExistHeader, noNamespace } from "../auth/refusals.js";

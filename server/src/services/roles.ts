@@ -2,7 +2,7 @@ import type { ServiceImpl } from "@connectrpc/connect";
 import * as pb from "@corvo/gen/corvo/v1/auth_pb.js";
 import { Verb } from "@corvo/protocol";
 import { refused } from "@corvo/transport";
-import type { Directory } from "../auth/directory.js";
+import type { Directory } from "../auth/key-directory.js";
 import { CustomRole, isBuiltIn } from "../auth/roles.js";
 import type { Group } from "../group.js";
 import { callOf } from "../rpc/call-context.js";

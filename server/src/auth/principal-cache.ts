@@ -7,7 +7,7 @@ import { forbidden } from "./refusals.js";
 const principalsMax = 1000;
 
 /** The principals of identities in the namespaces that they choose. */
-export class Principals {
+export class PrincipalCache {
   private readonly known = new WeakMap<Identity, Map<string, Principal>>();
 
   /** `wanted`: the namespace that the call names; empty: that of the identity. */
