@@ -1,3 +1,4 @@
+import { serverNow } from "../live/pulse.js";
 import { clock } from "../words/time.js";
 
 /** The values of a chart. */
@@ -34,7 +35,7 @@ export function ChartTable({ title, series, steps, stepMs, endMs }: Intervals & 
         <tbody>
           {rows.map(({ step, ms }) => (
             <tr key={ms}>
-              <th scope="row">{clock(ms, endMs, { seconds: stepMs < 60_000 })}</th>
+              <th scope="row">{clock(ms, serverNow(), { seconds: stepMs < 60_000 })}</th>
               {series.map(({ name, text }) => (
                 <td key={name}>{text(step) ?? "–"}</td>
               ))}

@@ -1,9 +1,12 @@
 import { type ReactNode, useState } from "react";
-import { roundUp } from "../words/series.js";
+import { serverNow } from "../live/pulse.js";
+import { type Range, roundUp } from "../words/series.js";
 import { clock } from "../words/time.js";
 import { Button } from "./button.js";
+import { ChartPointer } from "./chart-pointer.js";
 import { ChartTable, type Intervals, type Series } from "./chart-table.js";
 import type { StateName } from "./data.js";
+import { ZoomMenu } from "./range.js";
 
 export interface Line {
   name: string;
@@ -30,6 +33,8 @@ export interface ChartProps {
   note?: ReactNode;
   /** As wide as the page, not a third of it. */
   wide?: boolean;
+  /** The range of the page, if the chart shows it. It can then be zoomed. */
+  range?: Range;
 }
 
 export const chartWidth = 400;
@@ -37,7 +42,7 @@ export const chartHeight = 120;
 const [width, height] = [chartWidth, chartHeight];
 
 /** Some series over the same intervals. Its name says the latest values. */
-export function Chart({ title, lines, bars, endMs, stepMs, format, note, wide }: ChartProps) {
+export function Chart({ title, lines, bars, endMs, stepMs, format, note, wide, range }: ChartProps) {
   const all = lines.flatMap(({ values }) => values.filter((value) => value !== undefined));
   const top = roundUp(Math.max(0, ...all));
   const said = lines.map(({ name, values }) => `${name} ${sayLast(values, format)}`).join(", ");
@@ -45,7 +50,9 @@ export function Chart({ title, lines, bars, endMs, stepMs, format, note, wide }:
     <ChartFrame
       title={title}
       wide={wide}
-      said={`now ${said}`}
+      range={range}
+      cells={bars}
+      said={`${range?.toMs === undefined ? "now" : "at the end"} ${said}`}
       note={
         note ?? (
           <span className="key">
@@ -57,7 +64,7 @@ export function Chart({ title, lines, bars, endMs, stepMs, format, note, wide }:
           </span>
         )
       }
-      marks={[top, top / 2, 0].map(format)}
+      marks={[format(top), format(top / 2) === format(top) ? "" : format(top / 2), "0"]}
       endMs={endMs}
       stepMs={stepMs}
       steps={lines[0].values.length}
@@ -76,6 +83,9 @@ export function Chart({ title, lines, bars, endMs, stepMs, format, note, wide }:
 interface FrameProps extends Intervals {
   title: string;
   wide?: boolean;
+  range?: Range;
+  /** Each interval has a width, as bars have. */
+  cells?: boolean;
   /** For those who do not see it. */
   said: string;
   /** Beside the title. */
@@ -90,7 +100,7 @@ interface FrameProps extends Intervals {
 
 /** The title of a chart, and its picture or its table. */
 export function ChartFrame(props: FrameProps) {
-  const { title, wide, note } = props;
+  const { title, wide, note, range } = props;
   const [isTable, setIsTable] = useState(false);
   return (
     <figure className={wide ? "w6" : "w2"}>
@@ -98,6 +108,7 @@ export function ChartFrame(props: FrameProps) {
         <h2>{title}</h2>
         <span className="chart-tools">
           {!isTable && note}
+          {range && <ZoomMenu title={title} range={range} />}
           <Button
             kind="quiet"
             icon="table"
@@ -112,8 +123,13 @@ export function ChartFrame(props: FrameProps) {
   );
 }
 
-function Picture({ title, said, marks, endMs, steps, stepMs, children }: FrameProps) {
-  const spanMs = (steps - 1) * stepMs;
+function Picture(props: FrameProps) {
+  const { title, said, marks, endMs, steps, stepMs, wide, range, children } = props;
+  const firstMs = endMs - (steps - 1) * stepMs;
+  const timeAt = (share: number): string =>
+    clock(firstMs + Math.round(share * (steps - 1)) * stepMs, serverNow(), { seconds: false });
+  // Times with their days need twice the room.
+  const shares = timeAt(0).length > 5 && !wide ? [0, 0.5, 1] : [0, 0.25, 0.5, 0.75, 1];
   return (
     <svg className="chart" height={height + 26} role="img" aria-label={`${title}: ${said}`}>
       <svg
@@ -137,17 +153,19 @@ function Picture({ title, said, marks, endMs, steps, stepMs, children }: FramePr
         );
       })}
       <svg className="plot" height={height + 26} aria-hidden>
-        {[0, 0.25, 0.5, 0.75, 1].map((share, i) => (
+        {shares.map((share) => (
           <text
             key={share}
-            x={`${i * 25}%`}
+            className={share % 0.5 === 0 ? undefined : "desk"}
+            x={`${share * 100}%`}
             y={height + 22}
-            textAnchor={i === 0 ? "start" : i === 4 ? "end" : "middle"}
+            textAnchor={share === 0 ? "start" : share === 1 ? "end" : "middle"}
           >
-            {clock(endMs - (1 - share) * spanMs, endMs, { seconds: false })}
+            {timeAt(share)}
           </text>
         ))}
       </svg>
+      <ChartPointer {...props} height={height} canZoom={range !== undefined} />
     </svg>
   );
 }
@@ -160,13 +178,15 @@ function sayLast(values: readonly (number | undefined)[], format: (value: number
 function Curve({ line: { values, tone, dashed, area }, top }: { line: Line; top: number }) {
   const step = width / Math.max(1, values.length - 1);
   let path = "";
+  /** Values without neighbours, which no line shows. */
+  let dots = "";
   let pen = "M";
   for (const [i, value] of values.entries()) {
     if (value === undefined) pen = "M";
     else {
-      path += `${pen}${(i * step).toFixed(1)} ${(height - (value / top) * height).toFixed(1)}`;
-      // A value without neighbours would be a line without length, which is not drawn.
-      if (pen === "M" && values[i + 1] === undefined) path += "h.1";
+      const point = `${(i * step).toFixed(1)} ${(height - (value / top) * height).toFixed(1)}`;
+      path += `${pen}${point}`;
+      if (pen === "M" && values[i + 1] === undefined) dots += `M${point}h.1`;
       pen = "L";
     }
   }
@@ -177,6 +197,7 @@ function Curve({ line: { values, tone, dashed, area }, top }: { line: Line; top:
     <>
       {isWhole && <path className={`area s-${tone}`} d={`${path}L${last} ${height}L${first} ${height}Z`} />}
       <path className={`s-${tone} ${dashed ? "dash" : ""}`} d={path} />
+      {dots && <path className={`dots s-${tone}`} d={dots} />}
     </>
   );
 }

@@ -1,6 +1,6 @@
 import { heatOf } from "../words/heat.js";
 import { duration, exact } from "../words/numbers.js";
-import { quantile } from "../words/series.js";
+import { quantile, type Range } from "../words/series.js";
 import { ChartFrame, chartHeight, chartWidth } from "./chart.js";
 
 export interface HeatProps {
@@ -13,10 +13,11 @@ export interface HeatProps {
   said: string;
   endMs: number;
   stepMs: number;
+  range: Range;
 }
 
 /** How long many things took, over time: one row for each bucket of a histogram. */
-export function HeatChart({ title, histograms, boundsMs, said, endMs, stepMs }: HeatProps) {
+export function HeatChart({ title, histograms, boundsMs, said, endMs, stepMs, range }: HeatProps) {
   const { cells, rows, edges } = heatOf(histograms, boundsMs);
   const [stepX, stepY] = [chartWidth / Math.max(1, histograms.length), chartHeight / rows];
   const below = (share: number) => (step: number) => {
@@ -27,6 +28,8 @@ export function HeatChart({ title, histograms, boundsMs, said, endMs, stepMs }: 
     <ChartFrame
       title={title}
       said={said}
+      range={range}
+      cells
       note={<span className="t-12 muted">stronger: more jobs</span>}
       marks={edges.map((ms) => duration(ms))}
       endMs={endMs}

@@ -10,6 +10,7 @@ import {
   CheckCheck,
   ChevronDown,
   ChevronLeft,
+  ChevronRight,
   Circle,
   CircleDashed,
   CircleDollarSign,
@@ -48,6 +49,8 @@ import {
   Webhook,
   WifiOff,
   X,
+  ZoomIn,
+  ZoomOut,
 } from "lucide-react";
 
 const icons = {
@@ -83,6 +86,9 @@ const icons = {
   down: ChevronDown,
   layers: Layers,
   left: ChevronLeft,
+  right: ChevronRight,
+  zoomIn: ZoomIn,
+  zoomOut: ZoomOut,
   more: Ellipsis,
   pause: Pause,
   resume: Play,

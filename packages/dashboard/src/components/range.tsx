@@ -1,16 +1,60 @@
-import { useQueryParameter } from "../router/location.js";
+import { useRef } from "react";
+import { serverNow } from "../live/pulse.js";
+import { currentPath, navigate, useQueryParameter, withQuery } from "../router/location.js";
 import { type Range, ranges } from "../words/series.js";
+import { defaultRange, moved, rangeOf, unzoomed } from "../words/zoom.js";
+import { Button } from "./button.js";
 import { Choice } from "./choice.js";
+import { Menu, type MenuItem } from "./menu.js";
 
 /** The period that the charts of a page show. It is part of the address. */
-export function useRange(): [Range, (value: string) => void] {
-  const [value, choose] = useQueryParameter("range", "1h");
-  return [ranges.find((range) => range.value === value) ?? ranges[1], choose];
+export function useRange(): Range {
+  return rangeOf(useQueryParameter("range")[0], serverNow());
+}
+
+/** The back button of the browser undoes it. */
+export function chooseRange(value: string): void {
+  const others = Object.fromEntries(new URLSearchParams(location.search));
+  const range = value === defaultRange.value ? undefined : value;
+  navigate(withQuery(currentPath(), { ...others, range }), { scroll: false });
 }
 
 export function RangeMenu() {
-  const [range, choose] = useRange();
+  const range = useRange();
+  const button = useRef<HTMLButtonElement>(null);
+  const isZoomed = range.toMs !== undefined;
+  const reset = (): void => {
+    button.current?.parentElement?.querySelector<HTMLElement>("[aria-haspopup].desk")?.focus();
+    chooseRange(unzoomed(range, serverNow()).value);
+  };
   return (
-    <Choice label="Period of the charts" value={range.value} choices={ranges} onChoose={choose} className="desk" />
+    <>
+      {isZoomed && (
+        <Button ref={button} className="desk" icon="zoomOut" onClick={reset}>
+          Reset zoom
+        </Button>
+      )}
+      <Choice
+        label="Period of the charts"
+        value={range.value}
+        choices={isZoomed ? [range, ...ranges] : ranges}
+        onChoose={chooseRange}
+        className="desk"
+      />
+    </>
   );
+}
+
+/** What dragging over a chart does, for keys and single taps. */
+export function ZoomMenu({ title, range }: { title: string; range: Range }) {
+  const by = (change: Parameters<typeof moved>[2]) => () => chooseRange(moved(range, serverNow(), change));
+  const items = (): (MenuItem | null)[] => [
+    { label: "Zoom in", icon: "zoomIn", hint: "or drag over the chart", act: by({ scale: 0.5 }) },
+    { label: "Zoom out", icon: "zoomOut", act: by({ scale: 2 }) },
+    { label: "Earlier", icon: "left", act: by({ shift: -0.5 }) },
+    { label: "Later", icon: "right", act: by({ shift: 0.5 }) },
+    null,
+    ...ranges.map(({ value, label }) => ({ label, chosen: value === range.value, act: () => chooseRange(value) })),
+  ];
+  return <Menu kind="quiet" icon="zoomIn" label={`Zoom ${title}`} items={items} />;
 }

@@ -1,6 +1,7 @@
 import { timestampFromMs } from "@bufbuild/protobuf/wkt";
 import { type GetStatsResponse, StatsService } from "@corvo/gen/corvo/v1/stats_pb.js";
 import type { Range } from "../words/series.js";
+import { periodOf } from "../words/zoom.js";
 import { serverNow, useNow } from "./pulse.js";
 import { useLive } from "./use-live.js";
 
@@ -8,16 +9,24 @@ import { useLive } from "./use-live.js";
 export interface Stats {
   data: GetStatsResponse | undefined;
   atMs: number;
+  /** Why there are no data. Charts must not draw that as a time in which nothing happened. */
+  failure: unknown;
 }
 
 /** For one queue or for all. Long periods are read less often. */
-export function useStats({ steps, stepMs }: Range, queue: string, everyMs: number): Stats {
+export function useStats(range: Range, queue: string, everyMs: number): Stats {
   // In whole intervals, so that the request stays the same for a while.
   const now = useNow();
-  const fromMs = (Math.floor(now / stepMs) - steps + 1) * stepMs;
-  const request = { queue, from: timestampFromMs(fromMs) };
-  const { data, dataUpdatedAt } = useLive(StatsService.method.getStats, request, {
-    everyMs: Math.max(everyMs, stepMs / 10),
+  const [fromMs] = periodOf(range, now);
+  const to = range.toMs === undefined ? undefined : timestampFromMs(range.toMs - 1);
+  const request = { queue, from: timestampFromMs(fromMs), to };
+  const { data, dataUpdatedAt, error } = useLive(StatsService.method.getStats, request, {
+    everyMs: Math.max(everyMs, range.stepMs / 10),
   });
-  return { data, atMs: data === undefined ? now : dataUpdatedAt + serverNow() - Date.now() };
+  // While another period loads, the data are those of the one before, and have no time.
+  return {
+    data,
+    failure: data === undefined && error,
+    atMs: dataUpdatedAt === 0 ? now : dataUpdatedAt + serverNow() - Date.now(),
+  };
 }

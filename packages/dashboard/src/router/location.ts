@@ -19,13 +19,13 @@ export function withQuery(path: string, query: Readonly<Record<string, string | 
 
 const changed = new EventTarget();
 
-/** `replace`: changes the address without a new entry in the history, for example while the user types. */
-export function navigate(to: string, { replace = false } = {}): void {
+/** `replace`: changes the address without a new entry in the history, for example while the user types. `scroll`: to the top. */
+export function navigate(to: string, { replace = false, scroll = true } = {}): void {
   const url = basePath + to;
   if (replace) history.replaceState(history.state, "", url);
   else {
     history.pushState(null, "", url);
-    scrollTo(0, 0);
+    if (scroll) scrollTo(0, 0);
   }
   changed.dispatchEvent(new Event("change"));
 }

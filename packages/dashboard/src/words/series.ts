@@ -10,6 +10,8 @@ export interface Range {
   label: string;
   steps: number;
   stepMs: number;
+  /** The end of a period that was zoomed to. Absent: it ends now. */
+  toMs?: number;
 }
 
 export const ranges: readonly Range[] = [
@@ -34,10 +36,10 @@ const shortestMs = 15_000;
 export function eachStep<T>(
   points: readonly StatsPoint[],
   nowMs: number,
-  { steps, stepMs }: Pick<Range, "steps" | "stepMs">,
+  { steps, stepMs, toMs }: Pick<Range, "steps" | "stepMs" | "toMs">,
   of: (step: Step) => T,
 ): T[] {
-  const last = lastStepMs(nowMs, { stepMs }) / stepMs;
+  const last = lastStepMs(nowMs, { stepMs, toMs }) / stepMs;
   const groups = Array.from({ length: steps }, (): StatsPoint[] => []);
   for (const point of points) groups[Math.floor((msOf(point.at) ?? 0) / stepMs) - last + steps - 1]?.push(point);
   return groups.map((group, i) => {
@@ -47,8 +49,8 @@ export function eachStep<T>(
 }
 
 /** When the last interval of `eachStep` begins. */
-export function lastStepMs(nowMs: number, { stepMs }: Pick<Range, "stepMs">): number {
-  return Math.floor((nowMs - shortestMs) / stepMs) * stepMs;
+export function lastStepMs(nowMs: number, { stepMs, toMs = Infinity }: Pick<Range, "stepMs" | "toMs">): number {
+  return Math.min(Math.floor((nowMs - shortestMs) / stepMs) * stepMs, toMs - stepMs);
 }
 
 /** The sum of a number of all points. */

@@ -5,7 +5,7 @@ import { useDeferredValue } from "react";
 import { call } from "../../api/call.js";
 import { Chart } from "../../components/chart.js";
 import { PageHead } from "../../components/page-head.js";
-import { Loading } from "../../components/panel-state.js";
+import { Failed, Loading } from "../../components/panel-state.js";
 import { RangeMenu, useRange } from "../../components/range.js";
 import { Stat } from "../../components/stat.js";
 import { useWatched } from "../../live/client.js";
@@ -116,8 +116,16 @@ function Numbers({ totals, queues }: { totals: LiveTotals; queues: readonly Queu
 }
 
 function Charts() {
-  const [range] = useRange();
-  const { data, atMs: now } = useStats(range, "", 30_000);
+  const range = useRange();
+  const { data, failure, atMs: now } = useStats(range, "", 30_000);
+  if (failure)
+    return (
+      <section className="band" aria-label={range.label}>
+        <div className="w6 flush">
+          <Failed error={failure} />
+        </div>
+      </section>
+    );
   const points = data?.points ?? [];
   const perSecond = (of: "enqueued" | "completed") =>
     eachStep(points, now, range, (step) => sumOf(step, (point) => point[of]) / step.seconds);
@@ -131,6 +139,7 @@ function Charts() {
         title="Jobs per second"
         endMs={lastStepMs(now, range)}
         stepMs={range.stepMs}
+        range={range}
         format={rate}
         lines={[
           { name: "enqueued", tone: "pending", dashed: true, values: perSecond("enqueued") },
@@ -141,6 +150,7 @@ function Charts() {
         title="Wait until start"
         endMs={lastStepMs(now, range)}
         stepMs={range.stepMs}
+        range={range}
         format={duration}
         lines={[
           { name: "median", tone: "pending", values: wait(0.5) },
@@ -151,6 +161,7 @@ function Charts() {
         title="Failed attempts per minute"
         endMs={lastStepMs(now, range)}
         stepMs={range.stepMs}
+        range={range}
         format={rate}
         bars
         lines={[

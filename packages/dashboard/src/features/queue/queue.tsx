@@ -11,7 +11,7 @@ import { Chart } from "../../components/chart.js";
 import { Age, Slots } from "../../components/data.js";
 import { HeatChart } from "../../components/heat-chart.js";
 import { PageHead } from "../../components/page-head.js";
-import { Empty, Loaded, Loading } from "../../components/panel-state.js";
+import { Empty, Failed, Loaded, Loading } from "../../components/panel-state.js";
 import { RangeMenu, useRange } from "../../components/range.js";
 import { Stat } from "../../components/stat.js";
 import { type Column, DataTable } from "../../components/table.js";
@@ -24,7 +24,7 @@ import { Link } from "../../router/link.js";
 import { navigate } from "../../router/location.js";
 import type { PageProps } from "../../router/routes.js";
 import { jobsWhere } from "../../words/addresses.js";
-import { amount, duration, exact, rate } from "../../words/numbers.js";
+import { amount, count, duration, exact, rate } from "../../words/numbers.js";
 import { queueStatus, queuesOf } from "../../words/queues.js";
 import { addUp, eachStep, lastStepMs, quantile, type Range, sumOf } from "../../words/series.js";
 import { corvo, flag } from "../../words/shell.js";
@@ -95,17 +95,17 @@ export default function QueuePage({ params: { name } }: PageProps) {
 }
 
 function Answer({ queue, now }: { queue: Queue; now: number }) {
-  const { text, needsYou } = queueStatus(queue, now);
+  const { text } = queueStatus(queue, now);
   const first = text.charAt(0).toUpperCase() + text.slice(1);
   return (
     <>
-      <b>{first}.</b> {needsYou && queue.pending > 0n && `${exact(queue.pending)} jobs wait.`}
+      <b>{first}.</b> {queue.pending === 0n ? "No job waits." : `${count(queue.pending, "job waits", "jobs wait")}.`}
     </>
   );
 }
 
 function Content({ queue, workers }: { queue: Queue; workers: readonly Worker[] }) {
-  const [range] = useRange();
+  const range = useRange();
   const session = useSession();
   const stats = useStats(range, queue.name, 5000);
   const slots = workers.reduce((sum, worker) => sum + worker.slots, 0);
@@ -113,7 +113,13 @@ function Content({ queue, workers }: { queue: Queue; workers: readonly Worker[] 
     <>
       <Numbers queue={queue} stats={stats.data} workers={workers.length} slots={slots} />
       <section className="band" aria-label={range.label}>
-        <Charts stats={stats.data} now={stats.atMs} range={range} />
+        {stats.failure ? (
+          <div className="w4 flush">
+            <Failed error={stats.failure} />
+          </div>
+        ) : (
+          <Charts stats={stats.data} now={stats.atMs} range={range} />
+        )}
         <Limits queue={queue} />
       </section>
       <section className="band" aria-label="Jobs and workers">
@@ -173,7 +179,7 @@ function Numbers({ queue, stats, workers, slots }: NumbersProps) {
             "nothing is in line"
           ) : (
             <>
-              the next has waited <Age since={oldest} />
+              oldest <Age since={oldest} />
             </>
           )
         }
@@ -215,6 +221,7 @@ function Charts({ stats, now, range }: { stats?: GetStatsResponse; now: number; 
         title="Jobs per second"
         endMs={lastStepMs(now, range)}
         stepMs={range.stepMs}
+        range={range}
         format={rate}
         lines={[
           { name: "in", tone: "pending", dashed: true, values: perSecond("enqueued") },
@@ -228,6 +235,7 @@ function Charts({ stats, now, range }: { stats?: GetStatsResponse; now: number; 
         said={median === undefined ? "no job has ended" : `half of the jobs took less than ${duration(median)}`}
         endMs={lastStepMs(now, range)}
         stepMs={range.stepMs}
+        range={range}
       />
     </>
   );

@@ -1,0 +1,96 @@
+import { type PointerEvent, useEffect, useState, useSyncExternalStore } from "react";
+import { serverNow } from "../live/pulse.js";
+import { clock } from "../words/time.js";
+import { periodText } from "../words/zoom.js";
+import type { Intervals, Series } from "./chart-table.js";
+import { chooseRange } from "./range.js";
+
+/** When the interval under the pointer begins. All charts of a page mark it. */
+let pointedMs: number | undefined;
+const listeners = new Set<() => void>();
+
+function point(ms: number | undefined): void {
+  pointedMs = ms;
+  for (const listener of listeners) listener();
+}
+
+function subscribe(listener: () => void): () => void {
+  listeners.add(listener);
+  return () => listeners.delete(listener);
+}
+
+interface PointerProps extends Intervals {
+  series: Series[];
+  height: number;
+  /** Each interval has a width, as bars have. Otherwise it is a point of a line. */
+  cells?: boolean;
+  canZoom: boolean;
+}
+
+/** A shorter drag is a click that has slipped. */
+const shortestDragPx = 8;
+
+/** Lies over a chart: shows the values of the interval under the pointer, and zooms to the intervals that it is dragged over. */
+export function ChartPointer({ series, steps, stepMs, endMs, height, cells, canZoom }: PointerProps) {
+  const pointed = useSyncExternalStore(subscribe, () => pointedMs);
+  const [drag, setDrag] = useState<{ fromMs: number; x: number }>();
+  useEffect(() => () => point(undefined), []);
+  const firstMs = endMs - (steps - 1) * stepMs;
+  const stepAt = (ms: number): number => Math.floor((ms - firstMs) / stepMs);
+  const percentAt = (ms: number): number => 100 * (cells ? (stepAt(ms) + 0.5) / steps : stepAt(ms) / (steps - 1));
+  const timeAt = ({ clientX, currentTarget }: PointerEvent): number => {
+    const { left, width } = currentTarget.getBoundingClientRect();
+    const share = (clientX - left) / width;
+    const step = cells ? Math.floor(share * steps) : Math.round(share * (steps - 1));
+    return firstMs + Math.min(steps - 1, Math.max(0, step)) * stepMs;
+  };
+  const begin = (event: PointerEvent): void => {
+    point(timeAt(event));
+    if (!canZoom || event.button !== 0) return;
+    event.currentTarget.setPointerCapture(event.pointerId);
+    setDrag({ fromMs: timeAt(event), x: event.clientX });
+  };
+  const end = (event: PointerEvent): void => {
+    if (drag === undefined || Math.abs(event.clientX - drag.x) < shortestDragPx) return;
+    const ends = [drag.fromMs, timeAt(event)];
+    point(undefined);
+    chooseRange(periodText([Math.min(...ends), Math.max(...ends) + stepMs]));
+  };
+  const isMarked = pointed !== undefined && pointed >= firstMs && pointed < endMs + stepMs;
+  const [x, dragX] = isMarked ? [percentAt(pointed), percentAt(drag?.fromMs ?? pointed)] : [0, 0];
+  return (
+    <svg className="plot" y="6" height={height} aria-hidden>
+      {isMarked && (
+        <g className="crosshair">
+          <rect x={`${Math.min(x, dragX)}%`} width={`${Math.abs(x - dragX)}%`} height={height} />
+          <line x1={`${x}%`} x2={`${x}%`} y2={height} />
+          {[
+            clock(pointed, serverNow(), { seconds: false }),
+            ...series.map(({ name, text }) => `${name} ${text(stepAt(pointed)) ?? "–"}`),
+          ].map((line, row) => (
+            <text
+              key={line}
+              className="note"
+              x={`${x}%`}
+              dx={x > 50 ? -6 : 6}
+              y={14 + row * 14}
+              textAnchor={x > 50 ? "end" : "start"}
+            >
+              {line}
+            </text>
+          ))}
+        </g>
+      )}
+      <rect
+        className={canZoom ? "reach zooms" : "reach"}
+        width="100%"
+        height={height}
+        onPointerMove={(event) => point(timeAt(event))}
+        onPointerLeave={() => point(undefined)}
+        onPointerDown={begin}
+        onPointerUp={end}
+        onLostPointerCapture={() => setDrag(undefined)}
+      />
+    </svg>
+  );
+}
