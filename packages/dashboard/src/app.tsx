@@ -14,6 +14,7 @@ import { Link } from "./router/link.js";
 import { currentPath, navigate, usePath } from "./router/location.js";
 import { match } from "./router/match.js";
 import { moved, routes } from "./router/routes.js";
+import { FirstKey } from "./shell/new-key.js";
 import { AppShell, followServer } from "./shell/shell.js";
 import { SignIn } from "./shell/sign-in.js";
 import { useZone } from "./shell/zone.js";
@@ -42,6 +43,7 @@ export function App() {
     <TransportProvider transport={transport}>
       <QueryClientProvider client={queries}>
         <Gate />
+        <FirstKey />
       </QueryClientProvider>
     </TransportProvider>
   );

@@ -85,5 +85,34 @@ it("asks for a key when the server needs one, and keeps it out of the storage of
   await page.reload();
   await page.getByRole("heading", { name: "Queues", level: 1 }).waitFor();
   await page.getByRole("button", { name: "admin" }).click();
+  await field.fill("correct horse");
+  await page.keyboard.press("Enter");
+  // A phone has no room for the name.
+  await page.getByRole("link", { name: "Settings" }).click();
+  await page.setViewportSize({ width: 390, height: 844 });
+  await page.getByRole("button", { name: "Sign out" }).click();
   await field.waitFor();
+});
+
+it("warns that anybody is admin until the first key, which stays on the screen and signs in", async () => {
+  const { url, rest } = await serve();
+  const { page } = await open(`${url}/ui/queues`);
+  const warning = page.getByText("Anybody who reaches this port is admin.");
+  await warning.waitFor();
+  // The page loses its anonymous session before it has the new one.
+  await page.route("**/SignIn", async (route) => {
+    await page.getByLabel("API key or admin password").waitFor();
+    await route.continue();
+  });
+  await page.getByRole("link", { name: "Create a key" }).click();
+  const dialog = page.getByRole("dialog");
+  await dialog.getByLabel("Name").fill("ada");
+  await dialog.getByRole("button", { name: "Create key" }).click();
+  await page.locator("[data-row]").getByText("ada").waitFor();
+  const key = await dialog.locator("code").innerText();
+  await dialog.getByRole("button", { name: "Close" }).click();
+  await dialog.waitFor({ state: "detached" });
+  expect(await warning.count()).toBe(0);
+  expect((await rest.get("auth/keys", { "x-api-key": key })).json).toMatchObject([{ name: "ada", role: "admin" }]);
+  expect((await rest.get("auth/keys")).status).toBe(401);
 });

@@ -9,8 +9,8 @@ export interface DialogProps {
   title: string;
   /** What will happen, and the fields. */
   children: ReactNode;
-  /** Text of the button that does it: a verb with its count. */
-  action: string;
+  /** Text of the button that does it: a verb with its count. Absent: the dialog only tells something. */
+  action?: string;
   /** It deletes or stops something: the button is red, and Enter does not press it. */
   danger?: boolean;
   /** It does much at once: Enter does not press the button, and nothing does in its first second. */
@@ -20,7 +20,7 @@ export interface DialogProps {
   /** What it will do, to be copied as a command. */
   call?: Call;
   /** Closes the dialog unless it resolves with false. */
-  onAct(): Promise<unknown> | unknown;
+  onAct?(): Promise<unknown> | unknown;
   onClose(): void;
 }
 
@@ -60,7 +60,7 @@ export function Dialog({
   const act = async (): Promise<void> => {
     if (busy || blocked !== undefined) return;
     setBusy(true);
-    const done = await onAct();
+    const done = await onAct?.();
     setBusy(false);
     if (done !== false) onClose();
   };
@@ -78,24 +78,28 @@ export function Dialog({
         onClose();
       }}
     >
-      <form onSubmit={submit}>
+      <form onSubmit={submit} noValidate>
         <div className="head">
           <h2 id={id}>{title}</h2>
         </div>
         <div className="body">{children}</div>
         <div className="foot">
           <span>{call && <CopyButtons call={call} />}</span>
-          <Button data-cancel onClick={onClose}>
-            Cancel
-          </Button>
+          {action !== undefined && (
+            <Button data-cancel onClick={onClose}>
+              Cancel
+            </Button>
+          )}
           <Button
             {...copies<HTMLButtonElement>(call, true)}
             kind={danger ? "danger" : "main"}
             busy={busy}
             blocked={blocked}
-            onClick={() => void act()}
+            // Browsers send a form with several fields on Enter only if it has such a button.
+            type={careful ? "button" : "submit"}
+            onClick={careful ? () => void act() : undefined}
           >
-            {action}
+            {action ?? "Close"}
           </Button>
         </div>
       </form>

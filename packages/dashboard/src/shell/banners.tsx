@@ -1,10 +1,12 @@
 import { useQueryClient } from "@tanstack/react-query";
 import type { ReactNode } from "react";
+import { useSession } from "../api/session.js";
 import { Button } from "../components/button.js";
 import type { StateName } from "../components/data.js";
 import { Icon, type IconName } from "../components/icon.js";
 import { useWatched } from "../live/client.js";
 import { serverNow } from "../live/pulse.js";
+import { Link } from "../router/link.js";
 import { age } from "../words/numbers.js";
 import { clock } from "../words/time.js";
 import { useSilence } from "./live-badge.js";
@@ -15,6 +17,7 @@ const briefMs = 2000;
 /** Above the page, the most serious of what holds for all pages. The last numbers stay. */
 export function Banners() {
   const silence = useSilence();
+  const { who } = useSession();
   const queries = useQueryClient();
   const version = useWatched("serverVersion");
   const leaderless = serverNow() - (useWatched("leaderlessSinceMs") ?? Number.POSITIVE_INFINITY);
@@ -32,7 +35,8 @@ export function Banners() {
         <b>No leader for {age(leaderless)}.</b> You can read. Changes are refused until the election ends.
       </Banner>
     );
-  if (!version || version === pageVersion) return null;
+  // The banner of an open server stays, so it comes last: it would hide the others for ever.
+  if (!version || version === pageVersion) return who.open && <OpenServer />;
   return (
     <Banner key="version" tone="pending" icon="info" action={<Button onClick={() => location.reload()}>Reload</Button>}>
       <b>The server runs {version} now.</b> This page is of {pageVersion}.
@@ -40,9 +44,31 @@ export function Banners() {
   );
 }
 
-function Banner(props: { tone: StateName; icon: IconName; action?: ReactNode; children: ReactNode }) {
+function OpenServer() {
+  const create = (
+    <Link className="btn" to="api-keys?new=key">
+      Create a key
+    </Link>
+  );
   return (
-    <div className={`banner s-${props.tone}`} role="alert">
+    <Banner tone="held" icon="access" action={create} stays>
+      <b>Anybody who reaches this port is admin.</b> <span className="desk">The first key closes the server.</span>
+    </Banner>
+  );
+}
+
+interface BannerProps {
+  tone: StateName;
+  icon: IconName;
+  action?: ReactNode;
+  /** It is there from the start, so screen readers do not interrupt for it. */
+  stays?: boolean;
+  children: ReactNode;
+}
+
+function Banner(props: BannerProps) {
+  return (
+    <div className={`banner s-${props.tone}`} role={props.stays ? "note" : "alert"}>
       <Icon name={props.icon} />
       <span>{props.children}</span>
       {props.action}

@@ -1,7 +1,6 @@
 import { type QueryClient, useQueryClient } from "@tanstack/react-query";
 import { type ReactNode, useEffect, useMemo, useState } from "react";
-import { forgetProviderSignIn } from "../api/provider.js";
-import { type Session, signOut, useSession } from "../api/session.js";
+import { type Session, useSession } from "../api/session.js";
 import { Button } from "../components/button.js";
 import { Dialog } from "../components/dialog.js";
 import { Icon } from "../components/icon.js";
@@ -14,6 +13,7 @@ import { keyHelp, useKeys } from "./keys.js";
 import { LiveBadge } from "./live-badge.js";
 import { Palette } from "./palette.js";
 import { PhoneBar, Rail } from "./rail.js";
+import { useSignOut } from "./sign-out.js";
 import { NamespaceMenu, ZoneMenu } from "./switches.js";
 import { switchTheme } from "./theme.js";
 
@@ -70,12 +70,7 @@ function useServer(): void {
 
 function TopBar({ onFind }: { onFind(): void }) {
   const { who } = useSession();
-  const queries = useQueryClient();
-  const leave = async (): Promise<void> => {
-    forgetProviderSignIn();
-    await signOut();
-    await queries.resetQueries(); // asks again who this is
-  };
+  const leave = useSignOut();
   return (
     <header className="top">
       <NamespaceMenu />
@@ -99,7 +94,7 @@ function TopBar({ onFind }: { onFind(): void }) {
 
 function KeyHelp({ onClose }: { onClose(): void }) {
   return (
-    <Dialog title="Keys" action="Close" onAct={() => {}} onClose={onClose}>
+    <Dialog title="Keys" onClose={onClose}>
       <dl className="facts keys">
         {keyHelp.map(([keys, effect]) => (
           <div key={keys}>

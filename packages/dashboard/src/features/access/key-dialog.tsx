@@ -1,12 +1,13 @@
 import { AuthService } from "@corvo/gen/corvo/v1/auth_pb.js";
+import { useQueryClient } from "@tanstack/react-query";
 import { useState } from "react";
 import { useAct } from "../../api/act.js";
 import { call } from "../../api/call.js";
-import { Button } from "../../components/button.js";
-import { copyText } from "../../components/copy.js";
+import { signIn, useSession } from "../../api/session.js";
 import { Dialog } from "../../components/dialog.js";
 import { Select, TextField } from "../../components/form.js";
 import { useLive } from "../../live/use-live.js";
+import { NewKeyDialog, showFirstKey } from "../../shell/new-key.js";
 import { corvo, flag } from "../../words/shell.js";
 
 const builtIn = [
@@ -28,9 +29,11 @@ const dayMs = 86_400_000;
 /** Creates a key and shows it once. */
 export function KeyDialog({ onClose }: { onClose(): void }) {
   const act = useAct();
+  const queries = useQueryClient();
+  const isFirst = useSession().who.open;
   const custom = useLive(AuthService.method.listRoles, {}, { everyMs: false }).data?.roles ?? [];
   const [name, setName] = useState("");
-  const [role, setRole] = useState("worker");
+  const [role, setRole] = useState(isFirst ? "admin" : "worker");
   const [queueScope, setQueueScope] = useState("");
   const [days, setDays] = useState("");
   const [key, setKey] = useState("");
@@ -51,24 +54,24 @@ export function KeyDialog({ onClose }: { onClose(): void }) {
     );
   const expiry = (): string => (days === "" ? "" : new Date(Date.now() + Number(days) * dayMs).toISOString());
   const create = async (): Promise<boolean> => {
-    await act(add(expiry()), {
-      done: (response) => {
-        setKey(response.apiKey);
+    let text = "";
+    const isMade = await act(add(expiry()), {
+      done: ({ apiKey }) => {
+        text = apiKey;
         return `${name.trim()} is created`;
       },
     });
-    return false;
+    if (!isFirst || !isMade) {
+      setKey(text);
+      return false;
+    }
+    showFirstKey({ name: name.trim(), text });
+    // If this fails, the page asks for the key.
+    await signIn(text).catch(() => {});
+    void queries.invalidateQueries();
+    return true;
   };
-  if (key !== "")
-    return (
-      <Dialog title={`The key ${name}`} action="Close" onAct={() => {}} onClose={onClose}>
-        <p>Copy it now. It is not shown again.</p>
-        <div className="snippet">
-          <code>{key}</code>
-          <Button kind="quiet" icon="copy" label="Copy the key" onClick={() => copyText(key)} />
-        </div>
-      </Dialog>
-    );
+  if (key !== "") return <NewKeyDialog name={name} text={key} onClose={onClose} />;
   return (
     <Dialog
       title="Create key"
@@ -79,8 +82,22 @@ export function KeyDialog({ onClose }: { onClose(): void }) {
       onClose={onClose}
     >
       <TextField label="Name, as the audit log shows it" value={name} onText={setName} maxLength={255} />
-      <Select label="Role" value={role} choices={roles} onChoose={setRole} />
-      <TextField label="Queues, like emails.*,reports" placeholder="all" value={queueScope} onText={setQueueScope} />
+      {isFirst ? (
+        <p>
+          The first key is an admin of all queues, and you are signed in with it. From then on every call needs a key,
+          also those of workers that run now.
+        </p>
+      ) : (
+        <>
+          <Select label="Role" value={role} choices={roles} onChoose={setRole} />
+          <TextField
+            label="Queues, like emails.*,reports"
+            placeholder="all"
+            value={queueScope}
+            onText={setQueueScope}
+          />
+        </>
+      )}
       <Select label="Expires" value={days} choices={lifetimes} onChoose={setDays} />
     </Dialog>
   );

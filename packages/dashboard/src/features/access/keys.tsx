@@ -12,6 +12,7 @@ import { Empty, Loaded } from "../../components/panel-state.js";
 import { type Column, DataTable } from "../../components/table.js";
 import { useNow } from "../../live/pulse.js";
 import { useLive } from "../../live/use-live.js";
+import { useQueryParameter } from "../../router/location.js";
 import { corvo, flag } from "../../words/shell.js";
 import { clock, msOf } from "../../words/time.js";
 import { KeyDialog } from "./key-dialog.js";
@@ -24,7 +25,8 @@ const revoke = ({ keyHash, name }: ApiKey) =>
 export default function KeysPage() {
   const keys = useLive(listApiKeys, {}, { everyMs: 30_000 });
   const { who } = useSession();
-  const [adds, setAdds] = useState(false);
+  // In the address, so that the banner of an open server can lead here.
+  const [adds, setAdds] = useQueryParameter("new");
   const [doomed, setDoomed] = useState<ApiKey>();
   const act = useAct();
   return (
@@ -40,7 +42,7 @@ export default function KeysPage() {
           )
         }
       >
-        <ActionButton method={setApiKey} kind="main" icon="plus" onClick={() => setAdds(true)}>
+        <ActionButton method={setApiKey} kind="main" icon="plus" onClick={() => setAdds("key", true)}>
           Create key
         </ActionButton>
       </PageHead>
@@ -70,7 +72,7 @@ export default function KeysPage() {
           )
         }
       </Loaded>
-      {adds && <KeyDialog onClose={() => setAdds(false)} />}
+      {adds === "key" && <KeyDialog onClose={() => setAdds("", true)} />}
       {doomed && (
         <DestroyDialog
           name={doomed.name}

@@ -49,7 +49,7 @@ export function WebhookDialog({ webhook, onClose }: { webhook?: Webhook; onClose
   };
   if (secret !== "")
     return (
-      <Dialog title="The secret of this webhook" action="Close" onAct={() => {}} onClose={onClose}>
+      <Dialog title="The secret of this webhook" onClose={onClose}>
         <p>Deliveries are signed with it. It is not shown again.</p>
         <pre className="secret">{secret}</pre>
       </Dialog>

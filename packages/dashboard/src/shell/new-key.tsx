@@ -1,0 +1,40 @@
+import { useSyncExternalStore } from "react";
+import { Button } from "../components/button.js";
+import { copyText } from "../components/copy.js";
+import { Dialog } from "../components/dialog.js";
+
+interface NewKey {
+  name: string;
+  text: string;
+}
+
+export function NewKeyDialog({ name, text, onClose }: NewKey & { onClose(): void }) {
+  return (
+    <Dialog title={`The key ${name}`} onClose={onClose}>
+      <p>Copy it now. It is not shown again.</p>
+      <div className="snippet">
+        <code>{text}</code>
+        <Button kind="quiet" icon="copy" label="Copy the key" onClick={() => copyText(text)} />
+      </div>
+    </Dialog>
+  );
+}
+
+let first: NewKey | undefined;
+const listeners = new Set<() => void>();
+
+export function showFirstKey(key: NewKey | undefined): void {
+  first = key;
+  for (const listener of listeners) listener();
+}
+
+function subscribe(listener: () => void): () => void {
+  listeners.add(listener);
+  return () => listeners.delete(listener);
+}
+
+/** The first key ends the anonymous session, and with it the page that has made it. So it is shown from outside of all pages. */
+export function FirstKey() {
+  const key = useSyncExternalStore(subscribe, () => first);
+  return key && <NewKeyDialog {...key} onClose={() => showFirstKey(undefined)} />;
+}
