@@ -1,27 +1,12 @@
-import type { Page } from "playwright-core";
 import { beforeAll, expect, it } from "vitest";
 import { serve, type TestServer } from "../../../server/test/harness.js";
 import { expectAccessible, open } from "./browser.js";
+import { choose, confirm } from "./steps.js";
 
 let server: TestServer;
 beforeAll(async () => {
   server = await serve();
 });
-
-/** Chooses from the menu of a row. */
-async function choose(page: Page, row: string, item: string): Promise<void> {
-  await page.getByRole("button", { name: `More for ${row}` }).click();
-  await page.getByRole("menuitem", { name: item }).click();
-}
-
-/** Confirms a dialog that deletes, as soon as it lets one. */
-async function confirm(page: Page): Promise<void> {
-  const button = page.getByRole("dialog").locator(".danger:not([aria-disabled])");
-  await button.waitFor();
-  await expectAccessible(page);
-  await button.click();
-  await page.getByRole("dialog").waitFor({ state: "detached" });
-}
 
 it("creates a key that can do what was chosen, and deletes it", async () => {
   const { url, rest } = await serve({ "admin-password": "correct horse" });
@@ -72,10 +57,20 @@ it("creates a namespace, looks into it, and deletes it", async () => {
   await expect.poll(names).toEqual(["default"]);
 });
 
-it("runs, pauses, resumes and deletes a schedule", async () => {
-  await server.rest.post("schedules", { name: "leap", cron: "0 0 29 2 *", job: { queue: "reports" } });
+it("adds, runs, pauses, resumes and deletes a schedule", async () => {
   const schedules = async () => (await server.rest.get("schedules")).json.schedules;
-  const { page, faults } = await open(`${server.url}/ui/schedules`);
+  const { page, faults } = await open(`${server.url}/ui/schedules`, { timezoneId: "UTC" });
+  await page.getByRole("button", { name: "Add schedule" }).click();
+  const dialog = page.getByRole("dialog");
+  const typed = { Name: "leap", Queue: "reports", "Time zone": "Asia/Tokyo", When: "0 12 29 2 *", Payload: '{"a":1}' };
+  for (const [name, text] of Object.entries(typed)) await dialog.getByRole("textbox", { name }).fill(text);
+  await dialog.getByRole("combobox").selectOption("allow");
+  await dialog.getByText(/^Next, in UTC: (29 Feb, )?03:00 · 29 Feb, 03:00/).waitFor();
+  await expectAccessible(page);
+  await dialog.getByRole("button", { name: "Add schedule" }).click();
+  await dialog.waitFor({ state: "detached" });
+  const job = { queue: "reports", payload: { a: 1 } };
+  expect(await schedules()).toMatchObject([{ cron: typed.When, timezone: "Asia/Tokyo", overlap: "allow", job }]);
   await choose(page, "leap", "Run now");
   await page.getByRole("status").getByText("leap has added a job").waitFor();
   expect((await server.rest.post("jobs/search", { queue: "reports" })).json.total).toBe(1);

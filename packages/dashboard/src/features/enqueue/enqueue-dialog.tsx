@@ -6,6 +6,7 @@ import { useAct } from "../../api/act.js";
 import { call } from "../../api/call.js";
 import { Dialog } from "../../components/dialog.js";
 import { Select, TextField } from "../../components/form.js";
+import { JsonField, jsonFault } from "../../components/json-field.js";
 import { at, navigate } from "../../router/location.js";
 import { priorityNames } from "../../words/states.js";
 import { enqueueCommand } from "./command.js";
@@ -74,18 +75,7 @@ export function EnqueueDialog({ queue: given = "", like, onClose }: EnqueueProps
       onClose={onClose}
     >
       <TextField label="Queue" value={queue} onText={setQueue} spellCheck={false} />
-      <label className={`labelled ${fault ? "bad" : ""}`}>
-        Payload, JSON
-        <textarea
-          className="field mono"
-          rows={8}
-          value={payload}
-          spellCheck={false}
-          aria-invalid={fault !== undefined || undefined}
-          onChange={(event) => setPayload(event.target.value)}
-        />
-        {fault && <span className="tone s-dead">{fault}</span>}
-      </label>
+      <JsonField label="Payload, JSON" rows={8} value={payload} fault={fault} onText={setPayload} />
       <div className="pairs">
         <Select label="Priority" value={priority} choices={priorities} onChoose={setPriority} />
         <TextField label="Tries" inputMode="numeric" value={retries} onText={setRetries} />
@@ -94,13 +84,4 @@ export function EnqueueDialog({ queue: given = "", like, onClose }: EnqueueProps
       </div>
     </Dialog>
   );
-}
-
-function jsonFault(text: string): string | undefined {
-  try {
-    JSON.parse(text);
-    return undefined;
-  } catch (cause) {
-    return `Not JSON: ${(cause as Error).message}`;
-  }
 }

@@ -2,6 +2,7 @@ import { type Schedule, ScheduleService } from "@corvo/gen/corvo/v1/schedule_pb.
 import { useState } from "react";
 import { useAct } from "../../api/act.js";
 import { call } from "../../api/call.js";
+import { ActionButton } from "../../components/button.js";
 import { Age, Amount, StateMark } from "../../components/data.js";
 import { Dialog } from "../../components/dialog.js";
 import { Menu, type MenuItem } from "../../components/menu.js";
@@ -15,6 +16,7 @@ import { at } from "../../router/location.js";
 import { duration } from "../../words/numbers.js";
 import { corvo } from "../../words/shell.js";
 import { clock, msOf } from "../../words/time.js";
+import { ScheduleDialog } from "./schedule-dialog.js";
 
 const { method } = ScheduleService;
 const pauseIt = (name: string) => call(method.pauseSchedule, { name }, corvo("schedule", "pause", name));
@@ -25,6 +27,7 @@ const deleteIt = (name: string) => call(method.deleteSchedule, { name }, corvo("
 export default function SchedulesPage() {
   const schedules = useLive(method.listSchedules, {}, { everyMs: 5000 });
   const [doomed, setDoomed] = useState<string>();
+  const [adds, setAdds] = useState(false);
   const now = useNow();
   const all = schedules.data?.schedules;
   const next = all
@@ -46,7 +49,11 @@ export default function SchedulesPage() {
             <b>No schedule runs.</b>
           ))
         }
-      />
+      >
+        <ActionButton method={method.putSchedule} icon="plus" onClick={() => setAdds(true)}>
+          Add schedule
+        </ActionButton>
+      </PageHead>
       <Loaded query={schedules}>
         {({ schedules: rows }) =>
           rows.length === 0 ? (
@@ -72,6 +79,7 @@ export default function SchedulesPage() {
           )
         }
       </Loaded>
+      {adds && all && <ScheduleDialog taken={all.map(({ name }) => name)} onClose={() => setAdds(false)} />}
       {doomed !== undefined && <DeleteDialog name={doomed} onClose={() => setDoomed(undefined)} />}
     </>
   );
@@ -118,7 +126,7 @@ function Next({ schedule: { paused, nextRunAt } }: { schedule: Schedule }) {
   if (ms === undefined) return <span className="faint">never</span>;
   return (
     <>
-      {clock(ms, now, { seconds: false })} <span className="muted">in {duration(Math.max(0, ms - now))}</span>
+      {clock(ms, now, { seconds: false })} <span className="muted desk">in {duration(Math.max(0, ms - now))}</span>
     </>
   );
 }

@@ -1,0 +1,34 @@
+/** Why a text is not JSON. Undefined: it is. */
+export function jsonFault(text: string): string | undefined {
+  try {
+    JSON.parse(text);
+    return undefined;
+  } catch (cause) {
+    return `Not JSON: ${(cause as Error).message}`;
+  }
+}
+
+interface JsonFieldProps {
+  label: string;
+  rows: number;
+  value: string;
+  fault?: string;
+  onText(value: string): void;
+}
+
+export function JsonField({ label, rows, value, fault, onText }: JsonFieldProps) {
+  return (
+    <label className={`labelled ${fault ? "bad" : ""}`}>
+      {label}
+      <textarea
+        className="field mono"
+        rows={rows}
+        value={value}
+        spellCheck={false}
+        aria-invalid={fault !== undefined || undefined}
+        onChange={(event) => onText(event.target.value)}
+      />
+      {fault && <span className="tone s-dead">{fault}</span>}
+    </label>
+  );
+}
