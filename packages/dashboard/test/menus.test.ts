@@ -1,0 +1,105 @@
+import { beforeAll, expect, it } from "vitest";
+import { cleanUps } from "../../../server/test/clean-up.js";
+import { serve, type TestServer } from "../../../server/test/harness.js";
+import { Receiver } from "../../../server/test/receiver.js";
+import { open } from "./browser.js";
+import { answer, choose, confirm } from "./steps.js";
+
+let server: TestServer;
+beforeAll(async () => {
+  server = await serve({ "webhook-allow-private": "true" });
+});
+
+const notes = async () =>
+  (await server.rest.get("audit-logs")).json.audit_logs.map(({ note }: { note?: string }) => note);
+
+it("raises, moves, holds, rejects and deletes a job on its page", async () => {
+  const id = await server.rest.add("here");
+  const job = () => server.rest.job(id);
+  const { page } = await open(`${server.url}/ui/jobs/${id}`);
+  await choose(page, "this page", "Raise priority");
+  await expect.poll(job).toMatchObject({ priority: 0 });
+  await choose(page, "this page", "Move");
+  await answer(page, "there");
+  expect(await job()).toMatchObject({ queue: "there" });
+  await choose(page, "this page", "Hold with a note");
+  await answer(page, "ask ada");
+  expect(await job()).toMatchObject({ state: "held" });
+  await expect.poll(notes).toContain("ask ada");
+  await page.getByRole("button", { name: "Reject" }).click();
+  await confirm(page);
+  expect(await job()).toMatchObject({ state: "dead" });
+  await choose(page, "this page", "Delete");
+  await confirm(page);
+  expect((await server.rest.get(`jobs/${id}`)).status).toBe(404);
+});
+
+it("sends one held job back and rejects another, each with its note", async () => {
+  const [back, rejected] = [await server.rest.add("asks"), await server.rest.add("asks")];
+  for (const id of [back, rejected]) await server.rest.post(`jobs/${id}/hold`);
+  const { page } = await open(`${server.url}/ui/settings`);
+  for (const [id, name, state] of [
+    [back, "Send back", "pending"],
+    [rejected, "Reject", "dead"],
+  ]) {
+    await page.goto(`${server.url}/ui/inbox?job=${id}`);
+    await page.getByLabel("Note for the agent").fill(`${name}: too many`);
+    await page.getByRole("button", { name }).click();
+    await expect.poll(() => server.rest.job(id)).toMatchObject({ state });
+    await expect.poll(notes).toContain(`${name}: too many`);
+  }
+});
+
+it("pauses with a note, empties and drains a queue", async () => {
+  await server.rest.add("full");
+  const queue = async () => (await server.rpc.queue.listQueues({})).queues.find(({ name }) => name === "full");
+  const { page } = await open(`${server.url}/ui/queues/full`);
+  await choose(page, "this page", "Pause with a note");
+  await answer(page, "INC-1");
+  expect(await queue()).toMatchObject({ paused: true, pending: 1n });
+  await expect.poll(notes).toContain("INC-1");
+  await choose(page, "this page", "Delete waiting jobs");
+  await confirm(page);
+  await expect.poll(queue).toMatchObject({ pending: 0n });
+  await page.getByRole("button", { name: "Resume" }).click();
+  await page.getByRole("button", { name: "Pause" }).waitFor();
+  await choose(page, "this page", "Drain");
+  await expect.poll(queue).toMatchObject({ paused: true });
+});
+
+it("moves the selected jobs, and stops an operation that is under way", async () => {
+  const ids = [await server.rest.add("slow"), await server.rest.add("slow"), await server.rest.add("slow")];
+  const { page } = await open(`${server.url}/ui/jobs?q=queue:slow`);
+  await page.locator(`[data-row="${ids[0]}"]`).getByRole("checkbox").check();
+  await choose(page, "the selected jobs", "Move");
+  await answer(page, "fast");
+  expect(await Promise.all(ids.map(async (id) => (await server.rest.job(id)).queue))).toEqual(["fast", "slow", "slow"]);
+  const slowly = { action: "cancel", filter: { queue: "slow" }, async: true, spread_ms: 36_000_000 };
+  expect((await server.rest.post("jobs/bulk", slowly)).status).toBe(202);
+  await page.getByRole("link", { name: "Operations" }).click();
+  await page.getByRole("button", { name: "Stop" }).click();
+  await page.getByText("Nothing is under way.").waitFor();
+  expect((await server.rest.get("bulk")).json).toMatchObject([{ status: "cancelled" }]);
+});
+
+it("tests, switches off and deletes a webhook, and deletes a budget", async () => {
+  const receiver = await new Receiver().start();
+  cleanUps.push(() => receiver.stop());
+  await server.rest.post("webhooks", { url: receiver.url, events: ["completed"], enabled: true });
+  await server.rest.post("budgets", { scope: "queue", target: "costly", daily_usd: 1 });
+  const webhooks = async () => (await server.rest.get("webhooks")).json;
+  const { page } = await open(`${server.url}/ui/webhooks`);
+  await choose(page, receiver.url, "Send a test");
+  await expect.poll(() => receiver.received.length).toBeGreaterThan(0);
+  await choose(page, receiver.url, "Edit");
+  await page.getByLabel("Send events").uncheck();
+  await answer(page, `${receiver.url}/other`);
+  expect(await webhooks()).toMatchObject([{ url: `${receiver.url}/other`, enabled: false }]);
+  await choose(page, `${receiver.url}/other`, "Delete");
+  await confirm(page);
+  expect(await webhooks()).toEqual([]);
+  await page.getByRole("link", { name: "Cost and budgets" }).click();
+  await choose(page, "queue costly", "Delete");
+  await confirm(page);
+  expect((await server.rest.get("budgets")).json).toEqual([]);
+});
