@@ -1,7 +1,7 @@
 import type { Page } from "playwright-core";
 import { beforeAll, expect, it } from "vitest";
 import { navigation } from "../src/navigation.js";
-import { routes } from "../src/router/routes.js";
+import { moved, routes } from "../src/router/routes.js";
 import { expectAccessible, open } from "./browser.js";
 import { serveDemo } from "./demo.js";
 
@@ -15,9 +15,9 @@ beforeAll(async () => {
   examples = { "queues/:name": "queues/emails.send", "jobs/:id": `jobs/${dead}` };
 });
 
-/** Fails if a page is wider than a phone, or has rows there without text or without their controls. */
-async function expectFitsPhone(page: Page): Promise<void> {
-  await page.setViewportSize({ width: 390, height: 844 });
+/** Fails if a page is wider than its window, or has rows there without text or without their controls. */
+async function expectFits(page: Page, width: number): Promise<void> {
+  await page.setViewportSize({ width, height: 844 });
   const found = await page.evaluate(() => {
     const { scrollWidth, clientWidth } = document.documentElement;
     const rows = [...document.querySelectorAll<HTMLElement>("main [data-row]")];
@@ -31,7 +31,7 @@ async function expectFitsPhone(page: Page): Promise<void> {
       empty: empty.map((row) => row.parentElement?.parentElement?.ariaLabel),
     };
   });
-  expect(found).toEqual({ lost: [], tooWide: 0, empty: [] });
+  expect({ width, ...found }).toEqual({ width, lost: [], tooWide: 0, empty: [] });
 }
 
 it.each(routes.map(([pattern]) => pattern))(
@@ -41,7 +41,8 @@ it.each(routes.map(([pattern]) => pattern))(
     await page.getByRole("heading", { level: 1 }).waitFor();
     await page.waitForFunction(() => document.querySelector("[aria-busy=true]") === null);
     await expectAccessible(page);
-    await expectFitsPhone(page);
+    // A small laptop, 200 % zoom, a phone, 400 % zoom.
+    for (const width of [1024, 720, 390, 320]) await expectFits(page, width);
     expect(faults).toEqual([]);
   },
 );
@@ -50,4 +51,31 @@ it("lists every page for an admin, so each names a method that exists", async ()
   const { page } = await open(ui);
   for (const { label } of navigation.flatMap(({ pages }) => pages))
     await page.getByRole("navigation").getByRole("link", { name: label }).first().waitFor();
+});
+
+it("leads from the addresses of Corvo v0.3 to their successors", async () => {
+  const titles = { scheduled: "Jobs", "dead-letter": "Failures", held: "Inbox", events: "Live tail", sso: "Access" };
+  const { page } = await open(`${ui}settings`);
+  await page.getByRole("heading", { name: "Settings" }).waitFor();
+  const visit = (path: string): void => {
+    history.pushState(null, "", path);
+    dispatchEvent(new PopStateEvent("popstate"));
+  };
+  for (const [old, title] of Object.entries(titles)) {
+    await page.evaluate(visit, old);
+    await page.getByRole("heading", { level: 1, name: title }).waitFor();
+    expect(page.url()).toBe(ui + moved[old]);
+  }
+});
+
+it("shows the focus and what is chosen with the colours of the system, which have no shadows", async () => {
+  const { page } = await open(`${ui}settings`, { forcedColors: "active" });
+  const outline = (name: string) =>
+    page.getByRole("button", { name, exact: true }).evaluate((button) => getComputedStyle(button).outlineStyle);
+  await page.getByRole("button", { name: "As the system" }).press("Tab");
+  expect([await outline("As the system"), await outline("Light"), await outline("Dark")]).toEqual([
+    "solid",
+    "solid",
+    "none",
+  ]);
 });

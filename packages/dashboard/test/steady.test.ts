@@ -84,3 +84,18 @@ it("sorts the queues of the overview anew only when the pointer has left them", 
   await rows.nth(1).dispatchEvent("pointerout");
   await expect.poll(names).toEqual(["other", "one"]);
 });
+
+it("holds the live tail while the pointer is on it", async () => {
+  const { url, rest } = await serve();
+  const { page } = await open(`${url}/ui/tail?q=pointed+job_`);
+  const rows = page.locator("[data-row]");
+  await page.getByText("Waiting for events").waitFor();
+  await rest.add("pointed");
+  await rows.hover();
+  await page.getByText("Held under the pointer").waitFor();
+  await rest.add("pointed");
+  await page.getByText(/[1-9] new events? wait/).waitFor();
+  expect(await rows.count()).toBe(1);
+  await page.mouse.move(0, 0);
+  await rows.nth(1).waitFor();
+});

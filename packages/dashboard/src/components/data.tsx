@@ -67,6 +67,13 @@ export function Age({ since }: { since: number | undefined }) {
   return <time title={bothZones(since)}>{inWords(now - since)}</time>;
 }
 
+/** The same in a sentence: `4 s ago`. */
+export function Ago({ since }: { since: number | undefined }) {
+  const words = inWords(useNow() - (since ?? 0));
+  if (since === undefined) return null;
+  return <time title={bothZones(since)}>{words === "now" ? "just now" : `${words} ago`}</time>;
+}
+
 /** How much of a limit is used. */
 export function Bar({ share, tone }: { share: number; tone?: StateName }) {
   return (

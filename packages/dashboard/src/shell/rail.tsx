@@ -60,7 +60,11 @@ export function PhoneBar({ onMore }: { onMore(): void }) {
             {count ? <b>{count}</b> : null}
           </Link>
         ))}
-      <button type="button" onClick={onMore}>
+      <button
+        type="button"
+        aria-current={pages.some(({ to, current }) => current && !onPhones.includes(to)) || undefined}
+        onClick={onMore}
+      >
         <Icon name="menu" />
         More
       </button>

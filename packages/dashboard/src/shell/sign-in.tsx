@@ -44,7 +44,11 @@ export function SignIn({ onSignedIn }: { onSignedIn(): void }) {
         <Button kind="main" type="submit" busy={busy}>
           Sign in
         </Button>
-        <p className="t-12 muted">An admin creates keys: corvo keys create NAME --role operator</p>
+        <p className="t-12 muted">
+          An admin creates a key with
+          <br />
+          <code>corvo keys create NAME --role operator</code>
+        </p>
       </form>
     </main>
   );

@@ -44,7 +44,8 @@ export function queueStatus(queue: Queue, nowMs: number): QueueStatus {
   if (pending > 0n && (isStuck || waitedMs > longWaitMs))
     return { text: `waits ${age(waitedMs)}`, icon: "up", tone: "held", rank: 3, needsYou: waitedMs > longWaitMs };
   if (held > 0n) return { text: `${count(held, "job")} held`, icon: "held", tone: "held", rank: 2, needsYou: false };
-  return { text: pending + active === 0n ? "idle" : "keeps up", rank: 0, needsYou: false };
+  const isIdle = pending + active === 0n && queue.inPerSecond + queue.outPerSecond === 0;
+  return { text: isIdle ? "idle" : "keeps up", rank: 0, needsYou: false };
 }
 
 /** A worker names its queues as a JSON array. */

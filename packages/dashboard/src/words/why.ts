@@ -1,7 +1,7 @@
 import { ExplainReasonCode as Code, type ExplainReason } from "@corvo/gen/corvo/v1/explain_pb.js";
 import { JobState } from "@corvo/gen/corvo/v1/job_pb.js";
 import type { JobSummary } from "@corvo/gen/corvo/v1/search_pb.js";
-import { count, duration, exact } from "./numbers.js";
+import { count, duration, exact, money } from "./numbers.js";
 import { clock, msOf, withLocalTimes } from "./time.js";
 
 /** Why a job does not run, in a few words. Codes of newer servers show the server's own sentence. */
@@ -41,10 +41,31 @@ export function reasonText(reason: ExplainReason, nowMs: number): string {
     case Code.HELD:
     case Code.HELD_BY_POLICY:
     case Code.GUARDRAIL:
-      return detail || reason.message;
+      return holdText(detail) || reason.message;
     default:
       return withLocalTimes(reason.message, nowMs);
   }
+}
+
+/** The reasons that the server writes when an agent reaches one of its limits. */
+const limits: readonly (readonly [RegExp, (limit: string) => string])[] = [
+  [/^max_iterations exceeded \((\d+)\)$/, (limit) => `after ${count(Number(limit), "iteration")}`],
+  [/^max_cost_usd exceeded \(.* > ([\d.]+)\)$/, (limit) => `above its limit of ${money(Number(limit))}`],
+  [/^iteration_timeout exceeded \((.+)\)$/, (limit) => `after an iteration of more than ${limit}`],
+];
+
+/** Where a limit has stopped an agent, like `after 8 iterations`. Undefined: the job is held for another reason. */
+export function limitReached(holdReason: string): string | undefined {
+  for (const [pattern, say] of limits) {
+    const found = pattern.exec(holdReason);
+    if (found) return say(found[1]);
+  }
+  return undefined;
+}
+
+function holdText(holdReason: string): string {
+  const limit = limitReached(holdReason);
+  return limit === undefined ? holdReason : `stopped ${limit}`;
 }
 
 /** The same from what a search returns. */
@@ -54,8 +75,9 @@ export function summaryText(job: JobSummary, nowMs: number): string {
     const lease = msOf(job.leaseExpiresAt);
     return `on ${job.workerId}${lease ? `, lease ends in ${duration(Math.max(0, lease - nowMs))}` : ""}`;
   }
-  if (job.state === JobState.HELD && job.holdReason !== "") return job.holdReason;
-  return (job.state === JobState.DEAD && job.lastError) || payloadText(job.payloadJson);
+  if (job.state === JobState.HELD && job.holdReason !== "") return holdText(job.holdReason);
+  const hasFailed = job.state === JobState.DEAD || job.state === JobState.RETRYING;
+  return (hasFailed && job.lastError) || payloadText(job.payloadJson);
 }
 
 /** The beginning of a payload, to recognize a job by. */

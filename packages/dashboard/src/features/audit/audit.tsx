@@ -7,7 +7,7 @@ import { Empty, Loaded } from "../../components/panel-state.js";
 import { DataTable } from "../../components/table.js";
 import { useLive } from "../../live/use-live.js";
 import { useQueryParameter } from "../../router/location.js";
-import { exact } from "../../words/numbers.js";
+import { count } from "../../words/numbers.js";
 import { corvo, flag } from "../../words/shell.js";
 import { auditColumns } from "./columns.js";
 
@@ -26,7 +26,7 @@ export default function AuditPage() {
       <PageHead
         title="Audit"
         call={call(listAuditLogs, request, corvo("audit", ...flag("principal", principal)))}
-        answer={logs.data && <b>{exact(total)} changes are recorded.</b>}
+        answer={logs.data && <b>{count(total, "change is", "changes are")} recorded.</b>}
       >
         <label className="field">
           <Icon name="filter" />
@@ -40,11 +40,11 @@ export default function AuditPage() {
           />
         </label>
         <Button
-          icon="left"
-          label="Newer"
           blocked={offset === 0 ? "These are the newest" : undefined}
           onClick={() => setFrom(String(Math.max(0, offset - pageSize)))}
-        />
+        >
+          Newer
+        </Button>
         <Button
           blocked={offset + pageSize >= total ? "These are the oldest" : undefined}
           onClick={() => setFrom(String(offset + pageSize))}

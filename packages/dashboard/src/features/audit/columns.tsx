@@ -7,9 +7,9 @@ import { JobLink } from "../job/facts.js";
 
 export const auditColumns: Column<AuditLog>[] = [
   { title: "Time", phone: 4, className: "muted", cell: ({ createdAt }) => <Time at={Date.parse(createdAt)} /> },
-  { title: "Who", phone: 1, cell: ({ principal }) => <b>{principal}</b> },
+  { title: "Who", phone: 2, cell: ({ principal }) => <b>{principal}</b> },
   { title: "Role", className: "muted", low: true, cell: ({ role }) => role },
-  { title: "What", phone: 2, cell: (log) => <Change log={log} /> },
+  { title: "What", phone: 1, cell: (log) => <Change log={log} /> },
   { title: "Note", className: "muted", low: true, cell: ({ note }) => note && <span title={note}>{note}</span> },
   {
     title: "Result",
@@ -17,9 +17,13 @@ export const auditColumns: Column<AuditLog>[] = [
     number: true,
     cell: ({ statusCode }) =>
       statusCode < 400 ? (
-        <span className="muted">{statusCode}</span>
+        <span className="muted" title={`HTTP ${statusCode}`}>
+          done
+        </span>
       ) : (
-        <span className="tone s-dead">{statusCode}</span>
+        <span className="tone s-dead" title={`HTTP ${statusCode}`}>
+          {statusCode < 500 ? "refused" : "failed"}
+        </span>
       ),
   },
 ];

@@ -43,7 +43,7 @@ function Matching({ query, ...props }: Omit<PlanProps, "scope"> & { query: strin
   const [minutes, setMinutes] = useState("");
   if (error)
     return (
-      <Dialog title="The jobs could not be counted" action="Close" onAct={() => {}} onClose={props.onClose}>
+      <Dialog title="The jobs could not be counted" onClose={props.onClose}>
         <Failed error={error} />
       </Dialog>
     );
@@ -98,7 +98,7 @@ function Counted({ preview, action, query }: { preview: PreviewBulkResponse; act
           <dd>{exact(found)}</dd>
         </div>
         <div>
-          <dt>{actionWords[action].verb}</dt>
+          <dt>To {actionWords[action].verb.toLowerCase()}</dt>
           <dd>{exact(eligible)}</dd>
         </div>
         {found > eligible && (

@@ -76,7 +76,7 @@ function Numbers({ cluster }: { cluster: GetClusterStatusResponse }) {
       <Stat
         title="Leader"
         value={leaderId || "none"}
-        note={`${since === undefined ? "" : `for ${age(now - since)}, `}term ${exact(term)}`}
+        note={`${since === undefined ? "" : `for ${age(Math.max(1000, now - since))}, `}term ${exact(term)}`}
       />
       <Stat title="Log index" value={exact(BigInt(appliedIndex || 0))} note={`${rate(pace)} entries a second`} />
       <Stat
@@ -92,7 +92,7 @@ function Numbers({ cluster }: { cluster: GetClusterStatusResponse }) {
       <Stat
         title="Last backup"
         value={backup === undefined ? "none" : clock(backup, now, { seconds: false })}
-        note={backup === undefined ? "since the start" : `${age(now - backup)} ago`}
+        note={backup === undefined ? "since the start" : `${age(Math.max(1000, now - backup))} ago`}
       />
     </section>
   );
@@ -152,7 +152,11 @@ const columns: Column<ClusterNode>[] = [
     title: "Behind",
     phone: 4,
     number: true,
-    cell: ({ lag }) => (lag === 0n ? <span className="zero">0</span> : exact(lag)),
+    cell: ({ lag }) => (
+      <span className={lag === 0n ? "zero" : undefined}>
+        {exact(lag)} <span className="phone">behind</span>
+      </span>
+    ),
   },
   {
     title: "Round trip",

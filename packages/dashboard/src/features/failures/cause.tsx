@@ -118,7 +118,13 @@ function Note({ group: { id, note } }: { group: ErrorGroup }) {
   };
   return (
     <form className="labelled" onSubmit={save}>
-      <TextField label="Note, for everybody" value={text} onText={setText} maxLength={1000} />
+      <TextField
+        label="Note, for everybody"
+        placeholder="What you have found out"
+        value={text}
+        onText={setText}
+        maxLength={1000}
+      />
       {text !== note && (
         <ActionButton call={keep} type="submit">
           Keep note

@@ -4,7 +4,7 @@ import type { JobSummary } from "@corvo/gen/corvo/v1/search_pb.js";
 import { type ReactNode, useState } from "react";
 import { useAct } from "../../api/act.js";
 import { ActionButton } from "../../components/button.js";
-import { Age, Bar, StateMark } from "../../components/data.js";
+import { Age, Ago, Bar, StateMark } from "../../components/data.js";
 import { Icon } from "../../components/icon.js";
 import { JsonView } from "../../components/json-view.js";
 import { Loaded } from "../../components/panel-state.js";
@@ -57,7 +57,7 @@ export function Decision({ job: summary, place, total, onDecided }: DecisionProp
             <StateMark state="held" chip />
             <Link to={at("queues", queue)}>{queue}</Link>
             <span>
-              held <Age since={msOf(heldAt) ?? msOf(createdAt)} /> ago
+              held <Ago since={msOf(heldAt) ?? msOf(createdAt)} />
             </span>
           </p>
         </div>

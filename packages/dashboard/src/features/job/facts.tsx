@@ -8,6 +8,7 @@ import { jobsWhere } from "../../words/addresses.js";
 import { duration, money } from "../../words/numbers.js";
 import { priorityNames } from "../../words/states.js";
 import { clock, msOf } from "../../words/time.js";
+import { triesText } from "../../words/tries.js";
 
 /** What a job was given when it was added, and what it has cost. */
 export function JobFacts({ job }: { job: Job }) {
@@ -16,16 +17,15 @@ export function JobFacts({ job }: { job: Job }) {
     const ms = msOf(value);
     return ms === undefined ? undefined : clock(ms, now);
   };
-  const tries = Math.max(1, job.maxRetries);
   const backoff =
-    tries > 1
+    job.maxRetries > 1
       ? `, back-off from ${duration(Number(job.retryBaseDelayMs))} to ${duration(Number(job.retryMaxDelayMs))}`
       : "";
   const rows: [string, ReactNode][] = [
     ["Priority", priorityNames[job.priority] ?? String(job.priority)],
     ["Tags", job.tagsJson.length > 2 && <Tags key="tags" json={job.tagsJson} />],
     ["Unique key", job.uniqueKey && <span className="mono">{job.uniqueKey}</span>],
-    ["Tries", `${job.attempt} of ${tries}${backoff}`],
+    ["Tries", `${triesText(job)}${backoff}`],
     ["Worker", job.workerId && [job.workerId, job.hostname].filter(Boolean).join(", ")],
     ["Lease ends", time(job.leaseExpiresAt)],
     ["Starts", time(job.scheduledAt)],

@@ -3,7 +3,7 @@ import type { SubscribeEvent } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { call } from "../../api/call.js";
 import { Button } from "../../components/button.js";
 import { copyText } from "../../components/copy.js";
-import { Age, StateMark } from "../../components/data.js";
+import { Ago, StateMark } from "../../components/data.js";
 import { JsonView } from "../../components/json-view.js";
 import { PageHead } from "../../components/page-head.js";
 import { Empty, Failed, Loading } from "../../components/panel-state.js";
@@ -16,6 +16,7 @@ import { bytes } from "../../words/numbers.js";
 import { corvo } from "../../words/shell.js";
 import { stateName } from "../../words/states.js";
 import { msOf } from "../../words/time.js";
+import { triesText } from "../../words/tries.js";
 import { Run } from "../runs/run.js";
 import { useJobActions } from "./actions.js";
 import { Attempts } from "./attempts.js";
@@ -77,15 +78,14 @@ function Heading({ id }: { id: string }) {
 }
 
 function Answer({ job }: { job: Job }) {
-  const tries = Math.max(1, job.maxRetries);
   const waits = job.state === JobState.PENDING || job.state === JobState.RETRYING || job.state === JobState.SCHEDULED;
-  const attempt = waits ? `try ${job.attempt + 1} of ${tries} comes next` : `try ${job.attempt} of ${tries}`;
+  const attempt = waits ? `try ${triesText({ ...job, attempt: job.attempt + 1 })} comes next` : `try ${triesText(job)}`;
   return (
     <>
       <StateMark state={stateName(job.state)} chip /> <Link to={at("queues", job.queue)}>{job.queue}</Link>{" "}
       <span className="faint">·</span> {attempt} <span className="faint">·</span>{" "}
       <span>
-        added <Age since={msOf(job.createdAt)} /> ago
+        added <Ago since={msOf(job.createdAt)} />
       </span>
     </>
   );

@@ -10,6 +10,7 @@ import { valueAt } from "../../words/json-value.js";
 import { duration, money } from "../../words/numbers.js";
 import { priorityNames, stateName } from "../../words/states.js";
 import { msOf } from "../../words/time.js";
+import { triesText } from "../../words/tries.js";
 import { summaryText } from "../../words/why.js";
 import type { ListedJob } from "./rows.js";
 
@@ -37,7 +38,7 @@ const why: Column<ListedJob> = {
 const tries: Column<ListedJob> = {
   title: "Try",
   number: true,
-  cell: ({ job }) => `${job.attempt} / ${Math.max(1, job.maxRetries)}`,
+  cell: ({ job }) => triesText(job, "/"),
 };
 const age: Column<ListedJob> = {
   title: "Age",

@@ -54,7 +54,7 @@ const columns: Column<BulkTask>[] = [
   },
   { title: "By", className: "muted", cell: ({ principal }) => principal || "–" },
   { title: "Started", number: true, phone: 4, cell: ({ createdAt }) => <Age since={msOf(createdAt)} /> },
-  { title: "Progress", cell: (task) => <Progress task={task} /> },
+  { title: "Progress", phone: 3, cell: (task) => <Progress task={task} /> },
   { title: "Result", phone: 2, className: "muted", cell: (task) => <Result task={task} /> },
   { title: "Stop", quiet: true, className: "over", cell: (task) => !isOver(task) && <Stop id={task.id} /> },
 ];

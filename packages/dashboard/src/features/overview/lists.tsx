@@ -3,7 +3,7 @@ import { SearchService } from "@corvo/gen/corvo/v1/search_pb.js";
 import { useState } from "react";
 import { Age, Amount, Slots, StateMark } from "../../components/data.js";
 import { Icon } from "../../components/icon.js";
-import { Empty } from "../../components/panel-state.js";
+import { Empty, Failed } from "../../components/panel-state.js";
 import { type Column, DataTable, useSteadyOrder } from "../../components/table.js";
 import { useWatched } from "../../live/client.js";
 import { useNow } from "../../live/pulse.js";
@@ -31,7 +31,7 @@ export function WorstQueues({ queues }: { queues: readonly Queue[] }) {
   const rows = useSteadyOrder(worst, ({ queue }) => queue.name, pointed ?? order).slice(0, shown);
   if (queues.length === 0)
     return (
-      <div className="w4">
+      <div className="w4 flush">
         <Empty title="No queues yet" command={`corvo enqueue hello '{"hi":1}'`}>
           Add the first job. It appears here by itself.
         </Empty>
@@ -71,10 +71,12 @@ const columns: Column<Row>[] = [
 
 /** The latest causes of death, with the number of jobs. */
 export function LatestDeaths() {
-  const groups = (useWatched("errors") ?? [])
+  const errors = useWatched("errors");
+  const groups = (errors ?? [])
     .filter((group) => group.dead > 0n)
     .sort((a, b) => (msOf(b.lastAt) ?? 0) - (msOf(a.lastAt) ?? 0))
     .slice(0, 4);
+  if (errors !== undefined && groups.length === 0) return <p className="pad muted">No job has died lately.</p>;
   return (
     <DataTable
       label="Latest causes of death"
@@ -108,7 +110,9 @@ export function LatestDeaths() {
 /** Jobs that have run longest. */
 export function RunningLongest() {
   const request = { state: ["active"], sort: "started_at", order: "asc", limit: 3 };
-  const { data } = useLive(SearchService.method.searchJobs, request, { everyMs: 15_000 });
+  const { data, error } = useLive(SearchService.method.searchJobs, request, { everyMs: 15_000 });
+  if (data === undefined && error) return <Failed error={error} />;
+  if (data?.jobs.length === 0) return <p className="pad muted">No job runs.</p>;
   return (
     <DataTable
       label="Running longest"

@@ -12,7 +12,7 @@ export function QueuesAnswer({ rows }: { rows: readonly { queue: Queue; status: 
   if (bad.length === 0)
     return (
       <>
-        <b>Nothing needs you.</b> {upper(rest)}
+        <b>No queue is stuck.</b> {upper(rest)}
       </>
     );
   const worst = bad.slice(0, 2).map(({ queue, status }) => `${queue.name} (${status.text})`);

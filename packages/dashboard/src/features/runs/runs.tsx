@@ -93,10 +93,11 @@ const columns: Column<ListedJob>[] = [
   },
   {
     title: "Spent",
+    phone: 4,
     className: "pair",
     cell: ({ job: { agent } }) => agent && <Used used={agent.totalCostUsd} limit={agent.maxCostUsd} text={money} />,
   },
-  age,
+  { ...age, phone: undefined },
 ];
 
 /** How much of a limit a run has used. 0: there is no limit. */

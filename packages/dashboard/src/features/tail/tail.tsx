@@ -12,7 +12,7 @@ import { onEvents, useWatched } from "../../live/client.js";
 import { Link } from "../../router/link.js";
 import { at, useQueryParameter } from "../../router/location.js";
 import { eventWords } from "../../words/events.js";
-import { exact } from "../../words/numbers.js";
+import { count, exact } from "../../words/numbers.js";
 import { corvo } from "../../words/shell.js";
 import { bothZones, precise } from "../../words/time.js";
 
@@ -21,7 +21,9 @@ const eventsKept = 5000;
 
 export default function TailPage() {
   const [paused, setPaused] = useState(false);
-  const { events, leftOut, waiting, clear } = useTail(paused);
+  // No row moves under the pointer.
+  const [isPointed, setIsPointed] = useState(false);
+  const { events, leftOut, waiting, clear } = useTail(paused || isPointed);
   const nothingYet = useWatched("followsEvents") ? "Waiting for events" : "Connecting";
   const [filter, setFilter] = useQueryParameter("q");
   const words = filter.toLowerCase().split(/\s+/).filter(Boolean);
@@ -29,6 +31,7 @@ export default function TailPage() {
     const text = `${event.type} ${event.queue} ${event.jobId} ${event.workerId} ${event.reason}`.toLowerCase();
     return words.every((word) => text.includes(word));
   });
+  const waits = `${count(waiting, "new event waits", "new events wait")}.`;
   return (
     <>
       <PageHead
@@ -36,7 +39,9 @@ export default function TailPage() {
         call={call(EventService.method.listEvents, {}, corvo("tail"))}
         answer={
           <>
-            <b>{paused ? `Paused, ${exact(waiting)} new events wait.` : "Events as they happen."}</b>{" "}
+            <b>
+              {paused ? `Paused, ${waits}` : isPointed ? `Held under the pointer, ${waits}` : "Events as they happen."}
+            </b>{" "}
             {leftOut > 0 ? `${exact(leftOut)} were left out because there were too many.` : "None was left out."}
           </>
         }
@@ -57,21 +62,27 @@ export default function TailPage() {
         </Button>
         <Button icon="trash" label="Clear" onClick={clear} />
       </PageHead>
-      {shown.length === 0 ? (
-        <Empty title={events.length === 0 ? nothingYet : "No event matches"}>
-          {events.length === 0
-            ? "They appear here when something happens to a job."
-            : `${exact(events.length)} have other words.`}
-        </Empty>
-      ) : (
-        <DataTable
-          label="Events, latest first"
-          layout="t-tail"
-          columns={columns}
-          rows={shown}
-          idOf={({ seq }) => String(seq)}
-        />
-      )}
+      <div
+        className="tail"
+        onPointerMove={({ pointerType }) => setIsPointed(pointerType === "mouse" && shown.length > 0)}
+        onPointerLeave={() => setIsPointed(false)}
+      >
+        {shown.length === 0 ? (
+          <Empty title={events.length === 0 ? nothingYet : "No event matches"}>
+            {events.length === 0
+              ? "They appear here when something happens to a job."
+              : `${exact(events.length)} have other words.`}
+          </Empty>
+        ) : (
+          <DataTable
+            label="Events, latest first"
+            layout="t-tail"
+            columns={columns}
+            rows={shown}
+            idOf={({ seq }) => String(seq)}
+          />
+        )}
+      </div>
     </>
   );
 }
