@@ -35,11 +35,13 @@ test("other work runs while the only response becomes JSON", async () => {
   const answer = toBinary(listWorkers.output, create(listWorkers.output, { workers }));
   let turns = 0;
   const turn = setInterval(() => turns++, 0);
-  const json = await jsonCodec(listWorkers, undefined).onlyAnswer(answer, { aborted: false });
+  const json = await jsonCodec(listWorkers, undefined).onlyAnswer(answer, { aborted: false, principal: undefined });
   clearInterval(turn);
   expect(JSON.parse(json.toString()).workers).toHaveLength(20_000);
   expect(turns).toBeGreaterThan(3);
-  await expect(jsonCodec(listWorkers, undefined).onlyAnswer(answer, { aborted: true })).rejects.toMatchObject({
+  await expect(
+    jsonCodec(listWorkers, undefined).onlyAnswer(answer, { aborted: true, principal: undefined }),
+  ).rejects.toMatchObject({
     code: "canceled",
   });
 });

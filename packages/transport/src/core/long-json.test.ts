@@ -67,6 +67,9 @@ it("stops when its caller is gone", async () => {
   let nowMs = 0;
   const clock = vi.spyOn(performance, "now").mockImplementation(() => (nowMs += 10));
   onTestFinished(() => clock.mockRestore());
-  const decoded = jsonCodec(enqueueBatch, undefined).request(Buffer.from(`{"jobs":[${jobs}]}`), { aborted: true });
+  const decoded = jsonCodec(enqueueBatch, undefined).request(Buffer.from(`{"jobs":[${jobs}]}`), {
+    aborted: true,
+    principal: undefined,
+  });
   await expect(decoded).rejects.toMatchObject({ code: "canceled" });
 });

@@ -29,7 +29,7 @@ async function long(
   decoder = new Decoder(scanJsonValue, valueBytesMax),
 ): Promise<Uint8Array> {
   decoder.begin();
-  return (await inTurns(decoder.steps(planOf(schema), Buffer.from(text)), () => true)) as Uint8Array;
+  return (await inTurns(decoder.steps(planOf(schema), Buffer.from(text)), undefined, () => true)) as Uint8Array;
 }
 
 /** The error and its code for REST. */
