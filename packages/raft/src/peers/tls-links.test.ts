@@ -1,9 +1,10 @@
 import { execFileSync, spawnSync } from "node:child_process";
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
-import { connect } from "node:net";
+import { type AddressInfo, connect } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { afterEach, describe, expect, test } from "vitest";
+import tls from "node:tls";
+import { afterEach, describe, expect, onTestFinished, test, vi } from "vitest";
 import type { Link, Listener } from "./links.js";
 import { type Certificates, type SharedKeys, TlsLinks } from "./tls-links.js";
 
@@ -216,6 +217,31 @@ describe("links with certificates", () => {
     const read = (name: string) => readFileSync(join(directory, name));
     return { cert: read(`${ca}-m.pem`), key: read(`${ca}-m.key`), ca: read(`${ca}.pem`) };
   };
+
+  test.runIf(hasOpenssl)("a node with a key sends nothing to one with a publicly trusted certificate", async () => {
+    authority("public");
+    const stranger = member("public");
+    const received: Buffer[] = [];
+    const server = tls.createServer({ ...stranger, ALPNProtocols: ["corvo-raft"] }, (socket) =>
+      socket
+        .on("error", () => {})
+        .on("data", (part) => received.push(part))
+        .end("forged"),
+    );
+    await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));
+    const { connect } = tls;
+    const trusting = (options: tls.ConnectionOptions) => connect({ ...options, ca: stranger.ca });
+    const spy = vi.spyOn(tls, "connect").mockImplementation(trusting as typeof connect);
+    onTestFinished(() => spy.mockRestore());
+    const errors: string[] = [];
+    const from = new TlsLinks({ credentials: keys(1), onError: (_, { message }) => errors.push(message) });
+    const { side, link } = dial(from, `127.0.0.1:${(server.address() as AddressInfo).port}`);
+    link.send([Buffer.from("secret")]);
+    await side.until(() => side.ending !== undefined);
+    await new Promise((resolve) => server.close(resolve));
+    expect([side.text, received]).toEqual(["", []]);
+    expect(errors).toEqual(["the other side shows a certificate instead of the cluster key"]);
+  });
 
   test.skipIf(!hasOpenssl)("open between members of one authority, and for nobody else", async () => {
     authority("ours");

@@ -74,7 +74,8 @@ export class TlsLinks implements Links {
       ...this.#common,
       ...target,
       ALPNProtocols: [protocol],
-      ...(key && { pskCallback: () => key, checkServerIdentity: () => undefined }),
+      rejectUnauthorized: true, // whatever the environment says
+      ...(key && { pskCallback: () => key, checkServerIdentity: refuseCertificate }),
     });
     let isSecure = false;
     socket.once("secureConnect", () => {
@@ -140,6 +141,9 @@ export class TlsLinks implements Links {
     return { unsentBytes: 0, send: () => {}, close: () => clearImmediate(timer) };
   }
 }
+
+/** The other side may ignore an offered key and show a certificate instead (RFC 8446 §4.2.11). Node calls this only then. */
+const refuseCertificate = (): Error => new Error("the other side shows a certificate instead of the cluster key");
 
 /** Who knows no key cannot keep members out: above the limit, the connection that has waited longest for its handshake is closed. */
 function limitUnproven(server: tls.Server): void {
