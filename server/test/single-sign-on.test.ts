@@ -299,6 +299,16 @@ it("an operator cannot draw people of other namespaces into its own", async () =
   await other.stop();
 });
 
+it.each(["admin", "operator@acme"])("an operator cannot get the default role %s by leaving a group", async (role) => {
+  const other = await serve({ ...flags, "oidc-group-roles": "", "oidc-default-role": role });
+  await other.rest.post("settings/sso", { group_role_mappings: { contractors: ["operator@default"] } }, admin);
+  const eve = bearer(await provider.token("eve", { groups: ["contractors"] }));
+  const map = async (contractors: string[]): Promise<number> =>
+    (await other.rest.post("settings/sso", { group_role_mappings: { contractors } }, eve)).status;
+  expect([await map([]), await map(["operator@default"])]).toEqual([403, 200]);
+  await other.stop();
+});
+
 it("headers of a SAML proxy count only from trusted proxies, and not for pages of other sites", async () => {
   const headers = { "x-corvo-saml-subject": "bob", "x-corvo-saml-role": "operator", "x-corvo-saml-namespace": "acme" };
   expect(await whoIs(headers)).toMatchObject({ principal: "bob", role: "operator", namespace: "acme" });

@@ -102,6 +102,11 @@ function mayChange(
     if (role === "admin" || namespace !== who.namespace)
       throw forbidden(`only an admin of the namespace default may take the role "${grant}" from a group`);
   }
+  // People who lose their last role of a group get the default role.
+  const losesAll = (group: string): boolean => rolesOf(now, group).size > 0 && rolesOf(next, group).size === 0;
+  if (defaultRole === "" || defaultRole === "readonly" || !Object.keys(now).some(losesAll)) return;
+  guard.granting.roles(who, [usual.role]);
+  guard.granting.people(who, defaultRole);
 }
 
 type GroupRoles = SsoSettings["groupRoles"];
