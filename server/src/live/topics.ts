@@ -36,7 +36,7 @@ const makers = {
   [LiveTopic.ERRORS]: errors,
 };
 
-/** Counting workers takes longer than reading queues. */
+/** Reading workers takes longer than reading queues, and their jobs change with every fetch. */
 const workersEveryMs = 1_000;
 
 function queues(group: Group): Topic<QueueRow> {
@@ -61,6 +61,7 @@ function* byName(rows: Iterable<QueueRow>): Generator<[string, QueueRow]> {
 function workers(group: Group): Topic<WorkerRow> {
   return {
     method: ClusterService.method.listWorkers,
+    everyMs: workersEveryMs,
     rows: async (call, read) => (await workerRows(group, call, read)).map((row) => [row.id, row]),
     changed: (row) => ({ workers: [workerMessage(row)] }),
     gone: (goneWorkerIds) => ({ goneWorkerIds }),

@@ -36,7 +36,7 @@ const (
 	LiveTopic_LIVE_TOPIC_OVERVIEW LiveTopic = 1
 	// Queues.
 	LiveTopic_LIVE_TOPIC_QUEUES LiveTopic = 2
-	// Workers.
+	// Workers, once per second.
 	LiveTopic_LIVE_TOPIC_WORKERS LiveTopic = 3
 	// The cluster, once per second.
 	LiveTopic_LIVE_TOPIC_CLUSTER LiveTopic = 4

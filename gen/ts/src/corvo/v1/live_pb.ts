@@ -514,7 +514,7 @@ export enum LiveTopic {
   QUEUES = 2,
 
   /**
-   * Workers.
+   * Workers, once per second.
    *
    * @generated from enum value: LIVE_TOPIC_WORKERS = 3;
    */
