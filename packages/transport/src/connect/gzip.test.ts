@@ -1,7 +1,8 @@
 import { randomBytes } from "node:crypto";
-import { gzipSync } from "node:zlib";
+import { gunzipSync, gzipSync } from "node:zlib";
 import { expect, test } from "vitest";
-import { decompress } from "./gzip.js";
+import { RpcError } from "../rpc.js";
+import { decompress, responseGzip } from "./gzip.js";
 
 const plain = randomBytes(300_000);
 const packed = gzipSync(plain);
@@ -30,4 +31,24 @@ test.each([
 
 test("zeros after the end are padding, as for gzip itself", async () => {
   expect((await unpacked(Buffer.concat([packed, Buffer.alloc(50_000)]))).length).toBe(plain.length);
+});
+
+test("input without output is not read on when its caller has left", async () => {
+  const emptyBlocks = Buffer.alloc(500_000, Buffer.from([0, 0, 0, 0xff, 0xff]));
+  let slices = 0;
+  const leaving = (): void => {
+    if (++slices === 2) throw new RpcError("canceled", "", "canceled by the caller");
+  };
+  await expect(decompress(Buffer.concat([packed.subarray(0, 10), emptyBlocks]), 1000, leaving)).rejects.toThrow(
+    "canceled",
+  );
+  expect(slices).toBe(2);
+});
+
+test("responses do not queue behind a long one", async () => {
+  const text = Buffer.alloc(300_000, "job ");
+  const [first, second] = await Promise.all([responseGzip.compress(text), responseGzip.compress(text)]);
+  expect([first.length < 10_000, second.length > text.length]).toEqual([true, true]);
+  expect(gunzipSync(second).equals(text)).toBe(true);
+  expect((await responseGzip.compress(text)).length).toBe(first.length);
 });

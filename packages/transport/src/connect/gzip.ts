@@ -1,36 +1,61 @@
 import { finished } from "node:stream/promises";
-import { createGunzip } from "node:zlib";
+import { createGunzip, gzipSync } from "node:zlib";
 import { compressionGzip } from "@connectrpc/connect-node";
+import { FairQueue } from "@corvo/protocol";
 import { RpcError } from "../rpc.js";
 
 /** Input can take long without any output: 3 ms for so many bytes of empty blocks. */
 const sliceBytes = 16 * 1024;
 
-let last: Promise<unknown> = Promise.resolve();
+/** Above this many bytes of responses that wait for zlib, further ones are not made smaller. */
+const waitingBytesMax = 256 * 1024;
 
-/** zlib runs in the four threads of the process that also sync the log. This gives it one of them at most. */
-function oneAtATime<T>(work: () => Promise<T>): Promise<T> {
-  const result = last.then(work);
-  last = result.then(ignore, ignore);
-  return result;
+/** zlib runs in the four threads of the process that also sync the log. Work that goes through this takes one at most. */
+class OneAtATime {
+  readonly #waiting = new FairQueue<() => void, unknown>();
+  #isBusy = false;
+
+  async run<T>(principal: unknown, work: () => Promise<T>): Promise<T> {
+    if (this.#isBusy) await new Promise<void>((resolve) => this.#waiting.add(principal, resolve));
+    this.#isBusy = true;
+    try {
+      return await work();
+    } finally {
+      const next = this.#waiting.take();
+      if (next === undefined) this.#isBusy = false;
+      else next();
+    }
+  }
 }
 
+const requests = new OneAtATime();
+const responses = new OneAtATime();
+let waitingBytes = 0;
 const ignore = (): void => {};
 
-/** For the responses of connect-node. */
+/** For the responses of connect-node. Their headers already say gzip, so those that cannot wait become gzip of level 0. */
 export const responseGzip: typeof compressionGzip = {
   ...compressionGzip,
-  compress: (bytes) => oneAtATime(() => compressionGzip.compress(bytes)),
+  async compress(bytes) {
+    if (waitingBytes > waitingBytesMax) return gzipSync(bytes, { level: 0 });
+    waitingBytes += bytes.length;
+    return responses
+      .run(undefined, () => compressionGzip.compress(bytes))
+      .finally(() => {
+        waitingBytes -= bytes.length;
+      });
+  },
 };
 
 /**
- * Throws an RpcError for what is no gzip, or is longer than `bytesMax`. `grow` counts the bytes that are added, and throws
- * if there is no room for them. Messages take turns, slice by slice.
+ * Throws an RpcError for what is no gzip, or is longer than `bytesMax`. `grow` counts the bytes that are added, also none, and
+ * throws if there is no room for them or the caller has left. Principals take turns, slice by slice.
  */
 export async function decompress(
   message: Uint8Array,
   bytesMax: number,
   grow: (bytes: number) => void,
+  principal?: unknown,
 ): Promise<Uint8Array> {
   if (message.length === 0) return message;
   const gunzip = createGunzip();
@@ -53,12 +78,15 @@ export async function decompress(
   ended.catch(ignore);
   const write = (slice: Uint8Array): Promise<void> =>
     new Promise((resolve) => {
+      grow(0);
       written = resolve;
       if (gunzip.destroyed || gunzip.readableEnded) resolve();
       else gunzip.write(slice, () => resolve());
     });
   for (let at = 0; at < message.length && !gunzip.destroyed; at += sliceBytes)
-    await oneAtATime(() => write(message.subarray(at, at + sliceBytes)));
+    await requests
+      .run(principal, () => write(message.subarray(at, at + sliceBytes)))
+      .catch((cause) => gunzip.destroy(cause));
   gunzip.end();
   await ended.catch((cause) => {
     throw cause instanceof RpcError ? cause : new RpcError("invalid_argument", "", "decompression failed");

@@ -1,6 +1,6 @@
 import { createContextKey } from "@connectrpc/connect";
 import { chunkOverheadBytes } from "../core/body-buffer.js";
-import type { BudgetPart } from "../core/budget.js";
+import { type BudgetPart, countedBytes } from "../core/budget.js";
 import { httpStatus } from "../core/codes.js";
 import { noteCaller } from "../core/connection-guard.js";
 import type { ServerContext } from "../core/context.js";
@@ -63,7 +63,9 @@ export class ConnectRequest {
   async messageOf(query: URLSearchParams): Promise<Uint8Array> {
     const given = Buffer.from(query.get("message") ?? "", query.get("base64") === "1" ? "base64" : "utf8");
     const bytesMax = this.lane.limits.anonymousMessageBytesMax;
-    const message = this.format.gzip ? await decompress(given, bytesMax, (bytes) => this.#grow(bytes)) : given;
+    const message = this.format.gzip
+      ? await decompress(given, bytesMax, (bytes) => this.#grow(bytes), this.call.principal)
+      : given;
     this.#check(message);
     return message;
   }
@@ -97,6 +99,7 @@ export class ConnectRequest {
       },
       check: (message) => this.#check(message),
       grow: (bytes) => this.#grow(bytes),
+      principal: this.call.principal,
     }));
   }
 
@@ -113,7 +116,7 @@ export class ConnectRequest {
   #hold(bytes: number): void {
     this.#held = this.#closed ? 0 : bytes;
     this.#memory ??= this.lane.budget.part(this.call.principal, this.call.peer);
-    if (!this.#memory.set(this.#held)) throw outOfBudget();
+    if (!this.#memory.set(countedBytes(this.#held))) throw outOfBudget();
   }
 
   #grow(bytes: number): void {

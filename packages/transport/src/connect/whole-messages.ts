@@ -18,6 +18,8 @@ export interface WholeMessagesOptions {
   check: (message: Uint8Array) => void;
   /** Counts bytes that decompression has added. Throws if there is no room for them. */
   grow: (bytes: number) => void;
+  /** Principals take turns in decompression. */
+  principal?: unknown;
 }
 
 /**
@@ -99,8 +101,9 @@ export class WholeMessages {
   }
 
   async #checked(message: Uint8Array, isCompressed: boolean): Promise<Uint8Array> {
-    const whole = isCompressed ? await decompress(message, this.options.messageBytesMax, this.options.grow) : message;
-    this.options.check(whole);
+    const { messageBytesMax, grow, principal, check } = this.options;
+    const whole = isCompressed ? await decompress(message, messageBytesMax, grow, principal) : message;
+    check(whole);
     return whole;
   }
 }

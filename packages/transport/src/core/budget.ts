@@ -4,8 +4,11 @@ import { SharedLimit } from "./shared-limit.js";
 /** Names under which a call is counted (see SharedLimit). `principal`: undefined before authentication. */
 export type ClientNames = (principal: unknown, peer: string) => readonly string[];
 
-/** A complete message up to this size takes less memory than its call, and is not counted. */
+/** A message up to this size takes less memory than its call, and is not counted. So a sign-in passes when others have all room. */
 export const uncountedBytesMax = 4096;
+
+/** What a body that holds so many bytes takes of the budget. */
+export const countedBytes = (bytes: number): number => (bytes <= uncountedBytesMax ? 0 : bytes);
 
 /** Callers without a credential can have any number of addresses, so all of them together get only this much. */
 const anonymousShare = 1 / 8;

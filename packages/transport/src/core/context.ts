@@ -115,19 +115,20 @@ export class OpenCalls {
     this.size++;
   }
   delete(call: OpenCall): void {
-    if (call.previous === undefined && this.#first !== call) return;
+    if (!this.#has(call)) return;
     if (call.previous !== undefined) call.previous.next = call.next;
     else this.#first = call.next;
     if (call.next !== undefined) call.next.previous = call.previous;
     call.next = call.previous = undefined;
     this.size--;
   }
+  #has(call: OpenCall): boolean {
+    return call.previous !== undefined || this.#first === call;
+  }
   /** Calls can be removed during the visit. */
   visit(run: (call: OpenCall) => void): void {
-    for (let call = this.#first; call !== undefined; ) {
-      const { next } = call;
-      run(call);
-      call = next;
-    }
+    const calls: OpenCall[] = [];
+    for (let call = this.#first; call !== undefined; call = call.next) calls.push(call);
+    for (const call of calls) if (this.#has(call)) run(call);
   }
 }

@@ -1,6 +1,6 @@
 import type { IncomingMessage } from "node:http";
 import { BodyBuffer } from "../core/body-buffer.js";
-import type { BudgetPart } from "../core/budget.js";
+import { type BudgetPart, countedBytes } from "../core/budget.js";
 import { mayBeJson } from "../core/content-type.js";
 import { outOfBudget } from "../core/envelope.js";
 import { bodyStalled } from "../core/stall.js";
@@ -82,7 +82,7 @@ export class BodyReceiver {
       this.stalled.refresh();
     }
     if (body.length > rules.bytesMax) throw tooLarge(`request body too large (max ${rules.bytesMax} bytes)`);
-    if (!this.memory.set(body.held)) throw outOfBudget();
+    if (!this.memory.set(countedBytes(body.held))) throw outOfBudget();
   }
 
   stop(): void {
