@@ -1,4 +1,5 @@
 import { existsSync, writeFileSync } from "node:fs";
+import { request } from "node:http";
 import { join } from "node:path";
 import { BackupEncoder, nodeDisk, openBackup, readBackup } from "@corvo/storage";
 import { expect, it, onTestFinished } from "vitest";
@@ -33,6 +34,24 @@ it("a restore names the keys that become valid again", async () => {
   writeFileSync(file, archive);
   await restoreDirectory(file, temporaryDirectory(), { warnings });
   expect(warnings.sentences()).toEqual([expect.stringMatching(/revoked.*"kept" in "default", "leaked"/)]);
+});
+
+it("an upload ends when its key is revoked, and another restore can begin", async () => {
+  const server = await serve({ "admin-password": password, "rate-limit-enabled": "false" });
+  onTestFinished(() => server.stop());
+  const call = (method: string, path: string, body?: unknown) =>
+    server.rest.call(method, path, body, { "x-api-key": password });
+  const { api_key } = (await call("POST", "auth/keys", { name: "leaked", role: "admin" })).json;
+  const archive = await archiveOf(server);
+  const upload = request(`${server.url}/api/v1/admin/restore`, { method: "POST", headers: { "x-api-key": api_key } });
+  upload.on("error", () => {}).write(archive.subarray(0, 100));
+  onTestFinished(() => void upload.destroy());
+  await expect.poll(() => existsSync(join(server.dir, "corvo-restore.tmp"))).toBe(true);
+  const [{ key_hash }] = (await call("GET", "auth/keys")).json;
+  await call("DELETE", "auth/keys", { key_hash });
+  upload.write(archive.subarray(100, 200));
+  const dryRun = async () => (await call("POST", "admin/restore?validate_only", archive)).status;
+  await expect.poll(dryRun, { timeout: 30_000 }).toBe(200); // an idle upload ends after 60 s
 });
 
 /** The same backup with right checksums, and 0 in one field of its state. */

@@ -151,7 +151,8 @@ async function receive(path: string, parts: AsyncIterable<Uint8Array>): Promise<
   if (existsSync(path)) throw taken();
   let bytes = 0;
   try {
-    const file = await open(incoming, "w", 0o600);
+    await rm(incoming, { force: true }); // it could be a link, or readable for others
+    const file = await open(incoming, "wx", 0o600);
     try {
       for await (const part of parts) {
         await file.write(part, 0, part.length, bytes);

@@ -1,7 +1,8 @@
+import { AdminService } from "@corvo/gen/corvo/v1/admin_pb.js";
 import { backupMagic } from "@corvo/storage";
 import { BodyBuffer, type NodeRequest, type RpcError, refused } from "@corvo/transport";
 import type { Group } from "../group.js";
-import type { Caller } from "./caller.js";
+import { assertCaller, type Caller } from "./caller.js";
 import { ArchiveInJson } from "./complete-backup.js";
 import { asRefusal, IncomingBackup } from "./restore.js";
 
@@ -32,6 +33,7 @@ export async function receiveBackup(
   let incoming: IncomingBackup | undefined;
   try {
     for await (const chunk of req as AsyncIterable<Buffer>) {
+      assertCaller(context, caller, AdminService.method[incoming === undefined ? "importJobs" : "restore"]);
       let part = chunk;
       if (incoming === undefined) {
         if (held.length + chunk.length > jsonBytesMax) throw tooLarge();
