@@ -25,6 +25,7 @@ const tasks: Record<string, string> = {
   h: task("h", { status: "FAILED", lastKnownLocation: "NONE", error: "broken", attempts: 1 }),
   i: task("i", { payload: JSON.stringify("x".repeat(300_000)) }),
   j: task("j", { tenantId: "ada@example.com" }),
+  k: task("k", { command: "acme::generate_master" }),
   f: "damaged",
   g: task("g"),
 };
@@ -71,8 +72,9 @@ test("tasks become jobs with their states and results, once", async () => {
   const take = () => corvo("import", "codeq", "--redis", redis, "--redis-password", "secret", "-o", "json");
   const first = await take();
   expect(JSON.parse(first.out)).toEqual({
-    ...{ open: 6, completed: 1, failed: 2, unreadable: ["f"] },
+    ...{ open: 7, completed: 1, failed: 2, unreadable: ["f"] },
     refused: [
+      { id: "k", error: 'a command cannot contain "::"' },
       { id: "i", error: expect.stringContaining("payload too large") },
       { id: "j", error: expect.stringContaining("ada@example.com") },
     ],

@@ -49,6 +49,13 @@ export interface ImportCounts {
   failed: number;
   /** IDs of entries that are no tasks. */
   unreadable: string[];
+  refused: Refused[];
+}
+
+/** A task that is left out. */
+export interface Refused {
+  id: string;
+  error: string;
 }
 
 const pageMax = 100;
@@ -69,6 +76,11 @@ export async function* tasksOf(redis: RedisConnection, counts: ImportCounts): As
     const tasks = await readTasks(redis, ids.slice(at, at + pageMax), counts);
     const results = await resultsOf(redis, tasks.filter(isEnded));
     for (const task of tasks) {
+      // With the rights of an admin, such a name would choose a queue of another tenant.
+      if (task.command.includes("::")) {
+        counts.refused.push({ id: task.id, error: 'a command cannot contain "::"' });
+        continue;
+      }
       const tenant = task.tenantId ?? "";
       const text = jobOf(task, due.get(task.id), results.get(task.id));
       const batch = batches.get(tenant) ?? { jobs: [], chars: 0 };

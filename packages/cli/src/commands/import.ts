@@ -1,4 +1,4 @@
-import { type ImportBatch, type ImportCounts, type ImportedJob, tasksOf } from "../codeq/import.js";
+import { type ImportBatch, type ImportCounts, type ImportedJob, type Refused, tasksOf } from "../codeq/import.js";
 import { RedisConnection } from "../codeq/redis.js";
 import { type CommandGroup, type CommandSpec, text } from "../command.js";
 import { exitCodes, Failure, ServerRefusal, usageFailure } from "../failure.js";
@@ -26,8 +26,8 @@ const codeq: CommandSpec = {
     const address = text(flags, "redis");
     if (address === undefined) throw usageFailure("--redis is missing", "for example --redis localhost:6666");
     const redis = await connect(address, text(flags, "redisPassword") ?? session.io.env.REDIS_PASSWORD);
-    const counts: ImportCounts = { open: 0, completed: 0, failed: 0, unreadable: [] };
-    const refused: Refused[] = [];
+    const counts: ImportCounts = { open: 0, completed: 0, failed: 0, unreadable: [], refused: [] };
+    const { refused } = counts;
     try {
       const isNew = new Map<string, boolean | ServerRefusal>([["", false]]);
       for await (const { tenant, jobs } of tasksOf(redis, counts)) {
@@ -54,12 +54,6 @@ const codeq: CommandSpec = {
 };
 
 const listedMax = 10;
-
-/** A task that the server did not accept. */
-interface Refused {
-  id: string;
-  error: string;
-}
 
 /** Adds the jobs of a batch. If the server refuses it, finds those at fault by halves. */
 async function add(session: Session, tenant: string, jobs: ImportBatch["jobs"]): Promise<Refused[]> {
