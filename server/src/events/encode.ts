@@ -1,4 +1,6 @@
+import { create, toBinary } from "@bufbuild/protobuf";
 import { type EventExtra, type EventLog, type EventQueue, type EventWorker, eventTypes } from "@corvo/engine";
+import { SubscribeEventSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { jobIdBytes, putJobId } from "@corvo/protocol";
 import { revealsOthers } from "./budget-data.js";
 
@@ -306,4 +308,12 @@ export class EventEncoder {
 
 function size(bytes: Uint8Array | undefined): number {
   return bytes === undefined ? 0 : bytes.length;
+}
+
+/** A SubscribeEvent that reports missing events. */
+export function gapMessage(to: number, dataJson: string): Uint8Array {
+  return toBinary(
+    SubscribeEventSchema,
+    create(SubscribeEventSchema, { seq: BigInt(to), type: gapType, atNs: BigInt(Date.now()) * 1_000_000n, dataJson }),
+  );
 }

@@ -1,9 +1,8 @@
 import { performance as hooks } from "node:perf_hooks";
 import type { EventLog } from "@corvo/engine";
 import { blockEvents, EventBlock } from "./block.js";
-import { EventEncoder, type EventForm, gapType } from "./encode.js";
+import { EventEncoder, type EventForm, gapMessage, gapType } from "./encode.js";
 import type { EventFilter } from "./filter.js";
-import { gapMessage } from "./gap.js";
 import { IdleSubscribers } from "./idle-subscribers.js";
 
 /** Receives the events of a subscriber. */
