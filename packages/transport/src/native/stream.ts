@@ -134,7 +134,9 @@ export class StreamCall extends NativeCall implements MessageSink {
       if (this.finished) return;
       this.#account();
       if (!this.#busy) this.#watch(delivered > 0);
-      if (this.#paused && this.#reader.held <= inputBytesMax && !this.#congested()) {
+      // What is held while the handler is ready is the beginning of a message, however long.
+      const hasRoom = !this.#busy || this.#reader.held <= inputBytesMax;
+      if (this.#paused && hasRoom && !this.#congested()) {
         this.#paused = false;
         this.exchange.resume();
       }
