@@ -1,5 +1,7 @@
 import { fromBinary } from "@bufbuild/protobuf";
 import { Writer } from "@corvo/gen/corvo/fast/runtime.js";
+import { encodeCreateBatchRequest } from "@corvo/gen/corvo/v1/batch_fast.js";
+import { CreateBatchResponseSchema } from "@corvo/gen/corvo/v1/batch_pb.js";
 import { encodeCancelJobRequest } from "@corvo/gen/corvo/v1/job_fast.js";
 import { encodePauseQueueRequest } from "@corvo/gen/corvo/v1/queue_fast.js";
 import { encodePutScheduleRequest } from "@corvo/gen/corvo/v1/schedule_fast.js";
@@ -132,6 +134,24 @@ test("no queue has a name that its namespace uses for another one", () => {
     "acme::acme2::secret 1",
     "acme::secret 2",
   ]);
+});
+
+test("a key with a queue scope joins no chain and no batch that has other queues", () => {
+  const { bench, acme } = callers();
+  const some = new Caller(bench, "acme", "mail.*");
+  const chainOf = (...queues: string[]) => ({ steps: queues.map((queue) => ({ queue })) });
+  acme.enqueue({ queue: "pay", chainId: "order", chain: chainOf("pay", "ship") });
+  const own = { queue: "mail.a", chain: chainOf("mail.a", "mail.b") };
+  expect(some.enqueue({ ...own, chainId: "order", chainStep: 1 })).toBe("FORBIDDEN");
+  for (const _ of [1, 2]) expect(some.enqueue({ ...own, chainId: "letter" })).toMatch(/^job_/);
+  expect(acme.ack(acme.fetch("pay"))).toBe("done");
+  expect(acme.fetch("ship")).toMatch(/^job_/);
+  const batchOf = (callbackQueue: string): string => {
+    const { bytes } = acme.apply(Verb.CREATE_BATCH, (w) => encodeCreateBatchRequest(w, { callbackQueue }));
+    return fromBinary(CreateBatchResponseSchema, bytes!).batchId;
+  };
+  expect(some.enqueue({ queue: "mail.a", batchId: batchOf("pay") })).toBe("NOT_FOUND");
+  expect(some.enqueue({ queue: "mail.a", batchId: batchOf("mail.done") })).toMatch(/^job_/);
 });
 
 test("a key with a queue scope reaches only these queues and their jobs", () => {

@@ -169,11 +169,21 @@ export function addBatch(s: State, r: CallbackGiven): number {
 /** Why a job cannot join the batch that it names. */
 export function batchRefusal(s: State, buf: Uint8Array, start: number, end: number): Refusal | undefined {
   const batch = findEntityOf(s, s.tenant, EntityKind.batch, buf, start, end);
-  if (batch === -1) return refuse("NOT_FOUND", `batch "${textOf(buf, start, end)}" not found`, { field: "batch_id" });
+  if (batch === -1 || !reachesCallback(s, batch))
+    return refuse("NOT_FOUND", `batch "${textOf(buf, start, end)}" not found`, { field: "batch_id" });
   if ((s.entities.flag(batch) & BatchFlag.sealed) === 0) return undefined;
   return refuse("WRONG_STATE", `batch "${textOf(buf, start, end)}" is sealed`, {
     field: "batch_id",
   });
+}
+
+/** False: the callback is outside the caller's queue scope, so the batch does not exist for it. */
+function reachesCallback(s: State, batch: number): boolean {
+  if (s.tenant.inScope === undefined) return true;
+  const { entities: e } = s;
+  const r = facts.read(e.textMemory(batch), e.textStart(batch), e.textEnd(batch));
+  const { callbackQueueStart: start, callbackQueueEnd: end } = r;
+  return start === end || queueRefusal(s, r.buf, start, end) === undefined;
 }
 
 /** Adds a new job to a batch. */

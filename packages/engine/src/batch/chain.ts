@@ -15,7 +15,7 @@ import {
   EnqueueRequestReader,
   EnqueueRequestTag,
 } from "@corvo/gen/corvo/v1/worker_fast.js";
-import { eachJsonMember, entityId, formatJobId, type Refusal } from "@corvo/protocol";
+import { eachJsonMember, entityId, formatJobId, type Refusal, refuse } from "@corvo/protocol";
 import { textOf } from "../state/command.js";
 import type { DocumentEdit } from "../state/document.js";
 import { addEntity, findEntityOf, queueRefusal, tenantOfJob } from "../state/resolve.js";
@@ -106,6 +106,15 @@ export function stepRevived(s: State, row: number, r: EnqueueRequestReader): voi
 
 /** Why the tenant cannot have such a chain. Reads it whole, so that what is none is refused before it is stored: throws as readers do. */
 export function chainRefusal(s: State, r: EnqueueRequestReader): Refusal | undefined {
+  const refusal = stepsRefusal(s, r);
+  if (refusal !== undefined || s.tenant.inScope === undefined) return refusal;
+  // A job that joins a chain can move it on or end it.
+  const chain = findEntityOf(s, s.tenant, EntityKind.chain, r.buf, r.chainIdStart, r.chainIdEnd);
+  if (chain === -1 || stepsRefusal(s, chainFacts(s, chain)) === undefined) return undefined;
+  return refuse("FORBIDDEN", "this chain has steps outside the key's queue scope", { field: "chain_id" });
+}
+
+function stepsRefusal(s: State, r: EnqueueRequestReader | ChainFactsReader): Refusal | undefined {
   spec.read(r.buf, r.chainStart, r.chainEnd);
   const refusal = (start: number, end: number, field: string): Refusal | undefined => {
     step.read(r.buf, start, end);
