@@ -59,10 +59,14 @@ function withoutMessage(query: URLSearchParams, gzip: boolean): URLSearchParams 
   return rest;
 }
 
+/** A name of 255 characters (RFC 1035 §2.3.4) and a port. Longer ones can take 90 ms to parse. */
+const authorityCharsMax = 261;
+
 /** connect-node throws if the request has no valid URL. RFC 9112 section 3.2 requires status 400. */
 export function hasAuthority({ headers }: NodeRequest): boolean {
   const authority = headers[":authority"] ?? headers.host;
-  return typeof authority === "string" && authority !== "" && URL.canParse(`http://${authority}`);
+  if (typeof authority !== "string" || authority.length > authorityCharsMax) return false;
+  return authority !== "" && URL.canParse(`http://${authority}`);
 }
 
 /**

@@ -9,6 +9,7 @@ import { Code, ConnectError, type ConnectRouter, createContextValues, type Handl
 import type { UniversalHandler } from "@connectrpc/connect/protocol";
 import { connectNodeAdapter } from "@connectrpc/connect-node";
 import { chunkOverheadBytes } from "../core/body-buffer.js";
+import { conversionBytes } from "../core/budget.js";
 import { codeName } from "../core/codes.js";
 import { OpenCall, type ServerContext } from "../core/context.js";
 import { toConnectError, toRpcError } from "../core/error-wire.js";
@@ -116,7 +117,10 @@ async function runOne(lane: ServerContext, route: Route, request: BytesValue, co
     const bytes = await (decoded instanceof Promise ? Promise.race([decoded, call.aborted]) : decoded);
     opened.holds(bytes.length);
     const answer = await Promise.race([handler.handle(opened.call, bytes), call.aborted]);
-    return call.finish("ok", encodedMessage(await codec.onlyAnswer(answer, opened.call)));
+    if (type.json) opened.holds(conversionBytes(method, answer.length));
+    const converted = await codec.onlyAnswer(answer, opened.call);
+    opened.holds(0); // from here on it counts as unread
+    return call.finish("ok", encodedMessage(converted));
   } catch (thrown) {
     throw call.fail(thrown);
   }

@@ -1,3 +1,5 @@
+import type { DescMethod } from "@bufbuild/protobuf";
+import { MethodOptions_IdempotencyLevel } from "@bufbuild/protobuf/wkt";
 import { isAnonymous } from "./connection-guard.js";
 import { SharedLimit } from "./shared-limit.js";
 
@@ -9,6 +11,17 @@ export const uncountedBytesMax = 4096;
 
 /** What a body that holds so many bytes takes of the budget. */
 export const countedBytes = (bytes: number): number => (bytes <= uncountedBytesMax ? 0 : bytes);
+
+/** So that any one response fits into the share of a client. */
+const conversionBytesMax = 32 * 1024 * 1024;
+
+/**
+ * What a response of so many bytes takes of the budget while it becomes JSON, which can be several times as long. 0 if its
+ * method has effects: a refusal would hide them.
+ */
+export function conversionBytes({ idempotency }: DescMethod, bytes: number): number {
+  return idempotency === MethodOptions_IdempotencyLevel.NO_SIDE_EFFECTS ? Math.min(3 * bytes, conversionBytesMax) : 0;
+}
 
 /** Callers without a credential can have any number of addresses, so all of them together get only this much. */
 const anonymousShare = 1 / 8;

@@ -31,7 +31,7 @@ export function limitChunks(
     if (waiting > uncountedChunks && wasKnown !== from.known) {
       wasKnown = from.known;
       memory?.set(0);
-      const part = wasKnown ? budget.part(undefined, from.peer) : budget.anonymousPart(from.peer);
+      const part = wasKnown ? budget.part(from.caller, from.peer) : budget.anonymousPart(from.peer);
       from.whenOver(stream, () => part.set(0));
       memory = part;
     }

@@ -2,7 +2,7 @@ import type { IncomingHttpHeaders, IncomingMessage, ServerResponse } from "node:
 import type { Http2ServerRequest, Http2ServerResponse } from "node:http2";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import type { DescMethod } from "@bufbuild/protobuf";
-import type { BudgetPart } from "../core/budget.js";
+import { type BudgetPart, conversionBytes } from "../core/budget.js";
 import { messageBytesMaxOf, noteCaller, peerOf } from "../core/connection-guard.js";
 import { OpenCall } from "../core/context.js";
 import { sendContinue } from "../core/continue.js";
@@ -225,6 +225,12 @@ export class Exchange extends OpenCall implements Call {
   /** Converts the response step by step, starting in a turn of its own: the engine may have worked for long in this one. */
   private async longAnswer(bytes: Uint8Array): Promise<void> {
     const { route } = this;
+    const memory = this.context.budget.part(this.principal, this.peer);
+    if (!memory.set(conversionBytes(this.method, bytes.length))) return this.fail(outOfBudget());
+    await this.convert(route, bytes).finally(() => memory.set(0));
+  }
+
+  private async convert(route: RestRoute, bytes: Uint8Array): Promise<void> {
     await nextTurn();
     const encoder = new LongProtoToJson();
     encoder.open(route.output, bytes);

@@ -1,6 +1,7 @@
 import { create, fromBinary, toBinary, toJson } from "@bufbuild/protobuf";
+import { BinaryWriter, WireType } from "@bufbuild/protobuf/wire";
 import { ClusterService } from "@corvo/gen/corvo/v1/cluster_pb.js";
-import { JobService, RetryJobResponseSchema } from "@corvo/gen/corvo/v1/job_pb.js";
+import { JobSchema, JobService, RetryJobResponseSchema } from "@corvo/gen/corvo/v1/job_pb.js";
 import { QueueService } from "@corvo/gen/corvo/v1/queue_pb.js";
 import { FetchResponseSchema, WorkerService } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { scanJsonValue } from "@corvo/protocol";
@@ -285,4 +286,14 @@ describe("HTTP/1.1 on a raw socket", () => {
     fine.write(`${head.replace("\r\n\r\n", "\r\nconnection: close\r\n\r\n")}{"queue":"${"q".repeat(289_988)}"}`);
     expect(answerOf(await fine.answer())[0]).toBe("201");
   });
+});
+
+test("long responses of reads count while they become JSON", async () => {
+  const job = (bytes: number) => toBinary(JobSchema, create(JobSchema, { queue: "q".repeat(bytes) }));
+  const statuses: number[] = [];
+  for (const bytes of [400_000, 100_000, 100_000]) {
+    respond = () => new BinaryWriter().tag(1, WireType.LengthDelimited).bytes(job(bytes)).finish();
+    statuses.push((await server.ask(1, "GET", "/api/v1/jobs/j")).status);
+  }
+  expect(statuses).toEqual([429, 200, 200]);
 });
