@@ -85,7 +85,7 @@ export class ImportPlan {
   private readonly related = new Map<string, Related>();
   /** By the old ID. `completed`, `absent`: it is not imported. */
   private readonly named = new Map<string, Related | "completed" | "absent">();
-  /** By the old ID of a chain: its newest imported job. */
+  /** By the old ID of a chain: its newest job, also if that is not imported. */
   private readonly newest = new Map<string, { step: number; field: string }>();
   private readonly nowMs = Date.now();
   private bytes = 0;
@@ -105,7 +105,12 @@ export class ImportPlan {
   ): Promise<ImportPlan> {
     const plan = new ImportPlan(list, [...new Set(states)], memory);
     for await (const job of plan.all()) if (plan.fate(job) === "imported") await plan.noteRelations(job);
-    if (plan.named.size > 0) for await (const job of plan.all()) plan.noteIfNamed(job);
+    if (plan.named.size + plan.newest.size > 0) {
+      for await (const job of plan.all()) {
+        plan.noteIfNamed(job);
+        if (plan.newest.has(job.members.string("chain_id"))) plan.noteStep(job);
+      }
+    }
     for (const one of plan.related.values()) await plan.findLevel(one, turn);
     return plan;
   }
@@ -148,7 +153,7 @@ export class ImportPlan {
   }
 
   private async noteRelations(job: FileJob): Promise<void> {
-    const { members, value, config } = job;
+    const { members, value } = job;
     if (members.string("queue") === "") throw invalid("queue is required for each job", `${value.field}.queue`);
     const names = [members.string("parent_id"), ...(await job.dependencies())].filter((id) => id !== "");
     for (const id of names) {
@@ -156,13 +161,16 @@ export class ImportPlan {
       this.named.set(id, "absent");
     }
     if (names.length > 0) this.relate(value, names, -1);
+    this.noteStep(job);
+  }
+
+  private noteStep({ members, value, config }: FileJob): void {
     const chain = config?.given("steps") === undefined ? "" : members.string("chain_id");
-    if (chain !== "") {
-      const given = members.int32("chain_step") ?? 0;
-      const step = given === onExitStep ? Number.POSITIVE_INFINITY : given;
-      if (!this.newest.has(chain)) this.hold(bytesOf.chain + chain.length, value);
-      if (step > (this.newest.get(chain)?.step ?? -1)) this.newest.set(chain, { step, field: value.field });
-    }
+    if (chain === "") return;
+    const given = members.int32("chain_step") ?? 0;
+    const step = given === onExitStep ? Number.POSITIVE_INFINITY : given;
+    if (!this.newest.has(chain)) this.hold(bytesOf.chain + chain.length, value);
+    if (step > (this.newest.get(chain)?.step ?? -1)) this.newest.set(chain, { step, field: value.field });
   }
 
   private relate(value: FileValue, names: readonly string[], level: number): Related {
