@@ -86,7 +86,7 @@ test("a delayed task that a running codeQ adds during an import keeps its time",
     }
     return ask(...words);
   };
-  const { value } = await tasksOf(redis, { open: 0, completed: 0, failed: 0, unreadable: [] }).next();
+  const { value } = await tasksOf(redis, { open: 0, completed: 0, failed: 0, unreadable: [], refused: [] }).next();
   expect(JSON.parse(value.jobs[0].text).scheduled_at).toBe("2100-01-01T00:00:00.000Z");
 });
 

@@ -4,7 +4,7 @@ import { ChainSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { limits, parseJobId } from "@corvo/protocol";
 import { expect, it, onTestFinished, vi } from "vitest";
 import { CallLimits } from "../src/auth/call-limits.js";
-import { rateLimited } from "../src/auth/rate-limit.js";
+import { rateLimited } from "../src/auth/token-buckets.js";
 import { ReadTurns } from "../src/read-turns.js";
 import { clients, serve } from "./harness.js";
 import type { Rest } from "./rest.js";
@@ -117,6 +117,17 @@ it.each(["1", "4"])("dependencies and parents get their new IDs, in any order (%
   const [{ id }] = await jobsIn(target, "first");
   expect(await jobsIn(target, "second")).toMatchObject([{ parent_id: id, unmet_dependencies: [id] }]);
   for (const queue of ["first", "second", "third"]) await complete(target, queue);
+});
+
+it("an early step of a finished chain that runs again adds no step after an import", async () => {
+  const { source, target } = await servers();
+  await source.post("enqueue", { queue: "a", chain: { steps: [{ queue: "a" }, { queue: "b" }] } });
+  const first = await complete(source, "a");
+  await complete(source, "b");
+  await source.post(`jobs/${first}/retry`, {});
+  await target.post(`admin/restore${unfinished}`, (await exported(source)).json);
+  await complete(target, "a");
+  expect(await jobsIn(target, "b")).toEqual([]);
 });
 
 it("the answer says what is not imported as it was, and which job is wrong", async () => {

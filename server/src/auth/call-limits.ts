@@ -4,7 +4,7 @@ import { clientAddress, clientNetwork } from "./addresses.js";
 import type { HttpAccess } from "./http-access.js";
 import type { Directory } from "./key-directory.js";
 import type { Principal } from "./principal.js";
-import { type Limits, RateLimiter } from "./rate-limit.js";
+import { type Limits, RateLimiter } from "./token-buckets.js";
 
 export interface CallLimitOptions {
   /** `everybody`: also callers without a credential, by their network. */

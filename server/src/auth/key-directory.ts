@@ -5,7 +5,6 @@ import { decodeUtf8 } from "@corvo/protocol";
 import { type RpcError, refused } from "@corvo/transport";
 import type { EngineAccess } from "../shards/interfaces.js";
 import { defaultNamespace, Identity } from "./principal.js";
-import type { Limits } from "./rate-limit.js";
 import {
   type KeyRecord,
   keyRecord,
@@ -16,6 +15,7 @@ import {
   type SignOuts,
   signOuts,
 } from "./records.js";
+import type { Limits } from "./token-buckets.js";
 
 export const keyHashPattern = /^[0-9a-f]{64}$/;
 

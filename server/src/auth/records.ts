@@ -3,8 +3,8 @@ import { EndedSessionNumber, type EntityRecord, KeyNumber, NamespaceNumber, Role
 import { type ApiKeyCommand, ApiKeyCommandSchema } from "@corvo/gen/corvo/internal/v1/auth_pb.js";
 import { type SetRoleRequest, SetRoleRequestSchema } from "@corvo/gen/corvo/v1/auth_pb.js";
 import { decodeUtf8 } from "@corvo/protocol";
-import type { Limits } from "./rate-limit.js";
 import { CustomRole } from "./roles.js";
+import type { Limits } from "./token-buckets.js";
 
 /** An API key from the state. */
 export interface KeyRecord {

@@ -1,7 +1,7 @@
 import { createHash } from "node:crypto";
 import type { RpcError } from "@corvo/transport";
 import { clientNetwork } from "./addresses.js";
-import { Bucket, rateLimited } from "./rate-limit.js";
+import { Bucket, rateLimited } from "./token-buckets.js";
 
 /** Number of different wrong credentials that a client may send at once, and per second after that. */
 export const guesses = { burst: 20, rps: 10 / 60 };

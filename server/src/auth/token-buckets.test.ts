@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { RateLimiter } from "./rate-limit.js";
+import { RateLimiter } from "./token-buckets.js";
 
 const limits = { readRps: 1, readBurst: 2, writeRps: 1, writeBurst: 1 };
 
