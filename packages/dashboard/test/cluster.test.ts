@@ -1,9 +1,36 @@
-import { expect, it } from "vitest";
-import { leaderOf, threeVoters } from "../../../conformance/test/cluster/nodes.js";
+import { beforeAll, expect, it } from "vitest";
+import { type ClusterNode, leaderOf, threeVoters } from "../../../conformance/test/cluster/nodes.js";
 import { open } from "./browser.js";
 
+let nodes: ClusterNode[];
+beforeAll(async () => {
+  nodes = await threeVoters();
+});
+
+it("transfers the leadership to the chosen node", async () => {
+  const leader = await leaderOf(nodes);
+  const asked = nodes.find((node) => node !== leader)!;
+  const { page } = await open(`${asked.url}/ui/cluster`);
+  await page.getByRole("button", { name: "Transfer leadership" }).click();
+  const dialog = page.getByRole("dialog");
+  const [chosen] = await dialog.getByRole("combobox").selectOption({ index: 2 });
+  // On a busy machine a node may need more than the 2 s that it has. The dialog then stays open.
+  for (let isLate = true; isLate; ) {
+    await dialog.locator(".spin").waitFor({ state: "detached" });
+    const answered = page.waitForResponse("**/TransferLeadership");
+    await dialog.getByRole("button", { name: "Transfer" }).click();
+    const response = await answered;
+    isLate = !response.ok() && (await response.text()).includes("did not take over");
+    expect(response.ok() || isLate).toBe(true);
+  }
+  await dialog.waitFor({ state: "detached" });
+  // Not `leader_id`: a busy machine can cause another election at any time.
+  const changes = async () => (await asked.rest.get("cluster/status")).json.leader_changes;
+  await expect.poll(changes).toContainEqual(expect.objectContaining({ leader_id: chosen }));
+  await page.getByText(`${chosen} leads, after`).first().waitFor();
+});
+
 it("the live tail misses no event when the leader is killed, and the pages tell who leads now, or that nobody does", async () => {
-  const nodes = await threeVoters();
   const leader = await leaderOf(nodes);
   const others = nodes.filter((node) => node !== leader);
   const { page } = await open(`${others[0].url}/ui/tail?q=watched`);

@@ -111,6 +111,19 @@ it("copies the state and the note of a cause as commands", async () => {
   expect(groups).toContainEqual(expect.objectContaining({ id, state: "muted", note: "it's known" }));
 });
 
+it("copies a schedule as it will be added", async () => {
+  const { page } = await open(`${server.ui}schedules`);
+  await page.getByRole("button", { name: "Add schedule" }).click();
+  const dialog = page.getByRole("dialog");
+  const typed = { Name: name, Queue: name, "Time zone": "Asia/Tokyo", When: "0 12 29 2 *", Payload: `{"to":"o'hara"}` };
+  for (const [label, text] of Object.entries(typed)) await dialog.getByRole("textbox", { name: label }).fill(text);
+  await dialog.getByRole("combobox").selectOption("buffer_one");
+  await run(await copyFromDialog(page));
+  const stored = async () => (await server.rest.get(`schedules/${encodeURIComponent(name)}`)).json;
+  const job = { queue: name, payload: { to: "o'hara" } };
+  expect(await stored()).toMatchObject({ name, cron: typed.When, timezone: "Asia/Tokyo", overlap: "buffer_one", job });
+});
+
 it("copies where browsers have no clipboard, as over plain HTTP", async () => {
   const { page } = await open(`${server.ui}queues`);
   await page.evaluate(() => Object.defineProperty(navigator, "clipboard", { value: undefined, configurable: true }));

@@ -1,6 +1,7 @@
 import { beforeAll, expect, it } from "vitest";
 import { serve, type TestServer } from "../../../server/test/harness.js";
 import { expectAccessible, open } from "./browser.js";
+import { confirm } from "./steps.js";
 
 const failed = 300;
 let server: TestServer;
@@ -60,4 +61,35 @@ it("retries 300 failures of one cause after a canary, exactly those that were co
   await server.rest.post(`jobs/${late}/retry`);
   await page.getByText("No job is dead.").waitFor();
   await page.getByText("No job of this cause is dead now").waitFor();
+});
+
+it("moves the dead jobs of one cause and deletes those of another, and leaves the rest", async () => {
+  const kill = async (error: string): Promise<string> => {
+    await server.rest.add("print", { max_retries: 1 });
+    const { jobId, fence } = await server.rpc.worker.fetch({ queues: ["print"], workerId: "w" });
+    await server.rpc.worker.fail({ jobId, fence, error });
+    return jobId;
+  };
+  const died: string[] = [];
+  for (const error of ["no paper", "no paper", "no ink", "no ink", "lid is open"]) died.push(await kill(error));
+  await expect
+    .poll(async () => (await server.rest.post("jobs/search", { queue: "print", state: ["dead"] })).json.total)
+    .toBe(5);
+  const queues = () => Promise.all(died.map(async (id) => (await server.rest.get(`jobs/${id}`)).json.queue ?? "gone"));
+  const { page } = await open(`${server.url}/ui/failures`);
+  const start = async (cause: string, action: string): Promise<void> => {
+    await page.getByRole("table").getByRole("link", { name: cause }).click();
+    await page.locator(".trace", { hasText: cause }).waitFor();
+    await page.getByRole("button", { name: action, exact: true }).click();
+    await page.getByRole("heading", { name: `${action} 2 jobs` }).waitFor();
+  };
+  await start("no paper", "Move");
+  const dialog = page.getByRole("dialog");
+  await dialog.getByLabel("To the queue").fill("attic");
+  await dialog.locator(".foot .main:not([aria-disabled])").click();
+  await dialog.waitFor({ state: "detached" });
+  await expect.poll(queues).toEqual(["attic", "attic", "print", "print", "print"]);
+  await start("no ink", "Delete");
+  await confirm(page);
+  await expect.poll(queues).toEqual(["attic", "attic", "gone", "gone", "print"]);
 });

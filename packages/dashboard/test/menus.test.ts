@@ -82,6 +82,36 @@ it("moves the selected jobs, and stops an operation that is under way", async ()
   expect((await server.rest.get("bulk")).json).toMatchObject([{ status: "cancelled" }]);
 });
 
+it("approves some selected jobs and rejects others, with a slow spinner if motion is reduced", async () => {
+  const ids: string[] = [];
+  for (let i = 0; i < 5; i++) {
+    ids.push(await server.rest.add("many"));
+    await server.rest.post(`jobs/${ids[i]}/hold`);
+  }
+  await expect
+    .poll(async () => (await server.rest.post("jobs/search", { queue: "many", state: ["held"] })).json.total)
+    .toBe(5);
+  const states = () => Promise.all(ids.map(async (id) => (await server.rest.job(id)).state));
+  const { page } = await open(`${server.url}/ui/jobs?q=queue:many`, { reducedMotion: "reduce" });
+  const chooseFor = async (some: string[], action: string): Promise<void> => {
+    for (const id of some) await page.locator(`[data-row="${id}"]`).getByRole("checkbox").check();
+    await choose(page, "the selected jobs", action);
+    await page.getByRole("heading", { name: `${action} 2 jobs` }).waitFor();
+  };
+  let turn: string | undefined;
+  await page.route("**/Bulk", async (route) => {
+    turn ??= await page.locator("dialog .spin").evaluate((spin) => getComputedStyle(spin).animationDuration);
+    await route.continue();
+  });
+  await chooseFor(ids.slice(0, 2), "Approve");
+  await answer(page, "both are fine");
+  expect(await states()).toEqual(["pending", "pending", "held", "held", "held"]);
+  expect(turn).toBe("4s");
+  await chooseFor(ids.slice(2, 4), "Reject");
+  await confirm(page);
+  expect(await states()).toEqual(["pending", "pending", "dead", "dead", "held"]);
+});
+
 it("tests, switches off and deletes a webhook, and deletes a budget", async () => {
   const receiver = await new Receiver().start();
   cleanUps.push(() => receiver.stop());

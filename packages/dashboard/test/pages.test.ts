@@ -34,6 +34,19 @@ async function expectFits(page: Page, width: number): Promise<void> {
   expect({ width, ...found }).toEqual({ width, lost: [], tooWide: 0, empty: [] });
 }
 
+/** Classes of the elements that have a transition or an animation, except the spinner, which only gets slower. */
+async function moving(page: Page, reducedMotion: "reduce" | "no-preference"): Promise<string[]> {
+  await page.emulateMedia({ reducedMotion });
+  return await page.evaluate(() =>
+    [...document.querySelectorAll("body :not(.spin)")]
+      .filter((element) => {
+        const { transitionDuration, animationDuration } = getComputedStyle(element);
+        return /[1-9]/.test(transitionDuration + animationDuration);
+      })
+      .map((element) => element.classList.value),
+  );
+}
+
 it.each(routes.map(([pattern]) => pattern))(
   "/ui/%s loads without a fault and is accessible in both themes",
   async (pattern) => {
@@ -41,6 +54,8 @@ it.each(routes.map(([pattern]) => pattern))(
     await page.getByRole("heading", { level: 1 }).waitFor();
     await page.waitForFunction(() => document.querySelector("[aria-busy=true]") === null);
     await expectAccessible(page);
+    expect(await moving(page, "no-preference")).not.toEqual([]);
+    expect(await moving(page, "reduce")).toEqual([]);
     // A small laptop, 200 % zoom, a phone, 400 % zoom.
     for (const width of [1024, 720, 390, 320]) await expectFits(page, width);
     expect(faults).toEqual([]);
