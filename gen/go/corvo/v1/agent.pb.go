@@ -483,9 +483,12 @@ type ApprovalPolicy struct {
 	// Condition: the iteration that ends is this one or a later one. 0: none.
 	MinIteration int32 `protobuf:"varint,102,opt,name=min_iteration,json=minIteration,proto3" json:"min_iteration,omitempty"`
 	// Only for jobs of this namespace. Absent: all namespaces.
-	Namespace     string `protobuf:"bytes,103,opt,name=namespace,proto3" json:"namespace,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Namespace string `protobuf:"bytes,103,opt,name=namespace,proto3" json:"namespace,omitempty"`
+	// Time in which an operator should decide about a job that it holds, in seconds. The inbox of the dashboard shows what is
+	// left of it. A job stays held when the time is over. 0: none.
+	AnswerWithinSeconds int32 `protobuf:"varint,104,opt,name=answer_within_seconds,json=answerWithinSeconds,proto3" json:"answer_within_seconds,omitempty"`
+	unknownFields       protoimpl.UnknownFields
+	sizeCache           protoimpl.SizeCache
 }
 
 func (x *ApprovalPolicy) Reset() {
@@ -600,6 +603,13 @@ func (x *ApprovalPolicy) GetNamespace() string {
 		return x.Namespace
 	}
 	return ""
+}
+
+func (x *ApprovalPolicy) GetAnswerWithinSeconds() int32 {
+	if x != nil {
+		return x.AnswerWithinSeconds
+	}
+	return 0
 }
 
 // Request of ListApprovalPolicies.
@@ -724,6 +734,8 @@ type SetApprovalPolicyRequest struct {
 	MinCostUsd *float64 `protobuf:"fixed64,101,opt,name=min_cost_usd,json=minCostUsd,proto3,oneof" json:"min_cost_usd,omitempty"`
 	// See ApprovalPolicy.min_iteration. 0 or more.
 	MinIteration int32 `protobuf:"varint,102,opt,name=min_iteration,json=minIteration,proto3" json:"min_iteration,omitempty"`
+	// See ApprovalPolicy.answer_within_seconds. 0 to 2,592,000 (30 days).
+	AnswerWithinSeconds int32 `protobuf:"varint,103,opt,name=answer_within_seconds,json=answerWithinSeconds,proto3" json:"answer_within_seconds,omitempty"`
 	// Idempotency key, up to 128 bytes. See EnqueueRequest.request_id. Empty: none.
 	RequestId string `protobuf:"bytes,110,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
 	// Dry run: validates the request and returns the same errors, but changes nothing. The response is empty. Default:
@@ -822,6 +834,13 @@ func (x *SetApprovalPolicyRequest) GetMinCostUsd() float64 {
 func (x *SetApprovalPolicyRequest) GetMinIteration() int32 {
 	if x != nil {
 		return x.MinIteration
+	}
+	return 0
+}
+
+func (x *SetApprovalPolicyRequest) GetAnswerWithinSeconds() int32 {
+	if x != nil {
+		return x.AnswerWithinSeconds
 	}
 	return 0
 }
@@ -1040,7 +1059,7 @@ const file_corvo_v1_agent_proto_rawDesc = "" +
 	"\x06job_id\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x05jobId\x12\x1e\n" +
 	"\x06status\x18\x02 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x06status\x12/\n" +
 	"\x0funique_existing\x18\x03 \x01(\bB\x06\x8a\xb5\x18\x02\x18\x01R\x0euniqueExisting\x12#\n" +
-	"\tlog_index\x18d \x01(\x04B\x06\x8a\xb5\x18\x02 \x01R\blogIndex\"\xc3\x03\n" +
+	"\tlog_index\x18d \x01(\x04B\x06\x8a\xb5\x18\x02 \x01R\blogIndex\"\x80\x04\n" +
 	"\x0eApprovalPolicy\x12\x16\n" +
 	"\x02id\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x02id\x12\x1a\n" +
 	"\x04name\x18\x02 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x04name\x12\x1a\n" +
@@ -1055,13 +1074,14 @@ const file_corvo_v1_agent_proto_rawDesc = "" +
 	"\fmin_cost_usd\x18e \x01(\x01H\x00R\n" +
 	"minCostUsd\x88\x01\x01\x12#\n" +
 	"\rmin_iteration\x18f \x01(\x05R\fminIteration\x12$\n" +
-	"\tnamespace\x18g \x01(\tB\x06\x8a\xb5\x18\x02@\x06R\tnamespace:\x06\x9a\xb5\x18\x02\b\x01B\x0f\n" +
+	"\tnamespace\x18g \x01(\tB\x06\x8a\xb5\x18\x02@\x06R\tnamespace\x12;\n" +
+	"\x15answer_within_seconds\x18h \x01(\x05B\a\x8a\xb5\x18\x032\x01sR\x13answerWithinSeconds:\x06\x9a\xb5\x18\x02\b\x01B\x0f\n" +
 	"\r_min_cost_usd\";\n" +
 	"\x1bListApprovalPoliciesRequest\x12\x1c\n" +
 	"\tmin_index\x18\xbf\x01 \x01(\x04R\bminIndex\"\x82\x01\n" +
 	"\x1cListApprovalPoliciesResponse\x12<\n" +
 	"\bpolicies\x18\x01 \x03(\v2\x18.corvo.v1.ApprovalPolicyB\x06\x8a\xb5\x18\x02\x18\x01R\bpolicies\x12$\n" +
-	"\tlog_index\x18\xc0\x01 \x01(\x04B\x06\x8a\xb5\x18\x02 \x01R\blogIndex\"\xe9\x03\n" +
+	"\tlog_index\x18\xc0\x01 \x01(\x04B\x06\x8a\xb5\x18\x02 \x01R\blogIndex\"\xb8\x04\n" +
 	"\x18SetApprovalPolicyRequest\x12\x1d\n" +
 	"\x04name\x18\x01 \x01(\tB\t\x8a\xb5\x18\x05X\x01`\xff\x01R\x04name\x12$\n" +
 	"\x04mode\x18\x02 \x01(\tB\x10\x8a\xb5\x18\f\x8a\x01\x03any\x8a\x01\x03allR\x04mode\x12\x1d\n" +
@@ -1072,7 +1092,8 @@ const file_corvo_v1_agent_proto_rawDesc = "" +
 	"\ttags_json\x18d \x01(\tB\b\x8a\xb5\x18\x04\b\x01(\x01R\btagsJson\x124\n" +
 	"\fmin_cost_usd\x18e \x01(\x01B\r\x8a\xb5\x18\tq\x00\x00\x00\x00\x00\x00\x00\x00H\x01R\n" +
 	"minCostUsd\x88\x01\x01\x122\n" +
-	"\rmin_iteration\x18f \x01(\x05B\r\x8a\xb5\x18\tq\x00\x00\x00\x00\x00\x00\x00\x00R\fminIteration\x12&\n" +
+	"\rmin_iteration\x18f \x01(\x05B\r\x8a\xb5\x18\tq\x00\x00\x00\x00\x00\x00\x00\x00R\fminIteration\x12M\n" +
+	"\x15answer_within_seconds\x18g \x01(\x05B\x19\x8a\xb5\x18\x152\x01sq\x00\x00\x00\x00\x00\x00\x00\x00y\x00\x00\x00\x00\x80\xc6CAR\x13answerWithinSeconds\x12&\n" +
 	"\n" +
 	"request_id\x18n \x01(\tB\a\x8a\xb5\x18\x03`\x80\x01R\trequestId\x12$\n" +
 	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly:\x06\x9a\xb5\x18\x02\b\x01B\n" +

@@ -204,6 +204,9 @@ type WhoAmIResponse struct {
 	Open bool `protobuf:"varint,8,opt,name=open,proto3" json:"open,omitempty"`
 	// All methods of the API, with the caller's permission for each.
 	Capabilities []*Capability `protobuf:"bytes,9,rep,name=capabilities,proto3" json:"capabilities,omitempty"`
+	// True: the server is open, but only to programs on its own machine. False: it needs a credential, or it was started
+	// with `--insecure-open`.
+	ProtectedMode bool `protobuf:"varint,10,opt,name=protected_mode,json=protectedMode,proto3" json:"protected_mode,omitempty"`
 	// Log index of the state that was read.
 	LogIndex      uint64 `protobuf:"varint,192,opt,name=log_index,json=logIndex,proto3" json:"log_index,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -301,6 +304,13 @@ func (x *WhoAmIResponse) GetCapabilities() []*Capability {
 		return x.Capabilities
 	}
 	return nil
+}
+
+func (x *WhoAmIResponse) GetProtectedMode() bool {
+	if x != nil {
+		return x.ProtectedMode
+	}
+	return false
 }
 
 func (x *WhoAmIResponse) GetLogIndex() uint64 {
@@ -2934,7 +2944,7 @@ const file_corvo_v1_auth_proto_rawDesc = "" +
 	"\x04open\x18\x02 \x01(\bB\x06\x8a\xb5\x18\x02\x18\x01R\x04open\x12$\n" +
 	"\tlog_index\x18\xc0\x01 \x01(\x04B\x06\x8a\xb5\x18\x02 \x01R\blogIndex\"-\n" +
 	"\rWhoAmIRequest\x12\x1c\n" +
-	"\tmin_index\x18\xbf\x01 \x01(\x04R\bminIndex\"\xa8\x03\n" +
+	"\tmin_index\x18\xbf\x01 \x01(\x04R\bminIndex\"\xcf\x03\n" +
 	"\x0eWhoAmIResponse\x12$\n" +
 	"\tprincipal\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\tprincipal\x12&\n" +
 	"\n" +
@@ -2948,7 +2958,9 @@ const file_corvo_v1_auth_proto_rawDesc = "" +
 	"\n" +
 	"expires_at\x18\a \x01(\v2\x1a.google.protobuf.TimestampR\texpiresAt\x12\x1a\n" +
 	"\x04open\x18\b \x01(\bB\x06\x8a\xb5\x18\x02\x18\x01R\x04open\x12@\n" +
-	"\fcapabilities\x18\t \x03(\v2\x14.corvo.v1.CapabilityB\x06\x8a\xb5\x18\x02\x18\x01R\fcapabilities\x12$\n" +
+	"\fcapabilities\x18\t \x03(\v2\x14.corvo.v1.CapabilityB\x06\x8a\xb5\x18\x02\x18\x01R\fcapabilities\x12%\n" +
+	"\x0eprotected_mode\x18\n" +
+	" \x01(\bR\rprotectedMode\x12$\n" +
 	"\tlog_index\x18\xc0\x01 \x01(\x04B\x06\x8a\xb5\x18\x02 \x01R\blogIndex\"\x8a\x01\n" +
 	"\n" +
 	"Capability\x12\x1e\n" +

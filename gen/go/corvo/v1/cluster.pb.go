@@ -774,6 +774,8 @@ type ClusterNode struct {
 	// Time that a report to it and its answer take on the way, in microseconds, the shortest of the last 8. 0: unknown, or it is the node that
 	// responds.
 	RoundTripUs int64 `protobuf:"varint,12,opt,name=round_trip_us,json=roundTripUs,proto3" json:"round_trip_us,omitempty"`
+	// Time within which 99 of 100 syncs of its log ended, over the last 30 to 60 s, in microseconds. 0: unknown, or there was no sync.
+	SyncP99Us int64 `protobuf:"varint,13,opt,name=sync_p99_us,json=syncP99Us,proto3" json:"sync_p99_us,omitempty"`
 	// Free space of the disk with its data directory, in bytes. 0: unknown.
 	DiskFreeBytes uint64 `protobuf:"varint,14,opt,name=disk_free_bytes,json=diskFreeBytes,proto3" json:"disk_free_bytes,omitempty"`
 	// Size of that disk in bytes. 0: unknown.
@@ -898,6 +900,13 @@ func (x *ClusterNode) GetEntriesPerSecond() float64 {
 func (x *ClusterNode) GetRoundTripUs() int64 {
 	if x != nil {
 		return x.RoundTripUs
+	}
+	return 0
+}
+
+func (x *ClusterNode) GetSyncP99Us() int64 {
+	if x != nil {
+		return x.SyncP99Us
 	}
 	return 0
 }
@@ -2036,7 +2045,7 @@ const file_corvo_v1_cluster_proto_rawDesc = "" +
 	"\adropped\x18\x05 \x01(\x03B\x06\x8a\xb5\x18\x02\x18\x01R\adropped\x12\x18\n" +
 	"\x03lag\x18\x06 \x01(\x03B\x06\x8a\xb5\x18\x02\x18\x01R\x03lag\x12'\n" +
 	"\vqueue_depth\x18\a \x01(\x03B\x06\x8a\xb5\x18\x02\x18\x01R\n" +
-	"queueDepth\"\xec\x04\n" +
+	"queueDepth\"\x96\x05\n" +
 	"\vClusterNode\x12\x16\n" +
 	"\x02id\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x02id\x12 \n" +
 	"\aaddress\x18\x02 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\aaddress\x12\x1c\n" +
@@ -2051,7 +2060,8 @@ const file_corvo_v1_cluster_proto_rawDesc = "" +
 	"\rapplied_index\x18\n" +
 	" \x01(\x04R\fappliedIndex\x12,\n" +
 	"\x12entries_per_second\x18\v \x01(\x01R\x10entriesPerSecond\x12,\n" +
-	"\rround_trip_us\x18\f \x01(\x03B\b\x8a\xb5\x18\x042\x02usR\vroundTripUs\x12&\n" +
+	"\rround_trip_us\x18\f \x01(\x03B\b\x8a\xb5\x18\x042\x02usR\vroundTripUs\x12(\n" +
+	"\vsync_p99_us\x18\r \x01(\x03B\b\x8a\xb5\x18\x042\x02usR\tsyncP99Us\x12&\n" +
 	"\x0fdisk_free_bytes\x18\x0e \x01(\x04R\rdiskFreeBytes\x12\x1d\n" +
 	"\n" +
 	"disk_bytes\x18\x0f \x01(\x04R\tdiskBytes\x12;\n" +

@@ -98,6 +98,7 @@ class ApprovalPolicy(_message.Message):
     MIN_COST_USD_FIELD_NUMBER: _ClassVar[int]
     MIN_ITERATION_FIELD_NUMBER: _ClassVar[int]
     NAMESPACE_FIELD_NUMBER: _ClassVar[int]
+    ANSWER_WITHIN_SECONDS_FIELD_NUMBER: _ClassVar[int]
     id: str
     name: str
     mode: str
@@ -110,7 +111,8 @@ class ApprovalPolicy(_message.Message):
     min_cost_usd: float
     min_iteration: int
     namespace: str
-    def __init__(self, id: _Optional[str] = ..., name: _Optional[str] = ..., mode: _Optional[str] = ..., enabled: _Optional[bool] = ..., queue: _Optional[str] = ..., tag_key: _Optional[str] = ..., tag_value: _Optional[str] = ..., created_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., tags_json: _Optional[str] = ..., min_cost_usd: _Optional[float] = ..., min_iteration: _Optional[int] = ..., namespace: _Optional[str] = ...) -> None: ...
+    answer_within_seconds: int
+    def __init__(self, id: _Optional[str] = ..., name: _Optional[str] = ..., mode: _Optional[str] = ..., enabled: _Optional[bool] = ..., queue: _Optional[str] = ..., tag_key: _Optional[str] = ..., tag_value: _Optional[str] = ..., created_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., tags_json: _Optional[str] = ..., min_cost_usd: _Optional[float] = ..., min_iteration: _Optional[int] = ..., namespace: _Optional[str] = ..., answer_within_seconds: _Optional[int] = ...) -> None: ...
 
 class ListApprovalPoliciesRequest(_message.Message):
     __slots__ = ()
@@ -137,6 +139,7 @@ class SetApprovalPolicyRequest(_message.Message):
     TAGS_JSON_FIELD_NUMBER: _ClassVar[int]
     MIN_COST_USD_FIELD_NUMBER: _ClassVar[int]
     MIN_ITERATION_FIELD_NUMBER: _ClassVar[int]
+    ANSWER_WITHIN_SECONDS_FIELD_NUMBER: _ClassVar[int]
     REQUEST_ID_FIELD_NUMBER: _ClassVar[int]
     VALIDATE_ONLY_FIELD_NUMBER: _ClassVar[int]
     name: str
@@ -148,9 +151,10 @@ class SetApprovalPolicyRequest(_message.Message):
     tags_json: str
     min_cost_usd: float
     min_iteration: int
+    answer_within_seconds: int
     request_id: str
     validate_only: bool
-    def __init__(self, name: _Optional[str] = ..., mode: _Optional[str] = ..., enabled: _Optional[bool] = ..., queue: _Optional[str] = ..., tag_key: _Optional[str] = ..., tag_value: _Optional[str] = ..., tags_json: _Optional[str] = ..., min_cost_usd: _Optional[float] = ..., min_iteration: _Optional[int] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ...) -> None: ...
+    def __init__(self, name: _Optional[str] = ..., mode: _Optional[str] = ..., enabled: _Optional[bool] = ..., queue: _Optional[str] = ..., tag_key: _Optional[str] = ..., tag_value: _Optional[str] = ..., tags_json: _Optional[str] = ..., min_cost_usd: _Optional[float] = ..., min_iteration: _Optional[int] = ..., answer_within_seconds: _Optional[int] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ...) -> None: ...
 
 class SetApprovalPolicyResponse(_message.Message):
     __slots__ = ()

@@ -44,6 +44,7 @@ class WhoAmIResponse(_message.Message):
     EXPIRES_AT_FIELD_NUMBER: _ClassVar[int]
     OPEN_FIELD_NUMBER: _ClassVar[int]
     CAPABILITIES_FIELD_NUMBER: _ClassVar[int]
+    PROTECTED_MODE_FIELD_NUMBER: _ClassVar[int]
     LOG_INDEX_FIELD_NUMBER: _ClassVar[int]
     principal: str
     credential: str
@@ -54,8 +55,9 @@ class WhoAmIResponse(_message.Message):
     expires_at: _timestamp_pb2.Timestamp
     open: bool
     capabilities: _containers.RepeatedCompositeFieldContainer[Capability]
+    protected_mode: bool
     log_index: int
-    def __init__(self, principal: _Optional[str] = ..., credential: _Optional[str] = ..., role: _Optional[str] = ..., roles: _Optional[_Iterable[str]] = ..., namespace: _Optional[str] = ..., queue_scope: _Optional[str] = ..., expires_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., open: _Optional[bool] = ..., capabilities: _Optional[_Iterable[_Union[Capability, _Mapping]]] = ..., log_index: _Optional[int] = ...) -> None: ...
+    def __init__(self, principal: _Optional[str] = ..., credential: _Optional[str] = ..., role: _Optional[str] = ..., roles: _Optional[_Iterable[str]] = ..., namespace: _Optional[str] = ..., queue_scope: _Optional[str] = ..., expires_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., open: _Optional[bool] = ..., capabilities: _Optional[_Iterable[_Union[Capability, _Mapping]]] = ..., protected_mode: _Optional[bool] = ..., log_index: _Optional[int] = ...) -> None: ...
 
 class Capability(_message.Message):
     __slots__ = ()

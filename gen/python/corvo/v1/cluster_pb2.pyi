@@ -158,6 +158,7 @@ class ClusterNode(_message.Message):
     APPLIED_INDEX_FIELD_NUMBER: _ClassVar[int]
     ENTRIES_PER_SECOND_FIELD_NUMBER: _ClassVar[int]
     ROUND_TRIP_US_FIELD_NUMBER: _ClassVar[int]
+    SYNC_P99_US_FIELD_NUMBER: _ClassVar[int]
     DISK_FREE_BYTES_FIELD_NUMBER: _ClassVar[int]
     DISK_BYTES_FIELD_NUMBER: _ClassVar[int]
     SNAPSHOT_AT_FIELD_NUMBER: _ClassVar[int]
@@ -175,12 +176,13 @@ class ClusterNode(_message.Message):
     applied_index: int
     entries_per_second: float
     round_trip_us: int
+    sync_p99_us: int
     disk_free_bytes: int
     disk_bytes: int
     snapshot_at: _timestamp_pb2.Timestamp
     clock_offset_ms: int
     heard_at: _timestamp_pb2.Timestamp
-    def __init__(self_, id: _Optional[str] = ..., address: _Optional[str] = ..., voter: _Optional[bool] = ..., role: _Optional[str] = ..., self: _Optional[bool] = ..., client_url: _Optional[str] = ..., version: _Optional[str] = ..., reachable: _Optional[bool] = ..., lag: _Optional[int] = ..., applied_index: _Optional[int] = ..., entries_per_second: _Optional[float] = ..., round_trip_us: _Optional[int] = ..., disk_free_bytes: _Optional[int] = ..., disk_bytes: _Optional[int] = ..., snapshot_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., clock_offset_ms: _Optional[int] = ..., heard_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ...) -> None: ...
+    def __init__(self_, id: _Optional[str] = ..., address: _Optional[str] = ..., voter: _Optional[bool] = ..., role: _Optional[str] = ..., self: _Optional[bool] = ..., client_url: _Optional[str] = ..., version: _Optional[str] = ..., reachable: _Optional[bool] = ..., lag: _Optional[int] = ..., applied_index: _Optional[int] = ..., entries_per_second: _Optional[float] = ..., round_trip_us: _Optional[int] = ..., sync_p99_us: _Optional[int] = ..., disk_free_bytes: _Optional[int] = ..., disk_bytes: _Optional[int] = ..., snapshot_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., clock_offset_ms: _Optional[int] = ..., heard_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ...) -> None: ...
 
 class JoinClusterRequest(_message.Message):
     __slots__ = ()

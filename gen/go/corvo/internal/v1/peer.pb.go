@@ -534,7 +534,9 @@ type PeerReport struct {
 	// When the last snapshot was written, in unix milliseconds. 0: none since the start.
 	SnapshotAtMs uint64 `protobuf:"varint,14,opt,name=snapshot_at_ms,json=snapshotAtMs,proto3" json:"snapshot_at_ms,omitempty"`
 	// When the last backup was made, in unix milliseconds. 0: none since the start.
-	BackupAtMs    uint64 `protobuf:"varint,15,opt,name=backup_at_ms,json=backupAtMs,proto3" json:"backup_at_ms,omitempty"`
+	BackupAtMs uint64 `protobuf:"varint,15,opt,name=backup_at_ms,json=backupAtMs,proto3" json:"backup_at_ms,omitempty"`
+	// See ClusterNode.sync_p99_us.
+	SyncP99Us     uint32 `protobuf:"varint,16,opt,name=sync_p99_us,json=syncP99Us,proto3" json:"sync_p99_us,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -663,6 +665,13 @@ func (x *PeerReport) GetSnapshotAtMs() uint64 {
 func (x *PeerReport) GetBackupAtMs() uint64 {
 	if x != nil {
 		return x.BackupAtMs
+	}
+	return 0
+}
+
+func (x *PeerReport) GetSyncP99Us() uint32 {
+	if x != nil {
+		return x.SyncP99Us
 	}
 	return 0
 }
@@ -826,7 +835,7 @@ const file_corvo_internal_v1_peer_proto_rawDesc = "" +
 	"\x0eREASON_REMOVED\x10\x04\x12\x14\n" +
 	"\x10REASON_DUPLICATE\x10\x05\x12\x12\n" +
 	"\x0eREASON_TOO_OLD\x10\x06\x12\x13\n" +
-	"\x0fREASON_STOPPING\x10\a\"\x82\x05\n" +
+	"\x0fREASON_STOPPING\x10\a\"\xac\x05\n" +
 	"\n" +
 	"PeerReport\x12*\n" +
 	"\fwall_time_ms\x18\x01 \x01(\x04B\b\x8a\xb5\x18\x042\x02msR\n" +
@@ -846,7 +855,8 @@ const file_corvo_internal_v1_peer_proto_rawDesc = "" +
 	"\x06echoes\x18\r \x03(\v2\x1b.corvo.internal.v1.PeerEchoR\x06echoes\x12.\n" +
 	"\x0esnapshot_at_ms\x18\x0e \x01(\x04B\b\x8a\xb5\x18\x042\x02msR\fsnapshotAtMs\x12*\n" +
 	"\fbackup_at_ms\x18\x0f \x01(\x04B\b\x8a\xb5\x18\x042\x02msR\n" +
-	"backupAtMs\"h\n" +
+	"backupAtMs\x12(\n" +
+	"\vsync_p99_us\x18\x10 \x01(\rB\b\x8a\xb5\x18\x042\x02usR\tsyncP99Us\"h\n" +
 	"\bPeerEcho\x12\x16\n" +
 	"\x06member\x18\x01 \x01(\x04R\x06member\x12!\n" +
 	"\asent_us\x18\x02 \x01(\x04B\b\x8a\xb5\x18\x042\x02usR\x06sentUs\x12!\n" +

@@ -166,6 +166,7 @@ export class ApprovalPolicyReader extends Reader {
   minIteration = 0;
   namespaceStart = 0;
   namespaceEnd = 0;
+  answerWithinSeconds = 0;
 
   read(buf: Uint8Array, start = 0, end = buf.length): this {
     this.buf = buf;
@@ -195,6 +196,7 @@ export class ApprovalPolicyReader extends Reader {
     this.minIteration = 0;
     this.namespaceStart = 0;
     this.namespaceEnd = 0;
+    this.answerWithinSeconds = 0;
     let pos = start;
     while (pos < end) {
       let tag = buf[pos++];
@@ -387,6 +389,19 @@ export class ApprovalPolicyReader extends Reader {
           this.namespaceEnd = pos += n;
           break;
         }
+        case 104: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.answerWithinSeconds = b;
+          } else {
+            this.pos = pos;
+            this.answerWithinSeconds = this.varint32() | 0;
+            pos = this.pos;
+          }
+          break;
+        }
         default:
           pos = this.unknown(tag, pos);
       }
@@ -410,6 +425,7 @@ export const ApprovalPolicyTag = {
   minCostUsd: 809,
   minIteration: 816,
   namespace: 826,
+  answerWithinSeconds: 832,
 } as const;
 
 /** What `encodeApprovalPolicy` writes. What is absent or zero is not written. */
@@ -426,6 +442,7 @@ export interface ApprovalPolicyInit {
   minCostUsd?: number;
   minIteration?: number;
   namespace?: string | Uint8Array;
+  answerWithinSeconds?: number;
 }
 
 let createdAtOfApprovalPolicy = 0;
@@ -447,6 +464,7 @@ export function encodeApprovalPolicy(w: Writer, init: ApprovalPolicyInit): void 
   if (init.minCostUsd !== undefined) putDouble(w, 809, init.minCostUsd);
   if (init.minIteration !== undefined && init.minIteration !== 0) putInt32(w, 816, init.minIteration);
   if (init.namespace !== undefined && init.namespace.length > 0) putStringOrBytes(w, 826, init.namespace);
+  if (init.answerWithinSeconds !== undefined && init.answerWithinSeconds !== 0) putInt32(w, 832, init.answerWithinSeconds);
 }
 
 /** Reads corvo.v1.SetApprovalPolicyRequest. */
@@ -468,6 +486,7 @@ export class SetApprovalPolicyRequestReader extends Reader {
   minCostUsd = -0;
   hasMinCostUsd = false;
   minIteration = 0;
+  answerWithinSeconds = 0;
   requestIdStart = 0;
   requestIdEnd = 0;
   validateOnly = false;
@@ -494,6 +513,7 @@ export class SetApprovalPolicyRequestReader extends Reader {
     this.minCostUsd = 0;
     this.hasMinCostUsd = false;
     this.minIteration = 0;
+    this.answerWithinSeconds = 0;
     this.requestIdStart = 0;
     this.requestIdEnd = 0;
     this.validateOnly = false;
@@ -644,6 +664,19 @@ export class SetApprovalPolicyRequestReader extends Reader {
           }
           break;
         }
+        case 103: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.answerWithinSeconds = b;
+          } else {
+            this.pos = pos;
+            this.answerWithinSeconds = this.varint32() | 0;
+            pos = this.pos;
+          }
+          break;
+        }
         case 110: {
           if ((tag & 7) !== 2) this.odd(tag, pos);
           let n = pos < end ? buf[pos] : 255;
@@ -693,6 +726,7 @@ export const SetApprovalPolicyRequestTag = {
   tagsJson: 802,
   minCostUsd: 809,
   minIteration: 816,
+  answerWithinSeconds: 824,
   requestId: 882,
   validateOnly: 1520,
 } as const;
@@ -708,6 +742,7 @@ export interface SetApprovalPolicyRequestInit {
   tagsJson?: string | Uint8Array;
   minCostUsd?: number;
   minIteration?: number;
+  answerWithinSeconds?: number;
   requestId?: string | Uint8Array;
   validateOnly?: boolean;
 }
@@ -723,6 +758,7 @@ export function encodeSetApprovalPolicyRequest(w: Writer, init: SetApprovalPolic
   if (init.tagsJson !== undefined && init.tagsJson.length > 0) putStringOrBytes(w, 802, init.tagsJson);
   if (init.minCostUsd !== undefined) putDouble(w, 809, init.minCostUsd);
   if (init.minIteration !== undefined && init.minIteration !== 0) putInt32(w, 816, init.minIteration);
+  if (init.answerWithinSeconds !== undefined && init.answerWithinSeconds !== 0) putInt32(w, 824, init.answerWithinSeconds);
   if (init.requestId !== undefined && init.requestId.length > 0) putStringOrBytes(w, 882, init.requestId);
   if (init.validateOnly !== undefined && init.validateOnly) putBool(w, 1520, init.validateOnly);
 }
