@@ -185,6 +185,11 @@ const admin: readonly CliRow[] = [
         aQueue,
         "approval policy set: nightly",
       ),
+      {
+        line: "approval-policy set x --queue {queue} --answer-within 30m -o json",
+        given: aQueue,
+        json: { answer_within_seconds: 1800 },
+      },
       { line: "approval-policy set x --tag ab", code: 2, err: /tag must be key=value/ },
     ],
   },

@@ -46,6 +46,18 @@ const names = async (who: string) =>
   );
 
 describe("an approval policy", () => {
+  it("has a limit for the time of an answer, also by RPC", async () => {
+    const answer = await fetch(`${server.url}/corvo.v1.AgentService/SetApprovalPolicy`, {
+      method: "POST",
+      headers: { ...root, "content-type": "application/json" },
+      body: JSON.stringify({ name: "late", answerWithinSeconds: 2_592_001 }),
+    });
+    expect(await answer.json()).toMatchObject({
+      code: "invalid_argument",
+      message: expect.stringContaining("answer_within_seconds too large"),
+    });
+  });
+
   it("of a namespace holds jobs of that namespace alone", async () => {
     policies.acme = await add("acme", { queue: "work" });
     expect([await afterAck("acme"), await afterAck("umbrella"), await afterAck("plain")]).toEqual([

@@ -50,6 +50,23 @@ it("sends one held job back and rejects another, each with its note", async () =
   }
 });
 
+it("shows in the inbox what is left of the time that a policy gives, or that it is over", async () => {
+  const ids: string[] = [];
+  for (const [queue, seconds] of Object.entries({ patient: 3 * 86_400, urgent: 1 })) {
+    await server.rest.post("approval-policies", { name: queue, queue, answer_within_seconds: seconds });
+    ids.push(await server.rest.add(queue, { agent: { max_iterations: 9 } }));
+    await server.rest.take(queue);
+    await server.rest.post(`ack/${ids.at(-1)}`, { agent_status: "continue" });
+  }
+  const { page } = await open(`${server.url}/ui/inbox?job=${ids[0]}`);
+  const waits = page.locator("dl", { hasText: "Waits" });
+  await waits.getByText(/answer within (2d 23h|3d 0h)/).waitFor();
+  await page.getByRole("link", { name: /overdue.*urgent/ }).click();
+  await waits.getByText("overdue by").waitFor();
+  expect(await page.getByRole("link", { name: /overdue/ }).count()).toBe(1);
+  expect((await server.rest.job(ids[1])).state).toBe("held");
+});
+
 it("pauses with a note, empties and drains a queue", async () => {
   await server.rest.add("full");
   const queue = async () => (await server.rpc.queue.listQueues({})).queues.find(({ name }) => name === "full");

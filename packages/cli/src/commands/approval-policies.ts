@@ -3,6 +3,7 @@ import { usageFailure } from "../failure.js";
 import { encodeObject } from "../json.js";
 import { readJson } from "../json-input.js";
 import { printList } from "../listing.js";
+import { durationFlagMs, shortDuration } from "../time.js";
 import { segment } from "../urls.js";
 import { dollars, printChange } from "./budgets.js";
 
@@ -19,6 +20,7 @@ interface Policy {
   tags?: Record<string, string>;
   min_cost_usd?: number;
   min_iteration?: number;
+  answer_within_seconds?: number;
 }
 
 function conditions(policy: Policy): string {
@@ -28,6 +30,9 @@ function conditions(policy: Policy): string {
   return parts.join(",") || "-";
 }
 
+const answerWithin = ({ answer_within_seconds: seconds }: Policy): string =>
+  seconds ? shortDuration(seconds * 1000) : "-";
+
 const policyFlags: readonly FlagSpec[] = [
   { flags: "--mode <mode>", description: "any: one condition suffices; all: all conditions must hold (default any)" },
   { flags: "--queue <queue>", description: "condition: the job's queue" },
@@ -35,6 +40,10 @@ const policyFlags: readonly FlagSpec[] = [
   { flags: "--tags <json>", description: "conditions: tags of the job, as a JSON object" },
   { flags: "--min-cost <usd>", description: "condition: costs of the job of at least this amount" },
   { flags: "--min-iteration <n>", description: "condition: at least this iteration" },
+  {
+    flags: "--answer-within <duration>",
+    description: "time for a decision, up to 720h; the inbox shows what is left, and the job stays held after it",
+  },
   { flags: "--disabled", description: "create it disabled" },
   requestIdFlag,
 ];
@@ -66,6 +75,7 @@ export const approvalPolicy: CommandGroup = {
             { title: "QUEUE", value: (row) => row.queue ?? "" },
             { title: "TAG", value: (row) => (row.tag_key ? `${row.tag_key}=${row.tag_value ?? ""}` : "") },
             { title: "MORE", value: conditions, wide: true },
+            { title: "ANSWER WITHIN", value: answerWithin, wide: true },
           ],
           name: (row) => row.id,
           empty: "No approval policies configured",
@@ -80,7 +90,7 @@ export const approvalPolicy: CommandGroup = {
       client: true,
       mutates: true,
       examples: [
-        "corvo approval-policy set risky --tag risk=high",
+        "corvo approval-policy set risky --tag risk=high --answer-within 30m",
         "corvo approval-policy set costly --queue agents.research --min-cost 1 --mode all",
         "corvo approval-policy set long --min-iteration 20 -o json",
       ],
@@ -97,6 +107,7 @@ export const approvalPolicy: CommandGroup = {
         if (minIteration !== undefined && !/^[0-9]{1,7}$/.test(minIteration))
           throw usageFailure(`--min-iteration "${minIteration}" is not a number`);
         const tags = text(flags, "tags");
+        const within = text(flags, "answerWithin");
         const body = encodeObject({
           name,
           mode: text(flags, "mode") ?? "any",
@@ -107,6 +118,8 @@ export const approvalPolicy: CommandGroup = {
           tags: tags === undefined ? undefined : await readJson(session.io, "tags", tags, `{"risk": "high"}`),
           min_cost_usd: dollars(text(flags, "minCost"), "--min-cost"),
           min_iteration: minIteration === undefined ? undefined : Number(minIteration),
+          answer_within_seconds:
+            within === undefined ? undefined : Math.ceil(durationFlagMs("--answer-within", within) / 1000),
         });
         const answer = await session.client.call("POST", "/api/v1/approval-policies", {
           body,

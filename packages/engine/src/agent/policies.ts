@@ -38,6 +38,8 @@ export interface PolicyRecord {
   tagsJson: string;
   minCostUsd: number | undefined;
   minIteration: number;
+  /** Only for those who decide: the engine does nothing when it is over. 0: none. */
+  answerWithinSeconds: number;
   createdMs: number;
   /** Only jobs of this namespace. Empty: all. */
   namespace: string;
@@ -98,6 +100,7 @@ function policyRecord(s: State, tenant: Tenant, row: number): PolicyRecord {
     tagsJson: textOf(bytes, r.tagsJsonStart, r.tagsJsonEnd),
     minCostUsd: r.hasMinCostUsd ? r.minCostUsd : undefined,
     minIteration: r.minIteration,
+    answerWithinSeconds: r.answerWithinSeconds,
     createdMs,
     namespace: ownerName(s, owner),
   };

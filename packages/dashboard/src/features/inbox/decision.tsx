@@ -18,6 +18,7 @@ import { msOf } from "../../words/time.js";
 import { type Wish, wishOf } from "../../words/wish.js";
 import { approve, reject } from "../job/calls.js";
 import { Iterations } from "../runs/iterations.js";
+import { Due } from "./due.js";
 
 const { getJob } = JobService.method;
 
@@ -26,11 +27,13 @@ export interface DecisionProps {
   /** From 1. */
   place: number;
   total: number;
+  /** When the decision is due. */
+  dueMs?: number;
   onDecided(): void;
 }
 
 /** All that an operator needs to decide about one held job. */
-export function Decision({ job: summary, place, total, onDecided }: DecisionProps) {
+export function Decision({ job: summary, place, total, dueMs, onDecided }: DecisionProps) {
   const { id: jobId, queue, createdAt, heldAt } = summary;
   const act = useAct();
   const [note, setNote] = useState("");
@@ -65,7 +68,9 @@ export function Decision({ job: summary, place, total, onDecided }: DecisionProp
           Open job
         </Link>
       </header>
-      <Loaded query={job}>{({ job: found }) => found && <Content job={found} wish={wish} steps={steps} />}</Loaded>
+      <Loaded query={job}>
+        {({ job: found }) => found && <Content job={found} wish={wish} steps={steps} dueMs={dueMs} />}
+      </Loaded>
       <footer className="decide">
         <label className="field">
           <input
@@ -116,7 +121,14 @@ function wishTitle({ tool, times }: Wish): string {
 
 const capital = (text: string): string => text.charAt(0).toUpperCase() + text.slice(1);
 
-function Content({ job, wish, steps }: { job: Job; wish: Wish | undefined; steps: readonly Iteration[] }) {
+interface ContentProps {
+  job: Job;
+  wish: Wish | undefined;
+  steps: readonly Iteration[];
+  dueMs: number | undefined;
+}
+
+function Content({ job, wish, steps, dueMs }: ContentProps) {
   const { agent, costUsd, holdReason } = job;
   const lastCost = steps.findLast((step) => step.costUsd > 0)?.costUsd;
   return (
@@ -140,7 +152,11 @@ function Content({ job, wish, steps }: { job: Job; wish: Wish | undefined; steps
             value={lastCost && `+ ${money(lastCost)}`}
             note={`about, with iteration ${agent.iteration + 1}`}
           />
-          <Stat title="Waits" value={<Age since={msOf(steps.at(-1)?.createdAt) ?? msOf(job.createdAt)} />} />
+          <Stat
+            title="Waits"
+            value={<Age since={msOf(steps.at(-1)?.createdAt) ?? msOf(job.createdAt)} />}
+            note={dueMs && <Due atMs={dueMs} />}
+          />
         </section>
       )}
       <section className="ask">

@@ -1,4 +1,5 @@
 import { skipToken } from "@connectrpc/connect-query";
+import { AgentService, type ApprovalPolicy } from "@corvo/gen/corvo/v1/agent_pb.js";
 import { EventService } from "@corvo/gen/corvo/v1/event_pb.js";
 import { type JobSummary, SearchService } from "@corvo/gen/corvo/v1/search_pb.js";
 import type { SubscribeEvent } from "@corvo/gen/corvo/v1/worker_pb.js";
@@ -15,6 +16,7 @@ import { useNow } from "../../live/pulse.js";
 import { useLive } from "../../live/use-live.js";
 import { Link } from "../../router/link.js";
 import { at, useQueryParameter, withQuery } from "../../router/location.js";
+import { answerDueMs } from "../../words/answer-time.js";
 import { askText } from "../../words/asks.js";
 import { duration, exact, money } from "../../words/numbers.js";
 import { corvo } from "../../words/shell.js";
@@ -41,8 +43,16 @@ function useInbox() {
   return { held, openId, current, next };
 }
 
+/** They say how soon a decision is due. Empty for those who may not read them. */
+function usePolicies(): readonly ApprovalPolicy[] {
+  const { listApprovalPolicies } = AgentService.method;
+  const request = useSession().may(listApprovalPolicies) ? {} : skipToken;
+  return useLive(listApprovalPolicies, request, { everyMs: 30_000 }).data?.policies ?? [];
+}
+
 export default function InboxPage() {
   const { held, openId, current, next } = useInbox();
+  const policies = usePolicies();
   const now = useNow();
   if (held === undefined)
     return (
@@ -63,7 +73,7 @@ export default function InboxPage() {
         />
         <ul>
           {held.map((job) => (
-            <Item key={job.id} job={job} isCurrent={job === current} now={now} />
+            <Item key={job.id} job={job} isCurrent={job === current} now={now} dueMs={answerDueMs(job, policies)} />
           ))}
         </ul>
         <Decided now={now} />
@@ -74,6 +84,7 @@ export default function InboxPage() {
           job={current}
           place={held.indexOf(current) + 1}
           total={held.length}
+          dueMs={answerDueMs(current, policies)}
           onDecided={next}
         />
       ) : openId ? (
@@ -136,12 +147,13 @@ function Decided({ now }: { now: number }) {
 /** Since when it waits for a decision. */
 const heldMs = (job: JobSummary): number => msOf(job.heldAt) ?? msOf(job.createdAt) ?? 0;
 
-function Item({ job, isCurrent, now }: { job: JobSummary; isCurrent: boolean; now: number }) {
+function Item({ job, isCurrent, now, dueMs }: { job: JobSummary; isCurrent: boolean; now: number; dueMs?: number }) {
   return (
     <li aria-current={isCurrent || undefined}>
       <Link to={withQuery("inbox", { job: job.id })}>
         <b>{askText(job, now)}</b>
         <span className="n faint">
+          {dueMs !== undefined && dueMs <= now && <span className="tone s-dead">overdue, </span>}
           <Age since={heldMs(job)} />
         </span>
         <span className="muted">{job.queue}</span>
