@@ -16,6 +16,12 @@ test("cluster status says which node leads which shard, and which shard has no l
   expect((await corvo("cluster status")).out).not.toContain("SHARDS");
 });
 
+test("cluster status says how long the syncs of each node take", async () => {
+  const nodes = [{ id: "a", sync_p99_us: 1840 }, { id: "b" }].map((node) => ({ ...node, address: "x", voter: true }));
+  server.on("GET /api/v1/cluster/status", 200, { state: "Leader", leader_id: "a", nodes });
+  expect((await corvo("cluster status")).out).toMatch(/LAG +SYNC P99 .*\na .* 0 +1\.8ms +x .*\nb .* 0 +- +x /);
+});
+
 test("a stale read is printed as usual, with one warning on stderr", async () => {
   const fresh = await corvo("queues -o json");
   expect(fresh.err).toBe("");

@@ -30,6 +30,25 @@ it("transfers the leadership to the chosen node", async () => {
   await page.getByText(`${chosen} leads, after`).first().waitFor();
 });
 
+it("shows how long the syncs of every node take", async () => {
+  const [{ url, rest }] = nodes;
+  const { page } = await open(`${url}/ui/cluster`);
+  const table = page.getByRole("table", { name: "Nodes" });
+  await table.waitFor();
+  const column = (await table.getByRole("columnheader").allInnerTexts()).indexOf("Disk sync, p99");
+  const times = async () => {
+    await rest.post("enqueue", { queue: "synced" }); // only recent syncs count
+    const { nodes: members } = (await rest.get("cluster/status")).json;
+    return {
+      reported: members.map((member: { sync_p99_us?: number }) => Number(member.sync_p99_us) > 0),
+      shown: await table.locator(`[data-row] > :nth-child(${column + 1})`).allInnerTexts(),
+    };
+  };
+  await expect
+    .poll(times)
+    .toEqual({ reported: [true, true, true], shown: Array(3).fill(expect.stringMatching(/\d m?s$/)) });
+});
+
 it("the live tail misses no event when the leader is killed, and the pages tell who leads now, or that nobody does", async () => {
   const leader = await leaderOf(nodes);
   const others = nodes.filter((node) => node !== leader);

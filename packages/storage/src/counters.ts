@@ -17,6 +17,8 @@ export class LogCounters {
   /** When the running sync began, in monotonic milliseconds. Undefined: none runs. */
   syncingSinceMs: number | undefined;
   readonly syncMsCounts: number[] = new Array(syncMsBuckets.length + 1).fill(0);
+  /** Gets the duration of each sync. */
+  onSynced: ((durationMs: number) => void) | undefined;
 
   synced(durationMs: number): void {
     this.syncingSinceMs = undefined;
@@ -27,5 +29,6 @@ export class LogCounters {
     let bucket = 0;
     while (bucket < syncMsBuckets.length && durationMs > syncMsBuckets[bucket]) bucket++;
     this.syncMsCounts[bucket]++;
+    this.onSynced?.(durationMs);
   }
 }

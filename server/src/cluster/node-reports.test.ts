@@ -37,6 +37,16 @@ it("knows the round trip to a member from its answers, without the time that it 
   expect(one.lastBackupMs).toBe(5000);
 });
 
+it("tells the others within which time 99 of 100 syncs of its log ended", () => {
+  const [one, two] = [new NodeReports(tmpdir(), 1), new NodeReports(tmpdir(), 2)];
+  expect(two.ofSelf(1, Date.now()).syncP99Us).toBe(0n);
+  for (const ms of [...Array(98).fill(1), 20, 900]) two.syncTimes.add(ms, performance.now());
+  one.heard(2, create(PeerReportSchema, two.own(1, Date.now())), Date.now());
+  // Buckets are a tenth wide.
+  expect(one.of(2).syncP99Us).toBeGreaterThanOrEqual(20_000n);
+  expect(one.of(2).syncP99Us).toBeLessThanOrEqual(22_000n);
+});
+
 it("measures its own disk", async () => {
   const reports = new NodeReports(tmpdir());
   reports.ofSelf(1, Date.now());

@@ -2,6 +2,7 @@ import { statfs } from "node:fs/promises";
 import type { MessageInitShape } from "@bufbuild/protobuf";
 import type { PeerReport, PeerReportSchema } from "@corvo/gen/corvo/internal/v1/peer_pb.js";
 import type { ClusterNodeSchema } from "@corvo/gen/corvo/v1/cluster_pb.js";
+import { RecentTimes } from "../metrics/recent-times.js";
 import { timestamp } from "../rpc/messages.js";
 
 const rateSpanMs = 10_000;
@@ -12,6 +13,7 @@ type NodeFacts = Pick<
   | "appliedIndex"
   | "entriesPerSecond"
   | "roundTripUs"
+  | "syncP99Us"
   | "diskFreeBytes"
   | "diskBytes"
   | "snapshotAt"
@@ -20,7 +22,15 @@ type NodeFacts = Pick<
 >;
 type OwnReport = Pick<
   MessageInitShape<typeof PeerReportSchema>,
-  "appliedIndex" | "wallTimeMs" | "diskFreeBytes" | "diskBytes" | "sentUs" | "echoes" | "snapshotAtMs" | "backupAtMs"
+  | "appliedIndex"
+  | "wallTimeMs"
+  | "diskFreeBytes"
+  | "diskBytes"
+  | "sentUs"
+  | "echoes"
+  | "snapshotAtMs"
+  | "backupAtMs"
+  | "syncP99Us"
 >;
 
 interface Known {
@@ -60,6 +70,8 @@ export class NodeReports {
   backupMs = 0;
   /** The same for its last snapshot. */
   snapshotMs = () => 0;
+  /** Syncs of the logs of all shards of this node. */
+  readonly syncTimes = new RecentTimes();
   private readonly nodes = new Map<number, Known>();
   private readonly ownPace = new Pace();
   private disk = { freeBytes: 0n, bytes: 0n, atMs: Number.NEGATIVE_INFINITY };
@@ -86,7 +98,7 @@ export class NodeReports {
 
   /** What this node tells the others. */
   own(appliedIndex: number, nowMs: number): OwnReport {
-    const { diskFreeBytes, diskBytes } = this.ofSelf(appliedIndex, nowMs);
+    const { diskFreeBytes, diskBytes, syncP99Us } = this.ofSelf(appliedIndex, nowMs);
     const sentUs = nowUs();
     return {
       appliedIndex: BigInt(appliedIndex),
@@ -101,6 +113,7 @@ export class NodeReports {
       })),
       snapshotAtMs: BigInt(this.snapshotMs()),
       backupAtMs: BigInt(this.backupMs),
+      syncP99Us: Number(syncP99Us),
     };
   }
 
@@ -122,6 +135,7 @@ export class NodeReports {
       appliedIndex,
       entriesPerSecond,
       roundTripUs,
+      syncP99Us: BigInt(report.syncP99Us),
       diskFreeBytes,
       diskBytes,
       snapshotAt: timeOf(report.snapshotAtMs),
@@ -137,7 +151,8 @@ export class NodeReports {
     const entriesPerSecond = Math.round(this.ownPace.perSecond * 10) / 10;
     const { freeBytes: diskFreeBytes, bytes: diskBytes } = this.disk;
     const snapshotAt = timeOf(BigInt(this.snapshotMs()));
-    return { appliedIndex: BigInt(appliedIndex), entriesPerSecond, diskFreeBytes, diskBytes, snapshotAt };
+    const syncP99Us = BigInt(Math.round(this.syncTimes.p99(performance.now()) * 1000));
+    return { appliedIndex: BigInt(appliedIndex), entriesPerSecond, syncP99Us, diskFreeBytes, diskBytes, snapshotAt };
   }
 
   private async readDisk(nowMs: number): Promise<void> {

@@ -36,6 +36,8 @@ export async function observe(group: Group): Promise<Observers> {
   const { otelEndpoint: endpoint } = options;
   const defaults = options.codeq.tracingVariables;
   const traces = endpoint === undefined ? undefined : await Tracing.start({ endpoint, defaults }, log);
+  for (const { stores } of group.shards)
+    stores.log.counters.onSynced = (ms) => group.reports.syncTimes.add(ms, performance.now());
   for (const [number, shard] of group.shards.entries())
     shard.replica.onApplied = (index, commands, waitedMs, applyMs) => {
       metrics.entryApplied(waitedMs, applyMs);

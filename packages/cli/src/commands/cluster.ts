@@ -16,6 +16,7 @@ interface Node {
   /** Undefined: the server is Corvo v0.3. */
   reachable?: boolean;
   lag?: number;
+  sync_p99_us?: number;
 }
 
 interface ClusterStatus {
@@ -44,7 +45,7 @@ const status: CommandSpec = {
     { flags: "--timeout <duration>", description: "with --wait: maximum time (ignores CORVO_TIMEOUT; default: 1m)" },
   ],
   notes: [
-    "A cluster works as long as more than half of its voters answer. LAG is the number of log entries that a node lacks, as the leader sees it. With --raft-shards, each shard has a leader of its own. Exit code 6: the time of --wait is over.",
+    "A cluster works as long as more than half of its voters answer. LAG is the number of log entries that a node lacks, as the leader sees it. SYNC P99 is the time within which 99 of 100 syncs of its log ended in the last minute. With --raft-shards, each shard has a leader of its own. Exit code 6: the time of --wait is over.",
   ],
   async run(session, _, flags) {
     const wait = flags.wait === true;
@@ -105,6 +106,11 @@ function print(session: Session, answer: string, cluster: ClusterStatus): void {
     },
     ...(groups.length > 0 ? [{ title: "LEADS SHARDS", value: ({ id }: Node) => led(id) || "-" }] : []),
     { title: "LAG", value: ({ lag }: Node) => lag ?? 0, right: true },
+    {
+      title: "SYNC P99",
+      value: ({ sync_p99_us: us }: Node) => (us ? `${(us / 1000).toFixed(1)}ms` : "-"),
+      right: true,
+    },
     { title: "ADDRESS", value: ({ address }: Node) => address || "-" },
     { title: "URL", value: ({ client_url }: Node) => client_url || "-", spare: true as const },
     { title: "VERSION", value: ({ version }: Node) => version || "-", spare: true as const },

@@ -158,13 +158,16 @@ const columns: Column<ClusterNode>[] = [
       </span>
     ),
   },
-  {
-    title: "Round trip",
-    number: true,
-    cell: ({ roundTripUs: us }) => (us === 0n ? <span className="zero">–</span> : trip(Number(us) / 1000)),
-  },
+  { title: "Round trip", number: true, cell: ({ roundTripUs }) => <Micros us={roundTripUs} /> },
+  { title: "Disk sync, p99", number: true, cell: ({ syncP99Us }) => <Micros us={syncP99Us} /> },
   { title: "Disk", cell: (node) => <Disk node={node} /> },
-  { title: "Snapshot", number: true, className: "muted", cell: ({ snapshotAt }) => <Age since={msOf(snapshotAt)} /> },
+  {
+    title: "Snapshot",
+    number: true,
+    low: true,
+    className: "muted",
+    cell: ({ snapshotAt }) => <Age since={msOf(snapshotAt)} />,
+  },
   {
     title: "Clock",
     number: true,
@@ -182,6 +185,10 @@ function Version({ node: { version, self } }: { node: ClusterNode }) {
 
 /** `0.4 ms`: most are below one. */
 const trip = (ms: number): string => (ms < 10 ? `${ms.toFixed(1)} ms` : duration(ms));
+
+function Micros({ us }: { us: bigint }) {
+  return us === 0n ? <span className="zero">–</span> : trip(Number(us) / 1000);
+}
 
 /** The server keeps no history of commit times, so this has what the stream has told this tab. */
 function CommitChart() {
