@@ -87,6 +87,26 @@ it("adds, runs, pauses, resumes and deletes a schedule", async () => {
   expect(faults).toEqual([]);
 });
 
+it("edits a schedule, and keeps what its dialog does not show", async () => {
+  const { url, rest } = server;
+  const job = { queue: "reports", payload: { a: 1 }, priority: "high", max_retries: 7, tags: { team: "a" } };
+  const more = { overlap: "allow", catch_up: "none", jitter: "30s", description: "sums", paused: true };
+  await rest.post("schedules", { name: "sums", cron: "@daily", timezone: "Asia/Tokyo", job, ...more });
+  const { page, faults } = await open(`${url}/ui/schedules`);
+  await choose(page, "sums", "Edit");
+  const dialog = page.getByRole("dialog");
+  await dialog.getByRole("textbox", { name: "When" }).fill("@weekly");
+  await dialog.getByRole("textbox", { name: "Payload" }).fill('{"a":2}');
+  // It would drop the priority.
+  expect(await dialog.getByRole("button", { name: "Copy as command" }).count()).toBe(0);
+  await dialog.getByRole("button", { name: "Save schedule" }).click();
+  await page.getByRole("table").getByText("@weekly").waitFor();
+  const saved = { cron: "@weekly", timezone: "Asia/Tokyo", job: { ...job, payload: { a: 2 } }, ...more };
+  expect((await rest.get("schedules")).json.schedules).toMatchObject([saved]);
+  await rest.delete("schedules/sums");
+  expect(faults).toEqual([]);
+});
+
 it("gives a worker no new jobs, gives it jobs again, and stops it", async () => {
   await server.rpc.worker.heartbeat({ worker: { workerId: "mail-3", queues: ["work"] } });
   const workers = async () => (await server.rpc.cluster.listWorkers({})).workers;

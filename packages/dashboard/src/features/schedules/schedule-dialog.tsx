@@ -1,18 +1,17 @@
 import { skipToken } from "@connectrpc/connect-query";
-import { OverlapPolicy, ScheduleService } from "@corvo/gen/corvo/v1/schedule_pb.js";
+import { OverlapPolicy, type Schedule, ScheduleService } from "@corvo/gen/corvo/v1/schedule_pb.js";
 import { useState } from "react";
 import { useAct } from "../../api/act.js";
-import { call } from "../../api/call.js";
 import { refusalOf } from "../../api/errors.js";
 import { Dialog } from "../../components/dialog.js";
 import { Select, TextField } from "../../components/form.js";
 import { JsonField, jsonFault } from "../../components/json-field.js";
 import { useNow } from "../../live/pulse.js";
 import { useLive } from "../../live/use-live.js";
-import { corvo, flag } from "../../words/shell.js";
 import { clock, msOf, offsetText } from "../../words/time.js";
+import { putIt } from "./put.js";
 
-const { putSchedule, nextRuns } = ScheduleService.method;
+const { nextRuns } = ScheduleService.method;
 
 const overlaps = [
   { value: "skip", label: "Add no job", policy: OverlapPolicy.SKIP },
@@ -21,52 +20,57 @@ const overlaps = [
   { value: "cancel_previous", label: "Cancel that one, then add the job", policy: OverlapPolicy.CANCEL_PREVIOUS },
 ];
 
-/** `taken`: names of the schedules that exist. The server would replace such a schedule. */
-export function ScheduleDialog({ taken, onClose }: { taken: readonly string[]; onClose(): void }) {
+interface ScheduleDialogProps {
+  /** Absent: a new one. */
+  edited?: Schedule;
+  /** Names that a new schedule cannot have: the server would replace the one that has it. */
+  taken?: readonly string[];
+  onClose(): void;
+}
+
+export function ScheduleDialog({ edited, taken = [], onClose }: ScheduleDialogProps) {
   const act = useAct();
-  const [typed, setTyped] = useState({ name: "", cron: "", timezone: "", queue: "", payload: "{}" });
-  const [overlap, setOverlap] = useState("skip");
+  const [typed, setTyped] = useState({
+    name: edited?.name ?? "",
+    cron: edited?.cron ?? "",
+    timezone: edited?.timezone ?? "",
+    queue: edited?.job?.queue ?? "",
+    payload: edited?.job?.payloadJson || "{}",
+  });
+  const [overlap, setOverlap] = useState(overlaps.find(({ policy }) => policy === edited?.overlap) ?? overlaps[0]);
   const field = (key: keyof typeof typed) => ({
     value: typed[key],
     onText: (text: string) => setTyped({ ...typed, [key]: text }),
   });
-  const [name, cron, timezone, queue] = [typed.name, typed.cron, typed.timezone, typed.queue].map((text) =>
-    text.trim(),
-  );
+  const name = edited?.name ?? typed.name.trim();
+  const queue = typed.queue === edited?.job?.queue ? typed.queue : typed.queue.trim();
+  const [cron, timezone] = [typed.cron.trim(), typed.timezone.trim()];
   const nameFault = taken.includes(name) ? "A schedule has this name already" : undefined;
   const payloadFault = jsonFault(typed.payload);
-  const put = call(
-    putSchedule,
-    {
-      name,
-      cron,
-      timezone,
-      overlap: overlaps.find(({ value }) => value === overlap)?.policy,
-      job: { queue, payloadJson: typed.payload },
-    },
-    corvo(
-      ...["schedule", "create", name || "NAME", cron || "WHEN", queue || "QUEUE", typed.payload],
-      ...[...flag("timezone", timezone), ...flag("overlap", overlap)],
-    ),
-  );
+  const put = putIt({ name, cron, timezone, queue, payload: typed.payload, overlap: overlap.policy }, edited);
   return (
     <Dialog
-      title="Add schedule"
-      action="Add schedule"
+      title={edited ? `Edit ${name}` : "Add schedule"}
+      action={edited ? "Save schedule" : "Add schedule"}
       blocked={name && cron && queue ? (nameFault ?? payloadFault) : "Type a name, a time and a queue first"}
       call={put}
-      onAct={() => act(put, { done: `${name} is added` })}
+      onAct={() => act(put, { done: `${name} is ${edited ? "saved" : "added"}` })}
       onClose={onClose}
     >
       <div className="pairs">
-        <TextField label="Name" maxLength={255} fault={nameFault} {...field("name")} />
+        <TextField label="Name" maxLength={255} readOnly={edited !== undefined} fault={nameFault} {...field("name")} />
         <TextField label="Queue" spellCheck={false} {...field("queue")} />
         <TextField label="When" placeholder="30 2 * * *" spellCheck={false} {...field("cron")} />
         <TextField label="Time zone" placeholder="UTC" spellCheck={false} {...field("timezone")} />
       </div>
       <NextRuns cron={cron} timezone={timezone} />
       <JsonField label="Payload, JSON" rows={3} fault={payloadFault} {...field("payload")} />
-      <Select label="If the last job has not ended" value={overlap} choices={overlaps} onChoose={setOverlap} />
+      <Select
+        label="If the last job has not ended"
+        value={overlap.value}
+        choices={overlaps}
+        onChoose={(chosen) => setOverlap(overlaps.find(({ value }) => value === chosen)!)}
+      />
     </Dialog>
   );
 }

@@ -27,6 +27,7 @@ const deleteIt = (name: string) => call(method.deleteSchedule, { name }, corvo("
 export default function SchedulesPage() {
   const schedules = useLive(method.listSchedules, {}, { everyMs: 5000 });
   const [doomed, setDoomed] = useState<string>();
+  const [edited, setEdited] = useState<Schedule>();
   const [adds, setAdds] = useState(false);
   const now = useNow();
   const all = schedules.data?.schedules;
@@ -70,7 +71,13 @@ export default function SchedulesPage() {
                   title: "Actions",
                   quiet: true,
                   className: "row-more",
-                  cell: (schedule) => <Actions schedule={schedule} onDelete={() => setDoomed(schedule.name)} />,
+                  cell: (schedule) => (
+                    <Actions
+                      schedule={schedule}
+                      onEdit={() => setEdited(schedule)}
+                      onDelete={() => setDoomed(schedule.name)}
+                    />
+                  ),
                 },
               ]}
               rows={rows}
@@ -80,6 +87,7 @@ export default function SchedulesPage() {
         }
       </Loaded>
       {adds && all && <ScheduleDialog taken={all.map(({ name }) => name)} onClose={() => setAdds(false)} />}
+      {edited && <ScheduleDialog edited={edited} onClose={() => setEdited(undefined)} />}
       {doomed !== undefined && <DeleteDialog name={doomed} onClose={() => setDoomed(undefined)} />}
     </>
   );
@@ -131,7 +139,13 @@ function Next({ schedule: { paused, nextRunAt } }: { schedule: Schedule }) {
   );
 }
 
-function Actions({ schedule: { name, paused }, onDelete }: { schedule: Schedule; onDelete(): void }) {
+interface ActionsProps {
+  schedule: Schedule;
+  onEdit(): void;
+  onDelete(): void;
+}
+
+function Actions({ schedule: { name, paused }, onEdit, onDelete }: ActionsProps) {
   const act = useAct();
   const pause = (): void => void act(pauseIt(name), { done: `${name} is paused`, undo: resume });
   const resume = (): void => void act(resumeIt(name), { done: `${name} runs again` });
@@ -146,6 +160,7 @@ function Actions({ schedule: { name, paused }, onDelete }: { schedule: Schedule;
     paused
       ? { label: "Resume", icon: "resume", call: resumeIt(name), act: resume }
       : { label: "Pause", icon: "pause", call: pauseIt(name), act: pause },
+    { label: "Edit", icon: "edit", method: method.putSchedule, act: onEdit },
     { label: "Delete", icon: "trash", call: deleteIt(name), act: onDelete },
   ];
   return <Menu kind="quiet" icon="more" label={`More for ${name}`} items={items} />;

@@ -1,0 +1,34 @@
+import { create, equals } from "@bufbuild/protobuf";
+import { CatchUpPolicy, OverlapPolicy, type Schedule, ScheduleService } from "@corvo/gen/corvo/v1/schedule_pb.js";
+import { EnqueueRequestSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
+import { type Call, call } from "../../api/call.js";
+import { corvo, flag } from "../../words/shell.js";
+
+/** What the dialog of a schedule asks for. */
+export interface ScheduleFields {
+  name: string;
+  cron: string;
+  timezone: string;
+  queue: string;
+  payload: string;
+  overlap: OverlapPolicy;
+}
+
+/** The server replaces a schedule as a whole, so the call also has what the dialog does not show of the one `before`. */
+export function putIt({ name, cron, timezone, queue, payload, overlap }: ScheduleFields, before?: Schedule): Call {
+  const { catchUp, jitter, description } = before ?? {};
+  const plain = create(EnqueueRequestSchema, { queue, payloadJson: payload });
+  const job = { ...(before?.job ?? plain), queue, payloadJson: payload };
+  const command = corvo(
+    ...["schedule", before ? "edit" : "create", name || "NAME", cron || "WHEN", queue || "QUEUE", payload],
+    ...[...flag("timezone", timezone), ...flag("overlap", OverlapPolicy[overlap].toLowerCase())],
+    ...flag("catch-up", catchUp === undefined ? "" : CatchUpPolicy[catchUp].toLowerCase()),
+    ...[...flag("jitter", jitter), ...flag("description", description)],
+  );
+  return call(
+    ScheduleService.method.putSchedule,
+    { name, cron, timezone, overlap, catchUp, jitter, description, job },
+    // The command would drop further settings of the job. The line for curl has them.
+    equals(EnqueueRequestSchema, job, plain) ? command : "",
+  );
+}
