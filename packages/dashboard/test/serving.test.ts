@@ -94,10 +94,12 @@ it("asks for a key when the server needs one, and keeps it out of the storage of
   await field.waitFor();
 });
 
-it("warns that anybody is admin until the first key, which stays on the screen and signs in", async () => {
-  const { url, rest } = await serve();
-  const { page } = await open(`${url}/ui/queues`);
-  const warning = page.getByText("Anybody who reaches this port is admin.");
+it("says who is admin until the first key, which stays on the screen and signs in", async () => {
+  const [{ url, rest }, unprotected] = [await serve(), await serve({ "insecure-open": "true" })];
+  const { page } = await open(`${unprotected.url}/ui/queues`);
+  await page.getByText("Anybody who reaches this port is admin.").waitFor();
+  await page.goto(`${url}/ui/queues`);
+  const warning = page.getByText("Every program on the server's machine is admin.");
   await warning.waitFor();
   // The page loses its anonymous session before it has the new one.
   await page.route("**/SignIn", async (route) => {
@@ -113,6 +115,7 @@ it("warns that anybody is admin until the first key, which stays on the screen a
   await dialog.getByRole("button", { name: "Close" }).click();
   await dialog.waitFor({ state: "detached" });
   expect(await warning.count()).toBe(0);
+  expect((await rest.get("auth/whoami", { "x-api-key": key })).json.protected_mode).toBeUndefined();
   expect((await rest.get("auth/keys", { "x-api-key": key })).json).toMatchObject([{ name: "ada", role: "admin" }]);
   expect((await rest.get("auth/keys")).status).toBe(401);
 });

@@ -36,6 +36,7 @@ export const authService = (group: Group): ServiceImpl<typeof AuthService> => ({
       queueScope: identity.queueScope,
       expiresAt: timestamp(identity.expiresAtMs),
       open: group.guard.directory.open,
+      protectedMode: group.guard.directory.open && !group.options.insecureOpen,
       capabilities: group.guard.accesses().map((access) => ({
         method: methodPath(access.method),
         rest: restBindings(access.method, restExtensions)

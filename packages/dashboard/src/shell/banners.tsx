@@ -36,7 +36,7 @@ export function Banners() {
       </Banner>
     );
   // The banner of an open server stays, so it comes last: it would hide the others for ever.
-  if (!version || version === pageVersion) return who.open && <OpenServer />;
+  if (!version || version === pageVersion) return who.open && <OpenServer isProtected={who.protectedMode} />;
   return (
     <Banner key="version" tone="pending" icon="info" action={<Button onClick={() => location.reload()}>Reload</Button>}>
       <b>The server runs {version} now.</b> This page is of {pageVersion}.
@@ -44,7 +44,10 @@ export function Banners() {
   );
 }
 
-function OpenServer() {
+function OpenServer({ isProtected }: { isProtected: boolean }) {
+  const [first, more] = isProtected
+    ? ["Every program on the server's machine is admin.", "Others are refused until there is a key."]
+    : ["Anybody who reaches this port is admin.", "The first key closes the server."];
   const create = (
     <Link className="btn" to="api-keys?new=key">
       Create a key
@@ -52,7 +55,7 @@ function OpenServer() {
   );
   return (
     <Banner tone="held" icon="access" action={create} stays>
-      <b>Anybody who reaches this port is admin.</b> <span className="desk">The first key closes the server.</span>
+      <b>{first}</b> <span className="desk">{more}</span>
     </Banner>
   );
 }
