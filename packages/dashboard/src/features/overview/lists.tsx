@@ -65,7 +65,11 @@ const columns: Column<Row>[] = [
   },
   { title: "Waiting", phone: 3, number: true, cell: ({ queue }) => <Amount value={queue.pending} /> },
   { title: "Oldest", phone: 4, number: true, cell: ({ queue }) => <Age since={msOf(queue.oldestPendingAt)} /> },
-  { title: "Running", cell: ({ queue }) => <Slots used={Number(queue.active)} limit={queue.maxConcurrency} /> },
+  {
+    title: "Running",
+    number: true,
+    cell: ({ queue }) => <Slots used={Number(queue.active)} limit={queue.maxConcurrency} />,
+  },
   { title: "Dead", number: true, cell: ({ queue }) => <Amount value={queue.dead} tone="dead" /> },
 ];
 

@@ -148,6 +148,7 @@ const facts: Column<Row>[] = [
   },
   {
     title: "Running / limit",
+    number: true,
     order: ({ queue }) => Number(queue.active),
     cell: ({ queue }) => <Slots used={Number(queue.active)} limit={queue.maxConcurrency} />,
   },
