@@ -6,7 +6,7 @@ import { JobState, jobStateNames } from "../tables/job-table.js";
 import type { Queue } from "../tables/queues.js";
 import { budgetSpent, heldByRule, waitsForJobs } from "./of-others.js";
 import { expires, held, retryBackoff, running, scheduled } from "./of-the-job.js";
-import { concurrencyLimit, inLine, noWorker, paused, ready, throttled } from "./of-the-queue.js";
+import { concurrencyLimit, hasWorker, inLine, noWorker, paused, ready, throttled } from "./of-the-queue.js";
 import { placeOf } from "./place.js";
 import { type Asked, type Reason, ReasonCode } from "./reason.js";
 
@@ -122,9 +122,10 @@ export function explainQueue(
   return undefined;
 }
 
-/** Estimated start at the rate of the last minute. */
+/** Estimated start at the rate of the last minute. That rate says nothing once the workers have left. */
 function estimate(asked: Asked, reasons: readonly Reason[], rate: number): number {
   if (asked.state === JobState.active || reasons.some((reason) => !passing.has(reason.code))) return 0;
+  if (!hasWorker(asked)) return 0;
   let fromMs = asked.nowMs;
   for (const reason of reasons)
     if (reason.code !== ReasonCode.expires && reason.untilMs !== undefined) fromMs = Math.max(fromMs, reason.untilMs);

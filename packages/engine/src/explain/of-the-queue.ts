@@ -7,6 +7,8 @@ import { type Asked, listedMax, type Reason, ReasonCode, when } from "./reason.j
 
 /** Long polls are repeated at least every minute. After this time without a fetch, there is no worker. */
 const askedAgoMsMax = 75_000;
+/** A worker counts for this long after its last request, as in the list of queues. */
+const workerCountsMs = 60_000;
 /** Maximum number of workers that are checked for earlier fetches from the queue, the most recently seen first. */
 const workersSearched = 1000;
 const workersSearchedBriefly = 20;
@@ -74,12 +76,9 @@ export function throttled({ queue, name, place, nowMs }: Asked, found: Reason[])
 }
 
 export function noWorker(asked: Asked, found: Reason[]): void {
-  const { s, queue, name, nowMs } = asked;
+  const { queue, name, nowMs } = asked;
   if (!concerns(asked) || asked.fetchWaits || nowMs - queue.askedMs <= askedAgoMsMax) return;
-  let last = s.workers.lastHeard;
-  const most = asked.isBrief === true ? workersSearchedBriefly : workersSearched;
-  for (let left = most; last !== undefined && left > 0 && !fetchesFrom(last, queue); left--) last = last.older;
-  const known = last !== undefined && fetchesFrom(last, queue) ? last : undefined;
+  const known = lastWorker(asked);
   const worker = known === undefined ? "" : textOf(known.name, 0, known.idBytes);
   const atMs = Math.max(queue.askedMs, known?.heardMs ?? 0);
   found.push({
@@ -92,6 +91,19 @@ export function noWorker(asked: Asked, found: Reason[]): void {
     atMs,
     workers: worker === "" ? [] : [worker],
   });
+}
+
+/** True if a fetch waits for the queue, or a worker that was seen within the last minute still fetches from it. */
+export function hasWorker(asked: Asked): boolean {
+  return asked.fetchWaits || lastWorker(asked, asked.nowMs - workerCountsMs) !== undefined;
+}
+
+/** The most recently seen worker of the queue, among those seen since `sinceMs`. */
+function lastWorker({ s, queue, isBrief }: Asked, sinceMs = 0): Worker | undefined {
+  let left = isBrief === true ? workersSearchedBriefly : workersSearched;
+  for (let one = s.workers.lastHeard; one !== undefined && one.heardMs >= sinceMs && left-- > 0; one = one.older)
+    if (fetchesFrom(one, queue)) return one;
+  return undefined;
 }
 
 /** True if the last fetch of the worker named the queue, with or without its namespace. */
