@@ -167,6 +167,28 @@ describe("Watch", () => {
     expect(dying?.message).toBe("1 job died in queue sick within the last hour; latest cause: SMTP 535 auth failed");
   });
 
+  it("needs nobody for jobs that are no longer dead, or whose cause is resolved or muted", async () => {
+    const kill = async (queue: string): Promise<string> => {
+      const { jobId } = await server.rpc.worker.enqueue({ queue, maxRetries: 1 });
+      await server.rpc.worker.fetch({ queues: [queue], workerId: "doctor" });
+      await server.rpc.worker.fail({ jobId, error: "no route" });
+      return jobId;
+    };
+    const queues = ["cured", "half", "muted", "resolved"];
+    const ids: string[] = [];
+    for (const queue of [...queues, "half"]) ids.push(await kill(queue));
+    const dying = async () => {
+      const { state } = await clientOf(server.url).poll({ watch: { topics: [LiveTopic.OVERVIEW] } });
+      return state?.attention?.items.filter(({ kind, name }) => kind === "dying" && queues.includes(name)) ?? [];
+    };
+    await expect.poll(dying).toHaveLength(queues.length);
+    for (const { name, errorGroup } of await dying())
+      if (name === "muted" || name === "resolved") await server.rest.post(`errors/${errorGroup}`, { state: name });
+    for (const id of ids.slice(0, 2)) await server.rest.post(`jobs/${id}/retry`);
+    const message = "2 jobs died in queue half within the last hour, 1 is dead now; latest cause: no route";
+    await expect.poll(dying).toMatchObject([{ message, jobs: 1n }]);
+  });
+
   it.each([
     ["topics", { topics: Array<LiveTopic>(21).fill(LiveTopic.QUEUES) }],
     ["events.queues", { events: { queues: Array<string>(101).fill("q") } }],

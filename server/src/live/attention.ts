@@ -32,7 +32,7 @@ export function attention(group: Group, call: Call, queues: readonly QueueRow[],
     ...nodes(group),
     ...storage(group, call),
     ...queues.flatMap((queue) => noWorker(queue, nowMs)).sort(byJobs),
-    ...dying(group, call, nowMs).sort(byJobs),
+    ...dying(group, call, queues, nowMs).sort(byJobs),
     ...queues.flatMap((queue) => growing(group, call, queue, nowMs)).sort(byJobs),
     ...budgets(group, call),
     ...webhooks(group, call),
@@ -65,19 +65,27 @@ function noWorker({ name, pending, oldestPendingMs, why }: QueueRow, nowMs: numb
   ];
 }
 
-/** Queues in which jobs died within the last hour, with the latest group of errors that killed some. */
-function dying(group: Group, call: Call, nowMs: number): Item[] {
+/**
+ * Queues in which jobs died within the last hour and that still have dead jobs, with the latest group of errors that
+ * killed some and is neither resolved nor muted.
+ */
+function dying(group: Group, call: Call, queues: readonly QueueRow[], nowMs: number): Item[] {
+  const deadNow = new Map(queues.filter(({ dead }) => dead > 0).map(({ name, dead }) => [name, dead]));
   const who = principalOf(call);
   const reads = readsOf(group, call);
   const found = new Map<string, Item>();
   for (const one of group.replica.engine.errorGroups(groupsSearched, (queue) => mayKnowQueue(who, queue))) {
     if (one.lastMs < nowMs - hourMs) break;
     const name = ownName(who, one.queue);
-    if (one.dead === 0 || found.has(name)) continue;
+    const left = deadNow.get(name);
+    if (left === undefined || one.dead === 0 || found.has(name)) continue;
+    if (one.state === "resolved" || one.state === "muted") continue;
     const points = reads.counts(name, nowMs - hourMs, nowMs).filter(({ dead }) => dead > 0);
     if (points.length === 0) continue;
-    const jobs = points.reduce((sum, { dead }) => sum + dead, 0);
-    const message = `${jobs} ${jobs === 1 ? "job" : "jobs"} died in queue ${name} within the last hour; latest cause: ${one.words}`;
+    const died = points.reduce((sum, { dead }) => sum + dead, 0);
+    const jobs = Math.min(died, left);
+    const rest = left < died ? `, ${left} ${left === 1 ? "is" : "are"} dead now` : "";
+    const message = `${died} ${died === 1 ? "job" : "jobs"} died in queue ${name} within the last hour${rest}; latest cause: ${one.words}`;
     const since = timestamp(points[0].atMs);
     found.set(name, { kind: "dying", name, message, since, jobs: BigInt(jobs), errorGroup: one.id });
   }
