@@ -29,7 +29,7 @@ it("retries 300 failures of one cause after a canary, exactly those that were co
   const { page } = await open(`${server.url}/ui/failures`);
   await page.getByRole("button", { name: `Retry ${failed} jobs` }).click();
   const dialog = page.getByRole("dialog");
-  await dialog.getByText("Counted and frozen").waitFor();
+  await dialog.getByText("Jobs counted").waitFor();
   // Much at once: the focus is on Cancel, and Enter does not start it.
   expect(await dialog.getByRole("button", { name: "Cancel" }).evaluate((it) => it === document.activeElement)).toBe(
     true,
@@ -51,6 +51,9 @@ it("retries 300 failures of one cause after a canary, exactly those that were co
   await expectAccessible(page);
   await dialog.getByRole("button", { name: `Retry ${failed - 1} jobs` }).click();
   await dialog.waitFor({ state: "detached" });
+  await page.getByRole("link", { name: "See progress" }).click();
+  await page.getByText("299 done, 1 left out (already in another state)").waitFor();
+  await page.goBack();
   await expect.poll(dead).toBe(1);
   expect((await server.rest.job(late)).state).toBe("dead");
   // The canary did not run twice.
@@ -61,6 +64,8 @@ it("retries 300 failures of one cause after a canary, exactly those that were co
   await server.rest.post(`jobs/${late}/retry`);
   await page.getByText("No job is dead.").waitFor();
   await page.getByText("No job of this cause is dead now").waitFor();
+  await page.getByRole("button", { name: "Mark as resolved" }).click();
+  await expect.poll(async () => (await server.rest.get("errors")).json.groups[0].state).toBe("resolved");
 });
 
 it("moves the dead jobs of one cause and deletes those of another, and leaves the rest", async () => {

@@ -1,7 +1,7 @@
 import { callUnaryMethod, useTransport } from "@connectrpc/connect-query";
 import { useQueryClient } from "@tanstack/react-query";
 import { useCallback } from "react";
-import { toast } from "../components/toast.js";
+import { type ToastFacts, toast } from "../components/toast.js";
 import type { Call } from "./call.js";
 import { refusalOf } from "./errors.js";
 
@@ -10,6 +10,7 @@ export interface Acted<Response> {
   done: string | ((response: Response) => string);
   /** Shown as a button beside it. */
   undo?: () => void;
+  link?: (response: Response) => ToastFacts["link"];
 }
 
 /**
@@ -20,10 +21,10 @@ export function useAct() {
   const transport = useTransport();
   const queries = useQueryClient();
   return useCallback(
-    async <Response>({ method, input }: Call<Response>, { done, undo }: Acted<Response>): Promise<boolean> => {
+    async <Response>({ method, input }: Call<Response>, { done, undo, link }: Acted<Response>): Promise<boolean> => {
       try {
         const response = (await callUnaryMethod(transport, method, input)) as Response;
-        toast({ text: typeof done === "string" ? done : done(response), undo });
+        toast({ text: typeof done === "string" ? done : done(response), undo, link: link?.(response) });
         return true;
       } catch (cause) {
         const { title, next } = refusalOf(cause);

@@ -1,4 +1,5 @@
 import { useEffect, useRef, useSyncExternalStore } from "react";
+import { Link } from "../router/link.js";
 import { Button } from "./button.js";
 import { Icon } from "./icon.js";
 
@@ -6,6 +7,8 @@ export interface ToastFacts {
   text: string;
   failed?: boolean;
   undo?: () => void;
+  /** A page that shows more. */
+  link?: { to: string; text: string };
 }
 
 let shown: (ToastFacts & { id: number }) | undefined;
@@ -21,11 +24,11 @@ function show(next: typeof shown): void {
   for (const listener of listeners) listener();
 }
 
-/** Says what has happened, for 5 s, or 20 s if it can be undone or has failed, and while the user is on it. One at a time: the latest. */
+/** Says what has happened, for 5 s, or 20 s if it offers something or has failed, and while the user is on it. One at a time: the latest. */
 export function toast(facts: ToastFacts): void {
   clearTimeout(timer);
   show({ ...facts, id: ++ids });
-  hideAfter(facts.undo || facts.failed ? 20_000 : 5000);
+  hideAfter(facts.undo || facts.link || facts.failed ? 20_000 : 5000);
 }
 
 function hideAfter(ms: number): void {
@@ -59,6 +62,11 @@ export function Toasts() {
           <div key={now.id} className={`toast ${now.failed ? "failed" : ""}`}>
             <Icon name={now.failed ? "warn" : "completed"} />
             <span>{now.text}</span>
+            {now.link && (
+              <Link className="btn" to={now.link.to} onClick={() => show(undefined)}>
+                {now.link.text}
+              </Link>
+            )}
             {now.undo && (
               <Button
                 kind="quiet"

@@ -3,7 +3,7 @@ import { timestampFromMs } from "@bufbuild/protobuf/wkt";
 import { ExplainReasonCode as Code } from "@corvo/gen/corvo/v1/explain_pb.js";
 import { QueueSchema } from "@corvo/gen/corvo/v1/queue_pb.js";
 import { expect, it } from "vitest";
-import { limitEffect, queueStatus } from "./queues.js";
+import { limitEffect, paceText, queueStatus } from "./queues.js";
 
 const nowMs = Date.parse("2026-01-02T12:00:00Z");
 const status = (queue: MessageInitShape<typeof QueueSchema>) => {
@@ -43,4 +43,14 @@ it("tells what another limit on running jobs changes", () => {
   expect(effect(80)).toBe("About 160 a second instead of 100. The jobs that wait now are done in about 3m 20s.");
   expect(effect(55)).toBe("About 110 a second instead of 100. Even then, more jobs arrive.");
   expect([effect(50), effect(0), effect(80, { ...busy, active: 49n })]).toEqual([undefined, undefined, undefined]);
+});
+
+it.each([
+  [7.7, 3.8, "3.9 more than enqueued"],
+  [3.8, 7.7, "3.9 fewer than enqueued"],
+  [3.8, 3.9, "as many as enqueued"],
+  [0, 0.4, "0.4 fewer than enqueued"],
+  [0, 0, "as many as enqueued"],
+])("compares %d completed with %d enqueued", (completed, enqueued, text) => {
+  expect(paceText(completed, enqueued)).toBe(text);
 });

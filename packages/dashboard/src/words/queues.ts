@@ -76,3 +76,11 @@ export function limitEffect(
       : "Even then, more jobs arrive.";
   return `About ${rate(next)} a second instead of ${rate(outPerSecond)}. ${then}`;
 }
+
+/** Compares the jobs that are completed per second with those that are enqueued. */
+export function paceText(completed: number, enqueued: number): string {
+  const difference = Math.abs(completed - enqueued);
+  // Low rates are compared by their share, so that 0 is not as many as 0.4.
+  if (difference <= Math.min(0.5, Math.max(completed, enqueued) / 5)) return "as many as enqueued";
+  return `${rate(difference)} ${completed < enqueued ? "fewer" : "more"} than enqueued`;
+}

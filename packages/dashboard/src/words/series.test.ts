@@ -2,7 +2,7 @@ import { create } from "@bufbuild/protobuf";
 import { timestampFromMs } from "@bufbuild/protobuf/wkt";
 import { StatsPointSchema } from "@corvo/gen/corvo/v1/stats_pb.js";
 import { expect, it } from "vitest";
-import { addUp, eachStep, quantile, roundUp, sumOf } from "./series.js";
+import { addUp, eachStep, perMinute, quantile, roundUp, sumOf } from "./series.js";
 
 it("fills intervals in which nothing happened, and counts those that go on by their length so far", () => {
   const at = (minute: number) =>
@@ -23,6 +23,12 @@ it("fills intervals in which nothing happened, and counts those that go on by th
     [35, 300],
     [0, 60],
   ]);
+});
+
+it("does not scale up a minute that has only begun", () => {
+  const points = [create(StatsPointSchema, { failed: 300n })];
+  const after = (seconds: number) => perMinute({ points, seconds }, ({ failed }) => failed);
+  expect([16, 60, 300].map(after)).toEqual([300, 300, 60]);
 });
 
 it("finds quantiles in histograms", () => {

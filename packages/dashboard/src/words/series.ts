@@ -58,6 +58,11 @@ export function sumOf({ points }: Step, of: (point: StatsPoint) => bigint): numb
   return points.reduce((sum, point) => sum + Number(of(point)), 0);
 }
 
+/** The average per minute. A minute that has only begun shows what has happened so far, never more. */
+export function perMinute(step: Step, of: (point: StatsPoint) => bigint): number {
+  return sumOf(step, of) / Math.max(1, step.seconds / 60);
+}
+
 /**
  * The value below which a share of a histogram lies, for example 0.95. Values within a bucket are taken as evenly spread. Undefined: the
  * histogram is empty.

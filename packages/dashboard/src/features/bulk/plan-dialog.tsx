@@ -83,14 +83,11 @@ const groupsShown = 4;
 /** What the preview has found. */
 function Counted({ preview, action, query }: { preview: PreviewBulkResponse; action: BulkAction; query: string }) {
   const at = useRef(serverNow()).current;
-  const { count: found, eligible, groups, logIndex } = preview;
+  const { count: found, eligible, groups } = preview;
   return (
     <li className="done">
       <h3>
-        Counted and frozen{" "}
-        <span className="muted">
-          {clock(at, at)}, log index {exact(logIndex)}
-        </span>
+        Jobs counted <span className="muted">at {clock(at, at)}</span>
       </h3>
       <dl className="sums">
         <div>
@@ -125,7 +122,7 @@ function Counted({ preview, action, query }: { preview: PreviewBulkResponse; act
         </ul>
       )}
       <p className="muted">
-        Jobs that change from now on are left out.{" "}
+        Only these jobs are affected. Any that change meanwhile are left out.{" "}
         <Link className="link" to={jobsWhere(query)}>
           See the jobs
         </Link>

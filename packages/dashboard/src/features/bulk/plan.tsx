@@ -64,8 +64,9 @@ export function Plan({ action, jobs, request, again, where, minutes = "", steps,
     const done = await act(call(BulkService.method.bulk, { ...request, ...more, async: where !== undefined }), {
       done: ({ affected, errors, queued }) =>
         queued
-          ? `${actionText(action, jobs!)}: under way, see Operations`
+          ? `${actionText(action, jobs!)}: under way`
           : `${count(affected, "job")} ${words.done}${errors > 0n ? `, ${exact(errors)} could not` : ""}`,
+      link: ({ queued }) => (queued ? { to: "operations", text: "See progress" } : undefined),
     });
     if (done) props.onDone?.();
     return done;

@@ -39,6 +39,7 @@ export function Cause({ group }: { group: ErrorGroup }) {
   const dead = `group:${group.id} state:dead`;
   const stillDead = useStillDead(group);
   const none = stillDead === 0n ? "No job of this cause is dead" : undefined;
+  const canResolve = none !== undefined && group.state !== "resolved";
   return (
     <>
       <section className="band act-first" aria-label="Cause">
@@ -54,13 +55,17 @@ export function Cause({ group }: { group: ErrorGroup }) {
           </div>
           <p>
             {none
-              ? `${none} now. If it is repaired, mark it as resolved in the menu.`
+              ? `${none} now.${canResolve ? " If it is repaired, mark it as resolved." : ""}`
               : "Repair the cause first. In the next step you can try one job before you retry the others."}
           </p>
           <p className="acts">
-            <ActionButton method={bulk} kind="main" blocked={none} onClick={() => setAction("retry")}>
-              {actionText("retry", stillDead)}
-            </ActionButton>
+            {canResolve ? (
+              <Resolve id={group.id} />
+            ) : (
+              <ActionButton method={bulk} kind="main" blocked={none} onClick={() => setAction("retry")}>
+                {actionText("retry", stillDead)}
+              </ActionButton>
+            )}
             <ActionButton method={bulk} blocked={none} onClick={() => setAction("move")}>
               Move
             </ActionButton>
@@ -87,11 +92,24 @@ export function Cause({ group }: { group: ErrorGroup }) {
 /** Of the command line, for each state. */
 const verbs = { resolved: "resolve", muted: "mute", open: "open" } as const;
 
+const setState = (id: string, state: keyof typeof verbs) =>
+  call(setErrorGroup, { id, state }, corvo("error", verbs[state], id));
+
+function Resolve({ id }: { id: string }) {
+  const act = useAct();
+  const resolve = setState(id, "resolved");
+  return (
+    <ActionButton call={resolve} kind="main" onClick={() => void act(resolve, { done: "It is resolved" })}>
+      Mark as resolved
+    </ActionButton>
+  );
+}
+
 /** Whether an operator still has to look at a cause. One that comes back after it was resolved is open again. */
 function StateMenu({ group: { id, state } }: { group: ErrorGroup }) {
   const act = useAct();
   const item = (label: string, icon: IconName, next: keyof typeof verbs, done: string): MenuItem => {
-    const set = call(setErrorGroup, { id, state: next }, corvo("error", verbs[next], id));
+    const set = setState(id, next);
     return { label, icon, call: set, act: () => void act(set, { done }) };
   };
   const items = [

@@ -6,7 +6,7 @@ import { JobId } from "../../components/data.js";
 import { useNow } from "../../live/pulse.js";
 import { Link } from "../../router/link.js";
 import { at } from "../../router/location.js";
-import { duration, exact } from "../../words/numbers.js";
+import { duration, exact, rate } from "../../words/numbers.js";
 import { clock, msOf, withLocalTimes } from "../../words/time.js";
 import { reasonText } from "../../words/why.js";
 import { resume } from "../queue/calls.js";
@@ -16,27 +16,20 @@ export function Why({ explained }: { explained: ExplainJobResponse }) {
   const now = useNow();
   const { summary, reasons, place, pending, ratePerSecond, estimatedStartAt, queue } = explained;
   const start = msOf(estimatedStartAt);
-  const ahead = place - 1n;
+  // The place is said once: by the heading, or else by the last row.
+  const showsPlace = place > 0n && !isPlace(reasons[0]?.code);
   return (
     <div className="w4 why-box">
       <h2 id="why">{sentence(withLocalTimes(past(summary), now))}</h2>
-      {place > 0n && (
+      {place > 0n && start !== undefined && (
         <p className="muted">
-          {ahead === 0n
-            ? "It is next in line."
-            : `${exact(ahead)} ${ahead === 1n ? "job is" : "jobs are"} ahead of it.`}
-          {start !== undefined && (
-            <>
-              {" "}
-              At {ratePerSecond.toFixed(ratePerSecond < 10 ? 1 : 0)} a second it starts at about{" "}
-              <b>{clock(start, now)}</b>, in {duration(Math.max(0, start - now))}.
-            </>
-          )}
+          {place > 1n ? `At ${rate(ratePerSecond)} a second it` : "It"} starts at about <b>{clock(start, now)}</b>, in{" "}
+          {duration(Math.max(0, start - now))}.
         </p>
       )}
       <ol>
         {reasons
-          .filter(({ code }) => code !== Code.FINISHED)
+          .filter(({ code }) => code !== Code.FINISHED && !isPlace(code))
           .map((reason) => (
             <li key={`${reason.code}${reason.message}`}>
               <span title={reason.message}>
@@ -52,7 +45,7 @@ export function Why({ explained }: { explained: ExplainJobResponse }) {
               <Remedy code={reason.code} queue={queue} command={reason.remedy} />
             </li>
           ))}
-        {place > 0n && (
+        {showsPlace && (
           <li>
             <span>Its place in line</span>
             <span className="n">
@@ -65,6 +58,8 @@ export function Why({ explained }: { explained: ExplainJobResponse }) {
     </div>
   );
 }
+
+const isPlace = (code: Code | undefined): boolean => code === Code.IN_LINE || code === Code.READY;
 
 /** A button where one click does it; elsewhere the command. */
 function Remedy({ code, queue, command }: { code: Code; queue: string; command: string }) {

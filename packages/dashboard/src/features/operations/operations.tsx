@@ -7,7 +7,8 @@ import { PageHead } from "../../components/page-head.js";
 import { Empty, Loaded } from "../../components/panel-state.js";
 import { type Column, DataTable } from "../../components/table.js";
 import { useLive } from "../../live/use-live.js";
-import { duration, exact } from "../../words/numbers.js";
+import { exact } from "../../words/numbers.js";
+import { resultText } from "../../words/operations.js";
 import { corvo } from "../../words/shell.js";
 import { msOf } from "../../words/time.js";
 import { actionText, actionWords, type BulkAction } from "../bulk/actions.js";
@@ -71,11 +72,9 @@ function Progress({ task }: { task: BulkTask }) {
 }
 
 function Result({ task }: { task: BulkTask }) {
-  const { affected, errors, error, skipped, createdAt, finishedAt } = task;
-  if (error !== "") return <span className="tone s-dead">{error}</span>;
-  const left = Object.values(skipped).reduce((sum, each) => sum + each, 0n);
-  const took = finishedAt ? `, in ${duration((msOf(finishedAt) ?? 0) - (msOf(createdAt) ?? 0))}` : "";
-  return `${exact(affected)} done${left > 0n ? `, ${exact(left)} left out` : ""}${errors > 0n ? `, ${exact(errors)} failed` : ""}${took}`;
+  if (task.error !== "") return <span className="tone s-dead">{task.error}</span>;
+  const text = resultText(task);
+  return <span title={text}>{text}</span>;
 }
 
 function Stop({ id }: { id: string }) {

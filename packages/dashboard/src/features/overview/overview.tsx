@@ -11,9 +11,11 @@ import { Stat } from "../../components/stat.js";
 import { useWatched } from "../../live/client.js";
 import { useNow } from "../../live/pulse.js";
 import { useStats } from "../../live/use-stats.js";
+import { Link } from "../../router/link.js";
+import { jobsWhere } from "../../words/addresses.js";
 import { amount, duration, exact, money, rate } from "../../words/numbers.js";
-import { queueStatus } from "../../words/queues.js";
-import { addUp, eachStep, lastStepMs, quantile, sumOf } from "../../words/series.js";
+import { paceText, queueStatus } from "../../words/queues.js";
+import { addUp, eachStep, lastStepMs, perMinute, quantile, sumOf } from "../../words/series.js";
 import { corvo } from "../../words/shell.js";
 import { AttentionRows } from "./attention.js";
 import { LatestDeaths, RunningLongest, WorstQueues } from "./lists.js";
@@ -86,7 +88,6 @@ function Rest({ queues }: { queues: readonly Queue[] }) {
 
 function Numbers({ totals, queues }: { totals: LiveTotals; queues: readonly Queue[] }) {
   const waiting = queues.filter((queue) => queue.pending > 0n).length;
-  const difference = totals.enqueuedPerSecond - totals.completedPerSecond;
   return (
     <section className="band stats" aria-label="Now">
       <Stat
@@ -99,10 +100,21 @@ function Numbers({ totals, queues }: { totals: LiveTotals; queues: readonly Queu
         title="Completed"
         value={rate(totals.completedPerSecond)}
         unit="/s"
-        note={difference > 0.5 ? `${rate(difference)} fewer than enqueued` : "as many as enqueued"}
+        note={paceText(totals.completedPerSecond, totals.enqueuedPerSecond)}
       />
       <Stat title="Failed attempts" value={rate(totals.failedPerSecond)} unit="/s" note="over 10 seconds" />
-      <Stat title="Waiting" value={amount(totals.pending)} note={`in ${waiting} of ${queues.length} queues`} />
+      <Stat
+        title="Waiting"
+        value={amount(totals.pending)}
+        note={
+          <>
+            in {waiting} of {queues.length} queues,{" "}
+            <Link className="whole" to={jobsWhere("state:pending")} aria-label="Show what waits">
+              show
+            </Link>
+          </>
+        }
+      />
       <Stat
         title="Wait until start, p95"
         value={totals.waitP95Ms > 0n ? duration(Number(totals.waitP95Ms)) : undefined}
@@ -168,7 +180,7 @@ function Charts() {
           {
             name: "all queues",
             tone: "retrying",
-            values: eachStep(points, now, range, (step) => (sumOf(step, ({ failed }) => failed) / step.seconds) * 60),
+            values: eachStep(points, now, range, (step) => perMinute(step, ({ failed }) => failed)),
           },
         ]}
       />

@@ -1,0 +1,15 @@
+import type { BulkTask } from "@corvo/gen/corvo/v1/bulk_pb.js";
+import { duration, exact } from "./numbers.js";
+import { msOf } from "./time.js";
+
+const skipReasons: Readonly<Record<string, string>> = { wrong_state: "already in another state" };
+
+/** What an operation has done, and why it has left jobs out. */
+export function resultText({ affected, errors, skipped, createdAt, finishedAt }: BulkTask): string {
+  const parts = [`${exact(affected)} done`];
+  for (const [reason, jobs] of Object.entries(skipped))
+    parts.push(`${exact(jobs)} left out (${skipReasons[reason] ?? reason.replaceAll("_", " ")})`);
+  if (errors > 0n) parts.push(`${exact(errors)} failed`);
+  if (finishedAt) parts.push(`in ${duration((msOf(finishedAt) ?? 0) - (msOf(createdAt) ?? 0))}`);
+  return parts.join(", ");
+}
