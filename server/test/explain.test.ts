@@ -119,6 +119,7 @@ describe("GET /api/v1/jobs/{id}/explain", () => {
 
 it.each([
   ["it's; $(id)", `corvo resume 'it'\\''s; $(id)'`],
+  ["x\\'; id; #", String.raw`corvo resume 'x'\\''\''; id; #'`],
   ["--server=evil", "corvo resume -- '--server=evil'"],
   ["a\u0003id", ""],
 ])("the remedy for the queue %j runs nothing else", async (queue, remedy) => {

@@ -12,3 +12,18 @@ it("lets no name become a flag", () => {
   expect(corvo("list", ...flag("queue", "--server=evil"))).toBe("corvo list --queue=--server=evil");
   expect(corvo("clear", "mail", ...flag("y", true), ...flag("quiet", false))).toBe("corvo clear mail -y");
 });
+
+/** One word as fish reads it: unlike in POSIX shells, `\\` and `\'` are escapes between single quotes too. */
+function readByFish(word: string): string {
+  const part = /'((?:\\[\\']|\\(?![\\'])|[^'\\])*)'|\\([\\'])/gy;
+  expect(word.replace(part, "")).toBe("");
+  return word.replace(part, (_, inner?: string, sign?: string) => sign ?? inner!.replace(/\\([\\'])/g, "$1"));
+}
+
+it.each(["x\\'; touch pwned; #", "a\\", "\\\\'\\\\", '{"a":"\\"\\n"}', "%self"])(
+  "quotes %j for sh and fish",
+  (text) => {
+    expect(execFileSync("sh", ["-c", `printf %s ${quoted(text)}`], { encoding: "utf8" })).toBe(text);
+    expect(readByFish(quoted(text))).toBe(text);
+  },
+);

@@ -1,9 +1,11 @@
-/** Quotes an argument for a POSIX shell, if it needs quotes. */
+/** Quotes an argument for POSIX shells and fish, if it needs quotes. */
 export function quoted(text: string): string {
-  if (/^[\w.:/@%+=,-]+$/.test(text)) return text;
-  // A terminal takes pasted control characters for keys, also between quotes.
+  // fish expands `%self`, zsh `=name`.
+  if (/^(?![%=])[\w.:/@%+=,-]+$/.test(text)) return text;
+  // A terminal takes pasted control characters for keys, also between quotes. fish refuses this form, and runs nothing.
   if (/(?!\n)\p{Cc}/u.test(text)) return `$'${text.replace(/[\p{Cc}'\\]/gu, octal)}'`;
-  return `'${text.replaceAll("'", `'\\''`)}'`;
+  // Between single quotes, fish takes a backslash before a quote or a backslash for an escape. So these stand outside.
+  return `'${text.replace(/'|\\(?=['\\]|$)/g, "'\\$&'")}'`;
 }
 
 function octal(character: string): string {

@@ -21,7 +21,8 @@ function concerns({ state }: Asked): boolean {
 /** Producers choose the names of queues, and operators run this line. Undefined: a terminal cannot show the name. */
 function commandFor(verb: string, queue: string, ...values: number[]): string | undefined {
   if (/[^\x20-\x7e\xa0-\uffff]/.test(queue)) return undefined;
-  const quoted = /^[\w.:/@%+,-]+$/.test(queue) ? queue : `'${queue.replaceAll("'", `'\\''`)}'`;
+  // Between single quotes, fish takes a backslash before a quote or a backslash for an escape. It also expands `%self`.
+  const quoted = /^(?!%)[\w.:/@%+,-]+$/.test(queue) ? queue : `'${queue.replace(/'|\\(?=['\\]|$)/g, "'\\$&'")}'`;
   return ["corvo", verb, ...(queue.startsWith("-") ? ["--"] : []), quoted, ...values].join(" ");
 }
 
