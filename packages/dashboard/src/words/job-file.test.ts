@@ -36,3 +36,12 @@ it("lets no payload add lines", () => {
   const [line, ...rest] = jobsAsLines([{ ...job, payloadJson: '[\r\n{"id":"job_2"}\n]' }]).split(/[\r\n]/);
   expect([JSON.parse(line).payload, rest]).toEqual([[{ id: "job_2" }], [""]]);
 });
+
+it.each([
+  ["x;=1+1;", `"x;'=1+1;"`],
+  ["x\t@a\n-1", `"x\t'@a\n'-1"`],
+  ['x;"=1"', `"x;'""=1"""`],
+  ["a; b-c", '"a; b-c"'],
+])("begins no formula in %j, whatever the spreadsheet splits at", (queue, field) => {
+  expect(jobsAsCsv([{ ...job, queue }])).toContain(`job_1,${field},dead`);
+});

@@ -7,7 +7,7 @@ const time = (at: JobSummary["createdAt"]): string | undefined => {
   return ms === undefined ? undefined : new Date(ms).toISOString();
 };
 
-/** The columns of an exported file, with the names that REST gives them. The payload stays as it was written. */
+/** The columns of an exported file, with the names that REST gives them. The payload is not parsed. */
 const columns: readonly (readonly [name: string, value: (job: JobSummary) => string | number | undefined])[] = [
   ["id", ({ id }) => id],
   ["queue", ({ queue }) => queue],
@@ -29,10 +29,15 @@ export function jobsAsCsv(jobs: readonly JobSummary[]): string {
   return [columns.map(([name]) => name), ...rows].map((row) => `${row.join(",")}\r\n`).join("");
 }
 
+/**
+ * Spreadsheets run cells that begin like a formula. Those that split at semicolons or tabs do not see the quotes of a field in the middle
+ * of a line, so for them a cell can also begin within a field.
+ */
+const formula = /^(?=[\t\r])|(?:^|[;\t\r\n])(?="*[=+\-@])/g;
+
 function csvField(value: string | number | undefined): string {
-  // Spreadsheets run texts that begin like a formula.
-  const text = typeof value === "string" && /^[=+\-@\t\r]/.test(value) ? `'${value}` : String(value ?? "");
-  return /[",\r\n]/.test(text) ? `"${text.replaceAll('"', '""')}"` : text;
+  const text = typeof value === "string" ? value.replace(formula, "$&'") : String(value ?? "");
+  return /[",;\t\r\n]/.test(text) ? `"${text.replaceAll('"', '""')}"` : text;
 }
 
 /** One JSON object a line. */
