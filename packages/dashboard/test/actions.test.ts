@@ -50,8 +50,14 @@ it("creates a namespace, looks into it, and deletes it", async () => {
   await server.rest.post("enqueue", { queue: "theirs" }, { "x-corvo-namespace": "acme" });
   await choose(page, "acme", "Look into it");
   await page.getByRole("table", { name: "Queues" }).getByRole("link", { name: "theirs" }).waitFor();
-  await page.goto(`${server.url}/ui/namespaces?ns=`);
+  // Links and the address name the namespace, so they show the same in another tab.
+  const link = page.getByRole("table", { name: "Queues" }).getByRole("link", { name: "theirs" });
+  expect(await link.getAttribute("href")).toBe("/ui/queues/theirs?ns=acme");
+  await link.click();
+  await page.waitForURL("**/ui/queues/theirs?ns=acme");
+  await page.goto(`${server.url}/ui/namespaces`);
   await choose(page, "acme", "Delete");
+  await dialog.getByText("Its queues, jobs and keys stay").waitFor();
   await dialog.getByRole("textbox").fill("acme");
   await confirm(page);
   await expect.poll(names).toEqual(["default"]);

@@ -1,15 +1,15 @@
-const stored = "namespace";
-const linked = new URLSearchParams(location.search).get("ns");
-if (linked !== null) sessionStorage.setItem(stored, linked);
+/** The namespace in the address of the page. Empty: none. */
+export const namespaceInAddress = (): string => new URLSearchParams(location.search).get("ns") ?? "";
 
-/** The namespace that an admin looks into in this tab. Empty: that of the credential. */
-export const chosenNamespace = sessionStorage.getItem(stored) ?? "";
+/**
+ * The namespace that an admin looks into. Empty: that of the credential. Only the address says it, so that an address means the same in
+ * every tab.
+ */
+export const chosenNamespace = namespaceInAddress();
 
 /** Opens the overview of a namespace. Empty: that of the credential. Everything is loaded again, so that nothing is mixed. */
 export function enterNamespace(name: string): void {
-  if (name === "") sessionStorage.removeItem(stored);
-  else sessionStorage.setItem(stored, name);
-  location.assign(document.baseURI);
+  location.assign(name === "" ? document.baseURI : `${document.baseURI}?ns=${encodeURIComponent(name)}`);
 }
 
 export function namespaceHeaders(name: string): Record<string, string> {

@@ -1,4 +1,5 @@
 import { navigate } from "../router/location.js";
+import { chosenNamespace, namespaceInAddress } from "./namespace.js";
 import { auth } from "./session.js";
 
 /** The page before those of the identity provider. */
@@ -26,6 +27,8 @@ export async function finishProviderSignIn(): Promise<void> {
   navigate(sessionStorage.getItem(backKey) ?? "", { replace: true }); // the address works only once
   await auth.finishProviderSignIn({ pageUrl });
   localStorage.setItem(signedInKey, "yes");
+  // The address that the provider has opened names no namespace.
+  if (namespaceInAddress() !== chosenNamespace) location.reload();
 }
 
 /** True: the last session began with the provider, and did not end with a sign-out. */

@@ -1,7 +1,7 @@
 import { type ReactNode, useEffect } from "react";
 import type { Call } from "../api/call.js";
-import { chosenNamespace } from "../api/namespace.js";
 import { useSession } from "../api/session.js";
+import { shown } from "../words/foreign.js";
 import { copies, copyCall } from "./copies.js";
 import { copyText } from "./copy.js";
 import { Menu, type MenuItem } from "./menu.js";
@@ -25,7 +25,7 @@ export interface PageHeadProps {
 /** The beginning of each page. */
 export function PageHead({ title, count, answer, heading, children, call, menu = [] }: PageHeadProps) {
   useEffect(() => {
-    document.title = `${title} · Corvo`;
+    document.title = `${shown(title, 200)} · Corvo`;
   }, [title]);
   return (
     <header className="page-head">
@@ -45,15 +45,10 @@ export function PageHead({ title, count, answer, heading, children, call, menu =
 
 function More({ call, items }: { call: Call; items: readonly (MenuItem | null)[] }) {
   const { open } = useSession().who;
-  const link = (): string => {
-    const url = new URL(location.href);
-    if (chosenNamespace !== "") url.searchParams.set("ns", chosenNamespace);
-    return url.href;
-  };
   const copying: MenuItem[] = [
     { label: "Copy as command", icon: "terminal", hint: "⇧Y", act: () => copyCall(call, "command", open) },
     { label: "Copy for curl", icon: "copy", hint: "⇧C", act: () => copyCall(call, "curl", open) },
-    { label: "Copy link", icon: "link", act: () => void copyText(link()) },
+    { label: "Copy link", icon: "link", act: () => void copyText(location.href) },
   ];
   return (
     <Menu

@@ -1,5 +1,5 @@
 import type { AnchorHTMLAttributes, MouseEvent } from "react";
-import { basePath, navigate } from "./location.js";
+import { addressOf, navigate } from "./location.js";
 
 /** A link to another page of ours. `to` is a path below `/ui/`, made with `at`. */
 export function Link({ to, onClick, ...rest }: { to: string } & AnchorHTMLAttributes<HTMLAnchorElement>) {
@@ -10,5 +10,5 @@ export function Link({ to, onClick, ...rest }: { to: string } & AnchorHTMLAttrib
     event.preventDefault();
     navigate(to);
   };
-  return <a href={basePath + to} onClick={follow} {...rest} />;
+  return <a href={addressOf(to)} onClick={follow} {...rest} />;
 }

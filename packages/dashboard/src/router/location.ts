@@ -1,8 +1,9 @@
 import { useMemo, useSyncExternalStore } from "react";
+import { chosenNamespace } from "../api/namespace.js";
 import { encodePart } from "./match.js";
 
 /** Path below which the pages live, with a slash at its end. A proxy may put anything before `/ui/`. */
-export const basePath = new URL(document.baseURI).pathname;
+const basePath = new URL(document.baseURI).pathname;
 
 /** A path below `/ui/`. Each part may contain any character, also `/` and `%`. */
 export function at(...parts: string[]): string {
@@ -17,11 +18,17 @@ export function withQuery(path: string, query: Readonly<Record<string, string | 
   return text === "" ? path : `${path}?${text}`;
 }
 
+/** The address of a path below `/ui/`, in the chosen namespace unless it names another. */
+export function addressOf(to: string): string {
+  if (chosenNamespace === "" || /[?&]ns=/.test(to)) return basePath + to;
+  return `${basePath}${to}${to.includes("?") ? "&" : "?"}ns=${encodeURIComponent(chosenNamespace)}`;
+}
+
 const changed = new EventTarget();
 
 /** `replace`: changes the address without a new entry in the history, for example while the user types. `scroll`: to the top. */
 export function navigate(to: string, { replace = false, scroll = true } = {}): void {
-  const url = basePath + to;
+  const url = addressOf(to);
   if (replace) history.replaceState(history.state, "", url);
   else {
     history.pushState(null, "", url);

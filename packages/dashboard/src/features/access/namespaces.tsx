@@ -91,7 +91,13 @@ export default function NamespacesPage() {
           call={remove(doomed)}
           onAct={() => act(remove(doomed), { done: `${doomed} is deleted` })}
         >
-          <p>Its queues, jobs and keys are deleted. Nothing brings them back.</p>
+          <p>
+            This deletes only its entry in this list and its rate limits.{" "}
+            <b>Its queues, jobs and keys stay, and the keys go on working.</b>
+          </p>
+          <p>
+            To remove them too, first choose “Look into it”, and delete its keys, schedules, webhooks and queues there.
+          </p>
         </DestroyDialog>
       )}
     </>
