@@ -43,7 +43,8 @@ export async function buildDashboard(outDir = join(here, "dist", "ui")) {
     logLevel: "warn",
     mode: "production",
     define: { pageVersion: JSON.stringify(version) },
-    plugins: [react(), liveWorker, packedDescriptors],
+    resolve: { alias: [{ find: /^safe-jsx(\/jsx-runtime)?$/, replacement: join(here, "src/jsx-runtime.ts") }] },
+    plugins: [react({ jsxImportSource: "safe-jsx" }), liveWorker, packedDescriptors],
     build: {
       outDir,
       emptyOutDir: true,

@@ -99,3 +99,22 @@ it("holds the live tail while the pointer is on it", async () => {
   await page.mouse.move(0, 0);
   await rows.nth(1).waitFor();
 });
+
+it("shows a request of any shape as it is, and only while it holds the job", async () => {
+  const { url, rest, rpc } = await serve();
+  const payload = `a${"\u0301\u0316".repeat(60_000)}`;
+  const id = await rest.add("asks", { payload, tags: { a: { b: 1 } }, agent: { max_iterations: 9 } });
+  const { fence } = await rpc.worker.fetch({ queues: ["asks"], workerId: "w" });
+  const request = { tool: "pay", times: { valueOf: 0, toString: 0 }, args: { to: "\u202emoc.knab@ada" } };
+  await rpc.worker.ack({ jobId: id, fence, agentStatus: "hold", resultJson: JSON.stringify(request) });
+  const { page, faults } = await open(`${url}/ui/jobs/${id}`);
+  await page.locator(".chip", { hasText: "a{…}" }).waitFor();
+  await page.getByRole("link", { name: /^Inbox/ }).click();
+  await page.getByText("\\u202emoc.knab@ada").waitFor();
+  expect(await page.locator("main").textContent()).not.toMatch(/\u202e|\p{M}{5}/u);
+  await rest.post(`jobs/${id}/reject`, { revise: true, note: "no", payload: { do: "drop", what: "all" } });
+  await rest.post(`jobs/${id}/hold`);
+  await page.locator(".decision .json").getByText('"drop"').waitFor();
+  await page.getByRole("heading", { name: "Why it is held" }).waitFor();
+  expect(faults).toEqual([]);
+});

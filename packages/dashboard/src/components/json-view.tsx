@@ -3,6 +3,7 @@ import { jsonLines } from "../words/json-lines.js";
 import { bytes } from "../words/numbers.js";
 import { Button } from "./button.js";
 import { copyText } from "./copy.js";
+import { LongText } from "./long-text.js";
 import { saveFile } from "./save-file.js";
 
 /** Longer documents open as text, because a tree of them would take long. */
@@ -55,7 +56,7 @@ export function JsonView({ text, name, onValue }: JsonViewProps) {
       {isLarge || wantsText ? (
         // biome-ignore lint/a11y/noNoninteractiveTabindex: it scrolls
         <pre className="json raw" tabIndex={0}>
-          {text}
+          <LongText text={text} />
         </pre>
       ) : (
         <Tree text={text} onValue={onValue} />

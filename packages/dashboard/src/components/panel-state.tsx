@@ -3,6 +3,7 @@ import { isForbidden, refusalOf } from "../api/errors.js";
 import { useLater } from "../live/pulse.js";
 import { Button } from "./button.js";
 import { copyText } from "./copy.js";
+import { Guarded } from "./guarded.js";
 import { Icon } from "./icon.js";
 
 /** In place of data while there are none. After 150 ms the shape of a list appears. */
@@ -59,7 +60,7 @@ export function Loaded<T>({
   query: { data: T | undefined; error: unknown; refetch(): unknown };
   children(data: T): ReactNode;
 }) {
-  if (query.data !== undefined) return children(query.data);
+  if (query.data !== undefined) return <Guarded data={query.data}>{children(query.data)}</Guarded>;
   if (query.error) return <Failed error={query.error} retry={() => void query.refetch()} />;
   return <Loading />;
 }

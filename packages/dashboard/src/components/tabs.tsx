@@ -1,4 +1,5 @@
 import { type KeyboardEvent, type ReactNode, useId, useState } from "react";
+import { Guarded } from "./guarded.js";
 
 export interface Tab {
   title: string;
@@ -42,7 +43,7 @@ export function Tabs({ label, tabs }: { label: string; tabs: readonly Tab[] }) {
         })}
       </div>
       <div role="tabpanel" id={`${id}panel`} aria-labelledby={`${id}${current.title}`}>
-        {current.content()}
+        <Guarded data={current.title}>{current.content()}</Guarded>
       </div>
     </>
   );

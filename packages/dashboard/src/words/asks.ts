@@ -1,4 +1,5 @@
 import type { JobSummary } from "@corvo/gen/corvo/v1/search_pb.js";
+import { shown } from "./foreign.js";
 import { limitReached, summaryText } from "./why.js";
 
 /** What a held job asks for, as a title. */
@@ -9,7 +10,9 @@ export function askText(job: JobSummary, nowMs: number): string {
   return text.charAt(0).toUpperCase() + text.slice(1);
 }
 
-/** The text of a document that is one text, or has only one member, which is a text. Otherwise empty. */
+const gistMax = 300;
+
+/** The beginning of the text of a document that is one text, or has only one member, which is a text. Otherwise empty. */
 export function gist(json: string): string {
   let value: unknown;
   try {
@@ -17,7 +20,7 @@ export function gist(json: string): string {
   } catch {
     return "";
   }
-  if (typeof value === "string") return value;
+  if (typeof value === "string") return shown(value, gistMax);
   const members = typeof value === "object" && value !== null && !Array.isArray(value) ? Object.values(value) : [];
-  return members.length === 1 && typeof members[0] === "string" ? members[0] : "";
+  return members.length === 1 && typeof members[0] === "string" ? shown(members[0], gistMax) : "";
 }

@@ -1,3 +1,5 @@
+import { valueText } from "./foreign.js";
+
 /** Longer documents would slow down a list that shows a value of each. */
 const lengthMax = 65_536;
 
@@ -11,7 +13,7 @@ export function valueAt(json: string, path: readonly string[]): string | undefin
     if (!isObject(value) || !Object.hasOwn(value, key)) return undefined;
     value = value[key];
   }
-  return isObject(value) ? (Array.isArray(value) ? "[…]" : "{…}") : String(value);
+  return valueText(value);
 }
 
 const isObject = (value: unknown): value is Record<string, unknown> => typeof value === "object" && value !== null;

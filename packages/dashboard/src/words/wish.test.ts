@@ -1,5 +1,9 @@
+import { create } from "@bufbuild/protobuf";
+import { timestampFromMs } from "@bufbuild/protobuf/wkt";
+import { IterationSchema } from "@corvo/gen/corvo/v1/agent_pb.js";
+import { JobSummarySchema } from "@corvo/gen/corvo/v1/search_pb.js";
 import { expect, it } from "vitest";
-import { wishOf } from "./wish.js";
+import { holdingResult, wishOf } from "./wish.js";
 
 it("reads what an agent wants to do", () => {
   const body = "Hello Lena, your plan renews on 1 January at the same price. Answer before 28 December.";
@@ -29,4 +33,21 @@ it("leaves out no argument, and rounds none", () => {
   ]);
   expect(facts(`"all orders"`)).toEqual([["args", "all orders"]]);
   expect(facts("{}")).toEqual([]);
+});
+
+it("takes any value for times", () => {
+  for (const times of ['{"valueOf":0,"toString":0}', '[{"toString":0}]', "null", '"many"'])
+    expect(wishOf(`{"tool":"x","times":${times}}`)?.times).toBe(1);
+});
+
+it("lists the first of many arguments, and keeps the whole request", () => {
+  const result = `{"tool":"x","args":{${Array(5000).fill('"":0').join()}}}`;
+  expect(wishOf(result)).toMatchObject({ facts: { length: 50 }, whole: result });
+});
+
+it("takes only the result of the ack that holds the job now", () => {
+  const job = create(JobSummarySchema, { heldAt: timestampFromMs(2000) });
+  const after = (status: string, ms: number) =>
+    holdingResult(job, [create(IterationSchema, { status, createdAt: timestampFromMs(ms), resultJson: "{}" })]);
+  expect([after("hold", 2000), after("hold", 1999), after("continue", 2000)]).toEqual(["{}", "", ""]);
 });

@@ -1,4 +1,8 @@
+import type { Iteration } from "@corvo/gen/corvo/v1/agent_pb.js";
+import type { JobSummary } from "@corvo/gen/corvo/v1/search_pb.js";
+import { objectOf } from "./foreign.js";
 import { jsonLines } from "./json-lines.js";
+import { msOf } from "./time.js";
 
 /** What an agent wants to do: it says so in the result of an ack that holds its job. */
 export interface Wish {
@@ -8,24 +12,33 @@ export interface Wish {
   facts: readonly (readonly [name: string, value: string])[];
   /** Its longest argument, for reading. */
   text: string;
+  /** The whole result, if it has more arguments than these. */
+  whole?: string;
 }
 
 const longText = 80;
+const argumentsMax = 50;
+
+/** The result of the ack that holds a job now. Empty: something else holds it, and what the agent asked for earlier is decided. */
+export function holdingResult({ heldAt }: JobSummary, steps: readonly Iteration[]): string {
+  const last = steps.at(-1);
+  return last?.status === "hold" && msOf(last.createdAt) === msOf(heldAt) ? last.resultJson : "";
+}
 
 /** Reads `{"tool", "times", "args"}`. Undefined: the result has another form. */
 export function wishOf(resultJson: string): Wish | undefined {
-  let result: unknown;
-  try {
-    result = JSON.parse(resultJson);
-  } catch {
-    return undefined;
-  }
-  if (typeof result !== "object" || result === null || !("tool" in result) || typeof result.tool !== "string")
-    return undefined;
-  const { tool, times = 1 } = result as { tool: string; times?: unknown };
-  const facts = argumentsOf(resultJson);
+  const { tool, times } = objectOf(resultJson) ?? {};
+  if (typeof tool !== "string") return undefined;
+  const all = argumentsOf(resultJson);
+  const facts = all.slice(0, argumentsMax);
   const [longest] = facts.filter(([, value]) => value.length > longText).sort((a, b) => b[1].length - a[1].length);
-  return { tool, times: Number(times) || 1, facts: facts.filter((fact) => fact !== longest), text: longest?.[1] ?? "" };
+  return {
+    tool,
+    times: (typeof times !== "object" && Number(times)) || 1,
+    facts: facts.filter((fact) => fact !== longest),
+    text: longest?.[1] ?? "",
+    whole: all.length > facts.length ? resultJson : undefined,
+  };
 }
 
 /** Read from the text, because `JSON.parse` rounds large numbers. */

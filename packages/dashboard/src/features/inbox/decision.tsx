@@ -1,21 +1,23 @@
 import { AgentService, type Iteration } from "@corvo/gen/corvo/v1/agent_pb.js";
 import { type Job, JobService } from "@corvo/gen/corvo/v1/job_pb.js";
 import type { JobSummary } from "@corvo/gen/corvo/v1/search_pb.js";
-import { type ReactNode, useState } from "react";
+import { type ReactNode, useEffect, useMemo, useState } from "react";
 import { useAct } from "../../api/act.js";
 import { ActionButton } from "../../components/button.js";
 import { Age, Ago, Bar, StateMark } from "../../components/data.js";
 import { Icon } from "../../components/icon.js";
 import { JsonView } from "../../components/json-view.js";
+import { LongText } from "../../components/long-text.js";
 import { Loaded } from "../../components/panel-state.js";
 import { Stat } from "../../components/stat.js";
 import { useLive } from "../../live/use-live.js";
 import { Link } from "../../router/link.js";
 import { at } from "../../router/location.js";
 import { askText } from "../../words/asks.js";
+import { shown } from "../../words/foreign.js";
 import { money } from "../../words/numbers.js";
 import { msOf } from "../../words/time.js";
-import { type Wish, wishOf } from "../../words/wish.js";
+import { holdingResult, type Wish, wishOf } from "../../words/wish.js";
 import { approve, reject } from "../job/calls.js";
 import { Iterations } from "../runs/iterations.js";
 import { Due } from "./due.js";
@@ -34,13 +36,19 @@ export interface DecisionProps {
 
 /** All that an operator needs to decide about one held job. */
 export function Decision({ job: summary, place, total, dueMs, onDecided }: DecisionProps) {
-  const { id: jobId, queue, createdAt, heldAt } = summary;
+  const { id: jobId, queue, createdAt, heldAt, payloadJson } = summary;
   const act = useAct();
   const [note, setNote] = useState("");
   const job = useLive(getJob, { jobId }, { everyMs: 10_000 });
   const iterations = useLive(AgentService.method.listIterations, { jobId }, { everyMs: 10_000 });
   const steps = iterations.data?.iterations ?? [];
-  const wish = wishOf(steps.at(-1)?.resultJson ?? "");
+  // biome-ignore lint/correctness/useExhaustiveDependencies: what was read during an earlier hold of the job is out of date
+  useEffect(() => {
+    void job.refetch();
+    void iterations.refetch();
+  }, [msOf(heldAt)]);
+  const result = holdingResult(summary, steps);
+  const wish = useMemo(() => wishOf(result), [result]);
   const title = wish && summary.holdReason === "" ? wishTitle(wish) : askText(summary, 0);
   const decide = async (done: Promise<boolean>): Promise<void> => {
     if (await done) onDecided();
@@ -69,7 +77,9 @@ export function Decision({ job: summary, place, total, dueMs, onDecided }: Decis
         </Link>
       </header>
       <Loaded query={job}>
-        {({ job: found }) => found && <Content job={found} wish={wish} steps={steps} dueMs={dueMs} />}
+        {({ job: found }) =>
+          found && <Content job={{ ...found, payloadJson }} wish={wish} steps={steps} dueMs={dueMs} />
+        }
       </Loaded>
       <footer className="decide">
         <label className="field">
@@ -115,7 +125,7 @@ export function Decision({ job: summary, place, total, dueMs, onDecided }: Decis
 
 /** `send_email`, 42: `Send email, 42 times`. */
 function wishTitle({ tool, times }: Wish): string {
-  const words = tool.replaceAll(/[_-]+/g, " ").trim();
+  const words = shown(tool.replaceAll(/[_-]+/g, " ").trim(), 200);
   return `${capital(words)}${times > 1 ? `, ${times} times` : ""}`;
 }
 
@@ -171,14 +181,12 @@ function Content({ job, wish, steps, dueMs }: ContentProps) {
         </div>
         <Ask wish={wish}>{holdReason || "Somebody has to approve it."}</Ask>
       </section>
-      {!wish && (
-        <section className="ask">
-          <div className="cap">
-            <h3>Payload</h3>
-          </div>
-          <JsonView text={job.payloadJson} name={job.id} />
-        </section>
-      )}
+      <section className="ask">
+        <div className="cap">
+          <h3>Payload</h3>
+        </div>
+        <JsonView text={job.payloadJson} name={job.id} />
+      </section>
       {steps.length > 0 && <Iterations steps={steps} />}
     </>
   );
@@ -189,14 +197,27 @@ function Ask({ wish, children }: { wish: Wish | undefined; children: ReactNode }
   return (
     <>
       <dl className="facts">
-        {wish.facts.map(([name, value]) => (
-          <div key={name}>
+        {wish.facts.map(([name, value], place) => (
+          // biome-ignore lint/suspicious/noArrayIndexKey: JSON can have a name twice
+          <div key={place}>
             <dt>{name}</dt>
-            <dd>{value}</dd>
+            <dd>
+              <LongText text={value} />
+            </dd>
           </div>
         ))}
       </dl>
-      {wish.text !== "" && <blockquote>{wish.text}</blockquote>}
+      {wish.text !== "" && (
+        <blockquote>
+          <LongText text={wish.text} />
+        </blockquote>
+      )}
+      {wish.whole !== undefined && (
+        <>
+          <p className="tone s-held">It has more arguments than these. All are in the request:</p>
+          <JsonView text={wish.whole} name="request" />
+        </>
+      )}
     </>
   );
 }

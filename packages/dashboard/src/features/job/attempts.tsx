@@ -3,6 +3,7 @@ import { SearchService } from "@corvo/gen/corvo/v1/search_pb.js";
 import { type ReactNode, useState } from "react";
 import { StateMark } from "../../components/data.js";
 import { Icon } from "../../components/icon.js";
+import { LongText } from "../../components/long-text.js";
 import { Empty } from "../../components/panel-state.js";
 import { useWatched } from "../../live/client.js";
 import { useNow } from "../../live/pulse.js";
@@ -63,7 +64,9 @@ function attempt(error: JobError, later: JobError | undefined, now: number): Rea
       </header>
       {!isSame && (
         <>
-          <p className="error">{error.error}</p>
+          <p className="error">
+            <LongText text={error.error} />
+          </p>
           {error.backtrace !== "" && <Trace text={error.backtrace} />}
         </>
       )}
@@ -81,7 +84,7 @@ function Trace({ text }: { text: string }) {
   const hidden = own.length > 0 ? frames.length - own.length : 0;
   return (
     <pre className="trace">
-      {(all || hidden === 0 ? frames : own).join("\n")}
+      <LongText text={(all || hidden === 0 ? frames : own).join("\n")} />
       {hidden > 0 && !all && (
         <>
           {"\n"}

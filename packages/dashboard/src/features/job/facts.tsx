@@ -5,7 +5,8 @@ import { useNow } from "../../live/pulse.js";
 import { Link } from "../../router/link.js";
 import { at } from "../../router/location.js";
 import { jobsWhere } from "../../words/addresses.js";
-import { duration, money } from "../../words/numbers.js";
+import { objectOf, shown, valueText } from "../../words/foreign.js";
+import { duration, exact, money } from "../../words/numbers.js";
 import { priorityNames } from "../../words/states.js";
 import { clock, msOf } from "../../words/time.js";
 import { triesText } from "../../words/tries.js";
@@ -59,12 +60,34 @@ export function JobLink({ id }: { id: string }) {
   );
 }
 
+const tagsShown = 100;
+
+/** Tags should be an object of texts, but the server takes any JSON. */
 function Tags({ json }: { json: string }) {
-  const tags = Object.entries(json === "" ? {} : (JSON.parse(json) as Record<string, string>));
-  return tags.map(([name, value]) => (
-    <Link key={name} className="chip plain" to={jobsWhere(`tag.${name}:${JSON.stringify(value)}`)}>
-      <span className="k">{name}</span>
-      {value}
+  const object = objectOf(json);
+  if (object === undefined) return <span className="mono">{shown(json, 200)}</span>;
+  const tags = Object.entries(object);
+  return (
+    <>
+      {tags.slice(0, tagsShown).map(([name, value]) => (
+        <Tag key={name} name={name} value={value} />
+      ))}
+      {tags.length > tagsShown && ` and ${exact(tags.length - tagsShown)} more`}
+    </>
+  );
+}
+
+function Tag({ name, value }: { name: string; value: unknown }) {
+  const words = (
+    <>
+      <span className="k">{shown(name, 200)}</span>
+      {shown(valueText(value), 200)}
+    </>
+  );
+  if (typeof value === "object") return <span className="chip plain">{words}</span>;
+  return (
+    <Link className="chip plain" to={jobsWhere(`tag.${name}:${JSON.stringify(value)}`)}>
+      {words}
     </Link>
-  ));
+  );
 }

@@ -4,6 +4,7 @@ import { call } from "../../api/call.js";
 import { Button } from "../../components/button.js";
 import { copyText } from "../../components/copy.js";
 import { Ago, StateMark } from "../../components/data.js";
+import { Guarded } from "../../components/guarded.js";
 import { JsonView } from "../../components/json-view.js";
 import { PageHead } from "../../components/page-head.js";
 import { Empty, Failed, Loading } from "../../components/panel-state.js";
@@ -49,7 +50,9 @@ export default function JobPage({ params: { id } }: PageProps) {
             ) : (
               <div className="w4">{explained.error ? <Failed error={explained.error} /> : <Loading />}</div>
             )}
-            <JobFacts job={job} />
+            <Guarded data={job}>
+              <JobFacts job={job} />
+            </Guarded>
           </section>
           <Timeline events={events} startsMs={msOf(explained.data?.estimatedStartAt) ?? msOf(job.scheduledAt)} />
           <Details job={job} events={events} />

@@ -6,6 +6,7 @@ import type { Column } from "../../components/table.js";
 import { useNow } from "../../live/pulse.js";
 import { Link } from "../../router/link.js";
 import { at } from "../../router/location.js";
+import { shown } from "../../words/foreign.js";
 import { valueAt } from "../../words/json-value.js";
 import { duration, money } from "../../words/numbers.js";
 import { priorityNames, stateName } from "../../words/states.js";
@@ -94,7 +95,7 @@ function Value({ json, name }: { json: string; name: string }) {
 }
 
 function Why({ job }: { job: JobSummary }) {
-  return summaryText(job, useNow());
+  return shown(summaryText(job, useNow()));
 }
 
 /** How long the last attempt took, or takes. */

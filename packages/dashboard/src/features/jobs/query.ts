@@ -1,6 +1,7 @@
 import { fromJson, type JsonObject, type MessageInitShape } from "@bufbuild/protobuf";
 import { type SearchJobsRequest, SearchJobsRequestSchema } from "@corvo/gen/corvo/v1/search_pb.js";
 import { type Term, termsOf, WhereError, whereFilter } from "@corvo/sdk/where";
+import { objectOf } from "../../words/foreign.js";
 
 /** A query as the box shows it, and as the server gets it. */
 export interface Query {
@@ -61,7 +62,7 @@ const tagsShown = 3;
 export function tagNames(query: Query, jobs: readonly { tagsJson: string }[]): string[] {
   const uses = new Map<string, number>();
   for (const { tagsJson } of jobs)
-    for (const [key, value] of Object.entries(JSON.parse(tagsJson || "{}") ?? {}))
+    for (const [key, value] of Object.entries(objectOf(tagsJson) ?? {}))
       if (typeof value === "string" && /^[\w-]{1,64}$/.test(key)) uses.set(key, (uses.get(key) ?? 0) + 1);
   const frequent = [...uses].sort((a, b) => b[1] - a[1]).map(([key]) => `tag.${key}`);
   const asked = query.terms.map(({ name }) => name).filter((name) => name.startsWith("tag."));

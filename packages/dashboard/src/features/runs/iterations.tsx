@@ -1,8 +1,8 @@
 import type { Iteration } from "@corvo/gen/corvo/v1/agent_pb.js";
 import { type Column, DataTable } from "../../components/table.js";
 import { gist } from "../../words/asks.js";
+import { objectOf } from "../../words/foreign.js";
 import { amount, money } from "../../words/numbers.js";
-import { wishOf } from "../../words/wish.js";
 
 const columns: Column<Iteration>[] = [
   { title: "#", className: "faint", cell: ({ iteration }) => iteration },
@@ -18,7 +18,8 @@ const columns: Column<Iteration>[] = [
 ];
 
 function stepText({ status, holdReason, resultJson, checkpointJson }: Iteration): string {
-  if (status === "hold") return wishOf(resultJson) ? "asks for approval" : `held: ${holdReason}`;
+  if (status === "hold")
+    return typeof objectOf(resultJson)?.tool === "string" ? "asks for approval" : `held: ${holdReason}`;
   // Agents often say there what they have done.
   return gist(resultJson) || gist(checkpointJson) || (status === "done" ? "finished" : "went on");
 }
