@@ -1,4 +1,5 @@
 import { afterEach, expect, it } from "vitest";
+import { Budget, uncountedBytesMax } from "../src/core/budget.js";
 import { DATA, END_HEADERS, envelope, frame, HEADERS, post, RawHttp2, RST_STREAM } from "./frames.js";
 import { enqueueBytes, type Served, serve } from "./harness.js";
 import { until } from "./healthy.js";
@@ -79,11 +80,27 @@ it("many small chunks that nobody reads end their connection", async () => {
   expect(await raw.response()).toBeUndefined();
 });
 
-it("a small frame that waits for the rest of its message counts as an object", async () => {
+it.each([{ hot: true }, { hot: false }])(
+  "a small request passes when others have all room, hot=$hot",
+  async ({ hot }) => {
+    const budget = new Budget(limits.bufferedBytesMax);
+    served = await serve({ hot, limits, budget });
+    const others = budget.part(undefined, "");
+    expect(others.set(limits.bufferedBytesMax)).toBe(true);
+    const init = { method: "POST", headers: { "content-type": "application/proto" }, body: enqueueBytes("mail", "{}") };
+    expect((await fetch(`http://127.0.0.1:${served.port}${enqueue}`, init)).status).toBe(200);
+    others.set(0);
+  },
+);
+
+it("small frames that wait for the rest of their message count as objects", async () => {
   served = await serve({ hot: false });
   const raw = await begin(enqueue, "application/proto");
-  raw.write(oneByte);
-  await until(() => served.listener.bufferedBytes > 0);
-  expect(served.listener.bufferedBytes).toBeGreaterThan(100);
+  let sent = 0;
+  for (; served.listener.bufferedBytes === 0; sent++) {
+    raw.write(oneByte);
+    await new Promise((resolve) => setTimeout(resolve, 1));
+  }
+  expect(sent).toBeLessThan(uncountedBytesMax / 4);
   raw.destroy();
 });
