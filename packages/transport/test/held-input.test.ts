@@ -87,7 +87,11 @@ it.each([{ hot: true }, { hot: false }])(
     served = await serve({ hot, limits, budget });
     const others = budget.part(undefined, "");
     expect(others.set(limits.bufferedBytesMax)).toBe(true);
-    const init = { method: "POST", headers: { "content-type": "application/proto" }, body: enqueueBytes("mail", "{}") };
+    const init = {
+      method: "POST",
+      headers: { "content-type": "application/proto" },
+      body: new Uint8Array(enqueueBytes("mail", "{}")),
+    };
     expect((await fetch(`http://127.0.0.1:${served.port}${enqueue}`, init)).status).toBe(200);
     others.set(0);
   },
