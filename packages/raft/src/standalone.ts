@@ -3,9 +3,9 @@ import type { AppendQueue } from "./append-queue.js";
 import { type Entry, Role } from "./contract.js";
 import type { WasmRaftCore } from "./core.js";
 
-/** The core gets committed entries in groups of at most this number or size. */
+/** The core gets committed entries in groups of at most this number or size. Its memory grows with a group, and never shrinks. */
 const unreportedEntriesMax = 256;
-const unreportedBytesMax = 16 * 1024 * 1024;
+const unreportedBytesMax = 1024 * 1024;
 
 type WrittenEntry = LoggedEntry & Entry;
 
