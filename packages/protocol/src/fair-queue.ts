@@ -1,13 +1,13 @@
 /** Waiting items of several clients, which take turns. */
-export class FairQueue<Item, Client = string> {
+export class FairQueue<Item> {
   /** The client whose turn is next comes first. */
-  readonly #waiting = new Map<Client, Item[]>();
+  readonly #waiting = new Map<string, Item[]>();
 
   get isEmpty(): boolean {
     return this.#waiting.size === 0;
   }
 
-  add(client: Client, item: Item): void {
+  add(client: string, item: Item): void {
     const items = this.#waiting.get(client);
     if (items === undefined) this.#waiting.set(client, [item]);
     else items.push(item);

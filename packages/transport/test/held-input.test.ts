@@ -1,6 +1,6 @@
 import { afterEach, expect, it } from "vitest";
 import { Budget, uncountedBytesMax } from "../src/core/budget.js";
-import { DATA, END_HEADERS, envelope, frame, HEADERS, post, RawHttp2, RST_STREAM } from "./frames.js";
+import { DATA, END_HEADERS, envelope, frame, HEADERS, PING, post, RawHttp2, RST_STREAM } from "./frames.js";
 import { enqueueBytes, type Served, serve } from "./harness.js";
 import { until } from "./healthy.js";
 import { RawHttp1 } from "./http1.js";
@@ -102,9 +102,10 @@ it("small frames that wait for the rest of their message count as objects", asyn
   const raw = await begin(enqueue, "application/proto");
   let sent = 0;
   for (; served.listener.bufferedBytes === 0; sent++) {
-    raw.write(oneByte);
-    await new Promise((resolve) => setTimeout(resolve, 1));
+    const ping = Buffer.from(String(sent).padStart(8));
+    raw.write(oneByte, frame(PING, 0, 0, ping));
+    await raw.find(({ type, payload }) => type === PING && ping.equals(payload));
   }
-  expect(sent).toBeLessThan(uncountedBytesMax / 4);
+  expect(sent).toBeLessThan(uncountedBytesMax / 100);
   raw.destroy();
 });

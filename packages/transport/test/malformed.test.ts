@@ -129,6 +129,15 @@ describe.each([{ hot: true }, { hot: false }])("what is malformed gets a typed a
     await raw.untilClosed();
   });
 
+  it("a host that is longer than any name is refused", async () => {
+    const raw = await RawHttp1.open(served.port);
+    raw.write(
+      `POST ${enqueue} HTTP/1.1\r\nHost: ${"a".repeat(300)}\r\nContent-Type: application/grpc-web\r\nContent-Length: 0\r\n\r\n`,
+    );
+    expect((await raw.response())?.status).toBe(400);
+    raw.destroy();
+  });
+
   it("strange request lines and hosts do no harm", async () => {
     for (const head of [
       `POST ${enqueue} HTTP/1.0\r\n`,

@@ -69,7 +69,7 @@ export class Principal {
   readonly limitNames: readonly string[] | undefined;
   /** That of its identity when it was made. */
   readonly edition: number;
-  /** Its line in the fair share of the log. Undefined: it has no name, and its address counts. */
+  /** Its name in the fair shares of the log and of long work in the transport. Undefined: it has no name, and its address counts. */
   readonly client: string | undefined;
 
   constructor(

@@ -2,6 +2,7 @@ import { finished } from "node:stream/promises";
 import { createGunzip, gzipSync } from "node:zlib";
 import { compressionGzip } from "@connectrpc/connect-node";
 import { FairQueue } from "@corvo/protocol";
+import { clientNameOf } from "../core/shared-turns.js";
 import { RpcError } from "../rpc.js";
 
 /** Input can take long without any output: 3 ms for so many bytes of empty blocks. */
@@ -12,11 +13,11 @@ const waitingBytesMax = 256 * 1024;
 
 /** zlib runs in the four threads of the process that also sync the log. Work that goes through this takes one at most. */
 class OneAtATime {
-  readonly #waiting = new FairQueue<() => void, unknown>();
+  readonly #waiting = new FairQueue<() => void>();
   #isBusy = false;
 
-  async run<T>(principal: unknown, work: () => Promise<T>): Promise<T> {
-    if (this.#isBusy) await new Promise<void>((resolve) => this.#waiting.add(principal, resolve));
+  async run<T>(client: string, work: () => Promise<T>): Promise<T> {
+    if (this.#isBusy) await new Promise<void>((resolve) => this.#waiting.add(client, resolve));
     this.#isBusy = true;
     try {
       return await work();
@@ -40,7 +41,7 @@ export const responseGzip: typeof compressionGzip = {
     if (waitingBytes > waitingBytesMax) return gzipSync(bytes, { level: 0 });
     waitingBytes += bytes.length;
     return responses
-      .run(undefined, () => compressionGzip.compress(bytes))
+      .run("", () => compressionGzip.compress(bytes))
       .finally(() => {
         waitingBytes -= bytes.length;
       });
@@ -49,7 +50,7 @@ export const responseGzip: typeof compressionGzip = {
 
 /**
  * Throws an RpcError for what is no gzip, or is longer than `bytesMax`. `grow` counts the bytes that are added, also none, and
- * throws if there is no room for them or the caller has left. Principals take turns, slice by slice.
+ * throws if there is no room for them or the caller has left. Clients take turns, slice by slice.
  */
 export async function decompress(
   message: Uint8Array,
@@ -85,7 +86,7 @@ export async function decompress(
     });
   for (let at = 0; at < message.length && !gunzip.destroyed; at += sliceBytes)
     await requests
-      .run(principal, () => write(message.subarray(at, at + sliceBytes)))
+      .run(clientNameOf(principal), () => write(message.subarray(at, at + sliceBytes)))
       .catch((cause) => gunzip.destroy(cause));
   gunzip.end();
   await ended.catch((cause) => {

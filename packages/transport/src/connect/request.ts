@@ -4,7 +4,7 @@ import { type BudgetPart, countedBytes } from "../core/budget.js";
 import { httpStatus } from "../core/codes.js";
 import { noteCaller } from "../core/connection-guard.js";
 import type { ServerContext } from "../core/context.js";
-import { messageTooLarge, outOfBudget } from "../core/envelope.js";
+import { messageTooLarge, noRoomForResponse, outOfBudget } from "../core/envelope.js";
 import { toConnectError, toRpcError } from "../core/error-wire.js";
 import { MessageLimits } from "../core/message-limits.js";
 import { requestIdHeader } from "../core/request-id.js";
@@ -113,10 +113,15 @@ export class ConnectRequest {
     this.#hold(bytes + (this.#messages?.held ?? 0));
   }
 
-  #hold(bytes: number): void {
+  /** The same for a response while it becomes JSON. */
+  holdsResponse(bytes: number): void {
+    this.#hold(bytes, noRoomForResponse);
+  }
+
+  #hold(bytes: number, refusal = outOfBudget): void {
     this.#held = this.#closed ? 0 : bytes;
     this.#memory ??= this.lane.budget.part(this.call.principal, this.call.peer);
-    if (!this.#memory.set(countedBytes(this.#held))) throw outOfBudget();
+    if (!this.#memory.set(countedBytes(this.#held))) throw refusal();
   }
 
   #grow(bytes: number): void {

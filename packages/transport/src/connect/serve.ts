@@ -117,9 +117,9 @@ async function runOne(lane: ServerContext, route: Route, request: BytesValue, co
     const bytes = await (decoded instanceof Promise ? Promise.race([decoded, call.aborted]) : decoded);
     opened.holds(bytes.length);
     const answer = await Promise.race([handler.handle(opened.call, bytes), call.aborted]);
-    if (type.json) opened.holds(conversionBytes(method, answer.length));
+    if (type.json) opened.holdsResponse(conversionBytes(method, answer.length));
     const converted = await codec.onlyAnswer(answer, opened.call);
-    opened.holds(0); // from here on it counts as unread
+    opened.holdsResponse(0); // from here on it counts as unread
     return call.finish("ok", encodedMessage(converted));
   } catch (thrown) {
     throw call.fail(thrown);

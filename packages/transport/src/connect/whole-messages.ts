@@ -18,7 +18,7 @@ export interface WholeMessagesOptions {
   check: (message: Uint8Array) => void;
   /** Counts bytes that decompression has added. Throws if there is no room for them. */
   grow: (bytes: number) => void;
-  /** Principals take turns in decompression. */
+  /** Its client takes turns with others in decompression. */
   principal?: unknown;
 }
 

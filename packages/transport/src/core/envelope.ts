@@ -161,6 +161,11 @@ export function secondMessage(): RpcError {
 export function messageTooLarge(bytes: number, bytesMax: number): RpcError {
   return new RpcError("resource_exhausted", "", `message size ${bytes} is larger than the limit of ${bytesMax} bytes`);
 }
+export function noRoomForResponse(): RpcError {
+  const message =
+    "too many long responses are being prepared; try again, with fewer requests at a time or smaller pages";
+  return refused("OVERLOADED", message, { retryAfterMs: 1000 });
+}
 export function outOfBudget(): RpcError {
   return refused("OVERLOADED", "the server is receiving too many incomplete requests", {
     retryAfterMs: 1000,

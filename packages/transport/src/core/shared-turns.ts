@@ -2,10 +2,16 @@ import { FairQueue } from "@corvo/protocol";
 
 /** How long the waiting work of all clients together may hold the event loop at a time. */
 const turnMs = 10;
+/** About the longest piece, `JSON.parse` of 1 MiB. A turn that takes longer was held up by something else. */
 const restMsMax = 200;
 
 /** Callers without a credential are one client, from however many addresses they come. */
 export const anonymousClient = "anonymous";
+
+/** The `client` of what `Authenticate` has returned. Not that object itself: it can be a new one for each request. */
+export function clientNameOf(principal: unknown): string {
+  return (principal as { client?: string } | undefined)?.client ?? anonymousClient;
+}
 
 /**
  * One time budget in each turn of the event loop for work of which a single read can bring thousands of pieces: messages
@@ -13,7 +19,7 @@ export const anonymousClient = "anonymous";
  * When it is used up, the clients take turns, one piece each.
  */
 export class SharedTurns {
-  readonly #waiting = new FairQueue<() => void, unknown>();
+  readonly #waiting = new FairQueue<() => void>();
   /** Undefined: there was no work in this turn. */
   #untilMs: number | undefined;
 
@@ -24,7 +30,7 @@ export class SharedTurns {
   constructor(private readonly restAfterMs = Number.POSITIVE_INFINITY) {}
 
   /** Call it before each piece. Undefined: it may run now. */
-  wait(client: unknown): Promise<void> | undefined {
+  wait(client: string): Promise<void> | undefined {
     if (this.#untilMs === undefined) this.#begin();
     else if (!this.#waiting.isEmpty || performance.now() >= this.#untilMs)
       return new Promise((resolve) => this.#waiting.add(client, resolve));

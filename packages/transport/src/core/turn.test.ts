@@ -3,14 +3,14 @@ import { Turn } from "./turn.js";
 
 afterEach(() => vi.restoreAllMocks());
 
-test("long work of many requests takes one step in a turn of the event loop, and principals take turns", async () => {
+test("long work of many requests takes one step in a turn of the event loop, and clients take turns", async () => {
   let nowMs = 0;
   vi.spyOn(performance, "now").mockImplementation(() => nowMs);
   let order = "";
-  const work = async (principal: string): Promise<void> => {
-    await new Turn(principal).next();
+  const work = async (client: string): Promise<void> => {
+    await new Turn({ client }).next();
     nowMs += 150;
-    order += principal;
+    order += client;
   };
   const all = Promise.all([..."aaaab"].map(work));
   const lengths = new Set<number>();

@@ -1,18 +1,20 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
-import { SharedTurns } from "./shared-turns.js";
+import { clientNameOf, SharedTurns } from "./shared-turns.js";
 
 /** How long work may hold the event loop at a time. */
 const turnMs = 2;
+/** Ordinary steps and garbage collections stay below it. */
+const restAfterMs = 50;
 
 /** Of the process, like its event loop. Without it, each piece of long work would add its time to every turn. */
-const longWork = new SharedTurns(50);
+const longWork = new SharedTurns(restAfterMs);
 
 /** Shares the event loop: long work calls `end` again and again. */
 export class Turn {
   private sinceMs = performance.now();
 
   /**
-   * `principal`: for whom the work is done. Principals take turns. `resumed` is called after each pause. If it throws, so
+   * `principal`: for whom the work is done. Their clients take turns. `resumed` is called after each pause. If it throws, so
    * does `end`.
    */
   constructor(
@@ -28,7 +30,7 @@ export class Turn {
   /** Ends the turn now, and resolves at the next one. */
   async next(): Promise<void> {
     await nextTurn();
-    await longWork.wait(this.principal);
+    await longWork.wait(clientNameOf(this.principal));
     this.sinceMs = performance.now();
     this.resumed?.();
   }

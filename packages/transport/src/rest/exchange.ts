@@ -7,7 +7,7 @@ import { messageBytesMaxOf, noteCaller, peerOf } from "../core/connection-guard.
 import { OpenCall } from "../core/context.js";
 import { sendContinue } from "../core/continue.js";
 import { drain } from "../core/drain.js";
-import { outOfBudget } from "../core/envelope.js";
+import { noRoomForResponse, outOfBudget } from "../core/envelope.js";
 import { requestIdHeader } from "../core/request-id.js";
 import { closeAfterEndStream } from "../core/reset-stream.js";
 import { inTurns } from "../core/turn.js";
@@ -224,13 +224,13 @@ export class Exchange extends OpenCall implements Call {
 
   /** Converts the response step by step, starting in a turn of its own: the engine may have worked for long in this one. */
   private async longAnswer(bytes: Uint8Array): Promise<void> {
-    const { route } = this;
     const memory = this.context.budget.part(this.principal, this.peer);
-    if (!memory.set(conversionBytes(this.method, bytes.length))) return this.fail(outOfBudget());
-    await this.convert(route, bytes).finally(() => memory.set(0));
+    if (!memory.set(conversionBytes(this.method, bytes.length))) return this.fail(noRoomForResponse());
+    await this.convert(bytes).finally(() => memory.set(0));
   }
 
-  private async convert(route: RestRoute, bytes: Uint8Array): Promise<void> {
+  private async convert(bytes: Uint8Array): Promise<void> {
+    const { route } = this;
     await nextTurn();
     const encoder = new LongProtoToJson();
     encoder.open(route.output, bytes);

@@ -290,10 +290,11 @@ describe("HTTP/1.1 on a raw socket", () => {
 
 test("long responses of reads count while they become JSON", async () => {
   const job = (bytes: number) => toBinary(JobSchema, create(JobSchema, { queue: "q".repeat(bytes) }));
-  const statuses: number[] = [];
+  const answers: { status: number; text: string }[] = [];
   for (const bytes of [400_000, 100_000, 100_000]) {
     respond = () => new BinaryWriter().tag(1, WireType.LengthDelimited).bytes(job(bytes)).finish();
-    statuses.push((await server.ask(1, "GET", "/api/v1/jobs/j")).status);
+    answers.push(await server.ask(1, "GET", "/api/v1/jobs/j"));
   }
-  expect(statuses).toEqual([429, 200, 200]);
+  expect(answers.map(({ status }) => status)).toEqual([429, 200, 200]);
+  expect(answers[0].text).toContain("too many long responses");
 });
