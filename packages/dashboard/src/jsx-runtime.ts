@@ -1,7 +1,7 @@
 // The build compiles all JSX to calls of these functions. So each text that an element draws passes through `shown`, on every page.
 import { type ElementType, Fragment, type Key, type ReactElement } from "react";
 import { jsx as reactJsx } from "react/jsx-runtime";
-import { shown } from "./words/foreign.js";
+import { shown } from "./words/untrusted.js";
 
 type Props = Record<string, unknown>;
 

@@ -97,7 +97,7 @@ it("asks for a key when the server needs one, and keeps it out of the storage of
 it("says who is admin until the first key, which stays on the screen and signs in", async () => {
   const [{ url, rest }, unprotected] = [await serve(), await serve({ "insecure-open": "true" })];
   const { page } = await open(`${unprotected.url}/ui/queues`);
-  await page.getByText("Anybody who reaches this port is admin.").waitFor();
+  await page.getByText("Every program that reaches this port is admin.").waitFor();
   await page.goto(`${url}/ui/queues`);
   const warning = page.getByText("Every program on the server's machine is admin.");
   await warning.waitFor();

@@ -254,7 +254,7 @@ export class RandomShards {
     return this.recent("jobs", this.dice.chance(85) ? 12 : 300);
   }
 
-  /** Empty: there is none yet. */
+  /** Empty: none exists. */
   private recent(what: "jobs" | "batches", among = 2): string {
     const ids = this.known.get(this.namespace)![what];
     return ids.at(-1 - this.dice.below(Math.min(among, ids.length) || 1)) ?? "";

@@ -53,7 +53,7 @@ const scopes = Object.fromEntries(Object.entries(Scope).map(([name, value]) => [
 function table(rules, extensions) {
   const rows = rules.map((rule) => {
     const rest = restBindings(rule.method, extensions).map((b) => `\`${b.verb} ${b.template}\``);
-    const open = isOfCodeq(rule.method.parent) ? "by Hello" : "anybody";
+    const open = isOfCodeq(rule.method.parent) ? "by Hello" : "no credential";
     const may = builtInRoles.map((role) => (rule.caller === 1 ? open : rule.roles.includes(role) ? "yes" : "–"));
     return [
       `\`${rule.method.parent.name}/${rule.method.name}\``,

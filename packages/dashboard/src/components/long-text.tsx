@@ -1,6 +1,6 @@
 import { useMemo, useState } from "react";
-import { pieces } from "../words/foreign.js";
 import { exact } from "../words/numbers.js";
+import { pieces } from "../words/untrusted.js";
 import { Button } from "./button.js";
 
 /** Characters that are drawn at first. */

@@ -1,7 +1,7 @@
 import { type ReactNode, useEffect } from "react";
 import type { Call } from "../api/call.js";
 import { useSession } from "../api/session.js";
-import { shown } from "../words/foreign.js";
+import { shown } from "../words/untrusted.js";
 import { copies, copyCall } from "./copies.js";
 import { copyText } from "./copy.js";
 import { Menu, type MenuItem } from "./menu.js";

@@ -47,7 +47,7 @@ export function Banners() {
 function OpenServer({ isProtected }: { isProtected: boolean }) {
   const [first, more] = isProtected
     ? ["Every program on the server's machine is admin.", "Others are refused until there is a key."]
-    : ["Anybody who reaches this port is admin.", "The first key closes the server."];
+    : ["Every program that reaches this port is admin.", "Once there is a key, every call needs one."];
   const create = (
     <Link className="btn" to="api-keys?new=key">
       Create a key

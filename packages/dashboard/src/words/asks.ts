@@ -1,5 +1,5 @@
 import type { JobSummary } from "@corvo/gen/corvo/v1/search_pb.js";
-import { shown } from "./foreign.js";
+import { shown } from "./untrusted.js";
 import { limitReached, summaryText } from "./why.js";
 
 /** What a held job asks for, as a title. */

@@ -1,4 +1,4 @@
-import { valueText } from "./foreign.js";
+import { valueText } from "./untrusted.js";
 
 /** Longer documents would slow down a list that shows a value of each. */
 const lengthMax = 65_536;

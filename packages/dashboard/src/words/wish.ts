@@ -1,8 +1,8 @@
 import type { Iteration } from "@corvo/gen/corvo/v1/agent_pb.js";
 import type { JobSummary } from "@corvo/gen/corvo/v1/search_pb.js";
-import { objectOf } from "./foreign.js";
 import { jsonLines } from "./json-lines.js";
 import { msOf } from "./time.js";
+import { objectOf } from "./untrusted.js";
 
 /** What an agent wants to do: it says so in the result of an ack that holds its job. */
 export interface Wish {

@@ -5,11 +5,11 @@ import { useNow } from "../../live/pulse.js";
 import { Link } from "../../router/link.js";
 import { at } from "../../router/location.js";
 import { jobsWhere } from "../../words/addresses.js";
-import { objectOf, shown, valueText } from "../../words/foreign.js";
 import { duration, exact, money } from "../../words/numbers.js";
 import { priorityNames } from "../../words/states.js";
 import { clock, msOf } from "../../words/time.js";
 import { triesText } from "../../words/tries.js";
+import { objectOf, shown, valueText } from "../../words/untrusted.js";
 
 /** What a job was given when it was added, and what it has cost. */
 export function JobFacts({ job }: { job: Job }) {

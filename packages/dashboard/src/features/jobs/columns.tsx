@@ -6,12 +6,12 @@ import type { Column } from "../../components/table.js";
 import { useNow } from "../../live/pulse.js";
 import { Link } from "../../router/link.js";
 import { at } from "../../router/location.js";
-import { shown } from "../../words/foreign.js";
 import { valueAt } from "../../words/json-value.js";
 import { duration, money } from "../../words/numbers.js";
 import { priorityNames, stateName } from "../../words/states.js";
 import { msOf } from "../../words/time.js";
 import { triesText } from "../../words/tries.js";
+import { shown } from "../../words/untrusted.js";
 import { summaryText } from "../../words/why.js";
 import type { ListedJob } from "./rows.js";
 

@@ -1,7 +1,7 @@
 import { fromJson, type JsonObject, type MessageInitShape } from "@bufbuild/protobuf";
 import { type SearchJobsRequest, SearchJobsRequestSchema } from "@corvo/gen/corvo/v1/search_pb.js";
 import { type Term, termsOf, WhereError, whereFilter } from "@corvo/sdk/where";
-import { objectOf } from "../../words/foreign.js";
+import { objectOf } from "../../words/untrusted.js";
 
 /** A query as the box shows it, and as the server gets it. */
 export interface Query {

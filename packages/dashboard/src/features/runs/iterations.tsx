@@ -1,8 +1,8 @@
 import type { Iteration } from "@corvo/gen/corvo/v1/agent_pb.js";
 import { type Column, DataTable } from "../../components/table.js";
 import { gist } from "../../words/asks.js";
-import { objectOf } from "../../words/foreign.js";
 import { amount, money } from "../../words/numbers.js";
+import { objectOf } from "../../words/untrusted.js";
 
 const columns: Column<Iteration>[] = [
   { title: "#", className: "faint", cell: ({ iteration }) => iteration },

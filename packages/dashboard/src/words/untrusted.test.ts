@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { objectOf, pieces, shown, valueText } from "./foreign.js";
+import { objectOf, pieces, shown, valueText } from "./untrusted.js";
 
 it("writes invisible characters as escapes", () => {
   expect(shown("\u202emoc.knab@ada")).toBe("\\u202emoc.knab@ada");
