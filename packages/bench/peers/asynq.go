@@ -48,13 +48,13 @@ func fill(redis asynq.RedisClientOpt, jobs int) {
 
 func work(redis asynq.RedisClientOpt, jobs int) {
 	var done atomic.Int64
-	var start time.Time
+	start := make(chan time.Time, 1)
 	handler := func(context.Context, *asynq.Task) error {
 		switch int(done.Add(1)) {
 		case jobs / 5:
-			start = time.Now()
+			start <- time.Now()
 		case jobs:
-			fmt.Printf(`{"perSecond":%f}`+"\n", float64(jobs-jobs/5)/time.Since(start).Seconds())
+			fmt.Printf(`{"perSecond":%f}`+"\n", float64(jobs-jobs/5)/time.Since(<-start).Seconds())
 			os.Exit(0)
 		}
 		return nil

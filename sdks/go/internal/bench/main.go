@@ -72,14 +72,15 @@ func processorTime() time.Duration {
 // work does jobs with a handler that does nothing. The first fifth warms up.
 func work(client *corvo.Client, jobs int) {
 	var done atomic.Int64
-	var measured func(int)
+	// Handlers run side by side: the last one can overtake the one that starts the stopwatch.
+	measured := make(chan func(int), 1)
 	worker := corvo.NewWorker(client, corvo.WithConcurrency(100))
 	corvo.HandleQueue(worker, "bench.worker", func(context.Context, *corvo.Job[json.RawMessage]) error {
 		switch int(done.Add(1)) {
 		case jobs / 5:
-			measured = stopwatch()
+			measured <- stopwatch()
 		case jobs:
-			measured(jobs - jobs/5)
+			(<-measured)(jobs - jobs/5)
 			worker.Stop()
 		}
 		return nil
