@@ -9,6 +9,7 @@ const types: Readonly<Record<string, string>> = {
   js: "text/javascript; charset=utf-8",
   css: "text/css; charset=utf-8",
   svg: "image/svg+xml",
+  png: "image/png",
 };
 
 /**
@@ -47,7 +48,7 @@ export class Dashboard {
   async get(path: string, accepted: string): Promise<PageResponse> {
     // Relative, because a proxy may have removed the beginning of the path.
     if (path === "/ui") return { status: 301, type: "text/plain", headers: { location: "ui/" }, body: nothing };
-    const asset = /^\/ui\/assets\/([\w-][\w.-]*)\.(js|css|svg)$/.exec(path);
+    const asset = /^\/ui\/assets\/([\w-][\w.-]*)\.(js|css|svg|png)$/.exec(path);
     if (path.startsWith("/ui/assets/")) return asset ? this.asset(asset[1], asset[2], accepted) : notFound;
     return this.document(path);
   }

@@ -26,8 +26,12 @@ it.each(["overview", "queues"])("the browser loads at most 170 KB of scripts for
   expect(bytes).toBeLessThanOrEqual(170 * 1024);
 });
 
-it("the overview needs no script that the document does not name", () => {
+it("the overview needs two scripts, which the document names and the browser compiles while they arrive", () => {
   expect(scriptsOf("overview")).toEqual(scriptsOf("index"));
+  const firstLines = [...scriptsOf("index")].map(
+    (name) => readFileSync(`${built}/assets/${name}`, "utf8").split("\n", 1)[0],
+  );
+  expect(firstLines).toEqual(Array(2).fill("//# allFunctionsCalledOnLoad"));
 });
 
 it("the pages decode no descriptor: the build has done that", () => {
@@ -50,6 +54,8 @@ it("serves compressed files for ever, and the document with a strict policy", as
     expect(file.headers.get("cache-control")).toContain("immutable");
     expect((await file.text()).length).toBe(readFileSync(`${built}/${script}`, "utf8").length);
   }
+  const icon = await fetch(`${url}/ui/${/rel="icon" href="\.\/([^"]+)"/.exec(text)![1]}`);
+  expect([icon.status, icon.headers.get("content-type")]).toEqual([200, "image/png"]);
   for (const wrong of ["assets/no.js", "assets/..%2findex.html", "assets/"])
     expect([wrong, (await fetch(`${url}/ui/${wrong}`)).status]).toEqual([wrong, 404]);
   await stop();

@@ -17,6 +17,8 @@ import { useSignOut } from "./sign-out.js";
 import { NamespaceMenu, ZoneMenu } from "./switches.js";
 import { switchTheme } from "./theme.js";
 
+const findKey = /Mac|iPhone|iPad/.test(navigator.userAgent) ? "⌘K" : "Ctrl K";
+
 /** Rail, top bar and page. */
 export function AppShell({ children }: { children: ReactNode }) {
   const [floating, setFloating] = useState<"palette" | "help">();
@@ -76,7 +78,7 @@ function TopBar({ onFind }: { onFind(): void }) {
       <NamespaceMenu />
       <button type="button" className="find" onClick={onFind}>
         <Icon name="search" />
-        Find a job, queue or page<kbd aria-hidden>⌘K</kbd>
+        Find a job, queue or page<kbd aria-hidden>{findKey}</kbd>
       </button>
       <LiveBadge />
       <ZoneMenu />
