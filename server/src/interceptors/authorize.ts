@@ -247,8 +247,8 @@ export class Guard {
   }
 
   /**
-   * Why an open stream must end now. Waiting fetches are `watched`. Other calls are checked before they run and end soon;
-   * one of them may have revoked its own key.
+   * Why an open stream must end now. Waiting fetches are `watched`. Other calls check again after each wait; one of
+   * them may have revoked its own key.
    */
   mustEnd(principal: unknown, method: DescMethod | undefined): RpcError | undefined {
     if (method?.methodKind === "unary" || !(principal instanceof Principal) || principal === this.anonymous)
@@ -265,6 +265,13 @@ export class Guard {
   checkAgain(call: Call): void {
     const [principal, access] = [principalOf(call), this.ruleOf(call)];
     const refusal = principal && access?.caller !== Caller.anybody ? this.lost(principal, access) : undefined;
+    if (refusal !== undefined) throw refusal;
+  }
+
+  /** Throws if the caller's access has changed in any way. For calls that act on what they have selected before a wait. */
+  checkUnchanged(call: Call): void {
+    const principal = principalOf(call);
+    const refusal = principal && this.refused(principal, this.ruleOf(call));
     if (refusal !== undefined) throw refusal;
   }
 

@@ -16,7 +16,9 @@ export const readTurns =
     await readTurns.next(call);
     if (call.aborted) throw new RpcError("canceled", "", "canceled by the caller");
     guard.checkAgain(call); // it may have waited for seconds
-    return next(request);
+    const response = await next(request);
+    guard.checkAgain(call); // the read itself may have waited too, and found what was added after a revocation
+    return response;
   };
 
 /** See `ReadTurns.long`. */

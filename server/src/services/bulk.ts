@@ -103,6 +103,7 @@ async function bulk(group: BulkContext, call: Call, request: pb.BulkRequest): Pr
   if (request.unchanged && request.token === "")
     throw refused("REQUIRED", "unchanged needs the token of a preview", { field: "token" });
   const chosen = await choose(group, call, request);
+  group.guard.checkUnchanged(call);
   const total = chosen.seqs.length + chosen.unknown;
   if (request.expectedCount > 0n && Number(request.expectedCount) !== total)
     throw scopeChanged(`the filter matches ${total} jobs, not ${request.expectedCount}`);
@@ -230,6 +231,7 @@ async function begin(group: BulkContext, call: Call, request: pb.BulkRequest, ch
     blocks.push(packBulkBlock(chosen.seqs, chosen.times, from, to, chosen.states));
     await turn.end();
   }
+  group.guard.checkUnchanged(call);
   const { action, moveToQueue: queue, priority, requestId, note } = request;
   encodeBulkStartCommand(w, {
     ...{ action, queue, priority, requestId, note, blocks },

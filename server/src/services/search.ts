@@ -140,7 +140,9 @@ export async function queryView<T>(group: Group, call: Call, run: (by: Asker) =>
   const leave = group.open.searches.enter(call);
   const client = tenantOf(group.clientNames(call.principal, call.peer));
   try {
-    return await run({ client, isGone: () => call.aborted });
+    const found = await run({ client, isGone: () => call.aborted });
+    group.guard.checkUnchanged(call);
+    return found;
   } catch (cause) {
     throw refusal(cause);
   } finally {
