@@ -14,7 +14,6 @@ import { jobNotFound, readFinished } from "../rpc/find-job.js";
 import { timestamp } from "../rpc/messages.js";
 
 export const agentService = (group: Group): ServiceImpl<typeof AgentService> => {
-  const { engine } = group.replica;
   const changes = commands(group, AgentService, {
     replayJob: Verb.REPLAY,
     setApprovalPolicy: Verb.SET_POLICY,
@@ -34,11 +33,11 @@ export const agentService = (group: Group): ServiceImpl<typeof AgentService> => 
     setApprovalPolicy: changes.setApprovalPolicy,
     deleteApprovalPolicy(request, context) {
       const call = callOf(context);
-      // It may hold jobs of other namespaces.
+      // It may hold jobs of other namespaces, now or later.
       const isShared = readsOf(group, call)
         .policies()
         .some((one) => one.id === request.id && one.namespace === "");
-      if (isShared && engine.namespacedQueues > 0 && principalOf(call)?.seesAll === false)
+      if (isShared && principalOf(call)?.seesAll === false)
         throw forbidden("the policy applies to all namespaces; only an admin of default may delete it");
       return changes.deleteApprovalPolicy(request, context);
     },

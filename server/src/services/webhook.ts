@@ -34,9 +34,18 @@ export const webhookService = (group: Group): ServiceImpl<typeof WebhookService>
       const response = await changes.setWebhook({ ...request, secret, generateSecret: false }, context);
       return request.validateOnly ? response : { ...response, secret };
     },
-    deleteWebhook: changes.deleteWebhook,
-    redeliverWebhook: changes.redeliverWebhook,
-    testWebhook: changes.testWebhook,
+    deleteWebhook(request, context) {
+      mayChange(group, callOf(context), request.id);
+      return changes.deleteWebhook(request, context);
+    },
+    redeliverWebhook(request, context) {
+      mayChange(group, callOf(context), request.id);
+      return changes.redeliverWebhook(request, context);
+    },
+    testWebhook(request, context) {
+      mayChange(group, callOf(context), request.id);
+      return changes.testWebhook(request, context);
+    },
     listWebhookDeliveries({ id, state, limit }, context) {
       const hook = webhookOf(group, callOf(context), id);
       const who = principalOf(callOf(context));
@@ -89,9 +98,9 @@ function deliveryMessage(
   };
 }
 
-/** Callers who cannot see other namespaces must not redirect their events. */
+/** Callers who cannot see other namespaces must not redirect, stop or repeat their events, also of namespaces to come. */
 function mayChange(group: Group, call: Call, id: string): void {
-  if (id === "" || group.replica.engine.namespacedQueues === 0 || principalOf(call)?.seesAll !== false) return;
+  if (id === "" || principalOf(call)?.seesAll !== false) return;
   const isShared = readsOf(group, call)
     .webhooks()
     .some((hook) => hook.id === id && hook.namespace === "");

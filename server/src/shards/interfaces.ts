@@ -55,7 +55,6 @@ export interface ReadAccess
     | "logTimeMs"
     | "memoryByNamespace"
     | "memoryOf"
-    | "namespacedQueues"
     | "namespaceName"
     | "needsArchive"
     | "oldest"

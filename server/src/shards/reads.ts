@@ -367,9 +367,6 @@ export class ShardedReads implements ReadAccess {
   get stateBytes() {
     return this.sum((part) => part.stateBytes);
   }
-  get namespacedQueues() {
-    return this.sum((part) => part.namespacedQueues);
-  }
   get seesAll() {
     return this.parts.every((part) => part.seesAll);
   }

@@ -96,13 +96,10 @@ export class QueueReads extends EntityReads {
   heldJobs(max: number): MarkedJob[] {
     return heldJobs(this.state, this.tenant, max);
   }
-  /** Number of queues in namespaces other than `default`. 0: only `default` has data. */
-  get namespacedQueues(): number {
-    return this.state.queues.size - this.state.queues.countOf(0);
-  }
   /** True: only `default` has queues, and no other namespace ever had any data. */
   get onlyDefaultNamespace(): boolean {
-    return this.namespacedQueues === 0 && this.state.entities.count(EntityKind.namespaceNumber) === 0;
+    const { queues, entities } = this.state;
+    return queues.size === queues.countOf(0) && entities.count(EntityKind.namespaceNumber) === 0;
   }
   /** True if the tenant may know everything on this server, and therefore its totals. */
   get seesAll(): boolean {
