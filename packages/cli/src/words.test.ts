@@ -118,6 +118,13 @@ test("a key is meant by name, hash or text; one that does not exist is not revok
   expect(calls()).toEqual(["GET /api/v1/auth/keys"]);
 });
 
+test("the text of a generated key is never taken for the name of another one", async () => {
+  const leaked = `corvo_${"x".repeat(43)}`;
+  server.on("GET /api/v1/auth/keys", 200, [{ key_hash: "a", name: leaked }]);
+  await corvo(`keys revoke ${leaked} -y`);
+  expect(server.seen.findLast(({ method }) => method === "DELETE")?.body).toContain(leaked);
+});
+
 test("a key of the caller itself, given by its text, is revoked although the caller may not look afterwards", async () => {
   let looks = 0;
   server.onCall("GET /api/v1/auth/keys", (_, response) =>

@@ -61,6 +61,14 @@ export class Sessions {
 
   /** Who signed in, or why the session is not valid any more. `wanted`: the namespace that the call names. */
   find(text: string, wanted = ""): { session: Session; identity: Identity } | RpcError {
+    const found = this.findAlsoExpired(text, wanted);
+    if (found instanceof RpcError) return found;
+    const valid = this.directory.valid(found.identity);
+    return valid instanceof RpcError ? valid : found;
+  }
+
+  /** Same, but the identity may be invalid at the moment. An expired key can be renewed, so its sessions can be ended. */
+  findAlsoExpired(text: string, wanted = ""): { session: Session; identity: Identity } | RpcError {
     const [, signed, id, expiresAt, subject, signature] =
       /^(([0-9a-f]{32})\.(\d{1,15})\.([0-9a-f]{64}|password|sso-[\w-]+))\.([0-9a-f]{64})$/.exec(text) ?? [];
     if (signed === undefined || !this.directory.hasSecret) return over();
@@ -69,8 +77,7 @@ export class Sessions {
     const fault = this.fault(session);
     if (fault !== undefined) return fault;
     const identity = this.identityOf(subject, session, wanted);
-    const valid = identity === undefined ? over() : this.directory.valid(identity);
-    return valid instanceof RpcError ? valid : { session, identity: valid };
+    return identity === undefined ? over() : { session, identity };
   }
 
   private identityOf(subject: string, { expiresAtMs }: Session, wanted: string): Identity | undefined {

@@ -76,7 +76,10 @@ export const apiKeyMethods = (group: Group): ApiKeyMethods => ({
     await needSecret(group, call);
     const key = text();
     const keyHash = guard.directory.hashOf(key);
-    if (guard.directory.identityOf(keyHash) === undefined) checkRoom(guard, namespace);
+    if (guard.directory.identityOf(keyHash) === undefined) {
+      checkRoom(guard, namespace);
+      checkUnambiguous(guard, key, keyHash);
+    }
     checkScopes(guard, namespace, keyHash, request.queueScope);
     await submit(group, call, Verb.SET_API_KEY, ApiKeyCommandSchema, {
       keyHash,
@@ -129,6 +132,12 @@ function checkRoom({ directory }: Guard, namespace: string): void {
     "QUOTA_EXCEEDED",
     `the namespace ${namespace} already has ${most} keys (max ${most}); revoke some first`,
   );
+}
+
+/** A key is revoked by its text or its hash. If one key's text were another one's hash, a revocation could hit the wrong one. */
+function checkUnambiguous({ directory }: Guard, key: string, keyHash: string): void {
+  if (directory.identityOf(key) !== undefined || directory.isKey(keyHash))
+    throw invalid("key", "the text of one key must not be the hash of another; choose another text");
 }
 
 /** The scopes of all keys of a namespace, in characters. The server's admins get those of all namespaces in one response. */
@@ -213,6 +222,7 @@ function sees(who: Principal, key: Identity): boolean {
 /** Hash of a key that is given by its hash or its text. Undefined: there are no keys. */
 function hashGiven(guard: Guard, who: Principal, text: string): string | undefined {
   const { directory } = guard;
+  if (directory.identityOf(text) !== undefined) return text;
   const ofText = directory.hasSecret ? directory.hashOf(text.trim()) : undefined;
   // A chosen text can look like a hash.
   const isKey = ofText !== undefined && directory.identityOf(ofText) !== undefined && reachable(guard, who, ofText);

@@ -36,7 +36,7 @@ export const sessionMethods = (group: Group): Pick<ServiceImpl<typeof AuthServic
   },
   async signOut(_request, context) {
     const call = callOf(context);
-    const found = group.guard.sessions.find(sessionOf((name) => call.header(name)));
+    const found = group.guard.sessions.findAlsoExpired(sessionOf((name) => call.header(name)));
     if (!(found instanceof RpcError)) {
       // No rate limit may keep a session alive. Each one is written and audited once, and SignIn has paid for that.
       const { id, user, expiresAtMs } = found.session;

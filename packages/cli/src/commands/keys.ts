@@ -115,6 +115,8 @@ async function allKeys(session: Session): Promise<ApiKey[]> {
   return JSON.parse((await session.client.call("GET", keysPath)).text) as ApiKey[];
 }
 
+const generatedKey = /^corvo_[\w-]{43}$/;
+
 /** The hash of the key that is meant by its hash, its name or its own text; `known`: the list has it. */
 async function meantKey(
   session: Session,
@@ -122,7 +124,8 @@ async function meantKey(
 ): Promise<{ hash: string; known: boolean; keys: readonly ApiKey[] }> {
   const keys = await allKeys(session);
   if (keys.some((key) => key.key_hash === given)) return { hash: given, known: true, keys };
-  const named = keys.filter((key) => key.name === given);
+  // Otherwise a key with the text of a leaked one as its name would be revoked in its place.
+  const named = generatedKey.test(given) ? [] : keys.filter((key) => key.name === given);
   if (named.length > 1)
     throw new Failure(exitCodes.notFound, `${named.length} keys have the name "${given}"`, {
       detail: named.map((key) => `  ${key.key_hash}  ${key.role}  ${key.created_at}`),

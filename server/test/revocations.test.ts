@@ -1,0 +1,63 @@
+import { expect, it } from "vitest";
+import { AuthServer, admin, as } from "./auth-server.js";
+
+const auth = new AuthServer();
+const { call, newKey } = auth;
+
+const whoAmI = async (headers: Record<string, string>) =>
+  (await call("GET", "/auth/whoami", undefined, headers)).status;
+const setKey = (body: object) => call("POST", "/auth/keys", { name: "k", role: "operator", ...body }, admin);
+const revoke = (key_hash: string) => call("DELETE", "/auth/keys", { key_hash }, admin);
+
+it("no key can take the revocation of another one", async () => {
+  const first = (await setKey({ key: "the-text-of-the-first-key" })).json;
+  expect((await setKey({ key: first.key_hash })).json).toMatchObject({ field: "key" });
+  // The same in the other order.
+  await revoke(first.key_hash);
+  expect((await setKey({ key: first.key_hash })).status).toBe(200);
+  expect((await setKey({ key: "the-text-of-the-first-key" })).json).toMatchObject({ field: "key" });
+});
+
+it.each([
+  ["SearchService/SearchJobs", {}],
+  ["QueueService/ListQueues", {}],
+  ["BulkService/PreviewBulk", { action: "delete", filter: { queue: "later" } }],
+])("%s tells nothing to a key that was revoked while it waited", async (method, request) => {
+  const { json, headers } = await setKey({});
+  const minIndex = Number(headers.get("corvo-log-index")) + 20;
+  const waiting = fetch(`${auth.server.url}/corvo.v1.${method}`, {
+    method: "POST",
+    headers: { "content-type": "application/json", ...as(json.api_key) },
+    body: JSON.stringify({ ...request, minIndex }),
+  });
+  // Reads of one caller take turns, so the one above has begun.
+  for (let i = 0; i < 3; i++) await whoAmI(as(json.api_key));
+  await revoke(json.key_hash);
+  for (let i = 0; i < 20; i++) await call("POST", "/enqueue", { queue: "later", payload: {} }, admin);
+  expect((await waiting).status).toBe(401);
+});
+
+it("a session that was ended while its key was expired stays so when the key is renewed", async () => {
+  const key = await newKey({ name: "k", role: "operator" });
+  const page = { "connect-protocol-version": "1" };
+  const cookie = (await call("POST", "/auth/session", { key }, page)).headers.get("set-cookie")!.split(";")[0];
+  expect(await whoAmI({ ...page, cookie })).toBe(200);
+  await setKey({ key, expires_at: "2020-01-01T00:00:00Z" });
+  expect((await call("DELETE", "/auth/session", undefined, { ...page, cookie })).status).toBe(200);
+  await setKey({ key });
+  expect([await whoAmI(as(key)), await whoAmI({ ...page, cookie })]).toEqual([200, 401]);
+});
+
+it("only an admin of default changes what applies to all namespaces, also before there is another one", async () => {
+  const operator = as(await newKey({ name: "k", role: "operator" }));
+  const { id } = (await call("POST", "/webhooks", { url: "https://example.com/a" }, admin)).json;
+  const policy = (await call("POST", "/approval-policies", { name: "all", queue: "none" }, admin)).json;
+  const answers = [
+    await call("POST", "/webhooks", { id, url: "https://example.com/b" }, operator),
+    await call("POST", `/webhooks/${id}/test`, {}, operator),
+    await call("POST", `/webhooks/${id}/redeliver`, {}, operator),
+    await call("DELETE", `/webhooks/${id}`, undefined, operator),
+    await call("DELETE", `/approval-policies/${policy.id}`, undefined, operator),
+  ];
+  expect(answers.map(({ json }) => json.error)).toEqual(Array(5).fill(expect.stringContaining("all namespaces")));
+});
