@@ -27,10 +27,7 @@ export default function TailPage() {
   const nothingYet = useWatched("followsEvents") ? "Waiting for events" : "Connecting";
   const [filter, setFilter] = useQueryParameter("q");
   const words = filter.toLowerCase().split(/\s+/).filter(Boolean);
-  const shown = events.filter((event) => {
-    const text = `${event.type} ${event.queue} ${event.jobId} ${event.workerId} ${event.reason}`.toLowerCase();
-    return words.every((word) => text.includes(word));
-  });
+  const shown = words.length === 0 ? events : events.filter((event) => hasWords(event, words));
   const waits = `${count(waiting, "new event waits", "new events wait")}.`;
   return (
     <>
@@ -85,6 +82,11 @@ export default function TailPage() {
       </div>
     </>
   );
+}
+
+function hasWords({ type, queue, jobId, workerId, reason }: SubscribeEvent, words: readonly string[]): boolean {
+  const text = `${type} ${queue} ${jobId} ${workerId} ${reason}`.toLowerCase();
+  return words.every((word) => text.includes(word));
 }
 
 /** The latest events, newest first. While paused, new ones wait. */
