@@ -1,5 +1,6 @@
 import { once } from "node:events";
 import type { ServerResponse } from "node:http";
+import type { DescMethod } from "@bufbuild/protobuf";
 import { AdminService } from "@corvo/gen/corvo/v1/admin_pb.js";
 import {
   type Access,
@@ -55,6 +56,10 @@ interface Request {
   who?: Principal;
   /** The rule of what it asks for. */
   access?: Access;
+  /** Aborted when the caller has left, or has lost access. */
+  over: AbortController;
+  /** Stops watching the caller's access. */
+  unwatch?: () => void;
   /** Why the caller may not have it any more. */
   lostAccess(): RpcError | undefined;
   /** The data of the node were replaced. */
@@ -143,7 +148,7 @@ const places: Record<string, Place> = {
         throw refused("INVALID_VALUE", "format must be json or archive", { field: "format" });
       const complete = format === "" && namespace === "" && context.maySaveAll(call.who);
       const jobs = exportJobs(context, complete ? "default" : namespace, caller);
-      if (complete) call.access = accessOf(AdminService.method.backup, restExtensions);
+      if (complete) watch(context, call, AdminService.method.backup);
       return stream(
         call,
         "application/json",
@@ -183,9 +188,11 @@ export function adminHttp(context: AdminHttp): (req: NodeRequest, res: NodeRespo
       res,
       query: new URLSearchParams(mark < 0 ? "" : url.slice(mark + 1)),
       startMs: performance.now(),
+      over: new AbortController(),
       lostAccess: () => call.who && context.guard.refused(call.who, call.access),
     };
     res.once("close", () => context.ended(place.verb, path, res.statusCode, performance.now() - call.startMs));
+    res.once("close", () => call.over.abort());
     if (req.method !== place.verb) head(call, 405, ["Allow", `${place.verb}, OPTIONS`, "Content-Length", "0"]).end();
     else serve(context, place, call).catch((cause: unknown) => refuse(context, place, call, cause));
     return true;
@@ -195,7 +202,7 @@ export function adminHttp(context: AdminHttp): (req: NodeRequest, res: NodeRespo
 async function serve(context: AdminHttp, place: Place, call: Request): Promise<void> {
   const who = await allow(context, call, place.verb, place.method(call.query));
   call.who = principalOf(who);
-  call.access = accessOf(who.method, restExtensions);
+  watch(context, call, who.method);
   const audit = (status: number): void => {
     // After a restore, the log has been closed. Dry runs change nothing.
     if (place.verb === "POST" && !call.restored && !isDryRun(call.query)) context.audit(who, status, call.startMs);
@@ -207,20 +214,34 @@ async function serve(context: AdminHttp, place: Place, call: Request): Promise<v
     // An internal error may hide a change that happened.
     if (call.imported || (status >= 500 && !callerLeft(cause))) audit(status);
     throw cause;
+  } finally {
+    call.unwatch?.();
   }
   audit(200);
 }
 
-async function allow(context: AdminHttp, { req, res }: Request, verb: string, method: string): Promise<Call> {
+/** Ends the call as soon as its caller may not call this method any more, also while it waits for that caller. */
+function watch({ guard }: AdminHttp, call: Request, method: DescMethod): void {
+  call.access = accessOf(method, restExtensions);
+  call.unwatch?.();
+  if (call.who === undefined) return;
+  call.unwatch = guard.watch(call.who, call.access, () => {
+    call.over.abort();
+    if (call.res.headersSent) breakOff(call.res);
+  });
+}
+
+async function allow(
+  context: AdminHttp,
+  { req, over: { signal } }: Request,
+  verb: string,
+  method: string,
+): Promise<Call> {
   const header = (name: string): string | undefined => {
     const value = req.headers[name];
     return typeof value === "string" ? value : value?.join(", ");
   };
   const peer = peerOf(req);
-  let closed = false;
-  res.once("close", () => {
-    closed = true;
-  });
   const asCall: Call = {
     method: AdminService.method[`${method[0].toLowerCase()}${method.slice(1)}` as keyof typeof AdminService.method],
     protocol: "rest",
@@ -232,9 +253,9 @@ async function allow(context: AdminHttp, { req, res }: Request, verb: string, me
     peer,
     deadlineMs: undefined,
     get aborted() {
-      return closed;
+      return signal.aborted;
     },
-    onAbort: (run) => void (closed ? run() : res.once("close", run)),
+    onAbort: (run) => void (signal.aborted ? run() : signal.addEventListener("abort", run)),
     principal: undefined,
   };
   const who = await context.authenticate?.(header, `/corvo.v1.AdminService/${method}`, peer, asCall);
@@ -262,7 +283,10 @@ async function restore(context: AdminHttp, call: Request, caller: Call): Promise
       jobsOnly: query.jobsOnly,
       hold,
       mayImport: () => allow(context, call, "POST", "ImportJobs").then(() => query.assertFits("json")),
-      mayReplace: () => allow(context, call, "POST", "Restore").then(() => query.assertFits("archive")),
+      async mayReplace() {
+        watch(context, call, (await allow(context, call, "POST", "Restore")).method);
+        query.assertFits("archive");
+      },
     });
     if ("json" in received) {
       const done = await importJobs(context, received.json, query, caller, () => {
@@ -310,13 +334,13 @@ async function stream(
   const { res } = call;
   try {
     let piece = await pieces.next();
+    assertAccess(call);
     const disposition = name === undefined ? [] : ["Content-Disposition", `attachment; filename="${name}"`];
     head(call, 200, ["Content-Type", type, ...disposition]);
     for (; !piece.done; piece = await pieces.next()) {
       for (let at = 0; at < piece.value.length; at += pieceBytesMax) {
         if (res.destroyed || res.closed) return;
-        const refusal = call.lostAccess();
-        if (refusal !== undefined) throw refusal;
+        assertAccess(call);
         if (!(res as ServerResponse).write(piece.value.subarray(at, at + pieceBytesMax))) await drained(res);
       }
     }
@@ -324,6 +348,11 @@ async function stream(
   } finally {
     await pieces.return(undefined);
   }
+}
+
+function assertAccess(call: Request): void {
+  const refusal = call.lostAccess();
+  if (refusal !== undefined) throw refusal;
 }
 
 /** Resolves when the client has read enough, or has disconnected. A stalled client is disconnected. */

@@ -7,7 +7,7 @@ import { type Frame, PprofBuilder } from "./pprof.js";
 const gate = new OneAtATime("PROFILE_RUNNING", "a profile");
 const secondsMax = 60;
 
-/** Calls `run` when the caller has disconnected. */
+/** Calls `run` when the caller has disconnected, or has lost access. */
 type Gone = (run: () => void) => void;
 
 /** Records a profile as JSON for Chrome's developer tools. One at a time, at most a minute. */

@@ -1,8 +1,9 @@
 import { AdminService } from "@corvo/gen/corvo/v1/admin_pb.js";
 import { backupMagic } from "@corvo/storage";
-import { BodyBuffer, type NodeRequest, type RpcError, refused } from "@corvo/transport";
+import { BodyBuffer, type Call, type NodeRequest, type RpcError, refused } from "@corvo/transport";
 import type { Group } from "../group.js";
-import { assertCaller, type Caller } from "./caller.js";
+import { untilAborted } from "../rpc/service.js";
+import { assertCaller } from "./caller.js";
 import { ArchiveInJson } from "./complete-backup.js";
 import { asRefusal, IncomingBackup } from "./restore.js";
 
@@ -20,7 +21,7 @@ type ReadArchive = (part: Buffer) => Iterable<Uint8Array>;
 export async function receiveBackup(
   context: Group,
   req: NodeRequest,
-  caller: Caller,
+  caller: Call,
   options: {
     jobsOnly: boolean;
     hold: (bytes: number) => void;
@@ -31,9 +32,11 @@ export async function receiveBackup(
   const held = new BodyBuffer();
   let read: ReadArchive | "jobs" | undefined;
   let incoming: IncomingBackup | undefined;
+  const check = (): void =>
+    assertCaller(context, caller, AdminService.method[incoming === undefined ? "importJobs" : "restore"]);
   try {
-    for await (const chunk of req as AsyncIterable<Buffer>) {
-      assertCaller(context, caller, AdminService.method[incoming === undefined ? "importJobs" : "restore"]);
+    for await (const chunk of untilAborted(caller, req as AsyncIterable<Buffer>)) {
+      check();
       let part = chunk;
       if (incoming === undefined) {
         if (held.length + chunk.length > jsonBytesMax) throw tooLarge();
@@ -58,6 +61,7 @@ export async function receiveBackup(
       }
       for (const piece of (read as ReadArchive)(part)) await incoming.write(piece);
     }
+    check(); // the body is incomplete if the call was aborted
     // Again: the key may have been revoked during a long upload.
     await (incoming === undefined ? options.mayImport() : options.mayReplace());
     return incoming ?? { json: bufferOf(held.take()) };

@@ -102,7 +102,10 @@ function serverStream({ method, impl }: Implementation<"server_streaming">): Ser
 }
 
 /** Ends when the call ends. */
-async function* untilAborted<T>(call: Call, items: AsyncIterable<T>): AsyncGenerator<T> {
+export async function* untilAborted<T>(
+  call: Pick<Call, "aborted" | "onAbort">,
+  items: AsyncIterable<T>,
+): AsyncGenerator<T> {
   const iterator = items[Symbol.asyncIterator]();
   let stop = (): void => {};
   call.onAbort(() => stop());

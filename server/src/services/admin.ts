@@ -2,10 +2,12 @@ import type { ServiceImpl } from "@connectrpc/connect";
 import type { AdminService } from "@corvo/gen/corvo/v1/admin_pb.js";
 import { refused } from "@corvo/transport";
 import { backupArchive } from "../admin/backup.js";
+import { assertCaller } from "../admin/caller.js";
 import { exportJobs } from "../admin/export-jobs.js";
 import { importJobs } from "../admin/import-jobs.js";
 import { captureProfile } from "../admin/profile.js";
 import { IncomingBackup } from "../admin/restore.js";
+import { principalOf } from "../auth/principal.js";
 import type { Group } from "../group.js";
 import { noteChange } from "../interceptors/audit.js";
 import { callOf } from "../rpc/call-context.js";
@@ -31,12 +33,22 @@ export const adminService = (group: Group): ServiceImpl<typeof AdminService> => 
     const call = callOf(context);
     const parts: Uint8Array[] = [];
     let bytes = 0;
-    for await (const part of captureProfile(kind, seconds, (run) => call.onAbort(run))) {
-      if (call.aborted) throw refused("CANCELED", "canceled by the caller");
-      bytes += part.length;
-      if (bytes > profileBytesMax)
-        throw refused("TOO_LARGE", "the profile is too large; use GET /api/v1/debug/profile");
-      parts.push(Buffer.from(part));
+    let unwatch: (() => void) | undefined;
+    const gone = (run: () => void): void => {
+      call.onAbort(run);
+      const who = principalOf(call);
+      unwatch = who && group.guard.watch(who, group.guard.ruleOf(call), run);
+    };
+    try {
+      for await (const part of captureProfile(kind, seconds, gone)) {
+        assertCaller(group, call, call.method);
+        bytes += part.length;
+        if (bytes > profileBytesMax)
+          throw refused("TOO_LARGE", "the profile is too large; use GET /api/v1/debug/profile");
+        parts.push(Buffer.from(part));
+      }
+    } finally {
+      unwatch?.();
     }
     return { data: Buffer.concat(parts) };
   },
