@@ -1,7 +1,8 @@
 import { once } from "node:events";
 import { connect } from "node:net";
-import { describe, expect, it } from "vitest";
-import { AuthServer, admin, as } from "./auth-server.js";
+import { describe, expect, it, onTestFinished } from "vitest";
+import { AuthServer, admin, as, password } from "./auth-server.js";
+import { serve } from "./harness.js";
 
 const auth = new AuthServer();
 const { call, newKey } = auth;
@@ -82,6 +83,18 @@ describe("the audit log", () => {
     await expect
       .poll(async () => (await call("GET", "/audit-logs?principal=leaver", undefined, admin)).json.audit_logs)
       .toMatchObject([{ metadata: { query: "format=json" } }]);
+  });
+
+  it("leaves backups, exports and restores to the server's log, with their caller", async () => {
+    const server = await serve({ "admin-password": password });
+    onTestFinished(() => server.stop());
+    const saver = as(await newKey({ name: "saver", role: "admin" }, server.url));
+    const backup = await fetch(`${server.url}/api/v1/admin/backup?format=archive`, { headers: saver });
+    const archive = Buffer.from(await backup.arrayBuffer());
+    await call("GET", "/admin/backup?format=json&namespace=acme", undefined, saver, server.url);
+    expect((await server.rest.post("admin/restore", archive, saver)).status).toBe(200);
+    for (const line of [/backup started.*saver/, /export started.*saver.*acme/, /backup restored.*saver/])
+      expect(server.lines).toContainEqual(expect.stringMatching(line));
   });
 
   it("names a deleted key by its hash, and never by its text", async () => {

@@ -5,14 +5,16 @@ import { refused } from "@corvo/transport";
 import type { Group, Shard } from "../group.js";
 import { nodeRandom } from "../startup/node-platform.js";
 import { serverVersion } from "../version.js";
+import { type Caller, callerFacts } from "./caller.js";
 
 /** Maximum size of one part of a backup. */
 const pieceBytesMax = 1024 * 1024;
 
 /** Streams the archive of all data. Without an error, it always contains its end record. */
-export async function* backupArchive(context: Group): AsyncGenerator<Uint8Array> {
+export async function* backupArchive(context: Group, caller: Caller): AsyncGenerator<Uint8Array> {
   const { log, shards } = context;
   const leave = context.admin.backup.enter();
+  log.info("backup started", callerFacts(caller));
   const startMs = performance.now();
   const parts = shards.map((one, shard) => {
     const place = shards.length === 1 ? undefined : { shard, shards: shards.length };

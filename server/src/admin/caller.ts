@@ -13,6 +13,15 @@ export function assertCaller({ guard }: Group, { principal, aborted }: Caller, m
   if (aborted) throw refused("CANCELED", "canceled by the caller");
 }
 
+/**
+ * Names a caller in the server's log. Backups, exports and restores are recorded there: members that cannot write to the audit
+ * log serve backups, too, and a restore replaces it.
+ */
+export function callerFacts({ principal, peer }: Caller): Record<string, string> {
+  const who = principal instanceof Principal ? principal : undefined;
+  return { principal: who?.name || "anonymous", peer };
+}
+
 /** The namespace that the caller has chosen with its header. Empty: none. */
 export function chosenNamespace(caller: Caller): string {
   return caller.header("x-corvo-namespace") ?? "";

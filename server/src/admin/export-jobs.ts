@@ -9,7 +9,7 @@ import { forbidden } from "../auth/refusals.js";
 import type { Group, Shard } from "../group.js";
 import { timeMsMax } from "../rpc/messages.js";
 import type { ReadAccess } from "../shards/interfaces.js";
-import { assertCaller, type Caller, chosenNamespace } from "./caller.js";
+import { assertCaller, type Caller, callerFacts, chosenNamespace } from "./caller.js";
 import { SequenceSet } from "./sequence-set.js";
 
 const pieceBytes = 128 * 1024;
@@ -37,6 +37,7 @@ export async function* exportJobs(context: Group, asked: string, caller: Caller)
   const owner = { flags: 0, namespace: namespace === defaultNamespace ? "" : namespace };
   // Readers must not keep the server's admins from saving its data.
   const leave = who?.overAll ? undefined : context.open.exports.enter(caller);
+  context.log.info("export started", { ...callerFacts(caller), namespace });
   const pause = async (): Promise<void> => {
     await context.readTurns.next(caller);
     assertCaller(context, caller, AdminService.method.exportJobs);

@@ -143,7 +143,7 @@ const places: Record<string, Place> = {
       if (format === "archive" && namespace !== "")
         throw refused("INVALID_VALUE", "an archive contains all namespaces; use format=json", { field: "namespace" });
       if (format === "archive")
-        return stream(call, "application/vnd.corvo.backup", "corvo.backup", backupArchive(context));
+        return stream(call, "application/vnd.corvo.backup", "corvo.backup", backupArchive(context, caller));
       if (format !== "json" && format !== "")
         throw refused("INVALID_VALUE", "format must be json or archive", { field: "format" });
       const complete = format === "" && namespace === "" && context.maySaveAll(call.who);
@@ -153,7 +153,7 @@ const places: Record<string, Place> = {
         call,
         "application/json",
         undefined,
-        complete ? completeBackup(backupArchive(context), jobs) : jobs,
+        complete ? completeBackup(backupArchive(context, caller), jobs) : jobs,
       );
     },
   },

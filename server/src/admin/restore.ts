@@ -21,7 +21,7 @@ import { isDataFile } from "../data-files.js";
 import type { Group } from "../group.js";
 import type { Log } from "../log.js";
 import { killAtFailpoint } from "../startup/failpoints.js";
-import { assertCaller, type Caller, chosenNamespace } from "./caller.js";
+import { assertCaller, type Caller, callerFacts, chosenNamespace } from "./caller.js";
 import { ArchiveInJson } from "./complete-backup.js";
 import { examine, type RestoreRequest, restoreInto } from "./restore-parts.js";
 import { RestoreWarnings } from "./restore-warnings.js";
@@ -127,6 +127,7 @@ export class IncomingBackup {
         throw cause;
       }
       log.info("backup restored; restarting", {
+        ...callerFacts(this.caller),
         cluster_id: found.meta.clusterId,
         log_index: found.meta.index,
         live_jobs: found.liveJobs,

@@ -17,8 +17,8 @@ const profileBytesMax = 128 * 1024 * 1024;
 
 /** AdminService over RPC. Its functions are in `../admin` and are also available over HTTP. */
 export const adminService = (group: Group): ServiceImpl<typeof AdminService> => ({
-  async *backup() {
-    for await (const data of backupArchive(group)) yield { data };
+  async *backup(_request, context) {
+    for await (const data of backupArchive(group, callOf(context))) yield { data };
   },
   async *exportJobs({ namespace }, context) {
     for await (const data of exportJobs(group, namespace, callOf(context))) yield { data };
