@@ -100,6 +100,7 @@ export class Engine extends Reads {
     const servingBeforeMs = s.servingMs;
     s.appliedIndex = index;
     s.events.index = index;
+    s.memo.clear();
     this.term = term;
     s.freeBytes = reader.freeMemoryBytes;
     if (reader.clockStepMs !== 0) stepClock(s, reader.clockStepMs);
@@ -111,6 +112,7 @@ export class Engine extends Reads {
       this.applyCommand(i, servingBeforeMs, sink);
       s.outbox.flush();
     }
+    s.memo.clear();
     s.counters.trim(s.queueBySerial);
     s.garbage.sweep(s, sweepJobsMax);
     addFollowersOfSweep(s);

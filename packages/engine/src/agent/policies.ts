@@ -55,6 +55,7 @@ export function setPolicy(s: State, c: Command): Refusal | undefined {
   if (full !== undefined) return full;
   const row = s.entities.add(EntityKind.policy, owner, nothing, 0, 0, c.buf, c.start, c.end);
   s.entities.setNum(row, createdMsNum, s.logTimeMs);
+  s.memo.policies.clear();
   if (!s.answering) return undefined;
   const at = beginMessage(s.out, SetApprovalPolicyResponseTag.policy, 100);
   encodeApprovalPolicy(s.out, policyInit(policyRecord(s, s.tenant, row)));
@@ -79,6 +80,7 @@ export function deletePolicy(s: State, c: Command): Refusal | undefined {
     return refuse("NOT_FOUND", `approval policy not found: ${id}`, { field: "id" });
   }
   s.entities.remove(row);
+  s.memo.policies.clear();
   if (s.answering) answerStatus(s.out, "deleted");
   return undefined;
 }
@@ -120,20 +122,56 @@ export function policyRecords(s: State, tenant: Tenant): PolicyRecord[] {
  */
 export function policyAgainst(s: State, row: number, iteration: number, costNanos: number): string | undefined {
   if (s.entities.count(EntityKind.policy) === 0) return undefined;
-  const queue = s.queues.of(s.jobs.queue(row)).name;
+  const queue = s.queues.of(s.jobs.queue(row));
   const tags = new Map(tagsOf(s, row));
-  for (const policy of policyRecords(s, everyTenant)) {
-    if (!policy.enabled || queuesOf(policy.namespace)?.(queue) === false) continue;
-    const conditions: boolean[] = [];
-    if (policy.queue !== "") conditions.push(policy.queue === queue);
-    if (policy.tagKey !== "") conditions.push(tags.get(policy.tagKey) === policy.tagValue);
-    if (policy.tagsJson !== "")
-      for (const [key, value] of Object.entries(JSON.parse(policy.tagsJson) as object))
-        conditions.push(tags.get(key) === value);
-    if (policy.minCostUsd !== undefined) conditions.push(costNanos >= nanosOf(policy.minCostUsd));
-    if (policy.minIteration > 0) conditions.push(iteration >= policy.minIteration);
-    if (conditions.length === 0) continue;
-    if (policy.mode === "all" ? conditions.every(Boolean) : conditions.some(Boolean)) return policy.name;
+  for (const rule of rulesOf(s, queue.namespace)) {
+    const { policy } = rule;
+    if (rule.queues?.(queue.name) === false) continue;
+    let conditions = rule.tags.size;
+    let met = commonTags(rule.tags, tags);
+    const add = (isMet: boolean): void => {
+      conditions++;
+      if (isMet) met++;
+    };
+    if (policy.queue !== "") add(policy.queue === queue.name);
+    if (policy.tagKey !== "") add(tags.get(policy.tagKey) === policy.tagValue);
+    if (policy.minCostUsd !== undefined) add(costNanos >= nanosOf(policy.minCostUsd));
+    if (policy.minIteration > 0) add(iteration >= policy.minIteration);
+    if (met > 0 && (policy.mode !== "all" || met === conditions)) return policy.name;
   }
   return undefined;
+}
+
+type Tags = ReadonlyMap<string, unknown>;
+
+/** A policy with its parsed `tagsJson`. */
+export interface PolicyRule {
+  policy: PolicyRecord;
+  tags: Tags;
+  /** Undefined: all. */
+  queues: ((queue: string) => boolean) | undefined;
+}
+
+/** The enabled policies of a namespace and of the whole server, newest first. They are read once for all jobs of an entry. */
+function rulesOf(s: State, namespace: number): PolicyRule[] {
+  let rules = s.memo.policies.get(namespace);
+  if (rules !== undefined) return rules;
+  rules = [];
+  for (let row = s.entities.last(EntityKind.policy); row !== -1; row = s.entities.preceding(row)) {
+    const owner = s.entities.namespace(row);
+    const policy = owner === namespace || owner === wholeServer ? policyRecord(s, everyTenant, row) : undefined;
+    if (!policy?.enabled) continue;
+    const tags = new Map(Object.entries(JSON.parse(policy.tagsJson || "{}")));
+    rules.push({ policy, tags, queues: queuesOf(policy.namespace) });
+  }
+  s.memo.policies.set(namespace, rules);
+  return rules;
+}
+
+/** Number of tags that both have with the same value. */
+function commonTags(a: Tags, b: Tags): number {
+  if (a.size > b.size) return commonTags(b, a);
+  let count = 0;
+  for (const [key, value] of a) if (b.get(key) === value) count++;
+  return count;
 }

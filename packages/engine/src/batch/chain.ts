@@ -1,14 +1,5 @@
-import {
-  beginMessage,
-  endMessage,
-  putInt32,
-  putRange,
-  putText,
-  putUint32,
-  putUint64,
-  Writer,
-} from "@corvo/gen/corvo/fast/runtime.js";
-import { ChainFactsReader, ChainFactsTag, ChainJobTag } from "@corvo/gen/corvo/internal/v1/batch_fast.js";
+import { putInt32, putRange, putText, Writer } from "@corvo/gen/corvo/fast/runtime.js";
+import { ChainFactsReader, ChainFactsTag } from "@corvo/gen/corvo/internal/v1/batch_fast.js";
 import {
   ChainReader,
   ChainStepReader,
@@ -22,8 +13,9 @@ import { addEntity, findEntityOf, queueRefusal, tenantOfJob } from "../state/res
 import type { State } from "../state/state.js";
 import { EntityKind } from "../tables/entities.js";
 import { JobFlag, JobState } from "../tables/job-table.js";
+import { addChainJob } from "./chain-jobs.js";
 
-/** Doubles of a chain. */
+/** Doubles of a chain. `chain-jobs.ts` has the next one. */
 export const ChainNumber = { createdMs: 0, endedMs: 1 } as const;
 /** Integer of a chain: the newest added step. Only the end of that job continues the chain. */
 export const chainCursor = 0;
@@ -71,25 +63,9 @@ export function joinChain(s: State, row: number, r: EnqueueRequestReader): Uint8
   } else if (at > entities.int4(chain, chainCursor)) entities.setInt4(chain, chainCursor, at);
   if (at >= 0 && (entities.flag(chain) & chainStateMask) === ChainState.elsewhere)
     setState(s, chain, ChainState.running);
-  addJob(s, chain, at, s.jobs.seq(row), s.jobs.createdMs(row));
+  addChainJob(s, chain, { step: at, seq: s.jobs.seq(row), createdMs: s.jobs.createdMs(row) });
   s.jobs.setFlags(row, s.jobs.flags(row) | JobFlag.chained);
   return named ? undefined : id;
-}
-
-function addJob(s: State, chain: number, at: number, seq: number, createdMs: number): void {
-  const { entities } = s;
-  const start = entities.textStart(chain);
-  const end = entities.textEnd(chain);
-  w.reset();
-  w.ensure(end - start);
-  w.buf.set(entities.textMemory(chain).subarray(start, end), 0);
-  w.pos = end - start;
-  const message = beginMessage(w, ChainFactsTag.jobs, 24);
-  putUint32(w, ChainJobTag.step, at + 2);
-  putUint64(w, ChainJobTag.seq, seq);
-  putUint64(w, ChainJobTag.createdMs, createdMs);
-  endMessage(w, message);
-  entities.setText(chain, w.buf, 0, w.pos);
 }
 
 /**
@@ -110,8 +86,17 @@ export function chainRefusal(s: State, r: EnqueueRequestReader): Refusal | undef
   if (refusal !== undefined || s.tenant.inScope === undefined) return refusal;
   // A job that joins a chain can move it on or end it.
   const chain = findEntityOf(s, s.tenant, EntityKind.chain, r.buf, r.chainIdStart, r.chainIdEnd);
-  if (chain === -1 || stepsRefusal(s, chainFacts(s, chain)) === undefined) return undefined;
+  if (chain === -1 || isInScope(s, chain)) return undefined;
   return refuse("FORBIDDEN", "this chain has steps outside the key's queue scope", { field: "chain_id" });
+}
+
+function isInScope(s: State, chain: number): boolean {
+  const { chainsInScope } = s.memo;
+  const known = chainsInScope.get(s.tenant.queueScope) ?? new Map<number, boolean>();
+  chainsInScope.set(s.tenant.queueScope, known);
+  const serial = s.entities.serial(chain);
+  if (!known.has(serial)) known.set(serial, stepsRefusal(s, chainFacts(s, chain)) === undefined);
+  return known.get(serial)!;
 }
 
 function stepsRefusal(s: State, r: EnqueueRequestReader | ChainFactsReader): Refusal | undefined {

@@ -6,6 +6,7 @@ import type { State } from "../state/state.js";
 import { EntityKind } from "../tables/entities.js";
 import { JobFlag, JobState } from "../tables/job-table.js";
 import { BatchNumber, openBatches } from "./batch.js";
+import { checkChainJobs } from "./chain-jobs.js";
 import { FamilyNumber } from "./children.js";
 import { EdgeNumber, HeadNumber } from "./dependencies.js";
 
@@ -20,6 +21,7 @@ export function checkRelations(s: State): void {
   const members = new Map<number, number>();
   const children = new Map<string, number>();
   const waits = checkEdges(s);
+  checkChainJobs(s);
   for (let row = 0; row < jobs.rows; row++) {
     if (jobs.state(row) === 0) continue;
     const batch = jobs.batch(row);

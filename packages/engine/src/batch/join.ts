@@ -7,6 +7,7 @@ import { TextKind } from "../tables/arena.js";
 import { EntityKind } from "../tables/entities.js";
 import { batchIsOver, batchRefusal, joinBatch, memberRevived } from "./batch.js";
 import { chainIsOver, chainRefusal, joinChain, stepRevived } from "./chain.js";
+import { removeChain } from "./chain-jobs.js";
 import { childRevived, familyIsOver, joinFamily } from "./children.js";
 import { addDependencies, awaitedAgain, dependencyRefusal } from "./dependencies.js";
 
@@ -85,17 +86,17 @@ const forgottenMax = 100_000;
 
 /** Deletes batches, chains and counters of children that ended before this time and will not change any more. */
 export function forgetRelations(s: State, endedBeforeMs: number): void {
-  let left = forgottenMax;
+  const usedMin = s.entities.used - forgottenMax;
   for (const [kind, isOver] of [
     [EntityKind.batch, batchIsOver],
     [EntityKind.chain, chainIsOver],
     [EntityKind.child, familyIsOver],
   ] as const) {
-    for (let entity = s.entities.first(kind); entity !== -1 && left > 0; ) {
+    for (let entity = s.entities.first(kind); entity !== -1 && s.entities.used > usedMin; ) {
       const next = s.entities.following(entity);
       if (isOver(s, entity, endedBeforeMs)) {
-        s.entities.remove(entity);
-        left--;
+        if (kind === EntityKind.chain) removeChain(s, entity);
+        else s.entities.remove(entity);
       }
       entity = next;
     }

@@ -1,4 +1,4 @@
-import { BatchFactsReader, ChainJobReader } from "@corvo/gen/corvo/internal/v1/batch_fast.js";
+import { BatchFactsReader } from "@corvo/gen/corvo/internal/v1/batch_fast.js";
 import { ChainReader, ChainStepReader } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { formatJobId } from "@corvo/protocol";
 import { textOf } from "../state/command.js";
@@ -17,6 +17,7 @@ import {
   onExitStep,
   onFailureStep,
 } from "./chain.js";
+import { chainJobs } from "./chain-jobs.js";
 import { FamilyNumber } from "./children.js";
 
 /** A batch. Times are Unix milliseconds. 0: not yet. */
@@ -72,7 +73,6 @@ export interface FamilyRecord {
 const facts = new BatchFactsReader();
 const spec = new ChainReader();
 const step = new ChainStepReader();
-const chainJob = new ChainJobReader();
 
 export function batchState({ entities }: State, batch: number): BatchRecord["state"] {
   const flag = entities.flag(batch);
@@ -117,11 +117,7 @@ export function chainRecord(s: State, tenant: Tenant, chain: number): ChainRecor
   const key = entities.keyOf(chain);
   const home = entities.namespace(chain);
   const r = chainFacts(s, chain);
-  const jobs = new Map<number, string>();
-  for (let i = 0; i < r.jobsCount; i++) {
-    chainJob.read(r.buf, r.jobsStart[i], r.jobsEnd[i]);
-    jobs.set(chainJob.step - 2, formatJobId(chainJob.createdMs, chainJob.seq));
-  }
+  const jobs = new Map(chainJobs(s, chain).map((job) => [job.step, formatJobId(job.createdMs, job.seq)]));
   const c = spec.read(r.buf, r.chainStart, r.chainEnd);
   const at = (start: number, end: number, no: number): ChainStepRecord => {
     step.read(c.buf, start, end);

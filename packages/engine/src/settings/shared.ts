@@ -72,6 +72,7 @@ export function copySharedSettings(s: State, c: Command): void {
       row = next;
     }
   s.outbox.refresh();
+  s.memo.policies.clear();
 }
 
 /** The setting that was read last. */

@@ -1,10 +1,10 @@
-import { ChainJobReader } from "@corvo/gen/corvo/internal/v1/batch_fast.js";
 import { ArchivedJobReader } from "@corvo/gen/corvo/internal/v1/job_fast.js";
 import { ErrorGroupTextReader } from "@corvo/gen/corvo/internal/v1/stats_fast.js";
 import { EnqueueRequestReader } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { JobIdReader } from "@corvo/protocol";
 import { BatchFlag, BatchInt, BatchNumber, batchesRestored } from "../batch/batch.js";
-import { chainCursor, chainFacts } from "../batch/chain.js";
+import { chainCursor } from "../batch/chain.js";
+import { chainJobs, removeChain } from "../batch/chain-jobs.js";
 import { FamilyNumber } from "../batch/children.js";
 import { EdgeNumber, HeadNumber, removeDependencies, waitFrom } from "../batch/dependencies.js";
 import { budgetsChanged, namespaceOfBudget, Scope, targetOf } from "../budget/budget-keys.js";
@@ -43,7 +43,8 @@ export function keepOwnPart(s: State): void {
   for (const { namespace, id, asker } of waits) waitFrom(s, namespace, id, asker);
   for (const row of others) {
     if (shard === 0 && entities.kind(row) === EntityKind.budget) budgetsChanged(s, namespaceOfBudget(s, row), -1);
-    entities.remove(row);
+    if (entities.kind(row) === EntityKind.chain) removeChain(s, row);
+    else entities.remove(row);
   }
   keepCounted(s, EntityKind.batch, counts, keepBatch);
   keepCounted(s, EntityKind.child, counts, keepFamily);
@@ -82,14 +83,14 @@ function entitiesOfOthers({ entities, shard }: State, owners: Owners): number[] 
 
 const request = new EnqueueRequestReader();
 const group = new ErrorGroupTextReader();
-const chainJob = new ChainJobReader();
 const jobId = new JobIdReader();
 const record = new ArchivedJobReader();
 
-/** Kinds that follow a job or a queue, that all shards have, or that are counted. */
+/** Kinds that follow a job, a chain or a queue, that all shards have, or that are counted. */
 const staying: ReadonlySet<number> = new Set([
   EntityKind.batch,
   EntityKind.budgetHold,
+  EntityKind.chainJob,
   EntityKind.child,
   EntityKind.dependency,
   EntityKind.dependencyEdge,
@@ -144,12 +145,10 @@ class Owners {
   /** That of its newest step, if it has not ended. */
   private ofChain(chain: number): number {
     const { s } = this;
-    const facts = chainFacts(s, chain);
     let shard = 0;
-    for (let i = 0; i < facts.jobsCount; i++) {
-      const { step, seq } = chainJob.read(facts.buf, facts.jobsStart[i], facts.jobsEnd[i]);
+    for (const { step, seq } of chainJobs(s, chain)) {
       const row = keptJob(s, seq);
-      if (row !== -1 && step === s.entities.int4(chain, chainCursor) + 2) shard = this.ofJob(row);
+      if (row !== -1 && step === s.entities.int4(chain, chainCursor)) shard = this.ofJob(row);
     }
     return shard;
   }

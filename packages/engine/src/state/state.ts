@@ -25,6 +25,7 @@ import { ViewFeed } from "../view/feed.js";
 import { Outbox } from "../webhook/outbox.js";
 import { Command } from "./command.js";
 import { Continuations } from "./continuations.js";
+import { EntryMemo } from "./entry-memo.js";
 import { Histograms } from "./histograms.js";
 import { everyTenant, type Tenant } from "./tenant.js";
 
@@ -143,6 +144,7 @@ export class State implements TextOwners {
   membersVersion = 1;
   /** Work that the end of jobs causes. */
   readonly follow = new Continuations();
+  readonly memo = new EntryMemo();
   /** The command that is being applied. */
   command = new Command();
   /** The tenant for which it runs. Between commands: the server itself. */

@@ -9,6 +9,7 @@ const ofNamespaces = new Set<number>([
   EntityKind.batch,
   EntityKind.bulkItem,
   EntityKind.chain,
+  EntityKind.chainJob,
   EntityKind.child,
   EntityKind.dependency,
   EntityKind.dependencyEdge,

@@ -26,6 +26,8 @@ export const EntityKind = {
   chain: 21,
   /** One dependency between two jobs. */
   dependencyEdge: 22,
+  /** The newest job of one step of a large chain. See `batch/chain-jobs.ts`. */
+  chainJob: 23,
   /** A job that a budget holds. Key: its sequence. */
   budgetHold: 30,
   /** What a worker was told. Key: its id. */

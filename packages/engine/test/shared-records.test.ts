@@ -1,0 +1,133 @@
+import { fromBinary } from "@bufbuild/protobuf";
+import { Writer } from "@corvo/gen/corvo/fast/runtime.js";
+import { encodePurgeCommand } from "@corvo/gen/corvo/internal/v1/log_fast.js";
+import { encodeDeleteApprovalPolicyRequest, encodeSetApprovalPolicyRequest } from "@corvo/gen/corvo/v1/agent_fast.js";
+import {
+  type EnqueueRequestInit,
+  encodeAckBatchRequest,
+  encodeEnqueueBatchRequest,
+  encodeFetchBatchRequest,
+} from "@corvo/gen/corvo/v1/worker_fast.js";
+import { EnqueueBatchResponseSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
+import { Verb } from "@corvo/protocol";
+import { afterEach, expect, test, vi } from "vitest";
+import { EntityKind, EntityTable } from "../src/tables/entities.js";
+import { jobStateNames } from "../src/tables/job-table.js";
+import { Bench, type CommandGiven } from "./kit.js";
+
+afterEach(() => vi.restoreAllMocks());
+
+function command<T>(verb: Verb, encode: (w: Writer, request: T) => void, request: T, more = {}): CommandGiven {
+  const w = new Writer();
+  encode(w, request);
+  return { verb, namespace: "acme", body: w.copy(), ...more };
+}
+const enqueue = (jobs: EnqueueRequestInit[], queueScope?: string) =>
+  command(Verb.ENQUEUE_BATCH, encodeEnqueueBatchRequest, { jobs }, { queueScope });
+const lease = command(Verb.FETCH_BATCH, encodeFetchBatchRequest, { queues: ["q"], workerId: "w", count: 100 });
+const ack = (ids: string[], agentStatus = "") =>
+  command(Verb.ACK_BATCH, encodeAckBatchRequest, { items: ids.map((jobId) => ({ jobId, agentStatus })) });
+const add = (bench: Bench, jobs: EnqueueRequestInit[], queueScope?: string): string[] =>
+  fromBinary(EnqueueBatchResponseSchema, bench.apply(enqueue(jobs, queueScope)).bytes!).jobIds;
+
+/** How often `run` reads or writes the text of an entity of this kind. */
+function textsUsed(kind: number, run: () => void): number {
+  let count = 0;
+  for (const name of ["textMemory", "textOf"] as const) {
+    const original = EntityTable.prototype[name];
+    vi.spyOn(EntityTable.prototype, name).mockImplementation(function (this: EntityTable, row) {
+      if (this.kind(row) === kind) count++;
+      return original.call(this, row);
+    });
+  }
+  run();
+  vi.restoreAllMocks();
+  return count;
+}
+
+const large = JSON.stringify("x".repeat(2000));
+const first = (payloadJson: string, queue = "q"): EnqueueRequestInit => ({
+  queue,
+  chainId: "c",
+  chain: { raw: true, steps: [{ queue, payloadJson }, { queue: "q" }, { queue: "q2" }], onExit: { queue: "q" } },
+});
+const joining = (steps: number[]): EnqueueRequestInit[] =>
+  steps.map((chainStep) => ({ queue: "q", chainId: "c", chainStep, chain: { raw: true, steps: [{ queue: "q" }] } }));
+const hundred = Array<number>(100).fill(1);
+
+test("jobs that join a chain do not each copy it, nor make it grow for ever", () => {
+  const bench = new Bench();
+  add(bench, [first(large)]);
+  expect(textsUsed(EntityKind.chain, () => add(bench, joining(hundred)))).toBe(0);
+  const small = new Bench();
+  add(small, [first("1"), ...joining(hundred), ...joining(hundred)]);
+  expect(textsUsed(EntityKind.chain, () => add(small, joining(hundred)))).toBe(0);
+});
+
+test("the steps of a chain are compared with a queue scope once for a request, and anew for another scope", () => {
+  const bench = new Bench();
+  add(bench, [first(large)]);
+  expect(textsUsed(EntityKind.chain, () => add(bench, joining(hundred), "q*"))).toBe(1);
+  const answers = bench.applyAll(["q*", "q", "q*", "q"].map((scope) => enqueue(joining([1]), scope)));
+  expect(answers.map(({ refusal }) => refusal?.reason)).toEqual([undefined, "FORBIDDEN", undefined, "FORBIDDEN"]);
+});
+
+test.each(["1", large])("a chain shows the newest job of each step, until it is purged (%#)", async (payload) => {
+  const bench = new Bench();
+  const [zero] = add(bench, [first(payload)]);
+  const ids = add(bench, joining([...hundred.slice(0, 90), -1, -7, 1, 5000]));
+  const restored = await bench.restored();
+  restored.checkInvariants();
+  const chain = restored.chain("acme::c")!;
+  expect([...chain.steps, chain.onExit!].map(({ jobId }) => jobId)).toEqual([zero, ids[92], "", ids[90]]);
+  bench.apply(lease);
+  bench.apply(ack([zero, ...ids]));
+  bench.nowMs += 1000;
+  bench.apply(command(Verb.PURGE, encodePurgeCommand, { endedBeforeMs: bench.nowMs }, { namespace: undefined }));
+  expect(bench.engine.chain("acme::c")).toBeUndefined();
+  bench.engine.checkInvariants();
+});
+
+test("a large chain goes to the shard of its newest step, with its jobs", async () => {
+  const found = [];
+  for (const queue of ["q", "r"]) {
+    const whole = new Bench();
+    const [id] = add(whole, [first(large, queue)]);
+    for (const shard of [0, 1]) {
+      const part = await Object.assign(new Bench({ shard, shards: 2 }), { engine: whole.engine }).restored();
+      part.keepOwnPart();
+      part.checkInvariants();
+      const hasJob = Object.assign(new Bench(), { engine: part }).job(id) !== undefined;
+      expect(part.chain("acme::c")?.steps[0].jobId).toBe(hasJob ? id : undefined);
+      if (hasJob) found.push(shard);
+    }
+  }
+  expect(found.sort()).toEqual([0, 1]);
+});
+
+const policy = (tagsJson: string, namespace = "acme") =>
+  command(Verb.SET_POLICY, encodeSetApprovalPolicyRequest, { name: "p", tagsJson }, { namespace });
+
+function leasedAgents(bench: Bench, count: number): string[] {
+  const ids = add(bench, Array(count).fill({ queue: "q", tagsJson: '{"a":"1"}', agent: { maxIterations: 9 } }));
+  bench.apply(lease);
+  return ids;
+}
+
+test("the iterations of a request read each policy of their namespace once, and no others", () => {
+  const bench = new Bench();
+  bench.applyAll([policy('{"a":"2"}'), policy('{"b":"1"}'), policy('{"a":"1"}', "other")]);
+  const ids = leasedAgents(bench, 100);
+  expect(textsUsed(EntityKind.policy, () => bench.apply(ack(ids, "continue")))).toBe(2);
+});
+
+test("a policy counts from the next command of its entry, and until it is deleted", () => {
+  const bench = new Bench();
+  bench.apply(policy('{"a":"2"}'));
+  const ids = leasedAgents(bench, 4);
+  const [a, b, c, d] = ids.map((id) => ack([id], "continue"));
+  bench.applyAll([a, policy('{"a":"1"}'), b]);
+  const [{ id }] = bench.engine.policies();
+  bench.applyAll([c, command(Verb.DELETE_POLICY, encodeDeleteApprovalPolicyRequest, { id }), d]);
+  expect(ids.map((one) => jobStateNames[bench.job(one)!.state])).toEqual(["pending", "held", "held", "pending"]);
+});
