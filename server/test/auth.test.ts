@@ -194,12 +194,13 @@ describe("a key that is revoked while its request is being sent", () => {
   ])("cannot finish POST %s", async (path, body) => {
     const headers = { ...as(await newKey({ name: "late", role: "admin" })), Expect: "100-continue" };
     const late = request(`${auth.server.url}/api/v1${path}`, { method: "POST", headers });
+    const answered = once(late, "response"); // a restore is refused without waiting for its body
     late.flushHeaders();
     await once(late, "continue"); // the server has checked the key
     const rows = (await call("GET", "/auth/keys", undefined, admin)).json as { name: string; key_hash: string }[];
     await call("DELETE", "/auth/keys", { key_hash: rows.find(({ name }) => name === "late")!.key_hash }, admin);
     late.end(body);
-    const [response] = await once(late, "response");
+    const [response] = await answered;
     expect(response.resume().statusCode).toBe(401);
   });
 });
