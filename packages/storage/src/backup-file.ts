@@ -32,8 +32,8 @@ export interface BackupMeta {
   archiveEnd: ArchivePlace;
   /** Version of the server that wrote it, for people. */
   serverVersion: string;
-  /** Which shard it is of how many. Undefined: the only one. */
-  place?: { shard: number; shards: number };
+  /** Which shard it is of how many, and a random ID that all parts of one backup have. Undefined: the only shard. */
+  place?: { shard: number; shards: number; backupId: string };
 }
 
 export const backupFormat = 1;

@@ -1,4 +1,4 @@
-import type { BackupFile } from "./backup-file.js";
+import { BackupDamaged, type BackupFile, openBackup } from "./backup-file.js";
 
 /**
  * A backup of several shards contains one backup for each, one after the other, and then a line with their sizes. A
@@ -11,7 +11,10 @@ export function endOfParts(sizes: readonly number[]): Uint8Array {
   return Buffer.from(`CORVOPARTS ${sizes.join(" ")}\n`);
 }
 
-/** The backups of all shards in a file. Each one is checked when it is read. */
+/**
+ * The backups of all shards in a file. Throws `BackupDamaged` unless they were taken together. The content of each is checked
+ * when it is read.
+ */
 export async function partsOfBackup(file: BackupFile): Promise<BackupFile[]> {
   const size = await file.size();
   const end = await file.read(Math.max(0, size - lineBytesMax), Math.min(size, lineBytesMax));
@@ -24,7 +27,16 @@ export async function partsOfBackup(file: BackupFile): Promise<BackupFile[]> {
     start += bytes;
   }
   // Otherwise the first part reports what is wrong.
-  return start + found[0].length === size ? parts : [file];
+  if (start + found[0].length !== size) return [file];
+  await assertTakenTogether(parts);
+  return parts;
+}
+
+/** Shards hand work to each other, so states of different times would lose or repeat jobs. */
+async function assertTakenTogether(parts: readonly BackupFile[]): Promise<void> {
+  const ids = new Set<string | undefined>();
+  for (const one of parts) ids.add((await openBackup(one)).place?.backupId);
+  if (ids.size > 1 || ids.has(undefined)) throw new BackupDamaged(0, "its parts belong to different backups");
 }
 
 function part(file: BackupFile, start: number, bytes: number): BackupFile {

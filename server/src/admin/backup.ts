@@ -1,3 +1,4 @@
+import { randomUUID } from "node:crypto";
 import { failpoint } from "@corvo/protocol";
 import { writeBackup } from "@corvo/replica";
 import { endOfParts } from "@corvo/storage";
@@ -16,8 +17,9 @@ export async function* backupArchive(context: Group, caller: Caller): AsyncGener
   const leave = context.admin.backup.enter();
   log.info("backup started", callerFacts(caller));
   const startMs = performance.now();
+  const backupId = randomUUID();
   const parts = shards.map((one, shard) => {
-    const place = shards.length === 1 ? undefined : { shard, shards: shards.length };
+    const place = shards.length === 1 ? undefined : { shard, shards: shards.length, backupId };
     return writeBackup(sourceOf(one), { nowMs: Date.now(), serverVersion, place });
   });
   const sizes: number[] = [];
