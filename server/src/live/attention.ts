@@ -11,6 +11,7 @@ import { namespaceOfJobs, readsOf } from "../rpc/context.js";
 import { timestamp } from "../rpc/messages.js";
 import { reasonMessage } from "../services/explain.js";
 import type { QueueRow } from "../services/queue.js";
+import { overviewPartsOf } from "./overview-parts.js";
 
 type Item = MessageInitShape<typeof AttentionSchema>;
 
@@ -26,17 +27,17 @@ const growthMinutes = 11;
 /** Groups of errors that are searched for deaths, the latest first. */
 const groupsSearched = 100;
 
-/** What needs a person, the most serious first. */
+/** What needs a person, the most serious first, as far as the caller may read it. `queues`: those that it may list. */
 export function attention(group: Group, call: Call, queues: readonly QueueRow[], nowMs: number): Item[] {
+  const parts = overviewPartsOf(call);
   return [
-    ...nodes(group),
-    ...storage(group, call),
+    ...(parts.includes("cluster") ? [...nodes(group), ...storage(group, call)] : []),
     ...queues.flatMap((queue) => noWorker(queue, nowMs)).sort(byJobs),
-    ...dying(group, call, queues, nowMs).sort(byJobs),
+    ...(parts.includes("errors") ? dying(group, call, queues, nowMs).sort(byJobs) : []),
     ...queues.flatMap((queue) => growing(group, call, queue, nowMs)).sort(byJobs),
-    ...budgets(group, call),
-    ...webhooks(group, call),
-    ...heldTooLong(group, call, nowMs),
+    ...(parts.includes("budgets") ? budgets(group, call) : []),
+    ...(parts.includes("webhooks") ? webhooks(group, call) : []),
+    ...(parts.includes("jobs") ? heldTooLong(group, call, nowMs) : []),
   ].slice(0, itemsMax);
 }
 

@@ -4,6 +4,7 @@ import { principalOf, withAccessOfNow } from "../auth/principal.js";
 import type { Group } from "../group.js";
 import type { Board } from "./board.js";
 import { JobChanges } from "./job-changes.js";
+import { overviewPartsOf } from "./overview-parts.js";
 import { boardOf } from "./topics.js";
 import { type Sources, Watcher } from "./watcher.js";
 
@@ -184,7 +185,8 @@ function pauseAfter(tookMs: number, before: NodeJS.CpuUsage): number {
 /** Callers with the same name see the same. */
 function tenantOf(call: Call): string {
   const who = principalOf(call);
-  return who === undefined ? "" : JSON.stringify([who.namespace, who.identity.queueScope, who.overAll]);
+  if (who === undefined) return "";
+  return JSON.stringify([who.namespace, who.identity.queueScope, who.overAll, overviewPartsOf(call)]);
 }
 
 function notReading(): RpcError {

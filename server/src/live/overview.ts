@@ -10,6 +10,7 @@ import { readsOf } from "../rpc/context.js";
 import { type QueueRow, queueRows } from "../services/queue.js";
 import { attention } from "./attention.js";
 import type { Part, Topic } from "./board.js";
+import { overviewPartsOf } from "./overview-parts.js";
 
 /** The usage ledger of a day can be long. */
 const spentEveryMs = 10_000;
@@ -23,9 +24,11 @@ export function overviewTopic(group: Group): Topic<Part> {
     everyMs: 1000,
     async rows(call, read) {
       const nowMs = Date.now();
-      if (Math.abs(nowMs - spent.atMs) >= spentEveryMs) spent = { usd: spentToday(group, call), atMs: nowMs };
+      const parts = overviewPartsOf(call);
+      if (parts.includes("usage") && Math.abs(nowMs - spent.atMs) >= spentEveryMs)
+        spent = { usd: spentToday(group, call), atMs: nowMs };
       const queues: QueueRow[] = [];
-      for (const queue of queueRows(group, call, new Map(), false)) {
+      for (const queue of parts.includes("queues") ? queueRows(group, call, new Map(), false) : []) {
         queues.push(queue);
         await read.end();
       }

@@ -3,6 +3,7 @@ import type { Queue } from "@corvo/gen/corvo/v1/queue_pb.js";
 import { StatsService } from "@corvo/gen/corvo/v1/stats_pb.js";
 import { useDeferredValue } from "react";
 import { call } from "../../api/call.js";
+import { useSession } from "../../api/session.js";
 import { Chart } from "../../components/chart.js";
 import { PageHead } from "../../components/page-head.js";
 import { Failed, Loading } from "../../components/panel-state.js";
@@ -88,6 +89,7 @@ function Rest({ queues }: { queues: readonly Queue[] }) {
 
 function Numbers({ totals, queues }: { totals: LiveTotals; queues: readonly Queue[] }) {
   const waiting = queues.filter((queue) => queue.pending > 0n).length;
+  const knowsCost = useSession().mayCall("/corvo.v1.BudgetService/GetUsageSummary");
   return (
     <section className="band stats" aria-label="Now">
       <Stat
@@ -122,7 +124,7 @@ function Numbers({ totals, queues }: { totals: LiveTotals; queues: readonly Queu
           totals.waitMedianMs > 0n ? `median ${duration(Number(totals.waitMedianMs))}` : "no job has started lately"
         }
       />
-      <Stat title="Spent today, UTC" value={money(totals.spentUsd)} note="by agents" />
+      <Stat title="Spent today, UTC" value={knowsCost ? money(totals.spentUsd) : undefined} note="by agents" />
     </section>
   );
 }

@@ -1,0 +1,57 @@
+import { expect, test } from "vitest";
+import { AuthServer, admin, as } from "./auth-server.js";
+
+const { call, newKey } = new AuthServer({ "webhook-allow-private": "true" });
+
+/** A spent budget, a dead job, a pending one, and a webhook that has given up. */
+async function makeTrouble(): Promise<void> {
+  const operator = as(await newKey({ name: "operator", role: "operator" }));
+  const post = async (path: string, body: object) => (await call("POST", path, body, operator)).json;
+  const take = async (): Promise<string> => {
+    await post("/enqueue", { queue: "mail", max_retries: 1 });
+    return (await post("/fetch", { queues: ["mail"], worker_id: "w" })).job_id;
+  };
+  await post("/webhooks", { url: "http://127.0.0.1:9/", events: ["dead"], enabled: true, retry_limit: 1 });
+  await post(`/fail/${await take()}`, { error: "no route" });
+  await post(`/ack/${await take()}`, { usage: { cost_usd: 5 } });
+  await post("/enqueue", { queue: "mail" });
+  await post("/budgets", { scope: "global", daily_usd: 1 });
+  await expect
+    .poll(async () => (await call("GET", "/webhooks", undefined, operator)).json, { timeout: 20_000 })
+    .toMatchObject([{ dead: 1 }]);
+}
+
+async function overviewOf(key: string): Promise<[kinds: string[], pending: number, spentUsd: number]> {
+  const { json } = await call("POST", "/live", { watch: { topics: ["LIVE_TOPIC_OVERVIEW"] } }, as(key));
+  const { attention, totals } = json.state;
+  const kinds = (attention.items ?? []).map(({ kind }: { kind: string }) => kind);
+  return [kinds, totals.pending ?? 0, totals.spent_usd ?? 0];
+}
+
+async function keyThatReads(...resources: string[]): Promise<string> {
+  const name = ["reads", ...resources].join("-");
+  const permissions = ["live", "stats", ...resources].map((resource) => ({ resource, actions: ["read"] }));
+  await call("POST", "/auth/roles", { name, permissions }, admin);
+  return newKey({ name, role: name });
+}
+
+test("the overview has only what its reader may list, whoever has read it before", async () => {
+  await makeTrouble();
+  const everything = [["dying", "budget", "webhook"], 1, 5];
+  const reader = await newKey({ name: "reader" });
+  expect(await overviewOf(reader)).toEqual(everything);
+  expect(await overviewOf(await newKey({ name: "scoped", queue_scope: "mail" }))).toEqual([["dying"], 1, 0]);
+  for (const [resources, shown] of [
+    [[], [[], 0, 0]],
+    [["queues"], [[], 1, 0]],
+    [
+      ["queues", "errors"],
+      [["dying"], 1, 0],
+    ],
+    [["budgets"], [["budget"], 0, 0]],
+    [["webhooks"], [["webhook"], 0, 0]],
+    [["usage"], [[], 0, 5]],
+  ] as const)
+    expect(await overviewOf(await keyThatReads(...resources)), resources.join()).toEqual(shown);
+  expect(await overviewOf(reader)).toEqual(everything);
+});
