@@ -56,6 +56,36 @@ describe("the audit log", () => {
       );
   });
 
+  it("shows what the server's admins did in other namespaces only to them", async () => {
+    const inNamespace = (name: string) => ({ ...admin, "X-Corvo-Namespace": name });
+    const reader = as(await newKey({ name: "reader3" }));
+    const neighbour = as(await newKey({ name: "neighbour", namespace: "umbrella" }));
+    await call("POST", "/queues/own/pause", {}, as(await newKey({ name: "colleague", role: "operator" })));
+    await call("POST", "/queues/own/pause", {}, inNamespace("umbrella"));
+    const { job_id } = (await call("POST", "/enqueue", { queue: "pay" }, inNamespace("initech"))).json;
+    await call("POST", "/queues/initech::pay/pause", { note: "unpaid" }, admin);
+    await call("POST", `/jobs/${job_id}/cancel`, {}, admin);
+    await newKey({ name: "initech-key", namespace: "initech" });
+    await call("POST", "/namespaces", { name: "hooli" }, inNamespace("umbrella"));
+
+    const read = async (who: Record<string, string>) => (await call("GET", "/audit-logs", undefined, who)).json;
+    const [all, ofDefault, ofUmbrella] = [await read(admin), await read(reader), await read(neighbour)];
+    for (const secret of ["initech::pay", "unpaid", job_id, "initech-key", "hooli"]) {
+      expect(JSON.stringify(all)).toContain(secret);
+      expect(JSON.stringify([ofDefault, ofUmbrella])).not.toContain(secret);
+    }
+    expect(ofDefault.audit_logs[0]).toMatchObject({ principal: "colleague" });
+    expect(ofDefault.total).toBe(ofDefault.audit_logs.length);
+    expect(ofUmbrella.audit_logs).toMatchObject([{ role: "admin", subject: "own" }]);
+  });
+
+  it("has the role with which a call was made, also if the call changes it", async () => {
+    const key = await newKey({ name: "abdicator", role: "admin" });
+    await newKey({ name: "abdicator", key, role: "operator" }, undefined, as(key));
+    const { json } = await call("GET", "/audit-logs?principal=abdicator", undefined, admin);
+    expect(json.audit_logs).toMatchObject([{ role: "admin" }]);
+  });
+
   it("has imports of jobs, but no refused ones and no dry runs", async () => {
     const key = await newKey({ name: "importer", role: "operator" });
     const backup = { jobs: [{ queue: "imported", payload: 1 }] };

@@ -10,6 +10,8 @@ export interface AuditQuery {
   method: string;
   pathPrefix: string;
   subject: string;
+  /** Rows of callers with this role are left out. Empty: none. */
+  exceptRole: string;
   /** Unix milliseconds, both inclusive. */
   fromMs: number;
   toMs: number;
@@ -32,8 +34,8 @@ const encoder = new TextEncoder();
  * 20,000.
  */
 export function auditRecords({ entities }: State, query: AuditQuery): { total: number; rows: AuditRecord[] } {
-  const [namespace, principal, method, path, subject] = [
-    ...[query.namespace, query.principal, query.method, query.pathPrefix, query.subject],
+  const [namespace, principal, method, path, subject, exceptRole] = [
+    ...[query.namespace, query.principal, query.method, query.pathPrefix, query.subject, query.exceptRole],
   ].map((text) => encoder.encode(text));
   const is = (wanted: Uint8Array, start: number, end: number): boolean =>
     wanted.length === 0 || sameBytes(reader.buf, start, end, wanted, 0, wanted.length);
@@ -51,6 +53,7 @@ export function auditRecords({ entities }: State, query: AuditQuery): { total: n
     )
       continue;
     if (!is(path, r.pathStart, Math.min(r.pathEnd, r.pathStart + path.length))) continue;
+    if (exceptRole.length > 0 && is(exceptRole, r.roleStart, r.roleEnd)) continue;
     if (total++ < query.offset || rows.length >= query.limit) continue;
     rows.push({ serial: entities.serial(row), createdMs, entry: entities.textOf(row) });
   }

@@ -2,10 +2,11 @@ import type { DescMethod } from "@bufbuild/protobuf";
 import type { Interceptor } from "@connectrpc/connect";
 import { Writer } from "@corvo/gen/corvo/fast/runtime.js";
 import { encodeAuditEntry } from "@corvo/gen/corvo/internal/v1/auth_fast.js";
+import { AdminService } from "@corvo/gen/corvo/v1/admin_pb.js";
 import { Verb } from "@corvo/protocol";
-import { accessOf, type Call, methodPath, restBindings, restExtensions } from "@corvo/transport";
+import { accessOf, type Call, methodPath, restBindings, restExtensions, Scope } from "@corvo/transport";
 import { type Directory, keyHashPattern } from "../auth/key-directory.js";
-import { type Principal, principalOf } from "../auth/principal.js";
+import { defaultNamespace, Principal, principalOf, withAccessOfNow } from "../auth/principal.js";
 import { restStatusOf } from "../auth/refusals.js";
 import { callIn } from "../rpc/call-context.js";
 import type { ReplicaAccess } from "../shards/interfaces.js";
@@ -34,6 +35,8 @@ export const audit =
     const hasKey = keyHash !== "" && (!keyHashPattern.test(keyHash) || keys.isKey(keyHash));
     const place = hasKey ? withoutUrl(call) : call;
     const subject = hasKey ? "" : subjectOf(request.method, request.message);
+    const caller = principalOf(call);
+    const recorded = recordedAs(call);
     let status = successStatusOf(request.method);
     try {
       return await next(request);
@@ -43,12 +46,24 @@ export const audit =
     } finally {
       const { validateOnly, note } = request.message as { validateOnly?: boolean; note?: string };
       // SignIn sets the principal.
-      const principal = principalOf(call)!;
+      const principal = principalOf(call) === caller ? recorded : principalOf(call)!;
       // Callers without a credential could fill the log: who signs out without a session changes nothing.
       if (!principal.anonymous && (status < 400 || status >= 500 || changing.has(call)) && validateOnly !== true)
         await log.add(principal, place, status, startedMs, subject, note);
     }
   };
+
+/**
+ * The caller as it is before the call: role and namespace of a record decide who may read it. Changes of the whole server
+ * belong to `default`, even if an admin has selected another namespace. Imports add jobs to the selected one.
+ */
+function recordedAs(call: Call): Principal {
+  const who = principalOf(withAccessOfNow(call))!;
+  const { method } = call;
+  const isOfServer =
+    accessOf(method, restExtensions).scope === Scope.cluster && method !== AdminService.method.importJobs;
+  return isOfServer ? new Principal(who.identity, defaultNamespace) : who;
+}
 
 const withoutUrl = ({ method, rest }: Call): Pick<Call, "method" | "rest"> => ({
   method,

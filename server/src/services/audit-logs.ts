@@ -2,6 +2,7 @@ import { fromBinary, type MessageInitShape } from "@bufbuild/protobuf";
 import { AuditEntrySchema } from "@corvo/gen/corvo/internal/v1/auth_pb.js";
 import type { ListAuditLogsRequest, ListAuditLogsResponseSchema } from "@corvo/gen/corvo/v1/auth_pb.js";
 import type { Call } from "@corvo/transport";
+import { defaultNamespace } from "../auth/principal.js";
 import type { Group } from "../group.js";
 import { invalid, principal } from "./auth-checks.js";
 
@@ -23,6 +24,8 @@ export function listAuditLogs(
     method: method.toUpperCase(),
     pathPrefix,
     subject,
+    // Admins of `default` act on all namespaces from there, and a record does not say on which.
+    exceptRole: namespace === defaultNamespace && !who.seesAll ? "admin" : "",
     fromMs: fromMs ?? 0,
     toMs: toMs ?? Number.POSITIVE_INFINITY,
   };
