@@ -1,4 +1,5 @@
-import { readFileSync } from "node:fs";
+import { readdirSync, readFileSync, truncateSync } from "node:fs";
+import { join } from "node:path";
 import { expect, test } from "vitest";
 import { storeArtifacts } from "../src/codeq/artifacts.js";
 import { codeqDefaults } from "../src/codeq/settings.js";
@@ -23,5 +24,49 @@ test("in a cluster, what does not fit into the job needs a shared directory", as
   const artifacts = ["a", "b"].map((name) => ({ name, url: "", contentBase64: btoa(name.repeat(100_000)) }));
   const store = (localArtifactsDir: string) => storeArtifacts({ localArtifactsDir, inCluster: true }, "id", artifacts);
   await expect(store(codeqDefaults.localArtifactsDir)).rejects.toThrow('artifact "b": too large for a cluster');
-  expect((await store(temporaryDirectory())).map(({ url }) => new URL(url).protocol)).toEqual(["data:", "file:"]);
+  expect((await store(temporaryDirectory())).artifacts.map(({ url }) => new URL(url).protocol)).toEqual([
+    "data:",
+    "file:",
+  ]);
+});
+
+const file = (name: string, contentBase64 = "YQ==") => ({ name, url: "", contentBase64 });
+
+test("a refused result leaves nothing on the disk", async () => {
+  const dir = temporaryDirectory();
+  const server = await serveCodeq({ ...testTokens, LOCAL_ARTIFACTS_DIR: dir });
+  await server.as("producer").add("files");
+  const taskId = await server.as("worker").take("files");
+  const submit = (...artifacts: object[]) =>
+    server.as("worker").post(`tasks/${taskId}/result`, { status: "COMPLETED", result: {}, artifacts });
+  const left = () => readdirSync(dir, { recursive: true }).filter((path) => path !== "results");
+  for (const [why, last] of [
+    ["invalid name", file("../x")],
+    ["invalid name", file("1/2/3/4/5/6/7/8/9")],
+    ["not base64", file("x", "?")],
+    ["EISDIR", file("in")],
+    ["ENAMETOOLONG", file(`deep/${"x".repeat(300)}/x`)],
+    ["checkpoint", { name: "x", url: "x".repeat(300_000) }],
+  ] as const) {
+    expect((await submit(file("in/first"), last)).json.error).toContain(why);
+    expect([why, left()]).toEqual([why, []]);
+  }
+  expect((await submit(file("in/first"))).status).toBe(200);
+  expect(left()).toContain(join("results", taskId, "in", "first"));
+});
+
+test("files of earlier results count for the limit of a task, and stay if a later one is refused", async () => {
+  const localArtifactsDir = temporaryDirectory();
+  const folder = join(localArtifactsDir, "results", "id");
+  const store = (...names: string[]) =>
+    storeArtifacts(
+      { localArtifactsDir },
+      "id",
+      names.map((name) => file(name)),
+    );
+  await store("earlier");
+  truncateSync(join(folder, "earlier"), 64 * 1024 * 1024 - 1);
+  await expect(store("a", "b")).rejects.toThrow("the artifacts of the task have more than 67108864 bytes");
+  await (await store("earlier", "a", "b")).discard();
+  expect(readdirSync(folder)).toEqual(["earlier"]);
 });

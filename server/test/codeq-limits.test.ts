@@ -40,7 +40,7 @@ test("a result has at most 100 artifacts, because each one is a file", async () 
   const files = Array.from({ length: 101 }, (_, i) => ({ name: `${i}`, url: "", contentBase64: "YQ==" }));
   await expect(storeArtifacts({ localArtifactsDir }, "task", files)).rejects.toThrow("more than 100 artifacts");
   expect(readdirSync(localArtifactsDir)).toEqual([]);
-  expect(await storeArtifacts({ localArtifactsDir }, "task", files.slice(1))).toHaveLength(100);
+  expect((await storeArtifacts({ localArtifactsDir }, "task", files.slice(1))).artifacts).toHaveLength(100);
 });
 
 test("a long request keeps all that it says", async () => {

@@ -1,5 +1,5 @@
-import { mkdir, rm, writeFile } from "node:fs/promises";
-import { dirname, join, resolve, sep } from "node:path";
+import { lstat, mkdir, readdir, rm, writeFile } from "node:fs/promises";
+import { dirname, join, relative, resolve, sep } from "node:path";
 import { pathToFileURL } from "node:url";
 import type { Group } from "../group.js";
 import { wrong } from "./create.js";
@@ -26,36 +26,92 @@ export function placeOf({ options, membership }: Group): Place {
 const artifactsMax = 100;
 /** Of all contents that are stored with one job, in base64. Its checkpoint has them, beside the error. */
 const withJobBytesMax = 176 * 1024;
+/** Of all files of one task. It can have several results: an administrator can make an ended task run again. */
+const taskBytesMax = 64 * 1024 * 1024;
+/** Of one name. Each part but the last is a directory, which takes space, too. */
+const namePartsMax = 8;
+
+interface ArtifactFile {
+  name: string;
+  path: string;
+  content: Buffer;
+}
+
+export interface StoredArtifacts {
+  /** Where they are, in the given order. */
+  artifacts: StoredArtifact[];
+  /** For a result that was refused: deletes what was added to the files of the task. */
+  discard(): Promise<void>;
+}
+
+/** Stores all files of a result, or none. Calls for one task must not overlap. */
+export async function storeArtifacts(
+  place: Place,
+  taskId: string,
+  given: readonly ArtifactToStore[],
+): Promise<StoredArtifacts> {
+  const folder = resolve(place.localArtifactsDir, "results", taskId);
+  const { artifacts, files } = planned(place, folder, given);
+  if (files.length === 0) return { artifacts, discard: async () => {} };
+  const before = await sizesIn(folder);
+  const after = new Map([...before, ...files.map(({ path, content }) => [path, content.length] as const)]);
+  if ([...after.values()].reduce((sum, bytes) => sum + bytes, 0) > taskBytesMax)
+    throw wrong(`the artifacts of the task have more than ${taskBytesMax} bytes`);
+  const discard = async (): Promise<void> => {
+    for (const path of (await sizesIn(folder)).keys())
+      if (!before.has(path)) await rm(path, { recursive: true, force: true });
+  };
+  try {
+    for (const file of files) await write(file);
+  } catch (cause) {
+    await discard();
+    throw cause;
+  }
+  return { artifacts, discard };
+}
 
 /**
- * Stores the files of a result one after another, and returns where they are, in the given order. A file with a URL stays
- * there; one without content is left out. In a cluster, contents are stored with the job as `data:` URLs, so every node has
- * them. Those that do not fit need a directory that the nodes share.
+ * Checks the artifacts of a result, and chooses their places. One with a URL stays there; one without content is left out. In a
+ * cluster, contents are stored with the job as `data:` URLs, so every node has them. Those that do not fit need a directory that
+ * the nodes share.
  */
-export async function storeArtifacts(
+function planned(
   { localArtifactsDir, inCluster = false }: Place,
-  taskId: string,
-  artifacts: readonly ArtifactToStore[],
-): Promise<StoredArtifact[]> {
-  if (artifacts.length > artifactsMax) throw wrong(`more than ${artifactsMax} artifacts`);
-  const folder = resolve(localArtifactsDir, "results", taskId);
-  const stored: StoredArtifact[] = [];
+  folder: string,
+  given: readonly ArtifactToStore[],
+): { artifacts: StoredArtifact[]; files: ArtifactFile[] } {
+  if (given.length > artifactsMax) throw wrong(`more than ${artifactsMax} artifacts`);
+  const artifacts: StoredArtifact[] = [];
+  const files: ArtifactFile[] = [];
   let room = inCluster ? withJobBytesMax : -1;
-  for (const { name, url, contentBase64, contentType = "" } of artifacts) {
-    if (url !== "") stored.push({ name, url });
+  for (const { name, url, contentBase64, contentType = "" } of given) {
+    if (url !== "") artifacts.push({ name, url });
     if (url !== "" || contentBase64 === "") continue;
     const path = resolve(folder, name);
-    if (name === "" || !path.startsWith(folder + sep)) throw wrong(`artifact "${name}": invalid name`);
+    if (!path.startsWith(folder + sep) || relative(folder, path).split(sep).length > namePartsMax)
+      throw wrong(`artifact "${name}": invalid name`);
     const content = decoded(name, contentBase64);
     const bytes = Math.ceil(content.length / 3) * 4;
     if (bytes <= room) {
       room -= bytes;
-      stored.push({ name, url: dataUrl(content, contentType) });
-    } else if (inCluster && localArtifactsDir === codeqDefaults.localArtifactsDir)
+      artifacts.push({ name, url: dataUrl(content, contentType) });
+      continue;
+    }
+    if (inCluster && localArtifactsDir === codeqDefaults.localArtifactsDir)
       throw wrong(`artifact "${name}": too large for a cluster without a shared localArtifactsDir`);
-    else stored.push({ name, url: await write(name, path, content) });
+    files.push({ name, path, content });
+    artifacts.push({ name, url: pathToFileURL(path).href });
   }
-  return stored;
+  return { artifacts, files };
+}
+
+/** Bytes of a file, or of a directory (0) and all that it contains, by path. Empty: it cannot be found. */
+async function sizesIn(path: string, sizes = new Map<string, number>()): Promise<Map<string, number>> {
+  const found = await lstat(path).catch(() => undefined);
+  if (found === undefined) return sizes;
+  sizes.set(path, found.isDirectory() ? 0 : found.size);
+  if (found.isDirectory()) for (const name of await readdir(path)) await sizesIn(join(path, name), sizes);
+  return sizes;
 }
 
 function decoded(name: string, contentBase64: string): Buffer {
@@ -69,15 +125,13 @@ function dataUrl(content: Buffer, contentType: string): string {
   return `data:${type};base64,${content.toString("base64")}`;
 }
 
-/** Returns the URL of the file. */
-async function write(name: string, path: string, content: Buffer): Promise<string> {
+async function write({ name, path, content }: ArtifactFile): Promise<void> {
   try {
     await mkdir(dirname(path), { recursive: true });
     await writeFile(path, content, { flush: true });
   } catch (cause) {
     throw wrong(`artifact "${name}": ${(cause as NodeJS.ErrnoException).code ?? "cannot be written"}`);
   }
-  return pathToFileURL(path).href;
 }
 
 /** Deletes the stored files of a task. */

@@ -106,8 +106,11 @@ export class TaskHolder {
     // One at a time: a result that will be refused must not replace the files of the accepted one.
     const store = async (): Promise<string> => {
       await this.held(call, id, "not-in-progress");
-      const artifacts = await storeArtifacts(placeOf(this.group), taskIdOf(job.id), ending.artifacts);
-      return this.end(call, job, ending, artifacts);
+      const { artifacts, discard } = await storeArtifacts(placeOf(this.group), taskIdOf(job.id), ending.artifacts);
+      return this.end(call, job, ending, artifacts).catch(async (cause) => {
+        if (changedNothing(cause)) await discard();
+        throw cause;
+      });
     };
     const stored = this.storing.get(job.id)?.then(store, store) ?? store();
     this.storing.set(job.id, stored);
@@ -187,6 +190,11 @@ export class TaskHolder {
       throw cause;
     }
   }
+}
+
+/** False: the command may have been applied in spite of this error. */
+function changedNothing(cause: unknown): boolean {
+  return cause instanceof RpcError && cause.reason !== "OUTCOME_UNKNOWN" && cause.reason !== "INTERNAL";
 }
 
 function checkEnding({ status, result, error }: Ending): void {
