@@ -19,7 +19,7 @@ import {
 } from "@corvo/gen/workerpb/worker_pb.js";
 import { beforeAll, expect, test } from "vitest";
 import { cleanUps } from "./clean-up.js";
-import { type CodeqServer, devToken, serveCodeq, testTokens } from "./codeq-server.js";
+import { type CodeqServer, devToken, serveCodeq, staticToken, testTokens } from "./codeq-server.js";
 
 let server: CodeqServer;
 let transport: ReturnType<typeof createGrpcTransport>;
@@ -321,6 +321,34 @@ test("a batch of tasks fits the 4 MiB that gRPC clients read, and the others kee
     expect(event?.case === "taskBatch" && event.value.tasks.map((task) => task.attempts)).toEqual(Array(count).fill(1));
   }
   stream.close();
+});
+
+test("a token that names the holder of a task still ends only tasks of its event types", async () => {
+  const providers = [staticToken("worker"), staticToken("mailer", { eventTypes: ["MAIL"] })];
+  const own = await serveCodeq({ ...testTokens, WORKER_AUTH_CONFIG: JSON.stringify({ providers }) });
+  const held = async (command: string) =>
+    own
+      .as("producer")
+      .add(command)
+      .then(() => own.as("worker").take(command));
+  const [taskId, mail, moreMail] = [await held("pay"), await held("Mail"), await held("MAIL")];
+  const stream = workers(transportTo(own));
+  const ask = async (event: Init<typeof WorkerEventSchema>["event"]) => {
+    stream.send({ event });
+    return (await stream.next())?.event.value;
+  };
+  const batch = (...ids: string[]) =>
+    ask({ case: "resultBatch", value: { results: ids.map((id) => ({ taskId: id, status: "COMPLETED" })) } });
+  await ask({ case: "hello", value: { token: "mailer", workerId: "worker" } });
+  const refusal = { ok: false, errorMessage: "not-owner" };
+  expect(await batch(taskId, mail)).toMatchObject({ acks: [refusal, { ok: true }] });
+  expect(await batch(moreMail)).toMatchObject({ acks: [{ ok: true }] });
+  expect(await ask({ case: "heartbeat", value: { taskId } })).toMatchObject(refusal);
+  expect(await ask({ case: "nack", value: { taskId } })).toMatchObject(refusal);
+  expect(await ask({ case: "abandon", value: { taskId } })).toMatchObject(refusal);
+  expect(await ask({ case: "result", value: { taskId, status: "COMPLETED" } })).toMatchObject(refusal);
+  stream.close();
+  expect((await own.as("worker").get(`tasks/${taskId}`)).json.status).toBe("IN_PROGRESS");
 });
 
 test("100,001 tasks of one command survive a restart, and each can be claimed", async () => {

@@ -9,7 +9,7 @@ export interface WorkerRights {
   /** Name under which it holds tasks. */
   readonly id: string;
   readonly scopes: readonly string[];
-  /** Commands that it may claim. `*`: all. */
+  /** Commands that it may claim and end. `*`: all. */
   readonly eventTypes: readonly string[];
 }
 

@@ -21,12 +21,12 @@ import { findJob } from "../rpc/find-job.js";
 import { encode } from "../rpc/messages.js";
 import { type ArtifactToStore, placeOf, storeArtifacts } from "./artifacts.js";
 import { executeBatch } from "./batch.js";
-import { codeqCaller } from "./caller.js";
+import { codeqCaller, type WorkerRights } from "./caller.js";
 import { wrong } from "./create.js";
 import { findTask } from "./find-task.js";
 import { jobIdOf, taskIdOf } from "./ids.js";
 import type { CodeqSettings } from "./settings.js";
-import { attemptsOf, commandOf, type Outcome, type StoredArtifact, tagsOf } from "./task.js";
+import { attemptsOf, commandOf, type Outcome, queueOf, type StoredArtifact, tagsOf } from "./task.js";
 import { written } from "./written.js";
 
 /** How a worker ends a task. */
@@ -125,13 +125,15 @@ export class TaskHolder {
    */
   async completeTogether(call: Call, completions: readonly Completion[]): Promise<boolean[]> {
     const { group } = this;
-    const workerId = codeqCaller(call).rights.id;
+    const { rights } = codeqCaller(call);
+    const workerId = rights.id;
     // Without a name, the engine would accept the result for any worker.
     if (workerId === "" || completions.length === 0) return [];
     const reads = readsOf(group, call);
     const items = completions.map(({ taskId, result }) => ({ jobId: jobIdOf(taskId), workerId, resultJson: result }));
     const ids = items.map(({ jobId }) => parseJobId(jobId));
     const queues = ids.map((id) => id && reads.queueOfLive(id));
+    if (!worksOn(rights, queues)) return [];
     const answer = await executeBatch(group, call, Verb.ACK_BATCH, written(encodeAckBatchRequest, { items }));
     if (answer === undefined) return [];
     const { outcomes } = batchResponse.read(answer);
@@ -170,7 +172,8 @@ export class TaskHolder {
     const job = await findTask(this.group, call, id);
     if (job === undefined) throw notFound();
     if (job.state !== JobState.active) throw late === "not-owner" ? notOwner() : notInProgress();
-    if (job.workerId !== codeqCaller(call).rights.id) throw notOwner();
+    const { rights } = codeqCaller(call);
+    if (job.workerId !== rights.id || !worksOn(rights, [job.queue])) throw notOwner();
     return job;
   }
 
@@ -190,6 +193,16 @@ export class TaskHolder {
       throw cause;
     }
   }
+}
+
+/**
+ * True if a worker could have claimed tasks of all these queues; undefined: the task is not live. The name of the holder
+ * proves nothing, because a stream chooses its own.
+ */
+function worksOn({ eventTypes }: WorkerRights, queues: readonly (string | undefined)[]): boolean {
+  if (eventTypes.includes("*")) return true;
+  const own = new Set(eventTypes.map(queueOf));
+  return queues.every((queue) => queue !== undefined && own.has(queue));
 }
 
 /** False: the command may have been applied in spite of this error. */
