@@ -31,7 +31,7 @@ export class Identity {
   edition = 0;
   /** Version of the custom roles from which it has its `grants`. */
   grantsVersion = -1;
-  private known = new Map<HttpAccess, boolean>();
+  private known = new WeakMap<HttpAccess, boolean>();
 
   constructor(
     /** `none`: the server has no credentials. Undefined: it was not asked for any. */
@@ -49,7 +49,7 @@ export class Identity {
 
   changed(): void {
     this.edition++;
-    this.known = new Map();
+    this.known = new WeakMap();
   }
 
   may(access: HttpAccess): boolean {

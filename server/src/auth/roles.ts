@@ -9,7 +9,7 @@ export interface Grant {
 
 /** The permissions of a custom role. All who have the role share it, so its list is searched once for each method. */
 export class CustomRole {
-  private readonly known = new Map<HttpAccess, boolean>();
+  private readonly known = new WeakMap<HttpAccess, boolean>();
   /** Its resources and actions together. */
   readonly size: number;
   /** Equal for equal permissions. */
