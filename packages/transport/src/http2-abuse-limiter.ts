@@ -102,14 +102,14 @@ export class Http2AbuseLimiter {
       for (const one of guarded.unknown) if (!isAnonymous(one.caller)) this.#count(one, connection.caller);
     });
     const control = (): void => {
-      if (!guarded.control.take(performance.now())) this.#destroy(guarded, "control frames");
+      if (!guarded.control.take(performance.now())) this.destroy(guarded, "control frames");
     };
     session.on("ping", control);
     session.on("remoteSettings", control);
     session.on("goaway", (code) => {
       // A peer that ends with an error is gone; one that says goodbye keeps its running streams. A client that is closed cancels them.
       if (code === constants.NGHTTP2_CANCEL) session.destroy();
-      else if (code !== constants.NGHTTP2_NO_ERROR) this.#destroy(guarded, "GOAWAY");
+      else if (code !== constants.NGHTTP2_NO_ERROR) this.destroy(guarded, "GOAWAY");
     });
     session.on("close", () => this.#sessions.delete(session));
     session.on("error", () => {
@@ -151,7 +151,7 @@ export class Http2AbuseLimiter {
   }
 
   #countResets(guarded: Session, resets: number): void {
-    if (!guarded.resets.take(performance.now(), resets)) this.#destroy(guarded, "rapid reset");
+    if (!guarded.resets.take(performance.now(), resets)) this.destroy(guarded, "rapid reset");
   }
 
   /** Counts a stream as one of this caller from now on. False: there is no room for it. */
@@ -211,8 +211,8 @@ export class Http2AbuseLimiter {
       } else if (guarded.pongPending) {
         // Received data prove that the peer is alive. Its response can be delayed by a long transfer.
         if (!quiet) guarded.pingedMs = nowMs;
-        if (isOver(guarded)) this.#destroy(guarded, "protocol error");
-        else if (nowMs - guarded.pingedMs > keepaliveTimeoutMs) this.#destroy(guarded, "keepalive");
+        if (isOver(guarded)) this.destroy(guarded, "protocol error");
+        else if (nowMs - guarded.pingedMs > keepaliveTimeoutMs) this.destroy(guarded, "keepalive");
       } else if ((guarded.active && quiet) || nowMs - guarded.pingedMs > keepaliveMs) {
         this.#ping(guarded, nowMs);
       }
@@ -233,10 +233,11 @@ export class Http2AbuseLimiter {
     for (const { session } of this.#sessions.values()) session.close();
   }
 
-  #destroy(guarded: Session, why: string): void {
-    if (guarded.session.destroyed) return;
-    this.observe.abuse?.(why, guarded.connection.peer);
-    guarded.session.destroy(undefined, constants.NGHTTP2_ENHANCE_YOUR_CALM);
+  /** Ends a session because of abuse. */
+  destroy({ session, connection }: Pick<Session, "session" | "connection">, why: string): void {
+    if (session.destroyed) return;
+    this.observe.abuse?.(why, connection.peer);
+    session.destroy(undefined, constants.NGHTTP2_ENHANCE_YOUR_CALM);
   }
 }
 

@@ -14,13 +14,17 @@ import type { Budget } from "./core/budget.js";
 import { ConnectionGuard, type SocketGuard, setGuard } from "./core/connection-guard.js";
 import type { ServerContext } from "./core/context.js";
 import type { Cors } from "./core/cors.js";
+import { HeaderAllowance } from "./core/header-allowance.js";
+import { InputFrames } from "./core/input-frames.js";
 import { freeSettingsOnClose, keepSession } from "./core/native-session.js";
 import { requestIdHeader, requestIdOf } from "./core/request-id.js";
 import { freeWhenAbandoned, resetStream } from "./core/reset-stream.js";
+import { SessionInput } from "./core/session-input.js";
 import { anonymousClient } from "./core/shared-turns.js";
 import { limitChunks } from "./core/small-chunks.js";
 import type { UnreadAnswers } from "./core/unread-answers.js";
 import { Http2AbuseLimiter } from "./http2-abuse-limiter.js";
+import { headerFieldsMax } from "./limits.js";
 import { Http2Exchange } from "./native/exchange.js";
 import { type IncomingRequest, type Router, refuse } from "./router.js";
 
@@ -51,7 +55,7 @@ export class Http2Server {
     this.abuse = new Http2AbuseLimiter(limits, observe, requests);
     this.server = createServer({
       maxSessionMemory: limits.sessionMemoryMiB,
-      maxHeaderListPairs: limits.headersMax + 8,
+      maxHeaderListPairs: headerFieldsMax(limits),
       maxSessionInvalidFrames: limits.invalidFramesMax,
       maxSessionRejectedStreams: limits.resetsBurst,
       settings: {
@@ -78,6 +82,9 @@ export class Http2Server {
       freeSettingsOnClose(session);
       session.setLocalWindowSize(this.context.limits.connectionWindowBytes);
       this.abuse.add(session, guard);
+      const frames = new InputFrames(new HeaderAllowance(headerFieldsMax(this.context.limits)));
+      const refused = (): void => this.abuse.destroy({ session, connection: guard }, "header blocks");
+      new SessionInput(session, guard, frames, refused).start();
     };
     this.server.once("session", onSession);
     this.server.emit("connection", socket);

@@ -167,6 +167,11 @@ export function resolveLimits(given: Partial<TransportLimits> = {}): TransportLi
   return limits;
 }
 
+/** Maximum number of fields of a request over HTTP/2, where method, path and the like are fields too. */
+export function headerFieldsMax({ headersMax }: TransportLimits): number {
+  return headersMax + 8;
+}
+
 /** How long a caller may take to read the rest of its response. */
 export function readerPatienceMs({ readerTimeoutMs }: TransportLimits, unsentBytes: number): number {
   return readerTimeoutMs * Math.max(1, unsentBytes / 2 ** 20);

@@ -26,8 +26,8 @@ export interface Observer {
   /** Messages of a stream were received or sent. */
   frames?(route: Route, direction: "in" | "out", count: number, bytes: number): void;
   /**
-   * A connection or streams were closed because of abuse: `rapid reset`, `control frames`, `pipelining`, `keepalive`,
-   * `protocol error`, `GOAWAY`, `connections`, `slow reader`, `unread responses`.
+   * A connection or streams were closed because of abuse: `rapid reset`, `control frames`, `header blocks`, `pipelining`,
+   * `keepalive`, `protocol error`, `GOAWAY`, `connections`, `slow reader`, `unread responses`.
    */
   abuse?(why: string, peer: string): void;
   /**

@@ -1,0 +1,87 @@
+import type { HeaderAllowance } from "./header-allowance.js";
+
+const prefaceBytes = 24;
+const headBytes = 9;
+const priorityBytes = 5;
+const dataType = 0;
+const headersType = 1;
+const continuationType = 9;
+const paddedFlag = 0x08;
+const priorityFlag = 0x20;
+
+/**
+ * Follows the frames that a client of HTTP/2 sends (RFC 9113), and counts their header blocks. It copies nothing and checks no frame:
+ * after one that is malformed or out of place, nghttp2 reads no more.
+ */
+export class InputFrames {
+  /** Bytes of the head of a frame so far, and what they have said. */
+  #head = 0;
+  #length = 0;
+  #type = -1;
+  #flags = 0;
+  #stream = 0;
+  #lastStream = 0;
+  /** What is left of the payload, in this order. */
+  #padLength = 0;
+  #priority = 0;
+  #block = 0;
+  #other = prefaceBytes;
+
+  constructor(private readonly allowance: Pick<HeaderAllowance, "grant" | "take">) {}
+
+  /**
+   * Takes the next bytes of the connection, up to the end of a frame with headers or data, or else of the chunk. Returns that end.
+   * Undefined: they are beyond the allowance.
+   */
+  next(chunk: Uint8Array, from: number): number | undefined {
+    let at = from;
+    do {
+      let bytes = 1;
+      if (this.#padLength > 0) {
+        this.#padLength = 0;
+        this.#other = Math.min(chunk[at], this.#block);
+        this.#block -= this.#other;
+      } else if (this.#priority > 0) {
+        this.#priority--;
+      } else if (this.#block > 0) {
+        bytes = Math.min(chunk.length - at, this.#block);
+        this.#block -= bytes;
+        if (!this.allowance.take(chunk, at, at + bytes)) return undefined;
+      } else if (this.#other > 0) {
+        bytes = Math.min(chunk.length - at, this.#other);
+        this.#other -= bytes;
+      } else {
+        this.#readHead(chunk[at]);
+      }
+      at += bytes;
+    } while (at < chunk.length && !this.#isAfterContent);
+    return at;
+  }
+
+  get #isAfterContent(): boolean {
+    if (this.#head + this.#padLength + this.#priority + this.#block + this.#other > 0) return false;
+    return this.#type === dataType || this.#type === headersType || this.#type === continuationType;
+  }
+
+  #readHead(byte: number): void {
+    const at = this.#head++;
+    if (at < 3) this.#length = ((this.#length << 8) | byte) & 0xff_ffff;
+    else if (at === 3) this.#type = byte;
+    else if (at === 4) this.#flags = byte;
+    else this.#stream = ((this.#stream << 8) | byte) & 0x7fff_ffff;
+    if (this.#head < headBytes) return;
+    this.#head = 0;
+    if (this.#type === headersType) this.#beginBlock();
+    else if (this.#type === continuationType) this.#block = this.#length;
+    else this.#other = this.#length;
+  }
+
+  #beginBlock(): void {
+    this.#padLength = (this.#flags & paddedFlag) === 0 ? 0 : 1;
+    this.#priority = (this.#flags & priorityFlag) === 0 ? 0 : priorityBytes;
+    this.#block = Math.max(0, this.#length - this.#padLength - this.#priority);
+    if (this.#stream <= this.#lastStream) return;
+    this.#lastStream = this.#stream;
+    this.allowance.grant();
+  }
+}
