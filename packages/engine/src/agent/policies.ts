@@ -73,9 +73,8 @@ export function deletePolicy(s: State, c: Command): Refusal | undefined {
   const r = deleteReader.read(c.buf, c.start, c.end);
   const id = textOf(c.buf, r.idStart, r.idEnd);
   const parsed = parseEntityId(idPrefix, id);
-  const row = parsed === undefined ? -1 : s.entities.bySerial(parsed.serial);
-  const there =
-    row !== -1 && s.entities.kind(row) === EntityKind.policy && s.entities.num(row, createdMsNum) === parsed!.createdMs;
+  const row = parsed === undefined ? -1 : s.entities.bySerial(EntityKind.policy, parsed.serial);
+  const there = row !== -1 && s.entities.num(row, createdMsNum) === parsed!.createdMs;
   if (!there || !reachesOwner(s.tenant, s.entities.namespace(row))) {
     return refuse("NOT_FOUND", `approval policy not found: ${id}`, { field: "id" });
   }

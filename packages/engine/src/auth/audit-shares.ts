@@ -59,7 +59,10 @@ export class AuditShares {
   removeOne(ofOwner: (owner: number) => boolean): number {
     const { entities } = this;
     this.follow();
-    const row = entities.bySerial(this.all.take((owner) => ofOwner(Number(owner))));
+    const row = entities.bySerial(
+      EntityKind.audit,
+      this.all.take((owner) => ofOwner(Number(owner))),
+    );
     const owner = entities.namespace(row);
     entities.remove(row);
     return owner;

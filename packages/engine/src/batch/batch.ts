@@ -195,7 +195,7 @@ export function joinBatch(s: State, row: number, batch: number): void {
 
 /** Records the end of a member. `state` 0: it was deleted. */
 export function memberEnded(s: State, serial: number, state: number): void {
-  const batch = s.entities.bySerial(serial);
+  const batch = s.entities.bySerial(EntityKind.batch, serial);
   if (batch === -1) return;
   count(s, batch, BatchNumber.pending, -1);
   count(s, batch, numberOf(state), 1);
@@ -204,7 +204,7 @@ export function memberEnded(s: State, serial: number, state: number): void {
 
 /** Records that the next step of a member's chain joined the batch and counts instead of the member. */
 export function memberReplaced(s: State, serial: number): void {
-  const batch = s.entities.bySerial(serial);
+  const batch = s.entities.bySerial(EntityKind.batch, serial);
   count(s, batch, BatchNumber.total, -1);
   count(s, batch, BatchNumber.pending, -1);
 }
@@ -250,7 +250,7 @@ export function completeWhenDone(s: State, batch: number): void {
 /** Writes the event for a completed batch. The callback does not exist yet. */
 export function announceBatch(s: State, serial: number): void {
   const { entities } = s;
-  const batch = entities.bySerial(serial);
+  const batch = entities.bySerial(EntityKind.batch, serial);
   if (batch === -1) return;
   facts.read(entities.textMemory(batch), entities.textStart(batch), entities.textEnd(batch));
   const { buf, callbackQueueStart: start, callbackQueueEnd: end } = facts;
@@ -270,7 +270,7 @@ export function announceBatch(s: State, serial: number): void {
 
 /** Stores the ID of the callback job. */
 export function callbackAdded(s: State, serial: number, seq: number, createdMs: number): void {
-  const batch = s.entities.bySerial(serial);
+  const batch = s.entities.bySerial(EntityKind.batch, serial);
   if (batch === -1) return;
   w.reset();
   const start = s.entities.textStart(batch);

@@ -94,11 +94,8 @@ export function removeChain(s: State, chain: number): void {
 function rowsOf({ entities: e }: State, chain: number): number[] {
   const rows: number[] = [];
   for (let row = chain; e.num(row, next) !== 0; ) {
-    row = e.bySerial(e.num(row, next));
-    ensure(
-      row !== -1 && e.kind(row) === EntityKind.chainJob && rows.length < rowsMax,
-      "a chain has a wrong list of jobs",
-    );
+    row = e.bySerial(EntityKind.chainJob, e.num(row, next));
+    ensure(row !== -1 && rows.length < rowsMax, "a chain has a wrong list of jobs");
     rows.push(row);
   }
   return rows;

@@ -148,7 +148,7 @@ function addEdge(s: State, seq: number, buf: Uint8Array, start: number, end: num
   if (last === 0) entities.setNum(head, HeadNumber.first, serial);
   else {
     entities.setNum(edge, EdgeNumber.prev, last);
-    entities.setNum(entities.bySerial(last), EdgeNumber.next, serial);
+    entities.setNum(entities.bySerial(EntityKind.dependencyEdge, last), EdgeNumber.next, serial);
   }
   entities.setNum(head, HeadNumber.last, serial);
   entities.setNum(head, HeadNumber.count, entities.num(head, HeadNumber.count) + 1);
@@ -174,7 +174,7 @@ export function release(s: State, seq: number, createdMs: number, namespace: num
   const head = headOf(s, namespace, id, 0, id.length);
   if (head === -1) return;
   for (let serial = entities.num(head, HeadNumber.first); serial !== 0; ) {
-    const edge = entities.bySerial(serial);
+    const edge = entities.bySerial(EntityKind.dependencyEdge, serial);
     const waiting = entities.num(edge, EdgeNumber.seq);
     serial = entities.num(edge, EdgeNumber.next);
     entities.remove(edge);
@@ -216,9 +216,9 @@ function removeEdge(s: State, head: number, edge: number): void {
   const prev = entities.num(edge, EdgeNumber.prev);
   const next = entities.num(edge, EdgeNumber.next);
   if (prev === 0) entities.setNum(head, HeadNumber.first, next);
-  else entities.setNum(entities.bySerial(prev), EdgeNumber.next, next);
+  else entities.setNum(entities.bySerial(EntityKind.dependencyEdge, prev), EdgeNumber.next, next);
   if (next === 0) entities.setNum(head, HeadNumber.last, prev);
-  else entities.setNum(entities.bySerial(next), EdgeNumber.prev, prev);
+  else entities.setNum(entities.bySerial(EntityKind.dependencyEdge, next), EdgeNumber.prev, prev);
   entities.remove(edge);
   const count = entities.num(head, HeadNumber.count) - 1;
   if (count === 0) entities.remove(head);
@@ -246,7 +246,7 @@ export function waitingFor(s: State, namespace: number, other: Uint8Array, max: 
   const seqs: number[] = [];
   if (head === -1) return seqs;
   for (let serial = entities.num(head, HeadNumber.first); serial !== 0 && seqs.length < max; ) {
-    const edge = entities.bySerial(serial);
+    const edge = entities.bySerial(EntityKind.dependencyEdge, serial);
     const seq = entities.num(edge, EdgeNumber.seq);
     if (seq > 0) seqs.push(seq);
     serial = entities.num(edge, EdgeNumber.next);

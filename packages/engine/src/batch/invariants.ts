@@ -85,7 +85,7 @@ function checkEdges(s: State): Map<number, number> {
     let before = 0;
     let count = 0;
     for (let serial = entities.num(head, HeadNumber.first); serial !== 0; ) {
-      const edge = entities.bySerial(serial);
+      const edge = entities.bySerial(EntityKind.dependencyEdge, serial);
       ensure(
         edge !== -1 && entities.num(edge, EdgeNumber.head) === entities.serial(head),
         `dependency ${serial} is in the wrong list`,

@@ -52,7 +52,7 @@ export function linkJob(s: State, row: number, r: EnqueueRequestReader): number 
   w.pos = r.end - r.start;
   if (r.parentIdEnd > r.parentIdStart) joinFamily(s, row, r.buf, r.parentIdStart, r.parentIdEnd);
   if (s.intoBatch !== 0) {
-    const batch = entities.bySerial(s.intoBatch);
+    const batch = entities.bySerial(EntityKind.batch, s.intoBatch);
     joinBatch(s, row, batch);
     const id = entities.keyOf(batch);
     putRange(w, EnqueueRequestTag.batchId, id, 0, id.length);

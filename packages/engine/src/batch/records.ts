@@ -188,8 +188,8 @@ export function newestFirst<R extends BatchRecord | ChainRecord>(
 ): Page<R> {
   const found: R[] = [];
   const below = Number(after);
-  const known = below === 0 ? -1 : entities.bySerial(below);
-  let row = known === -1 || entities.kind(known) !== kind ? entities.last(kind) : known;
+  const known = below === 0 ? -1 : entities.bySerial(kind, below);
+  let row = known === -1 ? entities.last(kind) : known;
   let next = "";
   for (let left = lookMax; row !== -1; row = entities.preceding(row)) {
     const serial = entities.serial(row);

@@ -99,7 +99,7 @@ export function releaseDue(s: State, setting: number): boolean {
   const { entities: e } = s;
   if (e.find(EntityKind.setting, noNamespace, releaseKey, 0, releaseKey.length) !== setting) return false;
   const after = e.num(setting, 0);
-  let hold = e.bySerial(after);
+  let hold = e.bySerial(EntityKind.budgetHold, after);
   hold = hold === -1 ? e.first(EntityKind.budgetHold) : hold;
   for (let left = budgetJobsMax; hold !== -1; left--) {
     if (left === 0) {

@@ -47,7 +47,7 @@ export class UsageWalk {
   step(rows: number): boolean {
     if (this.folds !== this.state.usageFolds) this.restart();
     const { entities: e } = this.state;
-    let row = this.last === 0 ? e.first(EntityKind.usage) : e.following(e.bySerial(this.last));
+    let row = this.last === 0 ? e.first(EntityKind.usage) : e.following(e.bySerial(EntityKind.usage, this.last));
     for (let i = 0; i < rows && row !== -1; i++, row = e.following(row)) {
       this.look(row);
       this.last = e.serial(row);

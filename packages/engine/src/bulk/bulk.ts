@@ -151,7 +151,7 @@ export function bulkChunk(s: State, c: Command, run: (single: Command) => Refusa
   const r = chunk.read(c.buf, c.start, c.end);
   if (!Object.values(bulkActions).includes(r.verb as Verb)) return unknownAction(`verb ${r.verb}`);
   const { entities } = s;
-  const task = r.task === 0 ? -1 : entities.bySerial(r.task);
+  const task = r.task === 0 ? -1 : entities.bySerial(EntityKind.bulkTask, r.task);
   if (
     r.task !== 0 &&
     (task === -1 || entities.flag(task) !== BulkState.running || entities.num(task, N.nextBlock) !== r.block)
@@ -229,7 +229,7 @@ function record(s: State, serial: number, number: number, places: Int32Array, ou
   const { entities } = s;
   const row = rowOfBlock(s, serial, number);
   // The verbs may have deleted the queue of the task or other data, but never the task itself.
-  const task = entities.bySerial(serial);
+  const task = entities.bySerial(EntityKind.bulkTask, serial);
   const text = entities.textOf(row);
   const b = block.read(text, 0, text.length);
   const known = new Uint8Array(b.count);
@@ -304,7 +304,7 @@ export function forgetTask(s: State, task: number): void {
 
 /** A block of a task. -1: there is none. */
 function rowOfBlock({ entities }: State, serial: number, number: number): number {
-  const task = entities.bySerial(serial);
+  const task = entities.bySerial(EntityKind.bulkTask, serial);
   const key = blockKey(serial, number);
   return task === -1 ? -1 : entities.find(EntityKind.bulkItem, entities.namespace(task), key, 0, key.length);
 }

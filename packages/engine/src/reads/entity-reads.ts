@@ -132,7 +132,7 @@ export class EntityReads {
    */
   budgetHoldsFrom(serial: number, rows: number): { count: number; next: number } | undefined {
     const { entities: e, jobs, queues } = this.state;
-    let hold = serial === 0 ? e.first(EntityKind.budgetHold) : e.bySerial(serial);
+    let hold = serial === 0 ? e.first(EntityKind.budgetHold) : e.bySerial(EntityKind.budgetHold, serial);
     if (serial !== 0 && hold === -1) return undefined;
     let count = 0;
     for (let left = rows; hold !== -1 && left > 0; left--, hold = e.following(hold)) {

@@ -50,7 +50,7 @@ export function schedulesAwaitingSlots(s: State, max: number, without: ReadonlyS
   for (const serial of s.asking) {
     if (found.length >= max) break;
     if (without.has(serial)) continue;
-    const row = e.bySerial(serial);
+    const row = e.bySerial(EntityKind.schedule, serial);
     const r = contentOf(s, row);
     found.push({
       serial,
@@ -73,7 +73,7 @@ export function scheduleNamed(s: State, tenant: Tenant, name: string): ScheduleR
 export function scheduleRecords(s: State, tenant: Tenant, afterSerial: number, max: number): ScheduleRecord[] {
   const { entities: e } = s;
   const found: ScheduleRecord[] = [];
-  const known = afterSerial === 0 ? -1 : e.bySerial(afterSerial);
+  const known = afterSerial === 0 ? -1 : e.bySerial(EntityKind.schedule, afterSerial);
   let row = known === -1 ? e.first(EntityKind.schedule) : e.following(known);
   for (; row !== -1 && found.length < max; row = e.following(row)) {
     if (e.serial(row) > afterSerial && reachesSchedule(s, tenant, row)) found.push(recordOf(s, tenant, row));

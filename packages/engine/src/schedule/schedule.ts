@@ -302,7 +302,7 @@ function unbuffer(s: State, row: number): void {
 export function awaitedEnded(s: State, seq: number): void {
   const serial = s.awaited.get(seq);
   if (serial === undefined) return;
-  const row = s.entities.bySerial(serial);
+  const row = s.entities.bySerial(EntityKind.schedule, serial);
   if (row !== -1) s.entities.setDue(row, Math.max(s.logTimeMs, 1));
 }
 

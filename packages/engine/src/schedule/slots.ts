@@ -34,8 +34,8 @@ export function scheduleSlots(s: State, c: Command): void {
 
 function applySlots(s: State, r: ScheduleSlotsReader): void {
   const { entities: e } = s;
-  const row = e.bySerial(r.serial);
-  if (row === -1 || e.kind(row) !== EntityKind.schedule) return;
+  const row = e.bySerial(EntityKind.schedule, r.serial);
+  if (row === -1) return;
   const settled = e.num(row, Num.settledMs);
   if ((e.flag(row) & Flag.asks) === 0 || e.int4(row, Int.revision) !== r.revision || settled !== r.afterMs) return;
   const content = contentOf(s, row);

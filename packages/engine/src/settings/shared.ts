@@ -79,7 +79,7 @@ export function copySharedSettings(s: State, c: Command): void {
 function copy(s: State): void {
   const { entities } = s;
   const { buf, kind, serial, flag, createdMs, nameStart, nameEnd, contentStart, contentEnd } = one;
-  let row = entities.bySerial(serial);
+  let row = entities.bySerial(kind, serial);
   if (row !== -1) entities.setText(row, buf, contentStart, contentEnd);
   else {
     const { namespaceStart, namespaceEnd } = one;

@@ -260,7 +260,7 @@ function waitsBetweenShards(s: State, owners: Owners): Wait[] {
     if (row >= 0 && owners.ofJob(row) !== s.shard) continue;
     const askers = new Set<number>();
     for (let serial = e.num(head, HeadNumber.first); serial !== 0; ) {
-      const edge = e.bySerial(serial);
+      const edge = e.bySerial(EntityKind.dependencyEdge, serial);
       const waiting = keptJob(s, e.num(edge, EdgeNumber.seq));
       if (waiting !== -1) askers.add(owners.ofJob(waiting));
       serial = e.num(edge, EdgeNumber.next);

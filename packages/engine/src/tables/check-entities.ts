@@ -15,7 +15,7 @@ export function checkEntities(e: EntityTable): void {
         `entity row ${row} is in the wrong list or has the wrong neighbour`,
       );
       ensure(before === -1 || e.serial(before) < e.serial(row), `entity row ${row} is older than the one before it`);
-      ensure(e.bySerial(e.serial(row)) === row, `entity row ${row} is not found by its serial`);
+      ensure(e.bySerial(kind, e.serial(row)) === row, `entity row ${row} is not found by its serial`);
       if (found[row] === 0) {
         const key = e.keyOf(row);
         for (const one of e.all(kind, e.namespace(row), key, 0, key.length)) found[one] = 1;

@@ -58,13 +58,13 @@ test("entities are found by kind and key, listed in the order in which they came
     0,
   ]);
   const serial = s.entities.serial(a);
-  expect(s.entities.bySerial(serial)).toBe(a);
+  expect(s.entities.bySerial(EntityKind.budget, serial)).toBe(a);
   s.entities.remove(a);
-  expect([s.entities.bySerial(serial), find(s, EntityKind.budget, "k"), s.entities.count(EntityKind.budget)]).toEqual([
-    -1,
-    c,
-    2,
-  ]);
+  expect([
+    s.entities.bySerial(EntityKind.budget, serial),
+    find(s, EntityKind.budget, "k"),
+    s.entities.count(EntityKind.budget),
+  ]).toEqual([-1, c, 2]);
   checkInvariants(s);
 });
 

@@ -211,9 +211,10 @@ export class EntityTable extends Pages {
     return hashMore(hashBytes(this.seed, key, start, end), kind + namespace * entityKindsMax);
   }
 
-  /** The entity with this serial. -1: it does not exist. */
-  bySerial(serial: number): number {
-    return this.bySerials.get(serial);
+  /** The entity of this kind with this serial. -1: none. All kinds share the serials, and a caller can send any. */
+  bySerial(kind: number, serial: number): number {
+    const row = this.bySerials.get(serial);
+    return row !== -1 && this.kind(row) === kind ? row : -1;
   }
 
   /** Oldest entity of a kind. -1: none. `for (let e = first(k); e !== -1; e = following(e))`. */

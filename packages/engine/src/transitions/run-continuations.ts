@@ -10,6 +10,7 @@ import { textOf } from "../state/command.js";
 import { createQueue } from "../state/resolve.js";
 import type { State } from "../state/state.js";
 import { tenantOf } from "../state/tenant.js";
+import { EntityKind } from "../tables/entities.js";
 import { JobState } from "../tables/job-table.js";
 import { insert } from "../worker/enqueue.js";
 
@@ -60,7 +61,7 @@ function goesElsewhere(s: State, r: EnqueueRequestReader, of: { batch: number; m
   const { namespace } = s.tenant;
   const shard = shardOfName(s, r.buf, r.queueStart, r.queueEnd);
   if (shard === s.shard) return false;
-  const batch = of.batch === 0 ? -1 : s.entities.bySerial(of.batch);
+  const batch = of.batch === 0 ? -1 : s.entities.bySerial(EntityKind.batch, of.batch);
   sendNote(s, shard, {
     kind: NoteKind.addJob,
     namespace: s.namespaceNames[namespace],

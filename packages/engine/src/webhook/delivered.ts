@@ -27,10 +27,9 @@ export function webhookDelivered(s: State, c: Command): void {
 
 function settle(s: State, o: WebhookOutcomeReader): void {
   const { entities } = s;
-  const delivery = entities.bySerial(o.delivery);
-  if (delivery === -1 || entities.kind(delivery) !== EntityKind.webhookDelivery || entities.flag(delivery) !== 0)
-    return;
-  const hook = entities.bySerial(entities.num(delivery, DeliveryNum.webhook));
+  const delivery = entities.bySerial(EntityKind.webhookDelivery, o.delivery);
+  if (delivery === -1 || entities.flag(delivery) !== 0) return;
+  const hook = entities.bySerial(EntityKind.webhook, entities.num(delivery, DeliveryNum.webhook));
   if (hook === -1) return entities.remove(delivery);
   const error = textOf(o.buf, o.errorStart, o.errorEnd);
   entities.setInt4(hook, 0, o.statusCode);

@@ -192,7 +192,7 @@ export class Outbox {
 
   private takeUp({ serial, pendingMax }: Hook, event: Waiting): void {
     const { entities } = this.s;
-    const row = entities.bySerial(serial);
+    const row = entities.bySerial(EntityKind.webhook, serial);
     if (row === -1) return; // the same command deleted it
     if (!this.hasRoom(row, pendingMax)) {
       if (entities.num(row, WebhookNum.gapFrom) === 0) entities.setNum(row, WebhookNum.gapFrom, event.seq);
@@ -270,7 +270,7 @@ export function checkWebhooks(s: State): void {
   for (let row = entities.first(EntityKind.webhookDelivery); row !== -1; row = entities.following(row)) {
     const serial = entities.num(row, DeliveryNum.webhook);
     ensure(
-      entities.bySerial(serial) !== -1,
+      entities.bySerial(EntityKind.webhook, serial) !== -1,
       `delivery ${entities.serial(row)} belongs to webhook ${serial}, which does not exist`,
     );
     const sum = sums.get(serial) ?? [0, 0];

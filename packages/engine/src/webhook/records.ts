@@ -97,8 +97,8 @@ export function webhookRecords(s: State, tenant: Tenant): WebhookRecord[] {
 /** One delivery. Undefined: it does not exist. */
 export function webhookDelivery(s: State, serial: number): WebhookDeliveryRecord | undefined {
   const { entities } = s;
-  const row = entities.bySerial(serial);
-  if (row === -1 || entities.kind(row) !== EntityKind.webhookDelivery) return undefined;
+  const row = entities.bySerial(EntityKind.webhookDelivery, serial);
+  if (row === -1) return undefined;
   const t = text.read(entities.textMemory(row), entities.textStart(row), entities.textEnd(row));
   return {
     serial,
