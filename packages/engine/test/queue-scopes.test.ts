@@ -55,3 +55,57 @@ test("a page of schedules has only schedules, whatever its token is the serial o
   all.put("last", { queue: "a" });
   for (let serial = 0; serial <= 7; serial++) expect(all.schedules(serial)).toEqual(["last"]);
 });
+
+test("a schedule whose job reaches beyond a queue scope is neither put nor reached by such a key", () => {
+  const { all, mail } = keys();
+  const own = chainOf("mail", "mail2");
+  const jobs: [field: string, EnqueueRequestInit][] = [
+    ["chain.steps[1].queue", { chain: chainOf("mail", "pay") }],
+    ["chain.on_exit.queue", { chain: { ...own, onExit: { queue: "pay" } } }],
+    ["chain.on_failure.queue", { chain: { ...own, onFailure: { queue: "acme::pay" } } }],
+    ["chain_id", { chain: own, chainId: "mail-order", chainStep: 1 }],
+    ["idempotency_key", { idempotencyKey: "invoice" }],
+    ["batch_id", { batchId: all.batch("pay") }],
+  ];
+  for (const [field, job] of jobs) {
+    expect(mail.put("mail", { queue: "mail", ...job })).toBe(`FORBIDDEN job.${field}`);
+    expect(all.put("mail", { queue: "mail", ...job })).toBe("done");
+    expect(mail.schedules()).toEqual([]);
+    expect(mail.put("mail", { queue: "mail" })).toBe("FORBIDDEN name");
+    for (const verb of [Verb.RUN_SCHEDULE, Verb.PAUSE_SCHEDULE, Verb.RESUME_SCHEDULE, Verb.DELETE_SCHEDULE])
+      expect(mail.apply(verb, encodePauseScheduleRequest, { name: "mail" }).refusal?.reason).toBe("NOT_FOUND");
+  }
+  expect(mail.put("mail-own", { queue: "mail", chain: chainOf("mail", "acme::mail2") })).toBe("done");
+  expect(mail.schedules()).toEqual(["mail-own"]);
+});
+
+test("a key with a queue scope seals no batch whose callback is outside it", () => {
+  const { all, mail } = keys();
+  const seal = (batchId: string) => mail.apply(Verb.SEAL_BATCH, encodeSealBatchRequest, { batchId }).refusal?.reason;
+  expect(["pay", "mail", ""].map((queue) => seal(all.batch(queue)))).toEqual(["NOT_FOUND", undefined, undefined]);
+});
+
+test("a key with a queue scope starts no chain under an ID that is outside it", () => {
+  const { bench, all, mail } = keys();
+  const job = { queue: "mail", chain: chainOf("mail", "mail"), chainStep: 1 };
+  expect(mail.enqueue({ ...job, chainId: "order" })).toBe("FORBIDDEN");
+  expect(new Key(bench, "mail,c*").enqueue({ ...job, chainId: `chn_${"0".repeat(26)}` })).toBe("FORBIDDEN");
+  for (const chainId of ["", "mail-1", "acme::mail-2"]) expect(mail.enqueue({ ...job, chainId })).toBe("pending");
+  expect([all, mail].map((key) => key.enqueue({ ...job, chainId: "order" }))).toEqual(["pending", "pending"]);
+});
+
+test("the idempotency key of a key with a queue scope keeps no job out of another queue", () => {
+  const { bench, all, mail } = keys();
+  const add = (key: Key, queue: string, idempotencyKey: string) => key.enqueue({ queue, idempotencyKey });
+  const pay = new Key(bench, "pay");
+  expect([add(mail, "mail", "a"), add(pay, "pay", "a"), add(all, "ship", "a")]).toEqual(Array(3).fill("pending"));
+  expect([add(mail, "mail", "b"), add(mail, "acme::mail", "b"), add(all, "mail", "b")]).toEqual([
+    "pending",
+    "duplicate",
+    "duplicate",
+  ]);
+  expect([add(all, "mail", "c"), add(mail, "mail", "c")]).toEqual(["pending", "duplicate"]);
+  bench.nowMs += 86_400_000;
+  expect([add(mail, "mail", "b"), add(mail, "mail", "b")]).toEqual(["pending", "duplicate"]);
+  bench.engine.checkInvariants();
+});

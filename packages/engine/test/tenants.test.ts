@@ -143,7 +143,7 @@ test("a key with a queue scope joins no chain and no batch that has other queues
   acme.enqueue({ queue: "pay", chainId: "order", chain: chainOf("pay", "ship") });
   const own = { queue: "mail.a", chain: chainOf("mail.a", "mail.b") };
   expect(some.enqueue({ ...own, chainId: "order", chainStep: 1 })).toBe("FORBIDDEN");
-  for (const _ of [1, 2]) expect(some.enqueue({ ...own, chainId: "letter" })).toMatch(/^job_/);
+  for (const _ of [1, 2]) expect(some.enqueue({ ...own, chainId: "mail.letter" })).toMatch(/^job_/);
   expect(acme.ack(acme.fetch("pay"))).toBe("done");
   expect(acme.fetch("ship")).toMatch(/^job_/);
   const batchOf = (callbackQueue: string): string => {

@@ -527,7 +527,8 @@ type EnqueueRequest struct {
 	// starts as `scheduled`. Not allowed together with `scheduled_at`. Default: 0.
 	DelayMs int64 `protobuf:"varint,122,opt,name=delay_ms,json=delayMs,proto3" json:"delay_ms,omitempty"`
 	// Key of this job in its namespace, up to 255 bytes. For 24 hours, an enqueue with the same key adds nothing, and its
-	// response names this job, whatever has become of it and whatever else the request says. Empty: none.
+	// response names this job, whatever has become of it and whatever else the request says. A caller with a queue
+	// scope takes the key only for the queue of this job. Empty: none.
 	IdempotencyKey string `protobuf:"bytes,131,opt,name=idempotency_key,json=idempotencyKey,proto3" json:"idempotency_key,omitempty"`
 	// URL that receives a POST when the job is completed, dead or cancelled: `http://` or `https://`, at most 2,048 bytes.
 	// The request looks like that of a webhook, and is a delivery of the webhook `callbacks`, which the server adds to the

@@ -6,10 +6,11 @@ import {
   EnqueueRequestReader,
   EnqueueRequestTag,
 } from "@corvo/gen/corvo/v1/worker_fast.js";
-import { eachJsonMember, entityId, formatJobId, type Refusal, refuse } from "@corvo/protocol";
+import { eachJsonMember, entityId, formatJobId, isServerChainId, type Refusal, refuse } from "@corvo/protocol";
 import { textOf } from "../state/command.js";
 import type { DocumentEdit } from "../state/document.js";
 import { addEntity, findEntityOf, queueRefusal, tenantOfJob } from "../state/resolve.js";
+import { writtenNameFor } from "../state/shown-names.js";
 import type { State } from "../state/state.js";
 import { EntityKind } from "../tables/entities.js";
 import { JobFlag, JobState } from "../tables/job-table.js";
@@ -86,8 +87,17 @@ export function chainRefusal(s: State, r: EnqueueRequestReader): Refusal | undef
   if (refusal !== undefined || s.tenant.inScope === undefined) return refusal;
   // A job that joins a chain can move it on or end it.
   const chain = findEntityOf(s, s.tenant, EntityKind.chain, r.buf, r.chainIdStart, r.chainIdEnd);
-  if (chain === -1 || isInScope(s, chain)) return undefined;
+  if (chain === -1) return newIdRefusal(s, textOf(r.buf, r.chainIdStart, r.chainIdEnd));
+  if (isInScope(s, chain)) return undefined;
   return refuse("FORBIDDEN", "this chain has steps outside the key's queue scope", { field: "chain_id" });
+}
+
+/** Who has an ID first can stop each chain that gets it later, so a key with a queue scope has only the IDs in its scope. */
+function newIdRefusal(s: State, id: string): Refusal | undefined {
+  const { tenant } = s;
+  const own = writtenNameFor(s, tenant, tenant.namespace, id);
+  if (id === "" || (tenant.inScope?.(own) && !isServerChainId(own))) return undefined;
+  return refuse("FORBIDDEN", `the ID "${own}" of a new chain is outside the key's queue scope`, { field: "chain_id" });
 }
 
 function isInScope(s: State, chain: number): boolean {

@@ -7,6 +7,7 @@ import {
 } from "@corvo/gen/corvo/v1/schedule_fast.js";
 import { EnqueueRequestReader } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { everyMs, type Refusal, refuse } from "@corvo/protocol";
+import { chainRefusal } from "../batch/chain.js";
 import { NoteKind } from "../notes/kinds.js";
 import { sendNote } from "../notes/send.js";
 import { fullNameFor, namespaceIn, shardOfFullName } from "../notes/shard-of.js";
@@ -20,6 +21,7 @@ import { EntityKind } from "../tables/entities.js";
 import { sameBytes } from "../tables/hash-index.js";
 import { checkItem } from "../worker/enqueue.js";
 import { contentOf, dropSlots, Flag, Num, reachesSchedule, scheduleId, setNextRun, startTiming } from "./schedule.js";
+import { scopeRefusal } from "./scope.js";
 
 const reader = new PutScheduleRequestReader();
 const job = new EnqueueRequestReader();
@@ -156,7 +158,10 @@ function check(s: State, r: PutScheduleRequestReader): Refusal | undefined {
   const { tenant } = s;
   // Its jobs belong to the namespace of the schedule, not to that of the caller.
   if (tenant.allNamespaces) s.tenant = tenantOfQueue(s, r.buf, r.nameStart, r.nameEnd);
-  const refusal = checkItem(s, job.read(r.buf, r.jobStart, r.jobEnd));
+  const refusal =
+    checkItem(s, job.read(r.buf, r.jobStart, r.jobEnd)) ??
+    scopeRefusal(s, tenant, job) ??
+    (job.hasChain ? chainRefusal(s, job) : undefined);
   s.tenant = tenant;
   if (refusal !== undefined) return { ...refusal, field: `job.${refusal.field}` };
   if (job.hasScheduledAt || job.delayMs > 0) {

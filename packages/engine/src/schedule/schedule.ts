@@ -4,7 +4,6 @@ import { EnqueueRequestReader, EnqueueRequestTag } from "@corvo/gen/corvo/v1/wor
 import { durationMs, entityId, everyMs, isRefusal, type Refusal } from "@corvo/protocol";
 import { textOf } from "../state/command.js";
 import { isVisible, keptJob } from "../state/resolve.js";
-import { writtenNameFor } from "../state/shown-names.js";
 import type { State } from "../state/state.js";
 import { type Tenant, tenantOf } from "../state/tenant.js";
 import { EntityKind } from "../tables/entities.js";
@@ -13,6 +12,7 @@ import { hashNumber } from "../tables/hash-index.js";
 import { JobState } from "../tables/job-table.js";
 import { cancelJob } from "../transitions/finish.js";
 import { EnqueueOutcome, type Inserted, insert, noMemoryFor } from "../worker/enqueue.js";
+import { scopeRefusal } from "./scope.js";
 
 /** Numbers of a schedule's entity. Its key is its name; its text is the PutScheduleRequest. */
 export const Num = {
@@ -59,16 +59,14 @@ export function scheduleId(s: State, row: number): string {
   return entityId(scheduleIdPrefix, s.entities.num(row, Num.createdMs), s.entities.serial(row));
 }
 
-/** May this tenant know of the schedule? A key with a queue scope must have its name and the queue of its jobs in it. */
+/** May this tenant know of the schedule? A key with a queue scope must have its name and all that its jobs reach in it. */
 export function reachesSchedule(s: State, tenant: Tenant, row: number): boolean {
   const { entities: e } = s;
   if (tenant.allNamespaces) return true;
   if (e.namespace(row) !== tenant.namespace) return false;
   if (tenant.inScope === undefined) return true;
   const { buf, jobStart, jobEnd } = contentOf(s, row);
-  job.read(buf, jobStart, jobEnd);
-  const queue = writtenNameFor(s, tenant, tenant.namespace, textOf(buf, job.queueStart, job.queueEnd));
-  return tenant.inScope(textOf(e.keyOf(row))) && tenant.inScope(queue);
+  return tenant.inScope(textOf(e.keyOf(row))) && scopeRefusal(s, tenant, job.read(buf, jobStart, jobEnd)) === undefined;
 }
 
 /** Content of the schedule, from a copy of its text. Valid until the next call. */

@@ -411,7 +411,8 @@ export type EnqueueRequest = Message<"corvo.v1.EnqueueRequest"> & {
 
   /**
    * Key of this job in its namespace, up to 255 bytes. For 24 hours, an enqueue with the same key adds nothing, and its
-   * response names this job, whatever has become of it and whatever else the request says. Empty: none.
+   * response names this job, whatever has become of it and whatever else the request says. A caller with a queue
+   * scope takes the key only for the queue of this job. Empty: none.
    *
    * @generated from field: string idempotency_key = 131;
    */
