@@ -9,6 +9,7 @@ import {
   bulkActions,
   bulkBlockJobs,
   bulkFits,
+  commandFlags,
   failpoint,
   formatJobId,
   isRefusal,
@@ -39,7 +40,7 @@ import type { Group } from "../group.js";
 import { setLogIndex } from "../interceptors/log-index.js";
 import { callOf } from "../rpc/call-context.js";
 import { commands } from "../rpc/commands.js";
-import { callerOf, principalName, readsOf, toRpcError } from "../rpc/context.js";
+import { type Caller, callerOf, principalName, readsOf, toRpcError } from "../rpc/context.js";
 import { timestamp } from "../rpc/messages.js";
 import type { ReadAccess } from "../shards/interfaces.js";
 
@@ -216,6 +217,16 @@ function taskOf(reads: ReadAccess, id: string): BulkTaskRecord {
   return task;
 }
 
+/**
+ * For whom a task runs. Only admins see a task of all namespaces, so while all queues are in `default`, that of an admin
+ * is a task of `default`, which its operators can follow.
+ */
+function ownerOfTask(group: BulkContext, call: Call, target: string): Caller {
+  const caller = callerOf(call);
+  const hasOthers = [target, ...group.replica.engine.queueNames()].some((queue) => queue.includes("::"));
+  return hasOthers ? caller : { ...caller, flags: caller.flags & ~commandFlags.allNamespaces };
+}
+
 /** Creates a task that runs in the background. */
 async function begin(group: BulkContext, call: Call, request: pb.BulkRequest, chosen: Chosen): Promise<BulkResponse> {
   const hash =
@@ -243,7 +254,7 @@ async function begin(group: BulkContext, call: Call, request: pb.BulkRequest, ch
   });
   const command = {
     verb: Verb.BULK_START,
-    ...callerOf(call),
+    ...ownerOfTask(group, call, queue),
     requestHash: hash,
     body: w.copy(),
   };

@@ -14,12 +14,12 @@ import { CancelBulkTaskRequestReader } from "@corvo/gen/corvo/v1/bulk_fast.js";
 import { bulkActions, type Refusal, refuse, type Verb } from "@corvo/protocol";
 import { answerStatus, Command, staleLookup, textOf } from "../state/command.js";
 import { hasRoomForData } from "../state/memory-share.js";
-import { findEntity } from "../state/resolve.js";
 import { writtenNameFor } from "../state/shown-names.js";
 import type { State } from "../state/state.js";
-import { everyTenant, type Tenant, tenantOfCaller } from "../state/tenant.js";
+import type { Tenant } from "../state/tenant.js";
 import { EntityKind } from "../tables/entities.js";
 import { hasChanged, type Since } from "./changed.js";
+import { findTask, ofAllNamespaces, reachesTask, tenantOfTask } from "./owner.js";
 
 /** Numbers of a task's entity. */
 const N = {
@@ -32,8 +32,6 @@ const N = {
   endedMs: 6,
   stepMs: 7,
 } as const;
-/** Integer of a task: 1 when its jobs may be of any namespace. */
-const ofAllNamespaces = 0;
 /** States of a task. */
 export const BulkState = { running: 1, completed: 2, cancelled: 3 } as const;
 export const bulkStateNames = ["", "running", "completed", "cancelled"] as const;
@@ -135,7 +133,7 @@ function tooManyJobs(): Refusal {
 /** Cancels a task. A finished one does not change. */
 export function bulkCancel(s: State, c: Command): Refusal | undefined {
   const r = cancelRequest.read(c.buf, c.start, c.end);
-  const task = findEntity(s, EntityKind.bulkTask, c.buf, r.idStart, r.idEnd);
+  const task = findTask(s, s.tenant, c.buf.subarray(r.idStart, r.idEnd));
   if (task === -1) return TaskNotFound(textOf(c.buf, r.idStart, r.idEnd));
   if (s.entities.flag(task) === BulkState.running) endTask(s, task, BulkState.cancelled);
   if (s.answering) answerStatus(s.out, bulkStateNames[s.entities.flag(task)]);
@@ -197,13 +195,6 @@ export function bulkChunk(s: State, c: Command, run: (single: Command) => Refusa
   if (task !== -1) record(s, r.task, r.block, places, outcomes);
   if (s.answering) putRange(s.out, BulkChunkDoneTag.outcomes, outcomes, 0, count);
   return undefined;
-}
-
-/** For whom a task runs: the caller who started it. */
-function tenantOfTask({ entities }: State, task: number): Tenant {
-  if (entities.int4(task, ofAllNamespaces) !== 0) return everyTenant;
-  const t = taskText.read(entities.textMemory(task), entities.textStart(task), entities.textEnd(task));
-  return tenantOfCaller(0, entities.namespace(task), textOf(t.buf, t.queueScopeStart, t.queueScopeEnd));
 }
 
 /** Outcomes of the jobs in a block so far. */
@@ -352,13 +343,12 @@ export interface BulkTaskRecord {
 export function bulkTasks(s: State, tenant: Tenant): BulkTaskRecord[] {
   const found: BulkTaskRecord[] = [];
   for (let row = s.entities.last(EntityKind.bulkTask); row !== -1; row = s.entities.preceding(row))
-    if (tenant.allNamespaces || s.entities.namespace(row) === tenant.namespace) found.push(taskRecord(s, tenant, row));
+    if (reachesTask(s, tenant, row)) found.push(taskRecord(s, tenant, row));
   return found;
 }
 
 export function bulkTask(s: State, tenant: Tenant, id: string): BulkTaskRecord | undefined {
-  const key = encoder.encode(id);
-  const row = findEntity(s, EntityKind.bulkTask, key, 0, key.length, tenant);
+  const row = findTask(s, tenant, encoder.encode(id));
   return row === -1 ? undefined : taskRecord(s, tenant, row);
 }
 
