@@ -23,6 +23,9 @@ export function relationsFault(place: Places, command: Command, job: Uint8Array,
   const r = request.read(job, 0, job.length);
   if (r.idempotencyKeyEnd > r.idempotencyKeyStart) return unsupported("an idempotency key", "idempotency_key");
   if (r.callbackUrlEnd > r.callbackUrlStart) return unsupported("a callback", "callback_url");
+  const batchId = textOf(job, r.batchIdStart, r.batchIdEnd);
+  if (isBeyondScope(place, command, batchId, shard))
+    return refuse("NOT_FOUND", `batch "${batchId}" not found`, { field: "batch_id" });
   if (!r.hasChain && r.dependsOnCount === 0) return undefined;
   for (let i = 0; i < r.dependsOnCount; i++) {
     const fault = dependencyFault(place, command, textOf(job, r.dependsOnStart[i], r.dependsOnEnd[i]), shard);
@@ -32,6 +35,13 @@ export function relationsFault(place: Places, command: Command, job: Uint8Array,
   return leavesShard(place, command, job, r, shard)
     ? unsupported("a chain through queues of several shards in a batch", "chain")
     : undefined;
+}
+
+/** The part of a batch in this shard does not know the callback, so the shard of the batch says who may join. */
+function isBeyondScope(place: Places, command: Command, batchId: string, shard: number): boolean {
+  if (!command.queueScope || batchId === "") return false;
+  const home = place.entity("batch_", batchId);
+  return home !== shard && place.engine.inShard(home, command).batch(batchId) === undefined;
 }
 
 /** A job of another shard: that shard says when it is completed. */

@@ -19,7 +19,7 @@ import { EnqueueRequestTag } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { entityId, type Refusal, refuse } from "@corvo/protocol";
 import { type Command, putJobIdField, textOf } from "../state/command.js";
 import { memoryRefusal } from "../state/memory-share.js";
-import { tooMany } from "../state/namespace-quotas.js";
+import { noQueueOf, tooMany } from "../state/namespace-quotas.js";
 import { findEntity, findEntityOf, fullNameOf, namespaceOfQueue, queueRefusal } from "../state/resolve.js";
 import type { State } from "../state/state.js";
 import { EntityKind } from "../tables/entities.js";
@@ -89,7 +89,7 @@ export function sealBatch(s: State, c: Command): Refusal | undefined {
   const r = sealing.read(c.buf, c.start, c.end);
   if (r.batchIdEnd === r.batchIdStart) return refuse("REQUIRED", "batch_id is required", { field: "batch_id" });
   const batch = findEntity(s, EntityKind.batch, c.buf, r.batchIdStart, r.batchIdEnd);
-  if (batch === -1)
+  if (batch === -1 || !reachesCallback(s, batch))
     return refuse("NOT_FOUND", `batch "${textOf(c.buf, r.batchIdStart, r.batchIdEnd)}" not found`, {
       field: "batch_id",
     });
@@ -254,11 +254,12 @@ export function announceBatch(s: State, serial: number): void {
   if (batch === -1) return;
   facts.read(entities.textMemory(batch), entities.textStart(batch), entities.textEnd(batch));
   const { buf, callbackQueueStart: start, callbackQueueEnd: end } = facts;
+  const namespace = entities.namespace(batch);
   s.events.add(
     EventType.batchCompleted,
     0,
     0,
-    end === start ? undefined : { name: fullNameOf(s, entities.namespace(batch), buf, start, end) },
+    end === start ? noQueueOf(s.namespaceNames[namespace]) : { name: fullNameOf(s, namespace, buf, start, end) },
     s.logTimeMs,
   );
   const id = entities.keyOf(batch);

@@ -1,5 +1,6 @@
 import { type Refusal, refuse } from "@corvo/protocol";
 import { wholeServer } from "../tables/entity-counts.js";
+import type { EventQueue } from "../tables/events.js";
 import type { Tenant } from "./tenant.js";
 
 /**
@@ -23,7 +24,7 @@ export function queuesOf(namespace: string): ((queue: string) => boolean) | unde
   if (namespace === "") return undefined;
   if (namespace === defaultNamespace) return (queue) => queue !== "" && !queue.includes("::");
   const prefix = `${namespace}::`;
-  return (queue) => queue.startsWith(prefix);
+  return (queue) => queue.startsWith(prefix) && queue !== prefix;
 }
 
 /**
@@ -82,4 +83,12 @@ export function tooMany(message: string, max: number, field?: string, advice = "
 /** True if an object belongs neither to the whole server nor to `default`. */
 export function isOther(namespace: string): boolean {
   return namespace !== "" && namespace !== defaultNamespace;
+}
+
+/**
+ * Stands in place of the queue in an event that has none. For another namespace than `default` it is the bare prefix
+ * `acme::`, which only those see who see all namespaces.
+ */
+export function noQueueOf(namespace: string): EventQueue | undefined {
+  return namespace === "" || namespace === defaultNamespace ? undefined : { name: `${namespace}::` };
 }

@@ -3,9 +3,10 @@ import { TestWebhookRequestReader, TestWebhookResponseTag } from "@corvo/gen/cor
 import { type Refusal, refuse } from "@corvo/protocol";
 import { webhookPendingMax } from "../limits.js";
 import { type Command, textOf } from "../state/command.js";
+import { noQueueOf } from "../state/namespace-quotas.js";
 import type { State } from "../state/state.js";
 import { EventType } from "../tables/events.js";
-import { webhookRow } from "../webhook-namespace.js";
+import { webhookNamespace, webhookRow } from "../webhook-namespace.js";
 import { eventId, WebhookNum } from "./outbox.js";
 import { WebhookNotFound } from "./redeliver.js";
 
@@ -25,7 +26,7 @@ export function testWebhook(s: State, c: Command): Refusal | undefined {
   entities.touch(row);
   const { listener } = events;
   events.listener = undefined;
-  events.add(EventType.webhookTest, 0, 0, undefined, s.logTimeMs);
+  events.add(EventType.webhookTest, 0, 0, noQueueOf(webhookNamespace(s, row)), s.logTimeMs);
   events.listener = listener;
   const type = "webhook_test";
   const { lastSeq: seq, actor } = events;
