@@ -12,6 +12,7 @@ import { assertAddressFree } from "./startup/address-free.js";
 import { announceReady, announceStart, urlOf } from "./startup/announce.js";
 import { answerEarly } from "./startup/answer-early.js";
 import { Closers } from "./startup/closers.js";
+import { descriptorsMax, fitConnections } from "./startup/descriptors.js";
 import { killAtFailpoint } from "./startup/failpoints.js";
 import { FatalFailure } from "./startup/fatal.js";
 import { listen } from "./startup/listen.js";
@@ -69,6 +70,7 @@ export async function runServer(
   }
   if (virtualClock) options = withVirtualClock(options);
   const log = openLog(options.logLevel, options.logFormat);
+  options = fitConnections(options, descriptorsMax(), log);
   tuneV8();
   killAtFailpoint(process.env.CORVO_FAILPOINT);
   const signalled = nextSignal();

@@ -104,6 +104,24 @@ describe.skipIf(!hasOpenssl)("the HTTP port with TLS", () => {
     await port.close();
   });
 
+  test("ports that share a limit count their connections and handshakes together", async () => {
+    const tls = { cert: readFileSync(ours.cert), key: readFileSync(ours.key) };
+    const options = { port: 0, host: "127.0.0.1", connectionsMax: 2, handshakeTimeoutMs: 600_000 };
+    const first = await Port.open({ ...options, tls });
+    const second = await Port.open({ ...options, tls, beside: first });
+    const plain = await Port.open({ ...options, beside: first });
+    const sockets: Socket[] = [];
+    const open = ({ address }: Port): Promise<unknown> => {
+      const socket = connectTcp(address.port, "127.0.0.1").on("error", () => {});
+      sockets.push(socket);
+      return new Promise((resolve) => socket.once("close", resolve).resume());
+    };
+    await Promise.race([first, second].map(open)); // there is room for one handshake
+    await Promise.race([plain, plain, plain].map(open)); // and for three sockets
+    for (const socket of sockets) socket.destroy();
+    await Promise.all([first, second, plain].map((port) => port.close()));
+  });
+
   test("a stop does not wait for a handshake that does not come", async () => {
     const stopped = await serve({ "tls-cert": ours.cert, "tls-key": ours.key });
     const silent = connectTcp(stopped.port, "127.0.0.1");

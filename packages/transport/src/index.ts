@@ -22,6 +22,7 @@ export * from "./limits.js";
 export * from "./listener.js";
 export type { Placement } from "./placement.js";
 export { Port, type PortTls } from "./port.js";
+export { socketsPerConnection } from "./port-sockets.js";
 export { reflectionRoutes } from "./reflection.js";
 export * from "./rest/index.js";
 export { type IncomingRequest, misdirected } from "./router.js";

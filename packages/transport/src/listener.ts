@@ -53,8 +53,8 @@ export interface ListenerOptions {
 const unreadCheckMs = 250;
 
 /**
- * One port for HTTP/1.1 and cleartext HTTP/2, distinguished by their first bytes. `Upgrade: h2c` is ignored, as RFC
- * 7540 §3.2 allows.
+ * Serves HTTP/1.1 and cleartext HTTP/2, distinguished by their first bytes. `Upgrade: h2c` is ignored, as RFC
+ * 7540 §3.2 allows. Its limits apply to all its ports together, so a process needs only one.
  */
 export class Listener {
   private readonly context: ServerContext;
@@ -68,6 +68,7 @@ export class Listener {
   private readonly clock: NodeJS.Timeout;
   private readonly memoryClock: NodeJS.Timeout;
   private port: Port | undefined;
+  private readonly otherPorts: Port[] = [];
   private closing: Promise<void> | undefined;
   private allClosed: (() => void) | undefined;
 
@@ -98,6 +99,16 @@ export class Listener {
   /** Serves a port that another listener has released. */
   attach(port: Port): AddressInfo {
     this.port = port;
+    return this.serve(port);
+  }
+
+  /** Serves one more port, which was opened `beside` the first one. It is not released, but closed with this listener. */
+  attachOther(port: Port): AddressInfo {
+    this.otherPorts.push(port);
+    return this.serve(port);
+  }
+
+  private serve(port: Port): AddressInfo {
     port.attach({
       connected: (socket) => this.accept(socket),
       dropped: (peer) => this.context.observe.abuse?.("connections", peer),
@@ -195,7 +206,7 @@ export class Listener {
   }
 
   private async shutdown(graceMs: number): Promise<void> {
-    const stopped = this.port?.close();
+    const stopped = Promise.all([this.port, ...this.otherPorts].map((port) => port?.close()));
     this.open.visit((call) => call.shutdown());
     this.endConnections();
     if (this.guards.size > 0)

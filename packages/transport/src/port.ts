@@ -1,5 +1,6 @@
 import { type AddressInfo, createServer, type Server, type Socket } from "node:net";
 import tls from "node:tls";
+import { PortSockets } from "./port-sockets.js";
 
 /** Certificates of a port, in PEM. */
 export interface PortTls {
@@ -15,6 +16,8 @@ export interface PortOptions {
   /** Undefined: all addresses. */
   host: string | undefined;
   connectionsMax: number;
+  /** A port whose limit applies to both together, instead of `connectionsMax`. */
+  beside?: Port | undefined;
   /** Undefined: connections are not encrypted. */
   tls?: PortTls | undefined;
   /** Time for a TLS handshake. Default: 10 s. */
@@ -39,30 +42,26 @@ export class Port {
   /** Called once, when the port accepts no more connections. */
   onClosed: () => void = () => {};
 
-  /** Connections that have not completed their TLS handshake, by the address of the client. */
-  private readonly unproven = new Map<string, Socket>();
-
-  /** Number of open TLS connections, with these. */
-  private encrypted = 0;
-
   private constructor(
     private readonly server: Server | tls.Server,
-    private readonly unprovenMax: number,
+    private readonly sockets: PortSockets,
   ) {
-    server.on(server instanceof tls.Server ? "secureConnection" : "connection", (socket: Socket) => {
-      this.unproven.delete(clientOf(socket));
-      if (this.user) this.user.connected(socket);
-      else this.hold(socket);
-    });
     if (server instanceof tls.Server) {
-      server.on("connection", (socket: Socket) => this.prove(socket));
+      server.on("connection", (socket: Socket) => {
+        if (!sockets.addUnproven(socket)) this.drop(socket);
+      });
+      server.on("secureConnection", (socket) => {
+        sockets.proven(socket);
+        this.serve(socket);
+      });
       server.on("tlsClientError", ({ code }: NodeJS.ErrnoException, socket) => {
-        const plain = this.unproven.get(clientOf(socket));
+        const plain = sockets.below(socket);
         if (code === "ERR_SSL_HTTP_REQUEST" && plain !== undefined) answerPlain(plain);
         else socket.destroy(); // after a timeout, Node leaves it open
       });
+    } else {
+      server.on("connection", (socket) => (sockets.add(socket) ? this.serve(socket) : this.drop(socket)));
     }
-    server.on("drop", (data) => this.user?.dropped(data?.remoteAddress ?? ""));
     server.on("error", (cause) => this.user?.failed(cause));
   }
 
@@ -78,13 +77,11 @@ export class Port {
             handshakeTimeout: options.handshakeTimeoutMs ?? 10_000,
             requestCert: options.tls.clientCa !== undefined,
           });
-    // There is room for spare connections and TLS handshakes, even when the listener has all its connections.
-    server.maxConnections = Math.ceil(options.connectionsMax * 1.1);
     return new Promise((resolve, reject) => {
       server.once("error", reject);
       server.listen({ port: options.port, host: options.host, backlog: 1024 }, () => {
         server.off("error", reject);
-        resolve(new Port(server, Math.ceil(options.connectionsMax / 2)));
+        resolve(new Port(server, options.beside?.sockets ?? new PortSockets(options.connectionsMax)));
       });
     });
   }
@@ -116,27 +113,19 @@ export class Port {
   /** Accepts no more connections. Resolves when all have ended. */
   close(): Promise<void> {
     this.onClosed();
-    for (const socket of [...this.waiting, ...this.unproven.values()]) socket.destroy();
+    for (const socket of this.waiting) socket.destroy();
+    if (this.server.listening) this.sockets.closeUnproven(this.address.port);
     return new Promise((resolve) => this.server.close(() => resolve()));
   }
 
-  /**
-   * Clients that begin no handshake leave room for others: above half of all connections, or when the port is full, the
-   * oldest one is closed.
-   */
-  private prove(socket: Socket): void {
-    const client = clientOf(socket);
-    const [oldest] = this.unproven;
-    const isFull = ++this.encrypted >= this.server.maxConnections && oldest !== undefined;
-    if (isFull || this.unproven.size >= this.unprovenMax) {
-      this.unproven.delete(oldest[0]);
-      oldest[1].destroy();
-    }
-    this.unproven.set(client, socket);
-    socket.once("close", () => {
-      this.encrypted--;
-      if (this.unproven.get(client) === socket) this.unproven.delete(client);
-    });
+  private serve(socket: Socket): void {
+    if (this.user) this.user.connected(socket);
+    else this.hold(socket);
+  }
+
+  private drop(socket: Socket): void {
+    this.user?.dropped(socket.remoteAddress ?? "");
+    socket.destroy();
   }
 
   private hold(socket: Socket): void {
@@ -145,8 +134,6 @@ export class Port {
     socket.once("close", () => this.waiting.delete(socket));
   }
 }
-
-const clientOf = ({ remoteAddress, remotePort }: Socket): string => `${remoteAddress} ${remotePort}`;
 
 const contextOf = ({ cert, key, clientCa }: PortTls): tls.SecureContextOptions => ({ cert, key, ca: clientCa });
 

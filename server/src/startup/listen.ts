@@ -99,12 +99,17 @@ export async function listen(
     corsOrigins: options.corsOrigins,
     placement,
   };
+  const main = port ?? (await openPort(options, group.log));
+  const streamPorts = await openStreamPorts(group, main).catch(async (cause) => {
+    if (port === undefined) await main.close();
+    throw cause;
+  });
   const listener = new Listener(serving);
-  const streams = await openStreamPorts(group, serving);
   placement?.accept(listener);
-  const address = listener.attach(port ?? (await openPort(options, group.log)));
+  const address = listener.attach(main);
+  for (const other of streamPorts) listener.attachOther(other);
   restart.release = () => listener.release();
-  const stopExpiry = endForbiddenCalls(group, [listener, ...streams.listeners, rest]);
+  const stopExpiry = endForbiddenCalls(group, [listener, rest]);
   health.set(true);
   return {
     address,
@@ -119,7 +124,7 @@ export async function listen(
       const graceMs = group.membership?.inAllShards.some(({ mender }) => mender.hasStopped)
         ? 0
         : options.shutdownTimeoutMs;
-      await Promise.all([listener.close({ graceMs }), streams.close(graceMs)]);
+      await listener.close({ graceMs });
     },
   };
 }

@@ -3,12 +3,17 @@ import type { Log } from "../log.js";
 import { readCertificates, watchCertificates } from "./certificates.js";
 import type { ServerOptions } from "./options.js";
 
-/** Opens the port of `--bind`. Connections wait until a listener serves it. */
-export async function openPort({ port, host, connectionsMax, tls }: ServerOptions, log: Log): Promise<Port> {
+/** Opens the port of `--bind`. Connections wait until a listener serves it. `beside`: shares its limit with that port. */
+export async function openPort(
+  { port, host, connectionsMax, tls }: ServerOptions,
+  log: Log,
+  beside?: Port,
+): Promise<Port> {
   const opened = await Port.open({
     port,
     host: host === "" ? undefined : host,
     connectionsMax,
+    beside,
     tls: tls && readCertificates(tls),
   });
   if (tls !== undefined) {
