@@ -68,7 +68,8 @@ export interface TransportLimits {
   connectionWindowBytes: number;
   /**
    * Maximum memory of one HTTP/2 session in MiB (streams, header tables, queued output); then new streams are rejected.
-   * 64.
+   * The highest value, which is 4 PB: Node never takes the unsent output of a reset stream off its count, so a connection
+   * would become useless after some cancelled responses. `openRequestBytesMax` and `bufferedBytesMax` limit that memory.
    */
   sessionMemoryMiB: number;
   /** Time from the first byte of a connection to the end of its first request's headers. 10 s. */
@@ -136,7 +137,7 @@ export const transportLimits: TransportLimits = {
   sendBufferBytes: 256 * 1024,
   streamWindowBytes: 128 * 1024,
   connectionWindowBytes: 1024 * 1024,
-  sessionMemoryMiB: 64,
+  sessionMemoryMiB: 2 ** 32 - 1,
   headersTimeoutMs: 10_000,
   requestTimeoutMs: 60_000,
   requestProgressBytes: 256 * 1024,

@@ -15,7 +15,7 @@ it("a blocked socket sends nothing but the response of a stream that was destroy
   const streams: Http2Stream[] = [];
   let reused = 0;
   served = await serve({
-    limits: { readerTimeoutMs: 3_600_000, sessionMemoryMiB: 100 },
+    limits: { readerTimeoutMs: 3_600_000 },
     http: (request) => {
       const { stream } = request as Http2ServerRequest;
       const own = Buffer.alloc(2 * windowBytes, "a");

@@ -54,6 +54,11 @@ export function openTransport(
 
 /** How long a connection may take to open. A host that is gone does not refuse it, and the system waits for minutes. */
 const connectMs = 5_000;
+/**
+ * The highest value. Node rejects all responses while a connection has more megabytes to send, by default 10, and counts
+ * the unsent part of a cancelled request for ever.
+ */
+const maxSessionMemory = 2 ** 32 - 1;
 
 class Sessions extends Http2SessionManager {
   constructor(
@@ -62,7 +67,7 @@ class Sessions extends Http2SessionManager {
     private readonly gone: (error: ConnectError) => void,
   ) {
     // A silent peer is found out after 15 s, well within the shortest default lease.
-    super(url, { pingIntervalMs: 10_000, pingTimeoutMs: 5_000 }, options);
+    super(url, { pingIntervalMs: 10_000, pingTimeoutMs: 5_000 }, { ...options, maxSessionMemory });
   }
 
   override async request(...call: Parameters<Http2SessionManager["request"]>): Promise<ClientHttp2Stream> {

@@ -2,6 +2,7 @@ import { once } from "node:events";
 import { type ClientHttp2Stream, constants, type Http2Stream } from "node:http2";
 import { buffer, text } from "node:stream/consumers";
 import { type Listener, TlsLinks } from "@corvo/raft";
+import { resetStream } from "@corvo/transport";
 import { afterEach, expect, test } from "vitest";
 import { PeerHttp } from "./peer-http.js";
 
@@ -120,3 +121,32 @@ test("many malformed requests end no other one", () =>
     const malformed = () => closed(send.request(address, { ":path": "/", ":authority": "a b" }));
     for (let i = 0; i < 11; i++) await Promise.all(Array.from({ length: 100 }, malformed));
   }));
+
+test.each(["response", "request"])("a connection stays usable after 320 MB were cancelled in a %s", async (part) => {
+  const [one, two] = [await member(), await member()];
+  const long = Buffer.alloc(16_000_000);
+  two.http.on("/", (stream) => {
+    stream.on("error", () => {}).respond();
+    if (part === "response") stream.write(long);
+  });
+  for (let i = 0; i < 20; i++) {
+    const stream = one.http.request(two.address, { ":method": "POST", ":path": "/" });
+    if (part === "request") stream.write(long);
+    expect((await once(stream, "response"))[0][":status"]).toBe(200);
+    resetStream(stream);
+  }
+});
+
+test("a connection that rejects a stream for lack of room gets no more, but their number stays limited", async () => {
+  const [one, two] = [await member(), await member()];
+  const sessions = new Set<unknown>();
+  two.http.on("/", (stream) => {
+    sessions.add(stream.session);
+    resetStream(stream, constants.NGHTTP2_ENHANCE_YOUR_CALM);
+  });
+  for (let i = 1; i <= 34; i++) {
+    const stream = one.http.request(two.address, { ":path": "/" }).on("error", () => {});
+    await new Promise((resolve) => stream.once("close", resolve));
+    expect(sessions.size).toBe(Math.min(i, 32));
+  }
+});

@@ -3,6 +3,7 @@ import type { TlsLinks } from "@corvo/raft";
 import { keepSession, transportLimits } from "@corvo/transport";
 import { ResetAllowance } from "./reset-allowance.js";
 
+const { sessionMemoryMiB } = transportLimits;
 const protocol = "h2";
 const pingIntervalMs = 1000;
 /** How often a node looks for connections that it needs no more. */
@@ -16,8 +17,6 @@ const streamsMax = 16_384;
 /** This much waits for each client that does not read. It allows 250 MB/s at 1 ms. */
 const streamWindowBytes = 256 * 1024;
 const sessionWindowBytes = 16 * 1024 * 1024;
-/** Node refuses streams when a session holds more. */
-const sessionMemoryMiB = 256;
 /** Room for the headers that a node adds to a request which it forwards. */
 const addedHeadersMax = 32;
 const settings: http2.Settings = { enablePush: false, initialWindowSize: streamWindowBytes };
@@ -32,6 +31,8 @@ interface Connection {
   readonly address: string;
   readonly session: http2.ClientHttp2Session;
   readonly allowance: ResetAllowance;
+  /** It has rejected a stream for lack of room, and may do so for ever, although it answers PINGs. */
+  isRetired: boolean;
 }
 
 type OnStream = (
@@ -77,9 +78,12 @@ export class PeerHttp {
     headers: http2.OutgoingHttpHeaders,
     options?: http2.ClientSessionRequestOptions,
   ): http2.ClientHttp2Stream {
-    const { session, allowance } = this.#connectionTo(peerAddress);
-    const stream = session.request(headers, options);
-    allowance.add(stream);
+    const connection = this.#connectionTo(peerAddress);
+    const stream = connection.session.request(headers, options);
+    connection.allowance.add(stream);
+    stream.once("close", () => {
+      if (stream.rstCode === http2.constants.NGHTTP2_ENHANCE_YOUR_CALM) connection.isRetired = true;
+    });
     keepSession(stream);
     return stream;
   }
@@ -99,17 +103,23 @@ export class PeerHttp {
     });
   }
 
-  /** The oldest one with room for a request. When all that a node may have are full, only the newest one is put at risk. */
+  /**
+   * The oldest one with room for a request. When all that a node may have are full, only the newest one is put at risk.
+   * Retired ones count, and are used if no other is left, because clients can cause that with streams that never end.
+   */
   #connectionTo(address: string): Connection {
     const open = [...this.#dialled].filter(
       (one) => one.address === address && !one.session.closed && !one.session.destroyed,
     );
-    return open.find(({ allowance }) => allowance.hasRoom) ?? open[connectionsMax - 1] ?? this.#dial(address);
+    const usable = open.find(({ allowance, isRetired }) => allowance.hasRoom && !isRetired);
+    if (usable !== undefined) return usable;
+    if (open.length < connectionsMax) return this.#dial(address);
+    return open.find(({ allowance }) => allowance.hasRoom) ?? open[connectionsMax - 1];
   }
 
-  /** Closes a connection without requests, unless it is the oldest one to its member. */
+  /** Closes a connection without requests, unless it is the oldest one to its member that is not retired. */
   #closeIfSpare(connection: Connection): void {
-    const oldest = [...this.#dialled].find(({ address }) => address === connection.address);
+    const oldest = [...this.#dialled].find(({ address, isRetired }) => address === connection.address && !isRetired);
     if (connection !== oldest && connection.allowance.isIdle) connection.session.close();
   }
 
@@ -137,7 +147,7 @@ export class PeerHttp {
     });
     // Without an error, Node ends the streams as if this side had cancelled them.
     socket.prependListener("close", () => session.destroy(new Error(`the connection to ${address} ended`)));
-    const connection = { address, session, allowance: new ResetAllowance() };
+    const connection = { address, session, allowance: new ResetAllowance(), isRetired: false };
     const timer = setInterval(() => this.#closeIfSpare(connection), spareIntervalMs);
     // No new request takes a connection that ends.
     const forget = (): void => {

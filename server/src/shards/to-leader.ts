@@ -23,7 +23,7 @@ const patienceMs = 10_000;
 const pauseMs = 25;
 /** Commands that go to the leader in one request. */
 const requestBytesMax = 1024 * 1024;
-/** Size of all commands that wait for another node. A connection between members holds twice as much. */
+/** Size of all commands that wait for another node. */
 const waitingBytesMax = 128 * 1024 * 1024;
 
 interface Item {
