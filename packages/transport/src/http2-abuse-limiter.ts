@@ -3,7 +3,7 @@ import { TLSSocket } from "node:tls";
 import type { Budget, BudgetPart } from "./core/budget.js";
 import { isAnonymous, type SocketGuard, whenAuthenticated } from "./core/connection-guard.js";
 import type { Observer } from "./core/context.js";
-import { headerBytes, requestMemory } from "./core/request-memory.js";
+import { headerBytes, headerListSize, requestMemory } from "./core/request-memory.js";
 import { resetStream, wasReset } from "./core/reset-stream.js";
 import { Strangers } from "./core/strangers.js";
 import { UnsentOutput } from "./core/unsent-output.js";
@@ -128,8 +128,10 @@ export class Http2AbuseLimiter {
     const { connection } = guarded;
     const bytes = requestMemory(rawHeaders);
     const one: OpenStream = { stream, of: guarded, bytes, caller: undefined, memory: undefined };
-    if (!this.#count(one, connection.caller)) {
-      resetStream(stream, constants.NGHTTP2_REFUSED_STREAM);
+    // Node checks this only after the client has acknowledged the SETTINGS, which it need never do.
+    const isTooLong = headerListSize(rawHeaders) > this.limits.headerBytesMax;
+    if (isTooLong || !this.#count(one, connection.caller)) {
+      resetStream(stream, isTooLong ? constants.NGHTTP2_ENHANCE_YOUR_CALM : constants.NGHTTP2_REFUSED_STREAM);
       this.#countResets(guarded, headerBytes(rawHeaders) / headerBytesPerReset);
       return undefined;
     }

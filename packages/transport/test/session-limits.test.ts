@@ -20,3 +20,11 @@ test("a connection stays usable after many cancelled responses", async () => {
     raw.write(frame(RST_STREAM, 0, id, uint32(constants.NGHTTP2_CANCEL)));
   }
 });
+
+test("the size of headers is limited before the client has acknowledged the SETTINGS", async () => {
+  served = await serve({ limits: { headerBytesMax: 1000 } });
+  const raw = await RawHttp2.open(served.port);
+  // All fields without this value count 257 bytes.
+  raw.write(request(1, [["x", "a".repeat(744)]]), request(3, [["x", "a".repeat(743)]]));
+  expect([await firstTypeOf(raw, 1), await firstTypeOf(raw, 3)]).toEqual([RST_STREAM, HEADERS]);
+});

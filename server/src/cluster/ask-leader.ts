@@ -7,8 +7,11 @@ import type { PeerHttp } from "./peer-http.js";
 /** Answers up to this size are held until they are complete, so that the call can be repeated when the leader ends. */
 const heldBytesMax = 64 * 1024;
 
-/** An answer of the leader. `unsent`: it got no call. `refused`: it did not execute the call. `lost`: unknown. */
-export type Outcome = Answer | "unsent" | "refused" | "lost";
+/**
+ * An answer of the leader. `unsent`: it got no call. `refused`: it did not execute the call. `lost`: unknown.
+ * `oversized`: the headers cannot be sent, and each try ends a connection.
+ */
+export type Outcome = Answer | "unsent" | "refused" | "lost" | "oversized";
 
 /** Sends a complete request to the leader. Aborting `gone` cancels it there. Never rejects. */
 export function askLeader(
@@ -37,6 +40,10 @@ export function askLeader(
       .on("trailers", (received) => (answer.trailers = received))
       .on("data", hold)
       .on("end", () => (isEnded = true))
+      .on("frameError", (_type, code) => {
+        // Other codes mean that the connection was ending already.
+        if (code === constants.NGHTTP2_FRAME_SIZE_ERROR) resolve("oversized");
+      })
       .on("error", () => {}) // `close` follows
       .on("close", () => {
         gone.removeEventListener("abort", cancel);

@@ -3,7 +3,7 @@ import { type AddressInfo, createServer } from "node:net";
 import { setTimeout as delay } from "node:timers/promises";
 import { TlsLinks } from "@corvo/raft";
 import { Budget, Listener } from "@corvo/transport";
-import { afterAll, expect, test } from "vitest";
+import { afterAll, expect, test, vi } from "vitest";
 import { Rest } from "../../test/rest.js";
 import type { Cluster } from "./cluster.js";
 import { type ForwardedCall, forwardCall, readBody } from "./forward-call.js";
@@ -16,7 +16,7 @@ const cluster = {
   whenLeader: () => new Promise<undefined>((resolve) => waiting.push(() => resolve(undefined))),
 } as unknown as Cluster;
 /** Forwards each call. Returns its port. */
-async function follower(cluster: Cluster, mayRepeat = true): Promise<number> {
+async function follower(cluster: Cluster, mayRepeat = true, headers = {}): Promise<number> {
   const listener = new Listener({
     routes: [],
     http: () => {},
@@ -33,7 +33,7 @@ async function follower(cluster: Cluster, mayRepeat = true): Promise<number> {
           res,
           isRpc: false,
           admit: async () => {},
-          repeatable: (body) => ({ headers: {}, body, mayRepeat: () => mayRepeat }),
+          repeatable: (body) => ({ headers, body, mayRepeat: () => mayRepeat }),
           count: () => {},
         }),
     },
@@ -94,6 +94,25 @@ test.each([true, false])("a leader is lost while it executes a call: it may be r
   const rest = new Rest(await follower({ http, whenLeader: async () => leader } as unknown as Cluster, mayRepeat));
   const { status, json } = await rest.post("a", "x");
   expect([status, json?.code, calls]).toEqual(mayRepeat ? [201, undefined, 2] : [504, "OUTCOME_UNKNOWN", 1]);
+  rest.close();
+});
+
+test.each([
+  [2, 201],
+  [5, 400],
+])("a call with %i headers of 40 KB gets status %i at its first try", async (count, status) => {
+  const links = new TlsLinks({ credentials: { keys: [new Uint8Array(32)] } });
+  const http = new PeerHttp(links);
+  const listener = await links.listen("127.0.0.1:0", () => ({ bytes() {}, closed() {} }));
+  ends.push(
+    () => listener.close(),
+    () => http.close(),
+  );
+  http.on("/", (stream) => stream.on("error", () => {}).respond({ ":status": 201 }, { endStream: true }));
+  const whenLeader = vi.fn(async () => ({ peerAddress: listener.address }));
+  const headers = Object.fromEntries(Array.from({ length: count }, (_, i) => [`x-${i}`, "a".repeat(40_000)]));
+  const rest = new Rest(await follower({ http, whenLeader } as unknown as Cluster, true, headers));
+  expect([(await rest.post("a", "x")).status, whenLeader.mock.calls.length]).toEqual([status, 1]);
   rest.close();
 });
 

@@ -91,6 +91,7 @@ async function askLeaders(
       count("answered");
       return passOn(answer, req, res);
     }
+    if (answer === "oversized") throw new RpcError("invalid_argument", "", "the headers of the request are too long");
     if (answer !== "unsent") untilMs += performance.now() - askedMs; // a fetch may have waited for a job for long
     isLost ||= answer === "lost";
     if (answer === "lost" && !mayRepeat()) {

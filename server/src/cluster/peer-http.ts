@@ -19,6 +19,8 @@ const streamWindowBytes = 256 * 1024;
 const sessionWindowBytes = 16 * 1024 * 1024;
 /** Room for the headers that a node adds to a request which it forwards. */
 const addedHeadersMax = 32;
+/** Node ends a session that is to send more. The other side would end it above 144 KiB, which is nine frames. */
+const sentHeaderBytesMax = 4 * transportLimits.headerBytesMax;
 const settings: http2.Settings = { enablePush: false, initialWindowSize: streamWindowBytes };
 
 export type PeerHandler = (
@@ -57,6 +59,7 @@ export class PeerHttp {
     this.#links = links;
     this.#server = http2.createServer({
       maxSessionMemory: sessionMemoryMiB,
+      maxSendHeaderBlockLength: sentHeaderBytesMax,
       maxSessionRejectedStreams: streamsMax,
       // What a client has sent must not end the calls of all others.
       maxSessionInvalidFrames: 2 ** 32 - 1,
@@ -142,6 +145,7 @@ export class PeerHttp {
     const session = http2.connect("http://peer", {
       createConnection: () => socket,
       maxSessionMemory: sessionMemoryMiB,
+      maxSendHeaderBlockLength: sentHeaderBytesMax,
       peerMaxConcurrentStreams: streamsMax,
       settings,
     });

@@ -159,7 +159,7 @@ export class ToLeader implements Router {
     const { signal } = new AbortController();
     const asked = askLeader(this.membership.http, address, headers, entry.finish(), signal);
     const answer = await asked.catch(() => "unsent" as const); // the connection was just ending
-    if (answer === "unsent" || answer === "refused") return notLeader();
+    if (answer === "unsent" || answer === "refused" || answer === "oversized") return notLeader();
     const body = answer === "lost" ? undefined : await bodyOf(answer);
     const answers = body && readAnswers(body);
     if (answer === "lost" || answers?.length !== items.length) return outcomeUnknown();

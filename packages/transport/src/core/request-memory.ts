@@ -12,3 +12,10 @@ export function headerBytes(rawHeaders: readonly string[]): number {
   for (const text of rawHeaders) bytes += text.length + stringOverheadBytes;
   return bytes;
 }
+
+/** The size that SETTINGS_MAX_HEADER_LIST_SIZE limits: names, values, and 32 bytes for each field (RFC 9113 §6.5.2). */
+export function headerListSize(rawHeaders: readonly string[]): number {
+  let size = 32 * (rawHeaders.length / 2);
+  for (const text of rawHeaders) size += text.length;
+  return size;
+}
