@@ -2,7 +2,7 @@ export * from "./access.js";
 export { answerError } from "./answer-error.js";
 export type { NodeHandler, NodeRequest, NodeResponse } from "./connect/drain-request.js";
 export { BodyBuffer } from "./core/body-buffer.js";
-export { Budget, type BudgetPart, type ClientNames } from "./core/budget.js";
+export { Budget, type BudgetPart, type ClientNames, countedBytes } from "./core/budget.js";
 export { codeName, grpcNumber, httpStatus } from "./core/codes.js";
 export { isOnKnownConnection, noteCaller, peerOf } from "./core/connection-guard.js";
 export type { AnsweredRequest, Authenticate, Observer, OnError } from "./core/context.js";

@@ -61,6 +61,16 @@ test("bodies that are kept for another try count in the budget until their calls
   rest.close();
 });
 
+test("a short body waits for the leader although others have all room", async () => {
+  const rest = new Rest(await follower({ whenLeader: async () => undefined } as unknown as Cluster));
+  const others = budget.part("others", "");
+  expect(others.set(100_000)).toBe(true);
+  const answers = [await rest.post("a", "x".repeat(4000)), await rest.post("a", "x".repeat(4200))];
+  others.set(0);
+  expect(answers.map(({ json }) => json.code)).toEqual(["LEADER_UNAVAILABLE", "OVERLOADED"]);
+  rest.close();
+});
+
 test("a call ends when connections to the leader find nobody who answers", async () => {
   const mute = createServer((socket) => socket.on("error", () => {}).resume()).listen(0, "127.0.0.1");
   await once(mute, "listening");

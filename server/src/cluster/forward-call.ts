@@ -3,6 +3,7 @@ import {
   answerError,
   BodyBuffer,
   type Budget,
+  countedBytes,
   type NodeRequest,
   type NodeResponse,
   outOfBudget,
@@ -53,7 +54,8 @@ export async function forwardCall(cluster: Cluster, budget: Budget, waitMs: numb
   try {
     const body = await readBody(call, (bytes, isAdmitted) => {
       if (gone.signal.aborted) return false;
-      return isAdmitted ? anonymous.set(0) && known.set(bytes) : anonymous.set(bytes);
+      const counted = countedBytes(bytes);
+      return isAdmitted ? anonymous.set(0) && known.set(counted) : anonymous.set(counted);
     });
     await askLeaders(cluster, waitMs, call, body, gone.signal);
   } catch (thrown) {
