@@ -82,7 +82,11 @@ export class Http2Server {
       freeSettingsOnClose(session);
       session.setLocalWindowSize(this.context.limits.connectionWindowBytes);
       this.abuse.add(session, guard);
-      const frames = new InputFrames(new HeaderAllowance(headerFieldsMax(this.context.limits)));
+      const { limits } = this.context;
+      // Node limits the size only once the client has acknowledged the SETTINGS, and no budget counts an unfinished block.
+      const blockBytesMax = (): number =>
+        session.pendingSettingsAck ? limits.headerBytesMax : Number.POSITIVE_INFINITY;
+      const frames = new InputFrames(new HeaderAllowance(headerFieldsMax(limits), blockBytesMax));
       const refused = (): void => this.abuse.destroy({ session, connection: guard }, "header blocks");
       new SessionInput(session, guard, frames, refused).start();
     };

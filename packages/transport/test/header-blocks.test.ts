@@ -59,6 +59,16 @@ describe.each([
   });
 });
 
+it.each([
+  ["were sent", Buffer.concat([added("a", "a".repeat(8000)), added("b", "b".repeat(8000))])],
+  ["come from the table", Buffer.concat([added("a", "a".repeat(4000)), repeated(3)])],
+])("unfinished headers that %s are limited before the SETTINGS are acknowledged", async (_name, fields) => {
+  const raw = await RawHttp2.open(served.port);
+  raw.write(frame(HEADERS, END_STREAM, 1, get), ...Array(3).fill(frame(CONTINUATION, 0, 1, fields)));
+  await raw.untilClosed();
+  expect(served.abuse).toEqual(["header blocks"]);
+});
+
 it("a client may send the most headers, and a long one, in every request", async () => {
   const client = connect(served.url);
   const headers: Record<string, string> = { ":path": "/", "x-token": "\\".repeat(2900) };

@@ -23,6 +23,8 @@ type Part = "field" | "index" | "name" | "value";
 export class HeaderAllowance {
   #fields: number;
   #bytes = savedStreamsMax * tableBytes;
+  /** What was sent and taken from the table since the latest stream began. */
+  #blockBytes = 0;
   /** Sizes of the latest entries of the table, as rings. */
   readonly #names: number[] = [];
   readonly #values: number[] = [];
@@ -38,18 +40,24 @@ export class HeaderAllowance {
   /** Rest of the current string. */
   #skip = 0;
 
-  constructor(private readonly fieldsPerStream: number) {
+  /** `blockBytesMax`: how large the headers of one stream may be at the moment, as they are counted here. */
+  constructor(
+    private readonly fieldsPerStream: number,
+    private readonly blockBytesMax = (): number => Number.POSITIVE_INFINITY,
+  ) {
     this.#fields = savedStreamsMax * fieldsPerStream;
   }
 
   /** A stream begins. */
   grant(): void {
+    this.#blockBytes = 0;
     this.#fields = Math.min(this.#fields + this.fieldsPerStream, savedStreamsMax * this.fieldsPerStream);
     this.#bytes = Math.min(this.#bytes + tableBytes, savedStreamsMax * tableBytes);
   }
 
   /** Counts the next part of a header block, which may end at any byte. False: it is beyond the allowance. */
   take(bytes: Uint8Array, from: number, to: number): boolean {
+    const bytesBefore = this.#bytes;
     let at = from + this.#skip;
     while (at < to) {
       const byte = bytes[at++];
@@ -60,7 +68,8 @@ export class HeaderAllowance {
       if (this.#fields < 0 || this.#bytes < 0) return false;
     }
     this.#skip = at - to;
-    return true;
+    this.#blockBytes += to - from + bytesBefore - this.#bytes;
+    return this.#blockBytes <= this.blockBytesMax();
   }
 
   #beginField(byte: number): number | undefined {
