@@ -60,4 +60,7 @@ it("only an admin of default changes what applies to all namespaces, also before
     await call("DELETE", `/approval-policies/${policy.id}`, undefined, operator),
   ];
   expect(answers.map(({ json }) => json.error)).toEqual(Array(5).fill(expect.stringContaining("all namespaces")));
+  await call("POST", "/budgets", { scope: "global", daily_usd: 100 }, admin);
+  expect((await call("DELETE", "/budgets/global/*", undefined, operator)).status).toBe(403);
+  expect((await call("POST", "/budgets", { scope: "global", daily_usd: 0 }, operator)).json.namespace).toBe("default");
 });

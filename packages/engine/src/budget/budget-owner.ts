@@ -12,10 +12,7 @@ export interface MeantBudget {
   readonly namespace: string;
   /** A tag, `*`, or the full name of a queue. */
   readonly target: string;
-  /**
-   * The budget belongs to the whole server, and the caller is of `default`. What was set before there were other
-   * namespaces stays one budget, so that `default` can change it while it is alone.
-   */
+  /** The budget belongs to the whole server. The caller, of `default`, sees it but may not change it. */
   readonly ofServer?: boolean;
 }
 
@@ -51,7 +48,7 @@ function exists(s: State, scope: number, target: string, namespace: string): boo
 }
 
 /** True: namespaces other than `default` have queues. */
-export function othersHaveQueues({ queues }: State): boolean {
+function othersHaveQueues({ queues }: State): boolean {
   return queues.size > queues.countOf(0);
 }
 

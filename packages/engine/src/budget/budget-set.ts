@@ -24,7 +24,7 @@ import {
   targetBytesOf,
   targetOf,
 } from "./budget-keys.js";
-import { meantBudget, othersHaveQueues, seesBudget, targetFor } from "./budget-owner.js";
+import { meantBudget, seesBudget, targetFor } from "./budget-owner.js";
 import {
   BudgetInt,
   BudgetNum,
@@ -84,8 +84,7 @@ export function setBudget(s: State, c: Command): Refusal | undefined {
   if (onExceed === -1) return refuse("INVALID_BUDGET", "invalid on_exceed", { field: "on_exceed" });
   const meant = meantBudget(s, scope, targetGiven(scope, r), textOf(r.buf, r.namespaceStart, r.namespaceEnd));
   if (isRefusal(meant)) return meant;
-  // What was set before there were other namespaces stays one budget.
-  const owner = meant.ofServer && othersHaveQueues(s) ? defaultNamespace : meant.namespace;
+  const owner = meant.ofServer ? defaultNamespace : meant.namespace;
   const target = encoder.encode(meant.target);
   const namespace = encoder.encode(owner);
   let spent = 0;
@@ -155,7 +154,7 @@ export function deleteBudget(s: State, c: Command): Refusal | undefined {
   const scope = scopeOf(textOf(c.buf, r.scopeStart, r.scopeEnd));
   const meant = meantBudget(s, scope, targetGiven(scope, r), textOf(r.buf, r.namespaceStart, r.namespaceEnd));
   if (isRefusal(meant)) return meant;
-  if (meant.ofServer && othersHaveQueues(s))
+  if (meant.ofServer)
     return refuse("FORBIDDEN", "the budget is the whole server's: only an admin of default may remove it");
   const target = encoder.encode(meant.target);
   const row = scope === 0 ? -1 : findBudget(s, scope, target, encoder.encode(meant.namespace));
