@@ -113,6 +113,20 @@ it("edits a schedule, and keeps what its dialog does not show", async () => {
   expect(faults).toEqual([]);
 });
 
+it("shows schedules beyond the first page, and does not replace one of them by a new one", async () => {
+  const { url, rest } = await serve();
+  const job = { queue: "reports", payload: "x".repeat(250_000) };
+  for (let i = 0; i < 20; i++) await rest.post("schedules", { name: `large-${i}`, cron: "@yearly", job });
+  const { page } = await open(`${url}/ui/schedules`);
+  await page.getByRole("button", { name: "Add schedule" }).click();
+  await page.getByRole("dialog").getByRole("textbox", { name: "Name" }).fill("large-19");
+  await page.getByText("A schedule has this name already").waitFor();
+  await page.keyboard.press("Escape");
+  expect(await page.getByRole("table").getByText("large-19").count()).toBe(0);
+  await page.getByRole("button", { name: "Show more" }).click();
+  await page.getByRole("table").getByText("large-19").waitFor();
+});
+
 it("gives a worker no new jobs, gives it jobs again, and stops it", async () => {
   await server.rpc.worker.heartbeat({ worker: { workerId: "mail-3", queues: ["work"] } });
   const workers = async () => (await server.rpc.cluster.listWorkers({})).workers;

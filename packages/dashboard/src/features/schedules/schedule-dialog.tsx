@@ -23,8 +23,8 @@ const overlaps = [
 interface ScheduleDialogProps {
   /** Absent: a new one. */
   edited?: Schedule;
-  /** Names that a new schedule cannot have: the server would replace the one that has it. */
-  taken?: readonly string[];
+  /** Names that a new schedule cannot have: the server would replace the one that has it. `unknown`: too many to list. */
+  taken?: readonly string[] | "unknown";
   onClose(): void;
 }
 
@@ -45,7 +45,10 @@ export function ScheduleDialog({ edited, taken = [], onClose }: ScheduleDialogPr
   const name = edited?.name ?? typed.name.trim();
   const queue = typed.queue === edited?.job?.queue ? typed.queue : typed.queue.trim();
   const [cron, timezone] = [typed.cron.trim(), typed.timezone.trim()];
-  const nameFault = taken.includes(name) ? "A schedule has this name already" : undefined;
+  const asked = taken === "unknown" && name !== "" ? { name } : skipToken;
+  const existing = useLive(ScheduleService.method.getSchedule, asked, { everyMs: false }).data;
+  const isTaken = taken === "unknown" ? existing?.schedule?.name === name : taken.includes(name);
+  const nameFault = isTaken ? "A schedule has this name already" : undefined;
   const payloadFault = jsonFault(typed.payload);
   const put = putIt({ name, cron, timezone, queue, payload: typed.payload, overlap: overlap.policy }, edited);
   return (

@@ -1,8 +1,9 @@
+import { useInfiniteQuery } from "@connectrpc/connect-query";
 import { type Schedule, ScheduleService } from "@corvo/gen/corvo/v1/schedule_pb.js";
 import { useState } from "react";
 import { useAct } from "../../api/act.js";
 import { call } from "../../api/call.js";
-import { ActionButton } from "../../components/button.js";
+import { ActionButton, Button } from "../../components/button.js";
 import { Age, Amount, StateMark } from "../../components/data.js";
 import { Dialog } from "../../components/dialog.js";
 import { Menu, type MenuItem } from "../../components/menu.js";
@@ -10,10 +11,9 @@ import { PageHead } from "../../components/page-head.js";
 import { Empty, Loaded } from "../../components/panel-state.js";
 import { type Column, DataTable } from "../../components/table.js";
 import { useNow } from "../../live/pulse.js";
-import { useLive } from "../../live/use-live.js";
 import { Link } from "../../router/link.js";
 import { at } from "../../router/location.js";
-import { duration } from "../../words/numbers.js";
+import { duration, exact } from "../../words/numbers.js";
 import { corvo } from "../../words/shell.js";
 import { clock, msOf } from "../../words/time.js";
 import { ScheduleDialog } from "./schedule-dialog.js";
@@ -25,12 +25,11 @@ const runIt = (name: string) => call(method.runSchedule, { name }, corvo("schedu
 const deleteIt = (name: string) => call(method.deleteSchedule, { name }, corvo("schedule", "delete", name));
 
 export default function SchedulesPage() {
-  const schedules = useLive(method.listSchedules, {}, { everyMs: 5000 });
+  const { all, error, refetch, hasNextPage, fetchNextPage } = useSchedules();
   const [doomed, setDoomed] = useState<string>();
   const [edited, setEdited] = useState<Schedule>();
   const [adds, setAdds] = useState(false);
   const now = useNow();
-  const all = schedules.data?.schedules;
   const next = all
     ?.map(({ name, nextRunAt }) => ({ name, ms: msOf(nextRunAt) ?? Number.POSITIVE_INFINITY }))
     .sort((a, b) => a.ms - b.ms)[0];
@@ -39,25 +38,28 @@ export default function SchedulesPage() {
       <PageHead
         title="Schedules"
         call={call(method.listSchedules, {}, corvo("schedules"))}
-        count={all && String(all.length)}
+        count={all && `${exact(all.length)}${hasNextPage ? "+" : ""}`}
         answer={
-          next &&
-          (Number.isFinite(next.ms) ? (
-            <>
-              <b>Next: {next.name}</b> in {duration(Math.max(0, next.ms - now))}.
-            </>
-          ) : (
-            <b>No schedule runs.</b>
-          ))
+          hasNextPage
+            ? "There are more schedules than these."
+            : next &&
+              (Number.isFinite(next.ms) ? (
+                <>
+                  <b>Next: {next.name}</b> in {duration(Math.max(0, next.ms - now))}.
+                </>
+              ) : (
+                <b>No schedule runs.</b>
+              ))
         }
       >
+        {hasNextPage && <Button onClick={() => void fetchNextPage()}>Show more</Button>}
         <ActionButton method={method.putSchedule} icon="plus" onClick={() => setAdds(true)}>
           Add schedule
         </ActionButton>
       </PageHead>
-      <Loaded query={schedules}>
-        {({ schedules: rows }) =>
-          rows.length === 0 ? (
+      <Loaded query={{ data: all, error, refetch }}>
+        {(rows) =>
+          rows.length === 0 && !hasNextPage ? (
             <Empty title="No schedule yet" command={`corvo schedule create nightly '30 2 * * *' reports.generate`}>
               A schedule adds a job at certain times.
             </Empty>
@@ -86,11 +88,23 @@ export default function SchedulesPage() {
           )
         }
       </Loaded>
-      {adds && all && <ScheduleDialog taken={all.map(({ name }) => name)} onClose={() => setAdds(false)} />}
+      {adds && all && (
+        <ScheduleDialog taken={hasNextPage ? "unknown" : all.map(({ name }) => name)} onClose={() => setAdds(false)} />
+      )}
       {edited && <ScheduleDialog edited={edited} onClose={() => setEdited(undefined)} />}
       {doomed !== undefined && <DeleteDialog name={doomed} onClose={() => setDoomed(undefined)} />}
     </>
   );
+}
+
+/** The pages that were asked for, kept up to date. */
+function useSchedules() {
+  const { data, error, refetch, hasNextPage, fetchNextPage } = useInfiniteQuery(
+    method.listSchedules,
+    { limit: 1000, pageToken: "" },
+    { pageParamKey: "pageToken", getNextPageParam: (page) => page.nextPageToken || undefined, refetchInterval: 5000 },
+  );
+  return { all: data?.pages.flatMap((page) => page.schedules), error, refetch, hasNextPage, fetchNextPage };
 }
 
 const columns: Column<Schedule>[] = [
