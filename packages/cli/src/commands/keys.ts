@@ -164,7 +164,10 @@ const revokeKey: CommandSpec = {
     `corvo keys revoke ${"0".repeat(64)} -y -o json`,
   ],
   flags: [requestIdFlag],
-  notes: ["The key can be given by its name, if it is unique, by its hash from corvo keys list, or as the key itself."],
+  notes: [
+    "The key can be given by its name, if it is unique, by its hash from corvo keys list, or as the key itself.",
+    "A name wins over an equal text that was chosen with --key. To revoke a leaked key for certain, use its hash.",
+  ],
   async run(session, [given], flags) {
     const { hash, known, keys } = await meantKey(session, given);
     if (!(await session.confirm("Revoke this key?"))) return exitCodes.failed;
