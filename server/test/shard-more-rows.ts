@@ -64,6 +64,22 @@ export function moreRows(pair: () => OneAndFour): void {
     });
   });
 
+  test("pages of schedules have each one once", async () => {
+    await pair().same(async ({ rest }) => {
+      const names = [...inEachShard("paged"), ...inEachShard("paged-too"), ...inEachShard("paged-also").slice(1, 2)];
+      for (const name of names) await rest.post("schedules", { name, cron: "@yearly", job: { queue: name } });
+      const seen: string[] = [];
+      let token = "";
+      do {
+        const { json } = await rest.get(`schedules?limit=2&page_token=${token}`);
+        seen.push(...json.schedules.map(({ name }: { name: string }) => name));
+        token = json.next_page_token ?? "";
+      } while (token !== "");
+      expect(seen.filter((name) => name.startsWith("paged")).sort()).toEqual(names.toSorted());
+      for (const name of names) await rest.delete(`schedules/${name}`);
+    });
+  });
+
   test("a bulk operation in the background skips jobs that have changed since its preview", async () => {
     await pair().same(async ({ rest }) => {
       const ids = await Promise.all(inEachShard("planned").map((queue) => rest.add(queue)));

@@ -35,7 +35,7 @@ class Key {
   }
   schedules(afterSerial = 0): string[] {
     const reads = this.bench.engine.reads({ flags: 0, namespace: "acme", queueScope: this.queueScope });
-    return reads.schedules(afterSerial, 100).map(({ name }) => name);
+    return reads.schedules(afterSerial, 100).found.map(({ name }) => name);
   }
 }
 
@@ -45,6 +45,29 @@ function keys() {
 }
 
 const chainOf = (...queues: string[]) => ({ steps: queues.map((queue) => ({ queue })) });
+
+test("a page of large schedules or chains ends early, also if it hides them, and the next ones have the rest", () => {
+  const { bench, all } = keys();
+  const chain = chainOf(...Array(1000).fill("a"));
+  for (let i = 0; i < 30; i++) {
+    all.put(`s${i}`, { queue: "a", chain });
+    all.enqueue({ queue: "a", chain });
+  }
+  for (const [queueScope, lengths] of [
+    ["", [21, 9]],
+    ["mail*", [0, 0]],
+  ] as const) {
+    const reads = bench.engine.reads({ flags: 0, namespace: "acme", queueScope });
+    const schedules = [reads.schedules(0, 1000)];
+    schedules.push(reads.schedules(schedules[0].next, 1000));
+    const chains = [reads.chains({ after: "", max: 1000 }, "")];
+    chains.push(reads.chains({ after: chains[0].next, max: 1000 }, ""));
+    for (const pages of [schedules, chains]) {
+      expect(pages.map(({ found }) => found.length)).toEqual(lengths);
+      expect(pages.map(({ next }) => Boolean(next))).toEqual([true, false]);
+    }
+  }
+});
 
 test("a page of schedules has only schedules, whatever its token is the serial of", () => {
   const { all } = keys();

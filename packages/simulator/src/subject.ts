@@ -245,9 +245,11 @@ export class Subject {
   schedules(): ScheduleRecord[] {
     return this.#engine
       .schedules(0, Number.POSITIVE_INFINITY)
-      .map(({ serial: _, namespace: _namespace, content: _content, nextMs, lastSlotMs, bufferedMs, ...rest }) => ({
-        ...{ ...rest, nextMs: given(nextMs), lastSlotMs: given(lastSlotMs), bufferedMs: given(bufferedMs) },
-      }));
+      .found.map(
+        ({ serial: _, namespace: _namespace, content: _content, nextMs, lastSlotMs, bufferedMs, ...rest }) => ({
+          ...{ ...rest, nextMs: given(nextMs), lastSlotMs: given(lastSlotMs), bufferedMs: given(bufferedMs) },
+        }),
+      );
   }
 
   bulkTasks(): BulkTaskRecord[] {

@@ -65,11 +65,10 @@ function listSchedules(
 ): MessageInitShape<typeof pb.ListSchedulesResponseSchema> {
   const count = Math.min(Math.max(limit || 100, 1), 1000);
   const after = pageToken === "" ? 0 : Number.parseInt(pageToken, 36);
-  const found = reads.schedules(after, count + 1);
-  const page = found.slice(0, count);
+  const { found, next } = reads.schedules(after, count);
   return {
-    schedules: page.map((one) => scheduleMessage(reads, one)),
-    nextPageToken: found.length > count ? page[count - 1].serial.toString(36) : "",
+    schedules: found.map((one) => scheduleMessage(reads, one)),
+    nextPageToken: next === 0 ? "" : next.toString(36),
   };
 }
 

@@ -1,4 +1,4 @@
-import type { ArchivePlace, EventLog, Reads } from "@corvo/engine";
+import type { ArchivePlace, EventLog, Reads, ScheduleRecord } from "@corvo/engine";
 import { parseEntityId, parseJobId } from "@corvo/protocol";
 import { mergedTask } from "./bulk.js";
 import type { Measured, ReadAccess, UsageAccess } from "./interfaces.js";
@@ -220,13 +220,17 @@ export class ShardedReads implements ReadAccess {
     return this.schedulesOf((part) => [part.schedule(name)].filter((one) => one !== undefined))[0];
   }
   schedules(afterSerial: number, max: number): Found<"schedules"> {
-    const all = this.schedulesOf((part) => part.schedules(afterSerial, max));
-    return all.sort((a, b) => a.serial - b.serial).slice(0, max);
+    const pages = this.parts.map((part) => part.schedules(afterSerial, max));
+    // Up to this serial, every shard has said what it has.
+    const end = Math.min(...pages.map(({ next }) => next || Number.POSITIVE_INFINITY));
+    const all = this.schedulesOf((_part, shard) => pages[shard].found.filter(({ serial }) => serial <= end));
+    const found = all.sort((a, b) => a.serial - b.serial).slice(0, max);
+    return { found, next: all.length > max ? found[max - 1].serial : Number.isFinite(end) ? end : 0 };
   }
-  private schedulesOf(of: (part: ReadAccess) => Found<"schedules">): Found<"schedules"> {
+  private schedulesOf(of: (part: ReadAccess, shard: number) => ScheduleRecord[]): ScheduleRecord[] {
     const { length } = this.parts;
     return this.parts.flatMap((part, shard) =>
-      of(part).map((one) => ({ ...one, namespace: one.namespace * length + shard })),
+      of(part, shard).map((one) => ({ ...one, namespace: one.namespace * length + shard })),
     );
   }
   writtenName(namespace: number, queue: string) {

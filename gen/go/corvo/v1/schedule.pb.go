@@ -655,7 +655,7 @@ func (x *ListSchedulesRequest) GetMinIndex() uint64 {
 // A page of schedules.
 type ListSchedulesResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// In the order of their creation.
+	// In the order of their creation. At most `limit`. A page of large ones can have fewer, or none, and a token.
 	Schedules []*Schedule `protobuf:"bytes,1,rep,name=schedules,proto3" json:"schedules,omitempty"`
 	// Token for the next page. Empty: this is the last page.
 	NextPageToken string `protobuf:"bytes,2,opt,name=next_page_token,json=nextPageToken,proto3" json:"next_page_token,omitempty"`

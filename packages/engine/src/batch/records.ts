@@ -1,6 +1,7 @@
 import { BatchFactsReader } from "@corvo/gen/corvo/internal/v1/batch_fast.js";
 import { ChainReader, ChainStepReader } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { formatJobId } from "@corvo/protocol";
+import { pageBytesMax, recordBytes } from "../reads/page-size.js";
 import { textOf } from "../state/command.js";
 import { findEntity } from "../state/resolve.js";
 import { chainNameFor, writtenNameFor } from "../state/shown-names.js";
@@ -191,14 +192,21 @@ export function newestFirst<R extends BatchRecord | ChainRecord>(
   const known = below === 0 ? -1 : entities.bySerial(kind, below);
   let row = known === -1 ? entities.last(kind) : known;
   let next = "";
+  let bytes = 0;
   for (let left = lookMax; row !== -1; row = entities.preceding(row)) {
     const serial = entities.serial(row);
     if (below !== 0 && serial >= below) continue;
+    if (bytes >= pageBytesMax) return { found, next };
     const fits = (tenant.allNamespaces || entities.namespace(row) === tenant.namespace) && wants(row);
     const record = fits ? read(row) : undefined;
     const isShown = record !== undefined && inScope(tenant, record);
     if (left-- === 0 || (isShown && found.length === max)) return { found, next };
     if (isShown) found.push(record);
+    if (record !== undefined)
+      bytes += recordBytes(
+        entities.textEnd(row) - entities.textStart(row),
+        "steps" in record ? record.steps.length : 0,
+      );
     next = String(serial);
   }
   return { found, next: "" };

@@ -26,9 +26,10 @@ import { jobWithIdempotencyKey } from "../idempotency-key.js";
 import { type MemberRecord, memberRecords } from "../members/records.js";
 import {
   type ScheduleAwaitingSlots,
+  type SchedulePage,
   type ScheduleRecord,
   scheduleNamed,
-  scheduleRecords,
+  schedulePage,
   schedulesAwaitingSlots,
 } from "../schedule/records.js";
 import { memoryRefusal } from "../state/memory-share.js";
@@ -202,9 +203,9 @@ export class EntityReads {
     return scheduleNamed(this.state, this.tenant, name);
   }
 
-  /** Up to `max` schedules that were created after the one with this serial, oldest first. */
-  schedules(afterSerial: number, max: number): ScheduleRecord[] {
-    return scheduleRecords(this.state, this.tenant, afterSerial, max);
+  /** Up to `max` schedules that were created after the one with this serial, oldest first. Fewer if they are large. */
+  schedules(afterSerial: number, max: number): SchedulePage {
+    return schedulePage(this.state, this.tenant, afterSerial, max);
   }
 
   /**

@@ -1,4 +1,6 @@
+import { ChainReader, EnqueueRequestReader } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { formatJobId } from "@corvo/protocol";
+import { pageBytesMax, recordBytes } from "../reads/page-size.js";
 import { textOf } from "../state/command.js";
 import { findEntity } from "../state/resolve.js";
 import { writtenNameFor } from "../state/shown-names.js";
@@ -70,15 +72,36 @@ export function scheduleNamed(s: State, tenant: Tenant, name: string): ScheduleR
   return row === -1 || !reachesSchedule(s, tenant, row) ? undefined : recordOf(s, tenant, row);
 }
 
-export function scheduleRecords(s: State, tenant: Tenant, afterSerial: number, max: number): ScheduleRecord[] {
+export interface SchedulePage {
+  found: ScheduleRecord[];
+  /** Serial after which the next page begins. 0: there are no more schedules. */
+  next: number;
+}
+
+export function schedulePage(s: State, tenant: Tenant, afterSerial: number, max: number): SchedulePage {
   const { entities: e } = s;
   const found: ScheduleRecord[] = [];
   const known = afterSerial === 0 ? -1 : e.bySerial(EntityKind.schedule, afterSerial);
-  let row = known === -1 ? e.first(EntityKind.schedule) : e.following(known);
-  for (; row !== -1 && found.length < max; row = e.following(row)) {
-    if (e.serial(row) > afterSerial && reachesSchedule(s, tenant, row)) found.push(recordOf(s, tenant, row));
+  let next = 0;
+  let bytes = 0;
+  for (let row = known === -1 ? e.first(EntityKind.schedule) : e.following(known); row !== -1; row = e.following(row)) {
+    if (e.serial(row) <= afterSerial || !(tenant.allNamespaces || e.namespace(row) === tenant.namespace)) continue;
+    const isShown = reachesSchedule(s, tenant, row);
+    if (bytes >= pageBytesMax || (isShown && found.length === max)) return { found, next };
+    if (isShown) found.push(recordOf(s, tenant, row));
+    bytes += bytesOf(s, row);
+    next = e.serial(row);
   }
-  return found;
+  return { found, next: 0 };
+}
+
+const job = new EnqueueRequestReader();
+const chain = new ChainReader();
+
+function bytesOf(s: State, row: number): number {
+  const { buf, jobStart, jobEnd } = contentOf(s, row);
+  job.read(buf, jobStart, jobEnd);
+  return recordBytes(jobEnd - jobStart, job.hasChain ? chain.read(buf, job.chainStart, job.chainEnd).stepsCount : 0);
 }
 
 function nameOf(s: State, tenant: Tenant, row: number): string {

@@ -364,7 +364,7 @@ export const ListSchedulesRequestSchema: GenMessage<ListSchedulesRequest> = /*@_
  */
 export type ListSchedulesResponse = Message<"corvo.v1.ListSchedulesResponse"> & {
   /**
-   * In the order of their creation.
+   * In the order of their creation. At most `limit`. A page of large ones can have fewer, or none, and a token.
    *
    * @generated from field: repeated corvo.v1.Schedule schedules = 1;
    */
