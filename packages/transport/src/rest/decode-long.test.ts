@@ -150,3 +150,25 @@ describe("16 MiB", () => {
     }
   });
 });
+
+describe("without a limit for payloads", () => {
+  const unlimited = () => new Decoder(scanJsonValue, 16 * 1024 * 1024);
+  const object = (members: number): string => `{${Array(members).fill('"k":0')}}`;
+
+  test.each<[Schema, string]>([
+    [EnqueueBatchRequestSchema, `{"jobs":[${object(250_001)}]}`],
+    [EnqueueRequestSchema, `{"chain":{"steps":[${Array(251).fill(object(1000))}]}}`],
+    [HeartbeatRequestSchema, `{"jobs":[${object(250_001)}]}`],
+  ])("the members that are read in one step have a limit (%#)", async (schema, text) => {
+    await expect(long(schema, text, unlimited())).rejects.toMatchObject({
+      message: "the message has a value with more than 250000 members",
+      reason: "TOO_LARGE",
+    });
+  });
+
+  test("those of payloads, unknown members and other items do not count", async () => {
+    const free = `{"payload":${object(250_001)},"unknown":${object(250_001)}}`;
+    const text = `{"jobs":[${free},${object(150_000)},${object(150_000)}]}`;
+    expect((await refused(EnqueueBatchRequestSchema, text, unlimited())).error).toBe("accepted");
+  });
+});

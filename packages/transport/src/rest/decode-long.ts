@@ -10,10 +10,18 @@ import { type FieldPlan, Kind, type MessagePlan } from "./plan.js";
 const objectsMax = 10_000;
 
 /**
+ * Maximum number of members in all messages and maps of a value that is read in one step; one can take a microsecond. More
+ * than fit into the default of `valueBytesMax`. Members of payloads and other free JSON do not count.
+ */
+const membersMax = 250_000;
+
+/**
  * Converts a long body to the same message, and lets other work run between the members of the body and between the
  * items of its lists and maps. A single value may have `valueBytesMax`, because it is read in one step.
  */
 export class LongJsonToProto extends JsonToProto {
+  private membersLeft = membersMax;
+
   constructor(
     scanJson: ScanJson,
     private readonly valueBytesMax: number,
@@ -68,6 +76,16 @@ export class LongJsonToProto extends JsonToProto {
   /** Limits the size of the value that starts here. */
   private limitValue(): void {
     this.end = Math.min(this.buf.length, this.pos + this.valueBytesMax);
+    this.membersLeft = membersMax;
+  }
+
+  /** Each member has one, so they are counted here. */
+  protected override colon(): void {
+    if (--this.membersLeft < 0)
+      throw new BodyError(`the message has a value with more than ${membersMax} members`, undefined, {
+        reason: "TOO_LARGE",
+      });
+    super.colon();
   }
 
   private tooMany(depth: number): never {
