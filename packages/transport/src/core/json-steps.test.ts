@@ -1,7 +1,7 @@
 import { create, type DescMessage, fromBinary, type MessageInitShape, toBinary, toJson } from "@bufbuild/protobuf";
 import { ClusterService, ListWorkersResponseSchema } from "@corvo/gen/corvo/v1/cluster_pb.js";
 import { BulkGetJobsResponseSchema } from "@corvo/gen/corvo/v1/job_pb.js";
-import { HeartbeatRequestSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
+import { HeartbeatRequestSchema, WorkerService } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { expect, test } from "vitest";
 import { jsonCodec } from "./codec.js";
 import { jsonSteps } from "./json-steps.js";
@@ -44,4 +44,10 @@ test("other work runs while the only response becomes JSON", async () => {
   ).rejects.toMatchObject({
     code: "canceled",
   });
+});
+
+test("offers a pause after each long item", () => {
+  const { output } = WorkerService.method.fetchBatch;
+  const jobs = Array(3).fill({ payloadJson: "1".repeat(100_000) });
+  expect([...jsonSteps(output, toBinary(output, create(output, { jobs })))]).toHaveLength(3);
 });

@@ -55,6 +55,7 @@ class JsonSteps {
       i += itemNumbers;
       if (field.fieldKind === "list" && field.message !== undefined && isLong(field.message, end - content)) {
         yield* this.message(field.message, message.subarray(content, end));
+        yield;
         continue;
       }
       let groupEnd = end;
