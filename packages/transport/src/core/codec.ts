@@ -9,11 +9,13 @@ import {
 } from "@bufbuild/protobuf";
 import { limits, partsRefusal } from "@corvo/protocol";
 import { type Call, RpcError, refused } from "../rpc.js";
+import { convertInTurns } from "./conversions.js";
 import { type JsonExcess, jsonDepthMax, jsonExcess, jsonItemsMax, jsonValuesMax } from "./json-guard.js";
 import { jsonSteps } from "./json-steps.js";
+import { ListCounter } from "./list-counter.js";
 import { type DecodePart, decodeInParts, shortJsonBytesMax } from "./long-json.js";
 import { rejectUnknownFields, strictFields } from "./reject-unknown-fields.js";
-import { inTurns, Turn } from "./turn.js";
+import { Turn } from "./turn.js";
 
 const excessText: Record<JsonExcess, string> = {
   depth: `JSON deeper than ${jsonDepthMax}`,
@@ -54,11 +56,12 @@ export function jsonCodec(method: DescMethod, registry: Registry | undefined, va
   const answer = (binary: Uint8Array): Uint8Array =>
     Buffer.from(toJsonString(method.output, fromBinary(method.output, binary), { registry }), "utf8");
   const strict = strictFields(method.input);
-  const decode: DecodePart = (wire, firstItem) => {
+  const decode = (wire: Uint8Array, firstItem: number, lists?: ListCounter): Uint8Array => {
     const excess = jsonExcess(wire);
     if (excess !== undefined) throw new RpcError("invalid_argument", "", excessText[excess]);
     try {
       const json = JSON.parse(utf8.decode(wire)) as JsonValue;
+      lists?.count(method.input, json);
       const message = fromJson(method.input, json, { ignoreUnknownFields: true, registry });
       if (strict !== undefined) rejectUnknownFields(strict, json, "", firstItem);
       return toBinary(method.input, message);
@@ -72,12 +75,15 @@ export function jsonCodec(method: DescMethod, registry: Registry | undefined, va
       const turn = new Turn(call?.principal, () => {
         if (call?.aborted) throw canceled();
       });
-      return decodeInParts(method.input, wire, decode, turn, valueBytesMax);
+      const lists = new ListCounter();
+      const decodePart: DecodePart = (part, firstItem) => decode(part, firstItem, lists);
+      return decodeInParts(method.input, wire, decodePart, turn, valueBytesMax);
     },
     answer,
     onlyAnswer(binary, call) {
       if (binary.length <= shortAnswerBytesMax) return answer(binary);
-      return inTurns(jsonSteps(method.output, binary, registry), call.principal, () => !call.aborted).then((json) => {
+      const steps = jsonSteps(method.output, binary, registry);
+      return convertInTurns(steps, binary.length, call.principal, () => !call.aborted).then((json) => {
         if (json === undefined) throw canceled();
         return json;
       });

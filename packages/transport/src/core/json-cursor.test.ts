@@ -49,3 +49,10 @@ it("refuses names that take long to read", () => {
   for (const name of ["a".repeat(100_000), '\\"'.repeat(50_000)])
     expect(() => cursor(`{"${name}":1}`).members().next()).toThrow("invalid JSON");
 });
+
+it("reads the escapes in names", () => {
+  const first = (name: string) => cursor(`{"${name}":1}`).members().next().value;
+  expect(first("\\u0071ueues")).toBe("queues");
+  expect(first("\\u0061".repeat(100))).toBe("a".repeat(100));
+  expect(() => first("\\x")).toThrow("invalid JSON");
+});

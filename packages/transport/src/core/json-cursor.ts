@@ -13,6 +13,8 @@ const closeBrace = 0x7d;
 
 /** Bytes that are passed over between two looks at the clock. */
 const stepBytes = 16 * 1024;
+/** A hundred characters, each as an escape. */
+const nameBytesMax = 600;
 
 /** A place in a long JSON text. Nothing is made of the text but what is asked for. */
 export class JsonCursor {
@@ -38,7 +40,7 @@ export class JsonCursor {
   }
 
   /**
-   * At an object: yields the name of each member as it is written, with the cursor at the value. The caller moves the
+   * At an object: yields the name of each member, without escapes, with the cursor at the value. The caller moves the
    * cursor behind that value before it continues.
    */
   *members(): Generator<string> {
@@ -48,11 +50,22 @@ export class JsonCursor {
       this.nameAt = this.at;
       this.at++;
       if (!this.endString(start + this.tokenBytesMax)) throw invalidJson();
-      const name = this.text.toString("latin1", start, Math.min(this.at - 1, start + 100));
+      const name = this.name(start, this.at - 1);
       if (this.peek() !== colon) throw invalidJson();
       this.at++;
       this.peek();
       yield name;
+    }
+  }
+
+  /** A name that is too long to be known is cut, and keeps its escapes. */
+  private name(start: number, end: number): string {
+    const written = this.text.toString("latin1", start, Math.min(end, start + nameBytesMax));
+    if (end - start > nameBytesMax || !written.includes("\\")) return written;
+    try {
+      return JSON.parse(`"${written}"`) as string;
+    } catch {
+      throw invalidJson();
     }
   }
 

@@ -73,3 +73,34 @@ it("stops when its caller is gone", async () => {
   });
   await expect(decoded).rejects.toMatchObject({ code: "canceled" });
 });
+
+const texts = (count: number): string => `[${Array(count).fill('""')}]`;
+const escaped = (name: string): string =>
+  [...name].map((c) => `\\u${c.charCodeAt(0).toString(16).padStart(4, "0")}`).join("");
+
+it("decodes a list in pieces also if its name has escapes", async () => {
+  const parse = vi.spyOn(JSON, "parse");
+  onTestFinished(() => parse.mockRestore());
+  const message = await decode(enqueueBatch, `{"${escaped("jobs")}":[${jobs}]}`);
+  expect(Math.max(...parse.mock.calls.map(([text]) => text.length))).toBeLessThan(70_000);
+  expect(fromBinary(enqueueBatch.input, message).jobs).toHaveLength(jobs.length);
+  await expect(decode(enqueueBatch, `{"jobs":[${jobs}],"\\u006aobs":[]}`)).rejects.toThrow("jobs is given twice");
+});
+
+it.each([
+  [enqueueBatch, `{"jobs":[{"dependsOn":${texts(30_000)}}]}`, "depends_on"],
+  [enqueueBatch, `{"jobs":[{"depends_on":${texts(30_000)}}]}`, "depends_on"],
+  [heartbeat, `{"worker":{"queues":${texts(30_000)}}}`, "queues"],
+])("refuses long list %# that it would decode at once", async (method, text, name) => {
+  await expect(decode(method, text)).rejects.toThrow(`${name} has more than 20000 items`);
+});
+
+it("takes long lists of the message itself, in unknown members, and in payloads", async () => {
+  const list = texts(30_000);
+  const job = `{"unknown":${list},"payloadJson":${JSON.stringify(list)}}`;
+  const message = await decode(streamLifecycle, `{"queues":${list},"enqueues":[${job}]}`);
+  expect(fromBinary(streamLifecycle.input, message)).toMatchObject({
+    queues: { length: 30_000 },
+    enqueues: [{ payloadJson: list }],
+  });
+});

@@ -6,11 +6,11 @@ import { type BudgetPart, conversionBytes } from "../core/budget.js";
 import { messageBytesMaxOf, noteCaller, peerOf } from "../core/connection-guard.js";
 import { OpenCall } from "../core/context.js";
 import { sendContinue } from "../core/continue.js";
+import { convertInTurns } from "../core/conversions.js";
 import { drain } from "../core/drain.js";
 import { noRoomForResponse, outOfBudget } from "../core/envelope.js";
 import { requestIdHeader } from "../core/request-id.js";
 import { closeAfterEndStream } from "../core/reset-stream.js";
-import { inTurns } from "../core/turn.js";
 import { BufferedRequest, type BufferedResponse } from "../http1/messages.js";
 import type { Call } from "../rpc.js";
 import { RpcError } from "../rpc.js";
@@ -236,7 +236,8 @@ export class Exchange extends OpenCall implements Call {
     encoder.open(route.output, bytes);
     const status = statusOf(route, encoder);
     if (status === 204) return this.send(204, "", "ok");
-    const body = await inTurns(encoder.steps(route.output, route.responseBody), this.principal, () => !this.over);
+    const steps = encoder.steps(route.output, route.responseBody);
+    const body = await convertInTurns(steps, bytes.length, this.principal, () => !this.over);
     if (body !== undefined && !this.over) this.send(status, body, "ok");
   }
 

@@ -1,0 +1,87 @@
+import { create, toBinary } from "@bufbuild/protobuf";
+import { WorkerService } from "@corvo/gen/corvo/v1/worker_pb.js";
+import { scanJsonValue } from "@corvo/protocol";
+import { afterEach, beforeEach, expect, onTestFinished, test, vi } from "vitest";
+import { LongProtoToJson } from "../rest/encode-long.js";
+import { createRestHandler } from "../rest/handler.js";
+import { serve } from "../rest/testing.js";
+import { jsonCodec } from "./codec.js";
+import { convertInTurns } from "./conversions.js";
+
+const mib = 1024 * 1024;
+let order = "";
+
+beforeEach(() => {
+  order = "";
+  // Each step uses up its turn.
+  let nowMs = 0;
+  vi.spyOn(performance, "now").mockImplementation(() => (nowMs += 3));
+});
+afterEach(() => vi.restoreAllMocks());
+
+function* steps(name: string): Generator<void, string> {
+  order += name;
+  yield;
+  if (name === "!") throw new Error("broken");
+  order += name;
+  return name;
+}
+const convert = (name: string, bytes: number, client = "one", wanted = true) =>
+  convertInTurns(steps(name), bytes, { client }, () => wanted);
+
+test("long responses of a client are converted one after another, in their order", async () => {
+  const all = [convert("a", 3 * mib), convert("b", 16 * mib), convert("c", 1)];
+  expect(await Promise.all(all)).toEqual(["a", "b", "c"]);
+  expect(order).toBe("aabbcc");
+});
+
+test("shorter ones, and those of other clients, do not wait", async () => {
+  const all = [convert("a", 2 * mib), convert("b", 2 * mib), convert("c", 16 * mib, "other")];
+  expect(order).toBe("abc");
+  await Promise.all(all);
+});
+
+test("one that fails or is given up makes room", async () => {
+  const all = [convert("!", 5 * mib), convert("b", 5 * mib, "one", false), convert("c", 5 * mib)];
+  expect(await Promise.allSettled(all)).toMatchObject([{ status: "rejected" }, { value: undefined }, { value: "c" }]);
+  expect(order).toBe("!cc");
+});
+
+const { fetchBatch } = WorkerService.method;
+const fetched = (count: number): Uint8Array => {
+  const jobs = Array(count).fill({ payloadJson: `"${"x".repeat(250_000)}"` });
+  return toBinary(fetchBatch.output, create(fetchBatch.output, { jobs }));
+};
+
+test("Connect converts its responses so", async () => {
+  const codec = jsonCodec(fetchBatch, undefined);
+  const call = { aborted: false, principal: undefined };
+  await Promise.all(
+    [16, 2].map(async (count) => {
+      await codec.onlyAnswer(fetched(count), call);
+      order += `${count} `;
+    }),
+  );
+  expect(order).toBe("16 2 ");
+});
+
+test("REST converts its responses so", async () => {
+  vi.spyOn(LongProtoToJson.prototype, "steps").mockImplementation(function* () {
+    order += "(";
+    yield* Array<undefined>(5);
+    order += ")";
+    return Buffer.from("{}");
+  });
+  const answer = fetched(16);
+  const waiting: ((answer: Uint8Array) => void)[] = [];
+  const handle = () =>
+    new Promise<Uint8Array>((resolve) => {
+      if (waiting.push(resolve) === 2) for (const one of waiting) one(answer);
+    });
+  const routes = [{ method: fetchBatch, hot: false, handler: { kind: "unary" as const, handle } }];
+  const server = await serve(createRestHandler({ routes, scanJson: scanJsonValue, nowMs: () => 0 }));
+  onTestFinished(() => server.close());
+  const ask = () => server.ask(2, "POST", "/api/v1/fetch/batch", { body: '{"queues":["q"],"worker_id":"w"}' });
+  expect(await Promise.all([ask(), ask()])).toMatchObject([{ status: 200 }, { status: 200 }]);
+  expect(order).toBe("()()");
+});

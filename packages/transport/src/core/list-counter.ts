@@ -1,0 +1,39 @@
+import type { DescMessage } from "@bufbuild/protobuf";
+import { limits } from "@corvo/protocol";
+import { refused } from "../rpc.js";
+
+/**
+ * A list inside a member or an item is decoded at once. No request needs more than `limits.itemsMax` there, and handlers
+ * answer one that is somewhat too long themselves.
+ */
+const innerItemsMax = 2 * limits.itemsMax;
+
+/**
+ * Counts the items of lists in all parts of one JSON text, after they are parsed and before they become messages, which
+ * takes far longer. Unknown members are not decoded, and do not count.
+ */
+export class ListCounter {
+  #left: number = limits.valuesMax;
+
+  /** Throws if there are too many. Values of a wrong type are left to the decoder. */
+  count(type: DescMessage, json: unknown, isInner = false): void {
+    if (typeof json !== "object" || json === null) return;
+    for (const field of type.fields) {
+      if (field.fieldKind === "scalar" || field.fieldKind === "enum") continue;
+      for (const name of field.name === field.jsonName ? [field.name] : [field.name, field.jsonName]) {
+        const value = (json as Record<string, unknown>)[name];
+        if (typeof value !== "object" || value === null) continue;
+        if (Array.isArray(value)) this.#spend(field.name, value.length, isInner);
+        if (field.message === undefined) continue;
+        for (const one of field.fieldKind === "message" ? [value] : Object.values(value))
+          this.count(field.message, one, true);
+      }
+    }
+  }
+
+  #spend(name: string, items: number, isInner: boolean): void {
+    if (isInner && items > innerItemsMax) throw refused("TOO_LARGE", `${name} has more than ${innerItemsMax} items`);
+    this.#left -= items;
+    if (this.#left < 0) throw refused("TOO_LARGE", `the message has more than ${limits.valuesMax} values`);
+  }
+}
