@@ -1,6 +1,7 @@
 import { EventEmitter } from "node:events";
 import type { ServerHttp2Session } from "node:http2";
 import { expect, test } from "vitest";
+import { CONTINUATION, END_HEADERS, frame, HEADERS } from "../test/frames.js";
 import { Budget } from "./core/budget.js";
 import type { SocketGuard } from "./core/connection-guard.js";
 import { Http2AbuseLimiter } from "./http2-abuse-limiter.js";
@@ -29,3 +30,21 @@ test.each([
     expect(pings).toBe(expected);
   },
 );
+
+test("each header block has its own time", () => {
+  const abuse: string[] = [];
+  const session = Object.assign(new EventEmitter(), { ping: () => false, destroy: () => {} });
+  const limiter = new Http2AbuseLimiter(transportLimits, { abuse: (why) => abuse.push(why) }, new Budget(1));
+  const connection = { emitter: () => {}, whenKnown: () => {}, socket: new EventEmitter() };
+  const frames = limiter.add(session as unknown as ServerHttp2Session, connection as unknown as SocketGuard);
+  const startMs = Math.ceil(performance.now());
+  const abuseAt = (ms: number, ...input: Buffer[]): string[] => {
+    for (const chunk of input) frames.next(chunk, 0);
+    limiter.check(startMs + ms);
+    return abuse;
+  };
+  expect(abuseAt(0, Buffer.alloc(24), frame(HEADERS, 0, 1))).toEqual([]);
+  expect(abuseAt(9000, frame(CONTINUATION, END_HEADERS, 1), frame(HEADERS, 0, 3))).toEqual([]);
+  expect(abuseAt(19_000, frame(CONTINUATION, 0, 3))).toEqual([]);
+  expect(abuseAt(19_001)).toEqual(["header blocks"]);
+});

@@ -3,11 +3,13 @@ import { TLSSocket } from "node:tls";
 import type { Budget, BudgetPart } from "./core/budget.js";
 import { isAnonymous, type SocketGuard, whenAuthenticated } from "./core/connection-guard.js";
 import type { Observer } from "./core/context.js";
+import { HeaderAllowance } from "./core/header-allowance.js";
+import { InputFrames } from "./core/input-frames.js";
 import { headerBytes, headerListSize, requestMemory } from "./core/request-memory.js";
 import { resetStream, wasReset } from "./core/reset-stream.js";
 import { Strangers } from "./core/strangers.js";
 import { UnsentOutput } from "./core/unsent-output.js";
-import type { TransportLimits } from "./limits.js";
+import { headerFieldsMax, type TransportLimits } from "./limits.js";
 
 /** Allows a number of events at once, and a rate per second after that. */
 export class TokenBucket {
@@ -37,7 +39,12 @@ interface Session {
   readonly unknown: Set<OpenStream>;
   readonly resets: TokenBucket;
   readonly control: TokenBucket;
-  streams: number;
+  /** By their IDs. */
+  readonly streams: Map<number | undefined, ServerHttp2Stream>;
+  readonly frames: InputFrames;
+  /** The header block that was open at the last check, and the first check that saw it. */
+  block: number | undefined;
+  blockSinceMs: number;
   idleSinceMs: number;
   pingedMs: number;
   pongPending: boolean;
@@ -78,10 +85,13 @@ export class Http2AbuseLimiter {
     private readonly requests: Budget,
   ) {}
 
-  add(session: ServerHttp2Session, connection: SocketGuard): void {
+  /** Returns what must see the input of the session. */
+  add(session: ServerHttp2Session, connection: SocketGuard): InputFrames {
     const { limits } = this;
     connection.emitter(session);
     const nowMs = performance.now();
+    const isHeard = (id: number, isNew: boolean): boolean =>
+      isNew ? !session.closed : guarded.streams.get(id)?.closed === false;
     const guarded: Session = {
       session,
       connection,
@@ -90,7 +100,10 @@ export class Http2AbuseLimiter {
       unknown: new Set(),
       resets: new TokenBucket(limits.resetsBurst, limits.resetsPerSecond, nowMs),
       control: new TokenBucket(limits.controlFramesBurst, limits.controlFramesPerSecond, nowMs),
-      streams: 0,
+      streams: new Map(),
+      frames: new InputFrames(new HeaderAllowance(headerFieldsMax(limits), limits.headerBytesMax), isHeard),
+      block: undefined,
+      blockSinceMs: nowMs,
       idleSinceMs: nowMs,
       pingedMs: nowMs,
       pongPending: false,
@@ -115,6 +128,7 @@ export class Http2AbuseLimiter {
     session.on("error", () => {
       // The session ends with the stream; `close` follows.
     });
+    return guarded.frames;
   }
 
   /**
@@ -137,7 +151,8 @@ export class Http2AbuseLimiter {
     }
     connection.emitter(stream);
     guarded.output?.watch(stream);
-    guarded.streams++;
+    const { id } = stream;
+    guarded.streams.set(id, stream);
     whenAuthenticated(stream, (caller) => {
       if (stream.destroyed || (caller === one.caller && one.memory !== undefined)) return;
       // Its call is still being set up.
@@ -146,7 +161,8 @@ export class Http2AbuseLimiter {
     stream.on("close", () => {
       if (one.memory === undefined) this.#forget(one);
       else one.memory.set(0);
-      if (--guarded.streams === 0) guarded.idleSinceMs = performance.now();
+      guarded.streams.delete(id);
+      if (guarded.streams.size === 0) guarded.idleSinceMs = performance.now();
       if (wasReset(stream)) this.#countResets(guarded, 1);
     });
     return connection;
@@ -200,7 +216,7 @@ export class Http2AbuseLimiter {
   }
 
   check(nowMs: number): void {
-    const { idleTimeoutMs, keepaliveMs, keepaliveTimeoutMs } = this.limits;
+    const { headersTimeoutMs, idleTimeoutMs, keepaliveMs, keepaliveTimeoutMs } = this.limits;
     for (const guarded of this.#sessions.values()) {
       guarded.output?.release();
       if (guarded.session.destroyed) continue; // `close` is still to come, and a ping would throw
@@ -208,7 +224,9 @@ export class Http2AbuseLimiter {
       const quiet = bytesRead === guarded.read;
       guarded.read = bytesRead;
       guarded.active ||= !quiet;
-      if (guarded.streams === 0 && nowMs - guarded.idleSinceMs > idleTimeoutMs) {
+      if (blockAgeMs(guarded, nowMs) > headersTimeoutMs) {
+        this.destroy(guarded, "header blocks");
+      } else if (guarded.streams.size === 0 && nowMs - guarded.idleSinceMs > idleTimeoutMs) {
         guarded.session.close();
       } else if (guarded.pongPending) {
         // Received data prove that the peer is alive. Its response can be delayed by a long transfer.
@@ -241,6 +259,14 @@ export class Http2AbuseLimiter {
     this.observe.abuse?.(why, connection.peer);
     session.destroy(undefined, constants.NGHTTP2_ENHANCE_YOUR_CALM);
   }
+}
+
+/** For how long the checks have seen the header block that is open now. 0: none is. */
+function blockAgeMs(guarded: Session, nowMs: number): number {
+  const block = guarded.frames.openBlock;
+  if (block === undefined || block !== guarded.block) guarded.blockSinceMs = nowMs;
+  guarded.block = block;
+  return nowMs - guarded.blockSinceMs;
 }
 
 /** True: a PING is still queued although the socket has nothing to write, so nghttp2 has ended the session. */

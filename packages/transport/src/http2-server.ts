@@ -14,8 +14,6 @@ import type { Budget } from "./core/budget.js";
 import { ConnectionGuard, type SocketGuard, setGuard } from "./core/connection-guard.js";
 import type { ServerContext } from "./core/context.js";
 import type { Cors } from "./core/cors.js";
-import { HeaderAllowance } from "./core/header-allowance.js";
-import { InputFrames } from "./core/input-frames.js";
 import { freeSettingsOnClose, keepSession } from "./core/native-session.js";
 import { requestIdHeader, requestIdOf } from "./core/request-id.js";
 import { freeWhenAbandoned, resetStream } from "./core/reset-stream.js";
@@ -81,12 +79,7 @@ export class Http2Server {
     const onSession = (session: ServerHttp2Session): void => {
       freeSettingsOnClose(session);
       session.setLocalWindowSize(this.context.limits.connectionWindowBytes);
-      this.abuse.add(session, guard);
-      const { limits } = this.context;
-      // Node limits the size only once the client has acknowledged the SETTINGS, and no budget counts an unfinished block.
-      const blockBytesMax = (): number =>
-        session.pendingSettingsAck ? limits.headerBytesMax : Number.POSITIVE_INFINITY;
-      const frames = new InputFrames(new HeaderAllowance(headerFieldsMax(limits), blockBytesMax));
+      const frames = this.abuse.add(session, guard);
       const refused = (): void => this.abuse.destroy({ session, connection: guard }, "header blocks");
       new SessionInput(session, guard, frames, refused).start();
     };

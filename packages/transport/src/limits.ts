@@ -28,7 +28,7 @@ export interface TransportLimits {
   pipelinedRequestsMax: number;
   /**
    * Maximum size of all request headers. 32 KiB: enough for a large token and all cookies. Beyond: 431, or the HTTP/2
-   * stream is reset.
+   * stream is reset. Beyond twice as much, the HTTP/2 connection is closed.
    */
   headerBytesMax: number;
   /** Maximum number of request headers. 128. Beyond: 431, or the HTTP/2 stream is reset. */
@@ -72,7 +72,7 @@ export interface TransportLimits {
    * would become useless after some cancelled responses. `openRequestBytesMax` and `bufferedBytesMax` limit that memory.
    */
   sessionMemoryMiB: number;
-  /** Time from the first byte of a connection to the end of its first request's headers. 10 s. */
+  /** Time from the first byte of a connection to the end of its first request's headers, and for each header block of HTTP/2. 10 s. */
   headersTimeoutMs: number;
   /**
    * Within this time a body, or one message of a stream, must end or bring `requestProgressBytes`. 60 s. Beyond:

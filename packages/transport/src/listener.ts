@@ -246,6 +246,7 @@ function contextOf(options: ListenerOptions): ServerContext {
 
 function checkIntervalMs(limits: TransportLimits): number {
   const shortestMs = Math.min(
+    limits.headersTimeoutMs,
     limits.requestTimeoutMs,
     limits.readerTimeoutMs,
     limits.idleTimeoutMs,

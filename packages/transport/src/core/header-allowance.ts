@@ -4,27 +4,31 @@ const tableBytes = 4096;
 const entriesMax = tableBytes / 32;
 /** Lower indexes are those of the static table, whose entries are short and valid. */
 const firstDynamicIndex = 62;
-/** A connection can save the allowance of so many streams. */
-const savedStreamsMax = 32;
+/** A connection can save the allowance of so many requests. */
+const saved = { fields: 32, bytes: 4 };
 
 /** What the next byte of a header block belongs to. */
 type Part = "field" | "index" | "name" | "value";
 
 /**
- * Limits the work that the header blocks of one connection make for nghttp2.
+ * Limits the work and the memory that the header blocks of one connection cost in nghttp2.
  *
- * One byte of HPACK can name an entry of 4 KB. nghttp2 checks it each time, and Node's limits count only valid headers. So each new
- * stream allows as many fields as a request may have, and as many bytes from the table as the table holds. A request needs more
- * only if it is too large or repeats a long header.
+ * One byte of HPACK can name an entry of 4 KB. nghttp2 checks it each time, and Node's limits count only valid headers. So each
+ * request allows as many fields, and as many bytes from the table, as it may have. It needs more only if it is too large: a proxy
+ * sends the requests of strangers on the same connection as those of everybody else.
+ *
+ * Node's limits also count only finished fields, and no budget sees a block before its end. So one block has a limit too.
  *
  * It decodes no strings, and counts them as long as they were sent: with Huffman coding, at least 5/8 of their size. It need not
  * follow evictions, which change no index, or find errors, after which nghttp2 reads no more.
  */
 export class HeaderAllowance {
   #fields: number;
-  #bytes = savedStreamsMax * tableBytes;
-  /** What was sent and taken from the table since the latest stream began. */
+  #bytes: number;
+  /** What the current block has taken from the table, and its strings as soon as they are announced: nghttp2 allocates them then. */
   #blockBytes = 0;
+  /** Number of streams whose trailers have not come. */
+  #trailers = 0;
   /** Sizes of the latest entries of the table, as rings. */
   readonly #names: number[] = [];
   readonly #values: number[] = [];
@@ -40,24 +44,27 @@ export class HeaderAllowance {
   /** Rest of the current string. */
   #skip = 0;
 
-  /** `blockBytesMax`: how large the headers of one stream may be at the moment, as they are counted here. */
+  /** `blockBytesMax`: by default so much that a request which is a little too large loses only its stream. */
   constructor(
-    private readonly fieldsPerStream: number,
-    private readonly blockBytesMax = (): number => Number.POSITIVE_INFINITY,
+    private readonly fieldsPerRequest: number,
+    private readonly bytesPerRequest: number,
+    private readonly blockBytesMax = 2 * bytesPerRequest,
   ) {
-    this.#fields = savedStreamsMax * fieldsPerStream;
+    this.#fields = saved.fields * fieldsPerRequest;
+    this.#bytes = saved.bytes * bytesPerRequest;
   }
 
-  /** A stream begins. */
-  grant(): void {
+  /** A block begins: that of a new stream, or trailers, which are allowed as much once for each stream. */
+  begin(isNewStream: boolean): void {
     this.#blockBytes = 0;
-    this.#fields = Math.min(this.#fields + this.fieldsPerStream, savedStreamsMax * this.fieldsPerStream);
-    this.#bytes = Math.min(this.#bytes + tableBytes, savedStreamsMax * tableBytes);
+    if (!isNewStream && this.#trailers === 0) return;
+    this.#trailers += isNewStream ? 1 : -1;
+    this.#fields = Math.min(this.#fields + this.fieldsPerRequest, saved.fields * this.fieldsPerRequest);
+    this.#bytes = Math.min(this.#bytes + this.bytesPerRequest, saved.bytes * this.bytesPerRequest);
   }
 
   /** Counts the next part of a header block, which may end at any byte. False: it is beyond the allowance. */
   take(bytes: Uint8Array, from: number, to: number): boolean {
-    const bytesBefore = this.#bytes;
     let at = from + this.#skip;
     while (at < to) {
       const byte = bytes[at++];
@@ -65,11 +72,10 @@ export class HeaderAllowance {
       if (integer === undefined) continue;
       if (this.#part === "index") this.#useIndex(integer);
       else at += this.#useLength(integer);
-      if (this.#fields < 0 || this.#bytes < 0) return false;
+      if (this.#fields < 0 || this.#bytes < 0 || this.#blockBytes > this.blockBytesMax) return false;
     }
     this.#skip = at - to;
-    this.#blockBytes += to - from + bytesBefore - this.#bytes;
-    return this.#blockBytes <= this.blockBytesMax();
+    return true;
   }
 
   #beginField(byte: number): number | undefined {
@@ -101,11 +107,14 @@ export class HeaderAllowance {
     if (kind === "resize" || age < 0 || age >= this.#entries) return;
     const entry = (this.#entries - 1 - age) % entriesMax;
     this.#nameBytes = this.#names[entry];
-    this.#bytes -= this.#nameBytes + (kind === "indexed" ? this.#values[entry] : 0);
+    const bytes = this.#nameBytes + (kind === "indexed" ? this.#values[entry] : 0);
+    this.#bytes -= bytes;
+    this.#blockBytes += bytes;
   }
 
   /** Returns the length. */
   #useLength(length: number): number {
+    this.#blockBytes += length;
     if (this.#part === "name") {
       this.#nameBytes = length;
       this.#part = "value";

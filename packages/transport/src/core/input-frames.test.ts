@@ -5,7 +5,11 @@ import { InputFrames } from "./input-frames.js";
 
 const preface = Buffer.alloc(24, 1);
 const fieldsPerStream = 136;
-const saved = { fields: 32 * fieldsPerStream, bytes: 32 * 4096 };
+const bytesPerStream = 32 * 1024;
+const saved = { fields: 32 * fieldsPerStream, bytes: 4 * bytesPerStream };
+/** Streams above 1000 are not heard. */
+const newFrames = (blockBytesMax?: number): InputFrames =>
+  new InputFrames(new HeaderAllowance(fieldsPerStream, bytesPerStream, blockBytesMax), (stream) => stream < 1000);
 
 const bytes = (...parts: (number[] | Buffer)[]): Buffer => Buffer.concat(parts.map((part) => Buffer.from(part)));
 const times = (count: number, part: number[]): Buffer => Buffer.alloc(count * part.length, Buffer.from(part));
@@ -17,8 +21,9 @@ const streams = (count: number, fields: Buffer): Buffer[] =>
   Array.from({ length: count }, (_, i) => block(3 + 2 * i, fields));
 
 describe.each([1, 7, 65_536])("in reads of %d bytes", (readBytes) => {
-  function admits(...input: Buffer[]): boolean {
-    const frames = new InputFrames(new HeaderAllowance(fieldsPerStream));
+  const admits = (...input: Buffer[]): boolean => feed(newFrames(Number.POSITIVE_INFINITY), ...input);
+
+  function feed(frames: InputFrames, ...input: Buffer[]): boolean {
     const all = bytes(preface, ...input);
     for (let from = 0; from < all.length; from += readBytes) {
       const chunk = all.subarray(from, from + readBytes);
@@ -61,15 +66,41 @@ describe.each([1, 7, 65_536])("in reads of %d bytes", (readBytes) => {
     expect(admits(block(1, longValue, times(1000, [0x0f, 62 - 15, 0])))).toBe(true);
   });
 
-  test("each new stream may have all fields and use the whole table, but no more", () => {
+  test("each new stream may have all fields, and all its bytes from the table, but no more", () => {
     const request = (fromTable: number, fields: number): Buffer =>
       bytes(times(fromTable, [0xbe]), times(fields - fromTable, [0x82]));
-    expect(admits(block(1, longValue), ...streams(200, request(4, fieldsPerStream)))).toBe(true);
-    expect(admits(block(1, longValue), ...streams(200, request(5, fieldsPerStream)))).toBe(false);
-    expect(admits(block(1, longValue), ...streams(200, request(4, fieldsPerStream + 30)))).toBe(false);
+    expect(admits(block(1, longValue), ...streams(200, request(32, fieldsPerStream)))).toBe(true);
+    expect(admits(block(1, longValue), ...streams(200, request(33, fieldsPerStream)))).toBe(false);
+    expect(admits(block(1, longValue), ...streams(200, request(32, fieldsPerStream + 30)))).toBe(false);
   });
 
-  test("later blocks of a stream allow nothing more, and little can be saved", () => {
+  test("the trailers of each stream may have as much", () => {
+    const both = streams(20, times(32, [0xbe])).flatMap((one) => [one, one]);
+    expect(admits(block(1, longValue), ...both)).toBe(true);
+  });
+
+  test("each block may have twice the bytes of a request, and a string counts when it is announced", () => {
+    const full = bytes(...Array(32).fill(longValue), times(32, [0xbe]));
+    expect(feed(newFrames(), block(1, full), block(1, full), block(3, full))).toBe(true);
+    expect(feed(newFrames(), block(1, full, [0x01, 1]))).toBe(false);
+    expect(feed(newFrames(), block(1), block(1, full, [0x00, 1]))).toBe(false);
+  });
+
+  test("a block is open until the last byte of its last frame", () => {
+    const openAfter = (...input: Buffer[]): number | undefined => {
+      const frames = newFrames();
+      feed(frames, ...input);
+      return frames.openBlock;
+    };
+    const begun = frame(HEADERS, 0, 1, bytes([0x82]));
+    expect(openAfter(block(1, [0x82]))).toBeUndefined();
+    expect(openAfter(block(1), block(3, [0x82]).subarray(0, -1))).toBe(2);
+    expect(openAfter(begun, frame(CONTINUATION, 0, 1))).toBe(1);
+    expect(openAfter(begun, frame(PING, END_HEADERS, 0))).toBe(1);
+    expect(openAfter(begun, frame(CONTINUATION, END_HEADERS, 1))).toBeUndefined();
+  });
+
+  test("further blocks of a stream allow nothing more, and little can be saved", () => {
     expect(admits(block(1, longValue), ...Array(129).fill(block(1, [0xbe])))).toBe(false);
     expect(admits(block(1, longValue), ...streams(100, bytes()), block(999, times(129, [0xbe])))).toBe(false);
   });
@@ -88,14 +119,15 @@ describe.each([1, 7, 65_536])("in reads of %d bytes", (readBytes) => {
   });
 });
 
-test("input is cut after each frame with headers or data", () => {
+test("input is cut after each frame with headers or data for a call", () => {
   const pieces = [
     bytes(preface, frame(PING, 0, 0, Buffer.alloc(8)), frame(HEADERS, 0, 1, bytes([0x82]))),
     frame(CONTINUATION, END_HEADERS, 1),
     frame(DATA, 0, 1, bytes([1, 2, 3])),
+    bytes(frame(HEADERS, 0, 1001), frame(CONTINUATION, END_HEADERS, 1001), frame(DATA, 0, 1001), frame(DATA, 0, 1)),
     frame(DATA, 0, 1, bytes([1, 2, 3])).subarray(0, 10),
   ];
-  const frames = new InputFrames(new HeaderAllowance(fieldsPerStream));
+  const frames = newFrames();
   const chunk = bytes(...pieces);
   let at = 0;
   for (const piece of pieces) {

@@ -6,6 +6,7 @@ const priorityBytes = 5;
 const dataType = 0;
 const headersType = 1;
 const continuationType = 9;
+const endHeadersFlag = 0x04;
 const paddedFlag = 0x08;
 const priorityFlag = 0x20;
 
@@ -26,12 +27,26 @@ export class InputFrames {
   #priority = 0;
   #block = 0;
   #other = prefaceBytes;
+  /** Number of header blocks that have begun. */
+  #blocks = 0;
+  #isInBlock = false;
+  /** True: the frame has headers or data for a call. CONTINUATION keeps that of its HEADERS. */
+  #hasContent = false;
 
-  constructor(private readonly allowance: Pick<HeaderAllowance, "grant" | "take">) {}
+  /** `isHeard`: false if the session drops what comes for this stream. */
+  constructor(
+    private readonly allowance: Pick<HeaderAllowance, "begin" | "take">,
+    private readonly isHeard: (stream: number, isNew: boolean) => boolean,
+  ) {}
+
+  /** Number of the header block that has begun and not ended, if there is one. */
+  get openBlock(): number | undefined {
+    return this.#isInBlock ? this.#blocks : undefined;
+  }
 
   /**
-   * Takes the next bytes of the connection, up to the end of a frame with headers or data, or else of the chunk. Returns that end.
-   * Undefined: they are beyond the allowance.
+   * Takes the next bytes of the connection, up to the end of a frame with headers or data for a call, or else of the chunk. Returns that
+   * end. Undefined: they are beyond the allowance.
    */
   next(chunk: Uint8Array, from: number): number | undefined {
     let at = from;
@@ -54,13 +69,12 @@ export class InputFrames {
         this.#readHead(chunk[at]);
       }
       at += bytes;
-    } while (at < chunk.length && !this.#isAfterContent);
+      if (this.#head + this.#padLength + this.#priority + this.#block + this.#other > 0) continue;
+      const isOfBlock = this.#type === headersType || this.#type === continuationType;
+      if (isOfBlock && (this.#flags & endHeadersFlag) !== 0) this.#isInBlock = false;
+      if (this.#hasContent) break;
+    } while (at < chunk.length);
     return at;
-  }
-
-  get #isAfterContent(): boolean {
-    if (this.#head + this.#padLength + this.#priority + this.#block + this.#other > 0) return false;
-    return this.#type === dataType || this.#type === headersType || this.#type === continuationType;
   }
 
   #readHead(byte: number): void {
@@ -73,15 +87,21 @@ export class InputFrames {
     this.#head = 0;
     if (this.#type === headersType) this.#beginBlock();
     else if (this.#type === continuationType) this.#block = this.#length;
-    else this.#other = this.#length;
+    else {
+      this.#other = this.#length;
+      this.#hasContent = this.#type === dataType && this.isHeard(this.#stream, false);
+    }
   }
 
   #beginBlock(): void {
     this.#padLength = (this.#flags & paddedFlag) === 0 ? 0 : 1;
     this.#priority = (this.#flags & priorityFlag) === 0 ? 0 : priorityBytes;
     this.#block = Math.max(0, this.#length - this.#padLength - this.#priority);
-    if (this.#stream <= this.#lastStream) return;
-    this.#lastStream = this.#stream;
-    this.allowance.grant();
+    this.#blocks++;
+    this.#isInBlock = true;
+    const isNew = this.#stream > this.#lastStream;
+    if (isNew) this.#lastStream = this.#stream;
+    this.#hasContent = this.isHeard(this.#stream, isNew);
+    this.allowance.begin(isNew);
   }
 }

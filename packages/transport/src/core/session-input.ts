@@ -8,7 +8,8 @@ import { nativeOf } from "./native-session.js";
  * Gives an HTTP/2 session its input, after `frames` has seen it.
  *
  * Frame by frame, with the ticks and microtasks of each before the next, as when the session reads by itself. Time budgets and the
- * counting of streams rely on that. A read is used up before the event loop goes on, so no input piles up here.
+ * counting of streams rely on that. Frames that reach no call go with the next one: a tick costs far more than nghttp2 needs to drop
+ * them. A read is used up before the event loop goes on, so no input piles up here.
  */
 export class SessionInput {
   readonly #chunks: Buffer[] = [];
