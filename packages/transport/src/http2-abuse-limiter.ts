@@ -257,7 +257,8 @@ export class Http2AbuseLimiter {
   destroy({ session, connection }: Pick<Session, "session" | "connection">, why: string): void {
     if (session.destroyed) return;
     this.observe.abuse?.(why, connection.peer);
-    session.destroy(undefined, constants.NGHTTP2_ENHANCE_YOUR_CALM);
+    // With undefined for the error, Node would send NO_ERROR.
+    session.destroy(null as unknown as undefined, constants.NGHTTP2_ENHANCE_YOUR_CALM);
   }
 }
 

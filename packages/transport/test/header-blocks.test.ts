@@ -66,7 +66,7 @@ describe.each([
   async function expectEnd(raw: RawHttp2, ...frames: Buffer[]): Promise<void> {
     const last = await answerAfter(raw, ...frames);
     expect(served.abuse).toEqual(["header blocks"]);
-    expect(last?.type).toBe(GOAWAY);
+    expect([last?.type, last?.payload.readUInt32BE(4)]).toEqual([GOAWAY, constants.NGHTTP2_ENHANCE_YOUR_CALM]);
     await raw.untilClosed();
   }
 
