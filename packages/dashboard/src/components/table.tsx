@@ -46,6 +46,8 @@ export interface TableProps<Row> {
   selected?: ReadonlySet<string>;
   /** Number of all rows, of which `rows` are the first. -1: unknown. */
   total?: number;
+  /** Rows that are drawn beyond the window. Default: enough for fast scrolling. */
+  spare?: number;
   /** Told which rows are drawn, when that changes. `end` is not included. */
   onDrawn?(first: number, end: number): void;
 }
@@ -54,7 +56,7 @@ export interface TableProps<Row> {
 export function DataTable<Row>(props: TableProps<Row>) {
   const { label, layout, columns, rows, idOf, top, look, selected, total, onDrawn } = props;
   const body = useRef<HTMLDivElement>(null);
-  const { first, end, before, after } = useVisibleRows(rows.length, body);
+  const { first, end, before, after } = useVisibleRows(rows.length, body, props.spare);
   useEffect(() => onDrawn?.(first, end), [onDrawn, first, end]);
   const isPart = end - first < rows.length || total !== undefined;
   const widths = columns.map(({ width }) => width);

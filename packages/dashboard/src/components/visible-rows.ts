@@ -1,7 +1,7 @@
 import { type RefObject, useEffect, useState } from "react";
 
 /** Rows that are drawn above and below the window, so that scrolling shows no gaps. */
-const spare = 30;
+const usualSpare = 30;
 /** Tables with fewer rows are drawn whole. */
 const virtualFrom = 150;
 
@@ -18,7 +18,7 @@ export interface VisibleRows {
  * Which rows of a long table to draw. All have the same height, which is measured at the first one. The page scrolls, not the
  * table.
  */
-export function useVisibleRows(rows: number, table: RefObject<HTMLElement | null>): VisibleRows {
+export function useVisibleRows(rows: number, table: RefObject<HTMLElement | null>, spare = usualSpare): VisibleRows {
   const [{ first, end, height }, setShown] = useState({ first: 0, end: virtualFrom, height: 32 });
   const isLong = rows > virtualFrom;
   useEffect(() => {
@@ -43,7 +43,7 @@ export function useVisibleRows(rows: number, table: RefObject<HTMLElement | null
       removeEventListener("scroll", measure);
       removeEventListener("resize", measure);
     };
-  }, [isLong, table]);
+  }, [isLong, table, spare]);
   if (!isLong) return { first: 0, end: rows, before: 0, after: 0 };
   const last = Math.min(rows, end);
   const start = Math.min(first, last);

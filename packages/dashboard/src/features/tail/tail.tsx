@@ -27,7 +27,7 @@ export default function TailPage() {
   const nothingYet = useWatched("followsEvents") ? "Waiting for events" : "Connecting";
   const [filter, setFilter] = useQueryParameter("q");
   const words = filter.toLowerCase().split(/\s+/).filter(Boolean);
-  const shown = words.length === 0 ? events : events.filter((event) => hasWords(event, words));
+  const shown = events.filter((event) => words.every((word) => textOf(event).includes(word)));
   const waits = `${count(waiting, "new event waits", "new events wait")}.`;
   return (
     <>
@@ -76,6 +76,8 @@ export default function TailPage() {
             layout="t-tail"
             columns={columns}
             rows={shown}
+            // While events flow, all rows are new several times a second.
+            spare={paused || isPointed ? undefined : 0}
             idOf={({ seq }) => String(seq)}
           />
         )}
@@ -84,9 +86,13 @@ export default function TailPage() {
   );
 }
 
-function hasWords({ type, queue, jobId, workerId, reason }: SubscribeEvent, words: readonly string[]): boolean {
-  const text = `${type} ${queue} ${jobId} ${workerId} ${reason}`.toLowerCase();
-  return words.every((word) => text.includes(word));
+const texts = new WeakMap<SubscribeEvent, string>();
+
+/** What the filter searches. */
+function textOf(event: SubscribeEvent): string {
+  const { type, queue, jobId, workerId, reason } = event;
+  if (!texts.has(event)) texts.set(event, `${type} ${queue} ${jobId} ${workerId} ${reason}`.toLowerCase());
+  return texts.get(event)!;
 }
 
 /** The latest events, newest first. While paused, new ones wait. */
