@@ -100,6 +100,18 @@ it("holds the live tail while the pointer is on it", async () => {
   await rows.nth(1).waitFor();
 });
 
+it("draws rows of the live tail below the window only while it is paused", async () => {
+  const { url, rest } = await serve();
+  const { page } = await open(`${url}/ui/tail`);
+  await page.getByText("Waiting for events").waitFor();
+  await rest.post("enqueue/batch", { jobs: Array(200).fill({ queue: "mail", payload: {} }) });
+  await page.locator("[role=table][aria-rowcount]").waitFor();
+  const below = page.locator('[aria-rowindex="45"]');
+  await below.waitFor({ state: "detached" });
+  await page.getByRole("button", { name: "Pause" }).click();
+  await below.waitFor({ state: "attached" });
+});
+
 it("shows a request of any shape as it is, and only while it holds the job", async () => {
   const { url, rest, rpc } = await serve();
   const payload = `a${"\u0301\u0316".repeat(60_000)}`;
