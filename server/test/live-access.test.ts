@@ -35,7 +35,7 @@ async function keyThatReads(...resources: string[]): Promise<string> {
   return newKey({ name, role: name });
 }
 
-test("the overview has only what its reader may list, whoever has read it before", async () => {
+test("the overview has only what its reader may list, also after a key with more rights has read it", async () => {
   await makeTrouble();
   const everything = [["dying", "budget", "webhook"], 1, 5];
   const reader = await newKey({ name: "reader" });

@@ -23,7 +23,7 @@ export function reachesTask({ entities }: State, tenant: Tenant, task: number): 
   return entities.namespace(task) === tenant.namespace && entities.int4(task, ofAllNamespaces) === 0;
 }
 
-/** The task with this ID. -1: there is none that the tenant may know of. */
+/** The task with this ID. -1: it does not exist, or the tenant has no access to it. */
 export function findTask(s: State, tenant: Tenant, id: Uint8Array): number {
   const task = findEntity(s, EntityKind.bulkTask, id, 0, id.length, tenant);
   return task !== -1 && reachesTask(s, tenant, task) ? task : -1;
