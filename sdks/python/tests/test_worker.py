@@ -332,6 +332,7 @@ async def test_a_job_that_comes_again_ends_its_earlier_attempt(queue: str) -> No
 async def test_acknowledgements_of_a_frame_that_was_not_taken_go_again(queue: str) -> None:
     events = Events()
     frames = []
+    fetches = iter((_leased(queue, 1),))
 
     @corvo.job(queue)
     async def nothing(task: None) -> None: ...
@@ -340,7 +341,7 @@ async def test_acknowledgements_of_a_frame_that_was_not_taken_go_again(queue: st
         if method != "StreamLifecycle":
             return pb.HeartbeatResponse()
         if not request.acks:
-            return grpc.StatusCode.UNAVAILABLE if frames or events else _leased(queue, 1)
+            return next(fetches, None) or grpc.StatusCode.UNAVAILABLE
         frames.append(request.retry_id)
         if len(frames) == 1:
             return pb.LifecycleStreamResponse(error="ack: busy")
