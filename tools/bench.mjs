@@ -49,9 +49,8 @@ main(
     const isShort = values.against && /^0\.\d*[1-9]$/.test(values.seconds);
     const seconds = isShort ? Number(values.seconds) : whole("seconds", values.seconds);
     await ensureBuilt();
-    const { runTable, renderTable, compareCpu, compareTables, readReport, saveReport, updateDocument } = await import(
-      "@corvo/bench"
-    );
+    const { runTable, renderTable, compareCpu, renderCpuRow, compareTables, readReport, saveReport, updateDocument } =
+      await import("@corvo/bench");
     if (values.publish) {
       const document = join(root, "docs/performance.md");
       writeFileSync(document, updateDocument(readFileSync(document, "utf8"), readReport(values.publish)));
@@ -63,6 +62,7 @@ main(
       const { directory, only } = values;
       const before = join(values.against, launcher);
       const rows = await compareCpu({ before, after: join(root, launcher), directory, runs, seconds, only, say });
+      for (const row of rows) process.stdout.write(`${renderCpuRow(row)}\n`);
       if (rows.some((row) => row.errors > 0)) throw new Error("some operations failed");
       return;
     }

@@ -17,14 +17,17 @@ export interface CpuOptions {
   seconds: number;
   /** Only rows whose name contains one of these texts. */
   only: string;
+  /** Reports progress. */
   say: (line: string) => void;
 }
+
+/** Two measurements, one right after the other. */
+type Pair = [before: number, after: number];
 
 export interface CpuRow {
   name: string;
   unit: string;
-  before: number;
-  after: number;
+  pairs: Pair[];
   errors: number;
 }
 
@@ -52,6 +55,8 @@ const loads: readonly Load[] = [
 ];
 
 const pendingJobs = 200_000;
+/** Processes of one version differ by several percent for as long as they run, so new ones start after this many pairs. */
+const pairsPerProcess = 7;
 
 /**
  * Compares two checkouts by the processor time that the server's main thread needs for a job. Both run at the same time
@@ -67,33 +72,57 @@ export async function compareCpu(options: CpuOptions): Promise<CpuRow[]> {
   }
 }
 
+type Start = (corvo: string, name: string) => Promise<ServerProcess>;
+
 async function compareAll(options: CpuOptions, home: string): Promise<CpuRow[]> {
   const bed = new TestBed({ ...options, corvo: options.after }, notMeasured);
-  const wanted = (name: string): boolean =>
+  const wanted = ({ name }: { name: string }): boolean =>
     options.only.split("|").some((part) => name.toLowerCase().includes(part.toLowerCase()));
-  const start = (corvo: string, name: string): Promise<ServerProcess> =>
-    ServerProcess.start(corvo, join(home, name), ["--read-view=false"]);
-  const rows: CpuRow[] = [];
-  const add = (row: CpuRow): void => {
-    rows.push(row);
-    options.say(renderRow(row));
-  };
-  const servers = [await start(options.before, "before"), await start(options.after, "after")] as const;
-  try {
-    await Promise.all(servers.map((server) => warm(bed, server)));
-    for (const load of loads) if (wanted(load.name)) add(await compareLoad(bed, servers, load, options.runs));
-  } finally {
-    for (const server of servers) await server.stop();
-  }
-  if (wanted(restartName) || wanted(memoryName))
-    for (const row of await compareSize(bed, options, start)) if (wanted(row.name)) add(row);
+  const start: Start = (corvo, name) => ServerProcess.start(corvo, join(home, name), ["--read-view=false"]);
+  const rows = await compareLoads(bed, options, start, loads.filter(wanted));
+  if (wanted({ name: restartName }) || wanted({ name: memoryName }))
+    rows.push(...(await compareSize(bed, options, start)).filter(wanted));
   return rows;
 }
 
-export function renderRow({ name, unit, before, after, errors }: CpuRow): string {
-  const change = Math.round((after / before - 1) * 100);
-  const failed = errors > 0 ? `, ${errors} errors` : "";
-  return `| ${name} | ${before.toFixed(1)} ${unit} | ${after.toFixed(1)} ${unit} | ${change > 0 ? "+" : ""}${change} %${failed} |`;
+async function compareLoads(
+  bed: TestBed,
+  { before, after, runs, say }: CpuOptions,
+  start: Start,
+  chosen: readonly Load[],
+): Promise<CpuRow[]> {
+  const rows = chosen.map(({ name }): CpuRow => ({ name, unit: "µs", pairs: [], errors: 0 }));
+  for (let done = 0; done < runs && rows.length > 0; done += pairsPerProcess) {
+    const count = Math.min(pairsPerProcess, runs - done);
+    const servers = [await start(before, `before-${done}`), await start(after, `after-${done}`)] as const;
+    try {
+      await Promise.all(servers.map((server) => warm(bed, server)));
+      for (const [at, load] of chosen.entries()) {
+        const { pairs, errors } = await compareLoad(bed, servers, load, done, count);
+        rows[at].pairs.push(...pairs);
+        rows[at].errors += errors;
+      }
+    } finally {
+      for (const server of servers) await server.stop();
+    }
+    const changes = rows.map(({ pairs }) => percent(changeOf(pairs.slice(done))));
+    say(`pairs ${done + 1} to ${done + count} of ${runs}: ${changes.join(", ")}`);
+  }
+  return rows;
+}
+
+/** The median of the changes within the pairs. The speed of a machine drifts, so medians of each version would differ more. */
+const changeOf = (pairs: readonly Pair[]): number => median(pairs.map(([before, after]) => after / before - 1));
+
+function percent(change: number): string {
+  const rounded = Math.round(change * 100);
+  return `${rounded > 0 ? "+" : ""}${rounded} %`;
+}
+
+/** A row of a Markdown table: name, median before, median after, change. */
+export function renderCpuRow({ name, unit, pairs, errors }: CpuRow): string {
+  const [before, after] = [0, 1].map((side) => `${median(pairs.map((pair) => pair[side])).toFixed(1)} ${unit}`);
+  return `| ${name} | ${before} | ${after} | ${percent(changeOf(pairs))}${errors > 0 ? `, ${errors} errors` : ""} |`;
 }
 
 /** V8 compiles what has run often, so this counts requests. On a busy machine, they take longer. */
@@ -107,35 +136,34 @@ async function compareLoad(
   bed: TestBed,
   servers: readonly [ServerProcess, ServerProcess],
   load: Load,
-  runs: number,
-): Promise<CpuRow> {
-  const us: [number[], number[]] = [[], []];
+  first: number,
+  count: number,
+): Promise<Pick<CpuRow, "pairs" | "errors">> {
+  const pairs: Pair[] = [];
   let errors = 0;
-  for (let run = 0; run < runs; run++) {
+  for (let run = first; run < first + count; run++) {
+    const us: Pair = [0, 0];
     for (const side of run % 2 === 0 ? ([0, 1] as const) : ([1, 0] as const)) {
       const server = servers[side];
       const readers = load.subscribers && (await Readers.start(server.url, [`${load.subscribers} `]));
       const beforeMs = cpuMs(server.pid, "main");
       const measured = await load.run(bed, server);
-      us[side].push(((cpuMs(server.pid, "main") - beforeMs) * 1000) / measured.completed);
+      us[side] = ((cpuMs(server.pid, "main") - beforeMs) * 1000) / measured.completed;
       errors += measured.errors;
       if (readers) await readers.stop(server);
     }
+    pairs.push(us);
   }
-  return { name: load.name, unit: "µs", before: median(us[0]), after: median(us[1]), errors };
+  return { pairs, errors };
 }
 
 const memoryName = "memory of a pending job of 200 bytes";
 const restartName = `start with ${pendingJobs.toLocaleString("en-US")} pending jobs, all threads`;
 
 /** Memory of pending jobs, then the processor time of a start after `kill -9`. */
-async function compareSize(
-  bed: TestBed,
-  { before, after, runs }: CpuOptions,
-  start: (corvo: string, name: string) => Promise<ServerProcess>,
-): Promise<CpuRow[]> {
-  const bytes: [number[], number[]] = [[], []];
-  const ms: [number[], number[]] = [[], []];
+async function compareSize(bed: TestBed, { before, after, runs }: CpuOptions, start: Start): Promise<CpuRow[]> {
+  const bytes: Pair = [0, 0];
+  const starts: Pair[] = [];
   let errors = 0;
   const corvos = [before, after];
   for (const side of [0, 1] as const) {
@@ -143,7 +171,7 @@ async function compareSize(
     await warm(bed, server);
     const emptyBytes = residentBytes(server.pid);
     const filled = await bed.fill(server, pendingJobs);
-    bytes[side].push((residentBytes(server.pid) - emptyBytes) / filled.completed);
+    bytes[side] = (residentBytes(server.pid) - emptyBytes) / filled.completed;
     errors += filled.errors;
     await server.stop("SIGKILL");
     // Without the warm-up, which lasts a fixed time: the faster server would have more log to read.
@@ -152,15 +180,17 @@ async function compareSize(
     await cold.stop("SIGKILL");
   }
   for (let run = 0; run < runs; run++) {
+    const ms: Pair = [0, 0];
     for (const side of [0, 1] as const) {
       const server = await start(corvos[side], `restart-${side}`);
-      ms[side].push(cpuMs(server.pid, "all"));
+      ms[side] = cpuMs(server.pid, "all");
       await server.stop("SIGKILL");
     }
+    starts.push(ms);
   }
   return [
-    { name: memoryName, unit: "B", before: median(bytes[0]), after: median(bytes[1]), errors },
-    { name: restartName, unit: "ms", before: median(ms[0]), after: median(ms[1]), errors: 0 },
+    { name: memoryName, unit: "B", pairs: [bytes], errors },
+    { name: restartName, unit: "ms", pairs: starts, errors: 0 },
   ];
 }
 
