@@ -1,10 +1,11 @@
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { describe, it } from "vitest";
+import { describe, expect, it } from "vitest";
 import { sampleIdentity, seededRandom } from "./exercise.js";
 import { exerciseLogStore } from "./exercise-log-store.js";
 import { nodeDisk } from "./node-disk.js";
+import { made, open } from "./sample-segment-log.js";
 import { createSegmentLog, openSegmentLog } from "./segment-log-open.js";
 import { SimulatedDisk } from "./simulated-disk.js";
 
@@ -49,3 +50,23 @@ exerciseLogStore(
   },
   suite,
 );
+
+it("begins each block of a segment with a write of all of it, so that the kernel need not read it first", async () => {
+  const disk = await made();
+  const log = await open(disk);
+  await log.refill();
+  const begun = new Set<string>();
+  const partly: string[] = [];
+  disk.fault = ({ kind, path, position, bytes }) => {
+    if (kind !== "write" || !path.startsWith("log/")) return;
+    for (let block = Math.floor(position / 4096); block * 4096 < position + bytes; block++) {
+      const name = `${path} ${block}`;
+      if (!begun.has(name) && (block + 1) * 4096 > position + bytes) partly.push(name);
+      begun.add(name);
+    }
+  };
+  for (let index = 1; index <= 20; index++)
+    await log.append({ entries: [{ index, term: 1, type: 0, data: new Uint8Array(300).fill(index) }] });
+  expect([begun.size, partly]).toEqual([2, []]);
+  await log.close();
+});

@@ -190,10 +190,34 @@ export function isZero(bytes: Uint8Array): boolean {
   return zeros.compare(bytes, 0, bytes.length, 0, bytes.length) === 0;
 }
 
+/**
+ * Linux may cache a file in pieces as large as its writes, and each later write and sync visits all blocks of a piece.
+ * Pieces of 1 MiB made a small record 2 % dearer.
+ */
+const zeroWriteBytes = 128 * 1024;
+
 /** Writes zeros from `from` to `to`, in the thread pool. */
 export async function writeZeros(file: DiskFile, from: number, to: number): Promise<void> {
-  for (let at = from; at < to; at += windowBytes)
-    await file.write([zeros.subarray(0, Math.min(windowBytes, to - at))], at);
+  for (let at = from; at < to; at += zeroWriteBytes)
+    await file.write([zeros.subarray(0, Math.min(zeroWriteBytes, to - at))], at);
+}
+
+/** The usual size of a block of a file system, and of a page of its cache. */
+const blockBytes = 4096;
+
+/**
+ * The buffers of a write from `from` to `to` in a file that is zero from there to `size`, with zeros to the end of the last block if the
+ * write is the first in that block. A kernel that has dropped a block from its cache reads it from the disk before it changes a part of it.
+ */
+export function toEndOfBlock(
+  buffers: readonly Uint8Array[],
+  from: number,
+  to: number,
+  size: number,
+): readonly Uint8Array[] {
+  const lastBlock = to - (to % blockBytes);
+  const padding = Math.min(lastBlock + blockBytes, size) - to;
+  return lastBlock < from || lastBlock === to || padding <= 0 ? buffers : [...buffers, zeros.subarray(0, padding)];
 }
 
 export function viewOf(bytes: Uint8Array): DataView {
