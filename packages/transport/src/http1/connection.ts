@@ -5,6 +5,7 @@ import type { Budget, BudgetPart } from "../core/budget.js";
 import type { SocketGuard } from "../core/connection-guard.js";
 import { requestIdOf } from "../core/request-id.js";
 import { readerPatienceMs, type TransportLimits } from "../limits.js";
+import { pushAtOnce, shareReadBuffer } from "./cheap-reads.js";
 import { type Head, HeadReader, readHead } from "./head.js";
 
 /** Methods that a connection needs from the listener. */
@@ -63,6 +64,7 @@ export class BufferedConnection {
     const { socket } = guard;
     this.socket = socket;
     this.#memory = host.budget.anonymousPart(guard.peer);
+    shareReadBuffer(socket);
     socket.push = pushAtOnce;
     socket.on("data", this.#onData).on("end", this.#onEnd).on("error", this.#onError).on("close", this.#onClose);
   }
@@ -229,14 +231,6 @@ export class BufferedConnection {
     this.#forget();
     this.#over();
   };
-}
-
-/** `push` of a socket without its bookkeeping, which queues a task after each read that finds nothing to do. */
-function pushAtOnce(this: Socket, chunk: Buffer | null): boolean {
-  if (chunk === null || this.readableFlowing !== true || this.readableLength > 0)
-    return Socket.prototype.push.call(this, chunk);
-  this.emit("data", chunk);
-  return true;
 }
 
 /** Like Node: smaller bodies are written together with their head. */
