@@ -130,6 +130,9 @@ async function warm(bed: TestBed, server: ServerProcess): Promise<void> {
   for (const protocol of ["rest", "connect"] as const)
     await bed.unary(server, { concurrency: 100, protocol, what: "cycle", jobs: 10_000, ms: 30_000 });
   await bed.warm(server);
+  // What runs once for each log entry has run seldom so far: these loads put many commands into one.
+  for (const protocol of ["rest", "connect"] as const)
+    await bed.unary(server, { concurrency: 1, protocol, what: "enqueue", jobs: 5_000, ms: 30_000 });
 }
 
 async function compareLoad(
