@@ -1,7 +1,9 @@
 import { once } from "node:events";
 import { request } from "node:http";
-import { methodPath } from "@corvo/transport";
-import { beforeAll, describe, expect, test } from "vitest";
+import { Budget, methodPath } from "@corvo/transport";
+import { beforeAll, describe, expect, onTestFinished, test, vi } from "vitest";
+import { ConnectionGuard } from "../../packages/transport/src/core/connection-guard.js";
+import { limitNames } from "../src/auth/principal.js";
 import { accesses } from "./all-methods.js";
 import { callAny, lettingInMs, targetOf, transports } from "./call-any.js";
 import { testTokens } from "./codeq-server.js";
@@ -184,6 +186,22 @@ test("a follower reads a long body only if its caller may send it", async () => 
   // Their length is known when they are too long.
   expect(await post(enqueue, "the password of an admin", { "transfer-encoding": "chunked" })).toEqual([201, false]);
   expect(await post(enqueue, "a wrong one", { "transfer-encoding": "chunked" })).toEqual([401, false]);
+});
+
+test("a follower counts a request and its response for the key, not for the address", async () => {
+  const password = "the password of an admin";
+  const { follower } = await pair({ "admin-password": password });
+  const names = limitNames(undefined);
+  const held = vi.spyOn(Budget.prototype, "part");
+  const noted = vi.spyOn(ConnectionGuard.prototype, "admitted");
+  onTestFinished(() => void vi.restoreAllMocks());
+  const job = { queue: "long", payload: "x".repeat(100_000) };
+  const added = await new Rest(follower.port).call("POST", "/api/v1/enqueue", job, { "x-api-key": password });
+  expect(added.status).toBe(201);
+  const ofKey = ["namespace default", expect.stringMatching(/^password/)];
+  // Both nodes hold the body, and both note the caller, the follower last.
+  expect(held.mock.calls.length).toBeGreaterThanOrEqual(2);
+  for (const [caller] of [...held.mock.calls, noted.mock.lastCall!]) expect(names(caller, "10.0.0.1")).toEqual(ofKey);
 });
 
 test("a follower reads a long task with a token that only the settings of codeQ know", async () => {

@@ -33,8 +33,8 @@ export interface ForwardedRequest {
   rawHeaders: string[];
   /** Address that the request came from. */
   client: string;
-  /** More headers for the response. `isKnown`: the caller has shown a credential, or needs none for anything. */
-  more(isKnown: boolean): Record<string, string>;
+  /** More headers of the response. `names`: those under which limits count the caller; undefined if it has no credential. */
+  more(names: readonly string[] | undefined): Record<string, string>;
 }
 
 /** Serves cleartext HTTP/2 connections. */
@@ -102,7 +102,8 @@ export class Http2Server {
     const failed = (cause: unknown, where: string): void => this.context.observe.failed?.(cause, where, client);
     const guard = new ConnectionGuard(stream, failed, client);
     const respond = stream.respond.bind(stream);
-    stream.respond = (headers, options) => respond({ ...headers, ...more(guard.known) }, options);
+    const names = () => (guard.known ? this.context.budget.namesOf(guard.caller, client) : undefined);
+    stream.respond = (headers, options) => respond({ ...headers, ...more(names()) }, options);
     this.request(stream, header, rawHeaders, guard, true);
   }
 

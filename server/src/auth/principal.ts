@@ -137,6 +137,11 @@ export function withAccessOfNow(call: Call): Call {
   return Object.create(call, { principal: { value: principal }, peer: { value: call.peer } }) as Call;
 }
 
+/** A caller that the leader has authenticated. The node that passes its response on needs only this. */
+export class ForwardedCaller {
+  constructor(readonly limitNames: readonly string[]) {}
+}
+
 /**
  * Names under which shared limits count a caller: its namespace and its key, or its network if it has no credential.
  * Behind a trusted proxy are many clients, so only the whole limit applies to them.
@@ -145,7 +150,8 @@ export function limitNames(trustedProxies: BlockList | undefined): ClientNames {
   let lastPeer: string | undefined;
   let namesOfLast: readonly string[] = [];
   return (principal, peer) => {
-    const known = principal instanceof Principal ? principal.limitNames : undefined;
+    const known =
+      principal instanceof Principal || principal instanceof ForwardedCaller ? principal.limitNames : undefined;
     if (known !== undefined) return known;
     if (peer !== lastPeer) {
       lastPeer = peer;

@@ -8,7 +8,8 @@ import {
   type ServerHttp2Stream,
 } from "node:http2";
 import { type NodeRequest, type NodeResponse, noteCaller, resetStream } from "@corvo/transport";
-import { knownHeader, withoutConnection } from "./forward-headers.js";
+import { ForwardedCaller } from "../auth/principal.js";
+import { decodeNames, knownHeader, withoutConnection } from "./forward-headers.js";
 import { whenRoom } from "./room.js";
 
 /** An answer of the leader, which may still be arriving. */
@@ -24,7 +25,8 @@ export interface Answer {
 /** Passes an answer on to the client, as fast as that reads. */
 export async function passOn(answer: Answer, request: NodeRequest, response: NodeResponse): Promise<void> {
   const { headers, parts, rest } = answer;
-  if (headers[knownHeader] !== undefined) noteCaller(request, {});
+  const known = headers[knownHeader];
+  if (known !== undefined) noteCaller(request, new ForwardedCaller(decodeNames(String(known))));
   const res = response as ServerResponse;
   const isGrpc = /^application\/grpc(?!-web)/.test(headers["content-type"] ?? "");
   const head = withoutConnection(headers);

@@ -32,7 +32,7 @@ async function follower(cluster: Cluster, mayRepeat = true, headers = {}): Promi
           req,
           res,
           isRpc: false,
-          admit: async () => {},
+          admit: async () => ({}),
           repeatable: (body) => ({ headers, body, mayRepeat: () => mayRepeat }),
           count: () => {},
         }),

@@ -3,6 +3,7 @@ import {
   answerError,
   BodyBuffer,
   type Budget,
+  type BudgetPart,
   countedBytes,
   type NodeRequest,
   type NodeResponse,
@@ -30,8 +31,8 @@ export interface ForwardedCall {
   res: NodeResponse;
   /** The path is that of a method. */
   isRpc: boolean;
-  /** Throws if its caller may not send a long request. */
-  admit: () => Promise<void>;
+  /** The caller. Throws if it may not send a long request. Undefined: unknown, so it counts as anonymous. */
+  admit: () => Promise<object | undefined>;
   /** How it goes to the leader. */
   repeatable: (body: Uint8Array) => Repeatable;
   count: CountForwarded;
@@ -44,18 +45,21 @@ export type CountForwarded = (outcome: "answered" | "repeated" | "unavailable" |
 export async function forwardCall(cluster: Cluster, budget: Budget, waitMs: number, call: ForwardedCall) {
   const { req, res } = call;
   const peer = peerOf(req);
-  const [anonymous, known] = [budget.anonymousPart(peer), budget.part(undefined, peer)];
+  const anonymous = budget.anonymousPart(peer);
+  let known: BudgetPart | undefined;
   const gone = new AbortController();
   res.once("close", () => {
     anonymous.set(0);
-    known.set(0);
+    known?.set(0);
     gone.abort();
   });
   try {
-    const body = await readBody(call, (bytes, isAdmitted) => {
+    const body = await readBody(call, (bytes, caller) => {
       if (gone.signal.aborted) return false;
       const counted = countedBytes(bytes);
-      return isAdmitted ? anonymous.set(0) && known.set(counted) : anonymous.set(counted);
+      if (caller === undefined) return anonymous.set(counted);
+      known ??= budget.part(caller, peer);
+      return anonymous.set(0) && known.set(counted);
     });
     await askLeaders(cluster, waitMs, call, body, gone.signal);
   } catch (thrown) {
@@ -111,22 +115,22 @@ async function askLeaders(
  */
 export async function readBody(
   { req, admit }: ForwardedCall,
-  hold: (bytes: number, isAdmitted: boolean) => boolean,
+  hold: (bytes: number, caller: object | undefined) => boolean,
 ): Promise<Uint8Array> {
   const body = new BodyBuffer();
   const declared = Number(req.headers["content-length"]) || undefined;
   let isAdmitted = (declared ?? 0) > shortBodyBytesMax;
-  if (isAdmitted) await admit();
+  let caller = isAdmitted ? await admit() : undefined;
   for await (const part of req as AsyncIterable<Buffer>) {
     const bytes = body.length + part.length;
     if (bytes > bodyBytesMax)
       throw new RpcError("resource_exhausted", "", `the request has more than ${bodyBytesMax} bytes`);
     body.add(part, declared);
-    if (!isAdmitted && (bytes > shortBodyBytesMax || !hold(bytes, false))) {
+    if (!isAdmitted && (bytes > shortBodyBytesMax || !hold(bytes, undefined))) {
       isAdmitted = true;
-      await admit();
+      caller = await admit();
     }
-    if (isAdmitted && !hold(bytes, true)) throw outOfBudget();
+    if (isAdmitted && !hold(bytes, caller)) throw outOfBudget();
   }
   return body.take();
 }

@@ -6,8 +6,12 @@ import { peerOf, timeoutMs } from "@corvo/transport";
 export const clientHeader = "corvo-client";
 /** whether the answering node led when it answered, */
 export const leadsHeader = "corvo-leads";
-/** and whether it knows the caller. */
+/** and, if it knows the caller, the names under which limits count it. */
 export const knownHeader = "corvo-known";
+
+export const encodeNames = (names: readonly string[]): string =>
+  String(new URLSearchParams(names.map((name) => ["n", name])));
+export const decodeNames = (value: string): string[] => new URLSearchParams(value).getAll("n");
 
 /** Of one connection, so they end with it (RFC 9113 §8.2.2), or written anew by this node. */
 const ofConnection = new Set([

@@ -14,11 +14,12 @@ import {
   peerOf,
   RpcError,
 } from "@corvo/transport";
+import type { Principal } from "../auth/principal.js";
 import { headerOf } from "../http.js";
 import type { Guard } from "../interceptors/authorize.js";
 import type { Cluster } from "./cluster.js";
 import { type CountForwarded, forwardCall, leaderUnavailable } from "./forward-call.js";
-import { clientHeader, knownHeader, leadsHeader } from "./forward-headers.js";
+import { clientHeader, encodeNames, knownHeader, leadsHeader } from "./forward-headers.js";
 import type { ForwardRules } from "./forward-rules.js";
 import { forwardStream } from "./forward-stream.js";
 import { ReadRounds } from "./read-rounds.js";
@@ -142,17 +143,18 @@ export class Forwarding implements Placement {
     if (!(caller instanceof RpcError)) noteCaller(req, caller);
   }
 
-  /** Throws if a caller may not send a long request. */
-  async #admit(req: NodeRequest, method: DescMethod): Promise<void> {
+  /** The caller of a long request. Throws if it may not send one. Undefined: this node may not know its key yet. */
+  async #admit(req: NodeRequest, method: DescMethod): Promise<Principal | undefined> {
     const ask = () => this.shared.authenticate(headerOf(req), methodPath(method), peerOf(req));
-    if (!this.cluster.isRecent) return; // this node may not know the keys
     let caller = await ask();
+    if (caller instanceof RpcError && !this.cluster.isRecent) return undefined;
     if (caller instanceof RpcError && caller.reason !== "RATE_LIMITED") {
       await delay(newKeyMs);
       caller = await ask();
     }
     if (caller instanceof RpcError) throw caller;
     if (caller.anonymous) throw new RpcError("resource_exhausted", "", "the request is too long without a credential");
+    return caller;
   }
 
   /** Has a listener serve the requests that other members hand on to this node. */
@@ -161,9 +163,9 @@ export class Forwarding implements Placement {
     cluster.http.on("/", (stream, header, rawHeaders) => {
       const client = String(header[clientHeader] ?? "");
       delete header[clientHeader];
-      const more = (isKnown: boolean): Record<string, string> => ({
+      const more = (names: readonly string[] | undefined): Record<string, string> => ({
         [leadsHeader]: cluster.leads ? "1" : "0",
-        ...(isKnown && { [knownHeader]: "1" }),
+        ...(names && { [knownHeader]: encodeNames(names) }),
       });
       listener.forwarded({ stream, header, rawHeaders, client, more });
     });
