@@ -172,6 +172,15 @@ it("namespaces", async () => {
     "403 only the namespace default is yours",
   );
   expect(await newRole("keys", "auth*", ["read"], all)).toBe(403);
+  const locked = async (key: string) => {
+    const roles: { name: string; locked?: boolean }[] = (await server.rest.get("auth/roles", { "x-api-key": key }))
+      .json;
+    return roles.filter((role) => role.locked).map((role) => role.name);
+  };
+  expect(await Promise.all([all, password, other.key, acme.key].map(locked))).toEqual([["keys"], [], [], []]);
+  const isServerAdmin = async (key: string) =>
+    (await server.rest.get("auth/whoami", { "x-api-key": key })).json.server_admin === true;
+  expect(await Promise.all([password, all, acme.key].map(isServerAdmin))).toEqual([true, false, false]);
   const remove = async (key: string) =>
     (await server.rest.call("DELETE", "auth/roles/keys", undefined, { "x-api-key": key })).status;
   expect(await remove(all)).toBe(403);

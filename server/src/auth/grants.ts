@@ -70,26 +70,36 @@ export class Granting {
 
   private extend(who: Principal, role: string): void {
     for (const key of this.keysWith(role)) this.reach(who, key);
-    for (const grant of this.grantsOf(role)) this.people(who, grant);
+    for (const grant of this.grants()) if (readGrant(grant).role === role) this.people(who, grant);
   }
 
   /** Throws if a custom role that is deleted or changed is used in a namespace that is not the caller's. */
   withdraw(who: Principal, role: string): void {
-    if (who.overAll) return;
-    const users = [...this.keysWith(role), ...this.grantsOf(role).map(readGrant)];
-    if (users.some(({ namespace }) => namespace !== who.namespace))
+    if (this.lockedRoles(who).has(role))
       throw forbidden(`other namespaces use the role "${role}"; only the namespace ${who.namespace} is yours`);
+  }
+
+  /** The roles that the caller may not change or delete, because keys or people of other namespaces have them. */
+  lockedRoles(who: Principal): Set<string> {
+    const locked = new Set<string>();
+    if (who.overAll) return locked;
+    for (const { namespace, role, roles } of this.directory.identities()) {
+      if (namespace === who.namespace) continue;
+      locked.add(role);
+      for (const further of roles) locked.add(further);
+    }
+    for (const { namespace, role } of this.grants().map(readGrant)) if (namespace !== who.namespace) locked.add(role);
+    return locked;
   }
 
   private keysWith(role: string): Identity[] {
     return [...this.directory.identities()].filter((key) => key.role === role || key.roles.includes(role));
   }
 
-  /** How the settings of single sign-on give people this role. */
-  private grantsOf(role: string): string[] {
+  /** How the settings of single sign-on give people roles. */
+  private grants(): string[] {
     const { groupRoles, defaultRole } = this.sso.settings;
-    const all = [...Object.values(groupRoles).flat(), defaultRole];
-    return all.filter((grant) => grant !== "" && readGrant(grant).role === role);
+    return [...Object.values(groupRoles).flat(), defaultRole].filter((grant) => grant !== "");
   }
 
   /** Throws if people with a role of single sign-on have more access than the caller. Without `@`, it applies in any namespace. */

@@ -37,6 +37,7 @@ export const authService = (group: Group): ServiceImpl<typeof AuthService> => ({
       expiresAt: timestamp(identity.expiresAtMs),
       open: group.guard.directory.open,
       protectedMode: group.guard.directory.open && !group.options.insecureOpen,
+      serverAdmin: who.overAll,
       capabilities: group.guard.accesses().map((access) => ({
         method: methodPath(access.method),
         rest: restBindings(access.method, restExtensions)

@@ -3,6 +3,8 @@ import * as pb from "@corvo/gen/corvo/v1/auth_pb.js";
 import { Verb } from "@corvo/protocol";
 import { refused } from "@corvo/transport";
 import type { Directory } from "../auth/key-directory.js";
+import { denied } from "../auth/permissions.js";
+import type { Principal } from "../auth/principal.js";
 import { CustomRole, isBuiltIn } from "../auth/roles.js";
 import type { Group } from "../group.js";
 import { callOf } from "../rpc/call-context.js";
@@ -22,16 +24,19 @@ const sizeOfAllMax = 20_000;
 const rolesOfKeyMax = 32;
 
 export const roleMethods = (group: Group): RoleMethods => ({
-  listRoles: () => ({
-    roles: [...group.guard.directory.roles.values()]
+  listRoles(_request, context) {
+    const locked = lockedRoles(group, principal(callOf(context)));
+    const roles = [...group.guard.directory.roles.values()]
       .sort((a, b) => (a.request.name < b.request.name ? -1 : 1))
       .map(({ request, createdMs, updatedMs }) => ({
         name: request.name,
         permissions: request.permissions,
         createdAt: timestamp(createdMs),
         updatedAt: timestamp(updatedMs),
-      })),
-  }),
+        locked: locked.has(request.name),
+      }));
+    return { roles };
+  },
   async setRole(request, context) {
     const call = callOf(context);
     if (isBuiltIn(request.name)) throw invalid("name", `"${request.name}" is a built-in role`);
@@ -83,6 +88,15 @@ export const roleMethods = (group: Group): RoleMethods => ({
     return { status: "deleted" };
   },
 });
+
+/** Only those who change roles learn which of them other namespaces use. */
+function lockedRoles({ guard }: Group, who: Principal): ReadonlySet<string> {
+  const { setRole, deleteRole } = pb.AuthService.method;
+  const changesRoles = guard
+    .accesses()
+    .some((access) => (access.method === setRole || access.method === deleteRole) && denied(who, access) === undefined);
+  return changesRoles ? guard.granting.lockedRoles(who) : new Set();
+}
 
 /** A role can always be made smaller. */
 function checkRoom({ roles }: Directory, name: string, wanted: CustomRole): void {

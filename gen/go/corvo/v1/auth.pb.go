@@ -207,6 +207,9 @@ type WhoAmIResponse struct {
 	// True: the server is open, but only to programs on its own machine. False: it needs a credential, or it was started
 	// with `--insecure-open`.
 	ProtectedMode bool `protobuf:"varint,10,opt,name=protected_mode,json=protectedMode,proto3" json:"protected_mode,omitempty"`
+	// True: it is an admin of `default` without a queue scope. Only such a caller can choose a namespace, and change the
+	// webhooks, policies and budgets of the whole server.
+	ServerAdmin bool `protobuf:"varint,11,opt,name=server_admin,json=serverAdmin,proto3" json:"server_admin,omitempty"`
 	// Log index of the state that was read.
 	LogIndex      uint64 `protobuf:"varint,192,opt,name=log_index,json=logIndex,proto3" json:"log_index,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -309,6 +312,13 @@ func (x *WhoAmIResponse) GetCapabilities() []*Capability {
 func (x *WhoAmIResponse) GetProtectedMode() bool {
 	if x != nil {
 		return x.ProtectedMode
+	}
+	return false
+}
+
+func (x *WhoAmIResponse) GetServerAdmin() bool {
+	if x != nil {
+		return x.ServerAdmin
 	}
 	return false
 }
@@ -972,7 +982,10 @@ type Role struct {
 	// When it was created.
 	CreatedAt *timestamppb.Timestamp `protobuf:"bytes,3,opt,name=created_at,json=createdAt,proto3" json:"created_at,omitempty"`
 	// When it was last changed.
-	UpdatedAt     *timestamppb.Timestamp `protobuf:"bytes,4,opt,name=updated_at,json=updatedAt,proto3" json:"updated_at,omitempty"`
+	UpdatedAt *timestamppb.Timestamp `protobuf:"bytes,4,opt,name=updated_at,json=updatedAt,proto3" json:"updated_at,omitempty"`
+	// True: the caller may change or delete roles, but not this one, because keys or groups of other namespaces have it.
+	// That needs an admin of `default`.
+	Locked        bool `protobuf:"varint,5,opt,name=locked,proto3" json:"locked,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1033,6 +1046,13 @@ func (x *Role) GetUpdatedAt() *timestamppb.Timestamp {
 		return x.UpdatedAt
 	}
 	return nil
+}
+
+func (x *Role) GetLocked() bool {
+	if x != nil {
+		return x.Locked
+	}
+	return false
 }
 
 // Request of ListRoles.
@@ -2944,7 +2964,7 @@ const file_corvo_v1_auth_proto_rawDesc = "" +
 	"\x04open\x18\x02 \x01(\bB\x06\x8a\xb5\x18\x02\x18\x01R\x04open\x12$\n" +
 	"\tlog_index\x18\xc0\x01 \x01(\x04B\x06\x8a\xb5\x18\x02 \x01R\blogIndex\"-\n" +
 	"\rWhoAmIRequest\x12\x1c\n" +
-	"\tmin_index\x18\xbf\x01 \x01(\x04R\bminIndex\"\xcf\x03\n" +
+	"\tmin_index\x18\xbf\x01 \x01(\x04R\bminIndex\"\xf2\x03\n" +
 	"\x0eWhoAmIResponse\x12$\n" +
 	"\tprincipal\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\tprincipal\x12&\n" +
 	"\n" +
@@ -2960,7 +2980,8 @@ const file_corvo_v1_auth_proto_rawDesc = "" +
 	"\x04open\x18\b \x01(\bB\x06\x8a\xb5\x18\x02\x18\x01R\x04open\x12@\n" +
 	"\fcapabilities\x18\t \x03(\v2\x14.corvo.v1.CapabilityB\x06\x8a\xb5\x18\x02\x18\x01R\fcapabilities\x12%\n" +
 	"\x0eprotected_mode\x18\n" +
-	" \x01(\bR\rprotectedMode\x12$\n" +
+	" \x01(\bR\rprotectedMode\x12!\n" +
+	"\fserver_admin\x18\v \x01(\bR\vserverAdmin\x12$\n" +
 	"\tlog_index\x18\xc0\x01 \x01(\x04B\x06\x8a\xb5\x18\x02 \x01R\blogIndex\"\x8a\x01\n" +
 	"\n" +
 	"Capability\x12\x1e\n" +
@@ -3018,14 +3039,15 @@ const file_corvo_v1_auth_proto_rawDesc = "" +
 	"\n" +
 	"Permission\x12$\n" +
 	"\bresource\x18\x01 \x01(\tB\b\x8a\xb5\x18\x04X\x01`@R\bresource\x12)\n" +
-	"\aactions\x18\x02 \x03(\tB\x0f\x8a\xb5\x18\vX\x01hd\xa2\x01\x04X\x01`@R\aactions:\x06\x9a\xb5\x18\x02\b\x01\"\xe0\x01\n" +
+	"\aactions\x18\x02 \x03(\tB\x0f\x8a\xb5\x18\vX\x01hd\xa2\x01\x04X\x01`@R\aactions:\x06\x9a\xb5\x18\x02\b\x01\"\xf8\x01\n" +
 	"\x04Role\x12\x1a\n" +
 	"\x04name\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x04name\x12>\n" +
 	"\vpermissions\x18\x02 \x03(\v2\x14.corvo.v1.PermissionB\x06\x8a\xb5\x18\x02\x18\x01R\vpermissions\x12A\n" +
 	"\n" +
 	"created_at\x18\x03 \x01(\v2\x1a.google.protobuf.TimestampB\x06\x8a\xb5\x18\x02\x18\x01R\tcreatedAt\x129\n" +
 	"\n" +
-	"updated_at\x18\x04 \x01(\v2\x1a.google.protobuf.TimestampR\tupdatedAt\"0\n" +
+	"updated_at\x18\x04 \x01(\v2\x1a.google.protobuf.TimestampR\tupdatedAt\x12\x16\n" +
+	"\x06locked\x18\x05 \x01(\bR\x06locked\"0\n" +
 	"\x10ListRolesRequest\x12\x1c\n" +
 	"\tmin_index\x18\xbf\x01 \x01(\x04R\bminIndex\"g\n" +
 	"\x11ListRolesResponse\x12,\n" +
