@@ -5,6 +5,11 @@ import { type ToastFacts, toast } from "../components/toast.js";
 import type { Call } from "./call.js";
 import { refusalOf } from "./errors.js";
 
+export function tellFailure(cause: unknown): void {
+  const { title, next } = refusalOf(cause);
+  toast({ text: `${title} ${next}`.trim(), failed: true });
+}
+
 export interface Acted<Response> {
   /** What the page says afterwards, like `emails.send is paused`. */
   done: string | ((response: Response) => string);
@@ -27,8 +32,7 @@ export function useAct() {
         toast({ text: typeof done === "string" ? done : done(response), undo, link: link?.(response) });
         return true;
       } catch (cause) {
-        const { title, next } = refusalOf(cause);
-        toast({ text: `${title} ${next}`.trim(), failed: true });
+        tellFailure(cause);
         return false;
       } finally {
         void queries.invalidateQueries({ predicate: ({ meta }) => meta?.keepsRows !== true });

@@ -6,6 +6,9 @@ import { transport } from "./transport.js";
 
 export const auth: Client<typeof AuthService> = createClient(AuthService, transport);
 
+/** Follows "needs". */
+export const serverAdmin = "an admin of default";
+
 /** Who uses the page, and what they may do. */
 export class Session {
   private readonly methods: ReadonlyMap<string, { permission: string; allowed: boolean }>;
@@ -21,6 +24,16 @@ export class Session {
   /** `path`: like `/corvo.v1.QueueService/ListQueues`. */
   mayCall(path: string): boolean {
     return this.methods.get(path)?.allowed ?? false;
+  }
+
+  /** The namespace of the webhooks and budgets that the user adds. Empty: the whole server. */
+  get owner(): string {
+    return this.who.serverAdmin && this.who.namespace === "default" ? "" : this.who.namespace;
+  }
+
+  /** What the user lacks, besides permissions, to change a webhook or a budget. Undefined: nothing. */
+  lacksFor({ namespace }: { namespace: string }): string | undefined {
+    return namespace === "" && !this.who.serverAdmin ? serverAdmin : undefined;
   }
 
   /** The permission that a method needs, like `queues:pause`. */

@@ -41,7 +41,12 @@ export function Button({ kind = "normal", icon, label, blocked, busy, children, 
 /** Why the user may not call a method. Undefined: the user may. */
 export function useForbidden(method: DescMethod): string | undefined {
   const session = useSession();
-  return session.may(method) ? undefined : `You may not do this. It needs ${session.needs(method)}.`;
+  return lacking(session.may(method) ? undefined : session.needs(method));
+}
+
+/** Why a button is off for a user who lacks something. */
+export function lacking(needs: string | undefined): string | undefined {
+  return needs && `You may not do this. It needs ${needs}.`;
 }
 
 /** What a button does: a call that is known already, or a method whose request is asked for first. */

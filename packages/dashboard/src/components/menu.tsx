@@ -14,6 +14,8 @@ export interface MenuItem {
   hint?: string;
   /** Needed to use it. */
   method?: DescMethod;
+  /** What the user lacks for it besides a permission, like `an admin of default`. */
+  needs?: string;
   /** What it does, if that is known before. */
   call?: Call;
   /** The one that holds now. */
@@ -74,7 +76,8 @@ export function Menu({
             // biome-ignore lint/suspicious/noArrayIndexKey: lines have no other name
             if (item === null) return <hr key={i} />;
             const method = item.call?.method ?? item.method;
-            const forbidden = method !== undefined && !session.may(method);
+            const needs = method !== undefined && !session.may(method) ? session.needs(method) : item.needs;
+            const forbidden = needs !== undefined;
             return (
               <button
                 key={item.label}
@@ -96,7 +99,7 @@ export function Menu({
                   className={item.icon || item.chosen ? "" : "blank"}
                 />
                 {item.label}
-                <span>{forbidden ? `needs ${session.needs(method)}` : item.hint}</span>
+                <span>{forbidden ? `needs ${needs}` : item.hint}</span>
               </button>
             );
           })}

@@ -14,13 +14,13 @@ const { listNamespaces } = NamespaceService.method;
 /** All others are on their page. */
 const namespacesShown = 20;
 
-/** The namespace that the pages show. Who may see several can choose. */
+/** The namespace that the pages show. An admin of `default` can choose. */
 export function NamespaceMenu() {
   const session = useSession();
-  const { namespace } = session.who;
+  const { namespace, serverAdmin } = session.who;
   // A call in another namespace lists only that one.
   const options = { staleTime: 60_000, transport: homeTransport };
-  const { data } = useQuery(listNamespaces, session.may(listNamespaces) ? {} : skipToken, options);
+  const { data } = useQuery(listNamespaces, serverAdmin ? {} : skipToken, options);
   const names = data?.namespaces.map(({ name }) => name) ?? [];
   if (names.length < 2 && chosenNamespace === "") return <span className="ns">{namespace}</span>;
   const items: (MenuItem | null)[] = names.slice(0, namespacesShown).map((name) => ({

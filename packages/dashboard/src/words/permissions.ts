@@ -42,7 +42,14 @@ export function grantsOf(permissions: readonly Permission[], resources: readonly
   return grants;
 }
 
-/** The other way round: one permission for each resource. */
+/** Users may grant only what they have. `refused`: the permissions of the methods that the user may not call. */
+export function mayGrant(grant: string, refused: readonly string[]): boolean {
+  const [resource, action] = grant.split(":");
+  const isImplied = (other: string): boolean => other.startsWith(`${resource}:`) && other !== `${resource}:read`;
+  return !refused.some((other) => other === grant || (action === "write" && isImplied(other)));
+}
+
+/** The reverse of `grantsOf`: one permission for each resource. */
 export function permissionsOf(
   grants: ReadonlySet<string>,
   resources: readonly Resource[],

@@ -9,6 +9,7 @@ import { Select, TextField } from "../../components/form.js";
 import { useLive } from "../../live/use-live.js";
 import { NewKeyDialog, showFirstKey } from "../../shell/new-key.js";
 import { corvo, flag } from "../../words/shell.js";
+import { msOf } from "../../words/time.js";
 
 const builtIn = [
   { value: "readonly", label: "readonly: sees everything" },
@@ -26,19 +27,28 @@ const lifetimes = [
 
 const dayMs = 86_400_000;
 
+function lifetimesUntil(endMs: number | undefined) {
+  if (endMs === undefined) return lifetimes;
+  const shorter = lifetimes.filter(({ value }) => value !== "" && Date.now() + Number(value) * dayMs < endMs);
+  return [{ value: "", label: "With your own key" }, ...shorter];
+}
+
 /** Creates a key and shows it once. */
 export function KeyDialog({ onClose }: { onClose(): void }) {
   const act = useAct();
   const queries = useQueryClient();
-  const isFirst = useSession().who.open;
+  const { who } = useSession();
+  const isFirst = who.open;
+  // A key cannot outlive the key that creates it. People stay after their session has ended.
+  const ownEndMs = who.credential === "sso" ? undefined : msOf(who.expiresAt);
   const custom = useLive(AuthService.method.listRoles, {}, { everyMs: false }).data?.roles ?? [];
   const [name, setName] = useState("");
   const [role, setRole] = useState(isFirst ? "admin" : "worker");
-  const [queueScope, setQueueScope] = useState("");
+  const [queueScope, setQueueScope] = useState(who.queueScope);
   const [days, setDays] = useState("");
   const [key, setKey] = useState("");
   const roles = [
-    ...builtIn,
+    ...builtIn.filter(({ value }) => value !== "admin" || who.role === "admin"),
     ...custom
       .filter((one) => !builtIn.some(({ value }) => value === one.name))
       .map((one) => ({ value: one.name, label: one.name })),
@@ -52,7 +62,10 @@ export function KeyDialog({ onClose }: { onClose(): void }) {
         ...[...flag("queues", queueScope.trim()), ...flag("expires-at", expiresAt)],
       ),
     );
-  const expiry = (): string => (days === "" ? "" : new Date(Date.now() + Number(days) * dayMs).toISOString());
+  const expiry = (): string => {
+    const endMs = days === "" ? ownEndMs : Date.now() + Number(days) * dayMs;
+    return endMs === undefined ? "" : new Date(endMs).toISOString();
+  };
   const create = async (): Promise<boolean> => {
     let text = "";
     const isMade = await act(add(expiry()), {
@@ -98,7 +111,7 @@ export function KeyDialog({ onClose }: { onClose(): void }) {
           />
         </>
       )}
-      <Select label="Expires" value={days} choices={lifetimes} onChoose={setDays} />
+      <Select label="Expires" value={days} choices={lifetimesUntil(ownEndMs)} onChoose={setDays} />
     </Dialog>
   );
 }

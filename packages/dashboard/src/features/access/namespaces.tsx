@@ -3,6 +3,7 @@ import { useState } from "react";
 import { useAct } from "../../api/act.js";
 import { call } from "../../api/call.js";
 import { enterNamespace } from "../../api/namespace.js";
+import { serverAdmin, useSession } from "../../api/session.js";
 import { ActionButton } from "../../components/button.js";
 import { Age } from "../../components/data.js";
 import { DestroyDialog, Dialog } from "../../components/dialog.js";
@@ -26,6 +27,7 @@ export default function NamespacesPage() {
   const namespaces = useLive(listNamespaces, {}, { everyMs: 10_000 });
   const [adds, setAdds] = useState(false);
   const [doomed, setDoomed] = useState<string>();
+  const { who } = useSession();
   const act = useAct();
   return (
     <>
@@ -61,6 +63,7 @@ export default function NamespacesPage() {
                       {
                         label: "Look into it",
                         icon: "layers",
+                        needs: who.serverAdmin || name === who.namespace ? undefined : serverAdmin,
                         act: () => enterNamespace(name === "default" ? "" : name),
                       },
                       ...(name === "default"

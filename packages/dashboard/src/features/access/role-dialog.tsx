@@ -2,11 +2,12 @@ import type { MessageInitShape } from "@bufbuild/protobuf";
 import { AuthService, type PermissionSchema, type Role } from "@corvo/gen/corvo/v1/auth_pb.js";
 import { useMemo, useState } from "react";
 import { useAct } from "../../api/act.js";
+import { useAdd } from "../../api/add.js";
 import { call } from "../../api/call.js";
-import { useSession } from "../../api/session.js";
+import { auth, useSession } from "../../api/session.js";
 import { Dialog } from "../../components/dialog.js";
 import { TextField } from "../../components/form.js";
-import { grantsOf, grantText, permissionsOf, resourcesOf } from "../../words/permissions.js";
+import { grantsOf, grantText, mayGrant, permissionsOf, resourcesOf } from "../../words/permissions.js";
 import { corvo, flag } from "../../words/shell.js";
 
 const nameRule = /^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$/;
@@ -14,7 +15,7 @@ const nameRule = /^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$/;
 /** Creates a role, or changes what it may do. */
 export function RoleDialog({ role, onClose }: { role?: Role; onClose(): void }) {
   const act = useAct();
-  const { capabilities } = useSession().who;
+  const { capabilities, serverAdmin } = useSession().who;
   const resources = useMemo(() => resourcesOf(capabilities.map(({ permission }) => permission)), [capabilities]);
   const [typedName, setName] = useState(role?.name ?? "");
   const [granted, setGranted] = useState<ReadonlySet<string>>(() => grantsOf(role?.permissions ?? [], resources));
@@ -25,17 +26,21 @@ export function RoleDialog({ role, onClose }: { role?: Role; onClose(): void }) 
     if (!next.delete(grant)) next.add(grant);
     setGranted(next);
   };
-  const fault = name === "" || nameRule.test(name) ? undefined : "Letters, digits, dots, dashes and underscores";
+  const { add, isTaken } = useAdd(name, async () => (await auth.listRoles({})).roles.some((one) => one.name === name));
+  const shapeFault = name === "" || nameRule.test(name) ? undefined : "Letters, digits, dots, dashes and underscores";
+  const fault = isTaken ? "A role has this name already" : shapeFault;
+  // An admin in another namespace cannot call all methods there, but may grant them.
+  const refused = serverAdmin ? [] : capabilities.filter(({ allowed }) => !allowed).map(({ permission }) => permission);
+  const tooMuch = [...granted].find((grant) => !mayGrant(grant, refused));
+  const grantFault = permissions.length === 0 ? "Allow something" : tooMuch && `You may not grant ${tooMuch}`;
   const set = setRole(name, permissions);
   return (
     <Dialog
       title={role ? `Edit ${role.name}` : "Create role"}
       action={role ? "Save role" : "Create role"}
-      blocked={
-        name === "" ? "Type a name first" : (fault ?? (permissions.length === 0 ? "Allow something" : undefined))
-      }
+      blocked={name === "" ? "Type a name first" : (fault ?? grantFault)}
       call={set}
-      onAct={() => act(set, { done: `${name} is ${role ? "changed" : "created"}` })}
+      onAct={() => (role ? act : add)(set, { done: `${name} is ${role ? "changed" : "created"}` })}
       onClose={onClose}
     >
       {!role && <TextField label="Name" value={typedName} onText={setName} fault={fault} spellCheck={false} />}
@@ -48,13 +53,18 @@ export function RoleDialog({ role, onClose }: { role?: Role; onClose(): void }) 
                 const grant = `${resource}:${action}`;
                 // Who may write may do everything but read.
                 const implied = action !== "write" && action !== "read" && granted.has(`${resource}:write`);
+                const isBeyond = !granted.has(grant) && !mayGrant(grant, refused);
                 return (
-                  <label key={action} className={implied ? "faint" : undefined}>
+                  <label
+                    key={action}
+                    className={implied || isBeyond ? "faint" : undefined}
+                    title={isBeyond ? "You cannot grant more than you may do" : undefined}
+                  >
                     <input
                       type="checkbox"
                       className="check"
                       checked={implied || granted.has(grant)}
-                      disabled={implied}
+                      disabled={implied || isBeyond}
                       onChange={() => toggle(grant)}
                     />
                     {action === "write" ? "every change" : action}

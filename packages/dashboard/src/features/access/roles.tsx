@@ -2,6 +2,7 @@ import { AuthService, type Role } from "@corvo/gen/corvo/v1/auth_pb.js";
 import { useState } from "react";
 import { useAct } from "../../api/act.js";
 import { call } from "../../api/call.js";
+import { serverAdmin } from "../../api/session.js";
 import { ActionButton } from "../../components/button.js";
 import { Dialog } from "../../components/dialog.js";
 import { Menu } from "../../components/menu.js";
@@ -32,9 +33,9 @@ export default function RolesPage() {
         icon="more"
         label={`More for ${role.name}`}
         items={[
-          { label: "Edit", icon: "edit", method: setRole, act: () => setEdited(role) },
-          { label: "Delete", icon: "trash", call: remove(role.name), act: () => setDoomed(role.name) },
-        ]}
+          { label: "Edit", icon: "edit" as const, method: setRole, act: () => setEdited(role) },
+          { label: "Delete", icon: "trash" as const, call: remove(role.name), act: () => setDoomed(role.name) },
+        ].map((item) => ({ ...item, needs: role.locked ? serverAdmin : undefined }))}
       />
     ),
   };

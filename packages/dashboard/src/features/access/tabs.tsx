@@ -1,18 +1,21 @@
+import { useSession } from "../../api/session.js";
 import { Link } from "../../router/link.js";
 import { usePath } from "../../router/location.js";
 
 const pages = [
-  ["api-keys", "Keys"],
-  ["roles", "Roles"],
-  ["namespaces", "Namespaces"],
+  ["api-keys", "Keys", "AuthService/ListApiKeys"],
+  ["roles", "Roles", "AuthService/ListRoles"],
+  ["namespaces", "Namespaces", "NamespaceService/ListNamespaces"],
 ] as const;
 
 /** The pages about who may do what. */
 export function AccessTabs() {
   const path = usePath();
+  const session = useSession();
+  const allowed = pages.filter(([, , method]) => session.mayCall(`/corvo.v1.${method}`));
   return (
     <nav className="tabs" aria-label="Access">
-      {pages.map(([to, title]) => (
+      {allowed.map(([to, title]) => (
         <Link key={to} to={to} aria-current={path === to ? "page" : undefined}>
           {title}
         </Link>

@@ -1,10 +1,13 @@
 import { type Budget, BudgetService } from "@corvo/gen/corvo/v1/budget_pb.js";
 import { useState } from "react";
 import { useAct } from "../../api/act.js";
+import { useAdd } from "../../api/add.js";
 import { call } from "../../api/call.js";
+import { useSession } from "../../api/session.js";
 import { Dialog } from "../../components/dialog.js";
 import { Select, TextField } from "../../components/form.js";
 import { corvo, flag } from "../../words/shell.js";
+import { budgetExists, namespaceToName } from "./owner.js";
 
 const scopes = [
   { value: "queue", label: "A queue" },
@@ -33,6 +36,11 @@ export function BudgetDialog({ budget, onClose }: { budget?: Budget; onClose(): 
   const [daily, setDaily] = useState(budget?.dailyUsd?.toString() ?? "");
   const [perJob, setPerJob] = useState(budget?.perJobUsd?.toString() ?? "");
   const [onExceed, setOnExceed] = useState(budget?.onExceed ?? "hold");
+  const session = useSession();
+  const namespace = namespaceToName(budget, session);
+  const meant = scope === "global" ? "*" : target.trim();
+  const { add, isTaken } = useAdd(`${scope} ${meant}`, () => budgetExists(scope, meant, session));
+  const takenFault = isTaken ? "This has a budget already. Edit it in the list" : undefined;
   const dailyUsd = dollars(daily);
   const perJobUsd = dollars(perJob);
   const wrong = (value: number | undefined): string | undefined =>
@@ -45,24 +53,31 @@ export function BudgetDialog({ budget, onClose }: { budget?: Budget; onClose(): 
         : (wrong(dailyUsd) ?? wrong(perJobUsd));
   const set = call(
     BudgetService.method.setBudget,
-    { scope, target: scope === "global" ? "*" : target.trim(), dailyUsd, perJobUsd, onExceed },
-    corvo(
-      ...["budget", "set", scope, scope !== "global" && (target.trim() || "NAME")],
-      ...[...flag("daily", dailyUsd), ...flag("per-job", perJobUsd), ...flag("on-exceed", onExceed)],
-    ),
+    { scope, target: meant, namespace, dailyUsd, perJobUsd, onExceed },
+    namespace !== ""
+      ? ""
+      : corvo(
+          ...["budget", "set", scope, scope !== "global" && (target.trim() || "NAME")],
+          ...[...flag("daily", dailyUsd), ...flag("per-job", perJobUsd), ...flag("on-exceed", onExceed)],
+        ),
   );
   return (
     <Dialog
       title={budget ? "Edit budget" : "Add budget"}
       action="Set budget"
-      blocked={blocked}
+      blocked={takenFault ?? blocked}
       call={set}
-      onAct={() => act(set, { done: "The budget is set" })}
+      onAct={() => (budget ? act : add)(set, { done: "The budget is set" })}
       onClose={onClose}
     >
       {!budget && <Select label="For" value={scope} choices={scopes} onChoose={setScope} />}
       {!budget && scope !== "global" && (
         <TextField label={scope === "queue" ? "Queue" : "Tag, like tenant:acme"} value={target} onText={setTarget} />
+      )}
+      {takenFault && (
+        <p className="tone s-dead" role="alert">
+          {takenFault}
+        </p>
       )}
       <TextField
         label="Dollars a day, UTC"

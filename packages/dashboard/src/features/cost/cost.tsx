@@ -7,6 +7,7 @@ import {
 import { useState } from "react";
 import { useAct } from "../../api/act.js";
 import { call } from "../../api/call.js";
+import { useSession } from "../../api/session.js";
 import { ActionButton } from "../../components/button.js";
 import { Chart } from "../../components/chart.js";
 import { Bar } from "../../components/data.js";
@@ -24,11 +25,17 @@ import { amount, duration, money } from "../../words/numbers.js";
 import { corvo, flag } from "../../words/shell.js";
 import { msOf } from "../../words/time.js";
 import { BudgetDialog } from "./budget-dialog.js";
+import { namespaceToName } from "./owner.js";
 
 const { listBudgets, getUsageSummary, setBudget, deleteBudget } = BudgetService.method;
 
-const remove = ({ scope, target }: Budget) =>
-  call(deleteBudget, { scope, target }, corvo("budget", "delete", scope, scope !== "global" && target));
+/** The command line cannot name the owner of a budget. */
+const removeIn = (namespace: string, { scope, target }: Budget) =>
+  call(
+    deleteBudget,
+    { scope, target, namespace },
+    namespace !== "" ? "" : corvo("budget", "delete", scope, scope !== "global" && target),
+  );
 
 const periods = [
   { value: "24h", label: "24 hours" },
@@ -181,6 +188,8 @@ function Budgets({ budgets, onEdit }: { budgets: readonly Budget[]; onEdit(budge
   const act = useAct();
   const now = useNow();
   const [doomed, setDoomed] = useState<Budget>();
+  const session = useSession();
+  const remove = (budget: Budget) => removeIn(namespaceToName(budget, session), budget);
   if (budgets.length === 0)
     return (
       <Empty title="No budget yet" command="corvo budget set queue agents.research --daily 10">
@@ -188,7 +197,7 @@ function Budgets({ budgets, onEdit }: { budgets: readonly Budget[]; onEdit(budge
       </Empty>
     );
   const columns: Column<Budget>[] = [
-    { title: "Budget", phone: 1, cell: (budget) => <b>{budgetName(budget)}</b> },
+    { title: "Budget", phone: 1, cell: (budget) => <b>{budgetName(budget, session.owner)}</b> },
     {
       title: "A day",
       phone: 3,
@@ -222,10 +231,22 @@ function Budgets({ budgets, onEdit }: { budgets: readonly Budget[]; onEdit(budge
         <Menu
           kind="quiet"
           icon="more"
-          label={`More for ${budgetName(budget)}`}
+          label={`More for ${budgetName(budget, session.owner)}`}
           items={[
-            { label: "Edit", icon: "edit", method: setBudget, act: () => onEdit(budget) },
-            { label: "Delete", icon: "trash", call: remove(budget), act: () => setDoomed(budget) },
+            {
+              label: "Edit",
+              icon: "edit",
+              method: setBudget,
+              needs: session.lacksFor(budget),
+              act: () => onEdit(budget),
+            },
+            {
+              label: "Delete",
+              icon: "trash",
+              call: remove(budget),
+              needs: session.lacksFor(budget),
+              act: () => setDoomed(budget),
+            },
           ]}
         />
       ),
@@ -236,7 +257,7 @@ function Budgets({ budgets, onEdit }: { budgets: readonly Budget[]; onEdit(budge
       <DataTable label="Budgets" layout="t-budgets" columns={columns} rows={budgets} idOf={({ id }) => id} />
       {doomed && (
         <Dialog
-          title={`Delete the budget of ${budgetName(doomed)}`}
+          title={`Delete the budget of ${budgetName(doomed, session.owner)}`}
           action="Delete budget"
           danger
           onClose={() => setDoomed(undefined)}
@@ -250,6 +271,8 @@ function Budgets({ budgets, onEdit }: { budgets: readonly Budget[]; onEdit(budge
   );
 }
 
-function budgetName({ scope, target }: Budget): string {
-  return scope === "global" ? "Everything" : `${scope} ${target}`;
+/** Several owners can have a budget for one target, so it says whose it is unless it is that of `owner`. */
+function budgetName({ scope, target, namespace }: Budget, owner: string): string {
+  const name = scope === "global" ? "Everything" : `${scope} ${target}`;
+  return namespace === owner ? name : `${name} (${namespace || "whole server"})`;
 }

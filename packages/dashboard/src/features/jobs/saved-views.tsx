@@ -44,7 +44,7 @@ export function SavedViews({ query, onOpen }: { query: string; onOpen(query: str
           {
             label: `Forget ${current.name}`,
             icon: "trash" as const,
-            act: () => store(views.filter((view) => view !== current)),
+            act: () => store(storedViews().filter((view) => view.name !== current.name)),
           },
         ]
       : query === ""
@@ -52,6 +52,14 @@ export function SavedViews({ query, onOpen }: { query: string; onOpen(query: str
         : [{ label: "Save this search", icon: "plus" as const, act: () => setAsks(true) }]),
   ];
   const trimmed = name.trim();
+  const isTaken = (among: View[]): boolean => among.some((view) => view.name === trimmed);
+  const fault = isTaken(views) ? "A view has this name already" : undefined;
+  const save = (): boolean => {
+    const stored = storedViews(); // another tab may have changed them
+    store(isTaken(stored) ? stored : [...stored, { name: trimmed, query }]);
+    if (!isTaken(stored)) setName("");
+    return !isTaken(stored);
+  };
   return (
     <>
       <Menu
@@ -66,11 +74,11 @@ export function SavedViews({ query, onOpen }: { query: string; onOpen(query: str
         <Dialog
           title="Save this search"
           action="Save"
-          blocked={trimmed === "" ? "Type a name first" : undefined}
-          onAct={() => store([...views.filter((view) => view.name !== trimmed), { name: trimmed, query }])}
+          blocked={trimmed === "" ? "Type a name first" : fault}
+          onAct={save}
           onClose={() => setAsks(false)}
         >
-          <TextField label="Name" value={name} onText={setName} />
+          <TextField label="Name" value={name} onText={setName} fault={fault} />
         </Dialog>
       )}
     </>

@@ -1,7 +1,9 @@
 import { create, equals } from "@bufbuild/protobuf";
+import { Code, ConnectError, createClient } from "@connectrpc/connect";
 import { CatchUpPolicy, OverlapPolicy, type Schedule, ScheduleService } from "@corvo/gen/corvo/v1/schedule_pb.js";
 import { EnqueueRequestSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { type Call, call } from "../../api/call.js";
+import { transport } from "../../api/transport.js";
 import { corvo, flag } from "../../words/shell.js";
 
 /** What the dialog of a schedule asks for. */
@@ -12,6 +14,21 @@ export interface ScheduleFields {
   queue: string;
   payload: string;
   overlap: OverlapPolicy;
+}
+
+const schedules = createClient(ScheduleService, transport);
+
+/** Asks the server. The list comes first, because browsers log the answer "not found" as an error. */
+export async function scheduleExists(name: string): Promise<boolean> {
+  const page = await schedules.listSchedules({ limit: 1000 });
+  if (page.nextPageToken === "") return page.schedules.some((schedule) => schedule.name === name);
+  try {
+    await schedules.getSchedule({ name });
+    return true;
+  } catch (cause) {
+    if (ConnectError.from(cause).code === Code.NotFound) return false;
+    throw cause;
+  }
 }
 
 /** The server replaces a schedule as a whole, so the call also has what the dialog does not show of the one `before`. */

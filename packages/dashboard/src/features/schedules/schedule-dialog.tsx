@@ -2,6 +2,7 @@ import { skipToken } from "@connectrpc/connect-query";
 import { OverlapPolicy, type Schedule, ScheduleService } from "@corvo/gen/corvo/v1/schedule_pb.js";
 import { useState } from "react";
 import { useAct } from "../../api/act.js";
+import { useAdd } from "../../api/add.js";
 import { refusalOf } from "../../api/errors.js";
 import { Dialog } from "../../components/dialog.js";
 import { Select, TextField } from "../../components/form.js";
@@ -9,7 +10,7 @@ import { JsonField, jsonFault } from "../../components/json-field.js";
 import { useNow } from "../../live/pulse.js";
 import { useLive } from "../../live/use-live.js";
 import { clock, msOf, offsetText } from "../../words/time.js";
-import { putIt } from "./put.js";
+import { putIt, scheduleExists } from "./put.js";
 
 const { nextRuns } = ScheduleService.method;
 
@@ -23,7 +24,7 @@ const overlaps = [
 interface ScheduleDialogProps {
   /** Absent: a new one. */
   edited?: Schedule;
-  /** Names that a new schedule cannot have: the server would replace the one that has it. `unknown`: too many to list. */
+  /** Names that are known to be in use, for a warning while one is typed. `unknown`: too many to list. */
   taken?: readonly string[] | "unknown";
   onClose(): void;
 }
@@ -47,8 +48,9 @@ export function ScheduleDialog({ edited, taken = [], onClose }: ScheduleDialogPr
   const [cron, timezone] = [typed.cron.trim(), typed.timezone.trim()];
   const asked = taken === "unknown" && name !== "" ? { name } : skipToken;
   const existing = useLive(ScheduleService.method.getSchedule, asked, { everyMs: false }).data;
-  const isTaken = taken === "unknown" ? existing?.schedule?.name === name : taken.includes(name);
-  const nameFault = isTaken ? "A schedule has this name already" : undefined;
+  const isKnown = taken === "unknown" ? existing?.schedule?.name === name : taken.includes(name);
+  const { add, isTaken } = useAdd(name, () => scheduleExists(name));
+  const nameFault = isKnown || isTaken ? "A schedule has this name already" : undefined;
   const payloadFault = jsonFault(typed.payload);
   const put = putIt({ name, cron, timezone, queue, payload: typed.payload, overlap: overlap.policy }, edited);
   return (
@@ -57,7 +59,7 @@ export function ScheduleDialog({ edited, taken = [], onClose }: ScheduleDialogPr
       action={edited ? "Save schedule" : "Add schedule"}
       blocked={name && cron && queue ? (nameFault ?? payloadFault) : "Type a name, a time and a queue first"}
       call={put}
-      onAct={() => act(put, { done: `${name} is ${edited ? "saved" : "added"}` })}
+      onAct={() => (edited ? act(put, { done: `${name} is saved` }) : add(put, { done: `${name} is added` }))}
       onClose={onClose}
     >
       <div className="pairs">

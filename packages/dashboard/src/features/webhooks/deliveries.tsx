@@ -1,6 +1,7 @@
 import { type Webhook, type WebhookDelivery, WebhookService } from "@corvo/gen/corvo/v1/webhook_pb.js";
 import { useAct } from "../../api/act.js";
-import { ActionButton } from "../../components/button.js";
+import { useSession } from "../../api/session.js";
+import { ActionButton, lacking } from "../../components/button.js";
 import { Age, StateMark } from "../../components/data.js";
 import { Empty, Loaded } from "../../components/panel-state.js";
 import { type Column, DataTable } from "../../components/table.js";
@@ -13,7 +14,8 @@ import { redeliver } from "./calls.js";
 const shown = 100;
 
 /** The events that a webhook has not got: those that wait, and those that were given up. */
-export function Deliveries({ webhook: { id, dead, pending } }: { webhook: Webhook }) {
+export function Deliveries({ webhook: { id, dead, pending, namespace } }: { webhook: Webhook }) {
+  const blocked = lacking(useSession().lacksFor({ namespace }));
   const deliveries = useLive(WebhookService.method.listWebhookDeliveries, { id, limit: shown }, { everyMs: 3000 });
   const act = useAct();
   const again = redeliver(id);
@@ -31,6 +33,7 @@ export function Deliveries({ webhook: { id, dead, pending } }: { webhook: Webhoo
                   {dead > 0n && (
                     <ActionButton
                       call={again}
+                      blocked={blocked}
                       icon="retrying"
                       onClick={() => void act(again, { done: "They are sent again" })}
                     >
@@ -41,7 +44,10 @@ export function Deliveries({ webhook: { id, dead, pending } }: { webhook: Webhoo
                 <DataTable
                   label="Not delivered, oldest first"
                   layout="t-deliveries"
-                  columns={[...columns, { ...againColumn, cell: (delivery) => <Again id={id} delivery={delivery} /> }]}
+                  columns={[
+                    ...columns,
+                    { ...againColumn, cell: (delivery) => <Again id={id} delivery={delivery} blocked={blocked} /> },
+                  ]}
                   rows={rows}
                   idOf={({ eventId, state }) => `${eventId} ${state}`}
                 />
@@ -79,13 +85,22 @@ const columns: Column<WebhookDelivery>[] = [
 ];
 const againColumn = { title: "Send again", quiet: true, className: "over" };
 
-function Again({ id, delivery: { eventId, state } }: { id: string; delivery: WebhookDelivery }) {
+function Again({
+  id,
+  delivery: { eventId, state },
+  blocked,
+}: {
+  id: string;
+  delivery: WebhookDelivery;
+  blocked?: string;
+}) {
   const act = useAct();
   const again = redeliver(id, [eventId]);
   if (state !== "dead") return null;
   return (
     <ActionButton
       call={again}
+      blocked={blocked}
       kind="quiet"
       icon="retrying"
       label="Send again"

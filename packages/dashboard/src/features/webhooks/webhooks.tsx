@@ -2,6 +2,7 @@ import { type Webhook, WebhookService } from "@corvo/gen/corvo/v1/webhook_pb.js"
 import { useState } from "react";
 import { useAct } from "../../api/act.js";
 import { call } from "../../api/call.js";
+import { useSession } from "../../api/session.js";
 import { ActionButton } from "../../components/button.js";
 import { Age, Amount, StateMark } from "../../components/data.js";
 import { Dialog } from "../../components/dialog.js";
@@ -134,7 +135,8 @@ interface ActionsProps {
   onDelete(): void;
 }
 
-function Actions({ webhook: { id, url, dead }, onEdit, onDelete }: ActionsProps) {
+function Actions({ webhook: { id, url, dead, namespace }, onEdit, onDelete }: ActionsProps) {
+  const needs = useSession().lacksFor({ namespace });
   const act = useAct();
   const items: MenuItem[] = [
     {
@@ -156,5 +158,5 @@ function Actions({ webhook: { id, url, dead }, onEdit, onDelete }: ActionsProps)
     { label: "Edit", icon: "edit", method: setWebhook, act: onEdit },
     { label: "Delete", icon: "trash", call: calls.remove(id), act: onDelete },
   ];
-  return <Menu kind="quiet" icon="more" label={`More for ${url}`} items={items} />;
+  return <Menu kind="quiet" icon="more" label={`More for ${url}`} items={items.map((item) => ({ ...item, needs }))} />;
 }
