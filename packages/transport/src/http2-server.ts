@@ -81,7 +81,8 @@ export class Http2Server {
       session.setLocalWindowSize(this.context.limits.connectionWindowBytes);
       const frames = this.abuse.add(session, guard);
       const refused = (): void => this.abuse.destroy({ session, connection: guard }, "header blocks");
-      new SessionInput(session, guard, frames, refused).start();
+      const turn = (): Promise<void> | undefined => this.context.turns.wait(this.clientOf(guard));
+      new SessionInput(session, guard, frames, refused, turn).start();
     };
     this.server.once("session", onSession);
     this.server.emit("connection", socket);

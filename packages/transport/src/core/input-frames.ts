@@ -39,6 +39,11 @@ export class InputFrames {
     private readonly isHeard: (stream: number, isNew: boolean) => boolean,
   ) {}
 
+  /** Number of header blocks that have ended. */
+  get endedBlocks(): number {
+    return this.#isInBlock ? this.#blocks - 1 : this.#blocks;
+  }
+
   /** Number of the header block that has begun and not ended, if there is one. */
   get openBlock(): number | undefined {
     return this.#isInBlock ? this.#blocks : undefined;

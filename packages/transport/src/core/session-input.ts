@@ -1,27 +1,49 @@
 import type { Http2Session } from "node:http2";
 import type { Socket } from "node:net";
+import { chunkOverheadBytes } from "./body-buffer.js";
 import type { SocketGuard } from "./connection-guard.js";
 import type { InputFrames } from "./input-frames.js";
 import { nativeOf } from "./native-session.js";
+
+/** One read can bring 3,000 requests. So many of them begin together: 15 ms with the dearest headers. */
+export const blocksTogetherMax = 32;
+/** How often a socket that was stopped here is checked while it cannot write. */
+const blockedCheckMs = 100;
+
+/** The native part of a socket. */
+interface Handle {
+  readonly writeQueueSize: number;
+  readStart(): void;
+  readStop(): void;
+}
 
 /**
  * Gives an HTTP/2 session its input, after `frames` has seen it.
  *
  * Frame by frame, with the ticks and microtasks of each before the next, as when the session reads by itself. Time budgets and the
  * counting of streams rely on that. Frames that reach no call go with the next one: a tick costs far more than nghttp2 needs to drop
- * them. A read is used up before the event loop goes on, so no input piles up here.
+ * them.
+ *
+ * After each `blocksTogetherMax` header blocks, the rest of the input waits for its turn. It then counts as unread, and the socket is
+ * stopped when it brings more.
  */
 export class SessionInput {
   readonly #chunks: Buffer[] = [];
   /** In the first chunk. */
   #at = 0;
+  /** `endedBlocks` when the last turn was asked for. */
+  #blocks = 0;
+  #isWaiting = false;
+  #isStopped = false;
+  #check: NodeJS.Timeout | undefined;
 
-  /** `refused` must destroy the session. */
+  /** `refused` must destroy the session. `turn`: see `SharedTurns.wait`. */
   constructor(
     private readonly session: Http2Session,
     private readonly connection: SocketGuard,
     private readonly frames: InputFrames,
     private readonly refused: () => void,
+    private readonly turn: () => Promise<void> | undefined,
   ) {}
 
   /** Call it in the tick in which the session was made. */
@@ -29,22 +51,34 @@ export class SessionInput {
     const { socket } = this.connection;
     if (socket.destroyed) return;
     takeReads(socket, this.#add);
+    socket.once("close", () => this.#drop(this.#chunks.length));
     // What was read before. The session would take it in the next tick.
     for (let chunk = socket.read(); chunk !== null; chunk = socket.read()) this.#add(chunk);
   }
 
+  get #handle(): Handle | null {
+    return (this.connection.socket as unknown as { _handle: Handle | null })._handle;
+  }
+
   readonly #add = (chunk: Buffer): void => {
-    if (this.#chunks.push(chunk) === 1) this.#feed();
+    this.connection.keptBytes += chunk.length + chunkOverheadBytes;
+    if (this.#chunks.push(chunk) === 1) return this.#feed();
+    if (!this.#isWaiting) return;
+    // Each time, because the session starts the socket again after a write that had to wait.
+    this.#isStopped = true;
+    this.#handle?.readStop();
   };
 
   readonly #feed = (): void => {
     try {
-      if (this.session.destroyed || this.connection.socket.destroyed) this.#chunks.length = 0;
+      if (this.session.destroyed || this.connection.socket.destroyed) this.#drop(this.#chunks.length);
+      else if (this.#mustWait()) return;
       else this.#feedFrame();
     } catch (cause) {
       this.connection.fail(cause, "input");
     }
     if (this.#chunks.length > 0) queueMicrotask(this.#feedInTick);
+    else if (this.#isStopped) this.#readOn();
   };
 
   /** A tick from a microtask runs after all microtasks. */
@@ -56,7 +90,36 @@ export class SessionInput {
     if (end === undefined) return this.refused();
     (nativeOf(this.session) as { receive(bytes: Buffer): void }).receive(chunk.subarray(this.#at, end));
     this.#at = end < chunk.length ? end : 0;
-    if (this.#at === 0) this.#chunks.shift();
+    if (this.#at === 0) this.#drop(1);
+  }
+
+  #drop(count: number): void {
+    for (let i = 0; i < count; i++) this.connection.keptBytes -= this.#chunks.shift()!.length + chunkOverheadBytes;
+  }
+
+  /** True: feeding goes on in a later turn. */
+  #mustWait(): boolean {
+    const { endedBlocks } = this.frames;
+    if (endedBlocks - this.#blocks < blocksTogetherMax) return false;
+    this.#blocks = endedBlocks;
+    const turn = this.turn();
+    if (turn === undefined) return false;
+    this.#isWaiting = true;
+    void turn.then(() => {
+      this.#isWaiting = false;
+      process.nextTick(this.#feed);
+    });
+    return true;
+  }
+
+  /** Not while the socket cannot write: the session reads nothing from a client that does not read, and would not stop it again. */
+  #readOn(): void {
+    clearTimeout(this.#check);
+    const handle = this.#handle;
+    if (handle === null || this.#chunks.length > 0) return;
+    this.#isStopped = handle.writeQueueSize > 0;
+    if (this.#isStopped) this.#check = setTimeout(() => this.#readOn(), blockedCheckMs).unref();
+    else handle.readStart();
   }
 }
 

@@ -1,0 +1,76 @@
+import { afterEach, beforeEach, expect, it, vi } from "vitest";
+import type { SocketGuard } from "../src/core/connection-guard.js";
+import { blocksTogetherMax } from "../src/core/session-input.js";
+import { SharedTurns } from "../src/core/shared-turns.js";
+import { Http2AbuseLimiter } from "../src/http2-abuse-limiter.js";
+import { END_HEADERS, END_STREAM, frame, HEADERS, PING, post, RawHttp2 } from "./frames.js";
+import { type Served, serve } from "./harness.js";
+import { until } from "./healthy.js";
+
+let served: Served;
+let raw: RawHttp2;
+let connection: SocketGuard;
+/** Streams that the server has begun. */
+let begun: () => number;
+/** Nothing gets a turn before this is called. */
+let giveTurns: () => void;
+
+beforeEach(async () => {
+  const added = vi.spyOn(Http2AbuseLimiter.prototype, "add");
+  const streams = vi.spyOn(Http2AbuseLimiter.prototype, "stream");
+  begun = () => streams.mock.calls.length;
+  served = await serve();
+  raw = await RawHttp2.open(served.port);
+  await until(() => added.mock.calls.length > 0);
+  connection = added.mock.calls[0][1];
+  const waiting: (() => void)[] = [];
+  vi.spyOn(SharedTurns.prototype, "wait").mockImplementation(() => new Promise((go) => waiting.push(go)));
+  giveTurns = () => {
+    for (const go of waiting.splice(0)) go();
+  };
+});
+afterEach(() => {
+  vi.restoreAllMocks();
+  raw.destroy();
+  return served.listener.close({ graceMs: 0 });
+});
+
+const requests = Array.from({ length: 3 * blocksTogetherMax + 1 }, (_, i) =>
+  frame(HEADERS, END_HEADERS | END_STREAM, 1 + 2 * i, post("/", "text/plain")),
+);
+
+it("the requests of one read begin a few in each turn, and all are answered", async () => {
+  raw.write(...requests);
+  const counts: number[] = [];
+  while (begun() < requests.length) {
+    await until(() => begun() > (counts.at(-1) ?? 0));
+    counts.push(begun());
+    giveTurns();
+  }
+  expect(counts).toEqual([1, 2, 3].map((turns) => turns * blocksTogetherMax).concat(requests.length));
+  vi.restoreAllMocks();
+  giveTurns();
+  for (let i = 0; i < requests.length; i++) expect(String(await raw.body(1 + 2 * i))).toContain("not found");
+  expect(connection.unread).toBe(0);
+});
+
+it("input that waits counts as unread, and its socket is read on only afterwards", async () => {
+  const unknown = Array<Buffer>(100).fill(frame(0x77, 0, 0, Buffer.alloc(16_000)));
+  raw.write(...requests, ...unknown, frame(PING, 0, 0, Buffer.from("the last")));
+  await until(() => connection.unread > 65_536);
+  // Meanwhile the server would read more.
+  await fetch(served.url, { headers: { connection: "close" } }).then((response) => response.text());
+  expect(connection.socket.bytesRead).toBeLessThan(4 * 65_536);
+  vi.restoreAllMocks();
+  giveTurns();
+  expect(await raw.find(({ payload }) => payload.includes("the last"))).toBeDefined();
+});
+
+it("input that waits is freed with its connection", async () => {
+  raw.write(...requests);
+  await until(() => connection.unread > 0);
+  const closed = new Promise((resolve) => connection.socket.once("close", resolve));
+  connection.drop();
+  await closed;
+  expect(connection.unread).toBe(0);
+});
