@@ -70,7 +70,7 @@ const headerBytesPerReset = 4096;
 
 /**
  * Watches every HTTP/2 session: counts repeated resets, PING and SETTINGS frames and destroys abusive sessions, closes
- * idle ones, and detects dead peers by PING. After a protocol error nghttp2 sends a GOAWAY and stops reading, but Node
+ * idle ones, and detects dead peers by PING. After a protocol error nghttp2 sends a GOAWAY and stops reading, but Node 20
  * reports nothing and keeps the session with all its streams, even if the client has disconnected. Therefore a quiet
  * connection also gets a PING, which nghttp2 does not send in a session that has ended.
  */
@@ -125,8 +125,9 @@ export class Http2AbuseLimiter {
       else if (code !== constants.NGHTTP2_NO_ERROR) this.destroy(guarded, "GOAWAY");
     });
     session.on("close", () => this.#sessions.delete(session));
-    session.on("error", () => {
-      // The session ends with the stream; `close` follows.
+    session.on("error", ({ code }: NodeJS.ErrnoException) => {
+      // Node has ended the session; `close` follows.
+      if (code === "ERR_HTTP2_ERROR") this.observe.abuse?.("protocol error", connection.peer);
     });
     return guarded.frames;
   }

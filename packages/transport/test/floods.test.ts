@@ -220,7 +220,7 @@ describe("floods of frames", () => {
     });
   });
 
-  // Node keeps a session to which nghttp2 has said GOAWAY by itself, and does not tell: only a PING finds out.
+  // Node 20 keeps a session to which nghttp2 has said GOAWAY by itself, and does not tell: only a PING finds out.
   it.each([
     ["garbage", Buffer.alloc(4000, 0xff)],
     ["DATA on no stream", frame(DATA, 0, 0, Buffer.alloc(10))],
