@@ -1,4 +1,5 @@
 import { expect, it } from "vitest";
+import { guesses } from "../src/auth/wrong-credentials.js";
 import { AuthServer, admin, as } from "./auth-server.js";
 
 const auth = new AuthServer();
@@ -16,6 +17,38 @@ it("no key can take the revocation of another one", async () => {
   await revoke(first.key_hash);
   expect((await setKey({ key: first.key_hash })).status).toBe(200);
   expect((await setKey({ key: "the-text-of-the-first-key" })).json).toMatchObject({ field: "key" });
+});
+
+const revokeByName = (key_hash: string, caller: Record<string, string>) =>
+  call("DELETE", "/auth/keys", { key_hash }, { ...caller, "X-Corvo-Key-By-Name": "1" });
+
+it("a name that is the text of another key revokes neither", async () => {
+  const text = "a-chosen-text-that-has-leaked";
+  const leaked = (await setKey({ key: text })).json;
+  const decoy = (await setKey({ name: text })).json;
+  const { json } = await revokeByName(decoy.key_hash, admin);
+  expect(json).toMatchObject({ field: "key_hash", error: expect.stringContaining(leaked.key_hash) });
+  expect(json.error).not.toContain(text);
+  expect([await whoAmI(as(text)), await whoAmI(as(decoy.api_key))]).toEqual([200, 200]);
+  await revoke(leaked.key_hash);
+  await revokeByName(decoy.key_hash, admin);
+  expect([await whoAmI(as(text)), await whoAmI(as(decoy.api_key))]).toEqual([401, 401]);
+});
+
+it("a name tells nothing of the texts of other namespaces, and only admins can try any number of them", async () => {
+  const text = "a-chosen-text-of-default";
+  await setKey({ key: text });
+  await call("POST", "/auth/roles", { name: "keys", permissions: [{ resource: "auth", actions: ["*"] }] }, admin);
+  const statuses = async (role: string): Promise<Set<number>> => {
+    const caller = as(await newKey({ name: "k", role, namespace: "acme" }));
+    const { key_hash } = (await setKey({ name: text, namespace: "acme" })).json;
+    const headers = { ...caller, "X-Corvo-Key-By-Name": "1" };
+    const seen = new Set<number>();
+    for (let i = 0; i < guesses.burst + 5; i++)
+      seen.add((await call("DELETE", "/auth/keys", { key_hash, validate_only: true }, headers)).status);
+    return seen;
+  };
+  expect([await statuses("admin"), await statuses("keys")]).toEqual([new Set([200]), new Set([200, 429])]);
 });
 
 it.each([

@@ -97,6 +97,7 @@ export const apiKeyMethods = (group: Group): ApiKeyMethods => ({
     const call = callOf(context);
     checkText("key_hash", request.keyHash, 255);
     const hash = hashGiven(group.guard, principal(call), request.keyHash);
+    if (hash !== undefined && call.header(byNameHeader) !== undefined) checkName(group.guard, principal(call), hash);
     if (request.validateOnly) return dryRun(group, call, Verb.DELETE_API_KEY, DeleteApiKeyRequestSchema, request);
     if (hash !== undefined && hash !== request.keyHash) limitChoices(group.guard, principal(call), hash);
     if (hash !== undefined && reachable(group.guard, principal(call), hash))
@@ -138,6 +139,24 @@ function checkRoom({ directory }: Guard, namespace: string): void {
 function checkUnambiguous({ directory }: Guard, key: string, keyHash: string): void {
   if (directory.identityOf(key) !== undefined || directory.isKey(keyHash))
     throw invalid("key", "the text of one key must not be the hash of another; choose another text");
+}
+
+/** With it, a caller says that its user has given the name of the key. */
+const byNameHeader = "x-corvo-key-by-name";
+
+/** If the name of a key is the text of another one, the user may mean either. Only the server can compare a name with texts. */
+function checkName(guard: Guard, who: Principal, keyHash: string): void {
+  const { directory } = guard;
+  const named = reachable(guard, who, keyHash) ? directory.key(keyHash) : undefined;
+  if (named === undefined) return;
+  // The answer confirms a guessed text, which gives an admin no more rights.
+  if (who.identity.role !== "admin") spendGuess(guard, who);
+  const other = directory.identityOf(directory.hashOf(named.command.name.trim()));
+  if (other === undefined || other.keyHash === keyHash || !sees(who, other)) return;
+  throw invalid(
+    "key_hash",
+    `this is the name of the key ${keyHash} and the text of the key ${other.keyHash}; give one of these hashes`,
+  );
 }
 
 /** The scopes of all keys of a namespace, in characters. The server's admins get those of all namespaces in one response. */
@@ -198,6 +217,10 @@ export async function needSecret(group: Group, call: Call): Promise<void> {
  */
 function limitChoices(guard: Guard, who: Principal, keyHash: string): void {
   if (who.seesAll || (guard.directory.identityOf(keyHash) !== undefined && reachable(guard, who, keyHash))) return;
+  spendGuess(guard, who);
+}
+
+function spendGuess(guard: Guard, who: Principal): void {
   const limits = { readRps: 0, readBurst: 0, writeRps: guesses.rps, writeBurst: guesses.burst };
   const limited = guard.chosenKeys.spend(who.namespace, "write", 1, limits);
   if (limited !== undefined) throw limited;

@@ -166,13 +166,14 @@ const revokeKey: CommandSpec = {
   flags: [requestIdFlag],
   notes: [
     "The key can be given by its name, if it is unique, by its hash from corvo keys list, or as the key itself.",
-    "A name wins over an equal text that was chosen with --key. To revoke a leaked key for certain, use its hash.",
+    "If it is the name of one key and the text of another, nothing is revoked, and the error gives both hashes.",
   ],
   async run(session, [given], flags) {
     const { hash, known, keys } = await meantKey(session, given);
     if (!(await session.confirm("Revoke this key?"))) return exitCodes.failed;
     const answer = await session.client.call("DELETE", keysPath, {
       body: JSON.stringify({ key_hash: hash }),
+      headers: hash === given ? {} : { "X-Corvo-Key-By-Name": "1" },
       requestId: text(flags, "requestId"),
     });
     // The server calls it a success also when there was none; only the list can tell whether a key's own text was one.
