@@ -15,6 +15,12 @@ export const tickJobsMax = 1000;
  */
 export const fetchBytesMax = 4 * 1024 * 1024;
 
+/**
+ * A command of a key with a queue scope joins no more existing chains once those that it has joined have this many steps.
+ * Each step is compared with the scope, which takes up to 4 µs.
+ */
+export const joinedStepsMax = 30_000;
+
 /** Maximum number of rows of cleared and destroyed queues that one entry frees. */
 export const sweepJobsMax = 1000;
 

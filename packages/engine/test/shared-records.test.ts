@@ -11,6 +11,7 @@ import {
 import { EnqueueBatchResponseSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { Verb } from "@corvo/protocol";
 import { afterEach, expect, test, vi } from "vitest";
+import { joinedStepsMax } from "../src/limits.js";
 import { EntityKind, EntityTable } from "../src/tables/entities.js";
 import { jobStateNames } from "../src/tables/job-table.js";
 import { Bench, type CommandGiven } from "./kit.js";
@@ -70,6 +71,34 @@ test("the steps of a chain are compared with a queue scope once for a request, a
   expect(textsUsed(EntityKind.chain, () => add(bench, joining(hundred), "q*"))).toBe(1);
   const answers = bench.applyAll(["q*", "q", "q*", "q"].map((scope) => enqueue(joining([1]), scope)));
   expect(answers.map(({ refusal }) => refusal?.reason)).toEqual([undefined, "FORBIDDEN", undefined, "FORBIDDEN"]);
+});
+
+/** Jobs that each name a chain of their own. */
+const ofChains = (count: number, steps: number, name = "q"): EnqueueRequestInit[] =>
+  Array.from({ length: count }, (_, i) => ({
+    queue: "q",
+    chainId: `${name}${i}`,
+    chain: { raw: true, steps: Array(steps).fill({ queue: "q" }) },
+  }));
+const longChainsMax = joinedStepsMax / 1000;
+
+test("a request with a queue scope compares a limited number of stored steps, whatever its entry has compared before", () => {
+  const bench = new Bench();
+  add(bench, ofChains(longChainsMax + 10, 1000));
+  const jobs = ofChains(longChainsMax + 10, 2);
+  const tooMany = { reason: "TOO_LARGE", field: `jobs[${longChainsMax}].chain_id` };
+  const refused = () => expect(bench.apply(enqueue(jobs, "q*")).refusal).toMatchObject(tooMany);
+  expect(textsUsed(EntityKind.chain, refused)).toBe(longChainsMax);
+  const most = jobs.slice(0, longChainsMax);
+  const requests = [[...most, ...most], jobs.slice(10), jobs].map((some) => enqueue(some, "q*"));
+  const answers = bench.applyAll([...requests, enqueue(jobs)]);
+  expect(answers.map(({ refusal }) => refusal?.reason)).toEqual([undefined, undefined, "TOO_LARGE", undefined]);
+});
+
+test("chains that a request has made itself do not count for that", () => {
+  const bench = new Bench();
+  const count = longChainsMax + 1;
+  expect(add(bench, [...ofChains(count, 1000), ...ofChains(count, 2)], "q*")).toHaveLength(2 * count);
 });
 
 test.each(["1", large])("a chain shows the newest job of each step, until it is purged (%#)", async (payload) => {

@@ -8,6 +8,8 @@ export const limits = {
   resultBytesMax: 256 * 1024,
   progressBytesMax: 64 * 1024,
   tagsBytesMax: 16 * 1024,
+  /** In `tags_json` of an approval policy. Each iteration of an agent can meet those of all policies. */
+  policyTagsMax: 10,
   queueNameBytesMax: 255,
   namespaceBytesMax: 63,
   uniqueKeyBytesMax: 255,

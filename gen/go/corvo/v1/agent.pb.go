@@ -728,7 +728,7 @@ type SetApprovalPolicyRequest struct {
 	TagKey string `protobuf:"bytes,5,opt,name=tag_key,json=tagKey,proto3" json:"tag_key,omitempty"`
 	// See ApprovalPolicy.tag_value. At most 255 bytes.
 	TagValue string `protobuf:"bytes,6,opt,name=tag_value,json=tagValue,proto3" json:"tag_value,omitempty"`
-	// See ApprovalPolicy.tags_json. At most 16 KiB; all values are strings.
+	// See ApprovalPolicy.tags_json. At most 10 tags and 16 KiB; all values are strings.
 	TagsJson string `protobuf:"bytes,100,opt,name=tags_json,json=tagsJson,proto3" json:"tags_json,omitempty"`
 	// See ApprovalPolicy.min_cost_usd. 0 or more.
 	MinCostUsd *float64 `protobuf:"fixed64,101,opt,name=min_cost_usd,json=minCostUsd,proto3,oneof" json:"min_cost_usd,omitempty"`

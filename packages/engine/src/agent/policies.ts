@@ -8,15 +8,15 @@ import {
 } from "@corvo/gen/corvo/v1/agent_fast.js";
 import { entityId, parseEntityId, type Refusal, refuse } from "@corvo/protocol";
 import { tagsOf } from "../budget/budgets.js";
-import { nanosOf } from "../budget/money.js";
 import { policiesMax, policiesTotalMax } from "../limits.js";
 import { answerStatus, type Command, textOf } from "../state/command.js";
-import { queuesOf, quotaExceeded, reachesOwner } from "../state/namespace-quotas.js";
+import { quotaExceeded, reachesOwner } from "../state/namespace-quotas.js";
 import { writtenNameFor } from "../state/shown-names.js";
 import type { State } from "../state/state.js";
 import { everyTenant, ownerName, ownerNumber, type Tenant, tenantName } from "../state/tenant.js";
 import { EntityKind } from "../tables/entities.js";
 import { wholeServer } from "../tables/entity-counts.js";
+import { PolicyIndex } from "./policy-index.js";
 
 const reader = new SetApprovalPolicyRequestReader();
 const deleteReader = new DeleteApprovalPolicyRequestReader();
@@ -122,55 +122,21 @@ export function policyRecords(s: State, tenant: Tenant): PolicyRecord[] {
 export function policyAgainst(s: State, row: number, iteration: number, costNanos: number): string | undefined {
   if (s.entities.count(EntityKind.policy) === 0) return undefined;
   const queue = s.queues.of(s.jobs.queue(row));
-  const tags = new Map(tagsOf(s, row));
-  for (const rule of rulesOf(s, queue.namespace)) {
-    const { policy } = rule;
-    if (rule.queues?.(queue.name) === false) continue;
-    let conditions = rule.tags.size;
-    let met = commonTags(rule.tags, tags);
-    const add = (isMet: boolean): void => {
-      conditions++;
-      if (isMet) met++;
-    };
-    if (policy.queue !== "") add(policy.queue === queue.name);
-    if (policy.tagKey !== "") add(tags.get(policy.tagKey) === policy.tagValue);
-    if (policy.minCostUsd !== undefined) add(costNanos >= nanosOf(policy.minCostUsd));
-    if (policy.minIteration > 0) add(iteration >= policy.minIteration);
-    if (met > 0 && (policy.mode !== "all" || met === conditions)) return policy.name;
-  }
-  return undefined;
+  const index = indexOf(s, queue.namespace);
+  return index.newestAgainst(queue.name, index.hasTags ? tagsOf(s, row) : [], iteration, costNanos);
 }
 
-type Tags = ReadonlyMap<string, unknown>;
-
-/** A policy with its parsed `tagsJson`. */
-export interface PolicyRule {
-  policy: PolicyRecord;
-  tags: Tags;
-  /** Undefined: all. */
-  queues: ((queue: string) => boolean) | undefined;
-}
-
-/** The enabled policies of a namespace and of the whole server, newest first. They are read once for all jobs of an entry. */
-function rulesOf(s: State, namespace: number): PolicyRule[] {
-  let rules = s.memo.policies.get(namespace);
-  if (rules !== undefined) return rules;
-  rules = [];
+/** The enabled policies of a namespace and of the whole server. They are read once for all jobs of an entry. */
+function indexOf(s: State, namespace: number): PolicyIndex {
+  let index = s.memo.policies.get(namespace);
+  if (index !== undefined) return index;
+  const policies: PolicyRecord[] = [];
   for (let row = s.entities.last(EntityKind.policy); row !== -1; row = s.entities.preceding(row)) {
     const owner = s.entities.namespace(row);
     const policy = owner === namespace || owner === wholeServer ? policyRecord(s, everyTenant, row) : undefined;
-    if (!policy?.enabled) continue;
-    const tags = new Map(Object.entries(JSON.parse(policy.tagsJson || "{}")));
-    rules.push({ policy, tags, queues: queuesOf(policy.namespace) });
+    if (policy?.enabled) policies.push(policy);
   }
-  s.memo.policies.set(namespace, rules);
-  return rules;
-}
-
-/** Number of tags that both have with the same value. */
-function commonTags(a: Tags, b: Tags): number {
-  if (a.size > b.size) return commonTags(b, a);
-  let count = 0;
-  for (const [key, value] of a) if (b.get(key) === value) count++;
-  return count;
+  index = new PolicyIndex(policies, ownerName(s, namespace));
+  s.memo.policies.set(namespace, index);
+  return index;
 }

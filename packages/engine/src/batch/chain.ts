@@ -7,8 +7,10 @@ import {
   EnqueueRequestTag,
 } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { eachJsonMember, entityId, formatJobId, isServerChainId, type Refusal, refuse } from "@corvo/protocol";
+import { joinedStepsMax } from "../limits.js";
 import { textOf } from "../state/command.js";
 import type { DocumentEdit } from "../state/document.js";
+import type { ComparedChain, JoinedChains } from "../state/entry-memo.js";
 import { addEntity, findEntityOf, queueRefusal, tenantOfJob } from "../state/resolve.js";
 import { writtenNameFor } from "../state/shown-names.js";
 import type { State } from "../state/state.js";
@@ -85,10 +87,27 @@ export function stepRevived(s: State, row: number, r: EnqueueRequestReader): voi
 export function chainRefusal(s: State, r: EnqueueRequestReader): Refusal | undefined {
   const refusal = stepsRefusal(s, r);
   if (refusal !== undefined || s.tenant.inScope === undefined) return refusal;
+  const joined = (s.memo.joinedChains ??= { ownSerial: s.entities.nextSerial, serials: new Set(), steps: 0 });
   // A job that joins a chain can move it on or end it.
   const chain = findEntityOf(s, s.tenant, EntityKind.chain, r.buf, r.chainIdStart, r.chainIdEnd);
   if (chain === -1) return newIdRefusal(s, textOf(r.buf, r.chainIdStart, r.chainIdEnd));
-  if (isInScope(s, chain)) return undefined;
+  return joinRefusal(s, chain, joined);
+}
+
+/** The steps of each chain count once, so a job that was accepted is accepted again when its command adds it. */
+function joinRefusal(s: State, chain: number, joined: JoinedChains): Refusal | undefined {
+  const serial = s.entities.serial(chain);
+  const counts = serial < joined.ownSerial && !joined.serials.has(serial);
+  if (counts && joined.steps >= joinedStepsMax) {
+    const text = `with a queue scope, one request can join chains of ${joinedStepsMax} steps together; send fewer jobs`;
+    return refuse("TOO_LARGE", text, { field: "chain_id" });
+  }
+  const { isInScope, steps } = compared(s, chain);
+  if (counts) {
+    joined.serials.add(serial);
+    joined.steps += steps;
+  }
+  if (isInScope) return undefined;
   return refuse("FORBIDDEN", "this chain has steps outside the key's queue scope", { field: "chain_id" });
 }
 
@@ -100,12 +119,15 @@ function newIdRefusal(s: State, id: string): Refusal | undefined {
   return refuse("FORBIDDEN", `the ID "${own}" of a new chain is outside the key's queue scope`, { field: "chain_id" });
 }
 
-function isInScope(s: State, chain: number): boolean {
+function compared(s: State, chain: number): ComparedChain {
   const { chainsInScope } = s.memo;
-  const known = chainsInScope.get(s.tenant.queueScope) ?? new Map<number, boolean>();
+  const known = chainsInScope.get(s.tenant.queueScope) ?? new Map<number, ComparedChain>();
   chainsInScope.set(s.tenant.queueScope, known);
   const serial = s.entities.serial(chain);
-  if (!known.has(serial)) known.set(serial, stepsRefusal(s, chainFacts(s, chain)) === undefined);
+  if (!known.has(serial)) {
+    const isInScope = stepsRefusal(s, chainFacts(s, chain)) === undefined;
+    known.set(serial, { isInScope, steps: spec.stepsCount });
+  }
   return known.get(serial)!;
 }
 

@@ -1,4 +1,18 @@
-import type { PolicyRule } from "../agent/policies.js";
+import type { PolicyIndex } from "../agent/policy-index.js";
+
+export interface ComparedChain {
+  isInScope: boolean;
+  steps: number;
+}
+
+/** The chains that one command of a key with a queue scope has joined. */
+export interface JoinedChains {
+  /** Chains from this serial on were made by the command itself. */
+  readonly ownSerial: number;
+  readonly serials: Set<number>;
+  /** Of all these together. */
+  steps: number;
+}
 
 /**
  * What follows from large records, so that the items of a request need not each read them. Not part of the state. It is
@@ -6,9 +20,11 @@ import type { PolicyRule } from "../agent/policies.js";
  */
 export class EntryMemo {
   /** Whether all steps of a chain are in a queue scope, by the text of the scope and the serial of the chain. */
-  readonly chainsInScope = new Map<string, Map<number, boolean>>();
-  /** Enabled approval policies that apply to a namespace, newest first, by its number. Cleared when one changes. */
-  readonly policies = new Map<number, PolicyRule[]>();
+  readonly chainsInScope = new Map<string, Map<number, ComparedChain>>();
+  /** Undefined at the start of each command, so that its result does not depend on the others of its entry. */
+  joinedChains: JoinedChains | undefined;
+  /** Enabled approval policies that apply to a namespace, by its number. Cleared when one changes. */
+  readonly policies = new Map<number, PolicyIndex>();
 
   clear(): void {
     if (this.chainsInScope.size > 0) this.chainsInScope.clear();

@@ -71,8 +71,14 @@ function inspectPolicy(r: SetApprovalPolicyRequestReader): Violation | undefined
 function tagsViolation(r: SetApprovalPolicyRequestReader): Violation | undefined {
   const fault = jsonObjectViolation(r.buf, r.tagsJsonStart, r.tagsJsonEnd, limits.tagsBytesMax, "tags_json");
   if (fault !== undefined || r.tagsJsonEnd === r.tagsJsonStart || r.hasUnknown) return fault;
-  const tags = JSON.parse(textOf(r.buf, r.tagsJsonStart, r.tagsJsonEnd)) as object;
-  const odd = Object.entries(tags).find(([, value]) => typeof value !== "string");
+  const tags = Object.entries(JSON.parse(textOf(r.buf, r.tagsJsonStart, r.tagsJsonEnd)) as object);
+  if (tags.length > limits.policyTagsMax)
+    return violation(
+      "INVALID_POLICY",
+      "tags_json",
+      `a policy can have ${limits.policyTagsMax} tags, not ${tags.length}`,
+    );
+  const odd = tags.find(([, value]) => typeof value !== "string");
   return (
     odd && violation("INVALID_POLICY", "tags_json", `the value of the tag ${JSON.stringify(odd[0])} must be a string`)
   );

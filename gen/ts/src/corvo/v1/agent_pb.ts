@@ -484,7 +484,7 @@ export type SetApprovalPolicyRequest = Message<"corvo.v1.SetApprovalPolicyReques
   tagValue: string;
 
   /**
-   * See ApprovalPolicy.tags_json. At most 16 KiB; all values are strings.
+   * See ApprovalPolicy.tags_json. At most 10 tags and 16 KiB; all values are strings.
    *
    * @generated from field: string tags_json = 100;
    */
