@@ -4,6 +4,7 @@ import { commandRule, Verb } from "@corvo/protocol";
 import type { Replica } from "@corvo/replica";
 import type { Call } from "@corvo/transport";
 import { expect, it } from "vitest";
+import { convertInTurns } from "../../packages/transport/src/core/conversions.js";
 import type { Group } from "../src/group.js";
 import { resolveServerOptions } from "../src/index.js";
 import { fetchHandler } from "../src/native/fetch.js";
@@ -86,4 +87,14 @@ it("a fetch does not wait for jobs if its worker was told to be quiet while it w
   wait?.sleeps({ cancel: () => void cancelled++ });
   expect(cancelled).toBe(1);
   expect(await answer).toHaveLength(0);
+});
+
+it("a fetch is refused before it leases anything while many responses of its caller wait to become JSON", async () => {
+  const convert = () => convertInTurns([].values(), 40 * 1024 * 1024, undefined, () => true);
+  const conversions = [convert(), convert()];
+  const { wait, answer } = startFetch();
+  await expect(answer).rejects.toMatchObject({ reason: "OVERLOADED" });
+  expect(wait).toBeUndefined();
+  await Promise.all(conversions);
+  expect(startFetch().wait).toBeDefined();
 });

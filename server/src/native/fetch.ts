@@ -1,6 +1,6 @@
 import { type CommandRule, limits, type Refusal } from "@corvo/protocol";
 import type { Command, WaitingFetch } from "@corvo/replica";
-import type { Call, RpcError, UnaryHandler } from "@corvo/transport";
+import { type Call, checkRoomForResponse, type RpcError, type UnaryHandler } from "@corvo/transport";
 import { fullName } from "../auth/names.js";
 import { principalOf } from "../auth/principal.js";
 import type { Group } from "../group.js";
@@ -30,6 +30,7 @@ export function fetchHandler(
     async handle(call, request) {
       const { command, valid } = validated(group, call, rule, request);
       if (valid.dryRun) return dryRun(group, call, command);
+      checkRoomForResponse(call.principal);
       const query = wish(command.body);
       return (await fetchJobs(group, call, command, query, waitMs(call, query.leaseSeconds))) ?? none;
     },

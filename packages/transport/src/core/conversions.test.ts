@@ -6,7 +6,7 @@ import { LongProtoToJson } from "../rest/encode-long.js";
 import { createRestHandler } from "../rest/handler.js";
 import { serve } from "../rest/testing.js";
 import { jsonCodec } from "./codec.js";
-import { convertInTurns } from "./conversions.js";
+import { checkRoomForResponse, convertInTurns } from "./conversions.js";
 
 const mib = 1024 * 1024;
 let order = "";
@@ -45,6 +45,25 @@ test("one that fails or is given up makes room", async () => {
   const all = [convert("!", 5 * mib), convert("b", 5 * mib, "one", false), convert("c", 5 * mib)];
   expect(await Promise.allSettled(all)).toMatchObject([{ status: "rejected" }, { value: undefined }, { value: "c" }]);
   expect(order).toBe("!cc");
+});
+
+test("a client gets no room for more while over 32 MiB wait for it; others do", async () => {
+  const all = Array.from({ length: 9 }, () => convert("a", 4 * mib));
+  checkRoomForResponse({ client: "one" });
+  all.push(convert("a", 1));
+  expect(() => checkRoomForResponse({ client: "one" })).toThrow(expect.objectContaining({ reason: "OVERLOADED" }));
+  checkRoomForResponse({ client: "other" });
+  await all[0];
+  checkRoomForResponse({ client: "one" });
+  await Promise.all(all);
+});
+
+test("at most 256 MiB wait for a client, which leaves room for others, and is free afterwards", async () => {
+  for (let round = 0; round < 2; round++) {
+    const clients = ["one", "one", "one", "one", "other", "other"];
+    const all = clients.map((client) => convert("a", 128 * mib, client).catch(({ reason }) => reason));
+    expect(await Promise.all(all)).toEqual(["a", "a", "a", "OUTCOME_UNKNOWN", "a", "a"]);
+  }
 });
 
 const { fetchBatch } = WorkerService.method;
