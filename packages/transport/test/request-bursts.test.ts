@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, expect, it, vi } from "vitest";
 import type { SocketGuard } from "../src/core/connection-guard.js";
-import { blocksTogetherMax } from "../src/core/session-input.js";
+import { blocksTogetherMax, framesTogetherMax } from "../src/core/session-input.js";
 import { SharedTurns } from "../src/core/shared-turns.js";
 import { Http2AbuseLimiter } from "../src/http2-abuse-limiter.js";
 import { END_HEADERS, END_STREAM, frame, HEADERS, PING, post, RawHttp2 } from "./frames.js";
@@ -61,6 +61,15 @@ it("input that waits counts as unread, and its socket is read on only afterwards
   // Meanwhile the server would read more.
   await fetch(served.url, { headers: { connection: "close" } }).then((response) => response.text());
   expect(connection.socket.bytesRead).toBeLessThan(4 * 65_536);
+  vi.restoreAllMocks();
+  giveTurns();
+  expect(await raw.find(({ payload }) => payload.includes("the last"))).toBeDefined();
+});
+
+it("frames without content wait for turns too", async () => {
+  const empty = Array<Buffer>(20 * framesTogetherMax).fill(frame(0x77, 0, 0, Buffer.alloc(0)));
+  raw.write(...empty, frame(PING, 0, 0, Buffer.from("the last")));
+  await until(() => connection.unread > 0);
   vi.restoreAllMocks();
   giveTurns();
   expect(await raw.find(({ payload }) => payload.includes("the last"))).toBeDefined();

@@ -15,6 +15,8 @@ const priorityFlag = 0x20;
  * after one that is malformed or out of place, nghttp2 reads no more.
  */
 export class InputFrames {
+  /** Number of frames that have begun. */
+  count = 0;
   /** Bytes of the head of a frame so far, and what they have said. */
   #head = 0;
   #length = 0;
@@ -90,6 +92,7 @@ export class InputFrames {
     else this.#stream = ((this.#stream << 8) | byte) & 0x7fff_ffff;
     if (this.#head < headBytes) return;
     this.#head = 0;
+    this.count++;
     if (this.#type === headersType) this.#beginBlock();
     else if (this.#type === continuationType) this.#block = this.#length;
     else {

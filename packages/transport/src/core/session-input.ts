@@ -7,6 +7,8 @@ import { nativeOf } from "./native-session.js";
 
 /** One read can bring 3,000 requests. So many of them begin together: 15 ms with the dearest headers. */
 export const blocksTogetherMax = 32;
+/** One turn of the event loop can bring 200,000 frames that carry nothing, and each takes up to 2 µs. */
+export const framesTogetherMax = 1024;
 /** How often a socket that was stopped here is checked while it cannot write. */
 const blockedCheckMs = 100;
 
@@ -24,15 +26,16 @@ interface Handle {
  * counting of streams rely on that. Frames that reach no call go with the next one: a tick costs far more than nghttp2 needs to drop
  * them.
  *
- * After each `blocksTogetherMax` header blocks, the rest of the input waits for its turn. It then counts as unread, and the socket is
- * stopped when it brings more.
+ * After each `blocksTogetherMax` header blocks or `framesTogetherMax` frames, the rest of the input waits for its turn. It then counts as
+ * unread, and the socket is stopped when it brings more.
  */
 export class SessionInput {
   readonly #chunks: Buffer[] = [];
   /** In the first chunk. */
   #at = 0;
-  /** `endedBlocks` when the last turn was asked for. */
+  /** Header blocks and frames so far when the last turn was asked for. */
   #blocks = 0;
+  #frames = 0;
   #isWaiting = false;
   #isStopped = false;
   #check: NodeJS.Timeout | undefined;
@@ -99,9 +102,10 @@ export class SessionInput {
 
   /** True: feeding goes on in a later turn. */
   #mustWait(): boolean {
-    const { endedBlocks } = this.frames;
-    if (endedBlocks - this.#blocks < blocksTogetherMax) return false;
+    const { endedBlocks, count } = this.frames;
+    if (endedBlocks - this.#blocks < blocksTogetherMax && count - this.#frames < framesTogetherMax) return false;
     this.#blocks = endedBlocks;
+    this.#frames = count;
     const turn = this.turn();
     if (turn === undefined) return false;
     this.#isWaiting = true;
