@@ -35,18 +35,27 @@ const longest = [
 /** What else takes long: `npm test -- quick` leaves out these and the longest. */
 const slow = [
   "conformance/{connect,cli/run-life,deploy/{chart,cluster},guides/operating,{openapi,test,wire}/**/*}.test.ts",
+  "conformance/{cli/run,cli/status,clients/starters,rest/status}.test.ts",
+  "packages/cli/src/{dev,sso}.test.ts",
   "packages/dashboard/test/*.test.ts",
-  "packages/engine/test/fuzz.test.ts",
+  "packages/engine/test/{fuzz,shards-fuzz}.test.ts",
   "packages/protocol/test/fast-codec.test.ts",
-  "packages/raft/src/{core,crash,over-segments,torment}.test.ts",
-  "packages/simulator/src/{clock,install,cluster/duties,cluster/members,cluster/votes}.test.ts",
+  "packages/raft/src/{core,crash,over-segments,peers/faults,peers/tls-links,torment}.test.ts",
+  "packages/simulator/src/{clock,install,invariants,cluster/duties,cluster/members,cluster/votes,shards/run}.test.ts",
   "packages/storage/src/{archive-segments,segment-log.{faults,power-cut},verify,verify-repair}.test.ts",
-  "packages/transport/test/{anonymous-streams,slow,transfers}.test.ts",
+  "packages/testing/src/server.test.ts",
+  "packages/transport/test/{anonymous-streams,floods,native-session,slow,transfers,unread}.test.ts",
+  "packages/view/src/view-digest.test.ts",
   "sdks/typescript/src/{examples,long-lists,package,restart,worker}.test.ts",
+  "sdks/typescript/src/{finished,outcome,servers,without-server,worker-faults}.test.ts",
   "sdks/{go,python}/*.test.ts",
+  "server/src/{calendar,cluster/discover,cluster/forward-call}.test.ts",
   "server/test/{backup,disk-error,events,floods,grants,hostile,names-in-json,one-server,process,restore,start,tracing}.test.ts",
   "server/test/{foreign-names,forward,forward-failures,shards,shards-damaged,shards-on-nodes}.test.ts",
-  "tools/{bench-programs,demo,start,protogen/breaking}.test.ts",
+  "server/test/{budget-namespaces,canary,codeq-guarantees,codeq-streams,copied-snapshots,directory,disk-full}.test.ts",
+  "server/test/{event-hub,export-import,fetch-permits,import-jobs,live,long-values-walk,memory-share,profiles}.test.ts",
+  "server/test/{restore-again,search,single-sign-on,webhooks,workers}.test.ts",
+  "tools/{bench-programs,demo,start,protogen/breaking,protogen/openapi/openapi}.test.ts",
 ];
 
 const never = [
