@@ -19,6 +19,7 @@ import {
   uint32,
 } from "./frames.js";
 import { type Served, serve } from "./harness.js";
+import { useRunningClock } from "./running-clock.js";
 
 let served: Served;
 beforeEach(async () => {
@@ -105,6 +106,7 @@ describe.each([
 
   it("when their time is over", async () => {
     await served.listener.close({ graceMs: 0 });
+    useRunningClock();
     served = await serve({ limits: { headersTimeoutMs: 400 } });
     const raw = await used();
     // The frame is incomplete, so the answer to a PING becomes a part of it and is no protocol error.

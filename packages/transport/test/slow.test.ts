@@ -3,7 +3,7 @@ import { connect as connectTcp, type Socket } from "node:net";
 import { Code, ConnectError, createClient } from "@connectrpc/connect";
 import { createConnectTransport } from "@connectrpc/connect-node";
 import { WorkerService } from "@corvo/gen/corvo/v1/worker_pb.js";
-import { afterEach, describe, expect, it } from "vitest";
+import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { RpcError } from "../src/index.js";
 import {
   DATA,
@@ -21,6 +21,7 @@ import {
 import { enqueueBytes, frameBytes, type Served, serve } from "./harness.js";
 import { timed, until } from "./healthy.js";
 import { RawHttp1, request1 } from "./http1.js";
+import { useRunningClock } from "./running-clock.js";
 
 /** Distinguishes a response from none: limits that a test does not set end nothing this early. */
 const boundMs = 20_000;
@@ -38,6 +39,8 @@ const tcp = async (port: number): Promise<Socket> => {
 const closed = (socket: Socket): Promise<unknown> => new Promise((resolve) => socket.once("close", resolve).resume());
 
 describe("what is slow is ended by our limits", () => {
+  beforeEach(useRunningClock);
+
   it("a connection that says nothing", async () => {
     served = await serve({ limits: { headersTimeoutMs: 100 } });
     const [, ms] = await timed(async () => closed(await tcp(served.port)));

@@ -1,16 +1,18 @@
 import type { ServerResponse } from "node:http";
-import { setTimeout as sleep } from "node:timers/promises";
-import { afterEach, describe, expect, it } from "vitest";
+import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { createRestHandler, type NodeHandler, RpcError, restError } from "../src/index.js";
 import { DATA, END_HEADERS, END_STREAM, frame, HEADERS, post, RawHttp2, uint32, WINDOW_UPDATE } from "./frames.js";
 import { enqueueBytes, routes, type Served, serve } from "./harness.js";
 import { until } from "./healthy.js";
 import { RawHttp1 } from "./http1.js";
+import { useRunningClock } from "./running-clock.js";
 
 const enqueue = "/corvo.v1.WorkerService/Enqueue";
 /** A transfer may pause for so long. */
 const patienceMs = 600;
+const sleep = (ms: number) => new Promise((resolve) => setTimeout(resolve, ms));
 let served: Served;
+beforeEach(useRunningClock);
 afterEach(() => served.listener.close({ graceMs: 0 }));
 
 /** Reads a body to its end, as the upload of an archive does, and says how long it was. */

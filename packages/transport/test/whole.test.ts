@@ -6,6 +6,7 @@ import type { RpcError } from "../src/index.js";
 import { enqueueBytes, type Served, serve } from "./harness.js";
 import { until } from "./healthy.js";
 import { RawHttp1, type Response1, request1 } from "./http1.js";
+import { useRunningClock } from "./running-clock.js";
 
 const enqueue = "/corvo.v1.WorkerService/Enqueue";
 let served: Served;
@@ -123,6 +124,7 @@ describe("requests that come whole", () => {
   });
 
   it("a head whose rest does not come is Node's after a moment, with its own limits", async () => {
+    useRunningClock();
     served = await serve({ limits: { headersTimeoutMs: 200 } });
     const raw = await RawHttp1.open(served.port);
     raw.write(plain("first"));
@@ -151,6 +153,7 @@ describe("requests that come whole", () => {
   });
 
   it("an idle connection ends, and so it does when the server goes; an answer that is owed is given", async () => {
+    useRunningClock();
     served = await serve({ limits: { idleTimeoutMs: 100 } });
     const idle = await RawHttp1.open(served.port);
     idle.write(plain("q"));
