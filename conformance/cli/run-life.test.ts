@@ -3,6 +3,7 @@ import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { expect, test } from "vitest";
+import { freePort } from "../../packages/bench/src/free-port.js";
 import { RunTools, runs, until } from "./run-tools.js";
 
 const tools = new RunTools();
@@ -95,7 +96,8 @@ test("a server that goes away and comes back: the program is not disturbed, and 
 }, async () => {
   const { serve, temporaryDirectory } = await import("../../server/test/harness.js");
   const dir = temporaryDirectory();
-  const before = await serve({}, dir);
+  const bind = `127.0.0.1:${await freePort()}`;
+  const before = await serve({ bind }, dir);
   const id = String((await before.rest.post("enqueue", { queue: "outage" })).json?.job_id);
   const wait = script(
     "outage.sh",
@@ -105,7 +107,7 @@ test("a server that goes away and comes back: the program is not disturbed, and 
   await until(() => existsSync(join(folder, "outage-begun")));
   await before.stop();
   writeFileSync(join(folder, "outage-over"), "");
-  const after = await serve({ bind: `127.0.0.1:${before.port}` }, dir);
+  const after = await serve({ bind }, dir);
   expect((await running).code).toBe(0);
   expect((await after.rest.get(`jobs/${id}`)).json).toMatchObject({ state: "completed", attempt: 1, result: "whole" });
 });

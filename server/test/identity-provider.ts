@@ -1,7 +1,7 @@
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from "node:http";
-import type { AddressInfo } from "node:net";
 import { exportJWK, generateKeyPair, importJWK, type JWK, type JWTPayload, SignJWT } from "jose";
 import Provider, { type Context } from "oidc-provider";
+import { freePort } from "../../packages/bench/src/free-port.js";
 import { cleanUps } from "./clean-up.js";
 
 /** What the provider says about a person, apart from the ID. */
@@ -32,8 +32,9 @@ export class IdentityProvider {
   /** `host`: to browsers, `localhost` is another site than `127.0.0.1`. */
   static async start(host = "127.0.0.1"): Promise<IdentityProvider> {
     const server = createServer();
-    await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));
-    const started = new IdentityProvider((server.address() as AddressInfo).port, server, host);
+    const port = await freePort(); // nobody else takes it between `stop` and `resume`
+    await new Promise<void>((resolve) => server.listen(port, "127.0.0.1", resolve));
+    const started = new IdentityProvider(port, server, host);
     cleanUps.push(() => started.stop());
     await started.rotateKeys();
     server.on("request", started.answer);

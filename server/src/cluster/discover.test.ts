@@ -1,7 +1,7 @@
 import { randomBytes } from "node:crypto";
-import { createServer } from "node:net";
 import { TlsLinks } from "@corvo/raft";
 import { expect, it } from "vitest";
+import { freePort } from "../../../packages/bench/src/free-port.js";
 import { cleanUps } from "../../test/clean-up.js";
 import { openLog } from "../log.js";
 import { answerAsMember, discover, type Place, placesOf } from "./discover.js";
@@ -11,16 +11,9 @@ const log = openLog("error", "text");
 
 /** Finds free ports, because the nodes must know each other's address before they listen. */
 async function freePlaces(count: number): Promise<Place[]> {
-  const servers = Array.from({ length: count }, () => createServer());
-  const ports = await Promise.all(
-    servers.map(
-      (server) => new Promise<number>((resolve) => server.listen(0, "127.0.0.1", () => resolve(portOf(server)))),
-    ),
-  );
-  for (const server of servers) server.close();
-  return ports.map((port, i) => ({ peerAddress: `127.0.0.1:${port}`, url: `http://node-${i}` }));
+  const first = await freePort(count);
+  return Array.from({ length: count }, (_, i) => ({ peerAddress: `127.0.0.1:${first + i}`, url: `http://node-${i}` }));
 }
-const portOf = (server: ReturnType<typeof createServer>): number => (server.address() as { port: number }).port;
 
 /** The node number `i` at these places. `waits` resolves when it has asked all of them three times. */
 function start(places: readonly Place[], i: number, options: { name?: string; keys?: Uint8Array[] } = {}) {
