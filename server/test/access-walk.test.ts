@@ -161,7 +161,7 @@ describe.each(transports)("%s", (transport) => {
       jobs.held = await enqueue(`${marker}.held`);
       await rest("POST", `/jobs/${jobs.held}/hold`, admin);
       jobs.done = await enqueue(`${marker}.done`);
-      await rest("POST", "/fetch", admin, { queues: [`${marker}.done`], timeout: 1 });
+      await rest("POST", "/fetch", admin, { queues: [`${marker}.done`], timeout: 600 });
       await rest("POST", `/ack/${jobs.done}`, admin, { result: { marker } });
       jobs.active = await enqueue(`${marker}.active`);
       await rest("POST", "/fetch", admin, { queues: [`${marker}.active`], timeout: 600, worker_id: marker });
@@ -238,7 +238,8 @@ describe.each(transports)("%s", (transport) => {
         // The calls of umbrella created objects with the same short names. Only objects of acme must not be visible.
         const secrets = [who.endsWith("@umbrella") ? `"marker"` : marker, ...Object.values(jobs), ...entities];
         for (const access of walked.filter((one) => one.action === "read")) {
-          const outcome = await ask(transport, access, keys.get(who), nothing);
+          const patienceMs = access.resource === "audit-logs" ? refusalMs : lettingInMs; // its answer is parsed
+          const outcome = await ask(transport, access, keys.get(who), nothing, patienceMs);
           if (outcome === undefined) continue;
           if (access.resource === "audit-logs") {
             // Paths are the caller's own; rows belong to its namespace.

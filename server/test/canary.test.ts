@@ -128,7 +128,7 @@ describe("groups of errors", () => {
 
 it("a failed attempt names its worker, the worker's version and when it started", async () => {
   const id = await rest.add("versions", { max_retries: 1 });
-  await rest.post("fetch", { queues: ["versions"], worker_id: "w-7", timeout: 1 });
+  await rest.post("fetch", { queues: ["versions"], worker_id: "w-7", timeout: 60 });
   const worker = { worker_id: "w-7", version: "1.9.2", queues: ["versions"] };
   expect((await rest.post("heartbeat", { jobs: { [id]: {} }, worker })).status).toBe(200);
   const listed = (await rest.get("workers")).json.find((one: { id: string }) => one.id === "w-7");

@@ -93,7 +93,8 @@ test.each(transports)("%s: each method has the same outcome at a follower and at
     if (method.methodKind !== "unary" && !canStream) continue;
     // A process records one profile at a time, and both members are in this one.
     if (method.methodKind === "bidi_streaming" || method.name === "CaptureProfile") continue;
-    const patienceMs = method.methodKind === "server_streaming" ? lettingInMs : 20_000; // events never end
+    const isEndless = method.methodKind === "server_streaming" && ["Subscribe", "Watch"].includes(method.name);
+    const patienceMs = isEndless ? lettingInMs : 20_000;
     const [one, other] = [
       await callAny(here, transport, access, undefined, () => undefined, patienceMs),
       await callAny(there, transport, access, undefined, () => undefined, patienceMs),

@@ -126,8 +126,11 @@ describe("a caller that leaves", () => {
 
   it("a Connect deadline ends the wait in time with an empty answer", async () => {
     const from = performance.now();
-    const answer = await server.rpc.worker.fetch({ queues: ["deadline"], leaseDuration: 30 }, { timeoutMs: 400 });
-    expect(answer.found).toBe(false);
+    // Only the header: a client's own timer would win whenever this process is 50 ms late.
+    const headers = { "content-type": "application/json", "connect-timeout-ms": "400" };
+    const wish = { queues: ["deadline"], leaseDuration: 30 };
+    const { status, json } = await rest.post("/corvo.v1.WorkerService/Fetch", wish, headers);
+    expect([status, json]).toEqual([200, {}]);
     expect(performance.now() - from).toBeLessThan(20_000);
     expect(await asleep()).toBe(0);
   });

@@ -33,6 +33,6 @@ it("a worker key of one namespace fills its share of the memory, and others stil
   const { json: text } = await call("GET", "/metrics", undefined, admin);
   expect(text).toContain(`corvo_namespace_memory_bytes{namespace="acme"} ${bytes.acme}\n`);
   expect(text).toMatch(/^corvo_accepting_jobs 1$/m);
-  const taken = await call("POST", "/fetch", { queues: ["work"], timeout: 1 }, as(acme));
+  const taken = await call("POST", "/fetch", { queues: ["work"], timeout: 60 }, as(acme));
   expect((await call("POST", `/ack/${taken.json.job_id}`, {}, as(acme))).status).toBe(200);
 });

@@ -27,14 +27,14 @@ describe("namespaces", () => {
       "work",
     ]);
     expect((await call("GET", "/queues", undefined, as(umbrella))).json).toEqual([]);
-    const fetched = (await call("POST", "/fetch", { queues: ["work"], worker_id: "w", timeout: 1 }, as(acme))).json;
+    const fetched = (await call("POST", "/fetch", { queues: ["work"], worker_id: "w", timeout: 3600 }, as(acme))).json;
     expect([fetched.job_id, fetched.queue]).toEqual([json.job_id, "work"]);
   });
 
   it("jobs of others are not found, like jobs that never were, on every route", async () => {
     const id = (await call("POST", "/enqueue", { queue: "secret" }, as(acme))).json.job_id;
     const done = (await call("POST", "/enqueue", { queue: "done" }, as(acme))).json.job_id;
-    await call("POST", "/fetch", { queues: ["done"], timeout: 1 }, as(acme));
+    await call("POST", "/fetch", { queues: ["done"], timeout: 3600 }, as(acme));
     await call("POST", `/ack/${done}`, {}, as(acme));
     const reader = await newKey({ name: "outside", role: "operator" });
     const never = "job_18a2b3c4d5e6f7080000000001";

@@ -30,7 +30,7 @@ async function add(who: string, policy: Record<string, unknown>): Promise<string
 /** State of an agent job of this caller after its first iteration, and why it is held. */
 async function afterAck(who: string, usage = {}): Promise<[string, string | undefined]> {
   const { json } = await server.rest.post("enqueue", { queue: "work", agent: { max_iterations: 9 } }, keys[who]);
-  await server.rest.post("fetch", { queues: ["work"], worker_id: who, timeout: 1 }, keys[who]);
+  await server.rest.post("fetch", { queues: ["work"], worker_id: who, timeout: 60 }, keys[who]);
   await server.rest.post(`ack/${json.job_id}`, { agent_status: "continue", usage }, keys[who]);
   const job = (await server.rest.get(`jobs/${json.job_id}`, keys[who])).json;
   await server.rest.post(`jobs/${json.job_id}/cancel`, {}, keys[who]);

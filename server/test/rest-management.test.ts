@@ -1,4 +1,6 @@
 import { beforeAll, describe, expect, it } from "vitest";
+import { withVirtualClock } from "../src/index.js";
+import { serveCodeq } from "./codeq-server.js";
 import { serve, type TestServer } from "./harness.js";
 import type { Rest } from "./rest.js";
 
@@ -16,7 +18,7 @@ const into: Record<string, (queue: string) => Promise<string>> = {
   scheduled: (queue) => rest.add(queue, { scheduled_at: new Date(Date.now() + 3_600_000).toISOString() }),
   async active(queue) {
     const id = await rest.add(queue, { max_retries: 1 });
-    await rest.take(queue);
+    await rest.take(queue, 3600);
     return id;
   },
   async retrying(queue) {
@@ -356,16 +358,12 @@ describe("expiry", () => {
   });
 
   it("a running job does not expire", async () => {
-    let id: string;
-    let taken: { job_id: string; fence: string };
-    do {
-      id = await rest.add("expire2", { expire_after: "500ms" });
-      taken = (await rest.post("fetch", { queues: ["expire2"], worker_id: "w1", timeout: 1 })).json;
-    } while (taken?.job_id !== id); // it expired before it was fetched
-    const { fence } = taken;
-    const later = await rest.add("expire3", { expire_after: "600ms" });
-    while ((await rest.job(later)).state === "pending");
-    expect((await rest.job(id)).state).toBe("active");
+    const { rest } = await serveCodeq({}, {}, undefined, withVirtualClock);
+    const id = await rest.add("running", { expire_after: "1s" });
+    const waiting = await rest.add("waiting", { expire_after: "1s" });
+    const { fence } = await rest.take("running", 60);
+    await rest.post("dev/clock", { duration_ms: 2000, settle: false });
+    expect([(await rest.job(id)).state, (await rest.job(waiting)).state]).toEqual(["active", "dead"]);
     expect((await rest.post(`ack/${id}`, { fence })).status).toBe(200);
   });
 });

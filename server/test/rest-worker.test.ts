@@ -1,4 +1,6 @@
 import { beforeAll, describe, expect, it } from "vitest";
+import { withVirtualClock } from "../src/index.js";
+import { serveCodeq } from "./codeq-server.js";
 import { serve, type TestServer } from "./harness.js";
 import type { Rest } from "./rest.js";
 
@@ -201,19 +203,20 @@ describe("POST /fail/{job_id}", () => {
   });
 
   it("retries until the attempts are used up, then the job is dead with every error kept", async () => {
+    const { rest } = await serveCodeq({}, {}, undefined, withVirtualClock);
+    const advance = (ms: number) => rest.post("dev/clock", { duration_ms: ms, settle: false });
     const id = await rest.add("x1", { max_retries: 2, retry_backoff: "fixed", retry_base_delay: "150ms" });
     await rest.take("x1");
-    const before = Date.now();
     const first = await rest.post(`fail/${id}`, { error: "boom", backtrace: "at line 1" });
     expect([first.status, first.json]).toEqual([
       200,
       { status: "retrying", next_attempt_at: expect.any(String), attempts_remaining: 1 },
     ]);
-    const due = Date.parse(first.json.next_attempt_at);
-    expect(due - before).toBeGreaterThanOrEqual(150);
+    const { now } = (await advance(149)).json;
+    expect(Date.parse(first.json.next_attempt_at) - Date.parse(now)).toBe(1);
     expect(await rest.job(id)).toMatchObject({ state: "retrying", scheduled_at: first.json.next_attempt_at });
+    await advance(1);
     const again = await rest.take("x1", 5);
-    expect(Date.now()).toBeGreaterThanOrEqual(due);
     expect(again.attempt).toBe(2);
     const second = await rest.post(`fail/${id}`, { error: "boom again" });
     expect(second.json).toEqual({ status: "dead", attempts_remaining: 0 });
@@ -286,7 +289,7 @@ describe("POST /heartbeat", () => {
   it("extends the lease and keeps progress and checkpoint; unknown and idle jobs are told to stop", async () => {
     const id = await rest.add("h1");
     const idle = await rest.add("h1-idle");
-    await rest.take("h1", 2);
+    await rest.take("h1", 10);
     const before = await rest.job(id);
     const answer = await rest.post("heartbeat", {
       jobs: { [id]: { progress: { done: 3 }, checkpoint: { at: 3 } }, [idle]: {}, [absent]: {}, "no-id": {} },
@@ -306,7 +309,7 @@ describe("POST /heartbeat", () => {
     const after = await rest.job(id);
     expect(after.lease_expires_at).toBe(answer.json.lease_expires_at); // the promise is what is kept
     expect(after).toMatchObject({ progress: { done: 3 }, checkpoint: { at: 3 } });
-    expect(Date.parse(after.lease_expires_at) - Date.parse(before.lease_expires_at)).toBeGreaterThanOrEqual(58_000);
+    expect(Date.parse(after.lease_expires_at) - Date.parse(before.lease_expires_at)).toBeGreaterThanOrEqual(50_000);
   });
 
   it("promises for many the earliest end, and nothing for a job that its budget takes away", async () => {

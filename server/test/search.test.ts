@@ -25,7 +25,7 @@ beforeAll(async () => {
   });
   ids.d = await rest.add("report.daily", { payload: { empty: null }, max_retries: 1, parent_id: ids.a });
   ids.e = await rest.add("report.weekly", { payload: [1, 2, 3], expire_after: "24h" });
-  const { json } = await rest.post("fetch", { queues: ["report.daily"], worker_id: "w1", timeout: 1 });
+  const { json } = await rest.post("fetch", { queues: ["report.daily"], worker_id: "w1", timeout: 60 });
   await rest.post(`fail/${json.job_id}`, { error: "SMTP 535 auth failed for job 12345" });
   const active = await rest.post("fetch", { queues: ["report.weekly"], worker_id: "w2", timeout: 60 });
   expect(active.json.job_id).toBe(ids.e);
