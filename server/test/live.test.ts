@@ -3,6 +3,7 @@ import { createConnectTransport } from "@connectrpc/connect-node";
 import { LiveService, LiveTopic, type WatchResponse } from "@corvo/gen/corvo/v1/live_pb.js";
 import { beforeAll, describe, expect, it } from "vitest";
 import { serve, type TestServer } from "./harness.js";
+import { searchable } from "./shard-rows.js";
 
 type Request = Parameters<ReturnType<typeof clientOf>["watch"]>[0];
 
@@ -201,6 +202,7 @@ describe("Watch", () => {
   it("counts new jobs that match a filter", async () => {
     const filter = { newJobs: { queue: "counted" } };
     await server.rpc.worker.enqueue({ queue: "counted" });
+    await searchable(server.rest); // the count does not wait for the read view
     const page = new Page(server.url, filter);
     expect(await page.until(({ newJobs }) => newJobs)).toBe(1n);
     await server.rpc.worker.enqueue({ queue: "counted" });
@@ -308,26 +310,27 @@ describe("many queues", () => {
     ["queues", undefined],
     ["live", JSON.stringify({ watch: { topics: ["LIVE_TOPIC_QUEUES"] } })],
   ])("do not hold the event loop while %s lists them", async (path, body) => {
-    let longestMs = 0;
-    let lastMs = performance.now();
+    await searchable(server.rest); // the thread of the read view is idle then
+    const turnsMs: number[] = [];
+    let last = { ms: performance.now(), cpu: process.cpuUsage() };
     let timer: NodeJS.Immediate;
     const turn = (): void => {
-      const nowMs = performance.now();
-      longestMs = Math.max(longestMs, nowMs - lastMs);
-      lastMs = nowMs;
+      // Time in which the machine ran other processes does not count.
+      const { user, system } = process.cpuUsage(last.cpu);
+      turnsMs.push(Math.min(performance.now() - last.ms, (user + system) / 1000));
+      last = { ms: performance.now(), cpu: process.cpuUsage() };
       timer = setImmediate(turn);
     };
     turn();
-    const startMs = performance.now();
     const response = await fetch(`${server.url}/api/v1/${path}`, {
       method: body === undefined ? "GET" : "POST",
       headers: { "content-type": "application/json" },
       body,
     });
     const bytes = await response.arrayBuffer();
-    const tookMs = performance.now() - startMs;
     clearImmediate(timer!);
     expect(bytes.byteLength).toBeGreaterThan(100 * queues);
-    expect(longestMs).toBeLessThan(tookMs / 2);
+    const longestMs = turnsMs.reduce((a, b) => Math.max(a, b));
+    expect(longestMs).toBeLessThan(turnsMs.reduce((a, b) => a + b) / 2);
   });
 });
