@@ -32,7 +32,7 @@ export class IdentityProvider {
   /** `host`: to browsers, `localhost` is another site than `127.0.0.1`. */
   static async start(host = "127.0.0.1"): Promise<IdentityProvider> {
     const server = createServer();
-    const port = await freePort(); // nobody else takes it between `stop` and `resume`
+    const port = await freePort(); // no other process gets it between `stop` and `resume`
     await new Promise<void>((resolve) => server.listen(port, "127.0.0.1", resolve));
     const started = new IdentityProvider(port, server, host);
     cleanUps.push(() => started.stop());
