@@ -116,10 +116,10 @@ test("kill -9: its programs end with it, the job is delivered again, and the fen
   timeout: 60_000,
 }, async () => {
   const id = await added("killed", { max_retries: 5 });
-  // The child of a script must end too, even if it ignores SIGTERM.
+  // The child of a script must end too, even if it ignores SIGTERM. A program is guarded when its input arrives.
   const stay = script(
     "stay.sh",
-    `trap '' TERM\n(trap '' TERM; while :; do sleep 0.05; done) &\necho "$$ $! $CORVO_FENCE" > ${folder}/pids.new\nmv ${folder}/pids.new ${folder}/pids\nwait\nwhile :; do sleep 0.05; done`,
+    `cat > /dev/null\ntrap '' TERM\n(trap '' TERM; while :; do sleep 0.05; done) &\necho "$$ $! $CORVO_FENCE" > ${folder}/pids.new\nmv ${folder}/pids.new ${folder}/pids\nwait\nwhile :; do sleep 0.05; done`,
   );
   const child = spawn(process.execPath, [bin, "run", "-q", "killed", "--lease", "3s", "--", stay], {
     env: { ...process.env, CORVO_SERVER: tools.server.url },

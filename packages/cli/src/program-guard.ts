@@ -25,13 +25,15 @@ signal KILL
 /** A guard that dies is replaced, unless it cannot run at all, for example without a shell. */
 const replacementsMax = 3;
 
-/** One small process, started with the first program and running until this process ends. */
+/** One small process, started before the first program and running until this process ends. */
 export class ProgramGuard {
   private readonly groups = new Set<number>();
   private guard: ChildProcess | undefined;
   private replaced = 0;
 
-  constructor(private readonly spawnProcess: typeof spawn) {}
+  constructor(private readonly spawnProcess: typeof spawn) {
+    this.start();
+  }
 
   add(group: number): void {
     this.groups.add(group);

@@ -60,7 +60,7 @@ export async function startProgram(call: ProgramCall): Promise<RunningProgram> {
     return { ended: Promise.reject(error), kill: () => {} };
   }
   const { pid } = child;
-  if (pid !== undefined) guard.add(pid);
+  if (pid !== undefined) guard.add(pid); // before its input, so that a program that has its job is guarded
   const ended = endOf(child, call.onStderr).finally(() => pid !== undefined && guard?.delete(pid));
   // A program that does not read its input closes it.
   child.stdin.on("error", () => {});
