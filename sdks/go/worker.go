@@ -124,7 +124,7 @@ func (w *Worker) Run(ctx context.Context) error {
 		return err
 	}
 	defer context.AfterFunc(ctx, w.Stop)()
-	w.task(w.stopOnSignal)
+	w.stopOnSignal()
 	w.task(func() { w.acks.run(over) })
 	w.task(func() { w.heartbeats(over) })
 
@@ -160,18 +160,21 @@ func (w *Worker) task(do func()) {
 	}()
 }
 
+// stopOnSignal listens before it returns: a signal must not end the process once a job can be in hand.
 func (w *Worker) stopOnSignal() {
 	if !w.o.signals {
 		return
 	}
 	signals := make(chan os.Signal, 1)
 	signal.Notify(signals, os.Interrupt, syscall.SIGTERM)
-	defer signal.Stop(signals) // a second one ends the process
-	select {
-	case <-signals:
-		w.Stop()
-	case <-w.over.Done():
-	}
+	w.task(func() {
+		defer signal.Stop(signals) // a second one ends the process
+		select {
+		case <-signals:
+			w.Stop()
+		case <-w.over.Done():
+		}
+	})
 }
 
 // fetch leases jobs until Stop. It returns an error if the server will not change its mind.
