@@ -1,6 +1,9 @@
 from __future__ import annotations
 
+import urllib.request
 from datetime import UTC, datetime, timedelta
+
+from watching import until
 
 import corvo
 from corvo.testing import DevServer
@@ -13,8 +16,15 @@ async def remind(name: str, job: corvo.Job[str]) -> str:
     return f"dear {name}"
 
 
+def metrics(server: DevServer) -> list[str]:
+    with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(f"{server.url}/api/v1/metrics") as answer:
+        return answer.read().decode().splitlines()
+
+
 async def test_days_pass_at_once(corvo_server: DevServer) -> None:
-    async with corvo_server.connect() as client, corvo.Worker(client, [remind]):
+    """The clock waits only 100 ms for a worker that has not asked for jobs. So a fetch waits for each attempt."""
+    async with corvo_server.connect() as client, corvo.Worker(client, [remind]), corvo.Worker(client, [remind]):
+        await until(lambda: "corvo_fetch_waiters 2" in metrics(corvo_server))
         added = await client.enqueue(remind, "ada", delay=timedelta(days=1))
         await corvo_server.advance(hours=23)
         assert (await client.job(added.id)).state == "scheduled"

@@ -10,7 +10,7 @@ import pytest
 from fake_server import FakeServer, refusing
 from proxy import Proxy
 from real_server import RealServer
-from test_worker import Events, until
+from watching import Events, until
 
 import corvo
 from corvo.deliveries import Deliveries
@@ -42,7 +42,7 @@ async def test_a_silent_connection_loses_no_acknowledgement(
         corvo.Worker(client, [waits], on_event=events),
     ):
         first = await direct.enqueue(waits, 1)
-        await until(lambda: events)
+        await until(lambda: "started" in events.types())
         proxy.silence()
         finish.set()
         second = await direct.enqueue(waits, 2)
@@ -186,7 +186,7 @@ async def test_a_lost_answer_is_asked_for_again(queue: str) -> None:
     events = Events()
     with FakeServer(answer) as url:
         async with corvo.connect(url) as client, corvo.Worker(client, [nothing], on_event=events):
-            await until(lambda: "acked" in events.types())
+            await until(lambda: "acked" in events.types() and len(fetches) > 2)
     assert fetches[0] == fetches[1] != fetches[2]
     assert len(acks) == 2
     assert acks[0] == acks[1]

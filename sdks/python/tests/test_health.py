@@ -1,13 +1,14 @@
 from __future__ import annotations
 
 import asyncio
+import threading
 import time
 import urllib.error
 import urllib.request
 
 import pytest
 from fake_server import FakeServer
-from test_worker import until
+from watching import Events, until
 
 import corvo
 from corvo.v1 import worker_pb2 as pb
@@ -26,9 +27,10 @@ async def test_probes_tell_the_worker_from_the_server(client: corvo.Client, queu
     async def fast(task: int) -> int:
         return task
 
-    async with corvo.Worker(client, [fast], wait=0.1, health="127.0.0.1:0") as worker:
-        await client.call(fast, 1, timeout=20)
-        await until(lambda: worker.health_port is not None)
+    events = Events()
+    async with corvo.Worker(client, [fast], wait=0.1, health="127.0.0.1:0", on_event=events) as worker:
+        await client.enqueue(fast, 1)
+        await until(lambda: "acked" in events.types())
         port = worker.health_port
         assert await asyncio.to_thread(status, port, "/livez") == 200
         assert await asyncio.to_thread(status, port, "/readyz") == 200
@@ -47,12 +49,16 @@ async def test_probes_tell_the_worker_from_the_server(client: corvo.Client, queu
 async def test_an_endless_loop_does_not_keep_its_lease(queue: str, monkeypatch: pytest.MonkeyPatch) -> None:
     """After ten leases of a silent event loop, here half a one, heartbeats have no jobs any more."""
     monkeypatch.setattr("corvo.heartbeats._LEASES", 0.5)
-    beats: list[int] = []
+    renewed, given_up = threading.Event(), threading.Event()
+    while_blocked: list[bool] = []
     granted = []
 
     def answer(method: str, request) -> object:
         if method == "Heartbeat":
-            beats.append(len(request.jobs))
+            if request.jobs:
+                renewed.set()
+            elif renewed.is_set():
+                given_up.set()
             jobs = {job_id: pb.HeartbeatJobResponse(status="ok") for job_id in request.jobs}
             return pb.HeartbeatResponse(jobs=jobs)
         if request.acks:
@@ -65,13 +71,13 @@ async def test_an_endless_loop_does_not_keep_its_lease(queue: str, monkeypatch: 
 
     @corvo.job(queue)
     async def endless(task: int) -> None:
-        time.sleep(3)  # noqa: ASYNC251 - the mistake
+        await until(renewed.is_set)
+        while_blocked.append(given_up.wait(20))
 
     with FakeServer(answer) as url:
         async with corvo.connect(url) as client, corvo.Worker(client, [endless], lease=3):
-            await until(lambda: granted)
-            await asyncio.sleep(0.1)  # the loop is blocked after this
-            assert 0 in beats[beats.index(1) :]
+            await until(lambda: while_blocked, 60)
+    assert while_blocked == [True]
 
 
 async def test_heartbeats_keep_a_worker_ready_that_fetches_nothing(

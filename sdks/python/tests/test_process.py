@@ -6,7 +6,7 @@ from pathlib import Path
 import pytest
 from handlers import dies, fails, hangs, signalled, square, steps
 from real_server import RealServer
-from test_worker import Events, until
+from watching import Events, until
 
 import corvo
 
@@ -27,7 +27,7 @@ async def test_a_process_calls_as_its_worker(client: corvo.Client, server: RealS
     ):
         assert (await other.call(square, 3, timeout=60)).number == 9
         await other.call(steps, 5, timeout=60)
-    assert events.types() == ["started", "acked"] * 2
+    assert events.by_delivery() == [["started", "acked"]] * 2
 
 
 async def test_rules_and_crashes_of_a_process(client: corvo.Client) -> None:

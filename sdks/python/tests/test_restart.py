@@ -6,7 +6,7 @@ from collections.abc import AsyncIterator
 
 import pytest
 from real_server import RealServer
-from test_worker import Events, until
+from watching import Events, until
 
 import corvo
 

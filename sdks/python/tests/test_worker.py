@@ -1,7 +1,9 @@
 from __future__ import annotations
 
 import asyncio
+import threading
 import time
+from collections.abc import Iterator
 from contextlib import asynccontextmanager
 from dataclasses import dataclass
 from typing import Any
@@ -9,8 +11,11 @@ from typing import Any
 import grpc
 import pytest
 from fake_server import FakeServer
+from watching import Events, until
 
 import corvo
+from corvo.deliveries import Deliveries
+from corvo.testing import DevServer
 from corvo.v1 import worker_pb2 as pb
 from corvo.worker_options import WorkerEvent
 
@@ -19,22 +24,6 @@ from corvo.worker_options import WorkerEvent
 class Resize:
     image: str
     width: int = 64
-
-
-class Events(list[WorkerEvent]):
-    """What a worker reported."""
-
-    def __call__(self, event: WorkerEvent) -> None:
-        self.append(event)
-
-    def types(self) -> list[str]:
-        return [event.type for event in self]
-
-
-async def until(condition, seconds: float = 20) -> None:
-    async with asyncio.timeout(seconds):
-        while not condition():
-            await asyncio.sleep(0.005)
 
 
 async def test_async_and_blocking_handlers_return_typed_results(client: corvo.Client, queue: str) -> None:
@@ -74,7 +63,7 @@ async def test_failures_are_retried_and_reported(client: corvo.Client, queue: st
     assert attempts == [1, 2]
     assert failed.value.job.state == "dead"
     assert "in fails" in failed.value.job.errors[0].backtrace
-    assert events.types() == ["started", "failed"] * 2
+    assert events.by_delivery() == [["started", "failed"]] * 2
 
 
 async def test_outcomes_decide_what_comes_next(client: corvo.Client, queue: str) -> None:
@@ -142,7 +131,7 @@ async def test_cancelling_a_job_cancels_its_handler(client: corvo.Client, queue:
         assert await client.cancel(added.id) == "cancelling"
         await until(lambda: reasons)
     assert reasons == ["LEASE_LOST"]
-    assert events.types() == ["started", "lease_lost"]
+    assert events.by_delivery() == [["started", "lease_lost"]]
 
 
 async def test_a_job_that_is_lost_before_it_starts_keeps_no_hand(client: corvo.Client, queue: str) -> None:
@@ -173,23 +162,36 @@ async def test_no_rule_decides_about_jobs_that_are_given_back(client: corvo.Clie
 
     async with corvo.Worker(client, [patient], shutdown_timeout=0, on_event=events):
         added = await client.enqueue(patient, None)
-        await until(lambda: events)
+        await until(lambda: "started" in events.types())
     assert (await client.job(added.id)).state == "pending"
 
 
-async def test_a_blocked_event_loop_keeps_its_lease_and_is_reported(client: corvo.Client, queue: str) -> None:
+async def test_a_blocked_event_loop_keeps_its_lease_and_is_reported(corvo_server: DevServer, queue: str) -> None:
     events = Events()
 
+    def reports() -> list[str]:
+        return [event.detail for event in events if event.type == "blocked" and "reported.wait(20)" in event.detail]
+
+    reported = threading.Event()
+
+    def note(event: WorkerEvent) -> None:
+        events(event)
+        if reports():
+            reported.set()
+
     @corvo.job(queue, max_attempts=1)
-    async def blocks(task: None) -> str:
-        time.sleep(3.5)  # noqa: ASYNC251 - the mistake
+    async def blocks(task: None, job: corvo.Job[None]) -> str:
+        assert reported.wait(20)
+        end = time.monotonic() + 20
+        while job.lease_expires_at is None and time.monotonic() < end:
+            time.sleep(0.01)  # noqa: ASYNC251 - the mistake
+        corvo_server.advance_sync(seconds=4, settle=False)
         return "done"
 
-    async with corvo.Worker(client, [blocks], lease=3, on_event=events):
-        assert await client.call(blocks, None, timeout=30) == "done"
-    (blocked,) = [event for event in events if event.type == "blocked"]
-    assert "test_worker.py" in blocked.detail
-    assert "time.sleep(3.5)" in blocked.detail
+    async with corvo_server.connect() as client, corvo.Worker(client, [blocks], lease=3, on_event=note):
+        assert await client.call(blocks, None, timeout=60) == "done"
+    (report,) = reports()
+    assert "test_worker.py" in report
 
 
 async def test_a_handler_that_takes_too_long_fails(client: corvo.Client, queue: str) -> None:
@@ -216,18 +218,27 @@ async def test_a_rule_decides_about_a_handler_that_takes_too_long(client: corvo.
         assert (await client.finished(added.id, timeout=20)).state == "cancelled"
 
 
-async def test_a_handler_goes_on_after_the_step_that_ended_its_job(client: corvo.Client, queue: str) -> None:
+async def test_a_handler_goes_on_after_the_step_that_ended_its_job(
+    client: corvo.Client, queue: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """Its time limit is held back until the step is answered, however long that takes."""
     events = Events()
+    expire, due, tidied = Deliveries._expire, [], []
+    monkeypatch.setattr(Deliveries, "_expire", lambda *arguments: due.append(arguments))
 
-    @corvo.job(queue, handler_timeout=0.5)
+    @corvo.job(queue, handler_timeout=0.01)
     async def tidies_up(task: None, job: corvo.Job[None]) -> None:
         await job.step()
-        await asyncio.sleep(0.7)
+        await until(lambda: due)
+        expire(*due[0])
+        await asyncio.sleep(0)
+        tidied.append(job.cancelled)
 
     async with corvo.Worker(client, [tidies_up], on_event=events):
         await client.enqueue(tidies_up, None)
-        await until(lambda: len(events) == 2)
-    assert events.types() == ["started", "acked"]
+        await until(lambda: "acked" in events.types())
+    assert tidied == [None]
+    assert events.by_delivery() == [["started", "acked"]]
 
 
 async def test_a_stopping_worker_gives_back_what_still_runs(client: corvo.Client, queue: str) -> None:
@@ -243,10 +254,10 @@ async def test_a_stopping_worker_gives_back_what_still_runs(client: corvo.Client
     worker = corvo.Worker(client, [slow], shutdown_timeout=0.1, on_event=events)
     async with worker:
         added = await client.enqueue(slow, None)
-        await until(lambda: events)
+        await until(lambda: "started" in events.types())
     job = await client.job(added.id)
     assert (job.state, job.checkpoint) == ("pending", {"reason": "SHUTDOWN"})
-    assert events.types() == ["started", "given_up", "released"]
+    assert events.by_delivery() == [["started", "given_up", "released"]]
 
 
 async def test_a_step_completes_the_job_and_adds_others(client: corvo.Client, queue: str) -> None:
@@ -306,11 +317,19 @@ def _leased(queue: str, fence: int) -> pb.LifecycleStreamResponse:
 async def test_a_job_that_comes_again_ends_its_earlier_attempt(queue: str) -> None:
     ended = []
     events = Events()
-    fetches = iter((_leased(queue, 1), _leased(queue, 2)))
+    begun = threading.Event()
+
+    def leases() -> Iterator[pb.LifecycleStreamResponse]:
+        yield _leased(queue, 1)
+        begun.wait(20)  # otherwise the first handler may never be called
+        yield _leased(queue, 2)
+
+    fetches = leases()
 
     @corvo.job(queue)
     async def waits(task: None, job: corvo.Job[None]) -> None:
         if job.fence == 1:
+            begun.set()
             try:
                 await asyncio.sleep(60)
             finally:

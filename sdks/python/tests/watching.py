@@ -1,0 +1,31 @@
+"""What tests need to follow a worker, whose threads can be late at any line."""
+
+from __future__ import annotations
+
+import asyncio
+
+from corvo.worker_options import WorkerEvent
+
+
+class Events(list[WorkerEvent]):
+    """What a worker reported."""
+
+    def __call__(self, event: WorkerEvent) -> None:
+        self.append(event)
+
+    def types(self) -> list[str]:
+        return [event.type for event in self]
+
+    def by_delivery(self) -> list[list[str]]:
+        """The types of events about jobs. Deliveries can overlap, and a busy machine adds events without a job."""
+        types: dict[tuple[str, int], list[str]] = {}
+        for event in self:
+            if event.job:
+                types.setdefault((event.job.id, event.job.fence), []).append(event.type)
+        return list(types.values())
+
+
+async def until(condition, seconds: float = 20) -> None:
+    async with asyncio.timeout(seconds):
+        while not condition():
+            await asyncio.sleep(0.005)
