@@ -120,10 +120,13 @@ func TestAJobThatComesAgainEndsItsEarlierAttempt(t *testing.T) {
 // A server that could not take a frame has outcomes only for what is wrong in it.
 func TestAcknowledgementsOfAFrameThatWasNotTakenGoAgain(t *testing.T) {
 	var fetches, refused atomic.Int64
+	var worker *corvo.Worker
 	client := connectToFake(t, func(f *frame) *frameAnswer {
 		switch {
-		case len(f.Acks) == 1: // the others gather meanwhile
-			time.Sleep(100 * time.Millisecond)
+		case len(f.Acks) == 1 && refused.Load() == 0: // the others gather meanwhile
+			for worker.PendingAcks() < 3 && t.Context().Err() == nil {
+				time.Sleep(time.Millisecond)
+			}
 		case len(f.Acks) > 1 && refused.Add(1) == 1:
 			return &frameAnswer{
 				Error: "ack: result_json too large", Outcomes: []corvov1.AckOutcome{corvov1.AckOutcome_ACK_OUTCOME_REFUSED},
@@ -136,7 +139,7 @@ func TestAcknowledgementsOfAFrameThatWasNotTakenGoAgain(t *testing.T) {
 		return acked(f)
 	})
 	var events counts
-	worker := corvo.NewWorker(client, corvo.WithSignals(false), events.option())
+	worker = corvo.NewWorker(client, corvo.WithSignals(false), events.option())
 	corvo.HandleQueue(worker, "q", func(context.Context, *corvo.Job[any]) error { return nil })
 	start(t, worker)
 	for ctx := within(t); events.get(corvo.EventAcked) < 4 && ctx.Err() == nil; {

@@ -92,7 +92,8 @@ func TestAKilledServerLosesAndDoublesNoAcknowledgement(t *testing.T) {
 
 func TestASilentConnectionLosesAndDoublesNoAcknowledgement(t *testing.T) {
 	proxy := newProxy(t, strings.TrimPrefix(servertest.Shared(t).URL, "http://"))
-	client := connectTo(t, "http://"+proxy.address, corvo.WithPing(200*time.Millisecond, 200*time.Millisecond))
+	// A slow server must not pass for a silent one twice in a row: the worker would give up its streams.
+	client := connectTo(t, "http://"+proxy.address, corvo.WithPing(200*time.Millisecond, 2*time.Second))
 	work(t, client, 200, func(done func() int64) {
 		for done() < 50 {
 			time.Sleep(time.Millisecond)

@@ -271,7 +271,7 @@ func TestShutdownReleasesWhatStillRuns(t *testing.T) {
 		running <- job.ID
 		<-ctx.Done()
 		if job.Payload == "stubborn" {
-			time.Sleep(3 * time.Second)
+			<-t.Context().Done()
 			return nil
 		}
 		return errors.Join(job.Checkpoint(ctx, map[string]int{"page": 3}), ctx.Err())

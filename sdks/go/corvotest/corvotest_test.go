@@ -3,6 +3,9 @@ package corvotest_test
 import (
 	"context"
 	"errors"
+	"io"
+	"net/http"
+	"strings"
 	"testing"
 	"time"
 
@@ -23,9 +26,6 @@ func TestWork(t *testing.T) {
 			panic("ouch")
 		case "snooze":
 			return corvo.Snooze(time.Hour)
-		case "slow":
-			<-ctx.Done()
-			return nil
 		case "loop":
 			return corvo.Continue(corvo.Iteration{Checkpoint: 2, Usage: corvo.Usage{CostUSD: 1}})
 		case "step":
@@ -44,9 +44,9 @@ func TestWork(t *testing.T) {
 			return err
 		}
 		return job.SetResult(last["page"])
-	}, corvo.WithHandlerTimeout(50*time.Millisecond))
+	})
 	for id, outcome := range map[string]string{
-		"panic": "discard", "snooze": "snooze", "slow": "fail", "loop": "continue", "step": "complete",
+		"panic": "discard", "snooze": "snooze", "loop": "continue", "step": "complete",
 	} {
 		if done := corvotest.Work(t, worker, order{id}); done.Outcome != outcome {
 			t.Errorf("%s: %+v", id, done)
@@ -58,6 +58,17 @@ func TestWork(t *testing.T) {
 	}
 	if len(done.Added) != 1 || done.Added[0].Queue != "mail" || string(done.Added[0].Payload) != `"a"` {
 		t.Errorf("%+v", done.Added)
+	}
+}
+
+func TestWorkWithATimeLimit(t *testing.T) {
+	worker := corvo.NewWorker(corvotest.Recorder(t), corvo.WithOnError(corvo.Discard))
+	corvo.Handle(worker, func(ctx context.Context, _ *corvo.Job[order]) error {
+		<-ctx.Done()
+		return nil
+	}, corvo.WithHandlerTimeout(time.Millisecond))
+	if done := corvotest.Work(t, worker, order{"slow"}); done.Outcome != "fail" {
+		t.Errorf("%+v", done)
 	}
 }
 
@@ -77,20 +88,42 @@ func TestRecorder(t *testing.T) {
 	}
 }
 
+// awaitMetric waits until the metrics of the server have this line.
+func awaitMetric(ctx context.Context, t *testing.T, server *corvotest.Server, line string) {
+	t.Helper()
+	for ; ctx.Err() == nil; time.Sleep(5 * time.Millisecond) {
+		answer, err := http.Get(server.URL + "/api/v1/metrics")
+		if err != nil {
+			t.Fatal(err)
+		}
+		text, _ := io.ReadAll(answer.Body)
+		answer.Body.Close()
+		if strings.Contains(string(text), "\n"+line+"\n") {
+			return
+		}
+	}
+	t.Fatal("no metric", line)
+}
+
 func TestStart(t *testing.T) {
 	server := corvotest.Start(t)
 	client := server.Client()
-	worker := corvo.NewWorker(client, corvo.WithSignals(false))
-	corvo.Handle(worker, func(_ context.Context, job *corvo.Job[order]) error {
-		if job.Attempt < 3 {
-			return errors.New("not yet")
-		}
-		return nil
-	})
-	ended := make(chan error)
-	go func() { ended <- worker.Run(context.Background()) }()
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
+	// The clock waits only 100 ms for a worker that has not asked for jobs. So a fetch waits for each attempt.
+	const attempts = 3
+	ended := make(chan error, attempts)
+	for range attempts {
+		worker := corvo.NewWorker(client, corvo.WithSignals(false))
+		corvo.Handle(worker, func(_ context.Context, job *corvo.Job[order]) error {
+			if job.Attempt < attempts {
+				return errors.New("not yet")
+			}
+			return nil
+		})
+		go func() { ended <- worker.Run(ctx) }()
+	}
+	awaitMetric(ctx, t, server, "corvo_fetch_waiters 3")
 	added, err := client.Enqueue(ctx, order{"a"}, corvo.WithDelay(24*time.Hour), corvo.WithBackoffBase(time.Hour))
 	if err != nil {
 		t.Fatal(err)
@@ -103,8 +136,10 @@ func TestStart(t *testing.T) {
 	if job, err := client.Job(ctx, added.ID); err != nil || job.State != corvo.StateCompleted || job.Attempt != 3 {
 		t.Fatalf("%+v %v", job, err)
 	}
-	worker.Stop()
-	if err := <-ended; err != nil {
-		t.Fatal(err)
+	cancel()
+	for range attempts {
+		if err := <-ended; err != nil {
+			t.Fatal(err)
+		}
 	}
 }
