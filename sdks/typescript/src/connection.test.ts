@@ -1,5 +1,5 @@
 import { once } from "node:events";
-import { createServer, type Server, type Socket } from "node:net";
+import { createServer, type Socket } from "node:net";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { CorvoError, connect } from "./index.js";
 import { CuttingProxy } from "./testing/cutting-proxy.js";
@@ -81,16 +81,11 @@ test("a fetch whose answer was lost brings the same jobs when it is repeated", a
 });
 
 test("nobody listens: tries as often as told, then says where", async () => {
-  const probe: Server = createServer().listen(0, "127.0.0.1");
-  await once(probe, "listening");
-  const { port } = probe.address() as { port: number };
-  probe.close();
-  await once(probe, "close");
-  const lonely = connect({ url: `http://127.0.0.1:${port}`, tries: 3, backoff: { baseMs: 1, capMs: 1 } });
+  const lonely = connect({ url: "http://127.0.0.1:1", tries: 3, backoff: { baseMs: 1, capMs: 1 } });
   expect(await refused(lonely.serverInfo())).toMatchObject({
     reason: "UNAVAILABLE",
     code: "unavailable",
-    message: `connect ECONNREFUSED 127.0.0.1:${port}`,
+    message: "connect ECONNREFUSED 127.0.0.1:1",
   });
 });
 

@@ -1,6 +1,7 @@
 import { once } from "node:events";
-import { type AddressInfo, createServer } from "node:net";
+import { createServer } from "node:net";
 import { afterAll, beforeAll, expect, test } from "vitest";
+import { freePort } from "../../../packages/bench/src/free-port.js";
 import {
   agent,
   connect,
@@ -182,7 +183,10 @@ test("call: the result, the error of a job that died, and a limit on waiting", a
     await expect(client.call(square, -1)).rejects.toMatchObject({
       ...{ reason: "JOB_FAILED", message: "negative", job: expect.stringMatching(/^job_/) },
     });
-    await expect(client.call(square, 0, { timeoutMs: 300 })).rejects.toMatchObject({ reason: "TIMEOUT" });
+    const once = { requestId: "call-0" };
+    await expect(client.call(square, 0, { ...once, timeoutMs: 300 })).rejects.toMatchObject({ reason: "TIMEOUT" });
+    await client.enqueue(square, 0, once); // the time may have been over before the job was added
+    await events.until("started", 3);
   });
   // The handler ended because the worker stopped: that is no failure of the job.
   expect(events.of("released")).toHaveLength(1);
@@ -209,9 +213,9 @@ test("a handler that blocks the event loop keeps its lease and is reported", asy
 });
 
 test("probes and metrics", async () => {
-  const free = createServer().listen(0, "127.0.0.1");
+  const port = await freePort();
+  const free = createServer().listen(port, "127.0.0.1");
   await once(free, "listening");
-  const { port } = free.address() as AddressInfo;
   await expect(
     make({ health: `127.0.0.1:${port}` })
       .worker.handle("health", () => {})
@@ -219,7 +223,7 @@ test("probes and metrics", async () => {
   ).rejects.toThrow(/EADDRINUSE/);
   free.close();
   await once(free, "close");
-  const { worker } = make({ health: `127.0.0.1:${port}` });
+  const { worker, events } = make({ health: `127.0.0.1:${port}` });
   const get = async (path: string) => {
     const answer = await fetch(`http://127.0.0.1:${port}${path}`);
     return [answer.status, await answer.text()] as const;
@@ -227,7 +231,8 @@ test("probes and metrics", async () => {
   await during(
     worker.handle("health", () => {}),
     async () => {
-      await client.call("health", 1);
+      await client.enqueue("health", 1);
+      await events.until("acked");
       expect([await get("/livez"), await get("/readyz")]).toEqual([
         [200, "ok\n"],
         [200, "ok\n"],

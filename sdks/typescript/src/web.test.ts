@@ -17,7 +17,7 @@ test("add, fetch, acknowledge, listen with nothing but fetch, over HTTP/1.1", as
   const listening = client.subscribe({ queues: ["web"], types: ["enqueued", "started", "progress", "completed"] });
   const { id } = await client.enqueue("web", { from: "a page" });
   expect((await listening.next()).value).toMatchObject({ type: "enqueued", jobId: id });
-  const waiting = client.fetch(["web-later"], { waitMs: 10_000 });
+  const waiting = client.fetch(["web-later"], { waitMs: 60_000 });
   const [job] = await client.fetch<{ from: string }>(["web"], { leaseSeconds: 30 });
   expect(job.payload.from).toBe("a page");
   expect((await listening.next()).value).toMatchObject({ type: "started" });

@@ -40,7 +40,7 @@ test("does jobs of several kinds and stores what their handlers return", async (
     ["completed", { sum: 3 }],
     ["completed", {}], // nothing returned
   ]);
-  expect(events.all.map(({ type }) => type).sort()).toEqual(["acked", "acked", "started", "started"]);
+  expect(events.aboutJobs.sort()).toEqual(["acked", "acked", "started", "started"]);
 });
 
 test("an idle worker is listed with what it says about itself", async () => {
@@ -172,7 +172,7 @@ test("a cancelled job fires its handler's signal by the next word of the server;
     return id;
   });
   expect(await client.job(id)).toMatchObject({ state: "cancelled", result: undefined });
-  expect(events.all.map(({ type }) => type)).toEqual(["started", "lease_lost"]);
+  expect(events.aboutJobs).toEqual(["started", "lease_lost"]);
 });
 
 test("an acknowledgement that took effect and whose answer was lost counts once, and the worker knows", async () => {
@@ -272,14 +272,7 @@ test("what does not finish in time is told by its signal and given back, and no 
   ]);
   await worker.run();
   expect(reasons).toMatchObject([{ reason: "SHUTDOWN" }, { reason: "SHUTDOWN" }]);
-  expect(events.all.map(({ type }) => type).sort()).toEqual([
-    "given_up",
-    "given_up",
-    "released",
-    "released",
-    "started",
-    "started",
-  ]);
+  expect(events.aboutJobs.sort()).toEqual(["given_up", "given_up", "released", "released", "started", "started"]);
   for (const { id } of [first, last])
     expect(await client.job(id)).toMatchObject({ state: "pending", attempt: 0, errors: [] });
 });
@@ -295,7 +288,7 @@ test("a handler that is told to stop can store where it is", async () => {
   });
   const { id } = await client.enqueue("last-words", 1, { maxAttempts: 1 });
   await worker.run();
-  expect(events.all.map(({ type }) => type)).toEqual(["started", "released"]);
+  expect(events.aboutJobs).toEqual(["started", "released"]);
   expect(await client.job(id)).toMatchObject({ state: "pending", attempt: 0, errors: [], checkpoint: { page: 9 } });
 });
 

@@ -20,6 +20,11 @@ export class Events {
     return this.all.filter((event): event is Named<T> => event.type === type);
   }
 
+  /** The types of the events about jobs. A busy machine adds others: a late heartbeat, a silent event loop. */
+  get aboutJobs(): WorkerEvent["type"][] {
+    return this.all.filter((event) => "job" in event).map(({ type }) => type);
+  }
+
   /** The first `count` events of a type, once they have come. */
   async until<T extends WorkerEvent["type"]>(type: T, count = 1): Promise<Named<T>[]> {
     const wants = (): boolean => this.of(type).length >= count;
