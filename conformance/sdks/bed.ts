@@ -68,6 +68,18 @@ export class Bed {
     }
   }
 
+  /** When the lease of a job ends, in Unix milliseconds. */
+  async leaseEndMs(id: string): Promise<number> {
+    const job = (await (await this.call("GET", `jobs/${id}`)).json()) as { lease_expires_at: string };
+    return Date.parse(job.lease_expires_at);
+  }
+
+  /** How many fetches wait for jobs. */
+  async waitingFetches(): Promise<number> {
+    const counts = await Promise.all(this.servers.filter(({ runs }) => runs).map((one) => one.waitingFetches()));
+    return counts.reduce((sum, count) => sum + count, 0);
+  }
+
   /** Brings killed nodes back, and deletes what a case has made: `queues/…`, `schedules/…`, `budgets/queue/…`. */
   async clean(paths: readonly string[]): Promise<void> {
     await this.cluster?.heal();

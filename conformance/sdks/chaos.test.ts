@@ -58,13 +58,13 @@ const bugs = busyBugs.map((bug, i) => ({ ...bug, sdk: sdkNames()[i % sdkNames().
 test.each(bugs)(
   "the account shows that the SDK for $sdk $what",
   { timeout: 300_000 },
-  async ({ sdk, shown, ...bug }) => {
+  async ({ sdk, shown, leavesOpen, ...bug }) => {
     const server = await startProcess(temporaryDirectory());
     const rest = new Rest(server.port);
     cleanUps.push(() => rest.close());
     const busy = await startBusy(sdk, server.url, bug);
     await busy.add(AbortSignal.timeout(500));
-    const { wrong } = await busy.account(rest, 3000);
+    const { wrong } = await busy.account(rest, leavesOpen ? 4000 : 60_000);
     expect(wrong).toContainEqual(expect.stringMatching(shown));
   },
 );

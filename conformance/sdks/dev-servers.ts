@@ -48,6 +48,12 @@ export class DevServer {
     });
   }
 
+  /** How many fetches wait for jobs here. */
+  async waitingFetches(): Promise<number> {
+    const metrics = await (await this.call("GET", "metrics")).text();
+    return Number(/^corvo_fetch_waiters (\d+)$/m.exec(metrics)?.[1]);
+  }
+
   async stop(signal: NodeJS.Signals): Promise<void> {
     const { child } = this;
     if (!child || !this.runs) return;

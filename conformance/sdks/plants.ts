@@ -47,8 +47,8 @@ export const plants: Readonly<Record<string, Plant>> = {
   },
 };
 
-/** Bugs that the account of a busy SDK must show, with what it says. */
-export const busyBugs: readonly (Bug & { shown: RegExp })[] = [
+/** Bugs that the account of a busy SDK must show, with what it says. `leavesOpen`: a job never ends. */
+export const busyBugs: readonly (Bug & { shown: RegExp; leavesOpen?: true })[] = [
   {
     what: "adds a job twice",
     shown: /^there are \d+ jobs, but \d+ were added$/,
@@ -69,6 +69,7 @@ export const busyBugs: readonly (Bug & { shown: RegExp })[] = [
   {
     what: "forgets a job in hand",
     shown: /^job_\w+ is active$/,
+    leavesOpen: true,
     request: (verb, args) => (verb === "finish" && returned(args) === 7 ? { ...args, run: "none" } : args),
   },
 ];

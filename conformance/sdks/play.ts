@@ -1,3 +1,7 @@
+import { randomUUID } from "node:crypto";
+import { rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { reasons } from "@corvo/protocol";
 import type { Bed } from "./bed.js";
@@ -12,6 +16,8 @@ const eventMs = 15_000;
 const eventuallyMs = 15_000;
 /** For a job that is there: only a busy machine needs it. */
 const fetchMs = 10_000;
+/** A heartbeat keeps a lease for at least this time. */
+const renewalMs = 60_000;
 let played = 0;
 
 /** Verbs of the runner, which no driver knows. */
@@ -23,6 +29,13 @@ const own: Record<string, (player: Player, args: Args) => Promise<unknown>> = {
   event: ({ driver }, { withinMs = eventMs, ...wanted }) => driver.event(wanted, Number(withinMs)),
   /** Waits in real time, where a thing must not happen. */
   pause: (_, { value }) => sleep(Number(value)),
+  /** Waits until a heartbeat has come for a job since the clock was moved. The driver is not asked. */
+  renewed: ({ bed, scope }, { id }) =>
+    until("the lease is not renewed", async () => (await bed.leaseEndMs(String(id))) >= scope.nowMs + renewalMs),
+  /** Waits until the server has noticed the end of all fetches. */
+  noFetchWaits: ({ bed }) => until("a fetch still waits", async () => (await bed.waitingFetches()) === 0),
+  /** Ends what `block` has begun. */
+  unblock: async (player) => player.unblock(),
   /** What the network does from now on; see `proxy.ts`. */
   net: async ({ bed }, args) => bed.setWeather(args),
   /** Fails unless an answer has come twice during this case. */
@@ -34,6 +47,11 @@ const own: Record<string, (player: Player, args: Args) => Promise<unknown>> = {
   /** Adds a job and brings it into a state. */
   make: (player, args) => player.make(args),
 };
+
+async function until(otherwise: string, holds: () => Promise<boolean>): Promise<void> {
+  for (const untilMs = performance.now() + eventuallyMs; !(await holds()); await sleep(10))
+    if (performance.now() > untilMs) throw new Error(otherwise);
+}
 
 export const ownVerbs: ReadonlySet<string> = new Set([...Object.keys(own), "do"]);
 
@@ -74,6 +92,8 @@ class Player {
   /** Paths of what does not end with its queue. */
   readonly made = new Set<string>();
   readonly duplicatesBefore: number;
+  /** A handler blocks as long as this file exists: a blocked driver reads no requests. */
+  private readonly blocking = join(tmpdir(), `corvo-block-${randomUUID()}`);
 
   constructor(
     readonly driver: Driver,
@@ -119,6 +139,10 @@ class Player {
     if (verb === "schedules.put") this.made.add(`schedules/${args.name}`);
     if (verb === "budgets.set") this.made.add(`budgets/queue/${args.queue}`);
     if (verb === "connect") return this.driver.request(verb, { url: this.bed.url, ...args });
+    if (verb === "block") {
+      writeFileSync(this.blocking, "");
+      return this.driver.request(verb, { ...args, file: this.blocking });
+    }
     if (verb === "work") {
       const options = { signals: false, shutdownTimeoutMs: 100, ...(args.options as object) };
       this.workers.add(String(args.worker));
@@ -150,8 +174,13 @@ class Player {
     return (answer.result ?? {}) as Made;
   }
 
+  unblock(): void {
+    rmSync(this.blocking, { force: true });
+  }
+
   /** Stops the workers of the case. */
   async end(): Promise<void> {
+    this.unblock();
     for (const worker of this.workers) {
       await this.driver.request("stop", { worker });
       await this.driver.event({ event: "stopped", worker }, eventMs).catch(() => {});

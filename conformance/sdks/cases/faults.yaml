@@ -91,6 +91,7 @@
       eventually: true
     - job: { id: $many.jobs.0.id }
       gives: { state: completed, result: 1, attempt: 1 }
+      eventually: true
 
 # The job that becomes due is the next answer of the server.
 - name: a worker does not take an answer that comes twice for the next one

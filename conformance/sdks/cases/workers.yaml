@@ -133,10 +133,11 @@
       as: job
     - event: { event: started, worker: =w }
       as: run
-    - block: { run: $run.run, ms: 2500 }
+    - block: { run: $run.run }
     - advance: 2000
-    - pause: 1500
+    - renewed: { id: $job.id }
     - advance: 2000
+    - unblock:
     - finish: { run: $run.run, outcome: { return: done } }
     - job: { id: $job.id }
       gives: { state: completed, attempt: 1 }
@@ -151,6 +152,7 @@
       as: run
     - stop: { worker: =w }
     - pause: 1000
+    - noFetchWaits:
     - enqueue: { queue: =q, payload: 2 }
       as: other
     - finish: { run: $run.run, outcome: { return: 1 } }

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"strconv"
-	"time"
 
 	"corvo.dev/corvo"
 )
@@ -32,7 +31,6 @@ type workerArgs struct {
 	Outcome outcome
 	Value   json.RawMessage
 	Usage   usage
-	Ms      float64
 	stepArgs
 }
 
@@ -152,8 +150,7 @@ func init() {
 			return object{"over": over}, err
 		}),
 		"block": withRun(func(r *run, a workerArgs) (any, error) {
-			go time.Sleep(ms(a.Ms)) // a goroutine that blocks holds up no other handler
-			return object{}, nil
+			return object{}, nil // the handler waits already, and holds up no other goroutine
 		}),
 	}
 	// `step` of a client has an ID, that of a worker a run.

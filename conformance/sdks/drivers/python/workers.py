@@ -6,6 +6,7 @@ import asyncio
 import time
 from collections.abc import Awaitable, Callable
 from itertools import count
+from pathlib import Path
 from typing import Any
 
 from words import delivery, error_words, keywords, step_words, usage, view
@@ -33,7 +34,13 @@ class Run:
                 continue
             if "block" not in command:
                 return outcome(command)
-            time.sleep(command["block"] / 1000)  # noqa: ASYNC251 - the event loop shall stand still
+            block_while_there(Path(command["block"]))
+
+
+def block_while_there(file: Path) -> None:
+    """The event loop stands still meanwhile."""
+    while file.exists():
+        time.sleep(0.01)
 
 
 def outcome(words: Args) -> Any:
@@ -123,7 +130,7 @@ def verbs(
 
     async def block(args: Args) -> None:
         run = runs[args["run"]]
-        asyncio.get_running_loop().call_later(0.01, run.commands.put_nowait, {"block": args["ms"]})
+        asyncio.get_running_loop().call_later(0.01, run.commands.put_nowait, {"block": args["file"]})
 
     async def checkpoint(args: Args) -> None:
         await runs[args["run"]].job.checkpoint(args["value"])

@@ -1,3 +1,4 @@
+import { existsSync } from "node:fs";
 import { agent, type JobContext, outcome, Worker, type WorkerEvent } from "@corvo/sdk";
 import { type Args, clientOf, clientVerbs, delivery, newJob, UnsupportedVerb } from "./client-verbs.js";
 import { described } from "./main.js";
@@ -74,8 +75,7 @@ export function workerVerbs(say: (line: object) => void): Record<string, (args: 
     block(args) {
       runOf(args);
       setImmediate(() => {
-        const untilMs = performance.now() + args.ms;
-        while (performance.now() < untilMs);
+        while (existsSync(args.file));
       });
     },
   };
