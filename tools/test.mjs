@@ -1,4 +1,6 @@
 // npm test: the same as CI. Installs, builds, lints, generates and compares, and runs all tests.
+import { prepare as prepareGoDriver } from "../conformance/sdks/drivers/go/driver.mjs";
+import { prepare as preparePython } from "../sdks/python/environment.mjs";
 import { findBrowser } from "./browser.mjs";
 import { ensureBuilt, main, run, step } from "./lib.mjs";
 import { lint } from "./lint.mjs";
@@ -26,8 +28,10 @@ main(
     await step("raft core: upstream's own suite as WebAssembly", () =>
       run(process.execPath, ["packages/raft/core/run-upstream.mjs"]),
     );
-    // Before the suites: two of them cannot install it at the same time.
+    // Before the suites: two of them cannot install or build the same thing at the same time.
     await step("find or install Chromium", findBrowser);
+    await step("install the packages of the Python SDK", preparePython);
+    await step("build the driver of the Go SDK", prepareGoDriver);
     await suites(process.argv.slice(2));
   },
   { help },
