@@ -43,6 +43,13 @@ async function search(filter: Record<string, unknown>) {
   return answer.json;
 }
 
+it("finds and counts a job that waits for another, also as the only pending one of its queue", async () => {
+  const own = (await serve()).rest;
+  const waiting = await own.add("second", { depends_on: [await own.add("first")] });
+  const { json } = await own.post("jobs/search", { queue: "second", state: ["pending"] });
+  expect(json).toMatchObject({ total: 1, jobs: [{ id: waiting }] });
+});
+
 describe("POST /jobs/search", () => {
   it.each<[Record<string, unknown>, string]>([
     [{}, "abcde"],

@@ -55,6 +55,9 @@ for (const seed of seeds) {
         const { pending, active, held, completed, retrying, dead, cancelled, scheduled } = queue;
         const kept = [pending, active, held, completed, retrying, dead, cancelled, scheduled];
         expect(kept.map((_, i) => counted[i + 1] ?? 0)).toEqual(kept);
+        // Searches take their totals from these, and skip a state that has none.
+        const stored = followed.db.prepare("SELECT s1, s2, s3, s4, s5, s6, s7, s8 FROM queues WHERE name = ?");
+        expect(stored.raw().get(queue.name)).toEqual(kept);
       }
     }
     expect(compared).toBe(6);

@@ -70,7 +70,8 @@ export function putQueue(chunks: FeedChunks, into: FeedChunk[], queue: Queue): v
   const chunk = chunks.room(into, size);
   const at = chunk.begin(FeedKind.queue, size);
   let d = (at >> 3) + 1;
-  const { completed, dead, cancelled, pending, active, held, retrying, scheduled } = queue;
+  const { completed, dead, cancelled, active, held, retrying, scheduled } = queue;
+  const pending = queue.pending + queue.blocked;
   for (const value of [queue.serial, pending, active, held, completed, retrying, dead, cancelled, scheduled])
     chunk.f64[d++] = value;
   chunk.i32[d << 1] = queue.nameBytes.length;
