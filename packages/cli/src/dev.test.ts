@@ -45,6 +45,7 @@ async function devAt(bind: string, args: readonly string[]) {
   return {
     url: `http://${bind}`,
     out,
+    printed: () => out,
     data: /^data +(\S+)/m.exec(out)?.[1] ?? "",
     stop: () => void child.kill("SIGTERM"),
     ended,
@@ -52,7 +53,7 @@ async function devAt(bind: string, args: readonly string[]) {
 }
 
 test("dev: a server with made-up contents, of which nothing is left", async () => {
-  const { url, out, data, stop, ended } = await dev(["--seed"]);
+  const { url, out, printed, data, stop, ended } = await dev(["--seed"]);
   onTestFinished(stop);
   expect(out).toContain(`server   ${url}\n`);
   expect(out).toMatch(/^seeded {3}\d\d+ jobs/m);
@@ -71,6 +72,8 @@ test("dev: a server with made-up contents, of which nothing is left", async () =
     await corvo(action, id);
     expect((await corvo("wait", id)).out).toContain("completed");
   }
+  await corvo("keys", "create", "root", "--role", "admin");
+  await expect.poll(printed).toContain("the server now needs a key, so the sample workers stop");
   stop();
   expect(await ended).toBe(0);
   expect(existsSync(data)).toBe(false);

@@ -1,5 +1,5 @@
 import { setMaxListeners } from "node:events";
-import { Failure } from "../failure.js";
+import { Failure, ServerRefusal } from "../failure.js";
 import type { Session } from "../session.js";
 import { segment } from "../urls.js";
 import { Seeder } from "./seeder.js";
@@ -87,17 +87,22 @@ export async function seedOutage(session: Session): Promise<number> {
   return all;
 }
 
-/** Programs that add jobs and work on them until the signal fires, so that a server for experiments shows life. */
+/** Programs that add jobs and work on them until the signal fires or the server needs a key, so that a server for experiments shows life. */
 export async function keepBusy(session: Session, signal: AbortSignal): Promise<void> {
   setMaxListeners(0, signal); // each loop waits for it, and Node warns from the eleventh on
   const seeder = new Seeder(session);
+  let needsKey = false;
   const forever = async (work: () => Promise<void>): Promise<void> => {
-    while (!signal.aborted) {
+    while (!signal.aborted && !needsKey) {
       try {
         await work();
       } catch (error) {
         if (!(error instanceof Failure)) throw error;
-        await session.io.sleep(1000, signal); // the server is busy, or stops
+        if (error instanceof ServerRefusal && error.status === 401) {
+          if (!needsKey)
+            session.note("the server now needs a key, so the sample workers stop; start it again to get them back");
+          needsKey = true;
+        } else await session.io.sleep(1000, signal); // the server is busy, or stops
       }
     }
   };

@@ -23,7 +23,7 @@ export class Seeder {
     return this.session.io.nowMs();
   }
 
-  /** The response, or an empty object if the server has no such call. With `mayFail`, errors are ignored. */
+  /** The response, or an empty object if the server has no such call. With `mayFail`, errors are ignored, except a missing key. */
   async call(method: string, path: string, body: unknown, mayFail = false): Promise<Record<string, unknown>> {
     try {
       const answer = await this.session.client.call(method, `/api/v1/${path}`, { body: JSON.stringify(body) });
@@ -31,7 +31,7 @@ export class Seeder {
     } catch (error) {
       if (!(error instanceof ServerRefusal)) throw error;
       const absent = (error.status === 404 && error.code === "") || error.status === 405 || error.status === 501;
-      if (!absent && !mayFail) throw error;
+      if ((!absent && !mayFail) || error.status === 401) throw error;
       const what = `${method} /api/v1/${path.split("/")[0]}`;
       if (!this.reported.has(what))
         this.session.note(`left out: ${what} ${absent ? "is not served here" : `said “${error.message}”`}`);
