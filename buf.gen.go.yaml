@@ -8,7 +8,7 @@ plugins:
   - local: [go, -C, tools/protogen, tool, protoc-gen-connect-go]
     out: gen/go
     opt: [paths=source_relative]
-  - local: [go, -C, tools/protogen, tool, protoc-gen-go-grpc]
+  - local: [go, -C, tools/protogen, run, -buildvcs=false, ./grpcgo]
     out: gen/go
     opt: [paths=source_relative]
 inputs:

@@ -15,6 +15,7 @@ import (
 	"connectrpc.com/connect"
 	corvov1 "corvo.dev/corvo/gen/go/corvo/v1"
 	"corvo.dev/corvo/gen/go/corvo/v1/corvov1connect"
+	"corvo.dev/corvo/gen/go/corvo/v1/corvov1grpc"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/credentials/insecure"
@@ -60,7 +61,7 @@ func main() {
 		os.Exit(1)
 	}
 	defer conn.Close()
-	run("grpc-go", func(queue string) (string, error) { return stubs(ctx, corvov1.NewWorkerServiceClient(conn), queue) })
+	run("grpc-go", func(queue string) (string, error) { return stubs(ctx, corvov1grpc.NewWorkerServiceClient(conn), queue) })
 }
 
 // unary adds, fetches and completes a job, and looks at a refusal.
@@ -135,7 +136,7 @@ func stream(ctx context.Context, client corvov1connect.WorkerServiceClient, queu
 }
 
 // stubs does the same with grpc-go's own generated code.
-func stubs(ctx context.Context, client corvov1.WorkerServiceClient, queue string) (string, error) {
+func stubs(ctx context.Context, client corvov1grpc.WorkerServiceClient, queue string) (string, error) {
 	added, err := client.Enqueue(ctx, &corvov1.EnqueueRequest{Queue: queue, PayloadJson: "{}"})
 	if err != nil {
 		return "", err

@@ -6,7 +6,9 @@
 // - protoc             (unknown)
 // source: corvo/v1/stats.proto
 
-package corvov1
+package corvov1grpc
+
+import . "corvo.dev/corvo/gen/go/corvo/v1"
 
 import (
 	context "context"
