@@ -1,6 +1,7 @@
 package corvo
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -67,7 +68,9 @@ func HandleQueue[P any](
 ) {
 	h := &handler{do: func(ctx context.Context, delivery *Delivery) error {
 		job := &Job[P]{Delivery: delivery}
-		if len(delivery.RawPayload) > 0 {
+		if raw, ok := any(&job.Payload).(*json.RawMessage); ok { // the server has checked it
+			*raw = bytes.Clone(bytes.TrimSpace(delivery.RawPayload))
+		} else if len(delivery.RawPayload) > 0 {
 			if err := json.Unmarshal(delivery.RawPayload, &job.Payload); err != nil {
 				return fmt.Errorf("payload: %w", err)
 			}

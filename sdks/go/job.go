@@ -7,6 +7,7 @@ import (
 	"strings"
 	"sync"
 	"time"
+	"unicode/utf8"
 
 	corvov1 "corvo.dev/corvo/gen/go/corvo/v1"
 )
@@ -223,4 +224,9 @@ func leaseLost() *Error {
 		Message: "the lease is lost: the job was cancelled, or another worker has it"}
 }
 
-func validText(text string) string { return strings.ToValidUTF8(text, "\uFFFD") }
+func validText(text string) string {
+	if utf8.ValidString(text) { // many times as fast
+		return text
+	}
+	return strings.ToValidUTF8(text, "\uFFFD")
+}

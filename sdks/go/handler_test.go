@@ -1,0 +1,29 @@
+package corvo
+
+import (
+	"context"
+	"encoding/json"
+	"reflect"
+	"testing"
+)
+
+func TestARawPayloadIsWhatUnmarshalMakesOfIt(t *testing.T) {
+	var got json.RawMessage
+	w := NewWorker(nil)
+	HandleQueue(w, "q", func(_ context.Context, job *Job[json.RawMessage]) error {
+		got = job.Payload
+		return nil
+	})
+	for _, text := range []string{"", "null", `{"a": 1}`, " \n[1, 2]\t"} {
+		var wanted json.RawMessage
+		if err := unmarshal(text, &wanted); err != nil {
+			t.Fatal(err)
+		}
+		delivery := &Delivery{RawPayload: rawJSON(text)}
+		err := w.handlers["q"].do(context.Background(), delivery)
+		clear(delivery.RawPayload) // the handler has a copy
+		if err != nil || !reflect.DeepEqual(got, wanted) {
+			t.Errorf("%q became %q, error %v", text, got, err)
+		}
+	}
+}
