@@ -103,8 +103,8 @@ const sources = [
 ];
 
 /**
- * Compiles what is out of date: the raft core (Go to WebAssembly), TypeScript, the bundles of server, dashboard and command
- * line.
+ * Compiles what is out of date: the raft core (Go to WebAssembly), TypeScript, the bundles of heartbeat thread, server,
+ * dashboard and command line.
  */
 export async function ensureBuilt({ force = false } = {}) {
   requireNode();
@@ -115,6 +115,7 @@ export async function ensureBuilt({ force = false } = {}) {
   const stamp = join(root, "node_modules", ".cache", "corvo-built");
   if (!force && existsSync(stamp) && statSync(stamp).mtimeMs > newest(sources)) return;
   await step("compile TypeScript", () => run("tsc", ["-b"]));
+  await step("bundle the heartbeat thread", () => run(process.execPath, ["sdks/typescript/build.mjs"]));
   await step("bundle the server", () => run(process.execPath, ["server/build.mjs"]));
   await step("bundle the dashboard", () => run(process.execPath, ["packages/dashboard/build.mjs"]));
   await step("bundle the command line", () => run(process.execPath, ["packages/cli/build.mjs"]));

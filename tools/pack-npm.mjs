@@ -54,7 +54,9 @@ function coreComponents() {
   return [...module.matchAll(/^\t(\S+) (v\S+)$/gm)].map(([, name, version]) => component("golang", name, version));
 }
 
-async function sdk(copy) {
+async function sdk(copy, stage) {
+  // The bundle of the heartbeat thread contains parts of them.
+  writeFileSync(join(stage, "LICENSES.txt"), licencesOf(placesOf(["@corvo/sdk"])));
   copy("sdks/typescript/dist", "dist");
   copy("sdks/typescript/README.md", "README.md");
   copy("gen/ts/dist", "node_modules/@corvo/gen/dist");

@@ -76,7 +76,7 @@ export class LeaseKeeper {
   async start(): Promise<void> {
     if (!this.o.health) return;
     const port = this.open();
-    if (!port) throw new Error("health needs the file heartbeat-thread.js of @corvo/sdk beside the program");
+    if (!port) throw new Error("health needs the file heartbeat-thread.mjs of @corvo/sdk beside the program");
     await new Promise<void>((resolve, reject) => {
       port.on("message", (word: FromThread) => {
         if (word.type === "ready") resolve();
@@ -199,11 +199,16 @@ let broken = false;
 function heartbeatThread(): Thread | undefined {
   if (shared || broken) return shared;
   if (!import.meta.url) return undefined; // in a bundle for CommonJS
-  const places = ["./heartbeat-thread.js", "../dist/heartbeat-thread.js"]; // beside this file; for tests, which run the source
+  const places = ["./heartbeat-thread.mjs", "../dist/heartbeat-thread.mjs"]; // beside this file; for tests, which run the source
   const file = places.map((place) => new URL(place, import.meta.url)).find((url) => existsSync(url));
   broken = file === undefined;
   if (!file) return undefined;
-  shared = new Thread(file, { execArgv: [], name: "corvo-heartbeats" });
+  // It keeps little, so the space for new objects need not grow.
+  shared = new Thread(file, {
+    execArgv: [],
+    name: "corvo-heartbeats",
+    resourceLimits: { maxYoungGenerationSizeMb: 2 },
+  });
   shared.unref();
   // Its ports close with it, and the workers send their heartbeats themselves.
   shared.on("error", (error) => {
