@@ -1,5 +1,6 @@
 import { create, toBinary } from "@bufbuild/protobuf";
-import { EnqueueBatchRequestSchema, type EnqueueRequest } from "@corvo/gen/corvo/v1/worker_pb.js";
+import { scalarZeroValue } from "@bufbuild/protobuf/reflect";
+import { EnqueueBatchRequestSchema, type EnqueueRequest, EnqueueRequestSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { expect, test } from "vitest";
 import type { EnqueueOptions } from "./job.js";
 import { withEncodedJobs } from "./job-encoding.js";
@@ -33,4 +34,12 @@ test("a number that does not fit its field is refused, not cut", () => {
   const job = enqueueRequest("q", 1, {});
   for (const wrong of [{ maxRetries: 2 ** 31 }, { maxRetries: 1.5 }, { delayMs: 2n ** 63n }])
     expect(() => withEncodedJobs(requestOf([{ ...job, ...wrong }]))).toThrow(/cannot encode field/);
+});
+
+test("every field that is given as zero has the bytes that protobuf-es gives it, also an optional one", () => {
+  const zeros = EnqueueRequestSchema.fields.flatMap((field) =>
+    field.fieldKind === "scalar" ? [{ [field.localName]: scalarZeroValue(field.scalar, false) }] : [],
+  );
+  const request = requestOf(zeros.map((zero) => ({ ...enqueueRequest("q", 1, {}), ...zero })));
+  expect(hex(withEncodedJobs(request))).toBe(hex(request));
 });

@@ -1,7 +1,15 @@
 import { type DescField, ScalarType, toBinary } from "@bufbuild/protobuf";
 import { WireType } from "@bufbuild/protobuf/wire";
 import type { Interceptor } from "@connectrpc/connect";
-import { putInt32, putRaw, putText, putUint64, putVarint, Writer } from "@corvo/gen/corvo/fast/runtime.js";
+import {
+  beginMessage,
+  endMessage,
+  putBytes,
+  putInt32,
+  putText,
+  putUint64,
+  Writer,
+} from "@corvo/gen/corvo/fast/runtime.js";
 import {
   type EnqueueBatchRequest,
   EnqueueBatchRequestSchema,
@@ -16,50 +24,79 @@ export const encodeJobs: Interceptor = (next) => (request) =>
     ? next({ ...request, message: withEncodedJobs(request.message as EnqueueBatchRequest) })
     : next(request);
 
-/** The same request on the wire. Its jobs are unknown fields, which protobuf-es writes as they are. */
+/** The same request on the wire. Its jobs are one unknown field, which protobuf-es writes as it is. */
 export function withEncodedJobs(request: EnqueueBatchRequest): EnqueueBatchRequest {
+  if (request.jobs.length === 0) return request;
   const no = EnqueueBatchRequestSchema.field.jobs.number;
-  const one = new Writer();
-  const all = new Writer();
-  const ends = request.jobs.map((job) => {
-    const bytes = putPlain(one.reset(), job) ? one.view() : toBinary(EnqueueRequestSchema, job);
-    putVarint(all, bytes.length);
-    putRaw(all, bytes, 0, bytes.length);
-    return all.pos;
-  });
   const wireType = WireType.LengthDelimited;
-  const jobs = ends.map((end, i) => ({ no, wireType, data: all.buf.subarray(i === 0 ? 0 : ends[i - 1], end) }));
-  return { ...request, jobs: [], $unknown: [...jobs, ...(request.$unknown ?? [])] };
+  const tag = (no << 3) | wireType;
+  const w = new Writer(request.jobs.reduce((bytes, job) => bytes + job.payloadJson.length + 64, 1024));
+  for (const job of request.jobs) {
+    const start = w.pos;
+    const at = beginMessage(w, tag, job.payloadJson.length);
+    if (putPlain(w, job)) endMessage(w, at);
+    else {
+      w.pos = start;
+      putBytes(w, tag, toBinary(EnqueueRequestSchema, job));
+    }
+  }
+  const data = w.view(1); // protobuf-es writes the first tag, which has one byte
+  return { ...request, jobs: [], $unknown: [{ no, wireType, data }, ...(request.$unknown ?? [])] };
 }
 
-/** In the order in which protobuf-es writes them: the server compares the bytes of jobs with a request ID. */
-const fields = [...EnqueueRequestSchema.fields]
-  .sort((a, b) => a.number - b.number)
-  .map((field: DescField) => ({
-    name: field.localName as keyof EnqueueRequest,
-    scalar: field.fieldKind === "scalar" ? field.scalar : undefined,
-    tag: field.number << 3,
-    isOptional: field.proto.proto3Optional,
-  }));
+interface Field {
+  name: keyof EnqueueRequest;
+  scalar: ScalarType | undefined;
+  tag: number;
+  isOptional: boolean;
+}
+
+const fields = new Map<string, Field>(
+  EnqueueRequestSchema.fields.map((field: DescField) => [
+    field.localName,
+    {
+      name: field.localName as keyof EnqueueRequest,
+      scalar: field.fieldKind === "scalar" ? field.scalar : undefined,
+      tag: field.number << 3,
+      isOptional: field.proto.proto3Optional,
+    },
+  ]),
+);
+
+/** The few fields that have a value, in the order in which protobuf-es writes them: the server compares the bytes of jobs with a request ID. */
+function givenFields(job: EnqueueRequest): Field[] {
+  const given: Field[] = [];
+  // V8 reads properties in this loop several times as fast as by names from a list.
+  for (const name in job) {
+    const field = isEmpty(job[name as keyof EnqueueRequest]) ? undefined : fields.get(name);
+    if (field === undefined) continue;
+    let at = given.length;
+    for (; at > 0 && given[at - 1].tag > field.tag; at--) given[at] = given[at - 1];
+    given[at] = field;
+  }
+  return given;
+}
 
 /** False: the job has a nested message, a list or an unusual value. Those are left to protobuf-es and its checks. */
 function putPlain(w: Writer, job: EnqueueRequest): boolean {
-  for (const { name, scalar, tag, isOptional } of fields) {
+  for (const { name, scalar, tag, isOptional } of givenFields(job)) {
     const value: unknown = job[name];
-    if (value === undefined) continue;
     if (scalar === ScalarType.STRING && typeof value === "string") {
-      if (value !== "" || isOptional) putText(w, tag | WireType.LengthDelimited, value);
+      putText(w, tag | WireType.LengthDelimited, value);
     } else if (scalar === ScalarType.INT32 && typeof value === "number" && value === (value | 0)) {
       if (value !== 0 || isOptional) putInt32(w, tag, value);
     } else if (scalar === ScalarType.INT64 && typeof value === "bigint" && value > 0n && value <= exactMax) {
       putUint64(w, tag, Number(value));
-    } else if (isOptional || !isEmpty(value)) return false;
+    } else return false;
   }
   return job.$unknown === undefined;
 }
 
 const exactMax = BigInt(Number.MAX_SAFE_INTEGER);
 
+/** Not the number 0: an optional field sends it. */
 function isEmpty(value: unknown): boolean {
-  return value === 0n || value === false || (Array.isArray(value) && value.length === 0);
+  if (typeof value === "string") return value === "";
+  if (typeof value === "bigint") return value === 0n;
+  return value === undefined || value === false || (Array.isArray(value) && value.length === 0);
 }

@@ -60,8 +60,21 @@ export async function checkedRequest(
   options: EnqueueOptions & { requestId?: string },
 ): Promise<EnqueueRequest> {
   const request = enqueueRequest(job, payload, options);
-  if (typeof job !== "string" && job.schema) await validated(job.schema, JSON.parse(request.payloadJson || "{}"));
+  await checked(job, request);
   return request;
+}
+
+/** The same for a list. Only a job with a schema costs a promise. */
+export async function checkedRequests(
+  jobs: readonly { job: AnyJob; payload?: unknown; options?: EnqueueOptions & { requestId?: string } }[],
+): Promise<EnqueueRequest[]> {
+  const requests = jobs.map(({ job, payload, options }) => enqueueRequest(job, payload, options ?? {}));
+  await Promise.all(jobs.map(({ job }, i) => checked(job, requests[i])).filter((check) => check !== undefined));
+  return requests;
+}
+
+function checked(job: AnyJob, { payloadJson }: EnqueueRequest): Promise<unknown> | undefined {
+  return typeof job !== "string" && job.schema ? validated(job.schema, JSON.parse(payloadJson || "{}")) : undefined;
 }
 
 function chainOf(queue: string, { then, onFailure, onExit }: ChainOptions) {

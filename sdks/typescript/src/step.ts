@@ -2,7 +2,7 @@ import type { MessageInitShape } from "@bufbuild/protobuf";
 import type { EnqueueRequest, StepRequestSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
 import type { LeaseOptions } from "./client-options.js";
 import type { AnyJob, EnqueueOptions } from "./job.js";
-import { checkedRequest, jsonText, newRequestId } from "./requests.js";
+import { checkedRequests, jsonText, newRequestId } from "./requests.js";
 
 /** What a model call, or anything else that costs, used. */
 export interface Usage {
@@ -49,9 +49,7 @@ export async function stepRequest(
   const { usage } = step;
   return {
     jobId: id,
-    jobs: await Promise.all(
-      (step.jobs ?? []).map(({ job, payload, options }) => checkedRequest(job, payload, options ?? {})),
-    ),
+    jobs: await checkedRequests(step.jobs ?? []),
     checkpointJson: jsonText(step.checkpoint, "checkpoint"),
     resultJson: jsonText(step.result, "result"),
     keep: step.keep ?? false,

@@ -7,7 +7,7 @@ import { Connection } from "./connection.js";
 import { CorvoError, toCorvoError } from "./errors.js";
 import type { EnqueueOptions, JobDefinition } from "./job.js";
 import { bytesAtMost, jobMessages, messageBytesMax, split } from "./message-size.js";
-import { checkedDelayMs, checkedRequest, jsonText, newRequestId } from "./requests.js";
+import { checkedDelayMs, checkedRequest, checkedRequests, jsonText, newRequestId } from "./requests.js";
 import { type StepOptions, type Stepped, stepRequest, type Usage } from "./step.js";
 import { activeTraceparent } from "./trace.js";
 import { serverTimeoutMs } from "./transport-options.js";
@@ -21,7 +21,7 @@ export class WorkCalls extends Connection {
     payload: NoInfer<Payload>,
     options: EnqueueOptions & ChangeOptions = {},
   ): Promise<Enqueued> {
-    const [request] = await traced([await requestOf({ job, payload, options })]);
+    const [request] = await traced([await checkedRequest(job, payload, options)]);
     await this.messagesOf([request], options);
     request.requestId = options.requestId ?? newRequestId();
     const answer = await this.repeat(options, (o) => this.rpc.worker.enqueue(request, o));
@@ -33,7 +33,7 @@ export class WorkCalls extends Connection {
    * of the error has the jobs of those before it, and the same call with the same `requestId` adds the rest.
    */
   async enqueueMany<Payload>(jobs: readonly JobToAdd<Payload>[], options: ChangeOptions = {}): Promise<Enqueued[]> {
-    const messages = await this.messagesOf(await traced(await Promise.all(jobs.map(requestOf))), options);
+    const messages = await this.messagesOf(await traced(await checkedRequests(jobs)), options);
     return this.addAll(messages, { ...options, requestId: options.requestId ?? newRequestId() });
   }
 
@@ -43,7 +43,7 @@ export class WorkCalls extends Connection {
     callback?: BatchCallback,
     options: ChangeOptions = {},
   ): Promise<{ batchId: string; jobs: Enqueued[] }> {
-    const messages = await this.messagesOf(await traced(await Promise.all(jobs.map(requestOf))), options);
+    const messages = await this.messagesOf(await traced(await checkedRequests(jobs)), options);
     const batch = { callbackQueue: callback?.queue ?? "", callbackPayloadJson: jsonText(callback?.payload, "payload") };
     const requestId = options.requestId ?? newRequestId();
     if (messages.length === 1) {
@@ -279,10 +279,6 @@ export interface JobToAdd<Payload> {
 
 /** One call must not hold up the others of a busy server. */
 const heartbeatsPerCall = 1_000;
-
-function requestOf<Payload>({ job, payload, options }: JobToAdd<Payload>): Promise<EnqueueRequest> {
-  return checkedRequest(job, payload, options ?? {});
-}
 
 /** Jobs without a trace context get that of the active span. */
 async function traced(jobs: EnqueueRequest[]): Promise<EnqueueRequest[]> {
