@@ -4,6 +4,7 @@ import { putIterations, takeIterations } from "../agent/iterations.js";
 import { isLinked } from "../batch/ended.js";
 import { keepHold } from "../budget/holds.js";
 import { fullNameFor, shardOfName } from "../notes/shard-of.js";
+import { awaitedEnded } from "../schedule/schedule.js";
 import { rearchive, record } from "../state/archive-record.js";
 import { answerStatus, type Command } from "../state/command.js";
 import { countJobMemory } from "../state/job-memory.js";
@@ -38,6 +39,7 @@ export function move(s: State, c: Command): Refusal | undefined {
     s.events.add(EventType.moved, record.seq, record.createdMs, target, s.logTimeMs);
   } else {
     const overBudget = (s.jobs.flags(row) & JobFlag.overBudget) !== 0;
+    if (s.queues.of(s.jobs.queue(row)) !== target) awaitedEnded(s, s.jobs.seq(row));
     leave(s, row);
     const iterations = tenantOfJob(s, row).namespace === target.namespace ? [] : takeIterations(s, row);
     countJobMemory(s, row, -1);

@@ -3,7 +3,7 @@ import { PutScheduleRequestReader } from "@corvo/gen/corvo/v1/schedule_fast.js";
 import { EnqueueRequestReader, EnqueueRequestTag } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { durationMs, entityId, everyMs, isRefusal, type Refusal } from "@corvo/protocol";
 import { textOf } from "../state/command.js";
-import { isVisible, keptJob } from "../state/resolve.js";
+import { findQueueOf, isVisible, keptJob } from "../state/resolve.js";
 import type { State } from "../state/state.js";
 import { type Tenant, tenantOf } from "../state/tenant.js";
 import { EntityKind } from "../tables/entities.js";
@@ -196,7 +196,7 @@ export function catchUp(
 function applyOverlapPolicy(s: State, row: number, r: PutScheduleRequestReader, slotMs: number): void {
   const { entities: e } = s;
   if (r.overlap !== OverlapPolicy.allow && hasLiveJob(s, row)) {
-    if (r.overlap === OverlapPolicy.cancelPrevious) cancelPrevious(s, row);
+    if (r.overlap === OverlapPolicy.cancelPrevious) cancelPrevious(s, row, r);
     else {
       if (r.overlap !== OverlapPolicy.bufferOne || e.num(row, Num.bufferedMs) !== 0) return skipped(s, row);
       e.setNum(row, Num.bufferedMs, slotMs);
@@ -211,17 +211,32 @@ function skipped(s: State, row: number): void {
   s.entities.setInt4(row, Int.skipped, s.entities.int4(row, Int.skipped) + 1);
 }
 
-/** True if the latest job has not ended. */
+/**
+ * True if the latest job has not ended and is in the queue that it was added to. In another one, it may be beyond the
+ * namespace or the queue scope of those who control the schedule.
+ */
 export function hasLiveJob(s: State, row: number): boolean {
   const seq = s.entities.num(row, Num.lastSeq);
   if (seq === 0) return false;
   const live = keptJob(s, seq);
-  return live !== -1 && isVisible(s, live);
+  if (live === -1 || !isVisible(s, live)) return false;
+  const address = s.jobs.request(live);
+  const start = s.arena.start(address);
+  return isInQueueOf(s, row, live, job.read(s.arena.memory(address), start, start + s.arena.length(address)));
 }
 
-function cancelPrevious(s: State, row: number): void {
+/** True if a live job is in the queue that a request names in the namespace of the schedule. */
+function isInQueueOf(s: State, row: number, live: number, request: EnqueueRequestReader): boolean {
+  const { buf, queueStart, queueEnd } = request;
+  const queue = findQueueOf(s, tenantOf(s.entities.namespace(row)), buf, queueStart, queueEnd);
+  return queue === s.queues.of(s.jobs.queue(live));
+}
+
+/** Leaves a job in a former queue of the schedule alone: a queue scope is compared only with the present one. */
+function cancelPrevious(s: State, row: number, r: PutScheduleRequestReader): void {
   const live = keptJob(s, s.entities.num(row, Num.lastSeq));
   if (s.jobs.state(live) === JobState.held) return;
+  if (!isInQueueOf(s, row, live, job.read(r.buf, r.jobStart, r.jobEnd))) return;
   cancelJob(s, live);
   s.events.because(cancelReason);
 }
@@ -296,7 +311,7 @@ function unbuffer(s: State, row: number): void {
   s.awaited.delete(e.num(row, Num.lastSeq));
 }
 
-/** Records the end of a job for which a slot waits. The next tick, which follows at once, handles it. */
+/** Records that a job for which a slot waits has ended or left its queue. The next tick, which follows at once, handles it. */
 export function awaitedEnded(s: State, seq: number): void {
   const serial = s.awaited.get(seq);
   if (serial === undefined) return;

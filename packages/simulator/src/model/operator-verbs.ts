@@ -1,4 +1,5 @@
 import type { Command, JobState, JobVerb, Outcome, QueueVerb } from "./command.js";
+import { freed } from "./schedules.js";
 import { type Job, priorityOf, type State } from "./state.js";
 import { ended, revived } from "./workflows.js";
 
@@ -139,6 +140,7 @@ export function move(state: State, command: Of<"move">): Outcome {
   const job = state.jobs.get(command.jobId);
   if (!job)
     return { kind: "refused", code: "not_found", reason: "NOT_FOUND", message: `job "${command.jobId}" not found` };
+  if (!ended(job) && job.queue !== command.queue) freed(state, job);
   state.leaveLine(job);
   job.queue = state.queue(command.queue).name;
   if (job.state === "pending") state.makePending(job);

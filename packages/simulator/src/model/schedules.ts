@@ -26,6 +26,8 @@ export interface Schedule {
   /** Slots that the leader must compute: the next one, or also the missed ones. */
   asks?: "next" | "passed";
   last?: Job;
+  /** The queue that it was added to. */
+  lastQueue?: string;
   lastSlotMs?: number;
   /** The slot that waits for the last job to end. */
   bufferedMs?: number;
@@ -71,7 +73,7 @@ export function putSchedule(state: State, command: Of<"putSchedule">): Outcome {
   if (!goesOn) begin(state, schedule);
   else {
     lookAhead(schedule);
-    if (schedule.bufferedMs !== undefined && !mustWait(state, schedule)) schedule.freedMs = state.nowMs;
+    lookAtBuffered(state, schedule);
   }
   return answer;
 }
@@ -153,7 +155,7 @@ export function clockPutBack(state: State, schedule: Schedule): void {
     schedule.nextMs = schedule.asks = undefined;
     schedule.settledMs = state.nowMs;
   }
-  if (schedule.freedMs !== undefined) schedule.freedMs = state.nowMs;
+  if (schedule.freedMs !== undefined) lookAtBuffered(state, schedule);
   lookAhead(schedule);
 }
 
@@ -173,7 +175,7 @@ export function applySlots(state: State, { told }: Of<"scheduleSlots">): Outcome
 /** Accepts only missed slots after the decided ones and not in the future, each once, whatever the leader reports. */
 function settleSlots(state: State, schedule: Schedule, { past, pastTotal, untilMs, nextMs }: ReportedSlots): void {
   const { settledMs, asks } = schedule;
-  schedule.asks = undefined;
+  schedule.asks = schedule.freedMs = undefined;
   fireBuffered(state, schedule);
   schedule.settledMs = Math.max(settledMs, Math.min(untilMs, state.nowMs));
   let lastMs = settledMs;
@@ -219,6 +221,11 @@ function fireBuffered(state: State, schedule: Schedule): void {
   run(state, schedule, bufferedMs);
 }
 
+/** The job that it waited for may be back. */
+function lookAtBuffered(state: State, schedule: Schedule): void {
+  schedule.freedMs = schedule.bufferedMs === undefined || mustWait(state, schedule) ? undefined : state.nowMs;
+}
+
 /** Must its buffered slot still wait? */
 function mustWait(state: State, schedule: Schedule): boolean {
   return schedule.content.overlap === "buffer_one" && hasLiveJob(state, schedule);
@@ -260,16 +267,16 @@ function run(state: State, schedule: Schedule, slotMs: number): void {
   const { content, last, bufferedMs } = schedule;
   if (!hasLiveJob(state, schedule) || content.overlap === "allow") return runSlot(state, schedule, slotMs);
   if (content.overlap === "cancel_previous") {
-    if (last!.state !== "held") cancelJob(state, last!);
+    if (last!.state !== "held" && last!.queue === content.job.queue) cancelJob(state, last!);
     return runSlot(state, schedule, slotMs);
   }
   if (content.overlap === "buffer_one" && bufferedMs === undefined) schedule.bufferedMs = slotMs;
   else schedule.skipped++;
 }
 
-/** True if the last added job has not ended. */
-function hasLiveJob(state: State, { last }: Schedule): boolean {
-  return last !== undefined && !ended(last) && state.jobs.get(last.id) === last;
+/** True if the last added job has not ended and is in the queue that it was added to. */
+function hasLiveJob(state: State, { last, lastQueue }: Schedule): boolean {
+  return last !== undefined && !ended(last) && state.jobs.get(last.id) === last && last.queue === lastQueue;
 }
 
 /** Adds the job of a slot. If that is not possible, the slot passes without one. */
@@ -283,11 +290,12 @@ function add(state: State, schedule: Schedule, slotMs: number): { jobId: string;
   const added = addJob(state, schedule.content.job as NewJob, { schedule, slotMs });
   if (added.status === "duplicate") return added;
   schedule.last = state.jobs.get(added.jobId);
+  schedule.lastQueue = schedule.content.job.queue;
   schedule.runs++;
   return added;
 }
 
-/** A job has ended: the next tick handles the slot that waited for it. */
+/** A job has ended or left its queue: the next tick handles the slot that waited for it. */
 export function freed(state: State, job: Job): void {
   for (const schedule of state.schedules.values()) {
     if (schedule.last === job && schedule.bufferedMs !== undefined) schedule.freedMs = state.nowMs;
