@@ -80,6 +80,11 @@ export class Client {
     return this.options.apiKey !== "";
   }
 
+  /** From the flag, the environment or the context. Empty: that of the API key. */
+  get namespace(): string {
+    return this.options.namespace;
+  }
+
   private get base(): URL {
     return this.bases[this.current];
   }

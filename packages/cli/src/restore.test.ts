@@ -39,3 +39,16 @@ test("jobs as JSON: finished and held ones are left out unless they are asked fo
   expect((await corvo("restore jobs.json --state held", { files })).err).toContain("jobs[0]: held");
   expect(await corvo("restore jobs.json --state daed", { files })).toMatchObject({ code: 2 });
 });
+
+test("an archive is neither made nor restored for one namespace", async () => {
+  const around = { env: { CORVO_NAMESPACE: "acme" }, files: { "all.backup": "CORVOSEG" } };
+  const refusal = { code: 2, err: expect.stringContaining("--format json; for everything: --namespace default") };
+  expect(await corvo("backup - --namespace acme")).toMatchObject(refusal);
+  expect(await corvo("backup -", around)).toMatchObject(refusal);
+  expect(await corvo("restore all.backup --yes", around)).toMatchObject({ code: 2 });
+  expect(calls()).toEqual([]);
+  server.on("GET /api/v1/admin/backup", 200, "{}");
+  for (const flags of ["--namespace default", "--format json"])
+    expect(await corvo(`backup - ${flags}`, around)).toMatchObject({ code: 0 });
+  expect(server.seen.map(({ headers }) => headers["x-corvo-namespace"])).toEqual(["default", "acme"]);
+});

@@ -6,13 +6,18 @@ import { refused } from "@corvo/transport";
 import type { Group, Shard } from "../group.js";
 import { nodeRandom } from "../startup/node-platform.js";
 import { serverVersion } from "../version.js";
-import { type Caller, callerFacts } from "./caller.js";
+import { type Caller, callerFacts, hasChosenTenant } from "./caller.js";
 
 /** Maximum size of one part of a backup. */
 const pieceBytesMax = 1024 * 1024;
 
 /** Streams the archive of all data. Without an error, it always contains its end record. */
 export async function* backupArchive(context: Group, caller: Caller): AsyncGenerator<Uint8Array> {
+  if (hasChosenTenant(caller))
+    throw refused(
+      "INVALID_VALUE",
+      "an archive contains all namespaces; leave out X-Corvo-Namespace, or export the jobs of one as JSON",
+    );
   const { log, shards } = context;
   const leave = context.admin.backup.enter();
   log.info("backup started", callerFacts(caller));

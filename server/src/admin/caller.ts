@@ -1,6 +1,6 @@
 import type { DescMethod } from "@bufbuild/protobuf";
 import { accessOf, type Call, refused, restExtensions } from "@corvo/transport";
-import { Principal } from "../auth/principal.js";
+import { defaultNamespace, Principal } from "../auth/principal.js";
 import type { Group } from "../group.js";
 
 export type Caller = Pick<Call, "principal" | "peer" | "header" | "aborted">;
@@ -25,4 +25,9 @@ export function callerFacts({ principal, peer }: Caller): Record<string, string>
 /** The namespace that the caller has chosen with its header. Empty: none. */
 export function chosenNamespace(caller: Caller): string {
   return caller.header("x-corvo-namespace") ?? "";
+}
+
+/** A backup of everything cannot be limited to a namespace. Only `default` stands for the whole server. */
+export function hasChosenTenant(caller: Caller): boolean {
+  return !["", defaultNamespace].includes(chosenNamespace(caller));
 }

@@ -21,9 +21,10 @@ import {
   restExtensions,
   serverTiming,
 } from "@corvo/transport";
-import { type Principal, principalOf } from "../auth/principal.js";
+import { type Principal, principalOf, withAccessOfNow } from "../auth/principal.js";
 import type { Group } from "../group.js";
 import { backupArchive } from "./backup.js";
+import { chosenNamespace } from "./caller.js";
 import { completeBackup } from "./complete-backup.js";
 import { exportJobs } from "./export-jobs.js";
 import { importJobs } from "./import-jobs.js";
@@ -146,15 +147,11 @@ const places: Record<string, Place> = {
         return stream(call, "application/vnd.corvo.backup", "corvo.backup", backupArchive(context, caller));
       if (format !== "json" && format !== "")
         throw refused("INVALID_VALUE", "format must be json or archive", { field: "format" });
-      const complete = format === "" && namespace === "" && context.maySaveAll(call.who);
-      const jobs = exportJobs(context, complete ? "default" : namespace, caller);
+      const complete = format === "" && (namespace || chosenNamespace(caller)) === "" && context.maySaveAll(call.who);
+      const jobs = exportJobs(context, namespace, caller);
       if (complete) watch(context, call, AdminService.method.backup);
-      return stream(
-        call,
-        "application/json",
-        undefined,
-        complete ? completeBackup(backupArchive(context, caller), jobs) : jobs,
-      );
+      const pieces = complete ? completeBackup(backupArchive(context, caller), jobs) : jobs;
+      return stream(call, "application/json", undefined, pieces);
     },
   },
   "/api/v1/admin/restore": { verb: "POST", method: () => "ImportJobs", code: "RESTORE_ERROR", serve: restore },
@@ -203,9 +200,10 @@ async function serve(context: AdminHttp, place: Place, call: Request): Promise<v
   const who = await allow(context, call, place.verb, place.method(call.query));
   call.who = principalOf(who);
   watch(context, call, who.method);
+  const recorded = withAccessOfNow(who); // the role in a record decides who may read it
   const audit = (status: number): void => {
     // After a restore, the log has been closed. Dry runs change nothing.
-    if (place.verb === "POST" && !call.restored && !isDryRun(call.query)) context.audit(who, status, call.startMs);
+    if (place.verb === "POST" && !call.restored && !isDryRun(call.query)) context.audit(recorded, status, call.startMs);
   };
   try {
     await place.serve(context, call, who);

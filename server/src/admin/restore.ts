@@ -16,12 +16,11 @@ import {
   nodeDisk,
 } from "@corvo/storage";
 import { type RpcError, refused } from "@corvo/transport";
-import { defaultNamespace } from "../auth/principal.js";
 import { isDataFile } from "../data-files.js";
 import type { Group } from "../group.js";
 import type { Log } from "../log.js";
 import { killAtFailpoint } from "../startup/failpoints.js";
-import { assertCaller, type Caller, callerFacts, chosenNamespace } from "./caller.js";
+import { assertCaller, type Caller, callerFacts, hasChosenTenant } from "./caller.js";
 import { ArchiveInJson } from "./complete-backup.js";
 import { examine, type RestoreRequest, restoreInto } from "./restore-parts.js";
 import { RestoreWarnings } from "./restore-warnings.js";
@@ -56,7 +55,7 @@ export class IncomingBackup {
 
   /** `bytes`: size of the archive, if known. */
   static async begin(context: Group, caller: Caller, bytes = 0): Promise<IncomingBackup> {
-    if (!["", defaultNamespace].includes(chosenNamespace(caller)))
+    if (hasChosenTenant(caller))
       throw refused("INVALID_VALUE", "a backup of everything replaces all namespaces; leave out X-Corvo-Namespace");
     assertAlone(context);
     const leave = context.admin.restore.enter();

@@ -25,16 +25,20 @@ const backup: CommandSpec = {
   ],
   notes: [
     "An archive is as confidential as the server: it contains payloads and hashes of keys. Only its owner can read the file. `-` is standard output.",
+    "An archive always contains all namespaces, so it is refused if --namespace, CORVO_NAMESPACE or the context names another one than default. --format json saves the jobs of that namespace.",
   ],
   async run(session, [path], flags) {
     const format = text(flags, "format") ?? "archive";
     if (format !== "archive" && format !== "json")
       throw usageFailure(`--format "${format}" is not supported`, "archive or json");
-    const namespace = session.flags.namespace ? `&namespace=${encodeURIComponent(session.flags.namespace)}` : "";
-    const answer = await session.client.stream(
-      "GET",
-      `/api/v1/admin/backup?format=${format}${format === "json" ? namespace : ""}`,
-    );
+    const { namespace } = session.client;
+    if (format === "archive" && isTenant(namespace))
+      throw usageFailure(
+        `an archive contains all namespaces, not only ${namespace}`,
+        `for the jobs of ${namespace}: --format json; for everything: --namespace default`,
+      );
+    if (format === "archive" && session.flags.namespace) session.note("An archive contains all namespaces.");
+    const answer = await session.client.stream("GET", `/api/v1/admin/backup?format=${format}`);
     if (path === "-") {
       for await (const part of answer as AsyncIterable<Buffer>) session.io.stdout(part);
       return;
@@ -47,6 +51,11 @@ const backup: CommandSpec = {
       session.hint(`check it: corvo verify ${path}   ·   restore it: corvo restore ${path} --data-dir DIR`);
   },
 };
+
+/** True for a namespace that does not stand for the whole server. */
+function isTenant(namespace: string): boolean {
+  return namespace !== "" && namespace !== "default";
+}
 
 async function received(session: Session, path: string, parts: AsyncIterable<Uint8Array>): Promise<number> {
   try {
@@ -128,6 +137,11 @@ const restore: CommandSpec = {
     if (accepts) throw usageFailure("--accept-inconsistent needs --data-dir", "a running server takes no such backup");
     if (shards !== undefined)
       throw usageFailure("--raft-shards needs --data-dir", "a server keeps its number of shards");
+    if (replaces && isTenant(session.client.namespace))
+      throw usageFailure(
+        `a backup of everything replaces all namespaces, not only ${session.client.namespace}`,
+        "unset CORVO_NAMESPACE, and use a context without a namespace",
+      );
     if (replaces && !(await session.confirm(`Replace everything that ${session.client.server} holds with ${path}?`)))
       return exitCodes.failed;
     const query = new URLSearchParams(replaces ? {} : { state: statesGiven(flags) });
