@@ -17,6 +17,8 @@ const triesMax = 8;
 /** Results of the engine for a job. */
 export const Outcome = { waiting: 0, done: 1, notFound: 2, wrongState: 3, refused: 4, again: 5 } as const;
 
+type ChunkLog = Pick<ReplicaAccess, "engine" | "call">;
+
 export interface BulkWork {
   verb: Verb;
   /** Target queue or priority. */
@@ -41,7 +43,7 @@ export interface BulkWork {
  * result of `itemsOf`, possibly from before other changes; outdated records are read again.
  */
 export async function runChunk(
-  replica: ReplicaAccess,
+  replica: ChunkLog,
   archive: ArchiveAccess,
   work: BulkWork,
   prepared?: Promise<Item[]>,
@@ -78,7 +80,7 @@ export interface Item {
 
 /** The request for each job. For finished jobs, with their archive records. */
 export async function itemsOf(
-  replica: ReplicaAccess,
+  replica: ChunkLog,
   archive: ArchiveAccess,
   work: BulkWork,
   places: readonly number[] = work.places,
@@ -119,7 +121,7 @@ type Facts = Awaited<ReturnType<typeof finishedFacts>>;
 
 /** Jobs that run again may have dependencies in the archive. Returns their states, by the positions of the records. */
 async function factsForAll(
-  replica: ReplicaAccess,
+  replica: ChunkLog,
   archive: ArchiveAccess,
   verb: Verb,
   records: readonly ({ bytes: Uint8Array } | undefined)[],
@@ -136,7 +138,7 @@ async function factsForAll(
   return facts;
 }
 
-async function send(replica: ReplicaAccess, work: BulkWork, items: readonly Item[]): Promise<Uint8Array> {
+async function send(replica: ChunkLog, work: BulkWork, items: readonly Item[]): Promise<Uint8Array> {
   const w = new Writer(64 * 1024);
   encodeBulkChunkCommand(w, {
     task: work.task,

@@ -3,6 +3,7 @@ import { encodePutDocumentCommand } from "@corvo/gen/corvo/internal/v1/document_
 import { isRefusal, Verb } from "@corvo/protocol";
 import type { Call } from "@corvo/transport";
 import type { Group } from "../group.js";
+import { submitStep } from "../rpc/changes.js";
 import { callerOf, toRpcError } from "../rpc/context.js";
 
 export interface DocumentToPut {
@@ -21,6 +22,6 @@ export async function putDocument(group: Group, call: Call, document: DocumentTo
   const w = new Writer(256);
   encodePutDocumentCommand(w, { name, text, expiresMs, checked: replaces !== undefined, revision: replaces ?? 0 });
   const command = { ...callerOf(call), verb: Verb.PUT_DOCUMENT, requestHash: undefined, body: w.copy() };
-  const answer = await group.replica.call(command);
+  const answer = await submitStep(group, call, command);
   if (isRefusal(answer)) throw toRpcError(answer);
 }

@@ -178,20 +178,18 @@ class JobsOf {
 
   /** Returns the number of jobs that were changed. Those that changed meanwhile are left out. */
   async each(call: Call, jobs: readonly JobSummary[], verb: Verb.RETRY | Verb.DELETE): Promise<number> {
-    const done = await Promise.all(
-      jobs.map(async ({ id }) => {
-        try {
-          await executeOwn(this.group, call, verb, encode(schemas[verb], { jobId: id }));
-        } catch (cause) {
-          if (cause instanceof RpcError && (cause.reason === "NOT_FOUND" || cause.reason === "WRONG_STATE"))
-            return false;
-          throw cause;
-        }
-        if (verb === Verb.DELETE) await deleteArtifacts(this.group.options.codeq, taskIdOf(id));
-        return true;
-      }),
-    );
-    return done.filter(Boolean).length;
+    const done = jobs.map(async ({ id }) => {
+      try {
+        await executeOwn(this.group, call, verb, encode(schemas[verb], { jobId: id }));
+      } catch (cause) {
+        if (cause instanceof RpcError && (cause.reason === "NOT_FOUND" || cause.reason === "WRONG_STATE")) return false;
+        throw cause;
+      }
+      if (verb === Verb.DELETE) await deleteArtifacts(this.group.options.codeq, taskIdOf(id));
+      return true;
+    });
+    await Promise.allSettled(done); // also a refusal is answered only when all have their outcome
+    return (await Promise.all(done)).filter(Boolean).length;
   }
 }
 

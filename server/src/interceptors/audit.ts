@@ -9,19 +9,15 @@ import { type Directory, keyHashPattern } from "../auth/key-directory.js";
 import { defaultNamespace, Principal, principalOf, withAccessOfNow } from "../auth/principal.js";
 import { restStatusOf } from "../auth/refusals.js";
 import { callIn } from "../rpc/call-context.js";
+import { watchChanges } from "../rpc/changes.js";
 import type { ReplicaAccess } from "../shards/interfaces.js";
 
 const textMax = 1024;
-const changing = new WeakSet<Call>();
-
-/** For calls that work in steps: what they have changed stays if they are refused later, so they get a record anyway. */
-export function noteChange(call: Call): void {
-  changing.add(call);
-}
 
 /**
  * Records changes that administrators make. Rejected requests and dry runs change nothing and get no record (J26), so
- * that bad input causes no log entries. An internal error may hide a change that happened.
+ * that bad input causes no log entries. An internal error may hide a change that happened, and a call that works in
+ * steps may be rejected after the first ones.
  */
 export const audit =
   (log: AuditLog, keys: Pick<Directory, "isKey">): Interceptor =>
@@ -37,6 +33,7 @@ export const audit =
     const subject = hasKey ? "" : subjectOf(request.method, request.message);
     const caller = principalOf(call);
     const recorded = recordedAs(call);
+    const hasChanged = watchChanges(call);
     let status = successStatusOf(request.method);
     try {
       return await next(request);
@@ -48,7 +45,7 @@ export const audit =
       // SignIn sets the principal.
       const principal = principalOf(call) === caller ? recorded : principalOf(call)!;
       // Callers without a credential could fill the log: who signs out without a session changes nothing.
-      if (!principal.anonymous && (status < 400 || status >= 500 || changing.has(call)) && validateOnly !== true)
+      if (!principal.anonymous && (status < 400 || status >= 500 || hasChanged()) && validateOnly !== true)
         await log.add(principal, place, status, startedMs, subject, note);
     }
   };

@@ -25,6 +25,7 @@ import { principalOf } from "../auth/principal.js";
 import type { Group } from "../group.js";
 import { traceAcks, tracing, withTrace } from "../tracing/carry.js";
 import { callOf } from "./call-context.js";
+import { checkStep, submitFor } from "./changes.js";
 import { checkedJson } from "./checked-json.js";
 import { callerOf, namespaceOfJobs, toRpcError } from "./context.js";
 
@@ -68,7 +69,10 @@ export function commandHandler(group: Group, rule: CommandRule, respond: Respond
       if (rule.addsJobs) acceptNewJobs(group, call); // before the request is read
       const json = checkedJson(call, request);
       return json instanceof Promise
-        ? json.then((checked) => execute(group, call, rule, respond, checked.request, checked))
+        ? json.then((checked) => {
+            checkStep(group, call); // a long request is checked in turns
+            return execute(group, call, rule, respond, checked.request, checked);
+          })
         : execute(group, call, rule, respond, request, json);
     },
   };
@@ -76,9 +80,10 @@ export function commandHandler(group: Group, rule: CommandRule, respond: Respond
 
 /**
  * Executes a command that the server has made for a call of another method. `commandHandler` cannot: it reads a long
- * request as the input of the call's method.
+ * request as the input of the call's method. Throws if the access of the caller has changed since the call began.
  */
 export function executeOwn(group: Group, call: Call, verb: ClientVerb, request: Uint8Array): Promise<Uint8Array> {
+  checkStep(group, call);
   const rule = commandRule(verb);
   if (rule.addsJobs) acceptNewJobs(group, call);
   return execute(group, call, rule, shortCopy, request, undefined);
@@ -96,7 +101,7 @@ function execute(
   if (valid.addsJobs && !rule.addsJobs) acceptNewJobs(group, call);
   if (valid.dryRun) return dryRun(group, call, command, rule);
   return new Promise((resolve, reject) =>
-    group.replica.submit(command, {
+    submitFor(group, call, command, {
       answer: (bytes) => resolve(respond(bytes, call, request)),
       refused: (refusal) => reject(refusalOf(rule, refusal)),
     }),

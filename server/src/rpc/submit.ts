@@ -2,6 +2,7 @@ import { create, type DescMessage, type MessageInitShape, toBinary } from "@bufb
 import { requestHash, type Verb } from "@corvo/protocol";
 import type { Call } from "@corvo/transport";
 import type { Group } from "../group.js";
+import { submitFor } from "./changes.js";
 import { callerOf, toRpcError } from "./context.js";
 
 /** Submits a command for the caller. Returns the engine's response, or rejects with its refusal. */
@@ -16,7 +17,9 @@ export function submit<I extends DescMessage>(
   const { requestId } = message as { requestId?: string };
   const hash = requestId === undefined || requestId === "" ? undefined : requestHash(schema, body);
   return new Promise((resolve, reject) =>
-    group.replica.submit(
+    submitFor(
+      group,
+      call,
       {
         verb,
         ...callerOf(call),

@@ -9,8 +9,8 @@ import { captureProfile } from "../admin/profile.js";
 import { IncomingBackup } from "../admin/restore.js";
 import { principalOf } from "../auth/principal.js";
 import type { Group } from "../group.js";
-import { noteChange } from "../interceptors/audit.js";
 import { callOf } from "../rpc/call-context.js";
+import { noteChange } from "../rpc/changes.js";
 
 /** A response is held in memory as a whole. */
 const profileBytesMax = 128 * 1024 * 1024;

@@ -18,6 +18,7 @@ import {
   requestHash,
   Verb,
 } from "@corvo/protocol";
+import type { Command } from "@corvo/replica";
 import { type Call, refused, Turn } from "@corvo/transport";
 import { fullName, ownName } from "../auth/names.js";
 import { principalOf } from "../auth/principal.js";
@@ -39,6 +40,7 @@ import { BulkRunner } from "../bulk/runner.js";
 import type { Group } from "../group.js";
 import { setLogIndex } from "../interceptors/log-index.js";
 import { callOf } from "../rpc/call-context.js";
+import { submitStep } from "../rpc/changes.js";
 import { commands } from "../rpc/commands.js";
 import { type Caller, callerOf, principalName, readsOf, toRpcError } from "../rpc/context.js";
 import { timestamp } from "../rpc/messages.js";
@@ -132,6 +134,7 @@ async function runNow(
 ): Promise<{ affected: number; skipped: Record<string, bigint> }> {
   const counts = new Map<number, number>();
   const count = (outcome: number, by = 1): void => void counts.set(outcome, (counts.get(outcome) ?? 0) + by);
+  const log = { engine: group.replica.engine, call: (command: Command) => submitStep(group, call, command) };
   if (chosen.unknown > 0) count(Outcome.notFound, chosen.unknown);
   for (let from = 0; from < chosen.seqs.length; from += bulkBlockJobs) {
     const places = Array.from({ length: Math.min(bulkBlockJobs, chosen.seqs.length - from) }, (_, i) => from + i);
@@ -145,7 +148,7 @@ async function runNow(
       note: request.note,
       caller: callerOf(call),
     };
-    for (const outcome of (await runChunk(group.replica, group.archive, work)).values()) count(outcome);
+    for (const outcome of (await runChunk(log, group.archive, work)).values()) count(outcome);
   }
   const affected = counts.get(Outcome.done) ?? 0;
   counts.delete(Outcome.done);
@@ -242,7 +245,6 @@ async function begin(group: BulkContext, call: Call, request: pb.BulkRequest, ch
     blocks.push(packBulkBlock(chosen.seqs, chosen.times, from, to, chosen.states));
     await turn.end();
   }
-  group.guard.checkUnchanged(call);
   const { action, moveToQueue: queue, priority, requestId, note } = request;
   encodeBulkStartCommand(w, {
     ...{ action, queue, priority, requestId, note, blocks },
@@ -259,7 +261,7 @@ async function begin(group: BulkContext, call: Call, request: pb.BulkRequest, ch
     body: w.copy(),
   };
   failpoint("bulk-begin-before");
-  const response = await group.replica.call(command);
+  const response = await submitStep(group, call, command);
   failpoint("bulk-begin-after");
   if (isRefusal(response)) throw toRpcError(response);
   const r = new BulkStartedReader().read(response, 0, response.length);

@@ -1,0 +1,48 @@
+import type { Refusal } from "@corvo/protocol";
+import type { Command, Reply } from "@corvo/replica";
+import type { Call } from "@corvo/transport";
+import type { Group } from "../group.js";
+
+/** By call: its commands that were not refused. Those on their way count, because a call can end before them. */
+const counts = new WeakMap<Call, { commands: number }>();
+
+/** Counts the commands of a call from now on. Returns a function that says whether the call may have changed something. */
+export function watchChanges(call: Call): () => boolean {
+  const count = { commands: 0 };
+  counts.set(call, count);
+  return () => count.commands > 0;
+}
+
+/** For a change that was not made with `submitFor`. */
+export function noteChange(call: Call): void {
+  const count = counts.get(call);
+  if (count !== undefined) count.commands++;
+}
+
+/** The way of services to the log. What a command has changed stays if its call is refused later, so the audit must know. */
+export function submitFor({ replica }: Group, call: Call, command: Command, reply: Reply): void {
+  const count = counts.get(call);
+  if (count === undefined) return replica.submit(command, reply);
+  count.commands++;
+  replica.submit(command, {
+    answer: (bytes, granted) => reply.answer(bytes, granted),
+    refused(refusal) {
+      count.commands--;
+      reply.refused(refusal);
+    },
+  });
+}
+
+/** Call it before each command of a call that works in steps: throws if the access of its caller has changed. */
+export function checkStep({ guard }: Group, call: Call): void {
+  // A stream is ended as a whole.
+  if (call.method.methodKind === "unary") guard.checkUnchanged(call);
+}
+
+/** Submits one of several commands of a call, if its caller still has the access that it began with. */
+export function submitStep(group: Group, call: Call, command: Command): Promise<Uint8Array | Refusal> {
+  return new Promise((resolve) => {
+    checkStep(group, call);
+    submitFor(group, call, command, { answer: (bytes) => resolve(bytes.slice()), refused: resolve });
+  });
+}
