@@ -9,6 +9,7 @@ export interface WaitingFetch {
 interface Entry {
   lines: Line[];
   wake: (byDeadline: boolean) => void;
+  beforeWake: (() => void) | undefined;
   cancelTimer: () => void;
   done: boolean;
 }
@@ -36,9 +37,17 @@ export class FetchWaiters {
     return this.waiting;
   }
 
-  sleep(queues: readonly string[], waitMs: number, wake: (byDeadline: boolean) => void): WaitingFetch {
-    const entry: Entry = { lines: [], wake, cancelTimer: () => {}, done: false };
-    entry.cancelTimer = this.clock.after(waitMs, () => this.finish(entry, true));
+  /** `beforeWake` may cancel the fetch. Then the next one is woken in its place. */
+  sleep(
+    queues: readonly string[],
+    waitMs: number,
+    wake: (byDeadline: boolean) => void,
+    beforeWake?: () => void,
+  ): WaitingFetch {
+    const entry: Entry = { lines: [], wake, beforeWake, cancelTimer: () => {}, done: false };
+    entry.cancelTimer = this.clock.after(waitMs, () => {
+      if (this.stillWaits(entry)) this.finish(entry, true);
+    });
     this.waiting++;
     for (const queue of new Set(queues)) {
       let line = this.lines.get(queue);
@@ -67,13 +76,18 @@ export class FetchWaiters {
     const chosen: Entry[] = [];
     for (const entry of line.entries) {
       if (chosen.length >= count) break;
-      if (!entry.done) chosen.push(entry);
+      if (this.stillWaits(entry)) chosen.push(entry);
     }
     for (const entry of chosen) this.finish(entry, false);
   }
 
   wakeAll(): void {
     for (const queue of this.queues()) this.wake(queue, Number.POSITIVE_INFINITY);
+  }
+
+  private stillWaits(entry: Entry): boolean {
+    if (!entry.done) entry.beforeWake?.();
+    return !entry.done;
   }
 
   private finish(entry: Entry, byDeadline: boolean): void {

@@ -17,6 +17,14 @@ interface Host {
   overloaded(): void;
 }
 
+/** The caller of a fetch. */
+export interface FetchReply extends Reply {
+  /** No job came. */
+  none(): void;
+  /** Called before the fetch goes on after a wait. It may cancel the fetch. */
+  beforeWake?: () => void;
+}
+
 /** Fetches that can wait for jobs. A fetch that would find no job is never proposed. */
 export class LongPolls {
   private readonly waker: FetchWaker;
@@ -43,7 +51,7 @@ export class LongPolls {
     command: Command,
     queues: readonly string[],
     waitMs: number,
-    reply: Reply & { none(): void },
+    reply: FetchReply,
     onSleep: (waiting: WaitingFetch) => void,
   ): void {
     const untilMs = this.clock.monotonicMs() + waitMs;
@@ -70,7 +78,7 @@ export class LongPolls {
       if (last || leftMs <= 0 || this.ended) return reply.none();
       this.waker.watchThrottles(queues);
       onSleep(
-        this.sleep(own, queues, leftMs, attempt, () => {
+        this.sleep(own, queues, leftMs, attempt, reply.beforeWake, () => {
           mayBeRemembered = true;
           attempt(false);
         }),
@@ -90,9 +98,14 @@ export class LongPolls {
   }
 
   /** Calls `wake` once: when these queues may have a job, or after `waitMs`. For a fetch from several shards. */
-  wait(queues: readonly string[], waitMs: number, wake: (byDeadline: boolean) => void): WaitingFetch {
+  wait(
+    queues: readonly string[],
+    waitMs: number,
+    wake: (byDeadline: boolean) => void,
+    beforeWake?: () => void,
+  ): WaitingFetch {
     this.waker.watchThrottles(queues);
-    return this.waiters.sleep(queues, this.ended ? 0 : waitMs, wake);
+    return this.waiters.sleep(queues, this.ended ? 0 : waitMs, wake, beforeWake);
   }
 
   /** Call it after entries were applied. */
@@ -124,18 +137,20 @@ export class LongPolls {
     queues: readonly string[],
     waitMs: number,
     wake: (byDeadline: boolean) => void,
+    beforeWake: (() => void) | undefined,
     copyGranted: () => void,
   ): WaitingFetch {
-    if (command.requestHash === undefined) return this.waiters.sleep(queues, waitMs, wake);
+    if (command.requestHash === undefined) return this.waiters.sleep(queues, waitMs, wake, beforeWake);
     const key = contentOf(command);
     const copies = this.copies.get(key) ?? new Set();
     const leave = (): void => {
       if (copies.delete(granted) && copies.size === 0) this.copies.delete(key);
     };
-    const waiting = this.waiters.sleep(queues, waitMs, (byDeadline) => {
+    const woken = (byDeadline: boolean): void => {
       leave();
       wake(byDeadline);
-    });
+    };
+    const waiting = this.waiters.sleep(queues, waitMs, woken, beforeWake);
     const cancel = (): boolean => {
       leave();
       return waiting.cancel();

@@ -50,6 +50,8 @@ export class Directory {
   private readonly anonymous = new Identity("none", "");
   /** Called after a change that can end open calls. */
   onChanged: () => void = () => {};
+  /** Called after a sign-out, with the sessions that its user has ended. */
+  onSignedOut: (sessionIds: readonly string[]) => void = () => {};
 
   constructor(
     private readonly engine: EngineAccess,
@@ -143,6 +145,7 @@ export class Directory {
       if (what === "sso") endsCalls = true;
     }
     if (endsCalls || rolesVersion !== this.rolesVersion) this.onChanged();
+    for (const { what, name } of changes) if (what === "sign-out") this.onSignedOut(this.signOutsOf(name).ids);
   }
 
   private readAll(): void {

@@ -96,6 +96,11 @@ export class Principal {
     return true;
   }
 
+  /** False: its streams outlast its credential. */
+  get isRevocable(): boolean {
+    return true;
+  }
+
   /** True: can select any namespace, and access the whole server. */
   get overAll(): boolean {
     return (

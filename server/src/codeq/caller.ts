@@ -33,6 +33,10 @@ export class CodeqCaller extends Principal {
     return this.isOfCorvo;
   }
 
+  override get isRevocable(): boolean {
+    return this.isOfCorvo;
+  }
+
   override get seesAll(): boolean {
     return false;
   }

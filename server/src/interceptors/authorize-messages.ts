@@ -22,6 +22,7 @@ interface Checks {
   limits: CallLimits;
   /** Why a caller that was allowed before may not do it any more. */
   lost(principal: Principal, access: Access): RpcError | undefined;
+  watch(principal: Principal, access: Access, end: (why: RpcError) => void): () => void;
 }
 
 /**
@@ -43,7 +44,11 @@ export function authorizeMessages(access: Access, handler: Handler, checks: Chec
       kind: "server_stream",
       handle(call, request, out) {
         checkAgain(call);
-        return handler.handle(call, request, out);
+        const principal = principalOf(call);
+        if (principal?.session === undefined) return handler.handle(call, request, out);
+        // A sign-out ends only the calls that are watched.
+        const served = handler.handle(call, request, out);
+        return served.finally(checks.watch(principal, access, (why) => out.end(why)));
       },
     };
   const inner = access.cost === undefined ? handler : batch(access, access.cost, handler, checks.limits);
@@ -85,6 +90,8 @@ function eachMessage(access: Access, inner: BidiHandler, checks: Checks): BidiHa
         message(request) {
           const valid = checks.directory.valid(identity);
           if (valid instanceof RpcError) throw checks.lost(principal, access) ?? valid;
+          const signedOut = principal.session && checks.lost(principal, access);
+          if (signedOut !== undefined) throw signedOut;
           identity.used = true;
           if (!identity.may(access) || !mayParts(identity, access, request))
             throw forbidden("insufficient role permissions");

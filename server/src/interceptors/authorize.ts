@@ -79,6 +79,7 @@ export class Guard {
     const { engine } = options.replica;
     const { adminPassword, nowMs, sso: flags, trustedProxies } = options;
     this.directory = new Directory(engine, adminPassword, nowMs, flags.issuer !== "" || flags.samlHeaders);
+    this.directory.onSignedOut = (ids) => this.watched.endSessions(ids);
     this.sso = new SingleSignOn({ engine, flags, trustedProxies, nowMs });
     this.sessions = new Sessions(engine, this.directory, this.sso, nowMs, options.ssoSinceMs);
     this.audit = new AuditLog(options.replica, options.onError);

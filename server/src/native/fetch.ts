@@ -48,8 +48,8 @@ export function fetchJobs(
   { queues: wanted, workerId, hostname }: FetchQuery,
   forMs: number,
 ): Promise<Uint8Array | undefined> {
-  // A stream is ended as a whole.
-  const who = call.method.methodKind === "unary" ? principalOf(call) : undefined;
+  const isUnary = call.method.methodKind === "unary";
+  const who = isUnary || principalOf(call)?.isRevocable ? principalOf(call) : undefined;
   const lostAccess = (): RpcError | undefined => who && group.guard.refused(who, group.guard.ruleOf(call));
   const names = wanted.map((queue) => fullName(principalOf(call), queue));
   const { command, queues } = group.workerOrders.allowed(asked, names, workerId);
@@ -73,6 +73,15 @@ export function fetchJobs(
       reject(error);
     };
     const refused = (refusal: Refusal): void => fail(toRpcError(refusal));
+    const end = (why: RpcError): void => {
+      over = true;
+      if (waiting?.cancel()) group.guard.watched.later(() => fail(why));
+    };
+    // Nothing announces that a key or a session expires.
+    const beforeWake = (): void => {
+      const lost = lostAccess();
+      if (lost !== undefined) end(lost);
+    };
     const onWaiting = (started: WaitingFetch): void => {
       const first = stop === undefined;
       stop = () => {
@@ -93,12 +102,8 @@ export function fetchJobs(
           return reject(tooMany);
         }
         call.onAbort(() => stop?.());
-        unwatch =
-          who &&
-          group.guard.watch(who, group.guard.ruleOf(call), (why) => {
-            over = true;
-            if (waiting?.cancel()) group.guard.watched.later(() => fail(why));
-          });
+        // A stream is ended as a whole.
+        if (who && isUnary) unwatch = group.guard.watch(who, group.guard.ruleOf(call), end);
         awake = group.workerOrders.sleeps(asked.namespace ?? "", { workerId, hostname, queues: wanted }, () => {
           over = true;
           if (waiting?.cancel()) answered(undefined); // otherwise a command is in flight, and its result is returned
@@ -109,7 +114,12 @@ export function fetchJobs(
       // the caller disconnected while a command was in flight that returned nothing
       if (over || call.aborted) stop();
     };
-    const reply = { answer: (bytes: Uint8Array) => answered(bytes.slice()), refused, none: () => answered(undefined) };
+    const reply = {
+      answer: (bytes: Uint8Array) => answered(bytes.slice()),
+      refused,
+      none: () => answered(undefined),
+      beforeWake,
+    };
     const lost = lostAccess(); // a claim of codeQ fetches several times
     if (lost === undefined) group.replica.fetch(command, queues, forMs, reply, onWaiting);
     else fail(lost);

@@ -211,7 +211,7 @@ class LifecycleStream implements BidiStream {
       awake?.();
       reply.refused(refusal);
     };
-    const orderChanged = (): void => {
+    const stopWaiting = (): void => {
       over = true;
       if (waiting?.cancel()) none(); // otherwise a command is in flight, and its result is returned
     };
@@ -225,12 +225,18 @@ class LifecycleStream implements BidiStream {
       awake ??= this.context.workerOrders.sleeps(
         namespaceName(this.call),
         { workerId, hostname, queues: wanted },
-        orderChanged,
+        stopWaiting,
       );
       over ||= this.context.workerOrders.isOutdated(command, wanted, workerId, queues);
       if (over || this.isClosed) this.stopSleeping();
     };
-    this.context.replica.fetch(command, queues, waitMs, { answer, refused, none }, onWaiting);
+    const { guard, replica } = this.context;
+    // Nothing announces that a key expires. The stream ends with its next frame, or within a second.
+    const beforeWake = (): void => {
+      const who = principalOf(this.call);
+      if (who && guard.refused(who, guard.ruleOf(this.call))) stopWaiting();
+    };
+    replica.fetch(command, queues, waitMs, { answer, refused, none, beforeWake }, onWaiting);
   }
 
   /** Resolves when the response was sent. Rejects if the stream must end. */

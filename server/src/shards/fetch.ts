@@ -1,5 +1,5 @@
 import type { Refusal } from "@corvo/protocol";
-import type { Command, Replica, Reply, WaitingFetch } from "@corvo/replica";
+import type { Command, FetchReply, Replica, WaitingFetch } from "@corvo/replica";
 
 /** Queues that follow each other in a fetch and are in the same shard. */
 export interface FetchRun {
@@ -22,7 +22,7 @@ export function fetchFromShards(
   runs: readonly FetchRun[],
   count: number,
   waitMs: number,
-  reply: Reply & { none(): void },
+  reply: FetchReply,
   onSleep: (waiting: WaitingFetch) => void,
   /** Waiting fetches that are counted once too often, because they wait in several shards. */
   counted: { twice: number },
@@ -84,12 +84,11 @@ export function fetchFromShards(
     };
     counted.twice += runs.length - 1;
     const sleepMs = isBusy ? Math.min(leftMs, pauseMs) : leftMs;
+    const woken = (byDeadline: boolean): void => {
+      if (stop()) attempt(byDeadline && sleepMs === leftMs);
+    };
     for (const { replica, queues } of runs)
-      waits.push(
-        replica.longPolls.wait(queues, sleepMs, (byDeadline) => {
-          if (stop()) attempt(byDeadline && sleepMs === leftMs);
-        }),
-      );
+      waits.push(replica.longPolls.wait(queues, sleepMs, woken, reply.beforeWake));
     onSleep({ cancel: stop });
   };
 
