@@ -145,9 +145,10 @@ it("sign-outs are read once, not for each call, and end the open calls of their 
     "connect-protocol-version": "1",
     cookie: (await post("/auth/session", { key }, {})).headers.get("set-cookie")!.split(";")[0],
   });
-  await call("DELETE", "/auth/session", undefined, await signIn());
-  const session = await signIn();
+  const [before, session] = [await signIn(), await signIn()];
+  await call("GET", "/auth/whoami", undefined, before);
   const reads = vi.spyOn(await engineOfServer(), "entitiesOf");
+  await call("DELETE", "/auth/session", undefined, before);
   const { status } = await waitingFetch("of-session", session);
   for (let i = 0; i < 3; i++) expect((await call("GET", "/auth/whoami", undefined, session)).status).toBe(200);
   expect(reads).toHaveBeenCalledTimes(1);
