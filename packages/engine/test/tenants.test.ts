@@ -1,10 +1,13 @@
 import { fromBinary } from "@bufbuild/protobuf";
 import { Writer } from "@corvo/gen/corvo/fast/runtime.js";
+import { encodeSetApprovalPolicyRequest } from "@corvo/gen/corvo/v1/agent_fast.js";
 import { encodeCreateBatchRequest } from "@corvo/gen/corvo/v1/batch_fast.js";
 import { CreateBatchResponseSchema } from "@corvo/gen/corvo/v1/batch_pb.js";
+import { encodeSetBudgetRequest } from "@corvo/gen/corvo/v1/budget_fast.js";
 import { encodeCancelJobRequest } from "@corvo/gen/corvo/v1/job_fast.js";
 import { encodePauseQueueRequest } from "@corvo/gen/corvo/v1/queue_fast.js";
 import { encodePutScheduleRequest } from "@corvo/gen/corvo/v1/schedule_fast.js";
+import { encodeSetWebhookRequest } from "@corvo/gen/corvo/v1/webhook_fast.js";
 import {
   type EnqueueRequestInit,
   encodeAckRequest,
@@ -134,6 +137,23 @@ test("no queue has a name that its namespace uses for another one", () => {
     "acme::acme2::secret 1",
     "acme::secret 2",
   ]);
+});
+
+test("no budget, policy or webhook names a queue with its namespace twice", () => {
+  const { acme, admin } = callers();
+  const reasons = (one: Caller, queue: string) =>
+    [
+      one.apply(Verb.SET_BUDGET, (w) => encodeSetBudgetRequest(w, { scope: "queue", target: queue, dailyUsd: 1 })),
+      one.apply(Verb.SET_POLICY, (w) => encodeSetApprovalPolicyRequest(w, { name: "p", queue })),
+      one.apply(Verb.SET_WEBHOOK, (w) =>
+        encodeSetWebhookRequest(w, { url: "https://a.example", queues: ["a", queue] }),
+      ),
+    ].map(({ refusal }) => refusal?.reason ?? "done");
+  for (const one of [acme, admin]) {
+    expect(reasons(one, "acme::acme::q")).toEqual(["INVALID_VALUE", "INVALID_VALUE", "INVALID_VALUE"]);
+    for (const queue of ["q", "acme::q", "acme::acme2::q"])
+      expect(reasons(one, queue)).toEqual(["done", "done", "done"]);
+  }
 });
 
 test("a key with a queue scope joins no chain and no batch that has other queues", () => {

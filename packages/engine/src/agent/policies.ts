@@ -11,6 +11,7 @@ import { tagsOf } from "../budget/budgets.js";
 import { policiesMax, policiesTotalMax } from "../limits.js";
 import { answerStatus, type Command, textOf } from "../state/command.js";
 import { quotaExceeded, reachesOwner } from "../state/namespace-quotas.js";
+import { fullNameOf, fullNameRefusal } from "../state/resolve.js";
 import { writtenNameFor } from "../state/shown-names.js";
 import type { State } from "../state/state.js";
 import { everyTenant, ownerName, ownerNumber, type Tenant, tenantName } from "../state/tenant.js";
@@ -49,6 +50,8 @@ export interface PolicyRecord {
 export function setPolicy(s: State, c: Command): Refusal | undefined {
   const r = reader.read(c.buf, c.start, c.end);
   if (r.nameEnd === r.nameStart) return refuse("INVALID_POLICY", "name is required", { field: "name" });
+  const twice = fullNameRefusal(fullNameOf(s, s.tenant.namespace, c.buf, r.queueStart, r.queueEnd), "queue");
+  if (twice !== undefined) return twice;
   const owner = ownerNumber(s.tenant);
   const { own, ofOthers } = s.entities.counts.share(EntityKind.policy, owner);
   const full = quotaExceeded("policies", tenantName(s, s.tenant), own, policiesMax, ofOthers, policiesTotalMax);

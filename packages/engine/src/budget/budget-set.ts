@@ -10,6 +10,7 @@ import { budgetsMax, budgetsOfNamespaceMax } from "../limits.js";
 import { NoteKind } from "../notes/kinds.js";
 import { answerStatus, type Command, textOf } from "../state/command.js";
 import { defaultNamespace, queuesOf, quotaExceeded } from "../state/namespace-quotas.js";
+import { fullNameRefusal } from "../state/resolve.js";
 import type { State } from "../state/state.js";
 import type { Tenant } from "../state/tenant.js";
 import { EntityKind, noNamespace } from "../tables/entities.js";
@@ -84,6 +85,8 @@ export function setBudget(s: State, c: Command): Refusal | undefined {
   if (onExceed === -1) return refuse("INVALID_BUDGET", "invalid on_exceed", { field: "on_exceed" });
   const meant = meantBudget(s, scope, targetGiven(scope, r), textOf(r.buf, r.namespaceStart, r.namespaceEnd));
   if (isRefusal(meant)) return meant;
+  const twice = scope === Scope.queue ? fullNameRefusal(meant.target, "target") : undefined;
+  if (twice !== undefined) return twice;
   const owner = meant.ofServer ? defaultNamespace : meant.namespace;
   const target = encoder.encode(meant.target);
   const namespace = encoder.encode(owner);

@@ -152,11 +152,24 @@ export function queueRefusal(
       field,
     });
   // A name that exists is not taken apart, so such a queue would get the jobs of another one.
-  if (repeatsNamespace(buf, start, name.start, end))
-    return refuse("INVALID_VALUE", `${field} "${textOf(buf, start, end)}" names its namespace twice`, { field });
+  if (repeatsNamespace(buf, start, name.start, end)) return namedTwice(textOf(buf, start, end), field);
   const own = tenant.inScope === undefined ? "" : textOf(buf, name.start, end);
   if (tenant.inScope === undefined || tenant.inScope(own)) return undefined;
   return refuse("FORBIDDEN", `queue "${own}" is outside the key's queue scope`, { field });
+}
+
+/**
+ * Refuses `acme::acme::mail` as the full name of a queue that need not exist. No queue can have it, and `acme` would be
+ * shown `acme::mail`, which means another queue when it is sent back.
+ */
+export function fullNameRefusal(full: string, field: string): Refusal | undefined {
+  const buf = encoder.encode(full);
+  const at = qualifierEnd(buf, 0, buf.length);
+  return at !== -1 && repeatsNamespace(buf, 0, at + 2, buf.length) ? namedTwice(full, field) : undefined;
+}
+
+function namedTwice(queue: string, field: string): Refusal {
+  return refuse("INVALID_VALUE", `${field} "${queue}" names its namespace twice`, { field });
 }
 
 /** True for `acme::acme::mail`. `ownStart`: where the name begins behind its namespace. */

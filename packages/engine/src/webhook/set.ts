@@ -4,7 +4,7 @@ import { SetWebhookRequestReader, SetWebhookResponseTag } from "@corvo/gen/corvo
 import { entityId, limits, lowerAscii, type Refusal, refuse, trimAscii } from "@corvo/protocol";
 import { type Command, textOf } from "../state/command.js";
 import { defaultNamespace, quotaExceeded } from "../state/namespace-quotas.js";
-import { findEntityAnywhere, fullNameOf } from "../state/resolve.js";
+import { findEntityAnywhere, fullNameOf, fullNameRefusal } from "../state/resolve.js";
 import type { State } from "../state/state.js";
 import { ownerNumber, tenantName } from "../state/tenant.js";
 import { EntityKind } from "../tables/entities.js";
@@ -48,8 +48,12 @@ export function setWebhook(s: State, c: Command): Refusal | undefined {
     if (type !== "" && !events.includes(type)) events.push(type);
   }
   const queues: string[] = [];
-  for (let i = 0; i < r.queuesCount; i++)
-    queues.push(fullNameOf(s, s.tenant.namespace, r.buf, r.queuesStart[i], r.queuesEnd[i]));
+  for (let i = 0; i < r.queuesCount; i++) {
+    const queue = fullNameOf(s, s.tenant.namespace, r.buf, r.queuesStart[i], r.queuesEnd[i]);
+    const twice = fullNameRefusal(queue, "queues");
+    if (twice !== undefined) return twice;
+    queues.push(queue);
+  }
   w.reset();
   encodeWebhookText(w, {
     url: textOf(r.buf, r.urlStart, r.urlEnd),
