@@ -33,6 +33,7 @@ Flags of corvo server are variables too: --data-dir is CORVO_DATA_DIR.
 `,
   filters: `Conditions of corvo search, list and bulk; all of them must hold. As flags (--queue, --state, --tag, …) or in one line, --where:
   queue:emails.send       of this queue; queue:emails.* of all whose names begin so
+  queue:"pay*"            in quotes, * is a part of the name
   state:dead,held         in one of these states
   priority:high           critical, high or normal
   tag.tenant:acme         with this label

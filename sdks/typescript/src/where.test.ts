@@ -10,3 +10,8 @@ test.each(["constructor", "toString"])("%s is the name of a tag like any other, 
 test("the tag __proto__ is refused: a message would lose that condition", () => {
   expect(() => whereFilter("state:dead tag.__proto__:a", 0)).toThrow("tag.__proto__ cannot be a condition");
 });
+
+test("a * in quotes is a part of the name of a queue", () => {
+  expect(whereFilter("queue:pay*", 0)).toEqual({ queue_prefix: "pay" });
+  for (const queue of ["*", "pay*", "a*b"]) expect(whereFilter(`queue:"${queue}"`, 0)).toEqual({ queue });
+});

@@ -22,6 +22,8 @@ export interface Term {
   name: string;
   sign: string;
   value: string;
+  /** True: the value stood in quotes, where `*` is a character like any other. */
+  isQuoted: boolean;
   /** As it was written. */
   text: string;
 }
@@ -107,9 +109,7 @@ function addTerm(
     set("priority", knownWord("priority", value, priorities));
   } else if (name === "queue") {
     needSign(term, ":");
-    if (value.slice(0, -1).includes("*"))
-      throw new WhereError(`in "${value}" only the end may be *`, "for example queue:emails.*");
-    set(value.endsWith("*") ? "queue_prefix" : "queue", value.replace(/\*$/, ""));
+    queue(term, set);
   } else if (Object.hasOwn(plain, name)) {
     needSign(term, ":");
     set(plain[name], value);
@@ -125,6 +125,16 @@ function addTerm(
 function needSign({ name, sign, value }: Term, wanted: string): void {
   if (sign !== wanted)
     throw new WhereError(`${name} is compared with "${wanted}", not "${sign}"`, `${name}${wanted}${value}`);
+}
+
+function queue({ value, isQuoted }: Term, set: (name: string, value: unknown) => void): void {
+  if (isQuoted || !value.includes("*")) set("queue", value);
+  else if (value.indexOf("*") === value.length - 1) set("queue_prefix", value.slice(0, -1));
+  else
+    throw new WhereError(
+      `in "${value}" only the end may be *`,
+      `for example queue:emails.*, or in quotes for a name with *`,
+    );
 }
 
 function attempts({ name, sign, value }: Term, set: (name: string, value: unknown) => void): void {
@@ -162,6 +172,7 @@ export function termsOf(given: string): Term[] {
       name: match[1],
       sign: match[2],
       value: match[3]?.replace(/\\(.)/g, "$1") ?? match[4],
+      isQuoted: match[3] !== undefined,
       text: match[0].trim(),
     });
   }

@@ -3,6 +3,7 @@ import { Icon, type IconName } from "../components/icon.js";
 import { useWatched } from "../live/client.js";
 import { at, navigate } from "../router/location.js";
 import { jobsWhere } from "../words/addresses.js";
+import { inQuotes } from "../words/conditions.js";
 import { useDestinations } from "./destinations.js";
 
 interface Entry {
@@ -44,7 +45,7 @@ export function Palette({ onClose }: { onClose(): void }) {
           {
             label: `Jobs with “${typed.trim()}”`,
             icon: "search" as const,
-            to: jobsWhere(`payload~${JSON.stringify(typed.trim())}`),
+            to: jobsWhere(`payload~${inQuotes(typed.trim())}`),
           },
         ]),
   ].slice(0, entriesShown + (word === "" ? pages.length : 0));

@@ -5,6 +5,7 @@ import { type Column, DataTable } from "../../components/table.js";
 import { useLive } from "../../live/use-live.js";
 import { Link } from "../../router/link.js";
 import { jobsWhere } from "../../words/addresses.js";
+import { inQuotes } from "../../words/conditions.js";
 import { exact } from "../../words/numbers.js";
 
 /** What the jobs of a cause have in common that others do not have. */
@@ -53,7 +54,7 @@ const columns = (group: string): Column<ErrorFact>[] => [
       <Link
         className="btn quiet"
         aria-label={`Jobs with ${name} ${value}`}
-        to={jobsWhere(`group:${group} ${name.replace(/^tags\./, "tag.")}:${JSON.stringify(value)}`)}
+        to={jobsWhere(`group:${group} ${name.replace(/^tags\./, "tag.")}:${inQuotes(value)}`)}
       >
         Filter
       </Link>

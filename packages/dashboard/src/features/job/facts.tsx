@@ -5,6 +5,7 @@ import { useNow } from "../../live/pulse.js";
 import { Link } from "../../router/link.js";
 import { at } from "../../router/location.js";
 import { jobsWhere } from "../../words/addresses.js";
+import { exactly, inQuotes } from "../../words/conditions.js";
 import { duration, exact, money } from "../../words/numbers.js";
 import { priorityNames } from "../../words/states.js";
 import { clock, msOf } from "../../words/time.js";
@@ -32,7 +33,10 @@ export function JobFacts({ job }: { job: Job }) {
     ["Starts", time(job.scheduledAt)],
     ["Expires", time(job.expireAt)],
     ["Parent", job.parentId && <JobLink id={job.parentId} />],
-    ["Chain", job.chainId && <Link to={jobsWhere(`chain:${job.chainId}`)}>step {(job.chainStep ?? 0) + 1}</Link>],
+    [
+      "Chain",
+      job.chainId && <Link to={jobsWhere(`chain:${exactly(job.chainId)}`)}>step {(job.chainStep ?? 0) + 1}</Link>,
+    ],
     ["Batch", job.batchId && <Link to={jobsWhere(`batch:${job.batchId}`)}>{job.batchId}</Link>],
     ["Schedule", job.scheduleId],
     ["Cost", job.costUsd > 0 && money(job.costUsd)],
@@ -86,7 +90,7 @@ function Tag({ name, value }: { name: string; value: unknown }) {
   );
   if (typeof value === "object") return <span className="chip plain">{words}</span>;
   return (
-    <Link className="chip plain" to={jobsWhere(`tag.${name}:${JSON.stringify(value)}`)}>
+    <Link className="chip plain" to={jobsWhere(`tag.${name}:${inQuotes(String(value))}`)}>
       {words}
     </Link>
   );

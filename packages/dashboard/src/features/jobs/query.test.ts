@@ -30,3 +30,8 @@ it("offers the tags of the query and the most frequent ones, if a condition can 
   const jobs = tags.map((tagsJson) => ({ tagsJson }));
   expect(tagNames(readQuery("tag.z:1", nowMs), jobs)).toEqual(["tag.b", "tag.c", "tag.z"]);
 });
+
+it.each(["*", "pay*", "a*b", "a\tb", `a\\"b`])("a chosen queue %j means only that queue", (queue) => {
+  const { request } = readQuery(setTerm({ terms: [] }, "queue", queue), nowMs);
+  expect(request).toMatchObject({ queue, queuePrefix: "" });
+});

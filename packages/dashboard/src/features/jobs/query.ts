@@ -1,6 +1,7 @@
 import { fromJson, type JsonObject, type MessageInitShape } from "@bufbuild/protobuf";
 import { type SearchJobsRequest, SearchJobsRequestSchema } from "@corvo/gen/corvo/v1/search_pb.js";
 import { type Term, termsOf, WhereError, whereFilter } from "@corvo/sdk/where";
+import { exactly } from "../../words/conditions.js";
 import { objectOf } from "../../words/untrusted.js";
 
 /** A query as the box shows it, and as the server gets it. */
@@ -28,7 +29,7 @@ export function readQuery(text: string, nowMs: number): Query {
 export function addTerm(text: string, typed: string): string {
   const word = typed.trim();
   const isCondition = /^[A-Za-z_][^\s:~<>="]*(>=|<=|[:~<>])/.test(word);
-  const term = isCondition ? word : word.startsWith("job_") ? `id:${word}` : `payload~${quoted(word)}`;
+  const term = isCondition ? word : word.startsWith("job_") ? `id:${word}` : `payload~${exactly(word)}`;
   return `${text} ${term}`.trim();
 }
 
@@ -41,7 +42,7 @@ export function withoutTerm(query: Query, name: string): string {
 
 /** Replaces or removes the only condition with this name. */
 export function setTerm(query: Query, name: string, value: string): string {
-  return `${withoutTerm(query, name)} ${value === "" ? "" : `${name}:${quoted(value)}`}`.trim();
+  return `${withoutTerm(query, name)} ${value === "" ? "" : `${name}:${exactly(value)}`}`.trim();
 }
 
 export function removeTerm(query: Query, gone: Term): string {
@@ -67,8 +68,4 @@ export function tagNames(query: Query, jobs: readonly { tagsJson: string }[]): s
   const frequent = [...uses].sort((a, b) => b[1] - a[1]).map(([key]) => `tag.${key}`);
   const asked = query.terms.map(({ name }) => name).filter((name) => name.startsWith("tag."));
   return [...new Set([...asked, ...frequent])].slice(0, tagsShown).sort();
-}
-
-function quoted(value: string): string {
-  return /^[^\s"]+$/.test(value) ? value : `"${value.replace(/["\\]/g, "\\$&")}"`;
 }

@@ -24,6 +24,7 @@ import { Link } from "../../router/link.js";
 import { navigate } from "../../router/location.js";
 import type { PageProps } from "../../router/routes.js";
 import { jobsWhere } from "../../words/addresses.js";
+import { inQuotes } from "../../words/conditions.js";
 import { amount, count, duration, exact, rate } from "../../words/numbers.js";
 import { queueStatus, queuesOf } from "../../words/queues.js";
 import { addUp, eachStep, lastStepMs, quantile, type Range, sumOf } from "../../words/series.js";
@@ -197,11 +198,7 @@ function Numbers({ queue, stats, workers, slots }: NumbersProps) {
         title="Dead"
         value={exact(queue.dead)}
         note={
-          queue.dead > 0n ? (
-            <Link to={jobsWhere(`state:dead queue:${JSON.stringify(queue.name)}`)}>Show them</Link>
-          ) : (
-            "none"
-          )
+          queue.dead > 0n ? <Link to={jobsWhere(`state:dead queue:${inQuotes(queue.name)}`)}>Show them</Link> : "none"
         }
       />
     </section>
@@ -242,7 +239,7 @@ function Charts({ stats, now, range }: { stats?: GetStatsResponse; now: number; 
 }
 
 function JobsIn({ queue, states }: { queue: string; states: string }) {
-  const query = `queue:${JSON.stringify(queue)} state:${states}`;
+  const query = `queue:${inQuotes(queue)} state:${states}`;
   const found = useJobs({ queue, state: states.split(",") }, query);
   const { list, jobs } = found;
   return (

@@ -10,6 +10,7 @@ import { useWatched } from "../../live/client.js";
 import { useNow } from "../../live/pulse.js";
 import { Link } from "../../router/link.js";
 import { jobsWhere } from "../../words/addresses.js";
+import { inQuotes } from "../../words/conditions.js";
 import { queuesOf } from "../../words/queues.js";
 import { corvo } from "../../words/shell.js";
 
@@ -66,7 +67,7 @@ const columns: Column<Worker>[] = [
     title: "Worker",
     phone: 1,
     className: "name",
-    cell: ({ id }) => <Link to={jobsWhere(`worker:${JSON.stringify(id)}`)}>{id}</Link>,
+    cell: ({ id }) => <Link to={jobsWhere(`worker:${inQuotes(id)}`)}>{id}</Link>,
   },
   { title: "Status", phone: 3, cell: (worker) => <Status worker={worker} /> },
   { title: "Host", className: "muted", cell: ({ hostname }) => hostname || "–" },
