@@ -3,6 +3,7 @@ import { AuthService } from "@corvo/gen/corvo/v1/auth_pb.js";
 import { QueryClient, QueryClientProvider } from "@tanstack/react-query";
 import { Suspense, useEffect, useMemo } from "react";
 import { isForbidden, isSignedOut, isSilence } from "./api/errors.js";
+import { followOtherTabs } from "./api/identity.js";
 import { chosenNamespace, enterNamespace } from "./api/namespace.js";
 import { auth, Session, SessionContext } from "./api/session.js";
 import { transport } from "./api/transport.js";
@@ -30,6 +31,7 @@ const queries = new QueryClient({
 export async function prepare(): Promise<void> {
   prepareStream();
   const { queryKey } = createQueryOptions(AuthService.method.whoAmI, {}, { transport });
+  followOtherTabs(() => void queries.invalidateQueries({ queryKey }));
   queries.fetchQuery({ queryKey, queryFn: () => auth.whoAmI({}) }).then(
     (who) => followServer(new Session(who), queries),
     () => {},
@@ -51,7 +53,11 @@ export function App() {
 
 /** Asks who it is before any page. */
 function Gate() {
-  const { data, error, refetch } = useQuery(AuthService.method.whoAmI, {}, { staleTime: 60_000 });
+  const { data, error, refetch } = useQuery(
+    AuthService.method.whoAmI,
+    {},
+    { staleTime: 60_000, refetchOnWindowFocus: "always" },
+  );
   const zone = useZone();
   // Another key has signed in, which may not see the namespace that was chosen in this tab.
   const isStray = error !== null && isForbidden(error) && chosenNamespace !== "";

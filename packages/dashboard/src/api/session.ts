@@ -2,6 +2,7 @@ import type { DescMethod } from "@bufbuild/protobuf";
 import { type Client, createClient } from "@connectrpc/connect";
 import { AuthService, type WhoAmIResponse } from "@corvo/gen/corvo/v1/auth_pb.js";
 import { createContext, useContext } from "react";
+import { tellSignIn } from "./identity.js";
 import { transport } from "./transport.js";
 
 export const auth: Client<typeof AuthService> = createClient(AuthService, transport);
@@ -54,8 +55,5 @@ export function useSession(): Session {
 /** Exchanges a key for a cookie that scripts cannot read. Rejects if the server does not know the key. */
 export async function signIn(key: string): Promise<void> {
   await auth.signIn({ key });
-}
-
-export async function signOut(): Promise<void> {
-  await auth.signOut({});
+  tellSignIn();
 }

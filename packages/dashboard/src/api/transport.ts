@@ -2,8 +2,7 @@ import type { Interceptor, StreamResponse, UnaryResponse } from "@connectrpc/con
 import { createConnectTransport } from "@connectrpc/connect-web";
 import { noteAnswer, noteSilence } from "../live/pulse.js";
 import { isSilence } from "./errors.js";
-import { addHeaders } from "./headers.js";
-import { chosenNamespace, namespaceHeaders } from "./namespace.js";
+import { asOwner } from "./identity.js";
 
 /** Address of the API: one level above `/ui/`, whatever a proxy puts before it. */
 export const apiUrl = new URL("..", document.baseURI).href.replace(/\/$/, "");
@@ -22,10 +21,7 @@ const watch: Interceptor = (next) => async (request) => {
   return response;
 };
 
-export const transport = createConnectTransport({
-  baseUrl: apiUrl,
-  interceptors: [watch, addHeaders(namespaceHeaders(chosenNamespace))],
-});
+export const transport = createConnectTransport({ baseUrl: apiUrl, interceptors: [watch, asOwner] });
 
 /** Calls in the namespace of the credential, whichever one the pages show. */
 export const homeTransport = createConnectTransport({ baseUrl: apiUrl, interceptors: [watch] });

@@ -2,7 +2,8 @@ import workerUrl from "virtual:live-worker";
 import type { LiveTopic } from "@corvo/gen/corvo/v1/live_pb.js";
 import type { SubscribeEvent } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { useSyncExternalStore } from "react";
-import { chosenNamespace, namespaceHeaders } from "../api/namespace.js";
+import { ownerHeaders } from "../api/identity.js";
+import { chosenNamespace } from "../api/namespace.js";
 import { apiUrl } from "../api/transport.js";
 import { Connection, type News, type Place } from "./connection.js";
 import { noteAnswer, noteSilence } from "./pulse.js";
@@ -23,6 +24,8 @@ const listeners = new Set<() => void>();
 let start: { who: string; topics: readonly LiveTopic[]; onSignedOut(): void } | undefined;
 let send: ((wanted: Wanted) => void) | undefined;
 
+const place = (): Place => ({ apiUrl, headers: ownerHeaders() });
+
 function receive(news: News): void {
   if ("silent" in news) {
     noteSilence();
@@ -38,11 +41,10 @@ function receive(news: News): void {
 
 /** Starts the worker, which takes a while, before it is known what the user may see. */
 export function prepareStream(): void {
-  const place = { apiUrl, headers: namespaceHeaders(chosenNamespace) };
-  send ??= typeof SharedWorker === "undefined" ? inThisPage(place) : inWorker(place);
+  send ??= typeof SharedWorker === "undefined" ? inThisPage() : inWorker();
 }
 
-/** Begins to follow the server. Called again for another user, it begins anew. */
+/** Begins to follow the server. `who`: only pages of one user share a stream. */
 export function watchServer(options: NonNullable<typeof start>): void {
   start = options;
   prepareStream();
@@ -54,7 +56,7 @@ function announce(): void {
   send?.(union([{ topics: start.topics, events: eventListeners.size > 0, jobIds: [...lists].flat() }]));
 }
 
-function inWorker(place: Place): (wanted: Wanted) => void {
+function inWorker(): (wanted: Wanted) => void {
   // Pages of one namespace share a worker.
   const { port } = new SharedWorker(workerUrl, { type: "module", name: `corvo ${chosenNamespace}`.trim() });
   const post = (message: ToWorker): void => port.postMessage(message);
@@ -65,22 +67,23 @@ function inWorker(place: Place): (wanted: Wanted) => void {
   // The jobs of other pages may have taken the place of ours.
   document.addEventListener("visibilitychange", () => !document.hidden && announce());
   setInterval(() => post({ ping: true }), pingMs);
-  return (wanted) => post({ place, who: start!.who, wanted });
+  return (wanted) => post({ place: place(), who: start!.who, wanted });
 }
 
 /** Some phones have no shared workers. There, only the page that is seen has a stream. */
-function inThisPage(place: Place): (wanted: Wanted) => void {
-  let connection = new Connection(place, receive);
+function inThisPage(): (wanted: Wanted) => void {
+  let connection: Connection | undefined;
   let last: Wanted = nothing;
   document.addEventListener("visibilitychange", () => {
-    connection.close();
+    connection?.close();
     if (document.hidden || start === undefined) return;
-    connection = new Connection(place, receive);
+    connection = new Connection(place(), receive);
     connection.watch(last);
   });
-  addEventListener("online", () => connection.hurry());
+  addEventListener("online", () => connection?.hurry());
   return (wanted) => {
     last = wanted;
+    connection ??= new Connection(place(), receive);
     connection.watch(wanted);
   };
 }

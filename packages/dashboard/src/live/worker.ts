@@ -9,7 +9,14 @@ export type ToWorker =
   | { ping: true }
   | { bye: true };
 
+interface Stream {
+  connection: Connection;
+  watched: Wanted;
+  timer?: ReturnType<typeof setTimeout>;
+}
+
 interface Page {
+  who: string;
   wanted: Wanted;
   seenMs: number;
 }
@@ -20,29 +27,42 @@ const lostMs = 150_000;
 const gatherMs = 50;
 
 const pages = new Map<MessagePort, Page>();
-let connection: Connection | undefined;
-let watcher = "";
-let watched: Wanted = nothing;
-let timer: ReturnType<typeof setTimeout> | undefined;
+/** By user. There are two only until the pages of the last user have been loaded again. */
+const streams = new Map<string, Stream>();
 
-const tell = (news: News): void => {
-  for (const port of pages.keys()) port.postMessage(news);
-};
+const pagesOf = (who: string) => [...pages].filter(([, page]) => page.who === who);
+
+function open(who: string, place: Place): Stream {
+  const tell = (news: News): void => {
+    for (const [port] of pagesOf(who)) port.postMessage(news);
+  };
+  const stream = { connection: new Connection(place, tell), watched: nothing };
+  streams.set(who, stream);
+  return stream;
+}
 
 /** A new page has no state yet, so it needs a new stream even if the old one has all topics. */
-function gather(waitMs: number): void {
-  clearTimeout(timer);
-  timer = setTimeout(() => {
-    watched = union([...pages.values()].map((page) => page.wanted).reverse());
-    connection?.watch(watched);
+function gather(who: string, stream: Stream, waitMs: number): void {
+  clearTimeout(stream.timer);
+  stream.timer = setTimeout(() => {
+    const wishes = pagesOf(who).map(([, page]) => page.wanted);
+    stream.watched = union(wishes.reverse());
+    stream.connection.watch(stream.watched);
   }, waitMs);
+}
+
+function closeUnused(): void {
+  for (const [who, { connection, timer }] of streams) {
+    if (pagesOf(who).length > 0) continue;
+    clearTimeout(timer);
+    connection.close();
+    streams.delete(who);
+  }
 }
 
 function leave(port: MessagePort): void {
   pages.delete(port);
-  if (pages.size > 0) return;
-  connection?.close();
-  connection = undefined;
+  closeUnused();
 }
 
 function receive(port: MessagePort, message: ToWorker): void {
@@ -54,21 +74,20 @@ function receive(port: MessagePort, message: ToWorker): void {
   }
   const { place, who, wanted } = message;
   pages.delete(port); // the page that has spoken last is the last
-  pages.set(port, { wanted, seenMs: Date.now() });
-  const isOther = connection === undefined || who !== watcher;
-  if (isOther) {
-    connection?.close();
-    watcher = who;
-    connection = new Connection(place, tell);
-  }
-  if (isOther || page === undefined || !covers(watched, wanted)) gather(isOther ? 0 : gatherMs);
+  pages.set(port, { who, wanted, seenMs: Date.now() });
+  closeUnused();
+  const stream = streams.get(who);
+  if (stream === undefined) gather(who, open(who, place), 0);
+  else if (page?.who !== who || !covers(stream.watched, wanted)) gather(who, stream, gatherMs);
 }
 
 addEventListener("connect", (event) => {
   const [port] = (event as MessageEvent).ports;
   port.onmessage = ({ data }) => receive(port, data as ToWorker);
 });
-addEventListener("online", () => connection?.hurry());
+addEventListener("online", () => {
+  for (const { connection } of streams.values()) connection.hurry();
+});
 setInterval(() => {
   for (const [port, { seenMs }] of pages) if (Date.now() - seenMs > lostMs) leave(port);
 }, 30_000);

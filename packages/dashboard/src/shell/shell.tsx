@@ -1,5 +1,6 @@
 import { type QueryClient, useQueryClient } from "@tanstack/react-query";
 import { type ReactNode, useEffect, useMemo, useState } from "react";
+import { identityOf } from "../api/identity.js";
 import { type Session, useSession } from "../api/session.js";
 import { Button } from "../components/button.js";
 import { Dialog } from "../components/dialog.js";
@@ -13,7 +14,7 @@ import { keyHelp, useKeys } from "./keys.js";
 import { LiveBadge } from "./live-badge.js";
 import { Palette } from "./palette.js";
 import { PhoneBar, Rail } from "./rail.js";
-import { useSignOut } from "./sign-out.js";
+import { signOut } from "./sign-out.js";
 import { NamespaceMenu, ZoneMenu } from "./switches.js";
 import { switchTheme } from "./theme.js";
 
@@ -58,7 +59,7 @@ export function AppShell({ children }: { children: ReactNode }) {
 /** Begins to follow the server, as far as this person may see it. */
 export function followServer(session: Session, queries: QueryClient): void {
   watchServer({
-    who: `${session.who.namespace} ${session.who.principal}`,
+    who: identityOf(session.who),
     topics: topicsFor((method) => session.may(method)),
     onSignedOut: () => void queries.invalidateQueries(),
   });
@@ -72,7 +73,6 @@ function useServer(): void {
 
 function TopBar({ onFind }: { onFind(): void }) {
   const { who } = useSession();
-  const leave = useSignOut();
   return (
     <header className="top">
       <NamespaceMenu />
@@ -86,7 +86,7 @@ function TopBar({ onFind }: { onFind(): void }) {
       {who.open ? (
         <span className="who muted">anonymous</span>
       ) : (
-        <Button kind="quiet" onClick={() => void leave()} title="Sign out">
+        <Button kind="quiet" onClick={signOut} title="Sign out">
           {who.principal}
         </Button>
       )}

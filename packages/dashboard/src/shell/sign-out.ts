@@ -1,12 +1,9 @@
-import { useQueryClient } from "@tanstack/react-query";
+import { tellFailure } from "../api/act.js";
+import { leaveAfter } from "../api/identity.js";
 import { forgetProviderSignIn } from "../api/provider.js";
-import { signOut } from "../api/session.js";
+import { auth } from "../api/session.js";
 
-export function useSignOut(): () => Promise<void> {
-  const queries = useQueryClient();
-  return async () => {
-    forgetProviderSignIn();
-    await signOut();
-    await queries.resetQueries(); // asks again who this is
-  };
+export function signOut(): void {
+  forgetProviderSignIn();
+  leaveAfter(auth.signOut({})).catch(tellFailure);
 }

@@ -3,6 +3,7 @@ import { useQueryClient } from "@tanstack/react-query";
 import { useState } from "react";
 import { useAct } from "../../api/act.js";
 import { call } from "../../api/call.js";
+import { handOverToFirstKey } from "../../api/identity.js";
 import { signIn, useSession } from "../../api/session.js";
 import { Dialog } from "../../components/dialog.js";
 import { Select, TextField } from "../../components/form.js";
@@ -79,6 +80,7 @@ export function KeyDialog({ onClose }: { onClose(): void }) {
       return false;
     }
     showFirstKey({ name: name.trim(), text });
+    handOverToFirstKey();
     // If this fails, the page asks for the key.
     await signIn(text).catch(() => {});
     void queries.invalidateQueries();

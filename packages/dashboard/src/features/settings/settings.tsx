@@ -5,7 +5,7 @@ import { Button } from "../../components/button.js";
 import { Segments, Select } from "../../components/form.js";
 import { PageHead } from "../../components/page-head.js";
 import { useWatched } from "../../live/client.js";
-import { useSignOut } from "../../shell/sign-out.js";
+import { signOut } from "../../shell/sign-out.js";
 import { applyTheme } from "../../shell/theme.js";
 import { chooseZone, ownZone, useZone } from "../../shell/zone.js";
 
@@ -35,7 +35,6 @@ export default function SettingsPage() {
   const [keys, setKeys] = useChoice("keys", "on");
   const zone = useZone();
   const { who } = useSession();
-  const leave = useSignOut();
   const version = useWatched("serverVersion");
   const facts = [
     ["Name", who.principal],
@@ -47,7 +46,7 @@ export default function SettingsPage() {
   return (
     <>
       <PageHead title="Settings" answer="They hold for this browser.">
-        {!who.open && <Button onClick={() => void leave()}>Sign out</Button>}
+        {!who.open && <Button onClick={signOut}>Sign out</Button>}
       </PageHead>
       <section className="band" aria-label="Settings">
         <div className="w3 choices">
