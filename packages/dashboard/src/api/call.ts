@@ -28,8 +28,10 @@ export function call<I extends DescMessage, O extends DescMessage>(
   return { method: method as unknown as DescMethodUnary, input, command };
 }
 
-/** The command line, in the namespace that was chosen. */
-export function commandOf({ command }: Call): string {
+export const commandOf = ({ command }: Call): string => inNamespace(command);
+
+/** A command line, in the namespace that was chosen. */
+export function inNamespace(command: string): string {
   return chosenNamespace === "" || command === "" ? command : `${command} -n ${quoted(chosenNamespace)}`;
 }
 

@@ -1,4 +1,4 @@
-import type { Call } from "../api/call.js";
+import { type Call, commandOf } from "../api/call.js";
 import { useSession } from "../api/session.js";
 import { Button } from "./button.js";
 import { copyCall } from "./copies.js";
@@ -9,7 +9,7 @@ export function CopyButtons({ call }: { call: Call }) {
   return (
     <span className="desk copy-buttons">
       {call.command !== "" && (
-        <Button kind="quiet" icon="terminal" title={call.command} onClick={() => copyCall(call, "command", open)}>
+        <Button kind="quiet" icon="terminal" title={commandOf(call)} onClick={() => copyCall(call, "command", open)}>
           Copy as command
         </Button>
       )}

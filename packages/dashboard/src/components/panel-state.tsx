@@ -1,4 +1,5 @@
 import type { ReactNode } from "react";
+import { inNamespace } from "../api/call.js";
 import { isForbidden, refusalOf } from "../api/errors.js";
 import { useLater } from "../live/pulse.js";
 import { Button } from "./button.js";
@@ -24,12 +25,19 @@ export function Empty({ title, children, command }: { title: string; children?: 
     <div className="panel pad">
       <h2>{title}</h2>
       {children !== undefined && <p className="muted">{children}</p>}
-      {command !== undefined && (
-        <div className="snippet">
-          <code>{command}</code>
-          <Button kind="quiet" icon="copy" label="Copy the command" onClick={() => copyText(command)} />
-        </div>
-      )}
+      {command !== undefined && <Example command={command} />}
+    </div>
+  );
+}
+
+function Example({ command }: { command: string }) {
+  // What follows `--` belongs to another program.
+  const [own, ...rest] = command.split(" -- ");
+  const line = [inNamespace(own), ...rest].join(" -- ");
+  return (
+    <div className="snippet">
+      <code>{line}</code>
+      <Button kind="quiet" icon="copy" label="Copy the command" onClick={() => copyText(line)} />
     </div>
   );
 }
@@ -52,7 +60,7 @@ export function Failed({ error, retry }: { error: unknown; retry?: () => void })
   );
 }
 
-/** Draws what a query has: its data, or why there are none. */
+/** Draws what a query has: its data, or why there are none. Old data stay when a call fails, unless it was forbidden. */
 export function Loaded<T>({
   query,
   children,
@@ -60,7 +68,8 @@ export function Loaded<T>({
   query: { data: T | undefined; error: unknown; refetch(): unknown };
   children(data: T): ReactNode;
 }) {
-  if (query.data !== undefined) return <Guarded data={query.data}>{children(query.data)}</Guarded>;
+  if (query.data !== undefined && !isForbidden(query.error))
+    return <Guarded data={query.data}>{children(query.data)}</Guarded>;
   if (query.error) return <Failed error={query.error} retry={() => void query.refetch()} />;
   return <Loading />;
 }

@@ -19,8 +19,8 @@ import { KeyDialog } from "./key-dialog.js";
 import { AccessTabs } from "./tabs.js";
 
 const { listApiKeys, setApiKey, deleteApiKey } = AuthService.method;
-const revoke = ({ keyHash, name }: ApiKey) =>
-  call(deleteApiKey, { keyHash }, corvo("keys", "revoke", name, ...flag("y", true)));
+const revoke = ({ keyHash }: ApiKey) =>
+  call(deleteApiKey, { keyHash }, corvo("keys", "revoke", keyHash, ...flag("y", true)));
 
 export default function KeysPage() {
   const keys = useLive(listApiKeys, {}, { everyMs: 30_000 });

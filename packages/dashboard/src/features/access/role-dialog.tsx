@@ -9,6 +9,7 @@ import { Dialog } from "../../components/dialog.js";
 import { TextField } from "../../components/form.js";
 import { grantsOf, grantText, mayGrant, permissionsOf, resourcesOf } from "../../words/permissions.js";
 import { corvo, flag } from "../../words/shell.js";
+import { typedName } from "../../words/typed.js";
 
 const nameRule = /^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$/;
 
@@ -17,9 +18,9 @@ export function RoleDialog({ role, onClose }: { role?: Role; onClose(): void }) 
   const act = useAct();
   const { capabilities, serverAdmin } = useSession().who;
   const resources = useMemo(() => resourcesOf(capabilities.map(({ permission }) => permission)), [capabilities]);
-  const [typedName, setName] = useState(role?.name ?? "");
+  const [typed, setName] = useState(role?.name ?? "");
   const [granted, setGranted] = useState<ReadonlySet<string>>(() => grantsOf(role?.permissions ?? [], resources));
-  const name = typedName.trim();
+  const name = typedName(typed, role?.name);
   const permissions = permissionsOf(granted, resources);
   const toggle = (grant: string): void => {
     const next = new Set(granted);
@@ -43,7 +44,7 @@ export function RoleDialog({ role, onClose }: { role?: Role; onClose(): void }) 
       onAct={() => (role ? act : add)(set, { done: `${name} is ${role ? "changed" : "created"}` })}
       onClose={onClose}
     >
-      {!role && <TextField label="Name" value={typedName} onText={setName} fault={fault} spellCheck={false} />}
+      {!role && <TextField label="Name" value={typed} onText={setName} fault={fault} spellCheck={false} />}
       <div className="grants">
         {resources.map(({ name: resource, actions }) => (
           <fieldset key={resource}>

@@ -7,6 +7,7 @@ import { useSession } from "../../api/session.js";
 import { Dialog } from "../../components/dialog.js";
 import { Select, TextField } from "../../components/form.js";
 import { corvo, flag } from "../../words/shell.js";
+import { typedName } from "../../words/typed.js";
 import { budgetExists, namespaceToName } from "./owner.js";
 
 const scopes = [
@@ -38,7 +39,7 @@ export function BudgetDialog({ budget, onClose }: { budget?: Budget; onClose(): 
   const [onExceed, setOnExceed] = useState(budget?.onExceed ?? "hold");
   const session = useSession();
   const namespace = namespaceToName(budget, session);
-  const meant = scope === "global" ? "*" : target.trim();
+  const meant = scope === "global" ? "*" : typedName(target, budget?.target);
   const { add, isTaken } = useAdd(`${scope} ${meant}`, () => budgetExists(scope, meant, session));
   const takenFault = isTaken ? "This has a budget already. Edit it in the list" : undefined;
   const dailyUsd = dollars(daily);
@@ -46,7 +47,7 @@ export function BudgetDialog({ budget, onClose }: { budget?: Budget; onClose(): 
   const wrong = (value: number | undefined): string | undefined =>
     Number.isNaN(value) ? "A number of dollars, 0 or more" : undefined;
   const blocked =
-    scope !== "global" && target.trim() === ""
+    meant === ""
       ? "Say what it is for"
       : dailyUsd === undefined && perJobUsd === undefined
         ? "Set at least one limit"
@@ -57,7 +58,7 @@ export function BudgetDialog({ budget, onClose }: { budget?: Budget; onClose(): 
     namespace !== ""
       ? ""
       : corvo(
-          ...["budget", "set", scope, scope !== "global" && (target.trim() || "NAME")],
+          ...["budget", "set", scope, scope !== "global" && (meant || "NAME")],
           ...[...flag("daily", dailyUsd), ...flag("per-job", perJobUsd), ...flag("on-exceed", onExceed)],
         ),
   );

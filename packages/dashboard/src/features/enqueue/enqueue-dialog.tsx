@@ -9,6 +9,7 @@ import { Select, TextField } from "../../components/form.js";
 import { JsonField, jsonFault } from "../../components/json-field.js";
 import { at, navigate } from "../../router/location.js";
 import { priorityNames } from "../../words/states.js";
+import { typedName } from "../../words/typed.js";
 import { enqueueCommand } from "./command.js";
 
 const priorities = ["normal", "high", "critical"].map((name) => ({ value: name, label: name }));
@@ -23,7 +24,9 @@ export interface EnqueueProps {
 /** Adds a job, and opens it. */
 export function EnqueueDialog({ queue: given = "", like, onClose }: EnqueueProps) {
   const act = useAct();
-  const [queue, setQueue] = useState(like?.queue ?? given);
+  const first = like?.queue ?? given;
+  const [typedQueue, setQueue] = useState(first);
+  const queue = typedName(typedQueue, first);
   const [payload, setPayload] = useState(like?.payloadJson || "{}");
   const [priority, setPriority] = useState<string>(priorityNames[like?.priority ?? 2] ?? "normal");
   const [retries, setRetries] = useState(String(like?.maxRetries ?? 3));
@@ -32,10 +35,10 @@ export function EnqueueDialog({ queue: given = "", like, onClose }: EnqueueProps
   const fault = jsonFault(payload);
   const isNumber = /^\d{1,6}$/.test(retries);
   const blocked =
-    queue.trim() === "" ? "Type the queue first" : (fault ?? (isNumber ? undefined : "Tries are a whole number"));
+    queue === "" ? "Type the queue first" : (fault ?? (isNumber ? undefined : "Tries are a whole number"));
   const startMs = runAt === "" ? undefined : new Date(runAt).getTime();
   const facts = {
-    queue: queue.trim(),
+    queue,
     payload,
     priority,
     maxRetries: isNumber ? Number(retries) : 3,
@@ -74,7 +77,7 @@ export function EnqueueDialog({ queue: given = "", like, onClose }: EnqueueProps
       onAct={add}
       onClose={onClose}
     >
-      <TextField label="Queue" value={queue} onText={setQueue} spellCheck={false} />
+      <TextField label="Queue" value={typedQueue} onText={setQueue} spellCheck={false} />
       <JsonField label="Payload, JSON" rows={8} value={payload} fault={fault} onText={setPayload} />
       <div className="pairs">
         <Select label="Priority" value={priority} choices={priorities} onChoose={setPriority} />

@@ -1,5 +1,6 @@
 import { ExplainReasonCode as Code, type ExplainJobResponse } from "@corvo/gen/corvo/v1/explain_pb.js";
 import { useAct } from "../../api/act.js";
+import { inNamespace } from "../../api/call.js";
 import { ActionButton, Button } from "../../components/button.js";
 import { copyText } from "../../components/copy.js";
 import { JobId } from "../../components/data.js";
@@ -42,7 +43,7 @@ export function Why({ explained }: { explained: ExplainJobResponse }) {
                 ))}
               </span>
               <span className="n">{reason.limit > 0n && `${exact(reason.current)} / ${exact(reason.limit)}`}</span>
-              <Remedy code={reason.code} queue={queue} command={reason.remedy} />
+              <Remedy code={reason.code} queue={queue} command={inNamespace(reason.remedy)} />
             </li>
           ))}
         {showsPlace && (

@@ -1,7 +1,7 @@
 import { SearchService } from "@corvo/gen/corvo/v1/search_pb.js";
 import { WorkerService } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { useMemo, useState } from "react";
-import { call } from "../../api/call.js";
+import { call, inNamespace } from "../../api/call.js";
 import { ActionButton, Button } from "../../components/button.js";
 import { Choice } from "../../components/choice.js";
 import { copyText } from "../../components/copy.js";
@@ -28,6 +28,9 @@ const ages = [
   { value: "age<1d", label: "Last 24 hours" },
   { value: "age<7d", label: "Last 7 days" },
 ];
+
+const exportCommand = (where: string): string =>
+  `${inNamespace(corvo("list", ...flag("where", where), ...flag("o", "ndjson")))} > jobs.ndjson`;
 
 export default function JobsPage() {
   const [text, setText] = useQueryParameter("q");
@@ -58,7 +61,7 @@ export default function JobsPage() {
           {
             label: "Copy the command for an export",
             icon: "terminal",
-            act: () => void copyText(`${corvo("list", ...flag("where", text), ...flag("o", "ndjson"))} > jobs.ndjson`),
+            act: () => void copyText(exportCommand(text)),
           },
         ]}
         answer={

@@ -6,7 +6,10 @@ import { Dialog } from "../../components/dialog.js";
 import { TextField } from "../../components/form.js";
 import { corvo, flag } from "../../words/shell.js";
 
-const words = (text: string): string[] => text.split(/[\s,]+/).filter(Boolean);
+/** The names in a field. Stored names can contain commas and spaces, so they stay as long as the field is unchanged. */
+function namesIn(text: string, stored: string[] = []): string[] {
+  return text === stored.join(", ") ? stored : text.split(/[\s,]+/).filter(Boolean);
+}
 
 /** Adds or changes a webhook. The secret of a new one is shown once. */
 export function WebhookDialog({ webhook, onClose }: { webhook?: Webhook; onClose(): void }) {
@@ -17,21 +20,23 @@ export function WebhookDialog({ webhook, onClose }: { webhook?: Webhook; onClose
   const [enabled, setEnabled] = useState(webhook?.enabled ?? true);
   const [secret, setSecret] = useState("");
   const isUrl = /^https?:\/\/[^\s/]+/.test(url.trim());
+  const [eventNames, queueNames] = [namesIn(events, webhook?.events), namesIn(queues, webhook?.queues)];
   const set = call(
     WebhookService.method.setWebhook,
     {
       id: webhook?.id,
       url: url.trim(),
-      events: words(events),
-      queues: words(queues),
+      events: eventNames,
+      queues: queueNames,
       enabled,
       retryLimit: webhook?.retryLimit,
       generateSecret: webhook === undefined,
     },
     corvo(
       ...["webhook", "set", url.trim() || "URL", ...flag("id", webhook?.id)],
-      ...words(events).flatMap((event) => flag("event", event)),
-      ...words(queues).flatMap((queue) => flag("queue", queue)),
+      ...eventNames.flatMap((event) => flag("event", event)),
+      ...queueNames.flatMap((queue) => flag("queue", queue)),
+      ...flag("retry-limit", webhook?.retryLimit),
       ...[...flag("generate-secret", webhook === undefined), ...flag("disabled", !enabled)],
     ),
   );
