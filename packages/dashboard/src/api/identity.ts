@@ -63,7 +63,7 @@ export function leaveAfter(signOut: Promise<unknown>): Promise<never> {
   return left;
 }
 
-/** `askWho` is called when somebody has signed in in another tab. */
+/** `askWho` is called after a sign-in in another tab. */
 export function followOtherTabs(askWho: () => void): void {
   tabs.onmessage = ({ data }) => {
     if (data === "in") askWho();
