@@ -16,7 +16,13 @@ import { Canary } from "./canary.js";
 import { Pace, Plan } from "./plan.js";
 
 /** Jobs that an action is for: some that were selected, or all that match a query. */
-export type Scope = { ids: readonly string[] } | { query: string };
+export type Scope = { ids: readonly string[] } | Matches;
+
+interface Matches {
+  query: string;
+  /** From which the list has computed the ages in the query. Absent: from the time at which the dialog opens. */
+  nowMs?: number;
+}
 
 export interface PlanProps {
   action: BulkAction;
@@ -27,13 +33,16 @@ export interface PlanProps {
 
 /** Says what will happen to how many jobs, then does exactly that. */
 export function PlanDialog({ scope, ...props }: PlanProps) {
-  if ("query" in scope) return <Matching {...props} query={scope.query} />;
+  if ("query" in scope) return <Matching {...props} {...scope} />;
   const jobIds = [...scope.ids];
   return <Plan {...props} jobs={jobIds.length} request={{ jobIds }} again={{ jobIds }} />;
 }
 
-function Matching({ query, ...props }: Omit<PlanProps, "scope"> & { query: string }) {
-  const filter = useMemo(() => fromJson(SearchFilterSchema, whereFilter(query, Date.now()) as JsonObject), [query]);
+function Matching({ query, nowMs, ...props }: Omit<PlanProps, "scope"> & Matches) {
+  const filter = useMemo(
+    () => fromJson(SearchFilterSchema, whereFilter(query, nowMs ?? serverNow()) as JsonObject),
+    [query, nowMs],
+  );
   const { data, error } = useQuery(
     BulkService.method.previewBulk,
     { action: props.action, filter },

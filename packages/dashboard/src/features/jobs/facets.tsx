@@ -5,6 +5,7 @@ import { useMemo, useRef, useState } from "react";
 import { StateMark } from "../../components/data.js";
 import { Dialog } from "../../components/dialog.js";
 import { useSteadyOrder } from "../../components/table.js";
+import { serverNow } from "../../live/pulse.js";
 import { useFollowed } from "../../live/use-followed.js";
 import { amount } from "../../words/numbers.js";
 import { stateNames } from "../../words/states.js";
@@ -16,8 +17,8 @@ const valuesShown = 12;
 function useCounts(query: Query, name: string) {
   const others = withoutTerm(query, name);
   const filter = useMemo(
-    () => (others === "" ? undefined : fromJson(SearchFilterSchema, whereFilter(others, Date.now()) as JsonObject)),
-    [others],
+    () => (others === "" ? undefined : fromJson(SearchFilterSchema, whereFilter(others, query.nowMs) as JsonObject)),
+    [others, query.nowMs],
   );
   const by = [countedField(name)];
   const { data } = useFollowed(SearchService.method.countJobs, { filter, by, limit: valuesShown }, 5000);
@@ -71,7 +72,7 @@ export function Facets({ query, sample, onChange }: FacetProps & Sample) {
 /** For a phone, which has no room beside the list. The search changes when the user is done. */
 export function FacetSheet(props: Sample & { text: string; onChange(text: string): void; onClose(): void }) {
   const [text, setText] = useState(props.text);
-  const query = useMemo(() => readQuery(text, Date.now()), [text]);
+  const query = useMemo(() => readQuery(text, serverNow()), [text]);
   return (
     <Dialog title="Narrow down" action="Show jobs" onAct={() => props.onChange(text)} onClose={props.onClose}>
       <Facets query={query} sample={props.sample} onChange={setText} />

@@ -7,6 +7,7 @@ import { Choice } from "../../components/choice.js";
 import { copyText } from "../../components/copy.js";
 import { PageHead } from "../../components/page-head.js";
 import { QueryBox } from "../../components/query-box.js";
+import { serverNow } from "../../live/pulse.js";
 import { navigate, useQueryParameter } from "../../router/location.js";
 import { exact } from "../../words/numbers.js";
 import { corvo, flag } from "../../words/shell.js";
@@ -40,11 +41,11 @@ export default function JobsPage() {
   const [columns, chooseColumns] = useChosenColumns();
   const [typing, setTyping] = useState("");
   const suggestions = useSuggestions(typing);
-  const query = useMemo(() => readQuery(text, Date.now()), [text]);
+  const query = useMemo(() => readQuery(text, serverNow()), [text]);
   const jobs = useJobs(query.request, text);
   const save = useExport(query.request);
   const change = (next: string): void => {
-    const { fault } = readQuery(next, Date.now());
+    const { fault } = readQuery(next, query.nowMs);
     setTypedFault(fault);
     if (fault === undefined) setText(next);
   };
@@ -114,7 +115,7 @@ export default function JobsPage() {
       />
       <div className="split">
         <Facets query={query} sample={sample} onChange={change} />
-        <JobList key={text} jobs={jobs} query={text} columns={columns} />
+        <JobList key={text} jobs={jobs} query={text} nowMs={query.nowMs} columns={columns} />
       </div>
       {dialog === "add" && <EnqueueDialog onClose={close} />}
       {dialog === "facets" && <FacetSheet text={text} sample={sample} onChange={change} onClose={close} />}

@@ -5,7 +5,7 @@ import { Empty, Loaded } from "../../components/panel-state.js";
 import { type Column, DataTable } from "../../components/table.js";
 import { exact } from "../../words/numbers.js";
 import type { BulkAction } from "../bulk/actions.js";
-import { PlanDialog } from "../bulk/plan-dialog.js";
+import { PlanDialog, type Scope } from "../bulk/plan-dialog.js";
 import { BulkBar } from "./bulk-bar.js";
 import { columnsNamed } from "./columns.js";
 import { Peek } from "./peek.js";
@@ -15,20 +15,21 @@ import type { useJobs } from "./use-jobs.js";
 interface Props {
   jobs: ReturnType<typeof useJobs>;
   query: string;
+  /** From which the ages in the query were computed. */
+  nowMs: number;
   /** Their names. */
   columns: readonly string[];
 }
 
 /** The jobs of a search, to read and to select. */
-export function JobList({ jobs: found, query, columns }: Props) {
+export function JobList({ jobs: found, query, nowMs, columns }: Props) {
   const { list, jobs, facts } = found;
-  const [selected, setSelected] = useState<ReadonlySet<string>>(new Set());
-  const [all, setAll] = useState(false);
-  const [action, setAction] = useState<BulkAction>();
-  const clear = (): void => {
-    setSelected(new Set());
-    setAll(false);
-  };
+  const [ticks, setTicks] = useState<Ticks>(new Set());
+  const all = ticks === "all";
+  const selected = tickedOf(jobs ?? [], ticks);
+  // The scope is kept with the action, because the list goes on changing behind the dialog.
+  const [plan, setPlan] = useState<{ action: BulkAction; scope: Scope }>();
+  const clear = (): void => setTicks(new Set());
   return (
     <div className="job-list">
       <Fresh found={found} />
@@ -41,7 +42,7 @@ export function JobList({ jobs: found, query, columns }: Props) {
               <DataTable
                 label="Jobs"
                 layout="t-jobs"
-                columns={[selection(rows, selected, setSelected), ...columnsNamed(columns)]}
+                columns={[selection(rows, selected, setTicks), ...columnsNamed(columns)]}
                 rows={rows}
                 idOf={({ job }) => job.id}
                 look={({ gone }) => (gone ? "gone" : "")}
@@ -57,22 +58,24 @@ export function JobList({ jobs: found, query, columns }: Props) {
       {(selected.size > 0 || all) && (
         <BulkBar
           selected={all ? undefined : selected.size}
-          onAct={setAction}
-          onAll={query === "" ? undefined : () => setAll(true)}
+          onAct={(action) => setPlan({ action, scope: all ? { query, nowMs } : { ids: [...selected] } })}
+          onAll={query === "" ? undefined : () => setTicks("all")}
           onClear={clear}
         />
       )}
       <Peek rows={jobs ?? []} />
-      {action && (
-        <PlanDialog
-          action={action}
-          scope={all ? { query } : { ids: [...selected] }}
-          onClose={() => setAction(undefined)}
-          onDone={clear}
-        />
-      )}
+      {plan && <PlanDialog {...plan} onClose={() => setPlan(undefined)} onDone={clear} />}
     </div>
   );
+}
+
+/** IDs, or all jobs that match, also those that are not loaded. */
+type Ticks = ReadonlySet<string> | "all";
+
+/** The rows that show a tick. A job that has left the list is not among them. */
+function tickedOf(rows: readonly ListedJob[], ticks: Ticks): ReadonlySet<string> {
+  const ticked = rows.filter(({ job, gone }) => (ticks === "all" ? !gone : ticks.has(job.id)));
+  return new Set(ticked.map(({ job }) => job.id));
 }
 
 /** New jobs wait behind this button, so that rows stay where they are. */

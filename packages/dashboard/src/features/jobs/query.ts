@@ -7,6 +7,8 @@ import { objectOf } from "../../words/untrusted.js";
 /** A query as the box shows it, and as the server gets it. */
 export interface Query {
   terms: readonly Term[];
+  /** From which ages were computed. Whatever counts or changes the same jobs must use it, too. */
+  nowMs: number;
   /** Undefined: `fault` says why. */
   request?: MessageInitShape<typeof SearchJobsRequestSchema>;
   fault?: { message: string; hint: string };
@@ -14,13 +16,13 @@ export interface Query {
 
 /** Ages are computed from `nowMs`. */
 export function readQuery(text: string, nowMs: number): Query {
-  if (text.trim() === "") return { terms: [], request: {} };
+  if (text.trim() === "") return { terms: [], nowMs, request: {} };
   try {
     const terms = termsOf(text);
     const request: SearchJobsRequest = fromJson(SearchJobsRequestSchema, whereFilter(text, nowMs) as JsonObject);
-    return { terms, request };
+    return { terms, nowMs, request };
   } catch (cause) {
-    if (cause instanceof WhereError) return { terms: [], fault: cause };
+    if (cause instanceof WhereError) return { terms: [], nowMs, fault: cause };
     throw cause;
   }
 }
@@ -33,7 +35,7 @@ export function addTerm(text: string, typed: string): string {
   return `${text} ${term}`.trim();
 }
 
-export function withoutTerm(query: Query, name: string): string {
+export function withoutTerm(query: Pick<Query, "terms">, name: string): string {
   return query.terms
     .filter((term) => term.name !== name)
     .map((term) => term.text)
@@ -41,7 +43,7 @@ export function withoutTerm(query: Query, name: string): string {
 }
 
 /** Replaces or removes the only condition with this name. */
-export function setTerm(query: Query, name: string, value: string): string {
+export function setTerm(query: Pick<Query, "terms">, name: string, value: string): string {
   return `${withoutTerm(query, name)} ${value === "" ? "" : `${name}:${exactly(value)}`}`.trim();
 }
 
