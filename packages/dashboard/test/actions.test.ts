@@ -71,7 +71,7 @@ it("adds, runs, pauses, resumes and deletes a schedule", async () => {
   const typed = { Name: "leap", Queue: "reports", "Time zone": "Asia/Tokyo", When: "0 12 29 2 *", Payload: '{"a":1}' };
   for (const [name, text] of Object.entries(typed)) await dialog.getByRole("textbox", { name }).fill(text);
   await dialog.getByRole("combobox").selectOption("allow");
-  await dialog.getByText(/^Next, in UTC: (29 Feb, )?03:00 · 29 Feb, 03:00/).waitFor();
+  await dialog.getByText(/^Next, in UTC: (29 Feb( \d{4})?, )?03:00 · 29 Feb \d{4}, 03:00/).waitFor();
   await expectAccessible(page);
   await dialog.getByRole("button", { name: "Add schedule" }).click();
   await dialog.waitFor({ state: "detached" });

@@ -15,6 +15,7 @@ function formatsOf(timeZone: string | undefined) {
     isOwn: timeZone === undefined,
     second: format({ hour: "2-digit", minute: "2-digit", second: "2-digit" }),
     day: format({ day: "numeric", month: "short" }),
+    dayOfYear: format({ day: "numeric", month: "short", year: "numeric" }),
     full: format({ dateStyle: "medium", timeStyle: "long" }),
     offset: format({ timeZoneName: "shortOffset" }),
   };
@@ -50,10 +51,22 @@ export function offsetText(ms: number): string {
   return part?.value.replace("GMT", "UTC").replace(/\+0$/, "") ?? "UTC";
 }
 
-/** `12:04:31`, with the day if it is more than 20 hours away. */
+/** `12:04:31`, with the day if it is more than 20 hours away, and the year if it is more than half a year away. */
 export function clock(ms: number, nowMs: number, { seconds = true } = {}): string {
   const time = timeOfDay(ms).slice(0, seconds ? 8 : 5);
-  return Math.abs(nowMs - ms) < 20 * 3_600_000 ? time : `${formats.day().format(ms)}, ${time}`;
+  const hours = Math.abs(nowMs - ms) / 3_600_000;
+  if (hours < 20) return time;
+  return `${(hours < 182 * 24 ? formats.day : formats.dayOfYear)().format(ms)}, ${time}`;
+}
+
+/** `in UTC+1: 1 Mar, 13:00; in UTC+2: 1 Apr, 14:00 · 1 May, 14:00`: the offset is named again where it changes. */
+export function timesByOffset(times: readonly number[], nowMs: number): string {
+  const texts = times.map((ms, index) => {
+    const time = clock(ms, nowMs, { seconds: ms % 60_000 >= 1000 });
+    if (index > 0 && offsetText(ms) === offsetText(times[index - 1])) return ` · ${time}`;
+    return `${index > 0 ? "; " : ""}in ${offsetText(ms)}: ${time}`;
+  });
+  return texts.join("");
 }
 
 /** `12:04:31.120`. */

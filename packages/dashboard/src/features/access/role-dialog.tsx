@@ -1,9 +1,9 @@
 import type { MessageInitShape } from "@bufbuild/protobuf";
-import { AuthService, type PermissionSchema, type Role } from "@corvo/gen/corvo/v1/auth_pb.js";
+import { AuthService, type PermissionSchema, type Role, RoleSchema } from "@corvo/gen/corvo/v1/auth_pb.js";
 import { useMemo, useState } from "react";
-import { useAct } from "../../api/act.js";
 import { useAdd } from "../../api/add.js";
 import { call } from "../../api/call.js";
+import { useEdit } from "../../api/edit.js";
 import { auth, useSession } from "../../api/session.js";
 import { Dialog } from "../../components/dialog.js";
 import { TextField } from "../../components/form.js";
@@ -12,10 +12,11 @@ import { corvo, flag } from "../../words/shell.js";
 import { typedName } from "../../words/typed.js";
 
 const nameRule = /^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$/;
+const readRole = async (name: string) => (await auth.listRoles({})).roles.find((one) => one.name === name);
 
 /** Creates a role, or changes what it may do. */
 export function RoleDialog({ role, onClose }: { role?: Role; onClose(): void }) {
-  const act = useAct();
+  const edit = useEdit(RoleSchema, ["permissions"], ({ name }) => readRole(name));
   const { capabilities, serverAdmin } = useSession().who;
   const resources = useMemo(() => resourcesOf(capabilities.map(({ permission }) => permission)), [capabilities]);
   const [typed, setName] = useState(role?.name ?? "");
@@ -27,7 +28,7 @@ export function RoleDialog({ role, onClose }: { role?: Role; onClose(): void }) 
     if (!next.delete(grant)) next.add(grant);
     setGranted(next);
   };
-  const { add, isTaken } = useAdd(name, async () => (await auth.listRoles({})).roles.some((one) => one.name === name));
+  const { add, isTaken } = useAdd(name, async () => (await readRole(name)) !== undefined);
   const shapeFault = name === "" || nameRule.test(name) ? undefined : "Letters, digits, dots, dashes and underscores";
   const fault = isTaken ? "A role has this name already" : shapeFault;
   // An admin in another namespace cannot call all methods there, but may grant them.
@@ -41,7 +42,7 @@ export function RoleDialog({ role, onClose }: { role?: Role; onClose(): void }) 
       action={role ? "Save role" : "Create role"}
       blocked={name === "" ? "Type a name first" : (fault ?? grantFault)}
       call={set}
-      onAct={() => (role ? act : add)(set, { done: `${name} is ${role ? "changed" : "created"}` })}
+      onAct={() => (role ? edit(role, set, { done: `${name} is changed` }) : add(set, { done: `${name} is created` }))}
       onClose={onClose}
     >
       {!role && <TextField label="Name" value={typed} onText={setName} fault={fault} spellCheck={false} />}

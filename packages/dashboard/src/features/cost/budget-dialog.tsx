@@ -1,14 +1,14 @@
-import { type Budget, BudgetService } from "@corvo/gen/corvo/v1/budget_pb.js";
+import { type Budget, BudgetSchema, BudgetService } from "@corvo/gen/corvo/v1/budget_pb.js";
 import { useState } from "react";
-import { useAct } from "../../api/act.js";
 import { useAdd } from "../../api/add.js";
 import { call } from "../../api/call.js";
+import { useEdit } from "../../api/edit.js";
 import { useSession } from "../../api/session.js";
 import { Dialog } from "../../components/dialog.js";
 import { Select, TextField } from "../../components/form.js";
 import { corvo, flag } from "../../words/shell.js";
 import { typedName } from "../../words/typed.js";
-import { budgetExists, namespaceToName } from "./owner.js";
+import { budgetExists, namespaceToName, readBudget } from "./owner.js";
 
 const scopes = [
   { value: "queue", label: "A queue" },
@@ -21,6 +21,7 @@ const reactions = [
   { value: "alert_only", label: "Only tell" },
 ];
 const dollarsMax = 1_000_000;
+const told = { done: "The budget is set" };
 
 /** A number of dollars. Empty: none. NaN: not a number. */
 function dollars(text: string): number | undefined {
@@ -31,7 +32,7 @@ function dollars(text: string): number | undefined {
 
 /** Sets a budget. An existing one keeps its scope. */
 export function BudgetDialog({ budget, onClose }: { budget?: Budget; onClose(): void }) {
-  const act = useAct();
+  const edit = useEdit(BudgetSchema, ["dailyUsd", "perJobUsd", "onExceed"], readBudget);
   const [scope, setScope] = useState(budget?.scope ?? "queue");
   const [target, setTarget] = useState(budget?.target ?? "");
   const [daily, setDaily] = useState(budget?.dailyUsd?.toString() ?? "");
@@ -68,7 +69,7 @@ export function BudgetDialog({ budget, onClose }: { budget?: Budget; onClose(): 
       action="Set budget"
       blocked={takenFault ?? blocked}
       call={set}
-      onAct={() => (budget ? act : add)(set, { done: "The budget is set" })}
+      onAct={() => (budget ? edit(budget, set, told) : add(set, told))}
       onClose={onClose}
     >
       {!budget && <Select label="For" value={scope} choices={scopes} onChoose={setScope} />}

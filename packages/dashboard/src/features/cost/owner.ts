@@ -8,9 +8,18 @@ export function namespaceToName(budget: Budget | undefined, { owner }: Session):
   return budget === undefined || budget.namespace === owner ? "" : budget.namespace;
 }
 
+const listBudgets = async () => (await createClient(BudgetService, transport).listBudgets({})).budgets;
+
+/** Asks the server what has become of a budget. */
+export async function readBudget({ namespace, scope, target }: Budget): Promise<Budget | undefined> {
+  return (await listBudgets()).find(
+    (one) => one.namespace === namespace && one.scope === scope && one.target === target,
+  );
+}
+
 /** Asks the server. A budget of another owner with this target is not replaced: both apply. */
 export async function budgetExists(scope: string, target: string, { owner }: Session): Promise<boolean> {
-  const { budgets } = await createClient(BudgetService, transport).listBudgets({});
+  const budgets = await listBudgets();
   const isSame = (listed: string): boolean =>
     listed === target || (scope === "queue" && `${owner}::${listed}` === target);
   return budgets.some((budget) => budget.namespace === owner && budget.scope === scope && isSame(budget.target));

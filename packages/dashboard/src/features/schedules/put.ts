@@ -19,17 +19,19 @@ export interface ScheduleFields {
 const schedules = createClient(ScheduleService, transport);
 
 /** Asks the server. The list comes first, because browsers log the answer "not found" as an error. */
-export async function scheduleExists(name: string): Promise<boolean> {
+export async function readSchedule(name: string): Promise<Schedule | undefined> {
   const page = await schedules.listSchedules({ limit: 1000 });
-  if (page.nextPageToken === "") return page.schedules.some((schedule) => schedule.name === name);
+  if (page.nextPageToken === "") return page.schedules.find((schedule) => schedule.name === name);
   try {
-    await schedules.getSchedule({ name });
-    return true;
+    return (await schedules.getSchedule({ name })).schedule;
   } catch (cause) {
-    if (ConnectError.from(cause).code === Code.NotFound) return false;
+    if (ConnectError.from(cause).code === Code.NotFound) return undefined;
     throw cause;
   }
 }
+
+/** What `putIt` writes. */
+export const putFields = ["cron", "timezone", "overlap", "catchUp", "jitter", "description", "job"] as const;
 
 /** The server replaces a schedule as a whole, so the call also has what the dialog does not show of the one `before`. */
 export function putIt({ name, cron, timezone, queue, payload, overlap }: ScheduleFields, before?: Schedule): Call {

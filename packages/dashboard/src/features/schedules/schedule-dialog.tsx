@@ -1,16 +1,16 @@
 import { skipToken } from "@connectrpc/connect-query";
-import { OverlapPolicy, type Schedule, ScheduleService } from "@corvo/gen/corvo/v1/schedule_pb.js";
+import { OverlapPolicy, type Schedule, ScheduleSchema, ScheduleService } from "@corvo/gen/corvo/v1/schedule_pb.js";
 import { useState } from "react";
-import { useAct } from "../../api/act.js";
 import { useAdd } from "../../api/add.js";
+import { useEdit } from "../../api/edit.js";
 import { refusalOf } from "../../api/errors.js";
 import { Dialog } from "../../components/dialog.js";
 import { Select, TextField } from "../../components/form.js";
 import { JsonField, jsonFault } from "../../components/json-field.js";
 import { useNow } from "../../live/pulse.js";
 import { useLive } from "../../live/use-live.js";
-import { clock, msOf, offsetText } from "../../words/time.js";
-import { putIt, scheduleExists } from "./put.js";
+import { msOf, timesByOffset } from "../../words/time.js";
+import { putFields, putIt, readSchedule } from "./put.js";
 
 const { nextRuns } = ScheduleService.method;
 
@@ -30,7 +30,7 @@ interface ScheduleDialogProps {
 }
 
 export function ScheduleDialog({ edited, taken = [], onClose }: ScheduleDialogProps) {
-  const act = useAct();
+  const edit = useEdit(ScheduleSchema, putFields, ({ name }) => readSchedule(name));
   const [typed, setTyped] = useState({
     name: edited?.name ?? "",
     cron: edited?.cron ?? "",
@@ -49,7 +49,7 @@ export function ScheduleDialog({ edited, taken = [], onClose }: ScheduleDialogPr
   const asked = taken === "unknown" && name !== "" ? { name } : skipToken;
   const existing = useLive(ScheduleService.method.getSchedule, asked, { everyMs: false }).data;
   const isKnown = taken === "unknown" ? existing?.schedule?.name === name : taken.includes(name);
-  const { add, isTaken } = useAdd(name, () => scheduleExists(name));
+  const { add, isTaken } = useAdd(name, async () => (await readSchedule(name)) !== undefined);
   const nameFault = isKnown || isTaken ? "A schedule has this name already" : undefined;
   const payloadFault = jsonFault(typed.payload);
   const put = putIt({ name, cron, timezone, queue, payload: typed.payload, overlap: overlap.policy }, edited);
@@ -59,7 +59,7 @@ export function ScheduleDialog({ edited, taken = [], onClose }: ScheduleDialogPr
       action={edited ? "Save schedule" : "Add schedule"}
       blocked={name && cron && queue ? (nameFault ?? payloadFault) : "Type a name, a time and a queue first"}
       call={put}
-      onAct={() => (edited ? act(put, { done: `${name} is saved` }) : add(put, { done: `${name} is added` }))}
+      onAct={() => (edited ? edit(edited, put, { done: `${name} is saved` }) : add(put, { done: `${name} is added` }))}
       onClose={onClose}
     >
       <div className="pairs">
@@ -84,8 +84,8 @@ export function ScheduleDialog({ edited, taken = [], onClose }: ScheduleDialogPr
 function NextRuns({ cron, timezone }: { cron: string; timezone: string }) {
   const now = useNow();
   const { data, error } = useLive(nextRuns, cron === "" ? skipToken : { cron, timezone, count: 5 }, { everyMs: false });
-  const times = data?.runs.map((run) => clock(msOf(run) ?? 0, now, { seconds: run.seconds % 60n !== 0n }));
-  const next = times?.length ? `Next, in ${offsetText(now)}: ${times.join(" · ")}` : times && "It never runs.";
+  const times = data?.runs.map((run) => msOf(run) ?? 0);
+  const next = times?.length ? `Next, ${timesByOffset(times, now)}` : times && "It never runs.";
   const hint = "Minute, hour, day, month and weekday, as in cron; or @daily, or @every 5m.";
   return <p className="next-runs t-12 muted">{error ? refusalOf(error).title : (cron !== "" && next) || hint}</p>;
 }

@@ -1,8 +1,14 @@
-import { WebhookService } from "@corvo/gen/corvo/v1/webhook_pb.js";
+import { createClient } from "@connectrpc/connect";
+import { type Webhook, WebhookService } from "@corvo/gen/corvo/v1/webhook_pb.js";
 import { call } from "../../api/call.js";
+import { transport } from "../../api/transport.js";
 import { corvo, flag } from "../../words/shell.js";
 
 const { method } = WebhookService;
+
+/** Asks the server what has become of a webhook. */
+export const readWebhook = async ({ id }: Webhook) =>
+  (await createClient(WebhookService, transport).listWebhooks({})).webhooks.find((one) => one.id === id);
 
 /** What can be done with a webhook. */
 export const test = (id: string) => call(method.testWebhook, { id }, corvo("webhook", "test", id));

@@ -1,10 +1,12 @@
-import { type Webhook, WebhookService } from "@corvo/gen/corvo/v1/webhook_pb.js";
+import { type Webhook, WebhookSchema, WebhookService } from "@corvo/gen/corvo/v1/webhook_pb.js";
 import { useState } from "react";
 import { useAct } from "../../api/act.js";
 import { call } from "../../api/call.js";
+import { useEdit } from "../../api/edit.js";
 import { Dialog } from "../../components/dialog.js";
 import { TextField } from "../../components/form.js";
 import { corvo, flag } from "../../words/shell.js";
+import { readWebhook } from "./calls.js";
 
 /** The names in a field. Stored names can contain commas and spaces, so they stay as long as the field is unchanged. */
 function namesIn(text: string, stored: string[] = []): string[] {
@@ -14,6 +16,7 @@ function namesIn(text: string, stored: string[] = []): string[] {
 /** Adds or changes a webhook. The secret of a new one is shown once. */
 export function WebhookDialog({ webhook, onClose }: { webhook?: Webhook; onClose(): void }) {
   const act = useAct();
+  const edit = useEdit(WebhookSchema, ["url", "events", "queues", "enabled", "retryLimit"], readWebhook);
   const [url, setUrl] = useState(webhook?.url ?? "");
   const [events, setEvents] = useState(webhook?.events.join(", ") ?? "completed, dead");
   const [queues, setQueues] = useState(webhook?.queues.join(", ") ?? "");
@@ -41,11 +44,12 @@ export function WebhookDialog({ webhook, onClose }: { webhook?: Webhook; onClose
     ),
   );
   const save = async (): Promise<boolean> => {
+    if (webhook) return await edit(webhook, set, { done: "The webhook is changed" });
     let given = "";
     const done = await act(set, {
       done: (response) => {
         given = response.secret;
-        return webhook ? "The webhook is changed" : "The webhook is added";
+        return "The webhook is added";
       },
     });
     if (given === "") return done;

@@ -1,0 +1,35 @@
+import { create, type DescMessage, equals, type MessageInitShape, type MessageShape } from "@bufbuild/protobuf";
+import { useQueryClient } from "@tanstack/react-query";
+import { toast } from "../components/toast.js";
+import { type Acted, tellFailure, useAct } from "./act.js";
+import type { Call } from "./call.js";
+
+/**
+ * Saves with a method that replaces an object as a whole, or creates it. `read` asks the server for the object when the user confirms.
+ * If it is gone, or one of the `fields` that the call writes is not as it was `before`, nothing is written and the result is false.
+ */
+export function useEdit<Schema extends DescMessage>(
+  schema: Schema,
+  fields: readonly (keyof MessageShape<Schema>)[],
+  read: (before: MessageShape<Schema>) => Promise<MessageShape<Schema> | undefined>,
+) {
+  const act = useAct();
+  const queries = useQueryClient();
+  const written = (whole: MessageShape<Schema>) =>
+    create(schema, Object.fromEntries(fields.map((field) => [field, whole[field]])) as MessageInitShape<Schema>);
+  return async <Response>(before: MessageShape<Schema>, call: Call<Response>, acted: Acted<Response>) => {
+    let present: MessageShape<Schema> | undefined;
+    try {
+      present = await read(before);
+    } catch (cause) {
+      tellFailure(cause);
+      return false;
+    }
+    if (present && equals(schema, written(before), written(present))) return await act(call, acted);
+    // The list behind the dialog is where the next attempt starts.
+    await queries.invalidateQueries({ predicate: ({ meta }) => meta?.keepsRows !== true });
+    const what = present ? "changed meanwhile. Cancel, and edit it again" : "deleted meanwhile";
+    toast({ text: `Nothing is saved: this ${schema.name.toLowerCase()} was ${what}.`, failed: true });
+    return false;
+  };
+}
