@@ -11,8 +11,7 @@ import { at, navigate } from "../../router/location.js";
 import { priorityNames } from "../../words/states.js";
 import { typedName } from "../../words/typed.js";
 import { enqueueCommand } from "./command.js";
-
-const priorities = ["normal", "high", "critical"].map((name) => ({ value: name, label: name }));
+import { copiedText, settingsOf } from "./like.js";
 
 export interface EnqueueProps {
   queue?: string;
@@ -28,7 +27,10 @@ export function EnqueueDialog({ queue: given = "", like, onClose }: EnqueueProps
   const [typedQueue, setQueue] = useState(first);
   const queue = typedName(typedQueue, first);
   const [payload, setPayload] = useState(like?.payloadJson || "{}");
-  const [priority, setPriority] = useState<string>(priorityNames[like?.priority ?? 2] ?? "normal");
+  // Priorities below normal have a digit for a name.
+  const first: string = priorityNames[like?.priority ?? 2] ?? String(like?.priority);
+  const priorities = [...new Set(["normal", "high", "critical", first])].map((name) => ({ value: name, label: name }));
+  const [priority, setPriority] = useState(first);
   const [retries, setRetries] = useState(String(like?.maxRetries ?? 3));
   const [uniqueKey, setUniqueKey] = useState("");
   const [runAt, setRunAt] = useState("");
@@ -46,6 +48,7 @@ export function EnqueueDialog({ queue: given = "", like, onClose }: EnqueueProps
     tags: like?.tagsJson,
     startMs,
   };
+  const settings = like && settingsOf(like);
   const enqueue = call(
     WorkerService.method.enqueue,
     {
@@ -57,8 +60,9 @@ export function EnqueueDialog({ queue: given = "", like, onClose }: EnqueueProps
       uniqueKey: facts.uniqueKey,
       tagsJson: like?.tagsJson,
       scheduledAt: startMs === undefined ? undefined : timestampFromMs(startMs),
+      ...settings,
     },
-    enqueueCommand(facts),
+    enqueueCommand(facts, settings),
   );
   const add = () =>
     act(enqueue, {
@@ -85,6 +89,7 @@ export function EnqueueDialog({ queue: given = "", like, onClose }: EnqueueProps
         <TextField label="Unique key" value={uniqueKey} onText={setUniqueKey} placeholder="none" />
         <TextField label={`Start at, ${zone}`} type="datetime-local" value={runAt} onText={setRunAt} />
       </div>
+      {like && <p className="t-12 muted">{copiedText(like)}</p>}
     </Dialog>
   );
 }
