@@ -6,7 +6,7 @@ import { PageHead } from "../../components/page-head.js";
 import { Empty, Loaded } from "../../components/panel-state.js";
 import { DataTable } from "../../components/table.js";
 import { useLive } from "../../live/use-live.js";
-import { useQueryParameter } from "../../router/location.js";
+import { navigate, useQueryParameter, withQuery } from "../../router/location.js";
 import { count } from "../../words/numbers.js";
 import { corvo, flag } from "../../words/shell.js";
 import { auditColumns } from "./columns.js";
@@ -15,17 +15,23 @@ const { listAuditLogs } = AuthService.method;
 const pageSize = 100;
 
 export default function AuditPage() {
-  const [principal, setPrincipal] = useQueryParameter("by");
-  const [from, setFrom] = useQueryParameter("from", "0");
+  const [principal] = useQueryParameter("by");
+  const [from] = useQueryParameter("from", "0");
+  const [until] = useQueryParameter("until");
   const offset = Math.max(0, Number.parseInt(from, 10) || 0);
-  const request = { principal, offset, limit: pageSize };
+  const request = { principal, until, offset, limit: pageSize };
   const logs = useLive(listAuditLogs, request, { everyMs: offset === 0 ? 5000 : false });
   const total = Number(logs.data?.total ?? 0);
+  // Offsets count from the newest row that the first page had, so that later changes do not move the rows.
+  const newest = until || (logs.isPlaceholderData ? undefined : logs.data?.auditLogs[0]?.createdAt);
+  const turnTo = (next: number): void =>
+    navigate(withQuery("audit-logs", { by: principal, ...(next > 0 && { from: String(next), until: newest }) }));
+  const flags = [...flag("principal", principal), ...flag("until", until), ...flag("offset", offset || undefined)];
   return (
     <>
       <PageHead
         title="Audit"
-        call={call(listAuditLogs, request, corvo("audit", ...flag("principal", principal)))}
+        call={call(listAuditLogs, request, corvo("audit", ...flags))}
         answer={logs.data && <b>{count(total, "change is", "changes are")} recorded.</b>}
       >
         <label className="field">
@@ -36,18 +42,15 @@ export default function AuditPage() {
             aria-label="Who"
             placeholder="Name of a key"
             value={principal}
-            onChange={(event) => setPrincipal(event.target.value, true)}
+            onChange={(event) => navigate(withQuery("audit-logs", { by: event.target.value }), { replace: true })}
           />
         </label>
-        <Button
-          blocked={offset === 0 ? "These are the newest" : undefined}
-          onClick={() => setFrom(String(Math.max(0, offset - pageSize)))}
-        >
+        <Button blocked={offset === 0 ? "These are the newest" : undefined} onClick={() => turnTo(offset - pageSize)}>
           Newer
         </Button>
         <Button
-          blocked={offset + pageSize >= total ? "These are the oldest" : undefined}
-          onClick={() => setFrom(String(offset + pageSize))}
+          blocked={offset + pageSize >= total ? "These are the oldest" : newest ? undefined : "This page is loading"}
+          onClick={() => turnTo(offset + pageSize)}
         >
           Older
         </Button>
