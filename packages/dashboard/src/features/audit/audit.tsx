@@ -1,5 +1,6 @@
 import { AuthService } from "@corvo/gen/corvo/v1/auth_pb.js";
 import { call } from "../../api/call.js";
+import { useSession } from "../../api/session.js";
 import { Button } from "../../components/button.js";
 import { Icon } from "../../components/icon.js";
 import { PageHead } from "../../components/page-head.js";
@@ -15,6 +16,7 @@ const { listAuditLogs } = AuthService.method;
 const pageSize = 100;
 
 export default function AuditPage() {
+  const { who } = useSession();
   const [principal] = useQueryParameter("by");
   const [from] = useQueryParameter("from", "0");
   const [until] = useQueryParameter("until");
@@ -32,7 +34,14 @@ export default function AuditPage() {
       <PageHead
         title="Audit"
         call={call(listAuditLogs, request, corvo("audit", ...flags))}
-        answer={logs.data && <b>{count(total, "change is", "changes are")} recorded.</b>}
+        answer={
+          logs.data && (
+            <>
+              <b>{count(total, "change is", "changes are")} recorded.</b>
+              {who.namespace === "default" && !who.serverAdmin && " Only admins see those of admins."}
+            </>
+          )
+        }
       >
         <label className="field">
           <Icon name="filter" />

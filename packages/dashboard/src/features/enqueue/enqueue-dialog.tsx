@@ -23,14 +23,17 @@ export interface EnqueueProps {
 /** Adds a job, and opens it. */
 export function EnqueueDialog({ queue: given = "", like, onClose }: EnqueueProps) {
   const act = useAct();
-  const first = like?.queue ?? given;
-  const [typedQueue, setQueue] = useState(first);
-  const queue = typedName(typedQueue, first);
+  const firstQueue = like?.queue ?? given;
+  const [typedQueue, setQueue] = useState(firstQueue);
+  const queue = typedName(typedQueue, firstQueue);
   const [payload, setPayload] = useState(like?.payloadJson || "{}");
   // Priorities below normal have a digit for a name.
-  const first: string = priorityNames[like?.priority ?? 2] ?? String(like?.priority);
-  const priorities = [...new Set(["normal", "high", "critical", first])].map((name) => ({ value: name, label: name }));
-  const [priority, setPriority] = useState(first);
+  const firstPriority: string = priorityNames[like?.priority ?? 2] ?? String(like?.priority);
+  const priorities = [...new Set(["normal", "high", "critical", firstPriority])].map((name) => ({
+    value: name,
+    label: name,
+  }));
+  const [priority, setPriority] = useState(firstPriority);
   const [retries, setRetries] = useState(String(like?.maxRetries ?? 3));
   const [uniqueKey, setUniqueKey] = useState("");
   const [runAt, setRunAt] = useState("");
