@@ -1,7 +1,9 @@
 import { fromBinary } from "@bufbuild/protobuf";
 import { EnqueueResponseSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
-import { afterEach, describe, expect, it } from "vitest";
+import { afterEach, describe, expect, it, onTestFinished, vi } from "vitest";
+import { partsMax } from "../src/http1/connection.js";
 import { bodyBytesMax, HeadReader, readHead } from "../src/http1/head.js";
+import { BufferedLane } from "../src/http1/lane.js";
 import type { RpcError } from "../src/index.js";
 import { enqueueBytes, type Served, serve } from "./harness.js";
 import { until } from "./healthy.js";
@@ -76,6 +78,25 @@ describe("requests that come whole", () => {
       raw.write(bytes.subarray(at));
       expect(jobOf(await raw.response()), `cut at ${at}`).toBe("cut");
     }
+    raw.destroy();
+  });
+
+  it("are not joined from many parts, which Node reads for less", async () => {
+    const read = vi.spyOn(HeadReader.prototype, "read");
+    const added = vi.spyOn(BufferedLane.prototype, "add");
+    onTestFinished(() => void vi.restoreAllMocks());
+    served = await serve();
+    const raw = await RawHttp1.open(served.port);
+    raw.write(plain("first"));
+    await raw.response();
+    read.mockClear();
+    // As TLS does for records of one byte.
+    const [{ socket }] = added.mock.calls[0];
+    for (const byte of plain("parts", "x".repeat(1000))) {
+      if (served.listener.wholeConnections > 0) socket.push(Buffer.of(byte));
+      else raw.write(Buffer.of(byte));
+    }
+    expect([jobOf(await raw.response()), read.mock.calls.length]).toEqual(["parts", partsMax]);
     raw.destroy();
   });
 

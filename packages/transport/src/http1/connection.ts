@@ -30,6 +30,8 @@ export interface BufferedHost {
 const patienceMs = 100;
 /** Above this, nothing more is read until the response is sent. */
 const aheadBytesMax = 64 * 1024;
+/** Each part has all held bytes copied and read again, and with TLS one read can bring thousands. Node takes what comes in more. */
+export const partsMax = 32;
 
 /**
  * An HTTP/1.1 connection whose requests arrive in one piece or nearly: head and small body, as clients of the hot
@@ -40,6 +42,8 @@ const aheadBytesMax = 64 * 1024;
 export class BufferedConnection {
   readonly socket: Socket;
   #held: Buffer | undefined;
+  /** Number of chunks that it was made of. */
+  #parts = 0;
   readonly #heads = new HeadReader();
   readonly #memory: BudgetPart;
   /** True: a part of a request has arrived. */
@@ -131,6 +135,7 @@ export class BufferedConnection {
   }
 
   readonly #onData = (chunk: Buffer): void => {
+    this.#parts = this.#held === undefined ? 1 : this.#parts + 1;
     const held = this.#held === undefined ? chunk : Buffer.concat([this.#held, chunk]);
     if (this.#busy) this.#ahead(held, this.#hold(held));
     else this.#serve(held);
@@ -138,7 +143,7 @@ export class BufferedConnection {
 
   /** Requests that arrive before the response to the current one. Node serves them afterwards. */
   #ahead(bytes: Buffer, fits: boolean): void {
-    if (!fits || bytes.length > aheadBytesMax) this.socket.pause();
+    if (!fits || bytes.length > aheadBytesMax || this.#parts >= partsMax) this.socket.pause();
     while (this.#aheadRequests < this.host.limits.pipelinedRequestsMax) {
       const rest = bytes.subarray(this.#aheadBytes);
       const head = readHead(rest);
@@ -158,7 +163,7 @@ export class BufferedConnection {
     const end = head === "unfinished" ? Number.POSITIVE_INFINITY : head.bytes + head.bodyBytes;
     if (head === "unfinished" || bytes.length < end) {
       // Node handles requests above the limits, because it rejects them with a message.
-      if (!this.#hold(bytes)) return this.#leave();
+      if (!this.#hold(bytes) || this.#parts >= partsMax) return this.#leave();
       if (!this.#begun) this.#sinceMs = performance.now();
       this.#begun = true;
       return;
