@@ -27,7 +27,7 @@ function* steps(name: string): Generator<void, string> {
   return name;
 }
 const convert = (name: string, bytes: number, client = "one", wanted = true) =>
-  convertInTurns(steps(name), bytes, { client }, () => wanted);
+  convertInTurns(steps(name), bytes, { client, namespace: client.split(" ")[0] }, () => wanted);
 
 test("long responses of a client are converted one after another, in their order", async () => {
   const all = [convert("a", 3 * mib), convert("b", 16 * mib), convert("c", 1)];
@@ -35,7 +35,7 @@ test("long responses of a client are converted one after another, in their order
   expect(order).toBe("aabbcc");
 });
 
-test("shorter ones, and those of other clients, do not wait", async () => {
+test("shorter ones, and those of other namespaces, do not wait", async () => {
   const all = [convert("a", 2 * mib), convert("b", 2 * mib), convert("c", 16 * mib, "other")];
   expect(order).toBe("abc");
   await Promise.all(all);
@@ -58,12 +58,20 @@ test("a client gets no room for more while over 32 MiB wait for it; others do", 
   await Promise.all(all);
 });
 
-test("at most 256 MiB wait for a client, which leaves room for others, and is free afterwards", async () => {
+test("at most a third of 512 MiB waits for a client, which leaves room for others, and is free afterwards", async () => {
   for (let round = 0; round < 2; round++) {
     const clients = ["one", "one", "one", "one", "other", "other"];
-    const all = clients.map((client) => convert("a", 128 * mib, client).catch(({ reason }) => reason));
+    const all = clients.map((client) => convert("a", 80 * mib, client).catch(({ reason }) => reason));
     expect(await Promise.all(all)).toEqual(["a", "a", "a", "OUTCOME_UNKNOWN", "a", "a"]);
   }
+});
+
+test("many clients of one namespace wait for each other, and leave room for other namespaces", async () => {
+  const outcomeOf = (client: string) => convert("a", 4 * mib, client).catch(({ reason }) => reason);
+  const many = Array.from({ length: 200 }, (_, i) => outcomeOf(`one ${i}`));
+  expect(order).toBe("a");
+  expect(await Promise.all(["other", "other", "other"].map(outcomeOf))).toEqual(["a", "a", "a"]);
+  expect((await Promise.all(many)).filter((outcome) => outcome === "a")).toHaveLength(64);
 });
 
 const { fetchBatch } = WorkerService.method;

@@ -9,6 +9,10 @@ export class SharedLimit {
 
   constructor(readonly max: number) {}
 
+  heldBy(name: string): number {
+    return this.#held.get(name) ?? 0;
+  }
+
   /**
    * Adds to what a client holds. False: that is too much, and nothing has changed. `client`: the names under which it is
    * counted, for example its namespace and its key; their sum counts. Without names, only the whole limit applies.
