@@ -120,6 +120,8 @@ describe("administrators", () => {
     expect(json).toEqual({ deleted: expect.any(Number), before: expect.any(String), limit: 0 });
     expect((await producer.get(`tasks/${ended}`)).status).toBe(404);
     expect((await producer.get(`tasks/${id}`)).status).toBe(200);
+    const long = await admin.post("admin/tasks/cleanup", { more: "x".repeat(65_536) });
+    expect([long.status, long.json]).toEqual([400, { error: "invalid body: too large" }]);
     expect((await admin.post("admin/tasks/cleanup", { before: "x" })).json).toEqual({
       error: "invalid 'before' (use RFC3339)",
     });

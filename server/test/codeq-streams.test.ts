@@ -17,7 +17,7 @@ import {
   type WorkerEventSchema,
   WorkerStream,
 } from "@corvo/gen/workerpb/worker_pb.js";
-import { beforeAll, expect, test } from "vitest";
+import { beforeAll, expect, onTestFinished, test, vi } from "vitest";
 import { cleanUps } from "./clean-up.js";
 import { type CodeqServer, devToken, serveCodeq, staticToken, testTokens } from "./codeq-server.js";
 
@@ -273,6 +273,11 @@ test("the results of a batch are accepted or refused one by one, and only from t
   for (const wrong of ["{", Buffer.from('{"a":"\xff"}', "latin1")])
     expect(await end([completed(c, wrong)])).toEqual(["invalid result_json"]);
   expect(await end([completed(c, "{"), completed(d)])).toEqual(["invalid result_json", ""]);
+  const parse = vi.spyOn(JSON, "parse");
+  onTestFinished(() => parse.mockRestore());
+  const long = `{"a":[${"{},".repeat(100_000)}{}]}`;
+  expect(await end([{ ...completed("none", long), status: "FAILED" }])).toEqual(["not-found"]);
+  expect(parse.mock.calls.filter(([text]) => text === long)).toHaveLength(0);
 });
 
 test("each waiting slot gets a task, and one that still waits does not keep the server from stopping", async () => {

@@ -112,8 +112,11 @@ interface CleanupOptions {
   includeActive: boolean;
 }
 
+const cleanupOptionsCharsMax = 64 * 1024;
+
 /** Anything that is not an object counts as `{}`. */
 function cleanupOptions(json: string): CleanupOptions {
+  if (json.length > cleanupOptionsCharsMax) throw wrong("invalid body: too large");
   const given = Object(JSON.parse(json === "" ? "{}" : json)) as Record<string, unknown>;
   const { limit, before, includeActive } = given;
   if (before !== undefined && before !== "" && (typeof before !== "string" || parseTime(before) === undefined))

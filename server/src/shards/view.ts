@@ -212,10 +212,15 @@ function firstOfAll(
   return { jobs, taken };
 }
 
+/** Far more than a cursor has. Parsing a whole message would take seconds. */
+const cursorCharsMax = 256 * 1024;
+
 /** Where each shard continues. Undefined: it has no more. A text that is no cursor begins anew, as with one shard. */
 function readStarts(cursor: string, shards: number): (string | undefined)[] {
   try {
-    const { shards: starts } = JSON.parse(Buffer.from(cursor, "base64").toString()) as { shards?: unknown[] };
+    const { shards: starts } = JSON.parse(Buffer.from(cursor.slice(0, cursorCharsMax), "base64").toString()) as {
+      shards?: unknown[];
+    };
     if (starts?.length === shards) return starts.map((start) => (typeof start === "string" ? start : undefined));
   } catch {
     // it begins anew

@@ -8,6 +8,7 @@ import {
   type WorkerEvent,
   WorkerEventSchema,
 } from "@corvo/gen/workerpb/worker_pb.js";
+import { checkJson, isJsonObject } from "@corvo/protocol";
 import {
   accessOf,
   type BidiHandler,
@@ -248,10 +249,10 @@ const strict = new TextDecoder("utf-8", { fatal: true });
 /** The text of a JSON object, or of nothing. Undefined: it is something else. */
 function objectText(bytes: Uint8Array): string | undefined {
   if (bytes.length === 0) return "";
+  // Not `JSON.parse`, which takes seconds for a message of 16 MiB.
+  if (!isJsonObject(bytes, 0, bytes.length) || checkJson(bytes, 0, bytes.length) !== undefined) return undefined;
   try {
-    const text = strict.decode(bytes);
-    const value: unknown = JSON.parse(text);
-    return typeof value === "object" && value !== null && !Array.isArray(value) ? text : undefined;
+    return strict.decode(bytes);
   } catch {
     return undefined;
   }

@@ -133,6 +133,7 @@ export type CleanUpTasksRequest = Message<"codeq.v1.CleanUpTasksRequest"> & {
   /**
    * A JSON object with `limit` (0 or less: 1,000, at most 10,000), `before` (RFC 3339; default: now) and
    * `includeActive` (default: false; true: also tasks that have not ended, by their creation). Anything else: `{}`.
+   * At most 65,536 characters.
    *
    * @generated from field: string options_json = 1;
    */
