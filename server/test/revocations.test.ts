@@ -1,4 +1,4 @@
-import { expect, it } from "vitest";
+import { expect, it, onTestFinished, vi } from "vitest";
 import { guesses } from "../src/auth/wrong-credentials.js";
 import { AuthServer, admin, as } from "./auth-server.js";
 
@@ -19,19 +19,19 @@ it("no key can take the revocation of another one", async () => {
   expect((await setKey({ key: "the-text-of-the-first-key" })).json).toMatchObject({ field: "key" });
 });
 
-const revokeByName = (key_hash: string, caller: Record<string, string>) =>
-  call("DELETE", "/auth/keys", { key_hash }, { ...caller, "X-Corvo-Key-By-Name": "1" });
+const revokeByName = (key_hash: string, name: string) =>
+  call("DELETE", "/auth/keys", { key_hash }, { ...admin, "X-Corvo-Key-By-Name": encodeURIComponent(name) });
 
 it("a name that is the text of another key revokes neither", async () => {
   const text = "a-chosen-text-that-has-leaked";
   const leaked = (await setKey({ key: text })).json;
   const decoy = (await setKey({ name: text })).json;
-  const { json } = await revokeByName(decoy.key_hash, admin);
+  const { json } = await revokeByName(decoy.key_hash, text);
   expect(json).toMatchObject({ field: "key_hash", error: expect.stringContaining(leaked.key_hash) });
   expect(json.error).not.toContain(text);
   expect([await whoAmI(as(text)), await whoAmI(as(decoy.api_key))]).toEqual([200, 200]);
   await revoke(leaked.key_hash);
-  await revokeByName(decoy.key_hash, admin);
+  await revokeByName(decoy.key_hash, text);
   expect([await whoAmI(as(text)), await whoAmI(as(decoy.api_key))]).toEqual([401, 401]);
 });
 
@@ -42,13 +42,48 @@ it("a name tells nothing of the texts of other namespaces, and only admins can t
   const statuses = async (role: string): Promise<Set<number>> => {
     const caller = as(await newKey({ name: "k", role, namespace: "acme" }));
     const { key_hash } = (await setKey({ name: text, namespace: "acme" })).json;
-    const headers = { ...caller, "X-Corvo-Key-By-Name": "1" };
+    const headers = { ...caller, "X-Corvo-Key-By-Name": text };
     const seen = new Set<number>();
     for (let i = 0; i < guesses.burst + 5; i++)
       seen.add((await call("DELETE", "/auth/keys", { key_hash, validate_only: true }, headers)).status);
     return seen;
   };
   expect([await statuses("admin"), await statuses("keys")]).toEqual([new Set([200]), new Set([200, 429])]);
+});
+
+it("a decoy that is renamed or revoked after the lookup does not hide that the name is a text", async () => {
+  const text = "a-text-that-was-also-a-name";
+  await setKey({ key: text });
+  const decoy = (await setKey({ name: text })).json;
+  await setKey({ key: decoy.api_key, name: "other" });
+  expect((await revokeByName(decoy.key_hash, text)).status).toBe(400);
+  await revoke(decoy.key_hash);
+  expect((await revokeByName(decoy.key_hash, text)).status).toBe(400);
+  await setKey({ key: decoy.key_hash });
+  expect((await revokeByName(decoy.key_hash, text)).status).toBe(400);
+});
+
+it("a key is revoked by name only while it has that name, and the request can be repeated", async () => {
+  const { key_hash, api_key } = (await setKey({ name: "größe 100%" })).json;
+  expect([(await revokeByName(key_hash, "before")).status, await whoAmI(as(api_key))]).toEqual([400, 200]);
+  for (let i = 0; i < 2; i++) expect((await revokeByName(key_hash, "größe 100%")).status).toBe(200);
+  expect(await whoAmI(as(api_key))).toBe(401);
+});
+
+it("past the limit of guesses, a right text gets the same answer as a wrong one", async () => {
+  await call("POST", "/auth/roles", { name: "guess", permissions: [{ resource: "auth", actions: ["*"] }] }, admin);
+  const caller = as(await newKey({ name: "k", role: "guess", namespace: "guessed" }));
+  const right = ["a-text-that-can-be-guessed", "a".repeat(64)];
+  for (const key of right) await setKey({ key, role: "admin", namespace: "guessed" });
+  const set = (key: string) =>
+    call("POST", "/auth/keys", { name: "k", role: "guess", key, validate_only: true }, caller);
+  const remove = (key_hash: string) => call("DELETE", "/auth/keys", { key_hash, validate_only: true }, caller);
+  // The limit does not refill.
+  const clock = vi.spyOn(performance, "now").mockReturnValue(performance.now());
+  onTestFinished(() => clock.mockRestore());
+  for (let i = 0; i < guesses.burst; i++) await set("a-text-that-no-key-has");
+  for (const text of [...right, "a-text-that-no-key-has", "b".repeat(64)])
+    expect([text, (await set(text)).status, (await remove(text)).status]).toEqual([text, 429, 429]);
 });
 
 it.each([

@@ -121,7 +121,7 @@ test("a key is meant by name, hash or text; one that does not exist is not revok
 test("the server is told when a key was given by its name, which may be the text of another one", async () => {
   for (const key of ["mail-worker", "0".repeat(64)]) await corvo(`keys revoke ${key} -y`);
   const revocations = server.seen.filter(({ method }) => method === "DELETE");
-  expect(revocations.map(({ headers }) => headers["x-corvo-key-by-name"])).toEqual(["1", undefined]);
+  expect(revocations.map(({ headers }) => headers["x-corvo-key-by-name"])).toEqual(["mail-worker", undefined]);
 });
 
 test("the text of a generated key is never taken for the name of another one", async () => {

@@ -96,11 +96,17 @@ export const apiKeyMethods = (group: Group): ApiKeyMethods => ({
   async deleteApiKey(request, context) {
     const call = callOf(context);
     checkText("key_hash", request.keyHash, 255);
-    const hash = hashGiven(group.guard, principal(call), request.keyHash);
-    if (hash !== undefined && call.header(byNameHeader) !== undefined) checkName(group.guard, principal(call), hash);
+    const { guard } = group;
+    const who = principal(call);
+    // Whatever is not the hash of a key may be a text, even if it looks like a hash.
+    if (!isAdmin(who) && guard.directory.identityOf(request.keyHash) === undefined) spendGuess(guard, who);
+    // A hash that was looked up by name is never a text.
+    const name = keyHashPattern.test(request.keyHash) ? call.header(byNameHeader) : undefined;
+    const hash = name === undefined ? hashGiven(guard, who, request.keyHash) : request.keyHash;
+    if (name !== undefined && guard.directory.hasSecret) checkName(guard, who, request.keyHash, decodedName(name));
     if (request.validateOnly) return dryRun(group, call, Verb.DELETE_API_KEY, DeleteApiKeyRequestSchema, request);
-    if (hash !== undefined && hash !== request.keyHash) limitChoices(group.guard, principal(call), hash);
-    if (hash !== undefined && reachable(group.guard, principal(call), hash))
+    if (hash !== undefined && hash !== request.keyHash && isAdmin(who)) limitChoices(guard, who, hash);
+    if (hash !== undefined && reachable(guard, who, hash))
       await submit(group, call, Verb.DELETE_API_KEY, DeleteApiKeyRequestSchema, {
         keyHash: hash,
         requestId: request.requestId,
@@ -141,22 +147,34 @@ function checkUnambiguous({ directory }: Guard, key: string, keyHash: string): v
     throw invalid("key", "the text of one key must not be the hash of another; choose another text");
 }
 
-/** With it, a caller says that its user has given the name of the key. */
+/** The name by which the user has chosen the key, percent-encoded. */
 const byNameHeader = "x-corvo-key-by-name";
 
-/** If the name of a key is the text of another one, the user may mean either. Only the server can compare a name with texts. */
-function checkName(guard: Guard, who: Principal, keyHash: string): void {
+/**
+ * If the name of a key is the text of another one, the user may mean either. Only the server can compare a name with
+ * texts. The key may have been renamed or revoked since the caller has looked it up.
+ */
+function checkName(guard: Guard, who: Principal, keyHash: string, name: string): void {
   const { directory } = guard;
-  const named = reachable(guard, who, keyHash) ? directory.key(keyHash) : undefined;
-  if (named === undefined) return;
-  // The answer confirms a guessed text, which gives an admin no more rights.
-  if (who.identity.role !== "admin") spendGuess(guard, who);
-  const other = directory.identityOf(directory.hashOf(named.command.name.trim()));
-  if (other === undefined || other.keyHash === keyHash || !sees(who, other)) return;
-  throw invalid(
-    "key_hash",
-    `this is the name of the key ${keyHash} and the text of the key ${other.keyHash}; give one of these hashes`,
-  );
+  // The answer confirms a guessed text.
+  if (!isAdmin(who)) spendGuess(guard, who);
+  const other = directory.identityOf(directory.hashOf(name.trim()));
+  if (other !== undefined && other.keyHash !== keyHash && sees(who, other))
+    throw invalid(
+      "key_hash",
+      `this is the name of the key ${keyHash} and the text of the key ${other.keyHash}; give one of these hashes`,
+    );
+  const named = directory.identityOf(keyHash);
+  if (named !== undefined && sees(who, named) && named.name !== name)
+    throw invalid("key_hash", `the key ${keyHash} does not have this name any more; nothing was revoked`);
+}
+
+function decodedName(header: string): string {
+  try {
+    return decodeURIComponent(header);
+  } catch {
+    throw invalid("key_hash", "the header X-Corvo-Key-By-Name must be percent-encoded UTF-8");
+  }
 }
 
 /** The scopes of all keys of a namespace, in characters. The server's admins get those of all namespaces in one response. */
@@ -213,11 +231,18 @@ export async function needSecret(group: Group, call: Call): Promise<void> {
 
 /**
  * The text of a key that another namespace has is refused, and deleting it adds no log entry, so the answer tells that
- * it exists. Callers may therefore try new texts only as often as credentials.
+ * it exists. Callers may therefore try new texts only as often as credentials. Only admins do not pay for the texts of
+ * keys that they see: once the limit is reached, a free answer confirms a guess.
  */
 function limitChoices(guard: Guard, who: Principal, keyHash: string): void {
-  if (who.seesAll || (guard.directory.identityOf(keyHash) !== undefined && reachable(guard, who, keyHash))) return;
+  const known = guard.directory.identityOf(keyHash);
+  if (who.seesAll || (isAdmin(who) && known !== undefined && sees(who, known))) return;
   spendGuess(guard, who);
+}
+
+/** The text of a key that an admin sees gives it no more rights. */
+function isAdmin(who: Principal): boolean {
+  return who.identity.role === "admin";
 }
 
 function spendGuess(guard: Guard, who: Principal): void {
