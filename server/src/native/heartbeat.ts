@@ -4,7 +4,7 @@ import { ResumeWorkerRequestSchema } from "@corvo/gen/corvo/v1/cluster_pb.js";
 import { HeartbeatRequestReader, HeartbeatResponseTag } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { type WorkerFacts, WorkerFactsSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { commandRule, isRefusal, Verb } from "@corvo/protocol";
-import type { UnaryHandler } from "@corvo/transport";
+import type { Call, UnaryHandler } from "@corvo/transport";
 import { fullName } from "../auth/names.js";
 import { principalOf } from "../auth/principal.js";
 import type { Group } from "../group.js";
@@ -33,12 +33,12 @@ export function heartbeatHandler(group: Group, table: WorkerRegistry): UnaryHand
       const told = (): string => group.workerOrders.of(namespace, facts.queues, facts.workerId);
       if (jobs > 0) {
         const answer = await plain.handle(call, command.body);
-        if (facts.leaving) await leave(group, table, namespace, facts);
+        if (facts.leaving) await leave(group, table, call, facts);
         return withOrder(answer, told());
       }
       const refusal = await group.replica.dryRun(command);
       if (refusal !== undefined) throw toRpcError(refusal);
-      if (facts.leaving) await leave(group, table, namespace, facts);
+      if (facts.leaving) await leave(group, table, call, facts);
       return withOrder(nothing, told());
     },
   };
@@ -55,10 +55,16 @@ function withOrder(answer: Uint8Array, order: string): Uint8Array {
   return Buffer.concat([answer, w.view()]);
 }
 
-/** The last heartbeat of a worker removes its order, because the next worker with this name may fetch. */
-async function leave(group: Group, table: WorkerRegistry, namespace: string, facts: WorkerFacts): Promise<void> {
-  table.forget(namespace, facts);
+/**
+ * The last heartbeat of a worker removes its order, because the next worker with this name may fetch. A key with a queue
+ * scope cannot say this for a worker of other queues.
+ */
+async function leave(group: Group, table: WorkerRegistry, call: Call, facts: WorkerFacts): Promise<void> {
   const { workerId: id, queues } = facts;
+  const namespace = namespaceName(call);
+  const inScope = principalOf(call)?.identity.inScope;
+  if (inScope !== undefined && !table.isWithin(namespace, id, inScope)) return;
+  table.forget(namespace, facts);
   if (group.workerOrders.of(namespace, queues, id) === "") return;
   const owner = namespace || namespaceOf(queues);
   const body = toBinary(ResumeWorkerRequestSchema, create(ResumeWorkerRequestSchema, { id }));
