@@ -2,7 +2,7 @@ import { create, toBinary } from "@bufbuild/protobuf";
 import { LifecycleStreamRequestSchema, WorkerService } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { refuse } from "@corvo/protocol";
 import { type Call, OpenLimit } from "@corvo/transport";
-import { expect, test, vi } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
 import type { Group } from "../group.js";
 import { lifecycleHandler } from "./lifecycle.js";
 
@@ -29,4 +29,34 @@ test("a stream that is sent to the new leader is not counted any more", async ()
   await handler.open(call, out).message(toBinary(LifecycleStreamRequestSchema, frame));
   expect([out.end.mock.calls, counters.open]).toEqual([[[]], 0]);
   expect(() => handler.open(call, out)).not.toThrow();
+});
+
+test.each([
+  ["its pace", { framesInFlightMax: 2, framesPerSecondMax: 1 }],
+  ["a slot", { framesInFlightMax: 1, framesPerSecondMax: 0 }],
+])("a frame that has waited for %s is not executed if its caller has lost access", async (_, options) => {
+  vi.useFakeTimers();
+  onTestFinished(() => void vi.useRealTimers());
+  const replies: { refused(why: unknown): void }[] = [];
+  const checkUnchanged = vi.fn(() => {
+    throw new Error("signed out");
+  });
+  const group = {
+    options: { ...options, payloadBytesMax: 1000 },
+    open: {},
+    guard: { checkUnchanged },
+    replica: { serving: true, refusesNewWork() {}, submit: (_: unknown, reply: never) => replies.push(reply) },
+  } as unknown as Group;
+  const counters = { open: 0, opened: 0, framesInFlight: 0, frames: 0, idleFetches: 0, overloaded: 0 };
+  const call = { method: WorkerService.method.streamLifecycle, header() {}, onAbort() {} } as unknown as Call;
+  const stream = lifecycleHandler(group, counters).open(call, { send() {}, end() {} });
+  const frame = create(LifecycleStreamRequestSchema, { requestId: 1n, enqueues: [{ queue: "mail" }] });
+  const send = () => stream.message(toBinary(LifecycleStreamRequestSchema, frame));
+  void send();
+  expect([replies.length, checkUnchanged.mock.calls.length]).toEqual([1, 0]);
+  const second = Promise.resolve(send()).catch(String);
+  replies[0].refused(refuse("OVERLOADED", ""));
+  await vi.runAllTimersAsync();
+  expect(replies).toHaveLength(1);
+  expect(await second).toBe("Error: signed out");
 });

@@ -110,8 +110,8 @@ class LifecycleStream implements BidiStream {
 
   message(request: Uint8Array): Promise<void> {
     const delayMs = this.paceMs();
-    if (delayMs < 0.5) return this.frame(request);
-    return new Promise((resolve, reject) => setTimeout(() => this.frame(request).then(resolve, reject), delayMs));
+    if (delayMs < 0.5) return this.frame(request, false);
+    return new Promise((resolve, reject) => setTimeout(() => this.frame(request, true).then(resolve, reject), delayMs));
   }
 
   end(): void {
@@ -136,7 +136,7 @@ class LifecycleStream implements BidiStream {
     return waitMs;
   }
 
-  private async frame(request: Uint8Array): Promise<void> {
+  private async frame(request: Uint8Array, wasDelayed: boolean): Promise<void> {
     const json = checkedJson(this.call, request);
     const checked = json instanceof Promise ? await json : json;
     const report = new FrameReport(
@@ -151,8 +151,10 @@ class LifecycleStream implements BidiStream {
       const turn = this.slots.take();
       if (turn) await turn;
       this.holdsSlot = true;
-      // It may have waited, and a stream is cut when its caller loses access.
-      if (!this.call.aborted) await this.work(report);
+      if (this.call.aborted) return;
+      // The caller was checked when the frame arrived. Not each loss of access cuts a stream at once.
+      if (wasDelayed || turn || json instanceof Promise) this.context.guard.checkUnchanged(this.call);
+      await this.work(report);
     } finally {
       this.giveSlot();
       // The transport counts a frame only until here.
