@@ -2,7 +2,8 @@ import type { MessageInitShape } from "@bufbuild/protobuf";
 import { Code, createClient } from "@connectrpc/connect";
 import { createGrpcTransport, Http2SessionManager } from "@connectrpc/connect-node";
 import { type WorkerEventSchema, WorkerStream } from "@corvo/gen/workerpb/worker_pb.js";
-import { beforeAll, expect, test } from "vitest";
+import { beforeAll, expect, onTestFinished, test, vi } from "vitest";
+import { WebhookClient } from "../src/webhooks/client.js";
 import { cleanUps } from "./clean-up.js";
 import { type CodeqServer, serveCodeq } from "./codeq-server.js";
 import { clients } from "./harness.js";
@@ -79,4 +80,30 @@ test("a key that may only fetch cannot end a task", async () => {
   const { key } = await newKey("taker");
   const answers = await streamOf(key, { case: "result", value: { taskId: "any" } });
   expect((await answers.next()).value.event).toMatchObject({ case: "error", value: { code: "PermissionDenied" } });
+});
+
+test("a subscription tells nothing after its key has lost access", async () => {
+  const post = vi.spyOn(WebhookClient.prototype, "post").mockResolvedValue({ status: 200, error: "" });
+  onTestFinished(() => post.mockRestore());
+  const subscribe = async (name: string, more: object = {}) => {
+    const made = await newKey("worker");
+    const body = { callbackUrl: `http://127.0.0.1:1/${name}`, eventTypes: ["news"], ...more };
+    expect((await server.as(made.key).post("workers/subscriptions", body)).status).toBe(200);
+    return made;
+  };
+  const change = async (name: string, more: object) => {
+    const { key } = await subscribe(name);
+    await server.rest.post("auth/keys", { name, role: "worker", key, ...more }, admin);
+  };
+  const inGroup = { deliveryMode: "group", groupId: "g" };
+  await (await subscribe("revoked")).revoke();
+  await (await subscribe("revoked-member", inGroup)).revoke();
+  await change("expired", { expires_at: "2020-01-01T00:00:00Z" });
+  await change("moved", { namespace: "acme" });
+  await change("scoped", { queue_scope: "other" });
+  await change("reader", { role: "readonly" });
+  // Groups are told last.
+  await subscribe("valid", inGroup);
+  await server.rest.post("enqueue", { queue: "news" }, admin);
+  await expect.poll(() => post.mock.calls.map(([url]) => url)).toEqual(["http://127.0.0.1:1/valid"]);
 });

@@ -1,6 +1,9 @@
 import { randomUUID } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
-import { SharedLimit, Turn } from "@corvo/transport";
+import { SubscriptionService } from "@corvo/gen/codeq/v1/subscription_pb.js";
+import { accessOf, restExtensions, SharedLimit, Turn } from "@corvo/transport";
+import { mayKnowQueue } from "../auth/names.js";
+import { defaultNamespace, Principal } from "../auth/principal.js";
 import type { Group } from "../group.js";
 import type { WebhookClient } from "../webhooks/client.js";
 import { signedHeaders } from "./sign.js";
@@ -15,6 +18,7 @@ interface Subscriber extends Subscription {
 const inFlightMax = 256;
 /** Reading all subscriptions again takes at most one part in so many of the time. */
 const readShare = 20;
+const subscribeAccess = accessOf(SubscriptionService.method.subscribe, restExtensions);
 
 /**
  * Tells subscribers that a queue without tasks has one. Only the leader does, once, and without another attempt: workers
@@ -38,7 +42,7 @@ export class ReadyNotifier {
   private stopped = false;
 
   constructor(
-    private readonly group: Pick<Group, "replica" | "options" | "nowMs" | "codeq" | "codeqMetrics">,
+    private readonly group: Pick<Group, "replica" | "options" | "nowMs" | "codeq" | "codeqMetrics" | "guard">,
     private readonly client: Pick<WebhookClient, "post">,
   ) {}
 
@@ -65,12 +69,24 @@ export class ReadyNotifier {
 
   private async tellOf(queue: string, turn: Turn): Promise<void> {
     const subscribers = [...(this.ofQueue.get(queue) ?? []), ...(this.ofTenant.get(tenantPrefix(queue)) ?? [])];
-    for (const one of this.chosen(queue, subscribers)) {
+    // Before the choice: a member that may not be told must not take the notification of its group.
+    const allowed = subscribers.filter((one) => this.mayKnow(one, queue));
+    for (const one of this.chosen(queue, allowed)) {
       if (this.stopped) return;
       this.tell(one, queue);
       await turn.end();
     }
     await turn.end();
+  }
+
+  /** False: the key of the subscription could not make it now, or has no access to this queue. */
+  private mayKnow({ keyHash }: Subscriber, queue: string): boolean {
+    if (keyHash === undefined) return true;
+    const { guard } = this.group;
+    const identity = guard.directory.identityOf(keyHash);
+    if (identity === undefined) return false;
+    const who = new Principal(identity, tenantPrefix(queue).slice(0, -2) || defaultNamespace);
+    return guard.lost(who, subscribeAccess) === undefined && mayKnowQueue(who, queue);
   }
 
   stop(): void {
@@ -92,10 +108,11 @@ export class ReadyNotifier {
     const ids = new Set<string>();
     for (const { name, text, namespace } of engine.allDocuments(subscriptionPrefix)) {
       const prefix = namespace === 0 ? "" : `${engine.namespaceName(namespace)}::`;
-      const subscriber: Subscriber = {
-        ...(JSON.parse(text) as Subscription),
-        id: name.slice(subscriptionPrefix.length),
-      };
+      // Field by field, so that all subscribers have one shape: they are read for each queue.
+      const { callbackUrl, commands, deliveryMode, groupId, minIntervalSeconds, keyHash }: Subscription =
+        JSON.parse(text);
+      const id = name.slice(subscriptionPrefix.length);
+      const subscriber: Subscriber = { id, callbackUrl, commands, deliveryMode, groupId, minIntervalSeconds, keyHash };
       ids.add(subscriber.id);
       if (subscriber.commands.length === 0) put(this.ofTenant, prefix, subscriber);
       for (const queue of new Set(subscriber.commands.map(queueOf))) put(this.ofQueue, prefix + queue, subscriber);
@@ -140,6 +157,7 @@ export class ReadyNotifier {
 
   /** Tells the subscriber now, or after its interval if there are still tasks: a worker that waits for it must not miss them. */
   private tell(one: Subscriber, queue: string): void {
+    if (!this.mayKnow(one, queue)) return;
     const waitMs = this.waitMs(one);
     if (waitMs <= 0) return void this.send(one, queue);
     const waiting = this.late.get(one.id);

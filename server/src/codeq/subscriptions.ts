@@ -22,6 +22,8 @@ export interface Subscription {
   deliveryMode: "fanout" | "group" | "hash";
   groupId: string;
   minIntervalSeconds: number;
+  /** Of the key of Corvo that has made or last renewed it. Undefined: it was another credential. */
+  keyHash?: string;
 }
 
 const ttlSecondsDefault = 300;
@@ -29,7 +31,10 @@ const ttlSecondsMax = 31 * 86_400;
 const intervalSecondsMax = 86_400;
 
 export const subscriptionService = (group: Group): ServiceImpl<typeof SubscriptionService> => {
-  const store = async (call: Call, id: string, text: string, ttlSeconds: number) => {
+  const store = async (call: Call, id: string, subscription: Subscription, ttlSeconds: number) => {
+    const { isOfCorvo, identity } = codeqCaller(call);
+    const keyHash = isOfCorvo && identity.credential === "key" ? identity.keyHash : undefined;
+    const text = JSON.stringify({ ...subscription, keyHash });
     const seconds = Math.min(ttlSeconds > 0 ? ttlSeconds : ttlSecondsDefault, ttlSecondsMax);
     const expiresMs = Math.ceil(group.nowMs() / 1000 + seconds) * 1000;
     await putDocument(group, call, { name: subscriptionPrefix + id, text, expiresMs });
@@ -54,13 +59,13 @@ export const subscriptionService = (group: Group): ServiceImpl<typeof Subscripti
           intervalSecondsMax,
         ),
       };
-      return store(call, randomUUID(), JSON.stringify(subscription), ttlSeconds);
+      return store(call, randomUUID(), subscription, ttlSeconds);
     },
     async renewSubscription({ id, ttlSeconds }, context) {
       const call = callOf(context);
       const found = readsOf(group, call).document(subscriptionPrefix + id);
       if (found === undefined) throw refused("NOT_FOUND", "not-found");
-      return store(call, id, found.text, ttlSeconds);
+      return store(call, id, JSON.parse(found.text) as Subscription, ttlSeconds);
     },
   };
 };
