@@ -222,8 +222,6 @@ it("requests at the same time do not pass the limit of the keys of a namespace",
   const { key } = await newKey({ role: "admin", namespace: "many" });
   const auth = createClient(AuthService, createGrpcTransport({ baseUrl: server.url }));
   const create = () => auth.setApiKey({ name: "n" }, { headers: { "x-api-key": key } });
-  // A connection without an authenticated call may open fewer streams, and ends if too many are refused.
-  await auth.listApiKeys({}, { headers: { "x-api-key": key } });
   const made = await Promise.allSettled(Array.from({ length: 1100 }, create));
   expect(made.filter(({ status }) => status === "fulfilled")).toHaveLength(999);
 });

@@ -48,6 +48,8 @@ interface Session {
   idleSinceMs: number;
   pingedMs: number;
   pongPending: boolean;
+  /** Bytes written until the last check, if that found frames queued for a free socket. */
+  queuedAt: number | undefined;
   /** Number of received bytes at the last PING response or the last check. */
   read: number;
   /** True: bytes were received since the last PING. */
@@ -107,6 +109,7 @@ export class Http2AbuseLimiter {
       idleSinceMs: nowMs,
       pingedMs: nowMs,
       pongPending: false,
+      queuedAt: undefined,
       read: 0,
       active: false,
     };
@@ -271,8 +274,16 @@ function blockAgeMs(guarded: Session, nowMs: number): number {
   return nowMs - guarded.blockSinceMs;
 }
 
-/** True: a PING is still queued although the socket has nothing to write, so nghttp2 has ended the session. */
-function isOver({ session, connection }: Session): boolean {
-  const { _handle } = connection.socket as unknown as { _handle?: { writeQueueSize?: number } | null };
-  return (session.state.outboundQueueSize ?? 0) > 0 && _handle?.writeQueueSize === 0;
+/**
+ * True: frames are queued and nothing was written since the last check, although the socket is free. So nghttp2 has ended the session. One
+ * check cannot show that, because a working session writes its frames only after the timers of a turn.
+ */
+function isOver(guarded: Session): boolean {
+  const { session, connection, queuedAt } = guarded;
+  const { _handle } = connection.socket as unknown as {
+    _handle?: { writeQueueSize: number; bytesWritten: number } | null;
+  };
+  const isQueued = (session.state.outboundQueueSize ?? 0) > 0 && _handle?.writeQueueSize === 0;
+  guarded.queuedAt = isQueued ? _handle.bytesWritten : undefined;
+  return isQueued && guarded.queuedAt === queuedAt;
 }

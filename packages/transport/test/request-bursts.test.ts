@@ -75,6 +75,21 @@ it("frames without content wait for turns too", async () => {
   expect(await raw.find(({ payload }) => payload.includes("the last"))).toBeDefined();
 });
 
+it("a connection whose answer to a PING waits for its turn is not taken for one that has ended", async () => {
+  const added = vi.mocked(Http2AbuseLimiter.prototype.add).mock;
+  const [limiter, [session]] = [added.contexts[0] as Http2AbuseLimiter, added.calls[0]];
+  raw.write(...requests);
+  await until(() => connection.unread > 0);
+  limiter.check(performance.now() + limiter.limits.keepaliveMs + 1);
+  for (const text of ["queued 1", "queued 2"]) {
+    // Like a response, this frame is written only after the timers of this turn.
+    session.ping(Buffer.from(text), () => {});
+    limiter.check(performance.now());
+    expect(session.destroyed).toBe(false);
+    await raw.find(({ payload }) => payload.includes(text));
+  }
+});
+
 it("input that waits is freed with its connection", async () => {
   raw.write(...requests);
   await until(() => connection.unread > 0);
