@@ -94,6 +94,15 @@ test("dev --seed that is stopped while it adds the sample data reports no error"
   expect(code).toBe(0);
 });
 
+test("dev --seed -o json prints its URL when the sample data is there", async () => {
+  const args = [launcher, "dev", "--seed", "-o", "json", "--bind", "127.0.0.1:0"];
+  const child = spawn(process.execPath, args, { env: { PATH: process.env.PATH, HOME: tmpdir() } });
+  onTestFinished(() => void child.kill("SIGTERM"));
+  const { url } = JSON.parse(await new Promise((resolve) => child.stdout.setEncoding("utf8").once("data", resolve)));
+  const queues = await runCli(["queues", "-o", "json"], { env: { CORVO_SERVER: url } });
+  expect(JSON.parse(queues.out)).toContainEqual(expect.objectContaining({ name: "invoices.send", dead: 300 }));
+});
+
 test("dev --data-dir keeps what is in it", async () => {
   const kept = mkdtempSync(join(tmpdir(), "corvo-dev-test-"));
   const { data, stop, ended, out } = await dev(["--data-dir", kept]);

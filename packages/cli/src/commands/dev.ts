@@ -46,10 +46,12 @@ export const dev: CommandSpec = {
     if (own.virtualClock && kept === undefined) flags.durable ??= "false";
     const over = new AbortController();
     const greet = async (url: string): Promise<void> => {
-      if (own.json) return session.line(JSON.stringify({ url }));
       const there = new Session(session.io, { ...session.flags, server: url });
       try {
-        await welcome(there, url, folder, kept !== undefined, own.seed);
+        if (own.json) {
+          if (own.seed) await seedAll(there);
+          session.line(JSON.stringify({ url }));
+        } else await welcome(there, url, folder, kept !== undefined, own.seed);
         if (own.seed && !own.virtualClock) await keepBusy(there, over.signal);
       } catch (error) {
         // The server runs anyway. If it is stopping, that is why the sample data could not be added.
@@ -128,13 +130,15 @@ async function isAddressInUse(there: Session): Promise<boolean> {
   }
 }
 
+/** Returns the number of jobs. */
+async function seedAll(there: Session): Promise<number> {
+  return Object.values(await seedDemo(there, 48)).flat().length + (await seedOutage(there));
+}
+
 async function welcome(there: Session, url: string, folder: string, kept: boolean, seed: boolean): Promise<void> {
   there.line(`server   ${url}`);
   there.line(`data     ${folder}${kept ? "" : "   (deleted on exit; --data-dir keeps it)"}`);
-  if (seed) {
-    const jobs = Object.values(await seedDemo(there, 48)).flat().length + (await seedOutage(there));
-    there.line(`seeded   ${jobs} jobs: corvo status, corvo top, corvo list --state dead`);
-  }
+  if (seed) there.line(`seeded   ${await seedAll(there)} jobs: corvo status, corvo top, corvo list --state dead`);
   there.line(`pages    ${url}/ui`);
   if (url !== "http://127.0.0.1:8080") there.line(`first    export CORVO_SERVER=${url}`);
   there.line(`try      corvo run -q hello -- cat      and then      corvo enqueue hello '{"hi":1}' --wait`);
