@@ -22,7 +22,7 @@ export function NamespaceMenu() {
   const options = { staleTime: 60_000, transport: homeTransport };
   const { data } = useQuery(listNamespaces, serverAdmin ? {} : skipToken, options);
   const names = data?.namespaces.map(({ name }) => name) ?? [];
-  if (names.length < 2 && chosenNamespace === "") return <span className="ns">{namespace}</span>;
+  if (!serverAdmin || (names.length < 2 && chosenNamespace === "")) return <span className="ns">{namespace}</span>;
   const items: (MenuItem | null)[] = names.slice(0, namespacesShown).map((name) => ({
     label: name,
     icon: "layers",
