@@ -48,6 +48,10 @@ test("a vote counts after a power cut; if it were not synced, two members would 
   for (const seed of seeds) terms.push(await termsWithTwoLeaders(seed));
   expect(terms.flat()).toEqual([]);
   // With most seeds such a disk also damages the log, and the voter does not start any more.
-  for (const seed of [20, 31]) terms.push(await termsWithTwoLeaders(seed, "votes before the sync").catch(() => []));
-  expect(terms.flat().length).toBeGreaterThan(0);
+  // Which seeds spare it changes with the writes of the log.
+  let seed = 1;
+  const isFound = async () => (await termsWithTwoLeaders(seed, "votes before the sync").catch(() => [])).length > 0;
+  while (seed <= 200 && !(await isFound())) seed++;
+  expect(seed).toBeLessThanOrEqual(200);
+  expect(await termsWithTwoLeaders(seed)).toEqual([]);
 });
