@@ -63,9 +63,12 @@ export async function serve(flags: Record<string, string> = {}, dir = temporaryD
     {},
   );
   let running: Promise<RunningServer> = startServer(options, log);
+  let stopped: Promise<void> | undefined;
   const follow = async (): Promise<void> => {
     const server = await running;
     const released = await server.restart;
+    // Another server would run on after its test, and end the process when it finds its directory deleted.
+    if (stopped !== undefined) return await released.close();
     running = server.stop().then(() => startServer(options, log, released));
     await follow();
   };
@@ -74,7 +77,6 @@ export async function serve(flags: Record<string, string> = {}, dir = temporaryD
   const url = `http://127.0.0.1:${port}`;
   const rpc = clients(url);
   const rest = new Rest(port);
-  let stopped: Promise<void> | undefined;
   const stop = (): Promise<void> => {
     stopped ??= (async () => {
       rpc.close();
