@@ -3,6 +3,11 @@
 import { afterAll } from "vitest";
 import { cleanUps } from "./clean-up.js";
 
+// Vitest does this only for the first file of a process. After an exit, it would name neither the file nor the cause.
+process.exit = (code) => {
+  throw new Error(`process.exit(${code}) in a test`);
+};
+
 afterAll(async () => {
   for (const cleanUp of cleanUps.splice(0).reverse()) await cleanUp();
 });
