@@ -101,6 +101,9 @@ describe("floods end their own connection only", () => {
       ),
     );
     expect(server.lines.some((line) => line.includes("why=rapid reset"))).toBe(true);
+    // The server has not merely refused these calls.
+    const { queues } = await server.rpc.queue.listQueues({});
+    expect(queues.map(({ name }) => name)).toContain("q");
   });
 
   it("rapid reset of long polls: none of them sleeps on", async () => {

@@ -94,6 +94,11 @@ export class Http2AbuseLimiter {
     const nowMs = performance.now();
     const isHeard = (id: number, isNew: boolean): boolean =>
       isNew ? !session.closed : guarded.streams.get(id)?.closed === false;
+    // A stream that has been answered reports no reset. nghttp2 counts it, and at its own limit ends the session without a word to Node.
+    const resetFrames = new TokenBucket(limits.resetsBurst, limits.resetsPerSecond, nowMs);
+    const reset = (): void => {
+      if (!resetFrames.take(performance.now())) this.destroy(guarded, "rapid reset");
+    };
     const guarded: Session = {
       session,
       connection,
@@ -103,7 +108,7 @@ export class Http2AbuseLimiter {
       resets: new TokenBucket(limits.resetsBurst, limits.resetsPerSecond, nowMs),
       control: new TokenBucket(limits.controlFramesBurst, limits.controlFramesPerSecond, nowMs),
       streams: new Map(),
-      frames: new InputFrames(new HeaderAllowance(headerFieldsMax(limits), limits.headerBytesMax), isHeard),
+      frames: new InputFrames(new HeaderAllowance(headerFieldsMax(limits), limits.headerBytesMax), isHeard, reset),
       block: undefined,
       blockSinceMs: nowMs,
       idleSinceMs: nowMs,

@@ -72,6 +72,16 @@ describe("floods of frames", () => {
     expect(served.started.filter((name) => name === "enqueue").length).toBeLessThan(20_000);
   });
 
+  it("resets of streams that have been answered end the session", async () => {
+    served = await serve();
+    await cutOff("rapid reset", async (raw) => {
+      raw.onFrame = undefined;
+      raw.write(frame(HEADERS, END_HEADERS | END_STREAM, 1, post("/nothing", "application/proto")));
+      await raw.body(1);
+      await flood(raw, () => Buffer.concat(Array(2000).fill(frame(RST_STREAM, 0, 1, uint32(8)))), 1);
+    });
+  });
+
   it("rapid reset of complete calls ends the session", async () => {
     served = await serve();
     const headers = post(path, "application/proto");

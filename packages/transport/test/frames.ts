@@ -54,7 +54,7 @@ export const post = (path: string, contentType: string, more: readonly (readonly
     [":method", "POST"],
     [":scheme", "http"],
     [":path", path],
-    [":authority", "test"],
+    [":authority", "localhost"],
     ["content-type", contentType],
     ...more,
   ]);

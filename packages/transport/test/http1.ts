@@ -91,6 +91,6 @@ export class RawHttp1 {
 }
 
 export const request1 = (path: string, contentType: string, body: Uint8Array, more = ""): (string | Uint8Array)[] => [
-  `POST ${path} HTTP/1.1\r\nHost: test\r\nContent-Type: ${contentType}\r\nContent-Length: ${body.length}\r\n${more}\r\n`,
+  `POST ${path} HTTP/1.1\r\nHost: localhost\r\nContent-Type: ${contentType}\r\nContent-Length: ${body.length}\r\n${more}\r\n`,
   body,
 ];

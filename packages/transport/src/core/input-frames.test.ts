@@ -9,7 +9,11 @@ const bytesPerStream = 32 * 1024;
 const saved = { fields: 32 * fieldsPerStream, bytes: 4 * bytesPerStream };
 /** Streams above 1000 are not heard. */
 const newFrames = (blockBytesMax?: number): InputFrames =>
-  new InputFrames(new HeaderAllowance(fieldsPerStream, bytesPerStream, blockBytesMax), (stream) => stream < 1000);
+  new InputFrames(
+    new HeaderAllowance(fieldsPerStream, bytesPerStream, blockBytesMax),
+    (stream) => stream < 1000,
+    () => {},
+  );
 
 const bytes = (...parts: (number[] | Buffer)[]): Buffer => Buffer.concat(parts.map((part) => Buffer.from(part)));
 const times = (count: number, part: number[]): Buffer => Buffer.alloc(count * part.length, Buffer.from(part));

@@ -5,6 +5,7 @@ const headBytes = 9;
 const priorityBytes = 5;
 const dataType = 0;
 const headersType = 1;
+const resetType = 3;
 const continuationType = 9;
 const endHeadersFlag = 0x04;
 const paddedFlag = 0x08;
@@ -35,10 +36,11 @@ export class InputFrames {
   /** True: the frame has headers or data for a call. CONTINUATION keeps that of its HEADERS. */
   #hasContent = false;
 
-  /** `isHeard`: false if the session drops what comes for this stream. */
+  /** `isHeard`: false if the session drops what comes for this stream. `reset`: called for each RST_STREAM. */
   constructor(
     private readonly allowance: Pick<HeaderAllowance, "begin" | "take">,
     private readonly isHeard: (stream: number, isNew: boolean) => boolean,
+    private readonly reset: () => void,
   ) {}
 
   /** Number of header blocks that have ended. */
@@ -98,6 +100,7 @@ export class InputFrames {
     else {
       this.#other = this.#length;
       this.#hasContent = this.#type === dataType && this.isHeard(this.#stream, false);
+      if (this.#type === resetType) this.reset();
     }
   }
 

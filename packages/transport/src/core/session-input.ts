@@ -91,6 +91,7 @@ export class SessionInput {
     const chunk = this.#chunks[0];
     const end = this.frames.next(chunk, this.#at);
     if (end === undefined) return this.refused();
+    if (this.session.destroyed) return;
     (nativeOf(this.session) as { receive(bytes: Buffer): void }).receive(chunk.subarray(this.#at, end));
     this.#at = end < chunk.length ? end : 0;
     if (this.#at === 0) this.#drop(1);
