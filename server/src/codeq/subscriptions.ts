@@ -1,7 +1,7 @@
 import { randomUUID } from "node:crypto";
 import type { ServiceImpl } from "@connectrpc/connect";
 import type { SubscriptionService } from "@corvo/gen/codeq/v1/subscription_pb.js";
-import { limits } from "@corvo/protocol";
+import { limits, parseHttpUrl } from "@corvo/protocol";
 import { type Call, refused } from "@corvo/transport";
 import type { Group } from "../group.js";
 import { callOf } from "../rpc/call-context.js";
@@ -96,5 +96,5 @@ export function tenantPrefix(queue: string): string {
 }
 
 function isUrl(text: string): boolean {
-  return text.length <= limits.webhookUrlBytesMax && /^https?:\/\/[^/]/i.test(text) && URL.canParse(text);
+  return text.length <= limits.webhookUrlBytesMax && parseHttpUrl(text) !== undefined;
 }

@@ -1,5 +1,6 @@
 import type { ServiceImpl } from "@connectrpc/connect";
 import type { AuthService } from "@corvo/gen/corvo/v1/auth_pb.js";
+import { parseHttpUrl } from "@corvo/protocol";
 import { type Call, type RpcError, refused } from "@corvo/transport";
 import { cookieOf, signInCookie } from "../auth/credential.js";
 import { otherOrigin } from "../auth/page-origin.js";
@@ -71,9 +72,9 @@ export const providerMethods = (group: Group): ProviderMethods => ({
 function pageOf(call: Call, text: string): URL {
   const header = (name: string): string | undefined => call.header(name);
   if (otherOrigin(header) !== undefined) throw forbidden("only pages of this server may sign in");
-  if (!URL.canParse(text))
+  const page = parseHttpUrl(text);
+  if (page === undefined)
     throw invalid("page_url", "page_url must be the address of the dashboard, like https://corvo.example.com/ui/");
-  const page = new URL(text);
   const isOurs = otherOrigin((name) => (name === "origin" ? page.origin : header(name))) === undefined;
   if (!isOurs || !page.pathname.endsWith("/ui/"))
     throw forbidden("page_url is not the address of this server's dashboard, like https://corvo.example.com/ui/");
