@@ -130,10 +130,12 @@ describe("the audit log", () => {
   it("names a deleted key by its hash, and never by its text", async () => {
     const revoker = as(await newKey({ name: "revoker", role: "admin", namespace: "acme" }));
     const foreign = await newKey({ name: "foreign" });
-    const hash = "0".repeat(64);
-    for (const key_hash of [foreign, hash]) await call("DELETE", "/auth/keys", { key_hash }, revoker);
+    const { key_hash: hash } = (await call("POST", "/auth/keys", { name: "gone", role: "worker" }, revoker)).json;
+    // A wrong guess looks like a right one.
+    for (const key_hash of [foreign, "0".repeat(64), hash]) await call("DELETE", "/auth/keys", { key_hash }, revoker);
     const { json } = await call("GET", "/audit-logs?principal=revoker", undefined, admin);
-    expect(json.audit_logs).toMatchObject([{ subject: hash }, { method: "DELETE" }]);
+    expect(json.audit_logs).toMatchObject([{ subject: hash }, { method: "DELETE" }, { method: "DELETE" }, {}]);
+    expect(json.audit_logs[1].subject).toBe(json.audit_logs[2].subject);
     expect(JSON.stringify(json)).not.toContain(foreign);
   });
 });

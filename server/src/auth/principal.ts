@@ -1,5 +1,5 @@
 import type { BlockList } from "node:net";
-import { readQueueScope } from "@corvo/protocol";
+import { readQueueScope, scopeWithin } from "@corvo/protocol";
 import type { Call, ClientNames, RpcError } from "@corvo/transport";
 import { clientNetwork, isIn } from "./addresses.js";
 import type { HttpAccess } from "./http-access.js";
@@ -165,4 +165,9 @@ export function limitNames(trustedProxies: BlockList | undefined): ClientNames {
     }
     return namesOfLast;
   };
+}
+
+/** Whether a caller may know that a key exists. */
+export function sees(who: Principal, key: Identity): boolean {
+  return who.seesAll || (key.namespace === who.namespace && scopeWithin(key.queueScope, who.identity.queueScope));
 }

@@ -5,8 +5,8 @@ import { encodeAuditEntry } from "@corvo/gen/corvo/internal/v1/auth_fast.js";
 import { AdminService } from "@corvo/gen/corvo/v1/admin_pb.js";
 import { Verb } from "@corvo/protocol";
 import { accessOf, type Call, methodPath, restBindings, restExtensions, Scope } from "@corvo/transport";
-import { type Directory, keyHashPattern } from "../auth/key-directory.js";
-import { defaultNamespace, Principal, principalOf, withAccessOfNow } from "../auth/principal.js";
+import type { Directory } from "../auth/key-directory.js";
+import { defaultNamespace, Principal, principalOf, sees, withAccessOfNow } from "../auth/principal.js";
 import { restStatusOf } from "../auth/refusals.js";
 import { callIn } from "../rpc/call-context.js";
 import { watchChanges } from "../rpc/changes.js";
@@ -20,18 +20,19 @@ const textMax = 1024;
  * steps may be rejected after the first ones.
  */
 export const audit =
-  (log: AuditLog, keys: Pick<Directory, "isKey">): Interceptor =>
+  (log: AuditLog, keys: Pick<Directory, "identityOf">): Interceptor =>
   (next) =>
   async (request) => {
     const call = callIn(request.contextValues);
     if (request.stream || principalOf(call) === undefined || !isAudited(request.method)) return next(request);
     const startedMs = performance.now();
-    // The key itself can be given in place of its hash, also in the URL. After the call it may be unknown.
+    const caller = principalOf(call)!;
+    // The key itself can be given in place of its hash, also in the URL. The record must show neither it nor that it is one.
     const { keyHash = "" } = request.message as { keyHash?: string };
-    const hasKey = keyHash !== "" && (!keyHashPattern.test(keyHash) || keys.isKey(keyHash));
-    const place = hasKey ? withoutUrl(call) : call;
-    const subject = hasKey ? "" : subjectOf(request.method, request.message);
-    const caller = principalOf(call);
+    const named = keys.identityOf(keyHash);
+    const mayBeKey = keyHash !== "" && (named === undefined || !sees(caller, named));
+    const place = mayBeKey ? withoutUrl(call) : call;
+    const subject = mayBeKey ? "" : subjectOf(request.method, request.message);
     const recorded = recordedAs(call);
     const hasChanged = watchChanges(call);
     let status = successStatusOf(request.method);

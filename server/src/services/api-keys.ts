@@ -2,10 +2,10 @@ import { randomBytes } from "node:crypto";
 import type { ServiceImpl } from "@connectrpc/connect";
 import { ApiKeyCommandSchema, AuthSecretCommandSchema } from "@corvo/gen/corvo/internal/v1/auth_pb.js";
 import { type AuthService, DeleteApiKeyRequestSchema } from "@corvo/gen/corvo/v1/auth_pb.js";
-import { limits, namespacePattern, queueScopeFault, scopeWithin, Verb } from "@corvo/protocol";
+import { limits, namespacePattern, queueScopeFault, Verb } from "@corvo/protocol";
 import { type Call, refused } from "@corvo/transport";
 import { keyHashPattern } from "../auth/key-directory.js";
-import { defaultNamespace, type Identity, type Principal, withAccessOfNow } from "../auth/principal.js";
+import { defaultNamespace, type Principal, sees, withAccessOfNow } from "../auth/principal.js";
 import type { KeyRecord } from "../auth/records.js";
 import { forbidden, mustExistHeader, noNamespace } from "../auth/refusals.js";
 import { guesses } from "../auth/wrong-credentials.js";
@@ -261,10 +261,6 @@ function mayChange(guard: Guard, who: Principal, keyHash: string, role: string):
 export function reachable(guard: Guard, who: Principal, keyHash: string): boolean {
   const known = guard.directory.identityOf(keyHash);
   return known === undefined || sees(who, known);
-}
-
-function sees(who: Principal, key: Identity): boolean {
-  return who.seesAll || (key.namespace === who.namespace && scopeWithin(key.queueScope, who.identity.queueScope));
 }
 
 /** Hash of a key that is given by its hash or its text. Undefined: there are no keys. */
