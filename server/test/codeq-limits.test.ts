@@ -1,6 +1,7 @@
 import { readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
+import { RawHttp1, request1 } from "../../packages/transport/test/http1.js";
 import { storeArtifacts } from "../src/codeq/artifacts.js";
 import { withVirtualClock } from "../src/index.js";
 import { serveCodeq, testTokens } from "./codeq-server.js";
@@ -33,6 +34,18 @@ test("an address that has guessed many tokens cannot use the right one either", 
   const found = [];
   for (let i = 0; i < 25; i++) found.push(await statusOf(i % 2 === 0 ? `guess-${i}` : `a.guess.${i}`));
   expect([found[0], found.at(-1), await statusOf("worker")]).toEqual([401, 429, 429]);
+});
+
+test("guesses that come together count one by one", async () => {
+  const raw = await RawHttp1.open((await serveCodeq()).port);
+  const tokens = [...Array.from({ length: 30 }, (_, i) => `guess-${i}`), "worker"];
+  const claim = (token: string) =>
+    request1("/v1/codeq/tasks/claim", "application/json", Buffer.from("{}"), `Authorization: Bearer ${token}\r\n`);
+  raw.write(...tokens.flatMap(claim));
+  const found = [];
+  for (const _ of tokens) found.push((await raw.response())?.status);
+  raw.destroy();
+  expect([found[0], found.at(-1)]).toEqual([401, 429]);
 });
 
 test("a result has at most 100 artifacts, because each one is a file", async () => {

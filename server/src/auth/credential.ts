@@ -39,5 +39,6 @@ export function cookieOf(header: (name: string) => string | undefined, name: str
 
 /** True if a credential has the form of a signed JWT. API keys and passwords do not. */
 export function isJwt(credential: string): boolean {
-  return /^eyJ[\w-]+\.[\w-]+\.[\w-]+$/.test(credential);
+  // Its header starts with `{`, then a quote or white space.
+  return /^e(?:y[AJ]|w[0ko])[\w-]+\.[\w-]+\.[\w-]+$/.test(credential);
 }

@@ -20,7 +20,7 @@ import { Buckets, type LimitedOperation } from "./buckets.js";
 import { CodeqCaller, eventTypesOf, namespaceOfToken, workerScopes } from "./caller.js";
 import type { CodeqMetrics } from "./metrics.js";
 import type { CodeqSettings } from "./settings.js";
-import { verifierOf } from "./tokens.js";
+import { staticTokensOf, verifierOf } from "./tokens.js";
 
 /** Whose token a method needs. */
 type Kind = "producer" | "worker" | "either" | "admin";
@@ -84,6 +84,8 @@ interface Known {
 export class CodeqAccess {
   private readonly producer: TokenVerifier | undefined;
   private readonly worker: TokenVerifier | undefined;
+  /** Hashes of those of producers and workers alike. */
+  private readonly staticTokens: ReadonlySet<string>;
   private readonly known = new Map<string, Known>();
   readonly buckets: Readonly<Record<"producer" | "worker" | "admin" | "webhook", Buckets>>;
 
@@ -95,6 +97,7 @@ export class CodeqAccess {
   ) {
     this.producer = settings.producer && verifierOf(settings.producer, nowMs);
     this.worker = settings.worker && verifierOf(settings.worker, nowMs);
+    this.staticTokens = new Set([settings.producer, settings.worker].flatMap(staticTokensOf).map(hashOf));
     const bucketsOf = (scope: keyof CodeqSettings["rateLimit"]): Buckets =>
       new Buckets(scope, settings.rateLimit[scope], nowMs, (...labels) => metrics.rateLimited(...labels));
     this.buckets = {
@@ -129,9 +132,8 @@ export class CodeqAccess {
   ): Promise<CodeqCaller | RpcError> {
     try {
       const token = bearerOf(header("authorization"));
-      const caller = await this.unlessGuessed(token, header, peer, () =>
-        this.callerOf(kind, token, isAdministrator(header("x-role"))),
-      );
+      this.refuseGuesses(token, header, peer);
+      const caller = await this.callerOf(kind, token, isAdministrator(header("x-role")));
       // Only valid tokens have buckets: a client that invents tokens cannot fill the memory with them.
       const buckets = limit && this.buckets[limit];
       const refusal = buckets?.isOn ? buckets.refusal(hashOf(token), limited[limit!]) : undefined;
@@ -148,37 +150,23 @@ export class CodeqAccess {
   async ofStream(kind: "producer" | "worker", token: string, call: Call): Promise<CodeqCaller> {
     try {
       if (!this.hasTokens(kind)) return await this.withKey(kind, token, call);
-      const header = (name: string): string | undefined => call.header(name);
-      return await this.unlessGuessed(token, header, call.peer, () => this.callerOf(kind, token, false));
+      this.refuseGuesses(token, (name) => call.header(name), call.peer);
+      return await this.callerOf(kind, token, false);
     } catch (cause) {
       if (!(cause instanceof RpcError) || cause.reason !== "UNAUTHENTICATED") throw cause;
       throw refused("UNAUTHENTICATED", `auth failed: ${cause.message}`);
     }
   }
 
-  /** Static tokens can be short, so those who guess them are blocked like those who guess keys of Corvo. */
-  private async unlessGuessed(
-    token: string,
-    header: (name: string) => string | undefined,
-    peer: string,
-    find: () => Promise<CodeqCaller>,
-  ): Promise<CodeqCaller> {
+  /**
+   * Static tokens can be short, so those who guess them are blocked like those who guess keys of Corvo. Synchronous, because
+   * requests that come together would otherwise all be checked before the first one counts.
+   */
+  private refuseGuesses(token: string, header: (name: string) => string | undefined, peer: string): void {
     const isBlocked = this.guard.blocked(header, peer);
     if (isBlocked !== undefined) throw isBlocked;
-    try {
-      return await find();
-    } catch (cause) {
-      const isRefused = cause instanceof RpcError && cause.reason === "UNAUTHENTICATED";
-      // A JWT is no guess: all of a provider become invalid when it replaces its keys.
-      if (isRefused && !isJwt(token) && !(await this.knows(token))) this.guard.noteWrong(token, header, peer);
-      throw cause;
-    }
-  }
-
-  /** True for tokens of producers and workers alike. */
-  private async knows(token: string): Promise<boolean> {
-    const found = [this.producer, this.worker].map((verifier) => verifier?.verify(token));
-    return (await Promise.allSettled(found)).some((one) => one.status === "fulfilled" && one.value !== undefined);
+    // A JWT is no guess: all of a provider become invalid when it replaces its keys.
+    if (!isJwt(token) && !this.staticTokens.has(hashOf(token))) this.guard.noteWrong(token, header, peer);
   }
 
   /** Who opened a stream with a credential of Corvo. It is admitted like a call that has it in its header. */

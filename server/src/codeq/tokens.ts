@@ -22,6 +22,12 @@ export function verifierOf(provider: ProviderSettings, nowMs: () => number): Tok
   }
 }
 
+/** The tokens that the settings themselves contain. */
+export function staticTokensOf(provider: ProviderSettings | undefined): string[] {
+  if (provider?.type === "multi") return provider.providers.flatMap(staticTokensOf);
+  return provider?.type === "static" ? [provider.token] : [];
+}
+
 class StaticVerifier implements TokenVerifier {
   private readonly digest: Buffer;
 
