@@ -56,16 +56,17 @@ function withOrder(answer: Uint8Array, order: string): Uint8Array {
 }
 
 /**
- * The last heartbeat of a worker removes its order, because the next worker with this name may fetch. A key with a queue
- * scope cannot say this for a worker of other queues.
+ * The last heartbeat of a worker removes its order, because the next worker with this name may fetch. An order names
+ * only an ID, which any key can report, so a key with a queue scope removes none. The worker then stays listed, so that
+ * operators see the order.
  */
 async function leave(group: Group, table: WorkerRegistry, call: Call, facts: WorkerFacts): Promise<void> {
   const { workerId: id, queues } = facts;
   const namespace = namespaceName(call);
-  const inScope = principalOf(call)?.identity.inScope;
-  if (inScope !== undefined && !table.isWithin(namespace, id, inScope)) return;
+  const hasOrder = group.workerOrders.of(namespace, queues, id) !== "";
+  if (hasOrder && principalOf(call)?.identity.inScope !== undefined) return;
   table.forget(namespace, facts);
-  if (group.workerOrders.of(namespace, queues, id) === "") return;
+  if (!hasOrder) return;
   const owner = namespace || namespaceOf(queues);
   const body = toBinary(ResumeWorkerRequestSchema, create(ResumeWorkerRequestSchema, { id }));
   const said = await group.replica.call({

@@ -1,6 +1,5 @@
 import { create } from "@bufbuild/protobuf";
 import { type WorkerFacts, WorkerFactsSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
-import { limits } from "@corvo/protocol";
 import { SharedLimit } from "@corvo/transport";
 
 /** Data of a worker apart from its jobs. Times are Unix milliseconds of this node's clock. */
@@ -13,11 +12,6 @@ export interface ReportedWorker {
   heardMs: number;
   /** Number of its waiting fetches. */
   waiting: number;
-  /**
-   * All queues that its heartbeats and waiting fetches have named, without the prefix of the namespace. Any caller can
-   * replace `facts`, but none can take a queue from here. Undefined: too many to keep.
-   */
-  queues: Set<string> | undefined;
 }
 
 /** A worker in a fetch. */
@@ -31,13 +25,11 @@ export interface FetchingWorker {
 export const forgetAfterMs = 3_600_000;
 /** How often such workers are removed. */
 const cleanMs = 60_000;
-/** Per namespace. At most about 150 MB with the maximum data of each worker, and twice that for all namespaces. */
+/** Per namespace. At most about 50 MB with the maximum data of each worker, and twice that for all namespaces. */
 export const reportedWorkersMax = 10_000;
-/** Of the `queues` of one worker together, as in one heartbeat. */
-const queueCharsMax = 4096;
 
 /**
- * Data that workers report in heartbeats, and which of them wait for jobs. It is in memory and not
+ * Data that workers report in heartbeats, and which of them wait for jobs. Only for display, so it is in memory and not
  * in the log. A namespace that has too many workers loses the one without a request for the longest time; other
  * namespaces lose none.
  */
@@ -52,7 +44,7 @@ export class WorkerRegistry {
 
   /** `namespace`: that of the caller. Empty: `default`. */
   report(namespace: string, facts: WorkerFacts): void {
-    addQueues(this.heard(namespace || namespaceOf(facts.queues), facts), facts.queues);
+    this.heard(namespace || namespaceOf(facts.queues), facts);
   }
 
   /** A fetch of this worker waits for jobs. The worker counts as present until the returned function is called. */
@@ -62,7 +54,6 @@ export class WorkerRegistry {
       this.reported.get(owner)?.get(workerKey(owner, workerId, hostname))?.facts ??
       create(WorkerFactsSchema, { workerId, hostname, queues: [...queues] });
     const worker = this.heard(owner, facts);
-    addQueues(worker, queues);
     worker.waiting++;
     return () => {
       worker.waiting--;
@@ -75,7 +66,7 @@ export class WorkerRegistry {
     if (nowMs - this.cleanedMs > cleanMs) this.removeOld(nowMs);
     const key = workerKey(namespace, facts.workerId, facts.hostname);
     const known = this.reported.get(namespace)?.get(key);
-    const worker = known ?? { namespace, facts, startedMs: nowMs, heardMs: nowMs, waiting: 0, queues: new Set() };
+    const worker = known ?? { namespace, facts, startedMs: nowMs, heardMs: nowMs, waiting: 0 };
     worker.facts = facts;
     worker.heardMs = nowMs;
     if (known !== undefined) this.remove(namespace, key);
@@ -113,13 +104,6 @@ export class WorkerRegistry {
     this.remove(owner, workerKey(owner, facts.workerId, facts.hostname));
   }
 
-  /** False if a worker with this ID, on any host, has named a queue outside the scope. Empty namespace: `default`. */
-  isWithin(namespace: string, id: string, inScope: (queue: string) => boolean): boolean {
-    for (const { facts, queues } of this.reported.get(namespace)?.values() ?? [])
-      if (facts.workerId === id && (queues === undefined || ![...queues].every(inScope))) return false;
-    return true;
-  }
-
   /** True if a worker of this namespace (empty: `default`) sent a request within the last hour, on any host. */
   has(namespace: string, id: string): boolean {
     return [...this.all()].some(
@@ -134,17 +118,6 @@ export class WorkerRegistry {
     for (const [, worker] of all) if (worker.waiting > 0) worker.heardMs = nowMs;
     return new Map(all.filter(([, { heardMs }]) => heardMs > nowMs - forgetAfterMs));
   }
-}
-
-function addQueues(worker: ReportedWorker, named: readonly string[]): void {
-  const { namespace, queues } = worker;
-  if (queues === undefined) return;
-  const prefix = namespace === "" ? "" : `${namespace}::`;
-  const before = queues.size;
-  for (const queue of named)
-    if (queue !== "") queues.add(queue.startsWith(prefix) ? queue.slice(prefix.length) : queue);
-  if (queues.size === before) return;
-  if (queues.size > limits.fetchQueuesMax || [...queues].join("").length > queueCharsMax) worker.queues = undefined;
 }
 
 /** Workers of two namespaces can have the same name. */

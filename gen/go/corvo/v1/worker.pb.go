@@ -3927,7 +3927,8 @@ type WorkerFacts struct {
 	// Orders that the worker obeys: `quiet`, `stop`. At most 8 words of at most 64 bytes; unknown words are kept. Empty:
 	// the worker ignores `order`.
 	Capabilities []string `protobuf:"bytes,7,rep,name=capabilities,proto3" json:"capabilities,omitempty"`
-	// True: the worker exits now. The server forgets it and ends any order for it. Default: false.
+	// True: the worker exits now. The server forgets it and ends any order for it. A key with a queue scope cannot end
+	// an order: then the worker stays listed, and the order also applies to the next worker with this ID. Default: false.
 	Leaving bool `protobuf:"varint,8,opt,name=leaving,proto3" json:"leaving,omitempty"`
 	// Version of the program that uses the SDK, for example `1.9.2`, at most 64 bytes.
 	Version       string `protobuf:"bytes,9,opt,name=version,proto3" json:"version,omitempty"`

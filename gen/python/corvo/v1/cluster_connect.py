@@ -81,7 +81,7 @@ class ClusterService(Protocol):
         """
         Stops assigning jobs to a worker. The worker may finish its current jobs; its next heartbeat tells it about the
         order. A waiting fetch ends at once without a job. The order is stored in the log. It applies until ResumeWorker,
-        until the worker reports that it exits, or for 7 days.
+        until the worker reports that it exits (not with a key that has a queue scope), or for 7 days.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -375,7 +375,7 @@ class ClusterServiceClient(ConnectClient):
         """
         Stops assigning jobs to a worker. The worker may finish its current jobs; its next heartbeat tells it about the
         order. A waiting fetch ends at once without a job. The order is stored in the log. It applies until ResumeWorker,
-        until the worker reports that it exits, or for 7 days.
+        until the worker reports that it exits (not with a key that has a queue scope), or for 7 days.
         """
         return await self.execute_unary(
             request=request,
@@ -481,7 +481,7 @@ class ClusterServiceSync(Protocol):
         """
         Stops assigning jobs to a worker. The worker may finish its current jobs; its next heartbeat tells it about the
         order. A waiting fetch ends at once without a job. The order is stored in the log. It applies until ResumeWorker,
-        until the worker reports that it exits, or for 7 days.
+        until the worker reports that it exits (not with a key that has a queue scope), or for 7 days.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -773,7 +773,7 @@ class ClusterServiceClientSync(ConnectClientSync):
         """
         Stops assigning jobs to a worker. The worker may finish its current jobs; its next heartbeat tells it about the
         order. A waiting fetch ends at once without a job. The order is stored in the log. It applies until ResumeWorker,
-        until the worker reports that it exits, or for 7 days.
+        until the worker reports that it exits (not with a key that has a queue scope), or for 7 days.
         """
         return self.execute_unary(
             request=request,

@@ -125,7 +125,7 @@ class ClusterServiceServicer:
     def QuietWorker(self, request, context):
         """Stops assigning jobs to a worker. The worker may finish its current jobs; its next heartbeat tells it about the
         order. A waiting fetch ends at once without a job. The order is stored in the log. It applies until ResumeWorker,
-        until the worker reports that it exits, or for 7 days.
+        until the worker reports that it exits (not with a key that has a queue scope), or for 7 days.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')

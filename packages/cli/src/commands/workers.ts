@@ -115,6 +115,9 @@ function print(session: Session, worker: Worker): void {
     session.line(`This worker does not support "${order}". The server only stops assigning jobs to it.`);
 }
 
+const scopedNote =
+  "If the worker's key has a queue scope, the order stays when it leaves: resume it before it starts again.";
+
 function orders(name: string, summary: string, notes: readonly string[], message: string): CommandSpec {
   return {
     name,
@@ -147,13 +150,16 @@ export const workerGroup: AnyCommand = {
     orders(
       "quiet",
       "grant a worker nothing more; it finishes what it has",
-      ["The server holds it, over restarts too, until corvo worker resume, until the worker leaves, or for 7 days."],
+      [
+        "The server holds it, over restarts too, until corvo worker resume, until the worker leaves, or for 7 days.",
+        scopedNote,
+      ],
       "is quiet: it is granted nothing more",
     ),
     orders(
       "stop",
       "the same, and ask the worker to leave when it has finished",
-      ["A worker that does not look at it stays and is granted nothing."],
+      ["A worker that does not look at it stays and is granted nothing.", scopedNote],
       "is asked to stop",
     ),
     orders("resume", "let a worker fetch again", ["A worker that has stopped must be started."], "may fetch"),

@@ -81,7 +81,7 @@ type ClusterServiceClient interface {
 	ListWorkers(context.Context, *connect.Request[v1.ListWorkersRequest]) (*connect.Response[v1.ListWorkersResponse], error)
 	// Stops assigning jobs to a worker. The worker may finish its current jobs; its next heartbeat tells it about the
 	// order. A waiting fetch ends at once without a job. The order is stored in the log. It applies until ResumeWorker,
-	// until the worker reports that it exits, or for 7 days.
+	// until the worker reports that it exits (not with a key that has a queue scope), or for 7 days.
 	QuietWorker(context.Context, *connect.Request[v1.QuietWorkerRequest]) (*connect.Response[v1.QuietWorkerResponse], error)
 	// Same as QuietWorker, and asks the worker to exit after its current jobs.
 	StopWorker(context.Context, *connect.Request[v1.StopWorkerRequest]) (*connect.Response[v1.StopWorkerResponse], error)
@@ -225,7 +225,7 @@ type ClusterServiceHandler interface {
 	ListWorkers(context.Context, *connect.Request[v1.ListWorkersRequest]) (*connect.Response[v1.ListWorkersResponse], error)
 	// Stops assigning jobs to a worker. The worker may finish its current jobs; its next heartbeat tells it about the
 	// order. A waiting fetch ends at once without a job. The order is stored in the log. It applies until ResumeWorker,
-	// until the worker reports that it exits, or for 7 days.
+	// until the worker reports that it exits (not with a key that has a queue scope), or for 7 days.
 	QuietWorker(context.Context, *connect.Request[v1.QuietWorkerRequest]) (*connect.Response[v1.QuietWorkerResponse], error)
 	// Same as QuietWorker, and asks the worker to exit after its current jobs.
 	StopWorker(context.Context, *connect.Request[v1.StopWorkerRequest]) (*connect.Response[v1.StopWorkerResponse], error)

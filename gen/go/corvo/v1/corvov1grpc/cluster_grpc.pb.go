@@ -57,7 +57,7 @@ type ClusterServiceClient interface {
 	ListWorkers(ctx context.Context, in *ListWorkersRequest, opts ...grpc.CallOption) (*ListWorkersResponse, error)
 	// Stops assigning jobs to a worker. The worker may finish its current jobs; its next heartbeat tells it about the
 	// order. A waiting fetch ends at once without a job. The order is stored in the log. It applies until ResumeWorker,
-	// until the worker reports that it exits, or for 7 days.
+	// until the worker reports that it exits (not with a key that has a queue scope), or for 7 days.
 	QuietWorker(ctx context.Context, in *QuietWorkerRequest, opts ...grpc.CallOption) (*QuietWorkerResponse, error)
 	// Same as QuietWorker, and asks the worker to exit after its current jobs.
 	StopWorker(ctx context.Context, in *StopWorkerRequest, opts ...grpc.CallOption) (*StopWorkerResponse, error)
@@ -177,7 +177,7 @@ type ClusterServiceServer interface {
 	ListWorkers(context.Context, *ListWorkersRequest) (*ListWorkersResponse, error)
 	// Stops assigning jobs to a worker. The worker may finish its current jobs; its next heartbeat tells it about the
 	// order. A waiting fetch ends at once without a job. The order is stored in the log. It applies until ResumeWorker,
-	// until the worker reports that it exits, or for 7 days.
+	// until the worker reports that it exits (not with a key that has a queue scope), or for 7 days.
 	QuietWorker(context.Context, *QuietWorkerRequest) (*QuietWorkerResponse, error)
 	// Same as QuietWorker, and asks the worker to exit after its current jobs.
 	StopWorker(context.Context, *StopWorkerRequest) (*StopWorkerResponse, error)

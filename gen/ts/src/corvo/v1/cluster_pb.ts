@@ -1270,7 +1270,7 @@ export const ClusterService: GenService<{
   /**
    * Stops assigning jobs to a worker. The worker may finish its current jobs; its next heartbeat tells it about the
    * order. A waiting fetch ends at once without a job. The order is stored in the log. It applies until ResumeWorker,
-   * until the worker reports that it exits, or for 7 days.
+   * until the worker reports that it exits (not with a key that has a queue scope), or for 7 days.
    *
    * @generated from rpc corvo.v1.ClusterService.QuietWorker
    */

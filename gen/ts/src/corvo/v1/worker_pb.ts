@@ -2496,7 +2496,8 @@ export type WorkerFacts = Message<"corvo.v1.WorkerFacts"> & {
   capabilities: string[];
 
   /**
-   * True: the worker exits now. The server forgets it and ends any order for it. Default: false.
+   * True: the worker exits now. The server forgets it and ends any order for it. A key with a queue scope cannot end
+   * an order: then the worker stays listed, and the order also applies to the next worker with this ID. Default: false.
    *
    * @generated from field: bool leaving = 8;
    */
