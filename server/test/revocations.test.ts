@@ -19,8 +19,7 @@ it("no key can take the revocation of another one", async () => {
   expect((await setKey({ key: "the-text-of-the-first-key" })).json).toMatchObject({ field: "key" });
 });
 
-const revokeByName = (key_hash: string, name: string) =>
-  call("DELETE", "/auth/keys", { key_hash }, { ...admin, "X-Corvo-Key-By-Name": encodeURIComponent(name) });
+const revokeByName = (key_hash: string, by_name: string) => call("DELETE", "/auth/keys", { key_hash, by_name }, admin);
 
 it("a name that is the text of another key revokes neither", async () => {
   const text = "a-chosen-text-that-has-leaked";
@@ -42,10 +41,9 @@ it("a name tells nothing of the texts of other namespaces, and only admins can t
   const statuses = async (role: string): Promise<Set<number>> => {
     const caller = as(await newKey({ name: "k", role, namespace: "acme" }));
     const { key_hash } = (await setKey({ name: text, namespace: "acme" })).json;
-    const headers = { ...caller, "X-Corvo-Key-By-Name": text };
+    const request = { key_hash, by_name: text, validate_only: true };
     const seen = new Set<number>();
-    for (let i = 0; i < guesses.burst + 5; i++)
-      seen.add((await call("DELETE", "/auth/keys", { key_hash, validate_only: true }, headers)).status);
+    for (let i = 0; i < guesses.burst + 5; i++) seen.add((await call("DELETE", "/auth/keys", request, caller)).status);
     return seen;
   };
   expect([await statuses("admin"), await statuses("keys")]).toEqual([new Set([200]), new Set([200, 429])]);
@@ -68,6 +66,12 @@ it("a key is revoked by name only while it has that name, and the request can be
   expect([(await revokeByName(key_hash, "before")).status, await whoAmI(as(api_key))]).toEqual([400, 200]);
   for (let i = 0; i < 2; i++) expect((await revokeByName(key_hash, "größe 100%")).status).toBe(200);
   expect(await whoAmI(as(api_key))).toBe(401);
+});
+
+it("a name goes only with a hash", async () => {
+  const { api_key } = (await setKey({})).json;
+  expect((await revokeByName(api_key, "k")).json).toMatchObject({ field: "key_hash" });
+  expect(await whoAmI(as(api_key))).toBe(200);
 });
 
 it("past the limit of guesses, a right text gets the same answer as a wrong one", async () => {

@@ -86,7 +86,7 @@ test("areas with error codes of their own: what is wrong is a matter of usage, w
 test("a key is meant by name, hash or text; one that does not exist is not revoked without a word", async () => {
   await corvo("keys revoke mail-worker -y");
   expect(calls()).toEqual(["GET /api/v1/auth/keys", "DELETE /api/v1/auth/keys"]);
-  expect(server.seen[1].body).toBe(`{"key_hash":"${"0".repeat(64)}"}`);
+  expect(server.seen[1].body).toBe(`{"key_hash":"${"0".repeat(64)}","by_name":"mail-worker"}`);
   expect(await corvo("keys revoke nobody -y")).toMatchObject({
     code: 3,
     out: "",
@@ -121,7 +121,7 @@ test("a key is meant by name, hash or text; one that does not exist is not revok
 test("the server is told when a key was given by its name, which may be the text of another one", async () => {
   for (const key of ["mail-worker", "0".repeat(64)]) await corvo(`keys revoke ${key} -y`);
   const revocations = server.seen.filter(({ method }) => method === "DELETE");
-  expect(revocations.map(({ headers }) => headers["x-corvo-key-by-name"])).toEqual(["mail-worker", undefined]);
+  expect(revocations.map(({ body }) => JSON.parse(body).by_name)).toEqual(["mail-worker", undefined]);
 });
 
 test("the text of a generated key is never taken for the name of another one", async () => {

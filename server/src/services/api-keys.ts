@@ -96,14 +96,17 @@ export const apiKeyMethods = (group: Group): ApiKeyMethods => ({
   async deleteApiKey(request, context) {
     const call = callOf(context);
     checkText("key_hash", request.keyHash, 255);
+    const { byName } = request;
+    checkText("by_name", byName, 255, false);
+    if (byName !== "" && !keyHashPattern.test(request.keyHash))
+      throw invalid("key_hash", "with by_name, key_hash must be the hash of a key");
     const { guard } = group;
     const who = principal(call);
     // Whatever is not the hash of a key may be a text, even if it looks like a hash.
     if (!isAdmin(who) && guard.directory.identityOf(request.keyHash) === undefined) spendGuess(guard, who);
     // A hash that was looked up by name is never a text.
-    const name = keyHashPattern.test(request.keyHash) ? call.header(byNameHeader) : undefined;
-    const hash = name === undefined ? hashGiven(guard, who, request.keyHash) : request.keyHash;
-    if (name !== undefined && guard.directory.hasSecret) checkName(guard, who, request.keyHash, decodedName(name));
+    const hash = byName === "" ? hashGiven(guard, who, request.keyHash) : request.keyHash;
+    if (byName !== "" && guard.directory.hasSecret) checkName(guard, who, request.keyHash, byName);
     if (request.validateOnly) return dryRun(group, call, Verb.DELETE_API_KEY, DeleteApiKeyRequestSchema, request);
     if (hash !== undefined && hash !== request.keyHash && isAdmin(who)) limitChoices(guard, who, hash);
     if (hash !== undefined && reachable(guard, who, hash))
@@ -147,9 +150,6 @@ function checkUnambiguous({ directory }: Guard, key: string, keyHash: string): v
     throw invalid("key", "the text of one key must not be the hash of another; choose another text");
 }
 
-/** The name by which the user has chosen the key, percent-encoded. */
-const byNameHeader = "x-corvo-key-by-name";
-
 /**
  * If the name of a key is the text of another one, the user may mean either. Only the server can compare a name with
  * texts. The key may have been renamed or revoked since the caller has looked it up.
@@ -167,14 +167,6 @@ function checkName(guard: Guard, who: Principal, keyHash: string, name: string):
   const named = directory.identityOf(keyHash);
   if (named !== undefined && sees(who, named) && named.name !== name)
     throw invalid("key_hash", `the key ${keyHash} does not have this name any more; nothing was revoked`);
-}
-
-function decodedName(header: string): string {
-  try {
-    return decodeURIComponent(header);
-  } catch {
-    throw invalid("key_hash", "the header X-Corvo-Key-By-Name must be percent-encoded UTF-8");
-  }
 }
 
 /** The scopes of all keys of a namespace, in characters. The server's admins get those of all namespaces in one response. */

@@ -811,6 +811,10 @@ type DeleteApiKeyRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Its hash, or the key itself.
 	KeyHash string `protobuf:"bytes,1,opt,name=key_hash,json=keyHash,proto3" json:"key_hash,omitempty"`
+	// The name by which the caller has looked up the hash, up to 255 bytes. With it, `key_hash` must be a hash, and the
+	// call fails if the key has another name now, or if the name is the text of another key that the caller may see. It
+	// is not stored. Empty: no such check.
+	ByName string `protobuf:"bytes,101,opt,name=by_name,json=byName,proto3" json:"by_name,omitempty"`
 	// Idempotency key, up to 128 bytes. See EnqueueRequest.request_id. Empty: none.
 	RequestId string `protobuf:"bytes,110,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
 	// Dry run: validates the request and returns the same errors, but changes nothing. Default: false.
@@ -852,6 +856,13 @@ func (*DeleteApiKeyRequest) Descriptor() ([]byte, []int) {
 func (x *DeleteApiKeyRequest) GetKeyHash() string {
 	if x != nil {
 		return x.KeyHash
+	}
+	return ""
+}
+
+func (x *DeleteApiKeyRequest) GetByName() string {
+	if x != nil {
+		return x.ByName
 	}
 	return ""
 }
@@ -3028,9 +3039,10 @@ const file_corvo_v1_auth_proto_rawDesc = "" +
 	"\x11SetApiKeyResponse\x12\x1e\n" +
 	"\x06status\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x06status\x12\x1f\n" +
 	"\aapi_key\x18\x02 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x06apiKey\x12\x19\n" +
-	"\bkey_hash\x18\x03 \x01(\tR\akeyHash\"\x91\x01\n" +
+	"\bkey_hash\x18\x03 \x01(\tR\akeyHash\"\xb3\x01\n" +
 	"\x13DeleteApiKeyRequest\x12$\n" +
-	"\bkey_hash\x18\x01 \x01(\tB\t\x8a\xb5\x18\x05X\x01`\xff\x01R\akeyHash\x12&\n" +
+	"\bkey_hash\x18\x01 \x01(\tB\t\x8a\xb5\x18\x05X\x01`\xff\x01R\akeyHash\x12 \n" +
+	"\aby_name\x18e \x01(\tB\a\x8a\xb5\x18\x03`\xff\x01R\x06byName\x12&\n" +
 	"\n" +
 	"request_id\x18n \x01(\tB\a\x8a\xb5\x18\x03`\x80\x01R\trequestId\x12$\n" +
 	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly:\x06\x9a\xb5\x18\x02\b\x01\"6\n" +

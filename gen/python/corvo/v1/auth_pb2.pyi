@@ -144,12 +144,14 @@ class SetApiKeyResponse(_message.Message):
 class DeleteApiKeyRequest(_message.Message):
     __slots__ = ()
     KEY_HASH_FIELD_NUMBER: _ClassVar[int]
+    BY_NAME_FIELD_NUMBER: _ClassVar[int]
     REQUEST_ID_FIELD_NUMBER: _ClassVar[int]
     VALIDATE_ONLY_FIELD_NUMBER: _ClassVar[int]
     key_hash: str
+    by_name: str
     request_id: str
     validate_only: bool
-    def __init__(self, key_hash: _Optional[str] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ...) -> None: ...
+    def __init__(self, key_hash: _Optional[str] = ..., by_name: _Optional[str] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ...) -> None: ...
 
 class DeleteApiKeyResponse(_message.Message):
     __slots__ = ()

@@ -172,8 +172,7 @@ const revokeKey: CommandSpec = {
     const { hash, known, keys } = await meantKey(session, given);
     if (!(await session.confirm("Revoke this key?"))) return exitCodes.failed;
     const answer = await session.client.call("DELETE", keysPath, {
-      body: JSON.stringify({ key_hash: hash }),
-      headers: hash === given ? {} : { "X-Corvo-Key-By-Name": encodeURIComponent(given) },
+      body: JSON.stringify({ key_hash: hash, by_name: hash === given ? undefined : given }),
       requestId: text(flags, "requestId"),
     });
     // The server calls it a success also when there was none; only the list can tell whether a key's own text was one.

@@ -386,6 +386,8 @@ export function encodeListApiKeysResponse(w: Writer, init: ListApiKeysResponseIn
 export class DeleteApiKeyRequestReader extends Reader {
   keyHashStart = 0;
   keyHashEnd = 0;
+  byNameStart = 0;
+  byNameEnd = 0;
   requestIdStart = 0;
   requestIdEnd = 0;
   validateOnly = false;
@@ -397,6 +399,8 @@ export class DeleteApiKeyRequestReader extends Reader {
     this.hasUnknown = false;
     this.keyHashStart = 0;
     this.keyHashEnd = 0;
+    this.byNameStart = 0;
+    this.byNameEnd = 0;
     this.requestIdStart = 0;
     this.requestIdEnd = 0;
     this.validateOnly = false;
@@ -436,6 +440,21 @@ export class DeleteApiKeyRequestReader extends Reader {
       }
       } else {
       switch (tag >>> 3) {
+        case 101: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.byNameEnd !== 0) this.hasUnknown = true;
+          this.byNameStart = pos;
+          this.byNameEnd = pos += n;
+          break;
+        }
         case 110: {
           if ((tag & 7) !== 2) this.odd(tag, pos);
           let n = pos < end ? buf[pos] : 255;
@@ -477,6 +496,7 @@ export class DeleteApiKeyRequestReader extends Reader {
 /** Tags of corvo.v1.DeleteApiKeyRequest for the put functions. */
 export const DeleteApiKeyRequestTag = {
   keyHash: 10,
+  byName: 810,
   requestId: 882,
   validateOnly: 1520,
 } as const;
@@ -484,6 +504,7 @@ export const DeleteApiKeyRequestTag = {
 /** What `encodeDeleteApiKeyRequest` writes. What is absent or zero is not written. */
 export interface DeleteApiKeyRequestInit {
   keyHash?: string | Uint8Array;
+  byName?: string | Uint8Array;
   requestId?: string | Uint8Array;
   validateOnly?: boolean;
 }
@@ -491,6 +512,7 @@ export interface DeleteApiKeyRequestInit {
 /** Writes the fields of corvo.v1.DeleteApiKeyRequest, without a length before them. */
 export function encodeDeleteApiKeyRequest(w: Writer, init: DeleteApiKeyRequestInit): void {
   if (init.keyHash !== undefined && init.keyHash.length > 0) putStringOrBytes(w, 10, init.keyHash);
+  if (init.byName !== undefined && init.byName.length > 0) putStringOrBytes(w, 810, init.byName);
   if (init.requestId !== undefined && init.requestId.length > 0) putStringOrBytes(w, 882, init.requestId);
   if (init.validateOnly !== undefined && init.validateOnly) putBool(w, 1520, init.validateOnly);
 }
