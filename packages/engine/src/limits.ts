@@ -21,6 +21,14 @@ export const fetchBytesMax = 4 * 1024 * 1024;
  */
 export const joinedStepsMax = 30_000;
 
+/**
+ * A command reads no more tags for budgets and approval policies after this much work. A byte of a job's tags counts 1.
+ * It suffices for the 2,000 acks in a frame of an SDK, each with the largest tags, for both of them.
+ */
+export const tagWorkMax = 64 * 1024 * 1024;
+/** Work for a tag that is decoded, and for each use of a budget of a tag. */
+export const tagWorkOfStep = 512;
+
 /** Maximum number of rows of cleared and destroyed queues that one entry frees. */
 export const sweepJobsMax = 1000;
 

@@ -62,7 +62,7 @@ import { orderWorker, resumeWorker } from "./worker/worker-orders.js";
  * `s.out`. `servingBeforeMs`: serving time before the entry.
  */
 export function run(s: State, c: Command, servingBeforeMs: number): Refusal | undefined {
-  s.memo.joinedChains = undefined;
+  s.memo.beginCommand();
   switch (c.verb) {
     case Verb.LIFECYCLE:
       return lifecycle(s, c);

@@ -7,9 +7,9 @@ import {
   SetApprovalPolicyResponseTag,
 } from "@corvo/gen/corvo/v1/agent_fast.js";
 import { entityId, parseEntityId, type Refusal, refuse } from "@corvo/protocol";
-import { tagsOf } from "../budget/budgets.js";
 import { policiesMax, policiesTotalMax } from "../limits.js";
 import { answerStatus, type Command, textOf } from "../state/command.js";
+import { tagsOf } from "../state/job-tags.js";
 import { quotaExceeded, reachesOwner } from "../state/namespace-quotas.js";
 import { fullNameOf, fullNameRefusal } from "../state/resolve.js";
 import { writtenNameFor } from "../state/shown-names.js";
@@ -126,7 +126,8 @@ export function policyAgainst(s: State, row: number, iteration: number, costNano
   if (s.entities.count(EntityKind.policy) === 0) return undefined;
   const queue = s.queues.of(s.jobs.queue(row));
   const index = indexOf(s, queue.namespace);
-  return index.newestAgainst(queue.name, index.hasTags ? tagsOf(s, row) : [], iteration, costNanos);
+  const tags = index.tagKeys.size > 0 ? tagsOf(s, row, index.tagKeys) : [];
+  return index.newestAgainst(queue.name, tags, iteration, costNanos);
 }
 
 /** The enabled policies of a namespace and of the whole server. They are read once for all jobs of an entry. */

@@ -1,4 +1,5 @@
 import { nanosOf } from "../budget/money.js";
+import { tagKeyHash } from "../state/job-tags.js";
 import { queuesOf } from "../state/namespace-quotas.js";
 
 /** See `PolicyRecord`. */
@@ -29,6 +30,8 @@ type Positions = Map<unknown, number[]>;
 
 /** The policies of one namespace by their conditions, so that each tag of a job is looked up once, and not for each policy. */
 export class PolicyIndex {
+  /** The `tagKeyHash` of each key in a condition. */
+  readonly tagKeys = new Set<number>();
   readonly #rules: Rule[];
   readonly #queues: Positions = new Map();
   /** By the key of the tag. */
@@ -40,12 +43,9 @@ export class PolicyIndex {
   /** `policies`: those of the namespace and of the whole server, newest first. */
   constructor(policies: readonly PolicyConditions[], namespace: string) {
     this.#rules = policies.map((policy, at) => this.#add(policy, at));
+    for (const key of this.#tags.keys()) this.tagKeys.add(tagKeyHash(Buffer.from(key)));
     this.#isOwnQueue = queuesOf(namespace);
     this.#met = new Int32Array(policies.length);
-  }
-
-  get hasTags(): boolean {
-    return this.#tags.size > 0;
   }
 
   /** Name of the newest policy that holds such a job. Undefined: none. */

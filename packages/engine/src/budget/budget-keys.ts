@@ -47,6 +47,10 @@ export function namespaceOf(queue: Uint8Array): Uint8Array {
   return defaultBytes;
 }
 
+export function scopeOfBudget(s: State, budget: number): number {
+  return s.entities.keyOf(budget)[0] % ofNamespace;
+}
+
 /** Empty: the whole server. */
 export function namespaceOfBudget(s: State, budget: number): string {
   const key = s.entities.keyOf(budget);

@@ -30,7 +30,6 @@ import {
   BudgetInt,
   BudgetNum,
   budgetEased,
-  countTagBudgets,
   dailyExceeded,
   dayOf,
   onExceedNames,
@@ -41,6 +40,7 @@ import { releaseLater } from "./holds.js";
 import { dayMs, spentToday } from "./ledger.js";
 import { nanosOf, usdOf } from "./money.js";
 import { isShared, share } from "./spend.js";
+import { countTagBudgets } from "./tag-budgets.js";
 
 const setReader = new SetBudgetRequestReader();
 const deleteReader = new DeleteBudgetRequestReader();

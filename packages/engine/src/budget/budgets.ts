@@ -1,6 +1,4 @@
-import { EnqueueRequestReader } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { decodeUtf8, type Refusal, refuse } from "@corvo/protocol";
-import { addToCount, countOf } from "../state/counts.js";
 import { findQueueOf } from "../state/resolve.js";
 import type { State } from "../state/state.js";
 import { everyTenant } from "../state/tenant.js";
@@ -10,6 +8,7 @@ import type { Queue } from "../tables/queues.js";
 import { findBudget, namespaceOf, namespaceOfBudget, Scope, targetOf } from "./budget-keys.js";
 import { averageCost, dayMs } from "./ledger.js";
 import { usdOf } from "./money.js";
+import { tagBudgets } from "./tag-budgets.js";
 
 export const scopeNames = ["", "queue", "tag", "global"] as const;
 
@@ -25,12 +24,9 @@ export const BudgetNum = { createdMs: 0, daily: 1, perJob: 2, spent: 3, day: 4, 
 /** Integers of a budget's entity. */
 export const BudgetInt = { onExceed: 0, scope: 1 } as const;
 
-/** Key of the setting with the number of budgets for tags. */
-const tagBudgetsKey = "tag-budgets";
 const globalTarget = new TextEncoder().encode("*");
 
 const encoder = new TextEncoder();
-const request = new EnqueueRequestReader();
 
 export function hasBudgets(s: State): boolean {
   return s.entities.count(EntityKind.budget) > 0;
@@ -48,47 +44,6 @@ export function spentBy(s: State, budget: number, nowMs = s.logTimeMs): number {
 export function dailyExceeded(s: State, budget: number, nowMs = s.logTimeMs): boolean {
   const daily = s.entities.num(budget, BudgetNum.daily);
   return daily >= 0 && spentBy(s, budget, nowMs) >= daily;
-}
-
-/** Counts the budgets for tags, so that tags are read only if there are any. */
-export function countTagBudgets(s: State, by: number): void {
-  addToCount(s, tagBudgetsKey, by);
-}
-
-function hasTagBudgets(s: State): boolean {
-  return countOf(s, tagBudgetsKey) > 0;
-}
-
-/** Tags of the job with a text as value. Others do not count. */
-export function tagsOf(s: State, row: number): [key: string, value: string][] {
-  const address = s.jobs.request(row);
-  const memory = s.arena.memory(address);
-  const start = s.arena.start(address);
-  const r = request.read(memory, start, start + s.arena.length(address));
-  if (r.tagsJsonEnd === r.tagsJsonStart) return [];
-  const tags = parsed(decodeUtf8(memory.subarray(r.tagsJsonStart, r.tagsJsonEnd)));
-  if (typeof tags !== "object" || tags === null || Array.isArray(tags)) return [];
-  return Object.entries(tags).filter((tag): tag is [string, string] => typeof tag[1] === "string");
-}
-
-/** Parses JSON of a client. It was validated, but apply must never throw, whatever is stored. */
-function parsed(text: string): unknown {
-  try {
-    return JSON.parse(text);
-  } catch {
-    return undefined;
-  }
-}
-
-/** Budgets for the tags of a job: first those of the whole server, then those of its namespace. */
-export function tagBudgets(s: State, row: number): number[] {
-  if (!hasTagBudgets(s)) return [];
-  const targets = tagsOf(s, row).flatMap(([name, value]) =>
-    [":", "="].map((between) => encoder.encode(name + between + value)),
-  );
-  const namespace = namespaceOf(s.queues.of(s.jobs.queue(row)).nameBytes);
-  const found = [undefined, namespace].flatMap((of) => targets.map((target) => findBudget(s, Scope.tag, target, of)));
-  return found.filter((budget) => budget !== -1);
 }
 
 /** Budgets for a queue and for all jobs: first those of the whole server, then those of the queue's namespace. */

@@ -1,6 +1,7 @@
 import { budgetJobsMax } from "../limits.js";
 import { changeDocument, edit } from "../state/document.js";
 import { BudgetHold, factsOf, JobFacts } from "../state/job-facts.js";
+import { isTagWorkSpent } from "../state/job-tags.js";
 import { seqKey } from "../state/keys.js";
 import { assign, enter, leave, makePending } from "../state/lists.js";
 import { isVisible, keptJob } from "../state/resolve.js";
@@ -19,9 +20,9 @@ import {
   OnExceed,
   perJobBudget,
   queueVerdict,
-  tagBudgets,
 } from "./budgets.js";
 import { dayMs } from "./ledger.js";
+import { tagBudgets } from "./tag-budgets.js";
 
 const encoder = new TextEncoder();
 /** Key of the setting with the position of the walk over held jobs. */
@@ -102,7 +103,7 @@ export function releaseDue(s: State, setting: number): boolean {
   let hold = e.bySerial(EntityKind.budgetHold, after);
   hold = hold === -1 ? e.first(EntityKind.budgetHold) : hold;
   for (let left = budgetJobsMax; hold !== -1; left--) {
-    if (left === 0) {
+    if (left === 0 || isTagWorkSpent(s)) {
       e.setNum(setting, 0, e.serial(hold));
       e.setDue(setting, Math.max(1, s.logTimeMs));
       return true;

@@ -1,10 +1,11 @@
 import { BudgetNewsReader, type NoteReader } from "@corvo/gen/corvo/internal/v1/log_fast.js";
 import { budgetsChanged, namespaceOfBudget, Scope } from "../budget/budget-keys.js";
 import { removeBudget } from "../budget/budget-set.js";
-import { alertFor, BudgetInt, BudgetNum, budgetEased, countTagBudgets, dayOf, spentBy } from "../budget/budgets.js";
+import { alertFor, BudgetInt, BudgetNum, budgetEased, dayOf, spentBy } from "../budget/budgets.js";
 import { releaseLater } from "../budget/holds.js";
 import { dayMs, spentToday } from "../budget/ledger.js";
 import { addCost, newsOf, shareIfSpent, takeAlert } from "../budget/spend.js";
+import { countTagBudgets } from "../budget/tag-budgets.js";
 import { textOf } from "../state/command.js";
 import { queuesOf } from "../state/namespace-quotas.js";
 import { findQueueOf } from "../state/resolve.js";

@@ -25,6 +25,16 @@ export class EntryMemo {
   joinedChains: JoinedChains | undefined;
   /** Enabled approval policies that apply to a namespace, by its number. Cleared when one changes. */
   readonly policies = new Map<number, PolicyIndex>();
+  /** Work of the current command for tags. See `tagWorkMax`. */
+  tagWork = 0;
+  /** Budgets for the tags of the jobs of the current command, by sequence. No command that reads them changes which exist. */
+  tagBudgets: Map<number, number[]> | undefined;
+
+  beginCommand(): void {
+    this.joinedChains = undefined;
+    this.tagWork = 0;
+    this.tagBudgets = undefined;
+  }
 
   clear(): void {
     if (this.chainsInScope.size > 0) this.chainsInScope.clear();

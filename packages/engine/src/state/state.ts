@@ -145,6 +145,8 @@ export class State implements TextOwners {
   /** Work that the end of jobs causes. */
   readonly follow = new Continuations();
   readonly memo = new EntryMemo();
+  /** The `tagKeyHash` of the budgets for tags, by their namespace. It follows from them; undefined after a change. */
+  budgetTagKeys: Map<string, Set<number>> | undefined;
   /** The command that is being applied. */
   command = new Command();
   /** The tenant for which it runs. Between commands: the server itself. */

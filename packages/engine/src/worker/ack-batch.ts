@@ -2,6 +2,7 @@ import { putInt32, putPackedInt32 } from "@corvo/gen/corvo/fast/runtime.js";
 import { AckBatchItemReader, AckBatchRequestReader, AckBatchResponseTag } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { limits, type Refusal, refuse } from "@corvo/protocol";
 import type { Command } from "../state/command.js";
+import { isTagWorkSpent, tooMuchTagWork } from "../state/job-tags.js";
 import { findClaimedJob, notFound } from "../state/resolve.js";
 import { isOtherLease } from "../state/stale-fence.js";
 import type { State } from "../state/state.js";
@@ -37,7 +38,8 @@ export function ackBatch(s: State, c: Command): Refusal | undefined {
 
 /**
  * Handles one item of a batch or frame, which may name the worker. Checks, in this order: 1. The ID is valid. 2. The
- * job exists. 3. It is active. 4. The lease matches. 5. Those of `acknowledge`.
+ * job exists. 3. It is active. 4. The lease matches. 5. The command may still read tags, if the item can
+ * need them. 6. Those of `acknowledge`.
  */
 export function ackItem(
   s: State,
@@ -54,6 +56,7 @@ export function ackItem(
     s.measured.staleFences++;
     return AckOutcome.staleFence;
   }
+  if ((r.hasUsage || r.agentStatusEnd > r.agentStatusStart) && isTagWorkSpent(s)) return tooMuchTagWork("acks");
   const acknowledged = acknowledge(s, row, r, flags);
   return "refused" in acknowledged ? acknowledged : acknowledged.outcome;
 }

@@ -29,6 +29,7 @@ import { usdOf } from "../budget/money.js";
 import { budgetJobsMax, fetchBytesMax } from "../limits.js";
 import { type Command, putJobIdField, textOf } from "../state/command.js";
 import { BudgetHold } from "../state/job-facts.js";
+import { isTagWorkSpent } from "../state/job-tags.js";
 import { assign, enter, leave } from "../state/lists.js";
 import { findQueue, fullNameOf } from "../state/resolve.js";
 import { nameBytesFor } from "../state/shown-names.js";
@@ -108,7 +109,7 @@ export function overBudget(s: State, r: Fetcher): Refusal | undefined {
  * Leases up to `countMax` jobs. Skips a queue that is paused, has reached its limit of active jobs, or has reached its
  * throttle. Otherwise jobs are leased by priority, then in the order in which they were added. Jobs that a budget
  * blocks are held instead. A worker that gets at least one job is registered. Large jobs end the fetch early (see
- * `fetchBytesMax`).
+ * `fetchBytesMax` and `tagWorkMax`).
  */
 export function grant(s: State, r: Fetcher, countMax: number, write: (row: number) => void): void {
   const leaseMs = Math.min(r.leaseDuration > 0 ? r.leaseDuration * 1000 : limits.leaseMsDefault, limits.leaseMsMax);
@@ -122,6 +123,10 @@ export function grant(s: State, r: Fetcher, countMax: number, write: (row: numbe
     const verdict = budgets ? queueVerdict(s, queue.nameBytes) : 0;
     queue.askedMs = s.logTimeMs;
     while (s.granted < countMax && bytes < fetchBytesMax && queue.pending > 0 && queue.open(s.logTimeMs)) {
+      if (budgets && isTagWorkSpent(s)) {
+        s.wake(queue); // waiting fetches go on from here
+        return;
+      }
       const reason = budgets ? mustHold(s, headOf(queue), queue, verdict) : undefined;
       if (reason !== undefined) {
         if (holds-- === 0) {

@@ -12,11 +12,13 @@ import { alert, BudgetInt, BudgetNum, OnExceed, perJobBudget } from "../budget/b
 import { holdForBudget } from "../budget/holds.js";
 import { enterUsage } from "../budget/ledger.js";
 import { spend } from "../budget/spend.js";
+import { tagBudgets } from "../budget/tag-budgets.js";
 import { UsageReport } from "../budget/usage-report.js";
 import { eventDataBytesMax } from "../limits.js";
 import { type Command, putTimestampField, textOf } from "../state/command.js";
 import { changeDocument, edit, reportedBytes } from "../state/document.js";
 import { BudgetHold, factsOf, JobFacts } from "../state/job-facts.js";
+import { isTagWorkSpent, tooMuchTagWork } from "../state/job-tags.js";
 import { textRefusal } from "../state/memory-share.js";
 import { findClaimedJob, findJob, keptJob, notFound } from "../state/resolve.js";
 import { isOtherLease } from "../state/stale-fence.js";
@@ -40,21 +42,14 @@ const leaseMsMin = 60_000;
 /**
  * Extends leases to now + the given duration, or max(60 s, the lease given at the fetch), but not beyond the end of an agent's iteration;
  * stores progress and checkpoints; records usage. For a job that the caller no longer holds, the response is `cancel`
- * with, in this order: `not_found`, `not_active`, `stale_fence`. Refused as a whole if there is no memory for the data.
+ * with, in this order: `not_found`, `not_active`, `stale_fence`. Refused as a whole if there is no memory for the data,
+ * or if the budgets for its usage need too much work (see `tagWorkMax`).
  */
 export function heartbeat(s: State, c: Command): Refusal | undefined {
   const r = reader.read(c.buf, c.start, c.end);
   if (r.jobsCount > limits.itemsMax) return refuse("TOO_LARGE", `more than ${limits.itemsMax} jobs`, { field: "jobs" });
-  for (let i = 0; i < r.jobsCount; i++) {
-    update.read(r.buf, r.jobsValueStart[i], r.jobsValueEnd[i]);
-    const row = s.freeBytes === Infinity ? notFound : findJob(s, r.buf, r.jobsKeyStart[i], r.jobsKeyEnd[i]);
-    const isHeld = row >= 0 && s.jobs.state(row) === JobState.active && !isOtherLease(s, row, update);
-    const refusal = isHeld ? newsRefusal(s, row, update) : undefined;
-    if (refusal !== undefined) {
-      const id = textOf(r.buf, r.jobsKeyStart[i], r.jobsKeyEnd[i]);
-      return { ...refusal, field: `jobs["${id}"].${refusal.field}` };
-    }
-  }
+  const refusal = reportsRefusal(s, r);
+  if (refusal !== undefined) return refusal;
   let isRecorded = false;
   let earliestMs = Infinity;
   for (let i = 0; i < r.jobsCount; i++) {
@@ -83,6 +78,24 @@ export function heartbeat(s: State, c: Command): Refusal | undefined {
     if (s.answering) answer(s, r.buf, r.jobsKeyStart[i], r.jobsKeyEnd[i], reason, overBudget, endsMs);
   }
   if (s.answering && earliestMs < Infinity) putTimestampField(s.out, HeartbeatResponseTag.leaseExpiresAt, earliestMs);
+  return undefined;
+}
+
+function reportsRefusal(s: State, r: HeartbeatRequestReader): Refusal | undefined {
+  for (let i = 0; i < r.jobsCount; i++) {
+    update.read(r.buf, r.jobsValueStart[i], r.jobsValueEnd[i]);
+    if (s.freeBytes === Infinity && !update.hasUsage) continue;
+    const row = findJob(s, r.buf, r.jobsKeyStart[i], r.jobsKeyEnd[i]);
+    if (row < 0 || s.jobs.state(row) !== JobState.active || isOtherLease(s, row, update)) continue;
+    const refusal = newsRefusal(s, row, update);
+    if (refusal !== undefined) {
+      const id = textOf(r.buf, r.jobsKeyStart[i], r.jobsKeyEnd[i]);
+      return { ...refusal, field: `jobs["${id}"].${refusal.field}` };
+    }
+    if (!update.hasUsage) continue;
+    if (isTagWorkSpent(s)) return tooMuchTagWork("jobs");
+    tagBudgets(s, row); // counts the work before anything changes
+  }
   return undefined;
 }
 
