@@ -2,6 +2,7 @@ import { execFile } from "node:child_process";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { expect, it } from "vitest";
+import { smallFilesEnv } from "../server/test/small-files.js";
 
 const root = fileURLToPath(new URL("..", import.meta.url));
 
@@ -10,7 +11,8 @@ it.each(["1", "3"])(
   { timeout: 300_000 },
   async (nodes) => {
     const args = ["tools/demo.mjs", "--jobs", "400", "--nodes", nodes];
-    const { stdout } = await promisify(execFile)(process.execPath, args, { cwd: root });
+    const env = { ...process.env, ...smallFilesEnv };
+    const { stdout } = await promisify(execFile)(process.execPath, args, { cwd: root, env });
     expect(stdout).toMatch(/400 acknowledged, 0 lost, \d+ delivered more than once, 0 accepted twice/);
     expect(stdout).toMatch(/killed with -9 3 times, next write after [\d.]+ s, [\d.]+ s, [\d.]+ s;/);
   },

@@ -5,6 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { afterEach, expect, test } from "vitest";
+import { smallFilesEnv } from "../server/test/small-files.js";
 
 const root = fileURLToPath(new URL("..", import.meta.url));
 const data = mkdtempSync(join(tmpdir(), "corvo-start-"));
@@ -20,6 +21,7 @@ afterEach(() => {
 function start(...flags: string[]): { ready: Promise<void>; output: Promise<string>; code: Promise<number | null> } {
   npm = spawn("npm", ["start", "--", "--data-dir", data, "--bind", "127.0.0.1:0", ...flags], {
     cwd: root,
+    env: { ...process.env, ...smallFilesEnv },
     detached: true,
     stdio: ["ignore", "ignore", "pipe"],
   });

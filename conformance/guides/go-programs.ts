@@ -1,6 +1,7 @@
 import { execFile } from "node:child_process";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
+import { smallFilesEnv } from "../../server/test/small-files.js";
 import type { Check } from "./row.js";
 
 const root = fileURLToPath(new URL("../..", import.meta.url));
@@ -11,7 +12,7 @@ const runs = new Map<string, Promise<unknown>>();
 export function goProgram(test: "TestGuideWorker" | "TestGuideStream" | "TestCalls"): Check {
   return async () => {
     if (!runs.has(test)) {
-      const env = { ...process.env, CORVO_BIN: `${root}/bin/corvo`, GOFLAGS: "-buildvcs=false" };
+      const env = { ...process.env, ...smallFilesEnv, CORVO_BIN: `${root}/bin/corvo`, GOFLAGS: "-buildvcs=false" };
       const args = ["test", "-v", "-count=1", "-run", `^${test}$`, "./client"];
       runs.set(test, run("go", args, { cwd: `${root}/sdks/go`, env }));
     }

@@ -7,6 +7,7 @@ import { cleanUps } from "../../server/test/clean-up.js";
 import { type Clients, clients } from "../../server/test/harness.js";
 import { ServerProcess } from "../../server/test/process.js";
 import { type Answer, Rest } from "../../server/test/rest.js";
+import { smallFilesEnv } from "../../server/test/small-files.js";
 import { freePort } from "../test/cluster/nodes.js";
 import { jqFolder } from "./jq.js";
 
@@ -44,6 +45,8 @@ export class Reader {
   private readonly peerPorts = new Map<string, number>();
   private queues = 0;
   private path = "";
+  /** The main server has files of the default sizes, all later ones have small files. */
+  private sizes = {};
 
   /** `line` starts the server for the other lines. */
   static async begin(line: string): Promise<Reader> {
@@ -57,6 +60,7 @@ export class Reader {
     symlinkSync(join(root, "packages/cli/bin/corvo.mjs"), join(installed, "corvo"));
     reader.path = [installed, await jqFolder(), process.env.PATH].join(":");
     reader.main = await reader.keep(line);
+    reader.sizes = smallFilesEnv;
     return reader;
   }
 
@@ -142,6 +146,7 @@ export class Reader {
         CI: undefined,
         PATH: this.path,
         HOME: this.folder,
+        ...this.sizes,
         ...env,
       },
       stdio: ["ignore", "pipe", "pipe"],

@@ -5,6 +5,7 @@ import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { setTimeout as sleep } from "node:timers/promises";
 import { freePort } from "../../packages/bench/src/free-port.js";
+import { smallFilesEnv } from "../../server/test/small-files.js";
 import { FaultyProxy } from "./proxy.js";
 
 /** `corvo dev` with a virtual clock, in a process of its own, behind a network that can fail. */
@@ -30,7 +31,8 @@ export class DevServer {
 
   async start(): Promise<void> {
     const args = [this.program, "dev", "--virtual-clock", "-o", "json", ...this.flags];
-    const child = spawn(process.execPath, args, { stdio: ["ignore", "pipe", "inherit"] });
+    const env = { ...process.env, ...smallFilesEnv };
+    const child = spawn(process.execPath, args, { env, stdio: ["ignore", "pipe", "inherit"] });
     this.child = child;
     const line = await new Promise<string>((resolve, reject) => {
       createInterface({ input: child.stdout }).once("line", resolve);

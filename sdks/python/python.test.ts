@@ -3,6 +3,7 @@ import { mkdtempSync, readdirSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
+import { smallFilesEnv } from "../../server/test/small-files.js";
 import { TestServer } from "../typescript/src/testing/server.js";
 import { environment, folder, here, prepare, wheels } from "./environment.mjs";
 
@@ -16,7 +17,8 @@ afterAll(() => rmSync(temporary, { recursive: true }));
 
 /** Runs a program to its end, and gives what it printed. Fails with that if it fails. */
 async function run(program: string, args: string[], options: SpawnOptions = {}): Promise<string> {
-  const child = spawn(program, args, { cwd: here, env: environment(), stdio: ["ignore", "pipe", "pipe"], ...options });
+  const env = { ...environment(), ...smallFilesEnv };
+  const child = spawn(program, args, { cwd: here, env, stdio: ["ignore", "pipe", "pipe"], ...options });
   let output = "";
   for (const stream of [child.stdout, child.stderr]) stream?.on("data", (chunk: Buffer) => (output += chunk));
   const code = await new Promise((resolve) => child.on("close", resolve));

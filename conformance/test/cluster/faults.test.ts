@@ -86,7 +86,9 @@ async function drained(client: CorvoClient, history: History): Promise<void> {
 async function tormented(plan: readonly Fault[], from: number, before = 0, shards = shardsGiven): Promise<History> {
   const random = generator(from);
   const make = hasMachines ? nodesOnMachines : nodesOf;
-  const nodes = await make(documented.map((command) => `${command} ${small} --raft-shards ${shards}`));
+  // Each shard of each node fills its reserve with zeros, and only a full disk needs it.
+  const reserve = plan.includes("diskFull") ? "" : " --archive-reserve 1MiB";
+  const nodes = await make(documented.map((command) => `${command} ${small}${reserve} --raft-shards ${shards}`));
   await nodes[0].start();
   await Promise.all(nodes.slice(1).map((node) => node.start()));
   await voting(nodes);

@@ -5,6 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { fileURLToPath } from "node:url";
+import { smallFilesEnv } from "../../../../server/test/small-files.js";
 
 const corvo = fileURLToPath(new URL("../../../../packages/cli/bin/corvo.mjs", import.meta.url));
 
@@ -29,7 +30,8 @@ export class TestServer {
 
   async start(): Promise<void> {
     const args = [corvo, "server", "--bind", `127.0.0.1:${this.port}`, "--data-dir", this.dataDir];
-    const child = spawn(process.execPath, args, { stdio: ["ignore", "ignore", "pipe"] });
+    const env = { ...process.env, ...smallFilesEnv };
+    const child = spawn(process.execPath, args, { env, stdio: ["ignore", "ignore", "pipe"] });
     this.child = child;
     const lines: string[] = [];
     this.port = await new Promise((resolve, reject) => {
