@@ -13,7 +13,7 @@ const reports = (reader: Reader): string[] => {
 const measures =
   (...names: RegExp[]): Check =>
   async (reader, text) => {
-    expect(await reader.type(text)).toMatch(/ops\/sec: \d+/);
+    expect(await reader.type(text, {}, { JOBS: "2000" })).toMatch(/ops\/sec: \d+/);
     for (const name of names) expect(reports(reader)).toContainEqual(expect.stringMatching(name));
   };
 
@@ -76,7 +76,8 @@ export const usageBench: readonly GuideSection[] = [
         "COMBINED=true JOBS=100000 ./scripts/bench-modes.sh",
         "adds and completes at the same time",
         async (reader, text) => {
-          expect(await reader.type(text)).toMatch(/combined.*completed: 100000\/100000/s);
+          const said = await reader.type(text, {}, { STORES: "segments" });
+          expect(said).toMatch(/combined.*completed: 100000\/100000/s);
         },
       ),
       line(
