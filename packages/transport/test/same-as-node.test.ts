@@ -334,11 +334,11 @@ describe("the same bytes are the same requests to us as to Node", () => {
 });
 
 it("a thousand requests at once are answered in order", async () => {
-  const bytes = Buffer.from(
-    Array.from({ length: 1000 }, (_, i) => (i % 3 === 0 ? sent(`n${i}`, length(`n${i}`.length)) : get(`/${i}`))).join(
-      "",
-    ),
+  const first = Array.from({ length: 999 }, (_, i) =>
+    i % 3 === 0 ? sent(`n${i}`, length(`n${i}`.length)) : get(`/${i}`),
   );
+  // Otherwise the connection would end only when it has been idle for long.
+  const bytes = Buffer.from(first.join("") + get("/last", "Connection: close\r\n"));
   const nodes = await ask((node.address() as AddressInfo).port, bytes, "alone");
   expect(nodes.responses).toHaveLength(1000);
   for (const mode of ["alone", "in pieces"] as const) expect(await ask(ours, bytes, mode)).toEqual(nodes);
