@@ -1,4 +1,4 @@
-import { expect, test } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
 import { agent, connect, defineJob, outcome, Worker } from "./index.js";
 import { recorder, work } from "./without-server.js";
 
@@ -43,5 +43,8 @@ test("recorder: remembers jobs; what needs a server is refused", async () => {
     { queue: "book", payload: { pages: 1 }, request: { priority: "high" } },
     { queue: "mail", payload: "hello" },
   ]);
+  // At once: a pause before another try would never end.
+  vi.useFakeTimers({ toFake: ["setTimeout"] });
+  onTestFinished(() => void vi.useRealTimers());
   await expect(client.job("job_1")).rejects.toMatchObject({ code: "unimplemented" });
 });

@@ -103,7 +103,8 @@ function usageOf(message: { [Name in keyof Usage]?: Usage[Name] | bigint }): Usa
 /** A client without a server that remembers which jobs were added, for tests of programs that add jobs. */
 export function recorder(): CorvoClient & { readonly added: readonly Added[] } {
   const { transport, added } = new Recording();
-  return Object.assign(new CorvoClient({ transport }), { added });
+  // A refusal of this transport looks like a broken connection, after which a client would try again for 30 s.
+  return Object.assign(new CorvoClient({ transport, tries: 1 }), { added });
 }
 
 /**
