@@ -70,10 +70,9 @@ function checkMemory(s: State): void {
   for (let kind = 1; kind < entityKindsMax; kind++)
     for (let row = s.entities.first(kind); row !== -1; row = s.entities.following(row))
       counts.add(kind, s.entities.namespace(row), 1, s.entities.bytesOf(row));
-  const known = s.memory.all();
-  for (const [namespace, bytes] of counted.all().entries())
-    if (bytes !== known[namespace])
-      throw new InvariantBroken(`namespace ${namespace} takes ${bytes} bytes, not ${known[namespace]}`);
+  const wrong = counted.firstDifference(s.memory);
+  if (wrong !== -1)
+    throw new InvariantBroken(`namespace ${wrong} takes ${counted.of(wrong)} bytes, not ${s.memory.of(wrong)}`);
 }
 
 /** A unique key is held by a live job, or until a given time. */

@@ -19,8 +19,11 @@ export class NamespaceMemory {
     return this.bytes[namespace] ?? 0;
   }
 
-  /** Of all namespaces, by number. */
-  all(): Float64Array {
-    return this.bytes.slice();
+  /** The first namespace that takes another amount there. -1: none. */
+  firstDifference(other: NamespaceMemory): number {
+    const [mine, theirs] = [this.bytes, other.bytes];
+    for (let namespace = 0; namespace < namespacesEnd; namespace++)
+      if (mine[namespace] !== theirs[namespace]) return namespace;
+    return -1;
   }
 }
