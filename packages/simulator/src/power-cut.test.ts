@@ -34,13 +34,17 @@ async function run(of: number, calls: number, faults: Faults, more: Partial<Powe
   }
 }
 
-/** One run per disk operation of the short program. */
+/** `npm test` cuts the power at every disk operation, and tries each other fault at every third. `npm run prove`: at all. */
+const stride = proveMs > 0 || process.env.CORVO_SEED !== undefined ? 1 : 3;
+
+/** One run per disk operation of the short program, or per `step` of them. */
 async function atEveryChange(
   faultsAt: (change: number) => Faults,
+  step = stride,
 ): Promise<{ changes: number; torn: number; lives: number }> {
   const { changes } = await run(seed, short, []);
   const sum = { changes, torn: 0, lives: 0 };
-  for (let change = 1; change <= changes; change++) {
+  for (let change = 1; change <= changes; change += step) {
     const report = await run(seed, short, faultsAt(change));
     sum.torn += report.torn;
     sum.lives += report.lives;
@@ -60,7 +64,7 @@ test("the same seed gives the same run", async () => {
 
 /** reliability.md F2, F4: J1 to J7, J20. */
 test("power cut at every change of the disk", async () => {
-  const { changes, torn, lives } = await atEveryChange((change) => [[change, { error: "POWER" }]]);
+  const { changes, torn, lives } = await atEveryChange((change) => [[change, { error: "POWER" }]], 1);
   expect(lives).toBe(2 * changes);
   expect(torn).toBeGreaterThan(0);
 });
@@ -85,12 +89,12 @@ test("power cuts and failures at random moments", { timeout: proveMs + 600_000 }
 });
 
 /** F8: the process is paused and continues. Acknowledged data is there. */
-test("an I/O error at every change of the disk", async () => {
+test("an I/O error at changes of the disk", async () => {
   await atEveryChange((change) => [[change, { error: "EIO" }]]);
 });
 
 /** F7: the disk is full for one operation, which may have written a part. */
-test("no space at every change of the disk", async () => {
+test("no space at changes of the disk", async () => {
   await atEveryChange((change) => [[change, { error: "ENOSPC", afterBytes: change % 100 }]]);
 });
 
@@ -113,10 +117,10 @@ test("a disk that is full for a while", async () => {
 });
 
 /**
- * The process ends at each disk operation and starts again with the page cache, then the power fails: data that was
+ * The process ends at a disk operation and starts again with the page cache, then the power fails: data that was
  * only read back does not count as durable.
  */
-test("killed at every change of the disk, then a power cut", { timeout: 3_600_000 }, async () => {
+test("killed at changes of the disk, then a power cut", { timeout: 3_600_000 }, async () => {
   for (const later of proveMs > 0 ? [1, 4, 12, 30] : [4]) {
     await atEveryChange((change) => [
       [change, { error: "EIO" }],
