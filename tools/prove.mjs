@@ -3,8 +3,8 @@ import { ensureBuilt, main, run, step, whole } from "./lib.mjs";
 
 const help = `Runs the proofs of \`npm test\` for longer: seeded random programs against a model, power cuts at every write of a simulated disk,
 clusters whose machines, disks, links and clocks fail, consensus under faults, requests made from the OpenAPI document, frames that
-no client sends, a real server killed with -9, three real nodes whose processes, data and power fail, members with damaged files,
-the SDKs on such nodes, Connect's own conformance suite.
+no client sends, names of other namespaces in every field, a real server killed with -9, three real nodes whose processes, data and
+power fail, members with damaged files, the SDKs on such nodes, Connect's own conformance suite.
 
 Usage: npm run prove -- [sdks|faults|shards] [flags]
 
@@ -87,6 +87,7 @@ main(
     );
     await proof("raft under faults", "packages/raft", one);
     await proof("requests of the OpenAPI document", "conformance/openapi", one);
+    await proof("names of other namespaces", "server/test/foreign-names", one);
     await proof("kill -9", "conformance/test/kill", one);
     await nodes();
     await step("packages in an empty folder", () => run(process.execPath, ["tools/pack.mjs", "--try"]));

@@ -9,6 +9,11 @@ import { serve, type TestServer } from "./harness.js";
 /** Names and IDs of `acme` in every string field of every method, whatever the field is for: callers of other namespaces neither see nor change what they name. */
 const password = "the password of the walk";
 const marker = "zz-secret";
+/**
+ * With each transport, the caller of `beta` tries one of three names in a field, so that the transports together try
+ * all. `npm run prove` tries all with each.
+ */
+const namesTaken = process.env.CORVO_PROVE_SECONDS === undefined ? 1 : 3;
 let server: TestServer;
 let target: Target;
 const served = new Set<string>();
@@ -80,9 +85,13 @@ it.each([...transports.map((transport) => [transport, "beta"] as const), ["conne
     const [done, active, waits] = jobs;
     const [batch, ...others] = entities;
     const secrets = [done, waits, ...others, marker];
+    const names = [active, batch, `acme::${marker}`];
     for (const access of walked(transport)) {
-      for (const field of texts(access.method.input)) {
-        for (const name of [active, batch, `acme::${marker}`]) {
+      // Only two transports have streams.
+      const taken = namespace === "beta" && access.method.methodKind === "unary" ? namesTaken : names.length;
+      for (const [i, field] of texts(access.method.input).entries()) {
+        const first = i + transports.indexOf(transport);
+        for (const name of names.filter((_, n) => (first + n) % names.length < taken)) {
           const fill = (one: DescField): unknown => (one === field ? name : usual(one));
           const outcome = await callAny(target, transport, access, keys[namespace], fill, 50);
           // What callers themselves sent may come back to them, now and later.
