@@ -195,10 +195,11 @@ describe.each(transports)("%s", (transport) => {
         for (const access of walked) {
           const entityFields = fieldsThatName(access.method.input, Names.entity);
           const jobFields = fieldsThatName(access.method.input, Names.job);
-          for (const [job, entity] of [
+          const named = [
             ...(jobFields ? Object.values(jobs) : [jobs.pending]).map((one) => [one, "none_1"]),
             ...(entityFields ? entities.map((one) => [jobs.pending, one]) : []),
-          ]) {
+          ];
+          const tryWith = async ([job, entity]: string[]): Promise<void> => {
             const outcome = await ask(transport, access, keys.get(who), (field) => {
               switch (namesOf(field, restExtensions)) {
                 case Names.queue:
@@ -215,7 +216,7 @@ describe.each(transports)("%s", (transport) => {
               if (field.name === "timeout" || field.name === "lease_duration") return 1;
               return undefined;
             });
-            if (outcome === undefined || access.resource === "audit-logs") continue;
+            if (outcome === undefined || access.resource === "audit-logs") return;
             // It may receive the name of its own queue and the IDs that it sent.
             const said = outcome.said.replaceAll(job, "").replaceAll(entity, "").replaceAll(`acme::${marker}`, "");
             if (who.endsWith("@umbrella"))
@@ -227,7 +228,10 @@ describe.each(transports)("%s", (transport) => {
             else expect([access.method.name, said.includes(marker)]).toEqual([access.method.name, false]);
             for (const other of [...Object.values(jobs), ...entities])
               expect([access.method.name, said.includes(other)]).toEqual([access.method.name, false]);
-          }
+          };
+          // A stream stays open until it is aborted, so they wait together.
+          if (access.method.methodKind !== "unary") await Promise.all(named.map(tryWith));
+          else for (const one of named) await tryWith(one);
         }
         expect(await stateOf()).toEqual(before);
       },
