@@ -55,4 +55,6 @@ def before_call(context, case, kwargs):
     queues = case.body.get("queues")
     if isinstance(queues, list) and queues and isinstance(queues[0], str):
         base = case.operation.schema.get_base_url().rstrip("/")
+        # Earlier cases set a budget of 0 for all queues, which would hold the job.
+        requests.delete(f"{base}/api/v1/budgets/global/*", headers=KEY, timeout=10)
         requests.post(f"{base}/api/v1/enqueue", json={"queue": queues[0]}, headers=KEY, timeout=10)
