@@ -55,6 +55,8 @@ const slow = [
   "server/test/{budget-namespaces,canary,codeq-guarantees,codeq-streams,copied-snapshots,directory,disk-full}.test.ts",
   "server/test/{event-hub,export-import,fetch-permits,import-jobs,live,long-values-walk,memory-share,profiles}.test.ts",
   "server/test/{restore-again,search,single-sign-on,webhooks,workers}.test.ts",
+  "server/test/{bulk-namespaces,caller-limits,codeq-keys,live-leaders,restore-warnings,revocations,schedules}.test.ts",
+  "server/test/{access-changes,sessions,tls,webhook-namespaces,wrong-credentials}.test.ts",
   "tools/{bench-programs,demo,start,protogen/breaking,protogen/openapi/openapi}.test.ts",
 ];
 
@@ -87,6 +89,19 @@ const together = [
   ...dashboard,
 ];
 
+/** Tests of code without a server. Most take less time than a new process needs to load that code, so they share one, too. */
+const units = [
+  "packages/{engine,protocol,raft,replica,simulator,storage,view}/{src,test}/**/*.test.ts",
+  "packages/transport/src/**/*.test.ts",
+];
+
+/** Of the units, those that take long anyway, or count or replace something of their process. */
+const unitsAlone = [
+  ...[...longest, ...slow].filter((path) => /^packages\/(engine|protocol|raft|simulator|storage|view)\//.test(path)),
+  "packages/transport/src/{core/{conversions,json-cursor,long-json,shared-turns,turn},rest/decode}.test.ts",
+  "packages/view/src/readers.test.ts",
+];
+
 const others = [
   "packages/!(cli)/src/**/*.test.ts",
   "packages/*/test/**/*.test.ts",
@@ -99,7 +114,7 @@ class LongestFirst extends BaseSequencer {
     const rank = ({ moduleId, project }: TestSpecification): number => {
       const at = longest.findIndex((path) => moduleId === root + path);
       // A worker keeps its modules only as long as files follow each other that share them.
-      return at !== -1 ? at : longest.length + (project.name === "together" ? 1 : 0);
+      return at !== -1 ? at : longest.length + 1 + ["together", "units"].indexOf(project.name);
     };
     return (await super.sort(files)).sort((a, b) => rank(a) - rank(b));
   }
@@ -127,7 +142,12 @@ export default defineConfig({
     maxWorkers: 2,
     sequence: { sequencer: LongestFirst },
     projects: [
-      { extends: true, test: { name: "alone", include: [...others, ...alone], exclude: [...never, ...dashboard] } },
+      {
+        extends: true,
+        test: { name: "alone", include: [...others, ...alone], exclude: [...never, ...dashboard, ...units] },
+      },
+      { extends: true, test: { name: "unit alone", include: unitsAlone, exclude: never } },
+      { extends: true, test: { name: "units", isolate: false, include: units, exclude: [...never, ...unitsAlone] } },
       { extends: true, test: { name: "together", isolate: false, include: together, exclude: [...never, ...alone] } },
     ],
   },

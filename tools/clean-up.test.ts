@@ -5,9 +5,13 @@ import { expect, test } from "vitest";
 
 const root = fileURLToPath(new URL("..", import.meta.url));
 /**
- * Directories whose test files share a process and its modules (`together` in vitest.config.ts), except the kill tests.
+ * Directories whose test files share a process and its modules (`together` and `units` in vitest.config.ts), except
+ * the kill tests.
  */
-const shared = ["server/test", "server/src", "sdks/typescript/src", "packages/cli/src", "conformance"];
+const shared = [
+  ...["server/test", "server/src", "sdks/typescript/src", "packages/cli/src", "packages/transport/src", "conformance"],
+  ...["engine", "protocol", "raft", "replica", "simulator", "storage", "view"].map((name) => `packages/${name}`),
+];
 const apart = new Set(["conformance/test"]);
 /** Hooks without indentation are registered when the file is loaded. */
 const hook = /^(beforeAll|beforeEach|afterAll|afterEach)\(/m;
