@@ -44,7 +44,14 @@ def filter_failure(context, failure, case, response):
 
 @schemathesis.hook
 def before_call(context, case, kwargs):
-    """Shortens waits. A read waits for the log index that it asks for; a fetch for a job, so one is added."""
+    """Keeps the tester's own key, and shortens waits.
+
+    A read waits for the log index that it asks for; a fetch for a job, so one is added.
+    """
+    # The tester uses what it has read in responses. Without its key, all later calls would only show 401.
+    for values in (case.path_parameters, case.query, case.body):
+        if isinstance(values, dict) and values.get("key_hash") == os.environ["CORVO_API_KEY_HASH"]:
+            values["key_hash"] = "0" * 64
     for values in (case.query, case.body):
         if isinstance(values, dict) and re.fullmatch(r"[1-9]\d{0,5}", str(values.get("min_index"))):
             values["min_index"] = 1

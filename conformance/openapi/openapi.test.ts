@@ -1,7 +1,6 @@
-import { mkdtempSync } from "node:fs";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, it } from "vitest";
+import { temporaryDirectory } from "../../server/test/harness.js";
 import { startProcess } from "../../server/test/process.js";
 import { Rest } from "../../server/test/rest.js";
 import { prepare, test } from "./tester.js";
@@ -18,19 +17,20 @@ it("the server does what its OpenAPI document says", async ({ skip }) => {
     console.warn(why);
     return skip(why);
   }
-  const dir = mkdtempSync(join(tmpdir(), "corvo-openapi-"));
+  const dir = temporaryDirectory();
   const server = await startProcess(join(dir, "data"));
   const rest = new Rest(server.port);
   const { json } = await rest.post("auth/keys", { name: "tester", role: "admin" });
   const { passed, report } = await test({
     url: server.url,
     apiKey: json.api_key,
+    keyHash: json.key_hash,
     dir,
     seed,
     cases: seconds === undefined ? 5 : 50,
     seconds: seconds === undefined ? undefined : Number(seconds),
   });
   expect(passed, `seed ${seed}\n${report}`).toBe(true);
-  expect((await rest.get("/healthz")).status).toBe(200);
+  expect((await rest.get("auth/keys", { "x-api-key": json.api_key })).status).toBe(200);
   expect(await server.signal("SIGTERM")).toBe(0);
 }, 100_000_000);

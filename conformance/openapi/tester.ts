@@ -23,6 +23,8 @@ export async function prepare(): Promise<void> {
 export interface Run {
   url: string;
   apiKey: string;
+  /** The tester leaves this key unchanged. */
+  keyHash: string;
   /** An empty directory for its output. */
   dir: string;
   seed: string;
@@ -39,6 +41,7 @@ export interface Run {
 export async function test({
   url,
   apiKey,
+  keyHash,
   dir,
   seed,
   cases,
@@ -69,6 +72,7 @@ export async function test({
   const env = {
     ...process.env,
     CORVO_API_KEY: apiKey,
+    CORVO_API_KEY_HASH: keyHash,
     SCHEMATHESIS_HOOKS: "hooks",
     PYTHONPATH: here,
     PYTHONDONTWRITEBYTECODE: "1",
