@@ -23,6 +23,10 @@ const aWebhook = async (world: World) => {
   await world.rest.post("webhooks", { id, url: "https://hooks.example.com/x", enabled: true });
   return { hook: id };
 };
+const aSubscription = async (world: World) => {
+  const { json } = await world.rest.post("subscriptions", { url: "http://192.0.2.1/x", queues: [world.queue()] });
+  return { id: String(json?.id) };
+};
 const aNamespace = async (world: World) => {
   const name = world.queue().replaceAll(".", "-");
   await world.rest.post("namespaces", { name });
@@ -170,6 +174,20 @@ export const more: readonly CliRow[] = [
       { line: "webhook deliveries {hook} -o json", given: aWebhook, json: anything },
       { line: "webhook redeliver {hook}", given: aWebhook, out: /./ },
       { line: "webhook delete {hook} -y", given: aWebhook, out: "Webhook {hook} deleted\n" },
+    ],
+  },
+  {
+    command: "subscription create, list, renew, delete",
+    cases: [
+      {
+        line: "subscription create http://192.0.2.1/x --queue {queue} --mode group --group g --min-interval-seconds 9",
+        given: aQueue,
+        out: /^Subscription \S+ created; it ends at 2/,
+      },
+      { line: "subscription list", given: aSubscription, out: /MADE BY.*\(none\)/s },
+      { line: "subscription renew {id} --ttl-seconds 60", given: aSubscription, out: /renewed; it ends at 2/ },
+      { line: "subscription delete {id} -y", given: aSubscription, out: "Subscription {id} deleted\n" },
+      { line: "subscription delete none -y", code: 3, err: /corvo subscription list/ },
     ],
   },
   {

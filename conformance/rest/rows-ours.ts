@@ -5,6 +5,7 @@ import { deliveryRows } from "./rows-deliveries.js";
 import { jobControlRows } from "./rows-job-control.js";
 import { liveRows } from "./rows-live.js";
 import { scheduleRows } from "./rows-schedules.js";
+import { subscriptionRows } from "./rows-subscriptions.js";
 import { workflowRows } from "./rows-workflows.js";
 import { int, listOf, listWith, text, time } from "./shape.js";
 
@@ -33,6 +34,7 @@ export const oursRows: readonly Row[] = [
   ...liveRows,
   ...scheduleRows,
   ...deliveryRows,
+  ...subscriptionRows,
   ...bulkTaskRows,
   {
     method: "POST",

@@ -1,5 +1,5 @@
 import { OperationService } from "@corvo/gen/codeq/v1/operation_pb.js";
-import { SubscriptionService } from "@corvo/gen/codeq/v1/subscription_pb.js";
+import { SubscriptionService as CodeqSubscriptionService } from "@corvo/gen/codeq/v1/subscription_pb.js";
 import { AdminService } from "@corvo/gen/corvo/v1/admin_pb.js";
 import { AgentService } from "@corvo/gen/corvo/v1/agent_pb.js";
 import { AuthService } from "@corvo/gen/corvo/v1/auth_pb.js";
@@ -17,6 +17,7 @@ import { QueueService } from "@corvo/gen/corvo/v1/queue_pb.js";
 import { ScheduleService } from "@corvo/gen/corvo/v1/schedule_pb.js";
 import { SearchService } from "@corvo/gen/corvo/v1/search_pb.js";
 import { StatsService } from "@corvo/gen/corvo/v1/stats_pb.js";
+import { SubscriptionService } from "@corvo/gen/corvo/v1/subscription_pb.js";
 import { WebhookService } from "@corvo/gen/corvo/v1/webhook_pb.js";
 import { WorkerService } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { ProducerStream } from "@corvo/gen/producerpb/producer_pb.js";
@@ -25,7 +26,7 @@ import type { Route } from "@corvo/transport";
 import { operationService } from "./codeq/operations.js";
 import { producerStream } from "./codeq/streams/producer.js";
 import { workerStream } from "./codeq/streams/worker.js";
-import { subscriptionService } from "./codeq/subscriptions.js";
+import { subscriptionService as codeqSubscriptionService } from "./codeq/subscriptions.js";
 import { taskRoutes } from "./codeq/tasks.js";
 import type { Group } from "./group.js";
 import { audit } from "./interceptors/audit.js";
@@ -52,6 +53,7 @@ import { queueService } from "./services/queue.js";
 import { scheduleService } from "./services/schedule.js";
 import { searchService } from "./services/search.js";
 import { statsService } from "./services/stats.js";
+import { subscriptionService } from "./services/subscription.js";
 import { webhookService } from "./services/webhook.js";
 import { workerMethods } from "./services/worker.js";
 import type { Tracing } from "./tracing/spans.js";
@@ -84,6 +86,7 @@ export function publicRoutes(group: Group, traces: Tracing | undefined): Route[]
     live.watch,
     ...methodRoutes(LiveService, live.poll, interceptors),
     ...serviceRoutes(WebhookService, webhookService(group), interceptors),
+    ...serviceRoutes(SubscriptionService, subscriptionService(group), interceptors),
     ...serviceRoutes(AgentService, agentService(group), interceptors),
     ...serviceRoutes(BudgetService, budgetService(group), interceptors),
     ...serviceRoutes(ClusterService, clusterService(group), interceptors),
@@ -94,7 +97,7 @@ export function publicRoutes(group: Group, traces: Tracing | undefined): Route[]
     ...taskRoutes(group),
     { method: ProducerStream.method.stream, handler: producerStream(group), hot: true },
     { method: WorkerStream.method.stream, handler: workerStream(group), hot: true },
-    ...serviceRoutes(SubscriptionService, subscriptionService(group), interceptors),
+    ...serviceRoutes(CodeqSubscriptionService, codeqSubscriptionService(group), interceptors),
     ...serviceRoutes(OperationService, operationService(group), interceptors),
   ];
 }

@@ -286,6 +286,25 @@ export function everyRow(pair: () => OneAndFour): void {
     });
   });
 
+  test("a subscriber learns of a queue of each shard, and its subscription can be ended", async () => {
+    await pair().same(async ({ rest }) => {
+      const receiver = await new Receiver().start();
+      const names = queues.map((queue) => `woken-${queue}`);
+      const ids: string[] = [];
+      for (const queue of names) {
+        ids.push((await rest.post("subscriptions", { url: receiver.url, queues: [queue] })).json.id);
+        await rest.add(queue);
+      }
+      const told = await receiver.until((all) => all.length >= names.length);
+      await receiver.stop();
+      const count = async (): Promise<number> => (await rest.get("subscriptions")).json.subscriptions.length;
+      expect(await count()).toBe(names.length);
+      for (const id of ids) await rest.delete(`subscriptions/${id}`);
+      expect(await count()).toBe(0);
+      return told.map(({ json }) => json.queue).sort();
+    });
+  });
+
   test("events of all shards reach a webhook once, and a reader that continues page by page", async () => {
     await pair().same(async ({ rest }) => {
       const receiver = await new Receiver().start();

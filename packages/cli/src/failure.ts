@@ -121,6 +121,7 @@ const lists: Readonly<Record<string, string>> = {
   chains: "corvo chain list",
   schedules: "corvo schedules",
   webhooks: "corvo webhook list",
+  subscriptions: "corvo subscription list",
   "approval-policies": "corvo approval-policy list",
   namespace: "corvo namespaces list",
   namespaces: "corvo namespaces list",

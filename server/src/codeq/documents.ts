@@ -4,6 +4,7 @@ import { isRefusal, Verb } from "@corvo/protocol";
 import type { Call } from "@corvo/transport";
 import type { Group } from "../group.js";
 import { submitStep } from "../rpc/changes.js";
+import { dryRun } from "../rpc/commands.js";
 import { callerOf, toRpcError } from "../rpc/context.js";
 
 export interface DocumentToPut {
@@ -14,6 +15,10 @@ export interface DocumentToPut {
   expiresMs?: number;
   /** The revision that it replaces, 0: none. Undefined: any. */
   replaces?: number;
+  /** Empty: `default`. Undefined: that of the caller. */
+  namespace?: string;
+  /** True: a dry run. */
+  validateOnly?: boolean;
 }
 
 /** Stores a document in the caller's tenant. Resolves when it is on disk. */
@@ -22,6 +27,9 @@ export async function putDocument(group: Group, call: Call, document: DocumentTo
   const w = new Writer(256);
   encodePutDocumentCommand(w, { name, text, expiresMs, checked: replaces !== undefined, revision: replaces ?? 0 });
   const command = { ...callerOf(call), verb: Verb.PUT_DOCUMENT, requestHash: undefined, body: w.copy() };
+  // With access to all namespaces, a command works in `default`.
+  if (document.namespace !== undefined) Object.assign(command, { flags: 0, namespace: document.namespace });
+  if (document.validateOnly) return void (await dryRun(group, call, command));
   const answer = await submitStep(group, call, command);
   if (isRefusal(answer)) throw toRpcError(answer);
 }

@@ -3,8 +3,8 @@ import { Turn } from "@corvo/transport";
 import { Counter, Gauge, Registry } from "prom-client";
 import { Distribution, register } from "../metrics/distribution.js";
 import type { ReplicaAccess } from "../shards/interfaces.js";
+import { subscriptionIn, subscriptionPrefix, tenantPrefix } from "../subscriptions/store.js";
 import type { LimitedOperation } from "./buckets.js";
-import { type Subscription, subscriptionPrefix, tenantPrefix } from "./subscriptions.js";
 import { leaseExpired, queueOf } from "./task.js";
 
 /** codeQ always shows these. */
@@ -133,7 +133,8 @@ export class CodeqMetrics {
     const { engine } = this.replica;
     const ofAll = new Map<string, number>();
     for (const { text, namespace } of engine.allDocuments(subscriptionPrefix)) {
-      const { commands } = JSON.parse(text) as Subscription;
+      const { api, queues: commands } = subscriptionIn({ text });
+      if (api !== "codeq") continue;
       const prefix = namespace === 0 ? "" : `${engine.namespaceName(namespace)}::`;
       if (commands.length === 0) ofAll.set(prefix, (ofAll.get(prefix) ?? 0) + 1);
       for (const one of commands) this.subscriptions.inc({ command: this.labelOf(one) });

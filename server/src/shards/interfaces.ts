@@ -32,6 +32,7 @@ export interface ReadAccess
     | "eachQueue"
     | "eachWorker"
     | "document"
+    | "documents"
     | "documentsVersion"
     | "entities"
     | "entitiesOf"

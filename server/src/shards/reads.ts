@@ -307,6 +307,9 @@ export class ShardedReads implements ReadAccess {
   document(name: string) {
     return this.first.document(name);
   }
+  documents(prefix: string, after: string, max: number) {
+    return this.first.documents(prefix, after, max);
+  }
   allDocuments(prefix: string) {
     return this.first.allDocuments(prefix);
   }

@@ -1,11 +1,11 @@
 import { Verb } from "@corvo/protocol";
 import { taskCallback } from "../codeq/callbacks.js";
-import { ReadyNotifier } from "../codeq/notifier.js";
 import { eventMetrics } from "../events/metrics.js";
 import type { Group, Shard } from "../group.js";
 import { clusterMetrics } from "../metrics/cluster-metrics.js";
 import { Metrics } from "../metrics/metrics.js";
 import { moneyMetrics } from "../metrics/usage-metrics.js";
+import { ReadyNotifier } from "../subscriptions/notifier.js";
 import { Tracing } from "../tracing/spans.js";
 import { WebhookClient } from "../webhooks/client.js";
 import { WebhookDeliverer } from "../webhooks/deliverer.js";

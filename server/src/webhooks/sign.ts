@@ -43,20 +43,24 @@ export function headersOf(
   body: Buffer,
   nowMs: number,
 ): Record<string, string> {
-  const seconds = String(Math.floor(nowMs / 1000));
-  const headers: Record<string, string> = {
+  return {
     "Content-Type": "application/json",
     "User-Agent": "Corvo-Webhooks",
     "X-Corvo-Webhook-ID": headerText(hook.id),
     "X-Corvo-Webhook-Event": event.type,
     "X-Corvo-Event-ID": event.eventId,
-    "webhook-id": event.eventId,
-    "webhook-timestamp": seconds,
+    ...signatureHeaders(hook.secret, event.eventId, body, nowMs),
   };
-  if (hook.secret === "") return headers;
-  headers["X-Corvo-Signature"] = `sha256=${createHmac("sha256", hook.secret).update(body).digest("hex")}`;
+}
+
+/** ID and time of a message and, with a secret, its signatures. */
+export function signatureHeaders(secret: string, id: string, body: Buffer, nowMs: number): Record<string, string> {
+  const seconds = String(Math.floor(nowMs / 1000));
+  const headers: Record<string, string> = { "webhook-id": id, "webhook-timestamp": seconds };
+  if (secret === "") return headers;
+  headers["X-Corvo-Signature"] = `sha256=${createHmac("sha256", secret).update(body).digest("hex")}`;
   headers["webhook-signature"] =
-    `v1,${createHmac("sha256", standardKey(hook.secret)).update(`${event.eventId}.${seconds}.`).update(body).digest("base64")}`;
+    `v1,${createHmac("sha256", standardKey(secret)).update(`${id}.${seconds}.`).update(body).digest("base64")}`;
   return headers;
 }
 

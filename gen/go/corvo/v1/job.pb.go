@@ -311,7 +311,9 @@ type Job struct {
 	// Slot of that schedule.
 	ScheduleSlotAt *timestamppb.Timestamp `protobuf:"bytes,151,opt,name=schedule_slot_at,json=scheduleSlotAt,proto3" json:"schedule_slot_at,omitempty"`
 	// URL that receives a POST when the job ends. See EnqueueRequest.callback_url. Empty: none.
-	CallbackUrl   string `protobuf:"bytes,152,opt,name=callback_url,json=callbackUrl,proto3" json:"callback_url,omitempty"`
+	CallbackUrl string `protobuf:"bytes,152,opt,name=callback_url,json=callbackUrl,proto3" json:"callback_url,omitempty"`
+	// Files that a worker has reported with its result over codeQ's API, at most 100. Empty until the job has ended.
+	Artifacts     []*JobArtifact `protobuf:"bytes,153,rep,name=artifacts,proto3" json:"artifacts,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -647,6 +649,68 @@ func (x *Job) GetCallbackUrl() string {
 	return ""
 }
 
+func (x *Job) GetArtifacts() []*JobArtifact {
+	if x != nil {
+		return x.Artifacts
+	}
+	return nil
+}
+
+// A file that belongs to the result of a job.
+type JobArtifact struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Its name, as the worker gave it.
+	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	// Where it is: the URL that the worker gave, a `file:` URL on the server, or a `data:` URL with the content.
+	Url           string `protobuf:"bytes,2,opt,name=url,proto3" json:"url,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *JobArtifact) Reset() {
+	*x = JobArtifact{}
+	mi := &file_corvo_v1_job_proto_msgTypes[2]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *JobArtifact) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*JobArtifact) ProtoMessage() {}
+
+func (x *JobArtifact) ProtoReflect() protoreflect.Message {
+	mi := &file_corvo_v1_job_proto_msgTypes[2]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use JobArtifact.ProtoReflect.Descriptor instead.
+func (*JobArtifact) Descriptor() ([]byte, []int) {
+	return file_corvo_v1_job_proto_rawDescGZIP(), []int{2}
+}
+
+func (x *JobArtifact) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *JobArtifact) GetUrl() string {
+	if x != nil {
+		return x.Url
+	}
+	return ""
+}
+
 // One dependency of a job.
 type JobDependency struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -664,7 +728,7 @@ type JobDependency struct {
 
 func (x *JobDependency) Reset() {
 	*x = JobDependency{}
-	mi := &file_corvo_v1_job_proto_msgTypes[2]
+	mi := &file_corvo_v1_job_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -676,7 +740,7 @@ func (x *JobDependency) String() string {
 func (*JobDependency) ProtoMessage() {}
 
 func (x *JobDependency) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_job_proto_msgTypes[2]
+	mi := &file_corvo_v1_job_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -689,7 +753,7 @@ func (x *JobDependency) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobDependency.ProtoReflect.Descriptor instead.
 func (*JobDependency) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_job_proto_rawDescGZIP(), []int{2}
+	return file_corvo_v1_job_proto_rawDescGZIP(), []int{3}
 }
 
 func (x *JobDependency) GetJobId() string {
@@ -733,7 +797,7 @@ type GetJobRequest struct {
 
 func (x *GetJobRequest) Reset() {
 	*x = GetJobRequest{}
-	mi := &file_corvo_v1_job_proto_msgTypes[3]
+	mi := &file_corvo_v1_job_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -745,7 +809,7 @@ func (x *GetJobRequest) String() string {
 func (*GetJobRequest) ProtoMessage() {}
 
 func (x *GetJobRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_job_proto_msgTypes[3]
+	mi := &file_corvo_v1_job_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -758,7 +822,7 @@ func (x *GetJobRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetJobRequest.ProtoReflect.Descriptor instead.
 func (*GetJobRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_job_proto_rawDescGZIP(), []int{3}
+	return file_corvo_v1_job_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *GetJobRequest) GetJobId() string {
@@ -788,7 +852,7 @@ type GetJobResponse struct {
 
 func (x *GetJobResponse) Reset() {
 	*x = GetJobResponse{}
-	mi := &file_corvo_v1_job_proto_msgTypes[4]
+	mi := &file_corvo_v1_job_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -800,7 +864,7 @@ func (x *GetJobResponse) String() string {
 func (*GetJobResponse) ProtoMessage() {}
 
 func (x *GetJobResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_job_proto_msgTypes[4]
+	mi := &file_corvo_v1_job_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -813,7 +877,7 @@ func (x *GetJobResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetJobResponse.ProtoReflect.Descriptor instead.
 func (*GetJobResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_job_proto_rawDescGZIP(), []int{4}
+	return file_corvo_v1_job_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *GetJobResponse) GetJob() *Job {
@@ -843,7 +907,7 @@ type BulkGetJobsRequest struct {
 
 func (x *BulkGetJobsRequest) Reset() {
 	*x = BulkGetJobsRequest{}
-	mi := &file_corvo_v1_job_proto_msgTypes[5]
+	mi := &file_corvo_v1_job_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -855,7 +919,7 @@ func (x *BulkGetJobsRequest) String() string {
 func (*BulkGetJobsRequest) ProtoMessage() {}
 
 func (x *BulkGetJobsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_job_proto_msgTypes[5]
+	mi := &file_corvo_v1_job_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -868,7 +932,7 @@ func (x *BulkGetJobsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BulkGetJobsRequest.ProtoReflect.Descriptor instead.
 func (*BulkGetJobsRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_job_proto_rawDescGZIP(), []int{5}
+	return file_corvo_v1_job_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *BulkGetJobsRequest) GetJobIds() []string {
@@ -898,7 +962,7 @@ type BulkGetJobsResponse struct {
 
 func (x *BulkGetJobsResponse) Reset() {
 	*x = BulkGetJobsResponse{}
-	mi := &file_corvo_v1_job_proto_msgTypes[6]
+	mi := &file_corvo_v1_job_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -910,7 +974,7 @@ func (x *BulkGetJobsResponse) String() string {
 func (*BulkGetJobsResponse) ProtoMessage() {}
 
 func (x *BulkGetJobsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_job_proto_msgTypes[6]
+	mi := &file_corvo_v1_job_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -923,7 +987,7 @@ func (x *BulkGetJobsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BulkGetJobsResponse.ProtoReflect.Descriptor instead.
 func (*BulkGetJobsResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_job_proto_rawDescGZIP(), []int{6}
+	return file_corvo_v1_job_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *BulkGetJobsResponse) GetJobs() []*Job {
@@ -956,7 +1020,7 @@ type RetryJobRequest struct {
 
 func (x *RetryJobRequest) Reset() {
 	*x = RetryJobRequest{}
-	mi := &file_corvo_v1_job_proto_msgTypes[7]
+	mi := &file_corvo_v1_job_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -968,7 +1032,7 @@ func (x *RetryJobRequest) String() string {
 func (*RetryJobRequest) ProtoMessage() {}
 
 func (x *RetryJobRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_job_proto_msgTypes[7]
+	mi := &file_corvo_v1_job_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -981,7 +1045,7 @@ func (x *RetryJobRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RetryJobRequest.ProtoReflect.Descriptor instead.
 func (*RetryJobRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_job_proto_rawDescGZIP(), []int{7}
+	return file_corvo_v1_job_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *RetryJobRequest) GetJobId() string {
@@ -1016,7 +1080,7 @@ type RetryJobResponse struct {
 
 func (x *RetryJobResponse) Reset() {
 	*x = RetryJobResponse{}
-	mi := &file_corvo_v1_job_proto_msgTypes[8]
+	mi := &file_corvo_v1_job_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1028,7 +1092,7 @@ func (x *RetryJobResponse) String() string {
 func (*RetryJobResponse) ProtoMessage() {}
 
 func (x *RetryJobResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_job_proto_msgTypes[8]
+	mi := &file_corvo_v1_job_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1041,7 +1105,7 @@ func (x *RetryJobResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RetryJobResponse.ProtoReflect.Descriptor instead.
 func (*RetryJobResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_job_proto_rawDescGZIP(), []int{8}
+	return file_corvo_v1_job_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *RetryJobResponse) GetStatus() string {
@@ -1069,7 +1133,7 @@ type CancelJobRequest struct {
 
 func (x *CancelJobRequest) Reset() {
 	*x = CancelJobRequest{}
-	mi := &file_corvo_v1_job_proto_msgTypes[9]
+	mi := &file_corvo_v1_job_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1081,7 +1145,7 @@ func (x *CancelJobRequest) String() string {
 func (*CancelJobRequest) ProtoMessage() {}
 
 func (x *CancelJobRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_job_proto_msgTypes[9]
+	mi := &file_corvo_v1_job_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1094,7 +1158,7 @@ func (x *CancelJobRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelJobRequest.ProtoReflect.Descriptor instead.
 func (*CancelJobRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_job_proto_rawDescGZIP(), []int{9}
+	return file_corvo_v1_job_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *CancelJobRequest) GetJobId() string {
@@ -1136,7 +1200,7 @@ type CancelJobResponse struct {
 
 func (x *CancelJobResponse) Reset() {
 	*x = CancelJobResponse{}
-	mi := &file_corvo_v1_job_proto_msgTypes[10]
+	mi := &file_corvo_v1_job_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1148,7 +1212,7 @@ func (x *CancelJobResponse) String() string {
 func (*CancelJobResponse) ProtoMessage() {}
 
 func (x *CancelJobResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_job_proto_msgTypes[10]
+	mi := &file_corvo_v1_job_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1161,7 +1225,7 @@ func (x *CancelJobResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelJobResponse.ProtoReflect.Descriptor instead.
 func (*CancelJobResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_job_proto_rawDescGZIP(), []int{10}
+	return file_corvo_v1_job_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *CancelJobResponse) GetStatus() string {
@@ -1189,7 +1253,7 @@ type HoldJobRequest struct {
 
 func (x *HoldJobRequest) Reset() {
 	*x = HoldJobRequest{}
-	mi := &file_corvo_v1_job_proto_msgTypes[11]
+	mi := &file_corvo_v1_job_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1201,7 +1265,7 @@ func (x *HoldJobRequest) String() string {
 func (*HoldJobRequest) ProtoMessage() {}
 
 func (x *HoldJobRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_job_proto_msgTypes[11]
+	mi := &file_corvo_v1_job_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1214,7 +1278,7 @@ func (x *HoldJobRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HoldJobRequest.ProtoReflect.Descriptor instead.
 func (*HoldJobRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_job_proto_rawDescGZIP(), []int{11}
+	return file_corvo_v1_job_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *HoldJobRequest) GetJobId() string {
@@ -1256,7 +1320,7 @@ type HoldJobResponse struct {
 
 func (x *HoldJobResponse) Reset() {
 	*x = HoldJobResponse{}
-	mi := &file_corvo_v1_job_proto_msgTypes[12]
+	mi := &file_corvo_v1_job_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1268,7 +1332,7 @@ func (x *HoldJobResponse) String() string {
 func (*HoldJobResponse) ProtoMessage() {}
 
 func (x *HoldJobResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_job_proto_msgTypes[12]
+	mi := &file_corvo_v1_job_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1281,7 +1345,7 @@ func (x *HoldJobResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HoldJobResponse.ProtoReflect.Descriptor instead.
 func (*HoldJobResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_job_proto_rawDescGZIP(), []int{12}
+	return file_corvo_v1_job_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *HoldJobResponse) GetStatus() string {
@@ -1309,7 +1373,7 @@ type ApproveJobRequest struct {
 
 func (x *ApproveJobRequest) Reset() {
 	*x = ApproveJobRequest{}
-	mi := &file_corvo_v1_job_proto_msgTypes[13]
+	mi := &file_corvo_v1_job_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1321,7 +1385,7 @@ func (x *ApproveJobRequest) String() string {
 func (*ApproveJobRequest) ProtoMessage() {}
 
 func (x *ApproveJobRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_job_proto_msgTypes[13]
+	mi := &file_corvo_v1_job_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1334,7 +1398,7 @@ func (x *ApproveJobRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ApproveJobRequest.ProtoReflect.Descriptor instead.
 func (*ApproveJobRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_job_proto_rawDescGZIP(), []int{13}
+	return file_corvo_v1_job_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *ApproveJobRequest) GetJobId() string {
@@ -1376,7 +1440,7 @@ type ApproveJobResponse struct {
 
 func (x *ApproveJobResponse) Reset() {
 	*x = ApproveJobResponse{}
-	mi := &file_corvo_v1_job_proto_msgTypes[14]
+	mi := &file_corvo_v1_job_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1388,7 +1452,7 @@ func (x *ApproveJobResponse) String() string {
 func (*ApproveJobResponse) ProtoMessage() {}
 
 func (x *ApproveJobResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_job_proto_msgTypes[14]
+	mi := &file_corvo_v1_job_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1401,7 +1465,7 @@ func (x *ApproveJobResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ApproveJobResponse.ProtoReflect.Descriptor instead.
 func (*ApproveJobResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_job_proto_rawDescGZIP(), []int{14}
+	return file_corvo_v1_job_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *ApproveJobResponse) GetStatus() string {
@@ -1437,7 +1501,7 @@ type RejectJobRequest struct {
 
 func (x *RejectJobRequest) Reset() {
 	*x = RejectJobRequest{}
-	mi := &file_corvo_v1_job_proto_msgTypes[15]
+	mi := &file_corvo_v1_job_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1449,7 +1513,7 @@ func (x *RejectJobRequest) String() string {
 func (*RejectJobRequest) ProtoMessage() {}
 
 func (x *RejectJobRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_job_proto_msgTypes[15]
+	mi := &file_corvo_v1_job_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1462,7 +1526,7 @@ func (x *RejectJobRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RejectJobRequest.ProtoReflect.Descriptor instead.
 func (*RejectJobRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_job_proto_rawDescGZIP(), []int{15}
+	return file_corvo_v1_job_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *RejectJobRequest) GetJobId() string {
@@ -1525,7 +1589,7 @@ type RejectJobResponse struct {
 
 func (x *RejectJobResponse) Reset() {
 	*x = RejectJobResponse{}
-	mi := &file_corvo_v1_job_proto_msgTypes[16]
+	mi := &file_corvo_v1_job_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1537,7 +1601,7 @@ func (x *RejectJobResponse) String() string {
 func (*RejectJobResponse) ProtoMessage() {}
 
 func (x *RejectJobResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_job_proto_msgTypes[16]
+	mi := &file_corvo_v1_job_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1550,7 +1614,7 @@ func (x *RejectJobResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RejectJobResponse.ProtoReflect.Descriptor instead.
 func (*RejectJobResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_job_proto_rawDescGZIP(), []int{16}
+	return file_corvo_v1_job_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *RejectJobResponse) GetStatus() string {
@@ -1578,7 +1642,7 @@ type MoveJobRequest struct {
 
 func (x *MoveJobRequest) Reset() {
 	*x = MoveJobRequest{}
-	mi := &file_corvo_v1_job_proto_msgTypes[17]
+	mi := &file_corvo_v1_job_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1590,7 +1654,7 @@ func (x *MoveJobRequest) String() string {
 func (*MoveJobRequest) ProtoMessage() {}
 
 func (x *MoveJobRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_job_proto_msgTypes[17]
+	mi := &file_corvo_v1_job_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1603,7 +1667,7 @@ func (x *MoveJobRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MoveJobRequest.ProtoReflect.Descriptor instead.
 func (*MoveJobRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_job_proto_rawDescGZIP(), []int{17}
+	return file_corvo_v1_job_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *MoveJobRequest) GetJobId() string {
@@ -1645,7 +1709,7 @@ type MoveJobResponse struct {
 
 func (x *MoveJobResponse) Reset() {
 	*x = MoveJobResponse{}
-	mi := &file_corvo_v1_job_proto_msgTypes[18]
+	mi := &file_corvo_v1_job_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1657,7 +1721,7 @@ func (x *MoveJobResponse) String() string {
 func (*MoveJobResponse) ProtoMessage() {}
 
 func (x *MoveJobResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_job_proto_msgTypes[18]
+	mi := &file_corvo_v1_job_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1670,7 +1734,7 @@ func (x *MoveJobResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MoveJobResponse.ProtoReflect.Descriptor instead.
 func (*MoveJobResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_job_proto_rawDescGZIP(), []int{18}
+	return file_corvo_v1_job_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *MoveJobResponse) GetStatus() string {
@@ -1696,7 +1760,7 @@ type DeleteJobRequest struct {
 
 func (x *DeleteJobRequest) Reset() {
 	*x = DeleteJobRequest{}
-	mi := &file_corvo_v1_job_proto_msgTypes[19]
+	mi := &file_corvo_v1_job_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1708,7 +1772,7 @@ func (x *DeleteJobRequest) String() string {
 func (*DeleteJobRequest) ProtoMessage() {}
 
 func (x *DeleteJobRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_job_proto_msgTypes[19]
+	mi := &file_corvo_v1_job_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1721,7 +1785,7 @@ func (x *DeleteJobRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteJobRequest.ProtoReflect.Descriptor instead.
 func (*DeleteJobRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_job_proto_rawDescGZIP(), []int{19}
+	return file_corvo_v1_job_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *DeleteJobRequest) GetJobId() string {
@@ -1756,7 +1820,7 @@ type DeleteJobResponse struct {
 
 func (x *DeleteJobResponse) Reset() {
 	*x = DeleteJobResponse{}
-	mi := &file_corvo_v1_job_proto_msgTypes[20]
+	mi := &file_corvo_v1_job_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1768,7 +1832,7 @@ func (x *DeleteJobResponse) String() string {
 func (*DeleteJobResponse) ProtoMessage() {}
 
 func (x *DeleteJobResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_job_proto_msgTypes[20]
+	mi := &file_corvo_v1_job_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1781,7 +1845,7 @@ func (x *DeleteJobResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteJobResponse.ProtoReflect.Descriptor instead.
 func (*DeleteJobResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_job_proto_rawDescGZIP(), []int{20}
+	return file_corvo_v1_job_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *DeleteJobResponse) GetStatus() string {
@@ -1807,7 +1871,7 @@ type RequeueJobRequest struct {
 
 func (x *RequeueJobRequest) Reset() {
 	*x = RequeueJobRequest{}
-	mi := &file_corvo_v1_job_proto_msgTypes[21]
+	mi := &file_corvo_v1_job_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1819,7 +1883,7 @@ func (x *RequeueJobRequest) String() string {
 func (*RequeueJobRequest) ProtoMessage() {}
 
 func (x *RequeueJobRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_job_proto_msgTypes[21]
+	mi := &file_corvo_v1_job_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1832,7 +1896,7 @@ func (x *RequeueJobRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RequeueJobRequest.ProtoReflect.Descriptor instead.
 func (*RequeueJobRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_job_proto_rawDescGZIP(), []int{21}
+	return file_corvo_v1_job_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *RequeueJobRequest) GetJobId() string {
@@ -1867,7 +1931,7 @@ type RequeueJobResponse struct {
 
 func (x *RequeueJobResponse) Reset() {
 	*x = RequeueJobResponse{}
-	mi := &file_corvo_v1_job_proto_msgTypes[22]
+	mi := &file_corvo_v1_job_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1879,7 +1943,7 @@ func (x *RequeueJobResponse) String() string {
 func (*RequeueJobResponse) ProtoMessage() {}
 
 func (x *RequeueJobResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_job_proto_msgTypes[22]
+	mi := &file_corvo_v1_job_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1892,7 +1956,7 @@ func (x *RequeueJobResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RequeueJobResponse.ProtoReflect.Descriptor instead.
 func (*RequeueJobResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_job_proto_rawDescGZIP(), []int{22}
+	return file_corvo_v1_job_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *RequeueJobResponse) GetStatus() string {
@@ -1921,7 +1985,7 @@ type ChangeJobPriorityRequest struct {
 
 func (x *ChangeJobPriorityRequest) Reset() {
 	*x = ChangeJobPriorityRequest{}
-	mi := &file_corvo_v1_job_proto_msgTypes[23]
+	mi := &file_corvo_v1_job_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1933,7 +1997,7 @@ func (x *ChangeJobPriorityRequest) String() string {
 func (*ChangeJobPriorityRequest) ProtoMessage() {}
 
 func (x *ChangeJobPriorityRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_job_proto_msgTypes[23]
+	mi := &file_corvo_v1_job_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1946,7 +2010,7 @@ func (x *ChangeJobPriorityRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeJobPriorityRequest.ProtoReflect.Descriptor instead.
 func (*ChangeJobPriorityRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_job_proto_rawDescGZIP(), []int{23}
+	return file_corvo_v1_job_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *ChangeJobPriorityRequest) GetJobId() string {
@@ -1988,7 +2052,7 @@ type ChangeJobPriorityResponse struct {
 
 func (x *ChangeJobPriorityResponse) Reset() {
 	*x = ChangeJobPriorityResponse{}
-	mi := &file_corvo_v1_job_proto_msgTypes[24]
+	mi := &file_corvo_v1_job_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2000,7 +2064,7 @@ func (x *ChangeJobPriorityResponse) String() string {
 func (*ChangeJobPriorityResponse) ProtoMessage() {}
 
 func (x *ChangeJobPriorityResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_job_proto_msgTypes[24]
+	mi := &file_corvo_v1_job_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2013,7 +2077,7 @@ func (x *ChangeJobPriorityResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeJobPriorityResponse.ProtoReflect.Descriptor instead.
 func (*ChangeJobPriorityResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_job_proto_rawDescGZIP(), []int{24}
+	return file_corvo_v1_job_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *ChangeJobPriorityResponse) GetStatus() string {
@@ -2039,7 +2103,7 @@ const file_corvo_v1_job_proto_rawDesc = "" +
 	"\tworker_id\x18d \x01(\tR\bworkerId\x129\n" +
 	"\n" +
 	"started_at\x18e \x01(\v2\x1a.google.protobuf.TimestampR\tstartedAt\x12%\n" +
-	"\x0eworker_version\x18f \x01(\tR\rworkerVersion\"\xee\x0e\n" +
+	"\x0eworker_version\x18f \x01(\tR\rworkerVersion\"\xa4\x0f\n" +
 	"\x03Job\x12\x18\n" +
 	"\x02id\x18\x01 \x01(\tB\b\x8a\xb5\x18\x04\x18\x01@\x03R\x02id\x12\x1c\n" +
 	"\x05queue\x18\x02 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x05queue\x120\n" +
@@ -2095,8 +2159,12 @@ const file_corvo_v1_job_proto_rawDesc = "" +
 	"\vschedule_id\x18\x96\x01 \x01(\tB\x06\x8a\xb5\x18\x02@\x01R\n" +
 	"scheduleId\x12E\n" +
 	"\x10schedule_slot_at\x18\x97\x01 \x01(\v2\x1a.google.protobuf.TimestampR\x0escheduleSlotAt\x12\"\n" +
-	"\fcallback_url\x18\x98\x01 \x01(\tR\vcallbackUrlB\r\n" +
-	"\v_chain_step\"\x80\x01\n" +
+	"\fcallback_url\x18\x98\x01 \x01(\tR\vcallbackUrl\x124\n" +
+	"\tartifacts\x18\x99\x01 \x03(\v2\x15.corvo.v1.JobArtifactR\tartifactsB\r\n" +
+	"\v_chain_step\"C\n" +
+	"\vJobArtifact\x12\x1a\n" +
+	"\x04name\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x04name\x12\x18\n" +
+	"\x03url\x18\x02 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x03url\"\x80\x01\n" +
 	"\rJobDependency\x12\x1f\n" +
 	"\x06job_id\x18\x01 \x01(\tB\b\x8a\xb5\x18\x04\x18\x01@\x03R\x05jobId\x12\x1c\n" +
 	"\x05state\x18\x02 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x05state\x12\x18\n" +
@@ -2238,82 +2306,84 @@ func file_corvo_v1_job_proto_rawDescGZIP() []byte {
 }
 
 var file_corvo_v1_job_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_corvo_v1_job_proto_msgTypes = make([]protoimpl.MessageInfo, 25)
+var file_corvo_v1_job_proto_msgTypes = make([]protoimpl.MessageInfo, 26)
 var file_corvo_v1_job_proto_goTypes = []any{
 	(JobState)(0),                     // 0: corvo.v1.JobState
 	(*JobError)(nil),                  // 1: corvo.v1.JobError
 	(*Job)(nil),                       // 2: corvo.v1.Job
-	(*JobDependency)(nil),             // 3: corvo.v1.JobDependency
-	(*GetJobRequest)(nil),             // 4: corvo.v1.GetJobRequest
-	(*GetJobResponse)(nil),            // 5: corvo.v1.GetJobResponse
-	(*BulkGetJobsRequest)(nil),        // 6: corvo.v1.BulkGetJobsRequest
-	(*BulkGetJobsResponse)(nil),       // 7: corvo.v1.BulkGetJobsResponse
-	(*RetryJobRequest)(nil),           // 8: corvo.v1.RetryJobRequest
-	(*RetryJobResponse)(nil),          // 9: corvo.v1.RetryJobResponse
-	(*CancelJobRequest)(nil),          // 10: corvo.v1.CancelJobRequest
-	(*CancelJobResponse)(nil),         // 11: corvo.v1.CancelJobResponse
-	(*HoldJobRequest)(nil),            // 12: corvo.v1.HoldJobRequest
-	(*HoldJobResponse)(nil),           // 13: corvo.v1.HoldJobResponse
-	(*ApproveJobRequest)(nil),         // 14: corvo.v1.ApproveJobRequest
-	(*ApproveJobResponse)(nil),        // 15: corvo.v1.ApproveJobResponse
-	(*RejectJobRequest)(nil),          // 16: corvo.v1.RejectJobRequest
-	(*RejectJobResponse)(nil),         // 17: corvo.v1.RejectJobResponse
-	(*MoveJobRequest)(nil),            // 18: corvo.v1.MoveJobRequest
-	(*MoveJobResponse)(nil),           // 19: corvo.v1.MoveJobResponse
-	(*DeleteJobRequest)(nil),          // 20: corvo.v1.DeleteJobRequest
-	(*DeleteJobResponse)(nil),         // 21: corvo.v1.DeleteJobResponse
-	(*RequeueJobRequest)(nil),         // 22: corvo.v1.RequeueJobRequest
-	(*RequeueJobResponse)(nil),        // 23: corvo.v1.RequeueJobResponse
-	(*ChangeJobPriorityRequest)(nil),  // 24: corvo.v1.ChangeJobPriorityRequest
-	(*ChangeJobPriorityResponse)(nil), // 25: corvo.v1.ChangeJobPriorityResponse
-	(*timestamppb.Timestamp)(nil),     // 26: google.protobuf.Timestamp
-	(*AgentState)(nil),                // 27: corvo.v1.AgentState
+	(*JobArtifact)(nil),               // 3: corvo.v1.JobArtifact
+	(*JobDependency)(nil),             // 4: corvo.v1.JobDependency
+	(*GetJobRequest)(nil),             // 5: corvo.v1.GetJobRequest
+	(*GetJobResponse)(nil),            // 6: corvo.v1.GetJobResponse
+	(*BulkGetJobsRequest)(nil),        // 7: corvo.v1.BulkGetJobsRequest
+	(*BulkGetJobsResponse)(nil),       // 8: corvo.v1.BulkGetJobsResponse
+	(*RetryJobRequest)(nil),           // 9: corvo.v1.RetryJobRequest
+	(*RetryJobResponse)(nil),          // 10: corvo.v1.RetryJobResponse
+	(*CancelJobRequest)(nil),          // 11: corvo.v1.CancelJobRequest
+	(*CancelJobResponse)(nil),         // 12: corvo.v1.CancelJobResponse
+	(*HoldJobRequest)(nil),            // 13: corvo.v1.HoldJobRequest
+	(*HoldJobResponse)(nil),           // 14: corvo.v1.HoldJobResponse
+	(*ApproveJobRequest)(nil),         // 15: corvo.v1.ApproveJobRequest
+	(*ApproveJobResponse)(nil),        // 16: corvo.v1.ApproveJobResponse
+	(*RejectJobRequest)(nil),          // 17: corvo.v1.RejectJobRequest
+	(*RejectJobResponse)(nil),         // 18: corvo.v1.RejectJobResponse
+	(*MoveJobRequest)(nil),            // 19: corvo.v1.MoveJobRequest
+	(*MoveJobResponse)(nil),           // 20: corvo.v1.MoveJobResponse
+	(*DeleteJobRequest)(nil),          // 21: corvo.v1.DeleteJobRequest
+	(*DeleteJobResponse)(nil),         // 22: corvo.v1.DeleteJobResponse
+	(*RequeueJobRequest)(nil),         // 23: corvo.v1.RequeueJobRequest
+	(*RequeueJobResponse)(nil),        // 24: corvo.v1.RequeueJobResponse
+	(*ChangeJobPriorityRequest)(nil),  // 25: corvo.v1.ChangeJobPriorityRequest
+	(*ChangeJobPriorityResponse)(nil), // 26: corvo.v1.ChangeJobPriorityResponse
+	(*timestamppb.Timestamp)(nil),     // 27: google.protobuf.Timestamp
+	(*AgentState)(nil),                // 28: corvo.v1.AgentState
 }
 var file_corvo_v1_job_proto_depIdxs = []int32{
-	26, // 0: corvo.v1.JobError.created_at:type_name -> google.protobuf.Timestamp
-	26, // 1: corvo.v1.JobError.started_at:type_name -> google.protobuf.Timestamp
+	27, // 0: corvo.v1.JobError.created_at:type_name -> google.protobuf.Timestamp
+	27, // 1: corvo.v1.JobError.started_at:type_name -> google.protobuf.Timestamp
 	0,  // 2: corvo.v1.Job.state:type_name -> corvo.v1.JobState
-	26, // 3: corvo.v1.Job.lease_expires_at:type_name -> google.protobuf.Timestamp
-	26, // 4: corvo.v1.Job.scheduled_at:type_name -> google.protobuf.Timestamp
-	26, // 5: corvo.v1.Job.expire_at:type_name -> google.protobuf.Timestamp
-	26, // 6: corvo.v1.Job.created_at:type_name -> google.protobuf.Timestamp
-	26, // 7: corvo.v1.Job.started_at:type_name -> google.protobuf.Timestamp
-	26, // 8: corvo.v1.Job.completed_at:type_name -> google.protobuf.Timestamp
-	26, // 9: corvo.v1.Job.failed_at:type_name -> google.protobuf.Timestamp
+	27, // 3: corvo.v1.Job.lease_expires_at:type_name -> google.protobuf.Timestamp
+	27, // 4: corvo.v1.Job.scheduled_at:type_name -> google.protobuf.Timestamp
+	27, // 5: corvo.v1.Job.expire_at:type_name -> google.protobuf.Timestamp
+	27, // 6: corvo.v1.Job.created_at:type_name -> google.protobuf.Timestamp
+	27, // 7: corvo.v1.Job.started_at:type_name -> google.protobuf.Timestamp
+	27, // 8: corvo.v1.Job.completed_at:type_name -> google.protobuf.Timestamp
+	27, // 9: corvo.v1.Job.failed_at:type_name -> google.protobuf.Timestamp
 	1,  // 10: corvo.v1.Job.errors:type_name -> corvo.v1.JobError
-	27, // 11: corvo.v1.Job.agent:type_name -> corvo.v1.AgentState
-	26, // 12: corvo.v1.Job.cancelled_at:type_name -> google.protobuf.Timestamp
-	3,  // 13: corvo.v1.Job.waiting_for:type_name -> corvo.v1.JobDependency
-	26, // 14: corvo.v1.Job.schedule_slot_at:type_name -> google.protobuf.Timestamp
-	2,  // 15: corvo.v1.GetJobResponse.job:type_name -> corvo.v1.Job
-	2,  // 16: corvo.v1.BulkGetJobsResponse.jobs:type_name -> corvo.v1.Job
-	4,  // 17: corvo.v1.JobService.GetJob:input_type -> corvo.v1.GetJobRequest
-	6,  // 18: corvo.v1.JobService.BulkGetJobs:input_type -> corvo.v1.BulkGetJobsRequest
-	8,  // 19: corvo.v1.JobService.RetryJob:input_type -> corvo.v1.RetryJobRequest
-	10, // 20: corvo.v1.JobService.CancelJob:input_type -> corvo.v1.CancelJobRequest
-	12, // 21: corvo.v1.JobService.HoldJob:input_type -> corvo.v1.HoldJobRequest
-	14, // 22: corvo.v1.JobService.ApproveJob:input_type -> corvo.v1.ApproveJobRequest
-	16, // 23: corvo.v1.JobService.RejectJob:input_type -> corvo.v1.RejectJobRequest
-	18, // 24: corvo.v1.JobService.MoveJob:input_type -> corvo.v1.MoveJobRequest
-	22, // 25: corvo.v1.JobService.RequeueJob:input_type -> corvo.v1.RequeueJobRequest
-	24, // 26: corvo.v1.JobService.ChangeJobPriority:input_type -> corvo.v1.ChangeJobPriorityRequest
-	20, // 27: corvo.v1.JobService.DeleteJob:input_type -> corvo.v1.DeleteJobRequest
-	5,  // 28: corvo.v1.JobService.GetJob:output_type -> corvo.v1.GetJobResponse
-	7,  // 29: corvo.v1.JobService.BulkGetJobs:output_type -> corvo.v1.BulkGetJobsResponse
-	9,  // 30: corvo.v1.JobService.RetryJob:output_type -> corvo.v1.RetryJobResponse
-	11, // 31: corvo.v1.JobService.CancelJob:output_type -> corvo.v1.CancelJobResponse
-	13, // 32: corvo.v1.JobService.HoldJob:output_type -> corvo.v1.HoldJobResponse
-	15, // 33: corvo.v1.JobService.ApproveJob:output_type -> corvo.v1.ApproveJobResponse
-	17, // 34: corvo.v1.JobService.RejectJob:output_type -> corvo.v1.RejectJobResponse
-	19, // 35: corvo.v1.JobService.MoveJob:output_type -> corvo.v1.MoveJobResponse
-	23, // 36: corvo.v1.JobService.RequeueJob:output_type -> corvo.v1.RequeueJobResponse
-	25, // 37: corvo.v1.JobService.ChangeJobPriority:output_type -> corvo.v1.ChangeJobPriorityResponse
-	21, // 38: corvo.v1.JobService.DeleteJob:output_type -> corvo.v1.DeleteJobResponse
-	28, // [28:39] is the sub-list for method output_type
-	17, // [17:28] is the sub-list for method input_type
-	17, // [17:17] is the sub-list for extension type_name
-	17, // [17:17] is the sub-list for extension extendee
-	0,  // [0:17] is the sub-list for field type_name
+	28, // 11: corvo.v1.Job.agent:type_name -> corvo.v1.AgentState
+	27, // 12: corvo.v1.Job.cancelled_at:type_name -> google.protobuf.Timestamp
+	4,  // 13: corvo.v1.Job.waiting_for:type_name -> corvo.v1.JobDependency
+	27, // 14: corvo.v1.Job.schedule_slot_at:type_name -> google.protobuf.Timestamp
+	3,  // 15: corvo.v1.Job.artifacts:type_name -> corvo.v1.JobArtifact
+	2,  // 16: corvo.v1.GetJobResponse.job:type_name -> corvo.v1.Job
+	2,  // 17: corvo.v1.BulkGetJobsResponse.jobs:type_name -> corvo.v1.Job
+	5,  // 18: corvo.v1.JobService.GetJob:input_type -> corvo.v1.GetJobRequest
+	7,  // 19: corvo.v1.JobService.BulkGetJobs:input_type -> corvo.v1.BulkGetJobsRequest
+	9,  // 20: corvo.v1.JobService.RetryJob:input_type -> corvo.v1.RetryJobRequest
+	11, // 21: corvo.v1.JobService.CancelJob:input_type -> corvo.v1.CancelJobRequest
+	13, // 22: corvo.v1.JobService.HoldJob:input_type -> corvo.v1.HoldJobRequest
+	15, // 23: corvo.v1.JobService.ApproveJob:input_type -> corvo.v1.ApproveJobRequest
+	17, // 24: corvo.v1.JobService.RejectJob:input_type -> corvo.v1.RejectJobRequest
+	19, // 25: corvo.v1.JobService.MoveJob:input_type -> corvo.v1.MoveJobRequest
+	23, // 26: corvo.v1.JobService.RequeueJob:input_type -> corvo.v1.RequeueJobRequest
+	25, // 27: corvo.v1.JobService.ChangeJobPriority:input_type -> corvo.v1.ChangeJobPriorityRequest
+	21, // 28: corvo.v1.JobService.DeleteJob:input_type -> corvo.v1.DeleteJobRequest
+	6,  // 29: corvo.v1.JobService.GetJob:output_type -> corvo.v1.GetJobResponse
+	8,  // 30: corvo.v1.JobService.BulkGetJobs:output_type -> corvo.v1.BulkGetJobsResponse
+	10, // 31: corvo.v1.JobService.RetryJob:output_type -> corvo.v1.RetryJobResponse
+	12, // 32: corvo.v1.JobService.CancelJob:output_type -> corvo.v1.CancelJobResponse
+	14, // 33: corvo.v1.JobService.HoldJob:output_type -> corvo.v1.HoldJobResponse
+	16, // 34: corvo.v1.JobService.ApproveJob:output_type -> corvo.v1.ApproveJobResponse
+	18, // 35: corvo.v1.JobService.RejectJob:output_type -> corvo.v1.RejectJobResponse
+	20, // 36: corvo.v1.JobService.MoveJob:output_type -> corvo.v1.MoveJobResponse
+	24, // 37: corvo.v1.JobService.RequeueJob:output_type -> corvo.v1.RequeueJobResponse
+	26, // 38: corvo.v1.JobService.ChangeJobPriority:output_type -> corvo.v1.ChangeJobPriorityResponse
+	22, // 39: corvo.v1.JobService.DeleteJob:output_type -> corvo.v1.DeleteJobResponse
+	29, // [29:40] is the sub-list for method output_type
+	18, // [18:29] is the sub-list for method input_type
+	18, // [18:18] is the sub-list for extension type_name
+	18, // [18:18] is the sub-list for extension extendee
+	0,  // [0:18] is the sub-list for field type_name
 }
 
 func init() { file_corvo_v1_job_proto_init() }
@@ -2329,7 +2399,7 @@ func file_corvo_v1_job_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_corvo_v1_job_proto_rawDesc), len(file_corvo_v1_job_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   25,
+			NumMessages:   26,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

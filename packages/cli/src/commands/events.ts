@@ -12,6 +12,7 @@ import { queryOf } from "../urls.js";
 import { unknownTypes } from "../words.js";
 import { explain } from "./explain.js";
 import { wholeNumber } from "./numbers.js";
+import { subscriptionGroup } from "./subscriptions.js";
 import { webhookGroup } from "./webhooks.js";
 
 interface Event {
@@ -116,7 +117,7 @@ export const tail: CommandSpec = {
   run: (session, _args, flags) => follow(session, flags),
 };
 
-export const eventCommands: readonly AnyCommand[] = [explain, events, tail, webhookGroup];
+export const eventCommands: readonly AnyCommand[] = [explain, events, tail, webhookGroup, subscriptionGroup];
 
 function columns(session: Session): Column<Event>[] {
   return [

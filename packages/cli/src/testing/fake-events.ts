@@ -49,6 +49,14 @@ export function eventAnswers(server: FakeServer): void {
     pending: 1204,
     log_index: 99,
   });
+  const subscription = { id: "3f2b8c1e-7a54-4d09-9b6e-52c0a1d4e8f7", expires_at: "2026-05-01T09:35:00Z" };
+  const wish = { url: "https://workers.example.com/wake", queues: ["emails.send"], mode: "fanout", api: "corvo" };
+  server.on("GET /api/v1/subscriptions", 200, {
+    subscriptions: [{ ...subscription, ...wish, namespace: "default", created_by: { name: "ci", credential: "key" } }],
+  });
+  server.on("POST /api/v1/subscriptions", 201, subscription);
+  server.on(`POST /api/v1/subscriptions/${subscription.id}/renew`, 200, subscription);
+  server.on(`DELETE /api/v1/subscriptions/${subscription.id}`, 200, { status: "deleted", id: subscription.id });
   server.on("GET /api/v1/webhooks", 200, [
     {
       id: hook,

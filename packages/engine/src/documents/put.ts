@@ -1,5 +1,5 @@
 import { PutDocumentCommandReader } from "@corvo/gen/corvo/internal/v1/document_fast.js";
-import { type Refusal, refuse } from "@corvo/protocol";
+import { decodeUtf8, type Refusal, refuse } from "@corvo/protocol";
 import { documentsMax, documentsTotalMax } from "../limits.js";
 import { type Command, textOf } from "../state/command.js";
 import { memoryRefusal } from "../state/memory-share.js";
@@ -32,7 +32,10 @@ export function putDocument(s: State, c: Command): Refusal | undefined {
     if (refusal !== undefined) return refusal;
     row = e.add(EntityKind.document, tenant.namespace, r.buf, r.nameStart, r.nameEnd, r.buf, r.textStart, r.textEnd);
     e.setNum(row, DocumentNumber.createdMs, s.logTimeMs);
-  } else e.setText(row, r.buf, r.textStart, r.textEnd);
+  } else {
+    if (decodeUtf8(e.textOf(row)) !== textOf(r.buf, r.textStart, r.textEnd)) e.counts.noteChange(EntityKind.document);
+    e.setText(row, r.buf, r.textStart, r.textEnd);
+  }
   e.setNum(row, DocumentNumber.revision, revision + 1);
   e.setNum(row, DocumentNumber.updatedMs, s.logTimeMs);
   e.setDue(row, r.expiresMs);

@@ -37,6 +37,19 @@ export function allDocuments(s: State, prefix: string): DocumentRecord[] {
   return found;
 }
 
+/** The first `max` documents that the tenant may see whose names begin with `prefix` and follow `after`, by name. */
+export function documentsAfter(s: State, tenant: Tenant, prefix: string, after: string, max: number): DocumentRecord[] {
+  const { entities: e } = s;
+  const found: { name: string; row: number }[] = [];
+  for (let row = e.first(EntityKind.document); row !== -1; row = e.following(row)) {
+    if (!tenant.allNamespaces && e.namespace(row) !== tenant.namespace) continue;
+    const name = decodeUtf8(e.keyOf(row));
+    if (name.startsWith(prefix) && name > after) found.push({ name, row });
+  }
+  found.sort((a, b) => (a.name < b.name ? -1 : a.name > b.name ? 1 : 0));
+  return found.slice(0, max).map(({ row }) => documentRecord(s, row));
+}
+
 function documentRecord({ entities: e }: State, row: number): DocumentRecord {
   return {
     name: decodeUtf8(e.keyOf(row)),

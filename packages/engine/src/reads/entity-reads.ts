@@ -21,7 +21,7 @@ import { spentToday, type UsageRecord, usageSince } from "../budget/ledger.js";
 import { usdOf } from "../budget/money.js";
 import { type UsageGrouping, UsageWalk } from "../budget/usage-walk.js";
 import { type BulkTaskRecord, bulkBlock, bulkTask, bulkTasks } from "../bulk/bulk.js";
-import { allDocuments, type DocumentRecord, documentNamed } from "../documents/records.js";
+import { allDocuments, type DocumentRecord, documentNamed, documentsAfter } from "../documents/records.js";
 import { jobWithIdempotencyKey } from "../idempotency-key.js";
 import { type MemberRecord, memberRecords } from "../members/records.js";
 import {
@@ -255,12 +255,17 @@ export class EntityReads {
     return documentNamed(this.state, this.tenant, name);
   }
 
+  /** The first `max` documents that the tenant may see whose names begin with `prefix` and follow `after`, by name. */
+  documents(prefix: string, after: string, max: number): DocumentRecord[] {
+    return documentsAfter(this.state, this.tenant, prefix, after, max);
+  }
+
   /** The documents of all namespaces whose names begin so, oldest first. */
   allDocuments(prefix: string): DocumentRecord[] {
     return allDocuments(this.state, prefix);
   }
 
-  /** Rises whenever a document is added or removed, for readers with copies. */
+  /** Rises whenever a document is added, removed or gets another text, for readers with copies. */
   get documentsVersion(): number {
     return this.state.entities.counts.changes(EntityKind.document);
   }

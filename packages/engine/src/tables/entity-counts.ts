@@ -51,7 +51,12 @@ export class EntityCounts {
     return this.all[kind];
   }
 
-  /** Rises whenever one of this kind is added or removed. Not part of the state. */
+  /** For a change other than adding or removing that readers with copies must see. */
+  noteChange(kind: number): void {
+    this.changed[kind]++;
+  }
+
+  /** Rises whenever one of this kind is added or removed, and with `noteChange`. Not part of the state. */
   changes(kind: number): number {
     return this.changed[kind];
   }

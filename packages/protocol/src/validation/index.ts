@@ -26,7 +26,7 @@ export * from "./frame.js";
 export * from "./heartbeat.js";
 export { hasRawRelations, relationsInSteps } from "./relations-in-steps.js";
 export * from "./schedule.js";
-export { parseHttpUrl } from "./urls.js";
+export { parseHttpUrl, urlViolation } from "./urls.js";
 export * from "./validate-only.js";
 export {
   defaultOptions,

@@ -59,7 +59,8 @@ export type SubscribeRequest = Message<"codeq.v1.SubscribeRequest"> & {
   minIntervalSeconds: number;
 
   /**
-   * When the subscription ends unless it is renewed, in seconds. 0 or less: 300.
+   * When the subscription ends unless it is renewed, in seconds. 0 or less: 300. If the token expires earlier, the
+   * subscription ends with it, or after 300 s if that is later.
    *
    * @generated from field: int32 ttl_seconds = 6;
    */

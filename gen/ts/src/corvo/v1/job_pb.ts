@@ -18,7 +18,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file corvo/v1/job.proto.
  */
 export const file_corvo_v1_job: GenFile = /*@__PURE__*/
-  fileDesc("ChJjb3J2by92MS9qb2IucHJvdG8SCGNvcnZvLnYxIoQCCghKb2JFcnJvchISCgJpZBgBIAEoA0IGirUYAhgBEhYKBmpvYl9pZBgCIAEoCUIGirUYAhgBEhcKB2F0dGVtcHQYAyABKAVCBoq1GAIYARIVCgVlcnJvchgEIAEoCUIGirUYAhgBEhEKCWJhY2t0cmFjZRgFIAEoCRIuCgpjcmVhdGVkX2F0GAYgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIRCgl3b3JrZXJfaWQYZCABKAkSLgoKc3RhcnRlZF9hdBhlIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASFgoOd29ya2VyX3ZlcnNpb24YZiABKAkigQsKA0pvYhIUCgJpZBgBIAEoCUIIirUYBBgBQAMSFQoFcXVldWUYAiABKAlCBoq1GAIYARIpCgVzdGF0ZRgDIAEoDjISLmNvcnZvLnYxLkpvYlN0YXRlQgaKtRgCGAESHgoMcGF5bG9hZF9qc29uGAQgASgJQgiKtRgECAEYARIYCghwcmlvcml0eRgFIAEoBUIGirUYAhgBEhcKB2F0dGVtcHQYBiABKAVCBoq1GAIYARIbCgttYXhfcmV0cmllcxgHIAEoBUIGirUYAhgBEh0KDXJldHJ5X2JhY2tvZmYYCCABKAlCBoq1GAIYARInChNyZXRyeV9iYXNlX2RlbGF5X21zGAkgASgDQgqKtRgGGAEyAm1zEiYKEnJldHJ5X21heF9kZWxheV9tcxgKIAEoA0IKirUYBhgBMgJtcxISCgp1bmlxdWVfa2V5GAsgASgJEhEKCXdvcmtlcl9pZBgMIAEoCRIYCghob3N0bmFtZRgNIAEoCUIGirUYAkAJEhkKCXRhZ3NfanNvbhgOIAEoCUIGirUYAggBEh0KDXByb2dyZXNzX2pzb24YDyABKAlCBoq1GAIIARIfCg9jaGVja3BvaW50X2pzb24YECABKAlCBoq1GAIIARIbCgtyZXN1bHRfanNvbhgRIAEoCUIGirUYAggBEjQKEGxlYXNlX2V4cGlyZXNfYXQYEiABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEjAKDHNjaGVkdWxlZF9hdBgTIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASLQoJZXhwaXJlX2F0GBQgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIZCglwYXJlbnRfaWQYFSABKAlCBoq1GAJACBIuCgpjcmVhdGVkX2F0GBYgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIuCgpzdGFydGVkX2F0GBcgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIwCgxjb21wbGV0ZWRfYXQYGCABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEi0KCWZhaWxlZF9hdBgZIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASIgoGZXJyb3JzGBogAygLMhIuY29ydm8udjEuSm9iRXJyb3ISIwoFYWdlbnQYGyABKAsyFC5jb3J2by52MS5BZ2VudFN0YXRlEhMKC2hvbGRfcmVhc29uGBwgASgJEg0KBWZlbmNlGB0gASgEEjAKDGNhbmNlbGxlZF9hdBgeIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASFQoNcmV2aXNpb25fbm90ZRh4IAEoCRIRCglyZXZpc2lvbnMYeSABKAUSEAoIY29zdF91c2QYeiABKAESEAoIcmVsZWFzZXMYeyABKA0SFgoOcmVsZWFzZV9yZWFzb24YfCABKAkSGAoIY2hhaW5faWQYdSABKAlCBoq1GAJABxIXCgpjaGFpbl9zdGVwGHYgASgFSACIAQESIwoRY2hhaW5fY29uZmlnX2pzb24YdyABKAlCCIq1GAQIAUAFEiwKC3dhaXRpbmdfZm9yGHMgAygLMhcuY29ydm8udjEuSm9iRGVwZW5kZW5jeRIQCghiYXRjaF9pZBh0IAEoCRIcCgtzY2hlZHVsZV9pZBiWASABKAlCBoq1GAJAARI1ChBzY2hlZHVsZV9zbG90X2F0GJcBIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASFQoMY2FsbGJhY2tfdXJsGJgBIAEoCUINCgtfY2hhaW5fc3RlcCJlCg1Kb2JEZXBlbmRlbmN5EhgKBmpvYl9pZBgBIAEoCUIIirUYBBgBQAMSFQoFc3RhdGUYAiABKAlCBoq1GAIYARITCgNtZXQYAyABKAhCBoq1GAIYARIOCgZyZWFzb24YBCABKAkiMwoNR2V0Sm9iUmVxdWVzdBIOCgZqb2JfaWQYASABKAkSEgoJbWluX2luZGV4GL8BIAEoBCJICg5HZXRKb2JSZXNwb25zZRIaCgNqb2IYASABKAsyDS5jb3J2by52MS5Kb2ISGgoJbG9nX2luZGV4GMABIAEoBEIGirUYAiABIkQKEkJ1bGtHZXRKb2JzUmVxdWVzdBIaCgdqb2JfaWRzGAEgAygJQgmKtRgFWAFo6AcSEgoJbWluX2luZGV4GL8BIAEoBCJWChNCdWxrR2V0Sm9ic1Jlc3BvbnNlEiMKBGpvYnMYASADKAsyDS5jb3J2by52MS5Kb2JCBoq1GAIYARIaCglsb2dfaW5kZXgYwAEgASgEQgaKtRgCIAEiXgoPUmV0cnlKb2JSZXF1ZXN0Eg4KBmpvYl9pZBgBIAEoCRIbCgpyZXF1ZXN0X2lkGG4gASgJQgeKtRgDYIABEhYKDXZhbGlkYXRlX29ubHkYvgEgASgIOgaatRgCCAEiKgoQUmV0cnlKb2JSZXNwb25zZRIWCgZzdGF0dXMYASABKAlCBoq1GAIYASJ4ChBDYW5jZWxKb2JSZXF1ZXN0Eg4KBmpvYl9pZBgBIAEoCRIbCgpyZXF1ZXN0X2lkGG4gASgJQgeKtRgDYIABEhYKDXZhbGlkYXRlX29ubHkYvgEgASgIEhcKBG5vdGUYeyABKAlCCYq1GAVAAWCAIDoGmrUYAggBIisKEUNhbmNlbEpvYlJlc3BvbnNlEhYKBnN0YXR1cxgBIAEoCUIGirUYAhgBInYKDkhvbGRKb2JSZXF1ZXN0Eg4KBmpvYl9pZBgBIAEoCRIbCgpyZXF1ZXN0X2lkGG4gASgJQgeKtRgDYIABEhYKDXZhbGlkYXRlX29ubHkYvgEgASgIEhcKBG5vdGUYeyABKAlCCYq1GAVAAWCAIDoGmrUYAggBIikKD0hvbGRKb2JSZXNwb25zZRIWCgZzdGF0dXMYASABKAlCBoq1GAIYASJ5ChFBcHByb3ZlSm9iUmVxdWVzdBIOCgZqb2JfaWQYASABKAkSGwoKcmVxdWVzdF9pZBhuIAEoCUIHirUYA2CAARIWCg12YWxpZGF0ZV9vbmx5GL4BIAEoCBIXCgRub3RlGHsgASgJQgmKtRgFQAFggCA6Bpq1GAIIASIsChJBcHByb3ZlSm9iUmVzcG9uc2USFgoGc3RhdHVzGAEgASgJQgaKtRgCGAEixwEKEFJlamVjdEpvYlJlcXVlc3QSDgoGam9iX2lkGAEgASgJEhsKCnJlcXVlc3RfaWQYbiABKAlCB4q1GANggAESFgoNdmFsaWRhdGVfb25seRi+ASABKAgSDgoGcmV2aXNlGHggASgIEh4KDHBheWxvYWRfanNvbhh5IAEoCUIIirUYBAgBOAESHwoPY2hlY2twb2ludF9qc29uGHogASgJQgaKtRgCCAESFQoEbm90ZRh7IAEoCUIHirUYA2CAIDoGmrUYAggBIisKEVJlamVjdEpvYlJlc3BvbnNlEhYKBnN0YXR1cxgBIAEoCUIGirUYAhgBIncKDk1vdmVKb2JSZXF1ZXN0Eg4KBmpvYl9pZBgBIAEoCRIYCgVxdWV1ZRgCIAEoCUIJirUYBVgBYP8BEhsKCnJlcXVlc3RfaWQYbiABKAlCB4q1GANggAESFgoNdmFsaWRhdGVfb25seRi+ASABKAg6Bpq1GAIIASIpCg9Nb3ZlSm9iUmVzcG9uc2USFgoGc3RhdHVzGAEgASgJQgaKtRgCGAEiXwoQRGVsZXRlSm9iUmVxdWVzdBIOCgZqb2JfaWQYASABKAkSGwoKcmVxdWVzdF9pZBhuIAEoCUIHirUYA2CAARIWCg12YWxpZGF0ZV9vbmx5GL4BIAEoCDoGmrUYAggBIisKEURlbGV0ZUpvYlJlc3BvbnNlEhYKBnN0YXR1cxgBIAEoCUIGirUYAhgBImAKEVJlcXVldWVKb2JSZXF1ZXN0Eg4KBmpvYl9pZBgBIAEoCRIbCgpyZXF1ZXN0X2lkGG4gASgJQgeKtRgDYIABEhYKDXZhbGlkYXRlX29ubHkYvgEgASgIOgaatRgCCAEiLAoSUmVxdWV1ZUpvYlJlc3BvbnNlEhYKBnN0YXR1cxgBIAEoCUIGirUYAhgBIoEBChhDaGFuZ2VKb2JQcmlvcml0eVJlcXVlc3QSDgoGam9iX2lkGAEgASgJEhgKCHByaW9yaXR5GAIgASgJQgaKtRgCWAESGwoKcmVxdWVzdF9pZBhuIAEoCUIHirUYA2CAARIWCg12YWxpZGF0ZV9vbmx5GL4BIAEoCDoGmrUYAggBIjMKGUNoYW5nZUpvYlByaW9yaXR5UmVzcG9uc2USFgoGc3RhdHVzGAEgASgJQgaKtRgCGAEq3QEKCEpvYlN0YXRlEhkKFUpPQl9TVEFURV9VTlNQRUNJRklFRBAAEhUKEUpPQl9TVEFURV9QRU5ESU5HEAESFAoQSk9CX1NUQVRFX0FDVElWRRACEhIKDkpPQl9TVEFURV9IRUxEEAMSFwoTSk9CX1NUQVRFX0NPTVBMRVRFRBAEEhYKEkpPQl9TVEFURV9SRVRSWUlORxAFEhIKDkpPQl9TVEFURV9ERUFEEAYSFwoTSk9CX1NUQVRFX0NBTkNFTExFRBAHEhcKE0pPQl9TVEFURV9TQ0hFRFVMRUQQCDKJDQoKSm9iU2VydmljZRJ2CgZHZXRKb2ISFy5jb3J2by52MS5HZXRKb2JSZXF1ZXN0GhguY29ydm8udjEuR2V0Sm9iUmVzcG9uc2UiOZACAaK1GBAKBGpvYnMSBHJlYWQYBCADgtPkkwIcYgNqb2ISFS9hcGkvdjEvam9icy97am9iX2lkfRKZAQoLQnVsa0dldEpvYnMSHC5jb3J2by52MS5CdWxrR2V0Sm9ic1JlcXVlc3QaHS5jb3J2by52MS5CdWxrR2V0Sm9ic1Jlc3BvbnNlIk2QAgGStRgSMhBWQUxJREFUSU9OX0VSUk9SorUYEAoEam9icxIEcmVhZBgDIAOC0+STAho6ASoiFS9hcGkvdjEvam9icy9idWxrLWdldBKRAQoIUmV0cnlKb2ISGS5jb3J2by52MS5SZXRyeUpvYlJlcXVlc3QaGi5jb3J2by52MS5SZXRyeUpvYlJlc3BvbnNlIk6StRgPMgtSRVRSWV9FUlJPUlABorUYEQoEam9icxIFcmV0cnkYBiADgtPkkwIgOgEqIhsvYXBpL3YxL2pvYnMve2pvYl9pZH0vcmV0cnkSmQEKCUNhbmNlbEpvYhIaLmNvcnZvLnYxLkNhbmNlbEpvYlJlcXVlc3QaGy5jb3J2by52MS5DYW5jZWxKb2JSZXNwb25zZSJTkrUYEjIMQ0FOQ0VMX0VSUk9SQAFQAaK1GBIKBGpvYnMSBmNhbmNlbBgGIAOC0+STAiE6ASoiHC9hcGkvdjEvam9icy97am9iX2lkfS9jYW5jZWwSjQEKB0hvbGRKb2ISGC5jb3J2by52MS5Ib2xkSm9iUmVxdWVzdBoZLmNvcnZvLnYxLkhvbGRKb2JSZXNwb25zZSJNkrUYEDIKSE9MRF9FUlJPUkABUAGitRgQCgRqb2JzEgRob2xkGAYgA4LT5JMCHzoBKiIaL2FwaS92MS9qb2JzL3tqb2JfaWR9L2hvbGQSnwEKCkFwcHJvdmVKb2ISGy5jb3J2by52MS5BcHByb3ZlSm9iUmVxdWVzdBocLmNvcnZvLnYxLkFwcHJvdmVKb2JSZXNwb25zZSJWkrUYEzINQVBQUk9WRV9FUlJPUkABUAGitRgTCgRqb2JzEgdhcHByb3ZlGAYgA4LT5JMCIjoBKiIdL2FwaS92MS9qb2JzL3tqb2JfaWR9L2FwcHJvdmUSmQEKCVJlamVjdEpvYhIaLmNvcnZvLnYxLlJlamVjdEpvYlJlcXVlc3QaGy5jb3J2by52MS5SZWplY3RKb2JSZXNwb25zZSJTkrUYEjIMUkVKRUNUX0VSUk9SQAFQAaK1GBIKBGpvYnMSBnJlamVjdBgGIAOC0+STAiE6ASoiHC9hcGkvdjEvam9icy97am9iX2lkfS9yZWplY3QSiwEKB01vdmVKb2ISGC5jb3J2by52MS5Nb3ZlSm9iUmVxdWVzdBoZLmNvcnZvLnYxLk1vdmVKb2JSZXNwb25zZSJLkrUYDjIKTU9WRV9FUlJPUlABorUYEAoEam9icxIEbW92ZRgGIAOC0+STAh86ASoiGi9hcGkvdjEvam9icy97am9iX2lkfS9tb3ZlEpkBCgpSZXF1ZXVlSm9iEhsuY29ydm8udjEuUmVxdWV1ZUpvYlJlcXVlc3QaHC5jb3J2by52MS5SZXF1ZXVlSm9iUmVzcG9uc2UiUJK1GA8yDVJFUVVFVUVfRVJST1KitRgRCgRqb2JzEgV3cml0ZRgGIAOC0+STAiI6ASoiHS9hcGkvdjEvam9icy97am9iX2lkfS9yZXF1ZXVlErABChFDaGFuZ2VKb2JQcmlvcml0eRIiLmNvcnZvLnYxLkNoYW5nZUpvYlByaW9yaXR5UmVxdWVzdBojLmNvcnZvLnYxLkNoYW5nZUpvYlByaW9yaXR5UmVzcG9uc2UiUpK1GBAyDlBSSU9SSVRZX0VSUk9SorUYEQoEam9icxIFd3JpdGUYBiADgtPkkwIjOgEqIh4vYXBpL3YxL2pvYnMve2pvYl9pZH0vcHJpb3JpdHkSiwEKCURlbGV0ZUpvYhIaLmNvcnZvLnYxLkRlbGV0ZUpvYlJlcXVlc3QaGy5jb3J2by52MS5EZWxldGVKb2JSZXNwb25zZSJFkrUYDjIMREVMRVRFX0VSUk9SorUYEgoEam9icxIGZGVsZXRlGAYgA4LT5JMCFyoVL2FwaS92MS9qb2JzL3tqb2JfaWR9QilaJ2NvcnZvLmRldi9jb3J2by9nZW4vZ28vY29ydm8vdjE7Y29ydm92MWIGcHJvdG8z", [file_corvo_options_v1_options, file_corvo_v1_worker, file_google_api_annotations, file_google_protobuf_timestamp]);
+  fileDesc("ChJjb3J2by92MS9qb2IucHJvdG8SCGNvcnZvLnYxIoQCCghKb2JFcnJvchISCgJpZBgBIAEoA0IGirUYAhgBEhYKBmpvYl9pZBgCIAEoCUIGirUYAhgBEhcKB2F0dGVtcHQYAyABKAVCBoq1GAIYARIVCgVlcnJvchgEIAEoCUIGirUYAhgBEhEKCWJhY2t0cmFjZRgFIAEoCRIuCgpjcmVhdGVkX2F0GAYgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIRCgl3b3JrZXJfaWQYZCABKAkSLgoKc3RhcnRlZF9hdBhlIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASFgoOd29ya2VyX3ZlcnNpb24YZiABKAkirAsKA0pvYhIUCgJpZBgBIAEoCUIIirUYBBgBQAMSFQoFcXVldWUYAiABKAlCBoq1GAIYARIpCgVzdGF0ZRgDIAEoDjISLmNvcnZvLnYxLkpvYlN0YXRlQgaKtRgCGAESHgoMcGF5bG9hZF9qc29uGAQgASgJQgiKtRgECAEYARIYCghwcmlvcml0eRgFIAEoBUIGirUYAhgBEhcKB2F0dGVtcHQYBiABKAVCBoq1GAIYARIbCgttYXhfcmV0cmllcxgHIAEoBUIGirUYAhgBEh0KDXJldHJ5X2JhY2tvZmYYCCABKAlCBoq1GAIYARInChNyZXRyeV9iYXNlX2RlbGF5X21zGAkgASgDQgqKtRgGGAEyAm1zEiYKEnJldHJ5X21heF9kZWxheV9tcxgKIAEoA0IKirUYBhgBMgJtcxISCgp1bmlxdWVfa2V5GAsgASgJEhEKCXdvcmtlcl9pZBgMIAEoCRIYCghob3N0bmFtZRgNIAEoCUIGirUYAkAJEhkKCXRhZ3NfanNvbhgOIAEoCUIGirUYAggBEh0KDXByb2dyZXNzX2pzb24YDyABKAlCBoq1GAIIARIfCg9jaGVja3BvaW50X2pzb24YECABKAlCBoq1GAIIARIbCgtyZXN1bHRfanNvbhgRIAEoCUIGirUYAggBEjQKEGxlYXNlX2V4cGlyZXNfYXQYEiABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEjAKDHNjaGVkdWxlZF9hdBgTIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASLQoJZXhwaXJlX2F0GBQgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIZCglwYXJlbnRfaWQYFSABKAlCBoq1GAJACBIuCgpjcmVhdGVkX2F0GBYgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIuCgpzdGFydGVkX2F0GBcgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIwCgxjb21wbGV0ZWRfYXQYGCABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEi0KCWZhaWxlZF9hdBgZIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASIgoGZXJyb3JzGBogAygLMhIuY29ydm8udjEuSm9iRXJyb3ISIwoFYWdlbnQYGyABKAsyFC5jb3J2by52MS5BZ2VudFN0YXRlEhMKC2hvbGRfcmVhc29uGBwgASgJEg0KBWZlbmNlGB0gASgEEjAKDGNhbmNlbGxlZF9hdBgeIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASFQoNcmV2aXNpb25fbm90ZRh4IAEoCRIRCglyZXZpc2lvbnMYeSABKAUSEAoIY29zdF91c2QYeiABKAESEAoIcmVsZWFzZXMYeyABKA0SFgoOcmVsZWFzZV9yZWFzb24YfCABKAkSGAoIY2hhaW5faWQYdSABKAlCBoq1GAJABxIXCgpjaGFpbl9zdGVwGHYgASgFSACIAQESIwoRY2hhaW5fY29uZmlnX2pzb24YdyABKAlCCIq1GAQIAUAFEiwKC3dhaXRpbmdfZm9yGHMgAygLMhcuY29ydm8udjEuSm9iRGVwZW5kZW5jeRIQCghiYXRjaF9pZBh0IAEoCRIcCgtzY2hlZHVsZV9pZBiWASABKAlCBoq1GAJAARI1ChBzY2hlZHVsZV9zbG90X2F0GJcBIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASFQoMY2FsbGJhY2tfdXJsGJgBIAEoCRIpCglhcnRpZmFjdHMYmQEgAygLMhUuY29ydm8udjEuSm9iQXJ0aWZhY3RCDQoLX2NoYWluX3N0ZXAiOAoLSm9iQXJ0aWZhY3QSFAoEbmFtZRgBIAEoCUIGirUYAhgBEhMKA3VybBgCIAEoCUIGirUYAhgBImUKDUpvYkRlcGVuZGVuY3kSGAoGam9iX2lkGAEgASgJQgiKtRgEGAFAAxIVCgVzdGF0ZRgCIAEoCUIGirUYAhgBEhMKA21ldBgDIAEoCEIGirUYAhgBEg4KBnJlYXNvbhgEIAEoCSIzCg1HZXRKb2JSZXF1ZXN0Eg4KBmpvYl9pZBgBIAEoCRISCgltaW5faW5kZXgYvwEgASgEIkgKDkdldEpvYlJlc3BvbnNlEhoKA2pvYhgBIAEoCzINLmNvcnZvLnYxLkpvYhIaCglsb2dfaW5kZXgYwAEgASgEQgaKtRgCIAEiRAoSQnVsa0dldEpvYnNSZXF1ZXN0EhoKB2pvYl9pZHMYASADKAlCCYq1GAVYAWjoBxISCgltaW5faW5kZXgYvwEgASgEIlYKE0J1bGtHZXRKb2JzUmVzcG9uc2USIwoEam9icxgBIAMoCzINLmNvcnZvLnYxLkpvYkIGirUYAhgBEhoKCWxvZ19pbmRleBjAASABKARCBoq1GAIgASJeCg9SZXRyeUpvYlJlcXVlc3QSDgoGam9iX2lkGAEgASgJEhsKCnJlcXVlc3RfaWQYbiABKAlCB4q1GANggAESFgoNdmFsaWRhdGVfb25seRi+ASABKAg6Bpq1GAIIASIqChBSZXRyeUpvYlJlc3BvbnNlEhYKBnN0YXR1cxgBIAEoCUIGirUYAhgBIngKEENhbmNlbEpvYlJlcXVlc3QSDgoGam9iX2lkGAEgASgJEhsKCnJlcXVlc3RfaWQYbiABKAlCB4q1GANggAESFgoNdmFsaWRhdGVfb25seRi+ASABKAgSFwoEbm90ZRh7IAEoCUIJirUYBUABYIAgOgaatRgCCAEiKwoRQ2FuY2VsSm9iUmVzcG9uc2USFgoGc3RhdHVzGAEgASgJQgaKtRgCGAEidgoOSG9sZEpvYlJlcXVlc3QSDgoGam9iX2lkGAEgASgJEhsKCnJlcXVlc3RfaWQYbiABKAlCB4q1GANggAESFgoNdmFsaWRhdGVfb25seRi+ASABKAgSFwoEbm90ZRh7IAEoCUIJirUYBUABYIAgOgaatRgCCAEiKQoPSG9sZEpvYlJlc3BvbnNlEhYKBnN0YXR1cxgBIAEoCUIGirUYAhgBInkKEUFwcHJvdmVKb2JSZXF1ZXN0Eg4KBmpvYl9pZBgBIAEoCRIbCgpyZXF1ZXN0X2lkGG4gASgJQgeKtRgDYIABEhYKDXZhbGlkYXRlX29ubHkYvgEgASgIEhcKBG5vdGUYeyABKAlCCYq1GAVAAWCAIDoGmrUYAggBIiwKEkFwcHJvdmVKb2JSZXNwb25zZRIWCgZzdGF0dXMYASABKAlCBoq1GAIYASLHAQoQUmVqZWN0Sm9iUmVxdWVzdBIOCgZqb2JfaWQYASABKAkSGwoKcmVxdWVzdF9pZBhuIAEoCUIHirUYA2CAARIWCg12YWxpZGF0ZV9vbmx5GL4BIAEoCBIOCgZyZXZpc2UYeCABKAgSHgoMcGF5bG9hZF9qc29uGHkgASgJQgiKtRgECAE4ARIfCg9jaGVja3BvaW50X2pzb24YeiABKAlCBoq1GAIIARIVCgRub3RlGHsgASgJQgeKtRgDYIAgOgaatRgCCAEiKwoRUmVqZWN0Sm9iUmVzcG9uc2USFgoGc3RhdHVzGAEgASgJQgaKtRgCGAEidwoOTW92ZUpvYlJlcXVlc3QSDgoGam9iX2lkGAEgASgJEhgKBXF1ZXVlGAIgASgJQgmKtRgFWAFg/wESGwoKcmVxdWVzdF9pZBhuIAEoCUIHirUYA2CAARIWCg12YWxpZGF0ZV9vbmx5GL4BIAEoCDoGmrUYAggBIikKD01vdmVKb2JSZXNwb25zZRIWCgZzdGF0dXMYASABKAlCBoq1GAIYASJfChBEZWxldGVKb2JSZXF1ZXN0Eg4KBmpvYl9pZBgBIAEoCRIbCgpyZXF1ZXN0X2lkGG4gASgJQgeKtRgDYIABEhYKDXZhbGlkYXRlX29ubHkYvgEgASgIOgaatRgCCAEiKwoRRGVsZXRlSm9iUmVzcG9uc2USFgoGc3RhdHVzGAEgASgJQgaKtRgCGAEiYAoRUmVxdWV1ZUpvYlJlcXVlc3QSDgoGam9iX2lkGAEgASgJEhsKCnJlcXVlc3RfaWQYbiABKAlCB4q1GANggAESFgoNdmFsaWRhdGVfb25seRi+ASABKAg6Bpq1GAIIASIsChJSZXF1ZXVlSm9iUmVzcG9uc2USFgoGc3RhdHVzGAEgASgJQgaKtRgCGAEigQEKGENoYW5nZUpvYlByaW9yaXR5UmVxdWVzdBIOCgZqb2JfaWQYASABKAkSGAoIcHJpb3JpdHkYAiABKAlCBoq1GAJYARIbCgpyZXF1ZXN0X2lkGG4gASgJQgeKtRgDYIABEhYKDXZhbGlkYXRlX29ubHkYvgEgASgIOgaatRgCCAEiMwoZQ2hhbmdlSm9iUHJpb3JpdHlSZXNwb25zZRIWCgZzdGF0dXMYASABKAlCBoq1GAIYASrdAQoISm9iU3RhdGUSGQoVSk9CX1NUQVRFX1VOU1BFQ0lGSUVEEAASFQoRSk9CX1NUQVRFX1BFTkRJTkcQARIUChBKT0JfU1RBVEVfQUNUSVZFEAISEgoOSk9CX1NUQVRFX0hFTEQQAxIXChNKT0JfU1RBVEVfQ09NUExFVEVEEAQSFgoSSk9CX1NUQVRFX1JFVFJZSU5HEAUSEgoOSk9CX1NUQVRFX0RFQUQQBhIXChNKT0JfU1RBVEVfQ0FOQ0VMTEVEEAcSFwoTSk9CX1NUQVRFX1NDSEVEVUxFRBAIMokNCgpKb2JTZXJ2aWNlEnYKBkdldEpvYhIXLmNvcnZvLnYxLkdldEpvYlJlcXVlc3QaGC5jb3J2by52MS5HZXRKb2JSZXNwb25zZSI5kAIBorUYEAoEam9icxIEcmVhZBgEIAOC0+STAhxiA2pvYhIVL2FwaS92MS9qb2JzL3tqb2JfaWR9EpkBCgtCdWxrR2V0Sm9icxIcLmNvcnZvLnYxLkJ1bGtHZXRKb2JzUmVxdWVzdBodLmNvcnZvLnYxLkJ1bGtHZXRKb2JzUmVzcG9uc2UiTZACAZK1GBIyEFZBTElEQVRJT05fRVJST1KitRgQCgRqb2JzEgRyZWFkGAMgA4LT5JMCGjoBKiIVL2FwaS92MS9qb2JzL2J1bGstZ2V0EpEBCghSZXRyeUpvYhIZLmNvcnZvLnYxLlJldHJ5Sm9iUmVxdWVzdBoaLmNvcnZvLnYxLlJldHJ5Sm9iUmVzcG9uc2UiTpK1GA8yC1JFVFJZX0VSUk9SUAGitRgRCgRqb2JzEgVyZXRyeRgGIAOC0+STAiA6ASoiGy9hcGkvdjEvam9icy97am9iX2lkfS9yZXRyeRKZAQoJQ2FuY2VsSm9iEhouY29ydm8udjEuQ2FuY2VsSm9iUmVxdWVzdBobLmNvcnZvLnYxLkNhbmNlbEpvYlJlc3BvbnNlIlOStRgSMgxDQU5DRUxfRVJST1JAAVABorUYEgoEam9icxIGY2FuY2VsGAYgA4LT5JMCIToBKiIcL2FwaS92MS9qb2JzL3tqb2JfaWR9L2NhbmNlbBKNAQoHSG9sZEpvYhIYLmNvcnZvLnYxLkhvbGRKb2JSZXF1ZXN0GhkuY29ydm8udjEuSG9sZEpvYlJlc3BvbnNlIk2StRgQMgpIT0xEX0VSUk9SQAFQAaK1GBAKBGpvYnMSBGhvbGQYBiADgtPkkwIfOgEqIhovYXBpL3YxL2pvYnMve2pvYl9pZH0vaG9sZBKfAQoKQXBwcm92ZUpvYhIbLmNvcnZvLnYxLkFwcHJvdmVKb2JSZXF1ZXN0GhwuY29ydm8udjEuQXBwcm92ZUpvYlJlc3BvbnNlIlaStRgTMg1BUFBST1ZFX0VSUk9SQAFQAaK1GBMKBGpvYnMSB2FwcHJvdmUYBiADgtPkkwIiOgEqIh0vYXBpL3YxL2pvYnMve2pvYl9pZH0vYXBwcm92ZRKZAQoJUmVqZWN0Sm9iEhouY29ydm8udjEuUmVqZWN0Sm9iUmVxdWVzdBobLmNvcnZvLnYxLlJlamVjdEpvYlJlc3BvbnNlIlOStRgSMgxSRUpFQ1RfRVJST1JAAVABorUYEgoEam9icxIGcmVqZWN0GAYgA4LT5JMCIToBKiIcL2FwaS92MS9qb2JzL3tqb2JfaWR9L3JlamVjdBKLAQoHTW92ZUpvYhIYLmNvcnZvLnYxLk1vdmVKb2JSZXF1ZXN0GhkuY29ydm8udjEuTW92ZUpvYlJlc3BvbnNlIkuStRgOMgpNT1ZFX0VSUk9SUAGitRgQCgRqb2JzEgRtb3ZlGAYgA4LT5JMCHzoBKiIaL2FwaS92MS9qb2JzL3tqb2JfaWR9L21vdmUSmQEKClJlcXVldWVKb2ISGy5jb3J2by52MS5SZXF1ZXVlSm9iUmVxdWVzdBocLmNvcnZvLnYxLlJlcXVldWVKb2JSZXNwb25zZSJQkrUYDzINUkVRVUVVRV9FUlJPUqK1GBEKBGpvYnMSBXdyaXRlGAYgA4LT5JMCIjoBKiIdL2FwaS92MS9qb2JzL3tqb2JfaWR9L3JlcXVldWUSsAEKEUNoYW5nZUpvYlByaW9yaXR5EiIuY29ydm8udjEuQ2hhbmdlSm9iUHJpb3JpdHlSZXF1ZXN0GiMuY29ydm8udjEuQ2hhbmdlSm9iUHJpb3JpdHlSZXNwb25zZSJSkrUYEDIOUFJJT1JJVFlfRVJST1KitRgRCgRqb2JzEgV3cml0ZRgGIAOC0+STAiM6ASoiHi9hcGkvdjEvam9icy97am9iX2lkfS9wcmlvcml0eRKLAQoJRGVsZXRlSm9iEhouY29ydm8udjEuRGVsZXRlSm9iUmVxdWVzdBobLmNvcnZvLnYxLkRlbGV0ZUpvYlJlc3BvbnNlIkWStRgOMgxERUxFVEVfRVJST1KitRgSCgRqb2JzEgZkZWxldGUYBiADgtPkkwIXKhUvYXBpL3YxL2pvYnMve2pvYl9pZH1CKVonY29ydm8uZGV2L2NvcnZvL2dlbi9nby9jb3J2by92MTtjb3J2b3YxYgZwcm90bzM", [file_corvo_options_v1_options, file_corvo_v1_worker, file_google_api_annotations, file_google_protobuf_timestamp]);
 
 /**
  * Error of one failed attempt.
@@ -404,6 +404,13 @@ export type Job = Message<"corvo.v1.Job"> & {
    * @generated from field: string callback_url = 152;
    */
   callbackUrl: string;
+
+  /**
+   * Files that a worker has reported with its result over codeQ's API, at most 100. Empty until the job has ended.
+   *
+   * @generated from field: repeated corvo.v1.JobArtifact artifacts = 153;
+   */
+  artifacts: JobArtifact[];
 };
 
 /**
@@ -412,6 +419,34 @@ export type Job = Message<"corvo.v1.Job"> & {
  */
 export const JobSchema: GenMessage<Job> = /*@__PURE__*/
   messageDesc(file_corvo_v1_job, 1);
+
+/**
+ * A file that belongs to the result of a job.
+ *
+ * @generated from message corvo.v1.JobArtifact
+ */
+export type JobArtifact = Message<"corvo.v1.JobArtifact"> & {
+  /**
+   * Its name, as the worker gave it.
+   *
+   * @generated from field: string name = 1;
+   */
+  name: string;
+
+  /**
+   * Where it is: the URL that the worker gave, a `file:` URL on the server, or a `data:` URL with the content.
+   *
+   * @generated from field: string url = 2;
+   */
+  url: string;
+};
+
+/**
+ * Describes the message corvo.v1.JobArtifact.
+ * Use `create(JobArtifactSchema)` to create a new message.
+ */
+export const JobArtifactSchema: GenMessage<JobArtifact> = /*@__PURE__*/
+  messageDesc(file_corvo_v1_job, 2);
 
 /**
  * One dependency of a job.
@@ -453,7 +488,7 @@ export type JobDependency = Message<"corvo.v1.JobDependency"> & {
  * Use `create(JobDependencySchema)` to create a new message.
  */
 export const JobDependencySchema: GenMessage<JobDependency> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_job, 2);
+  messageDesc(file_corvo_v1_job, 3);
 
 /**
  * Identifies the job.
@@ -481,7 +516,7 @@ export type GetJobRequest = Message<"corvo.v1.GetJobRequest"> & {
  * Use `create(GetJobRequestSchema)` to create a new message.
  */
 export const GetJobRequestSchema: GenMessage<GetJobRequest> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_job, 3);
+  messageDesc(file_corvo_v1_job, 4);
 
 /**
  * The job.
@@ -509,7 +544,7 @@ export type GetJobResponse = Message<"corvo.v1.GetJobResponse"> & {
  * Use `create(GetJobResponseSchema)` to create a new message.
  */
 export const GetJobResponseSchema: GenMessage<GetJobResponse> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_job, 4);
+  messageDesc(file_corvo_v1_job, 5);
 
 /**
  * Identifies the jobs.
@@ -537,7 +572,7 @@ export type BulkGetJobsRequest = Message<"corvo.v1.BulkGetJobsRequest"> & {
  * Use `create(BulkGetJobsRequestSchema)` to create a new message.
  */
 export const BulkGetJobsRequestSchema: GenMessage<BulkGetJobsRequest> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_job, 5);
+  messageDesc(file_corvo_v1_job, 6);
 
 /**
  * The jobs.
@@ -565,7 +600,7 @@ export type BulkGetJobsResponse = Message<"corvo.v1.BulkGetJobsResponse"> & {
  * Use `create(BulkGetJobsResponseSchema)` to create a new message.
  */
 export const BulkGetJobsResponseSchema: GenMessage<BulkGetJobsResponse> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_job, 6);
+  messageDesc(file_corvo_v1_job, 7);
 
 /**
  * Identifies the job.
@@ -601,7 +636,7 @@ export type RetryJobRequest = Message<"corvo.v1.RetryJobRequest"> & {
  * Use `create(RetryJobRequestSchema)` to create a new message.
  */
 export const RetryJobRequestSchema: GenMessage<RetryJobRequest> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_job, 7);
+  messageDesc(file_corvo_v1_job, 8);
 
 /**
  * Response of RetryJob.
@@ -622,7 +657,7 @@ export type RetryJobResponse = Message<"corvo.v1.RetryJobResponse"> & {
  * Use `create(RetryJobResponseSchema)` to create a new message.
  */
 export const RetryJobResponseSchema: GenMessage<RetryJobResponse> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_job, 8);
+  messageDesc(file_corvo_v1_job, 9);
 
 /**
  * Identifies the job.
@@ -665,7 +700,7 @@ export type CancelJobRequest = Message<"corvo.v1.CancelJobRequest"> & {
  * Use `create(CancelJobRequestSchema)` to create a new message.
  */
 export const CancelJobRequestSchema: GenMessage<CancelJobRequest> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_job, 9);
+  messageDesc(file_corvo_v1_job, 10);
 
 /**
  * Response of CancelJob.
@@ -686,7 +721,7 @@ export type CancelJobResponse = Message<"corvo.v1.CancelJobResponse"> & {
  * Use `create(CancelJobResponseSchema)` to create a new message.
  */
 export const CancelJobResponseSchema: GenMessage<CancelJobResponse> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_job, 10);
+  messageDesc(file_corvo_v1_job, 11);
 
 /**
  * Identifies the job.
@@ -729,7 +764,7 @@ export type HoldJobRequest = Message<"corvo.v1.HoldJobRequest"> & {
  * Use `create(HoldJobRequestSchema)` to create a new message.
  */
 export const HoldJobRequestSchema: GenMessage<HoldJobRequest> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_job, 11);
+  messageDesc(file_corvo_v1_job, 12);
 
 /**
  * Response of HoldJob.
@@ -750,7 +785,7 @@ export type HoldJobResponse = Message<"corvo.v1.HoldJobResponse"> & {
  * Use `create(HoldJobResponseSchema)` to create a new message.
  */
 export const HoldJobResponseSchema: GenMessage<HoldJobResponse> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_job, 12);
+  messageDesc(file_corvo_v1_job, 13);
 
 /**
  * Identifies the job.
@@ -793,7 +828,7 @@ export type ApproveJobRequest = Message<"corvo.v1.ApproveJobRequest"> & {
  * Use `create(ApproveJobRequestSchema)` to create a new message.
  */
 export const ApproveJobRequestSchema: GenMessage<ApproveJobRequest> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_job, 13);
+  messageDesc(file_corvo_v1_job, 14);
 
 /**
  * Response of ApproveJob.
@@ -814,7 +849,7 @@ export type ApproveJobResponse = Message<"corvo.v1.ApproveJobResponse"> & {
  * Use `create(ApproveJobResponseSchema)` to create a new message.
  */
 export const ApproveJobResponseSchema: GenMessage<ApproveJobResponse> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_job, 14);
+  messageDesc(file_corvo_v1_job, 15);
 
 /**
  * Identifies the job.
@@ -880,7 +915,7 @@ export type RejectJobRequest = Message<"corvo.v1.RejectJobRequest"> & {
  * Use `create(RejectJobRequestSchema)` to create a new message.
  */
 export const RejectJobRequestSchema: GenMessage<RejectJobRequest> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_job, 15);
+  messageDesc(file_corvo_v1_job, 16);
 
 /**
  * Response of RejectJob.
@@ -901,7 +936,7 @@ export type RejectJobResponse = Message<"corvo.v1.RejectJobResponse"> & {
  * Use `create(RejectJobResponseSchema)` to create a new message.
  */
 export const RejectJobResponseSchema: GenMessage<RejectJobResponse> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_job, 16);
+  messageDesc(file_corvo_v1_job, 17);
 
 /**
  * Names the job and its new queue.
@@ -944,7 +979,7 @@ export type MoveJobRequest = Message<"corvo.v1.MoveJobRequest"> & {
  * Use `create(MoveJobRequestSchema)` to create a new message.
  */
 export const MoveJobRequestSchema: GenMessage<MoveJobRequest> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_job, 17);
+  messageDesc(file_corvo_v1_job, 18);
 
 /**
  * Response of MoveJob.
@@ -965,7 +1000,7 @@ export type MoveJobResponse = Message<"corvo.v1.MoveJobResponse"> & {
  * Use `create(MoveJobResponseSchema)` to create a new message.
  */
 export const MoveJobResponseSchema: GenMessage<MoveJobResponse> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_job, 18);
+  messageDesc(file_corvo_v1_job, 19);
 
 /**
  * Identifies the job.
@@ -1001,7 +1036,7 @@ export type DeleteJobRequest = Message<"corvo.v1.DeleteJobRequest"> & {
  * Use `create(DeleteJobRequestSchema)` to create a new message.
  */
 export const DeleteJobRequestSchema: GenMessage<DeleteJobRequest> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_job, 19);
+  messageDesc(file_corvo_v1_job, 20);
 
 /**
  * Response of DeleteJob.
@@ -1022,7 +1057,7 @@ export type DeleteJobResponse = Message<"corvo.v1.DeleteJobResponse"> & {
  * Use `create(DeleteJobResponseSchema)` to create a new message.
  */
 export const DeleteJobResponseSchema: GenMessage<DeleteJobResponse> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_job, 20);
+  messageDesc(file_corvo_v1_job, 21);
 
 /**
  * Identifies the job.
@@ -1058,7 +1093,7 @@ export type RequeueJobRequest = Message<"corvo.v1.RequeueJobRequest"> & {
  * Use `create(RequeueJobRequestSchema)` to create a new message.
  */
 export const RequeueJobRequestSchema: GenMessage<RequeueJobRequest> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_job, 21);
+  messageDesc(file_corvo_v1_job, 22);
 
 /**
  * Response of RequeueJob.
@@ -1079,7 +1114,7 @@ export type RequeueJobResponse = Message<"corvo.v1.RequeueJobResponse"> & {
  * Use `create(RequeueJobResponseSchema)` to create a new message.
  */
 export const RequeueJobResponseSchema: GenMessage<RequeueJobResponse> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_job, 22);
+  messageDesc(file_corvo_v1_job, 23);
 
 /**
  * Names the job and its new priority.
@@ -1123,7 +1158,7 @@ export type ChangeJobPriorityRequest = Message<"corvo.v1.ChangeJobPriorityReques
  * Use `create(ChangeJobPriorityRequestSchema)` to create a new message.
  */
 export const ChangeJobPriorityRequestSchema: GenMessage<ChangeJobPriorityRequest> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_job, 23);
+  messageDesc(file_corvo_v1_job, 24);
 
 /**
  * Response of ChangeJobPriority.
@@ -1144,7 +1179,7 @@ export type ChangeJobPriorityResponse = Message<"corvo.v1.ChangeJobPriorityRespo
  * Use `create(ChangeJobPriorityResponseSchema)` to create a new message.
  */
 export const ChangeJobPriorityResponseSchema: GenMessage<ChangeJobPriorityResponse> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_job, 24);
+  messageDesc(file_corvo_v1_job, 25);
 
 /**
  * States of a job. REST uses the last word in lower case, for example `pending`.

@@ -1,9 +1,9 @@
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import { ReadyNotifier } from "./notifier.js";
-import { subscriptionPrefix } from "./subscriptions.js";
+import { subscriptionPrefix } from "./store.js";
 
 test("other work runs while thousands of subscribers learn of thousands of queues", async () => {
-  const text = JSON.stringify({ callbackUrl: "http://x", commands: [], deliveryMode: "fanout", minIntervalSeconds: 5 });
+  const text = JSON.stringify({ api: "codeq", url: "http://x", queues: [], mode: "fanout", minIntervalSeconds: 5 });
   const subscriptions = Array.from({ length: 2000 }, (_, i) => ({
     name: `${subscriptionPrefix}${i}`,
     text,
@@ -39,7 +39,7 @@ function notifierOf(subscriptions: object[]) {
 }
 
 function subscriptionTo(commands: string[]): object {
-  const subscription = { callbackUrl: "http://x", commands, deliveryMode: "fanout", minIntervalSeconds: 0.01 };
+  const subscription = { api: "codeq", url: "http://x", queues: commands, mode: "fanout", minIntervalSeconds: 0.01 };
   return { name: subscriptionPrefix + commands.join(), text: JSON.stringify(subscription), namespace: 0 };
 }
 
@@ -63,5 +63,19 @@ test("a subscriber learns of all queues that got tasks within its interval, one 
     clock.nowMs += 10;
   }
   expect(posted.sort()).toEqual(["a", "b", "c"]);
+  notifier.stop();
+});
+
+test("a subscription that ends within its interval is not told what has waited for it", async () => {
+  const subscriptions = [subscriptionTo(["a", "b"]), subscriptionTo(["c", "d"])];
+  const { notifier, engine, clock, posted } = notifierOf(subscriptions);
+  notifier.refilled(["a", "b", "c", "d"]);
+  await expect.poll(() => posted).toEqual(["a", "c"]);
+  const reads = vi.spyOn(engine, "allDocuments");
+  subscriptions.shift();
+  engine.documentsVersion++;
+  await expect.poll(() => reads, { timeout: 20_000 }).toHaveBeenCalled();
+  clock.nowMs += 10;
+  await expect.poll(() => posted, { timeout: 20_000 }).toEqual(["a", "c", "d"]);
   notifier.stop();
 });

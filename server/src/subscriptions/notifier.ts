@@ -1,16 +1,15 @@
-import { randomUUID } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
-import { SubscriptionService } from "@corvo/gen/codeq/v1/subscription_pb.js";
+import { SubscriptionService } from "@corvo/gen/corvo/v1/subscription_pb.js";
 import { accessOf, restExtensions, SharedLimit, Turn } from "@corvo/transport";
 import { mayKnowQueue } from "../auth/names.js";
 import { defaultNamespace, Principal } from "../auth/principal.js";
+import { queueOf } from "../codeq/task.js";
 import type { Group } from "../group.js";
 import type { WebhookClient } from "../webhooks/client.js";
-import { signedHeaders } from "./sign.js";
-import { type Subscription, subscriptionPrefix, tenantPrefix } from "./subscriptions.js";
-import { queueOf } from "./task.js";
+import { codeqNotification, corvoNotification } from "./notification.js";
+import { queuesOf, type Subscription, subscriptionIn, subscriptionPrefix, tenantPrefix } from "./store.js";
 
-interface Subscriber extends Subscription {
+interface Subscriber extends Omit<Subscription, "createdBy" | "renewedBy"> {
   id: string;
 }
 
@@ -18,17 +17,18 @@ interface Subscriber extends Subscription {
 const inFlightMax = 256;
 /** Reading all subscriptions again takes at most one part in so many of the time. */
 const readShare = 20;
-const subscribeAccess = accessOf(SubscriptionService.method.subscribe, restExtensions);
+const subscribeAccess = accessOf(SubscriptionService.method.createSubscription, restExtensions);
 
 /**
- * Tells subscribers that a queue without tasks has one. Only the leader does, once, and without another attempt: workers
- * look for tasks by themselves, too.
+ * Tells subscribers that a queue without jobs has one. Only the leader does, once, and without another attempt: workers
+ * look for jobs by themselves, too.
  */
 export class ReadyNotifier {
   /** Subscribers of a queue, by its name in the whole server. */
   private readonly ofQueue = new Map<string, Subscriber[]>();
   /** Subscribers of all queues of a tenant, by the prefix of their names. */
   private readonly ofTenant = new Map<string, Subscriber[]>();
+  private readonly byId = new Map<string, Subscriber>();
   private version = -1;
   private readAgainMs = 0;
   private readonly turns = new Map<string, number>();
@@ -36,8 +36,10 @@ export class ReadyNotifier {
   /** By subscription: the queues whose notification waits for the end of its interval. */
   private readonly late = new Map<string, { queues: Set<string>; timer: NodeJS.Timeout }>();
   private readonly inFlight = new SharedLimit(inFlightMax);
-  /** Queues that have got tasks, but their subscribers were not told yet. */
+  /** Queues that have got jobs, but their subscribers were not told yet. */
   private readonly news = new Set<string>();
+  /** By subscription: the same, when its interval has ended. */
+  private readonly due = new Map<string, Set<string>>();
   private telling = false;
   private stopped = false;
 
@@ -46,7 +48,7 @@ export class ReadyNotifier {
     private readonly client: Pick<WebhookClient, "post">,
   ) {}
 
-  /** Call it after entries were applied. `queues`: those that had no task and got one. */
+  /** Call it after entries were applied. `queues`: those that had no job and got one. */
   refilled(queues: readonly string[]): void {
     if (queues.length === 0 || !this.group.replica.serving) return;
     for (const queue of queues) this.news.add(queue);
@@ -57,11 +59,14 @@ export class ReadyNotifier {
   private async tellAll(): Promise<void> {
     this.telling = true;
     const turn = new Turn();
-    while (this.news.size > 0 && !this.stopped) {
-      // Those who subscribed before these queues got tasks are in the state now.
+    while (this.news.size + this.due.size > 0 && !this.stopped) {
+      // Those who subscribed before these queues got jobs are in the state now.
       const queues = [...this.news];
+      const due = [...this.due];
       this.news.clear();
+      this.due.clear();
       if (this.group.replica.engine.documentsVersion !== this.version) await this.read(turn);
+      for (const [id, waiting] of due) await this.tellLate(id, waiting, turn);
       for (const queue of queues) await this.tellOf(queue, turn);
     }
     this.telling = false;
@@ -76,6 +81,14 @@ export class ReadyNotifier {
       this.tell(one, queue);
       await turn.end();
     }
+    await turn.end();
+  }
+
+  /** One queue now, the others after further intervals. Nothing if the subscription has ended meanwhile. */
+  private async tellLate(id: string, queues: Set<string>, turn: Turn): Promise<void> {
+    const one = this.byId.get(id);
+    if (one === undefined || this.stopped) return;
+    for (const queue of queues) if (this.depthOf(queue) > 0) this.tell(one, queue);
     await turn.end();
   }
 
@@ -95,7 +108,7 @@ export class ReadyNotifier {
     this.late.clear();
   }
 
-  /** Waits if the last read was a moment ago: with the old list, a new subscriber would never learn of these tasks. */
+  /** Waits if the last read was a moment ago: with the old list, a new subscriber would never learn of these jobs. */
   private async read(turn: Turn): Promise<void> {
     const waitMs = this.readAgainMs - performance.now();
     if (waitMs > 0) await sleep(waitMs, undefined, { ref: false });
@@ -105,20 +118,19 @@ export class ReadyNotifier {
     this.version = engine.documentsVersion;
     this.ofQueue.clear();
     this.ofTenant.clear();
-    const ids = new Set<string>();
+    this.byId.clear();
     for (const { name, text, namespace } of engine.allDocuments(subscriptionPrefix)) {
       const prefix = namespace === 0 ? "" : `${engine.namespaceName(namespace)}::`;
       // Field by field, so that all subscribers have one shape: they are read for each queue.
-      const { callbackUrl, commands, deliveryMode, groupId, minIntervalSeconds, keyHash }: Subscription =
-        JSON.parse(text);
+      const { api, url, queues, mode, groupId, minIntervalSeconds, secret, keyHash } = subscriptionIn({ text });
       const id = name.slice(subscriptionPrefix.length);
-      const subscriber: Subscriber = { id, callbackUrl, commands, deliveryMode, groupId, minIntervalSeconds, keyHash };
-      ids.add(subscriber.id);
-      if (subscriber.commands.length === 0) put(this.ofTenant, prefix, subscriber);
-      for (const queue of new Set(subscriber.commands.map(queueOf))) put(this.ofQueue, prefix + queue, subscriber);
+      const subscriber: Subscriber = { id, api, url, queues, mode, groupId, minIntervalSeconds, secret, keyHash };
+      this.byId.set(id, subscriber);
+      if (queues.length === 0) put(this.ofTenant, prefix, subscriber);
+      for (const queue of queuesOf(subscriber)) put(this.ofQueue, prefix + queue, subscriber);
       await turn.end();
     }
-    for (const id of this.toldMs.keys()) if (!ids.has(id)) this.toldMs.delete(id);
+    for (const id of this.toldMs.keys()) if (!this.byId.has(id)) this.toldMs.delete(id);
     this.turns.clear();
     this.readAgainMs = performance.now() + (performance.now() - startMs) * readShare;
   }
@@ -129,8 +141,8 @@ export class ReadyNotifier {
     const groups = new Map<string, Subscriber[]>();
     const hashed: Subscriber[] = [];
     for (const one of subscribers)
-      if (one.deliveryMode === "group") put(groups, one.groupId, one);
-      else (one.deliveryMode === "hash" ? hashed : chosen).push(one);
+      if (one.mode === "group") put(groups, one.groupId, one);
+      else (one.mode === "hash" ? hashed : chosen).push(one);
     for (const [groupId, members] of groups) {
       const key = `${queue} ${groupId}`;
       const turn = this.turns.get(key) ?? 0;
@@ -155,7 +167,7 @@ export class ReadyNotifier {
     return (this.toldMs.get(id) ?? Number.NEGATIVE_INFINITY) + minIntervalSeconds * 1000 - this.group.nowMs();
   }
 
-  /** Tells the subscriber now, or after its interval if there are still tasks: a worker that waits for it must not miss them. */
+  /** Tells the subscriber now, or after its interval if there are still jobs: a worker that waits for it must not miss them. */
   private tell(one: Subscriber, queue: string): void {
     if (!this.mayKnow(one, queue)) return;
     const waitMs = this.waitMs(one);
@@ -166,8 +178,8 @@ export class ReadyNotifier {
     const timer = setTimeout(() => {
       this.late.delete(one.id);
       if (!this.group.replica.serving) return;
-      // One now, the others after further intervals.
-      for (const late of queues) if (this.depthOf(late) > 0) this.tell(one, late);
+      this.due.set(one.id, new Set([...(this.due.get(one.id) ?? []), ...queues]));
+      if (!this.telling) void this.tellAll();
     }, waitMs);
     this.late.set(one.id, { queues, timer });
   }
@@ -176,24 +188,23 @@ export class ReadyNotifier {
     return (this.group.replica.engine.pendingByPriority(queue) ?? []).reduce((sum, count) => sum + count, 0);
   }
 
-  private async send({ id, callbackUrl, commands }: Subscriber, queue: string): Promise<void> {
-    const queueDepth = this.depthOf(queue);
+  private async send(one: Subscriber, queue: string): Promise<void> {
+    const depth = this.depthOf(queue);
     const { codeq, codeqMetrics, options } = this.group;
     const tenant = tenantPrefix(queue);
-    if (queueDepth === 0 || codeq.buckets.webhook.waitMs(callbackUrl, "queue_ready") > 0) return;
+    const isOfCodeq = one.api === "codeq";
+    if (depth === 0 || (isOfCodeq && codeq.buckets.webhook.waitMs(one.url, "queue_ready") > 0)) return;
     if (!this.inFlight.add([tenant], 1)) return;
     const nowMs = this.group.nowMs();
-    this.toldMs.set(id, nowMs);
+    this.toldMs.set(one.id, nowMs);
     const own = queue.slice(tenant.length);
-    const eventType = commands.find((command) => queueOf(command) === own) ?? own;
-    const sentAt = new Date(nowMs).toISOString().replace(/\.\d+Z$/, "Z");
-    const claimUrl = "/v1/codeq/tasks/claim";
-    const news = { eventType, available: true, queueDepth, claimUrl, sentAt, notificationId: `ntf-${randomUUID()}` };
-    const body = Buffer.from(JSON.stringify(news));
-    const headers = signedHeaders(options.codeq.webhookHmacSecret, body, nowMs);
-    const { error } = await this.client.post(callbackUrl, headers, body);
+    const eventType = one.queues.find((command) => queueOf(command) === own) ?? own;
+    const { headers, body } = isOfCodeq
+      ? codeqNotification(options.codeq.webhookHmacSecret, eventType, depth, nowMs)
+      : corvoNotification(one, own, depth, nowMs);
+    const { error } = await this.client.post(one.url, headers, body);
     this.inFlight.add([tenant], -1);
-    codeqMetrics.told("queue_ready", eventType, error === "");
+    if (isOfCodeq) codeqMetrics.told("queue_ready", eventType, error === "");
   }
 }
 

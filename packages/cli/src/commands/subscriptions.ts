@@ -1,0 +1,162 @@
+import { type CommandGroup, type CommandSpec, type Flags, list, text } from "../command.js";
+import { exitCodes } from "../failure.js";
+import { printList } from "../listing.js";
+import { segment } from "../urls.js";
+import { wholeNumber } from "./numbers.js";
+
+interface Subscriber {
+  name: string;
+  credential: string;
+}
+
+interface Subscription {
+  id: string;
+  namespace: string;
+  url: string;
+  queues: string[];
+  mode: string;
+  group?: string;
+  api: string;
+  created_by: Subscriber;
+  renewed_by?: Subscriber;
+  expires_at: string;
+}
+
+const example = "3f2b8c1e-7a54-4d09-9b6e-52c0a1d4e8f7";
+const ttlFlag = { flags: "--ttl-seconds <n>", description: "it ends after so many, at most 31 days (default: 300)" };
+
+const shown = (who: Subscriber | undefined): string =>
+  who === undefined ? "-" : `${who.name || "anonymous"} (${who.credential})`;
+
+function ttlOf(flags: Flags): number | undefined {
+  const given = text(flags, "ttlSeconds");
+  return given === undefined ? undefined : wholeNumber("--ttl-seconds", given, 1, 31 * 86_400);
+}
+
+const listSubscriptions: CommandSpec = {
+  name: "list",
+  group: "Operations",
+  summary: "list the subscriptions, with who made each",
+  client: true,
+  watch: true,
+  list: true,
+  examples: ["corvo subscription list", "corvo subscription list -o wide", "corvo subscription list -o name"],
+  flags: [
+    { flags: "--limit <n>", description: "at most so many, 1 to 500 (default: 100)" },
+    { flags: "--cursor <cursor>", description: "go on after an earlier page" },
+  ],
+  async run(session, _args, flags) {
+    const query = new URLSearchParams();
+    const limit = text(flags, "limit");
+    if (limit !== undefined) query.set("limit", String(wholeNumber("--limit", limit, 1, 500)));
+    const after = text(flags, "cursor");
+    if (after !== undefined) query.set("cursor", after);
+    const answer = await session.client.call("GET", `/api/v1/subscriptions${query.size > 0 ? `?${query}` : ""}`);
+    printList<Subscription>(session, answer, {
+      member: "subscriptions",
+      name: (one) => one.id,
+      empty: "no subscriptions",
+      columns: [
+        { title: "ID", value: (one) => one.id },
+        { title: "NAMESPACE", value: (one) => one.namespace },
+        { title: "URL", value: (one) => one.url, cut: true },
+        { title: "QUEUES", value: (one) => one.queues.join(",") || "*", cut: true },
+        { title: "MODE", value: (one) => one.mode, wide: true },
+        { title: "GROUP", value: (one) => one.group ?? "-", wide: true },
+        { title: "API", value: (one) => one.api, wide: true },
+        { title: "MADE BY", value: (one) => shown(one.created_by) },
+        { title: "RENEWED BY", value: (one) => shown(one.renewed_by), wide: true },
+        { title: "ENDS", value: (one) => session.time(one.expires_at) },
+      ],
+    });
+    const { cursor } = JSON.parse(answer.text) as { cursor?: string };
+    if (cursor) session.note(`there are more: --cursor ${cursor}`);
+  },
+};
+
+const createSubscription: CommandSpec = {
+  name: "create",
+  args: "<url>",
+  group: "Operations",
+  summary: "have a URL told when a queue has jobs again",
+  client: true,
+  mutates: true,
+  examples: [
+    "corvo subscription create https://workers.example.com/wake --queue emails.send",
+    "corvo subscription create https://workers.example.com/wake --mode group --group mailers",
+    "corvo subscription create https://workers.example.com/wake --ttl-seconds 3600 -o name",
+  ],
+  flags: [
+    { flags: "--queue <name>", description: "only this queue; can be repeated (default: all)", repeated: true },
+    { flags: "--mode <mode>", description: "who is told: fanout (all), group or hash (one) (default: fanout)" },
+    { flags: "--group <name>", description: "its group, for --mode group" },
+    { flags: "--min-interval-seconds <n>", description: "at least so many between two notifications (default: 5)" },
+    ttlFlag,
+    { flags: "--secret <text>", description: "sign notifications with it, like those of a webhook" },
+  ],
+  notes: ["A notification is a hint: it is sent at most once, and the worker must still fetch."],
+  async run(session, args, flags) {
+    const interval = text(flags, "minIntervalSeconds");
+    const body = {
+      url: args[0],
+      queues: list(flags, "queue"),
+      mode: text(flags, "mode"),
+      group: text(flags, "group"),
+      min_interval_seconds: interval && wholeNumber("--min-interval-seconds", interval, 1, 86_400),
+      ttl_seconds: ttlOf(flags),
+      secret: text(flags, "secret"),
+    };
+    const answer = await session.client.call("POST", "/api/v1/subscriptions", { body: JSON.stringify(body) });
+    const { id = "subscription", expires_at: end } = JSON.parse(answer.text || "{}") as Partial<Subscription>;
+    session.wrote(answer, id, `Subscription ${id} created; it ends at ${end} unless it is renewed`);
+  },
+};
+
+const renewSubscription: CommandSpec = {
+  name: "renew",
+  args: "<id>",
+  group: "Operations",
+  summary: "set a new end for a subscription",
+  client: true,
+  mutates: true,
+  examples: [
+    `corvo subscription renew ${example}`,
+    `corvo subscription renew ${example} --ttl-seconds 3600`,
+    `corvo subscription renew ${example} -o json`,
+  ],
+  flags: [ttlFlag],
+  async run(session, [id], flags) {
+    const answer = await session.client.call("POST", `/api/v1/subscriptions/${segment(id)}/renew`, {
+      body: JSON.stringify({ ttl_seconds: ttlOf(flags) }),
+    });
+    const { expires_at: end } = JSON.parse(answer.text || "{}") as Partial<Subscription>;
+    session.wrote(answer, id, `Subscription ${id} renewed; it ends at ${end}`);
+  },
+};
+
+const deleteSubscription: CommandSpec = {
+  name: "delete",
+  args: "<id>",
+  group: "Operations",
+  summary: "end a subscription",
+  client: true,
+  mutates: true,
+  examples: [
+    `corvo subscription delete ${example} -y`,
+    `corvo subscription delete ${example} -y -q`,
+    `corvo subscription delete ${example} --dry-run`,
+  ],
+  async run(session, [id]) {
+    if (!(await session.confirm(`Delete subscription ${id}?`))) return exitCodes.failed;
+    const answer = await session.client.call("DELETE", `/api/v1/subscriptions/${segment(id)}`);
+    session.wrote(answer, id, `Subscription ${id} deleted`);
+  },
+};
+
+export const subscriptionGroup: CommandGroup = {
+  name: "subscription",
+  aliases: ["subscriptions"],
+  group: "Operations",
+  summary: "tell workers over HTTP that a queue has jobs again",
+  subcommands: [listSubscriptions, createSubscription, renewSubscription, deleteSubscription],
+};

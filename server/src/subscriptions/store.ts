@@ -1,0 +1,129 @@
+import { randomUUID } from "node:crypto";
+import type { DocumentRecord } from "@corvo/engine";
+import { type Call, RpcError } from "@corvo/transport";
+import { type Principal, principalOf } from "../auth/principal.js";
+import { CodeqCaller } from "../codeq/caller.js";
+import { putDocument } from "../codeq/documents.js";
+import { queueOf } from "../codeq/task.js";
+import type { Group } from "../group.js";
+import { readsOf } from "../rpc/context.js";
+
+/** Names of the documents that contain subscriptions. */
+export const subscriptionPrefix = "subscription/";
+
+/** A worker that wants to know when there are jobs. */
+export interface Wish {
+  /** The API that has made it. */
+  api: "corvo" | "codeq";
+  url: string;
+  /** Empty: all. Commands of codeQ are as the worker writes them: its token allows no other spelling in a claim. */
+  queues: string[];
+  mode: "fanout" | "group" | "hash";
+  groupId: string;
+  minIntervalSeconds: number;
+  /** Empty: none. Those of codeQ have the secret of its settings. */
+  secret: string;
+}
+
+interface Author {
+  name: string;
+  credential: string;
+}
+
+export interface Subscription extends Wish {
+  createdBy: Author;
+  renewedBy?: Author;
+  /** Of the key of Corvo that has made or last renewed it. Undefined: it was another credential. */
+  keyHash?: string;
+}
+
+interface Lifetime {
+  /** 0 or less: the default. */
+  ttlSeconds: number;
+  validateOnly?: boolean;
+}
+
+const ttlSecondsDefault = 300;
+const ttlSecondsMax = 31 * 86_400;
+const authorLengthMax = 255;
+
+/** Adds a subscription to the caller's namespace. */
+export async function addSubscription(group: Group, call: Call, wish: Wish, { ttlSeconds, validateOnly }: Lifetime) {
+  const who = principalOf(call);
+  const id = randomUUID();
+  const text = JSON.stringify({ ...wish, createdBy: authorOf(who), keyHash: keyHashOf(who) } satisfies Subscription);
+  const expiresMs = endOf(group.nowMs(), ttlSeconds, who);
+  await putDocument(group, call, { name: subscriptionPrefix + id, text, expiresMs, validateOnly });
+  return { id, expiresMs };
+}
+
+/** Returns the new end. Undefined: the caller's namespace has no such subscription. */
+export async function renewSubscription(
+  group: Group,
+  call: Call,
+  id: string,
+  { ttlSeconds, validateOnly }: Lifetime,
+): Promise<number | undefined> {
+  const who = principalOf(call);
+  const name = subscriptionPrefix + id;
+  const found = readsOf(group, call).document(name);
+  if (found === undefined) return undefined;
+  const text = JSON.stringify({ ...subscriptionIn(found), renewedBy: authorOf(who), keyHash: keyHashOf(who) });
+  const expiresMs = endOf(group.nowMs(), ttlSeconds, who);
+  try {
+    // With the revision, so that it cannot bring back one that is being deleted.
+    await putDocument(group, call, { name, text, expiresMs, replaces: found.revision, validateOnly });
+    return expiresMs;
+  } catch (cause) {
+    if (!(cause instanceof RpcError && cause.reason === "WRONG_STATE")) throw cause;
+    return readsOf(group, call).document(name)?.expiresMs;
+  }
+}
+
+/** False: the caller sees no such subscription. */
+export async function deleteSubscription(group: Group, call: Call, id: string, validateOnly: boolean) {
+  const name = subscriptionPrefix + id;
+  const [found] = readsOf(group, call).documents(name, "", 1);
+  if (found?.name !== name) return false;
+  const namespace = found.namespace === 0 ? "" : group.replica.engine.namespaceName(found.namespace);
+  await putDocument(group, call, { name, text: "", namespace, validateOnly });
+  return true;
+}
+
+export function subscriptionIn({ text }: Pick<DocumentRecord, "text">): Subscription {
+  return JSON.parse(text) as Subscription;
+}
+
+/** The queues of a subscription, by their names in its namespace. */
+export function queuesOf({ api, queues }: Pick<Wish, "api" | "queues">): string[] {
+  return [...new Set(api === "codeq" ? queues.map(queueOf) : queues)];
+}
+
+/** What the names of a tenant's queues begin with in the whole server. Empty: the default tenant. */
+export function tenantPrefix(queue: string): string {
+  const end = queue.indexOf("::");
+  return end === -1 ? "" : queue.slice(0, end + 2);
+}
+
+/**
+ * A subscription ends with the credential that asks for it. It always gets the default time: workers of codeQ renew at
+ * fixed intervals, and replace their tokens only when these expire.
+ */
+function endOf(nowMs: number, ttlSeconds: number, who: Principal | undefined): number {
+  const after = (seconds: number): number => Math.ceil(nowMs / 1000 + seconds) * 1000;
+  const validMs = Math.min(who?.identity.expiresAtMs || Infinity, who?.session?.expiresAtMs ?? Infinity);
+  const wantedMs = after(Math.min(ttlSeconds > 0 ? ttlSeconds : ttlSecondsDefault, ttlSecondsMax));
+  return Math.min(wantedMs, Math.max(Math.floor(validMs / 1000) * 1000, after(ttlSecondsDefault)));
+}
+
+function credentialOf(who: Principal | undefined): string {
+  return who instanceof CodeqCaller && !who.isOfCorvo ? "codeq_token" : (who?.identity.credential ?? "none");
+}
+
+function authorOf(who: Principal | undefined): Author {
+  return { name: (who?.name ?? "").slice(0, authorLengthMax), credential: credentialOf(who) };
+}
+
+function keyHashOf(who: Principal | undefined): string | undefined {
+  return credentialOf(who) === "key" ? who?.identity.keyHash : undefined;
+}
