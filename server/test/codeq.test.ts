@@ -1,5 +1,6 @@
 import { createHmac } from "node:crypto";
 import { beforeAll, describe, expect, test } from "vitest";
+import { jobIdOf } from "../src/codeq/ids.js";
 import { withVirtualClock } from "../src/index.js";
 import { type CodeqClient, type CodeqServer, serveCodeq, testTokens } from "./codeq-server.js";
 import { serve, temporaryDirectory } from "./harness.js";
@@ -290,6 +291,8 @@ describe("a worker", () => {
     });
     expect(await end({ status: "COMPLETED", result: {} })).toEqual({ error: "not-in-progress" });
     expect((await admin.get("admin/queues/end")).json.dlq).toBe(0);
+    const { artifacts: ofJob } = (await server.rest.get(`jobs/${jobIdOf(id)}`)).json;
+    expect(stored).toMatchObject({ artifacts: ofJob });
   });
 });
 

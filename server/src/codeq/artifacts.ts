@@ -4,7 +4,7 @@ import { pathToFileURL } from "node:url";
 import type { Group } from "../group.js";
 import { wrong } from "./create.js";
 import { type CodeqSettings, codeqDefaults } from "./settings.js";
-import type { StoredArtifact } from "./task.js";
+import { artifactsMax, type StoredArtifact } from "./task.js";
 
 export interface ArtifactToStore {
   name: string;
@@ -22,8 +22,6 @@ export function placeOf({ options, membership }: Group): Place {
   return { localArtifactsDir: options.codeq.localArtifactsDir, inCluster: membership !== undefined };
 }
 
-/** In one result. */
-const artifactsMax = 100;
 /** Of all contents that are stored with one job, in base64. Its checkpoint has them, beside the error. */
 const withJobBytesMax = 176 * 1024;
 /** Of all files of one task. It can have several results: an administrator can make an ended task run again. */

@@ -7,6 +7,9 @@ export const traceStateTag = "codeq.trace_state";
 /** Tag with `maxAttempts`, if the task was added with `attemptCounting: codeq`. */
 export const maxAttemptsTag = "codeq.max_attempts";
 
+/** Per result. */
+export const artifactsMax = 100;
+
 export interface StoredArtifact {
   name: string;
   url: string;
@@ -56,6 +59,18 @@ export function outcomeOf({ checkpoint }: Pick<JobRecord, "checkpoint">): Outcom
   if (checkpoint.length === 0) return {};
   const { codeq } = Object(JSON.parse(decoder.decode(checkpoint))) as { codeq?: Outcome };
   return codeq ?? {};
+}
+
+const artifactsMark = Buffer.from('"artifacts"');
+
+/** The artifacts of an ended job. Workers of Corvo can write any checkpoint, so what has another form is left out. */
+export function artifactsOf({ state, checkpoint }: Pick<JobRecord, "state" | "checkpoint">): StoredArtifact[] {
+  const text = Buffer.from(checkpoint.buffer, checkpoint.byteOffset, checkpoint.length);
+  if (!isEnded(state) || !text.includes(artifactsMark)) return [];
+  const { artifacts } = outcomeOf({ checkpoint });
+  return (Array.isArray(artifacts) ? artifacts.slice(0, artifactsMax) : [])
+    .filter((one) => typeof one?.name === "string" && typeof one.url === "string")
+    .map(({ name, url }) => ({ name, url }));
 }
 
 export function isEnded(state: number): boolean {

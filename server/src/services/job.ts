@@ -4,6 +4,7 @@ import type { JobRecord } from "@corvo/engine";
 import { type JobSchema, JobService } from "@corvo/gen/corvo/v1/job_pb.js";
 import { decodeUtf8, limits, Verb } from "@corvo/protocol";
 import { type Call, refused } from "@corvo/transport";
+import { artifactsOf } from "../codeq/task.js";
 import type { Group } from "../group.js";
 import { longRead } from "../interceptors/read-turns.js";
 import { callOf } from "../rpc/call-context.js";
@@ -61,7 +62,8 @@ async function jobsWithIds(group: Group, call: Call, jobIds: readonly string[]) 
 function textBytes(r: JobRecord): number {
   const documents = [r.payload, r.tags, r.progress, r.checkpoint, r.result, r.chainConfig];
   const errors = r.failures.flatMap(({ error, backtrace }) => [error, backtrace]);
-  return [...documents, ...errors].reduce((sum, text) => sum + text.length, 0);
+  const artifacts = artifactsOf(r).flatMap(({ name, url }) => [name, url]);
+  return [...documents, ...errors, ...artifacts].reduce((sum, text) => sum + text.length, 0);
 }
 
 /** The message of a job, with its dependencies. */
@@ -125,5 +127,6 @@ function jobMessage(r: JobRecord): MessageInitShape<typeof JobSchema> {
     scheduleId: r.scheduleId,
     scheduleSlotAt: timestamp(r.scheduleSlotMs),
     fence: BigInt(r.fence),
+    artifacts: artifactsOf(r),
   };
 }
