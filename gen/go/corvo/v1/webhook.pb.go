@@ -315,7 +315,8 @@ type SetWebhookRequest struct {
 	// ID of the webhook to change, at most 64 bytes. Empty: creates a new one.
 	Id string `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
 	// URL that receives the events: `http://` or `https://`, at most 2,048 bytes. Deliveries to addresses of this machine
-	// and of private networks fail, unless the server was started with `--webhook-allow-private`. Required.
+	// and of private networks fail, unless the server was started with `--webhook-allow-private`. The host must be
+	// in ASCII (Punycode). Required.
 	Url string `protobuf:"bytes,2,opt,name=url,proto3" json:"url,omitempty"`
 	// Types of events, at most 64. Case is ignored. `*`: all. Empty: `*`.
 	Events []string `protobuf:"bytes,3,rep,name=events,proto3" json:"events,omitempty"`

@@ -530,7 +530,8 @@ type EnqueueRequest struct {
 	// response names this job, whatever has become of it and whatever else the request says. A caller with a queue
 	// scope takes the key only for the queue of this job. Empty: none.
 	IdempotencyKey string `protobuf:"bytes,131,opt,name=idempotency_key,json=idempotencyKey,proto3" json:"idempotency_key,omitempty"`
-	// URL that receives a POST when the job is completed, dead or cancelled: `http://` or `https://`, at most 2,048 bytes.
+	// URL that receives a POST when the job is completed, dead or cancelled: `http://` or `https://`, at most 2,048 bytes,
+	// with its host in ASCII (Punycode).
 	// The request looks like that of a webhook, and is a delivery of the webhook `callbacks`, which the server adds to the
 	// namespace (in other namespaces than `default`: `callbacks-` and the name of the namespace). Its secret signs
 	// callbacks, and each is tried as often as it says, 5 times by default. Empty: none.

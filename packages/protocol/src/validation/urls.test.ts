@@ -23,6 +23,10 @@ it.each([
   expect([URL.canParse(text), parseHttpUrl(text)]).toEqual([true, undefined]);
 });
 
+it("a password can have any characters", () => {
+  expect(parseHttpUrl("https://ü:%40@@example.com/")?.host).toBe("example.com");
+});
+
 it("says how to write an international host", () => {
   expect(urlViolation("https://bücher.example/", "url", "INVALID_VALUE")?.text).toContain("Punycode");
   expect(urlViolation("https://a b/ü", "url", "INVALID_VALUE")?.text).toBe('url is invalid: "https://a b/ü"');

@@ -1,8 +1,8 @@
 import type { Reason } from "../reasons.js";
 import { type Violation, violation } from "./validate-request.js";
 
-/** Scheme, then user, host and port in printable ASCII without `%`, `/` and `\`: as long as a name of DNS with a port. */
-const plainStart = /^https?:\/\/(?:(?![%/\\?#])[!-~]){1,261}(?:[/?#]|$)/i;
+/** Scheme, any user, then host and port in printable ASCII without `%`: at most as long as a name of DNS with a port. */
+const plainStart = /^https?:\/\/(?:[^/\\?#]*@)?(?:(?![%/\\?#@])[!-~]){1,261}(?:[/?#]|$)/i;
 
 /**
  * Parses an HTTP URL that a caller has sent. Undefined: it is none, or its host is not written in ASCII. Converting other hosts to

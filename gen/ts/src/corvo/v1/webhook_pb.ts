@@ -209,7 +209,8 @@ export type SetWebhookRequest = Message<"corvo.v1.SetWebhookRequest"> & {
 
   /**
    * URL that receives the events: `http://` or `https://`, at most 2,048 bytes. Deliveries to addresses of this machine
-   * and of private networks fail, unless the server was started with `--webhook-allow-private`. Required.
+   * and of private networks fail, unless the server was started with `--webhook-allow-private`. The host must be
+   * in ASCII (Punycode). Required.
    *
    * @generated from field: string url = 2;
    */

@@ -419,7 +419,8 @@ export type EnqueueRequest = Message<"corvo.v1.EnqueueRequest"> & {
   idempotencyKey: string;
 
   /**
-   * URL that receives a POST when the job is completed, dead or cancelled: `http://` or `https://`, at most 2,048 bytes.
+   * URL that receives a POST when the job is completed, dead or cancelled: `http://` or `https://`, at most 2,048 bytes,
+   * with its host in ASCII (Punycode).
    * The request looks like that of a webhook, and is a delivery of the webhook `callbacks`, which the server adds to the
    * namespace (in other namespaces than `default`: `callbacks-` and the name of the namespace). Its secret signs
    * callbacks, and each is tried as often as it says, 5 times by default. Empty: none.
