@@ -30,6 +30,7 @@ import { addFollowersOfSweep, runContinuations } from "./transitions/run-continu
 import { run } from "./verbs.js";
 import { badMessage } from "./worker/enqueue.js";
 import { idleFrame } from "./worker/lifecycle.js";
+import { RepeatedFetches } from "./worker/repeated-fetches.js";
 import { RequestKeys, reused } from "./worker/request-ids.js";
 
 /**
@@ -68,6 +69,7 @@ interface CommandToTry {
  */
 export class Engine extends Reads {
   private readonly reader = new EntryReader();
+  private readonly repeated = new RepeatedFetches();
   private readonly memory = new RequestKeys();
   private readonly actors = new TextCache();
   private term = 0;
@@ -201,7 +203,7 @@ export class Engine extends Reads {
       const known = remember ? memory.find(s) : -1;
       if (known !== -1) {
         s.granted = fetches(one.verb) ? 1 : 0;
-        return s.remembered.sameHash(known, one.buf, one.requestHashStart) ? s.remembered.answer(known) : reused();
+        return s.remembered.sameHash(known, one.buf, one.requestHashStart) ? this.repeat(one.verb, known) : reused();
       }
       s.answering ||= remember;
       refusal = run(s, c, servingBeforeMs);
@@ -213,6 +215,14 @@ export class Engine extends Reads {
     const empty = s.granted === 0 && fetches(one.verb) && (one.verb !== Verb.LIFECYCLE || idleFrame());
     if (remember && !empty) memory.keep(s, one.buf, one.requestHashStart);
     return s.out.view();
+  }
+
+  /** The remembered response in this row. */
+  private repeat(verb: Verb, known: number): Uint8Array | Refusal {
+    const s = this.state;
+    const answer = s.remembered.answer(known);
+    if (!s.answering || !fetches(verb)) return answer;
+    return this.repeated.refusal(s.tenant.namespace, answer.length, s.logTimeMs) ?? answer;
   }
 
   get appliedTerm(): number {

@@ -37,3 +37,21 @@ it.each([
   }
   expect(granted).toEqual([17, 17, 6]);
 });
+
+it("long responses are repeated up to 32 MiB for a namespace at a time, and the others later", () => {
+  const bench = new Bench();
+  const job = body((w) => encodeEnqueueRequest(w, { queue: "q", payloadJson }));
+  const [mine, other] = ["acme", "beta"].map((namespace) => {
+    for (let i = 0; i < 17; i++) bench.apply({ verb: Verb.ENQUEUE, body: job, namespace });
+    const again = body((w) => encodeLifecycleStreamRequest(w, { queues: ["q"], fetchCount: 100, retryId: "same" }));
+    return { verb: Verb.LIFECYCLE, body: again, hash: new Uint8Array(16), namespace };
+  });
+  const outcomes = (commands: (typeof mine)[]) =>
+    bench.applyAll(commands).map(({ bytes, refusal }) => refusal?.reason ?? bytes?.length);
+  const [long, otherLong] = outcomes([mine, other]);
+  expect(long).toBeGreaterThan(fetchBytesMax);
+  expect(outcomes([...Array(9).fill(mine), other])).toEqual([...Array(8).fill(long), "OUTCOME_UNKNOWN", otherLong]);
+  expect(outcomes([mine])).toEqual(["OUTCOME_UNKNOWN"]);
+  bench.nowMs += 250;
+  expect(outcomes([mine])).toEqual([long]);
+});
