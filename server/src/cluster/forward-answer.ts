@@ -7,7 +7,7 @@ import {
   type OutgoingHttpHeaders,
   type ServerHttp2Stream,
 } from "node:http2";
-import { type NodeRequest, type NodeResponse, noteCaller, resetStream } from "@corvo/transport";
+import { type NodeRequest, type NodeResponse, noteCaller, noteSource, resetStream } from "@corvo/transport";
 import { ForwardedCaller } from "../auth/principal.js";
 import { decodeNames, knownHeader, withoutConnection } from "./forward-headers.js";
 import { whenRoom } from "./room.js";
@@ -33,7 +33,8 @@ export async function passOn(answer: Answer, request: NodeRequest, response: Nod
   const status = isGrpc ? takeStatus(head) : undefined;
   if (rest === undefined && !isGrpc) head["content-length"] ??= parts.reduce((sum, { length }) => sum + length, 0);
   res.writeHead(Number(headers[":status"]), head);
-  for (const part of parts) res.write(part);
+  for (const part of parts.splice(0)) res.write(part); // nothing would count them once they are sent
+  if (rest !== undefined) noteSource(response, rest);
   if (rest !== undefined && !(await pump(rest, res)) && !isGrpc) return cut(response);
   if (isGrpc) {
     const trailers = { ...status, ...withoutConnection(answer.trailers) };

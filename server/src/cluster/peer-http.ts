@@ -1,6 +1,6 @@
 import http2 from "node:http2";
 import type { TlsLinks } from "@corvo/raft";
-import { keepSession, transportLimits } from "@corvo/transport";
+import { detachChunks, keepSession, transportLimits } from "@corvo/transport";
 import { ResetAllowance } from "./reset-allowance.js";
 
 const { sessionMemoryMiB } = transportLimits;
@@ -14,7 +14,7 @@ const unansweredMax = 3;
 const connectionsMax = 32;
 /** Of one connection. */
 const streamsMax = 16_384;
-/** This much waits for each client that does not read. It allows 250 MB/s at 1 ms. */
+/** This much waits for each client that does not read, and counts as its unread response. It allows 250 MB/s at 1 ms. */
 const streamWindowBytes = 256 * 1024;
 const sessionWindowBytes = 16 * 1024 * 1024;
 /** Room for the headers that a node adds to a request which it forwards. */
@@ -88,6 +88,7 @@ export class PeerHttp {
       if (stream.rstCode === http2.constants.NGHTTP2_ENHANCE_YOUR_CALM) connection.isRetired = true;
     });
     keepSession(stream);
+    detachChunks(stream);
     return stream;
   }
 

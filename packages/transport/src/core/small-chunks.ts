@@ -57,6 +57,17 @@ export function limitChunks(
   };
 }
 
+/** Keeps the chunks of a new stream from holding much more memory than their size. `limitChunks` does that too. */
+export function detachChunks(stream: Readable): void {
+  const { push } = stream;
+  stream.push = (chunk: Buffer | null): boolean => push.call(stream, chunk && detached(chunk));
+}
+
+/** Memory of the chunks that wait in a stream. */
+export function chunksMemory(stream: Readable): number {
+  return stream.readableLength + chunksIn(stream) * chunkOverheadBytes;
+}
+
 /** The chunk, or a copy if it would keep much more than itself in memory. */
 function detached(chunk: Buffer): Buffer {
   return chunk.length * keptFactorMax >= chunk.buffer.byteLength ? chunk : copyOf(chunk);

@@ -4,6 +4,7 @@ import { readerPatienceMs } from "../limits.js";
 import { type ConnectionGuard, callerOf, isAnonymous } from "./connection-guard.js";
 import { OpenCall, OpenCalls, type ServerContext } from "./context.js";
 import { anonymousClient } from "./shared-turns.js";
+import { chunksMemory } from "./small-chunks.js";
 import { pipelinedMemory, waitingMemory } from "./waiting-writes.js";
 
 /** Something in which written bytes wait for their reader: a connection, a stream of HTTP/2, or a pipelined response. */
@@ -13,6 +14,13 @@ interface Unread {
   readonly caller: unknown;
   readonly unread: number;
   drop(): void;
+}
+
+const sources = new WeakMap<NodeResponse, Readable>();
+
+/** Names the stream from which a response gets its body. What waits there counts as unread, too. */
+export function noteSource(response: NodeResponse, source: Readable): void {
+  sources.set(response, source);
 }
 
 /** Limits what callers leave unread: the time for each response, and the memory for everything together. */
@@ -129,6 +137,10 @@ class Answer extends OpenCall {
     return callerOf(this.request);
   }
   override get unread(): number {
+    const source = sources.get(this.response);
+    return this.#written + (source === undefined ? 0 : chunksMemory(source));
+  }
+  get #written(): number {
     const { response } = this;
     if (!("stream" in response)) return pipelinedMemory(response);
     return response.stream === undefined ? 0 : waitingMemory(response.stream);

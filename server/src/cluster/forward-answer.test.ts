@@ -1,0 +1,86 @@
+import { once } from "node:events";
+import { connect, type ServerHttp2Stream } from "node:http2";
+import { TlsLinks } from "@corvo/raft";
+import { Budget, Listener, type NodeHandler } from "@corvo/transport";
+import { expect, onTestFinished, test } from "vitest";
+import type { Cluster } from "./cluster.js";
+import { forwardCall } from "./forward-call.js";
+import { forwardStream } from "./forward-stream.js";
+import { PeerHttp } from "./peer-http.js";
+
+/** A leader that begins each response with so many bytes. The test writes the rest to `streams`. */
+async function leaderWith(firstBytes: number) {
+  const links = new TlsLinks({ credentials: { keys: [new Uint8Array(32)] } });
+  const http = new PeerHttp(links);
+  const port = await links.listen("127.0.0.1:0", () => ({ bytes() {}, closed() {} }));
+  onTestFinished(async () => {
+    await http.close();
+    await port.close();
+  });
+  const streams: ServerHttp2Stream[] = [];
+  http.on("/", (stream) => {
+    stream.on("error", () => {}).respond({ ":status": 200 });
+    stream.write(Buffer.alloc(firstBytes));
+    streams.push(stream);
+  });
+  const leader = { peerAddress: port.address };
+  return { cluster: { http, leader, whenLeader: async () => leader } as unknown as Cluster, streams };
+}
+
+const forwarders: Record<string, (cluster: Cluster) => NodeHandler> = {
+  call: (cluster) => (req, res) =>
+    void forwardCall(cluster, new Budget(100_000), 60_000, {
+      req,
+      res,
+      isRpc: false,
+      admit: async () => ({}),
+      repeatable: (body) => ({ headers: {}, body, mayRepeat: () => false }),
+      count() {},
+    }),
+  stream: (cluster) => (req, res) => void forwardStream(cluster, req, res, false, () => {}),
+};
+
+/** Sends a request to a follower that allows 250,000 unread bytes, and reads only its headers. `closed`: with the abuse. */
+async function askWithoutReading(forward: NodeHandler): Promise<{ closed: Promise<string[]> }> {
+  const abuse: string[] = [];
+  const listener = new Listener({
+    routes: [],
+    http: forward,
+    onError: (cause) => void abuse.push(String(cause)),
+    observe: { abuse: (why) => abuse.push(why) },
+    limits: { messageBytesMax: 250_000, bufferedBytesMax: 250_000, readerTimeoutMs: 3_600_000 },
+  });
+  const { port } = await listener.listen(0);
+  const client = connect(`http://127.0.0.1:${port}`, { settings: { initialWindowSize: 0 } }).on("error", () => {});
+  onTestFinished(async () => {
+    client.destroy();
+    await listener.close({ graceMs: 0 });
+  });
+  await once(client, "localSettings");
+  const stream = client.request({ ":path": "/a" }).on("error", () => {});
+  const closed = new Promise<string[]>((resolve) => stream.resume().on("close", () => resolve(abuse)));
+  await once(stream, "response");
+  return { closed };
+}
+
+test.each(["call", "stream"])("what waits in the leader's stream counts as unread for a %s", async (kind) => {
+  const { cluster, streams } = await leaderWith(100_000);
+  const { closed } = await askWithoutReading(forwarders[kind](cluster));
+  streams[0].write(Buffer.alloc(200_000));
+  expect(await closed).toEqual(["unread responses"]);
+});
+
+test("small chunks count there with their objects", async () => {
+  const { cluster, streams } = await leaderWith(100_000);
+  const { closed } = await askWithoutReading(forwarders.stream(cluster));
+  const [stream] = streams;
+  for (let i = 0; i < 1000 && !stream.destroyed; i++) await new Promise((sent) => stream.write("x", sent));
+  expect(await closed).toEqual(["unread responses"]);
+});
+
+test("a small chunk from a member does not keep what was read together with it", async () => {
+  const { cluster } = await leaderWith(1);
+  const stream = cluster.http.request(cluster.leader!.peerAddress, { ":path": "/a" }).on("error", () => {});
+  const [chunk] = await once(stream, "data");
+  expect(chunk.buffer.byteLength).toBe(1);
+});
