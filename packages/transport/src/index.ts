@@ -6,7 +6,7 @@ export { Budget, type BudgetPart, type ClientNames, countedBytes } from "./core/
 export { codeName, grpcNumber, httpStatus } from "./core/codes.js";
 export { isOnKnownConnection, noteCaller, peerOf } from "./core/connection-guard.js";
 export type { AnsweredRequest, Authenticate, Observer, OnError } from "./core/context.js";
-export { checkRoomForResponse } from "./core/conversions.js";
+export { checkRoomForResponse, hasRoomForResponse } from "./core/conversions.js";
 export { outOfBudget } from "./core/envelope.js";
 export { invalidJson, JsonCursor, openBrace, openBracket } from "./core/json-cursor.js";
 export { keepSession } from "./core/native-session.js";

@@ -110,8 +110,8 @@ export interface BidiStream {
 /** Sends responses. Those of one turn are sent in one write. */
 export interface MessageSink {
   /**
-   * Copies the message before it returns. Returns a promise only if the caller reads too slowly and the handler should
-   * wait. Does nothing after the end of the stream.
+   * Copies the message before it returns. Returns a promise only if the handler should wait: the caller reads too
+   * slowly, or the message becomes JSON in turns. Does nothing after the end of the stream.
    */
   send(message: Uint8Array): void | Promise<void>;
   /**
@@ -120,7 +120,7 @@ export interface MessageSink {
    * compression); then call `send` for each.
    */
   sendEnvelopes?: (envelopes: Uint8Array, count: number) => void | Promise<void>;
-  /** Ends the stream, optionally with an error. Earlier messages are sent first. */
+  /** Ends the stream, optionally with an error. Earlier messages are sent first; an error drops those that are not JSON yet. */
   end(error?: RpcError): void;
 }
 export type Handler = UnaryHandler | ServerStreamHandler | BidiHandler;

@@ -6,7 +6,7 @@ import {
 } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { ReleaseRequestSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { commandRule, JobIdReader, limits, textOf, Verb } from "@corvo/protocol";
-import { type Call, refused } from "@corvo/transport";
+import { type Call, checkRoomForResponse, refused } from "@corvo/transport";
 import type { Group } from "../group.js";
 import { fetchJobs } from "../native/fetch.js";
 import { validated } from "../rpc/commands.js";
@@ -64,6 +64,7 @@ export class TaskClaims {
   /** Leases tasks for the caller, and waits for the first one. Empty: none came in time. */
   async claim(call: Call, wish: Wish): Promise<Claimed[]> {
     const commands = allowedCommands(call, wish.commands);
+    checkRoomForResponse(call.principal);
     if (commands !== undefined) return lease(this.group, call, wish, commands.map(queueOf), wish.waitMs);
     const { namespace } = codeqCaller(call);
     this.count(namespace, 1);

@@ -2,7 +2,7 @@ import { create, toBinary } from "@bufbuild/protobuf";
 import { LifecycleStreamResponseSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { FrameCheck, type Refusal, refuse, Verb } from "@corvo/protocol";
 import type { Command, WaitingFetch } from "@corvo/replica";
-import type { BidiHandler, BidiStream, Call, MessageSink } from "@corvo/transport";
+import { type BidiHandler, type BidiStream, type Call, hasRoomForResponse, type MessageSink } from "@corvo/transport";
 import { fullName } from "../auth/names.js";
 import { principalOf } from "../auth/principal.js";
 import type { Cluster } from "../cluster/cluster.js";
@@ -26,6 +26,7 @@ export interface StreamCounters {
 const strikeMs = 5;
 const strikesDelayMsMax = 500;
 const notServing = refuse("NOT_LEADER", "this node is not the leader; try again", { retryAfterMs: 100 });
+const noRoom = refuse("OVERLOADED", "too many long responses are being prepared; try again");
 const deadStream: BidiStream = { message() {}, end() {} };
 
 /** StreamLifecycle: one response per frame, in order. Pacing and limits: spec/rpc.md §4. */
@@ -154,7 +155,7 @@ class LifecycleStream implements BidiStream {
       if (this.call.aborted) return;
       // The caller was checked when the frame arrived. Not each loss of access cuts a stream at once.
       if (wasDelayed || turn || json instanceof Promise) this.context.guard.checkUnchanged(this.call);
-      await this.work(report);
+      await (report.fetches && !hasRoomForResponse(this.call.principal) ? this.putOff(report) : this.work(report));
     } finally {
       this.giveSlot();
       // The transport counts a frame only until here.
@@ -164,11 +165,18 @@ class LifecycleStream implements BidiStream {
   }
 
   /**
-   * Sends the response of a frame. Copies `bytes` before it returns. Returns a promise if the caller reads too slowly.
+   * Sends the response of a frame. Copies `bytes` before it returns. Returns a promise if the stream has to wait.
    */
   private answer(report: FrameReport, bytes: Uint8Array): void | Promise<void> {
     this.strikes = report.error !== "" && !report.error.startsWith("OVERLOADED:") ? this.strikes + 1 : 0;
     if (!this.isClosed) return this.out.send(bytes);
+  }
+
+  /** Executes nothing of a frame. Its client sends it again. */
+  private putOff(report: FrameReport): void | Promise<void> {
+    this.counters.overloaded++;
+    this.giveSlot();
+    return this.answer(report, report.refusedAnswer(noRoom));
   }
 
   /** Called when a frame is finished or only waits, so that waiting fetches do not block others. */

@@ -76,6 +76,11 @@ export class ConnectRequest {
     else this.request.socket.destroy();
   }
 
+  /** That of the call, or the one that its handler has accepted. */
+  get principal(): unknown {
+    return this.#limits.principal;
+  }
+
   #identified(principal: unknown): void {
     this.#limits.identified(principal);
     this.#memory?.set(0);

@@ -13,8 +13,9 @@ import { conversionBytes } from "../core/budget.js";
 import { codeName } from "../core/codes.js";
 import { OpenCall, type ServerContext } from "../core/context.js";
 import { toConnectError, toRpcError } from "../core/error-wire.js";
+import { type JsonOutlet, JsonSink } from "../core/json-sink.js";
 import { checkVersion } from "../native/unary.js";
-import { type MessageSink, type Route, RpcError, refused } from "../rpc.js";
+import { type Route, RpcError, refused } from "../rpc.js";
 import { cutTimeouts, formatOf, hasAuthority, serveAsBytes } from "./adapt-request.js";
 import { AsyncQueue } from "./async-queue.js";
 import type { ConnectCall } from "./call.js";
@@ -135,13 +136,14 @@ async function* runStream(
   const { method, handler } = route;
   const guard = new OpenConnectCall(lane, route, context);
   const answers = new AsyncQueue<Uint8Array>(lane.limits.sendBufferBytes);
-  const out: MessageSink = {
+  const wire: JsonOutlet = {
     send: (message) => {
       lane.observe.frames?.(route, "out", 1, message.length);
       // Not a Buffer from Node's pool, of which it would keep 8 KiB.
       return answers.push(new Uint8Array(message), message.length + chunkOverheadBytes);
     },
     end: (error) => (error === undefined ? answers.end() : answers.fail(error)),
+    fail: (thrown) => answers.fail(thrown),
   };
   guard.aborted.catch((error) => answers.fail(error));
   guard.answers = answers;
@@ -149,6 +151,8 @@ async function* runStream(
     const opened = await open(context, guard);
     const { call, format } = opened;
     const codec = lane.codecs.of(method, format.type.json);
+    if (format.type.json) guard.json = new JsonSink(codec, call, opened, wire);
+    const out = guard.json ?? wire;
     const work = async (): Promise<void> => {
       if (handler.kind === "bidi") {
         const stream = handler.open(call, out);
@@ -172,11 +176,11 @@ async function* runStream(
       }
     };
     work().then(
-      () => answers.end(),
+      () => out.end(),
       (thrown) => answers.fail(thrown),
     );
     for await (const answer of answers) {
-      const message = encodedMessage(codec.answer(answer));
+      const message = encodedMessage(answer);
       try {
         yield message;
       } catch (thrown) {
@@ -200,6 +204,7 @@ class OpenConnectCall extends OpenCall {
   readonly aborted: Promise<never>;
   /** Of a stream: responses that connect-node has not taken yet. */
   answers: AsyncQueue<Uint8Array> | undefined;
+  json: JsonSink | undefined;
   #over = false;
   #stop!: () => void;
   #reject!: (error: RpcError) => void;
@@ -233,7 +238,7 @@ class OpenConnectCall extends OpenCall {
     return this.call?.peer ?? "";
   }
   override get unread(): number {
-    return this.answers?.weight ?? 0;
+    return (this.answers?.weight ?? 0) + (this.json?.waitingBytes ?? 0);
   }
   override drop(): void {
     this.answers?.drop(new RpcError("canceled", "", "the caller does not read its responses"));

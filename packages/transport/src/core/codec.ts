@@ -1,3 +1,4 @@
+import { setImmediate as nextTurn } from "node:timers/promises";
 import {
   type DescMethod,
   fromBinary,
@@ -9,6 +10,7 @@ import {
 } from "@bufbuild/protobuf";
 import { limits, partsRefusal } from "@corvo/protocol";
 import { type Call, RpcError, refused } from "../rpc.js";
+import { uncountedBytesMax } from "./budget.js";
 import { convertInTurns } from "./conversions.js";
 import { type JsonExcess, jsonDepthMax, jsonExcess, jsonItemsMax, jsonValuesMax } from "./json-guard.js";
 import { jsonSteps } from "./json-steps.js";
@@ -28,8 +30,8 @@ const excessText: Record<JsonExcess, string> = {
 export interface MessageCodec {
   /** A promise for long texts, which are decoded in parts while the caller waits. */
   request(wire: Uint8Array, call?: Pick<Call, "aborted" | "principal">): Uint8Array | Promise<Uint8Array>;
-  /** One of many responses, converted at once. */
-  answer(binary: Uint8Array): Uint8Array;
+  /** Like `onlyAnswer`, for one of many responses. `binary` may change as soon as it returns. */
+  streamAnswer(binary: Uint8Array, call: Pick<Call, "aborted" | "principal">): Uint8Array | Promise<Uint8Array>;
   /** The only response. A promise for long messages, which are converted step by step while the caller waits. */
   onlyAnswer(binary: Uint8Array, call: Pick<Call, "aborted" | "principal">): Uint8Array | Promise<Uint8Array>;
 }
@@ -37,12 +39,24 @@ export interface MessageCodec {
 /** Binary on both sides, without conversion. */
 export const binaryCodec: MessageCodec = {
   request: (wire) => wire,
-  answer: (binary) => binary,
+  streamAnswer: (binary) => binary,
   onlyAnswer: (binary) => binary,
 };
 
 /** Messages up to this size become JSON in about a millisecond. */
 const shortAnswerBytesMax = 64 * 1024;
+/** But one entry of the log can answer thousands of calls. So many bytes are converted at once in a turn of the event loop. */
+const turnBytesMax = 1024 * 1024;
+let turnBytes = 0;
+
+/** Counts a response that may become JSON at once. False: it has to take turns. */
+function fitsTurn(bytes: number): boolean {
+  if (bytes <= uncountedBytesMax) return true;
+  if (bytes > shortAnswerBytesMax || turnBytes + bytes > turnBytesMax) return false;
+  if (turnBytes === 0) void nextTurn().then(() => (turnBytes = 0));
+  turnBytes += bytes;
+  return true;
+}
 
 const canceled = (): RpcError => new RpcError("canceled", "", "canceled by the caller");
 
@@ -55,6 +69,12 @@ const utf8 = new TextDecoder("utf-8", { fatal: true });
 export function jsonCodec(method: DescMethod, registry: Registry | undefined, valueBytesMax?: number): MessageCodec {
   const answer = (binary: Uint8Array): Uint8Array =>
     Buffer.from(toJsonString(method.output, fromBinary(method.output, binary), { registry }), "utf8");
+  const longAnswer = async (binary: Uint8Array, call: Pick<Call, "aborted" | "principal">): Promise<Uint8Array> => {
+    const steps = jsonSteps(method.output, binary, registry);
+    const json = await convertInTurns(steps, binary.length, call.principal, () => !call.aborted);
+    if (json === undefined) throw canceled();
+    return json;
+  };
   const strict = strictFields(method.input);
   const decode = (wire: Uint8Array, firstItem: number, lists?: ListCounter): Uint8Array => {
     const excess = jsonExcess(wire);
@@ -79,15 +99,9 @@ export function jsonCodec(method: DescMethod, registry: Registry | undefined, va
       const decodePart: DecodePart = (part, firstItem) => decode(part, firstItem, lists);
       return decodeInParts(method.input, wire, decodePart, turn, valueBytesMax);
     },
-    answer,
-    onlyAnswer(binary, call) {
-      if (binary.length <= shortAnswerBytesMax) return answer(binary);
-      const steps = jsonSteps(method.output, binary, registry);
-      return convertInTurns(steps, binary.length, call.principal, () => !call.aborted).then((json) => {
-        if (json === undefined) throw canceled();
-        return json;
-      });
-    },
+    streamAnswer: (binary, call) =>
+      fitsTurn(binary.length) ? answer(binary) : longAnswer(new Uint8Array(binary), call),
+    onlyAnswer: (binary, call) => (fitsTurn(binary.length) ? answer(binary) : longAnswer(binary, call)),
   };
 }
 

@@ -57,9 +57,14 @@ const lines = new Map<string, Line>();
 const lineNameOf = (principal: unknown): string =>
   `/${(principal as { namespace?: string } | undefined)?.namespace ?? ""}`;
 
-/** Call it before work that has effects and may have a long response. Throws if the caller's earlier responses are far behind. */
+/** Ask before work that has effects and may have a long response. False: the caller's earlier responses are far behind. */
+export function hasRoomForResponse(principal: unknown): boolean {
+  return lines.size === 0 || waitingLimit.heldBy(clientNameOf(principal)) <= waitingBytesMax;
+}
+
+/** The same, but it throws. */
 export function checkRoomForResponse(principal: unknown): void {
-  if (lines.size > 0 && waitingLimit.heldBy(clientNameOf(principal)) > waitingBytesMax) throw noRoomForResponse();
+  if (!hasRoomForResponse(principal)) throw noRoomForResponse();
 }
 
 /**

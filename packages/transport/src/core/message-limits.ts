@@ -11,7 +11,7 @@ export class MessageLimits {
 
   constructor(
     private readonly lane: ServerContext,
-    private principal: unknown,
+    public principal: unknown,
     private readonly peer: string,
   ) {
     this.#anonymous = isAnonymous(principal);

@@ -6,6 +6,7 @@ import type { ServerContext } from "../core/context.js";
 import { EnvelopeReader, endStreamFlag, outOfBudget, secondMessage } from "../core/envelope.js";
 import { EnvelopeWriter } from "../core/envelope-writer.js";
 import { connectErrorJson, grpcErrorTrailers } from "../core/error-wire.js";
+import { JsonSink } from "../core/json-sink.js";
 import { MessageLimits } from "../core/message-limits.js";
 import { type BidiStream, type MessageSink, type Route, RpcError, refused } from "../rpc.js";
 import { addMetadata, isPromise, NativeCall } from "./call.js";
@@ -36,6 +37,8 @@ export class StreamCall extends NativeCall implements MessageSink {
   #framesOut = 0;
   #memory: BudgetPart | undefined;
   #limits!: MessageLimits;
+  /** Stands between the handler and `send`. */
+  #json: JsonSink | undefined;
   #bidi: BidiStream | undefined;
   /** The message of a method that accepts only one. */
   #single: Uint8Array | undefined;
@@ -75,12 +78,13 @@ export class StreamCall extends NativeCall implements MessageSink {
     this.#reader.messageBytesMax = this.#limits.messageBytesMax;
     const { handler } = this.route;
     if (handler.kind !== "unary") {
+      if (this.type.json) this.#json = new JsonSink(this.codec, this, this.#limits, this);
       this.#counted = true;
       this.lane.observe.stream?.(this.route, 1);
     }
     if (handler.kind === "bidi") {
       try {
-        this.#bidi = handler.open(this, this);
+        this.#bidi = handler.open(this, this.#json ?? this);
       } catch (thrown) {
         this.fail(thrown);
         return;
@@ -197,7 +201,7 @@ export class StreamCall extends NativeCall implements MessageSink {
       if (!isPromise(answer)) this.#answer(answer);
       else this.after(answer, (bytes) => this.#answer(bytes));
     } else if (handler.kind === "server_stream") {
-      this.#endAfter(handler.handle(this, request, this));
+      this.#endAfter(handler.handle(this, request, this.#json ?? this));
       this.#sendHeadersSoon();
     }
   }
@@ -225,28 +229,27 @@ export class StreamCall extends NativeCall implements MessageSink {
   }
 
   #endAfter(done: void | Promise<void>): void {
-    if (!isPromise(done)) {
-      this.#end(undefined);
-      return;
-    }
-    this.after(done, () => this.#end(undefined));
+    const out = this.#json ?? this;
+    if (isPromise(done)) this.after(done, () => out.end());
+    else out.end();
   }
 
   // ---- out
 
   send(message: Uint8Array): void | Promise<void> {
     if (this.finished) return;
-    this.#out.add(this.codec.answer(message));
+    this.#out.add(message);
     return this.#added(1);
   }
 
-  get sendEnvelopes(): ((envelopes: Uint8Array, count: number) => void | Promise<void>) | undefined {
-    if (this.type.json) return undefined;
-    return (envelopes, count) => {
-      if (this.finished) return;
-      this.#out.addReady(envelopes);
-      return this.#added(count);
-    };
+  sendEnvelopes(envelopes: Uint8Array, count: number): void | Promise<void> {
+    if (this.finished) return;
+    this.#out.addReady(envelopes);
+    return this.#added(count);
+  }
+
+  override get unread(): number {
+    return super.unread + (this.#json?.waitingBytes ?? 0);
   }
 
   #added(messages: number): void | Promise<void> {
