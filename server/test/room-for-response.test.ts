@@ -12,7 +12,7 @@ import { lifecycleHandler } from "../src/native/lifecycle.js";
 
 const method = WorkerService.method.streamLifecycle;
 const rights = { id: "worker", scopes: ["codeq:claim"], eventTypes: ["*"] };
-const principal = new CodeqCaller({ identity: new Identity("behind", "worker"), namespace: "default" }, rights);
+const principal = new CodeqCaller({ identity: new Identity("key", "behind"), namespace: "default" }, rights);
 const call = { method, principal, header() {}, onAbort() {} } as unknown as Call;
 
 /** Until it resolves, too many responses of the caller wait to become JSON. */
