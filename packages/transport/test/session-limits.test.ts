@@ -24,7 +24,7 @@ test("a connection stays usable after many cancelled responses", async () => {
 test("the size of headers is limited before the client has acknowledged the SETTINGS", async () => {
   served = await serve({ limits: { headerBytesMax: 1000 } });
   const raw = await RawHttp2.open(served.port);
-  // All fields without this value count 257 bytes.
-  raw.write(request(1, [["x", "a".repeat(744)]]), request(3, [["x", "a".repeat(743)]]));
+  // All fields without this value count 262 bytes.
+  raw.write(request(1, [["x", "a".repeat(739)]]), request(3, [["x", "a".repeat(738)]]));
   expect([await firstTypeOf(raw, 1), await firstTypeOf(raw, 3)]).toEqual([RST_STREAM, HEADERS]);
 });
