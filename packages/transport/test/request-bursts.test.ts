@@ -1,9 +1,11 @@
 import { afterEach, beforeEach, expect, it, vi } from "vitest";
 import type { SocketGuard } from "../src/core/connection-guard.js";
-import { blocksTogetherMax, framesTogetherMax } from "../src/core/session-input.js";
+import { controlsInPieceMax, type InputFrames } from "../src/core/input-frames.js";
+import { nativeOf } from "../src/core/native-session.js";
+import { blocksTogetherMax, framesTogetherMax, togetherMsMax } from "../src/core/session-input.js";
 import { SharedTurns } from "../src/core/shared-turns.js";
 import { Http2AbuseLimiter } from "../src/http2-abuse-limiter.js";
-import { END_HEADERS, END_STREAM, frame, HEADERS, PING, post, RawHttp2 } from "./frames.js";
+import { DATA, END_HEADERS, END_STREAM, frame, HEADERS, PING, PRIORITY, post, RawHttp2 } from "./frames.js";
 import { type Served, serve } from "./harness.js";
 import { until } from "./healthy.js";
 
@@ -14,8 +16,12 @@ let connection: SocketGuard;
 let begun: () => number;
 /** Nothing gets a turn before this is called. */
 let giveTurns: () => void;
+/** Time passes only when a test says so. */
+let nowMs: number;
 
 beforeEach(async () => {
+  nowMs = Math.floor(performance.now());
+  vi.spyOn(performance, "now").mockImplementation(() => nowMs);
   const added = vi.spyOn(Http2AbuseLimiter.prototype, "add");
   const streams = vi.spyOn(Http2AbuseLimiter.prototype, "stream");
   begun = () => streams.mock.calls.length;
@@ -73,6 +79,38 @@ it("frames without content wait for turns too", async () => {
   vi.restoreAllMocks();
   giveTurns();
   expect(await raw.find(({ payload }) => payload.includes("the last"))).toBeDefined();
+});
+
+/** Sends frames, and returns how many of them the session gets before it must wait. */
+async function takenOf(input: Buffer[]): Promise<number> {
+  const frames: InputFrames = vi.mocked(Http2AbuseLimiter.prototype.add).mock.results[0].value;
+  const before = frames.count;
+  raw.write(...input, frame(PING, 0, 0, Buffer.from("the last")));
+  const answered = raw.find(({ payload }) => payload.includes("the last"));
+  await until(() => connection.unread > 0 || frames.count > before + input.length);
+  const taken = frames.count - before;
+  vi.restoreAllMocks();
+  giveTurns();
+  expect(await answered).toBeDefined();
+  return taken;
+}
+
+it("frames wait for a turn when a few of them have taken long", async () => {
+  const [session] = vi.mocked(Http2AbuseLimiter.prototype.add).mock.calls[0];
+  await until(() => !session.pendingSettingsAck);
+  const native = nativeOf(session) as { receive(bytes: Buffer): void };
+  const { receive } = native;
+  const priority = frame(PRIORITY, 0, 1, Buffer.from([0x80, 0, 0, 3, 15]));
+  native.receive = (bytes) => {
+    nowMs += (bytes.length / priority.length) * (togetherMsMax / controlsInPieceMax);
+    receive.call(native, bytes);
+  };
+  expect(await takenOf(Array(1000).fill(priority))).toBeLessThan(2 * controlsInPieceMax);
+});
+
+it("a connection begins with few frames of one byte", async () => {
+  const oneByte = Array(1000).fill(frame(DATA, 0, 1, Buffer.from("x")));
+  expect(await takenOf([frame(HEADERS, END_HEADERS, 1, post("/", "text/plain")), ...oneByte])).toBeLessThan(200);
 });
 
 it("a connection whose answer to a PING waits for its turn is not taken for one that has ended", async () => {

@@ -1,7 +1,7 @@
 import type { Http2ServerRequest, Http2Stream } from "node:http2";
 import { afterEach, expect, it } from "vitest";
 import { resetStream } from "../src/core/reset-stream.js";
-import { DATA, END_HEADERS, END_STREAM, frame, HEADERS, post, RawHttp2, uint32, WINDOW_UPDATE } from "./frames.js";
+import { DATA, END_HEADERS, END_STREAM, frame, HEADERS, post, RawHttp2, SETTINGS, uint32 } from "./frames.js";
 import { type Served, serve } from "./harness.js";
 import { until } from "./healthy.js";
 
@@ -35,7 +35,8 @@ it("a blocked socket sends nothing but the response of a stream that was destroy
 
   // Half of each response, which is more than the kernel takes.
   raw.socket.pause();
-  raw.write(...ids.map((id) => frame(WINDOW_UPDATE, 0, id, uint32(windowBytes))));
+  // One frame opens all windows, so that all halves are in one write.
+  raw.write(frame(SETTINGS, 0, 0, Buffer.concat([Buffer.from([0, 4]), uint32(windowBytes)])));
   const { socket } = streams[0].session!;
   await until(() => (socket as unknown as { _handle: { writeQueueSize: number } })._handle.writeQueueSize > 0);
   for (const stream of streams) resetStream(stream);

@@ -1,7 +1,7 @@
 import { describe, expect, test } from "vitest";
 import { CONTINUATION, DATA, END_HEADERS, frame, HEADERS, PING } from "../../test/frames.js";
 import { HeaderAllowance } from "./header-allowance.js";
-import { InputFrames } from "./input-frames.js";
+import { controlsInPieceMax, framesInPieceMax, InputFrames } from "./input-frames.js";
 
 const preface = Buffer.alloc(24, 1);
 const fieldsPerStream = 136;
@@ -121,6 +121,17 @@ describe.each([1, 7, 65_536])("in reads of %d bytes", (readBytes) => {
     expect(admits(...input(128))).toBe(true);
     expect(admits(...input(129))).toBe(false);
   });
+});
+
+test.each([
+  [controlsInPieceMax, "PING", frame(PING, 0, 0, Buffer.alloc(8))],
+  [framesInPieceMax, "DATA", frame(DATA, 0, 1001)],
+])("input is cut after %d frames of %s that reach no call", (count, _, one) => {
+  const piece = bytes(...Array(count).fill(one));
+  const frames = newFrames();
+  const chunk = bytes(preface, piece, piece, piece);
+  const first = frames.next(chunk, 0)!;
+  expect([first, frames.next(chunk, first)]).toEqual([1, 2].map((pieces) => preface.length + pieces * piece.length));
 });
 
 test("input is cut after each frame with headers or data for a call", () => {

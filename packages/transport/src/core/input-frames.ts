@@ -10,6 +10,10 @@ const continuationType = 9;
 const endHeadersFlag = 0x04;
 const paddedFlag = 0x08;
 const priorityFlag = 0x20;
+/** nghttp2 cannot be stopped within a piece. It needs up to 2 µs to drop headers or data. */
+export const framesInPieceMax = 128;
+/** Frames of all other types. One that concerns each of 2,000 streams takes 0.3 ms. */
+export const controlsInPieceMax = 16;
 
 /**
  * Follows the frames that a client of HTTP/2 sends (RFC 9113), and counts their header blocks. It copies nothing and checks no frame:
@@ -18,6 +22,8 @@ const priorityFlag = 0x20;
 export class InputFrames {
   /** Number of frames that have begun. */
   count = 0;
+  /** Those among them that are not for headers or data. */
+  #controls = 0;
   /** Bytes of the head of a frame so far, and what they have said. */
   #head = 0;
   #length = 0;
@@ -54,10 +60,12 @@ export class InputFrames {
   }
 
   /**
-   * Takes the next bytes of the connection, up to the end of a frame with headers or data for a call, or else of the chunk. Returns that
-   * end. Undefined: they are beyond the allowance.
+   * Takes the next bytes of the connection, up to the end of a frame with headers or data for a call, of as many frames as a
+   * piece may have, or else of the chunk. Returns that end. Undefined: they are beyond the allowance.
    */
   next(chunk: Uint8Array, from: number): number | undefined {
+    const lastFrame = this.count + framesInPieceMax;
+    const lastControl = this.#controls + controlsInPieceMax;
     let at = from;
     do {
       let bytes = 1;
@@ -81,7 +89,7 @@ export class InputFrames {
       if (this.#head + this.#padLength + this.#priority + this.#block + this.#other > 0) continue;
       const isOfBlock = this.#type === headersType || this.#type === continuationType;
       if (isOfBlock && (this.#flags & endHeadersFlag) !== 0) this.#isInBlock = false;
-      if (this.#hasContent) break;
+      if (this.#hasContent || this.count >= lastFrame || this.#controls >= lastControl) break;
     } while (at < chunk.length);
     return at;
   }
@@ -100,6 +108,7 @@ export class InputFrames {
     else {
       this.#other = this.#length;
       this.#hasContent = this.#type === dataType && this.isHeard(this.#stream, false);
+      if (this.#type !== dataType) this.#controls++;
       if (this.#type === resetType) this.reset();
     }
   }

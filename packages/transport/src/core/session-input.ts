@@ -7,8 +7,10 @@ import { nativeOf } from "./native-session.js";
 
 /** One read can bring 3,000 requests. So many of them begin together: 15 ms with the dearest headers. */
 export const blocksTogetherMax = 32;
-/** One turn of the event loop can bring 200,000 frames that carry nothing, and each takes up to 2 µs. */
-export const framesTogetherMax = 1024;
+/** One turn of the event loop can bring 200,000 frames on each connection. Ordinary requests have up to four. */
+export const framesTogetherMax = 4 * blocksTogetherMax;
+/** What a frame costs depends on the session: PRIORITY and SETTINGS can concern each of its streams. */
+export const togetherMsMax = 2;
 /** How often a socket that was stopped here is checked while it cannot write. */
 const blockedCheckMs = 100;
 
@@ -23,11 +25,11 @@ interface Handle {
  * Gives an HTTP/2 session its input, after `frames` has seen it.
  *
  * Frame by frame, with the ticks and microtasks of each before the next, as when the session reads by itself. Time budgets and the
- * counting of streams rely on that. Frames that reach no call go with the next one: a tick costs far more than nghttp2 needs to drop
+ * counting of streams rely on that. Frames that reach no call go several at a time: a tick costs far more than nghttp2 needs to drop
  * them.
  *
- * After each `blocksTogetherMax` header blocks or `framesTogetherMax` frames, the rest of the input waits for its turn. It then counts as
- * unread, and the socket is stopped when it brings more.
+ * After each `blocksTogetherMax` header blocks, `framesTogetherMax` frames or `togetherMsMax` in the session, the rest of the input waits
+ * for its turn. It then counts as unread, and the socket is stopped when it brings more.
  */
 export class SessionInput {
   readonly #chunks: Buffer[] = [];
@@ -36,6 +38,8 @@ export class SessionInput {
   /** Header blocks and frames so far when the last turn was asked for. */
   #blocks = 0;
   #frames = 0;
+  /** Time in the session since then. */
+  #spentMs = 0;
   #isWaiting = false;
   #isStopped = false;
   #check: NodeJS.Timeout | undefined;
@@ -92,7 +96,9 @@ export class SessionInput {
     const end = this.frames.next(chunk, this.#at);
     if (end === undefined) return this.refused();
     if (this.session.destroyed) return;
+    const startMs = performance.now();
     (nativeOf(this.session) as { receive(bytes: Buffer): void }).receive(chunk.subarray(this.#at, end));
+    this.#spentMs += performance.now() - startMs;
     this.#at = end < chunk.length ? end : 0;
     if (this.#at === 0) this.#drop(1);
   }
@@ -104,7 +110,9 @@ export class SessionInput {
   /** True: feeding goes on in a later turn. */
   #mustWait(): boolean {
     const { endedBlocks, count } = this.frames;
-    if (endedBlocks - this.#blocks < blocksTogetherMax && count - this.#frames < framesTogetherMax) return false;
+    const areFew = endedBlocks - this.#blocks < blocksTogetherMax && count - this.#frames < framesTogetherMax;
+    if (areFew && this.#spentMs < togetherMsMax) return false;
+    this.#spentMs = 0;
     this.#blocks = endedBlocks;
     this.#frames = count;
     const turn = this.turn();
