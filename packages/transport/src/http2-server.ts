@@ -18,7 +18,7 @@ import { freeSettingsOnClose, keepSession } from "./core/native-session.js";
 import { requestIdHeader, requestIdOf } from "./core/request-id.js";
 import { freeWhenAbandoned, resetStream } from "./core/reset-stream.js";
 import { SessionInput } from "./core/session-input.js";
-import { anonymousClient } from "./core/shared-turns.js";
+import { clientOf } from "./core/shared-turns.js";
 import { limitChunks } from "./core/small-chunks.js";
 import type { UnreadAnswers } from "./core/unread-answers.js";
 import { Http2AbuseLimiter } from "./http2-abuse-limiter.js";
@@ -81,8 +81,7 @@ export class Http2Server {
       session.setLocalWindowSize(this.context.limits.connectionWindowBytes);
       const frames = this.abuse.add(session, guard);
       const refused = (): void => this.abuse.destroy({ session, connection: guard }, "header blocks");
-      const turn = (): Promise<void> | undefined => this.context.turns.wait(this.clientOf(guard));
-      new SessionInput(session, guard, frames, refused, turn).start();
+      new SessionInput(session, guard, frames, refused, () => this.turn(guard)).start();
     };
     this.server.once("session", onSession);
     this.server.emit("connection", socket);
@@ -160,7 +159,7 @@ export class Http2Server {
       },
     };
     // One read can bring hundreds of streams. The first one shows whether the connection is that of a stranger.
-    const turn = forwarded || stream.id === 1 ? undefined : this.context.turns.wait(this.clientOf(guard));
+    const turn = forwarded || stream.id === 1 ? undefined : this.turn(guard);
     if (turn === undefined) return this.router.route(incoming);
     stream.on("error", () => {});
     turn
@@ -168,8 +167,8 @@ export class Http2Server {
       .catch((cause) => guard.fail(cause, "stream"));
   }
 
-  private clientOf({ known, caller, peer }: ConnectionGuard): string {
-    return known ? (this.context.budget.namesOf(caller, peer)[0] ?? "") : anonymousClient;
+  private turn(guard: ConnectionGuard): Promise<void> | undefined {
+    return this.context.turns.wait(clientOf(guard, this.context.budget));
   }
 }
 

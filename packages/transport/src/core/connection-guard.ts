@@ -70,7 +70,7 @@ export class ConnectionGuard<Connection extends Duplex = Duplex> {
   known = false;
   /** The caller with the last credential on it. */
   caller: unknown;
-  /** See UnsentOutput and SessionInput. */
+  /** See UnsentOutput, SessionInput and ParserInput. */
   keptBytes = 0;
   readonly #whenKnown: (() => void)[] = [];
   #whenClosed: Set<() => void> | undefined;
@@ -129,7 +129,7 @@ export class ConnectionGuard<Connection extends Duplex = Duplex> {
     request.once("close", over);
   }
 
-  /** Memory of the output that waits for the socket, and of HTTP/2 input that waits for its turn. Not what waits for the window of a stream. */
+  /** Memory of the output that waits for the socket, and of input that waits for its turn. Not what waits for the window of a stream. */
   get unread(): number {
     // Node writes HTTP/2 frames past the socket object.
     const { _handle } = this.socket as unknown as { _handle?: { writeQueueSize?: number } | null };

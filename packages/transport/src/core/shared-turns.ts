@@ -1,4 +1,6 @@
 import { FairQueue } from "@corvo/protocol";
+import type { Budget } from "./budget.js";
+import type { ConnectionGuard } from "./connection-guard.js";
 
 /** How long the waiting work of all clients together may hold the event loop at a time. */
 const turnMs = 10;
@@ -13,9 +15,14 @@ export function clientNameOf(principal: unknown): string {
   return (principal as { client?: string } | undefined)?.client ?? anonymousClient;
 }
 
+/** The client whose turns a connection takes. */
+export function clientOf({ known, caller, peer }: ConnectionGuard, budget: Budget): string {
+  return known ? (budget.namesOf(caller, peer)[0] ?? "") : anonymousClient;
+}
+
 /**
  * One time budget in each turn of the event loop for work of which a single read can bring thousands of pieces: messages
- * of streams, pipelined requests, and new streams. A budget for each stream would grow with their number.
+ * of streams, pipelined requests, new streams, frames and chunks. A budget for each stream would grow with their number.
  * When it is used up, the clients take turns, one piece each.
  */
 export class SharedTurns {

@@ -7,12 +7,13 @@ import type { ServerContext } from "../core/context.js";
 import type { Cors } from "../core/cors.js";
 import { requestIdHeader, requestIdOf } from "../core/request-id.js";
 import { requestMemory } from "../core/request-memory.js";
-import { anonymousClient } from "../core/shared-turns.js";
+import { anonymousClient, clientOf } from "../core/shared-turns.js";
 import { limitChunks } from "../core/small-chunks.js";
 import type { UnreadAnswers } from "../core/unread-answers.js";
 import { Http1Exchange } from "../native/exchange.js";
 import type { Placement } from "../placement.js";
 import { type Router, refuse } from "../router.js";
+import { ParserInput } from "./parser-input.js";
 
 interface Connection {
   readonly guard: SocketGuard;
@@ -94,7 +95,8 @@ export class Http1Server {
   /** Node parses all that it has read, also after the connection was closed, and one read can bring 2,400 requests. */
   private limitParser(connection: Connection): void {
     const { guard, responses } = connection;
-    const { limits, observe } = this.context;
+    const { limits, observe, turns, budget } = this.context;
+    const input = new ParserInput(guard, () => turns.wait(clientOf(guard, budget)));
     const { parser } = guard.socket as Socket & { parser: Parser };
     const { onIncoming } = parser;
     parser.onIncoming = (request, keepAlive) => {
@@ -105,6 +107,9 @@ export class Http1Server {
         guard.drop();
         return stopParsing;
       }
+      // An ordinary request never waits for the lines of earlier ones. The heads of pipelined ones have the limits above.
+      const isFirst = responses.length + connection.refusedByNode === 0;
+      input.forgive(isFirst ? Number.POSITIVE_INFINITY : request.rawHeaders.length / 2 + 2);
       connection.refusedByNode++; // until `request` gets it
       return onIncoming.call(parser, request, keepAlive);
     };
