@@ -1,4 +1,4 @@
-import { expect, test, vi } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
 import { Engine } from "../index.js";
 import { contentDigest } from "../reads/digest.js";
 import { checkInvariants } from "../reads/invariants.js";
@@ -7,6 +7,7 @@ import { restoreState } from "../snapshot/restore.js";
 import { State } from "../state/state.js";
 import { checkEntities } from "./check-entities.js";
 import { EntityKind, noNamespace } from "./entities.js";
+import { HashIndex } from "./hash-index.js";
 
 const options = { archive: { append() {}, drop() {} }, archiveRecordOverheadBytes: 24, archiveSegmentBytesMax: 1e6 };
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
@@ -157,4 +158,25 @@ test("the check looks a key up once, however many rows have it", () => {
   expect(all).toHaveBeenCalledTimes(2);
   all.mockImplementation(() => [0, 1]);
   expect(() => checkEntities(s.entities)).toThrow("row 2 is not found by its key");
+});
+
+test("entities with one key take one place in the hash index, and stay in the order of their serials", async () => {
+  const s = new State(options);
+  const added = vi.spyOn(HashIndex.prototype, "add");
+  onTestFinished(() => added.mockRestore());
+  const rows = Array.from({ length: 50 }, () => add(s, EntityKind.note, "k"));
+  expect(added).toHaveBeenCalledTimes(1);
+  // The oldest, one in between and the newest come back with their serials, in other rows.
+  const some = [rows[0], rows[20], rows[49]];
+  const serials = rows.map((row) => s.entities.serial(row));
+  const gone = some.map((row) => s.entities.serial(row));
+  for (const row of some) s.entities.remove(row);
+  expect(find(s, EntityKind.note, "k")).toBe(rows[1]);
+  for (const serial of gone) s.entities.add(EntityKind.note, noNamespace, bytes("k"), 0, 1, bytes(""), 0, 0, serial);
+  for (const { entities: e } of [s, await again(s)]) {
+    const all = e.all(EntityKind.note, noNamespace, bytes("k"), 0, 1);
+    expect(all.map((row) => e.serial(row))).toEqual(serials);
+    for (const row of all) e.remove(row);
+    expect(e.find(EntityKind.note, noNamespace, bytes("k"), 0, 1)).toBe(-1);
+  }
 });

@@ -2,7 +2,8 @@ import { ensure } from "../invariant.js";
 import { type Arena, TextKind } from "./arena.js";
 import { EntityCounts } from "./entity-counts.js";
 import { entityKindsMax } from "./entity-kinds.js";
-import { HashIndex, hashBytes, hashMore, sameBytes } from "./hash-index.js";
+import { hashBytes, hashMore, sameBytes } from "./hash-index.js";
+import { KeyIndex } from "./key-index.js";
 import type { NamespaceMemory } from "./namespace-memory.js";
 import { Pages } from "./pages.js";
 import type { RollingHash } from "./rolling-hash.js";
@@ -51,7 +52,7 @@ export class EntityTable extends Pages {
   readonly due = new TimerHeap(this, I.timer);
   /** Serial of the newest entity. Each one is higher by the number of shards. */
   lastSerial: number;
-  private readonly index = new HashIndex();
+  private readonly index = new KeyIndex(this);
   private readonly heads = new Int32Array(entityKindsMax).fill(-1);
   private readonly tails = new Int32Array(entityKindsMax).fill(-1);
   readonly counts: EntityCounts;
@@ -118,7 +119,8 @@ export class EntityTable extends Pages {
       textEnd === textStart ? 0 : this.arena.put(TextKind.uniqueKey, ownerOfText(row), text, textStart, textEnd) | 0,
     );
     this.hook(row, kind);
-    this.index.add(this.hashOf(kind, namespace, key, keyStart, keyEnd), row);
+    const hash = this.hashOf(kind, namespace, key, keyStart, keyEnd);
+    this.index.add(hash, row, this.oldest(hash, kind, namespace, key, keyStart, keyEnd));
     this.bySerials.set(serial, row);
     this.hash.mix(
       Change.added,
@@ -166,7 +168,7 @@ export class EntityTable extends Pages {
     this.due.remove(row);
     this.counts.add(kind, this.namespace(row), -1, this.bytesOf(row));
     const key = this.keyAddress(row);
-    this.index.remove(this.keyHash(row), row);
+    this.index.remove(this.withKey(row, this.hashOf), row);
     if (key !== 0) this.arena.free(key);
     const text = this.textAddress(row);
     if (text !== 0) this.arena.free(text);
@@ -181,22 +183,18 @@ export class EntityTable extends Pages {
 
   /** The oldest entity of this kind that has this key in its namespace; -1: none. */
   find(kind: number, namespace: number, key: Uint8Array, start: number, end: number): number {
-    const hash = this.hashOf(kind, namespace, key, start, end);
-    let found = -1;
-    for (let row = this.index.first(hash); row !== -1; row = this.index.next()) {
-      if (!this.is(row, kind, namespace, key, start, end)) continue;
-      if (found === -1 || this.serial(row) < this.serial(found)) found = row;
-    }
-    return found;
+    return this.oldest(this.hashOf(kind, namespace, key, start, end), kind, namespace, key, start, end);
   }
 
   /** All entities of this kind that have this key in their namespace, oldest first. */
   all(kind: number, namespace: number, key: Uint8Array, start: number, end: number): number[] {
-    const hash = this.hashOf(kind, namespace, key, start, end);
-    const rows: number[] = [];
-    for (let row = this.index.first(hash); row !== -1; row = this.index.next())
-      if (this.is(row, kind, namespace, key, start, end)) rows.push(row);
-    return rows.sort((a, b) => this.serial(a) - this.serial(b));
+    return this.index.ring(this.find(kind, namespace, key, start, end));
+  }
+
+  private oldest(hash: number, kind: number, namespace: number, key: Uint8Array, start: number, end: number): number {
+    let row = this.index.first(hash);
+    while (row !== -1 && !this.is(row, kind, namespace, key, start, end)) row = this.index.next();
+    return row;
   }
 
   private is(row: number, kind: number, namespace: number, key: Uint8Array, start: number, end: number): boolean {
@@ -334,12 +332,12 @@ export class EntityTable extends Pages {
   textAddress(row: number): number {
     return this.int(row, I.text) >>> 0;
   }
-  private keyHash(row: number): number {
+  private withKey(row: number, use: EntityTable["find"]): number {
     const address = this.keyAddress(row);
     const at = address === 0 ? 0 : this.arena.start(address);
     const bytes = address === 0 ? nothing : this.arena.memory(address);
     const end = address === 0 ? 0 : at + this.arena.length(address);
-    return this.hashOf(this.kind(row), this.namespace(row), bytes, at, end);
+    return use.call(this, this.kind(row), this.namespace(row), bytes, at, end);
   }
 
   /** Owners are below 0 here, because unique locks use the numbers from 0 for the same kind of text. */
@@ -359,19 +357,23 @@ export class EntityTable extends Pages {
     this.lastSerial = lastSerial;
     if (rows === 0) return;
     this.finishRestore(rows, (row) => this.kind(row) === 0);
+    const sharing: number[] = [];
     for (let row = 0; row < rows; row++) {
       const kind = this.kind(row);
       if (kind === 0) continue;
       if (this.keyAddress(row) !== 0) this.arena.restoreLive(TextKind.uniqueKey, ownerOfKey(row), this.keyAddress(row));
       if (this.textAddress(row) !== 0)
         this.arena.restoreLive(TextKind.uniqueKey, ownerOfText(row), this.textAddress(row));
-      this.index.add(this.keyHash(row), row);
+      if (this.withKey(row, this.find) === -1) this.index.add(this.withKey(row, this.hashOf), row, -1);
+      else sharing.push(row);
       this.bySerials.set(this.serial(row), row);
       this.counts.add(kind, this.namespace(row), 1, this.bytesOf(row));
       if (this.int(row, I.prev) === -1) this.heads[kind] = row;
       if (this.int(row, I.next) === -1) this.tails[kind] = row;
       if (this.dueMs(row) !== 0) this.due.addUnordered(row, this.dueMs(row), this.serial(row));
     }
+    for (const row of sharing.sort((a, b) => this.serial(a) - this.serial(b)))
+      this.index.add(this.withKey(row, this.hashOf), row, this.withKey(row, this.find));
     this.due.order();
   }
 
