@@ -1,5 +1,6 @@
 import type { CommandReader } from "@corvo/gen/corvo/internal/v1/log_fast.js";
 import { EntryReader, isRefusal, type Refusal, Verb } from "@corvo/protocol";
+import { sendCosts } from "./budget/spend.js";
 import { dryRun } from "./dry-run.js";
 import { ensure, InvariantBroken } from "./invariant.js";
 import { purgeEnded } from "./leader/purge.js";
@@ -10,7 +11,7 @@ import { Reads } from "./reads/reads.js";
 import { cutState, type SnapshotCut } from "./snapshot/cut.js";
 import { restoreState } from "./snapshot/restore.js";
 import { adoptRecord, keepOwnPart } from "./snapshot/split.js";
-import { textOf } from "./state/command.js";
+import { type Command, textOf } from "./state/command.js";
 import { tooManyNamespaces } from "./state/resolve.js";
 import { fenceAfter } from "./state/restored-fences.js";
 import { type EngineOptions, State } from "./state/state.js";
@@ -32,6 +33,7 @@ import { badMessage } from "./worker/enqueue.js";
 import { idleFrame } from "./worker/lifecycle.js";
 import { RepeatedFetches } from "./worker/repeated-fetches.js";
 import { RequestKeys, reused } from "./worker/request-ids.js";
+import { type Rest, restOf, stoppedAfter } from "./worker/unfinished.js";
 
 /**
  * Receives the responses to the commands of an entry. Called at most once per command, in order, and not at all for
@@ -40,9 +42,9 @@ import { RequestKeys, reused } from "./worker/request-ids.js";
 export interface OutcomeSink {
   /**
    * `bytes`: the response in protobuf, valid only during the call. `granted`: number of leased jobs; 1 for a repeated
-   * fetch.
+   * fetch. `rest`: the command has handled only some of its items, and this one does the others. See `joinedAnswers`.
    */
-  answer(command: number, bytes: Uint8Array, granted: number): void;
+  answer(command: number, bytes: Uint8Array, granted: number, rest?: Rest): void;
   refused(command: number, refusal: Refusal): void;
 }
 
@@ -188,7 +190,8 @@ export class Engine extends Reads {
     // A caller may send the next command as soon as it has its response.
     s.tenant = everyTenant;
     if (isRefusal(answer)) sink?.refused(i, answer);
-    else sink?.answer(i, answer, s.granted);
+    else if (s.memo.stoppedAfter === 0) sink?.answer(i, answer, s.granted);
+    else sink?.answer(i, answer, s.granted, restOf(one, s.command, s.memo.stoppedAfter));
   }
 
   /** Applies a command of `s.tenant`, or finds what was answered to it before. */
@@ -203,7 +206,7 @@ export class Engine extends Reads {
       const known = remember ? memory.find(s) : -1;
       if (known !== -1) {
         s.granted = fetches(one.verb) ? 1 : 0;
-        return s.remembered.sameHash(known, one.buf, one.requestHashStart) ? this.repeat(one.verb, known) : reused();
+        return s.remembered.sameHash(known, one.buf, one.requestHashStart) ? this.repeat(c, known) : reused();
       }
       s.answering ||= remember;
       refusal = run(s, c, servingBeforeMs);
@@ -211,6 +214,7 @@ export class Engine extends Reads {
     } catch (cause) {
       refusal = badMessage(cause);
     }
+    sendCosts(s);
     if (refusal !== undefined) return refusal;
     const empty = s.granted === 0 && fetches(one.verb) && (one.verb !== Verb.LIFECYCLE || idleFrame());
     if (remember && !empty) memory.keep(s, one.buf, one.requestHashStart);
@@ -218,10 +222,11 @@ export class Engine extends Reads {
   }
 
   /** The remembered response in this row. */
-  private repeat(verb: Verb, known: number): Uint8Array | Refusal {
+  private repeat(c: Command, known: number): Uint8Array | Refusal {
     const s = this.state;
     const answer = s.remembered.answer(known);
-    if (!s.answering || !fetches(verb)) return answer;
+    s.memo.stoppedAfter = stoppedAfter(c, answer);
+    if (!s.answering || !fetches(c.verb)) return answer;
     return this.repeated.refusal(s.tenant.namespace, answer.length, s.logTimeMs) ?? answer;
   }
 

@@ -50,4 +50,5 @@ export { finishedFixedBytes, liveFixedBytes, queueFixedBytes } from "./view/reco
 export type { WebhookDeliveryRecord, WebhookRecord } from "./webhook/records.js";
 export { AckOutcome } from "./worker/acknowledge.js";
 export { EnqueueOutcome } from "./worker/enqueue.js";
+export { joinedAnswers, type Rest } from "./worker/unfinished.js";
 export { type WorkerOrder, workerOrderMs } from "./worker/worker-orders.js";

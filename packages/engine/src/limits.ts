@@ -29,6 +29,12 @@ export const tagWorkMax = 64 * 1024 * 1024;
 /** Work for a tag that is decoded, and for each use of a budget of a tag. */
 export const tagWorkOfStep = 512;
 
+/**
+ * A command takes no further job once it has written this much, to memory and the archive. An ack of 40 bytes copies a job
+ * of up to some MB, and a request can have 10,000. The next command goes on with the others.
+ */
+export const writtenBytesMax = 16 * 1024 * 1024;
+
 /** Maximum number of rows of cleared and destroyed queues that one entry frees. */
 export const sweepJobsMax = 1000;
 

@@ -63,6 +63,7 @@ import { orderWorker, resumeWorker } from "./worker/worker-orders.js";
  */
 export function run(s: State, c: Command, servingBeforeMs: number): Refusal | undefined {
   s.memo.beginCommand();
+  if (!c.inBulk) s.memo.beginWriting(s.arena.addedBytes);
   switch (c.verb) {
     case Verb.LIFECYCLE:
       return lifecycle(s, c);

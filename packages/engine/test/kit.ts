@@ -24,6 +24,8 @@ export interface Answer {
   bytes?: Uint8Array;
   granted?: number;
   refusal?: Refusal;
+  /** What the command has left to another one. */
+  rest?: CommandGiven;
 }
 
 export interface CommandGiven {
@@ -88,8 +90,9 @@ export class Bench {
     this.index++;
     if (this.keepLog) this.log.push({ entry: bytes, index: this.index });
     this.engine.apply(bytes, this.index, 1, {
-      answer: (i, answer, granted) => {
+      answer: (i, answer, granted, rest) => {
         answers[i] = { bytes: answer.slice(), granted };
+        if (rest !== undefined) answers[i].rest = { ...commands[i], flags: rest.flags, body: rest.body };
       },
       refused: (i, refusal) => {
         answers[i] = { refusal };

@@ -19,7 +19,7 @@ import { limits, Verb } from "@corvo/protocol";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { tagWorkMax, tagWorkOfStep } from "../src/limits.js";
 import { jobStateNames } from "../src/tables/job-table.js";
-import { Bench, type CommandGiven } from "./kit.js";
+import { type Answer, Bench, type CommandGiven } from "./kit.js";
 
 function command<T>(verb: Verb, encode: (w: Writer, init: T) => void, init: T): CommandGiven {
   const w = new Writer();
@@ -128,19 +128,18 @@ const split = <T>(first: T, rest: T): T[] => [...Array(fitting).fill(first), ...
 test.each([
   ["a budget", budget("a:1")],
   ["a policy", policy("a", "2")],
-])("with %s, acks beyond the limit are refused, and can be sent again", (_name, setting) => {
+])("with %s, acks beyond the limit are left to the next command", (_name, setting) => {
   const { bench, ids } = withCostlyJobs(setting);
-  expect(acked(bench, ids)).toEqual(split(AckOutcome.CONTINUED, AckOutcome.REFUSED));
+  expect(acked(bench, ids)).toEqual(Array(fitting).fill(AckOutcome.CONTINUED));
   expect(acked(bench, ids.slice(fitting))).toEqual(Array(5).fill(AckOutcome.CONTINUED));
 });
 
-test("a frame says why, and accepts an ack that needs no tags", () => {
+test("so are those of a frame", () => {
   const { bench, ids } = withCostlyJobs(budget("a:1"));
-  const acks = [...iterationsOf(ids), { jobId: ids.at(-1) }];
-  const { bytes } = bench.apply(command(Verb.LIFECYCLE, encodeLifecycleStreamRequest, { acks }));
-  const { error, outcomes } = fromBinary(LifecycleStreamResponseSchema, bytes!);
-  expect(error).toContain("too many tags");
-  expect(outcomes.slice(-2)).toEqual([AckOutcome.REFUSED, AckOutcome.ACKED]);
+  const frame = bench.apply(command(Verb.LIFECYCLE, encodeLifecycleStreamRequest, { acks: iterationsOf(ids) }));
+  const outcomesOf = ({ bytes }: Answer) => fromBinary(LifecycleStreamResponseSchema, bytes!).outcomes;
+  expect(outcomesOf(frame)).toEqual(Array(fitting).fill(AckOutcome.CONTINUED));
+  expect(outcomesOf(bench.apply(frame.rest!))).toEqual(Array(5).fill(AckOutcome.CONTINUED));
 });
 
 test("each use of a budget counts, also for the same job", () => {
@@ -154,7 +153,8 @@ test("each use of a budget counts, also for the same job", () => {
     command(Verb.SET_BUDGET, encodeSetBudgetRequest, strict),
   ]);
   const outcomes = acked(bench, Array(2000).fill(id));
-  expect([outcomes[0], outcomes.at(-1)]).toEqual([AckOutcome.BUDGET_EXCEEDED, AckOutcome.REFUSED]);
+  expect(new Set(outcomes)).toEqual(new Set([AckOutcome.BUDGET_EXCEEDED]));
+  expect(outcomes.length).toBeLessThanOrEqual(tagWorkMax / (100 * tagWorkOfStep));
 });
 
 test("a heartbeat beyond the limit is refused as a whole", () => {

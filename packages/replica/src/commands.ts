@@ -45,6 +45,12 @@ export interface Router {
 /** The callers of the commands in one entry, in the order of the commands. */
 export class Batch {
   readonly replies: (Reply | undefined)[] = [];
+  /** `Command.client` of each. */
+  readonly clients: (string | undefined)[] = [];
+  add(reply: Reply | undefined, client?: string): void {
+    this.replies.push(reply);
+    this.clients.push(client);
+  }
   get commands(): number {
     return this.replies.length;
   }

@@ -1,9 +1,17 @@
-import { create, fromBinary, toBinary } from "@bufbuild/protobuf";
+import { create, type DescMessage, fromBinary, type MessageInitShape, toBinary } from "@bufbuild/protobuf";
+import { timestampMs } from "@bufbuild/protobuf/wkt";
 import { Engine } from "@corvo/engine";
 import {
+  AckBatchRequestSchema,
+  AckBatchResponseSchema,
+  AckOutcome,
   EnqueueRequestSchema,
   FetchBatchRequestSchema,
   FetchBatchResponseSchema,
+  HeartbeatRequestSchema,
+  HeartbeatResponseSchema,
+  LifecycleStreamRequestSchema,
+  LifecycleStreamResponseSchema,
 } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { isRefusal, type Refusal, requestHash, Verb } from "@corvo/protocol";
 import { confOf, type RaftNode } from "@corvo/raft";
@@ -136,4 +144,83 @@ test("a repeated fetch that waits beside its first copy gets the job that the fi
   clock.endTurn();
   expect(answers).toEqual({ first: [expect.stringMatching(/^job_/)], repeated: answers.first });
   expect(replica.waiters.size).toBe(1);
+});
+
+/** A leader with 140 active jobs of 250 KB in a namespace: too much for two commands. */
+function withLargeJobs() {
+  const { clock, core, lead, replica } = node();
+  lead();
+  clock.endTurn();
+  const ask = <S extends DescMessage>(verb: Verb, schema: S, init: MessageInitShape<S>): Uint8Array | Refusal => {
+    const body = toBinary(schema, create(schema, init));
+    const said: (Uint8Array | Refusal)[] = [];
+    replica.submit(
+      { ...pause("a"), verb, namespace: "n", requestHash: requestHash(schema, body), body },
+      { answer: (bytes) => void said.push(bytes.slice()), refused: (refusal) => void said.push(refusal) },
+    );
+    clock.endTurn();
+    expect(said).toHaveLength(1);
+    return said[0];
+  };
+  const read = <S extends DescMessage>(schema: S, answer: Uint8Array | Refusal) => {
+    if (isRefusal(answer)) throw new Error(answer.message);
+    return fromBinary(schema, answer);
+  };
+  const enqueues = Array(140).fill({ queue: "q", payloadJson: "{}" });
+  ask(Verb.LIFECYCLE, LifecycleStreamRequestSchema, { enqueues });
+  const fetched = ask(Verb.FETCH_BATCH, FetchBatchRequestSchema, { queues: ["q"], count: 140 });
+  const ids = read(FetchBatchResponseSchema, fetched).jobs.map(({ jobId }) => jobId);
+  const checkpointJson = JSON.stringify("x".repeat(250_000));
+  for (const id of ids) ask(Verb.HEARTBEAT, HeartbeatRequestSchema, { jobs: { [id]: { checkpointJson } } });
+  core.proposals = 0;
+  return { ask, core, ids, read, replica };
+}
+
+test("acks of large jobs take several entries and get one answer, also if they are repeated after a part", () => {
+  const { ask, core, ids, read, replica } = withLargeJobs();
+  const request = { items: [...ids, ids[0]].map((jobId) => ({ jobId })), requestId: "id" };
+  replica.onApplied = () => {
+    core.drops = 1;
+    replica.onApplied = undefined;
+  };
+  expect(ask(Verb.ACK_BATCH, AckBatchRequestSchema, request)).toMatchObject({ reason: "OUTCOME_UNKNOWN" });
+  for (let i = 0; i < 2; i++) {
+    core.proposals = 0;
+    expect(read(AckBatchResponseSchema, ask(Verb.ACK_BATCH, AckBatchRequestSchema, request))).toMatchObject({
+      acked: 140,
+      outcomes: [...Array(140).fill(AckOutcome.ACKED), AckOutcome.NOT_ACTIVE],
+    });
+    expect(core.proposals).toBe(3);
+  }
+});
+
+test("a frame with acks of large jobs fetches and enqueues once, and reports its first error", () => {
+  const { ask, core, ids, read } = withLargeJobs();
+  const enqueues = [{ queue: "q", payloadJson: "{}" }];
+  ask(Verb.LIFECYCLE, LifecycleStreamRequestSchema, { enqueues: [...enqueues, ...enqueues] });
+  const acks = [{ jobId: ids[0], agentStatus: "done" }, ...ids.map((jobId) => ({ jobId })), {}];
+  const frame = { requestId: 7n, retryId: "id", queues: ["q"], fetchCount: 1, acks, enqueues };
+  core.proposals = 0;
+  const answer = read(LifecycleStreamResponseSchema, ask(Verb.LIFECYCLE, LifecycleStreamRequestSchema, frame));
+  expect(core.proposals).toBe(3);
+  expect(answer).toMatchObject({
+    requestId: 7n,
+    acked: 140,
+    error: `ack: job ${ids[0]} is not an agent job`,
+    outcomes: [AckOutcome.REFUSED, ...Array(140).fill(AckOutcome.ACKED), AckOutcome.REFUSED],
+    jobs: [{}],
+    enqueuedJobIds: [expect.any(String)],
+  });
+  expect(read(LifecycleStreamResponseSchema, ask(Verb.LIFECYCLE, LifecycleStreamRequestSchema, frame))).toEqual(answer);
+  const left = ask(Verb.FETCH_BATCH, FetchBatchRequestSchema, { queues: ["q"], count: 9 });
+  expect(read(FetchBatchResponseSchema, left).jobs).toHaveLength(2);
+});
+
+test("a heartbeat that changes large jobs takes several entries, and reports the earliest end of a lease", () => {
+  const { ask, core, ids, read } = withLargeJobs();
+  const jobs = Object.fromEntries(ids.map((id, i) => [id, { progressJson: "{}", leaseDuration: i === 70 ? 9 : 99 }]));
+  const answer = read(HeartbeatResponseSchema, ask(Verb.HEARTBEAT, HeartbeatRequestSchema, { jobs }));
+  expect(core.proposals).toBe(3);
+  expect(ids.map((id) => answer.jobs[id].status)).toEqual(Array(140).fill("ok"));
+  expect(timestampMs(answer.leaseExpiresAt!)).toBe(timestampMs(answer.jobs[ids[0]].leaseExpiresAt!) - 90_000);
 });

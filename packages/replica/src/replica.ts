@@ -17,6 +17,7 @@ import { LogClock } from "./log-clock.js";
 import { LongPolls } from "./long-polls.js";
 import { LookupSubmitter } from "./lookup-submitter.js";
 import { newCounters, type ReplicaOptions } from "./replica-options.js";
+import { sinkOf } from "./rests.js";
 import { Ticker } from "./ticker.js";
 import { waitUntil } from "./wait-until.js";
 
@@ -279,7 +280,7 @@ export class Replica {
       this.entry.start(this.clock.nowMs());
     }
     this.entry.add(command);
-    this.gathering.replies.push(reply);
+    this.gathering.add(reply, command.client);
     this.planFlush();
   }
 
@@ -335,10 +336,10 @@ export class Replica {
       const replies = mine.batch.replies;
       failpoint("apply-before");
       const startMs = this.clock.monotonicMs();
-      this.engine.apply(entry.data, entry.index, entry.term, {
-        answer: (i, bytes, granted) => replies[i]?.answer(bytes, granted),
-        refused: (i, refusal) => replies[i]?.refused(refusal),
-      });
+      const sink = sinkOf(mine.batch, (rest, reply) =>
+        this.leadership.isConfirmed ? this.lookups.submit(rest, reply) : reply.refused(notLeader()),
+      );
+      this.engine.apply(entry.data, entry.index, entry.term, sink);
       failpoint("apply-after");
       this.counters.appliedCommands += replies.length;
       this.counters.appliedEntries++;
@@ -357,7 +358,7 @@ export class Replica {
     this.entriesSinceHash = 0;
     const { low, high } = this.engine.stateHash;
     this.entry.add(internalCommand(Verb.STATE_HASH, stateHashBody(this.engine.appliedIndex, low, high)));
-    batch.replies.push(undefined);
+    batch.add(undefined);
   }
 
   private tick(): void {

@@ -11,7 +11,10 @@ import type { ArchiveAccess, ReplicaAccess } from "../shards/interfaces.js";
 const chunkBytesMax = 2 * 1024 * 1024;
 /** Number of records that are read from the archive at a time. */
 const readsMax = bulkBlockJobs;
-/** Maximum number of retries for a job that changes while its record is read. */
+/**
+ * Maximum number of tries in which no job gets an outcome, because each changes while its record is read. The engine also
+ * returns jobs that were too much for one command, but never all.
+ */
 const triesMax = 8;
 
 /** Results of the engine for a job. */
@@ -50,8 +53,8 @@ export async function runChunk(
 ): Promise<Map<number, number>> {
   const outcomes = new Map<number, number>();
   let left = work.places;
-  for (let tries = 0; left.length > 0 && tries < triesMax; tries++) {
-    const items = await ((tries === 0 && prepared) || itemsOf(replica, archive, work, left));
+  for (let tries = 0; left.length > 0 && tries < triesMax; ) {
+    const items = await ((left === work.places && prepared) || itemsOf(replica, archive, work, left));
     const again: number[] = [];
     for (let from = 0; from < items.length; ) {
       let to = from;
@@ -65,6 +68,7 @@ export async function runChunk(
       });
       from = to;
     }
+    if (again.length === left.length) tries++;
     left = again;
   }
   for (const place of left) outcomes.set(place, Outcome.refused);

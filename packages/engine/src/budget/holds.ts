@@ -1,7 +1,6 @@
-import { budgetJobsMax } from "../limits.js";
+import { isWorkSpent } from "../state/command-work.js";
 import { changeDocument, edit } from "../state/document.js";
 import { BudgetHold, factsOf, JobFacts } from "../state/job-facts.js";
-import { isTagWorkSpent } from "../state/job-tags.js";
 import { seqKey } from "../state/keys.js";
 import { assign, enter, leave, makePending } from "../state/lists.js";
 import { isVisible, keptJob } from "../state/resolve.js";
@@ -102,8 +101,8 @@ export function releaseDue(s: State, setting: number): boolean {
   const after = e.num(setting, 0);
   let hold = e.bySerial(EntityKind.budgetHold, after);
   hold = hold === -1 ? e.first(EntityKind.budgetHold) : hold;
-  for (let left = budgetJobsMax; hold !== -1; left--) {
-    if (left === 0 || isTagWorkSpent(s)) {
+  for (; hold !== -1; s.memo.holdsWalked++) {
+    if (isWorkSpent(s)) {
       e.setNum(setting, 0, e.serial(hold));
       e.setDue(setting, Math.max(1, s.logTimeMs));
       return true;

@@ -22,13 +22,9 @@ export function spend(s: State, row: number, queue: Queue, nanos: number): void 
   for (const budget of budgetsOf(s, row, queue)) {
     addCost(s, budget, nanos);
     if (s.shard !== 0 && isShared(s, budget)) {
-      const news = { ...newsOf(s, budget), spentNanos: nanos, queue: queue.name };
-      sendNote(s, 0, {
-        kind: NoteKind.budgetSpent,
-        seq: s.jobs.seq(row),
-        createdMs: s.jobs.createdMs(row),
-        budget: news,
-      });
+      const costs = (s.memo.sharedCosts ??= new Map());
+      const sum = (costs.get(budget)?.nanos ?? 0) + nanos;
+      costs.set(budget, { nanos: sum, seq: s.jobs.seq(row), createdMs: s.jobs.createdMs(row), queue: queue.name });
       continue;
     }
     shareIfSpent(s, budget);
@@ -52,7 +48,7 @@ export function takeAlert(s: State, budget: number): boolean {
 
 /**
  * A budget of a tag or of all queues concerns every shard. The first one has the original with the sum of all costs. The
- * others have copies, and tell it each cost. They get the sum when the budget is set, and when it stops jobs.
+ * others have copies, and tell it the costs of each command. They get the sum when the budget is set, and when it stops jobs.
  */
 export function isShared(s: State, budget: number): boolean {
   return s.shards > 1 && s.entities.int4(budget, BudgetInt.scope) !== Scope.queue;
@@ -65,9 +61,23 @@ export function share(s: State, budget: number, kind: typeof NoteKind.putBudget 
   for (let shard = 1; shard < s.shards; shard++) sendNote(s, shard, note);
 }
 
+/** If the budget stops jobs, the other shards get its sum at the end of the command. */
 export function shareIfSpent(s: State, budget: number): void {
-  if (dailyExceeded(s, budget) && s.entities.int4(budget, BudgetInt.onExceed) > OnExceed.alertOnly)
-    share(s, budget, NoteKind.putBudget);
+  if (!isShared(s, budget) || !dailyExceeded(s, budget)) return;
+  if (s.entities.int4(budget, BudgetInt.onExceed) > OnExceed.alertOnly)
+    (s.memo.raisedBudgets ??= new Set()).add(budget);
+}
+
+/** Call it at the end of a command. A shard gets one note for a budget, however many costs the command had. */
+export function sendCosts(s: State): void {
+  const { sharedCosts, raisedBudgets } = s.memo;
+  s.memo.sharedCosts = s.memo.raisedBudgets = undefined;
+  if (raisedBudgets !== undefined) for (const budget of raisedBudgets) share(s, budget, NoteKind.putBudget);
+  if (sharedCosts === undefined) return;
+  for (const [row, { nanos, seq, createdMs, queue }] of sharedCosts) {
+    const budget = { ...newsOf(s, row), spentNanos: nanos, queue };
+    sendNote(s, 0, { kind: NoteKind.budgetSpent, seq, createdMs, budget });
+  }
 }
 
 export function newsOf(s: State, budget: number): BudgetNewsInit {

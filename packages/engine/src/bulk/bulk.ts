@@ -13,6 +13,7 @@ import {
 import { CancelBulkTaskRequestReader } from "@corvo/gen/corvo/v1/bulk_fast.js";
 import { bulkActions, type Refusal, refuse, type Verb } from "@corvo/protocol";
 import { answerStatus, Command, staleLookup, textOf } from "../state/command.js";
+import { hasWrittenEnough } from "../state/command-work.js";
 import { hasRoomForData } from "../state/memory-share.js";
 import { writtenNameFor } from "../state/shown-names.js";
 import type { State } from "../state/state.js";
@@ -143,7 +144,7 @@ export function bulkCancel(s: State, c: Command): Refusal | undefined {
 /**
  * Executes the action of a task on jobs of its next block, or on some jobs without a task. Each job is handled by the
  * verb of the single action. Ignores blocks that are already done, and jobs that have an outcome. A block is done when
- * all its jobs have one.
+ * all its jobs have one. Those beyond `writtenBytesMax` must be sent again.
  */
 export function bulkChunk(s: State, c: Command, run: (single: Command) => Refusal | undefined): Refusal | undefined {
   const r = chunk.read(c.buf, c.start, c.end);
@@ -176,6 +177,10 @@ export function bulkChunk(s: State, c: Command, run: (single: Command) => Refusa
     outcomes[i] = BulkOutcome.refused;
     if (one.at < known.length && known[one.at] !== BulkOutcome.waiting) {
       outcomes[i] = known[one.at];
+      continue;
+    }
+    if (hasWrittenEnough(s)) {
+      outcomes[i] = BulkOutcome.again;
       continue;
     }
     try {

@@ -1,5 +1,6 @@
 import { iterationTimedOut } from "../agent/iteration-timeout.js";
 import { tickJobsMax } from "../limits.js";
+import { isWorkSpent } from "../state/command-work.js";
 import { edit } from "../state/document.js";
 import { factsOf, JobFacts } from "../state/job-facts.js";
 import { makePending } from "../state/lists.js";
@@ -20,11 +21,11 @@ const expiredText = encoder.encode("job expired");
  * Handles the effects of time, in the order of their times, however late the tick is: 1. Attempts with an expired lease
  * fail. 2. Scheduled and retrying jobs that are due become pending. 3. Jobs that have expired die. At the same time
  * this order applies; leases are sorted by fence, others by sequence. Then the timers of entities run. One tick handles
- * at most `tickJobsMax` jobs; `nextTimerMs` shows whether there are more.
+ * at most `tickJobsMax` jobs, and fewer large ones; `nextTimerMs` shows whether there are more.
  */
 export function tick(s: State): void {
   let left = tickJobsMax;
-  for (; left > 0; left--) {
+  for (; left > 0 && !isWorkSpent(s); left--) {
     const leaseMs = s.leases.nextMs < s.servingMs ? s.leases.nextMs + s.pausedMs : Infinity;
     const dueMs = s.due.nextMs <= s.logTimeMs ? s.due.nextMs : Infinity;
     const expiryMs = s.expiries.nextMs < s.logTimeMs ? s.expiries.nextMs : Infinity;
@@ -33,7 +34,8 @@ export function tick(s: State): void {
     else if (dueMs <= expiryMs) promote(s, s.due.next);
     else expire(s, s.expiries.next);
   }
-  for (; left > 0 && s.entities.due.nextMs <= s.logTimeMs; left--) onEntityTimer(s, s.entities.due.next);
+  for (; left > 0 && !isWorkSpent(s) && s.entities.due.nextMs <= s.logTimeMs; left--)
+    onEntityTimer(s, s.entities.due.next);
 }
 
 function promote(s: State, row: number): void {

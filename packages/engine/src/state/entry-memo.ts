@@ -14,6 +14,14 @@ export interface JoinedChains {
   steps: number;
 }
 
+/** What the jobs of one command have cost a budget, and the last of these jobs. */
+export interface SharedCost {
+  nanos: number;
+  seq: number;
+  createdMs: number;
+  queue: string;
+}
+
 /**
  * What follows from large records, so that the items of a request need not each read them. Not part of the state. It is
  * emptied before and after each entry, so all replicas have the same, whatever dry runs they have served.
@@ -29,10 +37,27 @@ export class EntryMemo {
   tagWork = 0;
   /** Budgets for the tags of the jobs of the current command, by sequence. No command that reads them changes which exist. */
   tagBudgets: Map<number, number[]> | undefined;
+  /** Held jobs that the current command has looked at. See `budgetJobsMax`. */
+  holdsWalked = 0;
+  /** Costs of the current command for copies of budgets, by row. See `sendCosts`. */
+  sharedCosts: Map<number, SharedCost> | undefined;
+  /** Rows of the budgets with copies whose sum the current command has raised. */
+  raisedBudgets: Set<number> | undefined;
+  /** `Arena.addedBytes` at the start of the current command, and what it has archived. See `writtenBytesMax`. */
+  addedBytesBefore = 0;
+  archivedBytes = 0;
+  /** If the current command has left items to another one: how many it has handled. Otherwise 0. See `restOf`. */
+  stoppedAfter = 0;
+
+  /** Not for each job of a bulk command: they count together. */
+  beginWriting(addedBytes: number): void {
+    this.addedBytesBefore = addedBytes;
+    this.archivedBytes = this.stoppedAfter = 0;
+  }
 
   beginCommand(): void {
     this.joinedChains = undefined;
-    this.tagWork = 0;
+    this.tagWork = this.holdsWalked = 0;
     this.tagBudgets = undefined;
   }
 

@@ -76,8 +76,8 @@ export class Arena {
   private victim: Segment | undefined;
   private victimAt = 0;
   private holding = false;
-  /** Size of the texts that were added since the last compaction. */
-  private addedBytes = 0;
+  /** Size of the texts that were added since the last `compact`. */
+  addedBytes = 0;
   /** Memory of all segments. */
   bytes = 0;
   /** Size of live texts, including headers. */

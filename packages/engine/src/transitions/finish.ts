@@ -51,6 +51,7 @@ export function finish(s: State, row: number, state: FinishedState, change: Docu
   if (replaced) putBool(w, ArchivedJobTag.replacedInBatch, true);
   if ((jobs.flags(row) & JobFlag.agent) !== 0) archiveIterations(s, row, w);
   const place = s.archive.append(seq, w.view(), s.logTimeMs, queue.serial, countedAs[state]);
+  s.memo.archivedBytes += w.pos;
   queue.countFinished(state, 1);
   if (jobs.revived(row)) s.marks.set(seq, MarkKind.moved, place.segment, place.offset);
   s.hash.mix(state, seq, s.logTimeMs);

@@ -28,6 +28,7 @@ import { holdForBudget, mustHold } from "../budget/holds.js";
 import { usdOf } from "../budget/money.js";
 import { budgetJobsMax, fetchBytesMax } from "../limits.js";
 import { type Command, putJobIdField, textOf } from "../state/command.js";
+import { hasWrittenEnough } from "../state/command-work.js";
 import { BudgetHold } from "../state/job-facts.js";
 import { isTagWorkSpent } from "../state/job-tags.js";
 import { assign, enter, leave } from "../state/lists.js";
@@ -129,7 +130,7 @@ export function grant(s: State, r: Fetcher, countMax: number, write: (row: numbe
       }
       const reason = budgets ? mustHold(s, headOf(queue), queue, verdict) : undefined;
       if (reason !== undefined) {
-        if (holds-- === 0) {
+        if (holds-- === 0 || hasWrittenEnough(s)) {
           s.wake(queue); // there may be more jobs behind them, so waiting fetches must try again
           return;
         }

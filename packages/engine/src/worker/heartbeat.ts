@@ -16,6 +16,7 @@ import { tagBudgets } from "../budget/tag-budgets.js";
 import { UsageReport } from "../budget/usage-report.js";
 import { eventDataBytesMax } from "../limits.js";
 import { type Command, putTimestampField, textOf } from "../state/command.js";
+import { hasWrittenEnough } from "../state/command-work.js";
 import { changeDocument, edit, reportedBytes } from "../state/document.js";
 import { BudgetHold, factsOf, JobFacts } from "../state/job-facts.js";
 import { isTagWorkSpent, tooMuchTagWork } from "../state/job-tags.js";
@@ -43,7 +44,7 @@ const leaseMsMin = 60_000;
  * Extends leases to now + the given duration, or max(60 s, the lease given at the fetch), but not beyond the end of an agent's iteration;
  * stores progress and checkpoints; records usage. For a job that the caller no longer holds, the response is `cancel`
  * with, in this order: `not_found`, `not_active`, `stale_fence`. Refused as a whole if there is no memory for the data,
- * or if the budgets for its usage need too much work (see `tagWorkMax`).
+ * or if the budgets for its usage need too much work (see `tagWorkMax`). It may stop early: see `restOf`.
  */
 export function heartbeat(s: State, c: Command): Refusal | undefined {
   const r = reader.read(c.buf, c.start, c.end);
@@ -53,6 +54,10 @@ export function heartbeat(s: State, c: Command): Refusal | undefined {
   let isRecorded = false;
   let earliestMs = Infinity;
   for (let i = 0; i < r.jobsCount; i++) {
+    if (i > 0 && hasWrittenEnough(s)) {
+      s.memo.stoppedAfter = i;
+      break;
+    }
     const row = findClaimedJob(s, r.buf, r.jobsKeyStart[i], r.jobsKeyEnd[i]);
     update.read(r.buf, r.jobsValueStart[i], r.jobsValueEnd[i]);
     let reason = "";

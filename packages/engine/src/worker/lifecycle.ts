@@ -9,6 +9,7 @@ import { commandFlags, limits, type Refusal, refuse } from "@corvo/protocol";
 import { dependenciesUnknown } from "../batch/dependencies.js";
 import { depthRefusal } from "../queue/depth.js";
 import { type Command, putJobIdField, staleLookup } from "../state/command.js";
+import { isWorkSpent } from "../state/command-work.js";
 import type { State } from "../state/state.js";
 import { runContinuations } from "../transitions/run-continuations.js";
 import { ackItem } from "./ack-batch.js";
@@ -26,7 +27,7 @@ const enqueueOutcomes = new Int32Array(limits.itemsMax);
 /**
  * Executes one frame: first acks, then the fetch, then the enqueues, so that the fetch benefits from completed jobs but
  * does not get the new ones. An error in one part does not stop the others: `error` contains the first one, and each
- * item has an outcome.
+ * item has an outcome. If it stops among the acks, the fetch and the enqueues are left too: see `restOf`.
  */
 export function lifecycle(s: State, c: Command): Refusal | undefined {
   const r = reader.read(c.buf, c.start, c.end);
@@ -43,7 +44,8 @@ export function lifecycle(s: State, c: Command): Refusal | undefined {
   let error = "";
 
   let acked = 0;
-  for (let i = 0; i < r.acksCount; i++) {
+  let i = 0;
+  for (; i < r.acksCount && (i === 0 || !isWorkSpent(s)); i++) {
     try {
       const outcome = ackItem(
         s,
@@ -65,15 +67,20 @@ export function lifecycle(s: State, c: Command): Refusal | undefined {
     }
   }
 
+  const acksDone = i;
+  const stops = acksDone < r.acksCount;
+  if (stops) s.memo.stoppedAfter = acksDone;
+  const enqueues = stops ? 0 : r.enqueuesCount;
+
   runContinuations(s); // this frame can fetch the jobs that its acks add
-  if (r.fetchCount > 0) {
+  if (r.fetchCount > 0 && !stops) {
     const refusal = checkFetcher(r) ?? overBudget(s, r);
     if (refusal !== undefined) error ||= `fetch: ${refusal.message}`;
     else grant(s, r, Math.min(r.fetchCount, limits.itemsMax), writeJob(s));
   }
   if (s.answering && acked > 0) putInt32(w, LifecycleStreamResponseTag.acked, acked);
 
-  for (let i = 0; i < r.enqueuesCount; i++) {
+  for (i = 0; i < enqueues; i++) {
     const inserted = enqueueItem(s, r.buf, r.enqueuesStart[i], r.enqueuesEnd[i]);
     if ("refused" in inserted) {
       enqueueOutcomes[i] = EnqueueOutcome.refused;
@@ -86,8 +93,8 @@ export function lifecycle(s: State, c: Command): Refusal | undefined {
 
   if (!s.answering) return undefined;
   if (error !== "") putText(w, LifecycleStreamResponseTag.error, error);
-  putPackedInt32(w, LifecycleStreamResponseTag.outcomes, ackOutcomes, r.acksCount);
-  putPackedInt32(w, LifecycleStreamResponseTag.enqueueOutcomes, enqueueOutcomes, r.enqueuesCount);
+  putPackedInt32(w, LifecycleStreamResponseTag.outcomes, ackOutcomes, acksDone);
+  putPackedInt32(w, LifecycleStreamResponseTag.enqueueOutcomes, enqueueOutcomes, enqueues);
   return undefined;
 }
 

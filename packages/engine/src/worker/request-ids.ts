@@ -1,3 +1,4 @@
+import { putText, type Writer } from "@corvo/gen/corvo/fast/runtime.js";
 import type { EnqueueRequestReader } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { limits, type Refusal, refuse } from "@corvo/protocol";
 import type { State } from "../state/state.js";
@@ -62,6 +63,15 @@ export function reused(): Refusal {
   return refuse("REQUEST_ID_REUSED", "request_id was already used for another request", {
     field: "request_id",
   });
+}
+
+/** If the request in `buf` has an ID, writes one for its rest: always the same for an ID. */
+export function putNextRequestId(w: Writer, buf: Uint8Array, start: number, end: number): void {
+  const id = { start: 0, end: 0 };
+  findRequestId(buf, start, end, id);
+  if (id.end === id.start) return;
+  const words = [1, 2, 3, 4].map((i) => hashBytes(0x1000193 * i, buf, id.start, id.end).toString(36));
+  putText(w, requestIdTag, `rest-${words.join("-")}`);
 }
 
 /** Finds `string request_id = 110` in a message without reading the rest. The last one counts. */
