@@ -1,5 +1,5 @@
 import { STATUS_CODES } from "node:http";
-import { Socket } from "node:net";
+import type { Socket } from "node:net";
 import { callerGone } from "../core/answered.js";
 import type { Budget, BudgetPart } from "../core/budget.js";
 import type { SocketGuard } from "../core/connection-guard.js";
@@ -7,6 +7,7 @@ import { requestIdOf } from "../core/request-id.js";
 import { readerPatienceMs, type TransportLimits } from "../limits.js";
 import { pushAtOnce, shareReadBuffer } from "./cheap-reads.js";
 import { type Head, HeadReader, readHead } from "./head.js";
+import { pushJoined } from "./paused-input.js";
 
 /** Methods that a connection needs from the listener. */
 export interface BufferedHost {
@@ -213,7 +214,7 @@ export class BufferedConnection {
   }
 
   #forget(): void {
-    this.socket.push = Socket.prototype.push;
+    this.socket.push = pushJoined;
     this.socket
       .off("data", this.#onData)
       .off("end", this.#onEnd)

@@ -1,0 +1,30 @@
+import { Socket } from "node:net";
+import { BodyBuffer } from "../core/body-buffer.js";
+
+const waiting = new WeakMap<Socket, BodyBuffer>();
+
+/**
+ * `push` of a socket. A paused socket stops reading at its next chunk, and keeps what still arrives as one. By itself, it would read
+ * on until it has 16 KiB: with TLS, that can be 16,000 records of one byte, which take 3 MiB.
+ */
+export function pushJoined(this: Socket, chunk: Buffer | null): boolean {
+  if (chunk === null || !this.isPaused()) {
+    release.call(this);
+    return Socket.prototype.push.call(this, chunk);
+  }
+  let joined = waiting.get(this);
+  if (joined === undefined) {
+    waiting.set(this, (joined = new BodyBuffer()));
+    this.once("resume", release);
+  }
+  joined.add(chunk);
+  return false;
+}
+
+function release(this: Socket): void {
+  const joined = waiting.get(this);
+  if (joined === undefined) return;
+  waiting.delete(this);
+  this.off("resume", release);
+  Socket.prototype.push.call(this, joined.take());
+}
