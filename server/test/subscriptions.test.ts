@@ -144,3 +144,20 @@ test("a subscription ends with its credential, but always gets the default time"
     expect(endMs).toBeLessThan(inSeconds(303));
   }
 });
+
+test("the subscriptions of a namespace have a limit in bytes", async () => {
+  const [admin, other] = [await newKey("full", "admin", "full"), await newKey("other", "worker", "other")];
+  expect(await create(admin, { queues: ["Ā".repeat(128)] })).toMatchObject({
+    status: 400,
+    json: { field: "queues[0]" },
+  });
+  // Each quote is stored with an escape: 51 KB.
+  const queues = Array.from({ length: 100 }, (_, i) => `${i}`.padEnd(255, '"'));
+  const answers = await Promise.all(Array.from({ length: 170 }, () => create(admin, { queues })));
+  const ids = answers.flatMap(({ json }) => json.id ?? []);
+  expect(ids.length).toBeGreaterThan(150);
+  expect((await create(admin)).json.reason).toBe("QUOTA_EXCEEDED");
+  expect([(await renew(admin, ids[0])).status, (await create(other)).json.id]).toEqual([200, expect.any(String)]);
+  await Promise.all(ids.map((id) => remove(admin, id)));
+  expect((await create(admin)).json.id).toEqual(expect.any(String));
+});

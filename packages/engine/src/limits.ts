@@ -93,6 +93,9 @@ export const webhookPendingOfNamespaceMax = 50_000;
 /** Small documents that parts of the server keep: per namespace, and for all namespaces except `default` together. */
 export const documentsMax = 10_000;
 export const documentsTotalMax = 100_000;
+/** The same for their memory. The leader keeps all subscriptions decoded, which takes several times as much. */
+export const documentBytesMax = 8 * 1024 * 1024;
+export const documentBytesTotalMax = 32 * 1024 * 1024;
 
 /** Maximum number of dead letters per webhook. The oldest are removed. */
 export const webhookDeadMax = 1000;

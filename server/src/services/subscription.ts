@@ -2,7 +2,7 @@ import type { MessageInitShape } from "@bufbuild/protobuf";
 import type { ServiceImpl } from "@connectrpc/connect";
 import type { DocumentRecord } from "@corvo/engine";
 import type { SubscriptionSchema, SubscriptionService } from "@corvo/gen/corvo/v1/subscription_pb.js";
-import { refusalOf, urlViolation } from "@corvo/protocol";
+import { limits, refusalOf, urlViolation } from "@corvo/protocol";
 import { type Call, refused } from "@corvo/transport";
 import { fullName } from "../auth/names.js";
 import { defaultNamespace, principalOf } from "../auth/principal.js";
@@ -21,6 +21,7 @@ import {
   tenantPrefix,
   type Wish,
 } from "../subscriptions/store.js";
+import { checkText } from "./auth-checks.js";
 
 const pageDefault = 100;
 /** So many of the longest fit into a message. */
@@ -38,6 +39,7 @@ export const subscriptionService = (group: Group): ServiceImpl<typeof Subscripti
     const call = callOf(context);
     const violation = urlViolation(request.url, "url", "INVALID_VALUE");
     if (violation !== undefined) throw toRpcError(refusalOf(violation));
+    for (const [i, queue] of request.queues.entries()) checkText(`queues[${i}]`, queue, limits.queueNameBytesMax);
     const wish: Wish = {
       api: "corvo",
       url: request.url,

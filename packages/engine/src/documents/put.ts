@@ -1,6 +1,6 @@
 import { PutDocumentCommandReader } from "@corvo/gen/corvo/internal/v1/document_fast.js";
 import { decodeUtf8, type Refusal, refuse } from "@corvo/protocol";
-import { documentsMax, documentsTotalMax } from "../limits.js";
+import { documentBytesMax, documentBytesTotalMax, documentsMax, documentsTotalMax } from "../limits.js";
 import { type Command, textOf } from "../state/command.js";
 import { memoryRefusal } from "../state/memory-share.js";
 import { quotaExceeded } from "../state/namespace-quotas.js";
@@ -26,9 +26,7 @@ export function putDocument(s: State, c: Command): Refusal | undefined {
     return undefined;
   }
   if (row === -1) {
-    const { own, ofOthers } = e.counts.share(EntityKind.document, tenant.namespace);
-    const full = quotaExceeded("documents", tenantName(s, tenant), own, documentsMax, ofOthers, documentsTotalMax);
-    const refusal = full ?? memoryRefusal(s, tenant.namespace);
+    const refusal = quotaRefusal(s) ?? memoryRefusal(s, tenant.namespace);
     if (refusal !== undefined) return refusal;
     row = e.add(EntityKind.document, tenant.namespace, r.buf, r.nameStart, r.nameEnd, r.buf, r.textStart, r.textEnd);
     e.setNum(row, DocumentNumber.createdMs, s.logTimeMs);
@@ -40,4 +38,15 @@ export function putDocument(s: State, c: Command): Refusal | undefined {
   e.setNum(row, DocumentNumber.updatedMs, s.logTimeMs);
   e.setDue(row, r.expiresMs);
   return undefined;
+}
+
+function quotaRefusal(s: State): Refusal | undefined {
+  const { entities, tenant } = s;
+  const name = tenantName(s, tenant);
+  const count = entities.counts.share(EntityKind.document, tenant.namespace);
+  const bytes = entities.counts.documentBytes(tenant.namespace);
+  return (
+    quotaExceeded("documents", name, count.own, documentsMax, count.ofOthers, documentsTotalMax) ??
+    quotaExceeded("bytes of documents", name, bytes.own, documentBytesMax, bytes.ofOthers, documentBytesTotalMax)
+  );
 }

@@ -28,6 +28,7 @@ export class EntityCounts {
   private readonly all = new Int32Array(entityKindsMax);
   private readonly byNamespace = new Map<number, number>();
   private readonly changed = new Int32Array(entityKindsMax);
+  private readonly bytesOfDocuments = new Map<number, number>();
 
   constructor(private readonly memory: NamespaceMemory) {}
 
@@ -45,6 +46,17 @@ export class EntityCounts {
   /** The text of an entity changed by this many bytes. */
   resize(kind: number, namespace: number, bytes: number): void {
     if (ofNamespaces.has(kind)) this.memory.add(namespace, bytes);
+    if (kind !== EntityKind.document) return;
+    const sum = (this.bytesOfDocuments.get(namespace) ?? 0) + bytes;
+    if (sum === 0) this.bytesOfDocuments.delete(namespace);
+    else this.bytesOfDocuments.set(namespace, sum);
+  }
+
+  /** Like `share`, for the memory of documents. */
+  documentBytes(namespace: number): { own: number; ofOthers: number } {
+    let ofOthers = 0;
+    for (const [owner, bytes] of this.bytesOfDocuments) if (owner !== 0) ofOthers += bytes;
+    return { own: this.bytesOfDocuments.get(namespace) ?? 0, ofOthers };
   }
 
   of(kind: number): number {
