@@ -1,4 +1,5 @@
 import { bulkActions } from "../../../packages/protocol/src/bulk.ts";
+import { limits } from "../../../packages/protocol/src/limits.ts";
 import { patterned } from "./limits.mjs";
 
 // `corvo.options.v1.Format` as JSON Schema. Servers accept slightly more than these patterns, such as `1h1h`.
@@ -22,6 +23,9 @@ const condition = String.raw`${path} ?(?:${comparison}|\| ?(?:startswith|contain
 
 const role = { type: "string", pattern: "^[^@]+(?:@[a-z0-9](?:[a-z0-9-]{0,61}[a-z0-9])?)?$" };
 
+const queueScope = String.raw`[,\t-\r ]*[^,\t-\r ][\s\S]*`;
+const countedField = String.raw`state|queue|priority|error_group|worker_id|(?:tags|payload)\.[\s\S]+`;
+
 /** By number of the format. */
 const formats = {
   1: (required) => ({ pattern: patterned(duration, required) }),
@@ -36,6 +40,13 @@ const formats = {
   10: (required) => ({ pattern: patterned(shortDuration, required) }),
   11: (required) => ({ pattern: patterned(issuer, required) }),
   12: () => ({ additionalProperties: { anyOf: [role, { type: "array", items: role }] } }),
+  13: () => ({ additionalProperties: { type: "string" }, maxProperties: limits.policyTagsMax }),
+  14: () => ({
+    type: undefined,
+    anyOf: [{ type: "string", format: "date-time" }, { type: "string", format: "date" }, { const: "" }],
+  }),
+  15: (required) => ({ pattern: patterned(queueScope, required) }),
+  16: () => ({ pattern: patterned(countedField, true) }),
 };
 
 export function formatted({ format, required }) {

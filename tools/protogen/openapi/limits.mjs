@@ -1,5 +1,9 @@
 import { getOption, hasOption } from "@bufbuild/protobuf";
+import { namespacePattern } from "../../../packages/protocol/src/namespace-name.ts";
 import { formatted } from "./formats.mjs";
+
+/** `corvo.options.v1.Names.NAMES_NAMESPACE`. */
+const namesNamespace = 6;
 
 /**
  * The limits of `corvo.options.v1.FieldRules` for a request field as JSON Schema. Optional fields may also be empty or
@@ -23,6 +27,7 @@ function text(schema, rules) {
   if (rules.required) schema.minLength = 1;
   if (rules.maxLength > 0) schema.maxLength = rules.maxLength;
   if (rules.words.length > 0) schema.enum = rules.required ? [...rules.words] : ["", ...rules.words];
+  if (rules.names === namesNamespace) schema.pattern = patterned(namespacePattern.source.slice(1, -1), rules.required);
   if (rules.pattern !== "") schema.pattern = patterned(rules.pattern, rules.required);
   Object.assign(schema, formatted(rules));
 }

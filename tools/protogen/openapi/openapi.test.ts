@@ -32,6 +32,7 @@ const ajv = new Ajv2020({
   allErrors: true,
   formats: {
     "date-time": /^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(\.\d{1,9})?Z$/,
+    date: /^\d{4}-\d\d-\d\d$/,
     cron: true,
     timezone: true,
     int32: true,
@@ -149,6 +150,46 @@ describe("operations", () => {
     }
     for (const { schema, example } of Object.values((operation.requestBody?.content ?? {}) as Record<string, Json>))
       if (example !== undefined) expect(faults(schema, example)).toEqual([]);
+  });
+});
+
+describe("the document refuses what the server refuses", () => {
+  const job = { queue: "q" };
+  const hash = "0".repeat(64);
+  const budget = { scope: "global", daily_usd: 1 };
+  const schedule = { name: "s", cron: "@daily" };
+  test.each<[string, object, object]>([
+    ["SetBudgetRequest", { ...budget, namespace: "acme" }, { ...budget, namespace: "Acme" }],
+    ["SetApprovalPolicyRequest", { name: "p", tags: { a: "1" } }, { name: "p", tags: { a: 1 } }],
+    ["HeartbeatRequest", { jobs: { a: { progress: {} } } }, { jobs: { a: { progres: {} } } }],
+    ["HeartbeatRequest", { jobs: [{ job_id: "a", progress: "x" }] }, { jobs: [{ job_id: "a", progres: "x" }] }],
+    ["SetApiKeyRequest", { name: "k", queue_scope: ", a*" }, { name: "k", queue_scope: ", " }],
+    ["DeleteApiKeyRequest", { by_name: "k", key_hash: hash }, { by_name: "k", key_hash: "text" }],
+    ["CountJobsRequest", { by: ["tags.a"] }, { by: ["tags"] }],
+    ["EnqueueRequest", { ...job, delay_ms: 1 }, { ...job, delay_ms: 1, scheduled_at: "2026-01-31T00:00:00Z" }],
+    ["PutScheduleRequest", { ...schedule, job }, { ...schedule, job: { ...job, delay_ms: 1 } }],
+    ["FailRequest", { final: true }, { final: true, retry_after_ms: 1 }],
+    ["StepRequest", { keep: true }, { keep: true, result: 1 }],
+    ["RejectJobRequest", { revise: true, note: "n" }, { revise: true }],
+    ["BulkRequest", { action: "retry", filter: { priority: "high" } }, { action: "retry", filter: { priority: "hi" } }],
+    ["BulkRequest", { action: "retry", unchanged: true, token: "t" }, { action: "retry", unchanged: true }],
+  ])("%s %j", (name, valid, invalid) => {
+    const schema = { $ref: `#/components/schemas/${name}` };
+    expect(faults(schema, valid)).toEqual([]);
+    expect(faults(schema, invalid)).not.toEqual([]);
+  });
+
+  test.each([
+    ["post", "admin/restore", "state", "pending,dead", "pending,gone"],
+    ["delete", "budgets/{scope}/{target}", "namespace", "acme", "acme-"],
+    ["get", "audit-logs", "since", "2026-01-31", "yesterday"],
+    ["get", "audit-logs", "until", "2026-01-31T00:00:00Z", "31"],
+    ["delete", "auth/roles/{name}", "name", "auditor", "admin"],
+  ])("%s %s: %s", (verb, path, name, valid, invalid) => {
+    const parameters = document.paths[`/api/v1/${path}`][verb].parameters as unknown as Json[];
+    const schema = parameters.find((p) => (p.name as unknown) === name)?.schema;
+    expect(faults(schema, valid)).toEqual([]);
+    expect(faults(schema, invalid)).not.toEqual([]);
   });
 });
 

@@ -1,5 +1,9 @@
 // Routes without an rpc: probes and metrics.
 
+import { jobStateNames } from "../../../packages/engine/src/tables/job-table.ts";
+
+const state = `(?:${jobStateNames.filter((name) => name !== "").join("|")})?`;
+
 const json = (description, example) => ({
   description,
   content: { "application/json": { schema: { type: "object" }, example } },
@@ -62,7 +66,7 @@ export const operations = {
           in: "query",
           description:
             "For jobs as JSON: only those that were in one of these states, separated by commas. Without it finished jobs run again.",
-          schema: { type: "string" },
+          schema: { type: "string", minLength: 1, pattern: `^${state}(?:,${state})*$` },
           example: "pending,active,retrying,scheduled",
         },
       ],

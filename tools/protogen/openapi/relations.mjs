@@ -1,6 +1,8 @@
 // Relations between fields of a request as JSON Schema, which limits of single fields cannot express. The server's
 // checks are hand-written; conformance/openapi compares them with this.
 
+import { builtInRoles } from "../../../packages/transport/src/access.ts";
+
 const given = (name) => ({ properties: { [name]: { type: "string", minLength: 1 } }, required: [name] });
 const amount = (name) => ({ properties: { [name]: { type: "number" } }, required: [name] });
 const when = (field, value, then) => ({ if: { properties: { [field]: { const: value } }, required: [field] }, then });
@@ -26,13 +28,20 @@ const moments = ["created", "scheduled", "started", "completed", "expire"]
 /** Fields that a job cannot have in a batch of jobs or in a schedule. */
 const whole = { validate_only: { enum: [false, null] } };
 const dependent = { depends_on: { type: ["array", "null"], maxItems: 0 } };
-const ofSchedule = { ...whole, ...dependent, scheduled_at: { type: "null" }, request_id: { enum: ["", null] } };
+const undelayed = { delay_ms: { enum: [0, "0", null] } };
+const ofSchedule = {
+  ...whole,
+  ...dependent,
+  ...undelayed,
+  scheduled_at: { type: "null" },
+  request_id: { enum: ["", null] },
+};
 /** What makes sense only for a job that will run. */
 const ended = {
   ...dependent,
   ...Object.fromEntries(["agent", "chain", "scheduled_at"].map((name) => [name, { type: "null" }])),
   ...every("batch_id unique_key", { enum: ["", null] }),
-  delay_ms: { enum: [0, "0", null] },
+  ...undelayed,
 };
 const eachJob = (properties) => ({ properties: { jobs: { items: { properties } } } });
 
@@ -47,13 +56,20 @@ const someCondition = oneOf({
   ...every("attempt_min attempt_max", someNumber),
   state: { type: "array", minItems: 1 },
   tags: { type: "object", minProperties: 1 },
-  has_errors: { const: true },
+  ...every("has_errors agent", { const: true }),
 });
+/** A search takes other words for `normal`; a bulk operation refuses them. */
+const bulkFilter = {
+  ...someCondition,
+  properties: { priority: { enum: ["critical", "high", "normal", ..."23456789", "", null] } },
+};
 const jobsAreNamed = { properties: { job_ids: { type: "array", minItems: 1 } }, required: ["job_ids"] };
-const filterLimits = { properties: { filter: { anyOf: [{ type: "null" }, someCondition] } } };
+const filterLimits = { properties: { filter: { anyOf: [{ type: "null" }, bulkFilter] } } };
 
 export const relations = {
-  EnqueueRequest: [whenGiven("ending", { properties: ended })],
+  EnqueueRequest: [whenGiven("ending", { properties: ended }), whenGiven("scheduled_at", { properties: undelayed })],
+  FailRequest: [when("final", true, { properties: { retry_after_ms: { type: "null" } } })],
+  DeleteApiKeyRequest: [{ if: given("by_name"), then: { properties: { key_hash: { pattern: "^[0-9a-f]{64}$" } } } }],
   JobEnding: [whenGiven("result", { properties: { state: { const: "completed" } } })],
   SetBudgetRequest: [
     { anyOf: [{ properties: { scope: { const: "global" } } }, given("target")] },
@@ -63,16 +79,27 @@ export const relations = {
   BulkRequest: [
     when("action", "move", given("move_to_queue")),
     when("action", "change_priority", given("priority")),
-    { anyOf: [jobsAreNamed, filterLimits] },
+    when("unchanged", true, given("token")),
+    { anyOf: [jobsAreNamed, given("token"), filterLimits] },
   ],
-  PreviewBulkRequest: [{ properties: { filter: someCondition } }],
-  RejectJobRequest: ["payload", "checkpoint"].map((field) =>
-    whenGiven(field, { properties: { revise: { const: true } }, required: ["revise"] }),
-  ),
+  PreviewBulkRequest: [{ properties: { filter: bulkFilter } }],
+  RejectJobRequest: [
+    ...["payload", "checkpoint"].map((field) =>
+      whenGiven(field, { properties: { revise: { const: true } }, required: ["revise"] }),
+    ),
+    when("revise", true, oneOf({ ...every("payload checkpoint", { not: { type: "null" } }), note: someText })),
+  ],
   EnqueueBatchRequest: [eachJob(whole), whenGiven("batch", eachJob({ batch_id: { enum: ["", null] } }))],
-  StepRequest: [eachJob({ ...whole, ...dependent })],
+  StepRequest: [
+    eachJob({ ...whole, ...dependent }),
+    when("keep", true, { properties: { result: { type: "null" }, agent_status: { enum: ["", null] } } }),
+  ],
   PutScheduleRequest: [{ properties: { job: { properties: ofSchedule } } }],
 };
 
-/** Values that a parameter cannot have despite its limits, by message and field. */
-export const excluded = { "DeleteNamespaceRequest.name": ["default"] };
+/** Values that a field cannot have despite its limits, by message and field. */
+export const excluded = {
+  "DeleteNamespaceRequest.name": ["default"],
+  "SetRoleRequest.name": builtInRoles,
+  "DeleteRoleRequest.name": builtInRoles,
+};

@@ -73,11 +73,7 @@ export class Schemas {
   /** A parameter in a path or a query. It is always text, so null and numbers in quotes have no special meaning. */
   parameter(desc) {
     const { rules } = restField(desc, this.extensions);
-    const not = excluded[`${desc.parent.name}.${desc.name}`];
-    return this.#described(desc, rules, {
-      ...this.#shape(desc, rules, false),
-      ...(not === undefined ? {} : { not: { enum: not } }),
-    });
+    return this.#described(desc, rules, this.#shape(desc, rules, false));
   }
 
   #described(desc, rules, schema) {
@@ -105,27 +101,32 @@ export class Schemas {
       };
       return answer ? list : limited(list, limits);
     }
-    if (desc.fieldKind === "map") {
-      const value = this.#one(desc, answer);
-      const map = {
-        type: "object",
-        additionalProperties: answer || desc.message === undefined ? value : orNull(value),
-      };
-      if (rules.listKey === "" || answer) return map;
-      const description = `The fields of ${desc.message.name} beside its key; JSON objects in them may be given as text.`;
-      const item = {
-        type: "object",
-        description,
-        properties: { [rules.listKey]: { type: "string" } },
-        required: [rules.listKey],
-      };
-      return { anyOf: [map, { type: "array", items: item }] };
-    }
-    if (answer) return this.#one(desc, answer);
-    const one = limited(this.#one(desc, answer), limits);
+    const one = this.#one(desc, answer);
+    if (answer) return desc.fieldKind === "map" ? { type: "object", additionalProperties: one } : one;
     // Its message is part of no other request, where unknown members would be ignored.
     if (rules.knownOnly) this.#made.get(desc.message.name).additionalProperties = false;
-    return one;
+    if (desc.fieldKind === "map") {
+      const map = { type: "object", additionalProperties: desc.message === undefined ? one : orNull(one) };
+      return rules.listKey === "" ? map : { anyOf: [map, { type: "array", items: this.#keyed(desc.message, rules) }] };
+    }
+    const not = excluded[`${desc.parent.name}.${desc.name}`];
+    return { ...limited(one, limits), ...(not === undefined ? {} : { not: { enum: not } }) };
+  }
+
+  /** An element of a list that is given for a map. */
+  #keyed(desc, { listKey, knownOnly }) {
+    const properties = { [listKey]: { type: "string" } };
+    for (const f of restFields(desc, this.extensions)) {
+      const schema = this.field(f.desc, false);
+      properties[f.name] = f.rules.jsonObject ? { ...schema, type: [schema.type, "string"].flat() } : schema;
+    }
+    return {
+      type: "object",
+      description: `The fields of ${desc.name} beside its key; JSON objects in them may be given as text.`,
+      properties,
+      required: [listKey],
+      ...(knownOnly ? { additionalProperties: false } : {}),
+    };
   }
 
   #one(desc, answer) {

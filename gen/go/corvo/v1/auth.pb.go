@@ -2080,9 +2080,9 @@ type ListAuditLogsRequest struct {
 	PathPrefix string `protobuf:"bytes,5,opt,name=path_prefix,json=pathPrefix,proto3" json:"path_prefix,omitempty"`
 	// Only this namespace.
 	Namespace string `protobuf:"bytes,6,opt,name=namespace,proto3" json:"namespace,omitempty"`
-	// Only changes at or after this time, in RFC 3339. Compared as text.
+	// Only changes at or after this time: a date like `2026-01-31`, or a time in RFC 3339.
 	Since string `protobuf:"bytes,7,opt,name=since,proto3" json:"since,omitempty"`
-	// Only changes at or before this time, in RFC 3339. Compared as text.
+	// Only changes at or before this time: a date like `2026-01-31`, or a time in RFC 3339.
 	Until string `protobuf:"bytes,8,opt,name=until,proto3" json:"until,omitempty"`
 	// Only changes of the queue, job, key or other object with this name or ID.
 	Subject string `protobuf:"bytes,9,opt,name=subject,proto3" json:"subject,omitempty"`
@@ -3020,13 +3020,14 @@ const file_corvo_v1_auth_proto_rawDesc = "" +
 	"\tmin_index\x18\xbf\x01 \x01(\x04R\bminIndex\"q\n" +
 	"\x13ListApiKeysResponse\x12,\n" +
 	"\x04keys\x18\x01 \x03(\v2\x10.corvo.v1.ApiKeyB\x06\x8a\xb5\x18\x02\x18\x01R\x04keys\x12$\n" +
-	"\tlog_index\x18\xc0\x01 \x01(\x04B\x06\x8a\xb5\x18\x02 \x01R\blogIndex:\x06\x9a\xb5\x18\x02\b\x01\"\x90\x04\n" +
+	"\tlog_index\x18\xc0\x01 \x01(\x04B\x06\x8a\xb5\x18\x02 \x01R\blogIndex:\x06\x9a\xb5\x18\x02\b\x01\"\x93\x04\n" +
 	"\x10SetApiKeyRequest\x12\x1d\n" +
 	"\x04name\x18\x01 \x01(\tB\t\x8a\xb5\x18\x05X\x01`\xff\x01R\x04name\x12h\n" +
 	"\x03key\x18\x02 \x01(\tBV\x8a\xb5\x18R\x92\x01\r[!-~]{16,255}\xaa\x01?key must be 16 to 255 printable ASCII characters without spacesR\x03key\x12\x8b\x01\n" +
 	"\tnamespace\x18\x03 \x01(\tBm\x8a\xb5\x18i@\x06\x92\x01\"[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?\xaa\x01?namespace must be 1 to 63 lower-case letters, digits and dashesR\tnamespace\x12\x1a\n" +
-	"\x04role\x18\x04 \x01(\tB\x06\x8a\xb5\x18\x02`@R\x04role\x12(\n" +
-	"\vqueue_scope\x18\x05 \x01(\tB\a\x8a\xb5\x18\x03`\x80 R\n" +
+	"\x04role\x18\x04 \x01(\tB\x06\x8a\xb5\x18\x02`@R\x04role\x12+\n" +
+	"\vqueue_scope\x18\x05 \x01(\tB\n" +
+	"\x8a\xb5\x18\x06`\x80 \x98\x01\x0fR\n" +
 	"queueScope\x12&\n" +
 	"\n" +
 	"expires_at\x18\x06 \x01(\tB\a\x8a\xb5\x18\x03\x98\x01\x03R\texpiresAt\x12\x1d\n" +
@@ -3127,7 +3128,7 @@ const file_corvo_v1_auth_proto_rawDesc = "" +
 	"request_id\x18n \x01(\tB\a\x8a\xb5\x18\x03`\x80\x01R\trequestId\x12$\n" +
 	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly:\x06\x9a\xb5\x18\x02\b\x01\"8\n" +
 	"\x16SetSsoSettingsResponse\x12\x1e\n" +
-	"\x06status\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x06status\"\xad\x02\n" +
+	"\x06status\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x06status\"\xbf\x02\n" +
 	"\x14ListAuditLogsRequest\x12\x14\n" +
 	"\x05limit\x18\x01 \x01(\x05R\x05limit\x12\x16\n" +
 	"\x06offset\x18\x02 \x01(\x05R\x06offset\x12\x1c\n" +
@@ -3135,9 +3136,9 @@ const file_corvo_v1_auth_proto_rawDesc = "" +
 	"\x06method\x18\x04 \x01(\tR\x06method\x12\x1f\n" +
 	"\vpath_prefix\x18\x05 \x01(\tR\n" +
 	"pathPrefix\x12$\n" +
-	"\tnamespace\x18\x06 \x01(\tB\x06\x8a\xb5\x18\x02@\x01R\tnamespace\x12\x14\n" +
-	"\x05since\x18\a \x01(\tR\x05since\x12\x14\n" +
-	"\x05until\x18\b \x01(\tR\x05until\x12 \n" +
+	"\tnamespace\x18\x06 \x01(\tB\x06\x8a\xb5\x18\x02@\x01R\tnamespace\x12\x1d\n" +
+	"\x05since\x18\a \x01(\tB\a\x8a\xb5\x18\x03\x98\x01\x0eR\x05since\x12\x1d\n" +
+	"\x05until\x18\b \x01(\tB\a\x8a\xb5\x18\x03\x98\x01\x0eR\x05until\x12 \n" +
 	"\asubject\x18\t \x01(\tB\x06\x8a\xb5\x18\x02@\x01R\asubject\x12\x1c\n" +
 	"\tmin_index\x18\xbf\x01 \x01(\x04R\bminIndex\"\xd4\x01\n" +
 	"\x15ListAuditLogsResponse\x129\n" +

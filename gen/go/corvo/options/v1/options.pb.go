@@ -56,6 +56,14 @@ const (
 	Format_FORMAT_ISSUER Format = 11
 	// A JSON object with the roles of each member: one text like `operator@acme`, or a list of them.
 	Format_FORMAT_GROUP_ROLES Format = 12
+	// A JSON object with the tags of an approval policy: up to 10 members, each a text.
+	Format_FORMAT_POLICY_TAGS Format = 13
+	// A date like `2026-01-31`, or a time in RFC 3339.
+	Format_FORMAT_DATE_OR_TIME Format = 14
+	// Patterns of queues, separated by commas: at least one.
+	Format_FORMAT_QUEUE_SCOPE Format = 15
+	// A field that jobs can be counted by.
+	Format_FORMAT_COUNTED_FIELD Format = 16
 )
 
 // Enum value maps for Format.
@@ -74,6 +82,10 @@ var (
 		10: "FORMAT_SHORT_DURATION",
 		11: "FORMAT_ISSUER",
 		12: "FORMAT_GROUP_ROLES",
+		13: "FORMAT_POLICY_TAGS",
+		14: "FORMAT_DATE_OR_TIME",
+		15: "FORMAT_QUEUE_SCOPE",
+		16: "FORMAT_COUNTED_FIELD",
 	}
 	Format_value = map[string]int32{
 		"FORMAT_UNSPECIFIED":    0,
@@ -89,6 +101,10 @@ var (
 		"FORMAT_SHORT_DURATION": 10,
 		"FORMAT_ISSUER":         11,
 		"FORMAT_GROUP_ROLES":    12,
+		"FORMAT_POLICY_TAGS":    13,
+		"FORMAT_DATE_OR_TIME":   14,
+		"FORMAT_QUEUE_SCOPE":    15,
+		"FORMAT_COUNTED_FIELD":  16,
 	}
 )
 
@@ -1022,7 +1038,7 @@ const file_corvo_options_v1_options_proto_rawDesc = "" +
 	"\tunlimited\x18\x06 \x01(\bR\tunlimited\x12\x14\n" +
 	"\x05daily\x18\a \x01(\bR\x05daily\"\"\n" +
 	"\fMessageRules\x12\x12\n" +
-	"\x04fast\x18\x01 \x01(\bR\x04fast*\x96\x02\n" +
+	"\x04fast\x18\x01 \x01(\bR\x04fast*\xf9\x02\n" +
 	"\x06Format\x12\x16\n" +
 	"\x12FORMAT_UNSPECIFIED\x10\x00\x12\x13\n" +
 	"\x0fFORMAT_DURATION\x10\x01\x12\x11\n" +
@@ -1038,7 +1054,11 @@ const file_corvo_options_v1_options_proto_rawDesc = "" +
 	"\x15FORMAT_SHORT_DURATION\x10\n" +
 	"\x12\x11\n" +
 	"\rFORMAT_ISSUER\x10\v\x12\x16\n" +
-	"\x12FORMAT_GROUP_ROLES\x10\f*\xbb\x01\n" +
+	"\x12FORMAT_GROUP_ROLES\x10\f\x12\x16\n" +
+	"\x12FORMAT_POLICY_TAGS\x10\r\x12\x17\n" +
+	"\x13FORMAT_DATE_OR_TIME\x10\x0e\x12\x16\n" +
+	"\x12FORMAT_QUEUE_SCOPE\x10\x0f\x12\x18\n" +
+	"\x14FORMAT_COUNTED_FIELD\x10\x10*\xbb\x01\n" +
 	"\x05Names\x12\x15\n" +
 	"\x11NAMES_UNSPECIFIED\x10\x00\x12\x11\n" +
 	"\rNAMES_NOTHING\x10\x01\x12\x0f\n" +

@@ -23,6 +23,10 @@ class Format(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
     FORMAT_SHORT_DURATION: _ClassVar[Format]
     FORMAT_ISSUER: _ClassVar[Format]
     FORMAT_GROUP_ROLES: _ClassVar[Format]
+    FORMAT_POLICY_TAGS: _ClassVar[Format]
+    FORMAT_DATE_OR_TIME: _ClassVar[Format]
+    FORMAT_QUEUE_SCOPE: _ClassVar[Format]
+    FORMAT_COUNTED_FIELD: _ClassVar[Format]
 
 class Names(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
     __slots__ = ()
@@ -70,6 +74,10 @@ FORMAT_BULK_ACTION: Format
 FORMAT_SHORT_DURATION: Format
 FORMAT_ISSUER: Format
 FORMAT_GROUP_ROLES: Format
+FORMAT_POLICY_TAGS: Format
+FORMAT_DATE_OR_TIME: Format
+FORMAT_QUEUE_SCOPE: Format
+FORMAT_COUNTED_FIELD: Format
 NAMES_UNSPECIFIED: Names
 NAMES_NOTHING: Names
 NAMES_QUEUE: Names
