@@ -170,6 +170,7 @@ describe("the document refuses what the server refuses", () => {
     ["PutScheduleRequest", { ...schedule, job }, { ...schedule, job: { ...job, delay_ms: 1 } }],
     ["FailRequest", { final: true }, { final: true, retry_after_ms: 1 }],
     ["StepRequest", { keep: true }, { keep: true, result: 1 }],
+    ["RejectJobRequest", { revise: true, payload: null }, { payload: null }],
     ["RejectJobRequest", { revise: true, note: "n" }, { revise: true }],
     ["BulkRequest", { action: "retry", filter: { priority: "high" } }, { action: "retry", filter: { priority: "hi" } }],
     ["BulkRequest", { action: "retry", unchanged: true, token: "t" }, { action: "retry", unchanged: true }],

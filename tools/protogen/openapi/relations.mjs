@@ -66,6 +66,8 @@ const bulkFilter = {
 const jobsAreNamed = { properties: { job_ids: { type: "array", minItems: 1 } }, required: ["job_ids"] };
 const filterLimits = { properties: { filter: { anyOf: [{ type: "null" }, bulkFilter] } } };
 
+const revises = { properties: { revise: { const: true } }, required: ["revise"] };
+
 export const relations = {
   EnqueueRequest: [whenGiven("ending", { properties: ended }), whenGiven("scheduled_at", { properties: undelayed })],
   FailRequest: [when("final", true, { properties: { retry_after_ms: { type: "null" } } })],
@@ -84,10 +86,10 @@ export const relations = {
   ],
   PreviewBulkRequest: [{ properties: { filter: bulkFilter } }],
   RejectJobRequest: [
-    ...["payload", "checkpoint"].map((field) =>
-      whenGiven(field, { properties: { revise: { const: true } }, required: ["revise"] }),
-    ),
-    when("revise", true, oneOf({ ...every("payload checkpoint", { not: { type: "null" } }), note: someText })),
+    // `null` is a payload.
+    { if: { required: ["payload"] }, then: revises },
+    whenGiven("checkpoint", revises),
+    when("revise", true, oneOf({ payload: {}, checkpoint: { not: { type: "null" } }, note: someText })),
   ],
   EnqueueBatchRequest: [eachJob(whole), whenGiven("batch", eachJob({ batch_id: { enum: ["", null] } }))],
   StepRequest: [
