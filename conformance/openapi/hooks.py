@@ -1,7 +1,11 @@
 """What Schemathesis must know about Corvo beside its OpenAPI document, and the findings that are expected, each with its reason."""
 
+import itertools
+import json
 import os
 import re
+from collections.abc import Mapping
+from urllib.parse import unquote
 
 import requests
 import schemathesis
@@ -14,22 +18,36 @@ schemathesis.openapi.format("cron", st.sampled_from(["*/5 * * * *", "30 2 * * 1-
 schemathesis.openapi.format("timezone", st.sampled_from(["UTC", "Europe/Madrid", "America/New_York", "Asia/Kolkata"]))
 
 # Methods of v0.3 answer 400 to an unknown id and to a wrong state, where others answer 404 and 409: their clients expect it.
-STATE = re.compile(r"not found|not active|cannot be \w+ from|is not an agent job")
+STATE = re.compile(r"not found|not active|cannot be \w+ from|is not an agent job|does not have this name any more")
 # JSON Schema cannot compare two fields, or two parameters.
 BETWEEN_FIELDS = (
     "the queue of the first chain step must be the queue of the job",
     "name or cron is required",
-    "only one of delay_ms and scheduled_at is allowed",
 )
-# Limits on the texts in a list, which the document only describes.
-IN_LISTS = re.compile(r"jobs cannot be counted by ")
 # Names are limited in bytes of UTF-8, and JSON Schema counts characters.
 BYTES = re.compile(r"(too long: \d+ bytes|longer than \d+ bytes)")
+# The server reads URLs as browsers do, which no pattern describes. The document has the usual ones.
+UNUSUAL_URL = re.compile(r'violates `pattern` at \S*url \(was .*, became "https?://', re.IGNORECASE)
+# These refuse the key or the page in their body, whoever calls.
+SIGN_IN = ("/api/v1/auth/session", "/api/v1/auth/provider/")
+
+CALLS = itertools.count(1)
+
+
+@schemathesis.check
+def tester_has_access(context, response, case):
+    """Schemathesis accepts 401, 403 and 429 for any request, so without access it would pass and test nothing."""
+    if response.request.headers.get("X-API-Key") != KEY["X-API-Key"] or case.path.startswith(SIGN_IN):
+        return
+    limited = response.status_code == 429 and response.json()["code"] == "RATE_LIMITED"
+    assert response.status_code not in (401, 403) and not limited, "The tester's key was refused"
 
 
 @schemathesis.hook
 def filter_failure(context, failure, case, response):
-    """Returns False for a finding that is expected: a valid request that was refused for one of the reasons above."""
+    """Returns False for a finding that is expected for one of the reasons above."""
+    if type(failure).__name__ == "AcceptedNegativeData":
+        return not UNUSUAL_URL.search(failure.message)
     if type(failure).__name__ != "RejectedPositiveData" or response.status_code != 400:
         return True
     error = response.json()
@@ -37,14 +55,15 @@ def filter_failure(context, failure, case, response):
         return False  # whether a node can join depends on the network
     if error["code"].endswith("_ERROR") and error["code"] not in ("PARSE_ERROR", "VALIDATION_ERROR") and STATE.search(error["error"]):
         return False
-    if BYTES.search(error["error"]) and not str(case.body).isascii():
+    sent = unquote(response.request.url) + json.dumps(case.body, ensure_ascii=False, default=str)
+    if BYTES.search(error["error"]) and not sent.isascii():
         return False
-    return not error["error"].endswith(BETWEEN_FIELDS) and not IN_LISTS.match(error["error"])
+    return not error["error"].endswith(BETWEEN_FIELDS)
 
 
 @schemathesis.hook
 def before_call(context, case, kwargs):
-    """Keeps the tester's own key, and shortens waits.
+    """Keeps the tester's own key, makes request IDs unique, and shortens waits.
 
     A read waits for the log index that it asks for; a fetch for a job, so one is added.
     """
@@ -52,6 +71,12 @@ def before_call(context, case, kwargs):
     for values in (case.path_parameters, case.query, case.body):
         if isinstance(values, dict) and values.get("key_hash") == os.environ["CORVO_API_KEY_HASH"]:
             values["key_hash"] = "0" * 64
+    # It sends the same few IDs again and again, and REQUEST_ID_REUSED would hide what the engine says to the request.
+    call = str(next(CALLS))
+    for values, name in ((case.headers, "Idempotency-Key"), (case.body, "request_id")):
+        given = values.get(name) if isinstance(values, Mapping) else None
+        if isinstance(given, str) and given != "" and given.isascii():
+            values[name] = call.rjust(len(given), "-")
     for values in (case.query, case.body):
         if isinstance(values, dict) and re.fullmatch(r"[1-9]\d{0,5}", str(values.get("min_index"))):
             values["min_index"] = 1

@@ -18,7 +18,8 @@ it("the server does what its OpenAPI document says", async ({ skip }) => {
     return skip(why);
   }
   const dir = temporaryDirectory();
-  const server = await startProcess(join(dir, "data"));
+  // A fetch of very many jobs would use up the rate limit, for a time that depends on the machine.
+  const server = await startProcess(join(dir, "data"), { "rate-limit-enabled": "false" });
   const rest = new Rest(server.port);
   const { json } = await rest.post("auth/keys", { name: "tester", role: "admin" });
   const { passed, report } = await test({

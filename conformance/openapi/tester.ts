@@ -30,7 +30,10 @@ export interface Run {
   seed: string;
   /** Random cases per operation, in addition to those at the limits of its fields. */
   cases: number;
-  /** Continues with random cases for this time. Default: one pass over all operations. */
+  /**
+   * Continues with random cases for this time, also with values from responses. Default: one pass over all operations,
+   * with the same requests for the same seed.
+   */
   seconds?: number;
 }
 
@@ -58,8 +61,11 @@ export async function test({
     "1",
     "--request-timeout",
     "30",
+    "--suppress-health-check",
+    "too_slow",
   ];
   const longer = seconds === undefined ? [] : ["--max-time", String(seconds)];
+  const config = seconds === undefined ? ["--config-file", join(here, "repeatable.toml")] : [];
   const output = [
     "--continue-on-failure",
     "--no-shrink",
@@ -75,9 +81,10 @@ export async function test({
     CORVO_API_KEY_HASH: keyHash,
     SCHEMATHESIS_HOOKS: "hooks",
     PYTHONPATH: here,
+    PYTHONHASHSEED: "0",
     PYTHONDONTWRITEBYTECODE: "1",
   };
-  const args = ["run", `${url}/openapi.json`, "-H", `X-API-Key: ${apiKey}`, ...flags, ...longer, ...output];
+  const args = [...config, "run", `${url}/openapi.json`, "-H", `X-API-Key: ${apiKey}`, ...flags, ...longer, ...output];
   try {
     const { stdout } = await exec(join(venv, "bin/schemathesis"), args, { cwd: dir, env, maxBuffer: 1 << 28 });
     return { passed: true, report: stdout };
