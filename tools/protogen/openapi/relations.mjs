@@ -5,11 +5,10 @@ import { builtInRoles } from "../../../packages/transport/src/access.ts";
 
 const given = (name) => ({ properties: { [name]: { type: "string", minLength: 1 } }, required: [name] });
 const amount = (name) => ({ properties: { [name]: { type: "number" } }, required: [name] });
-const when = (field, value, then) => ({ if: { properties: { [field]: { const: value } }, required: [field] }, then });
-const whenGiven = (field, then) => ({
-  if: { properties: { [field]: { not: { type: "null" } } }, required: [field] },
-  then,
-});
+const implies = (condition, then) => ({ if: condition, then });
+const when = (field, value, then) => implies({ properties: { [field]: { const: value } }, required: [field] }, then);
+const whenGiven = (field, then) =>
+  implies({ properties: { [field]: { not: { type: "null" } } }, required: [field] }, then);
 
 /** One of the fields is set and not empty. */
 const oneOf = (fields) => ({
@@ -71,7 +70,7 @@ const revises = { properties: { revise: { const: true } }, required: ["revise"] 
 export const relations = {
   EnqueueRequest: [whenGiven("ending", { properties: ended }), whenGiven("scheduled_at", { properties: undelayed })],
   FailRequest: [when("final", true, { properties: { retry_after_ms: { type: "null" } } })],
-  DeleteApiKeyRequest: [{ if: given("by_name"), then: { properties: { key_hash: { pattern: "^[0-9a-f]{64}$" } } } }],
+  DeleteApiKeyRequest: [implies(given("by_name"), { properties: { key_hash: { pattern: "^[0-9a-f]{64}$" } } })],
   JobEnding: [whenGiven("result", { properties: { state: { const: "completed" } } })],
   SetBudgetRequest: [
     { anyOf: [{ properties: { scope: { const: "global" } } }, given("target")] },
@@ -87,7 +86,7 @@ export const relations = {
   PreviewBulkRequest: [{ properties: { filter: bulkFilter } }],
   RejectJobRequest: [
     // `null` is a payload.
-    { if: { required: ["payload"] }, then: revises },
+    implies({ required: ["payload"] }, revises),
     whenGiven("checkpoint", revises),
     when("revise", true, oneOf({ payload: {}, checkpoint: { not: { type: "null" } }, note: someText })),
   ],
