@@ -360,7 +360,7 @@ type CreateSubscriptionRequest struct {
 	// URL that receives the notifications: `http://` or `https://`, at most 2,048 bytes. Nothing is sent to addresses of
 	// this machine and of private networks, unless the server was started with `--webhook-allow-private`. Required.
 	Url string `protobuf:"bytes,1,opt,name=url,proto3" json:"url,omitempty"`
-	// Queues, at most 100. They need not exist. Empty: all of the namespace.
+	// Queues, at most 100 of up to 255 bytes. They need not exist. Empty: all of the namespace.
 	Queues []string `protobuf:"bytes,2,rep,name=queues,proto3" json:"queues,omitempty"`
 	// Who of the subscribers of a queue is told. `fanout`: each one with this mode. `group`: one of each group, in turn.
 	// `hash`: one of all with this mode, another each minute. Empty: `fanout`.

@@ -57,7 +57,7 @@ class SubscriptionService(Protocol):
     async def create_subscription(self, request: CreateSubscriptionRequest, ctx: RequestContext[CreateSubscriptionRequest, CreateSubscriptionResponse], /) -> CreateSubscriptionResponse:
         """
         Adds a subscription. Each call adds another one. Fails with `FORBIDDEN` for a queue of another namespace, and with
-        `QUOTA_EXCEEDED` if the namespace has 10,000 subscriptions and topics of codeQ.
+        `QUOTA_EXCEEDED` if the namespace has 10,000 subscriptions and topics of codeQ, or 8 MiB of them.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -214,7 +214,7 @@ class SubscriptionServiceClient(ConnectClient):
     ) -> CreateSubscriptionResponse:
         """
         Adds a subscription. Each call adds another one. Fails with `FORBIDDEN` for a queue of another namespace, and with
-        `QUOTA_EXCEEDED` if the namespace has 10,000 subscriptions and topics of codeQ.
+        `QUOTA_EXCEEDED` if the namespace has 10,000 subscriptions and topics of codeQ, or 8 MiB of them.
         """
         return await self.execute_unary(
             request=request,
@@ -297,7 +297,7 @@ class SubscriptionServiceSync(Protocol):
     def create_subscription(self, request: CreateSubscriptionRequest, ctx: RequestContext[CreateSubscriptionRequest, CreateSubscriptionResponse], /) -> CreateSubscriptionResponse:
         """
         Adds a subscription. Each call adds another one. Fails with `FORBIDDEN` for a queue of another namespace, and with
-        `QUOTA_EXCEEDED` if the namespace has 10,000 subscriptions and topics of codeQ.
+        `QUOTA_EXCEEDED` if the namespace has 10,000 subscriptions and topics of codeQ, or 8 MiB of them.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -452,7 +452,7 @@ class SubscriptionServiceClientSync(ConnectClientSync):
     ) -> CreateSubscriptionResponse:
         """
         Adds a subscription. Each call adds another one. Fails with `FORBIDDEN` for a queue of another namespace, and with
-        `QUOTA_EXCEEDED` if the namespace has 10,000 subscriptions and topics of codeQ.
+        `QUOTA_EXCEEDED` if the namespace has 10,000 subscriptions and topics of codeQ, or 8 MiB of them.
         """
         return self.execute_unary(
             request=request,

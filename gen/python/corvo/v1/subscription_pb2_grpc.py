@@ -84,7 +84,7 @@ class SubscriptionServiceServicer:
 
     def CreateSubscription(self, request, context):
         """Adds a subscription. Each call adds another one. Fails with `FORBIDDEN` for a queue of another namespace, and with
-        `QUOTA_EXCEEDED` if the namespace has 10,000 subscriptions and topics of codeQ.
+        `QUOTA_EXCEEDED` if the namespace has 10,000 subscriptions and topics of codeQ, or 8 MiB of them.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')

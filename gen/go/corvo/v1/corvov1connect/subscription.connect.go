@@ -54,7 +54,7 @@ type SubscriptionServiceClient interface {
 	// Returns the subscriptions of the namespace, without their secrets. An admin of `default` gets those of all namespaces.
 	ListSubscriptions(context.Context, *connect.Request[v1.ListSubscriptionsRequest]) (*connect.Response[v1.ListSubscriptionsResponse], error)
 	// Adds a subscription. Each call adds another one. Fails with `FORBIDDEN` for a queue of another namespace, and with
-	// `QUOTA_EXCEEDED` if the namespace has 10,000 subscriptions and topics of codeQ.
+	// `QUOTA_EXCEEDED` if the namespace has 10,000 subscriptions and topics of codeQ, or 8 MiB of them.
 	CreateSubscription(context.Context, *connect.Request[v1.CreateSubscriptionRequest]) (*connect.Response[v1.CreateSubscriptionResponse], error)
 	// Sets a new end for a subscription of the namespace. Of renewals at the same time one counts, and all return its
 	// end. Fails with `NOT_FOUND` if the subscription has ended or was deleted.
@@ -135,7 +135,7 @@ type SubscriptionServiceHandler interface {
 	// Returns the subscriptions of the namespace, without their secrets. An admin of `default` gets those of all namespaces.
 	ListSubscriptions(context.Context, *connect.Request[v1.ListSubscriptionsRequest]) (*connect.Response[v1.ListSubscriptionsResponse], error)
 	// Adds a subscription. Each call adds another one. Fails with `FORBIDDEN` for a queue of another namespace, and with
-	// `QUOTA_EXCEEDED` if the namespace has 10,000 subscriptions and topics of codeQ.
+	// `QUOTA_EXCEEDED` if the namespace has 10,000 subscriptions and topics of codeQ, or 8 MiB of them.
 	CreateSubscription(context.Context, *connect.Request[v1.CreateSubscriptionRequest]) (*connect.Response[v1.CreateSubscriptionResponse], error)
 	// Sets a new end for a subscription of the namespace. Of renewals at the same time one counts, and all return its
 	// end. Fails with `NOT_FOUND` if the subscription has ended or was deleted.

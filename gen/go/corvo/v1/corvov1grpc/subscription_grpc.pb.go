@@ -45,7 +45,7 @@ type SubscriptionServiceClient interface {
 	// Returns the subscriptions of the namespace, without their secrets. An admin of `default` gets those of all namespaces.
 	ListSubscriptions(ctx context.Context, in *ListSubscriptionsRequest, opts ...grpc.CallOption) (*ListSubscriptionsResponse, error)
 	// Adds a subscription. Each call adds another one. Fails with `FORBIDDEN` for a queue of another namespace, and with
-	// `QUOTA_EXCEEDED` if the namespace has 10,000 subscriptions and topics of codeQ.
+	// `QUOTA_EXCEEDED` if the namespace has 10,000 subscriptions and topics of codeQ, or 8 MiB of them.
 	CreateSubscription(ctx context.Context, in *CreateSubscriptionRequest, opts ...grpc.CallOption) (*CreateSubscriptionResponse, error)
 	// Sets a new end for a subscription of the namespace. Of renewals at the same time one counts, and all return its
 	// end. Fails with `NOT_FOUND` if the subscription has ended or was deleted.
@@ -118,7 +118,7 @@ type SubscriptionServiceServer interface {
 	// Returns the subscriptions of the namespace, without their secrets. An admin of `default` gets those of all namespaces.
 	ListSubscriptions(context.Context, *ListSubscriptionsRequest) (*ListSubscriptionsResponse, error)
 	// Adds a subscription. Each call adds another one. Fails with `FORBIDDEN` for a queue of another namespace, and with
-	// `QUOTA_EXCEEDED` if the namespace has 10,000 subscriptions and topics of codeQ.
+	// `QUOTA_EXCEEDED` if the namespace has 10,000 subscriptions and topics of codeQ, or 8 MiB of them.
 	CreateSubscription(context.Context, *CreateSubscriptionRequest) (*CreateSubscriptionResponse, error)
 	// Sets a new end for a subscription of the namespace. Of renewals at the same time one counts, and all return its
 	// end. Fails with `NOT_FOUND` if the subscription has ended or was deleted.

@@ -229,7 +229,7 @@ export type CreateSubscriptionRequest = Message<"corvo.v1.CreateSubscriptionRequ
   url: string;
 
   /**
-   * Queues, at most 100. They need not exist. Empty: all of the namespace.
+   * Queues, at most 100 of up to 255 bytes. They need not exist. Empty: all of the namespace.
    *
    * @generated from field: repeated string queues = 2;
    */
@@ -460,7 +460,7 @@ export const SubscriptionService: GenService<{
   },
   /**
    * Adds a subscription. Each call adds another one. Fails with `FORBIDDEN` for a queue of another namespace, and with
-   * `QUOTA_EXCEEDED` if the namespace has 10,000 subscriptions and topics of codeQ.
+   * `QUOTA_EXCEEDED` if the namespace has 10,000 subscriptions and topics of codeQ, or 8 MiB of them.
    *
    * @generated from rpc corvo.v1.SubscriptionService.CreateSubscription
    */
