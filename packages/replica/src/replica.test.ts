@@ -18,9 +18,10 @@ import { confOf, type RaftNode } from "@corvo/raft";
 import { expect, test } from "vitest";
 import { FakeClock } from "./fake-clock.js";
 import { Replica } from "./replica.js";
+import type { ReplicaOptions } from "./replica-options.js";
 
 /** A replica with a core that accepts or drops proposals as the test requests. `lead` makes it the leader. */
-function node() {
+function node(more: Partial<ReplicaOptions> = {}) {
   const clock = new FakeClock();
   const archive = { append: () => {}, drop: () => {} };
   const engine = new Engine({ archive, archiveRecordOverheadBytes: 24, archiveSegmentBytesMax: 1_000_000 });
@@ -31,7 +32,7 @@ function node() {
   const replica = new Replica(
     engine,
     { find: async () => undefined },
-    { clock, ...limits, diskPressure: () => false, onFatal },
+    { clock, ...limits, diskPressure: () => false, onFatal, ...more },
   );
   const core = { drops: 0, index: 1, proposals: 0, term: 0 };
   const propose = (data: Uint8Array) => {
@@ -144,6 +145,23 @@ test("a repeated fetch that waits beside its first copy gets the job that the fi
   clock.endTurn();
   expect(answers).toEqual({ first: [expect.stringMatching(/^job_/)], repeated: answers.first });
   expect(replica.waiters.size).toBe(1);
+});
+
+test("an entry that is proposed while another one is applied has no hash of a half-applied state", () => {
+  const { clock, lead, replica } = node({ entryCommandsMax: 1, stateHashEntries: 0 });
+  lead();
+  clock.endTurn();
+  const command = { ...pause("a"), verb: Verb.ENQUEUE };
+  command.body = toBinary(EnqueueRequestSchema, create(EnqueueRequestSchema, { queue: "q" }));
+  let answers = 0;
+  const count = { answer: () => void answers++, refused: () => {} };
+  // The second command does not fit into the entry of the first, which is proposed at once.
+  const sendTwo = (): void => {
+    for (let i = 0; i < 2; i++) replica.submit(command, count);
+  };
+  replica.submit(command, { ...count, answer: sendTwo });
+  clock.endTurn();
+  expect(answers).toBe(2);
 });
 
 /** A leader with 140 active jobs of 250 KB in a namespace: too much for two commands. */

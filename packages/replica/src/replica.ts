@@ -1,6 +1,6 @@
 import type { Engine } from "@corvo/engine";
 import { EntryWriter, failpoint, limits, type Refusal, Verb } from "@corvo/protocol";
-import { type CommittedEntry, isAlone, type RaftNode } from "@corvo/raft";
+import type { CommittedEntry, RaftNode } from "@corvo/raft";
 import type { FinishedJobs } from "./archive-lookup.js";
 import { Capacity } from "./capacity.js";
 import { HandOver } from "./cluster/hand-over.js";
@@ -12,12 +12,13 @@ import { CronScheduler } from "./cron-scheduler.js";
 import { FairShare } from "./fair-share.js";
 import { FetchPermits } from "./fetch-permits.js";
 import { FetchWaiters } from "./fetch-waiters.js";
-import { internalCommand, purgeBody, stateHashBody } from "./internal-commands.js";
+import { internalCommand, purgeBody } from "./internal-commands.js";
 import { LogClock } from "./log-clock.js";
 import { LongPolls } from "./long-polls.js";
 import { LookupSubmitter } from "./lookup-submitter.js";
 import { newCounters, type ReplicaOptions } from "./replica-options.js";
 import { sinkOf } from "./rests.js";
+import { StateHashes } from "./state-hashes.js";
 import { Ticker } from "./ticker.js";
 import { waitUntil } from "./wait-until.js";
 
@@ -55,7 +56,7 @@ export class Replica {
   private stopping = false;
   private closed: Refusal | undefined;
   private dead = false;
-  private entriesSinceHash = 0;
+  private readonly hashes: StateHashes;
   private raft: RaftNode | undefined;
   private membersVersion = 0;
 
@@ -67,6 +68,7 @@ export class Replica {
     const clock = options.logClock ?? new LogClock(options.clock);
     this.clock = clock;
     this.inFlight = new InFlight(clock);
+    this.hashes = new StateHashes(engine, options.stateHashEntries);
     const add = (command: Command, reply: Reply | undefined): void => this.add(command, reply);
     const begun = (): void => {
       this.slots?.start();
@@ -313,7 +315,11 @@ export class Replica {
     const batch = this.gathering;
     if (!batch || !this.raft || this.dead || (!force && !this.mayPropose())) return;
     this.gathering = undefined;
-    if (this.entriesSinceHash++ >= this.options.stateHashEntries) this.addStateHash(batch, this.raft);
+    const hash = this.hashes.next(this.raft);
+    if (hash !== undefined) {
+      this.entry.add(hash);
+      batch.add(undefined);
+    }
     const stepMs = this.clock.stepMs();
     const data = this.entry.finish(this.clock.nowMs() + stepMs, stepMs, this.capacity.scarceBytes);
     failpoint("propose-before");
@@ -339,7 +345,9 @@ export class Replica {
       const sink = sinkOf(mine.batch, (rest, reply) =>
         this.leadership.isConfirmed ? this.lookups.submit(rest, reply) : reply.refused(notLeader()),
       );
+      this.hashes.isApplying = true;
       this.engine.apply(entry.data, entry.index, entry.term, sink);
+      this.hashes.isApplying = false;
       failpoint("apply-after");
       this.counters.appliedCommands += replies.length;
       this.counters.appliedEntries++;
@@ -350,15 +358,6 @@ export class Replica {
     this.engine.apply(entry.data, entry.index, entry.term);
     this.counters.appliedEntries++;
     this.onApplied?.(entry.index, 0, 0, 0);
-  }
-
-  /** With other members, `Agreement` compares: a wrong hash in the log would stop those that are right. */
-  private addStateHash(batch: Batch, { id, members }: RaftNode): void {
-    if (!isAlone(members, id)) return;
-    this.entriesSinceHash = 0;
-    const { low, high } = this.engine.stateHash;
-    this.entry.add(internalCommand(Verb.STATE_HASH, stateHashBody(this.engine.appliedIndex, low, high)));
-    batch.add(undefined);
   }
 
   private tick(): void {
