@@ -8,6 +8,7 @@ import { encodeCancelJobRequest } from "@corvo/gen/corvo/v1/job_fast.js";
 import {
   type EnqueueRequestInit,
   encodeAckBatchRequest,
+  encodeEnqueueBatchRequest,
   encodeEnqueueRequest,
   encodeFetchBatchRequest,
 } from "@corvo/gen/corvo/v1/worker_fast.js";
@@ -68,6 +69,26 @@ test("a shard gets one note for a budget, however many costs a command has", () 
   spend(0, 50);
   // The first note made the copy.
   expect(sums(0).filter((sum) => sum > 0)).toEqual([50, 100]);
+});
+
+test("a batch whose last chain leaves the shard gets its callback before the next command adds jobs", () => {
+  const bench = new Bench({ shard: 0, shards: 2 });
+  const [here, there] = [0, 1].map(
+    (shard) => [..."abcd"].find((name) => shardOfQueue(Buffer.from(name), 2) === shard)!,
+  );
+  const fetched = () => fromBinary(FetchBatchResponseSchema, bench.apply(fetchAll(here)).bytes!).jobs;
+  const chained = (queue: string, payloadJson: string) => ({
+    queue: here,
+    chain: { steps: [{ queue: here }, { queue, payloadJson }] },
+  });
+  const batch = { callbackQueue: here, callbackPayloadJson: '{"callback":1}' };
+  bench.apply(command(Verb.ENQUEUE_BATCH, encodeEnqueueBatchRequest, { jobs: [chained(there, "{}")], batch }));
+  bench.apply(command(Verb.ENQUEUE, encodeEnqueueRequest, chained(here, `{"step":"${"x".repeat(200)}"}`)));
+  bench.applyAll(fetched().map(({ jobId }) => command(Verb.ACK_BATCH, encodeAckBatchRequest, { items: [{ jobId }] })));
+  expect(fetched().map(({ payloadJson }) => JSON.parse(payloadJson))).toMatchObject([
+    { callback: 1 },
+    { step: expect.any(String) },
+  ]);
 });
 
 const large = JSON.stringify("x".repeat(250_000));

@@ -30,7 +30,13 @@ export function addFollowersOfSweep(s: State): void {
   add(s);
 }
 
+/** Also what becomes wanted meanwhile: a chain that leaves its shard can complete a batch. */
 function add(s: State): void {
+  while (s.follow.wanted.length > 0) addWanted(s);
+  s.follow.w.reset();
+}
+
+function addWanted(s: State): void {
   const { w, wanted } = s.follow;
   const { tenant } = s;
   for (const { start, end, batch, member, completedSeq, completedCreatedMs, namespace } of wanted.splice(0)) {
@@ -52,7 +58,6 @@ function add(s: State): void {
     if (batch !== 0 && !isRefusal(inserted)) callbackAdded(s, batch, inserted.seq, inserted.createdMs);
   }
   s.tenant = tenant;
-  w.reset();
 }
 
 /** True if the queue of a wanted job is in another shard, which gets a note. `batch`, `member`: see `Wanted`. */
