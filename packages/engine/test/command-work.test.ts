@@ -12,8 +12,8 @@ import {
   encodeEnqueueRequest,
   encodeFetchBatchRequest,
 } from "@corvo/gen/corvo/v1/worker_fast.js";
-import { FetchBatchResponseSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
-import { limits, shardOfQueue, Verb } from "@corvo/protocol";
+import { AckBatchRequestSchema, FetchBatchResponseSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
+import { limits, nodeRequestIdPrefix, shardOfQueue, Verb } from "@corvo/protocol";
 import { expect, test } from "vitest";
 import { BulkOutcome } from "../src/bulk/bulk.js";
 import { budgetJobsMax, writtenBytesMax } from "../src/limits.js";
@@ -103,6 +103,18 @@ test("a tick ends only so many leases of large jobs, and the next one follows at
   expect(bench.engine.nextTimerMs()).toBeLessThanOrEqual(bench.nowMs);
   bench.apply(tick);
   expect(bench.archive.records.size).toBe(ids.length);
+});
+
+test.each([
+  ["mine", false],
+  [`${nodeRequestIdPrefix}1`, true],
+])("the rest of a request with the ID %s is remembered in the same share", (requestId, isOfNode) => {
+  const bench = new Bench();
+  const items = active(bench, fitting + 1, { queue: "q", payloadJson: large }).map((jobId) => ({ jobId }));
+  const { rest } = bench.apply(command(Verb.ACK_BATCH, encodeAckBatchRequest, { items, requestId }));
+  const next = fromBinary(AckBatchRequestSchema, rest!.body!).requestId;
+  expect(next).not.toBe(requestId);
+  expect(next.startsWith(nodeRequestIdPrefix)).toBe(isOfNode);
 });
 
 test("a bulk command returns the large jobs that are too many for it", () => {

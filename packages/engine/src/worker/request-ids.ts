@@ -1,6 +1,7 @@
 import { putText, type Writer } from "@corvo/gen/corvo/fast/runtime.js";
 import type { EnqueueRequestReader } from "@corvo/gen/corvo/v1/worker_fast.js";
-import { limits, type Refusal, refuse } from "@corvo/protocol";
+import { limits, nodeRequestIdPrefix, type Refusal, refuse } from "@corvo/protocol";
+import { textOf } from "../state/command.js";
 import type { State } from "../state/state.js";
 import { hashBytes } from "../tables/hash-index.js";
 import { requestHashBytes } from "../tables/idempotency.js";
@@ -65,13 +66,14 @@ export function reused(): Refusal {
   });
 }
 
-/** If the request in `buf` has an ID, writes one for its rest: always the same for an ID. */
+/** If the request in `buf` has an ID, writes one for its rest: always the same for an ID, and of a node if that is. */
 export function putNextRequestId(w: Writer, buf: Uint8Array, start: number, end: number): void {
   const id = { start: 0, end: 0 };
   findRequestId(buf, start, end, id);
   if (id.end === id.start) return;
   const words = [1, 2, 3, 4].map((i) => hashBytes(0x1000193 * i, buf, id.start, id.end).toString(36));
-  putText(w, requestIdTag, `rest-${words.join("-")}`);
+  const prefix = textOf(buf, id.start, id.end).startsWith(nodeRequestIdPrefix) ? nodeRequestIdPrefix : "";
+  putText(w, requestIdTag, `${prefix}rest-${words.join("-")}`);
 }
 
 /** Finds `string request_id = 110` in a message without reading the rest. The last one counts. */
