@@ -19,6 +19,8 @@ export interface Command {
   dependsOn?: boolean;
   /** Client for the fair share of the node: a name or an address. Undefined: the node itself, which never waits. */
   client?: string;
+  /** Asked before a further part or try. False: the caller has lost its access. Other nodes do not get it. */
+  mayGoOn?: () => boolean;
   /** Copied before `submit` returns. */
   body: Uint8Array;
 }
@@ -45,11 +47,13 @@ export interface Router {
 /** The callers of the commands in one entry, in the order of the commands. */
 export class Batch {
   readonly replies: (Reply | undefined)[] = [];
-  /** `Command.client` of each. */
-  readonly clients: (string | undefined)[] = [];
-  add(reply: Reply | undefined, client?: string): void {
+  /** Of each command, what its rest needs and the log does not have. */
+  readonly clients: Command["client"][] = [];
+  readonly mayGoOn: Command["mayGoOn"][] = [];
+  add(reply: Reply | undefined, command?: Command): void {
     this.replies.push(reply);
-    this.clients.push(client);
+    this.clients.push(command?.client);
+    this.mayGoOn.push(command?.mayGoOn);
   }
   get commands(): number {
     return this.replies.length;

@@ -282,7 +282,7 @@ export class Replica {
       this.entry.start(this.clock.nowMs());
     }
     this.entry.add(command);
-    this.gathering.add(reply, command.client);
+    this.gathering.add(reply, command);
     this.planFlush();
   }
 

@@ -276,6 +276,12 @@ export class Guard {
     if (refusal !== undefined) throw refusal;
   }
 
+  /** True if `checkUnchanged` would not throw. */
+  isUnchanged(call: Call): boolean {
+    const principal = principalOf(call);
+    return !principal || this.refused(principal, this.ruleOf(call)) === undefined;
+  }
+
   /** Why a call that has begun must end. It may have kept anything of its identity, so each change ends it. */
   refused(principal: Principal, access: HttpAccess | undefined): RpcError | undefined {
     return (

@@ -188,7 +188,7 @@ class LifecycleStream implements BidiStream {
 
   /** The command and the fetch of a frame. If the worker may not fetch, only the rest is executed. */
   private allowed(report: FrameReport): LifecycleQuery {
-    const command = toCommand(this.call, Verb.LIFECYCLE, report.body, report);
+    const command = toCommand(this.context, this.call, Verb.LIFECYCLE, report.body, report);
     if (!report.fetches) return { command, queues: [], wanted: [], workerId: "", hostname: "" };
     const { workerId, hostname } = report;
     const wanted = report.queues.map((queue) => fullName(principalOf(this.call), queue));

@@ -154,10 +154,11 @@ export function validated(
     traceAcks(tracing.jobs, call, group.replica.engine, valid.body);
   // The hash does not include the trace context, which differs when a request is repeated.
   const body = rule.addsJobs ? withTrace(call, rule.verb, valid.body) : valid.body;
-  return { command: toCommand(call, rule.verb, body, valid), valid };
+  return { command: toCommand(group, call, rule.verb, body, valid), valid };
 }
 
 export function toCommand(
+  { guard }: Group,
   call: Call,
   verb: Verb,
   body: Uint8Array,
@@ -173,6 +174,7 @@ export function toCommand(
     requestHash,
     dependsOn,
     client: principalOf(call)?.client ?? call.peer,
+    mayGoOn: () => guard.isUnchanged(call),
     body,
   };
 }

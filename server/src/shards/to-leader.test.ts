@@ -46,3 +46,10 @@ test("a shard without a leader holds a limited number of commands", async () => 
   expect(await Promise.all(held)).toEqual(["NOT_LEADER", "NOT_LEADER"]);
   expect(await reasonFrom(router, withId)).toBe("NOT_LEADER");
 });
+
+test("a command is not repeated for a caller that has lost its access", async () => {
+  const refusals = [outcomeUnknown(), notLeader()];
+  const router = leaving(refusals, async () => ({}) as never);
+  expect(await reasonFrom(router, { ...withId, mayGoOn: () => false })).toBe("OUTCOME_UNKNOWN");
+  expect(refusals).toHaveLength(1);
+});

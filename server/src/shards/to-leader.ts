@@ -200,7 +200,7 @@ function settle(item: Item, answer: Answer): boolean {
     if (isUnknown && way === "execute") item.mayHaveRun = true;
     // The log remembers a command with a request ID.
     const mayRepeat = way === "check" || command.requestHash !== undefined || repeatableVerbs.has(command.verb);
-    if (answer.reason === "NOT_LEADER" || (isUnknown && mayRepeat)) return false;
+    if (answer.reason === "NOT_LEADER" || (isUnknown && mayRepeat && command.mayGoOn?.() !== false)) return false;
   }
   end(item, answer);
   return true;
