@@ -86,6 +86,26 @@ test.each([
   await second.stop();
 });
 
+test("a frame that is repeated after one shard has lost its rest leases no more jobs than it asks for", async () => {
+  const { rpc, stop } = await serve({ "raft-shards": "4" });
+  const acks = (await active(rpc, big, largeJobs, large)).map((jobId) => ({ jobId }));
+  await rpc.worker.enqueueBatch({ jobs: [small, big, big, big].map((queue) => ({ queue })) });
+  const frame = { retryId: "frame", acks, queues: [small, big], fetchCount: 2 };
+  const { submit } = Replica.prototype;
+  const spy = vi.spyOn(Replica.prototype, "submit").mockImplementation(function (this: Replica, command, reply) {
+    submit.call(this, { ...command, mayGoOn: () => false }, reply);
+  });
+  await expect(new Stream(rpc.worker).ask(frame)).rejects.toThrow("only a part");
+  spy.mockRestore();
+  const stream = new Stream(rpc.worker);
+  const { acked, jobs } = await stream.ask(frame);
+  stream.end();
+  await stream.next();
+  expect(acked).toBe(largeJobs);
+  expect(jobs.map(({ queue }) => queue)).toEqual([small]);
+  await stop();
+});
+
 test("a batch of large acks stops before its next command when its key is revoked", async () => {
   const { rpc, url, stop } = await serve({ "admin-password": password, "rate-limit-enabled": "false" });
   const keys = (method: string, body: object) =>

@@ -233,8 +233,9 @@ export class ShardedReplica implements ReplicaAccess {
   private withShares(command: Command, parts: readonly Part[]): readonly Part[] {
     const count = numberField(command.body, fetchFields[Verb.LIFECYCLE].count);
     const known = parts.map((part) => this.remembers(command, part));
-    // A repeated frame gets the jobs that it got before, from the shards that gave them.
-    if (known.includes(true)) return withCounts(parts, (i) => (known[i] ? count : 0));
+    // A repeated frame gets the jobs that it got before, from the shards that gave them. A part with acks may have
+    // stopped before its fetch. It then gets none, because the others may have leased all that the frame asks for.
+    if (known.includes(true)) return withCounts(parts, (i) => (known[i] && !parts[i].places.has(7) ? count : 0));
     let left = count;
     const shares = parts.map(({ shard, body }) => {
       if (left === 0) return 0;
