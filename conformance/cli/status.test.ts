@@ -137,6 +137,7 @@ function shortly(outcome: Outcome, values: Values): string {
     .replaceAll(/run@(\w+):\d+/g, "run@$1:PID")
     .replaceAll(/\d{4}-\d\d-\d\dT[\d:.]+Z/g, "TIME")
     .replaceAll(/\b\d\d:\d\d:\d\d\b/g, "TIME")
+    .replaceAll(/\b[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}\b/g, "UUID")
     .replaceAll(/\$\d+\.\d\d/g, "$1.00")
     .replaceAll(/\b\d+ms\b/g, "1ms")
     .replaceAll(/\(commit: [^)]*\)/g, "(commit: …)")
