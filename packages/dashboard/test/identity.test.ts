@@ -38,7 +38,7 @@ async function secondTab(first: Page, path: string): Promise<Page> {
 /** Does something after which these tabs have to load the first page again. */
 async function replacing(tabs: Page[], action: () => Promise<void>): Promise<void> {
   await Promise.all([...tabs.map((tab) => tab.waitForEvent("load")), action()]);
-  for (const tab of tabs) expect(tab.url()).toBe(ui);
+  for (const tab of tabs) await expect.poll(() => tab.url()).toBe(ui);
 }
 
 it("after a sign-out, no tab has anything of the last user", async () => {
@@ -64,12 +64,12 @@ it("a page goes on when its user signs in again, and gives way to another user",
   await page.context().clearCookies();
   await page.evaluate(() => document.dispatchEvent(new Event("visibilitychange", { bubbles: true })));
   await signIn(page, "alice");
-  expect(page.url()).toBe(`${ui}queues/mail`);
+  await expect.poll(() => page.url()).toBe(`${ui}queues/mail`);
   await page.context().clearCookies();
   const other = await secondTab(page, "queues");
   await replacing([page], () => signIn(other, "bob"));
   await user(page, "bob").waitFor();
-  expect(other.url()).toBe(`${ui}queues`);
+  await expect.poll(() => other.url()).toBe(`${ui}queues`);
 });
 
 it("a page that has not heard of another user neither reads nor changes their namespace", async () => {

@@ -142,8 +142,7 @@ it("turns the pages of the audit log without a row twice, and filters from the f
   await recorded(102);
   await page.getByRole("button", { name: "Older" }).click();
   const rows = page.locator("[data-row]");
-  await expect.poll(() => rows.count(), patience).toBeLessThan(3);
-  expect(await rows.count()).toBe(1);
+  await expect.poll(() => rows.count(), patience).toBe(1);
   await page.getByLabel("Who", { exact: true }).fill("anonymous");
-  expect(new URL(page.url()).search).toBe("?by=anonymous");
+  await expect.poll(() => new URL(page.url()).search).toBe("?by=anonymous");
 });

@@ -79,7 +79,7 @@ it("leads from the addresses of Corvo v0.3 to their successors", async () => {
   for (const [old, title] of Object.entries(titles)) {
     await page.evaluate(visit, old);
     await page.getByRole("heading", { level: 1, name: title }).waitFor();
-    expect(page.url()).toBe(ui + moved[old]);
+    await expect.poll(() => page.url()).toBe(ui + moved[old]);
   }
 });
 

@@ -23,7 +23,7 @@ it("a person signs in with the identity provider, behind any prefix, and comes b
   await button.click();
   const who = page.getByRole("button", { name: "ada@example.com" });
   await who.waitFor();
-  expect(page.url()).toBe(`${url}/ui/queues?q=mail`);
+  await expect.poll(() => page.url()).toBe(`${url}/ui/queues?q=mail`);
 
   // A session that has ended begins again by itself, but not after a sign-out.
   await page.context().clearCookies({ name: "corvo_session" });
