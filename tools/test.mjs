@@ -6,7 +6,7 @@ import { ensureBuilt, main, run, step } from "./lib.mjs";
 import { lint } from "./lint.mjs";
 import { requireGo, requirePython } from "./toolchain.mjs";
 
-const help = `Everything that CI runs: installs, builds, lints, generates and compares, runs every suite. 40 to 50 minutes on two cores.
+const help = `Everything that CI runs: installs, builds, lints, generates and compares, runs every suite. 35 to 45 minutes on two cores.
 
 Usage: npm test -- [quick] [what vitest takes]
 
