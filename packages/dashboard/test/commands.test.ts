@@ -133,7 +133,7 @@ it("copies where browsers have no clipboard, as over plain HTTP", async () => {
   const field = page.getByLabel("Filter by name");
   await field.focus();
   await page.keyboard.press("Control+V");
-  expect(await field.inputValue()).toBe("corvo queues");
+  await expect.poll(() => field.inputValue()).toBe("corvo queues");
 });
 
 it("the command for many jobs has the pace and the note of its dialog", async () => {
