@@ -115,12 +115,13 @@ test("closing ends what waits and what comes", async () => {
   expect(await refused(closing.serverInfo())).toMatchObject({ reason: "CANCELLED" });
 });
 
-test("many calls that wait for their next try cause no warning", async () => {
+test("many calls that wait for their next try, and many connections one after another, cause no warning", async () => {
   const warnings: Error[] = [];
   const warned = (warning: Error): void => void warnings.push(warning);
   process.on("warning", warned);
   const lonely = connect({ url: "http://127.0.0.1:1", tries: 2, backoff: { baseMs: 1, capMs: 10 } });
   await Promise.all(Array.from({ length: 20 }, () => refused(lonely.serverInfo())));
+  for (let i = 0; i < 12; i++) await refused(lonely.serverInfo());
   lonely.close();
   await new Promise(setImmediate);
   process.off("warning", warned);

@@ -28,11 +28,9 @@ export function openTransport(
   { impatient = false } = {},
 ): { transport: Transport; close: () => void } {
   const interceptors = [identify(credentials), encodeJobs];
-  const opened: Http2SessionManager[] = [];
-  // A session that is closed while it connects leaves its socket open, for minutes if the host is gone.
-  const life = new AbortController();
+  const opened: Sessions[] = [];
   const open = (baseUrl: string, gone: (error: unknown) => void): Transport => {
-    const sessionManager = new Sessions(baseUrl, { ...tls, signal: life.signal }, gone);
+    const sessionManager = new Sessions(baseUrl, tls, gone);
     opened.push(sessionManager);
     return createConnectTransport({
       baseUrl,
@@ -47,7 +45,6 @@ export function openTransport(
   const servers = new Servers(urls, open, impatient);
   const close = (): void => {
     for (const sessions of opened) sessions.abort();
-    life.abort();
   };
   return { transport: servers.transport, close };
 }
@@ -61,13 +58,32 @@ const connectMs = 5_000;
 const maxSessionMemory = 2 ** 32 - 1;
 
 class Sessions extends Http2SessionManager {
+  private readonly newestSocket: { end?: AbortController };
+
   constructor(
     private readonly url: string,
-    options: TlsOptions & { signal: AbortSignal },
+    tls: TlsOptions,
     private readonly gone: (error: ConnectError) => void,
   ) {
+    const newestSocket: { end?: AbortController } = {};
+    const options = {
+      ...tls,
+      maxSessionMemory,
+      // One for each connection: a signal that they shared would keep all their sockets in memory, also the closed ones.
+      get signal(): AbortSignal {
+        newestSocket.end = new AbortController();
+        return newestSocket.end.signal;
+      },
+    };
     // A silent peer is found out after 15 s, well within the shortest default lease.
-    super(url, { pingIntervalMs: 10_000, pingTimeoutMs: 5_000 }, { ...options, maxSessionMemory });
+    super(url, { pingIntervalMs: 10_000, pingTimeoutMs: 5_000 }, options);
+    this.newestSocket = newestSocket;
+  }
+
+  override abort(reason?: Error): void {
+    super.abort(reason);
+    // A session that is closed while it connects leaves its socket open, for minutes if the host is gone.
+    this.newestSocket.end?.abort();
   }
 
   override async request(...call: Parameters<Http2SessionManager["request"]>): Promise<ClientHttp2Stream> {
