@@ -239,6 +239,15 @@ describe("POST /webhooks/{queue}", () => {
     expect((await rest.job(answer.json.job_id)).payload).toEqual(payload);
   });
 
+  it("takes a long body, and refuses one above the limit of payloads before it escapes the text", async () => {
+    const text = "x".repeat(200_000);
+    expect((await rest.job((await rest.post("webhooks/hooks", text)).json.job_id)).payload).toBe(text);
+    expect((await rest.post("webhooks/hooks", "\x01".repeat(300_000))).json).toMatchObject({
+      reason: "PAYLOAD_TOO_LARGE",
+      error: "payload too large: 300000 bytes (max 262144)",
+    });
+  });
+
   it("reads its options from the query", async () => {
     const at = inMs(3_600_000);
     const path = `webhooks/hooks?priority=critical&unique_key=u1&max_retries=9&tags=a:b,c:d&scheduled_at=${encodeURIComponent(at)}`;

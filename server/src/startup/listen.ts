@@ -136,6 +136,7 @@ function restHandler({ options, replica }: Group, routes: readonly Route[], shar
     lists: enqueueLists,
     scanJson: scanJsonValue,
     valueBytesMax: valueBytesMax(options.payloadBytesMax),
+    rawBodyBytesMax: options.payloadBytesMax || undefined, // the body is the payload
     nowMs: () => performance.now(),
     seen: () => replica.engine.appliedIndex,
   });

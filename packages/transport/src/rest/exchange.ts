@@ -177,8 +177,7 @@ export class Exchange extends OpenCall implements Call {
     }
     const { route, values, query } = this;
     const head = { route, values, query, idempotencyKey: this.header("idempotency-key") };
-    if (route.body !== "json" || bytes.length <= shortBodyBytesMax)
-      return this.handle(requestMessage(context, head, bytes));
+    if (bytes.length <= shortBodyBytesMax) return this.handle(requestMessage(context, head, bytes));
     // For the message, which is about as long as the body.
     if (this.memory?.set(bytes.length * 2) === false) throw outOfBudget();
     return longRequestMessage(context, head, bytes, this.principal, () => !this.over).then(

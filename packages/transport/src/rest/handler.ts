@@ -34,7 +34,7 @@ export interface RestOptions {
    * step. Default: 1 MiB, four times the largest payload.
    */
   valueBytesMax?: number;
-  /** Maximum size of a raw body (webhooks). Default: 4 MiB, as in v0.3. The handler checks the limit of the payload. */
+  /** Maximum size of a raw body (webhooks), which is converted in one step and can grow sixfold by escapes. Default: 4 MiB, as in v0.3. */
   rawBodyBytesMax?: number;
   /**
    * Authenticates callers. It receives the path of the method, for example `/corvo.v1.WorkerService/Enqueue`, for every

@@ -1,4 +1,4 @@
-import { inTurns } from "../core/turn.js";
+import { inTurns, Turn } from "../core/turn.js";
 import { isBlank } from "./body-start.js";
 import type { JsonToProto } from "./decode.js";
 import { LongJsonToProto } from "./decode-long.js";
@@ -20,7 +20,7 @@ export interface RequestHead {
   readonly idempotencyKey: string | undefined;
 }
 
-/** Converts a request with a short body, or without a JSON body, to protobuf. Throws a BodyError. */
+/** Converts a request with a short body, or without one, to protobuf. Throws a BodyError. */
 export function requestMessage(context: RestContext, head: RequestHead, body: Uint8Array): Uint8Array {
   const { decoder } = context;
   const { route } = head;
@@ -40,17 +40,21 @@ function firstValue({ scanJson }: RestContext, body: Uint8Array): Uint8Array {
 }
 
 /**
- * Same for a long JSON body, step by step. The result is undefined if `wanted` returned false in the meantime: the caller
+ * Same for a long body, step by step. The result is undefined if `wanted` returned false in the meantime: the caller
  * has left.
  */
 export async function longRequestMessage(
-  { scanJson, valueBytesMax }: RestContext,
+  context: RestContext,
   head: RequestHead,
   body: Uint8Array,
   principal: unknown,
   wanted: () => boolean,
 ): Promise<Uint8Array | undefined> {
-  const decoder = new LongJsonToProto(scanJson, valueBytesMax);
+  if (head.route.body === "raw") {
+    await new Turn(principal).next(); // it is one value, so it is one step
+    return wanted() ? requestMessage(context, head, body) : undefined;
+  }
+  const decoder = new LongJsonToProto(context.scanJson, context.valueBytesMax);
   addHead(decoder, head);
   return inTurns(decoder.steps(head.route.input, body), principal, wanted);
 }
