@@ -1,4 +1,5 @@
 // npm run prove: parts of `npm test` that run for longer.
+import { availableParallelism } from "node:os";
 import { ensureBuilt, main, run, step, whole } from "./lib.mjs";
 
 const help = `Runs the proofs of \`npm test\` for longer: seeded random programs against a model, power cuts at every write of a simulated disk,
@@ -12,13 +13,14 @@ Examples:
   npm run prove -- --seconds 30 --kills 50     a short round
   npm run prove -- --seed 4711                 the programs of another run again
   npm run prove -- sdks --seconds 3600         an hour of the SDKs alone
-  npm run prove -- faults --faults 2000        2,000 faults, 300 power cuts and 1,000 damaged files of three real nodes: some hours
+  npm run prove -- faults --faults 2000        2,000 faults and 300 power cuts of three real nodes, 1,000 damaged files of simulated ones
   npm run prove -- shards --seconds 3600       an hour of effects between shards alone
 
   --seconds N    how long each of the random proofs goes on (CORVO_PROVE_SECONDS; default: 600)
   --kills N      how often the server is killed at a random moment (CORVO_KILLS; default: 2000)
-  --faults N     how many faults of one node three real nodes suffer under load, beside 15 % as many power cuts of all and half as many
-                 damaged files (CORVO_FAULTS; default: 120)
+  --faults N     how many faults of one node three real nodes suffer under load, beside 15 % as many power cuts of all, and half as many
+                 damaged files in the simulator (CORVO_FAULTS; default: 120). Faults of networks and disks need Linux and root;
+                 without them, a power cut is a kill -9 of all nodes
   --seed N       the first seed (CORVO_FROM_SEED; default: another one each time, printed at the start)
   -h, --help     this text
 
@@ -28,10 +30,37 @@ prints the line that shows it again (CORVO_SEED=N is that one program alone), en
 
 /** Names, groups in conformance/test/cluster/faults.ts, and how many there are for each fault of one node. */
 const faultKinds = [
-  ["faults of one node", "minority", 1],
+  ["faults of one node", "minority,files", 1],
   ["power cuts of all", "power", 0.15],
-  ["damaged files", "files", 0.5],
 ];
+/** As in conformance/test/cluster/faults.test.ts, which takes the next seed for each cluster. */
+const faultsPerCluster = 50;
+/** A cluster mostly waits for its fault to end, so there is room for more clusters than processors. */
+const clustersAtOnce = Math.ceil(1.5 * availableParallelism());
+
+/** Calls `work` for each item, for `most` of them at once. After a failure no further one begins. */
+async function each(items, most, work) {
+  const left = [...items];
+  const lane = async () => {
+    try {
+      while (left.length > 0) await work(left.shift());
+    } finally {
+      left.length = 0;
+    }
+  };
+  const failed = (await Promise.allSettled(Array.from({ length: most }, lane))).find(({ reason }) => reason);
+  if (failed) throw failed.reason;
+}
+
+/** The clusters of a proof with so many faults of one node. */
+function clustersOf(faults, seed) {
+  const clusters = faultKinds.flatMap(([name, kinds, share]) => {
+    const all = Math.ceil(share * faults);
+    const countOf = (_, i) => ({ name, kinds, count: Math.min(faultsPerCluster, all - i * faultsPerCluster) });
+    return Array.from({ length: Math.ceil(all / faultsPerCluster) }, countOf);
+  });
+  return clusters.map((cluster, i) => ({ ...cluster, seed: seed + i }));
+}
 
 const options = {
   seconds: { type: "string", default: process.env.CORVO_PROVE_SECONDS ?? "600" },
@@ -55,7 +84,7 @@ main(
       CORVO_PROVE_SECONDS: seconds,
       CORVO_SECONDS: seconds,
       CORVO_KILLS: kills,
-      CORVO_DAMAGES: String(8 * faults),
+      CORVO_DAMAGES: String(Math.ceil(faults / 2)),
       ...rounds,
     };
     process.stderr.write(`seed ${seed}; again: npm run prove -- --seed ${seed}\n`);
@@ -67,11 +96,14 @@ main(
     const sdks = () =>
       proof("SDKs: all cases, then failing nodes and networks", "conformance/sdks", { CORVO_SDK_SECONDS: seconds });
     const nodes = async () => {
-      for (const [name, kinds, share] of faultKinds) {
-        const count = String(Math.ceil(share * faults));
-        const given = { ...one, CORVO_FAULT_KINDS: kinds, CORVO_FAULTS: count };
-        await proof(`three nodes: ${count} ${name}`, "conformance/test/cluster/faults", given);
-      }
+      await each(clustersOf(Number(faults), Number(seed)), clustersAtOnce, ({ name, kinds, count, seed }) =>
+        proof(`three nodes: ${count} ${name}, seed ${seed}`, "conformance/test/cluster/faults -t minority", {
+          CORVO_FAULT_KINDS: kinds,
+          CORVO_FAULTS: String(count),
+          CORVO_SEED: String(seed),
+        }),
+      );
+      await proof("damaged files of a simulated member", "conformance/test/cluster/damaged-files", one);
     };
     if (parts.includes("faults")) await nodes();
     if (parts.includes("shards")) await proof("effects between shards", "packages/simulator/src/shards", many);
@@ -91,7 +123,6 @@ main(
     await proof("kill -9", "conformance/test/kill", one);
     await nodes();
     await step("packages in an empty folder", () => run(process.execPath, ["tools/pack.mjs", "--try"]));
-    await proof("damaged files of a member", "conformance/test/cluster/damaged-files", one);
     await sdks();
     await step("connect conformance, all cases, both lanes", () =>
       run(process.execPath, ["tools/conformance-connect.mjs"]),

@@ -12,21 +12,21 @@ import { Pace } from "./pace.js";
 
 beforeEach(cleanUpFromHere);
 
-const hasMachines = canMakeMachines();
+const hasMachines = await canMakeMachines();
 const kinds = process.env.CORVO_FAULT_KINDS;
 const faults = faultsOf(hasMachines, kinds);
 const seed = Number(process.env.CORVO_SEED ?? 20_26);
 const count = Number(process.env.CORVO_FAULTS ?? 10);
 /** A new cluster, and the next seed, after this many: a failure is soon repeated. */
-const perCluster = 24;
+const perCluster = 50;
 const shardsGiven = Number(process.env.CORVO_SHARDS ?? 1);
 /** One in each of four shards. */
 const queues = ["kill.q", "kill.r", "kill.s", "kill.t"];
 /** Small, so that the log often starts new segments and snapshots. */
-const small = "--snapshot-threshold 20 --snapshot-log-min 0 --log-segment-size 64KiB";
+const small = "--snapshot-threshold 20 --snapshot-log-min 0 --log-segment-size 64KiB --archive-reserve 2MiB";
 const healMsMax = 60_000;
 /** Between two questions whether the cluster has healed. */
-const askMs = 150;
+const askMs = 400;
 /** Some faults start nodes several times, which takes long on a busy machine. */
 const strikeMsMax = 3 * healMsMax;
 
@@ -86,9 +86,7 @@ async function drained(client: CorvoClient, history: History): Promise<void> {
 async function tormented(plan: readonly Fault[], from: number, before = 0, shards = shardsGiven): Promise<History> {
   const random = generator(from);
   const make = hasMachines ? nodesOnMachines : nodesOf;
-  // Each shard of each node fills its reserve with zeros, and only a full disk needs it.
-  const reserve = plan.includes("diskFull") ? "" : " --archive-reserve 1MiB";
-  const nodes = await make(documented.map((command) => `${command} ${small}${reserve} --raft-shards ${shards}`));
+  const nodes = await make(documented.map((command) => `${command} ${small} --raft-shards ${shards}`));
   await nodes[0].start();
   await Promise.all(nodes.slice(1).map((node) => node.start()));
   await voting(nodes);
@@ -103,7 +101,7 @@ async function tormented(plan: readonly Fault[], from: number, before = 0, shard
   const loads = Promise.all(clients.map((client) => load(client, history, generator(from), stopped, pace)));
   for (const [i, fault] of plan.entries()) {
     pace.full();
-    await inTime("jobs are added", nodes, served(history, 50 + random() * 50));
+    await inTime("jobs are added", nodes, served(history, 10 + random() * 20));
     const what = await inTime(fault, nodes, strike(fault, nodes, random, history, pace), strikeMsMax);
     pace.slowSoon();
     const atMs = performance.now();

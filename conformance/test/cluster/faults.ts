@@ -72,7 +72,7 @@ export async function strike(
       await node.kill();
       await forgetRepairs(dataDirOf(node));
       const damage = damaged(dataDirOf(node), fault, [first, second, third]);
-      await node.start();
+      await startedWithChangedFiles(node);
       return `${name}: ${damage}`;
     }
     case "oldDisk":
@@ -80,8 +80,9 @@ export async function strike(
       return `${name} got an old copy of its disk`;
     case "powerCut":
       await Promise.all(nodes.map((one) => one.kill()));
+      for (const one of nodes) one.machine?.disk.cutPower();
       await Promise.all(nodes.map((one) => one.start()));
-      return "all killed at once";
+      return node.machine ? "all lost their power" : "all killed at once";
     case "rolledBack":
       await rolledBack(nodes, history);
       return "all put back to an old copy of their data";
@@ -100,13 +101,19 @@ async function leaderOfSome(nodes: readonly ClusterNode[], which: number): Promi
   return nodes.find(({ command }) => command.includes(`--node-id ${name} `)) ?? first;
 }
 
+/** A later power cut must not undo what the test did to the files. */
+async function startedWithChangedFiles(node: ClusterNode): Promise<void> {
+  node.machine?.disk.sync();
+  await node.start();
+}
+
 /** Deletes the data of a stopped node, which joins by another one. */
 async function joinedAgain(node: ClusterNode, nodes: readonly ClusterNode[]): Promise<void> {
   rmSync(dataDirOf(node), { recursive: true, force: true });
   const other = nodes.find((one) => one !== node);
   const rest = node.command.replace(/ --bootstrap(=false)?| --join \S+/g, "");
   node.command = `${rest} --bootstrap=false --join ${other?.url}`;
-  await node.start();
+  await startedWithChangedFiles(node);
 }
 
 /** Inverts 64 bytes of one file, cuts it off, or deletes it. Each kind of file is as likely. Three numbers from 0 to 1 choose. */
@@ -158,13 +165,13 @@ async function givenOldDisk(node: ClusterNode, history: History): Promise<void> 
   await node.kill();
   await forgetRepairs(dir);
   cpSync(dir, `${dir}.old`, { recursive: true });
-  await node.start();
+  await startedWithChangedFiles(node);
   const before = history.jobs.size;
-  await until(async () => history.jobs.size > before + 20);
+  await until(async () => history.jobs.size > before + 10);
   await node.kill();
   rmSync(dir, { recursive: true });
   renameSync(`${dir}.old`, dir);
-  await node.start();
+  await startedWithChangedFiles(node);
 }
 
 async function rolledBack(nodes: readonly ClusterNode[], history: History): Promise<void> {

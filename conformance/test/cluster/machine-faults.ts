@@ -12,6 +12,7 @@ export const machineFaults = [
   "diskFull",
   "clockSet",
   "stalled",
+  "rebooted",
 ] as const;
 export type MachineFault = (typeof machineFaults)[number];
 
@@ -49,9 +50,9 @@ export async function strikeMachine(
       });
     }
     case "diskFull":
-      machine.fillDisk();
+      machine.disk.fill();
       await sleep(lasting);
-      machine.freeDisk();
+      machine.disk.free();
       return `for ${Math.round(lasting)} ms`;
     case "clockSet":
       node.process.child.kill("SIGUSR2");
@@ -61,6 +62,11 @@ export async function strikeMachine(
       await sleep(8000 + first * 8000);
       node.process.child.kill("SIGCONT");
       return `for ${Math.round(8 + first * 8)} s`;
+    case "rebooted":
+      await node.kill();
+      machine.disk.cutPower();
+      await node.start();
+      return "after a power cut";
   }
 }
 

@@ -1,11 +1,9 @@
-import { execFileSync } from "node:child_process";
 import { randomInt } from "node:crypto";
-import { appendFileSync, mkdirSync, rmSync } from "node:fs";
+import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { cleanUps } from "../../../server/test/clean-up.js";
+import { canMakeDisks, Disk, run } from "./disk.js";
 
-const run = (program: string, ...args: string[]): string =>
-  execFileSync(program, args, { encoding: "utf8", stdio: ["ignore", "pipe", "pipe"] });
 const ip = (...args: string[]): string => run("ip", ...args);
 /** No machine has this address, so packets to it are lost, as in a broken network. */
 const nobodysAddress = "02:00:00:00:00:01";
@@ -20,8 +18,8 @@ export class Machine {
   constructor(
     readonly name: string,
     readonly host: string,
-    /** Path of its disk, also for this process. */
-    readonly disk: string,
+    /** This process sees it under the same path. */
+    readonly disk: Disk,
   ) {
     this.prefix = ["ip", "netns", "exec", name];
   }
@@ -40,24 +38,11 @@ export class Machine {
     while (ip("-n", this.name, "rule", "list").includes("blackhole"))
       ip("-n", this.name, "rule", "del", "type", "blackhole");
   }
-
-  /** Takes all space that is left on the disk. */
-  fillDisk(): void {
-    const part = Buffer.alloc(16 * 1024 * 1024);
-    try {
-      for (;;) appendFileSync(join(this.disk, "ballast"), part);
-    } catch (cause) {
-      if ((cause as NodeJS.ErrnoException).code !== "ENOSPC") throw cause;
-    }
-  }
-  freeDisk(): void {
-    rmSync(join(this.disk, "ballast"), { force: true });
-  }
 }
 
-/** Whether this process may make machines: it needs Linux, root and `ip` of iproute2. */
-export function canMakeMachines(): boolean {
-  if (process.platform !== "linux" || process.getuid?.() !== 0) return false;
+/** Whether this process may make machines: it needs disks and `ip` of iproute2. */
+export async function canMakeMachines(): Promise<boolean> {
+  if (!(await canMakeDisks())) return false;
   try {
     const name = `corvo-try-${process.pid}`;
     ip("netns", "add", name);
@@ -70,16 +55,14 @@ export function canMakeMachines(): boolean {
 
 /** Machines with a network of their own. Their disks are mounted in `folder`. */
 export function makeMachines(count: number, folder: string, shards: number): Machine[] {
-  const [high, low] = [128 + randomInt(64), randomInt(256)];
-  const bridge = `corvo${high}-${low}`;
-  const network = `10.${high}.${low}`;
+  const { bridge, network } = unusedNetwork();
   ip("link", "add", bridge, "type", "bridge");
   cleanUps.push(() => ip("link", "del", bridge));
   ip("address", "add", `${network}.254/24`, "dev", bridge);
   ip("link", "set", bridge, "up");
   return Array.from({ length: count }, (_, i) => {
     const name = `${bridge}-${i + 1}`;
-    const disk = join(folder, `disk-${i + 1}`);
+    const disk = new Disk(join(folder, `disk-${i + 1}`), shards * diskBytes);
     const machine = new Machine(name, `${network}.${i + 1}`, disk);
     ip("netns", "add", name);
     cleanUps.push(() => ip("netns", "del", name));
@@ -87,9 +70,15 @@ export function makeMachines(count: number, folder: string, shards: number): Mac
     ip("link", "set", name, "master", bridge, "up");
     ip("-n", name, "address", "add", `${machine.host}/24`, "dev", "eth0");
     for (const device of ["lo", "eth0"]) ip("-n", name, "link", "set", device, "up");
-    mkdirSync(disk);
-    run("mount", "-t", "tmpfs", "-o", `size=${shards * diskBytes}`, "corvo-test", disk);
-    cleanUps.push(() => run("umount", "--lazy", disk));
     return machine;
   });
+}
+
+/** Several proofs can run at once. */
+function unusedNetwork(): { bridge: string; network: string } {
+  for (;;) {
+    const [high, low] = [128 + randomInt(64), randomInt(256)];
+    const bridge = `corvo${high}-${low}`;
+    if (!existsSync(`/sys/class/net/${bridge}`)) return { bridge, network: `10.${high}.${low}` };
+  }
 }

@@ -31,6 +31,9 @@ export interface Status {
   nodes: { id: string; address: string; voter: boolean; role?: string; self?: boolean; reachable: boolean }[];
 }
 
+/** Flags of V8 for nodes that live for seconds: a third of their processor time would go into optimized code that hardly runs. */
+const shortLived = ["--max-optimized-bytecode-size=0", "--liftoff-only"];
+
 /** One node, which can be killed and started again with the same command. */
 export class ClusterNode {
   process!: ServerProcess;
@@ -54,7 +57,8 @@ export class ClusterNode {
   /** Resolves when it serves. */
   async start(env: Record<string, string> = {}): Promise<void> {
     const [, , ...args] = this.command.split(" ");
-    const [program, ...rest] = [...(this.machine?.prefix ?? []), process.execPath, corvo, "server", ...args];
+    const node = this.machine ? [...this.machine.prefix, process.execPath, ...shortLived] : [process.execPath];
+    const [program, ...rest] = [...node, corvo, "server", ...args];
     const child = spawn(program, rest, {
       cwd: this.folder,
       stdio: ["ignore", "ignore", "pipe"],

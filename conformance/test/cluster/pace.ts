@@ -1,15 +1,17 @@
-/** Longest pause of a client between two calls while a fault lasts. With 15 clients, some call begins every 30 ms. */
-const slowMsMax = 1000;
+/** Longest pause of a client between two calls while a fault lasts. With 15 clients, some call begins every 130 ms. */
+const slowMsMax = 4000;
 /** Pause after a fetch that found nothing, at full speed. */
 const idleMs = 50;
 /** Time at full speed after a fault has begun. */
-const afterFaultMs = 300;
+const afterFaultMs = 150;
 
 /**
  * Speed of the load. A fault hits clients at full speed, with all their calls under way. While it lasts and the cluster heals, they
  * go on slowly: full speed would then cost most of the processor time, for the same calls again and again.
  */
 export class Pace {
+  /** Each job costs a call for its acknowledgement, so large lists would add time and no other kind of call. */
+  readonly jobsPerCallMax = 5;
   #slowFromMs = Number.POSITIVE_INFINITY;
   readonly #sleeping = new Set<() => void>();
 

@@ -11,7 +11,7 @@ export async function load(
   history: History,
   random: () => number,
   until: Promise<unknown>,
-  cluster?: { pause(wasIdle: boolean): Promise<void> },
+  cluster?: { jobsPerCallMax: number; pause(wasIdle: boolean): Promise<void> },
 ): Promise<void> {
   let over = false;
   void until.then(() => {
@@ -34,7 +34,7 @@ export async function load(
   await Promise.all([
     loop(() => addOne(client, history)),
     loop(() => addOne(client, history)),
-    loop(() => addMany(client, history, random)),
+    loop(() => addMany(client, history, 1 + Math.floor(random() * (cluster?.jobsPerCallMax ?? 40)))),
     loop(() => workSome(client, history, random)),
     loop(() => workSome(client, history, random)),
   ]);
@@ -82,9 +82,9 @@ async function addOne(client: CorvoClient, history: History): Promise<void> {
   await add(client, history, `one-${n}`, [n]);
 }
 
-async function addMany(client: CorvoClient, history: History, random: () => number): Promise<void> {
+async function addMany(client: CorvoClient, history: History, count: number): Promise<void> {
   if (!(await room(history))) return;
-  const numbers = Array.from({ length: 1 + Math.floor(random() * 40) }, () => history.next++);
+  const numbers = Array.from({ length: count }, () => history.next++);
   const requestId = `${batchPrefix}${numbers[0]}`;
   history.unknown.set(requestId, numbers);
   await add(client, history, requestId, numbers);
