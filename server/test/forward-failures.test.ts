@@ -1,7 +1,9 @@
 import { request } from "node:http";
 import { connect } from "node:net";
 import { text as readText } from "node:stream/consumers";
+import { connect as connectSdk } from "@corvo/sdk";
 import { beforeEach, expect, test, vi } from "vitest";
+import { cleanUps } from "./clean-up.js";
 import { clients, type Protocol } from "./harness.js";
 import { type Member, member, pair } from "./members.js";
 import { Rest } from "./rest.js";
@@ -79,6 +81,16 @@ test("without a leader, reads are answered here and marked, and writes are refus
   follower.cluster.isRecent = false;
   expect((await rest.get("queues")).status).toBe(503);
   expect((await rest.get("metrics")).text).toContain('corvo_forwarded_calls_total{outcome="unavailable"} 6\n');
+});
+
+test("an SDK gets no stale read: it goes on to a server that has a leader", async () => {
+  const next = await leading();
+  await new Rest(next.port).add("only.there");
+  follower.cluster.leader = undefined;
+  follower.cluster.patienceMs = 20;
+  const client = connectSdk({ url: [follower.clientUrl, next.clientUrl] });
+  cleanUps.push(() => client.close());
+  expect((await client.queues()).map(({ name }) => name)).toEqual(["only.there"]);
 });
 
 test("without a leader, an old state refuses no key, and operators can sign in", async () => {

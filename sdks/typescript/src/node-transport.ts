@@ -1,6 +1,6 @@
 import { readFileSync } from "node:fs";
 import type { ClientHttp2Stream } from "node:http2";
-import { Code, ConnectError, type Transport } from "@connectrpc/connect";
+import { Code, ConnectError, type Interceptor, type Transport } from "@connectrpc/connect";
 import { createConnectTransport, Http2SessionManager } from "@connectrpc/connect-node";
 import { encodeJobs } from "./job-encoding.js";
 import { messageBytesMax } from "./message-size.js";
@@ -22,12 +22,18 @@ export interface Connecting extends Credentials {
   readonly tls: TlsOptions;
 }
 
+/** A node without a leader must not answer from its old state. It refuses, and the call goes to the next server. */
+const noStaleReads: Interceptor = (next) => (request) => {
+  request.header.set("x-corvo-no-stale-reads", "1");
+  return next(request);
+};
+
 /** One HTTP/2 connection to each server that is used, opened by its first call, reopened when it breaks. */
 export function openTransport(
   { urls, tls, ...credentials }: Connecting,
   { impatient = false } = {},
 ): { transport: Transport; close: () => void } {
-  const interceptors = [identify(credentials), encodeJobs];
+  const interceptors = [identify(credentials), noStaleReads, encodeJobs];
   const opened: Sessions[] = [];
   const open = (baseUrl: string, gone: (error: unknown) => void): Transport => {
     const sessionManager = new Sessions(baseUrl, tls, gone);

@@ -32,6 +32,8 @@ const readWaitMs = 500;
 /** Time between two questions to a majority that did not confirm anything. */
 const pauseMs = 25;
 const staleHeader = "Corvo-Stale";
+/** Of callers that would not notice the header above, such as the users of an SDK: their reads wait for a leader. */
+const noStaleHeader = "x-corvo-no-stale-reads";
 /** A new key, or a new right, is known to this node after this time. */
 const newKeyMs = 1_000;
 
@@ -106,8 +108,9 @@ export class Forwarding implements Placement {
       if (leader !== undefined && !cluster.leads) return false;
       await delay(pauseMs);
     }
-    if (cluster.isRecent) request.addHeader(staleHeader, "true");
-    return cluster.isRecent; // otherwise the request waits for a leader, and is refused without one
+    const isStale = cluster.isRecent && request.header[noStaleHeader] !== "1";
+    if (isStale) request.addHeader(staleHeader, "true");
+    return isStale; // otherwise the request waits for a leader, and is refused without one
   }
 
   readonly forward: NodeHandler = (req, res) => {

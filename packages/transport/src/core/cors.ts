@@ -9,6 +9,7 @@ const accepted = [
     "X-API-Key",
     "X-Corvo-Namespace",
     "X-Corvo-Namespace-Must-Exist",
+    "X-Corvo-No-Stale-Reads",
     "Idempotency-Key",
     "X-Request-Id",
     "X-Corvo-Client-Name",

@@ -51,6 +51,7 @@ class Connection:
             ("x-corvo-client-name", SDK_NAME),
             ("x-corvo-client-version", SDK_VERSION),
             ("x-corvo-namespace-must-exist", "1"),  # a typing error must not make a new namespace
+            ("x-corvo-no-stale-reads", "1"),  # a node without a leader must not answer from its old state
         ]
         if self.api_key:
             pairs.append(("x-api-key", self.api_key))
