@@ -3,6 +3,7 @@ import { GetStatsResponseSchema } from "@corvo/gen/corvo/v1/stats_pb.js";
 import { EnqueueBatchRequestSchema, HeartbeatRequestSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { expect, test } from "vitest";
 import { partsRefusal } from "./message-guard.js";
+import { validateEnqueueBatch } from "./validation/enqueue.js";
 
 /** 12,000 jobs that a reader sees as one unknown field, if it trusts wire types and the ends of parts. */
 const hidden = Buffer.concat([Buffer.from([0x7a, 0xc2, 0xbb, 1, 1, 0]), Buffer.alloc(24_000, Buffer.from([0x0a, 0]))]);
@@ -16,6 +17,16 @@ test.each([
   expect(partsRefusal(EnqueueBatchRequestSchema, bytes)?.message).toBe(
     "invalid EnqueueBatchRequest: malformed protobuf",
   );
+});
+
+test("a short request hides no job from those who count its jobs", () => {
+  const job = [0x0a, 1, 0x71];
+  const unknown = [0x82, 0x7d];
+  // The last field of the first job ends after the head of the unknown field behind it, whose content is a job.
+  const bytes = Buffer.from([0x0a, 6, ...job, ...unknown, 3, ...unknown, 5, 0x0a, 3, ...job]);
+  const withUnknown = Buffer.concat([Buffer.from([0x0a, 6, ...job, ...unknown, 0]), bytes]);
+  expect(fromBinary(EnqueueBatchRequestSchema, withUnknown).jobs).toHaveLength(3);
+  expect(validateEnqueueBatch(withUnknown)).toMatchObject({ reason: "INVALID_MESSAGE" });
 });
 
 test("valid messages pass: maps, packed and other lists, unknown fields", () => {

@@ -23,22 +23,30 @@ const shapes = new WeakMap<DescMessage, Shape>();
 /**
  * Refuses binary messages with more parts than JSON may have. Each empty part has two bytes on the wire, but an object
  * when protobuf-es decodes it, and no other call is served meanwhile. Also refuses malformed messages: protobuf-es ignores
- * wrong wire types and reads on after the end of a part, so it would find parts that are not counted here. `itemsMax`:
- * for each list of messages.
+ * wrong wire types and reads on after the end of a part, so it would find parts that no limit and no permission has
+ * counted. Call this before it decodes a request. `itemsMax`: for each list of messages.
  */
 export function partsRefusal(
   type: DescMessage,
   bytes: Uint8Array,
   itemsMax: number = limits.itemsMax,
 ): Refusal | undefined {
-  // Each part has at least two bytes.
-  if (bytes.length <= 2 * itemsMax) return undefined;
   try {
     new PartCounter(bytes, itemsMax).count(shapeOf(type), bytes.length, 1);
     return undefined;
   } catch (thrown) {
     return isRefusal(thrown) ? thrown : refuse("INVALID_MESSAGE", `invalid ${type.name}: malformed protobuf`);
   }
+}
+
+/** The same for the transport, which only limits the work: it skips a message that is too short to have too many parts. */
+export function manyPartsRefusal(
+  type: DescMessage,
+  bytes: Uint8Array,
+  itemsMax: number = limits.itemsMax,
+): Refusal | undefined {
+  // Each part has at least two bytes.
+  return bytes.length <= 2 * itemsMax ? undefined : partsRefusal(type, bytes, itemsMax);
 }
 
 /** Makes no object for a part, because it also reads the frames of workers. Throws if the message is malformed. */

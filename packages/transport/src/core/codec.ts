@@ -8,7 +8,7 @@ import {
   toBinary,
   toJsonString,
 } from "@bufbuild/protobuf";
-import { limits, partsRefusal } from "@corvo/protocol";
+import { limits, manyPartsRefusal } from "@corvo/protocol";
 import { type Call, RpcError, refused } from "../rpc.js";
 import { uncountedBytesMax } from "./budget.js";
 import { convertInTurns } from "./conversions.js";
@@ -121,7 +121,7 @@ const nativeItemsMax = 2 * limits.itemsMax;
 /** The readers of these handlers have no limits, because they also read the log. */
 function withFewParts(method: DescMethod, codec: MessageCodec): MessageCodec {
   const checked = (message: Uint8Array): Uint8Array => {
-    const refusal = partsRefusal(method.input, message, nativeItemsMax);
+    const refusal = manyPartsRefusal(method.input, message, nativeItemsMax);
     if (refusal !== undefined) throw new RpcError(refusal.code, refusal.reason, refusal.message);
     return message;
   };
