@@ -109,3 +109,13 @@ it("small frames that wait for the rest of their message count as objects", asyn
   expect(sent).toBeLessThan(uncountedBytesMax / 100);
   raw.destroy();
 });
+
+it("the JSON text of a message counts while its stream is open, however little of it is known", async () => {
+  served = await serve({ hot: false });
+  const raw = await begin("/corvo.v1.WorkerService/StreamLifecycle", "application/grpc+json");
+  const message = envelope(Buffer.from(JSON.stringify({ unknown: "x".repeat(60_000) })));
+  for (let at = 0; at < message.length; at += 16_000) raw.write(frame(DATA, 0, 1, message.subarray(at, at + 16_000)));
+  await raw.find(({ type }) => type === DATA);
+  expect(served.listener.bufferedBytes).toBeGreaterThan(60_000 - uncountedBytesMax);
+  raw.destroy();
+});

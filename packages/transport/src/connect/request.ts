@@ -113,8 +113,12 @@ export class ConnectRequest {
     if (!this.format.type.json) checkMessage(this.route.method.input, message);
   }
 
-  /** Sets the memory of the message that the handler gets. Throws if all requests together need too much. */
-  holds(bytes: number): void {
+  /**
+   * Sets the memory of a message: as it came, which connect-node keeps until the next one, and as the handler gets it.
+   * Throws if all requests together need too much.
+   */
+  holds(wire: Uint8Array, decoded: Uint8Array): void {
+    const bytes = wire === decoded ? wire.length : wire.length + decoded.length;
     this.#hold(bytes + (this.#messages?.held ?? 0));
   }
 

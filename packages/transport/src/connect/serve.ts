@@ -116,7 +116,7 @@ async function runOne(lane: ServerContext, route: Route, request: BytesValue, co
     const codec = lane.codecs.of(method, type.json);
     const decoded = codec.request(query === undefined ? request.value : await opened.messageOf(query), opened.call);
     const bytes = await (decoded instanceof Promise ? Promise.race([decoded, call.aborted]) : decoded);
-    opened.holds(bytes.length);
+    opened.holds(request.value, bytes);
     const answer = await Promise.race([handler.handle(opened.call, bytes), call.aborted]);
     if (type.json) opened.holdsResponse(conversionBytes(method, answer.length));
     const converted = await codec.onlyAnswer(answer, opened.call);
@@ -159,7 +159,7 @@ async function* runStream(
         for await (const request of requests) {
           if (answers.over) return;
           const bytes = await codec.request(request.value, call);
-          opened.holds(bytes.length);
+          opened.holds(request.value, bytes);
           lane.observe.frames?.(route, "in", 1, bytes.length);
           await stream.message(bytes);
           await answers.room();
@@ -168,7 +168,7 @@ async function* runStream(
       } else if (handler.kind === "server_stream") {
         for await (const request of requests) {
           const bytes = await codec.request(request.value, call);
-          opened.holds(bytes.length);
+          opened.holds(request.value, bytes);
           await handler.handle(call, bytes, out);
         }
       } else {
