@@ -42,6 +42,7 @@ test("a refused result leaves nothing on the disk", async () => {
   const left = () => readdirSync(dir, { recursive: true }).filter((path) => path !== "results");
   for (const [why, last] of [
     ["invalid name", file("../x")],
+    ["more than 1024 characters", file(`a${"/b/..".repeat(205)}`)],
     ["invalid name", file("1/2/3/4/5/6/7/8/9")],
     ["not base64", file("x", "?")],
     ["EISDIR", file("in")],

@@ -28,6 +28,8 @@ const withJobBytesMax = 176 * 1024;
 const taskBytesMax = 64 * 1024 * 1024;
 /** Of one name. Each part but the last is a directory, which takes space, too. */
 const namePartsMax = 8;
+/** Node takes quadratic time to resolve a path. */
+const nameLengthMax = 1024;
 
 interface ArtifactFile {
   name: string;
@@ -85,6 +87,7 @@ function planned(
   for (const { name, url, contentBase64, contentType = "" } of given) {
     if (url !== "") artifacts.push({ name, url });
     if (url !== "" || contentBase64 === "") continue;
+    if (name.length > nameLengthMax) throw wrong(`the name of an artifact has more than ${nameLengthMax} characters`);
     const path = resolve(folder, name);
     if (!path.startsWith(folder + sep) || relative(folder, path).split(sep).length > namePartsMax)
       throw wrong(`artifact "${name}": invalid name`);
