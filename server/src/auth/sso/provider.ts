@@ -10,6 +10,8 @@ const timeoutSeconds = 5;
 const metadataMs = 3_600_000;
 /** How long a person may take to sign in. */
 const signInSeconds = 600;
+/** Codes that are being exchanged. Each needs a connection to the provider, and anybody can ask for one. */
+const exchangesMax = 64;
 
 /** A sign-in on its way through the provider. */
 interface Transaction {
@@ -24,6 +26,7 @@ export class Provider {
   readonly verifier: JwksVerifier;
   private metadata: Promise<oidc.Configuration> | undefined;
   private readMs = 0;
+  private exchanges = 0;
 
   constructor(
     private readonly settings: SsoSettings,
@@ -66,6 +69,9 @@ export class Provider {
     if (address.origin !== expected.origin || address.pathname !== expected.pathname) throw notBegunHere();
     if (address.searchParams.get("state") !== begun.state) throw notBegunHere();
     const checks = { pkceCodeVerifier: begun.verifier, expectedState: begun.state, expectedNonce: begun.nonce };
+    if (this.exchanges >= exchangesMax)
+      throw refused("OVERLOADED", "too many sign-ins wait for the provider; try again", { retryAfterMs: 1000 });
+    this.exchanges++;
     try {
       const configuration = await this.configuration();
       const tokens = await oidc.authorizationCodeGrant(configuration, address, { ...checks, idTokenExpected: true });
@@ -73,6 +79,8 @@ export class Provider {
       return await this.verifier.verify(tokens.id_token!);
     } catch (cause) {
       return throwRefusal(cause);
+    } finally {
+      this.exchanges--;
     }
   }
 
