@@ -22,22 +22,38 @@ const colon = 0x3a;
 export const budgetKey = new Uint8Array(1024);
 
 /** Builds a budget's key in `budgetKey`. Returns its length. An empty namespace: the whole server. */
-export function makeBudgetKey(scope: number, target: Uint8Array, namespace: Uint8Array = none): number {
+export function makeBudgetKey(
+  scope: number,
+  target: Uint8Array,
+  namespace: Uint8Array = none,
+  targetEnd = target.length,
+): number {
   let at = 0;
   budgetKey[at++] = namespace.length === 0 ? scope : scope + ofNamespace;
   if (namespace.length > 0) {
-    budgetKey.set(namespace, at);
-    at += namespace.length;
+    for (let i = 0; i < namespace.length; i++) budgetKey[at++] = namespace[i];
     budgetKey[at++] = 0;
   }
-  const end = Math.min(at + target.length, budgetKey.length);
-  budgetKey.set(target.subarray(0, end - at), at);
-  return end;
+  // A command can build 500,000 keys, and a view for `set` costs more than a short loop.
+  for (let i = 0; i < targetEnd && at < budgetKey.length; i++) budgetKey[at++] = target[i];
+  return at;
 }
 
 /** The row of a budget. -1: none. */
-export function findBudget(s: State, scope: number, target: Uint8Array, namespace?: Uint8Array): number {
-  return s.entities.find(EntityKind.budget, noNamespace, budgetKey, 0, makeBudgetKey(scope, target, namespace));
+export function findBudget(
+  s: State,
+  scope: number,
+  target: Uint8Array,
+  namespace?: Uint8Array,
+  targetEnd?: number,
+): number {
+  return s.entities.find(
+    EntityKind.budget,
+    noNamespace,
+    budgetKey,
+    0,
+    makeBudgetKey(scope, target, namespace, targetEnd),
+  );
 }
 
 /** The namespace in the name of a queue. */

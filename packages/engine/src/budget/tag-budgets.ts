@@ -4,11 +4,23 @@ import { addToCount, countOf } from "../state/counts.js";
 import { type TagKeys, tagKeyHash, tagsOf } from "../state/job-tags.js";
 import type { State } from "../state/state.js";
 import { EntityKind } from "../tables/entities.js";
-import { findBudget, namespaceOf, namespaceOfBudget, Scope, scopeOfBudget, targetBytesOf } from "./budget-keys.js";
+import {
+  budgetKey,
+  findBudget,
+  namespaceOf,
+  namespaceOfBudget,
+  Scope,
+  scopeOfBudget,
+  targetBytesOf,
+} from "./budget-keys.js";
 
 /** Key of the setting with the number of budgets for tags. */
 const tagBudgetsKey = "tag-budgets";
 const encoder = new TextEncoder();
+/** The target of a tag's budget is its key, one of these, and its value. */
+const separators = [...encoder.encode(":=")];
+/** The target that is being searched. A key has no more of it. */
+const target = new Uint8Array(budgetKey.length);
 
 /** Call it when a budget for a tag is added or removed. Tags are read only if there are any. */
 export function countTagBudgets(s: State, by: number): void {
@@ -18,7 +30,7 @@ export function countTagBudgets(s: State, by: number): void {
 
 /** Budgets for the tags of a job: first those of the whole server, then those of its namespace. */
 export function tagBudgets(s: State, row: number): readonly number[] {
-  if (countOf(s, tagBudgetsKey) <= 0) return [];
+  if (s.memo.tagBudgets === undefined && countOf(s, tagBudgetsKey) <= 0) return [];
   const known = (s.memo.tagBudgets ??= new Map<number, number[]>());
   const seq = s.jobs.seq(row);
   const budgets = known.get(seq) ?? findTagBudgets(s, row);
@@ -34,13 +46,32 @@ function findTagBudgets(s: State, row: number): number[] {
   const ofServer: number[] = [];
   const own: number[] = [];
   for (const [name, value] of tagsOf(s, row, keys)) {
-    for (const between of [":", "="]) {
-      const target = encoder.encode(name + between + value);
-      ofServer.push(findBudget(s, Scope.tag, target));
-      own.push(findBudget(s, Scope.tag, target, namespace));
+    const nameEnd = putTarget(name, 0);
+    const end = putTarget(value, nameEnd + 1);
+    for (const between of separators) {
+      target[nameEnd] = between;
+      const first = findBudget(s, Scope.tag, target, undefined, end);
+      const second = findBudget(s, Scope.tag, target, namespace, end);
+      if (first !== -1) ofServer.push(first);
+      if (second !== -1) own.push(second);
     }
   }
-  return [...ofServer, ...own].filter((budget) => budget !== -1);
+  return own.length === 0 ? ofServer : ofServer.concat(own);
+}
+
+/** Writes text to `target`, as far as it fits, and returns its end. `encode` would take most of the time of a short tag. */
+function putTarget(text: string, start: number): number {
+  for (let i = 0; i < text.length; i++) {
+    const code = text.charCodeAt(i);
+    if (code > 127) return putEncoded(encoder.encode(text), start);
+    target[start + i] = code;
+  }
+  return start + text.length;
+}
+
+function putEncoded(bytes: Uint8Array, start: number): number {
+  for (let i = 0; i < bytes.length; i++) target[start + i] = bytes[i];
+  return start + bytes.length;
 }
 
 /** `tagKeyHash` of the budgets that apply to a namespace: its own and those of the whole server. */
