@@ -40,13 +40,16 @@ export function putDocument(s: State, c: Command): Refusal | undefined {
   return undefined;
 }
 
+/** What users know documents as. */
+const what = "subscriptions and codeQ topics";
+
 function quotaRefusal(s: State): Refusal | undefined {
   const { entities, tenant } = s;
   const name = tenantName(s, tenant);
   const count = entities.counts.share(EntityKind.document, tenant.namespace);
   const bytes = entities.counts.documentBytes(tenant.namespace);
   return (
-    quotaExceeded("documents", name, count.own, documentsMax, count.ofOthers, documentsTotalMax) ??
-    quotaExceeded("bytes of documents", name, bytes.own, documentBytesMax, bytes.ofOthers, documentBytesTotalMax)
+    quotaExceeded(what, name, count.own, documentsMax, count.ofOthers, documentsTotalMax) ??
+    quotaExceeded(`bytes of ${what}`, name, bytes.own, documentBytesMax, bytes.ofOthers, documentBytesTotalMax)
   );
 }
