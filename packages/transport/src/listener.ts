@@ -7,6 +7,7 @@ import { ConnectionGuard, setGuard } from "./core/connection-guard.js";
 import { ConnectionShares } from "./core/connection-shares.js";
 import { type Authenticate, type Observer, type OnError, OpenCalls, type ServerContext } from "./core/context.js";
 import { Cors } from "./core/cors.js";
+import { afterLongResponses } from "./core/long-responses.js";
 import { SharedTurns } from "./core/shared-turns.js";
 import { UnreadAnswers } from "./core/unread-answers.js";
 import { detectProtocol } from "./detect-protocol.js";
@@ -49,7 +50,7 @@ export interface ListenerOptions {
   registry?: Registry;
 }
 
-/** How often the memory of unread responses is checked. In this time, callers can ask for about 100 MB. */
+/** How often the memory of unread responses is checked, if long ones do not cause that earlier. */
 const unreadCheckMs = 250;
 
 /**
@@ -67,6 +68,7 @@ export class Listener {
   private readonly unread: UnreadAnswers;
   private readonly clock: NodeJS.Timeout;
   private readonly memoryClock: NodeJS.Timeout;
+  private readonly endChecks: () => void;
   private port: Port | undefined;
   private readonly otherPorts: Port[] = [];
   private closing: Promise<void> | undefined;
@@ -88,6 +90,7 @@ export class Listener {
     this.clock.unref();
     this.memoryClock = setInterval(() => this.unread.limit(), unreadCheckMs);
     this.memoryClock.unref();
+    this.endChecks = afterLongResponses(() => this.unread.limit());
   }
 
   /** Port 0: any free one; see `address`. Default host: only this machine. Empty host: all addresses. */
@@ -220,6 +223,7 @@ export class Listener {
     for (const { socket } of this.guards) socket.destroy();
     clearInterval(this.clock);
     clearInterval(this.memoryClock);
+    this.endChecks();
     this.http1.close();
     await stopped;
   }

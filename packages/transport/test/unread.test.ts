@@ -1,5 +1,5 @@
 import { WorkerService } from "@corvo/gen/corvo/v1/worker_pb.js";
-import { afterEach, expect, it } from "vitest";
+import { afterEach, expect, it, vi } from "vitest";
 import { type BidiHandler, Budget, type ServerStreamHandler } from "../src/index.js";
 import {
   DATA,
@@ -64,6 +64,29 @@ it.each([{ hot: true }, { hot: false }])(
     await beta.find((one) => one.type === DATA && (bytes += one.payload.length) > 3 * mb);
     expect(beta.frames.some(({ type }) => type === RST_STREAM)).toBe(false);
     expect(served.errors).toEqual([]);
+  },
+);
+
+it.each([
+  { hot: true, unary: true },
+  { hot: true, unary: false },
+  { hot: false, unary: true },
+  { hot: false, unary: false },
+])(
+  "long responses are checked as they are written, without the timer, hot=$hot unary=$unary",
+  async ({ hot, unary }) => {
+    const handler = { kind: "unary", handle: () => new Uint8Array(9 * mb) } as const;
+    const own = unary ? { routes: [{ method: WorkerService.method.fetch, hot, handler }] } : {};
+    vi.useFakeTimers({ toFake: ["setInterval"] });
+    const limits = { messageBytesMax: 10 * mb, bufferedBytesMax: 10 * mb };
+    served = await serve({ hot, limits, ...own }).finally(() => vi.useRealTimers());
+    const client = await connect(noWindow);
+    const headers = post("/corvo.v1.WorkerService/Fetch", "application/proto");
+    // The bytes of earlier tests count too, so the first check may come with the first response.
+    if (unary) for (let id = 1; id < 12; id += 2) client.write(frame(HEADERS, END_HEADERS | END_STREAM, id, headers));
+    else ask(client, "acme", 6, 9 * mb);
+    await client.find(({ type }) => type === RST_STREAM);
+    expect(served.abuse).toContain("unread responses");
   },
 );
 

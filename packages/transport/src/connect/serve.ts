@@ -14,6 +14,7 @@ import { codeName } from "../core/codes.js";
 import { OpenCall, type ServerContext } from "../core/context.js";
 import { toConnectError, toRpcError } from "../core/error-wire.js";
 import { type JsonOutlet, JsonSink } from "../core/json-sink.js";
+import { noteResponse } from "../core/long-responses.js";
 import { checkVersion } from "../native/unary.js";
 import { type Route, RpcError, refused } from "../rpc.js";
 import { cutTimeouts, formatOf, hasAuthority, serveAsBytes } from "./adapt-request.js";
@@ -121,6 +122,7 @@ async function runOne(lane: ServerContext, route: Route, request: BytesValue, co
     if (type.json) opened.holdsResponse(conversionBytes(method, answer.length));
     const converted = await codec.onlyAnswer(answer, opened.call);
     opened.holdsResponse(0); // from here on it counts as unread
+    noteResponse(converted.length);
     return call.finish("ok", encodedMessage(converted));
   } catch (thrown) {
     throw call.fail(thrown);
@@ -139,6 +141,7 @@ async function* runStream(
   const wire: JsonOutlet = {
     send: (message) => {
       lane.observe.frames?.(route, "out", 1, message.length);
+      noteResponse(message.length);
       // Not a Buffer from Node's pool, of which it would keep 8 KiB.
       return answers.push(new Uint8Array(message), message.length + chunkOverheadBytes);
     },

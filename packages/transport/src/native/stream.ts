@@ -7,6 +7,7 @@ import { EnvelopeReader, endStreamFlag, outOfBudget, secondMessage } from "../co
 import { EnvelopeWriter } from "../core/envelope-writer.js";
 import { connectErrorJson, grpcErrorTrailers } from "../core/error-wire.js";
 import { JsonSink } from "../core/json-sink.js";
+import { noteResponse } from "../core/long-responses.js";
 import { MessageLimits } from "../core/message-limits.js";
 import { type BidiStream, type MessageSink, type Route, RpcError, refused } from "../rpc.js";
 import { addMetadata, isPromise, NativeCall } from "./call.js";
@@ -299,6 +300,7 @@ export class StreamCall extends NativeCall implements MessageSink {
     if (this.#out.length === 0) return;
     this.lane.observe.frames?.(this.route, "out", this.#framesOut, this.#out.length);
     this.#framesOut = 0;
+    noteResponse(this.#out.length);
     const { bytes, sent } = this.#out.take(this.exchange.unsent > 0);
     this.exchange.write(bytes, sent);
   }

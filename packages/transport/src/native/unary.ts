@@ -8,6 +8,7 @@ import type { RpcType } from "../core/content-type.js";
 import type { ServerContext } from "../core/context.js";
 import { messageTooLarge, outOfBudget } from "../core/envelope.js";
 import { connectErrorJson } from "../core/error-wire.js";
+import { noteResponse } from "../core/long-responses.js";
 import { type BidiHandler, type Route, RpcError } from "../rpc.js";
 import { addMetadata, isPromise, NativeCall } from "./call.js";
 import type { Exchange } from "./exchange.js";
@@ -123,6 +124,7 @@ export class UnaryCall extends NativeCall {
     if (this.trailersOut !== undefined) addMetadata(headers, this.trailersOut, "trailer-");
     if (!exchange.http2) headers["content-length"] = body.length;
     this.finish(code, status);
+    noteResponse(body.length);
     const send = (): void => {
       exchange.respond(status, headers);
       exchange.end(body);

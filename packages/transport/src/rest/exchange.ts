@@ -9,6 +9,7 @@ import { sendContinue } from "../core/continue.js";
 import { convertInTurns } from "../core/conversions.js";
 import { drain } from "../core/drain.js";
 import { noRoomForResponse, outOfBudget } from "../core/envelope.js";
+import { noteResponse } from "../core/long-responses.js";
 import { requestIdHeader } from "../core/request-id.js";
 import { closeAfterEndStream } from "../core/reset-stream.js";
 import { BufferedRequest, type BufferedResponse } from "../http1/messages.js";
@@ -271,6 +272,7 @@ export class Exchange extends OpenCall implements Call {
     if (this.admitted && context.seen !== undefined && this.extra?.includes(seenHeader) !== true)
       headers.push(seenHeader, String(context.seen()));
     this.finish();
+    noteResponse(body.length);
     writeHead(res, status, headers);
     if (status === 204) (res as ServerResponse).end();
     else if (text === undefined) (res as ServerResponse).end(body);
