@@ -19,7 +19,7 @@ import {
   LifecycleStreamResponseTag,
 } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { Verb } from "@corvo/protocol";
-import { numberField, type Part, withNumber } from "./wire.js";
+import { frameFields, numberField, type Part, withNumber } from "./wire.js";
 
 /** The answers of several shards to the parts of one request, as one answer in the order of the request. */
 export function joined(verb: number, parts: readonly Part[], answers: readonly Uint8Array[]): Uint8Array {
@@ -93,9 +93,7 @@ function joinedAcks(parts: readonly Part[], answers: readonly Uint8Array[]): Uin
   return w.copy();
 }
 
-/** Fields of LifecycleStreamRequest. */
-const acks = 7;
-const enqueues = 8;
+const { acks, enqueues } = frameFields;
 
 function joinedFrames(parts: readonly Part[], answers: readonly Uint8Array[]): Uint8Array {
   const w = new Writer(answers.reduce((sum, answer) => sum + answer.length, 64));

@@ -18,7 +18,7 @@ import { type Elsewhere, jobOfItem } from "./elsewhere.js";
 import type { ShardedEngine } from "./engine.js";
 import { relationsFault } from "./relations.js";
 import { everybody, unsupported } from "./unsupported.js";
-import { divide, itemsOf, messageField, type Part, stringField } from "./wire.js";
+import { divide, frameFields, itemsOf, messageField, type Part, stringField } from "./wire.js";
 
 const encoder = new TextEncoder();
 
@@ -165,9 +165,9 @@ export const rules: Partial<Record<Verb, Rule>> = {
   },
   [Verb.HEARTBEAT]: (place, command) => parts(command, { 1: (entry) => place.job(stringField(entry, 1)) }),
   [Verb.LIFECYCLE]: (place, command) =>
-    adding(place, command, 8, {
-      2: (queue) => place.queue(command, Buffer.from(queue).toString()),
-      7: (ack) => place.job(stringField(ack, 1)),
+    adding(place, command, frameFields.enqueues, {
+      [frameFields.queues]: (queue) => place.queue(command, Buffer.from(queue).toString()),
+      [frameFields.acks]: (ack) => place.job(stringField(ack, 1)),
     }),
 
   [Verb.PUT_SCHEDULE]: (place, command) => {

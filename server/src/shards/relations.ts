@@ -3,7 +3,7 @@ import { parseJobId, type Refusal, refuse, Verb } from "@corvo/protocol";
 import type { Command } from "@corvo/replica";
 import { namespaceIn, type Places } from "./place.js";
 import { everybody, unsupported } from "./unsupported.js";
-import { divide, stringField } from "./wire.js";
+import { divide, frameFields, stringField } from "./wire.js";
 
 const request = new EnqueueRequestReader();
 const chain = new ChainReader();
@@ -81,7 +81,11 @@ export interface WantedPart {
 }
 
 /** Field of the jobs in a request. 0: the request is a job. */
-const jobsField: Readonly<Record<number, number>> = { [Verb.ENQUEUE]: 0, [Verb.ENQUEUE_BATCH]: 1, [Verb.LIFECYCLE]: 8 };
+const jobsField: Readonly<Record<number, number>> = {
+  [Verb.ENQUEUE]: 0,
+  [Verb.ENQUEUE_BATCH]: 1,
+  [Verb.LIFECYCLE]: frameFields.enqueues,
+};
 
 /** The parts of batches that the jobs of this command need and that do not exist yet. */
 export function wantedParts(place: Places, command: Command): WantedPart[] {

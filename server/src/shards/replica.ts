@@ -14,7 +14,7 @@ import { joined } from "./join.js";
 import { type Destination, Places, stepJobs } from "./place.js";
 import { type WantedPart, wantedParts } from "./relations.js";
 import { shardOfWholeFrame } from "./whole-frame.js";
-import { divide, hasField, itemsOf, numberField, type Part, stringField, withNumber } from "./wire.js";
+import { divide, frameFields, hasField, itemsOf, numberField, type Part, stringField, withNumber } from "./wire.js";
 
 type Given<Name extends keyof Replica> = Replica[Name] extends (...given: infer P) => unknown ? P : never;
 
@@ -30,7 +30,7 @@ const sharedVerbs: ReadonlySet<number> = new Set([
 const fetchFields: Readonly<Record<number, { queues: number; count: number }>> = {
   [Verb.FETCH]: { queues: 1, count: 0 },
   [Verb.FETCH_BATCH]: { queues: 1, count: 5 },
-  [Verb.LIFECYCLE]: { queues: 2, count: 6 },
+  [Verb.LIFECYCLE]: { queues: frameFields.queues, count: 6 },
 };
 
 /** The replicas of several shards, used as one. A command goes to the shard that it concerns, or is divided. */
@@ -235,7 +235,8 @@ export class ShardedReplica implements ReplicaAccess {
     const known = parts.map((part) => this.remembers(command, part));
     // A repeated frame gets the jobs that it got before, from the shards that gave them. A part with acks may have
     // stopped before its fetch. It then gets none, because the others may have leased all that the frame asks for.
-    if (known.includes(true)) return withCounts(parts, (i) => (known[i] && !parts[i].places.has(7) ? count : 0));
+    if (known.includes(true))
+      return withCounts(parts, (i) => (known[i] && !parts[i].places.has(frameFields.acks) ? count : 0));
     let left = count;
     const shares = parts.map(({ shard, body }) => {
       if (left === 0) return 0;
@@ -334,7 +335,7 @@ const frame = new LifecycleStreamRequestReader();
 function withCounts(parts: readonly Part[], countOf: (i: number) => number): readonly Part[] {
   return parts
     .map((part, i) => ({ ...part, body: withNumber(part.body, fetchFields[Verb.LIFECYCLE].count, countOf(i)) }))
-    .filter(({ places }, i) => countOf(i) > 0 || places.has(7) || places.has(8));
+    .filter(({ places }, i) => countOf(i) > 0 || places.has(frameFields.acks) || places.has(frameFields.enqueues));
 }
 
 function waitersOf(parts: readonly Replica[], counted: { twice: number }): ReplicaAccess["waiters"] {

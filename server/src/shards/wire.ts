@@ -84,6 +84,9 @@ export function withNumber(message: Uint8Array, number: number, value: number): 
   return Buffer.concat([message, new BinaryWriter().tag(number, WireType.Varint).uint32(value).finish()]);
 }
 
+/** Numbers of the lists in a LifecycleStreamRequest. */
+export const frameFields = { queues: 2, acks: 7, enqueues: 8 } as const;
+
 /** One part of a request that concerns several shards. */
 export interface Part {
   shard: number;
