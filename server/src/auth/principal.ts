@@ -91,6 +91,11 @@ export class Principal {
     return this.identity.credential === undefined;
   }
 
+  /** The kind of its credential, for records of who has made something. */
+  get credentialKind(): string {
+    return this.identity.credential ?? "none";
+  }
+
   /** False: the rate limits of keys do not apply to it. */
   get hasRateLimit(): boolean {
     return true;

@@ -28,6 +28,10 @@ export class CodeqCaller extends Principal {
     super(identity, namespace, session);
   }
 
+  override get credentialKind(): string {
+    return this.isOfCorvo ? super.credentialKind : "codeq_token";
+  }
+
   /** Tokens have the limits of codeQ's settings. */
   override get hasRateLimit(): boolean {
     return this.isOfCorvo;

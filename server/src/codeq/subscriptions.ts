@@ -7,7 +7,7 @@ import { callOf } from "../rpc/call-context.js";
 import { addSubscription, renewSubscription, tenantPrefix, type Wish } from "../subscriptions/store.js";
 import { codeqCaller } from "./caller.js";
 import { wrong } from "./create.js";
-import { wholeSeconds } from "./task.js";
+import { queueOf, wholeSeconds } from "./task.js";
 
 const intervalSecondsMax = 86_400;
 
@@ -20,10 +20,12 @@ export const subscriptionService = (group: Group): ServiceImpl<typeof Subscripti
     if (mode !== "fanout" && mode !== "group" && mode !== "hash") throw wrong("invalid deliveryMode");
     if (mode === "group" && groupId === "") throw wrong("groupId is required");
     if (isLong(groupId)) throw wrong(`groupId is longer than ${limits.queueNameBytesMax} bytes`);
+    const commands = commandsFor(call, eventTypes);
     const wish: Wish = {
       api: "codeq",
       url: callbackUrl,
-      queues: commandsFor(call, eventTypes),
+      queues: commands.map(queueOf),
+      commands,
       mode,
       groupId,
       minIntervalSeconds: Math.min(

@@ -6,9 +6,9 @@ import { type Call, type RpcError, refused } from "@corvo/transport";
 import type { Group } from "../group.js";
 import { callOf } from "../rpc/call-context.js";
 import { readsOf } from "../rpc/context.js";
+import { putDocument } from "../rpc/put-document.js";
 import { codeqCaller } from "./caller.js";
 import { wrong } from "./create.js";
-import { putDocument } from "./documents.js";
 
 type Topics = Pick<ServiceImpl<typeof OperationService>, "getTopic" | "putTopic" | "deleteTopic">;
 

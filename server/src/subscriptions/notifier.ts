@@ -3,7 +3,6 @@ import { SubscriptionService } from "@corvo/gen/corvo/v1/subscription_pb.js";
 import { accessOf, restExtensions, SharedLimit, Turn } from "@corvo/transport";
 import { mayKnowQueue } from "../auth/names.js";
 import { defaultNamespace, Principal } from "../auth/principal.js";
-import { queueOf } from "../codeq/task.js";
 import type { Group } from "../group.js";
 import type { WebhookClient } from "../webhooks/client.js";
 import { codeqNotification, corvoNotification } from "./notification.js";
@@ -122,9 +121,11 @@ export class ReadyNotifier {
     for (const { name, text, namespace } of engine.allDocuments(subscriptionPrefix)) {
       const prefix = namespace === 0 ? "" : `${engine.namespaceName(namespace)}::`;
       // Field by field, so that all subscribers have one shape: they are read for each queue.
-      const { api, url, queues, mode, groupId, minIntervalSeconds, secret, keyHash } = subscriptionIn({ text });
+      const { api, url, queues, commands, mode, groupId, minIntervalSeconds, secret, keyHash } = subscriptionIn({
+        text,
+      });
       const id = name.slice(subscriptionPrefix.length);
-      const subscriber: Subscriber = { id, api, url, queues, mode, groupId, minIntervalSeconds, secret, keyHash };
+      const subscriber = { id, api, url, queues, commands, mode, groupId, minIntervalSeconds, secret, keyHash };
       this.byId.set(id, subscriber);
       if (queues.length === 0) put(this.ofTenant, prefix, subscriber);
       for (const queue of queuesOf(subscriber)) put(this.ofQueue, prefix + queue, subscriber);
@@ -198,7 +199,7 @@ export class ReadyNotifier {
     const nowMs = this.group.nowMs();
     this.toldMs.set(one.id, nowMs);
     const own = queue.slice(tenant.length);
-    const eventType = one.queues.find((command) => queueOf(command) === own) ?? own;
+    const eventType = one.commands?.[one.queues.indexOf(own)] ?? own;
     const { headers, body } = isOfCodeq
       ? codeqNotification(options.codeq.webhookHmacSecret, eventType, depth, nowMs)
       : corvoNotification(one, own, depth, nowMs);

@@ -2,11 +2,9 @@ import { randomUUID } from "node:crypto";
 import type { DocumentRecord } from "@corvo/engine";
 import { type Call, RpcError } from "@corvo/transport";
 import { type Principal, principalOf } from "../auth/principal.js";
-import { CodeqCaller } from "../codeq/caller.js";
-import { putDocument } from "../codeq/documents.js";
-import { queueOf } from "../codeq/task.js";
 import type { Group } from "../group.js";
 import { readsOf } from "../rpc/context.js";
+import { putDocument } from "../rpc/put-document.js";
 
 /** Names of the documents that contain subscriptions. */
 export const subscriptionPrefix = "subscription/";
@@ -16,8 +14,10 @@ export interface Wish {
   /** The API that has made it. */
   api: "corvo" | "codeq";
   url: string;
-  /** Empty: all. Commands of codeQ are as the worker writes them: its token allows no other spelling in a claim. */
+  /** Empty: all. */
   queues: string[];
+  /** Only of codeQ: for each queue, its command as the worker writes it. Its token allows no other spelling in a claim. */
+  commands?: string[];
   mode: "fanout" | "group" | "hash";
   groupId: string;
   minIntervalSeconds: number;
@@ -95,8 +95,8 @@ export function subscriptionIn({ text }: Pick<DocumentRecord, "text">): Subscrip
 }
 
 /** The queues of a subscription, by their names in its namespace. */
-export function queuesOf({ api, queues }: Pick<Wish, "api" | "queues">): string[] {
-  return [...new Set(api === "codeq" ? queues.map(queueOf) : queues)];
+export function queuesOf({ queues }: Pick<Wish, "queues">): string[] {
+  return [...new Set(queues)];
 }
 
 /** What the names of a tenant's queues begin with in the whole server. Empty: the default tenant. */
@@ -116,14 +116,10 @@ function endOf(nowMs: number, ttlSeconds: number, who: Principal | undefined): n
   return Math.min(wantedMs, Math.max(Math.floor(validMs / 1000) * 1000, after(ttlSecondsDefault)));
 }
 
-function credentialOf(who: Principal | undefined): string {
-  return who instanceof CodeqCaller && !who.isOfCorvo ? "codeq_token" : (who?.identity.credential ?? "none");
-}
-
 function authorOf(who: Principal | undefined): Author {
-  return { name: (who?.name ?? "").slice(0, authorLengthMax), credential: credentialOf(who) };
+  return { name: (who?.name ?? "").slice(0, authorLengthMax), credential: who?.credentialKind ?? "none" };
 }
 
 function keyHashOf(who: Principal | undefined): string | undefined {
-  return credentialOf(who) === "key" ? who?.identity.keyHash : undefined;
+  return who?.credentialKind === "key" ? who.identity.keyHash : undefined;
 }

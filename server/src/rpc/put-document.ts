@@ -3,9 +3,9 @@ import { encodePutDocumentCommand } from "@corvo/gen/corvo/internal/v1/document_
 import { isRefusal, Verb } from "@corvo/protocol";
 import type { Call } from "@corvo/transport";
 import type { Group } from "../group.js";
-import { submitStep } from "../rpc/changes.js";
-import { dryRun } from "../rpc/commands.js";
-import { callerOf, toRpcError } from "../rpc/context.js";
+import { submitStep } from "./changes.js";
+import { dryRun } from "./commands.js";
+import { callerOf, toRpcError } from "./context.js";
 
 export interface DocumentToPut {
   name: string;
