@@ -28,7 +28,7 @@ BETWEEN_FIELDS = (
 BYTES = re.compile(r"(too long: \d+ bytes|longer than \d+ bytes)")
 # The server reads URLs as browsers do, which no pattern describes. The document has the usual ones.
 UNUSUAL_URL = re.compile(r'violates `pattern` at \S*url \(was .*, became "https?://', re.IGNORECASE)
-# These refuse the key or the page in their body, whoever calls.
+# These refuse the key or the page in their body, for every caller.
 SIGN_IN = ("/api/v1/auth/session", "/api/v1/auth/provider/")
 
 CALLS = itertools.count(1)

@@ -78,7 +78,7 @@ const createSubscription: CommandSpec = {
   name: "create",
   args: "<url>",
   group: "Operations",
-  summary: "have a URL told when a queue has jobs again",
+  summary: "notify a URL when a queue has jobs again",
   client: true,
   mutates: true,
   examples: [
@@ -88,7 +88,7 @@ const createSubscription: CommandSpec = {
   ],
   flags: [
     { flags: "--queue <name>", description: "only this queue; can be repeated (default: all)", repeated: true },
-    { flags: "--mode <mode>", description: "who is told: fanout (all), group or hash (one) (default: fanout)" },
+    { flags: "--mode <mode>", description: "who is notified: fanout (all), group or hash (one) (default: fanout)" },
     { flags: "--group <name>", description: "its group, for --mode group" },
     { flags: "--min-interval-seconds <n>", description: "at least so many between two notifications (default: 5)" },
     ttlFlag,

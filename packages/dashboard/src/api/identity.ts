@@ -38,7 +38,7 @@ function meet(who: WhoAmIResponse): void {
   else if (identityOf(who) !== identityOf(owner)) leaving = startAnew();
 }
 
-/** Opens the first page, because the address also shows what the last user has looked at. */
+/** Opens the first page, because the address also shows what the last user had open. */
 function startAnew(): Promise<never> {
   location.replace(document.baseURI);
   return new Promise(() => {});

@@ -174,7 +174,7 @@ export interface PageQuery {
 
 export interface Page<R> {
   found: R[];
-  /** `after` of the next page: the serial of the last row that was looked at. Empty: there are no more rows. */
+  /** `after` of the next page: the serial of the last row that was read. Empty: there are no more rows. */
   next: string;
 }
 
