@@ -1,10 +1,10 @@
 import type { CommandReader } from "@corvo/gen/corvo/internal/v1/log_fast.js";
-import { EntryReader, isRefusal, type Refusal, Verb } from "@corvo/protocol";
+import { commandFlags, EntryReader, isRefusal, type Refusal, Verb } from "@corvo/protocol";
 import { sendCosts } from "./budget/spend.js";
 import { dryRun } from "./dry-run.js";
 import { ensure, InvariantBroken } from "./invariant.js";
 import { purgeEnded } from "./leader/purge.js";
-import { compactBytesMax, forgetMax, sweepJobsMax } from "./limits.js";
+import { compactBytesMax, entryWorkMax, forgetMax, sweepJobsMax } from "./limits.js";
 import { forgetMembers } from "./members/remove-member.js";
 import { agreeOnNotes } from "./notes/agree.js";
 import { Reads } from "./reads/reads.js";
@@ -12,6 +12,7 @@ import { cutState, type SnapshotCut } from "./snapshot/cut.js";
 import { restoreState } from "./snapshot/restore.js";
 import { adoptRecord, keepOwnPart } from "./snapshot/split.js";
 import { type Command, textOf } from "./state/command.js";
+import { workOfCommand } from "./state/command-work.js";
 import { tooManyNamespaces } from "./state/resolve.js";
 import { fenceAfter } from "./state/restored-fences.js";
 import { type EngineOptions, State } from "./state/state.js";
@@ -46,6 +47,8 @@ export interface OutcomeSink {
    */
   answer(command: number, bytes: Uint8Array, granted: number, rest?: Rest): void;
   refused(command: number, refusal: Refusal): void;
+  /** A command with the flag `mayWait` was not executed: see `entryWorkMax`. `body` is a part of the entry. */
+  leftOut?(command: number, body: Uint8Array): void;
 }
 
 /** True for verbs whose remembered response may contain jobs: a repeated fetch does not wait for more. */
@@ -76,6 +79,8 @@ export class Engine extends Reads {
   private readonly actors = new TextCache();
   private term = 0;
   private cuts = 0;
+  /** Of the current entry. See `entryWorkMax`. */
+  private work = 0;
 
   constructor(options: EngineOptions) {
     super(new State(options), everyTenant);
@@ -106,6 +111,7 @@ export class Engine extends Reads {
     s.events.index = index;
     s.memo.clear();
     this.term = term;
+    this.work = 0;
     s.freeBytes = reader.freeMemoryBytes;
     if (reader.clockStepMs !== 0) stepClock(s, reader.clockStepMs);
     if (reader.logTimeMs > s.logTimeMs) s.logTimeMs = reader.logTimeMs;
@@ -174,6 +180,8 @@ export class Engine extends Reads {
   private applyCommand(i: number, servingBeforeMs: number, sink: OutcomeSink | undefined): void {
     const s = this.state;
     const one = this.reader.command(i);
+    if (this.work >= entryWorkMax && (one.flags & commandFlags.mayWait) !== 0)
+      return sink?.leftOut?.(i, one.buf.subarray(one.bodyStart, one.bodyEnd));
     s.out.reset();
     s.granted = 0;
     s.events.actor =
@@ -209,8 +217,10 @@ export class Engine extends Reads {
         return s.remembered.sameHash(known, one.buf, one.requestHashStart) ? this.repeat(c, known) : reused();
       }
       s.answering ||= remember;
+      const eventsBefore = s.events.lastSeq;
       refusal = run(s, c, servingBeforeMs);
       runContinuations(s);
+      this.work += workOfCommand(s, s.events.lastSeq - eventsBefore);
     } catch (cause) {
       refusal = badMessage(cause);
     }
@@ -227,7 +237,7 @@ export class Engine extends Reads {
     const answer = s.remembered.answer(known);
     s.memo.stoppedAfter = stoppedAfter(c, answer);
     if (!s.answering || !fetches(c.verb)) return answer;
-    return this.repeated.refusal(s.tenant.namespace, answer.length, s.logTimeMs) ?? answer;
+    return this.repeated.refusal(s.tenant.namespace, s.events.actor, answer.length, s.logTimeMs) ?? answer;
   }
 
   get appliedTerm(): number {

@@ -35,6 +35,14 @@ export const tagWorkOfStep = 512;
  */
 export const writtenBytesMax = 16 * 1024 * 1024;
 
+/**
+ * After this much work, an entry leaves out the commands that may wait. Each command has limits, but an entry can have
+ * thousands, and it is applied in one step. Bytes that are written or leased count 1, and so does `tagWorkMax`.
+ */
+export const entryWorkMax = 32 * 1024 * 1024;
+/** Work for a change of a job, which takes about 1 µs. */
+export const entryWorkOfEvent = 128;
+
 /** Maximum number of rows of cleared and destroyed queues that one entry frees. */
 export const sweepJobsMax = 1000;
 

@@ -55,3 +55,15 @@ it("long responses are repeated up to 32 MiB for a namespace at a time, and the 
   bench.nowMs += 250;
   expect(outcomes([mine])).toEqual([long]);
 });
+
+it("one key cannot use up the repeated responses of its namespace, and many keys get 64 MiB together", () => {
+  const bench = new Bench();
+  const job = body((w) => encodeEnqueueRequest(w, { queue: "q", payloadJson }));
+  for (let i = 0; i < 17; i++) bench.apply({ verb: Verb.ENQUEUE, body: job });
+  const again = body((w) => encodeLifecycleStreamRequest(w, { queues: ["q"], fetchCount: 100, retryId: "same" }));
+  const command = { verb: Verb.LIFECYCLE, body: again, hash: new Uint8Array(16) };
+  bench.apply(command);
+  const repeatedFor = (principal: string): number =>
+    bench.applyAll(Array(9).fill({ ...command, principal })).filter(({ bytes }) => bytes !== undefined).length;
+  expect(["one", "two", "three"].map(repeatedFor)).toEqual([8, 8, 0]);
+});

@@ -35,6 +35,7 @@ export interface CommandGiven {
   hash?: Uint8Array;
   /** Of the caller; absent: a server administrator, who reaches all. */
   namespace?: string;
+  principal?: string;
   /** Queues that the caller's key is limited to. */
   queueScope?: string;
 }
@@ -82,6 +83,7 @@ export class Bench {
         flags: (c.flags ?? 0) | (c.namespace === undefined ? commandFlags.allNamespaces : 0),
         requestHash: c.hash,
         namespace: c.namespace,
+        principal: c.principal,
         queueScope: c.queueScope,
       });
     const bytes = this.entry.finish(undefined, this.clockStepMs, this.freeMemoryBytes);

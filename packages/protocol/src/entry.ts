@@ -31,6 +31,8 @@ export const commandFlags = {
   dependent: 4,
   /** The caller may know of all namespaces. */
   allNamespaces: 8,
+  /** It is left out if the commands before it were too much work for one entry. The leader then logs it again. */
+  mayWait: 16,
 } as const;
 
 /** Names of the verbs in metrics, logs and tests, for example `enqueue` or `pause_queue`, by number of the verb. */
@@ -75,9 +77,9 @@ export class EntryWriter {
     return this;
   }
 
-  add(command: CommandInit): void {
+  add(command: CommandInit, flags = command.flags ?? 0): void {
     const { w } = this;
-    const { verb, flags = 0, namespace = "", principal = "", queueScope = "", requestHash, body } = command;
+    const { verb, namespace = "", principal = "", queueScope = "", requestHash, body } = command;
     const bodyBytes = body === undefined ? 0 : body.length;
     w.ensure(bodyBytes + marginBytes);
     const at = beginMessage(w, LogEntryTag.commands, bodyBytes + 8 + namespace.length + principal.length);

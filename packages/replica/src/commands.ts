@@ -1,5 +1,5 @@
 import type { Refusal } from "@corvo/protocol";
-import { refuse } from "@corvo/protocol";
+import { commandFlags, refuse } from "@corvo/protocol";
 
 /** A command for the replica: a verb and the public request in protobuf, already validated. */
 export interface Command {
@@ -21,6 +21,8 @@ export interface Command {
   client?: string;
   /** Asked before a further part or try. False: the caller has lost its access. Other nodes do not get it. */
   mayGoOn?: () => boolean;
+  /** If it leaves items, this gets the body for them, and the answer covers only the others. Undefined: the replica goes on. */
+  takeRest?: (body: Uint8Array) => void;
   /** Copied before `submit` returns. */
   body: Uint8Array;
 }
@@ -32,6 +34,17 @@ export interface Reply {
    */
   answer(bytes: Uint8Array, granted: number): void;
   refused(refusal: Refusal): void;
+}
+
+/** A command that is not in an entry yet, with a body of its own. */
+export interface Waiting {
+  command: Command;
+  reply: Reply | undefined;
+}
+
+/** Flags of a command in the log. Those of the node itself are executed in their entry, whatever work it has done. */
+export function loggedFlags({ flags, client }: Command): number {
+  return client === undefined ? flags : flags | commandFlags.mayWait;
 }
 
 /** Brings commands to the leader when it may be another node: for a server of which each node leads some shards. */
@@ -47,13 +60,11 @@ export interface Router {
 /** The callers of the commands in one entry, in the order of the commands. */
 export class Batch {
   readonly replies: (Reply | undefined)[] = [];
-  /** Of each command, what its rest needs and the log does not have. */
-  readonly clients: Command["client"][] = [];
-  readonly mayGoOn: Command["mayGoOn"][] = [];
+  /** The commands, for what the log does not have. Their bodies are not valid any more. */
+  readonly given: (Command | undefined)[] = [];
   add(reply: Reply | undefined, command?: Command): void {
     this.replies.push(reply);
-    this.clients.push(command?.client);
-    this.mayGoOn.push(command?.mayGoOn);
+    this.given.push(command);
   }
   get commands(): number {
     return this.replies.length;

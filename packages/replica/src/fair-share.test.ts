@@ -82,3 +82,16 @@ test("bytes count too", () => {
   expect(fair.admit(command("a", 1, 9_999), undefined, 0)).toBe(true);
   expect(fair.admit(command("a", 2, 1), undefined, 0)).toBe(false);
 });
+
+test("clients whose commands each fill an entry take turns, and those that an entry has left out come first", () => {
+  const fair = new FairShare(1000, 10_000, 1000, 500);
+  for (const client of "aaabbc") fair.admit(command(client, 0, 500), undefined, 0);
+  const next = (): string => {
+    let clients = "";
+    fair.next(0, ({ client }) => (clients += client));
+    return clients;
+  };
+  expect([next(), next(), next()]).toEqual(["a", "b", "c"]);
+  fair.putBack([{ command: command("c", 0, 500), reply: undefined }]);
+  expect([next(), next(), next(), next()]).toEqual(["c", "a", "b", ""]);
+});

@@ -1,8 +1,8 @@
-import type { Command, Reply } from "./commands.js";
+import type { Command, Reply, Waiting } from "./commands.js";
 
 /** Waiting commands of one client, oldest first. */
 interface Line {
-  waiting: { command: Command; reply: Reply | undefined }[];
+  waiting: Waiting[];
   /** Number of commands in the entry that is being collected. */
   commands: number;
   bytes: number;
@@ -12,10 +12,13 @@ interface Line {
 /**
  * Limits how much of an entry one client can fill while others are active. A client above its share waits in its own
  * queue; the queues are served in turns. So other clients wait for at most one entry of limited size. A single active
- * client is not limited.
+ * client can fill the whole entry.
  */
 export class FairShare {
-  private readonly lines = new Map<string, Line>();
+  /** In the order of their turns. */
+  private lines = new Map<string, Line>();
+  /** Of all clients in the entry that is being collected. */
+  private bytes = 0;
   /** Number of commands in all queues. */
   waiting = 0;
 
@@ -28,6 +31,8 @@ export class FairShare {
     private readonly bytesMax = 128 * 1024,
     /** A client counts as active for this time after its last command. */
     private readonly presentMs = 1000,
+    /** An entry takes no more commands of clients once they have this size together. Each may have 16 MiB. */
+    private readonly entryBytesMax = 4 * 1024 * 1024,
   ) {}
 
   /** True: add the command to the entry. False: it waits in the queue of its client (its body is copied). */
@@ -37,7 +42,7 @@ export class FairShare {
     let line = this.lines.get(client);
     if (!line) this.lines.set(client, (line = { waiting: [], commands: 0, bytes: 0, seenMs: nowMs }));
     line.seenMs = nowMs;
-    if (line.waiting.length === 0 && (this.room(line) || this.lines.size === 1)) {
+    if (line.waiting.length === 0 && this.room(line)) {
       this.take(line, command);
       return true;
     }
@@ -53,40 +58,54 @@ export class FairShare {
 
   /** A new entry begins, so every client has a new share. Waiting commands are passed to `add` in turns. */
   next(nowMs: number, add: (command: Command, reply: Reply | undefined) => void): void {
+    this.bytes = 0;
     for (const [client, line] of this.lines) {
       line.commands = line.bytes = 0;
       if (line.waiting.length === 0 && nowMs - line.seenMs > this.presentMs) this.lines.delete(client);
     }
     if (this.waiting === 0) return;
-    const alone = this.lines.size === 1;
-    for (let moved = true; moved && this.waiting > 0; ) {
-      moved = false;
-      for (const line of this.lines.values()) {
-        if (!alone && !this.room(line)) continue;
-        const one = line.waiting.shift();
-        if (!one) continue;
-        this.waiting--;
-        this.take(line, one.command);
-        add(one.command, one.reply);
-        moved = true;
-      }
+    for (const [client, line] of this.lines) {
+      const one = this.room(line) ? line.waiting.shift() : undefined;
+      if (!one) continue;
+      // It goes to the end, where this loop finds it again.
+      this.lines.delete(client);
+      this.lines.set(client, line);
+      this.waiting--;
+      this.take(line, one.command);
+      add(one.command, one.reply);
     }
+  }
+
+  /** Commands that an entry has left out, in their order. They are first in their queues, and these have the next turns. */
+  putBack(leftOut: readonly Waiting[]): void {
+    const first = new Map<string, Line>();
+    for (const one of leftOut) {
+      const client = one.command.client!;
+      if (!first.has(client)) first.set(client, { waiting: [], commands: 0, bytes: 0, seenMs: 0 });
+      first.get(client)!.waiting.push(one);
+    }
+    for (const [client, line] of this.lines)
+      first.set(client, { ...line, waiting: (first.get(client)?.waiting ?? []).concat(line.waiting) });
+    this.lines = first;
+    this.waiting += leftOut.length;
   }
 
   /** Removes and returns all waiting callers, the oldest of each client first. */
   takeAll(): (Reply | undefined)[] {
     const replies = [...this.lines.values()].flatMap(({ waiting }) => waiting.map(({ reply }) => reply));
     this.lines.clear();
-    this.waiting = 0;
+    this.waiting = this.bytes = 0;
     return replies;
   }
 
   private room(line: Line): boolean {
-    return line.commands < this.commandsMax && line.bytes < this.bytesMax;
+    if (this.bytes >= this.entryBytesMax) return false;
+    return this.lines.size === 1 || (line.commands < this.commandsMax && line.bytes < this.bytesMax);
   }
 
   private take(line: Line, { body }: Command): void {
     line.commands++;
     line.bytes += body.length;
+    this.bytes += body.length;
   }
 }

@@ -32,6 +32,7 @@ export type { FetchReply } from "./long-polls.js";
 export { type OpenedReplica, type OpenReplicaOptions, openReplica } from "./open.js";
 export { Replica } from "./replica.js";
 export type { ReplicaCounters, ReplicaOptions } from "./replica-options.js";
+export { goOn } from "./rests.js";
 export { Snapshotter, type SnapshotterOptions } from "./snapshotter.js";
 export type { OfferedSnapshot, SnapshotTransfer } from "./transfer.js";
 export { VirtualClock } from "./virtual-clock.js";

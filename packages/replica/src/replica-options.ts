@@ -34,6 +34,11 @@ export interface ReplicaOptions {
   onFatal: (cause: unknown) => void;
 }
 
+/** Time to decide about the last entries after another node became the leader, while this one shuts down. */
+export const decidedMs = 1000;
+/** Applying 32 KiB takes about as long as a sync, so both can overlap. */
+export const overlapBytesMin = 32 * 1024;
+
 /** Counters for metrics and status, since the start. */
 export interface ReplicaCounters {
   appliedCommands: number;

@@ -14,8 +14,9 @@ import {
   LifecycleStreamResponseSchema,
 } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { isRefusal, type Refusal, requestHash, Verb } from "@corvo/protocol";
-import { confOf, type RaftNode } from "@corvo/raft";
+import { type CommittedEntry, confOf, type RaftNode } from "@corvo/raft";
 import { expect, test } from "vitest";
+import type { Command } from "./commands.js";
 import { FakeClock } from "./fake-clock.js";
 import { Replica } from "./replica.js";
 import type { ReplicaOptions } from "./replica-options.js";
@@ -34,7 +35,7 @@ function node(more: Partial<ReplicaOptions> = {}) {
     { find: async () => undefined },
     { clock, ...limits, diskPressure: () => false, onFatal, ...more },
   );
-  const core = { drops: 0, index: 1, proposals: 0, term: 0 };
+  const core = { drops: 0, index: 1, proposals: 0, term: 0, log: [] as CommittedEntry[] };
   const propose = (data: Uint8Array) => {
     core.proposals++;
     if (core.drops > 0) {
@@ -42,6 +43,7 @@ function node(more: Partial<ReplicaOptions> = {}) {
       return undefined;
     }
     const entry = { index: ++core.index, term: core.term, type: 0, data };
+    core.log.push(entry);
     clock.soon(() => replica.committed([entry]));
     return entry;
   };
@@ -169,11 +171,16 @@ function withLargeJobs() {
   const { clock, core, lead, replica } = node();
   lead();
   clock.endTurn();
-  const ask = <S extends DescMessage>(verb: Verb, schema: S, init: MessageInitShape<S>): Uint8Array | Refusal => {
+  const ask = <S extends DescMessage>(
+    verb: Verb,
+    schema: S,
+    init: MessageInitShape<S>,
+    more?: Partial<Command>,
+  ): Uint8Array | Refusal => {
     const body = toBinary(schema, create(schema, init));
     const said: (Uint8Array | Refusal)[] = [];
     replica.submit(
-      { ...pause("a"), verb, namespace: "n", requestHash: requestHash(schema, body), body },
+      { ...pause("a"), verb, namespace: "n", requestHash: requestHash(schema, body), body, ...more },
       { answer: (bytes) => void said.push(bytes.slice()), refused: (refusal) => void said.push(refusal) },
     );
     clock.endTurn();
@@ -191,7 +198,7 @@ function withLargeJobs() {
   const checkpointJson = JSON.stringify("x".repeat(250_000));
   for (const id of ids) ask(Verb.HEARTBEAT, HeartbeatRequestSchema, { jobs: { [id]: { checkpointJson } } });
   core.proposals = 0;
-  return { ask, core, ids, read, replica };
+  return { ask, clock, core, ids, read, replica };
 }
 
 test("acks of large jobs take several entries and get one answer, also if they are repeated after a part", () => {
@@ -241,4 +248,62 @@ test("a heartbeat that changes large jobs takes several entries, and reports the
   expect(core.proposals).toBe(3);
   expect(ids.map((id) => answer.jobs[id].status)).toEqual(Array(140).fill("ok"));
   expect(timestampMs(answer.leaseExpiresAt!)).toBe(timestampMs(answer.jobs[ids[0]].leaseExpiresAt!) - 90_000);
+});
+
+test("a caller that takes the rest of its acks gets the answer to one part, and nothing more is executed", () => {
+  const { ask, core, ids, read } = withLargeJobs();
+  const rests: Uint8Array[] = [];
+  const items = ids.map((jobId) => ({ jobId }));
+  const answer = ask(Verb.ACK_BATCH, AckBatchRequestSchema, { items }, { takeRest: (body) => rests.push(body) });
+  const { acked } = read(AckBatchResponseSchema, answer);
+  expect(core.proposals).toBe(1);
+  expect(rests.map((body) => read(AckBatchRequestSchema, body).items)).toMatchObject([items.slice(acked)]);
+});
+
+/** A leader whose queue has jobs for 10 fetches of 4 MiB. `said`: who got what, in the order of the answers. */
+function withCostlyFetches() {
+  const { clock, core, engine, lead, replica } = node();
+  lead();
+  clock.endTurn();
+  const job = create(EnqueueRequestSchema, { queue: "q", payloadJson: JSON.stringify("x".repeat(250_000)) });
+  const enqueue = { ...pause("a"), verb: Verb.ENQUEUE, body: toBinary(EnqueueRequestSchema, job) };
+  for (let i = 0; i < 170; i++) void replica.call(enqueue);
+  clock.endTurn();
+  const said: string[] = [];
+  const fetch = (client: string): void => {
+    const body = toBinary(FetchBatchRequestSchema, create(FetchBatchRequestSchema, { queues: ["q"], count: 99 }));
+    replica.submit(
+      { ...pause(client), verb: Verb.FETCH_BATCH, body },
+      { answer: (_, jobs) => void said.push(`${client} ${jobs}`), refused: ({ reason }) => void said.push(reason) },
+    );
+  };
+  return { clock, core, engine, fetch, replica, said };
+}
+
+test("large commands get entries of about 4 MiB", () => {
+  const { core } = withCostlyFetches();
+  expect(Math.max(...core.log.map(({ data }) => data.length))).toBeLessThan(4 * 1024 * 1024 + 260_000);
+});
+
+test("an entry does a limited amount of work, also on other members, and clients take turns with what it leaves out", () => {
+  const { clock, core, engine, fetch, replica, said } = withCostlyFetches();
+  const entries: string[][] = [];
+  replica.onApplied = () => void entries.push(said.splice(0));
+  for (const client of [..."aaaaaaaaaaab"]) fetch(client);
+  clock.endTurn();
+  expect(entries).toEqual([Array(8).fill("a 17"), ["a 17", "b 17", "a 0", "a 0"]]);
+  expect(replica.pending).toBe(0);
+
+  const follower = node().engine;
+  for (const { data, index, term } of core.log) follower.apply(data, index, term);
+  expect(follower.stateHash).toEqual(engine.stateHash);
+});
+
+test("commands that an entry leaves out are refused as not executed if this node does not lead any more", () => {
+  const { clock, fetch, replica, said } = withCostlyFetches();
+  for (let i = 0; i < 9; i++) fetch("a");
+  clock.soon(() => replica.roleChanged(false)); // after the entry was proposed
+  clock.endTurn();
+  expect(said).toEqual([...Array(8).fill("a 17"), "NOT_LEADER"]);
+  expect(replica.pending).toBe(0);
 });

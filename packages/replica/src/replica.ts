@@ -7,7 +7,7 @@ import { HandOver } from "./cluster/hand-over.js";
 import { InFlight } from "./cluster/in-flight.js";
 import { Leadership } from "./cluster/leadership.js";
 import type { Command, Reply, Router } from "./commands.js";
-import { Batch, notLeader, overloaded, shuttingDown } from "./commands.js";
+import { Batch, loggedFlags, notLeader, overloaded, shuttingDown } from "./commands.js";
 import { CronScheduler } from "./cron-scheduler.js";
 import { FairShare } from "./fair-share.js";
 import { FetchPermits } from "./fetch-permits.js";
@@ -16,8 +16,8 @@ import { internalCommand, purgeBody } from "./internal-commands.js";
 import { LogClock } from "./log-clock.js";
 import { LongPolls } from "./long-polls.js";
 import { LookupSubmitter } from "./lookup-submitter.js";
-import { newCounters, type ReplicaOptions } from "./replica-options.js";
-import { sinkOf } from "./rests.js";
+import { decidedMs, newCounters, overlapBytesMin, type ReplicaOptions } from "./replica-options.js";
+import { Rests } from "./rests.js";
 import { StateHashes } from "./state-hashes.js";
 import { Ticker } from "./ticker.js";
 import { waitUntil } from "./wait-until.js";
@@ -41,6 +41,7 @@ export class Replica {
   readonly longPolls: LongPolls;
   private readonly capacity: Capacity;
   private readonly lookups: LookupSubmitter;
+  private readonly rests: Rests;
   private readonly clock: LogClock;
   private readonly ticker: Ticker;
   private readonly fair = new FairShare();
@@ -91,6 +92,7 @@ export class Replica {
       hasOthers: () => (this.raft?.members.voters.length ?? 0) > 1,
       fail: (cause) => this.stopNow(cause),
     });
+    this.rests = new Rests(this.leadership, this.lookups, this.handingOver, this.fair);
     this.ticker = new Ticker(
       clock,
       () => this.tick(),
@@ -207,6 +209,7 @@ export class Replica {
     if (this.leadership.leads) this.ticker.setDeadline(this.engine.nextTimerMs());
     if (this.serving) this.slots?.proposeSlots();
     if (this.gathering) this.planFlush();
+    else if (this.fair.waiting > 0) this.fair.next(this.clock.monotonicMs(), this.gather.bind(this));
   }
 
   private membershipChanged(): void {
@@ -281,7 +284,7 @@ export class Replica {
       this.gatheringSinceMs = this.clock.monotonicMs();
       this.entry.start(this.clock.nowMs());
     }
-    this.entry.add(command);
+    this.entry.add(command, loggedFlags(command));
     this.gathering.add(reply, command);
     this.planFlush();
   }
@@ -339,20 +342,17 @@ export class Replica {
       return this.engine.skip(entry.index, entry.term);
     }
     if (mine) {
-      const replies = mine.batch.replies;
       failpoint("apply-before");
       const startMs = this.clock.monotonicMs();
-      const sink = sinkOf(mine.batch, (rest, reply) =>
-        this.leadership.isConfirmed ? this.lookups.submit(rest, reply) : reply.refused(notLeader()),
-      );
       this.hashes.isApplying = true;
-      this.engine.apply(entry.data, entry.index, entry.term, sink);
+      this.engine.apply(entry.data, entry.index, entry.term, this.rests.sinkOf(mine.batch));
       this.hashes.isApplying = false;
       failpoint("apply-after");
-      this.counters.appliedCommands += replies.length;
+      const commands = mine.batch.commands - this.rests.putBack();
+      this.counters.appliedCommands += commands;
       this.counters.appliedEntries++;
       const nowMs = this.clock.monotonicMs();
-      this.onApplied?.(entry.index, replies.length, nowMs - mine.sinceMs, nowMs - startMs);
+      this.onApplied?.(entry.index, commands, nowMs - mine.sinceMs, nowMs - startMs);
       return;
     }
     this.engine.apply(entry.data, entry.index, entry.term);
@@ -391,8 +391,3 @@ export class Replica {
     this.waiters.wakeAll();
   }
 }
-
-/** Time to decide about the last entries after another node became the leader, while this one shuts down. */
-const decidedMs = 1000;
-/** Applying 32 KiB takes about as long as a sync, so both can overlap. */
-const overlapBytesMin = 32 * 1024;

@@ -1,24 +1,71 @@
-import { joinedAnswers, type OutcomeSink } from "@corvo/engine";
+import { joinedAnswers, type OutcomeSink, type Rest } from "@corvo/engine";
 import { type Refusal, refuse } from "@corvo/protocol";
-import type { Batch, Command, Reply } from "./commands.js";
+import type { HandOver } from "./cluster/hand-over.js";
+import type { Leadership } from "./cluster/leadership.js";
+import { type Batch, type Command, notLeader, type Reply, type Waiting } from "./commands.js";
+import type { FairShare } from "./fair-share.js";
+
+interface Submitter {
+  submit(command: Command, reply: Reply): void;
+}
 
 /**
- * Brings the answers of an entry to its callers. If a command has left items, its caller waits until `submit` has executed
- * them too. That takes further entries, so other requests are served in between.
+ * Brings the answers of an entry to its callers. If the engine has left items of a command, or whole commands, their callers
+ * wait until these are executed too. That takes further entries, so other requests are served in between.
  */
-export function sinkOf(batch: Batch, submit: (rest: Command, reply: Reply) => void): OutcomeSink {
-  const { replies, clients, mayGoOn } = batch;
-  return {
-    answer: (i, bytes, granted, rest) => {
-      const reply = replies[i];
-      if (rest === undefined || reply === undefined) return reply?.answer(bytes, granted);
-      const parts = reply instanceof Parts ? reply : new Parts(rest.verb, reply);
-      if (mayGoOn[i]?.() === false) return parts.refused({ message: "the access of the caller has changed" });
-      parts.answers.push(bytes.slice());
-      submit({ ...rest, client: clients[i], mayGoOn: mayGoOn[i] }, parts);
-    },
-    refused: (i, refusal) => replies[i]?.refused(refusal),
-  };
+export class Rests {
+  private leftOut: Waiting[] = [];
+
+  constructor(
+    private readonly leadership: Leadership,
+    private readonly lookups: Submitter,
+    private readonly handingOver: HandOver,
+    private readonly fair: FairShare,
+  ) {}
+
+  sinkOf({ replies, given }: Batch): OutcomeSink {
+    return {
+      answer: (i, bytes, granted, rest) => {
+        const reply = replies[i];
+        if (rest === undefined || reply === undefined) reply?.answer(bytes, granted);
+        else this.answerPart(given[i]!, bytes, rest, reply);
+      },
+      refused: (i, refusal) => replies[i]?.refused(refusal),
+      leftOut: (i, body) => {
+        const command = { ...given[i]!, body: new Uint8Array(body) };
+        if (!this.leadership.isConfirmed) replies[i]?.refused(notLeader());
+        else if (!this.handingOver.hold(command, replies[i])) this.leftOut.push({ command, reply: replies[i] });
+      },
+    };
+  }
+
+  /** Call it after an entry. The commands that it has left out wait for the next one. Returns their number. */
+  putBack(): number {
+    const { leftOut } = this;
+    if (leftOut.length === 0) return 0;
+    this.leftOut = [];
+    this.fair.putBack(leftOut);
+    return leftOut.length;
+  }
+
+  submit(command: Command, reply: Reply): void {
+    if (this.leadership.isConfirmed) this.lookups.submit(command, reply);
+    else reply.refused(notLeader());
+  }
+
+  private answerPart({ client, mayGoOn, takeRest }: Command, bytes: Uint8Array, rest: Rest, reply: Reply): void {
+    if (takeRest === undefined) return goOn(this, bytes, { ...rest, client, mayGoOn }, reply);
+    takeRest(rest.body);
+    reply.answer(bytes, 0);
+  }
+}
+
+/** Submits the rest of a command, unless its caller has lost its access. `answered`: the answer to the part before it. */
+export function goOn(to: Submitter, answered: Uint8Array, rest: Command, reply: Reply): void {
+  const parts = reply instanceof Parts ? reply : new Parts(rest.verb, reply);
+  if (rest.mayGoOn?.() === false) return parts.refused({ message: "the access of the caller has changed" });
+  parts.answers.push(answered.slice());
+  to.submit(rest, parts);
 }
 
 /** Waits for the last part of a request. */

@@ -38,7 +38,7 @@ export interface BulkWork {
   since?: BulkTaskRecord["since"];
   note: string;
   /** For whom it runs. The engine runs a task for the caller who started it. */
-  caller: Caller;
+  caller: Caller & { client?: string };
 }
 
 /**

@@ -21,13 +21,12 @@ import {
 } from "@corvo/protocol";
 import type { Command } from "@corvo/replica";
 import type { Call, RpcError, UnaryHandler } from "@corvo/transport";
-import { principalOf } from "../auth/principal.js";
 import type { Group } from "../group.js";
 import { traceAcks, tracing, withTrace } from "../tracing/carry.js";
 import { callOf } from "./call-context.js";
 import { checkStep, submitFor } from "./changes.js";
 import { checkedJson } from "./checked-json.js";
-import { callerOf, namespaceOfJobs, toRpcError } from "./context.js";
+import { callerOf, clientOfCall, namespaceOfJobs, toRpcError } from "./context.js";
 
 type CommandMethod<M> =
   M extends DescMethodUnary<infer I, infer O>
@@ -173,7 +172,7 @@ export function toCommand(
     queueScope,
     requestHash,
     dependsOn,
-    client: principalOf(call)?.client ?? call.peer,
+    client: clientOfCall(call),
     mayGoOn: () => guard.isUnchanged(call),
     body,
   };

@@ -32,6 +32,11 @@ export function namespaceOfJobs(call: Call): string | undefined {
   return (callerOf(call).flags & commandFlags.allNamespaces) === 0 ? namespaceName(call) : undefined;
 }
 
+/** The caller's name in the fair shares of the log. */
+export function clientOfCall(call: Call): string {
+  return principalOf(call)?.client ?? call.peer;
+}
+
 /** Fields of a command that say for whom it runs. */
 export type Caller = Pick<Command, "flags" | "namespace" | "principal" | "queueScope">;
 

@@ -42,7 +42,7 @@ import { setLogIndex } from "../interceptors/log-index.js";
 import { callOf } from "../rpc/call-context.js";
 import { submitStep } from "../rpc/changes.js";
 import { commands } from "../rpc/commands.js";
-import { type Caller, callerOf, principalName, readsOf, toRpcError } from "../rpc/context.js";
+import { type Caller, callerOf, clientOfCall, principalName, readsOf, toRpcError } from "../rpc/context.js";
 import { timestamp } from "../rpc/messages.js";
 import type { ReadAccess } from "../shards/interfaces.js";
 
@@ -146,7 +146,7 @@ async function runNow(
       task: 0,
       block: 0,
       note: request.note,
-      caller: callerOf(call),
+      caller: { ...callerOf(call), client: clientOfCall(call) },
     };
     for (const outcome of (await runChunk(log, group.archive, work)).values()) count(outcome);
   }

@@ -37,7 +37,7 @@ export class EntryMemo {
   tagWork = 0;
   /** Budgets for the tags of the jobs of the current command, by sequence. No command that reads them changes which exist. */
   tagBudgets: Map<number, number[]> | undefined;
-  /** Held jobs that the current command has looked at. See `budgetJobsMax`. */
+  /** Held jobs that the current command has checked. See `budgetJobsMax`. */
   holdsWalked = 0;
   /** Costs of the current command for copies of budgets, by row. See `sendCosts`. */
   sharedCosts: Map<number, SharedCost> | undefined;
@@ -46,13 +46,15 @@ export class EntryMemo {
   /** `Arena.addedBytes` at the start of the current command, and what it has archived. See `writtenBytesMax`. */
   addedBytesBefore = 0;
   archivedBytes = 0;
+  /** Text of the jobs that the current command has leased. */
+  leasedBytes = 0;
   /** If the current command has left items to another one: how many it has handled. Otherwise 0. See `restOf`. */
   stoppedAfter = 0;
 
   /** Not for each job of a bulk command: they count together. */
   beginWriting(addedBytes: number): void {
     this.addedBytesBefore = addedBytes;
-    this.archivedBytes = this.stoppedAfter = 0;
+    this.archivedBytes = this.leasedBytes = this.stoppedAfter = 0;
   }
 
   beginCommand(): void {

@@ -117,13 +117,13 @@ export function grant(s: State, r: Fetcher, countMax: number, write: (row: numbe
   let worker: Worker | undefined;
   const budgets = hasBudgets(s);
   let holds = budgetJobsMax;
-  let bytes = 0;
-  for (let i = 0; i < r.queuesCount && s.granted < countMax && bytes < fetchBytesMax; i++) {
+  const { memo } = s;
+  for (let i = 0; i < r.queuesCount && s.granted < countMax && memo.leasedBytes < fetchBytesMax; i++) {
     const queue = findQueue(s, r.buf, r.queuesStart[i], r.queuesEnd[i]);
     if (queue === undefined) continue;
     const verdict = budgets ? queueVerdict(s, queue.nameBytes) : 0;
     queue.askedMs = s.logTimeMs;
-    while (s.granted < countMax && bytes < fetchBytesMax && queue.pending > 0 && queue.open(s.logTimeMs)) {
+    while (s.granted < countMax && memo.leasedBytes < fetchBytesMax && queue.pending > 0 && queue.open(s.logTimeMs)) {
       if (budgets && isTagWorkSpent(s)) {
         s.wake(queue); // waiting fetches go on from here
         return;
@@ -141,7 +141,7 @@ export function grant(s: State, r: Fetcher, countMax: number, write: (row: numbe
       const row = headOf(queue);
       lease(s, row, queue, leaseMs, worker);
       s.granted++;
-      bytes += textBytes(s, row);
+      memo.leasedBytes += textBytes(s, row);
       if (s.answering) write(row);
     }
   }

@@ -41,6 +41,9 @@ export interface Rest {
   body: Uint8Array;
 }
 
+/** The leader sets them anew. */
+const leadersFlags = commandFlags.finishedJob | commandFlags.dependent | commandFlags.mayWait;
+
 const batch = new AckBatchRequestReader();
 const frame = new LifecycleStreamRequestReader();
 const beat = new HeartbeatRequestReader();
@@ -58,7 +61,7 @@ export function restOf(logged: CommandReader, c: Command, done: number): Rest {
   const { buf, requestHashStart, requestHashEnd } = logged;
   return {
     verb: c.verb,
-    flags: c.flags & ~(commandFlags.finishedJob | commandFlags.dependent), // the leader looks up anew
+    flags: c.flags & ~leadersFlags,
     namespace: textOf(buf, logged.namespaceStart, logged.namespaceEnd),
     principal: textOf(buf, logged.principalStart, logged.principalEnd),
     queueScope: textOf(buf, logged.queueScopeStart, logged.queueScopeEnd),
