@@ -1,6 +1,11 @@
+import { once } from "node:events";
+import { connect, createServer, type ServerHttp2Stream } from "node:http2";
+import type { AddressInfo } from "node:net";
+import { fromBinary } from "@bufbuild/protobuf";
+import { AckBatchResponseSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { type Refusal, Verb } from "@corvo/protocol";
 import { type Command, internalCommand, notLeader, outcomeUnknown, type Reply } from "@corvo/replica";
-import { expect, test } from "vitest";
+import { expect, onTestFinished, test } from "vitest";
 import { ToLeader } from "./to-leader.js";
 
 const plain = internalCommand(Verb.ENQUEUE);
@@ -52,4 +57,43 @@ test("a command is not repeated for a caller that has lost its access", async ()
   const router = leaving(refusals, async () => ({}) as never);
   expect(await reasonFrom(router, { ...withId, mayGoOn: () => false })).toBe("OUTCOME_UNKNOWN");
   expect(refusals).toHaveLength(1);
+});
+
+/** The router of a node that does not lead. The leader handles one byte of a body at a time, and adds it to `executed`. */
+async function following(executed: number[]): Promise<ToLeader> {
+  const server = createServer().listen(0, "127.0.0.1");
+  await once(server, "listening");
+  const session = connect(`http://127.0.0.1:${(server.address() as AddressInfo).port}`);
+  onTestFinished(async () => {
+    session.close();
+    await once(server.close(), "close");
+  });
+  const on = (path: string, serve: (stream: ServerHttp2Stream) => void) =>
+    server.on("stream", (stream: ServerHttp2Stream, headers) => headers[":path"] === path && serve(stream));
+  const execute = ({ body, takeRest }: Command, reply: Reply): void => {
+    executed.push(body[0]);
+    if (body.length > 1) takeRest?.(body.subarray(1));
+    reply.answer(Uint8Array.of(8, 1), 0); // one job is acknowledged
+  };
+  const engine = { appliedIndex: 0 };
+  new ToLeader({ http: { on } } as never, { serving: true, engine, execute } as never, 2);
+  const http = { on: () => {}, request: (_: string, headers: object) => session.request({ ...headers }) };
+  return new ToLeader({ http, whenLeader: async () => ({}) } as never, { serving: false, engine } as never, 2);
+}
+
+const acks = { ...internalCommand(Verb.ACK_BATCH), body: Uint8Array.of(1, 2, 3) };
+
+test("acks that take several steps on another node get one answer", async () => {
+  const executed: number[] = [];
+  const router = await following(executed);
+  const answer = await new Promise<Uint8Array>((answer, refused) => router.submit(acks, { answer, refused }));
+  expect(fromBinary(AckBatchResponseSchema, answer).acked).toBe(3);
+  expect(executed).toEqual([1, 2, 3]);
+});
+
+test("they stop before the next step when their caller has lost its access", async () => {
+  const executed: number[] = [];
+  const router = await following(executed);
+  expect(await reasonFrom(router, { ...acks, mayGoOn: () => executed.length < 2 })).toBe("OUTCOME_UNKNOWN");
+  expect(executed).toEqual([1, 2]);
 });

@@ -3,6 +3,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import { EntryReader, EntryWriter, isRefusal, type Refusal, Verb } from "@corvo/protocol";
 import {
   type Command,
+  goOn,
   notLeader,
   outcomeUnknown,
   overloaded,
@@ -74,9 +75,11 @@ export class ToLeader implements Router {
   }
 
   submit(command: Command, reply: Reply): void {
-    this.start(command, "execute", (answer) =>
-      isRefusal(answer) ? reply.refused(answer) : reply.answer(answer.bytes, answer.granted),
-    );
+    this.start(command, "execute", (answer) => {
+      if (isRefusal(answer)) reply.refused(answer);
+      else if (answer.rest === undefined) reply.answer(answer.bytes, answer.granted);
+      else goOn(this, answer.bytes, { ...command, body: answer.rest }, reply);
+    });
   }
 
   dryRun(command: Command): Promise<Refusal | undefined> {
@@ -186,9 +189,19 @@ export class ToLeader implements Router {
   private async serve(stream: ServerHttp2Stream, way: Item["way"]): Promise<void> {
     const parts: Buffer[] = [];
     for await (const part of stream as AsyncIterable<Buffer>) parts.push(part);
-    const answers = await Promise.all(commandsIn(Buffer.concat(parts)).map((one) => this.perform(one, way)));
+    const answers = await Promise.all(commandsIn(Buffer.concat(parts)).map((one) => this.performPart(one, way)));
     stream.respond({ ":status": 200, [appliedHeader]: String(this.replica.engine.appliedIndex) });
     stream.end(writeAnswers(answers));
+  }
+
+  /** Only the node that has the caller knows whether it still has its access. So that one gets the items that are left. */
+  private async performPart(command: Command, way: Item["way"]): Promise<Answer> {
+    let rest: Uint8Array | undefined;
+    const takeRest = (body: Uint8Array): void => {
+      rest = body;
+    };
+    const answer = await this.perform({ ...command, takeRest }, way);
+    return isRefusal(answer) ? answer : { ...answer, rest };
   }
 }
 
