@@ -40,6 +40,11 @@ export class Disk {
   cutPower(): void {
     run("python3", "-S", "-c", shutDown, this.path);
     run("umount", this.path);
+    // `ip -n` holds a copy of all mounts while it runs. Until the last one has gone, `mount` would return the dead file system.
+    for (let tries = 0; run("losetup", "--associated", this.image) !== ""; tries++) {
+      if (tries === 600) throw new Error(`${this.path} is still mounted in another namespace`);
+      run("sleep", "0.05");
+    }
     this.mount();
   }
 

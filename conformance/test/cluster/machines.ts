@@ -21,7 +21,8 @@ export class Machine {
     /** This process sees it under the same path. */
     readonly disk: Disk,
   ) {
-    this.prefix = ["ip", "netns", "exec", name];
+    // `ip netns exec` would copy all mounts, and so keep the disks of other machines in use.
+    this.prefix = ["nsenter", `--net=/run/netns/${name}`];
   }
 
   /** From now on, packets from this machine to the other one are lost. Those of the other one still arrive. */
@@ -40,11 +41,12 @@ export class Machine {
   }
 }
 
-/** Whether this process may make machines: it needs disks and `ip` of iproute2. */
+/** Whether this process may make machines: it needs disks, `ip` of iproute2 and `nsenter`. */
 export async function canMakeMachines(): Promise<boolean> {
   if (!(await canMakeDisks())) return false;
   try {
     const name = `corvo-try-${process.pid}`;
+    run("nsenter", "--version");
     ip("netns", "add", name);
     ip("netns", "del", name);
     return true;
