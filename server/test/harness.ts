@@ -12,6 +12,7 @@ import { ClusterService } from "@corvo/gen/corvo/v1/cluster_pb.js";
 import { JobService } from "@corvo/gen/corvo/v1/job_pb.js";
 import { QueueService } from "@corvo/gen/corvo/v1/queue_pb.js";
 import { WorkerService } from "@corvo/gen/corvo/v1/worker_pb.js";
+import type { Levels } from "@corvo/replica";
 import { type Log, type RunningServer, resolveServerOptions, startServer } from "../src/index.js";
 import { cleanUps } from "./clean-up.js";
 import { Rest } from "./rest.js";
@@ -45,9 +46,13 @@ export function temporaryDirectory(): string {
 
 /**
  * Starts a server with these flags on a free port. It ends with the test file at the latest. Like `corvo server`, it
- * starts again after a restore.
+ * starts again after a restore. `levels`: it acts as a later program.
  */
-export async function serve(flags: Record<string, string> = {}, dir = temporaryDirectory()): Promise<TestServer> {
+export async function serve(
+  flags: Record<string, string> = {},
+  dir = temporaryDirectory(),
+  levels?: Levels,
+): Promise<TestServer> {
   const lines: string[] = [];
   const say =
     (level: string) =>
@@ -58,10 +63,8 @@ export async function serve(flags: Record<string, string> = {}, dir = temporaryD
       lines.push(`${level} ${message}${more.join("")}`);
     };
   const log: Log = { debug: say("debug"), info: say("info"), warn: say("warn"), error: say("error") };
-  const options = resolveServerOptions(
-    { bind: "127.0.0.1:0", "data-dir": dir, ...smallFiles, "shutdown-timeout": "2s", ...flags },
-    {},
-  );
+  const given = { bind: "127.0.0.1:0", "data-dir": dir, ...smallFiles, "shutdown-timeout": "2s", ...flags };
+  const options = { ...resolveServerOptions(given, {}), levels };
   let running: Promise<RunningServer> = startServer(options, log);
   let stopped: Promise<void> | undefined;
   const follow = async (): Promise<void> => {

@@ -4,6 +4,7 @@ import { sendCosts } from "./budget/spend.js";
 import { dryRun } from "./dry-run.js";
 import { ensure, InvariantBroken } from "./invariant.js";
 import { purgeEnded } from "./leader/purge.js";
+import { reachLevel } from "./level.js";
 import { compactBytesMax, entryWorkMax, forgetMax, sweepJobsMax } from "./limits.js";
 import { forgetMembers } from "./members/remove-member.js";
 import { agreeOnNotes } from "./notes/agree.js";
@@ -94,8 +95,9 @@ export class Engine extends Reads {
   }
 
   /**
-   * Applies the next entry. Throws only if an invariant is violated or the entry is invalid; this replica must then
-   * stop. `index` is higher for each entry; missing numbers are entries that do not concern the engine.
+   * Applies the next entry. Throws only if an invariant is violated or the entry is invalid or of a later
+   * program; this replica must then stop. `index` is higher for each entry; missing numbers are entries that do not
+   * concern the engine.
    */
   apply(entry: Uint8Array, index: number, term: number, sink?: OutcomeSink): void {
     const s = this.state;
@@ -106,6 +108,7 @@ export class Engine extends Reads {
     } catch (cause) {
       throw new InvariantBroken(`entry ${index}: ${(cause as Error).message}`);
     }
+    if (reader.level > s.level) reachLevel(s, reader.level);
     const servingBeforeMs = s.servingMs;
     s.appliedIndex = index;
     s.events.index = index;
@@ -238,6 +241,11 @@ export class Engine extends Reads {
     s.memo.stoppedAfter = stoppedAfter(c, answer);
     if (!s.answering || !fetches(c.verb)) return answer;
     return this.repeated.refusal(s.tenant.namespace, s.events.actor, answer.length, s.logTimeMs) ?? answer;
+  }
+
+  /** Highest engine level of the entries that were applied. */
+  get level(): number {
+    return this.state.level;
   }
 
   get appliedTerm(): number {

@@ -15,6 +15,7 @@ export type { DocumentRecord } from "./documents/records.js";
 export { Engine, type OutcomeSink } from "./engine.js";
 export { type Explanation, type Reason, ReasonCode } from "./explain/index.js";
 export { InvariantBroken } from "./invariant.js";
+export { ProgramTooOld } from "./level.js";
 export { type MemberRecord, Standing } from "./members/records.js";
 export type { WaitingNotes } from "./notes/send.js";
 export type { EntityRecord } from "./reads/entity-records.js";

@@ -78,16 +78,13 @@ test("golden: bytes of version 1 stay readable for ever", () => {
   expect(Buffer.from(writer.finish()).toString("hex")).toBe("0801100118fbd095ffbc31220e080b1a016e2201703204626f6479");
 });
 
-test("an entry of a later program is not applied", () => {
+test("an entry of a later version is not read", () => {
   const w = new Writer();
   const read = (init: object) => {
     encodeLogEntry(w.reset(), init);
     return () => new EntryReader().read(w.copy());
   };
   expect(read({ version: 2, engineLevel: 1 })).toThrow("the log entry has version 2, but this program reads version 1");
-  expect(read({ version: 1, engineLevel: 2 })).toThrow(
-    "the log entry has engine level 2, but this program supports 1 to 1",
-  );
   expect(read({})).toThrow("version 0");
 });
 

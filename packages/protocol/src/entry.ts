@@ -18,7 +18,7 @@ export { Verb };
 
 /** Version of the format of a LogEntry. */
 export const entryVersion = 1;
-/** Engine level of new entries: the behaviour with which they must be applied. */
+/** Highest engine level that this program knows. The level of an entry is the behaviour with which it must be applied. */
 export const engineLevel = 1;
 
 /** Bits of Command.flags. */
@@ -68,11 +68,11 @@ export class EntryWriter {
   private w = new Writer(bufferBytes);
   private readonly blocks = new SharedBlocks();
 
-  start(logTimeMs: number): this {
+  start(logTimeMs: number, level = engineLevel): this {
     this.count = 0;
     this.w.reset();
     putUint32(this.w, LogEntryTag.version, entryVersion);
-    putUint32(this.w, LogEntryTag.engineLevel, engineLevel);
+    putUint32(this.w, LogEntryTag.engineLevel, level);
     putUint64(this.w, LogEntryTag.logTimeMs, logTimeMs);
     return this;
   }
@@ -119,21 +119,20 @@ export class EntryReader {
   readonly entry = new LogEntryReader();
   private readonly one = new CommandReader();
 
-  /** Throws if the bytes are not an entry, or if the entry has a later version or level. The node must then stop. */
+  /** Throws if the bytes are not an entry, or if the entry has a later version. The node must then stop. */
   read(bytes: Uint8Array): this {
     const { entry } = this;
     entry.read(bytes, 0, bytes.length);
     if (entry.version !== entryVersion)
       throw new Error(`the log entry has version ${entry.version}, but this program reads version ${entryVersion}`);
-    if (entry.engineLevel < 1 || entry.engineLevel > engineLevel) {
-      throw new Error(
-        `the log entry has engine level ${entry.engineLevel}, but this program supports 1 to ${engineLevel}`,
-      );
-    }
     return this;
   }
   get count(): number {
     return this.entry.commandsCount;
+  }
+  /** The engine decides whether it knows this one. */
+  get level(): number {
+    return this.entry.engineLevel;
   }
   get logTimeMs(): number {
     return this.entry.logTimeMs;

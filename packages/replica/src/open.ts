@@ -175,6 +175,7 @@ async function restore(
     archiveSegmentBytesMax: options.archiveSegmentBytesMax ?? archiveSegmentBytesMax,
     eventsKept: options.eventsKept,
     hashSeed: options.hashSeed,
+    levelMax: options.levels?.max,
     shard: options.shard,
     shards: options.shards,
     viewFeed: options.viewFeed,

@@ -1,5 +1,6 @@
 import type { Clock } from "@corvo/protocol";
 import type { Calendar } from "./cron-scheduler.js";
+import type { Levels } from "./level.js";
 import type { LogClock } from "./log-clock.js";
 
 /** Options of a replica. */
@@ -30,6 +31,8 @@ export interface ReplicaOptions {
   diskPressure: () => boolean;
   /** Computes the slots of cron expressions. Without it, schedules with a cron expression do not run. */
   calendar?: Calendar;
+  /** Default: those of this program. */
+  levels?: Levels;
   /** Storage, consensus or engine failed. The process must exit without responding to any caller. */
   onFatal: (cause: unknown) => void;
 }

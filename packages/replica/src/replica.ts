@@ -13,6 +13,7 @@ import { FairShare } from "./fair-share.js";
 import { FetchPermits } from "./fetch-permits.js";
 import { FetchWaiters } from "./fetch-waiters.js";
 import { internalCommand, purgeBody } from "./internal-commands.js";
+import { Level } from "./level.js";
 import { LogClock } from "./log-clock.js";
 import { LongPolls } from "./long-polls.js";
 import { LookupSubmitter } from "./lookup-submitter.js";
@@ -37,6 +38,7 @@ export class Replica {
   onMembership: (() => void) | undefined;
   /** Undefined: this node executes commands only while it leads. */
   router: Router | undefined;
+  readonly level: Level;
   readonly waiters: FetchWaiters;
   readonly longPolls: LongPolls;
   private readonly capacity: Capacity;
@@ -75,7 +77,9 @@ export class Replica {
       this.slots?.start();
       this.membershipChanged();
     };
-    this.leadership = new Leadership(engine, clock, { add, begun });
+    this.level = new Level(engine, options.levels);
+    const begins = (): void => this.level.begin(this.raft as RaftNode);
+    this.leadership = new Leadership(engine, clock, { add, begins, begun });
     this.handingOver = new HandOver(clock, this.inFlight, this.leadership, add);
     this.waiters = new FetchWaiters(clock);
     const permits = options.fetchesInFlightMax ? new FetchPermits(options.fetchesInFlightMax) : undefined;
@@ -155,7 +159,9 @@ export class Replica {
 
   /** Executes a command. `reply` is called exactly once, later. */
   submit(command: Command, reply: Reply): void {
-    if (this.router === undefined) this.execute(command, reply);
+    const early = this.level.refusal(command);
+    if (early !== undefined) reply.refused(early);
+    else if (this.router === undefined) this.execute(command, reply);
     else this.router.submit(command, reply);
   }
 
@@ -173,8 +179,8 @@ export class Replica {
   }
 
   /** Why this command would be refused now, or undefined. The caller must not change `body` in the meantime. */
-  dryRun(command: Command): Promise<Refusal | undefined> {
-    return this.router === undefined ? this.check(command) : this.router.dryRun(command);
+  async dryRun(command: Command): Promise<Refusal | undefined> {
+    return this.level.refusal(command) ?? (this.router ? this.router.dryRun(command) : this.check(command));
   }
 
   /** The same on the leader alone. */
@@ -282,7 +288,7 @@ export class Replica {
     if (!this.gathering) {
       this.gathering = new Batch();
       this.gatheringSinceMs = this.clock.monotonicMs();
-      this.entry.start(this.clock.nowMs());
+      this.entry.start(this.clock.nowMs(), this.level.written);
     }
     this.entry.add(command, loggedFlags(command));
     this.gathering.add(reply, command);

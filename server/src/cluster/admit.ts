@@ -1,6 +1,6 @@
 import type { MessageInitShape } from "@bufbuild/protobuf";
 import type { JoinClusterRequest, JoinClusterResponseSchema } from "@corvo/gen/corvo/v1/cluster_pb.js";
-import { engineLevel, isRefusal } from "@corvo/protocol";
+import { isRefusal } from "@corvo/protocol";
 import type { MemberFacts } from "@corvo/replica";
 import { RpcError, refused } from "@corvo/transport";
 import { toRpcError } from "../rpc/context.js";
@@ -31,7 +31,8 @@ export async function admit(
   if (key.length !== 32) throw joinError("probe_key must have 64 hexadecimal digits");
   await assertAnswers(request, key);
   await assertReachable(membership, request, host);
-  const member = { id: Number(request.member), name: nodeId, peerAddress: addr, clientUrl, version };
+  const engineLevelMax = request.engineLevelMax || 1;
+  const member = { id: Number(request.member), name: nodeId, peerAddress: addr, clientUrl, version, engineLevelMax };
   const added = await add(membership, member);
   const { clusterId, founders, key: clusterKey, others } = await introduction(membership, member);
   const answer = { status: "ok", added, nodeId, addr };
@@ -99,11 +100,9 @@ function assertShards(given: number, shards: number): void {
     );
 }
 
-function assertFits({ nodeId, shardCount, shard, engineLevelMax, member }: JoinClusterRequest, shards: number): void {
+function assertFits({ shardCount, shard, member }: JoinClusterRequest, shards: number): void {
   // A node that waits says it itself.
   if (member !== 0n || shardCount !== 0) assertShards(shard === 0 ? shardCount || 1 : 0, shards);
-  if (engineLevelMax !== 0 && engineLevelMax < engineLevel)
-    throw joinError(`node ${nodeId} runs a program that is too old for this cluster; upgrade it first`);
   if (member > BigInt(Number.MAX_SAFE_INTEGER)) throw joinError("member must be at most 2^53 - 1");
 }
 

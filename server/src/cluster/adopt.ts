@@ -6,9 +6,8 @@ import type { MemberFacts } from "@corvo/replica";
 import type { Log } from "../log.js";
 import { joinHostPort } from "../startup/cluster-options.js";
 import type { ServerOptions } from "../startup/options.js";
-import { serverVersion } from "../version.js";
 import type { ClusterFile } from "./cluster-file.js";
-import { defaultClientUrl, randomMemberId } from "./new-member.js";
+import { defaultClientUrl, programOf, randomMemberId } from "./new-member.js";
 
 const protocol = "corvo-adopt";
 const answerMsMax = 10_000;
@@ -43,7 +42,7 @@ export async function waitToBeAdded(
         const readLine = lineReader(socket);
         const peerAddress = await readLine();
         const clientUrl = options.cluster.clientUrl || defaultClientUrl(options, peerAddress, port);
-        const node = { id: member, name: options.nodeId, peerAddress, clientUrl, version: serverVersion };
+        const node = { id: member, name: options.nodeId, peerAddress, clientUrl, ...programOf(options) };
         socket.write(line({ ...node, shards: options.shards } satisfies WaitingNode));
         resolve({ ...(JSON.parse(await readLine()) as Adoption), member, peerAddress });
         socket.end();

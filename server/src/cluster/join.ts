@@ -4,14 +4,13 @@ import http from "node:http";
 import https from "node:https";
 import type { Socket } from "node:net";
 import { setTimeout as delay } from "node:timers/promises";
-import { engineLevel } from "@corvo/protocol";
 import type { Log } from "../log.js";
 import { addressOfShard } from "../shards/directory.js";
 import { isAnyHost, joinHostPort } from "../startup/cluster-options.js";
 import type { ServerOptions } from "../startup/options.js";
 import { serverVersion } from "../version.js";
 import type { ClusterFile } from "./cluster-file.js";
-import { defaultClientUrl, randomMemberId } from "./new-member.js";
+import { defaultClientUrl, programOf, randomMemberId } from "./new-member.js";
 import { answerProbes } from "./probe.js";
 
 /** So long a node tries to reach the cluster. */
@@ -132,7 +131,7 @@ function ask(target: string, { options, member, key, port }: Asking, signal: Abo
           member,
           client_url: clientUrl || defaultClientUrl(options, peerAddress, port),
           version: serverVersion,
-          engine_level_max: engineLevel,
+          engine_level_max: programOf(options).engineLevelMax,
           probe_key: key.toString("hex"),
         }),
       );

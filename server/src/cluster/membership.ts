@@ -1,12 +1,12 @@
 import { randomBytes } from "node:crypto";
 import type { MessageInitShape } from "@bufbuild/protobuf";
+import { ProgramTooOld } from "@corvo/engine";
 import {
   type PeerGoodbye,
   type PeerHello,
   type PeerReportSchema,
   PeerGoodbye_Reason as Reason,
 } from "@corvo/gen/corvo/internal/v1/peer_pb.js";
-import { engineLevel } from "@corvo/protocol";
 import { type Network, Peers, type Self, type SnapshotWanted, TlsLinks, Watch } from "@corvo/raft";
 import { Acknowledgements, Agreement, ClusterClock, type Member, Members, type OpenedReplica } from "@corvo/replica";
 import type { Storage } from "@corvo/storage";
@@ -15,7 +15,6 @@ import { isAnyHost, joinHostPort } from "../startup/cluster-options.js";
 import { freeBytesOf } from "../startup/free-space.js";
 import { nodeClock } from "../startup/node-platform.js";
 import type { ServerOptions } from "../startup/options.js";
-import { serverVersion } from "../version.js";
 import { Addresses } from "./addresses.js";
 import { ArchiveCheck } from "./archive-check.js";
 import type { Cluster } from "./cluster.js";
@@ -28,7 +27,7 @@ import { Lag } from "./lag.js";
 import { LeaderHealth } from "./leader-health.js";
 import { LeaderLease } from "./leader-lease.js";
 import { Mender } from "./mender.js";
-import { defaultClientUrl, factsOf } from "./new-member.js";
+import { defaultClientUrl, factsOf, programOf } from "./new-member.js";
 import { NodeReports } from "./node-reports.js";
 import { PeerHttp } from "./peer-http.js";
 import { readmit } from "./readmit.js";
@@ -104,6 +103,7 @@ export class Membership implements Cluster {
     });
     answerAsMember(links, () => this.self.clientUrl);
     this.http = new PeerHttp(links);
+    const level = (): number => this.opened?.replica.engine.level ?? 1;
     this.self = {
       clusterId: file.clusterId,
       shard: stores.identity.shard,
@@ -113,9 +113,10 @@ export class Membership implements Cluster {
       name: options.nodeId,
       peerAddress: options.cluster.peerAddress || file.peerAddress,
       clientUrl,
-      version: serverVersion,
-      engineLevel,
-      engineLevelMax: engineLevel,
+      ...programOf(options),
+      get engineLevel() {
+        return level();
+      },
       acknowledgedBy: (id) => this.acknowledgements?.by(id),
     };
     this.peers = new Peers({
@@ -204,7 +205,10 @@ export class Membership implements Cluster {
     }, this.reopen);
     this.agreement = new Agreement({ replica, raft });
     this.acknowledgements = new Acknowledgements(raft);
-    this.known = new Members({ replica, raft, clock: nodeClock, heardMs: (id) => this.peers.heardMs(id) });
+    const first = this.inOtherShards.find(({ self }) => self.shard === 0)?.self;
+    const followsLevel = first && (() => first.engineLevel);
+    const heardMs = (id: number): number => this.peers.heardMs(id);
+    this.known = new Members({ replica, raft, clock: nodeClock, heardMs, followsLevel });
     this.known.onChanged = () => this.follow();
     this.known.announce(factsOf(this.self));
     readmit(this.http, this.self.clusterId, this.known, ({ name }) =>
@@ -362,6 +366,7 @@ export class Membership implements Cluster {
 
   private rejected(from: number | undefined, { reason, message }: PeerGoodbye): void {
     if (reason === Reason.STOPPING) return;
+    if (reason === Reason.TOO_OLD) return this.onFatal(new ProgramTooOld(message));
     if (reason !== Reason.REMOVED)
       return this.log.warn("a member rejects this node", { member: from, reason: message });
     if (this.mender.replaced()) return;
@@ -380,8 +385,8 @@ export class Membership implements Cluster {
       ...this.reports.own(appliedIndex, nodeClock.nowMs()),
       stateHashes: this.agreement?.hashes(),
       acknowledged: this.acknowledgements?.report(),
-      engineLevel,
-      engineLevelMax: engineLevel,
+      engineLevel: this.self.engineLevel,
+      engineLevelMax: this.self.engineLevelMax,
       diskFull: this.stores.space.pressure !== "none",
       slowestSyncUs: this.health?.slowSyncUs,
     };

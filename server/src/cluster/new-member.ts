@@ -1,8 +1,9 @@
 import { randomBytes } from "node:crypto";
 import type { PeerHello } from "@corvo/gen/corvo/internal/v1/peer_pb.js";
 import type { Self } from "@corvo/raft";
-import type { MemberFacts } from "@corvo/replica";
+import { type MemberFacts, programLevels } from "@corvo/replica";
 import type { ServerOptions } from "../startup/options.js";
+import { serverVersion } from "../version.js";
 
 /** Founders have the ID 1. */
 export const randomMemberId = (): number => 2 + Number(randomBytes(8).readBigUInt64LE() >> 12n);
@@ -12,7 +13,13 @@ export function defaultClientUrl({ tls }: ServerOptions, peerAddress: string, po
   return `${tls === undefined ? "http" : "https"}://${peerAddress.slice(0, peerAddress.lastIndexOf(":"))}:${port}`;
 }
 
+/** What a node tells the others about its program. */
+export function programOf({ levels = programLevels }: ServerOptions): Pick<MemberFacts, "version" | "engineLevelMax"> {
+  return { version: serverVersion, engineLevelMax: levels.max };
+}
+
 export function factsOf(self: Self | PeerHello): MemberFacts {
-  const { name, peerAddress, clientUrl, version } = self;
-  return { id: Number("sender" in self ? self.sender : self.id), name, peerAddress, clientUrl, version };
+  const { name, peerAddress, clientUrl, version, engineLevelMax } = self;
+  const id = Number("sender" in self ? self.sender : self.id);
+  return { id, name, peerAddress, clientUrl, version, engineLevelMax };
 }

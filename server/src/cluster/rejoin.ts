@@ -5,9 +5,8 @@ import { TlsLinks } from "@corvo/raft";
 import { isDataFile } from "../data-files.js";
 import type { Log } from "../log.js";
 import type { ServerOptions } from "../startup/options.js";
-import { serverVersion } from "../version.js";
 import { type ClusterFile, clusterFileNames, type Rejoin, writeClusterFile } from "./cluster-file.js";
-import { defaultClientUrl } from "./new-member.js";
+import { defaultClientUrl, programOf } from "./new-member.js";
 import { PeerHttp } from "./peer-http.js";
 import { askToRejoin, type RejoinAnswer, type RejoinRequest } from "./readmit.js";
 
@@ -49,7 +48,7 @@ export async function joinAgain(
     );
   const peerAddress = options.cluster.peerAddress || known.peerAddress;
   const clientUrl = options.cluster.clientUrl || defaultClientUrl(options, peerAddress, port);
-  const member = { id: rejoin.member, name: options.nodeId, peerAddress, clientUrl, version: serverVersion };
+  const member = { id: rejoin.member, name: options.nodeId, peerAddress, clientUrl, ...programOf(options) };
   await accepted(known, { clusterId: known.clusterId, former: known.member, member }, options, log, signal);
   const moved_to = await setAside(options.dataDir);
   const { rejoin: _, hasData: __, unsynced: ___, ...rest } = known;

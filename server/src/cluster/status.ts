@@ -6,6 +6,7 @@ import type { Group } from "../group.js";
 import { timestamp } from "../rpc/messages.js";
 import { nodeClock } from "../startup/node-platform.js";
 import type { Membership } from "./membership.js";
+import { programOf } from "./new-member.js";
 
 /** Members report every second. */
 const reachableMs = 2000;
@@ -53,13 +54,13 @@ export function memberRows(
   const own = reports.ofSelf(group.replica.engine.appliedIndex, nodeClock.nowMs());
   const members = membership?.members.all() ?? [];
   // Alone, or without a copy of the state yet.
-  if (membership === undefined || members.length === 0)
-    return [
-      { id: options.nodeId, voter: membership?.hasPeers !== true, role: state, self: true, reachable: true, ...own },
-    ];
+  if (membership === undefined || members.length === 0) {
+    const [voter, { engineLevelMax }] = [membership?.hasPeers !== true, programOf(options)];
+    return [{ id: options.nodeId, voter, role: state, self: true, reachable: true, engineLevelMax, ...own }];
+  }
   const behind = lags(group.shards);
   return members.map((member) => {
-    const { id, name, clientUrl, version } = member;
+    const { id, name, clientUrl, version, engineLevelMax } = member;
     const self = id === membership.self.id;
     const voter = isEverywhere(membership, name, (_, { voter }) => voter);
     const rejoining = !isEverywhere(membership, name, (_, { rejoining }) => !rejoining);
@@ -69,7 +70,7 @@ export function memberRows(
     const lag = BigInt(behind.get(name) ?? 0);
     const address = self ? membership.self.peerAddress : membership.addresses.of(member);
     const facts = self ? own : reports.of(id);
-    return { id: name, address, voter, role, self, clientUrl, version, reachable, lag, ...facts };
+    return { id: name, address, voter, role, self, clientUrl, version, engineLevelMax, reachable, lag, ...facts };
   });
 }
 

@@ -89,6 +89,7 @@ export function clusterStatus(group: Group, call: Call): MessageInitShape<typeof
       latestSize: BigInt(snapshot?.bytes ?? 0),
     },
     nodes: memberRows(group, role),
+    engineLevel: Math.min(...shards.map((shard) => shard.replica.engine.level)),
     leaderChanges: leaderChanges(group),
     leaderSince: leaderSince(group),
     commitP99Us: BigInt(Math.round(group.commitTimes.p99(performance.now()) * 1000)),

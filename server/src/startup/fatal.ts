@@ -1,4 +1,10 @@
+import { ProgramTooOld } from "@corvo/engine";
 import type { Log } from "../log.js";
+
+const messageOf = (cause: unknown): string =>
+  cause instanceof ProgramTooOld
+    ? "this program is too old for its cluster or its data; start the newer version"
+    : "storage or consensus failure; exiting";
 
 /** A failure of storage, consensus or engine. After it, no call gets a response, not even a queued one. */
 export class FatalFailure {
@@ -12,7 +18,7 @@ export class FatalFailure {
   constructor(private readonly log: Log) {}
 
   /** Ends the process. Only the first failure is logged: others follow from it. */
-  readonly report = (cause: unknown, message = "storage or consensus failure; exiting"): void => {
+  readonly report = (cause: unknown, message = messageOf(cause)): void => {
     if (this.isReported) return;
     this.isReported = true;
     this.log.error(message, { error: cause as Error });

@@ -1,7 +1,7 @@
 import { existsSync, readFileSync } from "node:fs";
 import type { BlockList } from "node:net";
 import { parseDuration } from "@corvo/protocol";
-import type { VirtualClock } from "@corvo/replica";
+import type { Levels, VirtualClock } from "@corvo/replica";
 import { readNetworks } from "../auth/addresses.js";
 import type { SsoSettings } from "../auth/sso/settings.js";
 import { readCodeqSettings, withStreams } from "../codeq/read-settings.js";
@@ -92,6 +92,8 @@ export interface ServerOptions {
   notices: string[];
   /** Time of jobs, keys and budgets in tests. There is no flag for it. Undefined: the real time. */
   virtualClock?: VirtualClock;
+  /** Engine levels of a later program, in tests. There is no flag for it. Undefined: those of this one. */
+  levels?: Levels;
 }
 
 /**

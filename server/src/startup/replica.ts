@@ -49,6 +49,7 @@ export async function startReplica(
     shards: options.shards,
     hashSeed: Number.parseInt(stores.identity.salt.slice(0, 7), 16),
     calendar,
+    levels: options.levels,
     diskPressure: () => stores.space.pressure !== "none",
     onFatal,
     onDamagedSnapshot: (cause) =>

@@ -25,6 +25,8 @@ export function startFailure(
 ): StartFailure {
   if (cause.name === "JoinRefused")
     return { message: cause.message, hint: "the node has stored nothing; solve this, then start it again" };
+  if (cause.name === "ProgramTooOld")
+    return { message: cause.message, hint: "a newer version of Corvo has written them; start that version" };
   if (cause.name === "RejoinRefused")
     return {
       message: cause.message,

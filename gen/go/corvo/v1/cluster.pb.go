@@ -135,6 +135,9 @@ type GetClusterStatusResponse struct {
 	CommitP99Us int64 `protobuf:"varint,28,opt,name=commit_p99_us,json=commitP99Us,proto3" json:"commit_p99_us,omitempty"`
 	// When the last complete backup of any node was made. Absent: none since the nodes started.
 	BackupAt *timestamppb.Timestamp `protobuf:"bytes,29,opt,name=backup_at,json=backupAt,proto3" json:"backup_at,omitempty"`
+	// Engine level: the behaviour with which the cluster executes commands. It rises 10 minutes after the programs of all nodes know a higher
+	// one, and never falls. With several shards: the lowest.
+	EngineLevel uint32 `protobuf:"varint,30,opt,name=engine_level,json=engineLevel,proto3" json:"engine_level,omitempty"`
 	// Log index of the state that was read.
 	LogIndex      uint64 `protobuf:"varint,192,opt,name=log_index,json=logIndex,proto3" json:"log_index,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -372,6 +375,13 @@ func (x *GetClusterStatusResponse) GetBackupAt() *timestamppb.Timestamp {
 		return x.BackupAt
 	}
 	return nil
+}
+
+func (x *GetClusterStatusResponse) GetEngineLevel() uint32 {
+	if x != nil {
+		return x.EngineLevel
+	}
+	return 0
 }
 
 func (x *GetClusterStatusResponse) GetLogIndex() uint64 {
@@ -785,9 +795,11 @@ type ClusterNode struct {
 	// Its clock minus the clock of the node that responds, in milliseconds. Includes the time that its report took.
 	ClockOffsetMs int64 `protobuf:"varint,17,opt,name=clock_offset_ms,json=clockOffsetMs,proto3" json:"clock_offset_ms,omitempty"`
 	// Time of its last report. Absent: none yet, or it is the node that responds.
-	HeardAt       *timestamppb.Timestamp `protobuf:"bytes,18,opt,name=heard_at,json=heardAt,proto3" json:"heard_at,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	HeardAt *timestamppb.Timestamp `protobuf:"bytes,18,opt,name=heard_at,json=heardAt,proto3" json:"heard_at,omitempty"`
+	// Highest engine level that its program knows. It knows all lower ones, too.
+	EngineLevelMax uint32 `protobuf:"varint,19,opt,name=engine_level_max,json=engineLevelMax,proto3" json:"engine_level_max,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *ClusterNode) Reset() {
@@ -944,6 +956,13 @@ func (x *ClusterNode) GetHeardAt() *timestamppb.Timestamp {
 		return x.HeardAt
 	}
 	return nil
+}
+
+func (x *ClusterNode) GetEngineLevelMax() uint32 {
+	if x != nil {
+		return x.EngineLevelMax
+	}
+	return 0
 }
 
 // A node that joins.
@@ -1973,7 +1992,7 @@ const file_corvo_v1_cluster_proto_rawDesc = "" +
 	"\n" +
 	"\x16corvo/v1/cluster.proto\x12\bcorvo.v1\x1a\x1ecorvo/options/v1/options.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"7\n" +
 	"\x17GetClusterStatusRequest\x12\x1c\n" +
-	"\tmin_index\x18\xbf\x01 \x01(\x04R\bminIndex\"\xd2\n" +
+	"\tmin_index\x18\xbf\x01 \x01(\x04R\bminIndex\"\xf5\n" +
 	"\n" +
 	"\x18GetClusterStatusResponse\x12\x1a\n" +
 	"\x04mode\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x04mode\x12\x1c\n" +
@@ -2010,7 +2029,8 @@ const file_corvo_v1_cluster_proto_rawDesc = "" +
 	"\x06groups\x18\x1a \x03(\v2\x15.corvo.v1.ShardStatusR\x06groups\x12=\n" +
 	"\fleader_since\x18\x1b \x01(\v2\x1a.google.protobuf.TimestampR\vleaderSince\x12,\n" +
 	"\rcommit_p99_us\x18\x1c \x01(\x03B\b\x8a\xb5\x18\x042\x02usR\vcommitP99Us\x127\n" +
-	"\tbackup_at\x18\x1d \x01(\v2\x1a.google.protobuf.TimestampR\bbackupAt\x12$\n" +
+	"\tbackup_at\x18\x1d \x01(\v2\x1a.google.protobuf.TimestampR\bbackupAt\x12!\n" +
+	"\fengine_level\x18\x1e \x01(\rR\vengineLevel\x12$\n" +
 	"\tlog_index\x18\xc0\x01 \x01(\x04B\x06\x8a\xb5\x18\x02 \x01R\blogIndex\"\x91\x03\n" +
 	"\vShardStatus\x12\x1c\n" +
 	"\x05shard\x18\x01 \x01(\x05B\x06\x8a\xb5\x18\x02\x18\x01R\x05shard\x12\x1c\n" +
@@ -2045,7 +2065,7 @@ const file_corvo_v1_cluster_proto_rawDesc = "" +
 	"\adropped\x18\x05 \x01(\x03B\x06\x8a\xb5\x18\x02\x18\x01R\adropped\x12\x18\n" +
 	"\x03lag\x18\x06 \x01(\x03B\x06\x8a\xb5\x18\x02\x18\x01R\x03lag\x12'\n" +
 	"\vqueue_depth\x18\a \x01(\x03B\x06\x8a\xb5\x18\x02\x18\x01R\n" +
-	"queueDepth\"\x96\x05\n" +
+	"queueDepth\"\xc0\x05\n" +
 	"\vClusterNode\x12\x16\n" +
 	"\x02id\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x02id\x12 \n" +
 	"\aaddress\x18\x02 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\aaddress\x12\x1c\n" +
@@ -2068,7 +2088,8 @@ const file_corvo_v1_cluster_proto_rawDesc = "" +
 	"\vsnapshot_at\x18\x10 \x01(\v2\x1a.google.protobuf.TimestampR\n" +
 	"snapshotAt\x120\n" +
 	"\x0fclock_offset_ms\x18\x11 \x01(\x03B\b\x8a\xb5\x18\x042\x02msR\rclockOffsetMs\x125\n" +
-	"\bheard_at\x18\x12 \x01(\v2\x1a.google.protobuf.TimestampR\aheardAt\"\x9f\x03\n" +
+	"\bheard_at\x18\x12 \x01(\v2\x1a.google.protobuf.TimestampR\aheardAt\x12(\n" +
+	"\x10engine_level_max\x18\x13 \x01(\rR\x0eengineLevelMax\"\x9f\x03\n" +
 	"\x12JoinClusterRequest\x12b\n" +
 	"\anode_id\x18\x01 \x01(\tBI\x8a\xb5\x18E@\x01X\x01\x92\x01\x1e[A-Za-z0-9][A-Za-z0-9.-]{0,63}\xaa\x01\x1dnode_id and addr are requiredR\x06nodeId\x12=\n" +
 	"\x04addr\x18\x02 \x01(\tB)\x8a\xb5\x18%X\x01`\xff\x01\xaa\x01\x1dnode_id and addr are requiredR\x04addr\x12\x14\n" +

@@ -22,6 +22,8 @@ export interface MemberRecord {
   clientUrl: string;
   /** Version of its program. */
   version: string;
+  /** Highest engine level that its program knows. */
+  engineLevelMax: number;
   standing: Standing;
 }
 
@@ -43,6 +45,7 @@ export function memberRecords({ entities: e }: State): MemberRecord[] {
       peerAddress: textOf(t.buf, t.peerAddressStart, t.peerAddressEnd),
       clientUrl: textOf(t.buf, t.clientUrlStart, t.clientUrlEnd),
       version: textOf(t.buf, t.versionStart, t.versionEnd),
+      engineLevelMax: t.engineLevelMax,
       standing: e.flag(row),
     });
   }

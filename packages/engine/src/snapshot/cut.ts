@@ -44,6 +44,7 @@ export function cutState(s: State, term: number, serial: number): SnapshotCut {
 }
 
 class Cut implements SnapshotCut, ObjectCut {
+  private readonly level: number;
   private readonly header: Header;
   private readonly tables: { pages: PagesCut; pageBytes: number }[];
   private readonly texts: ArenaCut;
@@ -68,6 +69,7 @@ class Cut implements SnapshotCut, ObjectCut {
     readonly serial: number,
   ) {
     const { garbage, archive } = s;
+    this.level = s.level;
     this.header = {
       appliedIndex: s.appliedIndex,
       appliedTerm: term,
@@ -165,7 +167,7 @@ class Cut implements SnapshotCut, ObjectCut {
   }
 
   private headerChunk(): Uint8Array {
-    const { chunk } = writeChunk(ChunkKind.header, headerFields.length, 0, headerFields.length * 8);
+    const { chunk } = writeChunk(ChunkKind.header, headerFields.length, this.level, headerFields.length * 8);
     const numbers = new Float64Array(chunk.buffer, chunkHeaderBytes, headerFields.length);
     headerFields.forEach((field, i) => {
       numbers[i] = this.header[field];

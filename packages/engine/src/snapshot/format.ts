@@ -1,6 +1,6 @@
 import { ensure } from "../invariant.js";
 
-/** First word of every chunk: `CVS2` read as little-endian. A change of format changes it. */
+/** First word of every chunk: `CVS2` read as little-endian. Later formats keep it, and differ by their engine level. */
 export const snapshotMagic = 0x32535643;
 
 /**
@@ -8,7 +8,7 @@ export const snapshotMagic = 0x32535643;
  * kind.
  */
 export const ChunkKind = {
-  /** Scalars, as doubles. */
+  /** Scalars, as doubles: their number, and the engine level, which decides the format of everything that follows. */
   header: 1,
   /** Part of the stream of objects: queues, workers, archive segments, lists of numbers. */
   objects: 2,

@@ -1,5 +1,6 @@
 import { batchesRestored } from "../batch/batch.js";
 import { ensure, InvariantBroken } from "../invariant.js";
+import { reachLevel } from "../level.js";
 import { depthsRestored } from "../queue/depth.js";
 import { schedulesRestored } from "../schedule/schedule.js";
 import { countJobMemory } from "../state/job-memory.js";
@@ -56,6 +57,7 @@ class Restore {
     const body = new Uint8Array(chunk.buffer, chunk.byteOffset + chunkHeaderBytes, chunk.length - chunkHeaderBytes);
     switch (kind) {
       case ChunkKind.header:
+        reachLevel(this.s, b);
         ensure(a === headerFields.length && body.length === a * 8, "the snapshot has a second header");
         this.header = Object.fromEntries(
           headerFields.map((field, i) => [field, view.getFloat64(chunkHeaderBytes + i * 8, true)]),

@@ -1,5 +1,5 @@
 import { Writer } from "@corvo/gen/corvo/fast/runtime.js";
-import { limits } from "@corvo/protocol";
+import { engineLevel, limits } from "@corvo/protocol";
 import { ErrorTrends } from "../errors/trends.js";
 import { Archive, type ArchiveSink } from "../tables/archive.js";
 import { ArchiveMarks } from "../tables/archive-marks.js";
@@ -43,6 +43,8 @@ export interface EngineOptions {
   hashSeed?: number;
   /** True: collects changes for a read view. Default: false, which costs nothing. */
   viewFeed?: boolean;
+  /** Highest engine level that is applied, for tests. Default: `engineLevel`. */
+  levelMax?: number;
   /** Limits that affect results, for tests. The same on all replicas. Default: those of `limits`. */
   queuesMax?: number;
   schedulesMax?: number;
@@ -105,6 +107,9 @@ export class State implements TextOwners {
   /** For metrics. Not part of the state. */
   readonly measured = new Histograms();
 
+  /** Highest engine level of the entries so far: it decides the behaviour of all verbs, and the format of snapshots. */
+  level = 1;
+  readonly levelMax: number;
   /** Index of the last entry that was applied. */
   appliedIndex = 0;
   /**
@@ -173,6 +178,7 @@ export class State implements TextOwners {
 
   constructor(options: EngineOptions) {
     const seed = options.hashSeed ?? 0;
+    this.levelMax = options.levelMax ?? engineLevel;
     this.shard = options.shard ?? 0;
     this.shards = options.shards ?? 1;
     this.lastSeq = this.shard;

@@ -27,7 +27,7 @@ export interface Self {
   readonly peerAddress: string;
   readonly clientUrl: string;
   readonly version: string;
-  /** Engine level of the entries that are written now. */
+  /** Engine level of the last entry that this member has applied. */
   readonly engineLevel: number;
   /** Highest engine level that this program can apply. */
   readonly engineLevelMax: number;
@@ -95,7 +95,7 @@ export function checkHello(hello: PeerHello, self: Self, standing: Standing): Pe
   if (engineLevelMax < self.engineLevel)
     return goodbye(
       Reason.TOO_OLD,
-      `the program knows engine level ${engineLevelMax}, this cluster writes ${self.engineLevel}`,
+      `the program of member ${sender} knows engine level ${engineLevelMax}, and the cluster is at level ${self.engineLevel}`,
     );
   return undefined;
 }

@@ -22,7 +22,7 @@ export class Leadership {
   constructor(
     private readonly engine: Engine,
     private readonly clock: LogClock,
-    private readonly host: { add: (command: Command, reply: Reply) => void; begun: () => void },
+    private readonly host: { add: (command: Command, reply: Reply) => void; begins: () => void; begun: () => void },
   ) {}
 
   /** Resolves when the log has confirmed this node. */
@@ -50,6 +50,7 @@ export class Leadership {
   private proposeAs(count: number): void {
     if (!this.leads || count !== this.count) return;
     this.isProposed = true;
+    this.host.begins();
     const pauseMs = this.clock.leadFrom(this.engine.logTimeMs);
     this.host.add(internalCommand(Verb.LEADERSHIP, leadershipBody(pauseMs)), {
       answer: () => this.confirmed(count),

@@ -8,6 +8,7 @@ import { internalCommand } from "../internal-commands.js";
 import type { Replica } from "../replica.js";
 import { waitUntil } from "../wait-until.js";
 import { CatchUp } from "./catch-up.js";
+import { LevelRise } from "./level-rise.js";
 import { nextChange } from "./next-change.js";
 
 /** What a member says about itself. */
@@ -22,6 +23,8 @@ export interface MemberFacts {
   clientUrl: string;
   /** Version of its program. */
   version: string;
+  /** Highest engine level that its program knows. */
+  engineLevelMax: number;
 }
 
 export interface Member extends MemberFacts {
@@ -40,6 +43,8 @@ export interface MembersOptions {
   clock: Clock;
   /** When a member was last heard, in monotonic milliseconds; 0: never. */
   heardMs: (id: number) => number;
+  /** See `LevelRiseOptions`. */
+  followsLevel?: () => number;
 }
 
 /** A member answers if it was heard within this time. It reports every second. */
@@ -61,6 +66,7 @@ export class Members {
   /** Called when members, their addresses or the leader have changed. */
   onChanged: () => void = () => {};
   private readonly catchUp: CatchUp;
+  private readonly levelRise: LevelRise;
   /** What members said about themselves since this process started. */
   private readonly announced = new Map<number, MemberFacts>();
   private readonly waiting = new Set<() => void>();
@@ -69,6 +75,7 @@ export class Members {
 
   constructor(private readonly options: MembersOptions) {
     this.catchUp = new CatchUp(options.raft, options.clock);
+    this.levelRise = new LevelRise({ ...options, answers: (id) => this.answers(id) });
     options.replica.onMembership = () => this.changed();
     this.changed();
   }
@@ -79,9 +86,9 @@ export class Members {
     const votes = (id: number) => voters.includes(id) && (votersOutgoing.length === 0 || votersOutgoing.includes(id));
     return this.records()
       .filter((one) => !this.isGone(one))
-      .map(({ id, name, peerAddress, clientUrl, version }) => {
+      .map(({ id, name, peerAddress, clientUrl, version, engineLevelMax }) => {
         const rejoining = !votes(id) && this.replacedVoter(name) !== undefined;
-        return { id, name, peerAddress, clientUrl, version, voter: votes(id), rejoining };
+        return { id, name, peerAddress, clientUrl, version, engineLevelMax, voter: votes(id), rejoining };
       });
   }
 
@@ -108,6 +115,7 @@ export class Members {
    */
   announce(member: MemberFacts): void {
     this.announced.set(member.id, { ...member });
+    this.levelRise.heard(member.id, member.engineLevelMax);
     this.follow();
   }
 
@@ -217,6 +225,7 @@ export class Members {
   /** Stops timers. */
   stop(): void {
     this.options.replica.onMembership = undefined;
+    this.levelRise.stop();
     this.cancelCheck?.();
     this.cancelCheck = undefined;
   }
@@ -270,6 +279,8 @@ export class Members {
   }
 
   private async set(member: MemberFacts): Promise<Refusal | undefined> {
+    const tooOld = this.levelRise.admit(member);
+    if (tooOld !== undefined) return tooOld;
     const w = new Writer(256);
     encodeMemberCommand(w, member);
     const answer = await this.options.replica.call(internalCommand(Verb.SET_MEMBER, w.copy()));
@@ -336,5 +347,6 @@ export class Members {
 }
 
 function isSame(a: MemberFacts, b: MemberFacts): boolean {
-  return a.name === b.name && a.peerAddress === b.peerAddress && a.clientUrl === b.clientUrl && a.version === b.version;
+  const facts = ["name", "peerAddress", "clientUrl", "version", "engineLevelMax"] as const;
+  return facts.every((fact) => a[fact] === b[fact]);
 }

@@ -1,7 +1,7 @@
 import type { Engine } from "@corvo/engine";
 import { isRefusal, type Refusal } from "@corvo/protocol";
 import { SimulatedLinks, type SnapshotWanted } from "@corvo/raft";
-import type { Calendar } from "@corvo/replica";
+import type { Calendar, Levels } from "@corvo/replica";
 import type { ArchivePlace, SimulatedDisk } from "@corvo/storage";
 import { startMs } from "../program-runner.js";
 import { World } from "../world.js";
@@ -23,6 +23,8 @@ export interface ClusterOptions {
   syncMsMax?: number;
   /** Snapshots may be damaged: a member then uses the one before. */
   damagesSnapshots?: boolean;
+  /** Those of the program with which machines start. Default: of this one. */
+  levels?: Levels;
   /** A planted bug, which the checks must find. */
   bug?: Bug;
 }

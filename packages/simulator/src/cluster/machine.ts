@@ -1,13 +1,16 @@
+import { PeerGoodbye_Reason as Reason } from "@corvo/gen/corvo/internal/v1/peer_pb.js";
 import type { Clock } from "@corvo/protocol";
 import { Peers, type Self, type SnapshotWanted, Watch } from "@corvo/raft";
 import {
   Acknowledgements,
   Agreement,
   ClusterClock,
+  type Levels,
   type MemberFacts,
   Members,
   type OpenedReplica,
   openReplica,
+  programLevels,
 } from "@corvo/replica";
 import type { LogStore, SimulatedDisk, Storage } from "@corvo/storage";
 import { SimulatedNode } from "../node.js";
@@ -43,6 +46,10 @@ export class Machine {
   fatal: unknown;
   /** Addresses that it knows from its join, as in `cluster.json`. */
   contacts: ReadonlyMap<number, string> = new Map();
+  /** Of the program that it starts next. */
+  levels: Levels;
+  /** Why the others last rejected it as too old. */
+  tooOld: string | undefined;
   isStarting = false;
   private log: LogStore | undefined;
   private life = 0;
@@ -54,6 +61,7 @@ export class Machine {
     readonly name: string,
   ) {
     this.disk = cluster.makeDisk();
+    this.levels = cluster.options.levels ?? programLevels;
   }
 
   get address(): string {
@@ -61,7 +69,8 @@ export class Machine {
   }
   get facts() {
     const { id, name, address } = this;
-    return { id, name, peerAddress: address, clientUrl: `http://${name}:8080`, version: "1" };
+    const program = { version: "1", engineLevelMax: this.levels.max };
+    return { id, name, peerAddress: address, clientUrl: `http://${name}:8080`, ...program };
   }
   get serves(): boolean {
     return this.process?.opened.replica.serving === true;
@@ -124,14 +133,17 @@ export class Machine {
         if (options.bug !== "wall clock as log time") clock.heard(from, Number(wallTimeMs));
         this.process?.agreement.compare(from, stateHashes);
       },
+      onGoodbye: (_, { reason, message }) => {
+        if (reason === Reason.TOO_OLD) this.tooOld = message;
+      },
       hasLeader: () => (opened?.raft.leaderId ?? 0) !== 0,
-      onHello: ({ sender, name, peerAddress, clientUrl, version, acknowledged }) => {
+      onHello: ({ sender, name, peerAddress, clientUrl, version, engineLevelMax, acknowledged }) => {
         try {
           this.process?.acknowledgements.assertHeld(acknowledged);
         } catch (cause) {
           return this.process?.opened.replica.stopNow(cause);
         }
-        const facts = { id: Number(sender), name, peerAddress, clientUrl, version };
+        const facts = { id: Number(sender), name, peerAddress, clientUrl, version, engineLevelMax };
         heard.set(facts.id, facts);
         this.process?.members.announce(facts);
       },
@@ -151,6 +163,7 @@ export class Machine {
       coreEntriesKept: options.coreEntriesKept ?? 20,
       eventsKept: options.eventsKept ?? 64,
       calendar: options.calendar,
+      levels: this.levels,
       snapshotThresholdEntries: 40,
       snapshotLogBytesMin: 0,
       archiveSegmentBytesMax,
@@ -248,10 +261,12 @@ export class Machine {
   private self(): Self {
     const bootId = new Uint8Array(16);
     this.cluster.world.rng.fill(bootId);
-    const { id, name, peerAddress, clientUrl, version } = this.facts;
+    const level = () => this.engine?.level ?? 1;
     return {
-      ...{ clusterId, shard: 0, shardCount: 1, id, bootId, name, peerAddress, clientUrl, version },
-      ...{ engineLevel: 1, engineLevelMax: 1 },
+      ...{ clusterId, shard: 0, shardCount: 1, bootId, ...this.facts },
+      get engineLevel() {
+        return level();
+      },
       acknowledgedBy: (member) => this.process?.acknowledgements.by(member),
     };
   }

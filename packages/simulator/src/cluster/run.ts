@@ -46,7 +46,7 @@ export class ClusterRun {
   readonly cluster: Cluster;
   private readonly clients: Clients;
   private readonly nemesis: Nemesis;
-  /** State hash after each entry. */
+  /** State hash and engine level after each entry. */
   private readonly hashes = new Map<number, string>();
   private readonly leaders = new Map<number, number>();
   /** When each entry was applied for the first time. */
@@ -157,8 +157,8 @@ export class ClusterRun {
       .join(", ");
   }
 
-  private applied({ name }: Machine, index: number, { stateHash }: Engine): void {
-    const hash = `${stateHash.high}.${stateHash.low}`;
+  private applied({ name }: Machine, index: number, { stateHash, level }: Engine): void {
+    const hash = `${stateHash.high}.${stateHash.low} at level ${level}`;
     const known = this.hashes.get(index);
     if (known === undefined) this.appliedMs.set(index, this.cluster.world.nowMs);
     if (known === undefined) this.hashes.set(index, hash);

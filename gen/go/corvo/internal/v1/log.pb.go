@@ -484,7 +484,7 @@ type LogEntry struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Format of this message: 1.
 	Version uint32 `protobuf:"varint,1,opt,name=version,proto3" json:"version,omitempty"`
-	// Engine level: the behaviour with which this entry must be applied.
+	// Engine level: the behaviour with which this entry must be applied. It never falls within a log.
 	EngineLevel uint32 `protobuf:"varint,2,opt,name=engine_level,json=engineLevel,proto3" json:"engine_level,omitempty"`
 	// Clock of the leader when it proposed the entry, in Unix milliseconds. Replicas use the highest value since the
 	// clock was last set.

@@ -36,9 +36,11 @@ type MemberCommand struct {
 	// URL at which clients reach it.
 	ClientUrl string `protobuf:"bytes,4,opt,name=client_url,json=clientUrl,proto3" json:"client_url,omitempty"`
 	// Version of its program.
-	Version       string `protobuf:"bytes,5,opt,name=version,proto3" json:"version,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Version string `protobuf:"bytes,5,opt,name=version,proto3" json:"version,omitempty"`
+	// Highest engine level that its program can apply.
+	EngineLevelMax uint32 `protobuf:"varint,6,opt,name=engine_level_max,json=engineLevelMax,proto3" json:"engine_level_max,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *MemberCommand) Reset() {
@@ -106,6 +108,13 @@ func (x *MemberCommand) GetVersion() string {
 	return ""
 }
 
+func (x *MemberCommand) GetEngineLevelMax() uint32 {
+	if x != nil {
+		return x.EngineLevelMax
+	}
+	return 0
+}
+
 // Body of VERB_REMOVE_MEMBER.
 type RemoveMemberCommand struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -156,14 +165,15 @@ var File_corvo_internal_v1_member_proto protoreflect.FileDescriptor
 
 const file_corvo_internal_v1_member_proto_rawDesc = "" +
 	"\n" +
-	"\x1ecorvo/internal/v1/member.proto\x12\x11corvo.internal.v1\x1a\x1ecorvo/options/v1/options.proto\"\x97\x01\n" +
+	"\x1ecorvo/internal/v1/member.proto\x12\x11corvo.internal.v1\x1a\x1ecorvo/options/v1/options.proto\"\xc1\x01\n" +
 	"\rMemberCommand\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12!\n" +
 	"\fpeer_address\x18\x03 \x01(\tR\vpeerAddress\x12\x1d\n" +
 	"\n" +
 	"client_url\x18\x04 \x01(\tR\tclientUrl\x12\x18\n" +
-	"\aversion\x18\x05 \x01(\tR\aversion:\x06\x9a\xb5\x18\x02\b\x01\"-\n" +
+	"\aversion\x18\x05 \x01(\tR\aversion\x12(\n" +
+	"\x10engine_level_max\x18\x06 \x01(\rR\x0eengineLevelMax:\x06\x9a\xb5\x18\x02\b\x01\"-\n" +
 	"\x13RemoveMemberCommand\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id:\x06\x9a\xb5\x18\x02\b\x01B5Z3corvo.dev/corvo/gen/go/corvo/internal/v1;internalv1b\x06proto3"
 

@@ -12,12 +12,14 @@ class MemberCommand(_message.Message):
     PEER_ADDRESS_FIELD_NUMBER: _ClassVar[int]
     CLIENT_URL_FIELD_NUMBER: _ClassVar[int]
     VERSION_FIELD_NUMBER: _ClassVar[int]
+    ENGINE_LEVEL_MAX_FIELD_NUMBER: _ClassVar[int]
     id: int
     name: str
     peer_address: str
     client_url: str
     version: str
-    def __init__(self, id: _Optional[int] = ..., name: _Optional[str] = ..., peer_address: _Optional[str] = ..., client_url: _Optional[str] = ..., version: _Optional[str] = ...) -> None: ...
+    engine_level_max: int
+    def __init__(self, id: _Optional[int] = ..., name: _Optional[str] = ..., peer_address: _Optional[str] = ..., client_url: _Optional[str] = ..., version: _Optional[str] = ..., engine_level_max: _Optional[int] = ...) -> None: ...
 
 class RemoveMemberCommand(_message.Message):
     __slots__ = ()

@@ -30,7 +30,7 @@ export type LogEntry = Message<"corvo.internal.v1.LogEntry"> & {
   version: number;
 
   /**
-   * Engine level: the behaviour with which this entry must be applied.
+   * Engine level: the behaviour with which this entry must be applied. It never falls within a log.
    *
    * @generated from field: uint32 engine_level = 2;
    */

@@ -5,7 +5,7 @@
 /* eslint-disable */
 
 import type { Writer } from "../../fast/runtime.js";
-import { putInt64OrBigInt, putStringOrBytes, Reader, truncated } from "../../fast/runtime.js";
+import { putInt64OrBigInt, putStringOrBytes, putUint32, Reader, truncated } from "../../fast/runtime.js";
 
 
 /** Reads corvo.internal.v1.MemberCommand. */
@@ -21,6 +21,7 @@ export class MemberCommandReader extends Reader {
   clientUrlEnd = 0;
   versionStart = 0;
   versionEnd = 0;
+  engineLevelMax = -0;
 
   read(buf: Uint8Array, start = 0, end = buf.length): this {
     this.buf = buf;
@@ -38,6 +39,7 @@ export class MemberCommandReader extends Reader {
     this.clientUrlEnd = 0;
     this.versionStart = 0;
     this.versionEnd = 0;
+    this.engineLevelMax = 0;
     let pos = start;
     while (pos < end) {
       let tag = buf[pos++];
@@ -131,6 +133,19 @@ export class MemberCommandReader extends Reader {
           this.versionEnd = pos += n;
           break;
         }
+        case 6: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.engineLevelMax = b;
+          } else {
+            this.pos = pos;
+            this.engineLevelMax = this.varint32();
+            pos = this.pos;
+          }
+          break;
+        }
         default:
           pos = this.unknown(tag, pos);
       }
@@ -146,6 +161,7 @@ export const MemberCommandTag = {
   peerAddress: 26,
   clientUrl: 34,
   version: 42,
+  engineLevelMax: 48,
 } as const;
 
 /** What `encodeMemberCommand` writes. What is absent or zero is not written. */
@@ -155,6 +171,7 @@ export interface MemberCommandInit {
   peerAddress?: string | Uint8Array;
   clientUrl?: string | Uint8Array;
   version?: string | Uint8Array;
+  engineLevelMax?: number;
 }
 
 /** Writes the fields of corvo.internal.v1.MemberCommand, without a length before them. */
@@ -164,6 +181,7 @@ export function encodeMemberCommand(w: Writer, init: MemberCommandInit): void {
   if (init.peerAddress !== undefined && init.peerAddress.length > 0) putStringOrBytes(w, 26, init.peerAddress);
   if (init.clientUrl !== undefined && init.clientUrl.length > 0) putStringOrBytes(w, 34, init.clientUrl);
   if (init.version !== undefined && init.version.length > 0) putStringOrBytes(w, 42, init.version);
+  if (init.engineLevelMax !== undefined && init.engineLevelMax !== 0) putUint32(w, 48, init.engineLevelMax);
 }
 
 /** Reads corvo.internal.v1.RemoveMemberCommand. */
