@@ -22,6 +22,16 @@ test("cluster status says how long the syncs of each node take", async () => {
   expect((await corvo("cluster status")).out).toMatch(/LAG +SYNC P99 .*\na .* 0 +1\.8ms +x .*\nb .* 0 +- +x /);
 });
 
+test("cluster status says the engine level, and during an upgrade what each node knows", async () => {
+  const lastLine = async (...known: number[]) => {
+    const nodes = known.map((engine_level_max, i) => ({ id: "ab"[i], address: "x", voter: true, engine_level_max }));
+    server.on("GET /api/v1/cluster/status", 200, { state: "Leader", leader_id: "a", nodes, engine_level: 1 });
+    return (await corvo("cluster status")).out.trimEnd().split("\n").at(-1);
+  };
+  expect(await lastLine(1, 1)).toBe("engine level 1");
+  expect(await lastLine(2, 1)).toMatch(/^engine level 1; a knows 2, b knows 1\. It rises/);
+});
+
 test("a stale read is printed as usual, with one warning on stderr", async () => {
   const fresh = await corvo("queues -o json");
   expect(fresh.err).toBe("");

@@ -17,6 +17,7 @@ interface Node {
   reachable?: boolean;
   lag?: number;
   sync_p99_us?: number;
+  engine_level_max?: number;
 }
 
 interface ClusterStatus {
@@ -25,6 +26,7 @@ interface ClusterStatus {
   leader_id: string;
   term?: number;
   nodes: Node[];
+  engine_level?: number;
   /** Only with several shards. */
   groups?: { shard: number; leader_id: string }[];
 }
@@ -45,7 +47,7 @@ const status: CommandSpec = {
     { flags: "--timeout <duration>", description: "with --wait: maximum time (ignores CORVO_TIMEOUT; default: 1m)" },
   ],
   notes: [
-    "A cluster works as long as more than half of its voters answer. LAG is the number of log entries that a node lacks, as the leader sees it. SYNC P99 is the time within which 99 of 100 syncs of its log ended in the last minute. With --raft-shards, each shard has a leader of its own. Exit code 6: the time of --wait is over.",
+    "A cluster works as long as more than half of its voters answer. LAG is the number of log entries that a node lacks, as the leader sees it. SYNC P99 is the time within which 99 of 100 syncs of its log ended in the last minute. With --raft-shards, each shard has a leader of its own. During an upgrade, the last line says which engine level each node knows. Exit code 6: the time of --wait is over.",
   ],
   async run(session, _, flags) {
     const wait = flags.wait === true;
@@ -116,6 +118,16 @@ function print(session: Session, answer: string, cluster: ClusterStatus): void {
     { title: "VERSION", value: ({ version }: Node) => version || "-", spare: true as const },
   ];
   printTable(session, columns, nodes);
+  if (cluster.engine_level === undefined) return;
+  session.line("");
+  session.line(levelLine(cluster.engine_level, nodes));
+}
+
+function levelLine(level: number, nodes: readonly Node[]): string {
+  const highest = Math.max(...nodes.map(({ engine_level_max: known = 0 }) => known));
+  if (highest <= level) return `engine level ${level}`;
+  const known = nodes.map(({ id, engine_level_max: known }) => `${id} knows ${known ?? "?"}`).join(", ");
+  return `engine level ${level}; ${known}. It rises 10 minutes after the last upgrade, if all nodes answer`;
 }
 
 const add: CommandSpec = {
