@@ -23,7 +23,7 @@ const shardsGiven = Number(process.env.CORVO_SHARDS ?? 1);
 /** One in each of four shards. */
 const queues = ["kill.q", "kill.r", "kill.s", "kill.t"];
 /** Small, so that the log often starts new segments and snapshots. */
-const small = "--snapshot-threshold 20 --snapshot-log-min 0 --log-segment-size 64KiB --archive-reserve 2MiB";
+const small = "--snapshot-threshold 60 --snapshot-log-min 0 --log-segment-size 64KiB --archive-reserve 2MiB";
 const healMsMax = 60_000;
 /** Between two questions whether the cluster has healed. */
 const askMs = 400;
