@@ -95,3 +95,15 @@ test("clients whose commands each fill an entry take turns, and those that an en
   fair.putBack([{ command: command("c", 0, 500), reply: undefined }]);
   expect([next(), next(), next(), next()]).toEqual(["c", "a", "b", ""]);
 });
+
+test("waiting commands keep their order when each of them begins an entry", () => {
+  const fair = new FairShare(256, 1000, 1000, 1000);
+  for (let n = 0; n < 6; n++) fair.admit(command("a", n, n === 0 ? 1000 : 1), undefined, 0);
+  const added: number[] = [];
+  const add = ({ verb }: Command): void => {
+    fair.next(0, add);
+    added.push(verb);
+  };
+  fair.next(0, add);
+  expect(added).toEqual([1, 2, 3, 4, 5]);
+});

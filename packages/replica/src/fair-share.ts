@@ -21,6 +21,7 @@ export class FairShare {
   private bytes = 0;
   /** Number of commands in all queues. */
   waiting = 0;
+  private isPassing = false;
 
   constructor(
     /**
@@ -58,12 +59,15 @@ export class FairShare {
 
   /** A new entry begins, so every client has a new share. Waiting commands are passed to `add` in turns. */
   next(nowMs: number, add: (command: Command, reply: Reply | undefined) => void): void {
+    // `add` has begun another entry before it took its command. No later command may pass that one.
+    if (this.isPassing) return;
     this.bytes = 0;
     for (const [client, line] of this.lines) {
       line.commands = line.bytes = 0;
       if (line.waiting.length === 0 && nowMs - line.seenMs > this.presentMs) this.lines.delete(client);
     }
     if (this.waiting === 0) return;
+    this.isPassing = true;
     for (const [client, line] of this.lines) {
       const one = this.room(line) ? line.waiting.shift() : undefined;
       if (!one) continue;
@@ -74,6 +78,7 @@ export class FairShare {
       this.take(line, one.command);
       add(one.command, one.reply);
     }
+    this.isPassing = false;
   }
 
   /** Commands that an entry has left out, in their order. They are first in their queues, and these have the next turns. */
