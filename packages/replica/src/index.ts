@@ -17,6 +17,7 @@ export { ClusterClock } from "./cluster/cluster-clock.js";
 export { type Member, type MemberFacts, Members, type MembersOptions } from "./cluster/members.js";
 export {
   type Command,
+  loggedFlags,
   notLeader,
   outcomeUnknown,
   overloaded,

@@ -60,7 +60,7 @@ test("a command is not repeated for a caller that has lost its access", async ()
 });
 
 /** The router of a node that does not lead. The leader handles one byte of a body at a time, and adds it to `executed`. */
-async function following(executed: number[]): Promise<ToLeader> {
+async function following(executed: number[], clients: (string | undefined)[] = []): Promise<ToLeader> {
   const server = createServer().listen(0, "127.0.0.1");
   await once(server, "listening");
   const session = connect(`http://127.0.0.1:${(server.address() as AddressInfo).port}`);
@@ -70,7 +70,8 @@ async function following(executed: number[]): Promise<ToLeader> {
   });
   const on = (path: string, serve: (stream: ServerHttp2Stream) => void) =>
     server.on("stream", (stream: ServerHttp2Stream, headers) => headers[":path"] === path && serve(stream));
-  const execute = ({ body, takeRest }: Command, reply: Reply): void => {
+  const execute = ({ body, takeRest, client }: Command, reply: Reply): void => {
+    clients.push(client);
     executed.push(body[0]);
     if (body.length > 1) takeRest?.(body.subarray(1));
     reply.answer(Uint8Array.of(8, 1), 0); // one job is acknowledged
@@ -96,4 +97,14 @@ test("they stop before the next step when their caller has lost its access", asy
   const router = await following(executed);
   expect(await reasonFrom(router, { ...acks, mayGoOn: () => executed.length < 2 })).toBe("OUTCOME_UNKNOWN");
   expect(executed).toEqual([1, 2]);
+});
+
+test("a caller without a key is a client on the other node too, and the node itself is none", async () => {
+  const clients: (string | undefined)[] = [];
+  const router = await following([], clients);
+  for (const client of ["10.0.0.1", undefined])
+    await new Promise((done) =>
+      router.submit({ ...acks, body: Uint8Array.of(1), client }, { answer: done, refused: done }),
+    );
+  expect(clients).toEqual(["other nodes", undefined]);
 });

@@ -1,9 +1,10 @@
 import type { ServerHttp2Stream } from "node:http2";
 import { setTimeout as delay } from "node:timers/promises";
-import { EntryReader, EntryWriter, isRefusal, type Refusal, Verb } from "@corvo/protocol";
+import { commandFlags, EntryReader, EntryWriter, isRefusal, type Refusal, Verb } from "@corvo/protocol";
 import {
   type Command,
   goOn,
+  loggedFlags,
   notLeader,
   outcomeUnknown,
   overloaded,
@@ -18,6 +19,8 @@ import type { Membership } from "../cluster/membership.js";
 import { type Answer, readAnswers, writeAnswers } from "./answers.js";
 
 const paths = { execute: "/peer/commands", check: "/peer/check" } as const;
+/** The client of callers without a key at other nodes, whose addresses this node does not get. */
+const withoutKey = "other nodes";
 const appliedHeader = "corvo-applied";
 /** A command waits so long for a leader, and its answer for this node. */
 const patienceMs = 10_000;
@@ -157,7 +160,7 @@ export class ToLeader implements Router {
 
   private async ask(address: string, items: readonly Item[]): Promise<Answer[] | Refusal> {
     const entry = new EntryWriter().start(0);
-    for (const { command } of items) entry.add(command);
+    for (const { command } of items) entry.add(command, loggedFlags(command));
     const headers = { ":method": "POST", ":path": paths[items[0].way] };
     const { signal } = new AbortController();
     const asked = askLeader(this.membership.http, address, headers, entry.finish(), signal);
@@ -251,10 +254,10 @@ function commandsIn(entry: Buffer): Command[] {
     const namespace = text(c.namespaceStart, c.namespaceEnd);
     return {
       verb: c.verb,
-      flags: c.flags,
+      flags: c.flags & ~commandFlags.mayWait,
       namespace,
       principal,
-      client: clientOf(namespace, principal),
+      client: clientOf(namespace, principal) ?? ((c.flags & commandFlags.mayWait) === 0 ? undefined : withoutKey),
       queueScope: text(c.queueScopeStart, c.queueScopeEnd),
       requestHash:
         c.requestHashEnd > c.requestHashStart ? entry.subarray(c.requestHashStart, c.requestHashEnd) : undefined,
