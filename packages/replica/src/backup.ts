@@ -1,4 +1,4 @@
-import { Engine, InvariantBroken, snapshotArchiveEnd } from "@corvo/engine";
+import { Engine, InvariantBroken, ProgramTooOld, snapshotArchiveEnd } from "@corvo/engine";
 import { ArchivedJobReader } from "@corvo/gen/corvo/internal/v1/job_fast.js";
 import type { Random } from "@corvo/protocol";
 import { confOf, encodeConf } from "@corvo/raft";
@@ -300,7 +300,7 @@ async function asBackupAsync<T>(run: () => Promise<T>): Promise<T> {
   try {
     return await run();
   } catch (cause) {
-    if (cause instanceof BackupDamaged) throw cause;
+    if (cause instanceof BackupDamaged || cause instanceof ProgramTooOld) throw cause;
     throw new BackupDamaged(0, `its content is inconsistent: ${(cause as Error).message}`);
   }
 }

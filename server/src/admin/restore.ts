@@ -2,7 +2,7 @@ import { createReadStream, existsSync } from "node:fs";
 import { type FileHandle, mkdir, mkdtemp, open, readdir, rename, rm, statfs, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { basename, dirname, join, resolve } from "node:path";
-import { fenceFloorAt } from "@corvo/engine";
+import { fenceFloorAt, ProgramTooOld } from "@corvo/engine";
 import { AdminService } from "@corvo/gen/corvo/v1/admin_pb.js";
 import { failpoint, refuse } from "@corvo/protocol";
 import { type RestoredBackup, RestoreImpossible } from "@corvo/replica";
@@ -182,6 +182,7 @@ export function asRefusal(cause: unknown): unknown {
   if (cause instanceof DiskFull || ["ENOSPC", "EDQUOT"].includes((cause as { code?: string }).code ?? ""))
     return noRoom();
   if (cause instanceof RestoreImpossible) return refused("UNSUPPORTED", cause.message);
+  if (cause instanceof ProgramTooOld) return refused("UNSUPPORTED", cause.message);
   if (!(cause instanceof BackupDamaged)) return cause;
   return refused("BACKUP_DAMAGED", cause.message);
 }
