@@ -116,9 +116,10 @@ async function sizesIn(path: string, sizes = new Map<string, number>()): Promise
 }
 
 function decoded(name: string, contentBase64: string): Buffer {
-  const text = contentBase64.replace(/[\r\n]/g, "");
-  if (!/^[A-Za-z0-9+/]*={0,2}$/.test(text)) throw wrong(`artifact "${name}": the content is not base64`);
-  return Buffer.from(text, "base64");
+  // Line breaks stay: the decoder skips them faster than they can be removed.
+  if (!/^[A-Za-z0-9+/\r\n]*(=[\r\n]*){0,2}$/.test(contentBase64))
+    throw wrong(`artifact "${name}": the content is not base64`);
+  return Buffer.from(contentBase64, "base64");
 }
 
 function dataUrl(content: Buffer, contentType: string): string {

@@ -51,7 +51,8 @@ export const operationService = (group: Group): ServiceImpl<typeof OperationServ
     getQueue({ command }, context) {
       if (command.trim() === "") throw wrong("command is required");
       const queues = [...readsOf(group, callOf(context)).eachQueue()];
-      const found = queues.find(({ name }) => name === queueOf(command));
+      const wanted = queueOf(command);
+      const found = queues.find(({ name }) => name === wanted);
       if (found === undefined) return { command };
       const { ready, delayed, inProgress, dlq } = countsOf(found);
       return {
