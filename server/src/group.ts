@@ -10,6 +10,7 @@ import type { Cluster } from "./cluster/cluster.js";
 import type { Membership } from "./cluster/membership.js";
 import { NodeReports } from "./cluster/node-reports.js";
 import { CodeqAccess } from "./codeq/access.js";
+import { CodeqMemory } from "./codeq/memory.js";
 import { CodeqMetrics } from "./codeq/metrics.js";
 import { EventHub } from "./events/event-hub.js";
 import { IndexWaits } from "./index-waits.js";
@@ -65,6 +66,7 @@ export interface Group {
   /** Authenticates clients of codeQ. */
   readonly codeq: CodeqAccess;
   readonly codeqMetrics: CodeqMetrics;
+  readonly codeqMemory: CodeqMemory;
   /** Identities and permissions. */
   readonly guard: Guard;
   /** Names under which shared limits count a caller. */
@@ -140,6 +142,7 @@ export async function openGroup(given: GroupOptions): Promise<Group> {
       commitTimes: new RecentTimes(),
       codeq: new CodeqAccess(options.codeq, nowOf(options), guard, codeqMetrics),
       codeqMetrics,
+      codeqMemory: new CodeqMemory(clientNames),
       guard,
       clientNames,
       open: openLimits(options, clientNames),

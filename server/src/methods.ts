@@ -24,6 +24,7 @@ import { ProducerStream } from "@corvo/gen/producerpb/producer_pb.js";
 import { WorkerStream } from "@corvo/gen/workerpb/worker_pb.js";
 import type { Route } from "@corvo/transport";
 import { operationService } from "./codeq/operations.js";
+import { shortFields } from "./codeq/short-fields.js";
 import { producerStream } from "./codeq/streams/producer.js";
 import { workerStream } from "./codeq/streams/worker.js";
 import { subscriptionService as codeqSubscriptionService } from "./codeq/subscriptions.js";
@@ -69,6 +70,7 @@ export function publicRoutes(group: Group, traces: Tracing | undefined): Route[]
     readTurns(group),
   ];
   const ofAccess = [...interceptors, oneChange(group)];
+  const ofCodeq = [shortFields, ...interceptors];
   const native = nativeRoutes(group);
   const live = liveService(group);
   return [
@@ -97,8 +99,8 @@ export function publicRoutes(group: Group, traces: Tracing | undefined): Route[]
     ...taskRoutes(group),
     { method: ProducerStream.method.stream, handler: producerStream(group), hot: true },
     { method: WorkerStream.method.stream, handler: workerStream(group), hot: true },
-    ...serviceRoutes(CodeqSubscriptionService, codeqSubscriptionService(group), interceptors),
-    ...serviceRoutes(OperationService, operationService(group), interceptors),
+    ...serviceRoutes(CodeqSubscriptionService, codeqSubscriptionService(group), ofCodeq),
+    ...serviceRoutes(OperationService, operationService(group), ofCodeq),
   ];
 }
 

@@ -1,5 +1,5 @@
 import { Verb } from "@corvo/protocol";
-import { type Call, RpcError } from "@corvo/transport";
+import { type Call, RpcError, refused } from "@corvo/transport";
 import type { Group } from "../group.js";
 import { executeOwn } from "../rpc/commands.js";
 import { endOfBatch } from "../tracing/spans.js";
@@ -27,4 +27,29 @@ export async function executeBatch(
     if (cause instanceof RpcError && !final.has(cause.code)) return undefined;
     throw cause;
   }
+}
+
+/** Items of one batch that run at a time. */
+const runningMax = 64;
+
+/**
+ * Fills in the missing answers of a batch, in order. Each item can copy a whole job, however short it is itself, so they take
+ * turns with the reads of others. Throws when the call has ended.
+ */
+export async function answerTheRest<T>(
+  { readTurns }: Group,
+  call: Call,
+  answers: (T | undefined)[],
+  answer: (at: number) => Promise<T>,
+): Promise<T[]> {
+  const inTurn = async (at: number): Promise<void> => {
+    await readTurns.next(call);
+    if (call.aborted) throw refused("CANCELED", "canceled by the caller");
+    answers[at] = await answer(at);
+  };
+  const running: Promise<void>[] = [];
+  for (let at = 0; at < answers.length; at++)
+    if (answers[at] === undefined && running.push(inTurn(at)) === runningMax) await Promise.all(running.splice(0));
+  await Promise.all(running);
+  return answers as T[];
 }

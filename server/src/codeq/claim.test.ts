@@ -6,6 +6,7 @@ import { Identity } from "../auth/principal.js";
 import type { Group } from "../group.js";
 import { CodeqCaller } from "./caller.js";
 import { TaskClaims } from "./claim.js";
+import { CodeqMemory } from "./memory.js";
 import { workerStream } from "./streams/worker.js";
 
 beforeEach(() => vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout", "performance"] }));
@@ -23,6 +24,7 @@ class Idle {
   readonly group = {
     options: { codeq: { defaultLeaseSeconds: 60 } },
     guard: { checkAgain: () => {} },
+    codeqMemory: new CodeqMemory(() => ["worker"]),
     readTurns: { next: async () => {} },
     open: { waitingFetches: { enter: () => () => {} } },
     workerOrders: {
@@ -116,7 +118,7 @@ test("each slot of a stream still waits for a task after ten idle minutes", asyn
 });
 
 test("a stream tells the transport who it is, and has its client wait while much is worked on", async () => {
-  const group = { codeq: { ofStream: async () => principal } };
+  const group = { ...new Idle().group, codeq: { ofStream: async () => principal } };
   const call = { onAbort() {}, peer: "", identified: vi.fn() };
   const stream = workerStream(group as never).open(call as unknown as Call, { send() {}, end() {} });
   const send = (event: MessageInitShape<typeof WorkerEventSchema>["event"]) =>
@@ -151,4 +153,61 @@ test("a Ready lets other work run when the server stops and fetches wait no more
   await send({ case: "ready", value: { commands: ["empty"] } });
   await vi.advanceTimersByTimeAsync(10);
   expect(server.looks).toBe(1);
+});
+
+/** Opens streams of one worker that reads no answer after that to its Hello, until `read` is called. */
+function deafWorker(server = new Idle()) {
+  const handler = workerStream({ ...server.group, codeq: { ofStream: async () => principal } } as never);
+  let read!: () => void;
+  const unread = new Promise<void>((resolve) => {
+    read = resolve;
+  });
+  const open = async () => {
+    const out = { send: vi.fn((_: Uint8Array) => unread).mockResolvedValueOnce(), end: vi.fn() };
+    const stream = handler.open({ method, onAbort() {}, peer: "" } as unknown as Call, out);
+    await stream.message(bytesOf({ case: "hello", value: { token: "t" } }));
+    return { stream, out };
+  };
+  return { open, read };
+}
+
+function bytesOf(event: MessageInitShape<typeof WorkerEventSchema>["event"]): Uint8Array {
+  return toBinary(WorkerEventSchema, create(WorkerEventSchema, { event }));
+}
+
+test("the events of all streams of a caller share a limit, and beyond it each stream waits for its event", async () => {
+  const { open, read } = deafWorker();
+  const event = bytesOf({ case: "result", value: { resultJson: new Uint8Array(3 * 2 ** 20) } });
+  const waits: boolean[] = [];
+  for (let i = 0; i < 12; i++) waits.push((await open()).stream.message(event) !== undefined);
+  expect(waits).toEqual([...Array(10).fill(false), true, true]);
+  read();
+  await vi.advanceTimersByTimeAsync(0);
+  expect((await open()).stream.message(event)).toBeUndefined();
+});
+
+test("a Ready counts until it ends", async () => {
+  const server = new Idle();
+  server.group.codeqMemory.forClaim({ principal, peer: "" }, 192 * 2 ** 20 - 100_000);
+  const { open } = deafWorker(server);
+  const ready = bytesOf({ case: "ready", value: { commands: ["empty", ...Array(99).fill(" ".repeat(200))] } });
+  const [first, second] = [await open(), await open()];
+  first.stream.message(ready);
+  expect(() => second.stream.message(ready)).toThrow("too many claims wait for tasks");
+  await first.stream.end();
+  second.stream.message(ready);
+  expect(server.looks).toBe(2);
+});
+
+test("a claim for any command counts the queues in which it waits", async () => {
+  const server = new Idle();
+  server.queues = Array.from({ length: 100 }, (_, i) => ({ name: `${i}`.padEnd(250, "q"), pending: 0 }));
+  server.group.codeqMemory.forClaim({ principal, peer: "" }, 192 * 2 ** 20 - 200_000);
+  const call = { method, principal, peer: "", onAbort() {}, aborted: false } as unknown as Call;
+  const claim = () => new TaskClaims(server.group).claim(call, { ...wish, waitMs: 500 }).catch(({ reason }) => reason);
+  for (let round = 0; round < 2; round++) {
+    const both = Promise.all([claim(), claim()]);
+    await vi.advanceTimersByTimeAsync(500);
+    expect(await both).toEqual([[], "TOO_MANY_STREAMS"]);
+  }
 });

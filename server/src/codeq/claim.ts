@@ -16,6 +16,7 @@ import type { ReadAccess } from "../shards/interfaces.js";
 import { CallParts } from "./call-parts.js";
 import { codeqCaller } from "./caller.js";
 import { wrong } from "./create.js";
+import { memoryOfFetch } from "./memory.js";
 import { commandOf, queueOf } from "./task.js";
 import { written } from "./written.js";
 
@@ -124,9 +125,10 @@ export function pause(call: Call, ms: number): Promise<void> {
 function allowedCommands(call: Call, asked: readonly string[]): readonly string[] | undefined {
   const { eventTypes } = codeqCaller(call).rights;
   const all = eventTypes.includes("*");
+  // Blank ones count: the list is kept while its claim waits.
+  if (asked.length > limits.fetchQueuesMax) throw wrong(`more than ${limits.fetchQueuesMax} commands`);
   const commands = asked.filter((command) => command.trim() !== "");
   if (commands.length === 0) return all ? undefined : eventTypes;
-  if (commands.length > limits.fetchQueuesMax) throw wrong(`more than ${limits.fetchQueuesMax} commands`);
   if (!all && commands.some((command) => !eventTypes.includes(command)))
     throw refused("FORBIDDEN", "event type not allowed");
   return commands;
@@ -158,7 +160,14 @@ async function lease(
   const bytes = written(encodeFetchBatchRequest, request);
   const { command } = validated(group, call, commandRule(Verb.FETCH_BATCH), bytes);
   const query = { queues: request.queues, leaseSeconds: leaseDuration, workerId, hostname: "" };
-  const answer = await fetchJobs(group, call, command, query, waitMs);
+  // A claim for any command is short, but its fetch names up to 100 queues.
+  const memory = group.codeqMemory.forClaim(call, waitMs > 0 ? memoryOfFetch(bytes.length, queues.length) : 0);
+  let answer: Uint8Array | undefined;
+  try {
+    answer = await fetchJobs(group, call, command, query, waitMs);
+  } finally {
+    memory.set(0);
+  }
   if (answer === undefined) return [];
   const jobs = claimedIn(answer, readsOf(group, call), workerId);
   const kept = call.aborted ? 0 : fitting(jobs, bytesMax);

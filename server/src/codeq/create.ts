@@ -13,10 +13,11 @@ import { commandRule, isRefusal, limits, textOf, Verb } from "@corvo/protocol";
 import { type Call, RpcError, refused } from "@corvo/transport";
 import type { Group } from "../group.js";
 import { executeOwn } from "../rpc/commands.js";
-import { findJob } from "../rpc/find-job.js";
 import { timestamp } from "../rpc/messages.js";
 import { executeBatch } from "./batch.js";
+import { findLikelyLive } from "./find-task.js";
 import type { BackoffPolicy, CodeqSettings } from "./settings.js";
+import { shortCharsMax } from "./short-fields.js";
 import { commandTag, maxAttemptsTag, queueOf, traceStateTag, turned } from "./task.js";
 import { written } from "./written.js";
 
@@ -43,7 +44,6 @@ interface Item {
   job: EnqueueRequestInit;
 }
 
-const commandCharsMax = 256;
 const keyBytesMax = 128;
 const response = new EnqueueResponseReader();
 const batchResponse = new EnqueueBatchResponseReader();
@@ -58,7 +58,7 @@ export class TaskCreator {
     let suffix = "";
     for (;;) {
       const id = await this.add(call, task, key === "" ? "" : key + suffix);
-      const record = await findJob(this.group, call, id);
+      const record = await findLikelyLive(this.group, call, id);
       if (record !== undefined) return record;
       // The job with this key was deleted: its place is taken by the next one.
       if (key === "" || suffix.endsWith(id)) throw refused("UNAVAILABLE", "the task was deleted at once");
@@ -144,7 +144,7 @@ export function wrong(message: string): RpcError {
 
 function isCommand(command: string): boolean {
   // biome-ignore lint/suspicious/noControlCharactersInRegex: they are what is refused
-  return command.trim() !== "" && command.length <= commandCharsMax && !/[\u0000-\u001f\u007f]/.test(command);
+  return command.trim() !== "" && command.length <= shortCharsMax && !/[\u0000-\u001f\u007f]/.test(command);
 }
 
 function requestOf(task: NewTask, idempotencyKey: string, settings: CodeqSettings, nowMs: number): EnqueueRequestInit {

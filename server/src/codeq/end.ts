@@ -23,7 +23,7 @@ import { type ArtifactToStore, placeOf, storeArtifacts } from "./artifacts.js";
 import { executeBatch } from "./batch.js";
 import { codeqCaller, type WorkerRights } from "./caller.js";
 import { wrong } from "./create.js";
-import { findTask } from "./find-task.js";
+import { findLikelyLive, findTask } from "./find-task.js";
 import { jobIdOf, taskIdOf } from "./ids.js";
 import type { CodeqSettings } from "./settings.js";
 import { attemptsOf, commandOf, type Outcome, queueOf, type StoredArtifact, tagsOf } from "./task.js";
@@ -169,7 +169,7 @@ export class TaskHolder {
 
   /** The job that the caller holds. `late`: the error if no worker holds it any more. */
   private async held(call: Call, id: string, late: "not-owner" | "not-in-progress"): Promise<JobRecord> {
-    const job = await findTask(this.group, call, id);
+    const job = await findTask(this.group, call, id, findLikelyLive);
     if (job === undefined) throw notFound();
     if (job.state !== JobState.active) throw late === "not-owner" ? notOwner() : notInProgress();
     const { rights } = codeqCaller(call);

@@ -48,8 +48,8 @@ export const subscriptionService = (group: Group): ServiceImpl<typeof Subscripti
 function commandsFor(call: Call, asked: readonly string[]): string[] {
   const { eventTypes } = codeqCaller(call).rights;
   const all = eventTypes.includes("*");
+  if (asked.length > limits.fetchQueuesMax) throw wrong(`more than ${limits.fetchQueuesMax} eventTypes`);
   const wanted = asked.filter((one) => one.trim() !== "");
-  if (wanted.length > limits.fetchQueuesMax) throw wrong(`more than ${limits.fetchQueuesMax} eventTypes`);
   if (wanted.some(isLong)) throw wrong(`an event type is longer than ${limits.queueNameBytesMax} bytes`);
   if (!all && wanted.some((one) => !eventTypes.includes(one))) throw refused("FORBIDDEN", "event type not allowed");
   const commands = wanted.length > 0 ? wanted : all ? [] : [...eventTypes];

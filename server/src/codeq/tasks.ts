@@ -12,6 +12,8 @@ import { TaskClaims, type Wish } from "./claim.js";
 import { type NewTask, parseTime, TaskCreator, wrong } from "./create.js";
 import { TaskHolder } from "./end.js";
 import { findTask } from "./find-task.js";
+import { checkOutcomes } from "./outcomes.js";
+import { limitTexts } from "./short-fields.js";
 import { isEnded, resultOf, taskOf } from "./task.js";
 import { JobEnds } from "./wait.js";
 import { written } from "./written.js";
@@ -81,12 +83,15 @@ export function taskRoutes(group: Group): Route[] {
       const applied = await holder.nack(call, id, delaySeconds, reason);
       return applied === undefined ? { status: "dlq" } : { status: "requeued", delaySeconds: applied };
     }),
-    direct(method.submitResult, async ({ id, resultJson: result, status, error, artifacts }, call) => {
+    direct(method.submitResult, async (request, call) => {
+      checkOutcomes([request]);
+      const { id, resultJson: result, status, error, artifacts } = request;
       const job = await holder.submit(call, id, { status, error, artifacts, result }).catch(taskNotFound);
       return written(fast.encodeSubmitResultResponse, { result: resultOf(job) });
     }),
     direct(method.submitResults, async ({ results }, call) => {
       checkBatch(results.length);
+      checkOutcomes(results);
       const submitted = results.map(async (one): Promise<fast.SubmittedResultInit> => {
         const { taskId, resultJson: result, status, error, artifacts } = one;
         try {
@@ -100,12 +105,13 @@ export function taskRoutes(group: Group): Route[] {
     }),
     direct(method.getTask, async ({ id }, call) => ({ task: shown(call, await one(call, id, "not found")) })),
     direct(method.getTaskResult, async ({ id, waitSeconds }, call) => {
-      let job = await one(call, id, "task not found");
       const seconds = /^\d{1,9}$/.test(waitSeconds) ? Math.min(Number(waitSeconds), resultWaitMax) : 0;
-      if (!isEnded(job.state) && seconds > 0) {
-        await ends.wait(call, job.id, seconds * 1000);
-        job = await one(call, id, "task not found");
-      }
+      // Only the ID is kept while it waits, not the payload.
+      const found = await one(call, id, "task not found").then((job) =>
+        isEnded(job.state) || seconds === 0 ? job : job.id,
+      );
+      if (typeof found === "string") await ends.wait(call, found, seconds * 1000);
+      const job = typeof found === "string" ? await one(call, id, "task not found") : found;
       if (!isEnded(job.state)) throw refused("NOT_FOUND", "result not found");
       return { task: shown(call, job), result: resultOf(job) };
     }),
@@ -151,7 +157,9 @@ function direct<M extends DescMethodUnary>(
     handler: {
       kind: "unary",
       async handle(call, bytes) {
-        const response = await run(decode(method.input, bytes) as MessageShape<M["input"]>, call);
+        const request = decode(method.input, bytes) as MessageShape<M["input"]>;
+        limitTexts(method.input, request);
+        const response = await run(request, call);
         return response instanceof Uint8Array ? response : encode(method.output, response);
       },
     },

@@ -9,6 +9,7 @@ import { isUtf8Range } from "@corvo/protocol";
 import { type BidiHandler, type Call, type MessageSink, refused } from "@corvo/transport";
 import type { Group } from "../../group.js";
 import { streamAccess } from "../access.js";
+import { answerTheRest } from "../batch.js";
 import type { CodeqCaller } from "../caller.js";
 import { type NewTask, TaskCreator } from "../create.js";
 import { taskIdOf } from "../ids.js";
@@ -90,7 +91,8 @@ class ProducerSession extends Session<typeof ProducerEventSchema, typeof ServerE
       const errorMessage = refusalText(cause);
       return tasks.map(({ seq }) => ({ seq, errorMessage }));
     }
-    return Promise.all(tasks.map((task, i) => (ids[i] === undefined ? this.create(task, call) : added(task, ids[i]))));
+    const acks = ids.map((id, at) => (id === undefined ? undefined : added(tasks[at], id)));
+    return answerTheRest(this.group, call, acks, (at) => this.create(tasks[at], call));
   }
 
   private async create(task: CreateTask, call: Call): Promise<CreateAckInit> {

@@ -4,10 +4,12 @@ import type { Group } from "../../group.js";
 import { decode, encode } from "../../rpc/messages.js";
 import { CallParts } from "../call-parts.js";
 import type { CodeqCaller } from "../caller.js";
+import { memoryOfEvent } from "../memory.js";
+import { limitTexts } from "../short-fields.js";
 
 /** Events of one stream that are worked on at a time. Above it, the client has to wait. */
 const busyMax = 256;
-/** The same for their size: the transport counts an event only while the client has to wait for it. */
+/** The same for their size. */
 const busyBytesMax = 4 * 1024 * 1024;
 /** Events of one stream that wait for tasks. They must not keep the results of others from being read. */
 const waitingMax = 10_000;
@@ -28,7 +30,8 @@ export abstract class Session<Event extends DescMessage, Answer extends DescMess
   private readonly busy = new Set<Promise<void>>();
   private busyBytes = 0;
   private readonly waiting = new Set<Promise<void>>();
-  private readonly parts: CallParts;
+  private readonly busyParts: CallParts;
+  private readonly waitingParts: CallParts;
   private readonly nameless: NodeJS.Timeout;
   private leave = (): void => {};
 
@@ -42,7 +45,8 @@ export abstract class Session<Event extends DescMessage, Answer extends DescMess
     this.nameless = setTimeout(() => {
       out.end(refused("UNAUTHENTICATED", `no Hello within ${helloMs / 1000} s`));
     }, helloMs);
-    this.parts = new CallParts(stream);
+    this.busyParts = new CallParts(stream);
+    this.waitingParts = new CallParts(stream);
     stream.onAbort(() => {
       clearTimeout(this.nameless);
       this.leave();
@@ -60,6 +64,7 @@ export abstract class Session<Event extends DescMessage, Answer extends DescMess
   message(bytes: Uint8Array): void | Promise<void> {
     const own = bytes.slice();
     const event = this.readFast(own) ?? decode(this.events, own);
+    const items = limitTexts(this.events, event);
     if (this.caller === undefined) return this.begin(event);
     const refusal = this.caller.isOfCorvo ? this.group.guard.refused(this.caller, this.access) : undefined;
     if (refusal !== undefined) throw refusal;
@@ -68,23 +73,30 @@ export abstract class Session<Event extends DescMessage, Answer extends DescMess
     if (set === this.waiting && bytes.length > waitingBytesMax)
       throw refused("TOO_LARGE", `a request for tasks is longer than ${waitingBytesMax} bytes`);
     if (set.size >= waitingMax) throw refused("OVERLOADED", `more than ${waitingMax} events wait for tasks`);
+    const { codeqMemory } = this.group;
+    const who = { principal: this.caller, peer: this.stream.peer };
+    // The commands of a Ready are counted with its fetch.
+    const needed = memoryOfEvent(bytes.length, set === this.busy ? items : 0);
+    const memory = set === this.busy ? codeqMemory.forEvent(who, needed) : codeqMemory.forClaim(who, needed);
     const size = set === this.busy ? bytes.length : 0;
     this.busyBytes += size;
-    const work: Promise<void> = this.parts
+    const work: Promise<void> = (set === this.busy ? this.busyParts : this.waitingParts)
       .run((call) => this.answer(event, call), this.caller)
       .finally(() => {
         set.delete(work);
         this.busyBytes -= size;
+        memory?.set(0);
       });
     set.add(work);
-    if (size > 0 && this.busyBytes > busyBytesMax) return work;
+    // While the client has to wait for an event, the transport counts it.
+    if (memory === undefined || (size > 0 && this.busyBytes > busyBytesMax)) return work;
     if (this.busy.size >= busyMax) return Promise.race(this.busy);
   }
 
   /** The client sends no more. What runs is finished; what waits for tasks ends. */
   async end(): Promise<void> {
     clearTimeout(this.nameless);
-    this.parts.abort();
+    this.waitingParts.abort();
     await Promise.all([...this.busy, ...this.waiting]);
     this.leave();
   }

@@ -20,11 +20,13 @@ import {
 } from "@corvo/transport";
 import type { Group } from "../../group.js";
 import { streamAccess } from "../access.js";
+import { answerTheRest } from "../batch.js";
 import { CallParts } from "../call-parts.js";
 import { CodeqCaller } from "../caller.js";
 import { type Claimed, pause, TaskClaims } from "../claim.js";
 import { TaskHolder } from "../end.js";
 import { jobIdOf, taskIdOf } from "../ids.js";
+import { checkOutcomes } from "../outcomes.js";
 import { attemptsOf, commandOf, tagsOf, turned, wholeSeconds } from "../task.js";
 import { writtenEvent } from "../written.js";
 import { batchMax, readResultBatch } from "./read-batches.js";
@@ -167,20 +169,21 @@ class WorkerSession extends Session<typeof WorkerEventSchema, typeof ServerEvent
     }));
     let completed: boolean[];
     try {
+      checkOutcomes(results);
       completed = await this.holder.completeTogether(call, completions);
     } catch (cause) {
       const errorMessage = refusalText(cause);
       return results.map(({ taskId }) => ({ taskId, errorMessage }));
     }
     let next = 0;
-    return Promise.all(
-      results.map((result) =>
-        result === plain[next] && completed[next++] ? { taskId: result.taskId, ok: true } : this.result(result, call),
-      ),
+    const acks = results.map((result) =>
+      result === plain[next] && completed[next++] ? { taskId: result.taskId, ok: true } : undefined,
     );
+    return answerTheRest<Acknowledged>(this.group, call, acks, (at) => this.result(results[at], call));
   }
 
-  private async result({ taskId, status, resultJson, error }: Result, call: Call): Promise<Acknowledged> {
+  private async result(reported: Result, call: Call): Promise<Acknowledged> {
+    const { taskId, status, resultJson, error } = reported;
     if (status !== "COMPLETED" && status !== "FAILED") {
       const errorMessage = `invalid status (must be COMPLETED or FAILED): ${JSON.stringify(status)}`;
       return { taskId, errorMessage };
@@ -189,7 +192,10 @@ class WorkerSession extends Session<typeof WorkerEventSchema, typeof ServerEvent
     if (result === undefined) return { taskId, errorMessage: "invalid result_json" };
     // The SDK sends nothing for a task that was completed without a result.
     const ending = { status, result: result === "" && status === "COMPLETED" ? "{}" : result, error, artifacts: [] };
-    return acknowledged(taskId, async () => void (await this.holder.finish(call, taskId, ending)));
+    return acknowledged(taskId, async () => {
+      checkOutcomes([reported]);
+      await this.holder.finish(call, taskId, ending);
+    });
   }
 
   private task(job: Claimed): fast.TaskInit {

@@ -1,0 +1,56 @@
+import { setImmediate } from "node:timers/promises";
+import { formatJobId } from "@corvo/protocol";
+import type { Call } from "@corvo/transport";
+import { expect, test } from "vitest";
+import type { Group } from "../group.js";
+import { ReadTurns } from "../read-turns.js";
+import { answerTheRest } from "./batch.js";
+import { findLikelyLive } from "./find-task.js";
+
+/** Work that takes a turn of the event loop. Counts how much of it runs at a time. */
+class Slow {
+  running = 0;
+  most = 0;
+  started = 0;
+  run = async <T>(result: T): Promise<T> => {
+    this.started++;
+    this.most = Math.max(this.most, ++this.running);
+    await setImmediate();
+    this.running--;
+    return result;
+  };
+}
+
+const readTurns = new ReadTurns(() => [], Number.POSITIVE_INFINITY);
+const group = { readTurns } as Group;
+
+test("only 64 items of a batch run at a time", async () => {
+  const slow = new Slow();
+  const answers = await answerTheRest(group, {} as Call, [-1, ...Array(200).fill(undefined)], slow.run);
+  expect(answers).toEqual([-1, ...Array.from({ length: 200 }, (_, i) => i + 1)]);
+  expect(slow.most).toBe(64);
+});
+
+test("no item of a batch starts after the end of its call", async () => {
+  const slow = new Slow();
+  const call = { aborted: false };
+  const answers = answerTheRest(group, call as Call, Array(10).fill(undefined), (at) => {
+    call.aborted = true;
+    return slow.run(at);
+  });
+  await expect(answers).rejects.toMatchObject({ reason: "CANCELED" });
+  expect(slow.started).toBe(1);
+});
+
+test("ended tasks that were expected to be live are read one after another", async () => {
+  const slow = new Slow();
+  const reads = { findLive() {}, finishedSeq: () => 1 };
+  const ended = {
+    readTurns,
+    archive: { find: () => slow.run(undefined) },
+    replica: { engine: { reads: () => reads } },
+  };
+  const find = () => findLikelyLive(ended as unknown as Group, {} as Call, formatJobId(1, 1));
+  await Promise.all([find(), find(), find()]);
+  expect([slow.started, slow.most]).toEqual([3, 1]);
+});
