@@ -10,7 +10,7 @@ const timeoutSeconds = 5;
 const metadataMs = 3_600_000;
 /** How long a person may take to sign in. */
 const signInSeconds = 600;
-/** Codes that are being exchanged. Each needs a connection to the provider, and anybody can ask for one. */
+/** Codes that are being exchanged. Each holds a connection to the provider, and needs no credential. */
 const exchangesMax = 64;
 
 /** A sign-in on its way through the provider. */
