@@ -1,4 +1,4 @@
-import type { DescMessage } from "@bufbuild/protobuf";
+import { type DescMessage, ScalarType } from "@bufbuild/protobuf";
 import { limits } from "@corvo/protocol";
 import { refused } from "../rpc.js";
 
@@ -8,6 +8,11 @@ import { refused } from "../rpc.js";
  */
 const innerItemsMax = 2 * limits.itemsMax;
 
+/** Reading a longer text as a BigInt takes more than linear time: 0.2 s for a million digits. */
+const integerCharsMax = 100;
+const { INT64, UINT64, SINT64, FIXED64, SFIXED64 } = ScalarType;
+const longIntegers = new Set<ScalarType | undefined>([INT64, UINT64, SINT64, FIXED64, SFIXED64]);
+
 /**
  * Counts the items of lists in all parts of one JSON text, after they are parsed and before they become messages, which
  * takes far longer. Unknown members are not decoded, and do not count.
@@ -15,13 +20,15 @@ const innerItemsMax = 2 * limits.itemsMax;
 export class ListCounter {
   #left: number = limits.valuesMax;
 
-  /** Throws if there are too many. Values of a wrong type are left to the decoder. */
+  /** Throws if there are too many, or an integer has too many digits. Values of a wrong type are left to the decoder. */
   count(type: DescMessage, json: unknown, isInner = false): void {
     if (typeof json !== "object" || json === null) return;
     for (const field of type.fields) {
-      if (field.fieldKind === "scalar" || field.fieldKind === "enum") continue;
+      const isInteger = longIntegers.has(field.scalar);
+      if (!isInteger && (field.fieldKind === "scalar" || field.fieldKind === "enum")) continue;
       for (const name of field.name === field.jsonName ? [field.name] : [field.name, field.jsonName]) {
         const value = (json as Record<string, unknown>)[name];
+        if (isInteger) checkDigits(field.name, value);
         if (typeof value !== "object" || value === null) continue;
         if (Array.isArray(value)) this.#spend(field.name, value.length, isInner);
         if (field.message === undefined) continue;
@@ -35,5 +42,13 @@ export class ListCounter {
     if (isInner && items > innerItemsMax) throw refused("TOO_LARGE", `${name} has more than ${innerItemsMax} items`);
     this.#left -= items;
     if (this.#left < 0) throw refused("TOO_LARGE", `the message has more than ${limits.valuesMax} values`);
+  }
+}
+
+/** `value`: an integer, or a list or map of them. */
+function checkDigits(name: string, value: unknown): void {
+  for (const one of typeof value === "object" && value !== null ? Object.values(value) : [value]) {
+    if (typeof one === "string" && one.length > integerCharsMax)
+      throw refused("INVALID_MESSAGE", `cannot read the message: ${name} is too long for a whole number`);
   }
 }

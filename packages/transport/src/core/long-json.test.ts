@@ -104,3 +104,11 @@ it("takes long lists of the message itself, in unknown members, and in payloads"
     enqueues: [{ payloadJson: list }],
   });
 });
+
+it.each([
+  ["requestId", "request_id", (digits: string) => ({ requestId: digits })],
+  ["acks[0].fence", "fence", (digits: string) => ({ acks: [{ fence: digits }] })],
+])("does not convert %s if it has too many digits", async (_path, name, message) => {
+  const text = JSON.stringify(message("9".repeat(100_000)));
+  await expect(decode(streamLifecycle, text)).rejects.toThrow(`${name} is too long for a whole number`);
+});
