@@ -83,7 +83,8 @@ export interface Call {
  * A handler with binary protobuf. `request` contains the message and is valid until the handler returns or its promise
  * settles, so copy what is needed longer. The result contains the response; the handler must not change it afterwards.
  * The transport handles JSON, REST, envelopes and compression. The handler validates the message and rejects invalid
- * ones with `invalid_argument`.
+ * ones with `invalid_argument`. The request counts towards the memory of all requests until the promise settles, so
+ * every handler, also of a stream, must settle after its call was aborted.
  */
 export interface UnaryHandler {
   kind: "unary";

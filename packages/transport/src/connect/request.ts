@@ -22,7 +22,7 @@ export const requestKey = createContextKey<ConnectRequest | undefined>(undefined
 /**
  * A request that connect-node serves. connect-node reads the message before it calls the method, so the caller is
  * authenticated when the body is first read. The size of the body counts towards the memory that all bodies share,
- * until the response is closed.
+ * until the response is closed and the handler has settled.
  */
 export class ConnectRequest {
   readonly call: ConnectCall;
@@ -46,7 +46,7 @@ export class ConnectRequest {
     this.id = String(response.getHeader(requestIdHeader));
     response.once("close", () => {
       this.#closed = true;
-      this.#hold(0);
+      this.#memory?.release();
     });
     this.#readBody(request);
     // At once: until then it counts among the streams of strangers.
@@ -115,20 +115,28 @@ export class ConnectRequest {
 
   /**
    * Sets the memory of a message: as it came, which connect-node keeps until the next one, and as the handler gets it.
-   * Throws if all requests together need too much.
+   * Throws if all requests together need too much, or if the request is closed, because nothing would count the message.
    */
   holds(wire: Uint8Array, decoded: Uint8Array): void {
+    if (this.#closed) throw canceled();
     const bytes = wire === decoded ? wire.length : wire.length + decoded.length;
     this.#hold(bytes + (this.#messages?.held ?? 0));
   }
 
-  /** The same for a response while it becomes JSON. */
+  /** What the request holds counts until `work` has settled. Returns `work`. */
+  keepDuring<T>(work: T): T {
+    if (work instanceof Promise) this.#memory?.keepDuring(work);
+    return work;
+  }
+
+  /** Sets the memory of a response while it becomes JSON. */
   holdsResponse(bytes: number): void {
     this.#hold(bytes, noRoomForResponse);
   }
 
   #hold(bytes: number, refusal = outOfBudget): void {
-    this.#held = this.#closed ? 0 : bytes;
+    if (this.#closed) return;
+    this.#held = bytes;
     this.#memory ??= this.lane.budget.part(this.call.principal, this.call.peer);
     if (!this.#memory.set(countedBytes(this.#held))) throw refusal();
   }
@@ -173,15 +181,15 @@ export class ConnectRequest {
           const { messageBytesMax } = this.#limits;
           if (declared > messageBytesMax && !enveloped) throw messageTooLarge(declared, messageBytesMax);
           const isNext = ready.length === 0;
-          if (isNext && messages.hasMore) ready.push(...(await messages.more()));
+          if (isNext && messages.hasMore) ready.push(...(await this.keepDuring(messages.more())));
           while (ready.length === 0 && !ended) {
             const chunk = await next();
             ended = chunk.done === true;
             const part = ended ? undefined : (chunk.value as Buffer);
             if (part !== undefined) this.#hold(this.#held + part.length + chunkOverheadBytes);
-            ready.push(...(await messages.take(part)));
+            ready.push(...(await this.keepDuring(messages.take(part))));
           }
-          if (this.#isStream && isNext && ready.length > 0) await this.#limits.turn();
+          if (this.#isStream && isNext && ready.length > 0) await this.keepDuring(this.#limits.turn());
           const value = ready.shift();
           return value === undefined ? { done: true, value } : { done: false, value };
         } catch (caught) {

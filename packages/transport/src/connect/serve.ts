@@ -115,10 +115,11 @@ async function runOne(lane: ServerContext, route: Route, request: BytesValue, co
     const opened = await open(context, call);
     const { query, type } = opened.format;
     const codec = lane.codecs.of(method, type.json);
-    const decoded = codec.request(query === undefined ? request.value : await opened.messageOf(query), opened.call);
+    const wire = query === undefined ? request.value : await opened.messageOf(query);
+    const decoded = opened.keepDuring(codec.request(wire, opened.call));
     const bytes = await (decoded instanceof Promise ? Promise.race([decoded, call.aborted]) : decoded);
     opened.holds(request.value, bytes);
-    const answer = await Promise.race([handler.handle(opened.call, bytes), call.aborted]);
+    const answer = await Promise.race([opened.keepDuring(handler.handle(opened.call, bytes)), call.aborted]);
     if (type.json) opened.holdsResponse(conversionBytes(method, answer.length));
     const converted = await codec.onlyAnswer(answer, opened.call);
     opened.holdsResponse(0); // from here on it counts as unread
@@ -161,18 +162,18 @@ async function* runStream(
         const stream = handler.open(call, out);
         for await (const request of requests) {
           if (answers.over) return;
-          const bytes = await codec.request(request.value, call);
+          const bytes = await opened.keepDuring(codec.request(request.value, call));
           opened.holds(request.value, bytes);
           lane.observe.frames?.(route, "in", 1, bytes.length);
-          await stream.message(bytes);
+          await opened.keepDuring(stream.message(bytes));
           await answers.room();
         }
         if (!answers.over) await stream.end();
       } else if (handler.kind === "server_stream") {
         for await (const request of requests) {
-          const bytes = await codec.request(request.value, call);
+          const bytes = await opened.keepDuring(codec.request(request.value, call));
           opened.holds(request.value, bytes);
-          await handler.handle(call, bytes, out);
+          await opened.keepDuring(handler.handle(call, bytes, out));
         }
       } else {
         throw new Error(`${method.name} has a handler of the wrong type`);

@@ -55,9 +55,12 @@ export class Budget {
   }
 }
 
-/** What one request or connection holds of the budget. The code that made it sets it to 0 in the end. */
+/** What one request or connection holds of the budget. The code that made it sets it to 0 in the end, or releases it. */
 export class BudgetPart {
   #bytes = 0;
+  /** Work that still has the bytes. */
+  #users = 0;
+  #isReleased = false;
 
   constructor(
     private readonly limit: SharedLimit,
@@ -77,5 +80,21 @@ export class BudgetPart {
     }
     this.#bytes = bytes;
     return true;
+  }
+
+  /** `work` has the bytes until it settles, also if the call ends earlier. Returns `work`. */
+  keepDuring<T>(work: Promise<T>): Promise<T> {
+    this.#users++;
+    const settled = (): void => {
+      if (--this.#users === 0 && this.#isReleased) this.set(0);
+    };
+    work.then(settled, settled);
+    return work;
+  }
+
+  /** The call has ended: gives everything back as soon as no work has the bytes. */
+  release(): void {
+    this.#isReleased = true;
+    if (this.#users === 0) this.set(0);
   }
 }

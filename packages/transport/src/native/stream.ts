@@ -165,7 +165,12 @@ export class StreamCall extends NativeCall implements MessageSink {
     this.#deliveredBytes = message.length;
     const turn = this.#bidi === undefined ? undefined : this.#limits.turn();
     const done = turn === undefined ? this.#decode(message) : turn.then(() => this.#decode(message));
-    if (isPromise(done)) this.#work(done);
+    if (isPromise(done)) this.#work(this.#withMessage(done));
+  }
+
+  /** The message that was delivered last counts until `work` has settled. */
+  #withMessage<T>(work: Promise<T>): Promise<T> {
+    return this.#deliveredBytes > uncountedBytesMax ? this.#memory!.keepDuring(work) : work;
   }
 
   #decode(message: Uint8Array): void | Promise<void> {
@@ -200,9 +205,9 @@ export class StreamCall extends NativeCall implements MessageSink {
     if (handler.kind === "unary") {
       const answer = handler.handle(this, request);
       if (!isPromise(answer)) this.#answer(answer);
-      else this.after(answer, (bytes) => this.#answer(bytes));
+      else this.after(this.#withMessage(answer), (bytes) => this.#answer(bytes));
     } else if (handler.kind === "server_stream") {
-      this.#endAfter(handler.handle(this, request, this.#json ?? this));
+      this.#endAfter(this.#withMessage(handler.handle(this, request, this.#json ?? this)));
       this.#sendHeadersSoon();
     }
   }
@@ -358,7 +363,6 @@ export class StreamCall extends NativeCall implements MessageSink {
         exchange.end(bytes, sent);
       });
     }
-    this.#freed();
   }
 
   #leave(error: RpcError | undefined, say: () => void): void {
@@ -373,7 +377,8 @@ export class StreamCall extends NativeCall implements MessageSink {
   protected release(): void {
     this.#reader.drop();
     this.#single = undefined;
-    this.#memory?.set(0);
+    this.#memory?.release();
+    this.#freed(); // a handler that waits for room would never settle
     if (this.#counted) this.lane.observe.stream?.(this.route, -1);
   }
 

@@ -65,7 +65,7 @@ export class UnaryCall extends NativeCall {
     this.waits = "handler";
     try {
       const request = this.codec.request(this.#body.take(), this);
-      if (isPromise(request)) this.after(request, (bytes) => this.#handle(bytes));
+      if (isPromise(request)) this.after(this.#counted(request), (bytes) => this.#handle(bytes));
       else this.#handle(request);
     } catch (thrown) {
       this.fail(thrown);
@@ -77,8 +77,13 @@ export class UnaryCall extends NativeCall {
     const { handler } = this.route;
     const answer =
       handler.kind === "unary" ? handler.handle(this, request) : this.#exchangeOne(handler as BidiHandler, request);
-    if (isPromise(answer)) this.after(answer, (bytes) => this.#answer(bytes));
+    if (isPromise(answer)) this.after(this.#counted(answer), (bytes) => this.#answer(bytes));
     else this.#answer(answer);
+  }
+
+  /** The request counts until `work` has settled. */
+  #counted<T>(work: Promise<T>): Promise<T> {
+    return this.#memory?.keepDuring(work) ?? work;
   }
 
   /** Sends one message to the handler of a stream. Its first response is the result. */
@@ -135,7 +140,7 @@ export class UnaryCall extends NativeCall {
 
   protected release(): void {
     this.#body.take();
-    this.#memory?.set(0);
+    this.#memory?.release();
   }
 
   shutdown(): void {

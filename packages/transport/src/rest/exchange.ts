@@ -46,7 +46,7 @@ export class Exchange extends OpenCall implements Call {
   private admitted = false;
   private extra: string[] | undefined;
   private body: BodyReceiver | undefined;
-  /** What the request holds while it is received and converted. */
+  /** What the request holds while it is received, converted and handled. */
   private memory: BudgetPart | undefined;
   checkedRequest: Uint8Array | undefined;
 
@@ -181,9 +181,9 @@ export class Exchange extends OpenCall implements Call {
     if (bytes.length <= shortBodyBytesMax) return this.handle(requestMessage(context, head, bytes));
     // For the message, which is about as long as the body.
     if (this.memory?.set(bytes.length * 2) === false) throw outOfBudget();
-    return longRequestMessage(context, head, bytes, this.principal, () => !this.over).then(
-      (request) => request && this.handle(request),
-    );
+    const converted = longRequestMessage(context, head, bytes, this.principal, () => !this.over);
+    this.memory?.keepDuring(converted);
+    return converted.then((request) => request && this.handle(request));
   }
 
   private handle(request: Uint8Array): void | Promise<void> {
@@ -191,6 +191,7 @@ export class Exchange extends OpenCall implements Call {
     this.checkedRequest = request;
     const answer = this.route.handler.handle(this, request);
     if (!(answer instanceof Promise)) return this.answer(answer);
+    this.memory?.keepDuring(answer);
     answer.then(
       (bytes) => this.attempt(() => this.answer(bytes)),
       (e: unknown) => this.fail(e),

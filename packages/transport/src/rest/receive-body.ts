@@ -42,8 +42,8 @@ export class BodyReceiver {
   private progress = 0;
 
   /**
-   * `memory`: takes the size of the body until `stop`. `done` or `failed` is called at most once, and never after
-   * `stop`.
+   * `memory`: takes the size of the body; `stop` releases it. `done` or `failed` is called at most once, and never
+   * after `stop`.
    */
   constructor(
     private readonly request: IncomingMessage,
@@ -88,7 +88,7 @@ export class BodyReceiver {
   stop(): void {
     this.stopped = true;
     clearTimeout(this.stalled);
-    this.memory.set(0);
+    this.memory.release();
     this.body.take();
   }
 }
