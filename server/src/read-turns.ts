@@ -1,5 +1,5 @@
 import { FairQueue } from "@corvo/protocol";
-import { type Call, type ClientNames, refused } from "@corvo/transport";
+import { type Call, type ClientNames, type RpcError, refused } from "@corvo/transport";
 import { tenantOf } from "./open-limits.js";
 
 /** After this time of reads, other work has its turn. One read may take longer. */
@@ -7,7 +7,24 @@ const turnMs = 5;
 /** After this time, a long read waits for its next turn. */
 const stepMs = 2;
 
-const ignore = (): void => {};
+type Waiter = Pick<Call, "principal" | "peer" | "aborted" | "onAbort">;
+
+const canceled = (): RpcError => refused("CANCELED", "canceled by the caller");
+
+/** Resolves when its item is taken and called. A caller that leaves gives up its place, and with it its request. */
+function turnIn(queue: FairQueue<() => void>, client: string, call: Waiter): Promise<void> {
+  return new Promise((resolve, reject) => {
+    let waits = true;
+    const begin = (): void => {
+      waits = false;
+      resolve();
+    };
+    queue.add(client, begin);
+    call.onAbort(() => {
+      if (waits && queue.remove(client, begin)) reject(canceled());
+    });
+  });
+}
 
 /**
  * Lets reads run one after another, with pauses for other work. Clients take turns. Otherwise, many large reads of one
@@ -16,8 +33,8 @@ const ignore = (): void => {};
 export class ReadTurns {
   readonly #waiting = new FairQueue<() => void>();
   #running = false;
-  /** By client: resolves when its last long read has ended. */
-  readonly #longReads = new Map<string, Promise<unknown>>();
+  /** By client: the long reads that wait for the one that runs. */
+  readonly #longReads = new Map<string, FairQueue<() => void>>();
 
   constructor(
     private readonly namesOf: ClientNames,
@@ -32,24 +49,31 @@ export class ReadTurns {
     });
   }
 
+  /** Like `next`, but rejects as soon as the caller leaves. Only for the start of a read: the call keeps a callback. */
+  first(call: Waiter): Promise<void> {
+    if (!this.#running) return this.next(call);
+    return turnIn(this.#waiting, tenantOf(this.namesOf(call.principal, call.peer)), call);
+  }
+
   /**
    * Runs a read that collects its response over several turns, after the other such reads of its client. Side by side
    * they would not end earlier, and each would hold most of a response.
    */
-  async long<T>(call: Pick<Call, "principal" | "peer" | "aborted">, run: (read: LongRead) => Promise<T>): Promise<T> {
+  async long<T>(call: Waiter, run: (read: LongRead) => Promise<T>): Promise<T> {
     const client = tenantOf(this.namesOf(call.principal, call.peer));
-    const before = this.#longReads.get(client);
-    const start = async (): Promise<T> => {
-      if (before !== undefined) await before.then(() => this.next(call));
-      if (call.aborted) throw refused("CANCELED", "canceled by the caller");
-      return run(new LongRead(this, call));
-    };
-    const result = start();
-    const ended = result.then(ignore, ignore);
-    this.#longReads.set(client, ended);
-    await ended;
-    if (this.#longReads.get(client) === ended) this.#longReads.delete(client);
-    return result;
+    const others = this.#longReads.get(client);
+    const waiting = others ?? new FairQueue<() => void>();
+    if (others === undefined) this.#longReads.set(client, waiting);
+    else await turnIn(waiting, client, call);
+    try {
+      if (others !== undefined) await this.next(call);
+      if (call.aborted) throw canceled();
+      return await run(new LongRead(this, call));
+    } finally {
+      const begin = waiting.take();
+      if (begin === undefined) this.#longReads.delete(client);
+      else begin();
+    }
   }
 
   async #run(): Promise<void> {

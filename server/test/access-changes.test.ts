@@ -74,7 +74,7 @@ it("namespaces and their keys take turns with their changes, and the queue has a
   const changes = new AccessChanges();
   const order: string[] = [];
   const run = (namespace: string, key: string) =>
-    changes.run({ principal: new Principal(new Identity("key", key), namespace), peer: "" }, async () =>
+    changes.run({ principal: new Principal(new Identity("key", key), namespace), peer: "", onAbort() {} }, async () =>
       order.push(key),
     );
   await Promise.all(["a1", "a1", "a1", "a1", "a2", "b1"].map((key) => run(key[0], key)));
@@ -84,6 +84,25 @@ it("namespaces and their keys take turns with their changes, and the queue has a
     for (let i = 0; i < 6000; i++) waiting.push(run("a", "a1"));
   }).toThrow(RpcError);
   await Promise.all([...waiting, run("b", "b1")]);
+});
+
+it("a change whose caller leaves gives up its place at once, unless it has begun", async () => {
+  const changes = new AccessChanges();
+  const aborts: (() => void)[] = [];
+  const stays = { principal: new Principal(new Identity("key", "a1"), "a"), peer: "", onAbort() {} };
+  const leaves = { ...stays, onAbort: (run: () => void) => void aborts.push(run) };
+  let end = (_: string): void => {};
+  const held = new Promise<string>((resolve) => (end = resolve));
+  const begun = changes.run(leaves, () => held);
+  // Together more than the limit.
+  for (let round = 0; round < 3; round++) {
+    const left = Array.from({ length: 1000 }, () => changes.run(leaves, async () => "ran").catch(({ code }) => code));
+    for (const abort of aborts.splice(0)) abort();
+    expect(new Set(await Promise.all(left))).toEqual(new Set(["canceled"]));
+  }
+  const later = changes.run(stays, async () => "later");
+  end("begun");
+  expect(await Promise.all([begun, later])).toEqual(["begun", "later"]);
 });
 
 it.each([

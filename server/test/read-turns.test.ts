@@ -29,7 +29,7 @@ it("long reads of one client run one after another, beside those of others, and 
   const reads = turns();
   const order: string[] = [];
   const read = (client: string, what: string, aborted = false): Promise<string> => {
-    const call = { principal: client, peer: "", aborted };
+    const call = { principal: client, peer: "", aborted, onAbort: (run: () => void) => void (aborted && run()) };
     return reads.long(call, async () => {
       order.push(what);
       await reads.next(call);
@@ -42,4 +42,19 @@ it("long reads of one client run one after another, beside those of others, and 
   const results = await Promise.all(all.map((one) => one.catch(({ message }) => message)));
   expect(results).toEqual(["failed", "canceled by the caller", "a3", "b1"]);
   expect(order.join(" ")).toBe("a1 b1 a1' b1' a3 a3'");
+});
+
+it("a caller that leaves gives up its place at once", async () => {
+  const reads = turns();
+  const aborts: (() => void)[] = [];
+  const stays = { principal: "acme", peer: "", aborted: false, onAbort: () => {} };
+  const leaves = { ...stays, onAbort: (run: () => void) => void aborts.push(run) };
+  let end = (): void => {};
+  const running = [reads.first(stays), reads.long(stays, () => new Promise<void>((resolve) => (end = resolve)))];
+  const left = [reads.first(leaves), reads.long(leaves, async () => {})];
+  const later = [reads.first(stays), reads.long(stays, async () => {})];
+  for (const abort of aborts) abort();
+  await Promise.all(left.map((one) => expect(one).rejects.toThrow("canceled by the caller")));
+  end();
+  await Promise.all([...running, ...later]);
 });

@@ -13,6 +13,16 @@ export class FairQueue<Item> {
     else items.push(item);
   }
 
+  /** Takes an item out before its turn. False: it does not wait. */
+  remove(client: string, item: Item): boolean {
+    const items = this.#waiting.get(client) ?? [];
+    const at = items.indexOf(item);
+    if (at < 0) return false;
+    items.splice(at, 1);
+    if (items.length === 0) this.#waiting.delete(client);
+    return true;
+  }
+
   /** The oldest item of the client whose turn it is. Undefined: nothing waits. */
   take(): Item | undefined {
     for (const [client, items] of this.#waiting) {

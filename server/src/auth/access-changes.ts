@@ -1,6 +1,6 @@
 import { setImmediate, setTimeout } from "node:timers/promises";
 import { FairQueue } from "@corvo/protocol";
-import { type Call, OpenLimit } from "@corvo/transport";
+import { type Call, OpenLimit, refused } from "@corvo/transport";
 import { limitNames, principalOf } from "./principal.js";
 
 /** One key may have a third of them. */
@@ -23,15 +23,24 @@ export class AccessChanges {
   private running = false;
   private checkedCalls = 0;
 
-  run<T>(call: Pick<Call, "principal" | "peer">, change: () => Promise<T>): Promise<T> {
+  /** Rejects at once if the caller leaves before its turn. */
+  run<T>(call: Pick<Call, "principal" | "peer" | "onAbort">, change: () => Promise<T>): Promise<T> {
     const who = principalOf(call as Call);
     const tenant = who === undefined || who.overAll ? "" : who.namespace;
     const leave = tenant === "" ? undefined : this.limit.enter(call);
     return new Promise<T>((resolve, reject) => {
       const queue = this.queues.get(tenant) ?? new FairQueue<Change>();
       this.queues.set(tenant, queue);
-      queue.add(who?.identity.keyHash ?? "", () => Promise.resolve().then(change).finally(leave).then(resolve, reject));
+      const credential = who?.identity.keyHash ?? "";
+      const begin: Change = () => Promise.resolve().then(change).finally(leave).then(resolve, reject);
+      queue.add(credential, begin);
       this.turns.add(tenant, queue);
+      call.onAbort(() => {
+        if (!queue.remove(credential, begin)) return;
+        this.turns.remove(tenant, queue);
+        leave?.();
+        reject(refused("CANCELED", "canceled by the caller"));
+      });
       if (!this.running) void this.work();
     });
   }

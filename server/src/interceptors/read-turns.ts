@@ -13,7 +13,7 @@ export const readTurns =
     if (request.stream || request.method.idempotency !== MethodOptions_IdempotencyLevel.NO_SIDE_EFFECTS)
       return next(request);
     const call = callIn(request.contextValues);
-    await readTurns.next(call);
+    await readTurns.first(call);
     if (call.aborted) throw new RpcError("canceled", "", "canceled by the caller");
     guard.checkAgain(call); // it may have waited for seconds
     const response = await next(request);
