@@ -1,3 +1,4 @@
+import { limits, quoted } from "@corvo/protocol";
 import type { Calendar } from "@corvo/replica";
 import { Cron, CronPattern } from "croner";
 import { latestLocalMs, momentOf, offsetMs } from "./local-time.js";
@@ -137,14 +138,17 @@ export function calendarFault(
   expression: string,
   timezone: string,
 ): { field: "cron" | "timezone"; text: string } | undefined {
-  if (!knownTimezone(timezone || "UTC"))
+  // Parsing takes long, and its result is kept under the whole text.
+  if (expression.length > limits.cronBytesMax)
+    return { field: "cron", text: `cron too long: ${expression.length} characters (max ${limits.cronBytesMax})` };
+  if (timezone.length > limits.timezoneBytesMax || !knownTimezone(timezone || "UTC"))
     return {
       field: "timezone",
-      text: `invalid timezone: ${JSON.stringify(timezone)} is unknown; an example is Europe/Madrid`,
+      text: `invalid timezone: ${quoted(timezone)} is unknown; an example is Europe/Madrid`,
     };
   try {
     if (parsed(expression, timezone).runs.after(0) !== undefined) return undefined;
-    return { field: "cron", text: `invalid cron: no date matches ${JSON.stringify(expression)}` };
+    return { field: "cron", text: `invalid cron: no date matches ${quoted(expression)}` };
   } catch (cause) {
     const text = (cause as Error).message.replace(/^Cron\w+: /, "").replace(/\.$/, "");
     return { field: "cron", text: `invalid cron: ${text}` };

@@ -8,6 +8,15 @@ export function lowerAscii(text: string): string {
   return text.replace(/[A-Z]/g, (letter) => String.fromCharCode(letter.charCodeAt(0) + 32));
 }
 
+/** No word that requests choose from is longer. */
+const wordCharsMax = 64;
+
+/** A text for comparing it with words: trimmed and in lower case. A long one matches none, and keeps its case, which saves seconds. */
+export function asciiWord(text: string): string {
+  const word = trimAscii(text);
+  return word.length > wordCharsMax ? word : lowerAscii(word);
+}
+
 /** The text without white space at its ends. */
 export function trimAscii(text: string): string {
   let start = 0;

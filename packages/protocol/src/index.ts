@@ -1,4 +1,4 @@
-export { lowerAscii, trimAscii } from "./ascii.js";
+export { asciiWord, lowerAscii, trimAscii } from "./ascii.js";
 export * from "./bulk.js";
 export * from "./duration.js";
 export * from "./entry.js";

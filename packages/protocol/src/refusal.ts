@@ -21,6 +21,7 @@ type More = Pick<Refusal, "field" | "retryAfterMs">;
 
 const messageCharsMax = 2000;
 const fieldCharsMax = 400;
+const quotedCharsMax = 300;
 
 /** Errors quote the request, whose texts can have megabytes. The end stays, because it says what is wrong. */
 function shortened(text: string, charsMax: number): string {
@@ -33,6 +34,11 @@ function shortened(text: string, charsMax: number): string {
 /** The sentence of an error within its limit. */
 export function shortMessage(message: string): string {
   return shortened(message, messageCharsMax);
+}
+
+/** A text of a request in quotes, for an error. It is cut first: escaping megabytes takes seconds. */
+export function quoted(text: string): string {
+  return JSON.stringify(shortened(text, quotedCharsMax));
 }
 
 /** The facts of an error with the name of its field within its limit. */

@@ -6,6 +6,7 @@ import {
   HealthListResponseSchema,
   HealthCheckResponse_ServingStatus as Status,
 } from "@corvo/gen/health/v1/health_pb.js";
+import { quoted } from "@corvo/protocol";
 import { OpenLimit } from "./core/open-limit.js";
 import { transportLimits } from "./limits.js";
 import type { Call, MessageSink, Route } from "./rpc.js";
@@ -79,7 +80,7 @@ export function createHealth(
             const name = serviceOf(request);
             const status = states.get(name);
             if (status === undefined)
-              throw refused("NOT_FOUND", `unknown service ${JSON.stringify(name)}`, {
+              throw refused("NOT_FOUND", `unknown service ${quoted(name)}`, {
                 field: "service",
               });
             return answer(status);

@@ -15,7 +15,7 @@ import {
   SearchJobsResponseSchema,
   type SearchService,
 } from "@corvo/gen/corvo/v1/search_pb.js";
-import { isServerChainId, parseJobId } from "@corvo/protocol";
+import { isServerChainId, parseJobId, quoted } from "@corvo/protocol";
 import { type Call, refused, Turn } from "@corvo/transport";
 import { type Asker, BadCondition, type JobFilter, TooSlow, ViewUnavailable } from "@corvo/view";
 import { fullName, ownName } from "../auth/names.js";
@@ -73,7 +73,7 @@ const countedFields = /^(state|queue|priority|error_group|worker_id|(tags|payloa
 async function countJobs(group: Group, call: Call, request: CountJobsRequest): Promise<CountJobsResponse> {
   const wrong = request.by.find((name) => !countedFields.test(name));
   if (wrong !== undefined)
-    throw refused("INVALID_VALUE", `jobs cannot be counted by ${JSON.stringify(wrong)}`, {
+    throw refused("INVALID_VALUE", `jobs cannot be counted by ${quoted(wrong)}`, {
       field: "by",
     });
   const who = principalOf(call);

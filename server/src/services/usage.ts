@@ -6,7 +6,7 @@ import type {
   GetUsageSummaryRequest,
   GetUsageSummaryResponseSchema,
 } from "@corvo/gen/corvo/v1/budget_pb.js";
-import { parseDuration } from "@corvo/protocol";
+import { parseDuration, quoted } from "@corvo/protocol";
 import { type Call, refused } from "@corvo/transport";
 import { mayKnowQueue, ownName } from "../auth/names.js";
 import { principalOf } from "../auth/principal.js";
@@ -34,7 +34,7 @@ function settledPeriod(given: string): { period: string; ms: number } {
   const period = given || defaultPeriod;
   const ms = periodMs(period);
   if (Number.isNaN(ms)) {
-    throw refused("INVALID_PERIOD", `invalid period ${JSON.stringify(period)}: a duration like 90m, 24h or 7d`, {
+    throw refused("INVALID_PERIOD", `invalid period ${quoted(period)}: a duration like 90m, 24h or 7d`, {
       field: "period",
     });
   }
@@ -113,7 +113,7 @@ function groupingOf(text: string): UsageGrouping | undefined {
   const found = groupings.find((one) => one === text);
   if (found !== undefined) return found;
   const known = `one of: none, ${groupings.join(", ")}`;
-  throw refused("INVALID_PERIOD", `invalid group_by ${JSON.stringify(text)}: ${known}`, {
+  throw refused("INVALID_PERIOD", `invalid group_by ${quoted(text)}: ${known}`, {
     field: "group_by",
   });
 }

@@ -1,5 +1,5 @@
 import { AgentConfigReader, EnqueueRequestReader } from "@corvo/gen/corvo/v1/worker_fast.js";
-import { commandFlags, limits, lowerAscii, type Refusal, refuse, refuseAsInvalid, trimAscii } from "@corvo/protocol";
+import { asciiWord, commandFlags, limits, type Refusal, refuse, refuseAsInvalid } from "@corvo/protocol";
 import { addIteration, IterationStatus } from "../agent/iterations.js";
 import { policyAgainst } from "../agent/policies.js";
 import { alert, BudgetInt, BudgetNum, OnExceed, perJobBudget } from "../budget/budgets.js";
@@ -102,7 +102,7 @@ export function acknowledge(s: State, row: number, r: Acknowledgement, flags: nu
     complete(s, row, documentEdit(r, flags, false));
     return completed;
   }
-  const status = words ? lowerAscii(trimAscii(textOf(r.buf, r.agentStatusStart, r.agentStatusEnd))) : "";
+  const status = words ? asciiWord(textOf(r.buf, r.agentStatusStart, r.agentStatusEnd)) : "";
   const isAgent = (s.jobs.flags(row) & JobFlag.agent) !== 0 || configOf(s, row) !== undefined;
   const refusal = statusRefusal(r, status, isAgent) ?? (continues(status) ? noMemoryToContinue(s, row, r) : undefined);
   if (refusal !== undefined) return refusal;
@@ -147,7 +147,7 @@ export function stateOf({ outcome }: Acknowledged): string {
  */
 function stepStatus({ buf, stepStatusStart: start = 0, stepStatusEnd: end = 0 }: Acknowledgement): boolean | undefined {
   if (end === start) return false;
-  const status = lowerAscii(trimAscii(textOf(buf, start, end)));
+  const status = asciiWord(textOf(buf, start, end));
   return status === "exit" ? true : status === "" || status === "continue" ? false : undefined;
 }
 
@@ -278,7 +278,7 @@ function settleIteration(
  */
 function holdReason(s: State, row: number, r: Acknowledgement, status: string): Uint8Array | undefined {
   const own = r.buf.slice(r.holdReasonStart, cutText(r.buf, r.holdReasonStart, r.holdReasonEnd, noteBytesMax));
-  const given = trimAscii(textOf(own, 0, own.length)) === "" ? undefined : own;
+  const given = textOf(own, 0, own.length) === "" ? undefined : own;
   if (status === "hold") return given ?? nothing();
   const policy = policyAgainst(s, row, facts.iteration, facts.agentCostNanos);
   if (policy !== undefined) return given ?? encoder.encode(`approval policy matched: ${policy}`);

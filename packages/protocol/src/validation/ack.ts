@@ -15,10 +15,11 @@ import {
   ReleaseRequestSchema,
   StepRequestSchema,
 } from "@corvo/gen/corvo/v1/worker_pb.js";
-import { lowerAscii, trimAscii } from "../ascii.js";
+import { asciiWord } from "../ascii.js";
 import { isBlank } from "../json-members.js";
 import { limits } from "../limits.js";
 import type { Refusal } from "../refusal.js";
+import { quoted } from "../refusal.js";
 import { textOf } from "../utf8.js";
 import { inspectJob, nestedDryRun, normalizeJob, unlessBlank } from "./enqueue.js";
 import {
@@ -144,10 +145,10 @@ export function holderViolation(r: {
 function agentStatusViolation(buf: Uint8Array, start: number, end: number, field: string): Violation | undefined {
   if (end === start) return undefined;
   mustBeUtf8(buf, start, end, field);
-  const given = textOf(buf, start, Math.min(end, start + limits.backoffNameBytesMax));
-  const status = lowerAscii(trimAscii(given));
+  const given = textOf(buf, start, end);
+  const status = asciiWord(given);
   if (status === "" || status === "done" || status === "continue" || status === "hold") return undefined;
-  return violation("INVALID_VALUE", field, `invalid ${field} ${JSON.stringify(given)}`);
+  return violation("INVALID_VALUE", field, `invalid ${field} ${quoted(given)}`);
 }
 
 function inspectStep(r: StepRequestReader, options: ValidationOptions, findings: Findings): Violation | undefined {

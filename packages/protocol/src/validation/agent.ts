@@ -11,6 +11,7 @@ import {
 import { isBlank } from "../json-members.js";
 import { limits } from "../limits.js";
 import type { Refusal } from "../refusal.js";
+import { quoted } from "../refusal.js";
 import { textOf } from "../utf8.js";
 import { unlessBlank } from "./enqueue.js";
 import { jsonObjectViolation, mustBeUtf8, textViolation } from "./fields.js";
@@ -79,9 +80,7 @@ function tagsViolation(r: SetApprovalPolicyRequestReader): Violation | undefined
       `a policy can have ${limits.policyTagsMax} tags, not ${tags.length}`,
     );
   const odd = tags.find(([, value]) => typeof value !== "string");
-  return (
-    odd && violation("INVALID_POLICY", "tags_json", `the value of the tag ${JSON.stringify(odd[0])} must be a string`)
-  );
+  return odd && violation("INVALID_POLICY", "tags_json", `the value of the tag ${quoted(odd[0])} must be a string`);
 }
 
 interface WithRequestId {

@@ -3,6 +3,7 @@ import { DeleteBudgetRequestSchema, SetBudgetRequestSchema } from "@corvo/gen/co
 import { limits } from "../limits.js";
 import { namespacePattern } from "../namespace-name.js";
 import type { Refusal } from "../refusal.js";
+import { quoted } from "../refusal.js";
 import { textOf } from "../utf8.js";
 import { mustBeUtf8, textViolation } from "./fields.js";
 import { admit, defaultOptions, type ValidRequest, type Violation, violation } from "./validate-request.js";
@@ -35,12 +36,12 @@ function inspectBudget(r: SetBudgetRequestReader): Violation | undefined {
   mustBeUtf8(buf, r.onExceedStart, r.onExceedEnd, "on_exceed");
   const scope = textOf(buf, r.scopeStart, r.scopeEnd);
   if (scope !== "queue" && scope !== "tag" && scope !== "global")
-    return violation("INVALID_BUDGET", "scope", `invalid budget scope: ${JSON.stringify(scope)}`);
+    return violation("INVALID_BUDGET", "scope", `invalid budget scope: ${quoted(scope)}`);
   if (r.targetEnd === r.targetStart && scope !== "global")
-    return violation("INVALID_BUDGET", "target", `target is required for scope ${JSON.stringify(scope)}`);
+    return violation("INVALID_BUDGET", "target", `target is required for scope ${quoted(scope)}`);
   const onExceed = textOf(buf, r.onExceedStart, r.onExceedEnd);
   if (!["", "hold", "reject", "alert_only"].includes(onExceed))
-    return violation("INVALID_BUDGET", "on_exceed", `invalid on_exceed: ${JSON.stringify(onExceed)}`);
+    return violation("INVALID_BUDGET", "on_exceed", `invalid on_exceed: ${quoted(onExceed)}`);
   if (!r.hasDailyUsd && !r.hasPerJobUsd)
     return violation("INVALID_BUDGET", "daily_usd", "at least one limit is required (daily_usd or per_job_usd)");
   return (
@@ -56,7 +57,7 @@ function namespaceViolation({ buf, namespaceStart, namespaceEnd }: DeleteBudgetR
   mustBeUtf8(buf, namespaceStart, namespaceEnd, "namespace");
   const name = textOf(buf, namespaceStart, namespaceEnd);
   if (name === "" || namespacePattern.test(name)) return undefined;
-  return violation("INVALID_VALUE", "namespace", `${JSON.stringify(name)} is not the name of a namespace`);
+  return violation("INVALID_VALUE", "namespace", `${quoted(name)} is not the name of a namespace`);
 }
 
 function amountViolation(given: boolean, usd: number, field: string): Violation | undefined {

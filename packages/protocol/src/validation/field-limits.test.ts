@@ -88,3 +88,8 @@ test("limits inside a message are checked, and the error names the way to it", (
     "worker.slots must be >= 0",
   ]);
 });
+
+test("a long text is cut before it is escaped", () => {
+  const [, , text] = faultOf(SetBudgetRequestSchema, { scope: "\x01".repeat(100_000) })!;
+  expect(text).toBe(`invalid budget scope: "${"\\u0001".repeat(149)}…${"\\u0001".repeat(149)}"`);
+});

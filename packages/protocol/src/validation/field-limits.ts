@@ -1,5 +1,6 @@
 import { type DescField, type DescMessage, getOption, hasOption, type Message } from "@bufbuild/protobuf";
 import { type FieldRules, field as fieldOption } from "@corvo/gen/corvo/options/v1/options_pb.js";
+import { quoted } from "../refusal.js";
 import { type Violation, violation } from "./validate-request.js";
 
 /**
@@ -8,6 +9,9 @@ import { type Violation, violation } from "./validate-request.js";
  */
 export class FieldLimits {
   private readonly plans = new Map<DescMessage, FieldPlan[]>();
+
+  /** `itemsMax`: for lists without a limit in the proto. 0: none. */
+  constructor(private readonly itemsMax = 0) {}
 
   /** Returns the first violation of a request. Undefined: there is none. */
   fault(desc: DescMessage, request: Message): Violation | undefined {
@@ -35,8 +39,9 @@ export class FieldLimits {
     if (rules?.required && list.length === 0) return violation("REQUIRED", name, `${name} is required`);
     if (rules !== undefined && list.length < rules.minItems)
       return violation("INVALID_VALUE", name, `${name} must have at least ${rules.minItems} elements`);
-    if (rules !== undefined && rules.maxItems > 0 && list.length > rules.maxItems)
-      return violation("TOO_LARGE", name, `too many ${name}: ${list.length} (max ${rules.maxItems})`);
+    const itemsMax = rules?.maxItems || this.itemsMax;
+    if (itemsMax > 0 && list.length > itemsMax)
+      return violation("TOO_LARGE", name, `too many ${name}: ${list.length} (max ${itemsMax})`);
     if (rules?.items === undefined && desc.message === undefined) return undefined;
     for (const [i, value] of list.entries()) {
       const fault = this.valueViolation(desc, rules?.items, value, `${name}[${i}]`);
@@ -72,7 +77,8 @@ export class FieldLimits {
       const rules = hasOption(one, fieldOption) ? getOption(one, fieldOption) : undefined;
       const limited = rules !== undefined && isLimited(rules);
       const nested = one.message !== undefined && one.fieldKind !== "map" && this.planOf(one.message).length > 0;
-      if (limited || nested) plan.push({ desc: one, rules: limited ? rules : undefined });
+      const counted = one.fieldKind === "list" && this.itemsMax > 0;
+      if (limited || nested || counted) plan.push({ desc: one, rules: limited ? rules : undefined });
     }
     return plan;
   }
@@ -97,7 +103,7 @@ function textViolation(rules: FieldRules, text: string, name: string): Violation
   if (rules.words.length > 0 && !rules.words.includes(text))
     return wrong(rules, name, text, `${name} must be one of: ${rules.words.join(", ")}`);
   if (rules.pattern !== "" && !matches(rules.pattern, text))
-    return wrong(rules, name, text, `invalid ${name}: ${JSON.stringify(text)}`);
+    return wrong(rules, name, text, `invalid ${name}: ${quoted(text)}`);
   return undefined;
 }
 
@@ -114,7 +120,9 @@ function wrong(rules: FieldRules, name: string, value: string | number, usual: s
   return violation(
     "INVALID_VALUE",
     name,
-    rules.refusal === "" ? usual : rules.refusal.replace("%", () => JSON.stringify(value)),
+    rules.refusal === ""
+      ? usual
+      : rules.refusal.replace("%", () => (typeof value === "string" ? quoted(value) : String(value))),
   );
 }
 

@@ -7,6 +7,7 @@ import { HeartbeatRequestSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { isBlank } from "../json-members.js";
 import { limits } from "../limits.js";
 import type { Refusal } from "../refusal.js";
+import { quoted } from "../refusal.js";
 import { textOf } from "../utf8.js";
 import { holderViolation, named } from "./ack.js";
 import { unlessBlank } from "./enqueue.js";
@@ -58,7 +59,7 @@ function inspectHeartbeat(r: HeartbeatRequestReader, options: ValidationOptions)
     const fault = updateViolation(update, options);
     if (update.hasUnknown) r.hasUnknown = true;
     if (fault === undefined || r.hasUnknown) continue;
-    const field = `jobs[${JSON.stringify(textOf(buf, r.jobsKeyStart[i], r.jobsKeyEnd[i]))}].${fault.field}`;
+    const field = `jobs[${quoted(textOf(buf, r.jobsKeyStart[i], r.jobsKeyEnd[i]))}].${fault.field}`;
     return { ...(named(buf, r.jobsKeyStart[i], r.jobsKeyEnd[i], fault) ?? fault), field };
   }
   return r.hasWorker ? factsViolation(r) : undefined;

@@ -1,4 +1,5 @@
 import type { Reason } from "../reasons.js";
+import { quoted } from "../refusal.js";
 import { type Violation, violation } from "./validate-request.js";
 
 /** Scheme, any user, then host and port in printable ASCII without `%`: at most as long as a name of DNS with a port. */
@@ -26,7 +27,7 @@ export function urlViolation(text: string, field: string, reason: Reason): Viola
   const url = parseHttpUrl(text);
   if (url === undefined) {
     const hint = /^https?:\/\/[^/?#]*[^ -~]/i.test(text) ? "; write its host in Punycode (xn--)" : "";
-    return violation(reason, field, `${field} is invalid: ${JSON.stringify(text)}${hint}`);
+    return violation(reason, field, `${field} is invalid: ${quoted(text)}${hint}`);
   }
   return url.username !== "" || url.password !== ""
     ? violation(reason, field, `${field} must not have a user name or password`)

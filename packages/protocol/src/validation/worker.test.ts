@@ -62,6 +62,8 @@ describe("ack and fail", () => {
     expect(ack({ jobId: id, ackStatus: "no" })).toBe('INVALID_VALUE ack_status: invalid ack_status "no"');
     expect(ack({ jobId: id, usage: { costUsd: Number.NaN } })).toContain("INVALID_VALUE usage.cost_usd");
     expect(ack({ jobId: id, usage: { costUsd: -1, inputTokens: -5n } })).toBe("as it came");
+    // The engine reads the whole text.
+    expect(ack({ jobId: id, agentStatus: `done${" ".repeat(100)}X` })).toMatch(/^INVALID_VALUE agent_status/);
     expect(ack({ jobId: id, agentStatus: "maybe" })).toBe('INVALID_VALUE agent_status: invalid agent_status "maybe"');
     expect(ack({ jobId: id, resultJson: " " })).toBe("encoded again");
   });
