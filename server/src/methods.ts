@@ -65,8 +65,8 @@ export function publicRoutes(group: Group, traces: Tracing | undefined): Route[]
   const interceptors = [
     audit(group.guard.audit, group.guard.directory),
     ...tracing,
+    fieldLimits(group), // before all that waits: a decoded request can be much larger than its counted bytes
     logIndex(group),
-    fieldLimits,
     readTurns(group),
   ];
   const ofAccess = [...interceptors, oneChange(group)];

@@ -39,6 +39,7 @@ for (const file of readdirSync(folder).filter((name) => name.endsWith("_pb.ts"))
 const anonymous = "GetIdentityProvider";
 /** Without these fields, the request is rejected before anything is read. */
 const needed: Record<string, object> = {
+  BulkGetJobs: { jobIds: ["none"] },
   SearchFulltext: { q: "x" },
   CompareErrorGroup: { id: "none" },
   PreviewBulk: { action: "cancel", filter: { queue: "x" } },
@@ -143,6 +144,15 @@ describe.each(names)("over %s", (transport) => {
       rows.filter(({ said }) => !/^this node has applied log index \d+, but 1000000 was requested$/.test(said.reason)),
     ).toEqual([]);
   });
+});
+
+it.each([
+  ["bulkGetJobs", "too many job_ids", { jobIds: Array(10_001).fill("x") }],
+  ["searchJobs", "too many state", { state: Array(10_001).fill("x") }],
+])("%s with a list that is too long is refused before it would wait", async (name, text, lists) => {
+  const method = methods.find(({ localName }) => localName === name)!;
+  const message = { ...lists, minIndex: 1_000_000n } as never;
+  await expect(transports.connect.unary(method, undefined, undefined, {}, message)).rejects.toThrow(text);
 });
 
 it("REST says it of writes and refusals too, and to nobody who may not call", async () => {

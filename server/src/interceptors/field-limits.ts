@@ -2,17 +2,27 @@ import type { DescMethod } from "@bufbuild/protobuf";
 import type { Interceptor } from "@connectrpc/connect";
 import { FieldLimits, refusalOf } from "@corvo/protocol";
 import { RpcError, restBindings, restExtensions } from "@corvo/transport";
+import type { Group } from "../group.js";
+import { callIn } from "../rpc/call-context.js";
 import { toRpcError } from "../rpc/context.js";
+import { readsEngine, reportsIndex, setLogIndex } from "./log-index.js";
 
-const limits = new FieldLimits();
+const ofChanges = new FieldLimits();
+/** Reads wait, and a long list of short texts takes several times its counted bytes. No read needs so many items. */
+const ofReads = new FieldLimits(10_000);
 
 /** Rejects requests that are outside the limits that the protos set on their fields. */
-export const fieldLimits: Interceptor = (next) => (request) => {
-  const violation = request.stream ? undefined : limits.fault(request.method.input, request.message);
-  if (violation === undefined) return next(request);
-  const { code, reason, message, more } = toRpcError(refusalOf(violation));
-  throw new RpcError(code, reason, message, { ...more, restCode: restCodeOf(request.method) });
-};
+export const fieldLimits =
+  (group: Group): Interceptor =>
+  (next) =>
+  (request) => {
+    const limits = readsEngine(request.method) ? ofReads : ofChanges;
+    const violation = request.stream ? undefined : limits.fault(request.method.input, request.message);
+    if (violation === undefined) return next(request);
+    if (reportsIndex(request.method)) setLogIndex(callIn(request.contextValues), group.replica.engine.appliedIndex);
+    const { code, reason, message, more } = toRpcError(refusalOf(violation));
+    throw new RpcError(code, reason, message, { ...more, restCode: restCodeOf(request.method) });
+  };
 
 /** The code that REST reports for all errors of a method, if it has one. */
 function restCodeOf(method: DescMethod): string | undefined {

@@ -34,8 +34,13 @@ export const logIndex =
     return response;
   };
 
-function readsEngine(method: DescMethod): boolean {
+export function readsEngine(method: DescMethod): boolean {
   return method.idempotency === MethodOptions_IdempotencyLevel.NO_SIDE_EFFECTS;
+}
+
+/** True: its errors, too, have the index that was applied. */
+export function reportsIndex(method: DescMethod): boolean {
+  return readsEngine(method) && !setThemselves.has(method.name);
 }
 
 /** They read the view, whose index they report themselves, or nothing that is in the log. */
