@@ -1,5 +1,5 @@
 import { AgentConfigReader, EnqueueRequestReader } from "@corvo/gen/corvo/v1/worker_fast.js";
-import { asciiWord, commandFlags, limits, type Refusal, refuse, refuseAsInvalid } from "@corvo/protocol";
+import { asciiWord, commandFlags, limits, type Refusal, refuse, refuseAsInvalid, trimAscii } from "@corvo/protocol";
 import { addIteration, IterationStatus } from "../agent/iterations.js";
 import { policyAgainst } from "../agent/policies.js";
 import { alert, BudgetInt, BudgetNum, OnExceed, perJobBudget } from "../budget/budgets.js";
@@ -278,7 +278,7 @@ function settleIteration(
  */
 function holdReason(s: State, row: number, r: Acknowledgement, status: string): Uint8Array | undefined {
   const own = r.buf.slice(r.holdReasonStart, cutText(r.buf, r.holdReasonStart, r.holdReasonEnd, noteBytesMax));
-  const given = textOf(own, 0, own.length) === "" ? undefined : own;
+  const given = trimAscii(textOf(own, 0, own.length)) === "" ? undefined : own;
   if (status === "hold") return given ?? nothing();
   const policy = policyAgainst(s, row, facts.iteration, facts.agentCostNanos);
   if (policy !== undefined) return given ?? encoder.encode(`approval policy matched: ${policy}`);
