@@ -151,6 +151,8 @@ test(
       await cleanUp();
       expect(history.faults, `again: ${again}`).toEqual([]);
       jobs += history.jobs.size;
+      const unanswered = [...history.jobs.values()].filter(({ acks }) => acks === 0).length;
+      console.log(`${unanswered} jobs were completed by an acknowledgement that got no response`);
     }
     console.log(`${count} faults, ${jobs} jobs, none lost`);
     expect(jobs).toBeGreaterThan(count * 10);

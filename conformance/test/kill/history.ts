@@ -23,8 +23,8 @@ export class History {
   private readonly byRequest = new Map<string, string>();
   readonly faults: string[] = [];
   next = 1;
-  /** Jobs without an acknowledged completion. */
-  open = 0;
+  /** IDs of the jobs that surely need a worker. One whose acknowledgement got no response may never be delivered again. */
+  readonly open = new Set<string>();
   private waiting: (() => void)[] = [];
 
   constructor(readonly queues: readonly string[] = ["kill.q"]) {}
@@ -45,7 +45,7 @@ export class History {
     if (seen && seen.n !== n) this.faults.push(`J3: ${id} was answered for jobs ${seen.n} and ${n}`);
     if (seen) return;
     this.jobs.set(id, { n, acks: 0, ackUnknown: false, deliveries: [] });
-    this.open++;
+    this.open.add(id);
   }
 
   /** The call got a response. */
@@ -72,6 +72,12 @@ export class History {
       if (fence === last.fence || (fence < last.fence && last.atMs < sentMs))
         this.faults.push(`J5: ${id} was delivered with fence ${fence} after ${last.fence}`);
     seen.deliveries.push({ fence, atMs: performance.now() });
+    if (seen.acks === 0) this.open.add(id);
+  }
+
+  /** An acknowledgement has ended, with or without a response. */
+  mayBeCompleted(id: string): void {
+    if (this.open.delete(id)) this.wake();
   }
 
   acked(id: string, fence: bigint): void {
@@ -81,14 +87,11 @@ export class History {
     seen.ackedFence = fence;
     if (seen.deliveries.some((other) => other.fence > fence))
       this.faults.push(`J4: ${id} was completed with fence ${fence}, which was not its last`);
-    if (seen.acks === 1) {
-      this.open--;
-      this.wake();
-    }
+    this.mayBeCompleted(id);
     if (seen.acks > 1) this.faults.push(`J4: ${id} was accepted as completed ${seen.acks} times`);
   }
 
-  /** Resolves when a completion was acknowledged, or `wake` is called. */
+  /** Resolves when a job is no longer open, or `wake` is called. */
   lessOpen(): Promise<void> {
     return new Promise((resolve) => this.waiting.push(resolve));
   }

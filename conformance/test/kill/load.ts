@@ -70,7 +70,7 @@ async function add(
 const openMax = 120;
 
 async function room(history: History): Promise<boolean> {
-  if (history.open < openMax) return true;
+  if (history.open.size < openMax) return true;
   await history.lessOpen();
   return false;
 }
@@ -117,6 +117,7 @@ async function complete(client: CorvoClient, history: History, { id, fence }: Fe
     // The lease may have ended, or an earlier acknowledgement without a response was successful. It was refused, so it
     // changed nothing.
     const refused = thrown instanceof CorvoError && !thrown.outcomeUnknown;
+    if (!refused) history.mayBeCompleted(id);
     if (!refused || (thrown.reason !== "STALE_FENCE" && thrown.reason !== "WRONG_STATE")) throw thrown;
   }
 }
