@@ -172,3 +172,11 @@ test("numbers have one order and one canonical spelling, whatever they look like
   for (const same of ["120", "120.0", "1.2e2", "0.12E+3", "12000e-2"])
     expect(canonicalDecimal(same)).toBe(canonicalDecimal("120"));
 });
+
+test("long tags have short entries in the index, and are found exactly", () => {
+  const key = "k".repeat(15_000);
+  const texts = [{ a: "v", n: 1 }, { a: "w", n: 2 }, { b: "v" }].map((members) => JSON.stringify({ [key]: members }));
+  expect(found("tags", texts, tagCondition(`${key}.a`, "v"))).toEqual([texts[0]]);
+  expect(found("tags", texts, tagCondition(`${key}.n`, "2.0"))).toEqual([texts[1]]);
+  expect(db.prepare("SELECT max(length(pair)) FROM tags").pluck().get()).toBeLessThanOrEqual(128);
+});

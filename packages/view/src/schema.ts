@@ -3,7 +3,7 @@ import type BetterSqlite3 from "better-sqlite3";
 export type Db = BetterSqlite3.Database;
 
 /** Incremented with each change of the tables. A file of another version is rebuilt. */
-export const schemaVersion = 10;
+export const schemaVersion = 11;
 
 /**
  * One row per job in any state. `seq` is also the order of creation. Times are Unix milliseconds. There are few

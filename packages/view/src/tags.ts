@@ -1,3 +1,4 @@
+import { createHash } from "node:crypto";
 import { canonicalDecimal, compareDecimals, isDecimal } from "./decimal.js";
 import type { Condition } from "./jq.js";
 import type { Db } from "./schema.js";
@@ -5,6 +6,8 @@ import type { Db } from "./schema.js";
 /** Separates the path and the value of a tag. */
 export const pairSeparator = "\u001f";
 const pairsMax = 64;
+/** Longer entries are stored as a hash, because all members of an object repeat its path. */
+const pairCharsMax = 128;
 
 /** Columns that few jobs have and that never change. */
 export interface Rare {
@@ -41,7 +44,9 @@ export function pairsOfJob(job: Rare): string[] {
  * distinguishes them.
  */
 export function tagPair(path: string, value: string): string {
-  return `${path}${pairSeparator}${isDecimal(value) ? canonicalDecimal(value) : value}`;
+  const pair = `${path}${pairSeparator}${isDecimal(value) ? canonicalDecimal(value) : value}`;
+  // A hash has no separator, so it never equals a short entry.
+  return pair.length <= pairCharsMax ? pair : createHash("sha256").update(pair).digest("base64");
 }
 
 /** Adds the SQL function that `tagCondition` uses. */
