@@ -7,6 +7,7 @@ import { TooSlow } from "./search.js";
 class FakeThread implements Thread {
   /** The text that was searched last. */
   asked = "";
+  terminated = false;
   private answer: (message: FromReader) => void = () => {};
 
   postMessage(message: ToReader): void {
@@ -15,7 +16,9 @@ class FakeThread implements Thread {
   on(event: "message" | "error", run: ((message: FromReader) => void) & ((cause: Error) => void)): void {
     if (event === "message") this.answer = run;
   }
-  async terminate(): Promise<void> {}
+  async terminate(): Promise<void> {
+    this.terminated = true;
+  }
 
   /** Ends the present query and waits until the next one was given out. */
   async end(message: FromReader = { type: "answer", bytes: new Uint8Array(0), selection: undefined }): Promise<void> {
@@ -101,11 +104,29 @@ it("a pause waits for running queries, and the next ones wait for it", async () 
 it("a thread has more time for its first query, because it has to start", async () => {
   vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] });
   onTestFinished(() => void vi.useRealTimers());
-  const { threads, ask } = readers();
+  const { all, threads, ask } = readers();
   const first = ask("acme", "a1");
   vi.advanceTimersByTime(8000);
   await Promise.all([first, threads[0].end()]);
+  expect(threads[0].terminated).toBe(false);
   const second = ask("acme", "a2");
   vi.advanceTimersByTime(8000);
-  await expect(second).rejects.toBeInstanceOf(TooSlow);
+  expect(threads[0].terminated).toBe(true);
+  await Promise.all([expect(second).rejects.toThrow("stopping"), all.stop()]);
+});
+
+it("a quick query that does not answer loses its thread soon, and starts again as a long one", async () => {
+  vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] });
+  onTestFinished(() => void vi.useRealTimers());
+  const { threads, ask } = readers();
+  await Promise.all([ask("acme", "a1"), threads[0].end()]);
+  const stuck = ask("acme", "a2");
+  vi.advanceTimersByTime(2250);
+  expect(threads[0].terminated).toBe(true);
+  await new Promise((resolve) => setImmediate(resolve));
+  void ask("beta", "b1");
+  expect(threads.slice(1).map((thread) => thread.asked)).toEqual(["a2", "b1"]);
+  await threads[2].end();
+  vi.advanceTimersByTime(17_000);
+  await expect(stuck).rejects.toBeInstanceOf(TooSlow);
 });

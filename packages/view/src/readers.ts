@@ -131,7 +131,7 @@ export class Readers {
     const { question, kind } = asked;
     const timeMs = kind === "quick" ? Math.min(quickMs, asked.timeMs) : asked.timeMs;
     reader.asked = asked;
-    const patienceMs = asked.timeMs + graceMs + (reader.timer === undefined ? startMs : 0);
+    const patienceMs = timeMs + graceMs + (reader.timer === undefined ? startMs : 0);
     reader.timer = setTimeout(() => this.terminate(reader), patienceMs);
     reader.worker.postMessage({ type: "ask", question, timeMs });
   }
@@ -167,13 +167,19 @@ export class Readers {
 
   private terminate(reader: Reader): void {
     void reader.worker.terminate();
-    this.end(reader, new TooSlow("the search took too long"));
+    const asked = this.remove(reader);
+    if (asked !== undefined) this.answered(asked, { type: "refused", why: "slow", error: "the search took too long" });
   }
 
   private end(reader: Reader, cause: Error): void {
+    this.remove(reader)?.reject(cause);
+  }
+
+  /** The next query gets a new thread. */
+  private remove(reader: Reader): Asked | undefined {
     const at = this.readers.indexOf(reader);
     if (at >= 0) this.readers[at] = undefined;
-    this.release(reader)?.reject(cause);
+    return this.release(reader);
   }
 
   async stop(): Promise<void> {
