@@ -354,6 +354,13 @@ describe("POST /jobs/count", () => {
     expect((await rest.post("jobs/count", { filter: { colour: "red" } })).status).toBe(400);
   });
 
+  it("rejects a long name of a field", async () => {
+    const longest = "payload.".padEnd(1024, "k");
+    expect(await count({ by: [longest] })).toEqual([5, ""]);
+    const { status, json } = await rest.post("jobs/count", { by: [`${longest}k`] });
+    expect([status, json.field]).toEqual([400, "by"]);
+  });
+
   it("rejects more tags than a search can have", async () => {
     const tags = Object.fromEntries(Array.from({ length: 1500 }, (_, i) => [`t${i}`, "v"]));
     const { status, json } = await rest.post("jobs/search", { tags });

@@ -13,6 +13,7 @@ const differenceMin = 0.2;
 const valuesMax = 200;
 const depthMax = 4;
 const valueCharsMax = 128;
+const nameCharsMax = 128;
 
 interface Row {
   priority: number;
@@ -22,20 +23,22 @@ interface Row {
 
 /** Compares the latest jobs of a group of errors with completed ones of the queue, as a CompareErrorGroupResponse. */
 export function compareGroup(db: Db, group: string, queue: string, index: number): Uint8Array {
-  const rows = (where: string, ...values: string[]): Row[] =>
+  // One row at a time, so that `in_time` also limits the work on them.
+  const rows = (where: string, ...values: string[]): Iterable<Row> =>
     db
       .prepare(
         `SELECT j.priority, j.tags, j.payload FROM jobs j ${where} AND in_time() ORDER BY j.seq DESC LIMIT ${jobsMax}`,
       )
-      .all(...values) as Row[];
-  const failed = rows("INDEXED BY jobs_cause WHERE j.cause = ?", group);
-  const completed = rows(
-    `INDEXED BY jobs_queue WHERE j.queue = (SELECT serial FROM queues WHERE name = ?) AND j.state = ${JobState.completed}`,
-    queue,
+      .iterate(...values) as Iterable<Row>;
+  const failed = sharesOf(rows("INDEXED BY jobs_cause WHERE j.cause = ?", group));
+  const completed = sharesOf(
+    rows(
+      `INDEXED BY jobs_queue WHERE j.queue = (SELECT serial FROM queues WHERE name = ?) AND j.state = ${JobState.completed}`,
+      queue,
+    ),
   );
-  const [inFailed, inCompleted] = [sharesOf(failed), sharesOf(completed)];
-  const facts = [...inFailed]
-    .map(([key, share]) => ({ key, failed: share, completed: inCompleted.get(key) ?? 0 }))
+  const facts = [...failed.shares]
+    .map(([key, share]) => ({ key, failed: share, completed: completed.shares.get(key) ?? 0 }))
     .filter((one) => one.failed - one.completed >= differenceMin)
     .sort((a, b) => b.failed - b.completed - (a.failed - a.completed) || (a.key < b.key ? -1 : 1))
     .slice(0, factsMax)
@@ -43,24 +46,26 @@ export function compareGroup(db: Db, group: string, queue: string, index: number
       const [name, value] = JSON.parse(key) as [string, string];
       return { name, value, ...shares };
     });
-  const response = { facts, failed: failed.length, completed: completed.length, logIndex: BigInt(index) };
+  const response = { facts, failed: failed.jobs, completed: completed.jobs, logIndex: BigInt(index) };
   return toBinary(CompareErrorGroupResponseSchema, create(CompareErrorGroupResponseSchema, response));
 }
 
 /** Share of the jobs that have a value, by name and value. */
-function sharesOf(rows: readonly Row[]): Map<string, number> {
-  const shares = new Map<string, number>();
+function sharesOf(rows: Iterable<Row>): { jobs: number; shares: Map<string, number> } {
+  const counts = new Map<string, number>();
+  let jobs = 0;
   for (const { priority, tags, payload } of rows) {
+    jobs++;
     const found = new Set([JSON.stringify(["priority", priorityName(priority)])]);
     gather(found, "tags", JSON.parse(tags ?? "{}"), 0);
     gather(found, "payload", JSON.parse(payload), 0);
-    for (const key of found) shares.set(key, (shares.get(key) ?? 0) + 1 / rows.length);
+    for (const key of found) counts.set(key, (counts.get(key) ?? 0) + 1);
   }
-  return shares;
+  return { jobs, shares: new Map(Array.from(counts, ([key, count]) => [key, count / jobs])) };
 }
 
 function gather(found: Set<string>, name: string, value: unknown, depth: number): void {
-  if (found.size >= valuesMax || value === null) return;
+  if (found.size >= valuesMax || value === null || name.length > nameCharsMax) return;
   if (typeof value !== "object") {
     const text = String(value);
     if (text.length <= valueCharsMax) found.add(JSON.stringify([name, text]));

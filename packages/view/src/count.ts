@@ -21,6 +21,8 @@ export interface CountQuery {
 
 /** Further values of a field are not counted, only those that were found first. */
 const valuesMax = 10_000;
+/** Longer values are not counted. A part of one would be no value that a search finds. */
+const valueCharsMax = 1024;
 
 /** Columns that the database returns for a field. Values in JSON are returned as JSON, because numbers can be long. */
 function columnsOf(name: string): { sql: string; values: string[] } {
@@ -32,6 +34,8 @@ function columnsOf(name: string): { sql: string; values: string[] } {
     worker_id: "j.worker",
   };
   if (Object.hasOwn(simple, name)) return { sql: simple[name as keyof typeof simple], values: [] };
+  // SQLite ends a key at NUL, and would return the value of another one.
+  if (name.includes("\0")) return { sql: "NULL", values: [] };
   const at = name.indexOf(".");
   const key = name.slice(at + 1);
   const nested = `$${key
@@ -93,7 +97,7 @@ export class Counts {
     for (const [i, { name, prefix }] of this.query.by.entries()) {
       const value = textOf(name, row[i + 1], this.queues);
       const counts = this.found[i];
-      if (value === undefined || !value.startsWith(prefix)) continue;
+      if (value === undefined || value.length > valueCharsMax || !value.startsWith(prefix)) continue;
       const known = counts.get(value);
       if (known !== undefined || counts.size < valuesMax) counts.set(value, (known ?? 0) + jobs);
     }

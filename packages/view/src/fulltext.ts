@@ -81,7 +81,9 @@ function byWords(db: Db, query: TextQuery, words: readonly string[], limit: numb
   const wanted = longest.splice(0, indexedWordsMax).map((word) => `"${word}"`);
   const terms = query.q.split(/\s+/).filter((term) => /[^\p{L}\p{N}\p{Co}]/u.test(term));
   const texts = [...new Set([...terms, ...longest])].map(contains);
-  const where = ["w.words MATCH ?", "in_time()", inQueues(query.scope), ...texts.map(({ sql }) => sql)].join(" AND ");
+  // Each text can take long in a large payload. SQLite would move a separate `in_time()` before all of them.
+  const timed = texts.map(({ sql }) => `CASE WHEN in_time() THEN ${sql} END`);
+  const where = ["w.words MATCH ?", "in_time()", inQueues(query.scope), ...timed].join(" AND ");
   return db
     .prepare(
       `SELECT ${shown} FROM words w CROSS JOIN jobs j ON j.seq = w.rowid WHERE ${where} ORDER BY w.rowid DESC LIMIT ?`,

@@ -54,7 +54,6 @@ const countMs = 15;
 /** Executes searches on one file, one at a time. For every row, the query checks its time limit. */
 export class Searcher {
   private untilMs = 0;
-  private ticks = 0;
   private names = new Map<number, string>();
 
   constructor(
@@ -62,7 +61,7 @@ export class Searcher {
     private readonly nowMs: () => number,
   ) {
     db.function("in_time", { deterministic: false, directOnly: true }, () => {
-      if ((++this.ticks & 15) === 0) this.checkTime();
+      this.checkTime();
       return 1;
     });
     addTextFunctions(db);

@@ -69,8 +69,14 @@ export const searchService = (group: Group): ServiceImpl<typeof SearchService> =
 });
 
 const countedFields = /^(state|queue|priority|error_group|worker_id|(tags|payload)\..+)$/s;
+/** The response repeats the name of a field for each of its values. */
+const countedFieldCharsMax = 1024;
 
 async function countJobs(group: Group, call: Call, request: CountJobsRequest): Promise<CountJobsResponse> {
+  if (request.by.some((name) => name.length > countedFieldCharsMax))
+    throw refused("TOO_LARGE", `a field to count by is longer than ${countedFieldCharsMax} characters`, {
+      field: "by",
+    });
   const wrong = request.by.find((name) => !countedFields.test(name));
   if (wrong !== undefined)
     throw refused("INVALID_VALUE", `jobs cannot be counted by ${quoted(wrong)}`, {
