@@ -2,7 +2,14 @@ import { EventEmitter, once } from "node:events";
 import type { Http2ServerRequest, Http2Stream } from "node:http2";
 import { afterEach, expect, it, vi } from "vitest";
 import { closeAfterEndStream } from "../src/core/reset-stream.js";
-import { Budget, type ListenerOptions, type NodeRequest, noteCaller, transportLimits } from "../src/index.js";
+import {
+  Budget,
+  type ListenerOptions,
+  type NodeRequest,
+  type NodeResponse,
+  noteCaller,
+  transportLimits,
+} from "../src/index.js";
 import {
   DATA,
   END_HEADERS,
@@ -95,6 +102,17 @@ it("pipelined requests count with their headers", async () => {
   raw.write(`GET /acme HTTP/1.1\r\nHost: t\r\nX-A: ${"a".repeat(10_000)}\r\n\r\n`.repeat(30));
   await raw.untilClosed();
   expect(abuse).toEqual(["pipelining"]);
+});
+
+it("a pipelined response that is destroyed closes at once, although the one before it never ends", async () => {
+  const responses: NodeResponse[] = [];
+  served = await serve({ http: (_, response) => void responses.push(response) });
+  const raw = await RawHttp1.open(served.port);
+  raw.write("GET /other HTTP/1.1\r\nHost: t\r\n\r\n".repeat(2));
+  await until(() => responses.length === 2);
+  const closed = once(responses[1], "close");
+  responses[1].destroy();
+  await Promise.all([closed, raw.untilClosed()]);
 });
 
 it("a reset without an error frees a response that waits, and counts", async () => {

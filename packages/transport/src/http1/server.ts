@@ -201,6 +201,7 @@ export class Http1Server {
       exchange,
       serve: (handler) => {
         this.unread.add(req, res, guard.peer, () => req.socket.destroy());
+        if (res.socket === null) destroyWithConnection(res, guard);
         handler(req, res);
       },
     });
@@ -214,4 +215,15 @@ export class Http1Server {
     connection.elsewhere = request.path;
     return false;
   }
+}
+
+/**
+ * For a response behind others. Node's `destroy` would wait for its turn, which may never come, and its handler would keep what
+ * it holds until then. So the connection ends at once, as it does for the first response.
+ */
+function destroyWithConnection(res: ServerResponse, { socket }: Connection["guard"]): void {
+  res.destroy = () => {
+    socket.destroy();
+    return res;
+  };
 }
