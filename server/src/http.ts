@@ -104,15 +104,31 @@ export function httpHandler(context: HttpContext): NodeHandler {
           sendRefusal(send, thrown);
         }
       } else if (route && asked === undefined) answer(route, send);
-      // Metrics of many queues take long, so callers take turns as with other reads.
-      else if (route)
-        void context.readTurns.next({ principal: asked, peer: peerOf(req) }).then(() => answer(route, send));
+      else if (route) void answerInTurn(context, { req, res, asked: asked as Principal, name }, route, send);
     };
     const needed = method !== "OPTIONS" && (isGuarded(path) || (path === "/metrics" && !ofCodeq));
     const asked = needed ? admit(req, route || stream ? name : undefined) : undefined;
     if (asked instanceof Promise) void asked.then((settled) => res.destroyed || serve(settled));
     else serve(asked);
   };
+}
+
+/** Metrics of many queues take long, so callers take turns as with other reads. Meanwhile they can leave, or lose their access. */
+async function answerInTurn(
+  { readTurns, guard }: HttpContext,
+  { req, res, asked, name }: { req: IncomingMessage; res: ServerResponse; asked: Principal; name: string },
+  route: TextRoute,
+  send: Send,
+): Promise<void> {
+  const onAbort = (left: () => void): void => void res.once("close", left);
+  try {
+    await readTurns.first({ principal: asked, peer: peerOf(req), aborted: false, onAbort });
+  } catch {
+    return; // the caller has left
+  }
+  const lost = guard.lost(asked, httpAccess(name));
+  if (lost === undefined) answer(route, send);
+  else sendRefusal(send, lost);
 }
 
 /** Probes, metrics and documents, by path. */

@@ -1,5 +1,6 @@
 import { expect, it, onTestFinished, vi } from "vitest";
 import { guesses } from "../src/auth/wrong-credentials.js";
+import { ReadTurns } from "../src/read-turns.js";
 import { AuthServer, admin, as } from "./auth-server.js";
 
 const auth = new AuthServer();
@@ -135,4 +136,26 @@ it("only an admin of default changes what applies to all namespaces, also before
   await call("POST", "/budgets", { scope: "global", daily_usd: 100 }, admin);
   expect((await call("DELETE", "/budgets/global/*", undefined, operator)).status).toBe(403);
   expect((await call("POST", "/budgets", { scope: "global", daily_usd: 0 }, operator)).json.namespace).toBe("default");
+});
+
+it("a key that is revoked while its request waits for a turn gets no metrics", async () => {
+  const { api_key, key_hash } = (await setKey({ role: "readonly" })).json;
+  const turn = vi.spyOn(ReadTurns.prototype, "first").mockImplementationOnce(async () => void (await revoke(key_hash)));
+  onTestFinished(() => turn.mockRestore());
+  expect((await call("GET", "/metrics", undefined, as(api_key))).status).toBe(401);
+});
+
+it("a request for metrics leaves the queue of reads with its caller", async () => {
+  const leave = new AbortController();
+  const left = new Promise<void>((resolve) => {
+    const turn = vi.spyOn(ReadTurns.prototype, "first").mockImplementationOnce(async ({ onAbort }) => {
+      onAbort(resolve);
+      leave.abort();
+      await left;
+      throw new Error("canceled");
+    });
+    onTestFinished(() => turn.mockRestore());
+  });
+  await expect(fetch(`${auth.server.url}/api/v1/metrics`, { headers: admin, signal: leave.signal })).rejects.toThrow();
+  await left;
 });
