@@ -66,6 +66,7 @@ const platformFiles: Record<string, string> = {
   "packages/view/src/worker.ts": "runs in the view's thread",
   "packages/view/src/readers.ts": "starts the threads that read the view",
   "packages/view/src/digest.ts": "hashes the view for comparison",
+  "packages/view/src/tags.ts": "SHA-256 of long tags",
 };
 
 const root = fileURLToPath(new URL("..", import.meta.url));

@@ -12,7 +12,7 @@ Usage: npm test -- [quick] [what vitest takes]
 
 Examples:
   npm test
-  npm test -- quick                   builds, lints, runs the suites that take seconds: under 5 minutes
+  npm test -- quick                   builds, lints, runs the suites that take seconds: some minutes
   npm test -- packages/engine         of the suites, those of one folder
   npx vitest run packages/engine      the same, and nothing before it
 `;
