@@ -21,8 +21,11 @@ export interface Cluster {
   readonly leadsUntilMs: number;
   /** Undefined: none is known. */
   readonly leader: Leader | undefined;
-  /** Resolves when a leader is known, which may be this node, but only while it takes writes. Undefined: none within this time. */
-  whenLeader(timeoutMs: number): Promise<Leader | undefined>;
+  /**
+   * Resolves when a leader is known, which may be this node, but only while it takes writes. Undefined: none within this time, or
+   * before `isWanted` returned false.
+   */
+  whenLeader(timeoutMs: number, isWanted?: () => boolean): Promise<Leader | undefined>;
   /**
    * Without a leader, this node's state may answer reads: it is complete, and a majority was heard within the last minute. So a revoked
    * key reads no longer than that on a node that was cut off.

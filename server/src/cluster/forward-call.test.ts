@@ -1,5 +1,5 @@
 import { once } from "node:events";
-import { type AddressInfo, createServer } from "node:net";
+import { type AddressInfo, connect, createServer } from "node:net";
 import { setTimeout as delay } from "node:timers/promises";
 import { TlsLinks } from "@corvo/raft";
 import { Budget, Listener } from "@corvo/transport";
@@ -59,6 +59,19 @@ test("bodies that are kept for another try count in the budget until their calls
   );
   while (budget.used > 0) await delay(1);
   rest.close();
+});
+
+test("the body of a caller that has left counts until its wait for a leader has ended, which it asks for", async () => {
+  const asked: { isWanted: () => boolean; end: (none: undefined) => void }[] = [];
+  const whenLeader = (_: number, isWanted: () => boolean) => new Promise((end) => asked.push({ isWanted, end }));
+  const socket = connect(await follower({ whenLeader } as unknown as Cluster), "127.0.0.1");
+  socket.write(`POST /a HTTP/1.1\r\nHost: t\r\nContent-Length: 40000\r\n\r\n${"x".repeat(40_000)}`);
+  while (asked.length === 0) await delay(1);
+  socket.resetAndDestroy();
+  while (asked[0].isWanted()) await delay(1);
+  expect(budget.used).toBe(40_000);
+  asked[0].end(undefined);
+  while (budget.used > 0) await delay(1);
 });
 
 test("a short body waits for the leader although others have all room", async () => {

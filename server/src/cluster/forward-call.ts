@@ -49,8 +49,8 @@ export async function forwardCall(cluster: Cluster, budget: Budget, waitMs: numb
   let known: BudgetPart | undefined;
   const gone = new AbortController();
   res.once("close", () => {
-    anonymous.set(0);
-    known?.set(0);
+    anonymous.release();
+    known?.release();
     gone.abort();
   });
   try {
@@ -61,7 +61,7 @@ export async function forwardCall(cluster: Cluster, budget: Budget, waitMs: numb
       known ??= budget.part(caller, peer);
       return anonymous.set(0) && known.set(counted);
     });
-    await askLeaders(cluster, waitMs, call, body, gone.signal);
+    await (known ?? anonymous).keepDuring(askLeaders(cluster, waitMs, call, body, gone.signal));
   } catch (thrown) {
     if (gone.signal.aborted) return;
     if (!(thrown instanceof RpcError)) throw thrown;
@@ -83,7 +83,7 @@ async function askLeaders(
   let untilMs = startMs + waitMs;
   let isLost = false;
   for (;;) {
-    const leader = await cluster.whenLeader(untilMs - performance.now());
+    const leader = await cluster.whenLeader(untilMs - performance.now(), () => !gone.aborted);
     if (gone.aborted) return;
     const askedMs = performance.now();
     if (leader === undefined || askedMs > untilMs) {

@@ -78,7 +78,7 @@ export class Forwarding implements Placement {
     const { cluster } = this;
     const cameMs = performance.now();
     for (let leftMs = leaderWaitMs; leftMs > 0; leftMs = cameMs + leaderWaitMs - performance.now()) {
-      if (!request.forwarded && (await cluster.whenLeader(leftMs)) === undefined) break;
+      if (!request.forwarded && (await cluster.whenLeader(leftMs, () => !request.gone)) === undefined) break;
       if (!cluster.leads || request.gone) return false;
       if (cluster.takesWrites && cameMs < cluster.leadsUntilMs) return true;
       await this.#lease.changed();

@@ -281,13 +281,13 @@ export class Membership implements Cluster {
     return this.known?.leader;
   }
 
-  async whenLeader(timeoutMs: number): Promise<Member | undefined> {
+  async whenLeader(timeoutMs: number, isWanted = () => true): Promise<Member | undefined> {
     const untilMs = performance.now() + timeoutMs;
     for (;;) {
-      const leader = await this.members.whenLeader(untilMs - performance.now());
-      if (leader?.id !== this.self.id || this.takesWrites) return leader;
-      if (performance.now() >= untilMs) return undefined;
-      await this.elected.changed(); // it serves when its first entry is applied
+      const leader = await this.members.whenLeader(Math.min(wantedCheckMs, untilMs - performance.now()));
+      if (leader !== undefined && (leader.id !== this.self.id || this.takesWrites)) return leader;
+      if (performance.now() >= untilMs || !isWanted()) return undefined;
+      if (leader !== undefined) await this.elected.changed(); // it serves when its first entry is applied
     }
   }
 
@@ -394,4 +394,6 @@ export class Membership implements Cluster {
 }
 
 const recentMsMax = 60_000;
+/** A caller that has left waits at most so much longer for a leader. Its request takes memory meanwhile. */
+const wantedCheckMs = 100;
 const startMsMax = 5000;

@@ -72,12 +72,12 @@ export class ShardedCluster implements Cluster {
     return this.first.leader;
   }
 
-  async whenLeader(timeoutMs: number): Promise<Leader | undefined> {
+  async whenLeader(timeoutMs: number, isWanted = () => true): Promise<Leader | undefined> {
     const untilMs = performance.now() + timeoutMs;
     for (;;) {
-      const leader = await this.first.whenLeader(untilMs - performance.now());
+      const leader = await this.first.whenLeader(untilMs - performance.now(), isWanted);
       if (leader === undefined || !this.first.leads || this.isComplete) return leader;
-      if (performance.now() >= untilMs) return undefined;
+      if (performance.now() >= untilMs || !isWanted()) return undefined;
       await delay(pauseMs);
     }
   }
