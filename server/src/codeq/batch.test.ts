@@ -50,7 +50,8 @@ test("ended tasks that were expected to be live are read one after another", asy
     archive: { find: () => slow.run(undefined) },
     replica: { engine: { reads: () => reads } },
   };
-  const find = () => findLikelyLive(ended as unknown as Group, {} as Call, formatJobId(1, 1));
+  const call: Partial<Call> = { onAbort() {} };
+  const find = () => findLikelyLive(ended as unknown as Group, call as Call, formatJobId(1, 1));
   await Promise.all([find(), find(), find()]);
   expect([slow.started, slow.most]).toEqual([3, 1]);
 });
