@@ -2,6 +2,7 @@ import { once } from "node:events";
 import { cpSync, mkdirSync, readdirSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { request } from "node:http";
 import { join } from "node:path";
+import { engineLevel } from "@corvo/protocol";
 import { expect, it } from "vitest";
 import { staging } from "../src/admin/restore.js";
 import { isDataFile } from "../src/data-files.js";
@@ -203,4 +204,15 @@ it("snapshots that were copied without the finished jobs give the live ones, and
   const again = await serve({}, copy);
   expect((await again.rest.job(next.job_id)).state).toBe("completed");
   for (const one of [again, server]) await one.stop();
+});
+
+it("a backup of a later engine level is refused as unsupported, not as damaged", async () => {
+  const later = await serve({}, undefined, { max: engineLevel + 1, neededBy: () => 1, waitMs: 0 });
+  await expect
+    .poll(async () => (await later.rest.get("cluster/status")).json.engine_level, { timeout: 10_000 })
+    .toBe(engineLevel + 1);
+  const backup = await later.rest.get("admin/backup");
+  const { rest } = await serve();
+  const { json } = await rest.post("admin/restore", backup.text, { "content-type": "application/octet-stream" });
+  expect(json).toMatchObject({ code: "UNSUPPORTED", error: expect.stringContaining("this program is too old") });
 });
