@@ -34,7 +34,7 @@ const runningMax = 64;
 
 /**
  * Fills in the missing answers of a batch, in order. Each item can copy a whole job, however short it is itself, so they take
- * turns with the reads of others. Throws when the call has ended.
+ * turns with the reads of other clients. Throws when the call has ended.
  */
 export async function answerTheRest<T>(
   { readTurns }: Group,

@@ -356,9 +356,12 @@ function countersOf(parts: readonly Replica[]): ReplicaCounters {
   });
 }
 
+/** Field of the jobs in an EnqueueBatchRequest. */
+const batchJobs = 1;
+
 /** A refusal of a part names items by their positions there. */
 function inWhole(refusal: Refusal, { places }: Part): Refusal {
-  const jobs = places.get(1);
+  const jobs = places.get(batchJobs);
   if (jobs === undefined) return refusal;
   const moved = (text: string): string => text.replace(/^(job |jobs\[)(\d+)/, (_, start, i) => `${start}${jobs[i]}`);
   return { ...refusal, message: moved(refusal.message), field: refusal.field && moved(refusal.field) };

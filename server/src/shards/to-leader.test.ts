@@ -99,7 +99,7 @@ test("they stop before the next step when their caller has lost its access", asy
   expect(executed).toEqual([1, 2]);
 });
 
-test("a caller without a key is a client on the other node too, and the node itself is none", async () => {
+test("the leader counts a forwarded command of a caller without a key as a client's, but not a command of the node itself", async () => {
   const clients: (string | undefined)[] = [];
   const router = await following([], clients);
   for (const client of ["10.0.0.1", undefined])

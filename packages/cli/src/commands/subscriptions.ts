@@ -157,6 +157,6 @@ export const subscriptionGroup: CommandGroup = {
   name: "subscription",
   aliases: ["subscriptions"],
   group: "Operations",
-  summary: "tell workers over HTTP that a queue has jobs again",
+  summary: "notify workers over HTTP that a queue has jobs again",
   subcommands: [listSubscriptions, createSubscription, renewSubscription, deleteSubscription],
 };

@@ -17,7 +17,7 @@ export interface LevelRiseOptions {
 
 /**
  * Raises the engine level when all members answer, know a higher one, and none has changed its program for a while. It counts only
- * what members have told this process: the log does not know that a node was started with its former program a moment ago. Every
+ * what members have reported to this process: the log does not know that a node was started with its former program a moment ago. Every
  * member keeps track, so the next leader does not wait anew.
  */
 export class LevelRise {
