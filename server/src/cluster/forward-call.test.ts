@@ -149,5 +149,5 @@ test("the chunks of a body are copied, not kept: each takes far more memory than
     for (const chunk of sent) chunk.fill(0);
   }
   const call = { req: Object.assign(chunks(), { headers: {} }) } as unknown as ForwardedCall;
-  expect(Buffer.from(await readBody(call, () => true)).toString()).toBe("abcde");
+  expect(Buffer.from(await readBody(call, new AbortController().signal, () => true)).toString()).toBe("abcde");
 });

@@ -32,7 +32,7 @@ export interface ForwardedCall {
   /** The path is that of a method. */
   isRpc: boolean;
   /** The caller. Throws if it may not send a long request. Undefined: unknown, so it counts as anonymous. */
-  admit: () => Promise<object | undefined>;
+  admit: (gone: AbortSignal) => Promise<object | undefined>;
   /** How it goes to the leader. */
   repeatable: (body: Uint8Array) => Repeatable;
   count: CountForwarded;
@@ -54,7 +54,7 @@ export async function forwardCall(cluster: Cluster, budget: Budget, waitMs: numb
     gone.abort();
   });
   try {
-    const body = await readBody(call, (bytes, caller) => {
+    const body = await readBody(call, gone.signal, (bytes, caller) => {
       if (gone.signal.aborted) return false;
       const counted = countedBytes(bytes);
       if (caller === undefined) return anonymous.set(counted);
@@ -115,12 +115,13 @@ async function askLeaders(
  */
 export async function readBody(
   { req, admit }: ForwardedCall,
+  gone: AbortSignal,
   hold: (bytes: number, caller: object | undefined) => boolean,
 ): Promise<Uint8Array> {
   const body = new BodyBuffer();
   const declared = Number(req.headers["content-length"]) || undefined;
   let isAdmitted = (declared ?? 0) > shortBodyBytesMax;
-  let caller = isAdmitted ? await admit() : undefined;
+  let caller = isAdmitted ? await admit(gone) : undefined;
   for await (const part of req as AsyncIterable<Buffer>) {
     const bytes = body.length + part.length;
     if (bytes > bodyBytesMax)
@@ -128,7 +129,7 @@ export async function readBody(
     body.add(part, declared);
     if (!isAdmitted && (bytes > shortBodyBytesMax || !hold(bytes, undefined))) {
       isAdmitted = true;
-      caller = await admit();
+      caller = await admit(gone);
     }
     if (isAdmitted && !hold(bytes, caller)) throw outOfBudget();
   }

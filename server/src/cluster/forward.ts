@@ -94,17 +94,18 @@ export class Forwarding implements Placement {
 
   /** A node that is alone for good must still give its data away. */
   async #decideCopy(request: IncomingRequest): Promise<boolean> {
-    if (!(await this.#rounds.wait())) request.addHeader(staleHeader, "true");
+    if (!(await this.#rounds.wait(() => !request.gone))) request.addHeader(staleHeader, "true");
     return true;
   }
 
   async #decideRead(request: IncomingRequest): Promise<boolean> {
     const { cluster } = this;
     const untilMs = performance.now() + readWaitMs;
+    const isWanted = () => !request.gone;
     for (let leftMs = readWaitMs; leftMs > 0; leftMs = untilMs - performance.now()) {
-      if (cluster.leads && (await this.#rounds.wait())) return true;
-      if (request.forwarded) return false;
-      const leader = await cluster.whenLeader(leftMs);
+      if (cluster.leads && (await this.#rounds.wait(isWanted))) return true;
+      if (request.forwarded || request.gone) return false;
+      const leader = await cluster.whenLeader(leftMs, isWanted);
       if (leader !== undefined && !cluster.leads) return false;
       await delay(pauseMs);
     }
@@ -127,7 +128,7 @@ export class Forwarding implements Placement {
             req,
             res,
             isRpc,
-            admit: () => this.#admit(req, method),
+            admit: (gone) => this.#admit(req, method, gone),
             repeatable: (body) => rules.repeatable(request, body),
             count,
           })
@@ -147,12 +148,12 @@ export class Forwarding implements Placement {
   }
 
   /** The caller of a long request. Throws if it may not send one. Undefined: this node may not know its key yet. */
-  async #admit(req: NodeRequest, method: DescMethod): Promise<Principal | undefined> {
+  async #admit(req: NodeRequest, method: DescMethod, gone: AbortSignal): Promise<Principal | undefined> {
     const ask = () => this.shared.authenticate(headerOf(req), methodPath(method), peerOf(req));
     let caller = await ask();
     if (caller instanceof RpcError && !this.cluster.isRecent) return undefined;
     if (caller instanceof RpcError && caller.reason !== "RATE_LIMITED") {
-      await delay(newKeyMs);
+      await delay(newKeyMs, undefined, { signal: gone });
       caller = await ask();
     }
     if (caller instanceof RpcError) throw caller;

@@ -1,24 +1,47 @@
+/** Time between two looks for reads whose callers have left. */
+const wantedCheckMs = 100;
+
+interface Read {
+  isWanted(): boolean;
+  end(isConfirmed: boolean): void;
+}
+
 /** Confirms for many reads at a time that this node is up to date. A read never uses a round that began before it. */
 export class ReadRounds {
-  #running: Promise<boolean> | undefined;
-  #next: Promise<boolean> | undefined;
+  #isRunning = false;
+  /** Those that wait for the next round. */
+  #next = new Set<Read>();
 
   /** `confirm`: one round with the other members. It must not reject. */
   constructor(private readonly confirm: () => Promise<boolean>) {}
 
-  /** False: no majority has confirmed it in time. */
-  wait(): Promise<boolean> {
-    if (this.#running === undefined) return this.#start();
-    return (this.#next ??= this.#running.then(() => this.#start()));
+  /** False: no majority has confirmed it in time, or the read is no longer wanted. */
+  wait(isWanted = () => true): Promise<boolean> {
+    return new Promise((end) => {
+      this.#next.add({ isWanted, end });
+      if (!this.#isRunning) void this.#run();
+    });
   }
 
-  #start(): Promise<boolean> {
-    this.#next = undefined;
-    const round = this.confirm();
-    this.#running = round;
-    void round.then(() => {
-      if (this.#running === round && this.#next === undefined) this.#running = undefined;
-    });
-    return round;
+  async #run(): Promise<void> {
+    this.#isRunning = true;
+    while (this.#next.size > 0) {
+      const reads = this.#next;
+      this.#next = new Set();
+      const timer = setInterval(() => [reads, this.#next].forEach(endUnwanted), wantedCheckMs);
+      const isConfirmed = await this.confirm();
+      clearInterval(timer);
+      for (const read of reads) read.end(isConfirmed);
+    }
+    this.#isRunning = false;
+  }
+}
+
+/** No limit counts a request that has closed, so it must not stay for a slow round. */
+function endUnwanted(reads: Set<Read>): void {
+  for (const read of reads) {
+    if (read.isWanted()) continue;
+    reads.delete(read);
+    read.end(false);
   }
 }
