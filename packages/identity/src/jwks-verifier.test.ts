@@ -165,3 +165,19 @@ test("uses old keys for a bounded time while the provider is down, then reports 
   now += 10_000;
   expect(await checked.verify(await token(old))).toMatchObject({ subject: "ada" });
 });
+
+test("a check that must not wait fails if the keys have to be read, and never uses old ones instead", async () => {
+  const [a, b] = await Promise.all([signingKey("a"), signingKey("b")]);
+  await publish(a);
+  const checked = verifier();
+  await checked.verify(await token(a));
+  now += 20_000;
+  await publish(a, b);
+  await expect(checked.verify(await token(b), false)).rejects.toThrow(VerifierUnavailable);
+  expect((await checked.verify(await token(a), false)).subject).toBe("ada");
+  await checked.verify(await token(b));
+  now += 400_000;
+  await publish(b);
+  await expect(checked.verify(await token(a), false)).rejects.toThrow(VerifierUnavailable);
+  await checked.verify(await token(b));
+});

@@ -38,10 +38,10 @@ export class JwksVerifier implements TokenVerifier {
     this.keys = new RemoteKeys(options);
   }
 
-  async verify(token: string): Promise<VerifiedToken> {
+  async verify(token: string, mayWait = true): Promise<VerifiedToken> {
     const { maxTokenBytes = 16_384 } = this.options;
     if (token.length > maxTokenBytes) throw new TokenRefused(`the token has more than ${maxTokenBytes} bytes`);
-    const claims = await this.claimsOf(token);
+    const claims = await this.claimsOf(token, mayWait);
     if (claims.sub === undefined || claims.sub === "") throw new TokenRefused("the token names no subject (sub)", true);
     return {
       issuer: claims.iss!,
@@ -52,11 +52,11 @@ export class JwksVerifier implements TokenVerifier {
     };
   }
 
-  private async claimsOf(token: string): Promise<JWTPayload> {
+  private async claimsOf(token: string, mayWait: boolean): Promise<JWTPayload> {
     const { issuers, audiences, algorithms = publicKeyAlgorithms, clockSkewMs = 60_000, nowMs } = this.options;
     const now = nowMs();
     try {
-      const { payload } = await jwtVerify(token, this.keys.find, {
+      const { payload } = await jwtVerify(token, (...signed) => this.keys.find(mayWait, ...signed), {
         issuer: [...issuers],
         ...(audiences.length > 0 && { audience: [...audiences] }),
         algorithms: [...algorithms],

@@ -1,4 +1,4 @@
-import { createLocalJWKSet, errors, type JSONWebKeySet, type JWTVerifyGetKey } from "jose";
+import { type CryptoKey, createLocalJWKSet, errors, type JSONWebKeySet, type JWTVerifyGetKey } from "jose";
 import { TokenRefused, VerifierUnavailable } from "./token.js";
 
 export interface RemoteKeysOptions {
@@ -37,15 +37,15 @@ export class RemoteKeys {
 
   constructor(private readonly options: RemoteKeysOptions) {}
 
-  /** The key that signed a token, for `jwtVerify`. */
-  readonly find: JWTVerifyGetKey = async (header, token) => {
-    const known = await this.current();
+  /** The key that signed a token, for `jwtVerify`. `mayWait`: see `TokenVerifier`. */
+  async find(mayWait: boolean, ...[header, token]: Parameters<JWTVerifyGetKey>): Promise<CryptoKey> {
+    const known = await this.current(mayWait);
     try {
       return await known(header, token);
     } catch (error) {
       if (!(error instanceof errors.JWKSNoMatchingKey)) throw error;
     }
-    await this.seek();
+    await this.waitFor(this.seek(), mayWait);
     if (this.failure !== undefined) throw this.unavailable();
     try {
       return await this.keys!(header, token);
@@ -53,18 +53,24 @@ export class RemoteKeys {
       if (!(error instanceof errors.JWKSNoMatchingKey)) throw error;
       throw new TokenRefused("the token is signed with a key that its provider does not publish");
     }
-  };
+  }
 
-  private async current(): Promise<PublishedKeys> {
+  private async current(mayWait: boolean): Promise<PublishedKeys> {
     const { maxAgeMs = 300_000, usableMs = 86_400_000, nowMs } = this.options;
     const age = nowMs() - this.readMs;
     if (this.keys === undefined || age > maxAgeMs) {
       const refreshed = this.refresh();
       // A provider that does not respond delays only the first call.
-      if (this.keys === undefined || age > usableMs || this.failure === undefined) await refreshed;
+      if (this.keys === undefined || age > usableMs || this.failure === undefined)
+        await this.waitFor(refreshed, mayWait);
     }
     if (this.keys === undefined || nowMs() - this.readMs > usableMs) throw this.unavailable();
     return this.keys;
+  }
+
+  private waitFor(read: Promise<void>, mayWait: boolean): Promise<void> {
+    if (mayWait || this.reading === undefined) return read;
+    throw new VerifierUnavailable("too many requests wait for the keys of the identity provider; try again");
   }
 
   private unavailable(): VerifierUnavailable {

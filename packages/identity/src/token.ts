@@ -2,10 +2,11 @@
 export interface TokenVerifier {
   /**
    * Returns what a valid token says.
+   * @param mayWait False: throws VerifierUnavailable instead of waiting for the provider. Default: true.
    * @throws TokenRefused if the token is not valid: the caller is not authenticated (401).
    * @throws VerifierUnavailable if the provider's keys cannot be read: try again later (503).
    */
-  verify(token: string): Promise<VerifiedToken>;
+  verify(token: string, mayWait?: boolean): Promise<VerifiedToken>;
 }
 
 /** A token whose signature, issuer, audience and times were checked. */

@@ -72,6 +72,12 @@ export const streamAccess = {
 const knownMs = 60_000;
 const knownMax = 10_000;
 
+/** See `TokenVerifier`. */
+interface Check {
+  token: string;
+  mayWait: boolean;
+}
+
 interface Known {
   caller: CodeqCaller;
   untilMs: number;
@@ -133,7 +139,7 @@ export class CodeqAccess {
     try {
       const token = bearerOf(header("authorization"));
       this.refuseGuesses(token, header, peer);
-      const caller = await this.callerOf(kind, token, isAdministrator(header("x-role")));
+      const caller = await this.callerOf(kind, token, isAdministrator(header("x-role")), peer);
       // Only valid tokens have buckets: a client that invents tokens cannot fill the memory with them.
       const buckets = limit && this.buckets[limit];
       const refusal = buckets?.isOn ? buckets.refusal(hashOf(token), limited[limit!]) : undefined;
@@ -151,7 +157,7 @@ export class CodeqAccess {
     try {
       if (!this.hasTokens(kind)) return await this.withKey(kind, token, call);
       this.refuseGuesses(token, (name) => call.header(name), call.peer);
-      return await this.callerOf(kind, token, false);
+      return await this.callerOf(kind, token, false, call.peer);
     } catch (cause) {
       if (!(cause instanceof RpcError) || cause.reason !== "UNAUTHENTICATED") throw cause;
       throw refused("UNAUTHENTICATED", `auth failed: ${cause.message}`);
@@ -177,11 +183,13 @@ export class CodeqAccess {
     return ofCorvo(who) as CodeqCaller;
   }
 
-  private async callerOf(kind: Kind, token: string, saysAdmin: boolean): Promise<CodeqCaller> {
+  private async callerOf(kind: Kind, token: string, saysAdmin: boolean, peer: string): Promise<CodeqCaller> {
     const key = `${kind} ${saysAdmin} ${token}`;
     const known = this.known.get(key);
     if (known !== undefined && known.untilMs > this.nowMs()) return known.caller;
-    const caller = await this.verify(kind, token, saysAdmin);
+    const caller = await this.guard.providerWaits.during(peer, (mayWait) =>
+      this.verify(kind, { token, mayWait }, saysAdmin),
+    );
     if (this.known.size >= knownMax) this.known.clear();
     const { expiresAtMs } = caller.identity;
     const untilMs = this.nowMs() + knownMs;
@@ -189,21 +197,21 @@ export class CodeqAccess {
     return caller;
   }
 
-  private async verify(kind: Kind, token: string, saysAdmin: boolean): Promise<CodeqCaller> {
+  private async verify(kind: Kind, check: Check, saysAdmin: boolean): Promise<CodeqCaller> {
     switch (kind) {
       case "producer":
-        return this.asProducer(await verified(this.producer, token));
+        return this.asProducer(await verified(this.producer, check));
       case "admin": {
-        const found = await verified(this.producer, token);
+        const found = await verified(this.producer, check);
         if (!this.mayAdminister(found, saysAdmin)) throw refused("UNAUTHENTICATED", "unauthorized. Admin only");
         return this.asProducer(found, "operator");
       }
       case "worker":
-        return this.verifyWorker(token);
+        return this.verifyWorker(check);
       case "either":
-        return this.verifyWorker(token).catch(async () => {
+        return this.verifyWorker(check).catch(async () => {
           try {
-            return this.asProducer(await verified(this.producer, token));
+            return this.asProducer(await verified(this.producer, check));
           } catch (cause) {
             if (cause instanceof RpcError && cause.reason !== "UNAUTHENTICATED") throw cause;
             throw refused("UNAUTHENTICATED", "invalid token");
@@ -212,16 +220,16 @@ export class CodeqAccess {
     }
   }
 
-  private async verifyWorker(token: string): Promise<CodeqCaller> {
+  private async verifyWorker(check: Check): Promise<CodeqCaller> {
     try {
-      const found = await verified(this.worker, token);
+      const found = await verified(this.worker, check);
       const eventTypes = eventTypesOf(found);
       if (eventTypes.length === 0) throw refused("UNAUTHENTICATED", "missing eventTypes");
       if (found.scopes.length === 0) throw refused("UNAUTHENTICATED", "missing scope");
       return this.caller(found, "worker", found.scopes, eventTypes);
     } catch (cause) {
       if (!this.settings.allowProducerAsWorker || this.producer === undefined) throw cause;
-      const found = await verified(this.producer, token).catch(() => {
+      const found = await verified(this.producer, check).catch(() => {
         throw cause;
       });
       return this.caller(found, "worker", workerScopes, ["*"]);
@@ -256,10 +264,10 @@ export class CodeqAccess {
   }
 }
 
-async function verified(verifier: TokenVerifier | undefined, token: string): Promise<VerifiedToken> {
+async function verified(verifier: TokenVerifier | undefined, { token, mayWait }: Check): Promise<VerifiedToken> {
   if (verifier === undefined) throw refused("UNAUTHENTICATED", "invalid token");
   try {
-    return await verifier.verify(token);
+    return await verifier.verify(token, mayWait);
   } catch (cause) {
     if (cause instanceof TokenRefused) throw refused("UNAUTHENTICATED", cause.message);
     if (cause instanceof VerifierUnavailable) throw refused("UNAVAILABLE", cause.message);

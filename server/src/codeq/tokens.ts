@@ -46,11 +46,11 @@ class StaticVerifier implements TokenVerifier {
 class AnyOf implements TokenVerifier {
   constructor(private readonly verifiers: readonly TokenVerifier[]) {}
 
-  async verify(token: string): Promise<VerifiedToken> {
+  async verify(token: string, mayWait?: boolean): Promise<VerifiedToken> {
     let last: unknown = new TokenRefused("invalid token");
     for (const verifier of this.verifiers) {
       try {
-        return await verifier.verify(token);
+        return await verifier.verify(token, mayWait);
       } catch (cause) {
         last = cause;
       }

@@ -18,9 +18,10 @@ import { type HttpAccess, httpAccess } from "../auth/http-access.js";
 import { Directory, unauthenticated } from "../auth/key-directory.js";
 import { WatchedCalls } from "../auth/open-calls.js";
 import { denied } from "../auth/permissions.js";
-import { defaultNamespace, type Identity, Principal, principalOf } from "../auth/principal.js";
+import { defaultNamespace, type Identity, limitNames, Principal, principalOf } from "../auth/principal.js";
 import { PrincipalCache } from "../auth/principal-cache.js";
 import type { ProtectedMode } from "../auth/protected-mode.js";
+import { ProviderWaits } from "../auth/provider-waits.js";
 import { accessChanged, forbidden, mustExistHeader, noNamespace, tokenOutlived } from "../auth/refusals.js";
 import { type Session, Sessions } from "../auth/sessions.js";
 import type { SsoSettings } from "../auth/sso/settings.js";
@@ -60,6 +61,7 @@ export interface GuardOptions extends CallLimitOptions {
 export class Guard {
   readonly directory: Directory;
   readonly sso: SingleSignOn;
+  readonly providerWaits: ProviderWaits;
   readonly sessions: Sessions;
   readonly audit: AuditLog;
   readonly granting: Granting;
@@ -80,7 +82,8 @@ export class Guard {
     const { adminPassword, nowMs, sso: flags, trustedProxies } = options;
     this.directory = new Directory(engine, adminPassword, nowMs, flags.issuer !== "" || flags.samlHeaders);
     this.directory.onSignedOut = (ids) => this.watched.endSessions(ids);
-    this.sso = new SingleSignOn({ engine, flags, trustedProxies, nowMs });
+    this.providerWaits = new ProviderWaits(limitNames(trustedProxies));
+    this.sso = new SingleSignOn({ engine, flags, trustedProxies, nowMs, waits: this.providerWaits });
     this.sessions = new Sessions(engine, this.directory, this.sso, nowMs, options.ssoSinceMs);
     this.audit = new AuditLog(options.replica, options.onError);
     this.granting = new Granting(this.directory, this.sso, () => this.accesses());

@@ -35,6 +35,7 @@ test("only 64 sign-ins wait for the provider at once", async () => {
 
   const signIns = Array.from({ length: 65 }, finish);
   expect(await Promise.race(signIns)).toBe("OVERLOADED");
+  await expect(provider.begin("http://corvo/ui/", secret)).rejects.toMatchObject({ reason: "OVERLOADED" });
   answers = true;
   for (const response of waiting) refuse(response);
   expect((await Promise.all(signIns)).filter((reason) => reason === "OVERLOADED")).toHaveLength(1);

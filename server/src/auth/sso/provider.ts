@@ -10,8 +10,8 @@ const timeoutSeconds = 5;
 const metadataMs = 3_600_000;
 /** How long a person may take to sign in. */
 const signInSeconds = 600;
-/** Codes that are being exchanged. Each holds a connection to the provider, and needs no credential. */
-const exchangesMax = 64;
+/** Sign-ins that wait for the provider. They need no credential; each keeps its request, and a connection while its code is exchanged. */
+const waitingMax = 64;
 
 /** A sign-in on its way through the provider. */
 interface Transaction {
@@ -26,7 +26,7 @@ export class Provider {
   readonly verifier: JwksVerifier;
   private metadata: Promise<oidc.Configuration> | undefined;
   private readMs = 0;
-  private exchanges = 0;
+  private waiting = 0;
 
   constructor(
     private readonly settings: SsoSettings,
@@ -44,7 +44,7 @@ export class Provider {
 
   /** Begins a sign-in. Returns the page of the provider, and a text that only this cluster can read. */
   async begin(page: string, secret: Uint8Array): Promise<{ url: string; transaction: string }> {
-    const configuration = await this.configuration().catch(throwRefusal);
+    const configuration = await this.ask(() => this.configuration());
     const verifier = oidc.randomPKCECodeVerifier();
     const transaction: Transaction = { state: oidc.randomState(), nonce: oidc.randomNonce(), verifier, page };
     const url = oidc.buildAuthorizationUrl(configuration, {
@@ -69,18 +69,25 @@ export class Provider {
     if (address.origin !== expected.origin || address.pathname !== expected.pathname) throw notBegunHere();
     if (address.searchParams.get("state") !== begun.state) throw notBegunHere();
     const checks = { pkceCodeVerifier: begun.verifier, expectedState: begun.state, expectedNonce: begun.nonce };
-    if (this.exchanges >= exchangesMax)
-      throw refused("OVERLOADED", "too many sign-ins wait for the provider; try again", { retryAfterMs: 1000 });
-    this.exchanges++;
-    try {
+    return this.ask(async () => {
       const configuration = await this.configuration();
       const tokens = await oidc.authorizationCodeGrant(configuration, address, { ...checks, idTokenExpected: true });
       // openid-client trusts the connection to the provider. The signature is checked like that of any token.
-      return await this.verifier.verify(tokens.id_token!);
+      return this.verifier.verify(tokens.id_token!);
+    });
+  }
+
+  /** Counts a sign-in while it waits for the provider. */
+  private async ask<T>(question: () => Promise<T>): Promise<T> {
+    if (this.waiting >= waitingMax)
+      throw refused("OVERLOADED", "too many sign-ins wait for the provider; try again", { retryAfterMs: 1000 });
+    this.waiting++;
+    try {
+      return await question();
     } catch (cause) {
       return throwRefusal(cause);
     } finally {
-      this.exchanges--;
+      this.waiting--;
     }
   }
 

@@ -10,6 +10,7 @@ import { isIn } from "../addresses.js";
 import { credentialOf, isJwt } from "../credential.js";
 import { otherOrigin } from "../page-origin.js";
 import type { Identity } from "../principal.js";
+import type { ProviderWaits } from "../provider-waits.js";
 import { identityIn, namespaceOf, type Person, samlPerson } from "./person.js";
 import type { Provider } from "./provider.js";
 import { type SsoSettings, withStored } from "./settings.js";
@@ -22,6 +23,7 @@ export interface SsoOptions {
   flags: SsoSettings;
   trustedProxies: BlockList | undefined;
   nowMs: () => number;
+  waits: ProviderWaits;
 }
 
 /** Finds out who signed in with the OpenID provider or a SAML proxy. */
@@ -79,7 +81,7 @@ export class SingleSignOn {
   }
 
   private tokensOf(settings: SsoSettings): TokenPeople | undefined {
-    return settings.issuer === "" ? undefined : new TokenPeople(settings, this.options.nowMs);
+    return settings.issuer === "" ? undefined : new TokenPeople(settings, this.options.nowMs, this.options.waits);
   }
 
   /**
@@ -90,7 +92,7 @@ export class SingleSignOn {
     const { settings, tokens } = this;
     const credential = tokens === undefined ? "" : credentialOf(header);
     if (isJwt(credential)) {
-      const found = tokens!.find(credential);
+      const found = tokens!.find(credential, peer);
       return found instanceof Promise
         ? found.then((one) => (settings === this.settings ? one : changedMeanwhile()))
         : found;

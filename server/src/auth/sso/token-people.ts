@@ -1,5 +1,6 @@
 import type { VerifiedToken } from "@corvo/identity";
 import { type RpcError, refused } from "@corvo/transport";
+import type { ProviderWaits } from "../provider-waits.js";
 import { type Person, personOf } from "./person.js";
 import type { Provider } from "./provider.js";
 import type { SsoSettings } from "./settings.js";
@@ -36,6 +37,7 @@ export class TokenPeople {
   constructor(
     private readonly settings: SsoSettings,
     private readonly nowMs: () => number,
+    private readonly waits: ProviderWaits,
   ) {}
 
   /** Loaded on demand: servers without single sign-on start faster. */
@@ -45,21 +47,25 @@ export class TokenPeople {
   }
 
   /** Never rejects. */
-  find(token: string): SignedIn | Promise<SignedIn> {
+  find(token: string, peer: string): SignedIn | Promise<SignedIn> {
     const known = this.known.get(token);
     if (known !== undefined && known.untilMs > this.nowMs()) return known.signedIn;
+    return this.waits.during(peer, (mayWait) => (mayWait ? this.sharedCheck(token) : this.check(token, false)));
+  }
+
+  private sharedCheck(token: string): Promise<SignedIn> {
     let checking = this.checking.get(token);
     if (checking === undefined) {
-      checking = this.check(token).finally(() => this.checking.delete(token));
+      checking = this.check(token, true).finally(() => this.checking.delete(token));
       this.checking.set(token, checking);
     }
     return checking;
   }
 
-  private async check(token: string): Promise<SignedIn> {
+  private async check(token: string, mayWait: boolean): Promise<SignedIn> {
     const { TokenRefused } = await import("@corvo/identity");
     try {
-      const verified = await (await this.provider).verifier.verify(token);
+      const verified = await (await this.provider).verifier.verify(token, mayWait);
       return this.remember(token, this.personOf(verified), knownMs);
     } catch (cause) {
       if (!(cause instanceof TokenRefused))

@@ -1,0 +1,75 @@
+import { once } from "node:events";
+import { createServer } from "node:http";
+import type { AddressInfo } from "node:net";
+import { exportJWK, generateKeyPair, SignJWT } from "jose";
+import { expect, onTestFinished, test } from "vitest";
+import { CodeqAccess } from "../codeq/access.js";
+import { ProviderWaits } from "./provider-waits.js";
+import { TokenPeople } from "./sso/token-people.js";
+
+const tooMany = "too many requests wait for the keys of the identity provider; try again";
+/** One check of an address may wait. */
+const fewWaits = () => new ProviderWaits((_, peer) => [peer], 3);
+
+/** A provider that publishes its key only after `answer`. */
+async function slowProvider() {
+  const { privateKey, publicKey } = await generateKeyPair("RS256");
+  const keys = [await exportJWK(publicKey)];
+  let answer = (): void => {};
+  const mayAnswer = new Promise<void>((resolve) => (answer = resolve));
+  const server = createServer(async (_request, response) => {
+    await mayAnswer;
+    response.setHeader("content-type", "application/json");
+    response.end(JSON.stringify({ issuer, jwks_uri: issuer, keys }));
+  }).listen(0, "127.0.0.1");
+  onTestFinished(() => void server.close().closeAllConnections());
+  await once(server, "listening");
+  const issuer: string = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+  const sign = (sub: string): Promise<string> =>
+    new SignJWT({ iss: issuer, aud: "corvo", sub })
+      .setProtectedHeader({ alg: "RS256" })
+      .setExpirationTime("1h")
+      .sign(privateKey);
+  return { issuer, sign, answer };
+}
+
+/** Check a token of an address. Return the message of the error, or else the subject. */
+const checkers: Record<string, (issuer: string) => (token: string, peer: string) => Promise<string>> = {
+  "single sign-on"(issuer) {
+    const settings = { issuer, clientId: "corvo", cliClientId: "corvo", clientSecret: "", audiences: [] };
+    const people = new TokenPeople(settings as never, Date.now, fewWaits());
+    people.personOf = ({ subject }) => ({ person: subject }) as never;
+    return async (token, peer) => {
+      const found = await people.find(token, peer);
+      return "refusal" in found ? found.refusal.message : String(found.person);
+    };
+  },
+  codeQ(issuer) {
+    const producer = { type: "multi", providers: [{ type: "jwks", jwksUrl: issuer, issuer, audience: "" }] };
+    const guard = { providerWaits: fewWaits(), blocked: () => undefined };
+    const access = new CodeqAccess({ producer, rateLimit: {} } as never, Date.now, guard as never, {} as never);
+    return (token, peer) =>
+      access.ofStream("producer", token, { peer } as never).then(
+        ({ rights }) => rights.id,
+        ({ message }) => message,
+      );
+  },
+};
+
+test.each(Object.keys(checkers))("only the share of an address waits for the provider: %s", async (name) => {
+  const { issuer, sign, answer } = await slowProvider();
+  const check = checkers[name](issuer);
+  const [ada, bob, cat] = await Promise.all(["ada", "bob", "cat"].map(sign));
+  const waiting = [check(ada, "10.0.0.1"), check(ada, "10.0.0.2")];
+  expect(await check(ada, "10.0.0.1")).toBe(tooMany);
+  answer();
+  expect(await Promise.all(waiting)).toEqual(["ada", "ada"]);
+  // The second one has no room either, but its key is known.
+  expect(await Promise.all([check(bob, "10.0.0.1"), check(cat, "10.0.0.1")])).toEqual(["bob", "cat"]);
+});
+
+test("a check that fails gives its room back", async () => {
+  const waits = fewWaits();
+  await expect(waits.during("a", () => Promise.reject(new Error("refused")))).rejects.toThrow("refused");
+  expect(await waits.during("a", async (mayWait) => mayWait)).toBe(true);
+});
