@@ -277,7 +277,7 @@ async function verified(verifier: TokenVerifier | undefined, { token, mayWait }:
 
 /** Without the signature of a JWT: its holder can write that in several ways, which all are valid. */
 function hashOf(token: string): string {
-  const signed = token.startsWith("eyJ") ? token.split(".", 2).join(".") : token;
+  const signed = isJwt(token) ? token.split(".", 2).join(".") : token;
   return createHash("sha256").update(signed).digest("base64");
 }
 

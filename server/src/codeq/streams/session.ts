@@ -47,10 +47,7 @@ export abstract class Session<Event extends DescMessage, Answer extends DescMess
     }, helloMs);
     this.busyParts = new CallParts(stream);
     this.waitingParts = new CallParts(stream);
-    stream.onAbort(() => {
-      clearTimeout(this.nameless);
-      this.leave();
-    });
+    stream.onAbort(() => clearTimeout(this.nameless));
   }
 
   /** Returns the caller and the answer to its first event, or throws why the stream must end. */
@@ -108,6 +105,7 @@ export abstract class Session<Event extends DescMessage, Answer extends DescMess
     this.stream.identified?.(caller);
     // A request for tasks can wait for months, and the key is not checked meanwhile.
     if (caller.isOfCorvo) this.leave = this.group.guard.watch(caller, this.access, (why) => this.out.end(why));
+    this.stream.onAbort(this.leave); // at once, if the client has left during the check
     await this.send(answer);
   }
 

@@ -1,0 +1,38 @@
+import { EmptySchema } from "@bufbuild/protobuf/wkt";
+import type { Access, Call, MessageSink } from "@corvo/transport";
+import { expect, test } from "vitest";
+import type { Group } from "../../group.js";
+import type { CodeqCaller } from "../caller.js";
+import { Session } from "./session.js";
+
+class Greeted extends Session<typeof EmptySchema, typeof EmptySchema> {
+  protected readonly access = {} as Access;
+  protected hello = async (): Promise<[CodeqCaller, Uint8Array]> => [
+    { isOfCorvo: true } as CodeqCaller,
+    new Uint8Array(),
+  ];
+  protected readFast = () => undefined;
+  protected handle = async () => undefined;
+  protected waits = () => false;
+}
+
+test.each(["during", "after"])(
+  "a stream that is reset %s the check of its token is not watched any more",
+  async (when) => {
+    const reset = new AbortController();
+    const { signal } = reset;
+    const onAbort = (run: () => void) => (signal.aborted ? run() : signal.addEventListener("abort", run));
+    const seen: string[] = [];
+    const watch = () => {
+      seen.push("watched");
+      return () => seen.push("forgotten");
+    };
+    const group = { guard: { watch } } as unknown as Group;
+    const out = { send() {}, end() {} } as MessageSink;
+    const greeted = new Greeted(group, { onAbort } as Call, out, EmptySchema, EmptySchema).message(new Uint8Array());
+    if (when === "during") reset.abort();
+    await greeted;
+    reset.abort();
+    expect(seen).toEqual(["watched", "forgotten"]);
+  },
+);
