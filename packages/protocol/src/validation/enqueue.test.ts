@@ -142,6 +142,8 @@ describe("enqueue", () => {
     expect(
       enqueue({ ...q, chainConfigJson: `{"steps":[{"queue":"mail"},{"queue":"b"}],"depends_on":["${id}"]}` }),
     ).toBe("encoded again");
+    for (const chainConfigJson of ['{"steps":5}', '{"depends_on":null}', " "])
+      expect(enqueue({ ...q, chain: { raw: true, steps: [q] }, chainConfigJson })).toBe("encoded again");
     const many = Array.from({ length: limits.dependsOnMax + 1 }, (_, i) => `job_${String(i).padStart(26, "0")}`);
     expect(enqueue({ ...q, dependsOn: many })).toBe("TOO_LARGE depends_on: too many dependencies: 1001 (max 1000)");
     expect(enqueue({ ...q, dependsOn: many.map(() => id) })).toBe("encoded again");

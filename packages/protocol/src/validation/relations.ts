@@ -204,13 +204,16 @@ function dependenciesViolation(r: EnqueueRequestReader): Violation | undefined {
  * Converts the relations of a job to the form that is logged. An invalid chain_config stays unchanged and is rejected.
  */
 export function normalizeRelations(message: EnqueueRequest | LifecycleEnqueueItem): void {
-  if (message.chain !== undefined) {
-    if (!message.chain.raw) {
-      message.chainId = "";
-      message.chainStep = undefined;
-      message.chainConfigJson = "";
-    }
-  } else if (message.chainConfigJson !== "") readConfig(message);
+  const given = message.chain;
+  if (given !== undefined && !given.raw) {
+    message.chainId = "";
+    message.chainStep = undefined;
+    message.chainConfigJson = "";
+  } else if (message.chainConfigJson !== "") {
+    message.chain = undefined;
+    readConfig(message);
+    message.chain = given ?? message.chain;
+  }
   if (message.chain !== undefined)
     for (const one of stepsOf(message.chain)) one.payloadJson = unlessBlankText(one.payloadJson);
   message.dependsOn = [...new Set(message.dependsOn.map((id) => id.trim()).filter((id) => id !== ""))];
