@@ -12,6 +12,7 @@ import { openLog } from "../src/log.js";
 import { watchCertificates } from "../src/startup/certificates.js";
 import { Authority, type Certificate, hasOpenssl } from "./certificates.js";
 import { serve, type TestServer } from "./harness.js";
+import { afterKeyUpdates } from "./key-updates.js";
 
 /** Status and HTTP version of a request by curl, or its exit code. */
 function curl(port: number, ...args: string[]): Promise<string> {
@@ -53,6 +54,11 @@ describe.skipIf(!hasOpenssl)("the HTTP port with TLS", () => {
     const transport = createGrpcTransport({ baseUrl, nodeOptions: { ca: authority.pem } });
     const worker = createClient(WorkerService, transport);
     expect((await worker.enqueue({ queue: "mail" })).status).toBe("pending");
+  });
+
+  test("a connection may renew its keys, but a flood of updates closes it", async () => {
+    expect(await afterKeyUpdates(server.port, authority.pem, 3)).toBe("answered");
+    expect(await afterKeyUpdates(server.port, authority.pem, 1000)).toBe("closed");
   });
 
   test("wants a certificate from clients when it has an authority for them", async () => {

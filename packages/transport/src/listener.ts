@@ -114,7 +114,7 @@ export class Listener {
   private serve(port: Port): AddressInfo {
     port.attach({
       connected: (socket) => this.accept(socket),
-      dropped: (peer) => this.context.observe.abuse?.("connections", peer),
+      dropped: (peer, why) => this.context.observe.abuse?.(why, peer),
       failed: (cause) => this.context.onError(cause, "listener"),
     });
     return port.address;

@@ -1,5 +1,6 @@
 import { type AddressInfo, createServer, type Server, type Socket } from "node:net";
 import tls from "node:tls";
+import { limitKeyUpdates } from "./key-updates.js";
 import { PortSockets } from "./port-sockets.js";
 
 /** Certificates of a port, in PEM. */
@@ -24,11 +25,13 @@ export interface PortOptions {
   handshakeTimeoutMs?: number;
 }
 
+type DropReason = "connections" | "key updates";
+
 /** Serves the connections of a port. */
 export interface PortUser {
   connected(socket: Socket): void;
-  /** A connection above the limit was closed. */
-  dropped(peer: string): void;
+  /** A connection was closed: it was above the limit, or renewed its TLS keys too often. */
+  dropped(peer: string, why: DropReason): void;
   failed(cause: Error): void;
 }
 
@@ -52,6 +55,7 @@ export class Port {
       });
       server.on("secureConnection", (socket) => {
         sockets.proven(socket);
+        limitKeyUpdates(socket, () => this.drop(socket, "key updates"));
         this.serve(socket);
       });
       server.on("tlsClientError", ({ code }: NodeJS.ErrnoException, socket) => {
@@ -123,8 +127,8 @@ export class Port {
     else this.hold(socket);
   }
 
-  private drop(socket: Socket): void {
-    this.user?.dropped(socket.remoteAddress ?? "");
+  private drop(socket: Socket, why: DropReason = "connections"): void {
+    this.user?.dropped(socket.remoteAddress ?? "", why);
     socket.destroy();
   }
 
