@@ -253,7 +253,8 @@ class LifecycleStream implements BidiStream {
   private work(report: FrameReport): Promise<void> {
     return new Promise((done, reject) => {
       const query = this.allowed(report);
-      const spans = tracing.jobs?.frame(this.traceparent, query.command.body, this.context.replica.engine);
+      const { engine } = this.context.replica;
+      const spans = tracing.jobs?.frame(this.traceparent, query.command.body, this.check.frame, engine);
       if (spans) {
         if (spans.body !== query.command.body) query.command = { ...query.command, body: spans.body };
       } else if (this.traceparent !== undefined && report.adds)

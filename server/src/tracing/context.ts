@@ -7,13 +7,14 @@ export function isTraceparent(text: string | undefined): text is string {
   return text !== undefined && wellFormed.test(text);
 }
 
-export function traceparent({ traceId, spanId, traceFlags }: SpanContext): string {
-  return `00-${traceId}-${spanId}-${traceFlags.toString(16).padStart(2, "0")}`;
+/** Of a span of this server, which is always sampled. */
+export function traceparent({ traceId, spanId }: SpanContext): string {
+  return `00-${traceId}-${spanId}-01`;
 }
 
 /** Parses a W3C trace context. Undefined: invalid. */
 export function contextOf(text: string | undefined): SpanContext | undefined {
   if (!isTraceparent(text)) return undefined;
-  const [, traceId, spanId, flags] = text.split("-");
-  return { traceId, spanId, traceFlags: Number.parseInt(flags, 16), isRemote: true };
+  const traceFlags = Number.parseInt(text.slice(53), 16);
+  return { traceId: text.slice(3, 35), spanId: text.slice(36, 52), traceFlags, isRemote: true };
 }

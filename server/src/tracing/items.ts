@@ -17,7 +17,7 @@ const rare = head.subarray(1);
  */
 export function nextCarrier({ buf, starts, ends, count }: Items, from: number, sampledOnly: boolean): number {
   if (from >= count) return -1;
-  const bytes = Buffer.from(buf.buffer, buf.byteOffset, buf.byteLength);
+  const bytes = bufferOf(buf);
   let item = from;
   for (let at = bytes.indexOf(rare, starts[from]); at >= 0; at = bytes.indexOf(rare, at + 1)) {
     if (bytes[at - 1] !== head[0] || (sampledOnly && !isOddDigit(bytes[at + 1 + head[2]]))) continue;
@@ -42,28 +42,45 @@ export interface Added {
 /** Adds these contexts, which are sorted by item. All other bytes are copied unchanged. */
 export function addContexts({ buf, starts, ends }: Items, added: readonly Added[]): Uint8Array {
   if (added.length === 0) return buf;
-  const parts: Uint8Array[] = [];
+  // The length of an item can need one more byte.
+  const room = added.reduce((sum, { traceparent }) => sum + head.length + traceparent.length + 1, buf.length);
+  const out = Buffer.allocUnsafe(room);
+  let at = 0;
   let copied = 0;
+  const copy = (start: number, end: number): void => {
+    out.set(buf.subarray(start, end), at);
+    at += end - start;
+  };
   for (const { item, traceparent } of added) {
     let length = starts[item] - 1; // start of the item's length, in which all bytes but the last have the high bit
     while ((buf[length - 1] & 0x80) !== 0) length--;
-    parts.push(buf.subarray(copied, length), varint(ends[item] - starts[item] + head.length + traceparent.length));
-    parts.push(buf.subarray(starts[item], ends[item]), head, Buffer.from(traceparent, "latin1"));
+    copy(copied, length);
+    at = putVarint(out, at, ends[item] - starts[item] + head.length + traceparent.length);
+    copy(starts[item], ends[item]);
+    for (let i = 0; i < head.length; i++) out[at++] = head[i];
+    at += out.write(traceparent, at, "latin1");
     copied = ends[item];
   }
-  parts.push(buf.subarray(copied));
-  return Buffer.concat(parts);
+  copy(copied, buf.length);
+  return out.subarray(0, at);
 }
 
 /** Adds this context to a single job without one. */
 export function addContext(body: Uint8Array, traceparent: string): Uint8Array {
-  const bytes = Buffer.from(body.buffer, body.byteOffset, body.byteLength);
+  const bytes = bufferOf(body);
   return bytes.includes(head) ? body : Buffer.concat([bytes, head, Buffer.from(traceparent, "latin1")]);
 }
 
-function varint(value: number): Uint8Array {
-  const bytes: number[] = [];
+/** The same memory, with the methods for text and searches. */
+export function bufferOf(buf: Uint8Array): Buffer {
+  return buf instanceof Buffer ? buf : Buffer.from(buf.buffer, buf.byteOffset, buf.byteLength);
+}
+
+/** Returns the end of the varint. */
+function putVarint(out: Uint8Array, start: number, value: number): number {
+  let at = start;
   let left = value;
-  for (; left > 127; left >>>= 7) bytes.push((left & 127) | 128);
-  return Uint8Array.from([...bytes, left]);
+  for (; left > 127; left >>>= 7) out[at++] = (left & 127) | 128;
+  out[at] = left;
+  return at + 1;
 }

@@ -1,46 +1,111 @@
-import { create, toBinary } from "@bufbuild/protobuf";
-import { AckBatchItemReader, EnqueueRequestReader, FetchBatchJobReader } from "@corvo/gen/corvo/v1/worker_fast.js";
+import { create, type MessageInitShape, toBinary } from "@bufbuild/protobuf";
+import {
+  AckBatchItemReader,
+  AckBatchItemTag,
+  EnqueueRequestReader,
+  FetchBatchJobReader,
+  LifecycleStreamRequestReader,
+  LifecycleStreamRequestTag,
+} from "@corvo/gen/corvo/v1/worker_fast.js";
 import { LifecycleStreamRequestSchema, LifecycleStreamResponseSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
-import * as api from "@opentelemetry/api";
-import * as sdk from "@opentelemetry/sdk-trace-node";
-import { expect, it, vi } from "vitest";
+import { isSpanContextValid, ROOT_CONTEXT, SpanStatusCode } from "@opentelemetry/api";
+import { emptyResource } from "@opentelemetry/resources";
+import { type ReadableSpan, SamplingDecision, TraceIdRatioBasedSampler } from "@opentelemetry/sdk-trace-node";
+import { afterEach, expect, it, vi } from "vitest";
 import { JobSpans } from "./job-spans.js";
 import { Sampling } from "./sampling.js";
+import { Tracer } from "./span.js";
 
 const log = { debug() {}, info() {}, warn() {}, error() {} };
 
-/** How many jobs are decoded and spans started for a frame with 100 jobs of each kind. */
-function costOfFrame(ratio: string): { decoded: number; spans: number } {
-  const tracer = new sdk.NodeTracerProvider().getTracer("test");
-  const started = vi.spyOn(tracer, "startSpan");
+const traceparent = "00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01";
+const ids = Array.from({ length: 300 }, (_, i) => `job_18f4eb7f5948fcc0${i.toString(16).padStart(10, "0")}`);
+
+afterEach(() => void vi.restoreAllMocks());
+
+function traced(ratio: string) {
   const env = { OTEL_TRACES_SAMPLER: "parentbased_traceidratio", OTEL_TRACES_SAMPLER_ARG: ratio };
-  const spans = new JobSpans(api, tracer, new Sampling(sdk, env, log));
-  const hundred = <T>(one: T): T[] => Array(100).fill(one);
-  const jobId = "job_18ea0fd52f904a40ffffffffff";
-  const request = create(LifecycleStreamRequestSchema, {
-    enqueues: hundred({ queue: "mail", payloadJson: "{}" }),
-    acks: hundred({ jobId }),
-  });
-  const response = create(LifecycleStreamResponseSchema, {
-    jobs: hundred({ jobId, queue: "mail" }),
-    outcomes: hundred(1),
-    enqueueOutcomes: hundred(1),
-  });
-  const reads = [EnqueueRequestReader, AckBatchItemReader, FetchBatchJobReader].map(({ prototype }) =>
-    vi.spyOn(prototype as unknown as { read(): unknown }, "read"),
-  );
-  const frame = spans.frame(undefined, toBinary(LifecycleStreamRequestSchema, request), {
-    traceparentOfLive: () => undefined,
-  });
-  frame.answered(toBinary(LifecycleStreamResponseSchema, response));
-  const decoded = reads.reduce((sum, { mock }) => sum + mock.calls.length, 0);
-  vi.restoreAllMocks();
-  return { decoded, spans: started.mock.calls.length };
+  const sampling = new Sampling(env, log);
+  const ended: ReadableSpan[] = [];
+  const tracer = new Tracer({ name: "test" }, emptyResource(), { onEnd: (span) => ended.push(span) }, sampling.ids);
+  const spans = new JobSpans(tracer, sampling);
+  /** Sends a frame that has been validated. Returns how many messages were decoded for its spans. */
+  const exchange = (body: Uint8Array, response: MessageInitShape<typeof LifecycleStreamResponseSchema>): number => {
+    const read = new LifecycleStreamRequestReader().read(body);
+    const reads = [LifecycleStreamRequestReader, EnqueueRequestReader, AckBatchItemReader, FetchBatchJobReader].map(
+      ({ prototype }) => vi.spyOn(prototype as unknown as { read(): unknown }, "read"),
+    );
+    const frame = spans.frame(undefined, body, read, { traceparentOfLive: () => traceparent });
+    frame.answered(toBinary(LifecycleStreamResponseSchema, create(LifecycleStreamResponseSchema, response)));
+    const decoded = reads.reduce((sum, { mock }) => sum + mock.calls.length, 0);
+    vi.restoreAllMocks();
+    return decoded;
+  };
+  return { sampling, tracer, ended, exchange };
 }
 
-it("a frame without a sampled trace costs nothing for each of its jobs", () => {
-  expect(costOfFrame("0")).toEqual({ decoded: 0, spans: 0 });
-  const all = costOfFrame("1");
-  expect(all.spans).toBeGreaterThanOrEqual(100);
-  expect(all.decoded).toBeGreaterThanOrEqual(100);
+function frameOf(request: MessageInitShape<typeof LifecycleStreamRequestSchema>): Uint8Array {
+  return toBinary(LifecycleStreamRequestSchema, create(LifecycleStreamRequestSchema, request));
+}
+
+const acks = ids.map((jobId) => ({ jobId }));
+const outcomes = ids.map(() => 1);
+
+it.each([
+  { ratio: "0", count: 0 },
+  { ratio: "1", count: ids.length },
+])("at the ratio $ratio, a frame has $count spans, and only their jobs are decoded", ({ ratio, count }) => {
+  const { ended, exchange } = traced(ratio);
+  const request = frameOf({ enqueues: ids.map(() => ({ queue: "mail", payloadJson: "{}" })), acks });
+  expect(exchange(request, { jobs: acks, outcomes, enqueueOutcomes: outcomes })).toBe(count);
+  expect(ended).toHaveLength(count);
+});
+
+it("while sampled jobs are leased, the acks of the others are not decoded", () => {
+  const { ended, exchange } = traced("0");
+  const sampled = [ids[0x0a], ids[0xf9], ids[0x10a]];
+  exchange(frameOf({}), { jobs: sampled.map((jobId) => ({ jobId, traceparent })) });
+  expect(exchange(frameOf({ acks }), { outcomes })).toBe(sampled.length);
+  const acked = ended.filter(({ name }) => name === "StreamLifecycle Ack");
+  expect(acked.map(({ attributes }) => attributes["corvo.job_id"])).toEqual(sampled);
+});
+
+it("an ack whose ID is not its first field has its span", () => {
+  const { ended, exchange } = traced("0");
+  exchange(frameOf({}), { jobs: [{ jobId: ids[7], traceparent }] });
+  const item = [AckBatchItemTag.resultJson, 2, ...Buffer.from("{}"), AckBatchItemTag.jobId, 30, ...Buffer.from(ids[7])];
+  exchange(Uint8Array.from([LifecycleStreamRequestTag.acks, item.length, ...item]), { outcomes: [1] });
+  expect(ended.map(({ name }) => name)).toEqual(["StreamLifecycle Fetch", "StreamLifecycle Ack"]);
+});
+
+it("new traces have different IDs, which a sampler that uses the ID takes", () => {
+  const { tracer } = traced("0.01");
+  const sampler = new TraceIdRatioBasedSampler(0.01);
+  const contexts = Array.from({ length: 600 }, () => tracer.start("a", 0, undefined, {}, 0).spanContext());
+  for (const context of contexts) {
+    expect(isSpanContextValid(context)).toBe(true);
+    expect(sampler.shouldSample(ROOT_CONTEXT, context.traceId).decision).toBe(SamplingDecision.RECORD_AND_SAMPLED);
+  }
+  expect(new Set(contexts.flatMap(({ traceId, spanId }) => [traceId, spanId])).size).toBe(1200);
+});
+
+it("the gaps between sampled traces go on from frame to frame", () => {
+  vi.spyOn(Math, "random").mockReturnValue(0.9); // three traces are skipped each time
+  const { sampling } = traced("0.5");
+  expect([2, 9, 1, 4].map((count) => sampling.newTraces(count))).toEqual([[], [1, 5], [0], [3]]);
+});
+
+it("a span ends once, with its times, its error and its last 128 links", () => {
+  const { tracer, ended } = traced("1");
+  const span = tracer.start("a", 0, undefined, {}, 1_798_321_083_999);
+  span.setLinks(ids.map((id) => ({ context: span.spanContext(), attributes: { id } })));
+  span.setRefusal("unavailable");
+  span.end(1_798_321_084_000.5);
+  span.end(1_798_321_085_000);
+  expect(ended).toHaveLength(1);
+  const { startTime, endTime, status, links, droppedLinksCount } = ended[0];
+  expect(startTime).toEqual([1_798_321_083, 999_000_000]);
+  expect(endTime).toEqual([1_798_321_084, 500_000]);
+  expect(status).toEqual({ code: SpanStatusCode.ERROR, message: "unavailable" });
+  expect([links[0].attributes?.id, droppedLinksCount]).toEqual([ids[172], 172]);
 });

@@ -6,6 +6,8 @@ const digits = 6;
 /** A set of job IDs that is queried with encoded IDs. Another ID with the same end counts as the same. */
 export class TracedLeases {
   private readonly tails = new Set<number>();
+  /** How many of them end with each pair of digits. Every ack is looked up, and this rules out most. */
+  private readonly counts = new Uint16Array(256);
 
   get size(): number {
     return this.tails.size;
@@ -13,23 +15,36 @@ export class TracedLeases {
 
   /** `end`: end of the ID. */
   add(buf: Uint8Array, end: number): void {
-    this.tails.add(tailOf(buf, end));
+    const tail = tailOf(buf, end);
+    if (this.tails.has(tail)) return;
+    this.tails.add(tail);
+    this.counts[tail & 255]++;
     if (this.tails.size <= leasesMax) return;
     for (const oldest of this.tails) {
-      this.tails.delete(oldest);
+      this.remove(oldest);
       return;
     }
   }
 
   /** Removes an ID. Returns whether it was in the set. */
   take(buf: Uint8Array, end: number): boolean {
-    return this.tails.delete(tailOf(buf, end));
+    return this.counts[(digitOf(buf[end - 2]) << 4) | digitOf(buf[end - 1])] > 0 && this.remove(tailOf(buf, end));
   }
+
+  private remove(tail: number): boolean {
+    if (!this.tails.delete(tail)) return false;
+    this.counts[tail & 255]--;
+    return true;
+  }
+}
+
+/** Letters have the bit 64. */
+function digitOf(letter: number): number {
+  return (letter + 9 * (letter >> 6)) & 15;
 }
 
 function tailOf(buf: Uint8Array, end: number): number {
   let tail = 0;
-  for (let at = Math.max(0, end - digits); at < end; at++)
-    tail = (tail << 4) | (buf[at] <= 0x39 ? buf[at] & 15 : (buf[at] & 15) + 9);
+  for (let at = Math.max(0, end - digits); at < end; at++) tail = (tail << 4) | digitOf(buf[at]);
   return tail;
 }
