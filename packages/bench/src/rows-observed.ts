@@ -1,10 +1,10 @@
-import { createServer, type Server } from "node:http";
+import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
-import { join } from "node:path";
 import { costOf, halfMs } from "./compare-rates.js";
+import { type Comparison, costOfSetting } from "./compare-servers.js";
 import type { Measured } from "./loads.js";
-import { ServerProcess } from "./server-process.js";
-import { type Group, type Result, series, type TestBed } from "./test-bed.js";
+import type { ServerProcess } from "./server-process.js";
+import { type Group, type Result, type RowPlan, series, type TestBed } from "./test-bed.js";
 
 const noView = ["--read-view=false"];
 const bounds = { unit: "%", more: false, must: 2, aim: 1, once: true };
@@ -45,76 +45,38 @@ function scraped(bed: TestBed, server: ServerProcess): Promise<Result> {
   });
 }
 
-interface Traced {
-  bare: ServerProcess;
-  /** Exports every hundredth trace. */
-  sampled: ServerProcess;
-  /** Exports all traces. */
-  all: ServerProcess;
-  collector: Server;
-  received: () => number;
+/** Cost of traces. A sampled job has three spans: for its enqueue, its fetch and its ack. */
+export function tracingRows(bed: TestBed): RowPlan<string>[] {
+  const streams: Load = { load: (server, limits) => bed.stream(server, limits), warmJobs: 400_000 };
+  const calls: Load = {
+    load: (server, limits) => bed.unary(server, { concurrency: 10, protocol: "connect", what: "cycle", ...limits }),
+    warmJobs: 10_000,
+  };
+  const run = (ratio: number, load: Load) => (home: string) => traced(bed, home, ratio, load);
+  return [
+    { ...bounds, name: "one trace in a hundred, cost of the cycle's rate", run: run(0.01, streams) },
+    { ...bounds, name: "one trace in a hundred, cost of one job a request, c=10", run: run(0.01, calls) },
+    { ...bounds, must: 10, aim: 5, name: "all traces, cost of the cycle's rate", run: run(1, streams) },
+    { ...bounds, must: 30, aim: 15, name: "all traces, cost of one job a request, c=10", run: run(1, calls) },
+  ];
 }
 
-/** Cost of traces: the stream of a worker has one span per log entry, other calls have one each. */
-export function tracingGroup(bed: TestBed): Group<Traced> {
-  const streams = (server: ServerProcess) => () => bed.stream(server, { ms: halfMs(bed) });
-  const calls = (server: ServerProcess) => () =>
-    bed.unary(server, { concurrency: 10, protocol: "connect", what: "cycle", ms: halfMs(bed) });
-  const checked = (of: Promise<Result>, { received }: Traced): Promise<Result> =>
-    of.then((result) =>
-      received() > 0 ? result : { ...result, errors: result.errors + 1, note: "the collector received no spans" },
-    );
-  return {
-    flags: noView,
-    prepare: async (bare, home) => {
-      let bytes = 0;
-      const collector = createServer((req, res) => {
-        req.on("data", (chunk: Buffer) => (bytes += chunk.length));
-        req.on("end", () => res.writeHead(200, { "content-type": "application/json" }).end("{}"));
-      });
-      await new Promise<void>((resolve) => collector.listen(0, "127.0.0.1", resolve));
-      const flags = [...noView, "--otel-endpoint", `127.0.0.1:${(collector.address() as AddressInfo).port}`];
-      const { corvo } = bed.options;
-      const ratio = { OTEL_TRACES_SAMPLER: "parentbased_traceidratio", OTEL_TRACES_SAMPLER_ARG: "0.01" };
-      const sampled = await ServerProcess.start(corvo, join(home, "sampled"), flags, ratio);
-      const all = await ServerProcess.start(corvo, join(home, "all"), flags);
-      for (const server of [bare, sampled, all]) {
-        await bed.warm(server);
-        await calls(server)();
-      }
-      return { bare, sampled, all, collector, received: () => bytes };
-    },
-    end: async ({ sampled, all, collector }) => {
-      await sampled.stop();
-      await all.stop();
-      collector.closeAllConnections();
-      collector.close();
-    },
-    rows: [
-      {
-        ...bounds,
-        name: "one trace in a hundred, cost of the cycle's rate",
-        run: (on) => checked(costOf(bed, streams(on.bare), streams(on.sampled)), on),
-      },
-      {
-        ...bounds,
-        name: "one trace in a hundred, cost of one job a request, c=10",
-        run: (on) => checked(costOf(bed, calls(on.bare), calls(on.sampled)), on),
-      },
-      {
-        ...bounds,
-        must: 10,
-        aim: 5,
-        name: "all traces, cost of the cycle's rate",
-        run: (on) => checked(costOf(bed, streams(on.bare), streams(on.all)), on),
-      },
-      {
-        ...bounds,
-        must: 30,
-        aim: 15,
-        name: "all traces, cost of one job a request, c=10",
-        run: (on) => checked(costOf(bed, calls(on.bare), calls(on.all)), on),
-      },
-    ],
-  };
+type Load = Pick<Comparison, "load" | "warmJobs">;
+
+async function traced(bed: TestBed, home: string, ratio: number, load: Load): Promise<Result> {
+  let bytes = 0;
+  const collector = createServer((req, res) => {
+    req.on("data", (chunk: Buffer) => (bytes += chunk.length));
+    req.on("end", () => res.writeHead(200, { "content-type": "application/json" }).end("{}"));
+  });
+  await new Promise<void>((resolve) => collector.listen(0, "127.0.0.1", resolve));
+  try {
+    const flags = [...noView, "--otel-endpoint", `127.0.0.1:${(collector.address() as AddressInfo).port}`];
+    const env = { OTEL_TRACES_SAMPLER: "parentbased_traceidratio", OTEL_TRACES_SAMPLER_ARG: String(ratio) };
+    const result = await costOfSetting(bed, home, { ...load, without: { flags: noView }, having: { flags, env } });
+    return bytes > 0 ? result : { ...result, errors: result.errors + 1, note: "the collector received no spans" };
+  } finally {
+    collector.closeAllConnections();
+    collector.close();
+  }
 }

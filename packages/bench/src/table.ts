@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { type Ceilings, machine, measureCeilings } from "./ceilings.js";
 import type { Program } from "./program.js";
 import { millionGroup } from "./rows-at-a-million.js";
-import { scrapeGroup, tracingGroup } from "./rows-observed.js";
+import { scrapeGroup, tracingRows } from "./rows-observed.js";
 import { clusterGroup } from "./rows-of-clusters.js";
 import { codeqGroup } from "./rows-of-codeq.js";
 import { dashboardGroup } from "./rows-of-dashboards.js";
@@ -50,7 +50,7 @@ export function runTable(options: TableOptions): Promise<TableReport> {
 
 /** Rows with a server of their own for each run. */
 export function aloneRows(bed: TestBed): RowPlan<string>[] {
-  return [...rateRows(bed), ...sizeRows(bed)];
+  return [...rateRows(bed), ...sizeRows(bed), ...tracingRows(bed)];
 }
 
 /** The other rows of the table. */
@@ -61,7 +61,6 @@ export async function groups(bed: TestBed): Promise<Group<unknown>[]> {
     dashboardGroup(bed),
     scheduleGroup(bed),
     scrapeGroup(bed),
-    tracingGroup(bed),
     codeqGroup(bed),
     shardGroup(bed),
     await clusterGroup(bed),
