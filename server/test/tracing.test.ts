@@ -279,8 +279,8 @@ it("one trace in five: a sampled job of a frame has all its spans, and the other
   // lengths of one byte and of two
   const payloadJson = JSON.stringify({ text: "\u3042".repeat(20), long: "x".repeat(150) });
   const sampled = new Map<string, string>();
-  for (let frame = 0; frame < 10; frame++) {
-    const enqueues = Array.from({ length: 20 }, (_, i) => ({
+  for (let frame = 0; frame < 100; frame++) {
+    const enqueues = Array.from({ length: 8 }, (_, i) => ({
       queue: "a",
       payloadJson: i % 2 ? payloadJson : "{}",
       traceparent: i === 7 ? unwanted : "",
@@ -293,12 +293,12 @@ it("one trace in five: a sampled job of a frame has all its spans, and the other
       if (enqueuedJobIds.indexOf(jobId) === 7) expect(traceparent).toBe(unwanted);
       else if (traceparent !== "") sampled.set(jobId, traceparent.split("-")[1]);
     }
-    expect((await stream.say({ acks: jobs.map(({ jobId, fence }) => ({ jobId, fence })) })).acked).toBe(20);
+    expect((await stream.say({ acks: jobs.map(({ jobId, fence }) => ({ jobId, fence })) })).acked).toBe(8);
   }
   await stream.end();
   const spans = ofJobs((await end()).spans, "StreamLifecycle");
-  expect(sampled.size).toBeGreaterThan(5); // of 190; fewer, or more than 90, has a probability of one in 10^9
-  expect(sampled.size).toBeLessThan(90);
+  expect(sampled.size).toBeGreaterThan(0); // of 700; no frame, or half of them, has a probability of one in 10^9
+  expect(sampled.size).toBeLessThan(350);
   const expected = [...sampled].map(([id, trace]) => `${id} ${trace}`).sort();
   for (const what of ["Enqueue", "Fetch", "Ack"])
     expect([what, spans[what].map((one) => `${one.job_id} ${one.trace}`).sort()]).toEqual([what, expected]);

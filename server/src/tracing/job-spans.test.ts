@@ -6,6 +6,7 @@ import {
   FetchBatchJobReader,
   LifecycleStreamRequestReader,
   LifecycleStreamRequestTag,
+  LifecycleStreamResponseReader,
 } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { LifecycleStreamRequestSchema, LifecycleStreamResponseSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { isSpanContextValid, ROOT_CONTEXT, SpanStatusCode } from "@opentelemetry/api";
@@ -61,6 +62,12 @@ it.each([
   expect(ended).toHaveLength(count);
 });
 
+it("the response to a frame without sampled jobs is not decoded", () => {
+  const read = vi.spyOn(LifecycleStreamResponseReader.prototype, "read");
+  traced("0").exchange(frameOf({ acks }), { jobs: acks, outcomes });
+  expect(read).not.toHaveBeenCalled();
+});
+
 it("while sampled jobs are leased, the acks of the others are not decoded", () => {
   const { ended, exchange } = traced("0");
   const sampled = [ids[0x0a], ids[0xf9], ids[0x10a]];
@@ -89,10 +96,14 @@ it("new traces have different IDs, which a sampler that uses the ID takes", () =
   expect(new Set(contexts.flatMap(({ traceId, spanId }) => [traceId, spanId])).size).toBe(1200);
 });
 
-it("the gaps between sampled traces go on from frame to frame", () => {
-  vi.spyOn(Math, "random").mockReturnValue(0.9); // three traces are skipped each time
-  const { sampling } = traced("0.5");
-  expect([2, 9, 1, 4].map((count) => sampling.newTraces(count))).toEqual([[], [1, 5], [0], [3]]);
+it("the new jobs of a frame are sampled together, and a frame without them is no draw", () => {
+  vi.spyOn(Math, "random").mockReturnValue(0.9); // three draws are skipped
+  const { ended, exchange } = traced("0.5");
+  const counts = [2, 9, 0, 1, 4].map((length) => {
+    exchange(frameOf({ enqueues: Array(length).fill({ queue: "mail" }) }), { enqueueOutcomes: outcomes });
+    return ended.length;
+  });
+  expect(counts).toEqual([0, 0, 0, 0, 4]);
 });
 
 it("a span ends once, with its times, its error and its last 128 links", () => {
