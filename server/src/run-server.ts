@@ -71,7 +71,7 @@ export async function runServer(
   if (virtualClock) options = withVirtualClock(options);
   const log = openLog(options.logLevel, options.logFormat);
   options = fitConnections(options, descriptorsMax(), log);
-  tuneV8();
+  tuneV8(options.cluster.peerPortGiven);
   killAtFailpoint(process.env.CORVO_FAILPOINT);
   const signalled = nextSignal();
   const stop = new AbortController();

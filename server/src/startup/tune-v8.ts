@@ -16,8 +16,9 @@ import { setFlagsFromString } from "node:v8";
  *
  * 3. WebAssembly. The Go runtime in the Raft core begins with loops that run once and look hot. V8 would optimize them
  *    in the background, a third of a second of processor time during the start (`schedstat` of its threads). With ten
- *    times the budget it ignores them, and still optimizes what every entry needs soon enough. Most of its
- *    functions never run, so each is validated when it is compiled: that saves 50 ms more.
+ *    times the budget it ignores them. That suits a single node, whose entries bypass the core. In a cluster each entry passes
+ *    through hundreds of small functions of the core, which would then stay slow for the first 100,000 entries, so members
+ *    use a ninth of V8's budget. Most functions never run, so each is validated when it is compiled: that saves 50 ms.
  *
  * 4. Parallel scavenges. With all processors busy, several threads would wait for each other for as long as a time
  *    slice (the longest of 35 collections took 9–21 ms, with one thread 3–12 ms; `node --trace-gc` with 16 streams for
@@ -28,10 +29,10 @@ import { setFlagsFromString } from "node:v8";
  *    size of the heap (30 MB). It therefore marked the whole heap eight times per second. With a limit of four times
  *    the heap, it does so every few seconds.
  */
-export function tuneV8(): void {
+export function tuneV8(inCluster: boolean): void {
   setFlagsFromString("--no-allocation-site-pretenuring");
   setFlagsFromString("--max-inlined-bytecode-size-cumulative=2000");
-  setFlagsFromString("--wasm-tiering-budget=18000000");
+  setFlagsFromString(`--wasm-tiering-budget=${inCluster ? 200_000 : 18_000_000}`);
   setFlagsFromString("--wasm-lazy-validation");
   setFlagsFromString("--no-parallel-scavenge");
   setFlagsFromString("--heap-growing-percent=300");
