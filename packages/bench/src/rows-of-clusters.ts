@@ -13,6 +13,8 @@ const kills = 30;
 const patienceMs = 120_000;
 const turns = 3;
 const warmCalls = 10_000;
+/** The speed of a shared machine changes from second to second, so both halves of a pair fit into one. */
+const enqueueTurnMs = 200;
 
 interface Node {
   home: string;
@@ -116,14 +118,14 @@ async function enqueueRatio(bed: TestBed, { alone, members }: Nodes): Promise<Re
   // Streams make few entries, so the code of each entry is still cold. Both get as many calls to compile it.
   for (const server of [alone, leader.process]) await bed.unary(server, { ...load, jobs: warmCalls, ms: patienceMs });
   let errors = 0;
-  for (let turn = 0; turn < turns; turn++)
+  for (let turn = 0; turn < (turns * bed.ms) / enqueueTurnMs; turn++)
     for (const [server, times] of [[alone, one] as const, [leader.process, three] as const]) {
-      const measured = await bed.unary(server, load);
+      const measured = await bed.unary(server, { ...load, ms: enqueueTurnMs });
       errors += measured.errors;
       times.push(measured.latencies.percentileUs(50) / 1000);
     }
-  const note = `${round(median(three))} against ${round(median(one))} ms`;
-  return { value: round(median(three) / median(one)), errors, note };
+  const note = `${round(median(three))} against ${round(median(one))} ms; median of ${one.length} pairs of turns`;
+  return { value: round(median(three.map((ms, turn) => ms / one[turn]))), errors, note };
 }
 
 /** A client of a follower adds a job while the leader is killed, and repeats the call until it is answered. */
