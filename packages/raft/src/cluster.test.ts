@@ -38,10 +38,11 @@ describe("three members", () => {
     cluster.onCommitted = (machine) => {
       if (machine === follower) done.push("applied");
     };
-    propose(leader, "b"); // tells the follower that `a` is committed
+    const large = "b".repeat(9000);
+    propose(leader, large); // has the exact commit index, which includes `a`
     await cluster.clock.until(() => done.length >= 2);
     expect(done.slice(0, 2)).toEqual(["acknowledged", "applied"]);
-    await everywhere(cluster, ["a", "b"]);
+    await everywhere(cluster, ["a", large]);
   });
 
   test("a leader sends an entry before it writes it, so that all disks work at the same time", async () => {

@@ -15,7 +15,17 @@ import {
   type Role,
   type Transition,
 } from "./contract.js";
-import { Cursor, confBytes, entryHeadBytes, getU64, keptBit, putConf, readyFlag, setU64 } from "./layout.js";
+import {
+  Cursor,
+  confBytes,
+  entryHeadBytes,
+  getU64,
+  keptBit,
+  putConf,
+  readyFlag,
+  setU64,
+  shortLivedBytes,
+} from "./layout.js";
 import { wasi, wasiModule } from "./wasi.js";
 
 export interface CoreHost {
@@ -222,7 +232,7 @@ export class WasmRaftCore implements RaftCore {
 
   ready(): Ready | undefined {
     this.#call("ready");
-    if (this.#outputBytes === 0) return undefined;
+    if (this.#outputBytes() === 0) return undefined;
     const output = this.#output();
     const flags = output.u32();
     const entries = output.u32();
@@ -262,7 +272,7 @@ export class WasmRaftCore implements RaftCore {
     }
     this.#refresh();
     if (code === 0) return;
-    const text = decoder.decode(this.#output().take(this.#outputBytes));
+    const text = decoder.decode(this.#output().take(this.#outputBytes()));
     if (code === dropped) throw new ProposalDropped(text);
     if (code === rejected) throw new Rejected(text);
     this.#panic = text;
@@ -274,7 +284,7 @@ export class WasmRaftCore implements RaftCore {
     this.#cursor.at = this.#view.getUint32(this.#control + control.outPtr, true);
     return this.#cursor;
   }
-  get #outputBytes(): number {
+  #outputBytes(): number {
     return this.#view.getUint32(this.#control + control.outLength, true);
   }
 
@@ -291,8 +301,9 @@ export class WasmRaftCore implements RaftCore {
     return getU64(this.#view, this.#control + at);
   }
 
+  /** A detached buffer has no bytes. Asking the memory for its buffer would be a call into V8's runtime. */
   #refresh(): void {
-    if (this.#view.buffer === this.#memory.buffer) return;
+    if (this.#bytes.length > 0) return;
     this.#bytes = new Uint8Array(this.#memory.buffer);
     this.#cursor = new Cursor(this.#bytes);
     this.#view = this.#cursor.view;
@@ -337,13 +348,12 @@ function readEntries(output: Cursor, count: number): readonly Entry[] {
 
 function readMessages(output: Cursor, count: number): readonly Message[] {
   if (count === 0) return none;
-  return Array.from({ length: count }, () => {
-    const length = output.u32();
-    const at = output.at;
-    return {
-      type: output.view.getUint32(at, true),
-      to: getU64(output.view, at + 8),
-      bytes: output.take(length).slice(),
-    };
-  });
+  const messages: Message[] = [];
+  for (let i = 0; i < count; i++) {
+    const bytes = shortLivedBytes(output.u32());
+    const { view, at } = output;
+    bytes.set(output.take(bytes.length));
+    messages.push({ type: view.getUint32(at, true), to: getU64(view, at + 8), bytes });
+  }
+  return messages;
 }

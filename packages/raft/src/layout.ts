@@ -23,6 +23,24 @@ export const setU64 = (view: DataView, at: number, value: number): void => {
   view.setUint32(at + 4, Math.floor(value / high), true);
 };
 
+const blockBytes = 16 * 1024;
+let block = new ArrayBuffer(blockBytes);
+let blockUsed = 0;
+
+/**
+ * Zeroed bytes for a message. Small ones share a buffer, because allocating one takes longer than building the message. No byte is
+ * given out twice. Each part keeps the whole buffer alive, so this is not for data that stay.
+ */
+export function shortLivedBytes(length: number): Uint8Array {
+  if (length > blockBytes / 4) return new Uint8Array(length);
+  if (blockUsed + length > blockBytes) {
+    block = new ArrayBuffer(blockBytes);
+    blockUsed = 0;
+  }
+  blockUsed += length;
+  return new Uint8Array(block, blockUsed - length, length);
+}
+
 /** A cursor over bytes that checks every step. */
 export class Cursor {
   readonly view: DataView;

@@ -9,6 +9,7 @@ import {
   messageHeaderBytes,
   putConf,
   setU64,
+  shortLivedBytes,
 } from "./layout.js";
 
 /**
@@ -84,13 +85,20 @@ export function joinAppends(first: Uint8Array, next: Uint8Array): Uint8Array | u
   if (getU64(one, termAt) !== getU64(other, termAt) || getU64(one, indexAt) + count !== getU64(other, indexAt))
     return undefined;
   const entries = next.subarray(messageHeaderBytes + 4);
-  const joined = new Uint8Array(first.length + entries.length);
+  const joined = shortLivedBytes(first.length + entries.length);
   joined.set(first);
   joined.set(entries, first.length);
   const view = viewOf(joined);
   setU64(view, commitAt, getU64(other, commitAt));
   view.setUint32(messageHeaderBytes, count + other.getUint32(messageHeaderBytes, true), true);
   return joined;
+}
+
+/** Lowers the commit index in an append message to a multiple of `step`. A follower ignores one that is below its own. */
+export function roundCommitDown(message: Uint8Array, step: number): void {
+  const view = viewOf(message);
+  const commit = getU64(view, commitAt);
+  setU64(view, commitAt, commit - (commit % step));
 }
 
 /** The index up to which a follower confirms its log. Undefined: the frame is no such confirmation. */
@@ -105,9 +113,9 @@ const viewOf = (bytes: Uint8Array): DataView => new DataView(bytes.buffer, bytes
 export function encodeFrame(message: Uint8Array, payloads: readonly Uint8Array[] = []): Uint8Array {
   let size = prefixBytes + message.length;
   for (const payload of payloads) size += payload.length;
-  const frame = new Uint8Array(size);
+  const frame = shortLivedBytes(size);
   frame[0] = wireVersion;
-  new DataView(frame.buffer).setUint32(1, message.length, true);
+  viewOf(frame).setUint32(1, message.length, true);
   frame.set(message, prefixBytes);
   let at = prefixBytes + message.length;
   for (const payload of payloads) {

@@ -33,7 +33,7 @@ export function limitOf(kind: number, lane: OpenLane | undefined): number {
 
 export function frameHead(kind: PeerFrame, bodyBytes: number): Uint8Array {
   const head = new Uint8Array(frameHeadBytes);
-  new DataView(head.buffer).setUint32(0, bodyBytes, true);
+  for (let at = 0; at < 4; at++) head[at] = bodyBytes >>> (8 * at);
   head[4] = kind;
   return head;
 }
@@ -41,6 +41,7 @@ export function frameHead(kind: PeerFrame, bodyBytes: number): Uint8Array {
 /** Cuts a stream of bytes into frames. It takes memory for one frame at a time, and only after its head was accepted. */
 export class FrameReader {
   readonly #head = new Uint8Array(frameHeadBytes);
+  readonly #headView = new DataView(this.#head.buffer);
   #body: Uint8Array | undefined;
   /** Bytes of the head, or of the body once there is one. */
   #filled = 0;
@@ -71,7 +72,7 @@ export class FrameReader {
   }
 
   #newBody(): Uint8Array {
-    const length = new DataView(this.#head.buffer).getUint32(0, true);
+    const length = this.#headView.getUint32(0, true);
     const kind = this.#head[4];
     const max = this.limit(kind);
     if (length > max) throw new BadFrame(`a frame ${PeerFrame[kind]} of ${length} bytes, at most ${max} are allowed`);
