@@ -1,4 +1,6 @@
-import { beginMessage, endMessage, putBytes, putInt32, putText, Writer } from "@corvo/gen/corvo/fast/runtime.js";
+import { beginMessage, endMessage, putInt32, putRange, putText, Writer } from "@corvo/gen/corvo/fast/runtime.js";
+import { CreateAckBatchReader, CreateAckReader } from "@corvo/gen/producerpb/producer_fast.js";
+import { ResultAckBatchReader, ResultAckReader, TaskBatchReader, TaskReader } from "@corvo/gen/workerpb/worker_fast.js";
 import { type Measured, Run, type StreamLoad, type UnaryLoad } from "./loads.js";
 import { envelope, type FrameStream, StreamPool } from "./stream-client.js";
 import { requestHead, UnaryConnection } from "./unary-client.js";
@@ -56,6 +58,7 @@ export async function codeqStreamLoad(url: string, load: Shape): Promise<Measure
   return run.end();
 }
 
+/** A frame of Corvo adds, fetches and acknowledges at once. So the three events of a round are sent together, too. */
 async function cycles(producer: FrameStream, worker: FrameStream, run: Run, load: Shape): Promise<void> {
   const hello = event(events.hello, () => putText(w, bytesTag(1), "any"));
   await Promise.all([producer.exchange(hello), worker.exchange(hello)]);
@@ -64,71 +67,79 @@ async function cycles(producer: FrameStream, worker: FrameStream, run: Run, load
     putInt32(w, numberTag(3), load.enqueue);
   });
   let seq = 0;
-  for (let count = run.take(load.enqueue); count > 0; count = run.take(load.enqueue)) {
+  const create = (): void => {
+    putInt32(w, numberTag(1), ++seq);
+    putText(w, bytesTag(2), load.queue);
+    putText(w, bytesTag(3), load.payload);
+  };
+  let held: Uint8Array | undefined;
+  for (let count = run.take(load.enqueue); count > 0 || held !== undefined; count = run.take(load.enqueue)) {
     const startMs = performance.now();
-    const created = batch(events.createBatch, count, () => {
-      putInt32(w, numberTag(1), ++seq);
-      putText(w, bytesTag(2), load.queue);
-      putText(w, bytesTag(3), load.payload);
-    });
-    confirmed(await producer.exchange(created), answers.createAckBatch);
-    const tasks = itemsOf(await worker.exchange(ready), answers.taskBatch);
-    const results = batch(events.resultBatch, tasks.length, (i) => {
-      putBytes(w, bytesTag(1), valuesOf(tasks[i], 1)[0]);
-      putText(w, bytesTag(2), "COMPLETED");
-      putText(w, bytesTag(3), "{}");
-    });
-    run.done(confirmed(await worker.exchange(results), answers.resultAckBatch), (performance.now() - startMs) * 1000);
+    const sent = count > 0 ? [producer.exchange(batch(events.createBatch, count, create)), worker.exchange(ready)] : [];
+    if (held !== undefined) sent.push(worker.exchange(resultsFor(held)));
+    held = undefined;
+    for (const answer of await Promise.all(sent)) {
+      const body = bodyOf(answer);
+      if (answer[0] === bytesTag(answers.taskBatch)) held = body;
+      else if (answer[0] === bytesTag(answers.createAckBatch)) confirmed(body, createAcks, createAck);
+      else if (answer[0] === bytesTag(answers.resultAckBatch))
+        run.done(confirmed(body, resultAcks, resultAck), (performance.now() - startMs) * 1000);
+      else throw new Error(`unexpected answer: ${Buffer.from(answer)}`);
+    }
   }
 }
 
 const w = new Writer(64 * 1024);
-
-function nested(field: number, write: () => void): void {
-  const at = beginMessage(w, bytesTag(field));
-  write();
-  endMessage(w, at);
-}
+const createAcks = new CreateAckBatchReader();
+const createAck = new CreateAckReader();
+const tasks = new TaskBatchReader();
+const task = new TaskReader();
+const resultAcks = new ResultAckBatchReader();
+const resultAck = new ResultAckReader();
 
 function event(field: number, write: () => void): Uint8Array {
   w.pos = 5;
-  nested(field, write);
+  const at = beginMessage(w, bytesTag(field));
+  write();
+  endMessage(w, at);
   return envelope(w.copy());
 }
 
 function batch(field: number, count: number, write: (i: number) => void): Uint8Array {
   return event(field, () => {
-    for (let i = 0; i < count; i++) nested(1, () => write(i));
+    for (let i = 0, bytes = 0; i < count; i++) {
+      const at = beginMessage(w, bytesTag(1), bytes);
+      write(i);
+      bytes = endMessage(w, at);
+    }
   });
 }
 
-function itemsOf(answer: Uint8Array, field: number): Uint8Array[] {
-  const [found] = valuesOf(answer, field);
-  if (found === undefined) throw new Error(`unexpected answer: ${Buffer.from(answer)}`);
-  return valuesOf(found, 1);
+function resultsFor(taskBatch: Uint8Array): Uint8Array {
+  const { tasksCount, tasksStart, tasksEnd } = tasks.read(taskBatch);
+  return batch(events.resultBatch, tasksCount, (i) => {
+    const { idStart, idEnd } = task.read(taskBatch, tasksStart[i], tasksEnd[i]);
+    putRange(w, bytesTag(1), taskBatch, idStart, idEnd);
+    putText(w, bytesTag(2), "COMPLETED");
+    putText(w, bytesTag(3), "{}");
+  });
+}
+
+/** The message in the only field of an answer: what follows its tag and its length. */
+function bodyOf(answer: Uint8Array): Uint8Array {
+  let at = 1;
+  while (answer[at] > 127) at++;
+  return answer.subarray(at + 1);
 }
 
 /** The number of acknowledgements. Throws if one lacks `ok`. */
-function confirmed(answer: Uint8Array, field: number): number {
-  const acks = itemsOf(answer, field);
-  for (const ack of acks) if (valuesOf(ack, 2).length === 0) throw new Error(`refused: ${Buffer.from(ack)}`);
-  return acks.length;
-}
-
-/** The bytes of each value of a field; empty for a number. The message has no fields of fixed size. */
-function valuesOf(message: Uint8Array, field: number): Uint8Array[] {
-  let pos = 0;
-  const varint = (): number => {
-    const byte = message[pos++];
-    return byte < 128 ? byte : byte - 128 + 128 * varint();
-  };
-  const values: Uint8Array[] = [];
-  while (pos < message.length) {
-    const tag = varint();
-    const number = varint();
-    const end = tag & 2 ? pos + number : pos;
-    if (tag >> 3 === field) values.push(message.subarray(pos, end));
-    pos = end;
-  }
-  return values;
+function confirmed(
+  body: Uint8Array,
+  acks: CreateAckBatchReader | ResultAckBatchReader,
+  ack: CreateAckReader | ResultAckReader,
+): number {
+  const { acksCount, acksStart, acksEnd } = acks.read(body);
+  for (let i = 0; i < acksCount; i++)
+    if (!ack.read(body, acksStart[i], acksEnd[i]).ok) throw new Error(`refused: ${Buffer.from(body)}`);
+  return acksCount;
 }

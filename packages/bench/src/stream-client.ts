@@ -1,9 +1,9 @@
 import { type ClientHttp2Session, type ClientHttp2Stream, connect } from "node:http2";
 
-/** One lifecycle stream of a minimal client: Connect envelopes on `node:http2`, frames as bytes, one at a time. */
+/** One lifecycle stream of a minimal client: Connect envelopes on `node:http2`, frames as bytes. */
 export class FrameStream {
   private buffered: Buffer = Buffer.alloc(0);
-  private waiting: { resolve: (answer: Uint8Array) => void; reject: (cause: Error) => void } | undefined;
+  private readonly waiting: { resolve: (answer: Uint8Array) => void; reject: (cause: Error) => void }[] = [];
   private failed: Error | undefined;
 
   constructor(private readonly stream: ClientHttp2Stream) {
@@ -16,13 +16,11 @@ export class FrameStream {
     stream.on("close", () => this.fail(new Error("the server ended the stream")));
   }
 
-  /**
-   * Sends one frame (with five free bytes before it) and waits for its response, which is valid until the next call.
-   */
+  /** Sends one frame with its envelope. Several calls get the responses in the order in which they arrive. */
   exchange(framed: Uint8Array): Promise<Uint8Array> {
     return new Promise((resolve, reject) => {
       if (this.failed) return reject(this.failed);
-      this.waiting = { resolve, reject };
+      this.waiting.push({ resolve, reject });
       this.stream.write(framed);
     });
   }
@@ -41,16 +39,13 @@ export class FrameStream {
       const message = this.buffered.subarray(5, 5 + length);
       this.buffered = this.buffered.subarray(5 + length);
       if (flags & 2) return this.fail(new Error(`the server ended the stream: ${message.toString()}`));
-      const waiting = this.waiting;
-      this.waiting = undefined;
-      waiting?.resolve(message);
+      this.waiting.shift()?.resolve(message);
     }
   }
 
   private fail(cause: Error): void {
     this.failed ??= cause;
-    this.waiting?.reject(this.failed);
-    this.waiting = undefined;
+    for (const { reject } of this.waiting.splice(0)) reject(this.failed);
   }
 }
 

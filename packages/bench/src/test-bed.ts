@@ -94,12 +94,12 @@ export class TestBed {
 
   /**
    * Simulates a server that has been running for a while: V8 compiles frequently used code, which is a third slower
-   * before. Runs until two seconds in a row bring no improvement.
+   * before. Repeats a load of about a second until two in a row bring no improvement.
    */
-  async warm(server: ServerProcess): Promise<void> {
+  async warm(server: ServerProcess, load = () => this.stream(server, { ms: 1000 })): Promise<void> {
     let best = 0;
     for (let second = 0, calm = 0; second < warmSecondsMax && calm < 2; second++) {
-      const { completed } = await this.stream(server, { ms: 1000 });
+      const { completed } = await load();
       calm = completed > best * 1.03 ? 0 : calm + 1;
       best = Math.max(best, completed);
     }
