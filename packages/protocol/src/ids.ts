@@ -53,9 +53,8 @@ function put8(target: Uint8Array, at: number, value: number): void {
 }
 
 export function formatJobId(createdMs: number, seq: number): string {
-  const bytes = new Uint8Array(jobIdBytes);
-  putJobId(bytes, 0, createdMs, seq);
-  return String.fromCharCode(...bytes);
+  putJobId(scratch, 0, createdMs, seq);
+  return Reflect.apply(String.fromCharCode, undefined, scratch); // spreading takes several times as long
 }
 
 /** Reads IDs without allocating: `if (id.read(buf, start, end)) use(id.createdMs, id.seq40)`. */

@@ -88,6 +88,14 @@ export class ArchiveLookup {
     return seqs.map((seq) => found.get(seq));
   }
 
+  /** The latest record of a job that has just ended. Undefined: only `find` can tell. */
+  buffered(seq: number): { place: ArchivePlace; bytes: Uint8Array } | undefined {
+    const { tail } = this.of;
+    const offset = tail?.index.find(seq) ?? -1;
+    const record = offset < 0 ? undefined : tail!.read(offset);
+    return record?.seq === seq ? { place: { segment: tail!.number, offset }, bytes: record.bytes } : undefined;
+  }
+
   /** Returns the record at this place. */
   async read(place: ArchivePlace): Promise<{ seq: number; bytes: Uint8Array }> {
     const buffered = this.of.tails.get(place.segment)?.read(place.offset);

@@ -22,6 +22,7 @@ export interface ReadAccess
     | "budgetHoldsFrom"
     | "budgets"
     | "bulkBlock"
+    | "briefOfLive"
     | "bulkTask"
     | "bulkTasks"
     | "chain"

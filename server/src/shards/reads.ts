@@ -68,6 +68,9 @@ export class ShardedReads implements ReadAccess {
   findLive(id: Id) {
     return this.of(id).findLive(id);
   }
+  briefOfLive(id: Id) {
+    return this.of(id).briefOfLive(id);
+  }
   stateOfLive(id: Id) {
     return this.of(id).stateOfLive(id);
   }

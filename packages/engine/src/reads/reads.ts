@@ -19,9 +19,9 @@ import { EntityKind, entityKindsMax } from "../tables/entities.js";
 import { JobState } from "../tables/job-table.js";
 import type { ViewFeed } from "../view/feed.js";
 import { textBytes } from "../worker/fetch.js";
+import { type JobBrief, jobBrief, type LeaseRecord, leaseRecord } from "./brief.js";
 import { contentDigest } from "./digest.js";
 import { checkInvariants, examine } from "./invariants.js";
-import { type LeaseRecord, leaseRecord } from "./lease.js";
 import { QueueReads } from "./queue-reads.js";
 import { archivedQueue, archivedRecord, type JobRecord, liveRecord, traceparentOf } from "./records.js";
 import { markOf } from "./watched.js";
@@ -66,10 +66,7 @@ export class Reads extends QueueReads {
   get stateHash(): { low: number; high: number } {
     return { low: this.state.hash.low, high: this.state.hash.high };
   }
-  /**
-   * Hash of the content of the state, however it was reached. Reads everything, so it is only for tests and
-   * verification.
-   */
+  /** Hash of the content of the state, however it was reached. Reads everything: only for tests and verification. */
   contentDigest(): string {
     return contentDigest(this.state);
   }
@@ -200,6 +197,12 @@ export class Reads extends QueueReads {
   findLive(id: { createdMs: number; seq40: number }): JobRecord | undefined {
     const row = findSeq40(this.state, this.tenant, id.createdMs, id.seq40);
     return row < 0 ? undefined : liveRecord(this.state, this.tenant, row);
+  }
+
+  /** The same with few of its data, which is faster. */
+  briefOfLive(id: { createdMs: number; seq40: number }): JobBrief | undefined {
+    const row = findSeq40(this.state, this.tenant, id.createdMs, id.seq40);
+    return row < 0 ? undefined : jobBrief(this.state, this.tenant, row);
   }
 
   /** W3C trace context of a live job. Undefined: none. */
@@ -357,9 +360,7 @@ export class Reads extends QueueReads {
     });
   }
 
-  /**
-   * True: the engine never had a job, queue, schedule or similar data; at most keys, roles, namespaces and audit rows.
-   */
+  /** True: the engine never had a job, queue, schedule or the like; at most keys, roles, namespaces and audit rows. */
   get unused(): boolean {
     const { lastSeq, shards, queues, entities } = this.state;
     let things = 0;

@@ -156,8 +156,8 @@ export function liveRecord(s: State, tenant: Tenant, row: number): JobRecord {
   const state = jobs.state(row);
   const queue = s.queues.of(jobs.queue(row));
   const shown = { s, tenant, home: queue.namespace };
-  const record = recordOf(shown, jobs.seq(row), jobs.createdMs(row), state, arena.view(jobs.request(row)));
-  if (jobs.document(row) !== 0) addDocument(record, arena.view(jobs.document(row)));
+  const record = recordOf(shown, jobs.seq(row), jobs.createdMs(row), state, arena.view(jobs.request(row)).slice());
+  if (jobs.document(row) !== 0) addDocument(record, arena.view(jobs.document(row)).slice());
   record.queue = nameFor(tenant, queue);
   record.attempt = jobs.attempt(row);
   record.startedMs = jobs.startedMs(row);
@@ -225,8 +225,8 @@ interface Shown {
   home: number;
 }
 
-function recordOf(shown: Shown, seq: number, createdMs: number, state: number, bytes: Uint8Array): JobRecord {
-  const source = bytes.slice();
+/** The record keeps `source`, its EnqueueRequest. */
+function recordOf(shown: Shown, seq: number, createdMs: number, state: number, source: Uint8Array): JobRecord {
   const r = request.read(source, 0, source.length);
   const config = r.hasAgent ? agent.read(source, r.agentStart, r.agentEnd) : undefined;
   return {
@@ -262,9 +262,7 @@ function recordOf(shown: Shown, seq: number, createdMs: number, state: number, b
     chainId: chainNameFor(shown.s, shown.tenant, shown.home, textOf(source, r.chainIdStart, r.chainIdEnd)),
     chainStep: r.hasChainStep ? r.chainStep : undefined,
     chainConfig: chainConfig(shown, r),
-    dependsOn: Array.from({ length: r.dependsOnCount }, (_, i) =>
-      textOf(source, r.dependsOnStart[i], r.dependsOnEnd[i]),
-    ),
+    dependsOn: dependenciesOf(r),
     waits: 0,
     createdMs,
     startedMs: 0,
@@ -294,6 +292,12 @@ function recordOf(shown: Shown, seq: number, createdMs: number, state: number, b
   };
 }
 
+function dependenciesOf(r: EnqueueRequestReader): string[] {
+  const ids: string[] = [];
+  for (let i = 0; i < r.dependsOnCount; i++) ids.push(textOf(r.buf, r.dependsOnStart[i], r.dependsOnEnd[i]));
+  return ids;
+}
+
 /** Value of `chain_config` in the API: the chain, `depends_on`, or what the client sent. */
 function chainConfig(shown: Shown, r: EnqueueRequestReader): Uint8Array {
   if (!r.hasChain && r.dependsOnCount === 0) return r.buf.subarray(r.chainConfigJsonStart, r.chainConfigJsonEnd);
@@ -307,12 +311,7 @@ function chainConfig(shown: Shown, r: EnqueueRequestReader): Uint8Array {
     if (c.hasOnFailure) members.push(`"on_failure":${stepJson(shown, c.buf, c.onFailureStart, c.onFailureEnd)}`);
     if (c.hasOnExit) members.push(`"on_exit":${stepJson(shown, c.buf, c.onExitStart, c.onExitEnd)}`);
   }
-  if (r.dependsOnCount > 0) {
-    const ids = Array.from({ length: r.dependsOnCount }, (_, i) =>
-      JSON.stringify(textOf(r.buf, r.dependsOnStart[i], r.dependsOnEnd[i])),
-    );
-    members.push(`"depends_on":[${ids.join(",")}]`);
-  }
+  if (r.dependsOnCount > 0) members.push(`"depends_on":${JSON.stringify(dependenciesOf(r))}`);
   return encoder.encode(`{${members.join(",")}}`);
 }
 
@@ -326,8 +325,7 @@ function stepJson({ s, tenant, home }: Shown, buf: Uint8Array, start: number, en
   return `{"queue":${JSON.stringify(queue)}${payload}}`;
 }
 
-function addDocument(record: JobRecord, bytes: Uint8Array): void {
-  const source = bytes.slice();
+function addDocument(record: JobRecord, source: Uint8Array): void {
   const d = document.read(source, 0, source.length);
   if (d.checkpointJsonEnd > 0) record.checkpoint = source.subarray(d.checkpointJsonStart, d.checkpointJsonEnd);
   record.progress = source.subarray(d.progressJsonStart, d.progressJsonEnd);

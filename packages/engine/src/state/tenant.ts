@@ -40,12 +40,14 @@ export function tenantOfCaller(flags: number, namespace: number, queueScope = ""
 
 /** The same for a read or a dry run, which must not number a new namespace. */
 export function tenantNamed(s: State, flags: number, namespace: string, queueScope?: string): Tenant {
-  const name = encoder.encode(namespace);
-  const number = namespaceNumber(s, name, 0, name.length);
+  const number =
+    namespace === "" ? 0 : namespaceNumber(s, nameBytes, 0, encoder.encodeInto(namespace, nameBytes).written);
   const tenant = tenantOfCaller(flags, number, queueScope);
   return tenant.allNamespaces || number !== unknownNamespace ? tenant : { ...tenant, newName: namespace };
 }
 const encoder = new TextEncoder();
+/** A name that does not fit is still too long for a namespace when it is cut. */
+const nameBytes = new Uint8Array(2 * namespaceBytesMax);
 
 function scopedTenant(namespace: number, queueScope: string): Tenant {
   const key = `${namespace} ${queueScope}`;

@@ -67,6 +67,11 @@ export abstract class ProtoValues {
   }
 
   protected number(kind: Kind, from: number, to: number) {
+    const isPlain = kind === Kind.int32 || kind === Kind.uint32 || kind === Kind.int64 || kind === Kind.uint64;
+    if (isPlain && to - from <= 4) {
+      this.pos = from;
+      return this.out.whole(this.varint(to));
+    }
     const view = Buffer.from(this.buf.buffer, this.buf.byteOffset + from, to - from);
     switch (kind) {
       case Kind.float:
@@ -81,10 +86,6 @@ export abstract class ProtoValues {
         return this.out.literal(String(view.readBigUInt64LE(0)));
       case Kind.sfixed64:
         return this.out.literal(String(view.readBigInt64LE(0)));
-    }
-    if (to - from <= 4 && kind !== Kind.sint32 && kind !== Kind.sint64) {
-      this.pos = from;
-      return this.out.whole(this.varint(to));
     }
     const big = this.big(from);
     if (kind === Kind.uint64) this.out.literal(String(big));
