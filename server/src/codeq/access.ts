@@ -293,9 +293,16 @@ function isAdministrator(role: string | undefined): boolean {
   return role?.trim().toUpperCase() === "ADMIN";
 }
 
+/** Each is valid until its identity changes. */
+const callers = new WeakMap<Principal, CodeqCaller>();
+
 /** A caller with a credential of Corvo may do what its role allows, within its namespace. */
 function ofCorvo(who: unknown): unknown {
   if (!(who instanceof Principal)) return who;
+  const known = callers.get(who);
+  if (known?.edition === who.identity.edition) return known;
   const rights = { id: who.name === "" ? "worker" : who.name, scopes: workerScopes, eventTypes: ["*"] };
-  return new CodeqCaller(who, rights, true);
+  const caller = new CodeqCaller(who, rights, true);
+  callers.set(who, caller);
+  return caller;
 }

@@ -1,4 +1,4 @@
-import type { JobRecord } from "@corvo/engine";
+import { type JobBrief, JobState } from "@corvo/engine";
 import {
   encodeFetchBatchRequest,
   FetchBatchJobReader,
@@ -17,8 +17,9 @@ import { CallParts } from "./call-parts.js";
 import { codeqCaller } from "./caller.js";
 import { wrong } from "./create.js";
 import { memoryOfFetch } from "./memory.js";
+import { repeatedText } from "./read-fields.js";
 import { commandOf, queueOf } from "./task.js";
-import { written } from "./written.js";
+import { writtenToKeep } from "./written.js";
 
 export interface Wish {
   /** Empty: the event types of the caller. */
@@ -29,25 +30,6 @@ export interface Wish {
   /** Of all tasks together. The first one is always delivered. Undefined: no limit. */
   bytesMax?: number;
 }
-
-/** A job that was just leased. Reading its whole record would take as long as the fetch. */
-export type Claimed = Pick<
-  JobRecord,
-  | "id"
-  | "queue"
-  | "payload"
-  | "tags"
-  | "priority"
-  | "callbackUrl"
-  | "attempt"
-  | "maxRetries"
-  | "failuresTotal"
-  | "workerId"
-  | "fence"
-  | "createdMs"
-  | "startedMs"
-  | "leaseExpiresMs"
->;
 
 /** How often a claim for any command looks for new queues: now and then, or often if there is no queue yet. */
 const newQueuesMs = 1000;
@@ -63,7 +45,7 @@ export class TaskClaims {
   constructor(private readonly group: Group) {}
 
   /** Leases tasks for the caller, and waits for the first one. Empty: none came in time. */
-  async claim(call: Call, wish: Wish): Promise<Claimed[]> {
+  async claim(call: Call, wish: Wish): Promise<JobBrief[]> {
     const commands = allowedCommands(call, wish.commands);
     checkRoomForResponse(call.principal);
     if (commands !== undefined) return lease(this.group, call, wish, commands.map(queueOf), wish.waitMs);
@@ -77,7 +59,7 @@ export class TaskClaims {
   }
 
   /** Queues can appear while it waits, so it looks again and again. */
-  private async any(call: Call, wish: Wish, namespace: string): Promise<Claimed[]> {
+  private async any(call: Call, wish: Wish, namespace: string): Promise<JobBrief[]> {
     const { readTurns, replica } = this.group;
     const untilMs = performance.now() + wish.waitMs;
     const looks = new CallParts(call);
@@ -153,11 +135,11 @@ async function lease(
   { leaseSeconds, count, bytesMax = Number.POSITIVE_INFINITY }: Wish,
   queues: readonly string[],
   waitMs: number,
-): Promise<Claimed[]> {
+): Promise<JobBrief[]> {
   const workerId = codeqCaller(call).rights.id;
   const leaseDuration = leaseSeconds > 0 ? leaseSeconds : group.options.codeq.defaultLeaseSeconds;
   const request = { queues: [...queues], workerId, count, leaseDuration: Math.min(leaseDuration, 86_400) };
-  const bytes = written(encodeFetchBatchRequest, request);
+  const bytes = writtenToKeep(encodeFetchBatchRequest, request);
   const { command } = validated(group, call, commandRule(Verb.FETCH_BATCH), bytes);
   const query = { queues: request.queues, leaseSeconds: leaseDuration, workerId, hostname: "" };
   // A claim for any command is short, but its fetch names up to 100 queues.
@@ -179,22 +161,26 @@ async function lease(
 const response = new FetchBatchResponseReader();
 const fetched = new FetchBatchJobReader();
 const jobId = new JobIdReader();
+const queueName = repeatedText(textOf);
+const noTags = new Uint8Array(0);
 
-/** Without those that were cancelled or deleted meanwhile. */
-function claimedIn(answer: Uint8Array, reads: ReadAccess, workerId: string): Claimed[] {
+/** The leased jobs, without those that were cancelled or deleted meanwhile. */
+function claimedIn(answer: Uint8Array, reads: ReadAccess, workerId: string): JobBrief[] {
   const { jobsCount, jobsStart, jobsEnd } = response.read(answer);
-  const jobs: Claimed[] = [];
+  const jobs: JobBrief[] = [];
   for (let i = 0; i < jobsCount; i++) {
     const r = fetched.read(answer, jobsStart[i], jobsEnd[i]);
     const lease = jobId.read(answer, r.jobIdStart, r.jobIdEnd) ? reads.leaseOfLive(jobId) : undefined;
     if (lease === undefined) continue;
     jobs.push({
       id: textOf(answer, r.jobIdStart, r.jobIdEnd),
-      queue: textOf(answer, r.queueStart, r.queueEnd),
+      queue: queueName(answer, r.queueStart, r.queueEnd),
+      state: JobState.active,
       payload: answer.subarray(r.payloadJsonStart, r.payloadJsonEnd),
-      tags: answer.subarray(r.tagsJsonStart, r.tagsJsonEnd),
+      tags: r.tagsJsonEnd === 0 ? noTags : answer.subarray(r.tagsJsonStart, r.tagsJsonEnd),
       priority: lease.priority,
       callbackUrl: lease.callbackUrl,
+      traceparent: textOf(answer, r.traceparentStart, r.traceparentEnd),
       attempt: r.attempt,
       maxRetries: r.maxRetries,
       failuresTotal: lease.failuresTotal,
@@ -202,6 +188,7 @@ function claimedIn(answer: Uint8Array, reads: ReadAccess, workerId: string): Cla
       fence: r.fence,
       createdMs: jobId.createdMs,
       startedMs: lease.startedMs,
+      failedMs: lease.failedMs,
       leaseExpiresMs: lease.leaseExpiresMs,
     });
   }
@@ -212,7 +199,7 @@ function claimedIn(answer: Uint8Array, reads: ReadAccess, workerId: string): Cla
 const taskBytes = 256;
 
 /** How many of these jobs fit, at least one. */
-function fitting(jobs: readonly Claimed[], bytesMax: number): number {
+function fitting(jobs: readonly JobBrief[], bytesMax: number): number {
   let bytes = 0;
   for (const [i, { payload, tags, queue, workerId, callbackUrl }] of jobs.entries()) {
     bytes += taskBytes + payload.length + tags.length + 3 * (queue.length + workerId.length + callbackUrl.length);

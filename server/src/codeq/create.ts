@@ -1,6 +1,6 @@
 import { createHash } from "node:crypto";
 import type { Timestamp } from "@bufbuild/protobuf/wkt";
-import type { JobRecord } from "@corvo/engine";
+import type { JobBrief } from "@corvo/engine";
 import {
   EnqueueBatchResponseReader,
   type EnqueueRequestInit,
@@ -15,7 +15,7 @@ import type { Group } from "../group.js";
 import { executeOwn } from "../rpc/commands.js";
 import { timestamp } from "../rpc/messages.js";
 import { executeBatch } from "./batch.js";
-import { findLikelyLive } from "./find-task.js";
+import { findBrief, findLikelyLive } from "./find-task.js";
 import type { BackoffPolicy, CodeqSettings } from "./settings.js";
 import { shortCharsMax } from "./short-fields.js";
 import { commandTag, maxAttemptsTag, queueOf, traceStateTag, turned } from "./task.js";
@@ -53,12 +53,12 @@ export class TaskCreator {
   constructor(private readonly group: Group) {}
 
   /** Returns the new job, or the one that has the idempotency key. */
-  async create(call: Call, task: NewTask): Promise<JobRecord> {
+  async create(call: Call, task: NewTask): Promise<JobBrief> {
     const key = keyOf(task.idempotencyKey);
     let suffix = "";
     for (;;) {
       const id = await this.add(call, task, key === "" ? "" : key + suffix);
-      const record = await findLikelyLive(this.group, call, id);
+      const record = findBrief(this.group, call, id) ?? (await findLikelyLive(this.group, call, id));
       if (record !== undefined) return record;
       // The job with this key was deleted: its place is taken by the next one.
       if (key === "" || suffix.endsWith(id)) throw refused("UNAVAILABLE", "the task was deleted at once");
@@ -151,13 +151,13 @@ function requestOf(task: NewTask, idempotencyKey: string, settings: CodeqSetting
   const { command, webhook, priority, maxAttempts, traceParent = "", traceState = "" } = task;
   const queue = queueOf(command);
   if (!isCommand(command)) throw wrong("invalid command");
-  const tags: Record<string, string> = {};
+  let tags: Record<string, string> | undefined;
   // A callback needs the tag, too: it says that the job is a task.
-  if (command !== queue || webhook !== "") tags[commandTag] = command;
-  if (traceState !== "") tags[traceStateTag] = traceState.slice(0, 512);
+  if (command !== queue || webhook !== "") (tags ??= {})[commandTag] = command;
+  if (traceState !== "") (tags ??= {})[traceStateTag] = traceState.slice(0, 512);
   const most = Math.min(maxAttempts > 0 ? maxAttempts : settings.maxAttemptsDefault, limits.attemptsMax);
   const countsTwice = settings.attemptCounting === "codeq";
-  if (countsTwice) tags[maxAttemptsTag] = String(most);
+  if (countsTwice) (tags ??= {})[maxAttemptsTag] = String(most);
   const { scheduledAt, delayMs } = timesOf(task, nowMs);
   const { retryBackoff, retryBaseDelayMs, retryMaxDelayMs } = retriesOf(settings);
   return {
@@ -172,8 +172,8 @@ function requestOf(task: NewTask, idempotencyKey: string, settings: CodeqSetting
     retryBackoff,
     retryBaseDelayMs,
     retryMaxDelayMs,
-    traceparent: /^[0-9a-f-]{55}$/.test(traceParent) ? traceParent : "",
-    tagsJson: Object.keys(tags).length > 0 ? JSON.stringify(tags) : "",
+    traceparent: traceParent !== "" && /^[0-9a-f-]{55}$/.test(traceParent) ? traceParent : "",
+    tagsJson: tags === undefined ? "" : JSON.stringify(tags),
   };
 }
 
@@ -214,7 +214,7 @@ function retriesOf(settings: CodeqSettings): Retries {
 /** Long keys are hashed, so that there is room for what follows them. */
 function keyOf(given: string): string {
   const key = given.trim();
-  return Buffer.byteLength(key) <= keyBytesMax ? key : createHash("sha256").update(key).digest("hex");
+  return key === "" || Buffer.byteLength(key) <= keyBytesMax ? key : createHash("sha256").update(key).digest("hex");
 }
 
 /** A time in RFC 3339. Undefined: it is not one. */

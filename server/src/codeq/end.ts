@@ -1,6 +1,6 @@
 import { randomInt } from "node:crypto";
 import { fromBinary } from "@bufbuild/protobuf";
-import { type JobRecord, JobState } from "@corvo/engine";
+import { type JobBrief, type JobRecord, JobState } from "@corvo/engine";
 import { AckBatchResponseReader, encodeAckBatchRequest, encodeAckRequest } from "@corvo/gen/corvo/v1/worker_fast.js";
 import {
   AckOutcome,
@@ -23,7 +23,7 @@ import { type ArtifactToStore, placeOf, storeArtifacts } from "./artifacts.js";
 import { executeBatch } from "./batch.js";
 import { codeqCaller, type WorkerRights } from "./caller.js";
 import { wrong } from "./create.js";
-import { findLikelyLive, findTask } from "./find-task.js";
+import { findBrief, findLikelyLive, findTask } from "./find-task.js";
 import { jobIdOf, taskIdOf } from "./ids.js";
 import type { CodeqSettings } from "./settings.js";
 import { attemptsOf, commandOf, type Outcome, queueOf, type StoredArtifact, tagsOf } from "./task.js";
@@ -145,7 +145,7 @@ export class TaskHolder {
     });
   }
 
-  private async end(call: Call, job: JobRecord, ending: Ending, artifacts: StoredArtifact[]): Promise<string> {
+  private async end(call: Call, job: JobBrief, ending: Ending, artifacts: StoredArtifact[]): Promise<string> {
     const { status, result, error } = ending;
     const outcome: Outcome = {
       ...(status === "FAILED" && result !== "" && { result }),
@@ -163,13 +163,13 @@ export class TaskHolder {
     return jobId;
   }
 
-  private count(job: JobRecord, status: "COMPLETED" | "FAILED"): void {
+  private count(job: JobBrief, status: "COMPLETED" | "FAILED"): void {
     this.group.codeqMetrics.taskEnded(commandOf(job), status, this.group.nowMs() - job.createdMs);
   }
 
   /** The job that the caller holds. `late`: the error if no worker holds it any more. */
-  private async held(call: Call, id: string, late: "not-owner" | "not-in-progress"): Promise<JobRecord> {
-    const job = await findTask(this.group, call, id, findLikelyLive);
+  private async held(call: Call, id: string, late: "not-owner" | "not-in-progress"): Promise<JobBrief> {
+    const job = findBrief(this.group, call, jobIdOf(id)) ?? (await findTask(this.group, call, id, findLikelyLive));
     if (job === undefined) throw notFound();
     if (job.state !== JobState.active) throw late === "not-owner" ? notOwner() : notInProgress();
     const { rights } = codeqCaller(call);

@@ -1,4 +1,4 @@
-import type { JobRecord } from "@corvo/engine";
+import type { JobBrief, JobRecord } from "@corvo/engine";
 import { parseJobId } from "@corvo/protocol";
 import type { Call } from "@corvo/transport";
 import type { Group } from "../group.js";
@@ -17,6 +17,12 @@ export async function findTask(group: Group, call: Call, id: string, find = find
   if (job !== undefined || !uuid.test(id)) return job;
   const imported = readsOf(group, call).jobWithIdempotencyKey(`codeq ${id}`);
   return imported === undefined ? undefined : find(group, call, imported);
+}
+
+/** The job with this ID, if it is live. Most are, and nothing has to be awaited for them. */
+export function findBrief(group: Group, call: Call, jobId: string): JobBrief | undefined {
+  const id = parseJobId(jobId);
+  return id && readsOf(group, call).briefOfLive(id);
 }
 
 /**

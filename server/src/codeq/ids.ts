@@ -1,17 +1,26 @@
 /**
  * Clients of codeQ expect UUIDs. The ID of a task is one of version 4 that contains the 26 digits of its job's ID, so no
- * table is needed. The last four digits are 0.
+ * table is needed.
  */
-export function taskIdOf(jobId: string): string {
-  const digits = jobId.slice(4);
-  const part = (start: number, end: number): string => digits.slice(start, end);
-  return `${part(0, 8)}-${part(8, 12)}-4${part(12, 15)}-8${part(15, 18)}-${part(18, 26)}0000`;
-}
+const form = "xxxxxxxx-xxxx-4xxx-8xxx-xxxxxxxx0000";
+const taskIdPattern = new RegExp(`^${form.replaceAll("x", "[0-9a-f]")}$`, "i");
+/** Of the digits in the ID of a task. */
+const places = [...form.matchAll(/x/g)].map(({ index }) => index);
+const prefix = "job_";
 
-const taskIdPattern = /^([0-9a-f]{8})-([0-9a-f]{4})-4([0-9a-f]{3})-8([0-9a-f]{3})-([0-9a-f]{8})0000$/;
+// A text that is joined from parts would have to be copied again before it is written.
+const taskCodes = [...Buffer.from(form)];
+const jobCodes = [...Buffer.from(prefix), ...places];
+const lowerCase = 0x20;
+
+export function taskIdOf(jobId: string): string {
+  for (let i = 0; i < places.length; i++) taskCodes[places[i]] = jobId.charCodeAt(prefix.length + i);
+  return String.fromCharCode(...taskCodes);
+}
 
 /** The job of a task. Any other text stays as it is, so the ID of a job is accepted, too. */
 export function jobIdOf(taskId: string): string {
-  const parts = taskIdPattern.exec(taskId.toLowerCase());
-  return parts === null ? taskId : `job_${parts.slice(1).join("")}`;
+  if (!taskIdPattern.test(taskId)) return taskId;
+  for (let i = 0; i < places.length; i++) jobCodes[prefix.length + i] = taskId.charCodeAt(places[i]) | lowerCase;
+  return String.fromCharCode(...jobCodes);
 }

@@ -18,7 +18,8 @@ import { deleteArtifacts } from "./artifacts.js";
 import { codeqCaller } from "./caller.js";
 import { parseTime, wrong } from "./create.js";
 import { taskIdOf } from "./ids.js";
-import { queueOf, taskOf, turned, wholeSeconds } from "./task.js";
+import { queueOf, taskMessage, turned } from "./task.js";
+import { wholeSeconds } from "./times.js";
 import { topicMethods } from "./topics.js";
 
 const pageMax = 1000;
@@ -76,7 +77,9 @@ export const operationService = (group: Group): ServiceImpl<typeof OperationServ
       const { tenant } = codeqCaller(call);
       const found = await jobs.deadLetters(context, command, limit);
       const records = await Promise.all(found.map(({ id }) => findJob(group, call, id)));
-      return { tasks: records.filter((job): job is JobRecord => job !== undefined).map((job) => taskOf(job, tenant)) };
+      return {
+        tasks: records.filter((job): job is JobRecord => job !== undefined).map((job) => taskMessage(job, tenant)),
+      };
     },
     async replayDeadLetters({ command, limit }, context) {
       const found = await jobs.deadLetters(context, command, limit);

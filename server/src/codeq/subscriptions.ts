@@ -7,7 +7,8 @@ import { callOf } from "../rpc/call-context.js";
 import { addSubscription, renewSubscription, tenantPrefix, type Wish } from "../subscriptions/store.js";
 import { codeqCaller } from "./caller.js";
 import { wrong } from "./create.js";
-import { queueOf, wholeSeconds } from "./task.js";
+import { queueOf } from "./task.js";
+import { wholeSeconds } from "./times.js";
 
 const intervalSecondsMax = 86_400;
 

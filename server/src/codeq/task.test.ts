@@ -1,6 +1,8 @@
 import { JobState } from "@corvo/engine";
 import { expect, test } from "vitest";
+import { jobIdOf, taskIdOf } from "./ids.js";
 import { artifactsOf } from "./task.js";
+import { timeFormat } from "./times.js";
 
 test("only well-formed artifacts of an ended job are read from its checkpoint", () => {
   const read = (value: unknown, state: number = JobState.completed) =>
@@ -11,4 +13,18 @@ test("only well-formed artifacts of an ended job are read from its checkpoint", 
   expect(read({ codeq: { artifacts: Array(101).fill(one) } })).toHaveLength(100);
   for (const other of ["artifacts", { artifacts: [one] }, { codeq: "artifacts" }, { codeq: { artifacts: "a" } }])
     expect(read(other)).toEqual([]);
+});
+
+test("times are written like those of Date, in any order", () => {
+  const format = timeFormat();
+  for (const ms of [0, 7, 999, 1000, 1_798_000_000_050, 1_798_000_000_500, 999, 1_798_000_001_000])
+    expect(format(ms)).toBe(new Date(ms).toISOString());
+});
+
+test("the ID of a task has the digits of its job, in any case; other texts stay", () => {
+  const [job, task] = ["job_0123456789abcdef0123456789", "01234567-89ab-4cde-8f01-234567890000"];
+  expect(taskIdOf(job)).toBe(task);
+  expect([task, task.toUpperCase(), job].map(jobIdOf)).toEqual([job, job, job]);
+  for (const other of [task.replace(/0$/, "1"), task.replace("-4", "-5"), `${task}0`, ""])
+    expect(jobIdOf(other)).toBe(other);
 });

@@ -1,5 +1,6 @@
-import { type JobRecord, JobState } from "@corvo/engine";
+import { type JobBrief, type JobRecord, JobState } from "@corvo/engine";
 import { taskIdOf } from "./ids.js";
+import { timeFormat, wholeSeconds } from "./times.js";
 
 /** Tag with the command as the producer wrote it, if its queue does not say it. Callbacks of such jobs are codeQ's. */
 export const commandTag = "codeq.command";
@@ -107,16 +108,18 @@ export function errorOf(record: JobRecord): string {
 /** codeQ's 9 is the highest priority, Corvo's is 0. */
 export const turned = (priority: number): number => 9 - priority;
 
-/** `tenant`: empty for the default one. */
-export function taskOf(record: JobRecord, tenant: string) {
+/** `tenant`: empty for the default one. The payload stays in bytes, which only the generated writers accept. */
+export function taskOf(record: JobBrief | JobRecord, tenant: string) {
   const [status, lastKnownLocation] = placeOf(record.state);
   const tags = tagsOf(record);
   const traceState = tags[traceStateTag];
-  const changes = [record.createdMs, record.startedMs, record.completedMs, record.failedMs, record.cancelledMs];
+  const { attempts, maxAttempts } = attemptsOf(record, tags);
+  const whole = "completedMs" in record ? record : undefined;
+  const endedMs = whole === undefined ? 0 : Math.max(whole.completedMs, whole.cancelledMs);
   return {
     id: taskIdOf(record.id),
     command: commandOf(record, tags),
-    payload: decoder.decode(record.payload),
+    payload: record.payload,
     priority: turned(record.priority),
     webhook: record.callbackUrl,
     traceParent: record.traceparent,
@@ -125,13 +128,19 @@ export function taskOf(record: JobRecord, tenant: string) {
     lastKnownLocation,
     workerId: record.state === JobState.active ? record.workerId : "",
     leaseUntil: record.leaseExpiresMs === 0 ? "" : wholeSeconds(record.leaseExpiresMs),
-    ...attemptsOf(record, tags),
-    error: errorOf(record),
+    attempts,
+    maxAttempts,
+    error: whole === undefined ? "" : errorOf(whole),
     resultKey: isEnded(record.state) ? "codeq:results" : "",
     tenantId: tenant,
-    createdAt: new Date(record.createdMs).toISOString(),
-    updatedAt: new Date(Math.max(...changes)).toISOString(),
+    createdAt: createdTime(record.createdMs),
+    updatedAt: changedTime(Math.max(record.createdMs, record.startedMs, record.failedMs, endedMs)),
   };
+}
+
+/** The same for protobuf-es. */
+export function taskMessage(record: JobRecord, tenant: string) {
+  return { ...taskOf(record, tenant), payload: decoder.decode(record.payload) };
 }
 
 /** How a job has ended. Undefined: it has not. */
@@ -146,16 +155,9 @@ export function resultOf(record: JobRecord) {
     resultJson: ofWorker ?? result,
     error: errorOf(record),
     artifacts,
-    completedAt: new Date(endedMs).toISOString(),
+    completedAt: changedTime(endedMs),
   };
 }
 
-/** The leases of a batch end in the same second, and formatting takes longer than the rest of a task. */
-const formatted = { second: Number.NaN, text: "" };
-
-export function wholeSeconds(ms: number): string {
-  const second = Math.floor(ms / 1000);
-  if (second !== formatted.second) formatted.text = new Date(ms).toISOString().replace(/\.\d+Z$/, "Z");
-  formatted.second = second;
-  return formatted.text;
-}
+const createdTime = timeFormat();
+const changedTime = timeFormat();

@@ -1,20 +1,19 @@
 import type { DescMethodUnary, MessageInitShape, MessageShape } from "@bufbuild/protobuf";
-import type { JobRecord } from "@corvo/engine";
+import type { JobBrief, JobRecord } from "@corvo/engine";
 import * as fast from "@corvo/gen/codeq/v1/task_fast.js";
-import { type CreateTaskRequest, TaskService } from "@corvo/gen/codeq/v1/task_pb.js";
-import { parseJobId } from "@corvo/protocol";
+import { TaskService } from "@corvo/gen/codeq/v1/task_pb.js";
 import { type Call, type Route, RpcError, refused } from "@corvo/transport";
 import type { Group } from "../group.js";
-import { readsOf } from "../rpc/context.js";
 import { decode, encode } from "../rpc/messages.js";
 import { codeqCaller } from "./caller.js";
-import { TaskClaims, type Wish } from "./claim.js";
+import { TaskClaims } from "./claim.js";
 import { type NewTask, parseTime, TaskCreator, wrong } from "./create.js";
 import { TaskHolder } from "./end.js";
 import { findTask } from "./find-task.js";
 import { checkOutcomes } from "./outcomes.js";
+import { type ReadUsual, readClaim, readCreate, readRequest, readResult, type TaskRequest } from "./read-requests.js";
 import { limitTexts } from "./short-fields.js";
-import { isEnded, resultOf, taskOf } from "./task.js";
+import { isEnded, resultOf, taskMessage, taskOf } from "./task.js";
 import { JobEnds } from "./wait.js";
 import { written } from "./written.js";
 
@@ -37,13 +36,9 @@ export function taskRoutes(group: Group): Route[] {
     if (job === undefined) throw refused("NOT_FOUND", missing);
     return job;
   };
-  const claim = async (call: Call, wish: Wish): Promise<JobRecord[]> => {
-    const claimed = await claims.claim(call, wish);
-    return claimed.flatMap(({ id }) => readsOf(group, call).findLive(parseJobId(id)!) ?? []);
-  };
   return [
-    direct(method.createTask, async (request, call) => {
-      if (request.payloadJson === "" || request.command === "") throw wrong("invalid body");
+    hot(method.createTask, readCreate, async (request, call) => {
+      if (request.payloadJson.length === 0 || request.command === "") throw wrong("invalid body");
       const job = await creator.create(call, newTask(request, request.payloadJson));
       return written(fast.encodeCreateTaskResponse, { task: shown(call, job) });
     }),
@@ -59,15 +54,15 @@ export function taskRoutes(group: Group): Route[] {
       });
       return written(fast.encodeCreateTasksResponse, { results: await Promise.all(results) });
     }),
-    direct(method.claimTask, async ({ commands, leaseSeconds, waitSeconds }, call) => {
+    hot(method.claimTask, readClaim, async ({ commands, leaseSeconds, waitSeconds }, call) => {
       const waitMs = Math.min(Math.max(0, Math.min(waitSeconds, claimWaitMax)) * 1000, claimWaitMsMax);
-      const [job] = await claim(call, { commands, leaseSeconds, count: 1, waitMs });
+      const [job] = await claims.claim(call, { commands, leaseSeconds, count: 1, waitMs });
       return written(fast.encodeClaimTaskResponse, { found: job !== undefined, task: job && shown(call, job) });
     }),
     direct(method.claimTasks, async ({ count, commands, leaseSeconds }, call) => {
       if (count < 1) throw wrong("invalid body");
       if (count > claimMax) throw wrong(`count exceeds maximum of ${claimMax}`);
-      const jobs = await claim(call, { commands, leaseSeconds, count, waitMs: 0 });
+      const jobs = await claims.claim(call, { commands, leaseSeconds, count, waitMs: 0 });
       const tasks = jobs.map((job) => shown(call, job));
       return written(fast.encodeClaimTasksResponse, { found: tasks.length > 0, tasks });
     }),
@@ -83,7 +78,7 @@ export function taskRoutes(group: Group): Route[] {
       const applied = await holder.nack(call, id, delaySeconds, reason);
       return applied === undefined ? { status: "dlq" } : { status: "requeued", delaySeconds: applied };
     }),
-    direct(method.submitResult, async (request, call) => {
+    hot(method.submitResult, readResult, async (request, call) => {
       checkOutcomes([request]);
       const { id, resultJson: result, status, error, artifacts } = request;
       const job = await holder.submit(call, id, { status, error, artifacts, result }).catch(taskNotFound);
@@ -103,7 +98,9 @@ export function taskRoutes(group: Group): Route[] {
       });
       return written(fast.encodeSubmitResultsResponse, { results: await Promise.all(submitted) });
     }),
-    direct(method.getTask, async ({ id }, call) => ({ task: shown(call, await one(call, id, "not found")) })),
+    direct(method.getTask, async ({ id }, call) => ({
+      task: taskMessage(await one(call, id, "not found"), codeqCaller(call).tenant),
+    })),
     direct(method.getTaskResult, async ({ id, waitSeconds }, call) => {
       const seconds = /^\d{1,9}$/.test(waitSeconds) ? Math.min(Number(waitSeconds), resultWaitMax) : 0;
       // Only the ID is kept while it waits, not the payload.
@@ -113,16 +110,16 @@ export function taskRoutes(group: Group): Route[] {
       if (typeof found === "string") await ends.wait(call, found, seconds * 1000);
       const job = typeof found === "string" ? await one(call, id, "task not found") : found;
       if (!isEnded(job.state)) throw refused("NOT_FOUND", "result not found");
-      return { task: shown(call, job), result: resultOf(job) };
+      return { task: taskMessage(job, codeqCaller(call).tenant), result: resultOf(job) };
     }),
   ];
 }
 
-function shown(call: Call, job: JobRecord): ReturnType<typeof taskOf> {
+function shown(call: Call, job: JobBrief): ReturnType<typeof taskOf> {
   return taskOf(job, codeqCaller(call).tenant);
 }
 
-function newTask(request: CreateTaskRequest, payload: string): NewTask {
+function newTask(request: TaskRequest, payload: string | Uint8Array): NewTask {
   const { command, priority, webhook, maxAttempts, idempotencyKey, runAt, delaySeconds } = request;
   const at = runAt === "" ? undefined : parseTime(runAt);
   if (runAt !== "" && at === undefined) throw wrong("invalid 'runAt' (use RFC3339)");
@@ -145,6 +142,20 @@ function taskNotFound(cause: unknown): never {
 export function messageOf(cause: unknown): string {
   if (cause instanceof RpcError && cause.reason !== "INTERNAL") return cause.message;
   throw cause;
+}
+
+/** For the methods that each task passes. */
+function hot<Request extends object>(
+  method: DescMethodUnary,
+  usual: ReadUsual<Request>,
+  run: (request: Request, call: Call) => Promise<Uint8Array>,
+): Route {
+  const handle = (call: Call, bytes: Uint8Array): Promise<Uint8Array> => {
+    const request = readRequest(method.input, usual, bytes);
+    limitTexts(method.input, request);
+    return run(request, call);
+  };
+  return { method, hot: true, handler: { kind: "unary", handle } };
 }
 
 function direct<M extends DescMethodUnary>(

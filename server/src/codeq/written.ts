@@ -1,12 +1,19 @@
 import { beginMessage, endMessage, Writer } from "@corvo/gen/corvo/fast/runtime.js";
+import { shortCopy } from "@corvo/protocol";
 
 /** A generated writer of a message. Several times faster than protobuf-es. */
 export type Encoder<T> = (w: Writer, message: T) => void;
 
 const writer = new Writer();
 
-/** The bytes of a message. */
+/** The bytes of a message that is dropped soon. */
 export function written<T>(encoder: Encoder<T>, message: T): Uint8Array {
+  encoder(writer.reset(), message);
+  return shortCopy(writer.view());
+}
+
+/** The same in memory of their own, for a command that can wait. */
+export function writtenToKeep<T>(encoder: Encoder<T>, message: T): Uint8Array {
   encoder(writer.reset(), message);
   return writer.copy();
 }

@@ -1,6 +1,6 @@
 import { randomUUID } from "node:crypto";
 import { signedHeaders } from "../codeq/sign.js";
-import { wholeSeconds } from "../codeq/task.js";
+import { wholeSeconds } from "../codeq/times.js";
 import { signatureHeaders } from "../webhooks/sign.js";
 
 export interface Notification {

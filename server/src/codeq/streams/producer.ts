@@ -113,7 +113,19 @@ function newTask(task: CreateTask): NewTask | string {
   if (command === "") return "command is required";
   if (task.delaySeconds < 0) return "delaySeconds must be >= 0";
   if (!isUtf8Range(payload, 0, payload.length)) return "invalid payload";
-  return { ...task, command, payload: payload.length === 0 ? "null" : payload };
+  const { priority, webhook, maxAttempts, idempotencyKey, runAt, delaySeconds, traceParent, traceState } = task;
+  return {
+    command,
+    payload: payload.length === 0 ? "null" : payload,
+    priority,
+    webhook,
+    maxAttempts,
+    idempotencyKey,
+    runAt,
+    delaySeconds,
+    traceParent,
+    traceState,
+  };
 }
 
 function added({ seq }: CreateTask, jobId: string): CreateAckInit {

@@ -3,7 +3,7 @@ import { CreateTaskBatchReader, CreateTaskReader } from "@corvo/gen/producerpb/p
 import { type CreateTask, type ProducerEvent, ProducerEventSchema } from "@corvo/gen/producerpb/producer_pb.js";
 import { ResultBatchReader, ResultReader } from "@corvo/gen/workerpb/worker_fast.js";
 import { type Result, type WorkerEvent, WorkerEventSchema } from "@corvo/gen/workerpb/worker_pb.js";
-import { isUtf8Range, rangeIs, textOf } from "@corvo/protocol";
+import { repeatedText, text } from "../read-fields.js";
 
 /**
  * Reads the usual batches several times faster than protobuf-es, with the same result. Undefined: the event is another one,
@@ -17,6 +17,8 @@ const tasks = new CreateTaskBatchReader();
 const task = new CreateTaskReader();
 const results = new ResultBatchReader();
 const result = new ResultReader();
+const command = repeatedText();
+const status = repeatedText();
 
 export function readTaskBatch(bytes: Uint8Array): ProducerEvent | undefined {
   return readField(bytes, ProducerEventSchema.field.createBatch, (body) => {
@@ -29,7 +31,7 @@ export function readTaskBatch(bytes: Uint8Array): ProducerEvent | undefined {
       all.push({
         $typeName: "producerpb.CreateTask",
         seq: BigInt(r.seq),
-        command: text(body, r.commandStart, r.commandEnd),
+        command: command(body, r.commandStart, r.commandEnd),
         payload: body.subarray(r.payloadStart, r.payloadEnd),
         priority: r.priority,
         webhook: text(body, r.webhookStart, r.webhookEnd),
@@ -56,9 +58,7 @@ export function readResultBatch(bytes: Uint8Array): WorkerEvent | undefined {
       all.push({
         $typeName: "workerpb.Result",
         taskId: text(body, r.taskIdStart, r.taskIdEnd),
-        status: rangeIs(body, r.statusStart, r.statusEnd, "COMPLETED")
-          ? "COMPLETED"
-          : text(body, r.statusStart, r.statusEnd),
+        status: status(body, r.statusStart, r.statusEnd),
         resultJson: body.subarray(r.resultJsonStart, r.resultJsonEnd),
         error: text(body, r.errorStart, r.errorEnd),
       });
@@ -78,9 +78,4 @@ function readField<T>(bytes: Uint8Array, field: { number: number }, read: (body:
   } catch {
     return undefined;
   }
-}
-
-function text(buf: Uint8Array, start: number, end: number): string {
-  if (!isUtf8Range(buf, start, end)) throw new Error("not UTF-8");
-  return textOf(buf, start, end);
 }

@@ -1,4 +1,5 @@
 import type { DescMethod } from "@bufbuild/protobuf";
+import type { JobBrief } from "@corvo/engine";
 import { TaskService } from "@corvo/gen/codeq/v1/task_pb.js";
 import * as fast from "@corvo/gen/workerpb/worker_fast.js";
 import {
@@ -23,11 +24,12 @@ import { streamAccess } from "../access.js";
 import { answerTheRest } from "../batch.js";
 import { CallParts } from "../call-parts.js";
 import { CodeqCaller } from "../caller.js";
-import { type Claimed, pause, TaskClaims } from "../claim.js";
+import { pause, TaskClaims } from "../claim.js";
 import { TaskHolder } from "../end.js";
 import { jobIdOf, taskIdOf } from "../ids.js";
 import { checkOutcomes } from "../outcomes.js";
-import { attemptsOf, commandOf, tagsOf, turned, wholeSeconds } from "../task.js";
+import { attemptsOf, commandOf, tagsOf, turned } from "../task.js";
+import { wholeSeconds } from "../times.js";
 import { writtenEvent } from "../written.js";
 import { batchMax, readResultBatch } from "./read-batches.js";
 import { refusalText, type Sent, Session } from "./session.js";
@@ -198,7 +200,7 @@ class WorkerSession extends Session<typeof WorkerEventSchema, typeof ServerEvent
     });
   }
 
-  private task(job: Claimed): fast.TaskInit {
+  private task(job: JobBrief): fast.TaskInit {
     const tags = tagsOf(job);
     const { attempts, maxAttempts } = attemptsOf(job, tags);
     return {

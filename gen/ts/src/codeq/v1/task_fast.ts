@@ -715,6 +715,213 @@ export function encodeArtifact(w: Writer, init: ArtifactInit): void {
   if (init.url !== undefined && init.url.length > 0) putStringOrBytes(w, 18, init.url);
 }
 
+/** Reads codeq.v1.CreateTaskRequest. */
+export class CreateTaskRequestReader extends Reader {
+  commandStart = 0;
+  commandEnd = 0;
+  payloadJsonStart = 0;
+  payloadJsonEnd = 0;
+  priority = 0;
+  webhookStart = 0;
+  webhookEnd = 0;
+  maxAttempts = 0;
+  idempotencyKeyStart = 0;
+  idempotencyKeyEnd = 0;
+  runAtStart = 0;
+  runAtEnd = 0;
+  delaySeconds = 0;
+
+  read(buf: Uint8Array, start = 0, end = buf.length): this {
+    this.buf = buf;
+    this.start = start;
+    this.end = end;
+    this.hasUnknown = false;
+    this.commandStart = 0;
+    this.commandEnd = 0;
+    this.payloadJsonStart = 0;
+    this.payloadJsonEnd = 0;
+    this.priority = 0;
+    this.webhookStart = 0;
+    this.webhookEnd = 0;
+    this.maxAttempts = 0;
+    this.idempotencyKeyStart = 0;
+    this.idempotencyKeyEnd = 0;
+    this.runAtStart = 0;
+    this.runAtEnd = 0;
+    this.delaySeconds = 0;
+    let pos = start;
+    while (pos < end) {
+      let tag = buf[pos++];
+      if (tag > 127) {
+        const b = pos < end ? buf[pos] : 128;
+        if (b < 128) {
+          tag = (tag & 127) | (b << 7);
+          pos++;
+        } else {
+          this.pos = pos - 1;
+          tag = this.tag();
+          pos = this.pos;
+        }
+      }
+      switch (tag >>> 3) {
+        case 1: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.commandEnd !== 0) this.hasUnknown = true;
+          this.commandStart = pos;
+          this.commandEnd = pos += n;
+          break;
+        }
+        case 2: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.payloadJsonEnd !== 0) this.hasUnknown = true;
+          this.payloadJsonStart = pos;
+          this.payloadJsonEnd = pos += n;
+          break;
+        }
+        case 3: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.priority = b;
+          } else {
+            this.pos = pos;
+            this.priority = this.varint32() | 0;
+            pos = this.pos;
+          }
+          break;
+        }
+        case 4: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.webhookEnd !== 0) this.hasUnknown = true;
+          this.webhookStart = pos;
+          this.webhookEnd = pos += n;
+          break;
+        }
+        case 5: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.maxAttempts = b;
+          } else {
+            this.pos = pos;
+            this.maxAttempts = this.varint32() | 0;
+            pos = this.pos;
+          }
+          break;
+        }
+        case 6: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.idempotencyKeyEnd !== 0) this.hasUnknown = true;
+          this.idempotencyKeyStart = pos;
+          this.idempotencyKeyEnd = pos += n;
+          break;
+        }
+        case 7: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.runAtEnd !== 0) this.hasUnknown = true;
+          this.runAtStart = pos;
+          this.runAtEnd = pos += n;
+          break;
+        }
+        case 8: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.delaySeconds = b;
+          } else {
+            this.pos = pos;
+            this.delaySeconds = this.varint32() | 0;
+            pos = this.pos;
+          }
+          break;
+        }
+        default:
+          pos = this.unknown(tag, pos);
+      }
+    }
+    return this;
+  }
+}
+
+/** Tags of codeq.v1.CreateTaskRequest for the put functions. */
+export const CreateTaskRequestTag = {
+  command: 10,
+  payloadJson: 18,
+  priority: 24,
+  webhook: 34,
+  maxAttempts: 40,
+  idempotencyKey: 50,
+  runAt: 58,
+  delaySeconds: 64,
+} as const;
+
+/** What `encodeCreateTaskRequest` writes. What is absent or zero is not written. */
+export interface CreateTaskRequestInit {
+  command?: string | Uint8Array;
+  payloadJson?: string | Uint8Array;
+  priority?: number;
+  webhook?: string | Uint8Array;
+  maxAttempts?: number;
+  idempotencyKey?: string | Uint8Array;
+  runAt?: string | Uint8Array;
+  delaySeconds?: number;
+}
+
+/** Writes the fields of codeq.v1.CreateTaskRequest, without a length before them. */
+export function encodeCreateTaskRequest(w: Writer, init: CreateTaskRequestInit): void {
+  if (init.command !== undefined && init.command.length > 0) putStringOrBytes(w, 10, init.command);
+  if (init.payloadJson !== undefined && init.payloadJson.length > 0) putStringOrBytes(w, 18, init.payloadJson);
+  if (init.priority !== undefined && init.priority !== 0) putInt32(w, 24, init.priority);
+  if (init.webhook !== undefined && init.webhook.length > 0) putStringOrBytes(w, 34, init.webhook);
+  if (init.maxAttempts !== undefined && init.maxAttempts !== 0) putInt32(w, 40, init.maxAttempts);
+  if (init.idempotencyKey !== undefined && init.idempotencyKey.length > 0) putStringOrBytes(w, 50, init.idempotencyKey);
+  if (init.runAt !== undefined && init.runAt.length > 0) putStringOrBytes(w, 58, init.runAt);
+  if (init.delaySeconds !== undefined && init.delaySeconds !== 0) putInt32(w, 64, init.delaySeconds);
+}
+
 /** Reads codeq.v1.CreateTaskResponse. */
 export class CreateTaskResponseReader extends Reader {
   taskStart = 0;
@@ -959,6 +1166,111 @@ export function encodeCreatedTask(w: Writer, init: CreatedTaskInit): void {
   if (init.error !== undefined && init.error.length > 0) putStringOrBytes(w, 18, init.error);
 }
 
+/** Reads codeq.v1.ClaimTaskRequest. */
+export class ClaimTaskRequestReader extends Reader {
+  commandsCount = 0;
+  commandsStart: Int32Array<ArrayBuffer> = new Int32Array(8);
+  commandsEnd: Int32Array<ArrayBuffer> = new Int32Array(8);
+  leaseSeconds = 0;
+  waitSeconds = 0;
+
+  read(buf: Uint8Array, start = 0, end = buf.length): this {
+    this.buf = buf;
+    this.start = start;
+    this.end = end;
+    this.hasUnknown = false;
+    this.commandsCount = 0;
+    this.leaseSeconds = 0;
+    this.waitSeconds = 0;
+    let pos = start;
+    while (pos < end) {
+      let tag = buf[pos++];
+      if (tag > 127) {
+        const b = pos < end ? buf[pos] : 128;
+        if (b < 128) {
+          tag = (tag & 127) | (b << 7);
+          pos++;
+        } else {
+          this.pos = pos - 1;
+          tag = this.tag();
+          pos = this.pos;
+        }
+      }
+      switch (tag >>> 3) {
+        case 1: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          const i = this.commandsCount++;
+          if (i === this.commandsStart.length) {
+            this.commandsStart = grown(this.commandsStart);
+            this.commandsEnd = grown(this.commandsEnd);
+          }
+          this.commandsStart[i] = pos;
+          this.commandsEnd[i] = pos += n;
+          break;
+        }
+        case 2: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.leaseSeconds = b;
+          } else {
+            this.pos = pos;
+            this.leaseSeconds = this.varint32() | 0;
+            pos = this.pos;
+          }
+          break;
+        }
+        case 3: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.waitSeconds = b;
+          } else {
+            this.pos = pos;
+            this.waitSeconds = this.varint32() | 0;
+            pos = this.pos;
+          }
+          break;
+        }
+        default:
+          pos = this.unknown(tag, pos);
+      }
+    }
+    return this;
+  }
+}
+
+/** Tags of codeq.v1.ClaimTaskRequest for the put functions. */
+export const ClaimTaskRequestTag = {
+  commands: 10,
+  leaseSeconds: 16,
+  waitSeconds: 24,
+} as const;
+
+/** What `encodeClaimTaskRequest` writes. What is absent or zero is not written. */
+export interface ClaimTaskRequestInit {
+  commands?: readonly (string | Uint8Array)[];
+  leaseSeconds?: number;
+  waitSeconds?: number;
+}
+
+/** Writes the fields of codeq.v1.ClaimTaskRequest, without a length before them. */
+export function encodeClaimTaskRequest(w: Writer, init: ClaimTaskRequestInit): void {
+  if (init.commands !== undefined) for (const one of init.commands) putStringOrBytes(w, 10, one);
+  if (init.leaseSeconds !== undefined && init.leaseSeconds !== 0) putInt32(w, 16, init.leaseSeconds);
+  if (init.waitSeconds !== undefined && init.waitSeconds !== 0) putInt32(w, 24, init.waitSeconds);
+}
+
 /** Reads codeq.v1.ClaimTaskResponse. */
 export class ClaimTaskResponseReader extends Reader {
   found = false;
@@ -1144,6 +1456,301 @@ export function encodeClaimTasksResponse(w: Writer, init: ClaimTasksResponseInit
       tasksOfClaimTasksResponse = endMessage(w, at);
     }
   }
+}
+
+/** Reads codeq.v1.SubmitResultRequest. */
+export class SubmitResultRequestReader extends Reader {
+  idStart = 0;
+  idEnd = 0;
+  statusStart = 0;
+  statusEnd = 0;
+  resultJsonStart = 0;
+  resultJsonEnd = 0;
+  errorStart = 0;
+  errorEnd = 0;
+  artifactsCount = 0;
+  artifactsStart: Int32Array<ArrayBuffer> = new Int32Array(8);
+  artifactsEnd: Int32Array<ArrayBuffer> = new Int32Array(8);
+
+  read(buf: Uint8Array, start = 0, end = buf.length): this {
+    this.buf = buf;
+    this.start = start;
+    this.end = end;
+    this.hasUnknown = false;
+    this.idStart = 0;
+    this.idEnd = 0;
+    this.statusStart = 0;
+    this.statusEnd = 0;
+    this.resultJsonStart = 0;
+    this.resultJsonEnd = 0;
+    this.errorStart = 0;
+    this.errorEnd = 0;
+    this.artifactsCount = 0;
+    let pos = start;
+    while (pos < end) {
+      let tag = buf[pos++];
+      if (tag > 127) {
+        const b = pos < end ? buf[pos] : 128;
+        if (b < 128) {
+          tag = (tag & 127) | (b << 7);
+          pos++;
+        } else {
+          this.pos = pos - 1;
+          tag = this.tag();
+          pos = this.pos;
+        }
+      }
+      switch (tag >>> 3) {
+        case 1: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.idEnd !== 0) this.hasUnknown = true;
+          this.idStart = pos;
+          this.idEnd = pos += n;
+          break;
+        }
+        case 2: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.statusEnd !== 0) this.hasUnknown = true;
+          this.statusStart = pos;
+          this.statusEnd = pos += n;
+          break;
+        }
+        case 3: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.resultJsonEnd !== 0) this.hasUnknown = true;
+          this.resultJsonStart = pos;
+          this.resultJsonEnd = pos += n;
+          break;
+        }
+        case 4: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.errorEnd !== 0) this.hasUnknown = true;
+          this.errorStart = pos;
+          this.errorEnd = pos += n;
+          break;
+        }
+        case 5: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          const i = this.artifactsCount++;
+          if (i === this.artifactsStart.length) {
+            this.artifactsStart = grown(this.artifactsStart);
+            this.artifactsEnd = grown(this.artifactsEnd);
+          }
+          this.artifactsStart[i] = pos;
+          this.artifactsEnd[i] = pos += n;
+          break;
+        }
+        default:
+          pos = this.unknown(tag, pos);
+      }
+    }
+    return this;
+  }
+}
+
+/** Tags of codeq.v1.SubmitResultRequest for the put functions. */
+export const SubmitResultRequestTag = {
+  id: 10,
+  status: 18,
+  resultJson: 26,
+  error: 34,
+  artifacts: 42,
+} as const;
+
+/** What `encodeSubmitResultRequest` writes. What is absent or zero is not written. */
+export interface SubmitResultRequestInit {
+  id?: string | Uint8Array;
+  status?: string | Uint8Array;
+  resultJson?: string | Uint8Array;
+  error?: string | Uint8Array;
+  artifacts?: readonly ArtifactInputInit[];
+}
+
+let artifactsOfSubmitResultRequest = 0;
+/** Writes the fields of codeq.v1.SubmitResultRequest, without a length before them. */
+export function encodeSubmitResultRequest(w: Writer, init: SubmitResultRequestInit): void {
+  if (init.id !== undefined && init.id.length > 0) putStringOrBytes(w, 10, init.id);
+  if (init.status !== undefined && init.status.length > 0) putStringOrBytes(w, 18, init.status);
+  if (init.resultJson !== undefined && init.resultJson.length > 0) putStringOrBytes(w, 26, init.resultJson);
+  if (init.error !== undefined && init.error.length > 0) putStringOrBytes(w, 34, init.error);
+  if (init.artifacts !== undefined) {
+    for (const one of init.artifacts) {
+      const at = beginMessage(w, 42, artifactsOfSubmitResultRequest);
+      encodeArtifactInput(w, one);
+      artifactsOfSubmitResultRequest = endMessage(w, at);
+    }
+  }
+}
+
+/** Reads codeq.v1.ArtifactInput. */
+export class ArtifactInputReader extends Reader {
+  nameStart = 0;
+  nameEnd = 0;
+  urlStart = 0;
+  urlEnd = 0;
+  contentBase64Start = 0;
+  contentBase64End = 0;
+  contentTypeStart = 0;
+  contentTypeEnd = 0;
+
+  read(buf: Uint8Array, start = 0, end = buf.length): this {
+    this.buf = buf;
+    this.start = start;
+    this.end = end;
+    this.hasUnknown = false;
+    this.nameStart = 0;
+    this.nameEnd = 0;
+    this.urlStart = 0;
+    this.urlEnd = 0;
+    this.contentBase64Start = 0;
+    this.contentBase64End = 0;
+    this.contentTypeStart = 0;
+    this.contentTypeEnd = 0;
+    let pos = start;
+    while (pos < end) {
+      let tag = buf[pos++];
+      if (tag > 127) {
+        const b = pos < end ? buf[pos] : 128;
+        if (b < 128) {
+          tag = (tag & 127) | (b << 7);
+          pos++;
+        } else {
+          this.pos = pos - 1;
+          tag = this.tag();
+          pos = this.pos;
+        }
+      }
+      switch (tag >>> 3) {
+        case 1: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.nameEnd !== 0) this.hasUnknown = true;
+          this.nameStart = pos;
+          this.nameEnd = pos += n;
+          break;
+        }
+        case 2: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.urlEnd !== 0) this.hasUnknown = true;
+          this.urlStart = pos;
+          this.urlEnd = pos += n;
+          break;
+        }
+        case 3: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.contentBase64End !== 0) this.hasUnknown = true;
+          this.contentBase64Start = pos;
+          this.contentBase64End = pos += n;
+          break;
+        }
+        case 4: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.contentTypeEnd !== 0) this.hasUnknown = true;
+          this.contentTypeStart = pos;
+          this.contentTypeEnd = pos += n;
+          break;
+        }
+        default:
+          pos = this.unknown(tag, pos);
+      }
+    }
+    return this;
+  }
+}
+
+/** Tags of codeq.v1.ArtifactInput for the put functions. */
+export const ArtifactInputTag = {
+  name: 10,
+  url: 18,
+  contentBase64: 26,
+  contentType: 34,
+} as const;
+
+/** What `encodeArtifactInput` writes. What is absent or zero is not written. */
+export interface ArtifactInputInit {
+  name?: string | Uint8Array;
+  url?: string | Uint8Array;
+  contentBase64?: string | Uint8Array;
+  contentType?: string | Uint8Array;
+}
+
+/** Writes the fields of codeq.v1.ArtifactInput, without a length before them. */
+export function encodeArtifactInput(w: Writer, init: ArtifactInputInit): void {
+  if (init.name !== undefined && init.name.length > 0) putStringOrBytes(w, 10, init.name);
+  if (init.url !== undefined && init.url.length > 0) putStringOrBytes(w, 18, init.url);
+  if (init.contentBase64 !== undefined && init.contentBase64.length > 0) putStringOrBytes(w, 26, init.contentBase64);
+  if (init.contentType !== undefined && init.contentType.length > 0) putStringOrBytes(w, 34, init.contentType);
 }
 
 /** Reads codeq.v1.SubmitResultResponse. */

@@ -1,0 +1,32 @@
+import { isUtf8Range, rangeIs, textOf } from "@corvo/protocol";
+
+type ReadText = (buf: Uint8Array, start: number, end: number) => string;
+
+/** A field of text. Throws if protobuf-es would read something else: it refuses what is not UTF-8, and drops a byte order mark. */
+export function text(buf: Uint8Array, start: number, end: number): string {
+  return textOf(checked(buf, start, end), start, end);
+}
+
+/** The same for one that stays in bytes. */
+export function textBytes(buf: Uint8Array, start: number, end: number): Uint8Array {
+  return checked(buf, start, end).subarray(start, end);
+}
+
+function checked(buf: Uint8Array, start: number, end: number): Uint8Array {
+  if (!isUtf8Range(buf, start, end)) throw new Error("not UTF-8");
+  if (start < end && buf[start] === 0xef && buf[start + 1] === 0xbb) throw new Error("perhaps a byte order mark");
+  return buf;
+}
+
+const repeatedCharsMax = 256;
+
+/** For a field that mostly has the text of the last time, like a command. Comparing is faster than decoding. */
+export function repeatedText(read: ReadText = text): ReadText {
+  let last = "";
+  return (buf, start, end) => {
+    if (rangeIs(buf, start, end, last)) return last;
+    const found = read(buf, start, end);
+    if (found.length <= repeatedCharsMax && /^[ -~]*$/.test(found)) last = found;
+    return found;
+  };
+}
