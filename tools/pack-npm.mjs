@@ -84,6 +84,8 @@ async function cli(copy, stage) {
     "packages/cli/dist/corvo.mjs",
     "packages/cli/dist/codeq.mjs",
     "server/dist/server.mjs",
+    "server/dist/tracing/export-thread.js",
+    "server/dist/tracing/readable-span.js",
     "packages/view/dist/worker.mjs",
     "packages/raft/core.wasm",
     "packages/dashboard/dist/ui",

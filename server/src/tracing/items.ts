@@ -11,16 +11,18 @@ const head = Buffer.from([0x82, 0x08, 55]);
 /** The last two bytes of it. JSON text does not contain this control character, so a search for them is fast. */
 const rare = head.subarray(1);
 
+/** Buffer's method works on any bytes. Making a Buffer of them would take as long as the search. */
+const indexOfRare = (buf: Uint8Array, from: number): number => Buffer.prototype.indexOf.call(buf, rare, from);
+
 /**
  * The next item from `from` on with a trace context. -1: none. Nothing is decoded, so a frame without one costs a scan
  * of its bytes. In rare cases it returns an item that contains the same bytes elsewhere.
  */
 export function nextCarrier({ buf, starts, ends, count }: Items, from: number, sampledOnly: boolean): number {
   if (from >= count) return -1;
-  const bytes = bufferOf(buf);
   let item = from;
-  for (let at = bytes.indexOf(rare, starts[from]); at >= 0; at = bytes.indexOf(rare, at + 1)) {
-    if (bytes[at - 1] !== head[0] || (sampledOnly && !isOddDigit(bytes[at + 1 + head[2]]))) continue;
+  for (let at = indexOfRare(buf, starts[from]); at >= 0; at = indexOfRare(buf, at + 1)) {
+    if (buf[at - 1] !== head[0] || (sampledOnly && !isOddDigit(buf[at + 1 + head[2]]))) continue;
     while (item < count && ends[item] <= at) item++;
     if (item === count) return -1;
     if (starts[item] <= at) return item;

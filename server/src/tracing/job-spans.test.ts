@@ -14,6 +14,7 @@ import { emptyResource } from "@opentelemetry/resources";
 import { type ReadableSpan, SamplingDecision, TraceIdRatioBasedSampler } from "@opentelemetry/sdk-trace-node";
 import { afterEach, expect, it, vi } from "vitest";
 import { JobSpans } from "./job-spans.js";
+import { readableSpan } from "./readable-span.js";
 import { Sampling } from "./sampling.js";
 import { Tracer } from "./span.js";
 
@@ -28,7 +29,7 @@ function traced(ratio: string) {
   const env = { OTEL_TRACES_SAMPLER: "parentbased_traceidratio", OTEL_TRACES_SAMPLER_ARG: ratio };
   const sampling = new Sampling(env, log);
   const ended: ReadableSpan[] = [];
-  const tracer = new Tracer({ name: "test" }, emptyResource(), { onEnd: (span) => ended.push(span) }, sampling.ids);
+  const tracer = new Tracer("test", (record) => ended.push(readableSpan(record, emptyResource())), sampling.ids);
   const spans = new JobSpans(tracer, sampling);
   /** Sends a frame that has been validated. Returns how many messages were decoded for its spans. */
   const exchange = (body: Uint8Array, response: MessageInitShape<typeof LifecycleStreamResponseSchema>): number => {
@@ -88,7 +89,7 @@ it("an ack whose ID is not its first field has its span", () => {
 it("new traces have different IDs, which a sampler that uses the ID takes", () => {
   const { tracer } = traced("0.01");
   const sampler = new TraceIdRatioBasedSampler(0.01);
-  const contexts = Array.from({ length: 600 }, () => tracer.start("a", 0, undefined, {}, 0).spanContext());
+  const contexts = Array.from({ length: 600 }, () => tracer.start("a", 0, undefined, {}, 0).context);
   for (const context of contexts) {
     expect(isSpanContextValid(context)).toBe(true);
     expect(sampler.shouldSample(ROOT_CONTEXT, context.traceId).decision).toBe(SamplingDecision.RECORD_AND_SAMPLED);
@@ -109,7 +110,7 @@ it("the new jobs of a frame are sampled together, and a frame without them is no
 it("a span ends once, with its times, its error and its last 128 links", () => {
   const { tracer, ended } = traced("1");
   const span = tracer.start("a", 0, undefined, {}, 1_798_321_083_999);
-  span.setLinks(ids.map((id) => ({ context: span.spanContext(), attributes: { id } })));
+  span.setLinks(ids.map((id) => ({ ...span.context, spanId: id })));
   span.setRefusal("unavailable");
   span.end(1_798_321_084_000.5);
   span.end(1_798_321_085_000);
@@ -118,5 +119,5 @@ it("a span ends once, with its times, its error and its last 128 links", () => {
   expect(startTime).toEqual([1_798_321_083, 999_000_000]);
   expect(endTime).toEqual([1_798_321_084, 500_000]);
   expect(status).toEqual({ code: SpanStatusCode.ERROR, message: "unavailable" });
-  expect([links[0].attributes?.id, droppedLinksCount]).toEqual([ids[172], 172]);
+  expect([links[0].context.spanId, droppedLinksCount]).toEqual([ids[172], 172]);
 });

@@ -1,12 +1,34 @@
-import type { Attributes, HrTime, Link, SpanContext, SpanKind, SpanStatus, SpanStatusCode } from "@opentelemetry/api";
-import type { ReadableSpan, SpanProcessor, TimedEvent } from "@opentelemetry/sdk-trace-node";
+import type { Attributes, SpanContext, SpanKind } from "@opentelemetry/api";
 import type { Ids } from "./ids.js";
+
+/** Values of `SpanKind`. This thread does not load OpenTelemetry. */
+export const internal = 0 satisfies SpanKind.INTERNAL;
+export const server = 1 satisfies SpanKind.SERVER;
+export const producer = 3 satisfies SpanKind.PRODUCER;
 
 /** The default of OpenTelemetry. The last ones stay. */
 const linksMax = 128;
-const unset: SpanStatus = { code: 0 satisfies SpanStatusCode.UNSET };
-const error = 2 satisfies SpanStatusCode.ERROR;
-const none: never[] = [];
+
+/** A span that has ended. Times are Unix milliseconds. It is a list because that is copied to another thread fastest. */
+export type SpanRecord = [
+  scope: string,
+  name: string,
+  kind: SpanKind,
+  traceId: string,
+  spanId: string,
+  parentId: string | undefined,
+  startMs: number,
+  endMs: number,
+  attributes: Attributes,
+  rare: RareParts | undefined,
+];
+
+/** What most spans do not have. */
+interface RareParts {
+  error?: string;
+  links?: SpanContext[];
+  droppedLinks?: number;
+}
 
 /**
  * Starts the spans of one instrumentation scope. OpenTelemetry's tracer would ask a sampler again, copy contexts, and
@@ -14,9 +36,8 @@ const none: never[] = [];
  */
 export class Tracer {
   constructor(
-    readonly scope: ReadableSpan["instrumentationScope"],
-    readonly resource: ReadableSpan["resource"],
-    readonly processor: Pick<SpanProcessor, "onEnd">,
+    readonly scope: string,
+    readonly ended: (record: SpanRecord) => void,
     private readonly ids: Ids,
   ) {}
 
@@ -24,80 +45,53 @@ export class Tracer {
   start(name: string, kind: SpanKind, parent: SpanContext | undefined, attributes: Attributes, startMs: number): Span {
     const traceId = parent === undefined ? this.ids.traceId() : parent.traceId;
     const context = { traceId, spanId: this.ids.spanId(), traceFlags: 1 };
-    return new Span(this, name, kind, context, parent, attributes, startMs);
+    return new Span(this, name, kind, context, parent?.spanId, attributes, startMs);
   }
 }
 
-/** A span, as OpenTelemetry's exporters read it. Times are Unix milliseconds. */
-export class Span implements ReadableSpan {
-  status = unset;
-  links: Link[] = none;
-  droppedLinksCount = 0;
-  ended = false;
-  private endMs: number;
+/** A span that has begun. Times are Unix milliseconds. */
+export class Span {
+  private rare: RareParts | undefined;
+  private hasEnded = false;
 
   constructor(
     private readonly tracer: Tracer,
-    readonly name: string,
-    readonly kind: SpanKind,
-    private readonly context: SpanContext,
-    readonly parentSpanContext: SpanContext | undefined,
+    private readonly name: string,
+    private readonly kind: SpanKind,
+    readonly context: SpanContext,
+    private readonly parentId: string | undefined,
     readonly attributes: Attributes,
     readonly startMs: number,
-  ) {
-    this.endMs = startMs;
-  }
+  ) {}
 
-  setLinks(links: Link[]): void {
-    this.links = links.slice(-linksMax);
-    this.droppedLinksCount = links.length - this.links.length;
+  setLinks(all: SpanContext[]): void {
+    const links = all.slice(-linksMax);
+    this.rare = { ...this.rare, links, droppedLinks: all.length - links.length };
   }
 
   /** `code`: that of a refusal. Only some are errors of the server. */
   setRefusal(code: string): void {
     this.attributes["rpc.code"] = code;
-    if (code === "internal" || code === "unavailable" || code === "unknown")
-      this.status = { code: error, message: code };
+    if (code === "internal" || code === "unavailable" || code === "unknown") this.rare = { ...this.rare, error: code };
   }
 
   /** Hands the span over for export, once. */
-  end(endMs: number): void {
-    if (this.ended) return;
-    this.ended = true;
-    this.endMs = Math.max(this.startMs, endMs);
-    this.tracer.processor.onEnd(this);
+  end(nowMs: number): void {
+    if (this.hasEnded) return;
+    this.hasEnded = true;
+    const { tracer, name, kind, context, parentId, startMs, attributes, rare } = this;
+    const endMs = Math.max(startMs, nowMs);
+    tracer.ended([
+      tracer.scope,
+      name,
+      kind,
+      context.traceId,
+      context.spanId,
+      parentId,
+      startMs,
+      endMs,
+      attributes,
+      rare,
+    ]);
   }
-
-  spanContext(): SpanContext {
-    return this.context;
-  }
-  get startTime(): HrTime {
-    return hrTime(this.startMs);
-  }
-  get endTime(): HrTime {
-    return hrTime(this.endMs);
-  }
-  get duration(): HrTime {
-    return hrTime(this.endMs - this.startMs);
-  }
-  get resource(): ReadableSpan["resource"] {
-    return this.tracer.resource;
-  }
-  get instrumentationScope(): ReadableSpan["instrumentationScope"] {
-    return this.tracer.scope;
-  }
-  get events(): TimedEvent[] {
-    return none;
-  }
-  get droppedAttributesCount(): number {
-    return 0;
-  }
-  get droppedEventsCount(): number {
-    return 0;
-  }
-}
-
-function hrTime(ms: number): HrTime {
-  const seconds = Math.floor(ms / 1000);
-  return [seconds, Math.floor((ms - seconds * 1000) * 1e6)];
 }
