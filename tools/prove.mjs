@@ -19,8 +19,8 @@ Examples:
   --seconds N    how long each of the random proofs goes on (CORVO_PROVE_SECONDS; default: 600)
   --kills N      how often the server is killed at a random moment (CORVO_KILLS; default: 2000)
   --faults N     how many faults of one node three real nodes suffer under load, beside 15 % as many power cuts of all, and half as many
-                 damaged files in the simulator (CORVO_FAULTS; default: 120). Faults of networks and disks need Linux and root;
-                 without them, a power cut is a kill -9 of all nodes
+                 damaged files in the simulator (CORVO_FAULTS; default: 120). Faults of networks and disks need Linux, root and
+                 loop devices; without them they are left out, and a power cut is a kill -9 of all nodes
   --seed N       the first seed (CORVO_FROM_SEED; default: another one each time, printed at the start)
   -h, --help     this text
 
