@@ -32,12 +32,16 @@ function traced(ratio: string) {
   const tracer = new Tracer("test", (record) => ended.push(readableSpan(record, emptyResource())), sampling.ids);
   const spans = new JobSpans(tracer, sampling);
   /** Sends a frame that has been validated. Returns how many messages were decoded for its spans. */
-  const exchange = (body: Uint8Array, response: MessageInitShape<typeof LifecycleStreamResponseSchema>): number => {
+  const exchange = (
+    body: Uint8Array,
+    response: MessageInitShape<typeof LifecycleStreamResponseSchema>,
+    caller?: string,
+  ): number => {
     const read = new LifecycleStreamRequestReader().read(body);
     const reads = [LifecycleStreamRequestReader, EnqueueRequestReader, AckBatchItemReader, FetchBatchJobReader].map(
       ({ prototype }) => vi.spyOn(prototype as unknown as { read(): unknown }, "read"),
     );
-    const frame = spans.frame(undefined, body, read, { traceparentOfLive: () => traceparent });
+    const frame = spans.frame(caller, body, read, { traceparentOfLive: () => traceparent });
     frame.answered(toBinary(LifecycleStreamResponseSchema, create(LifecycleStreamResponseSchema, response)));
     const decoded = reads.reduce((sum, { mock }) => sum + mock.calls.length, 0);
     vi.restoreAllMocks();
@@ -84,6 +88,12 @@ it("an ack whose ID is not its first field has its span", () => {
   const item = [AckBatchItemTag.resultJson, 2, ...Buffer.from("{}"), AckBatchItemTag.jobId, 30, ...Buffer.from(ids[7])];
   exchange(Uint8Array.from([LifecycleStreamRequestTag.acks, item.length, ...item]), { outcomes: [1] });
   expect(ended.map(({ name }) => name)).toEqual(["StreamLifecycle Fetch", "StreamLifecycle Ack"]);
+});
+
+it("a span keeps only the beginning of a long job ID", () => {
+  const { ended, exchange } = traced("0");
+  exchange(frameOf({ acks: [{ jobId: "x".repeat(100_000) }] }), { outcomes: [1] }, traceparent);
+  expect(ended.map(({ attributes }) => attributes["corvo.job_id"])).toEqual(["x".repeat(256)]);
 });
 
 it("new traces have different IDs, which a sampler that uses the ID takes", () => {

@@ -6,6 +6,8 @@ export const internal = 0 satisfies SpanKind.INTERNAL;
 export const server = 1 satisfies SpanKind.SERVER;
 export const producer = 3 satisfies SpanKind.PRODUCER;
 
+/** Longer texts of callers are cut, because no limit counts the memory of spans. */
+export const textMax = 256;
 /** The default of OpenTelemetry. The last ones stay. */
 const linksMax = 128;
 
