@@ -2,7 +2,7 @@ import { expect } from "vitest";
 import { leaderOf, threeVoters, voting } from "../../test/cluster/nodes.js";
 import { joining } from "../cluster.js";
 import { until } from "../reader.js";
-import { type Check, type GuideSection, line } from "../row.js";
+import { type Check, type GuideSection, line, ours } from "../row.js";
 
 const operating = "operating.md";
 const hasMetric =
@@ -87,9 +87,14 @@ export const operatingLines: readonly GuideSection[] = [
     guide: operating,
     title: "Watching",
     lines: [
-      line("GET /healthz", "well: reachable, storage available, the cluster talks", async (reader, text) => {
-        expect((await reader.ask(text)).json).toMatchObject({ status: "ok", leader: true });
-      }),
+      ours(
+        "the HTTP status is always 200, and `status` in the body says whether the node is healthy; use `/readyz` for probes",
+        "GET /healthz",
+        "well: reachable, storage available, the cluster talks",
+        async (reader, text) => {
+          expect((await reader.ask(text)).json).toMatchObject({ status: "ok", leader: true });
+        },
+      ),
       line("tracing", "spans go to an OpenTelemetry collector", async (reader) => {
         expect(await reader.type("corvo server --help")).toContain("--otel-endpoint");
       }),

@@ -196,12 +196,17 @@ export const planStore: readonly GuideSection[] = [
         await reader.job("pending", queue);
         expect(await reader.queueRow(queue)).toMatchObject({ name: queue });
       }),
-      line("RetryJob", "attempts begin anew", async (reader) => {
-        const id = await reader.job("dead");
-        await reader.rest.post(`jobs/${id}/retry`);
-        expect(await reader.rest.job(id)).toMatchObject({ state: "pending", attempt: 0 });
-      }),
-      line("CancelJob", "an active job is being cancelled until its worker hears of it", async (reader) => {
+      ours(
+        "a job that is retrying or active has not ended, so it keeps its count",
+        "RetryJob",
+        "attempts begin anew",
+        async (reader) => {
+          const id = await reader.job("dead");
+          await reader.rest.post(`jobs/${id}/retry`);
+          expect(await reader.rest.job(id)).toMatchObject({ state: "pending", attempt: 0 });
+        },
+      ),
+      line("CancelJob", "the answer for an active job is `cancelling`", async (reader) => {
         const [waits, runs] = [await reader.job("pending"), await reader.job("active")];
         expect((await reader.rest.post(`jobs/${waits}/cancel`)).json.status).toBe("cancelled");
         expect((await reader.rest.post(`jobs/${runs}/cancel`)).json.status).toBe("cancelling");

@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { expect } from "vitest";
 import { joining } from "../cluster.js";
-import { type Check, type GuideLine, type GuideSection, line } from "../row.js";
+import { type Check, type GuideLine, type GuideSection, line, ours } from "../row.js";
 
 const runbook = "runbook.md";
 const bundle = fileURLToPath(new URL("../../../server/dist/server.mjs", import.meta.url));
@@ -124,7 +124,8 @@ export const runbookEmergency: readonly GuideSection[] = [
           expect(statSync(join(reader.folder, "backup.tar.gz")).size).toBeGreaterThan(1000);
         },
       ),
-      line(
+      ours(
+        "only a single node accepts it; a cluster is stopped and restored with `corvo restore`, as the refusal explains",
         `curl -X POST http://localhost:8080/api/v1/admin/restore -H "Content-Type: application/octet-stream" --data-binary @backup.tar.gz`,
         "brings back what was saved",
         restores,
