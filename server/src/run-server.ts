@@ -72,6 +72,8 @@ export async function runServer(
   const log = openLog(options.logLevel, options.logFormat);
   options = fitConnections(options, descriptorsMax(), log);
   tuneV8(options.cluster.peerPortGiven);
+  // A command ends when the reader of its output has left. A server goes on.
+  process.stdout.removeAllListeners("error").on("error", () => {});
   killAtFailpoint(process.env.CORVO_FAILPOINT);
   const signalled = nextSignal();
   const stop = new AbortController();
