@@ -185,6 +185,23 @@ it("one trace in two: who is asked first and the tracer agree, and the job carri
   expect(told.length).toBeLessThan(jobs);
 });
 
+it("a collector that refuses spans is reported, without its password", async () => {
+  vi.stubEnv("OTEL_RESOURCE_ATTRIBUTES", "region=north");
+  let body = "";
+  const collector = createServer((request, response) => {
+    request.on("data", (part) => (body += part)).on("end", () => response.writeHead(401).end());
+  });
+  await new Promise<void>((resolve) => collector.listen(0, "127.0.0.1", resolve));
+  const { port } = collector.address() as AddressInfo;
+  const server = await serve({ "otel-endpoint": `http://corvo:hunter2@127.0.0.1:${port}` });
+  await server.rest.post("enqueue", { queue: "a" });
+  await server.stop();
+  collector.close();
+  expect(server.lines.join("\n")).toContain("spans were not exported");
+  expect(server.lines.join("\n")).not.toContain("hunter2");
+  expect(body).toContain('{"key":"region","value":{"stringValue":"north"}}');
+});
+
 const other = "5bf92f3577b34da6a3ce929d0e0e4736";
 
 it("each job of a frame has a span for its enqueue, its fetch and its ack, in the trace that it carries", async () => {

@@ -13,11 +13,12 @@ function exported() {
     postMessage: (batch: unknown[] | null) => sizes.push(batch?.length),
     terminate: () => thread.emit("exit"),
   });
-  const spans = new SpanExport(thread as Worker);
+  const warn = vi.fn();
+  const spans = new SpanExport(thread as Worker, { warn });
   const add = (count: number) => {
     for (let i = 0; i < count; i++) spans.add([] as unknown as SpanRecord);
   };
-  return { spans, thread, sizes, add };
+  return { spans, thread, sizes, add, warn };
 }
 
 it("spans go to the thread in batches of 512, or after half a second", () => {
@@ -28,13 +29,14 @@ it("spans go to the thread in batches of 512, or after half a second", () => {
   expect(sizes).toEqual([512, 3]);
 });
 
-it("spans are dropped while the thread has not taken four batches", () => {
-  const { thread, sizes, add } = exported();
+it("spans are dropped while the thread has not taken four batches, with one warning", () => {
+  const { thread, sizes, add, warn } = exported();
   add(10 * 512);
   expect(sizes).toHaveLength(4);
-  thread.emit("message");
+  thread.emit("message", null);
   add(10 * 512);
   expect(sizes).toHaveLength(5);
+  expect(warn).toHaveBeenCalledOnce();
 });
 
 it("the last spans are handed over at the end, and a thread that hangs is stopped after 2 s", async () => {

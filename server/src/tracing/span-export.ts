@@ -12,6 +12,8 @@ const batchMs = 500;
 const waitingMax = 4;
 /** An unreachable collector must not delay the exit for longer. */
 const closeMs = 2000;
+/** Least time between two warnings. */
+const warnMs = 60_000;
 
 export interface ExportOptions {
   /** Of an OTLP/HTTP collector. Undefined: spans are printed to stdout. */
@@ -23,11 +25,15 @@ export interface ExportOptions {
 export class SpanExport {
   private batch: SpanRecord[] = [];
   private waiting = 0;
+  private warnedMs = Number.NEGATIVE_INFINITY;
   private timer: NodeJS.Timeout | undefined;
   private readonly exited: Promise<unknown>;
 
-  constructor(private readonly thread: Pick<Worker, "on" | "postMessage" | "terminate">) {
-    thread.on("message", () => this.waiting--);
+  constructor(
+    private readonly thread: Pick<Worker, "on" | "postMessage" | "terminate">,
+    private readonly log: Pick<Log, "warn">,
+  ) {
+    thread.on("message", (problem: string | null) => (problem === null ? this.waiting-- : this.warn(problem)));
     this.exited = new Promise((resolve) => thread.on("exit", resolve));
   }
 
@@ -36,7 +42,7 @@ export class SpanExport {
     const thread = new Worker(threadUrl, { workerData: options });
     await once(thread, "message");
     thread.on("error", (error) => log.error("traces are not exported any more", { error }));
-    const spans = new SpanExport(thread);
+    const spans = new SpanExport(thread, log);
     thread.unref();
     return spans;
   }
@@ -50,7 +56,10 @@ export class SpanExport {
   async close(): Promise<void> {
     this.send(Number.POSITIVE_INFINITY);
     this.thread.postMessage(null);
-    const late = setTimeout(() => void this.thread.terminate(), closeMs);
+    const late = setTimeout(() => {
+      this.warn("the collector did not take the last spans in time");
+      void this.thread.terminate();
+    }, closeMs);
     await this.exited;
     clearTimeout(late);
   }
@@ -60,8 +69,16 @@ export class SpanExport {
     this.batch = [];
     clearTimeout(this.timer);
     this.timer = undefined;
-    if (batch.length === 0 || this.waiting >= most) return;
+    if (batch.length === 0) return;
+    if (this.waiting >= most) return this.warn("spans are made faster than they are exported; sample fewer traces");
     this.waiting++;
     this.thread.postMessage(batch);
+  }
+
+  private warn(problem: string): void {
+    const nowMs = performance.now();
+    if (nowMs - this.warnedMs < warnMs) return;
+    this.warnedMs = nowMs;
+    this.log.warn("spans were not exported", { problem });
   }
 }
