@@ -1,4 +1,5 @@
 import type { AnsweredRequest } from "@corvo/transport";
+import { withoutKey } from "./auth/hide-key.js";
 import type { Log } from "./log.js";
 
 /** Writes a log line for each request, without query and headers, because they can contain secrets. */
@@ -6,7 +7,7 @@ export function logRequest(log: Log): (request: AnsweredRequest) => void {
   return ({ id, verb, path, status, grpcStatus, durationMs, peer }) =>
     log.debug("request", {
       method: verb,
-      path,
+      path: withoutKey(path),
       status,
       ...(grpcStatus !== undefined && { grpc_status: grpcStatus }),
       duration_ms: Number(durationMs.toFixed(3)),

@@ -59,7 +59,7 @@ interface Collected {
 }
 
 /** A collector, and a server that exports to it. `end` stops both and returns the spans. */
-async function traced() {
+async function traced(flags: Record<string, string> = {}) {
   const bodies: string[] = [];
   const collector = createServer((request, response) => {
     const parts: Buffer[] = [];
@@ -70,7 +70,7 @@ async function traced() {
     });
   });
   await new Promise<void>((resolve) => collector.listen(0, "127.0.0.1", resolve));
-  const server = await serve({ "otel-endpoint": `127.0.0.1:${(collector.address() as AddressInfo).port}` });
+  const server = await serve({ ...flags, "otel-endpoint": `127.0.0.1:${(collector.address() as AddressInfo).port}` });
   const end = async (): Promise<{ text: string; spans: Collected[] }> => {
     await server.stop();
     collector.close();
@@ -200,6 +200,16 @@ it("a collector that refuses spans is reported, without its password", async () 
   expect(server.lines.join("\n")).toContain("spans were not exported");
   expect(server.lines.join("\n")).not.toContain("hunter2");
   expect(body).toContain('{"key":"region","value":{"stringValue":"north"}}');
+});
+
+it("a key that stands in a path in place of its hash is in no span and no log line", async () => {
+  const { server, end } = await traced({ "log-level": "debug" });
+  await server.rest.get("auth/keys/hunter2/roles");
+  const { text } = await end();
+  for (const said of [text, server.lines.join("\n")]) {
+    expect(said).toContain("/auth/keys/{key_hash}/roles");
+    expect(said).not.toContain("hunter2");
+  }
 });
 
 const other = "5bf92f3577b34da6a3ce929d0e0e4736";
