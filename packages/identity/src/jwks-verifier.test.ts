@@ -77,6 +77,7 @@ test("refuses tokens with wrong claims and says why, without the token", async (
     [{ nbf: seconds + 61 }, "the token is not valid yet (nbf); compare the clocks"],
     [{ iat: seconds + 61 }, "the token was issued in the future (iat); compare the clocks"],
     [{ events: { "http://schemas.openid.net/event/backchannel-logout": {} } }, reportsEvent],
+    [{ sub: null as unknown as string }, "the token names no subject (sub)"],
     [{ sub: "" }, "the token names no subject (sub)"],
     [{ big: "x".repeat(16_384) }, "the token has more than 16384 bytes"],
   ];

@@ -42,7 +42,8 @@ export class JwksVerifier implements TokenVerifier {
     const { maxTokenBytes = 16_384 } = this.options;
     if (token.length > maxTokenBytes) throw new TokenRefused(`the token has more than ${maxTokenBytes} bytes`);
     const claims = await this.claimsOf(token, mayWait);
-    if (claims.sub === undefined || claims.sub === "") throw new TokenRefused("the token names no subject (sub)", true);
+    if (typeof claims.sub !== "string" || claims.sub === "")
+      throw new TokenRefused("the token names no subject (sub)", true);
     return {
       issuer: claims.iss!,
       subject: claims.sub,
