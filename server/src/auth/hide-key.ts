@@ -1,4 +1,4 @@
 /** A path for logs and spans. By mistake, a caller can write a key where its hash belongs. */
 export function withoutKey(path: string): string {
-  return path.replace(/\/auth\/keys\/[^/]+/, "/auth/keys/{key_hash}");
+  return path.replace(/\/auth\/keys\/.+?(\/roles(?:\/[^/]*)?)?$/s, "/auth/keys/{key_hash}$1");
 }
