@@ -75,6 +75,12 @@ describe("a session", () => {
     expect(await whoIs(other)).toBe("admin");
   });
 
+  it("ends with a sign-out that has only the cookie", async () => {
+    const { cookie } = await signIn("secret");
+    await fetch(`${server.url}/api/v1/auth/session`, { method: "DELETE", headers: { cookie } });
+    expect(await whoIs({ cookie })).toBe("the session is over; sign in again");
+  });
+
   it("stays ended after any number of sign-outs, and those of one key end no session of another", async () => {
     const { key } = await makeKey("restless");
     const other = await signIn("secret");

@@ -3,7 +3,7 @@ import { EndSessionCommandSchema } from "@corvo/gen/corvo/internal/v1/auth_pb.js
 import { AuthService } from "@corvo/gen/corvo/v1/auth_pb.js";
 import { Verb } from "@corvo/protocol";
 import { accessOf, type Call, RpcError, restExtensions } from "@corvo/transport";
-import { sessionCookie, sessionOf } from "../auth/credential.js";
+import { cookieOf, sessionCookie } from "../auth/credential.js";
 import { otherOrigin } from "../auth/page-origin.js";
 import { Principal } from "../auth/principal.js";
 import { forbidden } from "../auth/refusals.js";
@@ -36,7 +36,8 @@ export const sessionMethods = (group: Group): Pick<ServiceImpl<typeof AuthServic
   },
   async signOut(_request, context) {
     const call = callOf(context);
-    const found = group.guard.sessions.findAlsoExpired(sessionOf((name) => call.header(name)));
+    // Also without the header of Connect: the response removes the cookie, so the session must end.
+    const found = group.guard.sessions.findAlsoExpired(cookieOf((name) => call.header(name), sessionCookie));
     if (!(found instanceof RpcError)) {
       // No rate limit may keep a session alive. Each one is written and audited once, and SignIn has paid for that.
       const { id, user, expiresAtMs } = found.session;
