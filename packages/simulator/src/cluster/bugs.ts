@@ -25,7 +25,7 @@ export interface Search {
 export const bugs = {
   "answers before the sync": { seed: 5, kinds: ["blackout"], finding: /LogDamaged|RecoveryError|J1/ },
   "copies without finished jobs": { seed: 1, kinds: ["disk"], finding: /ArchiveDamaged|J1/ },
-  "lost commands reported as failed": { seed: 13, kinds: ["kill", "slowDisk"], finding: /all its acks were refused/ },
+  "lost commands reported as failed": { seed: 62, kinds: ["kill", "slowDisk"], finding: /all its acks were refused/ },
   "commands sent again under another ID": { seed: 2, kinds: ["kill", "slowDisk"], finding: /J2|J3/ },
   "reads without a majority": { seed: 5, kinds: ["isolate", "heal"], finding: /a read saw entry/ },
   "votes with a damaged end of the log": { seed: 5, kinds: ["damage"], finding: /has acknowledged entry/ },

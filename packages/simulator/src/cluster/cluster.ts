@@ -119,7 +119,7 @@ export class Cluster {
       }
       if (isRefusal(answer)) return answer;
       machine.contacts = new Map(members.all().map(({ id, peerAddress }) => [id, peerAddress]));
-      if (machine.process === undefined && !machine.isStarting) await machine.start();
+      if (machine.isOff) await machine.start();
       return answer;
     }
   }

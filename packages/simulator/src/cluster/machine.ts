@@ -50,7 +50,8 @@ export class Machine {
   levels: Levels;
   /** Why the others last rejected it as too old. */
   tooOld: string | undefined;
-  isStarting = false;
+  private isStarting = false;
+  private isStopping = false;
   private log: LogStore | undefined;
   private life = 0;
   private endProcess = (): void => {};
@@ -74,6 +75,10 @@ export class Machine {
   }
   get serves(): boolean {
     return this.process?.opened.replica.serving === true;
+  }
+  /** True: no process runs on it, starts or stops. */
+  get isOff(): boolean {
+    return this.process === undefined && !this.isStarting && !this.isStopping;
   }
   get engine() {
     return this.process?.opened.replica.engine;
@@ -219,11 +224,13 @@ export class Machine {
     const { process } = this;
     if (process === undefined) return;
     this.process = undefined;
+    this.isStopping = true;
     process.members.stop();
     process.watch.stop();
     await process.opened.stop();
     await process.peers.close();
     await process.storage.close();
+    this.isStopping = false;
     this.life++;
     this.endProcess();
   }
@@ -239,6 +246,7 @@ export class Machine {
     process?.watch.stop();
     this.disk.crash({ keep: how === "kill" ? "all" : "random" });
     this.isStarting = false;
+    this.isStopping = false;
     this.endProcess();
   }
 

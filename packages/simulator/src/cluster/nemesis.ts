@@ -125,7 +125,7 @@ export class Nemesis {
   private comeBack(machine: Machine, delayMs: number): void {
     this.cluster.world.plan(this.over ? 0 : delayMs, () => {
       this.returning.delete(machine);
-      if (machine.process === undefined && !machine.isStarting) void machine.start();
+      if (machine.isOff) void machine.start();
     });
   }
 
