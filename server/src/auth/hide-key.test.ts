@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { withoutKey } from "./hide-key.js";
+import { withoutKey, withoutKeyIn } from "./hide-key.js";
 
 test.each([
   ["/api/v1/auth/keys/secret/roles", "/api/v1/auth/keys/{key_hash}/roles"],
@@ -7,3 +7,7 @@ test.each([
   ["/api/v1/auth/keys/sec/ret", "/api/v1/auth/keys/{key_hash}"],
   ["/api/v1/auth/keys", "/api/v1/auth/keys"],
 ])("%s is shown as %s", (path, shown) => expect(withoutKey(path)).toBe(shown));
+
+test("a query loses the values of keys only", () => {
+  expect(withoutKeyIn("key=a&unique_key=b&api_key=c")).toBe("key=&unique_key=b&api_key=");
+});

@@ -2,3 +2,8 @@
 export function withoutKey(path: string): string {
   return path.replace(/\/auth\/keys\/.+?(\/roles(?:\/[^/]*)?)?$/s, "/auth/keys/{key_hash}$1");
 }
+
+/** The same for a query. No method reads a key from there. */
+export function withoutKeyIn(query: string): string {
+  return query.replace(/(^|&)((?:api_?)?key)=[^&]*/gi, "$1$2=");
+}

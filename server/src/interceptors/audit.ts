@@ -5,6 +5,7 @@ import { encodeAuditEntry } from "@corvo/gen/corvo/internal/v1/auth_fast.js";
 import { AdminService } from "@corvo/gen/corvo/v1/admin_pb.js";
 import { Verb } from "@corvo/protocol";
 import { accessOf, type Call, methodPath, restBindings, restExtensions, Scope } from "@corvo/transport";
+import { withoutKeyIn } from "../auth/hide-key.js";
 import type { Directory } from "../auth/key-directory.js";
 import { defaultNamespace, Principal, principalOf, sees, withAccessOfNow } from "../auth/principal.js";
 import { restStatusOf } from "../auth/refusals.js";
@@ -121,7 +122,7 @@ export class AuditLog {
       path: (query < 0 ? url : url.slice(0, query)).slice(0, textMax),
       statusCode: status,
       durationMs: Math.round(performance.now() - startedMs),
-      query: query < 0 ? "" : url.slice(query + 1, query + 1 + textMax),
+      query: query < 0 ? "" : withoutKeyIn(url.slice(query + 1, query + 1 + textMax)),
       subject: subject.slice(0, textMax),
       note: note.slice(0, textMax),
     });
