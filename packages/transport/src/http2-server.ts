@@ -19,6 +19,7 @@ import { requestIdHeader, requestIdOf } from "./core/request-id.js";
 import { freeWhenAbandoned, resetStream } from "./core/reset-stream.js";
 import { SessionInput } from "./core/session-input.js";
 import { clientOf } from "./core/shared-turns.js";
+import { withShortValues } from "./core/short-headers.js";
 import { limitChunks } from "./core/small-chunks.js";
 import type { UnreadAnswers } from "./core/unread-answers.js";
 import { Http2AbuseLimiter } from "./http2-abuse-limiter.js";
@@ -103,7 +104,9 @@ export class Http2Server {
     const guard = new ConnectionGuard(stream, failed, client);
     const respond = stream.respond.bind(stream);
     const names = () => (guard.known ? this.context.budget.namesOf(guard.caller, client) : undefined);
-    stream.respond = (headers, options) => respond({ ...headers, ...more(names()) }, options);
+    stream.respond = (headers, options) => respond(withShortValues({ ...headers, ...more(names()) }), options);
+    const sendTrailers = stream.sendTrailers.bind(stream);
+    stream.sendTrailers = (trailers) => sendTrailers(withShortValues(trailers));
     this.request(stream, header, rawHeaders, guard, true);
   }
 

@@ -50,6 +50,11 @@ test.each<[string, string, (message: Buffer) => Buffer, Record<string, string>]>
   expect(taken).toMatchObject({ status: 200, calls: 1 });
 });
 
+test("the error for an unknown encoding repeats only its beginning", async () => {
+  const { text } = await send("application/proto", jobs(1), { "content-encoding": "x".repeat(10_000) });
+  expect(text).toMatch(/unknown compression \\"x{64}\\"/);
+});
+
 test("a compressed message with a further flag is refused before it is read", async () => {
   const body = inEnvelope(5, gzipSync(jobs(500_000)));
   const { text, calls } = await send("application/grpc-web+proto", body, { "grpc-encoding": "gzip" });

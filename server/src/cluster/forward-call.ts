@@ -21,6 +21,8 @@ import type { Repeatable } from "./repeatable.js";
 
 /** Time between two tries: the others may not know yet that the leader is gone. */
 const pauseMs = 25;
+/** A call that breaks the connection to the leader must not do so for ever. */
+const lossesMax = 10;
 /** A longer body is read only if its caller may send it. */
 const shortBodyBytesMax = transportLimits.anonymousMessageBytesMax;
 /** Messages of gRPC have an envelope, and JSON needs more bytes than the message. The leader knows the exact limit. */
@@ -81,14 +83,14 @@ async function askLeaders(
   if (headers["content-length"] !== undefined) headers["content-length"] = body.length;
   const startMs = performance.now();
   let untilMs = startMs + waitMs;
-  let isLost = false;
+  let losses = 0;
   for (;;) {
     const leader = await cluster.whenLeader(untilMs - performance.now(), () => !gone.aborted);
     if (gone.aborted) return;
     const askedMs = performance.now();
     if (leader === undefined || askedMs > untilMs) {
-      count(isLost ? "unknown" : "unavailable");
-      throw isLost ? outcomeUnknown() : leaderUnavailable();
+      count(losses > 0 ? "unknown" : "unavailable");
+      throw losses > 0 ? outcomeUnknown() : leaderUnavailable();
     }
     const left = withTimeLeft(headers, askedMs - startMs);
     const answer = await askLeader(cluster.http, leader.peerAddress, left, body, gone);
@@ -99,8 +101,7 @@ async function askLeaders(
     }
     if (answer === "oversized") throw new RpcError("invalid_argument", "", "the headers of the request are too long");
     if (answer !== "unsent") untilMs += performance.now() - askedMs; // a fetch may have waited for a job for long
-    isLost ||= answer === "lost";
-    if (answer === "lost" && !mayRepeat()) {
+    if (answer === "lost" && (++losses === lossesMax || !mayRepeat())) {
       count("unknown");
       throw outcomeUnknown();
     }

@@ -87,3 +87,13 @@ export function cutTimeouts(request: NodeRequest): void {
     }
   }
 }
+
+const encodingCharsMax = 64;
+
+/** connect-node repeats an unknown encoding in its error. As a header of gRPC, that would be up to six times as long. */
+export function cutEncodings({ headers }: NodeRequest): void {
+  for (const name of ["grpc-encoding", "connect-content-encoding", "content-encoding"]) {
+    const value = headers[name];
+    if (typeof value === "string" && value.length > encodingCharsMax) headers[name] = value.slice(0, encodingCharsMax);
+  }
+}

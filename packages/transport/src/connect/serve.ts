@@ -17,7 +17,7 @@ import { type JsonOutlet, JsonSink } from "../core/json-sink.js";
 import { noteResponse } from "../core/long-responses.js";
 import { checkVersion } from "../native/unary.js";
 import { type Route, RpcError, refused } from "../rpc.js";
-import { cutTimeouts, formatOf, hasAuthority, serveAsBytes } from "./adapt-request.js";
+import { cutEncodings, cutTimeouts, formatOf, hasAuthority, serveAsBytes } from "./adapt-request.js";
 import { AsyncQueue } from "./async-queue.js";
 import type { ConnectCall } from "./call.js";
 import type { NodeHandler } from "./drain-request.js";
@@ -50,6 +50,7 @@ export function connectHandler(lane: ServerContext): NodeHandler {
     // connect-node waits for room in a response that was closed, and would keep the call and its messages for ever.
     response.once("close", () => response.emit("drain"));
     cutTimeouts(request);
+    cutEncodings(request);
     const route = lane.routes.get(request.url?.split("?", 1)[0] ?? "")!;
     const format = formatOf(request, lane.compression);
     current = new ConnectRequest(lane, route, request, response, format);
