@@ -30,8 +30,8 @@ export const bugs = {
   "reads without a majority": { seed: 5, kinds: ["isolate", "heal"], finding: /a read saw entry/ },
   "votes with a damaged end of the log": { seed: 5, kinds: ["damage"], finding: /has acknowledged entry/ },
   "newest commit index written with old entries": { seed: 2, kinds: ["kill", "slowDisk"], finding: /were committed/ },
-  "learners promoted early": { seed: 1, kinds: ["grow", "isolate", "heal"], finding: /votes without entry/ },
-  "wall clock as log time": { seed: 5, kinds: ["clock"], finding: /log time is/ },
+  "learners promoted early": { seed: 3, kinds: ["grow", "isolate", "heal"], finding: /votes without entry/ },
+  "wall clock as log time": { seed: 19, kinds: ["clock"], finding: /log time is/ },
 } satisfies Record<string, Search>;
 /** Two votes in one term need a power cut in the right millisecond: `votes.test.ts` aims at it. */
 export type Bug = keyof typeof bugs | "votes before the sync";
