@@ -38,11 +38,10 @@ describe("three members", () => {
     cluster.onCommitted = (machine) => {
       if (machine === follower) done.push("applied");
     };
-    const large = "b".repeat(9000);
-    propose(leader, large); // has the exact commit index, which includes `a`
+    propose(leader, "b"); // tells the follower that `a` is committed
     await cluster.clock.until(() => done.length >= 2);
     expect(done.slice(0, 2)).toEqual(["acknowledged", "applied"]);
-    await everywhere(cluster, ["a", large]);
+    await everywhere(cluster, ["a", "b"]);
   });
 
   test("a leader sends an entry before it writes it, so that all disks work at the same time", async () => {

@@ -94,13 +94,6 @@ export function joinAppends(first: Uint8Array, next: Uint8Array): Uint8Array | u
   return joined;
 }
 
-/** Lowers the commit index in an append message to a multiple of `step`. A follower ignores one that is below its own. */
-export function roundCommitDown(message: Uint8Array, step: number): void {
-  const view = viewOf(message);
-  const commit = getU64(view, commitAt);
-  setU64(view, commitAt, commit - (commit % step));
-}
-
 /** The index up to which a follower confirms its log. Undefined: the frame is no such confirmation. */
 export function acknowledgedIndex({ type, message }: Frame): number | undefined {
   if (type !== MessageType.AppendResponse) return undefined;

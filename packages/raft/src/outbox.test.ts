@@ -84,35 +84,10 @@ test("the follower that the last commit did not need gets small entries in one m
   const { timer, propose, sent } = leaderOf();
   propose(11);
   propose(12);
-  expect(sent()).toEqual(["to 2: 11 after 10, commit 0", "to 2: 12 after 11, commit 0"]);
-  timer.run?.();
-  expect(sent()).toEqual([]);
+  expect(sent()).toEqual(["to 2: 11 after 10, commit 10", "to 2: 12 after 11, commit 11"]);
   timer.run?.();
   expect(sent()).toEqual(["to 3: 11,12 after 10, commit 11"]);
   expect(timer.run).toBeUndefined();
-});
-
-test("while entries keep coming, that follower still gets them after five times 5 ms", () => {
-  const { timer, propose, sent } = leaderOf();
-  propose(11);
-  const rounds = [12, 13, 14, 15, 16].map((index) => {
-    propose(index);
-    timer.run?.();
-    return sent().filter((line) => line.startsWith("to 3"));
-  });
-  expect(rounds).toEqual([[], [], [], [], ["to 3: 11,12,13,14,15,16 after 10, commit 15"]]);
-});
-
-test("small entries move the commit index of the needed follower in steps, a large one exactly", () => {
-  const { propose, sent } = leaderOf();
-  for (const index of [32, 33, 34]) propose(index);
-  propose(35, { size: 9000 });
-  expect(sent().filter((line) => line.startsWith("to 2"))).toEqual([
-    "to 2: 32 after 31, commit 0",
-    "to 2: 33 after 32, commit 32",
-    "to 2: 34 after 33, commit 32",
-    "to 2: 35 after 34, commit 34",
-  ]);
 });
 
 test("a large entry goes to all at once, with those that waited", () => {
@@ -144,8 +119,8 @@ test("when the needed follower is silent, the other one takes its place; a new l
   quorum.committed(11);
   sent();
   propose(12);
-  expect(sent()).toEqual(["to 3: 12 after 11, commit 0"]);
+  expect(sent()).toEqual(["to 3: 12 after 11, commit 11"]);
   quorum.reset();
   propose(13);
-  expect(sent()).toEqual(["to 2: 12,13 after 11, commit 0", "to 3: 13 after 12, commit 0"]);
+  expect(sent()).toEqual(["to 2: 12,13 after 11, commit 12", "to 3: 13 after 12, commit 12"]);
 });

@@ -7,7 +7,6 @@ import {
   hasNoEntries,
   joinAppends,
   keptEntries,
-  roundCommitDown,
   snapshotIndexOf,
   withSnapshot,
 } from "./message.js";
@@ -15,17 +14,13 @@ import type { ResolvedOptions, SnapshotWanted } from "./options.js";
 import type { PayloadCache } from "./payloads.js";
 import { LastQuorum } from "./quorum.js";
 
-/** How long an append message waits for the next one. */
+/** How long an append message may wait for the next one. So much later an entry is committed when a needed follower fails. */
 const deferMs = 5;
-/** While entries keep coming, it waits so many times. So much later an entry is committed when a needed follower fails. */
-const deferralsMax = 5;
-/** While small entries follow each other, followers apply so many together. */
-const commitStep = 32;
 /** Payload bytes that may wait. Under load entries are larger, and one message for each costs little. */
 const deferredBytesMax = 8 * 1024;
 
-const isSmall = (message: Uint8Array): boolean =>
-  keptEntries(message).reduce((sum, { size }) => sum + size, 0) <= deferredBytesMax;
+const isSmall = ({ bytes }: Message): boolean =>
+  keptEntries(bytes).reduce((sum, { size }) => sum + size, 0) <= deferredBytesMax;
 
 /**
  * Turns messages of the core into frames: adds the payloads from the cache or, for slow followers, from the log. A
@@ -38,8 +33,6 @@ export class Outbox {
   /** Append messages for which nothing waits, by follower. The next message to it takes them along. */
   readonly #deferred = new Map<number, Message>();
   #cancelDeferred: (() => void) | undefined;
-  /** True: entries were added to a waiting message since the timer was set. */
-  #hasJoined = false;
 
   constructor(
     readonly options: ResolvedOptions,
@@ -70,33 +63,21 @@ export class Outbox {
   }
 
   /**
-   * While requests come one after the other, the next entry follows at once and has the commit index, too. A follower that the
-   * majority does not need gets small entries together, so that it wakes, syncs and answers once for all of them. One that it needs
-   * gets the commit index in steps, so that it has nothing to apply between most entries. The exact index follows the last entry.
+   * While requests come one after the other, the next entry follows at once and tells the commit index, too. A follower that the
+   * majority does not need gets small entries together, so that it wakes, syncs and answers once for all of them.
    */
   #appendOrDefer(next: Message): void {
-    const { type, to } = next;
+    const { to } = next;
     const deferred = this.#deferred.get(to);
     const joined = deferred && !hasNoEntries(deferred.bytes) ? joinAppends(deferred.bytes, next.bytes) : next.bytes;
     if (joined === undefined) this.#sendDeferred(to);
-    const bytes = joined ?? next.bytes;
-    this.#hasJoined ||= bytes !== next.bytes && !hasNoEntries(next.bytes);
-    this.#deferred.set(to, { type, to, bytes });
-    const small = isSmall(bytes);
-    if (hasNoEntries(bytes) || (small && this.quorum.isSpare(to))) {
-      if (this.#cancelDeferred === undefined) this.#wait(deferralsMax);
-      return;
-    }
-    if (small) roundCommitDown(bytes, commitStep);
-    this.#sendDeferred(to);
-  }
-
-  #wait(times: number): void {
-    this.#hasJoined = false;
-    this.#cancelDeferred = this.options.clock.after(deferMs, () => {
-      if (this.#hasJoined && times > 1) this.#wait(times - 1);
-      else for (const id of [...this.#deferred.keys()]) this.#sendDeferred(id);
-    });
+    const message = { ...next, bytes: joined ?? next.bytes };
+    this.#deferred.set(to, message);
+    if (hasNoEntries(message.bytes) || (this.quorum.isSpare(to) && isSmall(message)))
+      this.#cancelDeferred ??= this.options.clock.after(deferMs, () => {
+        for (const id of [...this.#deferred.keys()]) this.#sendDeferred(id);
+      });
+    else this.#sendDeferred(to);
   }
 
   #sendDeferred(to: number): void {
