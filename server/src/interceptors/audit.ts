@@ -139,7 +139,7 @@ export class AuditLog {
         {
           answer: () => resolve(),
           refused: (refusal) => {
-            const lost = `${principal.name || "anonymous"} ${url.slice(0, textMax)} ${status}`;
+            const lost = `${principal.name || "anonymous"} ${url.slice(0, textMax).split("?")[0]} ${status}`;
             this.onError(new Error(`not in the audit log: ${lost}: ${refusal.message}`), "audit");
             resolve();
           },
