@@ -21,6 +21,14 @@ export function wasReset(stream: Http2Stream): boolean {
   return stream.aborted || stream.rstCode !== constants.NGHTTP2_NO_ERROR || abandoned.has(stream);
 }
 
+/**
+ * True: a request body that has ended after so many bytes is only a part. Node also ends it when its HTTP/2 stream is reset or
+ * its connection closes.
+ */
+export function isCutOff(bytes: number, declared: number | undefined, stream: Http2Stream | undefined): boolean {
+  return declared === undefined ? stream !== undefined && wasReset(stream) : bytes < declared;
+}
+
 /** Frees the stream if its peer resets it with NO_ERROR while output waits. Node takes that for a normal end. */
 export function freeWhenAbandoned(stream: Http2Stream): void {
   stream.push = push;

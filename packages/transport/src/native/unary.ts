@@ -9,6 +9,7 @@ import type { ServerContext } from "../core/context.js";
 import { messageTooLarge, outOfBudget } from "../core/envelope.js";
 import { connectErrorJson } from "../core/error-wire.js";
 import { noteResponse } from "../core/long-responses.js";
+import { isCutOff } from "../core/reset-stream.js";
 import { type BidiHandler, type Route, RpcError } from "../rpc.js";
 import { addMetadata, isPromise, NativeCall } from "./call.js";
 import type { Exchange } from "./exchange.js";
@@ -61,7 +62,8 @@ export class UnaryCall extends NativeCall {
   }
 
   ended(): void {
-    if (this.finished) return;
+    // The close of the stream ends a call that was cut off.
+    if (this.finished || isCutOff(this.#body.length, this.#declared, this.exchange.stream)) return;
     this.waits = "handler";
     try {
       const request = this.codec.request(this.#body.take(), this);

@@ -1,8 +1,10 @@
 import type { IncomingMessage } from "node:http";
+import type { Http2Stream } from "node:http2";
 import { BodyBuffer } from "../core/body-buffer.js";
 import { type BudgetPart, countedBytes } from "../core/budget.js";
 import { mayBeJson } from "../core/content-type.js";
 import { outOfBudget } from "../core/envelope.js";
+import { isCutOff } from "../core/reset-stream.js";
 import { bodyStalled } from "../core/stall.js";
 import type { TransportLimits } from "../limits.js";
 import { BodyError } from "./errors.js";
@@ -65,7 +67,8 @@ export class BodyReceiver {
       }
     });
     request.on("end", () => {
-      if (this.stopped) return;
+      // The close of the stream ends a request that was cut off.
+      if (this.stopped || isCutOff(this.body.length, expected, (request as { stream?: Http2Stream }).stream)) return;
       clearTimeout(this.stalled);
       done(this.body.take());
     });
