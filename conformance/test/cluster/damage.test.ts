@@ -25,6 +25,14 @@ async function healed(nodes: readonly ClusterNode[]): Promise<void> {
     await until(async () => readdirSync(dataDirOf(node)).every((name) => !name.startsWith("before-")));
 }
 
+/** A member starts again after it has got a copy, and refuses calls meanwhile. */
+function jobOnceStarted(node: ClusterNode, id: string): Promise<object> {
+  return until(async () => {
+    const { json, text } = await node.rest.get(`jobs/${id}`);
+    return !text.includes("the node is starting") && json;
+  });
+}
+
 test("members with damaged data get those of the others, without a person", async () => {
   const nodes = await threeVoters();
   const [first, second, third] = nodes;
@@ -65,7 +73,7 @@ test("members with damaged data get those of the others, without a person", asyn
   expect(refusals).toContain("503 UNAVAILABLE");
   await healed(nodes);
   for (const id of jobs)
-    for (const node of nodes) expect((await node.rest.get(`jobs/${id}`)).json).toMatchObject({ state: "completed" });
+    for (const node of nodes) expect(await jobOnceStarted(node, id)).toMatchObject({ state: "completed" });
 }, 240_000);
 
 test("a member whose data are damaged right after it joined gets them from the others", async () => {
