@@ -2,19 +2,12 @@ import { statSync } from "node:fs";
 import { setPriority } from "node:os";
 import { parentPort, workerData } from "node:worker_threads";
 import Database from "better-sqlite3";
+import { IdleIndexer } from "./idle-indexer.js";
 import { BadCondition } from "./jq.js";
 import type { FromReader, FromWriter, ToReader, ToWriter, ViewQuery } from "./messages.js";
 import { type Db, fact, schemaVersion, setFact } from "./schema.js";
 import { Searcher, type Selection, TooSlow } from "./search.js";
 import { ViewStore } from "./store.js";
-
-/**
- * The node is busy if one interval of 100 ms has more rows than this. Indexing the words of 10,000 jobs per second
- * would take a tenth of a core.
- */
-const calmRowsMax = 1000;
-/** On a busy node, words are indexed after this time without writes. Longer than its intervals. */
-const calmMs = 1000;
 
 /**
  * Priority of the threads that write and read the view, so that requests come first if there is more work than cores. 0
@@ -33,23 +26,8 @@ else read();
 function write(): void {
   const send = (message: FromWriter, transfer: ArrayBuffer[] = []): void => port.postMessage(message, transfer);
   let store: ViewStore | undefined;
-  let indexing = false;
-  let calm: NodeJS.Timeout | undefined;
+  const indexer = new IdleIndexer(() => store !== undefined && (store.indexWords(100) || store.tidy()));
   let writtenBefore = 0;
-  const indexWords = (): void => {
-    indexing = store !== undefined && (store.indexWords(100) || store.tidy());
-    if (indexing) setImmediate(indexWords);
-  };
-  /** Indexing words takes processor time from requests, so it waits while many jobs arrive. */
-  const indexWordsSoon = (): void => {
-    const rows = store!.written - writtenBefore;
-    writtenBefore = store!.written;
-    clearTimeout(calm);
-    calm = undefined;
-    if (indexing) return;
-    if (rows <= calmRowsMax) indexWords();
-    else calm = setTimeout(indexWords, calmMs);
-  };
   let loading = false;
   port.on("message", (message: ToWriter) => {
     try {
@@ -69,7 +47,9 @@ function write(): void {
           const index = store.apply(message.parts);
           const buffers = message.parts.map((part) => part.buffer);
           send({ type: "applied", index, buffers, logBytes: logBytesOf(store.db) }, buffers);
-          if (index !== undefined && !loading) indexWordsSoon();
+          if (index === undefined || loading) return;
+          indexer.written(store.written - writtenBefore);
+          writtenBefore = store.written;
           return;
         }
         case "shorten":
@@ -80,7 +60,7 @@ function write(): void {
           loading = false;
           return send({ type: "ready" });
         case "close":
-          clearTimeout(calm);
+          indexer.stop();
           store?.close(message.clean);
           store = undefined;
           writtenBefore = 0;

@@ -1,0 +1,32 @@
+/**
+ * The node is busy if one interval of 100 ms has more rows than this. Indexing the words of 10,000 jobs per second
+ * would take a tenth of a core.
+ */
+const calmRowsMax = 1000;
+/** On a busy node, words are indexed after this time without writes. Longer than its intervals. */
+const calmMs = 1000;
+
+/** Indexes words step by step. That takes processor time from requests, so it pauses while many jobs arrive. */
+export class IdleIndexer {
+  #nextStep: NodeJS.Immediate | undefined;
+  #calm: NodeJS.Timeout | undefined;
+
+  /** `step` returns false when nothing is left. */
+  constructor(private readonly step: () => boolean) {}
+
+  /** An interval with so many rows was written. */
+  written(rows: number): void {
+    this.stop();
+    if (rows <= calmRowsMax) this.#run();
+    else this.#calm = setTimeout(this.#run, calmMs);
+  }
+
+  stop(): void {
+    clearImmediate(this.#nextStep);
+    clearTimeout(this.#calm);
+  }
+
+  readonly #run = (): void => {
+    if (this.step()) this.#nextStep = setImmediate(this.#run);
+  };
+}
