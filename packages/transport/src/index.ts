@@ -12,7 +12,7 @@ export { invalidJson, JsonCursor, openBrace, openBracket } from "./core/json-cur
 export { keepSession } from "./core/native-session.js";
 export { OpenLimit } from "./core/open-limit.js";
 export { droppedKey, droppedKeyError } from "./core/reject-unknown-fields.js";
-export { resetStream } from "./core/reset-stream.js";
+export { isCutOff, resetStream } from "./core/reset-stream.js";
 export { SharedLimit } from "./core/shared-limit.js";
 export { detachChunks } from "./core/small-chunks.js";
 export { timeoutMs } from "./core/timeout.js";

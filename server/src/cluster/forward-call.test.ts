@@ -1,5 +1,6 @@
 import { once } from "node:events";
 import { type AddressInfo, connect, createServer } from "node:net";
+import { Readable } from "node:stream";
 import { setTimeout as delay } from "node:timers/promises";
 import { TlsLinks } from "@corvo/raft";
 import { Budget, Listener } from "@corvo/transport";
@@ -16,7 +17,7 @@ const cluster = {
   whenLeader: () => new Promise<undefined>((resolve) => waiting.push(() => resolve(undefined))),
 } as unknown as Cluster;
 /** Forwards each call. Returns its port. */
-async function follower(cluster: Cluster, mayRepeat = true, headers = {}): Promise<number> {
+async function follower(cluster: Cluster, mayRepeat = true, headers = {}, waitMs = 1000): Promise<number> {
   const listener = new Listener({
     routes: [],
     http: () => {},
@@ -28,7 +29,7 @@ async function follower(cluster: Cluster, mayRepeat = true, headers = {}): Promi
       isHere: () => false,
       decide: () => Promise.resolve(false),
       forward: (req, res) =>
-        void forwardCall(cluster, budget, 1000, {
+        void forwardCall(cluster, budget, waitMs, {
           req,
           res,
           isRpc: false,
@@ -150,4 +151,34 @@ test("the chunks of a body are copied, not kept: each takes far more memory than
   }
   const call = { req: Object.assign(chunks(), { headers: {} }) } as unknown as ForwardedCall;
   expect(Buffer.from(await readBody(call, new AbortController().signal, () => true)).toString()).toBe("abcde");
+});
+
+test.each([
+  ["shorter than declared", { headers: { "content-length": "9" } }, "was cut off"],
+  ["of a stream that was reset", { headers: {}, stream: { aborted: true } }, "was cut off"],
+  ["declared as too long", { headers: { "content-length": String(2 ** 63) } }, "has more than"],
+])("a body %s is not forwarded", async (_, request, message) => {
+  const req = Object.assign(Readable.from([Buffer.from("abc")]), request);
+  const call = { req, admit: async () => ({}) } as unknown as ForwardedCall;
+  await expect(readBody(call, new AbortController().signal, () => true)).rejects.toThrow(message);
+});
+
+test("a call that loses the leader each time is given up at the tenth loss", async () => {
+  const links = new TlsLinks({ credentials: { keys: [new Uint8Array(32)] } });
+  const http = new PeerHttp(links);
+  const listener = await links.listen("127.0.0.1:0", () => ({ bytes() {}, closed() {} }));
+  ends.push(
+    () => listener.close(),
+    () => http.close(),
+  );
+  let calls = 0;
+  http.on("/", (stream) => {
+    calls++;
+    stream.on("error", () => {}).session?.destroy();
+  });
+  const whenLeader = async () => ({ peerAddress: listener.address });
+  const rest = new Rest(await follower({ http, whenLeader } as unknown as Cluster, true, {}, 60_000));
+  const { status, json } = await rest.post("a", "x");
+  expect([status, json.code, calls]).toEqual([504, "OUTCOME_UNKNOWN", 10]);
+  rest.close();
 });

@@ -1,3 +1,4 @@
+import type { Http2Stream } from "node:http2";
 import { setTimeout as delay } from "node:timers/promises";
 import {
   answerError,
@@ -5,6 +6,7 @@ import {
   type Budget,
   type BudgetPart,
   countedBytes,
+  isCutOff,
   type NodeRequest,
   type NodeResponse,
   outOfBudget,
@@ -121,12 +123,13 @@ export async function readBody(
 ): Promise<Uint8Array> {
   const body = new BodyBuffer();
   const declared = Number(req.headers["content-length"]) || undefined;
+  const { stream } = req as { stream?: Http2Stream };
   let isAdmitted = (declared ?? 0) > shortBodyBytesMax;
   let caller = isAdmitted ? await admit(gone) : undefined;
+  if ((declared ?? 0) > bodyBytesMax) throw tooLong();
   for await (const part of req as AsyncIterable<Buffer>) {
     const bytes = body.length + part.length;
-    if (bytes > bodyBytesMax)
-      throw new RpcError("resource_exhausted", "", `the request has more than ${bodyBytesMax} bytes`);
+    if (bytes > bodyBytesMax) throw tooLong();
     body.add(part, declared);
     if (!isAdmitted && (bytes > shortBodyBytesMax || !hold(bytes, undefined))) {
       isAdmitted = true;
@@ -134,8 +137,12 @@ export async function readBody(
     }
     if (isAdmitted && !hold(bytes, caller)) throw outOfBudget();
   }
+  if (isCutOff(body.length, declared, stream)) throw new RpcError("canceled", "", "the request was cut off");
   return body.take();
 }
+
+const tooLong = (): RpcError =>
+  new RpcError("resource_exhausted", "", `the request has more than ${bodyBytesMax} bytes`);
 
 export const leaderUnavailable = (): RpcError =>
   refused("NOT_LEADER", "the cluster has no leader at present; try again", { retryAfterMs: 100 });
