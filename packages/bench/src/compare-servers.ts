@@ -27,6 +27,8 @@ interface Round {
   cost: number;
   /** Jobs a second, without and with the setting. */
   rates: number[];
+  /** All that the server with the setting has completed. */
+  jobs: number;
   errors: number;
 }
 
@@ -34,7 +36,11 @@ interface Round {
  * Measures how much a setting of the server reduces a rate, in per cent. Equal processes differ for as long as they run,
  * which more turns do not even out. So each round has two new ones, and counts as one value.
  */
-export async function costOfSetting(bed: TestBed, home: string, comparison: Comparison): Promise<Result> {
+export async function costOfSetting(
+  bed: TestBed,
+  home: string,
+  comparison: Comparison,
+): Promise<Result & Pick<Round, "jobs">> {
   const rounds: Round[] = [];
   for (let i = 0; i < Math.max(roundsMin, bed.options.runs); i++) {
     rounds.push(await roundOf(bed, join(home, "round"), comparison, i % 2 === 0 ? [0, 1] : [1, 0]));
@@ -45,6 +51,7 @@ export async function costOfSetting(bed: TestBed, home: string, comparison: Comp
   const spread = `${rounds.length} pairs of processes, 95 % interval ${round(low)} to ${round(high)} %`;
   return {
     value: round(mean),
+    jobs: rounds.reduce((sum, { jobs }) => sum + jobs, 0),
     errors: rounds.reduce((sum, { errors }) => sum + errors, 0),
     note: `${bare} jobs/s without, ${loaded} with; ${spread}`,
   };
@@ -59,17 +66,20 @@ async function roundOf(bed: TestBed, home: string, comparison: Comparison, order
       const { flags, env } = [without, having][side];
       servers[side] = await ServerProcess.start(bed.options.corvo, join(home, String(side)), flags, env);
     }
-    await Promise.all(order.map((side) => load(servers[side], { jobs: warmJobs, ms: 60_000 })));
+    const warmed = await Promise.all(order.map((side) => load(servers[side], { jobs: warmJobs, ms: 60_000 })));
+    let jobs = warmed[order.indexOf(1)].completed;
     const rates: number[][] = [[], []];
     let errors = 0;
     for (let pair = 0; pair < bed.ms / turnMs; pair++)
       for (const side of pair % 2 === 0 ? order : order.toReversed()) {
-        const turn = rate(await load(servers[side], { jobs: Number.POSITIVE_INFINITY, ms: turnMs }));
+        const measured = await load(servers[side], { jobs: Number.POSITIVE_INFINITY, ms: turnMs });
+        if (side === 1) jobs += measured.completed;
+        const turn = rate(measured);
         rates[side].push(turn.value);
         errors += turn.errors;
       }
     const ratios = rates[1].map((value, pair) => value / rates[0][pair]);
-    return { cost: 100 - 100 * median(ratios), rates: rates.map(median), errors };
+    return { cost: 100 - 100 * median(ratios), rates: rates.map(median), jobs, errors };
   } finally {
     await Promise.all(servers.map((server) => server.stop("SIGKILL")));
     rmSync(home, { recursive: true, force: true });

@@ -4,7 +4,7 @@ import { costOf, halfMs } from "./compare-rates.js";
 import { type Comparison, costOfSetting } from "./compare-servers.js";
 import type { Measured } from "./loads.js";
 import type { ServerProcess } from "./server-process.js";
-import { type Group, type Result, type RowPlan, series, type TestBed } from "./test-bed.js";
+import { type Group, type Result, type RowPlan, round, series, type TestBed } from "./test-bed.js";
 
 const noView = ["--read-view=false"];
 const bounds = { unit: "%", more: false, must: 2, aim: 1, once: true };
@@ -64,19 +64,34 @@ export function tracingRows(bed: TestBed): RowPlan<string>[] {
 type Load = Pick<Comparison, "load" | "warmJobs">;
 
 async function traced(bed: TestBed, home: string, ratio: number, load: Load): Promise<Result> {
-  let bytes = 0;
+  let spans = 0;
   const collector = createServer((req, res) => {
-    req.on("data", (chunk: Buffer) => (bytes += chunk.length));
+    req.on("data", (chunk: Buffer) => (spans += spansIn(chunk)));
     req.on("end", () => res.writeHead(200, { "content-type": "application/json" }).end("{}"));
   });
   await new Promise<void>((resolve) => collector.listen(0, "127.0.0.1", resolve));
   try {
     const flags = [...noView, "--otel-endpoint", `127.0.0.1:${(collector.address() as AddressInfo).port}`];
     const env = { OTEL_TRACES_SAMPLER: "parentbased_traceidratio", OTEL_TRACES_SAMPLER_ARG: String(ratio) };
-    const result = await costOfSetting(bed, home, { ...load, without: { flags: noView }, having: { flags, env } });
-    return bytes > 0 ? result : { ...result, errors: result.errors + 1, note: "the collector received no spans" };
+    const { jobs, ...result } = await costOfSetting(bed, home, {
+      ...load,
+      without: { flags: noView },
+      having: { flags, env },
+    });
+    // A server that drops spans would seem cheaper.
+    const note = `${result.note}; the collector got ${round(spans / (jobs * ratio))} spans for each sampled job`;
+    return { ...result, errors: result.errors + (spans > 0 ? 0 : 1), note };
   } finally {
     collector.closeAllConnections();
     collector.close();
   }
+}
+
+const spanMark = Buffer.from('"kind":');
+
+/** Misses those whose mark is split between two chunks. */
+function spansIn(chunk: Buffer): number {
+  let count = 0;
+  for (let at = chunk.indexOf(spanMark); at >= 0; at = chunk.indexOf(spanMark, at + 1)) count++;
+  return count;
 }

@@ -1,5 +1,5 @@
 import { statSync } from "node:fs";
-import { setPriority } from "node:os";
+import { getPriority, setPriority } from "node:os";
 import { parentPort, workerData } from "node:worker_threads";
 import Database from "better-sqlite3";
 import { IdleIndexer } from "./idle-indexer.js";
@@ -17,8 +17,8 @@ import { ViewStore } from "./store.js";
 const niceness = 2;
 
 const port = parentPort!;
-// applies to this thread; on other systems it would change the whole process
-if (process.platform === "linux") setPriority(niceness);
+// Applies to this thread; on other systems it would change the whole process. Only root may raise a priority.
+if (process.platform === "linux") setPriority(Math.max(niceness, getPriority()));
 if ((workerData as { role: string }).role === "writer") write();
 else read();
 

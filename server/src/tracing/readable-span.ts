@@ -5,12 +5,13 @@ import type { SpanRecord } from "./span.js";
 /** A span, as OpenTelemetry's exporters read it. */
 export function readableSpan(record: SpanRecord, resource: ReadableSpan["resource"]): ReadableSpan {
   const [scope, name, kind, traceId, spanId, parentId, startMs, endMs, attributes, rare = {}] = record;
-  const context = { traceId, spanId, traceFlags: TraceFlags.SAMPLED };
+  const traceFlags = TraceFlags.SAMPLED;
+  const context = { traceId, spanId, traceFlags };
   return {
     name,
     kind,
     spanContext: () => context,
-    parentSpanContext: parentId === undefined ? undefined : { ...context, spanId: parentId, isRemote: true },
+    parentSpanContext: parentId === undefined ? undefined : { traceId, spanId: parentId, traceFlags, isRemote: true },
     startTime: hrTime(startMs),
     endTime: hrTime(endMs),
     duration: hrTime(endMs - startMs),
