@@ -6,6 +6,8 @@ const eventStreamsMax = 12_000;
 const waitingFetchesMax = 60_000;
 /** Searches that run or wait. One client alone gets half of them. */
 const searchesMax = 256;
+/** Bulk actions that are not in the background. Each holds up to a megabyte of finished jobs, and copies of it. */
+const bulkActionsMax = 128;
 /** Reads that wait for a log index, in the engine or in the read view. */
 const waitingReadsMax = 6000;
 /** Exports of jobs. Each remembers which jobs it has seen. */
@@ -21,6 +23,7 @@ export interface OpenLimits {
   readonly waitingFetches: OpenLimit;
   readonly waitingReads: OpenLimit;
   readonly searches: OpenLimit;
+  readonly bulkActions: OpenLimit;
   readonly exports: OpenLimit;
   readonly imports: OpenLimit;
 }
@@ -40,6 +43,7 @@ export function openLimits({ streamsOpenMax }: ServerOptions, namesOf: ClientNam
     waitingFetches: new OpenLimit("waiting fetches", waitingFetchesMax, namesOf),
     waitingReads: new OpenLimit("reads that wait for a log index", waitingReadsMax, namesOf, "OVERLOADED"),
     searches: new OpenLimit("searches", searchesMax, tenants, "OVERLOADED"),
+    bulkActions: new OpenLimit("bulk actions", bulkActionsMax, tenants, "OVERLOADED"),
     exports: new OpenLimit("exports", exportsMax, namesOf, "OVERLOADED"),
     imports: new OpenLimit("imports", importsMax, namesOf, "OVERLOADED"),
   };

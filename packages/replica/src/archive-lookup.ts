@@ -13,32 +13,24 @@ export interface FinishedJob {
 }
 
 /** Finds finished jobs by their creation sequence. */
-export interface FinishedJobs {
-  find(seq: number): Promise<FinishedJob | undefined>;
-}
-
-export function finishedJobs(archive: Pick<ArchiveStore, "find">): FinishedJobs {
-  return { find: (seq) => archive.find(seq) };
-}
+export type FinishedJobs = Pick<ArchiveStore, "find" | "findEach">;
 
 const archived = new ArchivedJobReader();
 
-/** Reads the archive for jobs that are not live and on which others depend. */
-export async function finishedFacts(jobs: FinishedJobs, seqs: readonly number[]): Promise<FinishedFact[]> {
-  return await Promise.all(
-    seqs.map(async (seq): Promise<FinishedFact> => {
-      const found = await jobs.find(seq);
-      if (!found) return { seq };
-      const r = archived.read(found.bytes, 0, found.bytes.length);
-      return {
-        seq,
-        state: r.state,
-        createdMs: r.createdMs,
-        queue: found.bytes.slice(r.queueStart, r.queueEnd),
-        ...found.place,
-      };
-    }),
-  );
+/** Reads the archive for jobs that are not live and on which others depend. Keeps nothing of their records but the facts. */
+export async function finishedFacts(
+  jobs: Pick<FinishedJobs, "findEach">,
+  seqs: readonly number[],
+): Promise<FinishedFact[]> {
+  const facts = new Map<number, FinishedFact>();
+  let queue = new Uint8Array(0);
+  await jobs.findEach(seqs, ({ seq, place, bytes }) => {
+    const { state, createdMs, queueStart, queueEnd } = archived.read(bytes, 0, bytes.length);
+    const name = bytes.subarray(queueStart, queueEnd);
+    if (Buffer.compare(name, queue) !== 0) queue = new Uint8Array(name);
+    facts.set(seq, { seq, state, createdMs, queue, ...place });
+  });
+  return seqs.map((seq) => facts.get(seq) ?? { seq });
 }
 
 /** A corvo.internal.v1.FinishedJobFact. */

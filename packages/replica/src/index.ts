@@ -1,4 +1,4 @@
-export { type FinishedJob, type FinishedJobs, finishedFacts, finishedJobs } from "./archive-lookup.js";
+export { type FinishedJob, type FinishedJobs, finishedFacts } from "./archive-lookup.js";
 export {
   type BackupContent,
   BackupImpossible,

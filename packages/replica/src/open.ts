@@ -11,7 +11,6 @@ import {
   type SnapshotStore,
   type StoredSnapshot,
 } from "@corvo/storage";
-import { finishedJobs } from "./archive-lookup.js";
 import { Replica } from "./replica.js";
 import type { ReplicaOptions } from "./replica-options.js";
 import { Snapshotter } from "./snapshotter.js";
@@ -88,7 +87,7 @@ export async function openReplica(options: OpenReplicaOptions): Promise<OpenedRe
   await archive.rewindTo(engine.archiveEnd);
   failpoint("start-after-restore");
   let stopped = false;
-  const replica = new Replica(engine, finishedJobs(archive), {
+  const replica = new Replica(engine, archive, {
     ...options,
     onFatal: (cause) => {
       if (!stopped) onFatal(cause);

@@ -7,8 +7,9 @@ import {
   readFirstSeqs,
 } from "./archive-footer.js";
 import type { ArchiveIndex } from "./archive-index.js";
-import { ArchiveDamaged, type ArchivePlace } from "./archive-store.js";
+import { ArchiveDamaged, type ArchivedRecord, type ArchivePlace, type VisitRecord } from "./archive-store.js";
 import type { ArchiveTail } from "./archive-tail.js";
+import { FewAtATime } from "./few-at-a-time.js";
 import type { FileCache } from "./file-cache.js";
 import { kinds, segmentHeaderBytes } from "./segment.js";
 import { readRecordAt, recordIn, viewOf } from "./segment-reader.js";
@@ -42,53 +43,39 @@ const readHintBytes = 4096;
 /** Maximum size of one read when many records are read. The gap between two wanted records can be as large. */
 const stretchBytesMax = 1024 * 1024;
 const stretchGapBytesMax = 16 * 1024;
+/** Of all searches together. Each takes the memory of its records, and one of the threads that also sync the log. */
+const readsMax = 3;
+/** Jobs whose places are searched without a pause. */
+const seqsTogetherMax = 1000;
+
+type Wanted = [seq: number, place: ArchivePlace];
 
 /** Finds records by the sequence of their job: in buffers, through indexes in memory, and through footers in files. */
 export class ArchiveLookup {
+  private readonly reads = new FewAtATime(readsMax);
+
   constructor(private readonly of: Segments) {}
 
-  /** Returns the latest records of these jobs, in the order of the request. Neighbouring records are read together. */
-  async find(seqs: readonly number[]): Promise<({ place: ArchivePlace; bytes: Uint8Array } | undefined)[]> {
-    const places = await this.places(seqs);
-    const found = new Map<number, { place: ArchivePlace; bytes: Uint8Array }>();
-    const take = (seq: number, place: ArchivePlace, record: { seq: number; bytes: Uint8Array }): void => {
-      if (record.seq !== seq)
-        throw new ArchiveDamaged(
-          place.segment,
-          place.offset,
-          `the record belongs to sequence ${record.seq}, not ${seq}`,
-        );
-      found.set(seq, { place, bytes: record.bytes });
-    };
-    const inFiles: [seq: number, place: ArchivePlace][] = [];
-    for (const [seq, place] of places) {
-      const buffered = this.of.tails.get(place.segment)?.read(place.offset);
-      if (buffered === undefined) inFiles.push([seq, place]);
-      else take(seq, place, buffered);
-    }
-    inFiles.sort(([, a], [, b]) => a.segment - b.segment || a.offset - b.offset);
-    for (let from = 0; from < inFiles.length; ) {
-      const first = inFiles[from][1];
-      let to = from + 1;
-      for (let end = first.offset + readHintBytes; to < inFiles.length; to++) {
-        const { segment, offset } = inFiles[to][1];
-        if (
-          segment !== first.segment ||
-          offset > end + stretchGapBytesMax ||
-          offset + readHintBytes - first.offset > stretchBytesMax
-        )
-          break;
-        end = offset + readHintBytes;
+  /** See `ArchiveStore.findEach`. */
+  async findEach(seqs: readonly number[], visit: VisitRecord): Promise<void> {
+    const sorted = Float64Array.from(new Set(seqs)).sort();
+    for (let from = 0; from < sorted.length; from += seqsTogetherMax) {
+      const places = await this.places(sorted.subarray(from, from + seqsTogetherMax));
+      const inFiles: Wanted[] = [];
+      for (const wanted of places) {
+        const buffered = this.of.tails.get(wanted[1].segment)?.read(wanted[1].offset);
+        if (buffered === undefined) inFiles.push(wanted);
+        else if (visit(checked(wanted, buffered)) === false) return;
       }
-      const stretch = this.readStretch(inFiles.slice(from, to).map(([, place]) => place));
-      const records = await this.unlessDropped(first.segment, stretch, []);
-      for (const [i, record] of records.entries()) take(...inFiles[from + i], record);
-      from = to;
+      for (const stretch of stretchesOf(inFiles)) {
+        const reading = this.reads.run(() => this.readStretch(stretch.map(([, place]) => place)));
+        const records = await this.unlessDropped(stretch[0][1].segment, reading, []);
+        for (const [i, record] of records.entries()) if (visit(checked(stretch[i], record)) === false) return;
+      }
     }
-    return seqs.map((seq) => found.get(seq));
   }
 
-  /** The latest record of a job that has just ended. Undefined: only `find` can tell. */
+  /** The latest record of a job that has just ended. Undefined: only `findEach` can tell. */
   buffered(seq: number): { place: ArchivePlace; bytes: Uint8Array } | undefined {
     const { tail } = this.of;
     const offset = tail?.index.find(seq) ?? -1;
@@ -111,17 +98,16 @@ export class ArchiveLookup {
     return { seq: record.index, bytes: record.body };
   }
 
-  /** Returns the places of the latest records of these jobs, for those that have one. */
-  private async places(seqs: readonly number[]): Promise<Map<number, ArchivePlace>> {
+  /** Returns the places of the latest records of these jobs, for those that have one. `seqs` are ascending. */
+  private async places(seqs: Iterable<number>): Promise<Map<number, ArchivePlace>> {
     const places = new Map<number, ArchivePlace>();
     const tail = this.of.tail;
     let missing: number[] = [];
-    for (const seq of new Set(seqs)) {
+    for (const seq of seqs) {
       const offset = tail?.index.find(seq) ?? -1;
       if (offset >= 0) places.set(seq, { segment: tail!.number, offset });
       else missing.push(seq);
     }
-    missing.sort((a, b) => a - b);
     for (const number of [...this.of.finished.keys()].sort((a, b) => b - a)) {
       if (missing.length === 0) break;
       const remaining: number[] = [];
@@ -207,6 +193,26 @@ export class ArchiveLookup {
     await Promise.all(alone);
     return found;
   }
+}
+
+/** Groups of neighbouring records, in the order of the files. */
+function* stretchesOf(wanted: Wanted[]): Generator<Wanted[]> {
+  wanted.sort(([, a], [, b]) => a.segment - b.segment || a.offset - b.offset);
+  for (let from = 0, to = 1; from < wanted.length; from = to++) {
+    const first = wanted[from][1];
+    for (; to < wanted.length; to++) {
+      const { segment, offset } = wanted[to][1];
+      const isNear =
+        segment === first.segment && offset <= wanted[to - 1][1].offset + readHintBytes + stretchGapBytesMax;
+      if (!isNear || offset + readHintBytes - first.offset > stretchBytesMax) break;
+    }
+    yield wanted.slice(from, to);
+  }
+}
+
+function checked([seq, place]: Wanted, record: { seq: number; bytes: Uint8Array }): ArchivedRecord {
+  if (record.seq === seq) return { seq, place, bytes: record.bytes };
+  throw new ArchiveDamaged(place.segment, place.offset, `the record belongs to sequence ${record.seq}, not ${seq}`);
 }
 
 /** Can the segment contain this job? */

@@ -31,8 +31,11 @@ export interface ArchiveStore {
    * checksum.
    */
   find(seq: number): Promise<{ place: ArchivePlace; bytes: Uint8Array } | undefined>;
-  /** Same for many jobs, in the order of the request. Neighbouring records are read together. */
-  findMany(seqs: readonly number[]): Promise<({ place: ArchivePlace; bytes: Uint8Array } | undefined)[]>;
+  /**
+   * Same for many jobs, in any order, until `visit` returns false. Jobs without a record are left out. Neighbouring records
+   * are read together, about a megabyte at a time, so only what `visit` keeps takes memory.
+   */
+  findEach(seqs: readonly number[], visit: VisitRecord): Promise<void>;
   /** The record at this place. Throws `ArchiveDamaged`, also if its segment was dropped. */
   read(place: ArchivePlace): Promise<Uint8Array>;
   /**
@@ -57,6 +60,9 @@ export interface ArchivedRecord {
   seq: number;
   bytes: Uint8Array;
 }
+
+/** Returns false if it wants no more records. */
+export type VisitRecord = (record: ArchivedRecord) => unknown;
 
 /** Reads the whole archive, for backups. */
 export interface ArchiveExport {

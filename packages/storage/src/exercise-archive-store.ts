@@ -53,11 +53,15 @@ export class PlaceKeeper {
     }
     for (const seq of [0, 2 ** 53 - 2]) if (!latest.has(seq)) assert.equal(await store.find(seq), undefined);
     const seqs = [0, ...latest.keys(), 2 ** 53 - 2, ...latest.keys()].reverse();
-    const many = await store.findMany(seqs);
-    seqs.forEach((seq, i) => {
-      assert.deepEqual(many[i]?.place, latest.get(seq)?.place, `place of sequence ${seq}`);
-      assert.equal(many[i] && hex(many[i].bytes), latest.has(seq) ? hex(latest.get(seq)!.bytes) : undefined);
+    const visited: number[] = [];
+    await store.findEach(seqs, ({ seq, place, bytes }) => {
+      visited.push(seq);
+      assert.deepEqual([place, hex(bytes)], [latest.get(seq)?.place, hex(latest.get(seq)!.bytes)], `sequence ${seq}`);
     });
+    assert.deepEqual(visited.sort(), [...latest.keys()].sort());
+    let visits = 0;
+    await store.findEach(seqs, () => ++visits < 3);
+    assert.equal(visits, Math.min(3, latest.size));
   }
 }
 
@@ -202,8 +206,8 @@ export function exerciseArchiveStore(name: string, make: () => Promise<ArchiveSt
           dropping = false;
         });
         while (dropping) {
-          const all = await store.findMany(lost.map(({ seq }) => seq));
-          for (const [i, found] of all.entries()) if (found !== undefined) assert.deepEqual(found.place, lost[i].place);
+          const places = new Map(lost.map(({ seq, place }) => [seq, place]));
+          await store.findEach([...places.keys()], ({ seq, place }) => assert.deepEqual(place, places.get(seq)));
           await under.turn();
         }
         await dropped;

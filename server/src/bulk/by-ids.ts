@@ -85,13 +85,14 @@ async function ofJobs(reads: ReadAccess, archive: ArchiveAccess, named: readonly
     const some = named.slice(from, from + bulkBlockJobs);
     const live = new Set(some.filter((id) => reads.queueOfLive(id) !== undefined));
     const finished = some.filter((id) => !live.has(id) && reads.finishedSeq(id) !== undefined);
-    const records = await archive.findMany(finished.map(({ seq }) => seq));
-    const real = new Set(
-      finished.filter(({ createdMs }, i) => {
-        const record = records[i];
-        return record && createdMs === createdMsOf(record.bytes) && reads.ownsArchived(record.bytes, record.place);
-      }),
+    const createdMs = new Map<number, number>();
+    await archive.findEach(
+      finished.map(({ seq }) => seq),
+      ({ seq, place, bytes }) => {
+        if (reads.ownsArchived(bytes, place)) createdMs.set(seq, createdMsOf(bytes));
+      },
     );
+    const real = new Set(finished.filter((id) => createdMs.get(id.seq) === id.createdMs));
     found.push(...some.filter((id) => live.has(id) || real.has(id)));
     await turn.end();
   }

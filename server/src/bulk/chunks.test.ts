@@ -1,9 +1,18 @@
 import { Writer } from "@corvo/gen/corvo/fast/runtime.js";
 import { BulkChunkCommandReader, encodeBulkChunkDone } from "@corvo/gen/corvo/internal/v1/bulk_fast.js";
-import { Verb } from "@corvo/protocol";
+import { parseJobId, Verb } from "@corvo/protocol";
+import type { VisitRecord } from "@corvo/storage";
 import { expect, test } from "vitest";
 import type { ArchiveAccess, ReplicaAccess } from "../shards/interfaces.js";
-import { Outcome, runChunk } from "./chunks.js";
+import { stringField } from "../shards/wire.js";
+import { type BulkWork, Outcome, runChunk } from "./chunks.js";
+
+function workOn(jobs: number, verb: Verb): BulkWork {
+  const places = Array.from({ length: jobs }, (_, at) => at);
+  const seqs = places.map((at) => at + 1);
+  const caller = { flags: 0, namespace: "", principal: "" };
+  return { verb, more: "", seqs, times: seqs, places, task: 0, block: 0, note: "", caller };
+}
 
 test.each([
   [1, Outcome.done],
@@ -16,10 +25,31 @@ test.each([
     return w.copy();
   };
   const replica = { call, engine: { needsArchive: () => undefined } } as unknown as ReplicaAccess;
-  const places = Array.from({ length: 20 }, (_, at) => at);
-  const seqs = places.map((at) => at + 1);
-  const caller = { flags: 0, namespace: "", principal: "" };
-  const work = { verb: Verb.CANCEL, more: "", seqs, times: seqs, places, task: 0, block: 0, note: "", caller };
-  const outcomes = await runChunk(replica, {} as ArchiveAccess, work);
+  const outcomes = await runChunk(replica, {} as ArchiveAccess, workOn(20, Verb.CANCEL));
   expect([...outcomes.values()]).toEqual(Array(20).fill(outcome));
+});
+
+test.each([
+  { what: "large", recordBytes: 300_000, dependencies: 0 },
+  { what: "with many dependencies", recordBytes: 10, dependencies: 1000 },
+])("of finished jobs that are $what, a few are read at a time", async ({ recordBytes, dependencies }) => {
+  const others = Array.from({ length: dependencies }, (_, i) => 1000 + i);
+  const read: number[] = [];
+  const findEach = async (seqs: number[], visit: VisitRecord): Promise<void> => {
+    if (seqs[0] === others[0]) return expect(seqs).toEqual(others);
+    const place = { segment: 1, offset: 0 };
+    const isLast = (seq: number) => visit({ seq, place, bytes: new Uint8Array(recordBytes) }) === false;
+    read.push(seqs.findIndex(isLast) + 1 || seqs.length);
+  };
+  const call = async ({ body }: { body: Uint8Array }): Promise<Uint8Array> => {
+    const w = new Writer();
+    const { itemsCount } = new BulkChunkCommandReader().read(body);
+    encodeBulkChunkDone(w, { outcomes: new Uint8Array(itemsCount).fill(Outcome.done) });
+    return w.copy();
+  };
+  const needsArchive = (body: Uint8Array) => parseJobId(stringField(body, 1))!.seq40;
+  const engine = { needsArchive, runsAgain: () => true, dependenciesOfRecord: () => others };
+  const outcomes = await runChunk({ call, engine } as never, { findEach } as never, workOn(50, Verb.RETRY));
+  expect([...outcomes.values()]).toEqual(Array(50).fill(Outcome.done));
+  expect(read).toEqual([...Array(12).fill(4), 2]);
 });

@@ -2,15 +2,17 @@ import type { BulkTaskRecord } from "@corvo/engine";
 import { Writer } from "@corvo/gen/corvo/fast/runtime.js";
 import { BulkChunkDoneReader, encodeBulkChunkCommand } from "@corvo/gen/corvo/internal/v1/bulk_fast.js";
 import { encodeFinishedJobCommand } from "@corvo/gen/corvo/internal/v1/log_fast.js";
-import { bulkBlockJobs, bulkRequestBody, commandFlags, isRefusal, mayNeedArchive, Verb } from "@corvo/protocol";
-import { finishedFacts, finishedJobs } from "@corvo/replica";
+import { bulkRequestBody, commandFlags, isRefusal, mayNeedArchive, Verb } from "@corvo/protocol";
+import { type FinishedJob, finishedFacts } from "@corvo/replica";
 import { type Caller, toRpcError } from "../rpc/context.js";
 import type { ArchiveAccess, ReplicaAccess } from "../shards/interfaces.js";
 
 /** Size of one command, which contains the records of finished jobs. */
 const chunkBytesMax = 2 * 1024 * 1024;
-/** Number of records that are read from the archive at a time. */
-const readsMax = bulkBlockJobs;
+/** Size of the records that are read before they are sent. */
+const readBytesMax = 1024 * 1024;
+/** What a dependency of a record adds at most, with the name of its queue. */
+const dependencyBytes = 320;
 /**
  * Maximum number of tries in which no job gets an outcome, because each changes while its record is read. The engine also
  * returns jobs that were too much for one command, but never all.
@@ -55,7 +57,7 @@ export async function runChunk(
   let left = work.places;
   for (let tries = 0; left.length > 0 && tries < triesMax; ) {
     const items = await ((left === work.places && prepared) || itemsOf(replica, archive, work, left));
-    const again: number[] = [];
+    const known = outcomes.size;
     for (let from = 0; from < items.length; ) {
       let to = from;
       for (let bytes = 0; to < items.length && (to === from || bytes + items[to].body.length <= chunkBytesMax); to++)
@@ -63,13 +65,12 @@ export async function runChunk(
       const part = items.slice(from, to);
       const results = await send(replica, work, part);
       part.forEach((item, i) => {
-        if (results[i] === Outcome.again) again.push(item.at);
-        else outcomes.set(item.at, results[i] ?? Outcome.waiting);
+        if (results[i] !== Outcome.again) outcomes.set(item.at, results[i] ?? Outcome.waiting);
       });
       from = to;
     }
-    if (again.length === left.length) tries++;
-    left = again;
+    if (outcomes.size === known) tries++;
+    left = left.filter((place) => !outcomes.has(place));
   }
   for (const place of left) outcomes.set(place, Outcome.refused);
   return outcomes;
@@ -82,64 +83,58 @@ export interface Item {
   body: Uint8Array;
 }
 
-/** The request for each job. For finished jobs, with their archive records. */
+/** The request for each job. For finished jobs, with their archive records: if these are large, only some jobs get one. */
 export async function itemsOf(
   replica: ChunkLog,
   archive: ArchiveAccess,
   work: BulkWork,
   places: readonly number[] = work.places,
 ): Promise<Item[]> {
-  const items: Item[] = places.map((at) => ({
-    at,
-    flags: 0,
-    body: bulkRequestBody(work.times[at], work.seqs[at], work.more),
-  }));
+  const requests = places.map((at) => {
+    const body = bulkRequestBody(work.times[at], work.seqs[at], work.more);
+    return { at, body, seq: mayNeedArchive(work.verb) ? replica.engine.needsArchive(body) : undefined };
+  });
+  const finished = requests.flatMap(({ seq }) => seq ?? []);
+  const { records, isAll } = await someRecords(replica, archive, work.verb, finished);
+  const needed = [...new Set([...records.values()].flatMap(({ dependencies }) => dependencies))];
+  const facts = new Map((needed.length === 0 ? [] : await finishedFacts(archive, needed)).map((one) => [one.seq, one]));
   const w = new Writer(4096);
-  for (let from = 0; from < items.length; from += readsMax) {
-    const finished: { item: Item; seq: number }[] = [];
-    for (const item of items.slice(from, from + readsMax)) {
-      const seq = mayNeedArchive(work.verb) ? replica.engine.needsArchive(item.body) : undefined;
-      if (seq !== undefined) finished.push({ item, seq });
-    }
-    if (finished.length === 0) continue;
-    const records = await archive.findMany(finished.map(({ seq }) => seq));
-    const others = await factsForAll(replica, archive, work.verb, records);
-    finished.forEach(({ item }, i) => {
-      const { bytes, place } = records[i] ?? {};
-      w.reset();
-      encodeFinishedJobCommand(w, {
-        request: item.body,
-        archivedJob: bytes,
-        segment: place?.segment,
-        offset: place?.offset,
-        others: others[i],
-      });
-      item.flags = commandFlags.finishedJob;
-      item.body = w.copy();
+  return requests.flatMap(({ at, body, seq }) => {
+    if (seq === undefined) return { at, flags: 0, body };
+    const { bytes, place, dependencies } = records.get(seq) ?? {};
+    if (bytes === undefined && !isAll) return [];
+    w.reset();
+    encodeFinishedJobCommand(w, {
+      request: body,
+      archivedJob: bytes,
+      segment: place?.segment,
+      offset: place?.offset,
+      others: dependencies?.map((other) => facts.get(other)!),
     });
-  }
-  return items;
+    return { at, flags: commandFlags.finishedJob, body: w.copy() };
+  });
 }
 
-type Facts = Awaited<ReturnType<typeof finishedFacts>>;
+/** Jobs that run again may have dependencies in the archive. */
+type Records = Map<number, FinishedJob & { dependencies: readonly number[] }>;
 
-/** Jobs that run again may have dependencies in the archive. Returns their states, by the positions of the records. */
-async function factsForAll(
-  replica: ChunkLog,
+/** Reads records until they have `readBytesMax`. `isAll`: the other jobs have none. */
+async function someRecords(
+  { engine }: ChunkLog,
   archive: ArchiveAccess,
   verb: Verb,
-  records: readonly ({ bytes: Uint8Array } | undefined)[],
-): Promise<Facts[]> {
-  const facts: Facts[] = [];
-  const looks: Promise<void>[] = [];
-  if (!replica.engine.runsAgain(verb)) return facts;
-  for (const [i, record] of records.entries()) {
-    const seqs = record === undefined ? [] : replica.engine.dependenciesOfRecord(record.bytes);
-    if (seqs.length > 0)
-      looks.push(finishedFacts(finishedJobs(archive), seqs).then((found) => void (facts[i] = found)));
-  }
-  await Promise.all(looks);
-  return facts;
+  seqs: readonly number[],
+): Promise<{ records: Records; isAll: boolean }> {
+  const records: Records = new Map();
+  let size = 0;
+  if (seqs.length > 0)
+    await archive.findEach(seqs, ({ seq, place, bytes }) => {
+      const dependencies = engine.runsAgain(verb) ? engine.dependenciesOfRecord(bytes) : [];
+      records.set(seq, { place, bytes, dependencies });
+      size += bytes.length + dependencies.length * dependencyBytes;
+      return size < readBytesMax;
+    });
+  return { records, isAll: size < readBytesMax };
 }
 
 async function send(replica: ChunkLog, work: BulkWork, items: readonly Item[]): Promise<Uint8Array> {

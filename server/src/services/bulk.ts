@@ -115,7 +115,8 @@ async function bulk(group: BulkContext, call: Call, request: pb.BulkRequest): Pr
     return {};
   }
   if (request.async || request.spreadMs > 0n || total > atOnceMax) return begin(group, call, request, chosen);
-  const { affected, skipped } = await runNow(group, call, request, chosen);
+  const leave = group.open.bulkActions.enter(call);
+  const { affected, skipped } = await runNow(group, call, request, chosen).finally(leave);
   const { appliedIndex } = group.replica.engine;
   setLogIndex(call, appliedIndex);
   return {

@@ -74,7 +74,7 @@ export async function asOne(shards: readonly Shard[], options: ServerOptions): P
   };
 }
 
-type Found = { place: ArchivePlace & PlaceInShard; bytes: Uint8Array };
+type Found = { seq: number; place: ArchivePlace & PlaceInShard; bytes: Uint8Array };
 
 /** The finished jobs of all shards. The places of records contain their shard. */
 class ShardedArchive implements ArchiveAccess {
@@ -88,31 +88,35 @@ class ShardedArchive implements ArchiveAccess {
   }
 
   async find(seq: number): Promise<Found | undefined> {
-    return (await this.findMany([seq]))[0];
+    let found: Found | undefined;
+    await this.findEach([seq], (record) => (found = record));
+    return found;
   }
 
   /**
    * Looks into the shards that the sequences name, then into the others, which have jobs that were restored or moved. A
-   * void record counts only if there is no other.
+   * void record counts only if there is no other, and is then read again.
    */
-  async findMany(seqs: readonly number[]): Promise<(Found | undefined)[]> {
-    const found = new Array<Found | undefined>(seqs.length).fill(undefined);
-    const left = new Set(seqs.keys());
-    const { length } = this.parts;
-    for (let turn = 0; turn < length && left.size > 0; turn++)
-      await Promise.all(
-        this.parts.map(async (part, shard) => {
-          const wanted = [...left].filter((i) => (seqs[i] + turn) % length === shard);
-          const records = wanted.length === 0 ? [] : await part.findMany(wanted.map((i) => seqs[i]));
-          for (const [at, record] of records.entries()) {
-            if (record === undefined) continue;
-            const isValid = this.engines[shard].ownsArchived(record.bytes, record.place);
-            if (isValid) left.delete(wanted[at]);
-            if (isValid || found[wanted[at]] === undefined)
-              found[wanted[at]] = { bytes: record.bytes, place: { ...record.place, shard } };
-          }
-        }),
-      );
-    return found;
+  async findEach(seqs: readonly number[], visit: (record: Found) => unknown): Promise<void> {
+    const { parts, engines } = this;
+    const left = new Set(seqs);
+    const voidIn = new Map<number, number>();
+    let wantsMore = true;
+    const search = async (shardOf: (seq: number) => number | undefined, takesVoid: boolean): Promise<void> => {
+      for (let shard = 0; shard < parts.length && wantsMore; shard++) {
+        const wanted = [...left].filter((seq) => shardOf(seq) === shard);
+        if (wanted.length === 0) continue;
+        await parts[shard].findEach(wanted, ({ seq, place, bytes }) => {
+          if (takesVoid || engines[shard].ownsArchived(bytes, place)) {
+            left.delete(seq);
+            wantsMore = visit({ seq, bytes, place: { ...place, shard } }) !== false;
+          } else if (!voidIn.has(seq)) voidIn.set(seq, shard);
+          return wantsMore;
+        });
+      }
+    };
+    for (let turn = 0; turn < parts.length && left.size > 0; turn++)
+      await search((seq) => (seq + turn) % parts.length, false);
+    if (voidIn.size > 0) await search((seq) => voidIn.get(seq), true);
   }
 }

@@ -57,12 +57,14 @@ export class Elsewhere {
       return shard === undefined;
     });
     for (let from = 0; from < ids.length; from += lookMax) {
-      const some = ids.slice(from, from + lookMax);
-      const records = await this.archive.findMany(some.map((id) => this.engine.seqOf(id))).catch(() => undefined);
-      if (records === undefined) return unreadableJob();
-      for (const [i, record] of records.entries()) {
-        const shard = (record?.place as PlaceInShard | undefined)?.shard;
-        if (shard !== undefined) this.found.set(some[i].seq40, shard);
+      const some = new Map(ids.slice(from, from + lookMax).map((id) => [this.engine.seqOf(id), id.seq40]));
+      try {
+        await this.archive.findEach([...some.keys()], ({ seq, place }) => {
+          const { shard } = place as PlaceInShard;
+          if (shard !== undefined) this.found.set(some.get(seq)!, shard);
+        });
+      } catch {
+        return unreadableJob();
       }
     }
     return undefined;

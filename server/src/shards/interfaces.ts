@@ -144,7 +144,7 @@ export type ViewAccess = Pick<
   | "whenSeen"
 >;
 
-export type ArchiveAccess = Pick<ArchiveStore, "find" | "findMany" | "bytes">;
+export type ArchiveAccess = Pick<ArchiveStore, "find" | "findEach" | "bytes">;
 
 /** For status and metrics. */
 export interface LogAccess {
