@@ -12,6 +12,7 @@ import { Reads } from "./reads/reads.js";
 import { cutState, type SnapshotCut } from "./snapshot/cut.js";
 import { restoreState } from "./snapshot/restore.js";
 import { adoptRecord, keepOwnPart } from "./snapshot/split.js";
+import { FinishedLinks } from "./snapshot/split-finished.js";
 import { type Command, textOf } from "./state/command.js";
 import { workOfCommand } from "./state/command-work.js";
 import { tooManyNamespaces } from "./state/resolve.js";
@@ -287,12 +288,17 @@ export class Engine extends Reads {
     }
   }
 
+  /** For the division of this server, which must be settled. The caller adds all its finished jobs. */
+  finishedLinks(shards: number): FinishedLinks {
+    return new FinishedLinks(this.state, shards);
+  }
+
   /**
    * Makes one shard of several of the state of a whole server, which must be settled. Afterwards, `adopt` adds its
    * finished jobs again.
    */
-  keepOwnPart(): void {
-    keepOwnPart(this.state);
+  keepOwnPart(finished: FinishedLinks): void {
+    keepOwnPart(this.state, finished);
   }
 
   /** Adds a finished job, if its queue is in this shard. `record`: a valid one from the archive of the whole server. */

@@ -124,7 +124,7 @@ test("a large chain goes to the shard of its newest step, with its jobs", async 
     const [id] = add(whole, [first(large, queue)]);
     for (const shard of [0, 1]) {
       const part = await Object.assign(new Bench({ shard, shards: 2 }), { engine: whole.engine }).restored();
-      part.keepOwnPart();
+      part.keepOwnPart(whole.engine.finishedLinks(2));
       part.checkInvariants();
       const hasJob = Object.assign(new Bench(), { engine: part }).job(id) !== undefined;
       expect(part.chain("acme::c")?.steps[0].jobId).toBe(hasJob ? id : undefined);

@@ -209,6 +209,8 @@ export async function divideBackup(
 ): Promise<RestoredBackup> {
   const { engine, ...found } = await examineBackup(backup, cluster);
   engine.settle();
+  const finished = engine.finishedLinks(shards);
+  for await (const record of validRecords(backup, engine)) finished.add(record);
   for (let shard = 0; shard < shards; shard++) {
     const storage = await open(shard);
     try {
@@ -216,23 +218,33 @@ export async function divideBackup(
       await archive.rewindTo({ segment: 0, offset: 0 });
       const sink = { append: archive.append.bind(archive), drop: unexpected };
       const part = await Engine.restore({ ...engineOptions, archive: sink, shard, shards }, chunksOfCut(engine));
-      part.keepOwnPart();
+      part.keepOwnPart(finished);
       let unsynced = 0;
-      for await (const step of backup.steps()) {
-        if (step.type !== "record" || !engine.ownsArchived(step.record.bytes, step.record.place)) continue;
-        part.adopt(step.record.bytes);
-        unsynced += step.record.bytes.length;
+      for await (const record of validRecords(backup, engine)) {
+        part.adopt(record);
+        unsynced += record.length;
         if (unsynced < syncBytes) continue;
         unsynced = 0;
         await archive.sync();
       }
       await archive.sync();
+      // No backup of an inconsistent shard could be restored.
+      part.examine(backup.onInconsistent ?? refuseDivision);
       await writeRestored(part, storage, fenceFloor);
     } finally {
       await storage.close();
     }
   }
   return found;
+}
+
+async function* validRecords(backup: BackupContent, engine: Engine): AsyncIterable<Uint8Array> {
+  for await (const step of backup.steps())
+    if (step.type === "record" && engine.ownsArchived(step.record.bytes, step.record.place)) yield step.record.bytes;
+}
+
+function refuseDivision(what: string): never {
+  throw new RestoreImpossible(`the backup cannot be divided, because a shard would be inconsistent: ${what}`);
 }
 
 async function* chunksOfCut(engine: Engine): AsyncIterable<Uint8Array> {

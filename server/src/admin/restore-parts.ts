@@ -32,12 +32,8 @@ export interface RestoreRequest {
 export async function restoreInto(root: string, file: BackupFile, request: RestoreRequest): Promise<RestoredBackup> {
   const { cluster, logBackend = "segments", fenceFloor = fenceFloorAt(Date.now()) } = request;
   const parts = await partsOfBackup(file);
-  const { shards = parts.length } = request;
+  const shards = shardsFor(parts, request);
   const contents = contentsOf(parts, request);
-  if (shards !== parts.length && parts.length > 1)
-    throw new RestoreImpossible(
-      `the backup has ${parts.length} shards and cannot be restored into ${shards}: restore it into a directory of its own, and start a server there with --raft-shards ${parts.length}`,
-    );
   if (shards === 1) return restoreBackup(contents[0], () => openFresh(root, logBackend), fenceFloor, cluster);
   let clusterId: string | undefined;
   const open = async (shard: number): Promise<Storage> => {
@@ -59,11 +55,21 @@ export async function restoreInto(root: string, file: BackupFile, request: Resto
 /** Reads a backup to its end, without writing anything. */
 export async function examine(file: BackupFile, request: RestoreRequest = {}): Promise<RestoredBackup> {
   const found: RestoredBackup[] = [];
-  for (const part of contentsOf(await partsOfBackup(file), request)) {
+  const parts = await partsOfBackup(file);
+  shardsFor(parts, request);
+  for (const part of contentsOf(parts, request)) {
     const { engine: _, ...one } = await examineBackup(part, request.cluster);
     found.push(one);
   }
   return together(found);
+}
+
+/** Of the restored server. Throws if the backup cannot have so many. */
+function shardsFor({ length }: readonly BackupFile[], { shards = length }: RestoreRequest): number {
+  if (shards === length || length === 1) return shards;
+  throw new RestoreImpossible(
+    `the backup has ${length} shards and cannot be restored into ${shards}: restore it into a directory of its own, and start a server there with --raft-shards ${length}`,
+  );
 }
 
 function contentsOf(

@@ -95,14 +95,14 @@ export class IncomingBackup {
       failpoint("restore-received");
       const file = await nodeDisk(dir).open("archive", "read");
       const fenceFloor = fenceFloorAt(Date.now(), lastFenceOf(context));
-      const asked = { cluster: request.cluster, warnings: new RestoreWarnings() };
+      const asked = { cluster: request.cluster, shards: context.options.shards, warnings: new RestoreWarnings() };
       const warned = (): string[] => asked.warnings.sentences(context.shards[0].replica.engine);
       let found: RestoredBackup;
       try {
         if (request.validateOnly) return { ...(await examine(file, asked)), warnings: warned() };
         await assertRoom(context, this.at);
-        const { logBackend, shards } = context.options;
-        found = await restoreInto(join(dir, "data"), file, { ...asked, logBackend, shards, fenceFloor });
+        const { logBackend } = context.options;
+        found = await restoreInto(join(dir, "data"), file, { ...asked, logBackend, fenceFloor });
       } finally {
         await file.close();
       }

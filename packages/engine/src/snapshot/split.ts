@@ -2,10 +2,9 @@ import { ArchivedJobReader } from "@corvo/gen/corvo/internal/v1/job_fast.js";
 import { ErrorGroupTextReader } from "@corvo/gen/corvo/internal/v1/stats_fast.js";
 import { EnqueueRequestReader } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { JobIdReader } from "@corvo/protocol";
-import { BatchFlag, BatchInt, BatchNumber, batchesRestored } from "../batch/batch.js";
+import { batchesRestored } from "../batch/batch.js";
 import { chainCursor } from "../batch/chain.js";
 import { chainJobs, removeChain } from "../batch/chain-jobs.js";
-import { FamilyNumber } from "../batch/children.js";
 import { EdgeNumber, HeadNumber, removeDependencies, waitFrom } from "../batch/dependencies.js";
 import { budgetsChanged, namespaceOfBudget, Scope, targetOf } from "../budget/budget-keys.js";
 import { BudgetInt } from "../budget/budgets.js";
@@ -26,17 +25,20 @@ import { everyTenant, tenantOf } from "../state/tenant.js";
 import { EntityKind } from "../tables/entities.js";
 import { JobFlag } from "../tables/job-table.js";
 import { countedAs, forget } from "../transitions/finish.js";
+import { WebhookNum } from "../webhook/outbox.js";
+import { countMember, keepOwnCounts, type Members } from "./split-counts.js";
+import type { FinishedLinks } from "./split-finished.js";
 
 /**
  * A server without shards becomes one with several: each shard begins with the whole state, and keeps what belongs to its
  * queues. The first one also keeps what belongs to the server. IDs stay as they are, so most jobs have IDs that name
  * other shards. What links jobs of several shards gets the parts that it would have had (see `notes/`).
  */
-export function keepOwnPart(s: State): void {
+export function keepOwnPart(s: State, finished: FinishedLinks): void {
   const { entities, shard } = s;
   endTasks(s);
-  const owners = new Owners(s);
-  const counts = countMembers(s, owners);
+  const owners = new Owners(s, finished);
+  const counts = countMembers(s, owners, finished);
   const waits = waitsBetweenShards(s, owners);
   const others = entitiesOfOthers(s, owners);
   s.awaited.clear();
@@ -47,8 +49,7 @@ export function keepOwnPart(s: State): void {
     if (entities.kind(row) === EntityKind.chain) removeChain(s, row);
     else entities.remove(row);
   }
-  keepCounted(s, EntityKind.batch, counts, keepBatch);
-  keepCounted(s, EntityKind.child, counts, keepFamily);
+  keepOwnCounts(s, counts);
   removeOthersQueues(s, owners);
   if (shard !== 0) {
     // The numbers of budgets are settings, which only the first shard has kept.
@@ -56,6 +57,9 @@ export function keepOwnPart(s: State): void {
       budgetsChanged(s, namespaceOfBudget(s, row), 1);
       if (entities.int4(row, BudgetInt.scope) === Scope.tag) countTagBudgets(s, 1);
     }
+    // Only the first shard has kept the deliveries.
+    for (let row = entities.first(EntityKind.webhook); row !== -1; row = entities.following(row))
+      for (const number of Object.values(WebhookNum)) entities.setNum(row, number, 0);
     s.counters.clearTotals();
     s.events.beginAnew();
   }
@@ -107,7 +111,10 @@ class Owners {
   /** By number of the queue. */
   private readonly queues = new Map<number, number>();
 
-  constructor(private readonly s: State) {
+  constructor(
+    private readonly s: State,
+    private readonly finished: FinishedLinks,
+  ) {
     for (const queue of s.queues.bySerial.values()) this.queues.set(queue.number, shardOfFullName(s, queue.name));
   }
 
@@ -143,13 +150,14 @@ class Owners {
     }
   }
 
-  /** That of its newest step, if it has not ended. */
+  /** That of its newest step. If that has ended, a retry continues the chain there. */
   private ofChain(chain: number): number {
     const { s } = this;
     let shard = 0;
     for (const { step, seq } of chainJobs(s, chain)) {
+      if (step !== s.entities.int4(chain, chainCursor)) continue;
       const row = keptJob(s, seq);
-      if (row !== -1 && step === s.entities.int4(chain, chainCursor)) shard = this.ofJob(row);
+      shard = row !== -1 ? this.ofJob(row) : (this.finished.steps.get(seq) ?? shard);
     }
     return shard;
   }
@@ -169,14 +177,11 @@ function* liveRows({ jobs }: State): Generator<number> {
   for (let row = 0; row < jobs.rows; row++) if (jobs.state(row) !== 0) yield row;
 }
 
-/** Live members of batches and live children of parents by shard. Keys: serials of their entities. */
-function countMembers(s: State, owners: Owners): Map<number, Int32Array> {
-  const counts = new Map<number, Int32Array>();
-  const count = (serial: number, row: number): void => {
-    const known = counts.get(serial) ?? new Int32Array(s.shards);
-    known[owners.ofJob(row)]++;
-    counts.set(serial, known);
-  };
+/** Members of batches and children of parents. Keys: serials of their entities. */
+function countMembers(s: State, owners: Owners, finished: FinishedLinks): Members {
+  const counts = structuredClone(finished.members);
+  const count = (serial: number, row: number): void =>
+    countMember(counts, s.shards, serial, owners.ofJob(row), "pending");
   for (const row of liveRows(s)) {
     if (s.jobs.batch(row) !== 0) count(s.jobs.batch(row), row);
     if ((s.jobs.flags(row) & JobFlag.hasParent) === 0) continue;
@@ -191,56 +196,6 @@ function requestOf({ arena, jobs }: State, row: number): EnqueueRequestReader {
   const address = jobs.request(row);
   const start = arena.start(address);
   return request.read(arena.memory(address), start, start + arena.length(address));
-}
-
-/** Keeps the own part of what counts jobs of several shards. */
-function keepCounted(
-  s: State,
-  kind: number,
-  counts: ReadonlyMap<number, Int32Array>,
-  keep: (s: State, row: number, live: Int32Array) => boolean,
-): void {
-  const { entities } = s;
-  for (let row = entities.first(kind); row !== -1; ) {
-    const next = entities.following(row);
-    if (!keep(s, row, counts.get(entities.serial(row)) ?? new Int32Array(s.shards))) entities.remove(row);
-    row = next;
-  }
-}
-
-/** The batch itself stays in the shard that its ID names; others have a part if they have live members. */
-function keepBatch(s: State, batch: number, pending: Int32Array): boolean {
-  const { entities: e, shard, shards } = s;
-  const home = e.serial(batch) % shards;
-  if (shard === home) {
-    let parts = 0;
-    for (let other = 0; other < shards; other++) if (other !== home && pending[other] > 0) parts |= 1 << other;
-    const elsewhere = pending.reduce((sum, count) => sum + count, 0) - pending[home];
-    e.setInt4(batch, BatchInt.parts, parts);
-    e.setNum(batch, BatchNumber.total, e.num(batch, BatchNumber.total) - elsewhere);
-    e.setNum(batch, BatchNumber.pending, pending[home]);
-    return true;
-  }
-  if (pending[shard] === 0) return false;
-  e.setFlag(batch, (e.flag(batch) & BatchFlag.sealed) | BatchFlag.part);
-  for (const number of [BatchNumber.succeeded, BatchNumber.failed, BatchNumber.cancelled, BatchNumber.deleted])
-    e.setNum(batch, number, 0);
-  e.setNum(batch, BatchNumber.total, pending[shard]);
-  e.setNum(batch, BatchNumber.pending, pending[shard]);
-  return true;
-}
-
-/** The first shard counts the children that have ended. */
-function keepFamily({ entities: e, shard }: State, family: number, pending: Int32Array): boolean {
-  const own = pending[shard];
-  if (shard !== 0 && own === 0) return false;
-  const ended = e.num(family, FamilyNumber.total) - e.num(family, FamilyNumber.pending);
-  if (shard !== 0)
-    for (const number of [FamilyNumber.succeeded, FamilyNumber.failed, FamilyNumber.cancelled, FamilyNumber.deleted])
-      e.setNum(family, number, 0);
-  e.setNum(family, FamilyNumber.total, own + (shard === 0 ? ended : 0));
-  e.setNum(family, FamilyNumber.pending, own);
-  return true;
 }
 
 interface Wait {
