@@ -65,6 +65,8 @@ interface OpenStream {
   caller: unknown;
   /** Undefined: it counts as that of a stranger. */
   memory: BudgetPart | undefined;
+  /** It was reset to make room for one of another connection, which is not the fault of its own. */
+  isEvicted?: true;
 }
 
 /** A refused stream counts as one reset for so many bytes of headers, which a few bytes of HPACK can stand for. */
@@ -172,7 +174,7 @@ export class Http2AbuseLimiter {
       else one.memory.set(0);
       guarded.streams.delete(id);
       if (guarded.streams.size === 0) guarded.idleSinceMs = performance.now();
-      if (wasReset(stream)) this.#countResets(guarded, 1);
+      if (wasReset(stream) && !one.isEvicted) this.#countResets(guarded, 1);
     });
     return connection;
   }
@@ -212,6 +214,7 @@ export class Http2AbuseLimiter {
     for (const one of streams) {
       if (one.of === newcomer) continue;
       this.#forget(one);
+      one.isEvicted = true;
       // Not REFUSED_STREAM, which would promise that nothing has happened.
       resetStream(one.stream, constants.NGHTTP2_ENHANCE_YOUR_CALM);
       return true;

@@ -23,12 +23,12 @@ async function leave(): Promise<void> {
   for (const session of sessions.splice(0)) session.destroy();
 }
 
-async function serveAll(streamsMax: number): Promise<void> {
+async function serveAll(streamsMax: number, limits = {}): Promise<void> {
   const own = routes(true);
   const streams = new OpenLimit("open streams", streamsMax);
   served = await serve({
     routes: [...own, ...createHealth([], streams).routes, ...reflectionRoutes([own[0]!.method.parent], streams)],
-    limits: { anonymousStreamsMax: 40 },
+    limits: { anonymousStreamsMax: 40, ...limits },
     // What a client holds is counted by its address.
     budget: new Budget(2 ** 28, (_principal, peer) => [peer]),
     authenticate: (header, path) => {
@@ -94,6 +94,15 @@ describe("streams that need no credential", () => {
     await leave();
     await until(() => served.listener.calls === 0);
     expect(await open(watch, 20)).toBe(20);
+  });
+
+  it("make room for others without ending their connection", async () => {
+    await serveAll(1000, { resetsBurst: 10, resetsPerSecond: 1 });
+    const [shared, key] = [client(), { "x-api-key": "right" }];
+    expect(await open(stream, 1, shared, key)).toBe(1);
+    expect([await open(watch, 20, shared), await open(watch, 20)]).toEqual([20, 20]);
+    await until(() => served.listener.calls <= 21);
+    expect(await open(stream, 1, shared, key)).toBe(1);
   });
 
   it.each([watch, reflection])("are few on other connections, too: %s", async (path) => {

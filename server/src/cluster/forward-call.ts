@@ -113,7 +113,7 @@ async function askLeaders(
 }
 
 /**
- * `hold`: counts the bytes so far; false if there is no room for them. The credential is checked only if the body is
+ * `hold`: counts the memory so far; false if there is no room for them. The credential is checked only if the body is
  * long, or the memory for anonymous callers is used up.
  */
 export async function readBody(
@@ -131,11 +131,11 @@ export async function readBody(
     const bytes = body.length + part.length;
     if (bytes > bodyBytesMax) throw tooLong();
     body.add(part, declared);
-    if (!isAdmitted && (bytes > shortBodyBytesMax || !hold(bytes, undefined))) {
+    if (!isAdmitted && (bytes > shortBodyBytesMax || !hold(body.capacity, undefined))) {
       isAdmitted = true;
       caller = await admit(gone);
     }
-    if (isAdmitted && !hold(bytes, caller)) throw outOfBudget();
+    if (isAdmitted && !hold(body.capacity, caller)) throw outOfBudget();
   }
   if (isCutOff(body.length, declared, stream)) throw new RpcError("canceled", "", "the request was cut off");
   return body.take();

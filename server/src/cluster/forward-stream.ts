@@ -12,7 +12,7 @@ import type { Cluster } from "./cluster.js";
 import { passOn } from "./forward-answer.js";
 import type { CountForwarded } from "./forward-call.js";
 import { requestHeaders } from "./forward-headers.js";
-import { whenRoom } from "./room.js";
+import { written } from "./room.js";
 
 /** Connects a stream of a client with the leader: both directions, as fast as the other side reads. It ends with the leader. */
 export async function forwardStream(
@@ -41,7 +41,7 @@ async function send(req: NodeRequest, stream: ClientHttp2Stream): Promise<void> 
   try {
     for await (const part of req as AsyncIterable<Buffer>) {
       if (stream.destroyed || stream.writableEnded) return;
-      if (!stream.write(part)) await whenRoom(stream);
+      await written(stream, part);
     }
     stream.end();
   } catch {

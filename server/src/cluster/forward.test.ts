@@ -1,11 +1,12 @@
 import { EventEmitter } from "node:events";
+import { connect } from "node:http2";
 import { setTimeout as delay } from "node:timers/promises";
 import { WorkerService } from "@corvo/gen/corvo/v1/worker_pb.js";
-import { Budget, isOnKnownConnection, Listener, RpcError } from "@corvo/transport";
+import { Budget, Listener, RpcError } from "@corvo/transport";
 import { expect, test } from "vitest";
 import { Forwarding } from "./forward.js";
 
-test("a connection with a credential is known before the leader has answered", async () => {
+test("before the leader has answered, calls count as those of their own caller", async () => {
   const cluster = { isRecent: true, whenLeader: () => new Promise(() => {}) };
   const rules = {
     isRpc: () => true,
@@ -18,18 +19,21 @@ test("a connection with a credential is known before the leader has answered", a
   const { forward } = new Forwarding(cluster as never, rules as never, shared as never);
   const listener = new Listener({
     routes: [],
+    limits: { anonymousStreamsMax: 10 },
     onError: shared.onError,
-    http(request, response) {
-      forward(request, response);
-      response.end(String(isOnKnownConnection(request)));
-    },
+    http: forward,
   });
-  const { port } = await listener.listen(0);
-  const isKnown = async (key: string): Promise<string> =>
-    (await fetch(`http://127.0.0.1:${port}/`, { headers: { "x-api-key": key } })).text();
-  const answers = [await isKnown("wrong"), await isKnown("right")];
+  const session = connect(`http://127.0.0.1:${(await listener.listen(0)).port}`);
+  const open = { right: 0, wrong: 0 };
+  for (const key of ["right", "wrong"] as const)
+    for (; open[key] < 30; open[key]++) {
+      const request = session.request({ ":method": "POST", "x-api-key": key }).on("error", () => {});
+      request.on("close", () => open[key]--);
+    }
+  await expect.poll(() => open.wrong).toBeLessThanOrEqual(10);
+  expect(open.right).toBe(30);
+  session.destroy();
   await listener.close({ graceMs: 0 });
-  expect(answers).toEqual(["false", "true"]);
 });
 
 test.each([
@@ -68,7 +72,6 @@ test("a long request does not wait for its unknown key after its caller has left
     return res;
   });
   leaves.emit("close");
-  // Each is also asked once to know who is on the connection.
-  await expect.poll(() => asked.stays, { timeout: 10_000 }).toBe(3);
-  expect(asked.leaves).toBe(2);
+  await expect.poll(() => asked.stays, { timeout: 10_000 }).toBe(2);
+  expect(asked.leaves).toBe(1);
 });

@@ -3,7 +3,6 @@ import type { DescMethod } from "@bufbuild/protobuf";
 import {
   type Budget,
   type IncomingRequest,
-  isOnKnownConnection,
   type Listener,
   methodPath,
   type NodeHandler,
@@ -36,10 +35,11 @@ const staleHeader = "Corvo-Stale";
 const noStaleHeader = "x-corvo-no-stale-reads";
 /** A new key, or a new right, is known to this node after this time. */
 const newKeyMs = 1_000;
+const stranger = { anonymous: true };
 
 /**
  * Sends requests to the leader. A request reaches it as it came, so that one state decides about keys, limits and names. This node
- * checks the credential only before it reads a long request, and to know who is on a connection.
+ * checks the credential only to count the memory of the request, and before it reads a long one.
  */
 export class Forwarding implements Placement {
   readonly #rounds: ReadRounds;
@@ -121,14 +121,15 @@ export class Forwarding implements Placement {
     const request = { verb: req.method ?? "", path, header: req.headers };
     const isRpc = rules.isRpc(path);
     const method = rules.methodOf(request.verb, path);
-    if (method !== undefined) this.#recognize(req, method).catch((cause) => onError(cause, "forward"));
+    const known = method !== undefined && cluster.isRecent ? this.#recognize(req, method) : undefined;
+    known?.catch((cause) => onError(cause, "forward"));
     const done =
       method?.methodKind === "unary"
         ? forwardCall(cluster, budget, leaderWaitMs, {
             req,
             res,
             isRpc,
-            admit: (gone) => this.#admit(req, method, gone),
+            admit: (gone) => this.#admit(req, method, gone, known),
             repeatable: (body) => rules.repeatable(request, body),
             count,
           })
@@ -139,18 +140,29 @@ export class Forwarding implements Placement {
     });
   };
 
-  /** The leader may answer after a minute. Until then, strangers could push out the calls of a new connection. */
-  async #recognize(req: NodeRequest, method: DescMethod): Promise<void> {
-    if (isOnKnownConnection(req) || !this.cluster.isRecent) return;
+  /**
+   * The leader may answer after a minute. Until then, strangers could push out the calls of a new connection, or count as
+   * the last caller on that of a proxy.
+   */
+  async #recognize(req: NodeRequest, method: DescMethod): Promise<Principal | RpcError> {
     const asked = this.shared.authenticate(headerOf(req), methodPath(method), peerOf(req));
     const caller = asked instanceof Promise ? await asked : asked;
-    if (!(caller instanceof RpcError)) noteCaller(req, caller);
+    noteCaller(req, caller instanceof RpcError ? stranger : caller);
+    return caller;
   }
 
-  /** The caller of a long request. Throws if it may not send one. Undefined: this node may not know its key yet. */
-  async #admit(req: NodeRequest, method: DescMethod, gone: AbortSignal): Promise<Principal | undefined> {
+  /**
+   * The caller of a long request. Throws if it may not send one. Undefined: this node may not know its key yet. `known`: the
+   * first answer, which has counted for its rate limit.
+   */
+  async #admit(
+    req: NodeRequest,
+    method: DescMethod,
+    gone: AbortSignal,
+    known: Promise<Principal | RpcError> | undefined,
+  ): Promise<Principal | undefined> {
     const ask = () => this.shared.authenticate(headerOf(req), methodPath(method), peerOf(req));
-    let caller = await ask();
+    let caller = await (known ?? ask());
     if (caller instanceof RpcError && !this.cluster.isRecent) return undefined;
     if (caller instanceof RpcError && caller.reason !== "RATE_LIMITED") {
       await delay(newKeyMs, undefined, { signal: gone });

@@ -10,6 +10,11 @@ export class BodyBuffer {
   #owned = false;
   length = 0;
 
+  /** Size of its buffer, which can be twice its length. */
+  get capacity(): number {
+    return this.#bytes?.length ?? 0;
+  }
+
   /** Bytes of memory in use. */
   get held(): number {
     return this.#bytes === undefined ? 0 : this.#bytes.length + chunkOverheadBytes;

@@ -36,12 +36,6 @@ export function noteCaller(request: object, principal: unknown): void {
   (stream ?? socket)?.[guardOf]?.admitted(principal, stream);
 }
 
-/** True: a caller on the connection of this request has shown a credential. */
-export function isOnKnownConnection(request: object): boolean {
-  const { stream, socket } = request as { stream?: Guarded; socket?: Guarded };
-  return (stream ?? socket)?.[guardOf]?.known === true;
-}
-
 /** Address of the client: of the other side of the connection or, for a request that another node has handed on, of that node's client. */
 export function peerOf(request: { socket?: { remoteAddress?: string | undefined } | null }): string {
   const { stream, socket } = request as { stream?: Guarded; socket?: Guarded };
