@@ -63,7 +63,7 @@ import type { Tracing } from "./tracing/spans.js";
 export function publicRoutes(group: Group, traces: Tracing | undefined): Route[] {
   const tracing = traces === undefined ? [] : [traces.interceptor];
   const interceptors = [
-    audit(group.guard.audit, group.guard.directory),
+    audit(group.guard),
     ...tracing,
     fieldLimits(group), // before all that waits: a decoded request can be much larger than its counted bytes
     logIndex(group),

@@ -7,6 +7,16 @@ import { serve } from "./harness.js";
 const auth = new AuthServer();
 const { call, newKey } = auth;
 
+it("the server's log has attempts on other namespaces and attempts to get rights", async () => {
+  const key = as(await newKey({ name: "intruder", role: "admin", namespace: "acme" }));
+  await call("POST", "/enqueue", { queue: "q" }, { ...key, "x-corvo-namespace": "other" });
+  await call("POST", "/auth/keys", { name: "mine", role: "admin", namespace: "default" }, key);
+  expect(auth.server.lines.filter((line) => line.includes("permission denied principal=intruder"))).toEqual([
+    expect.stringContaining("WorkerService/Enqueue why=the key belongs to the namespace acme"),
+    expect.stringContaining("AuthService/SetApiKey why=only the namespace acme is yours"),
+  ]);
+});
+
 describe("the audit log", () => {
   it("has every change with its principal, over REST and RPC, and its filters", async () => {
     const key = await newKey({ name: "auditor", role: "operator" });

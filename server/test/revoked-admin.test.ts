@@ -106,3 +106,19 @@ it.each([
   expect(await status).toBe(401);
   expect(await text(stream)).not.toContain("callFrame");
 });
+
+it("a request that a session has begun does not run after its key was disabled and enabled again", async () => {
+  const key = { name: "paused", role: "admin", key: "disabled-for-a-moment" };
+  await auth.newKey(key);
+  const cookie = (await call("POST", "/auth/session", { key: key.key })).headers.get("set-cookie")!.split(";")[0];
+  const admitted = vi.spyOn(Guard.prototype, "admit");
+  const session = connect(auth.server.url);
+  onTestFinished(() => session.destroy());
+  const headers = { "content-type": "application/json", "connect-protocol-version": "1", cookie };
+  const stream = session.request({ ":path": "/api/v1/auth/keys", ":method": "POST", ...headers });
+  stream.write('{"name":"way back","role":"admin"');
+  await expect.poll(() => admitted.mock.results[0]?.value.session).toBeDefined();
+  await auth.newKey({ ...key, enabled: false });
+  await auth.newKey(key);
+  expect(await statusOf(stream.end("}"))).toBe(401);
+});

@@ -253,6 +253,25 @@ it("only an admin of everything chooses the provider", async () => {
   await server.rest.post("settings/sso", {}, admin);
 });
 
+it("a key that expires cannot choose the provider", async () => {
+  const key = { name: "guest", role: "admin", expires_at: "2999-01-01T00:00:00Z" };
+  const guest = { "x-api-key": (await server.rest.post("auth/keys", key, admin)).json.api_key };
+  const { status, json } = await server.rest.post("settings/sso", { oidc_group_claim: "nickname" }, guest);
+  expect([status, json.error]).toEqual([403, expect.stringContaining("a key that expires")]);
+});
+
+it("empty group roles replace those of the flags, and the settings show which apply", async () => {
+  const root = bearer(await provider.token("eve", { groups: ["root"] }));
+  const state = async () => {
+    const { json } = await server.rest.call("GET", "settings/sso", undefined, admin);
+    return [json.group_role_mappings.root, (await whoIs(root)).role];
+  };
+  await server.rest.post("settings/sso", { group_role_mappings: {} }, admin);
+  expect(await state()).toEqual([undefined, "readonly"]);
+  await server.rest.post("settings/sso", {}, admin);
+  expect(await state()).toEqual([["admin"], "admin"]);
+});
+
 it("an operator changes the rights of people in its own namespace only", async () => {
   const { json } = await server.rest.post("auth/keys", { name: "op", role: "operator" }, admin);
   const operator = { "x-api-key": json.api_key };
@@ -263,7 +282,7 @@ it("an operator changes the rights of people in its own namespace only", async (
   for (const name of ["of-acme", "of-all", "of-default"]) expect(await role(name, ["read"], admin)).toBe(200);
 
   expect(await map({ ours: "worker@default" }, admin)).toBe(200);
-  expect(await map({})).toBe(403); // the flags would apply again
+  expect((await server.rest.post("settings/sso", {}, operator)).status).toBe(403); // the flags would apply again
   expect(await map({ ours: "worker" })).toBe(200);
   const ofAcme = bearer(await provider.token("eve", { groups: ["ours"], namespace: "acme" }));
   expect(await whoIs(ofAcme)).toMatchObject({ role: "worker", namespace: "default" });

@@ -3,14 +3,18 @@ import { encodeKeysUsedCommand } from "@corvo/gen/corvo/internal/v1/auth_fast.js
 import { Verb } from "@corvo/protocol";
 import type { ReplicaAccess } from "../shards/interfaces.js";
 import type { Directory } from "./key-directory.js";
+import type { Identity } from "./principal.js";
 
 /** Maximum number of keys in one command. */
 const keysMax = 1000;
 
-/** Records in the log which keys were used since the last call: one command for all, or none. */
+/** Records in the log which keys were used since the last call. */
 export function noteUsedKeys(directory: Directory, replica: ReplicaAccess): void {
-  const used = [...directory.identities()].filter((identity) => identity.used).slice(0, keysMax);
-  if (used.length === 0) return;
+  const used = [...directory.identities()].filter((identity) => identity.used);
+  for (let at = 0; at < used.length; at += keysMax) submit(used.slice(at, at + keysMax), replica);
+}
+
+function submit(used: readonly Identity[], replica: ReplicaAccess): void {
   for (const identity of used) identity.used = false;
   const w = new Writer();
   encodeKeysUsedCommand(w, { keyHashes: used.map((identity) => identity.keyHash) });

@@ -18,6 +18,10 @@ const textMax = 3900;
 export interface Session {
   /** 16 random bytes in hexadecimal digits. */
   readonly id: string;
+  /** Who signed in, as its text names them. */
+  readonly subject: string;
+  /** See `markOf`. */
+  readonly mark: string;
   /** Hash of its key or person. */
   readonly user: string;
   /** Unix milliseconds. */
@@ -54,9 +58,13 @@ export class Sessions {
   }
 
   private signed(subject: string, lastsMs: number): { session: Session; text: string } {
-    const session = { id: randomBytes(16).toString("hex"), user: userOf(subject), expiresAtMs: this.nowMs() + lastsMs };
+    const session = this.sessionOf(randomBytes(16).toString("hex"), subject, this.nowMs() + lastsMs);
     const signed = `${session.id}.${session.expiresAtMs}.${subject}`;
-    return { session, text: `${signed}.${this.sign(signed)}` };
+    return { session, text: `${signed}.${this.sign(signed, session)}` };
+  }
+
+  private sessionOf(id: string, subject: string, expiresAtMs: number): Session {
+    return { id, subject, mark: this.markOf(subject), user: userOf(subject), expiresAtMs };
   }
 
   /** Who signed in, or why the session is not valid any more. `wanted`: the namespace that the call names. */
@@ -72,15 +80,15 @@ export class Sessions {
     const [, signed, id, expiresAt, subject, signature] =
       /^(([0-9a-f]{32})\.(\d{1,15})\.([0-9a-f]{64}|password|sso-[\w-]+))\.([0-9a-f]{64})$/.exec(text) ?? [];
     if (signed === undefined || !this.directory.hasSecret) return over();
-    if (!timingSafeEqual(Buffer.from(this.sign(signed)), Buffer.from(signature))) return over();
-    const session = { id, user: userOf(subject), expiresAtMs: Number(expiresAt) };
+    const session = this.sessionOf(id, subject, Number(expiresAt));
+    if (!timingSafeEqual(Buffer.from(this.sign(signed, session)), Buffer.from(signature))) return over();
     const fault = this.fault(session);
     if (fault !== undefined) return fault;
-    const identity = this.identityOf(subject, session, wanted);
+    const identity = this.identityOf(session, wanted);
     return identity === undefined ? over() : { session, identity };
   }
 
-  private identityOf(subject: string, { expiresAtMs }: Session, wanted: string): Identity | undefined {
+  private identityOf({ subject, expiresAtMs }: Session, wanted: string): Identity | undefined {
     if (subject === passwordSubject) return this.directory.passwordIdentity;
     if (!subject.startsWith(ssoSubject)) return this.directory.identityOf(subject);
     if (expiresAtMs - this.sso.settings.sessionMs < this.ssoSinceMs) return undefined;
@@ -89,14 +97,14 @@ export class Sessions {
   }
 
   /** Why a session is over. Undefined: it is not. */
-  fault({ id, user, expiresAtMs }: Session): RpcError | undefined {
+  fault({ id, subject, mark, user, expiresAtMs }: Session): RpcError | undefined {
     const { ids, allUntilMs } = this.directory.signOutsOf(user);
     const isOver = expiresAtMs <= Math.max(allUntilMs, this.nowMs()) || ids.includes(id);
-    return isOver ? over() : undefined;
+    return isOver || mark !== this.markOf(subject) ? over() : undefined;
   }
 
-  private sign(signed: string): string {
-    return this.directory.mac(`session ${signed} ${this.markOf(signed.split(".")[2])}`).toString("hex");
+  private sign(signed: string, { mark }: Session): string {
+    return this.directory.mac(`session ${signed} ${mark}`).toString("hex");
   }
 
   /**

@@ -6,12 +6,12 @@ import { AdminService } from "@corvo/gen/corvo/v1/admin_pb.js";
 import { Verb } from "@corvo/protocol";
 import { accessOf, type Call, methodPath, restBindings, restExtensions, Scope } from "@corvo/transport";
 import { withoutKeyIn } from "../auth/hide-key.js";
-import type { Directory } from "../auth/key-directory.js";
 import { defaultNamespace, Principal, principalOf, sees, withAccessOfNow } from "../auth/principal.js";
 import { restStatusOf } from "../auth/refusals.js";
 import { callIn } from "../rpc/call-context.js";
 import { watchChanges } from "../rpc/changes.js";
 import type { ReplicaAccess } from "../shards/interfaces.js";
+import type { Guard } from "./authorize.js";
 
 const textMax = 1024;
 
@@ -21,7 +21,7 @@ const textMax = 1024;
  * steps may be rejected after the first ones.
  */
 export const audit =
-  (log: AuditLog, keys: Pick<Directory, "identityOf">): Interceptor =>
+  (guard: Pick<Guard, "audit" | "directory" | "noteDenied">): Interceptor =>
   (next) =>
   async (request) => {
     const call = callIn(request.contextValues);
@@ -30,7 +30,7 @@ export const audit =
     const caller = principalOf(call)!;
     // The key itself can be given in place of its hash, also in the URL. The record must show neither it nor that it is one.
     const { keyHash = "" } = request.message as { keyHash?: string };
-    const named = keys.identityOf(keyHash);
+    const named = guard.directory.identityOf(keyHash);
     const mayBeKey = keyHash !== "" && (named === undefined || !sees(caller, named));
     const place = mayBeKey ? withoutUrl(call) : call;
     const subject = mayBeKey ? "" : subjectOf(request.method, request.message);
@@ -41,6 +41,8 @@ export const audit =
       return await next(request);
     } catch (thrown) {
       status = restStatusOf(thrown);
+      if (status === 403 && !caller.anonymous)
+        guard.noteDenied(caller, methodPath(request.method), (thrown as Error).message.slice(0, textMax));
       throw thrown;
     } finally {
       const { validateOnly, note } = request.message as { validateOnly?: boolean; note?: string };
@@ -48,7 +50,7 @@ export const audit =
       const principal = principalOf(call) === caller ? recorded : principalOf(call)!;
       // Callers without a credential could fill the log: who signs out without a session changes nothing.
       if (!principal.anonymous && (status < 400 || status >= 500 || hasChanged()) && validateOnly !== true)
-        await log.add(principal, place, status, startedMs, subject, note);
+        await guard.audit.add(principal, place, status, startedMs, subject, note);
     }
   };
 

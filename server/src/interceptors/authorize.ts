@@ -53,6 +53,14 @@ export interface GuardOptions extends CallLimitOptions {
   onDenied?: (principal: Principal, what: string, why: string) => void;
 }
 
+/** A request whose caller is known. */
+interface Attempt {
+  header: (name: string) => string | undefined;
+  peer: string;
+  access: HttpAccess;
+  call: Call | undefined;
+}
+
 /**
  * Decides for all protocols who may do what. `authenticate` checks credential, role and rate limit before a request is
  * read. `authorizeMessages` checks what depends on the request. The engine decides which queues and jobs a caller
@@ -136,21 +144,31 @@ export class Guard {
     if (found instanceof RpcError) return found;
     const { identity, session } = found;
     const usual = this.principals.of(identity, header("x-corvo-namespace") ?? "");
-    if (usual instanceof RpcError) return usual;
+    if (usual instanceof RpcError) {
+      if (access === undefined || usual.code !== "permission_denied") return usual;
+      return this.deny(new Principal(identity, identity.namespace), usual, { header, peer, access, call });
+    }
     const principal = session === undefined ? usual : new Principal(identity, usual.namespace, session);
     if (access === undefined) return principal;
     if (principal.namespace !== identity.namespace && this.unknownNamespace(principal.namespace, header, access))
       return noNamespace(principal.namespace);
     identity.used = true;
     const refusal = denied(principal, access);
-    // A denied call is logged, so it counts whatever its method is.
-    if (refusal !== undefined || (!access.unlimited && access.cost === undefined)) {
-      const limited = this.limits.spend(principal, access, 1, header, peer);
-      if (limited !== undefined) return limited;
-    }
-    if (refusal === undefined) return principal;
-    this.options.onDenied?.(principal, call === undefined ? access.resource : methodPath(call.method), refusal.message);
+    if (refusal !== undefined) return this.deny(principal, refusal, { header, peer, access, call });
+    if (access.unlimited || access.cost !== undefined) return principal;
+    return this.limits.spend(principal, access, 1, header, peer) ?? principal;
+  }
+
+  /** A denied call is logged, so it counts whatever its method is. */
+  private deny(principal: Principal, refusal: RpcError, { header, peer, access, call }: Attempt): RpcError {
+    const limited = this.limits.spend(principal, access, 1, header, peer);
+    if (limited !== undefined) return limited;
+    this.noteDenied(principal, call === undefined ? access.resource : methodPath(call.method), refusal.message);
     return refusal;
+  }
+
+  noteDenied(principal: Principal, what: string, why: string): void {
+    this.options.onDenied?.(principal, what, why);
   }
 
   /** Returns the identity of the sender, or an error that needs no further checks. */
@@ -296,11 +314,11 @@ export class Guard {
   lost(principal: Principal, access: HttpAccess | undefined): RpcError | undefined {
     const valid = this.directory.valid(principal.identity);
     if (valid instanceof RpcError) return this.hasOldToken(principal) ? tokenOutlived() : valid;
-    const isOver = principal.session && this.sessions.fault(principal.session);
-    if (isOver !== undefined) return isOver;
     const { ssoSettings } = principal.identity;
     if (ssoSettings !== undefined && ssoSettings !== this.sso.settings)
       return unauthenticated("the settings of single sign-on have changed; sign in again");
+    const isOver = principal.session && this.sessions.fault(principal.session);
+    if (isOver !== undefined) return isOver;
     if (principal.namespace !== principal.identity.namespace && !principal.overAll)
       return forbidden("the key was moved to another namespace");
     return access && denied(principal, access);

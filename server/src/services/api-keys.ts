@@ -63,7 +63,7 @@ export const apiKeyMethods = (group: Group): ApiKeyMethods => ({
     guard.granting.reach(who, { namespace, queueScope: request.queueScope, expiresAtMs });
     if (guard.directory.open && request.enabled !== false)
       checkFirstKey({ role, namespace, queueScope: request.queueScope, expiresAtMs });
-    const text = (): string => (given !== "" ? given : generated(guard, who, namespace, request.requestId));
+    const text = (): string => (given !== "" ? given : generated(group, who, namespace, request.requestId));
     if (guard.directory.hasSecret) {
       const hash = guard.directory.hashOf(text());
       if (given !== "") limitChoices(guard, who, hash);
@@ -206,13 +206,22 @@ function parseRfc3339(text: string): number | undefined {
   return Number.isNaN(ms) ? undefined : Math.max(1, ms);
 }
 
-/** Derives a key from request ID, sender and secret, so that a repeated request returns the same key. */
-function generated(guard: Guard, { identity }: Principal, namespace: string, requestId: string): string {
-  const bytes =
-    requestId === ""
-      ? randomBytes(32)
-      : guard.directory.mac(`key ${identity.credential}${identity.keyHash} ${namespace} ${requestId}`);
-  return `corvo_${bytes.toString("base64url")}`;
+/**
+ * Derives a key from request ID, sender, secret and hour, so that a repeated request returns the same key. The engine
+ * knows the ID for an hour. A later request with it makes another key, because the first one may have been revoked.
+ */
+function generated({ guard, nowMs }: Group, { identity }: Principal, namespace: string, requestId: string): string {
+  const keyOf = (bytes: Buffer): string => `corvo_${bytes.toString("base64url")}`;
+  if (requestId === "") return keyOf(randomBytes(32));
+  const { directory } = guard;
+  const atMs = nowMs();
+  const hourAgoMs = atMs - limits.requestIdKeepMs;
+  const [earlier, current] = [hourAgoMs, atMs].map((ms) => {
+    const hour = Math.floor(ms / limits.requestIdKeepMs);
+    return keyOf(directory.mac(`key ${identity.credential}${identity.keyHash} ${namespace} ${hour} ${requestId}`));
+  });
+  const made = directory.key(directory.hashOf(earlier));
+  return made !== undefined && made.createdMs > hourAgoMs ? earlier : current;
 }
 
 /** Creates the secret of the cluster, if it has none. */

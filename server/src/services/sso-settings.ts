@@ -6,14 +6,7 @@ import * as pb from "@corvo/gen/corvo/v1/auth_pb.js";
 import { Verb } from "@corvo/protocol";
 import type { Principal } from "../auth/principal.js";
 import { forbidden } from "../auth/refusals.js";
-import {
-  issuerFault,
-  readGrant,
-  readGroupRolesJson,
-  type SsoSettings,
-  storedGroupRoles,
-  withStored,
-} from "../auth/sso/settings.js";
+import { issuerFault, readGrant, readGroupRolesJson, type SsoSettings, withStored } from "../auth/sso/settings.js";
 import type { Group } from "../group.js";
 import { callOf } from "../rpc/call-context.js";
 import { timestamp } from "../rpc/messages.js";
@@ -25,7 +18,8 @@ type SsoMethods = Pick<ServiceImpl<typeof pb.AuthService>, "getSsoSettings" | "s
 export const ssoMethods = (group: Group): SsoMethods => ({
   getSsoSettings() {
     const record = group.replica.engine.entity(EntityKind.setting, Settings.sso);
-    if (record === undefined) return { groupRoleMappingsJson: "{}" };
+    const ofFlags = JSON.stringify(group.options.sso.groupRoles);
+    if (record === undefined) return { groupRoleMappingsJson: ofFlags };
     const { provider, oidcIssuerUrl, oidcClientId, samlEnabled, oidcGroupClaim, groupRoleMappingsJson } = stored(
       record.text,
     );
@@ -35,7 +29,7 @@ export const ssoMethods = (group: Group): SsoMethods => ({
       oidcClientId,
       samlEnabled,
       oidcGroupClaim,
-      groupRoleMappingsJson: groupRoleMappingsJson || "{}",
+      groupRoleMappingsJson: groupRoleMappingsJson || ofFlags,
       updatedAt: timestamp(record.nums[0]),
     };
   },
@@ -63,7 +57,7 @@ export const ssoMethods = (group: Group): SsoMethods => ({
     if (request.validateOnly)
       return dryRun(group, call, Verb.SET_SSO_SETTINGS, pb.SetSsoSettingsRequestSchema, request);
     // Storing ends the sessions and open calls of everybody who uses single sign-on.
-    if (!isDeepStrictEqual(meaningOf(before), meaningOf(request)))
+    if (differs(group.options.sso, before, request))
       await submit(group, call, Verb.SET_SSO_SETTINGS, pb.SetSsoSettingsRequestSchema, request);
     return { status: "ok" };
   },
@@ -71,9 +65,13 @@ export const ssoMethods = (group: Group): SsoMethods => ({
 
 const identifying = ["provider", "oidcIssuerUrl", "oidcClientId", "oidcGroupClaim", "samlEnabled"] as const;
 
-/** Equal for equal settings, however their JSON is written. */
-function meaningOf(settings: pb.SetSsoSettingsRequest): unknown[] {
-  return [...identifying.map((name) => settings[name]), storedGroupRoles(settings)];
+/** False for equal settings, however their JSON is written, and for the roles of the flags while these apply. */
+function differs(flags: SsoSettings, before: pb.SetSsoSettingsRequest, request: pb.SetSsoSettingsRequest): boolean {
+  return (
+    identifying.some((name) => request[name] !== before[name]) ||
+    (before.groupRoleMappingsJson !== "" && request.groupRoleMappingsJson === "") ||
+    !isDeepStrictEqual(withStored(flags, before).groupRoles, withStored(flags, request).groupRoles)
+  );
 }
 
 /** The provider decides who callers are, so only an admin of everything may change it. Others may grant and withdraw what they have. */
@@ -83,8 +81,11 @@ function mayChange(
   before: pb.SetSsoSettingsRequest,
   request: pb.SetSsoSettingsRequest,
 ): void {
-  if (!who.overAll && identifying.some((name) => request[name] !== before[name]))
-    throw forbidden("only an admin of the namespace default may change the identity provider");
+  if (identifying.some((name) => request[name] !== before[name])) {
+    if (!who.overAll) throw forbidden("only an admin of the namespace default may change the identity provider");
+    if (who.identity.credential === "key" && who.identity.expiresAtMs !== 0)
+      throw forbidden("a key that expires may not change the identity provider, which would outlast it");
+  }
   const [now, next] = [guard.sso.settings.groupRoles, withStored(options.sso, request).groupRoles];
   const added = grantsOnlyIn(next, now);
   guard.granting.roles(who, [...new Set(added.map((grant) => readGrant(grant).role))]);

@@ -1814,6 +1814,7 @@ type GetSsoSettingsResponse struct {
 	// `--oidc-group-claim`.
 	OidcGroupClaim string `protobuf:"bytes,5,opt,name=oidc_group_claim,json=oidcGroupClaim,proto3" json:"oidc_group_claim,omitempty"`
 	// Roles by group, as a JSON object: `{"admins": "admin", "mail": ["operator@acme", "worker"]}`. `@` names a namespace.
+	// Those of `--oidc-group-roles` while none are stored.
 	GroupRoleMappingsJson string `protobuf:"bytes,6,opt,name=group_role_mappings_json,json=groupRoleMappingsJson,proto3" json:"group_role_mappings_json,omitempty"`
 	// When they were last set. Absent: never.
 	UpdatedAt *timestamppb.Timestamp `protobuf:"bytes,7,opt,name=updated_at,json=updatedAt,proto3" json:"updated_at,omitempty"`
@@ -1924,6 +1925,7 @@ type SetSsoSettingsRequest struct {
 	// `--oidc-group-claim`.
 	OidcGroupClaim string `protobuf:"bytes,5,opt,name=oidc_group_claim,json=oidcGroupClaim,proto3" json:"oidc_group_claim,omitempty"`
 	// Roles by group, as a JSON object: `{"admins": "admin", "mail": ["operator@acme", "worker"]}`. `@` names a namespace.
+	// `{}`: no group has a role. Absent or empty text: those of `--oidc-group-roles` apply.
 	GroupRoleMappingsJson string `protobuf:"bytes,6,opt,name=group_role_mappings_json,json=groupRoleMappingsJson,proto3" json:"group_role_mappings_json,omitempty"`
 	// Idempotency key, up to 128 bytes. See EnqueueRequest.request_id. Empty: none.
 	RequestId string `protobuf:"bytes,110,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`

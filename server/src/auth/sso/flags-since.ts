@@ -10,11 +10,10 @@ const fileName = "sso-flags";
 
 /**
  * When the flags of single sign-on last changed on this node, in Unix milliseconds. 0: never. Sessions from before stay
- * ended when the flags are changed back.
+ * ended when the flags are changed back. A node without an issuer notes them too, because an admin can set one at run time.
  */
 export async function flagsSinceMs(dataDir: string, flags: SsoSettings, nowMs: number, log: Log): Promise<number> {
   const known = await readFile(join(dataDir, fileName), "utf8").catch(() => undefined);
-  if (known === undefined && flags.issuer === "") return 0;
   const mark = hash("sha256", JSON.stringify(flags));
   if (known?.startsWith(`${mark} `)) return Number(known.slice(mark.length));
   const sinceMs = known === undefined ? 0 : nowMs;

@@ -89,20 +89,19 @@ export function withStored(flags: SsoSettings, stored: SetSsoSettingsRequest | u
     clientSecret: stored.oidcIssuerUrl === flags.issuer ? flags.clientSecret : "",
     cliClientId: stored.oidcClientId === flags.clientId ? flags.cliClientId : stored.oidcClientId,
   };
-  const groupRoles = storedGroupRoles(stored);
   return {
     ...flags,
     ...provider,
     groupClaim: stored.oidcGroupClaim || flags.groupClaim,
-    groupRoles: Object.keys(groupRoles).length > 0 ? groupRoles : flags.groupRoles,
+    groupRoles: stored.groupRoleMappingsJson === "" ? flags.groupRoles : storedGroupRoles(stored.groupRoleMappingsJson),
     samlHeaders: flags.samlHeaders || stored.samlEnabled,
   };
 }
 
 /** Settings that were stored before their values were checked may be wrong. They grant nothing then. */
-export function storedGroupRoles({ groupRoleMappingsJson: json }: SetSsoSettingsRequest): Record<string, string[]> {
+function storedGroupRoles(json: string): Record<string, string[]> {
   try {
-    return json === "" ? {} : readGroupRolesJson(json);
+    return readGroupRolesJson(json);
   } catch {
     return {};
   }

@@ -1044,6 +1044,7 @@ export type GetSsoSettingsResponse = Message<"corvo.v1.GetSsoSettingsResponse"> 
 
   /**
    * Roles by group, as a JSON object: `{"admins": "admin", "mail": ["operator@acme", "worker"]}`. `@` names a namespace.
+   * Those of `--oidc-group-roles` while none are stored.
    *
    * @generated from field: string group_role_mappings_json = 6;
    */
@@ -1115,6 +1116,7 @@ export type SetSsoSettingsRequest = Message<"corvo.v1.SetSsoSettingsRequest"> & 
 
   /**
    * Roles by group, as a JSON object: `{"admins": "admin", "mail": ["operator@acme", "worker"]}`. `@` names a namespace.
+   * `{}`: no group has a role. Absent or empty text: those of `--oidc-group-roles` apply.
    *
    * @generated from field: string group_role_mappings_json = 6;
    */
