@@ -64,6 +64,7 @@ const platformFiles: Record<string, string> = {
   "packages/view/src/view.ts": "starts the view's thread",
   "packages/view/src/files.ts": "lists and deletes the files of SQLite",
   "packages/view/src/worker.ts": "runs in the view's thread",
+  "packages/view/src/idle-indexer.ts": "runs in the view's thread",
   "packages/view/src/readers.ts": "starts the threads that read the view",
   "packages/view/src/digest.ts": "hashes the view for comparison",
   "packages/view/src/tags.ts": "SHA-256 of long tags",
