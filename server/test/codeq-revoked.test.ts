@@ -3,7 +3,7 @@ import { Code, createClient } from "@connectrpc/connect";
 import { createGrpcTransport, Http2SessionManager } from "@connectrpc/connect-node";
 import { type WorkerEventSchema, WorkerStream } from "@corvo/gen/workerpb/worker_pb.js";
 import { beforeAll, expect, onTestFinished, test, vi } from "vitest";
-import { WebhookClient } from "../src/webhooks/client.js";
+import { WebhookSender } from "../src/webhooks/sender.js";
 import { cleanUps } from "./clean-up.js";
 import { type CodeqServer, serveCodeq } from "./codeq-server.js";
 import { clients } from "./harness.js";
@@ -83,7 +83,7 @@ test("a key that may only fetch cannot end a task", async () => {
 });
 
 test("a subscription tells nothing after its key has lost access", async () => {
-  const post = vi.spyOn(WebhookClient.prototype, "post").mockResolvedValue({ status: 200, error: "" });
+  const post = vi.spyOn(WebhookSender.prototype, "post").mockResolvedValue({ status: 200, error: "" });
   onTestFinished(() => post.mockRestore());
   const subscribe = async (name: string, more: object = {}) => {
     const made = await newKey("worker");

@@ -7,8 +7,8 @@ import { Metrics } from "../metrics/metrics.js";
 import { moneyMetrics } from "../metrics/usage-metrics.js";
 import { ReadyNotifier } from "../subscriptions/notifier.js";
 import { Tracing } from "../tracing/spans.js";
-import { WebhookClient } from "../webhooks/client.js";
 import { WebhookDeliverer } from "../webhooks/deliverer.js";
+import { WebhookSender } from "../webhooks/sender.js";
 
 /** Components that follow the applied log entries: metrics, events, webhooks, traces, the read view. */
 export interface Observers {
@@ -20,7 +20,7 @@ export interface Observers {
 export async function observe(group: Group): Promise<Observers> {
   const { replica, options, log, events, guard } = group;
   const metrics = new Metrics(group);
-  const client = new WebhookClient({ allowPrivate: options.webhookAllowPrivate, timeoutMs: options.webhookTimeoutMs });
+  const client = new WebhookSender({ allowPrivate: options.webhookAllowPrivate, timeoutMs: options.webhookTimeoutMs });
   const webhooks = group.shards.map((shard) => deliverWebhooks(group, shard, client));
   eventMetrics(
     metrics.registry,
@@ -61,7 +61,7 @@ export async function observe(group: Group): Promise<Observers> {
   };
 }
 
-function deliverWebhooks(group: Group, { replica }: Shard, client: WebhookClient): WebhookDeliverer {
+function deliverWebhooks(group: Group, { replica }: Shard, client: WebhookSender): WebhookDeliverer {
   const { events, log, nowMs } = group;
   const webhooks = new WebhookDeliverer({
     engine: replica.engine,

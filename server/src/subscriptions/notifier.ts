@@ -4,7 +4,7 @@ import { accessOf, restExtensions, SharedLimit, Turn } from "@corvo/transport";
 import { mayKnowQueue } from "../auth/names.js";
 import { defaultNamespace, Principal } from "../auth/principal.js";
 import type { Group } from "../group.js";
-import type { WebhookClient } from "../webhooks/client.js";
+import type { WebhookSender } from "../webhooks/sender.js";
 import { codeqNotification, corvoNotification } from "./notification.js";
 import { queuesOf, type Subscription, subscriptionIn, subscriptionPrefix, tenantPrefix } from "./store.js";
 
@@ -44,7 +44,7 @@ export class ReadyNotifier {
 
   constructor(
     private readonly group: Pick<Group, "replica" | "options" | "nowMs" | "codeq" | "codeqMetrics" | "guard">,
-    private readonly client: Pick<WebhookClient, "post">,
+    private readonly client: Pick<WebhookSender, "post">,
   ) {}
 
   /** Call it after entries were applied. `queues`: those that had no job and got one. */

@@ -25,6 +25,8 @@ export interface PostResult {
 
 /** Maximum number of bytes that are read of a response. The content is ignored. */
 const answerBytesMax = 64 * 1024;
+/** Responses with a status of 1xx. No other limit counts them. */
+const interimMax = 10;
 
 class PrivateAddress extends Error {
   constructor(address: string) {
@@ -57,7 +59,7 @@ export class WebhookClient {
   }
 
   /** Never rejects. */
-  post(given: string, headers: Record<string, string>, body: Buffer): Promise<PostResult> {
+  post(given: string, headers: Record<string, string>, body: Uint8Array): Promise<PostResult> {
     return new Promise((resolve) => {
       let url: URL;
       try {
@@ -114,6 +116,12 @@ export class WebhookClient {
               ? `${error.message} (${error.code})`
               : error.message,
         });
+      });
+      let interim = 0;
+      request.on("information", () => {
+        if (++interim <= interimMax) return;
+        done({ status: 0, error: `more than ${interimMax} interim responses` });
+        request.destroy();
       });
       request.on("response", (response) => {
         const status = response.statusCode ?? 0;
