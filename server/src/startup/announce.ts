@@ -1,6 +1,7 @@
 import type { AddressInfo } from "node:net";
 import type { Log } from "../log.js";
 import { serverVersion } from "../version.js";
+import { saferNode } from "./node-version.js";
 import type { ServerOptions } from "./options.js";
 
 const passwordLengthMin = 16;
@@ -14,6 +15,10 @@ export function announceStart(options: ServerOptions, log: Log): void {
     raft_store: options.logBackend,
     durable: options.durable,
   });
+  const { node } = process.versions;
+  const needed = saferNode(node);
+  if (needed !== undefined)
+    log.warn("with this release of Node, one request can stop the server for minutes", { node, needed });
   if (!options.durable)
     log.warn("responses do not wait for the disk; a power failure loses the last writes", { flag: "--durable=false" });
 }
