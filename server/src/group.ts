@@ -212,6 +212,6 @@ function createGuard(replica: ReplicaAccess, options: ServerOptions, log: Log, s
     nowMs: nowOf(options),
     onError: (cause, where) => log.error("internal error", { where, error: cause as Error }),
     onDenied: (who, what, why) =>
-      log.info("permission denied", { principal: who.name, namespace: who.namespace, what, why }),
+      log.info("permission denied", { principal: who.name, namespace: who.namespace, what, why: why.slice(0, 200) }),
   });
 }

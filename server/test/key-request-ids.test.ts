@@ -1,6 +1,6 @@
 import { expect, it } from "vitest";
 import { withVirtualClock } from "../src/index.js";
-import { admin, password } from "./auth-server.js";
+import { AuthServer, admin, as, password } from "./auth-server.js";
 import { serveCodeq } from "./codeq-server.js";
 
 const minuteMs = 60_000;
@@ -20,4 +20,17 @@ it("a request ID gives the same key for an hour, and never again a revoked one",
   const statusOf = async (key: string) =>
     (await rest.call("GET", "auth/whoami", undefined, { "x-api-key": key })).status;
   expect([await statusOf(await create()), await statusOf(first)]).toEqual([200, 401]);
+});
+
+const auth = new AuthServer();
+
+it("a request ID does not bring a revoked key back from another namespace, and is not in backups", async () => {
+  const request = { name: "ci", namespace: "acme", request_id: "an-id-that-gives-a-key" };
+  const key = await auth.newKey(request);
+  const backup = await fetch(`${auth.server.url}/api/v1/admin/backup?format=archive`, { headers: admin });
+  const text = await backup.text();
+  expect([text.includes("acme"), text.includes(request.request_id)]).toEqual([true, false]);
+  await auth.call("DELETE", "/auth/keys", { key_hash: key }, admin);
+  await auth.newKey(request, undefined, { ...admin, "x-corvo-namespace": "acme" });
+  expect((await auth.call("GET", "/auth/whoami", undefined, as(key))).status).toBe(401);
 });

@@ -67,7 +67,15 @@ const timeoutHeaders = [
 /** Headers of gRPC have at most eight digits. */
 const timeoutMsMax = 100_000_000;
 
+/** Also trims values. Node joins a repeated header of HTTP/1.1 to `a, `, and HTTP/2 would drop it as invalid (RFC 9113, 8.2.1). */
 export function withoutConnection(headers: IncomingHttpHeaders): OutgoingHttpHeaders {
   const kept = Object.entries(headers).filter(([name]) => !name.startsWith(":") && !ofConnection.has(name));
-  return Object.fromEntries(kept);
+  return Object.fromEntries(kept.map(([name, value]) => [name, typeof value === "string" ? trimmed(value) : value]));
+}
+
+/** Not with a regular expression, which would take quadratic time, nor with `trim`, which knows more white space. */
+function trimmed(value: string): string {
+  let end = value.length;
+  while (value[end - 1] === " " || value[end - 1] === "\t") end--;
+  return value.slice(0, end);
 }

@@ -42,7 +42,7 @@ export const audit =
     } catch (thrown) {
       status = restStatusOf(thrown);
       if (status === 403 && !caller.anonymous)
-        guard.noteDenied(caller, methodPath(request.method), (thrown as Error).message.slice(0, textMax));
+        guard.noteDenied(caller, methodPath(request.method), (thrown as Error).message);
       throw thrown;
     } finally {
       const { validateOnly, note } = request.message as { validateOnly?: boolean; note?: string };

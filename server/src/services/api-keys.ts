@@ -1,8 +1,8 @@
-import { randomBytes } from "node:crypto";
+import { createHash, randomBytes } from "node:crypto";
 import type { ServiceImpl } from "@connectrpc/connect";
 import { ApiKeyCommandSchema, AuthSecretCommandSchema } from "@corvo/gen/corvo/internal/v1/auth_pb.js";
 import { type AuthService, DeleteApiKeyRequestSchema } from "@corvo/gen/corvo/v1/auth_pb.js";
-import { limits, namespacePattern, queueScopeFault, Verb } from "@corvo/protocol";
+import { limits, namespacePattern, nodeRequestIdPrefix, queueScopeFault, Verb } from "@corvo/protocol";
 import { type Call, refused } from "@corvo/transport";
 import { keyHashPattern } from "../auth/key-directory.js";
 import { defaultNamespace, type Principal, sees, withAccessOfNow } from "../auth/principal.js";
@@ -89,7 +89,7 @@ export const apiKeyMethods = (group: Group): ApiKeyMethods => ({
       queueScope: request.queueScope,
       disabled: request.enabled === false,
       expiresAtMs: BigInt(expiresAtMs),
-      requestId: request.requestId,
+      requestId: storedId(request.requestId),
     });
     return { status: "ok", apiKey: key, keyHash };
   },
@@ -210,18 +210,26 @@ function parseRfc3339(text: string): number | undefined {
  * Derives a key from request ID, sender, secret and hour, so that a repeated request returns the same key. The engine
  * knows the ID for an hour. A later request with it makes another key, because the first one may have been revoked.
  */
-function generated({ guard, nowMs }: Group, { identity }: Principal, namespace: string, requestId: string): string {
+function generated({ guard, nowMs }: Group, who: Principal, namespace: string, requestId: string): string {
   const keyOf = (bytes: Buffer): string => `corvo_${bytes.toString("base64url")}`;
   if (requestId === "") return keyOf(randomBytes(32));
   const { directory } = guard;
+  // The engine knows an ID in the namespace of the call, which need not be that of the key.
+  const sender = `${who.identity.credential}${who.identity.keyHash} ${who.namespace}`;
   const atMs = nowMs();
   const hourAgoMs = atMs - limits.requestIdKeepMs;
   const [earlier, current] = [hourAgoMs, atMs].map((ms) => {
     const hour = Math.floor(ms / limits.requestIdKeepMs);
-    return keyOf(directory.mac(`key ${identity.credential}${identity.keyHash} ${namespace} ${hour} ${requestId}`));
+    return keyOf(directory.mac(`key ${sender} ${namespace} ${hour} ${requestId}`));
   });
   const made = directory.key(directory.hashOf(earlier));
   return made !== undefined && made.createdMs > hourAgoMs ? earlier : current;
+}
+
+/** Log and state get only a hash of the request ID, because they have all else that a generated key is derived from. */
+function storedId(requestId: string): string {
+  if (requestId === "") return "";
+  return `${requestId.startsWith(nodeRequestIdPrefix) ? nodeRequestIdPrefix : ""}${createHash("sha256").update(requestId).digest("hex")}`;
 }
 
 /** Creates the secret of the cluster, if it has none. */
