@@ -1,7 +1,7 @@
 import { Writer } from "@corvo/gen/corvo/fast/runtime.js";
 import { ArchivedJobReader } from "@corvo/gen/corvo/internal/v1/job_fast.js";
 import { encodeFinishedJobCommand, type FinishedJobFactInit } from "@corvo/gen/corvo/internal/v1/log_fast.js";
-import { commandFlags } from "@corvo/protocol";
+import { commandFlags, decodeUtf8 } from "@corvo/protocol";
 import type { ArchivePlace, ArchiveStore } from "@corvo/storage";
 import type { Command } from "./commands.js";
 
@@ -17,18 +17,23 @@ export type FinishedJobs = Pick<ArchiveStore, "find" | "findEach">;
 
 const archived = new ArchivedJobReader();
 
-/** Reads the archive for jobs that are not live and on which others depend. Keeps nothing of their records but the facts. */
+/**
+ * Reads the archive for jobs that are not live and on which others depend. Keeps nothing of their records but the facts.
+ * The result is incomplete if `mayGoOn` has returned false.
+ */
 export async function finishedFacts(
   jobs: Pick<FinishedJobs, "findEach">,
   seqs: readonly number[],
+  mayGoOn?: () => boolean,
 ): Promise<FinishedFact[]> {
   const facts = new Map<number, FinishedFact>();
-  let queue = new Uint8Array(0);
+  const queues = new Map<string, Uint8Array>();
   await jobs.findEach(seqs, ({ seq, place, bytes }) => {
     const { state, createdMs, queueStart, queueEnd } = archived.read(bytes, 0, bytes.length);
-    const name = bytes.subarray(queueStart, queueEnd);
-    if (Buffer.compare(name, queue) !== 0) queue = new Uint8Array(name);
-    facts.set(seq, { seq, state, createdMs, queue, ...place });
+    const name = decodeUtf8(bytes.subarray(queueStart, queueEnd));
+    if (!queues.has(name)) queues.set(name, new Uint8Array(bytes.subarray(queueStart, queueEnd)));
+    facts.set(seq, { seq, state, createdMs, queue: queues.get(name), ...place });
+    return mayGoOn?.();
   });
   return seqs.map((seq) => facts.get(seq) ?? { seq });
 }

@@ -19,7 +19,7 @@ export interface Command {
   dependsOn?: boolean;
   /** Client for the fair share of the node: a name or an address. Undefined: the node itself, which never waits. */
   client?: string;
-  /** Asked before a further part or try. False: the caller has lost its access. Other nodes do not get it. */
+  /** Asked before a further part or try, and during a lookup in the archive. False: the caller has lost its access. Other nodes do not get it. */
   mayGoOn?: () => boolean;
   /** If it leaves items, this gets the body for them, and the answer covers only the others. Undefined: the replica goes on. */
   takeRest?: (body: Uint8Array) => void;

@@ -1,11 +1,15 @@
 import type { Engine } from "@corvo/engine";
-import { commandFlags, mayNeedArchive, type Refusal } from "@corvo/protocol";
-import { ArchiveDamaged } from "@corvo/storage";
+import { commandFlags, mayNeedArchive, type Refusal, refuse } from "@corvo/protocol";
+import { ArchiveDamaged, FewAtATime } from "@corvo/storage";
 import { type FinishedJobs, finishedCommand, finishedFacts } from "./archive-lookup.js";
 import { type Command, outcomeUnknown, type Reply, unreadableJob } from "./commands.js";
 
 /** How often a job may change during its lookup before the caller gets an error. */
 const triesMax = 5;
+/** Of one namespace. A lookup can read gigabytes, and its result can be ten times as large as its request. */
+const lookupsMax = 3;
+/** A command that has grown by more counts as a lookup until it is answered, because no other limit counts that memory. */
+const growthBytesMax = 1024 * 1024;
 
 /** Methods of the replica for the submitter. */
 interface Host {
@@ -22,6 +26,8 @@ interface Host {
  * apply never reads a disk. Repeats the lookup if a job ends or runs again before the command is applied.
  */
 export class LookupSubmitter {
+  private readonly lookups = new FewAtATime(lookupsMax);
+
   constructor(
     private readonly engine: Engine,
     private readonly finished: FinishedJobs,
@@ -33,7 +39,7 @@ export class LookupSubmitter {
     const seq = others === undefined ? this.finishedJob(command) : undefined;
     if (others === undefined && seq === undefined && !mayNeedArchive(command.verb))
       return this.host.add(command, reply);
-    this.add({ ...command, body: command.body.slice() }, reply, others, seq, 0);
+    this.add({ ...withLastingLoss(command), body: command.body.slice() }, reply, others, seq, 0);
   }
 
   /** Creation sequence of the job to look up. */
@@ -46,12 +52,14 @@ export class LookupSubmitter {
   }
 
   /** Why this command would be refused now, or undefined. The caller must not change `body` in the meantime. */
-  async dryRun(command: Command, nowMs: () => number): Promise<Refusal | undefined> {
+  async dryRun(given: Command, nowMs: () => number): Promise<Refusal | undefined> {
+    const command = withLastingLoss(given);
     for (let tries = 0; ; tries++) {
       const reason = this.host.notServing();
       if (reason !== undefined) return reason;
       try {
-        const refusal = this.engine.dryRun(await this.complete(command), nowMs());
+        const complete = await this.lookups.run(() => this.complete(command), command.namespace);
+        const refusal = accessLost(command) ?? this.engine.dryRun(complete, nowMs());
         if (refusal === undefined || !this.engine.isStaleLookup(refusal) || tries >= triesMax) return refusal;
       } catch (cause) {
         return this.failed(cause) ?? outcomeUnknown();
@@ -77,23 +85,27 @@ export class LookupSubmitter {
   ): void {
     const retrying = this.retryStaleLookup(command, reply, tries);
     if (others?.length === 0) this.host.add(asDependent(command), retrying);
-    else if (others !== undefined) this.addAfterLookup(this.withFacts(command, others), reply, retrying);
-    else if (seq !== undefined) this.addAfterLookup(this.withRecord(command, seq), reply, retrying);
+    else if (others !== undefined) this.addAfterLookup(command, () => this.withFacts(command, others), reply, retrying);
+    else if (seq !== undefined) this.addAfterLookup(command, () => this.withRecord(command, seq), reply, retrying);
     else this.host.add(command, retrying);
   }
 
-  private addAfterLookup(lookup: Promise<Command>, reply: Reply, retrying: Reply): void {
-    lookup.then(
-      (complete) => {
-        const refusal = this.host.notServing();
-        if (refusal === undefined) this.host.add(complete, retrying);
-        else reply.refused(refusal);
-      },
-      (cause) => {
-        const refusal = this.failed(cause);
-        if (refusal !== undefined) reply.refused(refusal);
-      },
-    );
+  private addAfterLookup(command: Command, lookup: () => Promise<Command>, reply: Reply, retrying: Reply): void {
+    const obstacle = (): Refusal | undefined => this.host.notServing() ?? accessLost(command);
+    void this.lookups.run(async () => {
+      let complete = command;
+      let refusal = obstacle();
+      try {
+        if (refusal === undefined) complete = await lookup();
+      } catch (cause) {
+        refusal = this.failed(cause);
+        if (refusal === undefined) return;
+      }
+      refusal ??= obstacle();
+      if (refusal !== undefined) reply.refused(refusal);
+      else if (complete.body.length - command.body.length <= growthBytesMax) this.host.add(complete, retrying);
+      else await new Promise<void>((resolve) => this.host.add(complete, alsoCalling(retrying, resolve)));
+    }, command.namespace);
   }
 
   /** The archive could not be read. Undefined: this node stops, because no other node has the record. */
@@ -122,17 +134,41 @@ export class LookupSubmitter {
     const found = await this.finished.find(seq);
     const others =
       found && this.engine.runsAgain(command.verb)
-        ? await finishedFacts(this.finished, this.engine.dependenciesOfRecord(found.bytes))
+        ? await finishedFacts(this.finished, this.engine.dependenciesOfRecord(found.bytes), command.mayGoOn)
         : [];
     return finishedCommand(command, found, others);
   }
 
   /** Adds what the archive contains about jobs on which others in the request depend. */
   private async withFacts(command: Command, seqs: readonly number[]): Promise<Command> {
-    return finishedCommand(asDependent(command), undefined, await finishedFacts(this.finished, seqs));
+    return finishedCommand(asDependent(command), undefined, await finishedFacts(this.finished, seqs, command.mayGoOn));
   }
 }
 
 function asDependent(command: Command): Command {
   return { ...command, flags: command.flags | commandFlags.dependent };
+}
+
+/** Access can return, but a lookup that has stopped stays incomplete. */
+function withLastingLoss(command: Command): Command {
+  const { mayGoOn } = command;
+  let may = true;
+  return mayGoOn === undefined ? command : { ...command, mayGoOn: () => (may &&= mayGoOn()) };
+}
+
+function accessLost({ mayGoOn }: Command): Refusal | undefined {
+  return mayGoOn?.() === false ? refuse("UNAVAILABLE", "the access of the caller has changed; try again") : undefined;
+}
+
+function alsoCalling(reply: Reply, replied: () => void): Reply {
+  return {
+    answer(bytes, granted) {
+      replied();
+      reply.answer(bytes, granted);
+    },
+    refused(refusal) {
+      replied();
+      reply.refused(refusal);
+    },
+  };
 }

@@ -23,6 +23,7 @@ export { exerciseDisk } from "./exercise-disk.js";
 export { exerciseLogStore, type LogStoreUnderTest } from "./exercise-log-store.js";
 export { exerciseSnapshotStore, type SnapshotStoreUnderTest } from "./exercise-snapshot-store.js";
 export * from "./failpoints.js";
+export { FewAtATime } from "./few-at-a-time.js";
 export { DataDirectoryError, type DirectoryIdentity, type LogBackend, type StorageIdentity } from "./identity.js";
 export { createLevelLog, LevelLog, type LevelLogOptions, openLevelLog } from "./level-log.js";
 export * from "./log-store.js";

@@ -1,0 +1,53 @@
+import { setImmediate as nextTurn } from "node:timers/promises";
+import { Verb } from "@corvo/protocol";
+import type { VisitRecord } from "@corvo/storage";
+import { expect, it } from "vitest";
+import type { Command, Reply } from "./commands.js";
+import { LookupSubmitter } from "./lookup-submitter.js";
+
+/** Each command has so many dependencies. Their lookups end when the test says so. */
+function submitter(dependencies = 1) {
+  const lookups: { visit: VisitRecord; end: () => void }[] = [];
+  const added: Reply[] = [];
+  const refusals: string[] = [];
+  const engine = { dependencies: () => Array.from({ length: dependencies }, (_, i) => 2 ** 40 + i) };
+  const findEach = (_: unknown, visit: VisitRecord) => new Promise<void>((end) => lookups.push({ visit, end }));
+  const host = { add: (_: Command, reply: Reply) => added.push(reply), notServing() {} };
+  const to = new LookupSubmitter(engine as never, { findEach } as never, host as never);
+  const submit = (namespace: string, mayGoOn?: () => boolean): void =>
+    to.submit({ verb: Verb.ENQUEUE, namespace, body: new Uint8Array(0), mayGoOn } as Command, {
+      answer() {},
+      refused: ({ message }) => refusals.push(message),
+    });
+  return { lookups, added, refusals, submit };
+}
+
+it("a lookup stops when its caller loses access, and its command is refused also if access returns", async () => {
+  const { lookups, added, refusals, submit } = submitter();
+  let may = true;
+  submit("a", () => may);
+  const record = { seq: 1, place: { segment: 0, offset: 0 }, bytes: new Uint8Array(0) };
+  expect(lookups[0].visit(record)).toBe(true);
+  may = false;
+  expect(lookups[0].visit(record)).toBe(false);
+  may = true;
+  await nextTurn(lookups[0].end());
+  expect([added, refusals]).toEqual([[], ["the access of the caller has changed; try again"]]);
+});
+
+it("a namespace has three lookups at a time, and others do not wait for it", async () => {
+  const { lookups, submit } = submitter();
+  for (const namespace of "aaaaab") submit(namespace);
+  expect(lookups).toHaveLength(4);
+  await nextTurn(lookups[0].end());
+  expect(lookups).toHaveLength(5);
+});
+
+it("a command that its lookup has made large keeps its place until it is answered", async () => {
+  const { lookups, added, submit } = submitter(200_000);
+  for (const namespace of "aaaa") submit(namespace);
+  await nextTurn(lookups[0].end());
+  expect(lookups).toHaveLength(3);
+  await nextTurn(added[0].answer(new Uint8Array(0), 0));
+  expect(lookups).toHaveLength(4);
+});
