@@ -31,8 +31,8 @@ export const limits = {
   chainStepsMax: 1_000,
   chainBytesMax: 256 * 1024,
   dependsOnMax: 1_000,
-  /** Of all jobs of one request or frame. Each takes about 3 µs, in which no other call is served. Finished ones are read before, in steps. */
-  dependsOnOfRequestMax: 50_000,
+  /** Of all jobs of one request or frame. Each takes 3 µs, or up to 17 µs if it has finished, in which no other call is served. */
+  dependsOnOfRequestMax: 20_000,
   /** Maximum number of jobs that depend on one job, because all of them are released in one step. */
   dependentsMax: 100_000,
   backoffNameBytesMax: 64,

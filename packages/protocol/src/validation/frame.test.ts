@@ -192,11 +192,11 @@ describe("frames", () => {
 
 test("the jobs of a frame or a batch have a limit for their dependencies together", () => {
   const dependsOn = Array.from({ length: 1000 }, (_, i) => formatJobId(1, i));
-  const jobs = [...Array(51).fill({ queue: "q", dependsOn }), { queue: "q" }];
+  const jobs = [...Array(21).fill({ queue: "q", dependsOn }), { queue: "q" }];
   expect(check.check(encode({ enqueues: jobs }))).toBeUndefined();
-  expect(check.refusedEnqueues).toEqual([50]);
+  expect(check.refusedEnqueues).toEqual([20]);
   const batch = toBinary(EnqueueBatchRequestSchema, create(EnqueueBatchRequestSchema, { jobs }));
-  expect(validateEnqueueBatch(batch)).toMatchObject({ reason: "TOO_LARGE", field: "jobs[50].depends_on" });
+  expect(validateEnqueueBatch(batch)).toMatchObject({ reason: "TOO_LARGE", field: "jobs[20].depends_on" });
 });
 
 /** The acks of a frame as an AckBatchRequest, whose items have another field number. */
