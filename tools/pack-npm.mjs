@@ -86,7 +86,7 @@ async function cli(copy, stage) {
     "server/dist/server.mjs",
     "server/dist/tracing/export-thread.js",
     "server/dist/tracing/readable-span.js",
-    ...["sender-thread", "client", "addresses"].map((name) => `server/dist/webhooks/${name}.js`),
+    ...["sender-thread", "client", "addresses", "names"].map((name) => `server/dist/webhooks/${name}.js`),
     "packages/view/dist/worker.mjs",
     "packages/raft/core.wasm",
     "packages/dashboard/dist/ui",

@@ -65,8 +65,8 @@ interface OpenStream {
   caller: unknown;
   /** Undefined: it counts as that of a stranger. */
   memory: BudgetPart | undefined;
-  /** It was reset to make room for one of another connection, which is not the fault of its own. */
-  isEvicted?: true;
+  /** It was reset to make room for one of another connection, and its own has callers with a credential. */
+  isEvicted?: boolean;
 }
 
 /** A refused stream counts as one reset for so many bytes of headers, which a few bytes of HPACK can stand for. */
@@ -214,7 +214,7 @@ export class Http2AbuseLimiter {
     for (const one of streams) {
       if (one.of === newcomer) continue;
       this.#forget(one);
-      one.isEvicted = true;
+      one.isEvicted = one.of.connection.known;
       // Not REFUSED_STREAM, which would promise that nothing has happened.
       resetStream(one.stream, constants.NGHTTP2_ENHANCE_YOUR_CALM);
       return true;

@@ -1,8 +1,8 @@
-import { lookup as systemLookup } from "node:dns";
 import http from "node:http";
 import https from "node:https";
 import { isIP, type LookupFunction, type Socket } from "node:net";
 import { isPublicAddress } from "./addresses.js";
+import { type Lookup, tenantsLookup } from "./names.js";
 
 export interface PostOptions {
   /** True: addresses of this machine and of private networks are allowed. */
@@ -12,7 +12,7 @@ export interface PostOptions {
   /** Decides whether an address may be used. For tests. Default: only public ones. */
   allowed?: (address: string) => boolean;
   /** Resolves names. For tests. */
-  lookup?: typeof systemLookup;
+  lookup?: Lookup;
 }
 
 /** Result of an attempt. */
@@ -45,10 +45,13 @@ export class WebhookClient {
 
   constructor(private readonly options: PostOptions) {
     this.allowed = options.allowPrivate ? () => true : (options.allowed ?? isPublicAddress);
-    const lookup = options.allowPrivate ? options.lookup : guardedLookup(options.lookup ?? systemLookup, this.allowed);
+    const lookup = guardedLookup(
+      options.lookup ?? tenantsLookup(options.allowPrivate, options.timeoutMs),
+      this.allowed,
+    );
     // Connections are not reused: if the other side closes one at the same moment, it is unclear whether the attempt
     // was received.
-    const settings = { keepAlive: false, lookup: lookup as LookupFunction | undefined };
+    const settings = { keepAlive: false, lookup };
     this.plain = new http.Agent(settings);
     this.secure = new https.Agent(settings);
   }
@@ -143,11 +146,10 @@ export class WebhookClient {
 }
 
 /** Returns only allowed addresses. Fails if there are none. */
-function guardedLookup(lookup: typeof systemLookup, allowed: (address: string) => boolean): LookupFunction {
+function guardedLookup(lookup: Lookup, allowed: (address: string) => boolean): LookupFunction {
   return (hostname, options, callback) => {
-    lookup(hostname, { ...options, all: true }, (error, addresses) => {
+    lookup(hostname, { ...options, all: true }, (error, all) => {
       if (error) return callback(error, "", 0);
-      const all = addresses as unknown as { address: string; family: number }[];
       const good = all.filter(({ address }) => allowed(address));
       if (good.length === 0) return callback(new PrivateAddress(all[0]?.address ?? hostname), "", 0);
       if (options.all === true) return callback(null, good as never, undefined as never);
