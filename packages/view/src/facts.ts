@@ -1,6 +1,6 @@
 import { JobDocumentReader, JobFailureReader } from "@corvo/gen/corvo/internal/v1/job_fast.js";
 import { AgentConfigReader, EnqueueRequestReader } from "@corvo/gen/corvo/v1/worker_fast.js";
-import { errorCause, errorWords, isServerChainId, limits } from "@corvo/protocol";
+import { errorCause, errorWords, isServerChainId, limits, namespaceIn } from "@corvo/protocol";
 import type { AgentFacts } from "./agent.js";
 import { priorityNumber } from "./priorities.js";
 
@@ -55,9 +55,9 @@ function textOrNull(bytes: Buffer, start: number, end: number): string | null {
  * each other. `queue`: the full name of the job's queue.
  */
 export function fullChain(queue: string, chain: string): string {
-  const at = queue.indexOf("::");
-  const prefix = queue.slice(0, at + 2);
-  return at === -1 || isServerChainId(chain) || chain.startsWith(prefix) ? chain : prefix + chain;
+  const namespace = namespaceIn(queue);
+  const prefix = `${namespace}::`;
+  return namespace === "" || isServerChainId(chain) || chain.startsWith(prefix) ? chain : prefix + chain;
 }
 
 /** Separates errors, so that no search matches across two of them. */

@@ -6,6 +6,7 @@ import {
   clientVerbs,
   commandFlags,
   commandRule,
+  namespaceIn,
   parseEntityId,
   parseJobId,
   type Refusal,
@@ -21,12 +22,6 @@ import { everybody, unsupported } from "./unsupported.js";
 import { divide, frameFields, itemsOf, messageField, type Part, stringField } from "./wire.js";
 
 const encoder = new TextEncoder();
-
-/** The namespace in a full name. Empty: `default`. */
-export function namespaceIn(name: string): string {
-  const end = name.indexOf("::");
-  return end < 0 ? "" : name.slice(0, end);
-}
 
 /** Where a command is executed: one shard, or several with a part each. */
 export type Destination = number | readonly Part[] | Refusal;
@@ -83,12 +78,15 @@ const ofJob: Rule = (place, { flags, body }) => {
   return place.job(stringField(request, 1));
 };
 const ofServer: Rule = () => 0;
-const ofSchedule: Rule = (place, command) => {
-  const name = stringField(command.body, 1);
+const ofSchedule: Rule = (place, command) => shardOfSchedule(place, command) ?? 0;
+
+/** Also of one outside the caller's queue scope, whose name is taken all the same. */
+function shardOfSchedule(place: Places, { flags, namespace, body }: Command): number | undefined {
+  const name = stringField(body, 1);
   for (let shard = 0; shard < place.shards; shard++)
-    if (place.engine.inShard(shard, command).schedule(name) !== undefined) return shard;
-  return 0;
-};
+    if (place.engine.inShard(shard, { flags, namespace }).schedule(name) !== undefined) return shard;
+  return undefined;
+}
 
 /** A budget of a queue is where the queue is. The first shard has the others, and copies them to all. */
 const ofBudget: Rule = (place, { namespace, body }) => {
@@ -176,8 +174,7 @@ export const rules: Partial<Record<Verb, Rule>> = {
     const namespace = namespaceIn(place.fullName(command, stringField(command.body, 1)));
     const to = place.queue({ namespace }, stringField(job, 1));
     // A schedule that exists moves from its shard to that of its new queue.
-    const isKnown = place.engine.reads(command).schedule(stringField(command.body, 1)) !== undefined;
-    return relationsFault(place, command, job, to) ?? (isKnown ? ofSchedule(place, command) : to);
+    return relationsFault(place, command, job, to) ?? shardOfSchedule(place, command) ?? to;
   },
   [Verb.DELETE_SCHEDULE]: ofSchedule,
   [Verb.PAUSE_SCHEDULE]: ofSchedule,

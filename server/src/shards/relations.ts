@@ -1,7 +1,7 @@
 import { ChainReader, ChainStepReader, EnqueueRequestReader } from "@corvo/gen/corvo/v1/worker_fast.js";
-import { parseJobId, type Refusal, refuse, Verb } from "@corvo/protocol";
+import { commandFlags, namespaceIn, parseJobId, type Refusal, refuse, Verb } from "@corvo/protocol";
 import type { Command } from "@corvo/replica";
-import { namespaceIn, type Places } from "./place.js";
+import type { Places } from "./place.js";
 import { everybody, unsupported } from "./unsupported.js";
 import { divide, frameFields, stringField } from "./wire.js";
 
@@ -97,8 +97,11 @@ export function wantedParts(place: Places, command: Command): WantedPart[] {
     const queue = place.fullName(command, stringField(job, 1));
     const shard = place.queue({ namespace: "" }, queue);
     const namespace = namespaceIn(queue);
-    const isThere = batchId === "" || place.entity("batch_", batchId) === shard;
-    if (!isThere && place.engine.inShard(shard, { flags: 0, namespace }).batch(batchId) === undefined)
+    if (batchId === "" || place.entity("batch_", batchId) === shard) return 0;
+    // Such a job is refused, and its caller must not learn whether the batch exists.
+    const isForeign = namespace !== command.namespace && (command.flags & commandFlags.allNamespaces) === 0;
+    if (isForeign || isBeyondScope(place, command, batchId, shard)) return 0;
+    if (place.engine.inShard(shard, { flags: 0, namespace }).batch(batchId) === undefined)
       wanted.set(`${batchId} ${shard}`, { batchId, namespace, shard });
     return 0;
   };

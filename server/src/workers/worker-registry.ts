@@ -1,5 +1,6 @@
 import { create } from "@bufbuild/protobuf";
 import { type WorkerFacts, WorkerFactsSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
+import { namespaceIn } from "@corvo/protocol";
 import { SharedLimit } from "@corvo/transport";
 
 /** Data of a worker apart from its jobs. Times are Unix milliseconds of this node's clock. */
@@ -127,7 +128,5 @@ export function workerKey(namespace: string, id: string, hostname: string): stri
 
 /** The namespace of a fetch from these queues. Empty: `default`. */
 export function namespaceOf(queues: readonly string[]): string {
-  const name = queues[0] ?? "";
-  const end = name.indexOf("::");
-  return end < 0 ? "" : name.slice(0, end);
+  return namespaceIn(queues[0] ?? "");
 }

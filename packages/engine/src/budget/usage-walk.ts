@@ -1,4 +1,4 @@
-import { decodeUtf8 } from "@corvo/protocol";
+import { decodeUtf8, namespaceIn } from "@corvo/protocol";
 import type { State } from "../state/state.js";
 import { EntityKind } from "../tables/entities.js";
 import { Grain, grainMs, nameEnd, UsageNumber } from "./ledger.js";
@@ -85,9 +85,7 @@ export class UsageWalk {
     let at = names;
     for (let left: number = places[by]; left > 0; left--) at = nameEnd(key, at);
     const name = decodeUtf8(key.subarray(at + 2, nameEnd(key, at)));
-    if (by !== "namespace") return name;
-    const end = name.indexOf("::");
-    return end > 0 ? name.slice(0, end) : "default";
+    return by === "namespace" ? namespaceIn(name) || "default" : name;
   }
 
   private add(to: UsageTotals, row: number): void {

@@ -2,14 +2,14 @@ import { Writer } from "@corvo/gen/corvo/fast/runtime.js";
 import { ArchivedJobReader } from "@corvo/gen/corvo/internal/v1/job_fast.js";
 import { type MovedJobInit, MovedJobReader, type NoteReader } from "@corvo/gen/corvo/internal/v1/log_fast.js";
 import { EnqueueRequestReader } from "@corvo/gen/corvo/v1/worker_fast.js";
-import { isRefusal, type Refusal, refuse } from "@corvo/protocol";
+import { isRefusal, namespaceIn, type Refusal, refuse } from "@corvo/protocol";
 import { archiveIterations, reviveIterations } from "../agent/iterations.js";
 import { hasDependents } from "../batch/dependencies.js";
 import { isLinked } from "../batch/ended.js";
 import { keepHold } from "../budget/holds.js";
 import { NoteKind } from "../notes/kinds.js";
 import { sendNote } from "../notes/send.js";
-import { namespaceIn, shardOfFullName } from "../notes/shard-of.js";
+import { shardOfFullName } from "../notes/shard-of.js";
 import { isFinished, keepFence, putRecord, record, voidRecord } from "../state/archive-record.js";
 import type { Command } from "../state/command.js";
 import { addToCount, countOf } from "../state/counts.js";
@@ -45,7 +45,11 @@ export function moveAway(s: State, c: Command, row: number, queue: string): Refu
   s.change();
   const name = encoder.encode(queue);
   const note = row < 0 ? takeRecord(s, c, name) : takeJob(s, row, name);
-  sendNote(s, shardOfFullName(s, queue), { kind: NoteKind.takeJob, namespace: namespaceIn(queue), moved: note });
+  sendNote(s, shardOfFullName(s, queue), {
+    kind: NoteKind.takeJob,
+    namespace: namespaceIn(queue) || "default",
+    moved: note,
+  });
   return undefined;
 }
 

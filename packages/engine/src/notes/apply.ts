@@ -10,7 +10,7 @@ import { type Command, staleLookup } from "../state/command.js";
 import { addToCount, countOf } from "../state/counts.js";
 import { createQueue } from "../state/resolve.js";
 import type { State } from "../state/state.js";
-import { numberedNamespace, tenantOf } from "../state/tenant.js";
+import { numberedNamespace, tenantOf, unknownNamespace } from "../state/tenant.js";
 import { insert } from "../worker/enqueue.js";
 import { budgetReached, budgetSpent, dropBudget, putBudget } from "./budgets.js";
 import { NoteKind } from "./kinds.js";
@@ -38,7 +38,8 @@ export function applyNotes(s: State, c: Command): Refusal | undefined {
     fresh.every((bytes) => {
       const n = note.read(bytes, 0, bytes.length);
       s.tenant = tenantOf(numberedNamespace(s, bytes, n.namespaceStart, n.namespaceEnd));
-      return run(n);
+      // This shard has no number left for the namespace, so it can have nothing of it.
+      return s.tenant.namespace === unknownNamespace || run(n);
     });
   const isKnown = each((n) => n.kind !== NoteKind.watchJob || !watchedStateUnknown(s, n.createdMs, n.seq));
   if (isKnown)

@@ -22,9 +22,3 @@ export function shardOfName(s: State, buf: Uint8Array, start: number, end: numbe
 export function shardOfFullName(s: State, queue: string): number {
   return shardOfQueue(encoder.encode(queue), s.shards);
 }
-
-/** The namespace in the full name of a queue. */
-export function namespaceIn(queue: string): string {
-  const at = queue.indexOf("::");
-  return at < 0 ? "default" : queue.slice(0, at);
-}

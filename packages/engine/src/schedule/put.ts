@@ -10,7 +10,7 @@ import { everyMs, type Refusal, refuse } from "@corvo/protocol";
 import { chainRefusal } from "../batch/chain.js";
 import { NoteKind } from "../notes/kinds.js";
 import { sendNote } from "../notes/send.js";
-import { fullNameFor, namespaceIn, shardOfFullName } from "../notes/shard-of.js";
+import { fullNameFor, shardOfFullName } from "../notes/shard-of.js";
 import { type Command, textOf } from "../state/command.js";
 import { memoryRefusal } from "../state/memory-share.js";
 import { shareExceeded } from "../state/namespace-quotas.js";
@@ -74,7 +74,6 @@ function leavesShard(s: State, row: number, r: PutScheduleRequestReader): boolea
   s.tenant = tenantOf(e.namespace(row));
   job.read(r.buf, r.jobStart, r.jobEnd);
   const queue = fullNameFor(s, r.buf, job.queueStart, job.queueEnd);
-  const name = fullNameFor(s, r.buf, r.nameStart, r.nameEnd);
   s.tenant = tenant;
   const shard = shardOfFullName(s, queue);
   if (shard === s.shard) return false;
@@ -86,7 +85,7 @@ function leavesShard(s: State, row: number, r: PutScheduleRequestReader): boolea
   if (!r.hasPaused && paused) putBool(w, PutScheduleRequestTag.paused, true);
   sendNote(s, shard, {
     kind: NoteKind.takeSchedule,
-    namespace: namespaceIn(name),
+    namespace: s.namespaceNames[e.namespace(row)],
     request: w.copy(),
     seq: e.serial(row),
     createdMs: e.num(row, Num.createdMs),

@@ -8,7 +8,7 @@ import {
 import type { Command } from "../state/command.js";
 import { addToCount, countOf } from "../state/counts.js";
 import type { State } from "../state/state.js";
-import { numberedNamespace, ownerName } from "../state/tenant.js";
+import { numberedNamespace, ownerName, unknownNamespace } from "../state/tenant.js";
 import { EntityKind } from "../tables/entities.js";
 import { wholeServer } from "../tables/entity-counts.js";
 import { removeWebhook } from "../webhook/delete.js";
@@ -85,6 +85,7 @@ function copy(s: State): void {
     const { namespaceStart, namespaceEnd } = one;
     const isOfServer = namespaceStart === namespaceEnd;
     const owner = isOfServer ? wholeServer : numberedNamespace(s, buf, namespaceStart, namespaceEnd);
+    if (owner === unknownNamespace) return; // this shard has no number left, and so no jobs of that namespace
     row = entities.add(kind, owner, buf, nameStart, nameEnd, buf, contentStart, contentEnd, serial);
     if (createdMs !== 0) entities.setNum(row, 0, createdMs);
   }

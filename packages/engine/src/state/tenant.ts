@@ -89,6 +89,7 @@ export function namespaceNumber({ entities }: State, buf: Uint8Array, start: num
 
 /** The same; a namespace that has no number gets one. `unknownNamespace`: there are too many. */
 export function numberedNamespace(s: State, buf: Uint8Array, start: number, end: number): number {
+  if (end < start) return unknownNamespace;
   const known = namespaceNumber(s, buf, start, end);
   if (known !== unknownNamespace) return known;
   const { entities } = s;

@@ -1,12 +1,12 @@
 import { putInt32, putText, putUint64, WireError } from "@corvo/gen/corvo/fast/runtime.js";
 import { AgentConfigReader, EnqueueRequestReader, EnqueueResponseTag } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { TimestampReader } from "@corvo/gen/google/protobuf/timestamp_fast.js";
-import { durationMs, limits, type Refusal, rangeIs, refuse } from "@corvo/protocol";
+import { durationMs, limits, namespaceIn, type Refusal, rangeIs, refuse } from "@corvo/protocol";
 import { hasRelations, linkJob, relationsRefusal } from "../batch/join.js";
 import { heldIdempotencyKey, takeIdempotencyKey } from "../idempotency-key.js";
 import { NoteKind } from "../notes/kinds.js";
 import { sendNote } from "../notes/send.js";
-import { fullNameFor, namespaceIn, shardOfFullName, shardOfName } from "../notes/shard-of.js";
+import { fullNameFor, shardOfFullName, shardOfName } from "../notes/shard-of.js";
 import { depthRefusal } from "../queue/depth.js";
 import { type Command, putJobIdField } from "../state/command.js";
 import { countJobMemory } from "../state/job-memory.js";
@@ -141,7 +141,7 @@ function addElsewhere(s: State, r: EnqueueRequestReader, dueMs: number): Inserte
   const createdMs = s.logTimeMs;
   const queue = fullNameFor(s, r.buf, r.queueStart, r.queueEnd);
   const request = r.buf.slice(r.start, r.end);
-  const note = { kind: NoteKind.addJob, namespace: namespaceIn(queue), request, seq, createdMs };
+  const note = { kind: NoteKind.addJob, namespace: namespaceIn(queue) || "default", request, seq, createdMs };
   sendNote(s, shardOfFullName(s, queue), note);
   return { outcome: dueMs > 0 ? EnqueueOutcome.scheduled : EnqueueOutcome.pending, seq, createdMs };
 }

@@ -1,0 +1,58 @@
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { shardOfQueue } from "@corvo/protocol";
+import { expect, test } from "vitest";
+import { examineBackupFile } from "../src/index.js";
+import { AuthServer, admin, as } from "./auth-server.js";
+import { temporaryDirectory } from "./harness.js";
+
+const auth = new AuthServer({ "raft-shards": "2" });
+const { call, newKey } = auth;
+
+/** A name for each shard. `namespace`: with `::`. */
+const inEachShard = (start: string, namespace = ""): string[] =>
+  [0, 1].map(
+    (shard) =>
+      [..."abcdefgh"]
+        .map((end) => start + end)
+        .find((name) => shardOfQueue(Buffer.from(namespace + name), 2) === shard)!,
+  );
+const namesOf = async (path: string, key: Record<string, string>): Promise<string[]> => {
+  const { json } = await call("GET", path, undefined, key);
+  return (json.schedules ?? json).map(({ name }: { name: string }) => name);
+};
+
+test("names of default with :: stay in default on their way to another shard", async () => {
+  const own = as(await newKey({ name: "own", role: "operator" }));
+  const other = as(await newKey({ name: "other", role: "operator", namespace: "acme" }));
+  const odd = [`${"X".repeat(100)}::q`, "Not Valid::q", "acme::"];
+  for (const queue of inEachShard("q")) {
+    await call("POST", "/enqueue", { queue }, own);
+    const { job_id: jobId } = (await call("POST", "/fetch", { queues: [queue], worker_id: "w" }, own)).json;
+    await auth.server.rpc.worker.step({ jobId, keep: true, jobs: odd.map((queue) => ({ queue })) }, { headers: own });
+    await call("PUT", "/schedules/acme::", { cron: "@every 1h", job: { queue } }, own);
+  }
+  expect([await namesOf("/queues", other), await namesOf("/schedules", other)]).toEqual([[], []]);
+  expect(await namesOf("/queues", admin)).toEqual(expect.arrayContaining(odd));
+  const backup = await fetch(`${auth.server.url}/api/v1/admin/backup?format=archive`, { headers: admin });
+  const file = join(temporaryDirectory(), "backup");
+  writeFileSync(file, Buffer.from(await backup.arrayBuffer()));
+  expect((await examineBackupFile(file)).liveJobs).toBe(8);
+});
+
+test("a key with a queue scope cannot take the name of a schedule in another shard", async () => {
+  const scoped = as(await newKey({ name: "scoped", role: "operator", queue_scope: "s*" }));
+  const put = async (queue: string, key: Record<string, string>) =>
+    (await call("PUT", "/schedules/s-taken", { cron: "@every 1h", job: { queue } }, key)).status;
+  expect(await put("theirs", admin)).toBe(201);
+  for (const queue of inEachShard("s")) expect(await put(queue, scoped)).toBe(403);
+});
+
+test("an enqueue to another namespace does not show whether its batch exists", async () => {
+  const worker = as(await newKey({ name: "worker", role: "worker" }));
+  const { batch_id: real } = (await call("POST", "/batch", {}, { ...admin, "x-corvo-namespace": "beta" })).json;
+  const invented = `${real.slice(0, -4)}ff${real.slice(-2)}`;
+  for (const queue of inEachShard("b", "beta::"))
+    for (const batch_id of [real, invented])
+      expect((await call("POST", "/enqueue", { queue: `beta::${queue}`, batch_id }, worker)).status).toBe(403);
+});
