@@ -99,3 +99,8 @@ export function overloaded(waiting: number, limit: number): Refusal {
   const retryAfterMs = score >= 12 ? 11 : score >= 8 ? 6 : score >= 5 ? 3 : 2;
   return refuse("OVERLOADED", "raft apply overloaded: pending queue is full", { retryAfterMs });
 }
+
+/** The refusal for a command that has waited. Undefined: its caller still has its access. */
+export function accessLost({ mayGoOn }: Command): Refusal | undefined {
+  return mayGoOn?.() === false ? refuse("UNAVAILABLE", "the access of the caller has changed; try again") : undefined;
+}

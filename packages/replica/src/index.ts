@@ -16,6 +16,7 @@ export { Agreement, StateDiffers, type StateHash } from "./cluster/agreement.js"
 export { ClusterClock } from "./cluster/cluster-clock.js";
 export { type Member, type MemberFacts, Members, type MembersOptions } from "./cluster/members.js";
 export {
+  accessLost,
   type Command,
   loggedFlags,
   notLeader,

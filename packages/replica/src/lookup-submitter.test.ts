@@ -1,7 +1,7 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { Verb } from "@corvo/protocol";
 import type { VisitRecord } from "@corvo/storage";
-import { expect, it } from "vitest";
+import { expect, it, vi } from "vitest";
 import type { Command, Reply } from "./commands.js";
 import { LookupSubmitter } from "./lookup-submitter.js";
 
@@ -12,14 +12,15 @@ function submitter(dependencies = 1) {
   const refusals: string[] = [];
   const engine = { dependencies: () => Array.from({ length: dependencies }, (_, i) => 2 ** 40 + i) };
   const findEach = (_: unknown, visit: VisitRecord) => new Promise<void>((end) => lookups.push({ visit, end }));
-  const host = { add: (_: Command, reply: Reply) => added.push(reply), notServing() {} };
+  const soon = vi.fn((run: () => void) => run());
+  const host = { add: (_: Command, reply: Reply) => added.push(reply), notServing() {}, soon };
   const to = new LookupSubmitter(engine as never, { findEach } as never, host as never);
   const submit = (namespace: string, mayGoOn?: () => boolean): void =>
     to.submit({ verb: Verb.ENQUEUE, namespace, body: new Uint8Array(0), mayGoOn } as Command, {
       answer() {},
       refused: ({ message }) => refusals.push(message),
     });
-  return { lookups, added, refusals, submit };
+  return { lookups, soon, added, refusals, submit };
 }
 
 it("a lookup stops when its caller loses access, and its command is refused also if access returns", async () => {
@@ -36,11 +37,12 @@ it("a lookup stops when its caller loses access, and its command is refused also
 });
 
 it("a namespace has three lookups at a time, and others do not wait for it", async () => {
-  const { lookups, submit } = submitter();
+  const { lookups, soon, submit } = submitter();
   for (const namespace of "aaaaab") submit(namespace);
   expect(lookups).toHaveLength(4);
   await nextTurn(lookups[0].end());
   expect(lookups).toHaveLength(5);
+  expect(soon).toHaveBeenCalledOnce(); // in a later turn
 });
 
 it("a command that its lookup has made large keeps its place until it is answered", async () => {

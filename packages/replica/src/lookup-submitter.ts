@@ -1,8 +1,8 @@
 import type { Engine } from "@corvo/engine";
-import { commandFlags, mayNeedArchive, type Refusal, refuse } from "@corvo/protocol";
+import { commandFlags, mayNeedArchive, type Refusal } from "@corvo/protocol";
 import { ArchiveDamaged, FewAtATime } from "@corvo/storage";
 import { type FinishedJobs, finishedCommand, finishedFacts } from "./archive-lookup.js";
-import { type Command, outcomeUnknown, type Reply, unreadableJob } from "./commands.js";
+import { accessLost, type Command, outcomeUnknown, type Reply, unreadableJob } from "./commands.js";
 
 /** How often a job may change during its lookup before the caller gets an error. */
 const triesMax = 5;
@@ -19,6 +19,8 @@ interface Host {
   /** Whether other members can serve the command. */
   hasOthers(): boolean;
   fail(cause: unknown): void;
+  /** See `Clock.soon`. */
+  soon(run: () => void): void;
 }
 
 /**
@@ -26,7 +28,7 @@ interface Host {
  * apply never reads a disk. Repeats the lookup if a job ends or runs again before the command is applied.
  */
 export class LookupSubmitter {
-  private readonly lookups = new FewAtATime(lookupsMax);
+  private readonly lookups = new FewAtATime(lookupsMax, (task) => this.host.soon(task));
 
   constructor(
     private readonly engine: Engine,
@@ -58,7 +60,7 @@ export class LookupSubmitter {
       const reason = this.host.notServing();
       if (reason !== undefined) return reason;
       try {
-        const complete = await this.lookups.run(() => this.complete(command), command.namespace);
+        const complete = await this.complete(command);
         const refusal = accessLost(command) ?? this.engine.dryRun(complete, nowMs());
         if (refusal === undefined || !this.engine.isStaleLookup(refusal) || tries >= triesMax) return refusal;
       } catch (cause) {
@@ -70,9 +72,9 @@ export class LookupSubmitter {
   /** Returns the command with the archived records that it needs. */
   private async complete(command: Command): Promise<Command> {
     const others = this.dependencies(command);
-    if (others !== undefined) return this.withFacts(command, others);
+    if (others !== undefined) return this.lookups.run(() => this.withFacts(command, others), command.namespace);
     const seq = this.finishedJob(command);
-    return seq === undefined ? command : this.withRecord(command, seq);
+    return seq === undefined ? command : this.lookups.run(() => this.withRecord(command, seq), command.namespace);
   }
 
   /** `others`: dependencies to look up. `seq`: the finished job to look up. */
@@ -154,10 +156,6 @@ function withLastingLoss(command: Command): Command {
   const { mayGoOn } = command;
   let may = true;
   return mayGoOn === undefined ? command : { ...command, mayGoOn: () => (may &&= mayGoOn()) };
-}
-
-function accessLost({ mayGoOn }: Command): Refusal | undefined {
-  return mayGoOn?.() === false ? refuse("UNAVAILABLE", "the access of the caller has changed; try again") : undefined;
 }
 
 function alsoCalling(reply: Reply, replied: () => void): Reply {

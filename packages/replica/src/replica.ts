@@ -95,6 +95,7 @@ export class Replica {
       notServing: () => this.notServing(),
       hasOthers: () => (this.raft?.members.voters.length ?? 0) > 1,
       fail: (cause) => this.stopNow(cause),
+      soon: (run) => clock.soon(run),
     });
     this.rests = new Rests(this.leadership, this.lookups, this.handingOver, this.fair);
     this.ticker = new Ticker(

@@ -2,7 +2,11 @@
 export class FewAtATime {
   readonly #lines = new Map<string, { running: number; waiting: Set<() => void> }>();
 
-  constructor(private readonly max: number) {}
+  /** `begin` starts a task that has waited. Tasks that need not wait for anything themselves would otherwise all run at once. */
+  constructor(
+    private readonly max: number,
+    private readonly begin = (task: () => void): void => task(),
+  ) {}
 
   async run<T>(task: () => Promise<T>, key = ""): Promise<T> {
     const line = this.#lines.get(key) ?? { running: 0, waiting: new Set() };
@@ -13,7 +17,7 @@ export class FewAtATime {
       return await task();
     } finally {
       const [next] = line.waiting;
-      if (line.waiting.delete(next)) next();
+      if (line.waiting.delete(next)) this.begin(next);
       else if (--line.running === 0) this.#lines.delete(key);
     }
   }

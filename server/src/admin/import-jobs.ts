@@ -208,8 +208,26 @@ class Import {
       throw invalid(message, field);
     }
     const namespace = this.namespace === defaultNamespace ? "" : this.namespace;
-    return { verb: Verb.ENQUEUE_BATCH, flags: 0, namespace, principal: "", requestHash: undefined, body: valid.body };
+    const { mayGoOn } = this;
+    return {
+      verb: Verb.ENQUEUE_BATCH,
+      flags: 0,
+      namespace,
+      principal: "",
+      requestHash: undefined,
+      mayGoOn,
+      body: valid.body,
+    };
   }
+
+  private readonly mayGoOn = (): boolean => {
+    try {
+      checkAccess(this.context, this.caller, this.namespace);
+      return true;
+    } catch {
+      return false; // the replica refuses the command
+    }
+  };
 }
 
 /** Names a job by its place in the file, not in its batch. */

@@ -20,7 +20,8 @@ export function noteChange(call: Call): void {
 }
 
 /** The way of services to the log. What a command has changed stays if its call is refused later, so the audit must know. */
-export function submitFor({ replica }: Group, call: Call, command: Command, reply: Reply): void {
+export function submitFor({ replica, guard }: Group, call: Call, given: Command, reply: Reply): void {
+  const command = given.mayGoOn === undefined ? { ...given, mayGoOn: () => guard.isUnchanged(call) } : given;
   const count = counts.get(call);
   if (count === undefined) return replica.submit(command, reply);
   count.commands++;

@@ -103,9 +103,10 @@ class ShardedArchive implements ArchiveAccess {
     const voidIn = new Map<number, number>();
     let wantsMore = true;
     const search = async (shardOf: (seq: number) => number | undefined, takesVoid: boolean): Promise<void> => {
-      for (let shard = 0; shard < parts.length && wantsMore; shard++) {
-        const wanted = [...left].filter((seq) => shardOf(seq) === shard);
-        if (wanted.length === 0) continue;
+      const byShard = parts.map((): number[] => []);
+      for (const seq of left) byShard[shardOf(seq) ?? -1]?.push(seq);
+      for (const [shard, wanted] of byShard.entries()) {
+        if (wanted.length === 0 || !wantsMore) continue;
         await parts[shard].findEach(wanted, ({ seq, place, bytes }) => {
           if (takesVoid || engines[shard].ownsArchived(bytes, place)) {
             left.delete(seq);

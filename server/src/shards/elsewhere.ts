@@ -1,4 +1,4 @@
-import { BulkStartCommandReader } from "@corvo/gen/corvo/internal/v1/bulk_fast.js";
+import { BulkStartCommandSchema } from "@corvo/gen/corvo/internal/v1/bulk_pb.js";
 import {
   commandFlags,
   jobIdSequences,
@@ -9,6 +9,7 @@ import {
   Verb,
 } from "@corvo/protocol";
 import { type Command, unreadableJob } from "@corvo/replica";
+import { Turn } from "@corvo/transport";
 import type { ShardedEngine } from "./engine.js";
 import type { ArchiveAccess } from "./interfaces.js";
 import type { PlaceInShard } from "./reads.js";
@@ -16,10 +17,11 @@ import { itemsOf, messageField, numberField, stringField } from "./wire.js";
 
 type Id = { createdMs: number; seq40: number };
 
-/** Jobs that are looked up at a time, and that are remembered. */
-const lookMax = 10_000;
+/** Jobs that are remembered between commands. */
 const keptMax = 100_000;
-const start = new BulkStartCommandReader();
+/** Above it, a running bulk action can miss jobs that are not where their IDs say. */
+const keptWhileLookingMax = 4_000_000;
+const blocksField = BulkStartCommandSchema.field.blocks.number;
 
 /**
  * Finished jobs that are not in the shard that their IDs name, because they moved or were restored. Live ones are found
@@ -27,6 +29,8 @@ const start = new BulkStartCommandReader();
  */
 export class Elsewhere {
   /** Shards by sequence. */
+  /** Calls of `look` that run. What they have found must stay until they end. */
+  private looking = 0;
   private readonly found = new Map<number, number>();
 
   constructor(
@@ -49,39 +53,49 @@ export class Elsewhere {
    * cannot know: the archive of a shard is damaged, and this node is about to get that of another one.
    */
   async look(command: Command): Promise<Refusal | undefined> {
-    const all = idsIn(command);
-    if (this.found.size + all.length > keptMax) this.found.clear();
-    const ids = all.filter((id) => {
-      const shard = this.engine.shardOfLive(id);
-      if (shard !== undefined) this.found.set(id.seq40, shard);
-      return shard === undefined;
-    });
-    for (let from = 0; from < ids.length; from += lookMax) {
-      const some = new Map(ids.slice(from, from + lookMax).map((id) => [this.engine.seqOf(id), id.seq40]));
-      try {
-        await this.archive.findEach([...some.keys()], ({ seq, place }) => {
-          const { shard } = place as PlaceInShard;
-          if (shard !== undefined) this.found.set(some.get(seq)!, shard);
-        });
-      } catch {
-        return unreadableJob();
+    if (this.found.size > (this.looking === 0 ? keptMax : keptWhileLookingMax)) this.found.clear();
+    const turn = new Turn();
+    this.looking++;
+    try {
+      for (const ids of idsIn(command)) {
+        await this.lookAt(ids);
+        await turn.end();
       }
+      return undefined;
+    } catch {
+      return unreadableJob();
+    } finally {
+      this.looking--;
     }
-    return undefined;
+  }
+
+  private async lookAt(ids: readonly Id[]): Promise<void> {
+    const finished = new Map<number, number>();
+    for (const id of ids) {
+      const shard = this.engine.shardOfLive(id);
+      if (shard === undefined) finished.set(this.engine.seqOf(id), id.seq40);
+      else this.found.set(id.seq40, shard);
+    }
+    if (finished.size === 0) return;
+    await this.archive.findEach([...finished.keys()], ({ seq, place }) => {
+      const { shard } = place as PlaceInShard;
+      if (shard !== undefined) this.found.set(finished.get(seq)!, shard);
+    });
   }
 }
 
-function idsIn({ verb, flags, body }: Command): Id[] {
+/** In groups of a block at most. */
+function* idsIn({ verb, flags, body }: Command): Generator<Id[]> {
   if (verb === Verb.BULK_START) {
-    const { blocksCount, blocksStart, blocksEnd } = start.read(body, 0, body.length);
-    return Array.from({ length: blocksCount }, (_, i) => {
-      const { seqs, times } = readBulkBlock(body.slice(blocksStart[i], blocksEnd[i]));
-      return Array.from(seqs, (seq, at) => ({ createdMs: times[at], seq40: seq % jobIdSequences }));
-    }).flat();
+    for (const block of itemsOf(body, blocksField)) {
+      const { seqs, times } = readBulkBlock(block.slice());
+      yield Array.from(seqs, (seq, at) => ({ createdMs: times[at], seq40: seq % jobIdSequences }));
+    }
+    return;
   }
   const request = (flags & commandFlags.finishedJob) === 0 ? body : messageField(body, 1);
   const texts = verb === Verb.BULK_CHUNK ? itemsOf(body, 4).map(jobOfItem) : [stringField(request, 1)];
-  return texts.map(parseJobId).filter((id) => id !== undefined);
+  yield texts.map(parseJobId).filter((id) => id !== undefined);
 }
 
 /** The ID in a BulkItem, whose body may contain the record of a finished job. */

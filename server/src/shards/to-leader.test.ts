@@ -108,3 +108,18 @@ test("the leader counts a forwarded command of a caller without a key as a clien
     );
   expect(clients).toEqual(["other nodes", undefined]);
 });
+
+test("a command that has waited for a leader is not sent for a caller that has lost its access", async () => {
+  const router = leaving([], async () => ({}) as never);
+  expect(await reasonFrom(router, { ...plain, mayGoOn: () => false })).toBe("UNAVAILABLE");
+});
+
+test.each([notLeader(), outcomeUnknown()])(
+  "a change of a key does not go to the next leader: $reason",
+  async (first) => {
+    const refusals = [first, notLeader()];
+    const router = leaving(refusals, async () => ({}) as never);
+    expect(await reasonFrom(router, { ...withId, verb: Verb.SET_API_KEY })).toBe(first.reason);
+    expect(refusals).toHaveLength(1);
+  },
+);

@@ -2,6 +2,7 @@ import type { ServerHttp2Stream } from "node:http2";
 import { setTimeout as delay } from "node:timers/promises";
 import { commandFlags, EntryReader, EntryWriter, isRefusal, type Refusal, Verb } from "@corvo/protocol";
 import {
+  accessLost,
   type Command,
   goOn,
   loggedFlags,
@@ -45,6 +46,13 @@ const repeatableVerbs: ReadonlySet<number> = new Set([
   Verb.NOTES,
   Verb.NOTES_DELIVERED,
   Verb.SHARED_SETTINGS,
+]);
+
+/** Commands that change access. They were checked against the state of this node, so the next leader must check its caller again. */
+const accessVerbs: ReadonlySet<number> = new Set([
+  ...[Verb.SET_API_KEY, Verb.DELETE_API_KEY, Verb.AUTH_SECRET, Verb.END_SESSION, Verb.SET_SSO_SETTINGS],
+  ...[Verb.SET_ROLE, Verb.DELETE_ROLE, Verb.ASSIGN_ROLE, Verb.UNASSIGN_ROLE],
+  ...[Verb.CREATE_NAMESPACE, Verb.DELETE_NAMESPACE, Verb.SET_NAMESPACE_RATE_LIMIT],
 ]);
 
 /**
@@ -102,7 +110,8 @@ export class ToLeader implements Router {
   private start(command: Command, way: Item["way"], done: Item["done"]): void {
     const own = { ...command, body: command.body.slice() };
     const item = { command: own, way, untilMs: performance.now() + patienceMs, mayHaveRun: false, done };
-    if (this.replica.serving) void this.executeHere(item);
+    if (accessVerbs.has(command.verb)) void this.perform(own, way).then(done);
+    else if (this.replica.serving) void this.executeHere(item);
     else this.send(item);
   }
 
@@ -147,6 +156,8 @@ export class ToLeader implements Router {
       const leftMs = left[0].untilMs - performance.now();
       const leader = leftMs > 0 ? await this.membership.whenLeader(leftMs) : undefined;
       if (leader === undefined) return left.forEach((item) => void end(item, notLeader()));
+      left = left.filter(mayGoOn);
+      if (left.length === 0) return;
       if (this.replica.serving) {
         const own = left.map(async (item) => settle(item, await this.perform(item.command, item.way)));
         const settled = await Promise.all(own);
@@ -206,6 +217,13 @@ export class ToLeader implements Router {
     const answer = await this.perform({ ...command, takeRest }, way);
     return isRefusal(answer) ? answer : { ...answer, rest };
   }
+}
+
+/** False: its caller has lost its access while it waited, so it was refused. */
+function mayGoOn({ command, mayHaveRun, done }: Item): boolean {
+  const refusal = accessLost(command);
+  if (refusal !== undefined) done(mayHaveRun ? outcomeUnknown() : refusal);
+  return refusal === undefined;
 }
 
 /** False: the next leader can execute it, so it has no answer yet. */
