@@ -56,3 +56,24 @@ test("an enqueue to another namespace does not show whether its batch exists", a
     for (const batch_id of [real, invented])
       expect((await call("POST", "/enqueue", { queue: `beta::${queue}`, batch_id }, worker)).status).toBe(403);
 });
+
+test.each([
+  ["default", [..."abcdef"].map((end) => `default::named-${end}`)],
+  ...[..."abcdef"].map((end) => [`own-${end}`, [`own-${end}::`]] as const),
+] as const)("a queue that is written with the namespace %s is in its own shard", async (namespace, queues) => {
+  const key = as(await newKey({ name: "writer", role: "worker", namespace }));
+  for (const queue of queues) {
+    const add = async () => (await call("POST", "/enqueue", { queue, unique_key: "u" }, key)).json.status;
+    expect([await add(), await add()]).toEqual(["pending", "duplicate"]);
+  }
+});
+
+test("a fetch with a request ID that returns to a shard gets each job once, also when it is repeated", async () => {
+  const queues = [...inEachShard("first-"), inEachShard("again-")[0]];
+  for (const queue of queues) await call("POST", "/enqueue", { queue }, admin);
+  const request = { queues, workerId: "w", count: 10, requestId: "twice" };
+  for (let i = 0; i < 2; i++) {
+    const { jobs } = await auth.server.rpc.worker.fetchBatch(request, { headers: admin });
+    expect(jobs.map(({ queue }) => queue)).toEqual(queues);
+  }
+});

@@ -7,6 +7,7 @@ export const namespacePattern = /^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$/;
  */
 export function namespaceIn(fullName: string): string {
   const end = fullName.indexOf("::");
-  const namespace = fullName.slice(0, Math.max(0, end));
-  return end + 2 < fullName.length && namespacePattern.test(namespace) ? namespace : "";
+  if (end < 0 || end + 2 === fullName.length) return "";
+  const namespace = fullName.slice(0, end);
+  return namespacePattern.test(namespace) ? namespace : "";
 }

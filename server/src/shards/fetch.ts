@@ -1,5 +1,7 @@
-import type { Refusal } from "@corvo/protocol";
+import { hash } from "node:crypto";
+import { nodeRequestIdPrefix, type Refusal } from "@corvo/protocol";
 import type { Command, FetchReply, Replica, WaitingFetch } from "@corvo/replica";
+import { stringField, withText } from "./wire.js";
 
 /** Queues that follow each other in a fetch and are in the same shard. */
 export interface FetchRun {
@@ -8,6 +10,17 @@ export interface FetchRun {
   queues: readonly string[];
   /** The command for at most `count` jobs of these queues. */
   command(count: number): Command;
+}
+
+/** `request_id`, or `retry_id` of a frame. */
+const idField = 110;
+
+/** The fetch of a further run in one shard. With the ID of the first one, it would get the jobs of that one again. */
+export function withOwnId(body: Uint8Array, run: number): Uint8Array {
+  const id = stringField(body, idField);
+  if (id === "") return body;
+  const prefix = id.startsWith(nodeRequestIdPrefix) ? nodeRequestIdPrefix : "";
+  return withText(body, idField, `${prefix}run-${run}-${hash("sha256", id, "base64url")}`);
 }
 
 /** Rounds without a job that follow each other at once; then there is a pause. */

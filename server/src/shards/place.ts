@@ -41,11 +41,11 @@ export class Places {
     return rule === undefined ? unsupported(`verb ${command.verb}`) : rule(this, command);
   }
 
-  /** The name in the whole server of what the caller of a command calls so. */
+  /** The name in the whole server of what the caller of a command calls so. It may write its own namespace before it. */
   fullName({ namespace }: Pick<Command, "namespace">, name: string): string {
-    if (namespace === "") return name;
-    const prefix = `${namespace}::`;
-    return name.startsWith(prefix) ? name : prefix + name;
+    const written = namespace || "default";
+    const own = namespaceIn(name) === written ? name.slice(written.length + 2) : name;
+    return namespace === "" ? own : `${namespace}::${own}`;
   }
 
   queue(command: Pick<Command, "namespace">, name: string): number {

@@ -1,14 +1,21 @@
 import { Writer } from "@corvo/gen/corvo/fast/runtime.js";
 import { encodeBatchPartCommand } from "@corvo/gen/corvo/internal/v1/log_fast.js";
 import { LifecycleStreamRequestReader } from "@corvo/gen/corvo/v1/worker_fast.js";
-import { isRefusal, limits, type Refusal, shardOfQueue, Verb } from "@corvo/protocol";
-import { type Command, internalCommand, type Replica, type ReplicaCounters, type Reply } from "@corvo/replica";
+import { isRefusal, limits, type Refusal, Verb } from "@corvo/protocol";
+import {
+  accessLost,
+  type Command,
+  internalCommand,
+  type Replica,
+  type ReplicaCounters,
+  type Reply,
+} from "@corvo/replica";
 import { AfterNotes } from "./after-notes.js";
 import { addAsBatch, callbackField, onlySome } from "./as-batch.js";
 import { type Courier, shareSettings } from "./duties.js";
 import { Elsewhere } from "./elsewhere.js";
 import type { ShardedEngine } from "./engine.js";
-import { type FetchRun, fetchFromShards } from "./fetch.js";
+import { type FetchRun, fetchFromShards, withOwnId } from "./fetch.js";
 import type { ArchiveAccess, ReplicaAccess } from "./interfaces.js";
 import { joined } from "./join.js";
 import { type Destination, Places, stepJobs } from "./place.js";
@@ -18,7 +25,6 @@ import { divide, frameFields, hasField, itemsOf, numberField, type Part, stringF
 
 type Given<Name extends keyof Replica> = Replica[Name] extends (...given: infer P) => unknown ? P : never;
 
-const encoder = new TextEncoder();
 const sharedVerbs: ReadonlySet<number> = new Set([
   Verb.SET_POLICY,
   Verb.DELETE_POLICY,
@@ -64,7 +70,7 @@ export class ShardedReplica implements ReplicaAccess {
   /** The same after finished jobs were found that are not where their IDs say. */
   private async submitFound(given: Command, reply: Reply): Promise<void> {
     const command = { ...given, body: given.body.slice() };
-    const refusal = await this.elsewhere.look(command);
+    const refusal = (await this.elsewhere.look(command)) ?? accessLost(command);
     if (refusal !== undefined) reply.refused(refusal);
     else this.submitPlaced(command, reply);
   }
@@ -103,7 +109,7 @@ export class ShardedReplica implements ReplicaAccess {
     const command = { ...given, body: given.body.slice() };
     const refusal = this.engine.remembers(command.verb, command.namespace, command.body)
       ? undefined
-      : ((await this.parts[home].dryRun(command)) ?? (await this.foreignRefusal(command, home)));
+      : ((await this.parts[home].dryRun(command)) ?? (await this.foreignRefusal(command, home)) ?? accessLost(command));
     if (refusal !== undefined) reply.refused(refusal);
     else this.parts[home].submit(command, this.afterNotes.after([[home], [0]], reply));
   }
@@ -126,7 +132,7 @@ export class ShardedReplica implements ReplicaAccess {
     const refusal = refusals.find((one) => one !== undefined);
     // In a frame, each job has an outcome of its own.
     if (refusal !== undefined && command.verb !== Verb.LIFECYCLE) return reply.refused(refusal);
-    const to = this.placeOf(command);
+    const to = accessLost(command) ?? this.placeOf(command);
     if (isRefusal(to)) reply.refused(to);
     else if (typeof to === "number") this.submitToOne(command, to, reply);
     else if (command.verb === Verb.ENQUEUE_BATCH) void this.addAll(command, to, reply);
@@ -189,7 +195,7 @@ export class ShardedReplica implements ReplicaAccess {
   /** All jobs or none, as far as shards can know: each one checks its part before the first one adds anything. */
   private async addAll(command: Command, parts: readonly Part[], reply: Reply): Promise<void> {
     const given = { ...command, body: command.body.slice() };
-    const refusal = await this.dryRun(given);
+    const refusal = (await this.dryRun(given)) ?? accessLost(given);
     if (refusal !== undefined) reply.refused(refusal);
     else this.submitParts(given, parts, reply);
   }
@@ -262,7 +268,7 @@ export class ShardedReplica implements ReplicaAccess {
   }
 
   fetch(...[command, queues, waitMs, reply, onSleep]: Given<"fetch">): void {
-    const shards = queues.map((queue) => shardOfQueue(encoder.encode(queue), this.parts.length));
+    const shards = queues.map((queue) => this.places.queue({ namespace: "" }, queue));
     if (shards.every((shard) => shard === shards[0]))
       return this.parts[shards[0] ?? 0].fetch(command, queues, waitMs, reply, onSleep);
     const fields = fetchFields[command.verb];
@@ -282,11 +288,15 @@ export class ShardedReplica implements ReplicaAccess {
     let run = -1;
     const runs = shards.map((shard, i) => (i === 0 || shard !== shards[i - 1] ? ++run : run));
     let at = 0;
-    return divide(command.body, { [fields.queues]: () => runs[at++] }).map(({ shard: run, body }) => ({
-      replica: this.parts[shards[runs.indexOf(run)]],
-      queues: queues.filter((_, i) => runs[i] === run),
-      command: (count) => ({ ...command, body: fields.count === 0 ? body : withNumber(body, fields.count, count) }),
-    }));
+    return divide(command.body, { [fields.queues]: () => runs[at++] }).map(({ shard: run, body: given }) => {
+      const first = runs.indexOf(run);
+      const body = shards.indexOf(shards[first]) === first ? given : withOwnId(given, run);
+      return {
+        replica: this.parts[shards[first]],
+        queues: queues.filter((_, i) => runs[i] === run),
+        command: (count) => ({ ...command, body: fields.count === 0 ? body : withNumber(body, fields.count, count) }),
+      };
+    });
   }
 
   /** Other nodes may lead the other shards. */

@@ -38,7 +38,7 @@ export function applyNotes(s: State, c: Command): Refusal | undefined {
     fresh.every((bytes) => {
       const n = note.read(bytes, 0, bytes.length);
       s.tenant = tenantOf(numberedNamespace(s, bytes, n.namespaceStart, n.namespaceEnd));
-      // This shard has no number left for the namespace, so it can have nothing of it.
+      // This shard has no number left for the namespace. The note is lost, also one with a job: see docs/security.md.
       return s.tenant.namespace === unknownNamespace || run(n);
     });
   const isKnown = each((n) => n.kind !== NoteKind.watchJob || !watchedStateUnknown(s, n.createdMs, n.seq));

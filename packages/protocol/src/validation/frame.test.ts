@@ -190,6 +190,15 @@ describe("frames", () => {
   });
 });
 
+test.each([
+  [-1, 2],
+  [0, 1000],
+])("a fetch of %i jobs from %i queues is not logged", (fetchCount, queues) => {
+  const enqueues = [{ queue: "q" }];
+  expect(check.check(encode({ fetchCount, queues: Array(queues).fill("q"), workerId: "w", enqueues }))).toBeUndefined();
+  expect([check.error, check.bytes]).toEqual(["", encode({ enqueues })]);
+});
+
 test("the jobs of a frame or a batch have a limit for their dependencies together", () => {
   const dependsOn = Array.from({ length: 1000 }, (_, i) => formatJobId(1, i));
   const jobs = [...Array(21).fill({ queue: "q", dependsOn }), { queue: "q" }];

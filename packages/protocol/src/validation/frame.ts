@@ -41,7 +41,7 @@ export class FrameCheck {
   refusedAcks: number[] = [];
   /** Positions of invalid jobs in the received frame, ascending. */
   refusedEnqueues: number[] = [];
-  /** True: the fetch is invalid, so the logged frame has none. */
+  /** True: the fetch is invalid, so the logged frame has none. That is no error if it asks for no jobs. */
   refusedFetch = false;
   /** One of its jobs depends on other jobs. */
   dependsOn = false;
@@ -63,7 +63,7 @@ export class FrameCheck {
   check(bytes: Uint8Array, options: ValidationOptions = defaultOptions): Refusal | undefined {
     this.bytes = bytes;
     try {
-      if (this.inspect(options)) return this.error === "" ? undefined : this.without();
+      if (this.inspect(options)) return this.without();
     } catch (error) {
       return malformed(LifecycleStreamRequestSchema, error);
     }
@@ -76,7 +76,7 @@ export class FrameCheck {
     this.bytes = again;
     if (!this.inspect(options))
       throw new Error("corvo.v1.LifecycleStreamRequest: still not canonical after it was encoded again");
-    return this.error === "" ? undefined : this.without();
+    return this.without();
   }
 
   /** False: the frame is not canonical and must be encoded again. */
@@ -95,6 +95,7 @@ export class FrameCheck {
     for (let i = 0; i < r.queuesCount; i++) mustBeUtf8(r.buf, r.queuesStart[i], r.queuesEnd[i], "queues");
     if (r.acksCount > 0 && !this.inspectAcks(r, options)) return false;
     if (r.fetchCount > 0) this.inspectFetch(r);
+    else this.refusedFetch = r.fetchCount < 0 || r.queuesCount > limits.fetchQueuesMax;
     return r.enqueuesCount === 0 || this.inspectEnqueues(r, options);
   }
 
@@ -151,6 +152,7 @@ export class FrameCheck {
 
   /** Encodes the frame without its invalid parts. The others are copied unchanged. */
   private without(): undefined {
+    if (this.error === "" && !this.refusedFetch) return undefined;
     const { frame: r } = this;
     const { buf } = r;
     const w = new Writer(r.end);
