@@ -4,7 +4,7 @@ import { shardOfQueue } from "@corvo/protocol";
 import { expect, test } from "vitest";
 import { examineBackupFile } from "../src/index.js";
 import { AuthServer, admin, as } from "./auth-server.js";
-import { temporaryDirectory } from "./harness.js";
+import { serve, temporaryDirectory } from "./harness.js";
 
 const auth = new AuthServer({ "raft-shards": "2" });
 const { call, newKey } = auth;
@@ -76,4 +76,31 @@ test("a fetch with a request ID that returns to a shard gets each job once, also
     const { jobs } = await auth.server.rpc.worker.fetchBatch(request, { headers: admin });
     expect(jobs.map(({ queue }) => queue)).toEqual(queues);
   }
+});
+
+test("a namespace has a mebibyte of policies, also if it sets them all at once", async () => {
+  const headers = as(await newKey({ name: "rules", role: "operator", namespace: "rules" }));
+  const policy = { name: "p", tags_json: `{"a":"b"${" ".repeat(16_000)}}` };
+  const set = async (): Promise<string> => {
+    const init = { method: "POST", headers: { ...headers, "content-type": "application/json" } };
+    const url = `${auth.server.url}/corvo.v1.AgentService/SetApprovalPolicy`;
+    return (await fetch(url, { ...init, body: JSON.stringify(policy) })).text();
+  };
+  const answers = await Promise.all(Array.from({ length: 70 }, set));
+  expect(answers.filter((text) => text.includes("a namespace can have 1 MiB"))).toHaveLength(5);
+});
+
+test("chains and moves do not go to a shard whose memory is full", async () => {
+  const { rest } = await serve({ "raft-shards": "2", "max-memory": "64MiB" });
+  const [from, to] = inEachShard("memory-");
+  const id = await rest.add(from);
+  const payload = "x".repeat(250_000);
+  while ((await rest.post("enqueue", { queue: to, payload })).status === 201);
+  const answers = [
+    await rest.post("enqueue", { queue: from, chain: { steps: [{ queue: from }, { queue: to }] } }),
+    await rest.post(`jobs/${id}/move`, { queue: to }),
+    await rest.post("jobs/bulk", { action: "move", job_ids: [id], move_to_queue: to }),
+    await rest.post("jobs/bulk", { action: "move", job_ids: [id], move_to_queue: to, async: true }),
+  ];
+  expect(answers.map(({ json }) => json.reason)).toEqual(Array(4).fill("MEMORY_FULL"));
 });

@@ -1,6 +1,6 @@
 import { Engine, InvariantBroken, ProgramTooOld, snapshotArchiveEnd } from "@corvo/engine";
 import { ArchivedJobReader } from "@corvo/gen/corvo/internal/v1/job_fast.js";
-import type { Random } from "@corvo/protocol";
+import { limits, type Random } from "@corvo/protocol";
 import { confOf, encodeConf } from "@corvo/raft";
 import {
   type ArchiveExport,
@@ -208,6 +208,8 @@ export async function divideBackup(
   cluster?: string,
 ): Promise<RestoredBackup> {
   const { engine, ...found } = await examineBackup(backup, cluster);
+  if (engine.sharedSettings().length > limits.sharedSettingsBytesMax)
+    throw new RestoreImpossible("the backup cannot be divided, because its policies and webhooks have more than 8 MiB");
   engine.settle();
   const finished = engine.finishedLinks(shards);
   for await (const record of validRecords(backup, engine)) finished.add(record);

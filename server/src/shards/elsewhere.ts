@@ -98,9 +98,12 @@ function* idsIn({ verb, flags, body }: Command): Generator<Id[]> {
   yield texts.map(parseJobId).filter((id) => id !== undefined);
 }
 
-/** The ID in a BulkItem, whose body may contain the record of a finished job. */
-export function jobOfItem(item: Uint8Array): string {
+/** The request in a BulkItem, whose body may contain the record of a finished job. */
+export function requestOfItem(item: Uint8Array): Uint8Array {
   const body = messageField(item, 3);
-  const isFinished = numberField(item, 2) === commandFlags.finishedJob;
-  return stringField(isFinished ? messageField(body, 1) : body, 1);
+  return numberField(item, 2) === commandFlags.finishedJob ? messageField(body, 1) : body;
+}
+
+export function jobOfItem(item: Uint8Array): string {
+  return stringField(requestOfItem(item), 1);
 }

@@ -9,6 +9,6 @@ test("every verb of clients has a rule that finds its shard", () => {
 test("verbs on one job or one queue get their rule from their request", () => {
   const queueVerbs = [Verb.PAUSE_QUEUE, Verb.DESTROY_QUEUE, Verb.SET_DEPTH_LIMIT, Verb.REMOVE_THROTTLE];
   for (const verb of queueVerbs) expect(rules[verb]).toBe(rules[Verb.FETCH]);
-  for (const verb of [Verb.FAIL, Verb.MOVE, Verb.REPLAY]) expect(rules[verb]).toBe(rules[Verb.ACK]);
+  for (const verb of [Verb.FAIL, Verb.RETRY, Verb.REPLAY]) expect(rules[verb]).toBe(rules[Verb.ACK]);
   expect(rules[Verb.ACK]).not.toBe(rules[Verb.FETCH]);
 });

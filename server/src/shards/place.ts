@@ -13,13 +13,13 @@ import {
   shardOfQueue,
   Verb,
 } from "@corvo/protocol";
-import type { Command } from "@corvo/replica";
+import type { Command, Replica } from "@corvo/replica";
 import { dividedBulk } from "./bulk.js";
-import { type Elsewhere, jobOfItem } from "./elsewhere.js";
+import { type Elsewhere, jobOfItem, requestOfItem } from "./elsewhere.js";
 import type { ShardedEngine } from "./engine.js";
 import { relationsFault } from "./relations.js";
 import { everybody, unsupported } from "./unsupported.js";
-import { divide, frameFields, itemsOf, messageField, type Part, stringField } from "./wire.js";
+import { divide, frameFields, itemsOf, messageField, numberField, type Part, stringField } from "./wire.js";
 
 const encoder = new TextEncoder();
 
@@ -30,11 +30,21 @@ type Rule = (place: Places, command: Command) => Destination;
 
 /** Finds the shards that a command concerns. */
 export class Places {
+  readonly shards: number;
+
   constructor(
     readonly engine: ShardedEngine,
-    readonly shards: number,
+    private readonly replicas: readonly Pick<Replica, "refusesNewWork">[],
     private readonly elsewhere: Pick<Elsewhere, "shardOf">,
-  ) {}
+  ) {
+    this.shards = replicas.length;
+  }
+
+  /** Why no more jobs may go to this queue from another shard than `from`. Its own shard cannot refuse them when they arrive. */
+  noRoomIn(command: Pick<Command, "namespace">, queue: string, from?: number): Refusal | undefined {
+    const shard = this.queue(command, queue);
+    return shard === from ? undefined : this.replicas[shard].refusesNewWork(namespaceIn(this.fullName(command, queue)));
+  }
 
   of(command: Command): Destination {
     const rule = rules[command.verb as Verb];
@@ -144,6 +154,10 @@ function ruleOfSubject(verb: ClientVerb): Rule | undefined {
 export const rules: Partial<Record<Verb, Rule>> = {
   ...Object.fromEntries(clientVerbs.map((verb) => [verb, ruleOfSubject(verb)])),
 
+  [Verb.MOVE]: (place, command) => {
+    const shard = ofJob(place, command) as number;
+    return place.noRoomIn(command, stringField(command.body, 2), shard) ?? shard;
+  },
   [Verb.FETCH]: ofQueue,
   [Verb.FETCH_BATCH]: ofQueue,
   [Verb.ENQUEUE]: (place, command) => {
@@ -187,13 +201,20 @@ export const rules: Partial<Record<Verb, Rule>> = {
   },
   [Verb.SEAL_BATCH]: (place, { body }) => place.entity("batch_", stringField(body, 1)),
 
-  [Verb.BULK_START]: dividedBulk,
+  [Verb.BULK_START]: (place, command) => {
+    const isMove = stringField(command.body, 1) === "move";
+    return (isMove && place.noRoomIn(command, stringField(command.body, 2))) || dividedBulk(place, command);
+  },
   [Verb.BULK_CANCEL]: (place, { body }) => {
     const id = stringField(body, 1);
     const parts = place.all(body).filter(({ shard }) => place.engine.inShard(shard, everybody).bulkTask(id));
     return parts.length > 0 ? parts : 0;
   },
-  [Verb.BULK_CHUNK]: (place, command) => parts(command, { 4: (item) => place.job(jobOfItem(item)) }),
+  [Verb.BULK_CHUNK]: (place, command) => {
+    const isMove = numberField(command.body, 3) === Verb.MOVE;
+    const full = isMove && place.noRoomIn(command, stringField(requestOfItem(messageField(command.body, 4)), 2));
+    return full || parts(command, { 4: (item) => place.job(jobOfItem(item)) });
+  },
   [Verb.SET_ERROR_GROUP]: (place, { body }) => {
     const queue = place.engine.errorGroup(stringField(body, 1))?.queue;
     return queue === undefined ? 0 : shardOfQueue(encoder.encode(queue), place.shards);

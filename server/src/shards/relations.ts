@@ -15,7 +15,7 @@ export function isPlain(r: EnqueueRequestReader): boolean {
     r.idempotencyKeyEnd > r.idempotencyKeyStart ||
     r.callbackUrlEnd > r.callbackUrlStart ||
     r.batchIdEnd > r.batchIdStart;
-  return !hasTexts && r.dependsOnCount === 0;
+  return !hasTexts && r.dependsOnCount === 0 && !r.hasChain;
 }
 
 /** Why a new job in this shard cannot have the relations that its request names. */
@@ -31,10 +31,7 @@ export function relationsFault(place: Places, command: Command, job: Uint8Array,
     const fault = dependencyFault(place, command, textOf(job, r.dependsOnStart[i], r.dependsOnEnd[i]), shard);
     if (fault !== undefined) return { ...fault, field: `depends_on[${i}]` };
   }
-  if (!r.hasChain || r.batchIdEnd === r.batchIdStart) return undefined;
-  return leavesShard(place, command, job, r, shard)
-    ? unsupported("a chain through queues of several shards in a batch", "chain")
-    : undefined;
+  return r.hasChain ? chainFault(place, command, r, shard) : undefined;
 }
 
 /** The part of a batch in this shard does not know the callback, so the shard of the batch says who may join. */
@@ -58,19 +55,21 @@ function dependencyFault(place: Places, command: Command, text: string, shard: n
     : undefined;
 }
 
-function leavesShard(
-  place: Places,
-  command: Command,
-  job: Uint8Array,
-  { chainStart, chainEnd }: EnqueueRequestReader,
-  shard: number,
-): boolean {
-  const c = chain.read(job, chainStart, chainEnd);
-  for (let i = 0; i < c.stepsCount; i++) {
-    step.read(job, c.stepsStart[i], c.stepsEnd[i]);
-    if (place.queue(command, textOf(job, step.queueStart, step.queueEnd)) !== shard) return true;
+function chainFault(place: Places, command: Command, r: EnqueueRequestReader, shard: number): Refusal | undefined {
+  const { buf } = r;
+  const c = chain.read(buf, r.chainStart, r.chainEnd);
+  const queueOf = (start: number, end: number): string =>
+    textOf(buf, step.read(buf, start, end).queueStart, step.queueEnd);
+  const queues = new Set(Array.from({ length: c.stepsCount }, (_, i) => queueOf(c.stepsStart[i], c.stepsEnd[i])));
+  if (r.batchIdEnd > r.batchIdStart && [...queues].some((queue) => place.queue(command, queue) !== shard))
+    return unsupported("a chain through queues of several shards in a batch", "chain");
+  if (c.hasOnFailure) queues.add(queueOf(c.onFailureStart, c.onFailureEnd));
+  if (c.hasOnExit) queues.add(queueOf(c.onExitStart, c.onExitEnd));
+  for (const queue of queues) {
+    const full = place.noRoomIn(command, queue, shard);
+    if (full !== undefined) return full;
   }
-  return false;
+  return undefined;
 }
 
 /** A batch that jobs of another shard want to join. */

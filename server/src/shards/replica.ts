@@ -12,7 +12,7 @@ import {
 } from "@corvo/replica";
 import { AfterNotes } from "./after-notes.js";
 import { addAsBatch, callbackField, onlySome } from "./as-batch.js";
-import { type Courier, shareSettings } from "./duties.js";
+import type { Courier } from "./duties.js";
 import { Elsewhere } from "./elsewhere.js";
 import type { ShardedEngine } from "./engine.js";
 import { type FetchRun, fetchFromShards, withOwnId } from "./fetch.js";
@@ -20,17 +20,11 @@ import type { ArchiveAccess, ReplicaAccess } from "./interfaces.js";
 import { joined } from "./join.js";
 import { type Destination, Places, stepJobs } from "./place.js";
 import { type WantedPart, wantedParts } from "./relations.js";
+import { SharedSettings } from "./shared-settings.js";
 import { shardOfWholeFrame } from "./whole-frame.js";
 import { divide, frameFields, hasField, itemsOf, numberField, type Part, stringField, withNumber } from "./wire.js";
 
 type Given<Name extends keyof Replica> = Replica[Name] extends (...given: infer P) => unknown ? P : never;
-
-const sharedVerbs: ReadonlySet<number> = new Set([
-  Verb.SET_POLICY,
-  Verb.DELETE_POLICY,
-  Verb.SET_WEBHOOK,
-  Verb.DELETE_WEBHOOK,
-]);
 
 /** Numbers of the fields of a fetch: its queues, and how many jobs it wants. */
 const fetchFields: Readonly<Record<number, { queues: number; count: number }>> = {
@@ -47,6 +41,7 @@ export class ShardedReplica implements ReplicaAccess {
   private readonly counted = { twice: 0 };
   private readonly elsewhere: Elsewhere;
   private readonly afterNotes: AfterNotes;
+  private readonly settings: SharedSettings;
 
   constructor(
     private readonly parts: readonly Replica[],
@@ -57,7 +52,8 @@ export class ShardedReplica implements ReplicaAccess {
   ) {
     this.elsewhere = new Elsewhere(engine, archive);
     this.afterNotes = new AfterNotes(parts, couriers);
-    this.places = new Places(engine, parts.length, this.elsewhere);
+    this.places = new Places(engine, parts, this.elsewhere);
+    this.settings = new SharedSettings(parts);
     this.waiters = waitersOf(parts, this.counted);
     this.counters = countersOf(parts);
   }
@@ -91,10 +87,8 @@ export class ShardedReplica implements ReplicaAccess {
   private submitToOne(command: Command, shard: number, reply: Reply): void {
     if (command.verb === Verb.STEP && this.foreignJobs(command, shard).length > 0)
       return void this.submitStep(command, shard, reply);
-    const own = sharedVerbs.has(command.verb)
-      ? this.sharing(reply)
-      : this.afterNotes.reply(command.verb, [shard], reply);
-    this.parts[shard].submit(command, own);
+    if (this.settings.concerns(command)) void this.settings.submit(command, reply);
+    else this.parts[shard].submit(command, this.afterNotes.reply(command.verb, [shard], reply));
   }
 
   /** The jobs of a step that go to other shards, with their shards. */
@@ -147,19 +141,6 @@ export class ShardedReplica implements ReplicaAccess {
     if (isRefusal(registered)) return registered;
     const opened = await this.parts[shard].call(command);
     return isRefusal(opened) ? opened : undefined;
-  }
-
-  /** Answers when all shards have the settings that a command has changed. */
-  private sharing(reply: Reply): Reply {
-    return {
-      refused: reply.refused,
-      answer: (bytes, granted) => {
-        const own = bytes.slice();
-        void shareSettings(this.parts).then((refusal) =>
-          refusal === undefined ? reply.answer(own, granted) : reply.refused(onlySome(refusal)),
-        );
-      },
-    };
   }
 
   call(command: Command): Promise<Uint8Array | Refusal> {

@@ -255,9 +255,9 @@ export function waitingFor(s: State, namespace: number, other: Uint8Array, max: 
 }
 
 /** True if jobs wait for this one. */
-export function hasDependents(s: State, seq: number, createdMs: number): boolean {
+export function hasDependents(s: State, seq: number, createdMs: number, namespace: number): boolean {
   putJobId(id, 0, createdMs, seq);
-  return headOf(s, s.tenant.namespace, id, 0, id.length) !== -1;
+  return headOf(s, namespace, id, 0, id.length) !== -1;
 }
 
 const foreignId = new JobIdReader();

@@ -10,7 +10,7 @@ import { keepHold } from "../budget/holds.js";
 import { NoteKind } from "../notes/kinds.js";
 import { sendNote } from "../notes/send.js";
 import { shardOfFullName } from "../notes/shard-of.js";
-import { isFinished, keepFence, putRecord, record, voidRecord } from "../state/archive-record.js";
+import { isFinished, keepFence, putRecord, queueOfRecord, record, voidRecord } from "../state/archive-record.js";
 import type { Command } from "../state/command.js";
 import { addToCount, countOf } from "../state/counts.js";
 import { countJobMemory } from "../state/job-memory.js";
@@ -61,7 +61,9 @@ function boundJob(s: State, row: number): string | undefined {
 }
 
 function boundRecord(s: State): string | undefined {
-  return hasDependents(s, record.seq, record.createdMs) ? "that is linked to others" : undefined;
+  return hasDependents(s, record.seq, record.createdMs, queueOfRecord(s).namespace)
+    ? "that is linked to others"
+    : undefined;
 }
 
 function takeRecord(s: State, c: Command, queue: Uint8Array): MovedJobInit {

@@ -1,7 +1,7 @@
 import { putInt32, putText, putUint64, WireError } from "@corvo/gen/corvo/fast/runtime.js";
 import { AgentConfigReader, EnqueueRequestReader, EnqueueResponseTag } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { TimestampReader } from "@corvo/gen/google/protobuf/timestamp_fast.js";
-import { durationMs, limits, namespaceIn, type Refusal, rangeIs, refuse } from "@corvo/protocol";
+import { durationMs, limits, namespaceIn, type Refusal, rangeIs, refuse, Verb } from "@corvo/protocol";
 import { hasRelations, linkJob, relationsRefusal } from "../batch/join.js";
 import { heldIdempotencyKey, takeIdempotencyKey } from "../idempotency-key.js";
 import { NoteKind } from "../notes/kinds.js";
@@ -86,7 +86,8 @@ function add(s: State, r: EnqueueRequestReader, given: JobNumbers | undefined): 
   if (refusal !== undefined) return refusal;
   const dueMs = dueOf(s, r);
   if (r.hasAgent) agent.read(buf, r.agentStart, r.agentEnd);
-  if (known === undefined && isForElsewhere(s, r)) return addElsewhere(s, r, dueMs);
+  if (known === undefined && isForElsewhere(s, r))
+    return placedVerbs.has(s.command.verb) ? inOtherShard : addElsewhere(s, r, dueMs);
   const joins = hasRelations(s, r);
   const no = joins ? relationsRefusal(s, r) : undefined;
   if (no !== undefined) return no;
@@ -128,6 +129,10 @@ function add(s: State, r: EnqueueRequestReader, given: JobNumbers | undefined): 
   }
   return { outcome: dueMs > 0 ? EnqueueOutcome.scheduled : EnqueueOutcome.pending, seq, createdMs };
 }
+
+/** The server sends their jobs to the right shard. As notes, these would skip its checks. */
+const placedVerbs: ReadonlySet<Verb> = new Set([Verb.ENQUEUE, Verb.ENQUEUE_BATCH, Verb.LIFECYCLE]);
+const inOtherShard = refuse("UNSUPPORTED", "the queue belongs to another shard", { field: "queue" });
 
 /** A new queue of another shard: the server sends all other jobs to their shard itself. */
 function isForElsewhere(s: State, r: EnqueueRequestReader): boolean {
