@@ -1,6 +1,5 @@
 import { randomUUID } from "node:crypto";
 import type { DocumentRecord } from "@corvo/engine";
-import { namespaceIn } from "@corvo/protocol";
 import { type Call, RpcError } from "@corvo/transport";
 import { type Principal, principalOf } from "../auth/principal.js";
 import type { Group } from "../group.js";
@@ -102,8 +101,8 @@ export function queuesOf({ queues }: Pick<Wish, "queues">): string[] {
 
 /** What the names of a tenant's queues begin with in the whole server. Empty: the default tenant. */
 export function tenantPrefix(queue: string): string {
-  const namespace = namespaceIn(queue);
-  return namespace && `${namespace}::`;
+  const end = queue.indexOf("::");
+  return end === -1 ? "" : queue.slice(0, end + 2);
 }
 
 /**
