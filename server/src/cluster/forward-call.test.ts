@@ -47,6 +47,18 @@ afterAll(async () => {
   for (const end of ends.reverse()) await end();
 });
 
+/** A member that calls itself as its leader. */
+async function peer() {
+  const links = new TlsLinks({ credentials: { keys: [new Uint8Array(32)] } });
+  const http = new PeerHttp(links);
+  const listener = await links.listen("127.0.0.1:0", () => ({ bytes() {}, closed() {} }));
+  ends.push(
+    () => listener.close(),
+    () => http.close(),
+  );
+  return { http, listener };
+}
+
 test("bodies that are kept for another try count in the budget until their calls end", async () => {
   const rest = new Rest(await follower(cluster));
   const kept = [rest.post("a", "x".repeat(40_000)), rest.post("a", "x".repeat(40_000))];
@@ -101,13 +113,7 @@ test("a call ends when connections to the leader find nobody who answers", async
 }, 15_000);
 
 test.each([true, false])("a leader is lost while it executes a call: it may be repeated: %s", async (mayRepeat) => {
-  const links = new TlsLinks({ credentials: { keys: [new Uint8Array(32)] } });
-  const http = new PeerHttp(links);
-  const listener = await links.listen("127.0.0.1:0", () => ({ bytes() {}, closed() {} }));
-  ends.push(
-    () => listener.close(),
-    () => http.close(),
-  );
+  const { http, listener } = await peer();
   let calls = 0;
   http.on("/", (stream) => {
     stream.on("error", () => {});
@@ -125,13 +131,7 @@ test.each([
   [2, 201],
   [5, 400],
 ])("a call with %i headers of 40 KB gets status %i at its first try", async (count, status) => {
-  const links = new TlsLinks({ credentials: { keys: [new Uint8Array(32)] } });
-  const http = new PeerHttp(links);
-  const listener = await links.listen("127.0.0.1:0", () => ({ bytes() {}, closed() {} }));
-  ends.push(
-    () => listener.close(),
-    () => http.close(),
-  );
+  const { http, listener } = await peer();
   http.on("/", (stream) => stream.on("error", () => {}).respond({ ":status": 201 }, { endStream: true }));
   const whenLeader = vi.fn(async () => ({ peerAddress: listener.address }));
   const headers = Object.fromEntries(Array.from({ length: count }, (_, i) => [`x-${i}`, "a".repeat(40_000)]));
@@ -164,13 +164,7 @@ test.each([
 });
 
 test("a call that loses the leader each time is given up at the tenth loss", async () => {
-  const links = new TlsLinks({ credentials: { keys: [new Uint8Array(32)] } });
-  const http = new PeerHttp(links);
-  const listener = await links.listen("127.0.0.1:0", () => ({ bytes() {}, closed() {} }));
-  ends.push(
-    () => listener.close(),
-    () => http.close(),
-  );
+  const { http, listener } = await peer();
   let calls = 0;
   http.on("/", (stream) => {
     calls++;

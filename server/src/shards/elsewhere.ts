@@ -28,9 +28,9 @@ const blocksField = BulkStartCommandSchema.field.blocks.number;
  * in the state of their shard.
  */
 export class Elsewhere {
-  /** Shards by sequence. */
   /** Calls of `look` that run. What they have found must stay until they end. */
   private looking = 0;
+  /** Shards by sequence. */
   private readonly found = new Map<number, number>();
 
   constructor(
