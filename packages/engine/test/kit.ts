@@ -168,13 +168,32 @@ export class Bench {
     return found === undefined ? undefined : this.engine.readArchived(found.bytes, found.place);
   }
 
-  async restored(): Promise<Engine> {
-    const cut = this.engine.cut();
-    const chunks: Uint8Array[] = [];
-    for (let chunk = cut.next(); chunk !== undefined; chunk = cut.next()) chunks.push(chunk);
-    cut.release();
-    return Engine.restore(this.options, stream(chunks));
+  restored(): Promise<Engine> {
+    return restarted(this.engine, this.options);
   }
+
+  /**
+   * Applies the kept log to a replica that starts from a snapshot before each entry, and returns the first index after which
+   * it differs from one that never stopped. What an engine derives from its state is not in a snapshot, and only shows in this way.
+   */
+  async differsAfterRestart(): Promise<number | undefined> {
+    const options = { ...this.options, archive: new MemoryArchive() };
+    const steady = new Engine(options);
+    for (const { entry, index } of this.log) {
+      const other = await restarted(steady, options);
+      for (const engine of [steady, other]) engine.apply(entry, index, 1);
+      if (JSON.stringify(other.stateHash) !== JSON.stringify(steady.stateHash)) return index;
+    }
+    return undefined;
+  }
+}
+
+function restarted(engine: Engine, options: EngineOptions): Promise<Engine> {
+  const cut = engine.cut();
+  const chunks: Uint8Array[] = [];
+  for (let chunk = cut.next(); chunk !== undefined; chunk = cut.next()) chunks.push(chunk);
+  cut.release();
+  return Engine.restore(options, stream(chunks));
 }
 
 /** Simulates reading a file: each chunk is part of a buffer that is reused for the next one. */

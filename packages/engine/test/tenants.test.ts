@@ -17,7 +17,7 @@ import {
 } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { EnqueueResponseSchema, FetchResponseSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { commandFlags, parseJobId, Verb } from "@corvo/protocol";
-import { expect, test } from "vitest";
+import { expect, onTestFinished, test } from "vitest";
 import { type Answer, Bench } from "./kit.js";
 
 const body = (write: (w: Writer) => void): Uint8Array => {
@@ -54,6 +54,8 @@ class Caller {
 
 function callers() {
   const bench = new Bench();
+  bench.keepLog = true;
+  onTestFinished(async () => expect(await bench.differsAfterRestart()).toBeUndefined());
   const [acme, beta, plain] = ["acme", "beta", "default"].map((name) => new Caller(bench, name));
   return { bench, acme, beta, plain, admin: new Caller(bench) };
 }
@@ -270,4 +272,14 @@ test("one step through a tenant's live jobs passes a limited number of other job
   const reads = bench.engine.reads({ flags: 0, namespace: "acme" });
   expect(reads.liveFrom(0, 500)).toEqual({ jobs: [], next: 10_000 });
   expect(reads.liveFrom(10_000, 500)).toMatchObject({ jobs: [{ id }], next: undefined });
+});
+
+test("the webhook of a namespace gets its events, and no others, after a start from a snapshot", async () => {
+  const { bench, acme } = callers();
+  const hook = { url: "https://hooks.example/", events: ["enqueued"], enabled: true };
+  acme.apply(Verb.SET_WEBHOOK, (w) => encodeSetWebhookRequest(w, hook));
+  bench.engine = await bench.restored();
+  for (const caller of [new Caller(bench, "undefined"), acme]) caller.enqueue({ queue: "mail" });
+  const [{ serial }] = bench.engine.webhooks();
+  expect(bench.engine.webhookDeliveries(serial, undefined, 9).map(({ queue }) => queue)).toEqual(["acme::mail"]);
 });

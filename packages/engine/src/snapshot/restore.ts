@@ -171,8 +171,8 @@ class Restore {
     s.entities.restored(h.entityRows, h.entitySerial);
     s.counters.restored(h.counterRows, h.counterMinute, s.queueBySerial);
     s.arena.restored();
+    namespacesRestored(s); // first, because the others need the names
     s.outbox.refresh();
-    namespacesRestored(s);
     schedulesRestored(s);
     batchesRestored(s);
     depthsRestored(s);
