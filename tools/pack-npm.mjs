@@ -85,7 +85,7 @@ async function cli(copy, stage) {
     "packages/cli/dist/codeq.mjs",
     "server/dist/server.mjs",
     "server/dist/tracing/export-thread.js",
-    "server/dist/tracing/readable-span.js",
+    "server/dist/tracing/otlp.js",
     ...["sender-thread", "client", "addresses", "names"].map((name) => `server/dist/webhooks/${name}.js`),
     "packages/view/dist/worker.mjs",
     "packages/raft/core.wasm",

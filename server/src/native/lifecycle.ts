@@ -9,7 +9,8 @@ import type { Cluster } from "../cluster/cluster.js";
 import type { Group } from "../group.js";
 import { checkedJson } from "../rpc/checked-json.js";
 import { toCommand } from "../rpc/commands.js";
-import { namespaceName, namespaceOfJobs, toRpcError } from "../rpc/context.js";
+import { namespaceName, namespaceOfJobs, readsOf, toRpcError } from "../rpc/context.js";
+import type { ReadAccess } from "../shards/interfaces.js";
 import { frameWithTrace, traceparentOf, tracing } from "../tracing/carry.js";
 import { FrameReport } from "./frame-report.js";
 
@@ -97,6 +98,9 @@ class LifecycleStream implements BidiStream {
   private stopSleeping: (() => void) | undefined;
   /** Trace context of the stream, for jobs without their own. */
   private readonly traceparent: string | undefined;
+  private readonly contexts: Pick<ReadAccess, "traceparentOfLive"> = {
+    traceparentOfLive: (id) => readsOf(this.context, this.call).traceparentOfLive(id),
+  };
 
   constructor(
     private readonly context: Group,
@@ -253,8 +257,7 @@ class LifecycleStream implements BidiStream {
   private work(report: FrameReport): Promise<void> {
     return new Promise((done, reject) => {
       const query = this.allowed(report);
-      const { engine } = this.context.replica;
-      const spans = tracing.jobs?.frame(this.traceparent, query.command.body, this.check.frame, engine);
+      const spans = tracing.jobs?.frame(this.traceparent, query.command.body, this.check.frame, this.contexts);
       if (spans) {
         if (spans.body !== query.command.body) query.command = { ...query.command, body: spans.body };
       } else if (this.traceparent !== undefined && report.adds)

@@ -26,7 +26,7 @@ import { traceAcks, tracing, withTrace } from "../tracing/carry.js";
 import { callOf } from "./call-context.js";
 import { checkStep, submitFor } from "./changes.js";
 import { checkedJson } from "./checked-json.js";
-import { callerOf, clientOfCall, namespaceOfJobs, toRpcError } from "./context.js";
+import { callerOf, clientOfCall, namespaceOfJobs, readsOf, toRpcError } from "./context.js";
 
 type CommandMethod<M> =
   M extends DescMethodUnary<infer I, infer O>
@@ -150,7 +150,7 @@ export function validated(
   });
   if (isRefusal(valid)) throw toRpcError(valid);
   if (tracing.jobs !== undefined && rule.verb === Verb.ACK_BATCH)
-    traceAcks(tracing.jobs, call, group.replica.engine, valid.body);
+    traceAcks(tracing.jobs, call, readsOf(group, call), valid.body);
   // The hash does not include the trace context, which differs when a request is repeated.
   const body = rule.addsJobs ? withTrace(call, rule.verb, valid.body) : valid.body;
   return { command: toCommand(group, call, rule.verb, body, valid), valid };

@@ -216,7 +216,7 @@ export const serverFlags: readonly ServerFlag[] = [
     kind: "text",
     default: "",
     description:
-      "OTLP/HTTP collector, host:port or a URL, like OTEL_EXPORTER_OTLP_ENDPOINT; without one, spans are written to stdout",
+      "OTLP/HTTP collector, host:port or a URL, like OTEL_EXPORTER_OTLP_ENDPOINT; without one, spans are written to stdout as lines of JSON",
   },
   {
     name: "log-format",

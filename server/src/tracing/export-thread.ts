@@ -1,40 +1,37 @@
-// The thread that encodes and sends spans. It answers its start and each batch with `null`, and reports problems as texts.
+// The thread that sends spans. It answers its start and the end of each export with `null`, and reports problems as texts.
 // `null` instead of a batch ends it.
-import { getPriority, setPriority } from "node:os";
 import { type MessagePort, parentPort, workerData } from "node:worker_threads";
 import { DiagLogLevel, diag } from "@opentelemetry/api";
-import { OTLPTraceExporter } from "@opentelemetry/exporter-trace-otlp-http";
-import { detectResources, envDetector, resourceFromAttributes } from "@opentelemetry/resources";
-import { BatchSpanProcessor, ConsoleSpanExporter } from "@opentelemetry/sdk-trace-node";
-import { readableSpan } from "./readable-span.js";
-import type { SpanRecord } from "./span.js";
-import type { ExportOptions } from "./span-export.js";
+import { convertLegacyHttpOptions, createOtlpHttpExportDelegate } from "@opentelemetry/otlp-exporter-base/node-http";
+import { detectResources, envDetector } from "@opentelemetry/resources";
+import { requestJson } from "./otlp.js";
+import type { Batch, ExportOptions } from "./span-export.js";
 
 const problemCharsMax = 300;
-/** Printed spans that nothing reads. */
-const unreadBytesMax = 16 * 1024 * 1024;
-/** Requests come first if there is more work than cores. Beside a busy thread, this one gets a tenth of a core. */
-const niceness = 10;
 
 const port = parentPort as MessagePort;
-const { url, resource: attributes } = workerData as ExportOptions;
-const resource = detectResources({ detectors: [envDetector] }).merge(resourceFromAttributes(attributes));
+const options = workerData as ExportOptions;
 const report = (problem: string): void => port.postMessage(problem.slice(0, problemCharsMax));
 diag.setLogger({ error: report, warn: report, info() {}, debug() {}, verbose() {} }, DiagLogLevel.WARN);
-const processor = new BatchSpanProcessor(
-  url === undefined ? new ConsoleSpanExporter() : new OTLPTraceExporter({ url }),
-);
+const resource = { ...detectResources({ detectors: [envDetector] }).attributes, ...options.resource };
+const collector = options.url === undefined ? undefined : collectorAt(options.url);
 
-port.on("message", (batch: SpanRecord[] | null) => {
-  if (batch === null)
-    return void processor
-      .shutdown()
-      .catch((cause) => report(String(cause)))
-      .finally(() => port.close());
-  if (process.stdout.writableLength > unreadBytesMax) report("the standard output is not being read");
-  else for (const record of batch) processor.onEnd(readableSpan(record, resource));
-  port.postMessage(null);
+port.on("message", (batch: Batch | null) => {
+  if (batch === null) return void Promise.resolve(collector?.shutdown()).finally(() => port.close());
+  const request = requestJson(resource, batch.scope, batch.spans);
+  if (collector === undefined) return void process.stdout.write(request, () => port.postMessage(null));
+  collector.export(request, ({ error }) => {
+    if (error !== undefined) report(error.message || String((error as NodeJS.ErrnoException).code));
+    port.postMessage(null);
+  });
 });
-// Applies to this thread; on other systems it would change the whole process. Only root may raise a priority.
-if (process.platform === "linux") setPriority(Math.max(niceness, getPriority()));
 port.postMessage(null);
+
+/** OpenTelemetry's client, with its retries and its variables for headers, certificates, compression and timeouts. */
+function collectorAt(url: string) {
+  const settings = convertLegacyHttpOptions({ url }, "TRACES", "v1/traces", { "Content-Type": "application/json" });
+  return createOtlpHttpExportDelegate(settings, {
+    serializeRequest: (request: Uint8Array) => request,
+    deserializeResponse: (response) => JSON.parse(Buffer.from(response).toString() || "{}"),
+  });
+}

@@ -9,12 +9,11 @@ import {
   LifecycleStreamResponseReader,
 } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { LifecycleStreamRequestSchema, LifecycleStreamResponseSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
-import { isSpanContextValid, ROOT_CONTEXT, SpanStatusCode } from "@opentelemetry/api";
-import { emptyResource } from "@opentelemetry/resources";
-import { type ReadableSpan, SamplingDecision, TraceIdRatioBasedSampler } from "@opentelemetry/sdk-trace-node";
+import { isSpanContextValid, ROOT_CONTEXT } from "@opentelemetry/api";
+import { SamplingDecision, TraceIdRatioBasedSampler } from "@opentelemetry/sdk-trace-node";
 import { afterEach, expect, it, vi } from "vitest";
 import { JobSpans } from "./job-spans.js";
-import { readableSpan } from "./readable-span.js";
+import { attribute } from "./otlp.js";
 import { Sampling } from "./sampling.js";
 import { Tracer } from "./span.js";
 
@@ -25,11 +24,17 @@ const ids = Array.from({ length: 300 }, (_, i) => `job_18f4eb7f5948fcc0${i.toStr
 
 afterEach(() => void vi.restoreAllMocks());
 
+interface Ended {
+  name: string;
+  attributes: { key: string; value: { stringValue: string } }[];
+}
+const jobIdOf = ({ attributes }: Ended) => attributes.find(({ key }) => key === "corvo.job_id")?.value.stringValue;
+
 function traced(ratio: string) {
   const env = { OTEL_TRACES_SAMPLER: "parentbased_traceidratio", OTEL_TRACES_SAMPLER_ARG: ratio };
   const sampling = new Sampling(env, log);
-  const ended: ReadableSpan[] = [];
-  const tracer = new Tracer("test", (record) => ended.push(readableSpan(record, emptyResource())), sampling.ids);
+  const ended: Ended[] = [];
+  const tracer = new Tracer({ add: (json) => ended.push(JSON.parse(json)) }, sampling.ids);
   const spans = new JobSpans(tracer, sampling);
   /** Sends a frame that has been validated. Returns how many messages were decoded for its spans. */
   const exchange = (
@@ -79,7 +84,7 @@ it("while sampled jobs are leased, the acks of the others are not decoded", () =
   exchange(frameOf({}), { jobs: sampled.map((jobId) => ({ jobId, traceparent })) });
   expect(exchange(frameOf({ acks }), { outcomes })).toBe(sampled.length);
   const acked = ended.filter(({ name }) => name === "StreamLifecycle Ack");
-  expect(acked.map(({ attributes }) => attributes["corvo.job_id"])).toEqual(sampled);
+  expect(acked.map(jobIdOf)).toEqual(sampled);
 });
 
 it("an ack whose ID is not its first field has its span", () => {
@@ -93,13 +98,13 @@ it("an ack whose ID is not its first field has its span", () => {
 it("a span keeps only the beginning of a long job ID", () => {
   const { ended, exchange } = traced("0");
   exchange(frameOf({ acks: [{ jobId: "x".repeat(100_000) }] }), { outcomes: [1] }, traceparent);
-  expect(ended.map(({ attributes }) => attributes["corvo.job_id"])).toEqual(["x".repeat(256)]);
+  expect(ended.map(jobIdOf)).toEqual(["x".repeat(256)]);
 });
 
 it("new traces have different IDs, which a sampler that uses the ID takes", () => {
   const { tracer } = traced("0.01");
   const sampler = new TraceIdRatioBasedSampler(0.01);
-  const contexts = Array.from({ length: 600 }, () => tracer.start("a", 0, undefined, {}, 0).context);
+  const contexts = Array.from({ length: 600 }, () => tracer.start("a", 0, undefined, "", 0).context);
   for (const context of contexts) {
     expect(isSpanContextValid(context)).toBe(true);
     expect(sampler.shouldSample(ROOT_CONTEXT, context.traceId).decision).toBe(SamplingDecision.RECORD_AND_SAMPLED);
@@ -117,17 +122,11 @@ it("the new jobs of a frame are sampled together, and a frame without them is no
   expect(counts).toEqual([0, 0, 0, 0, 4]);
 });
 
-it("a span ends once, with its times, its error and its last 128 links", () => {
+it("a span ends once, with its error, and not before it began", () => {
   const { tracer, ended } = traced("1");
-  const span = tracer.start("a", 0, undefined, {}, 1_798_321_083_999);
-  span.setLinks(ids.map((id) => ({ ...span.context, spanId: id })));
+  const span = tracer.start("a", 0, undefined, attribute("a", 1), 1_798_321_083_999);
   span.setRefusal("unavailable");
-  span.end(1_798_321_084_000.5);
+  span.end(1_798_321_083_000);
   span.end(1_798_321_085_000);
-  expect(ended).toHaveLength(1);
-  const { startTime, endTime, status, links, droppedLinksCount } = ended[0];
-  expect(startTime).toEqual([1_798_321_083, 999_000_000]);
-  expect(endTime).toEqual([1_798_321_084, 500_000]);
-  expect(status).toEqual({ code: SpanStatusCode.ERROR, message: "unavailable" });
-  expect([links[0].context.spanId, droppedLinksCount]).toEqual([ids[172], 172]);
+  expect(ended).toMatchObject([{ endTimeUnixNano: "1798321083999000000", status: { message: "unavailable" } }]);
 });

@@ -4,9 +4,9 @@ import { OpenSpans, SomeSpans } from "./open-spans.js";
 import { server, Tracer } from "./span.js";
 
 function spansOf(open: OpenSpans, count: number): SomeSpans {
-  const tracer = new Tracer("test", () => {}, new Ids(1));
+  const tracer = new Tracer({ add() {} }, new Ids(1));
   const spans = new SomeSpans(open);
-  for (let item = 0; item < count; item++) spans.add(item, tracer.start("a", server, undefined, {}, 0));
+  for (let item = 0; item < count; item++) spans.add(item, tracer.start("a", server, undefined, "", 0));
   return spans;
 }
 

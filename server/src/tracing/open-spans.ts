@@ -1,6 +1,6 @@
 import type { Span } from "./span.js";
 
-/** Each takes about 450 bytes, and five bytes of a request can begin one. */
+/** Each takes about 700 bytes, and five bytes of a request can begin one. */
 const openMax = 32_768;
 
 /** The spans of all frames and batches that wait for their results. Above the limit, those of the oldest are dropped. */
@@ -51,11 +51,12 @@ export class SomeSpans {
 
   /** Ends all spans. `outcome`: the result of an item. */
   end(outcome: (item: number) => string, id: (item: number) => string = () => ""): void {
+    const nowMs = this.isEmpty ? 0 : Date.now();
     for (const { item, span } of this.take()) {
-      span.attributes["corvo.outcome"] = outcome(item);
+      span.set("corvo.outcome", outcome(item));
       const known = id(item);
-      if (known !== "") span.attributes["corvo.job_id"] = known;
-      span.end(Date.now());
+      if (known !== "") span.set("corvo.job_id", known);
+      span.end(nowMs);
     }
   }
 

@@ -1,15 +1,13 @@
 import { once } from "node:events";
 import { Worker } from "node:worker_threads";
 import type { Log } from "../log.js";
-import type { SpanRecord } from "./span.js";
+import type { SpanSink } from "./span.js";
+import { SpanBatch } from "./span-batch.js";
 
 /** The compiled file, also if a test runs this module from its source. */
 const threadUrl = new URL("../../dist/tracing/export-thread.js", import.meta.url);
-const batchSpans = 512;
-/** How long a span waits for a full batch. */
-const batchMs = 500;
-/** Batches that the thread has not taken yet. Above it, spans are dropped, as OpenTelemetry does when its queue is full. */
-const waitingMax = 4;
+/** Batches whose export has not ended. Above it, spans are dropped, as OpenTelemetry does when its queue is full. */
+const waitingMax = 16;
 /** An unreachable collector must not delay the exit for longer. */
 const closeMs = 2000;
 /** Least time between two warnings. */
@@ -21,12 +19,19 @@ export interface ExportOptions {
   resource: Record<string, string>;
 }
 
-/** Hands spans to a thread, which exports them. Encoding a span takes eight times as long as handing it over. */
+/** What the thread gets. */
+export interface Batch {
+  scope: string;
+  /** See `SpanBatch`. */
+  spans: Uint8Array;
+}
+
+/** Hands encoded spans to a thread, which exports them. */
 export class SpanExport {
-  private batch: SpanRecord[] = [];
+  private readonly batches: SpanBatch[] = [];
+  private isClosing = false;
   private waiting = 0;
   private warnedMs = Number.NEGATIVE_INFINITY;
-  private timer: NodeJS.Timeout | undefined;
   private readonly exited: Promise<unknown>;
 
   constructor(
@@ -47,14 +52,17 @@ export class SpanExport {
     return spans;
   }
 
-  readonly add = (record: SpanRecord): void => {
-    if (this.batch.push(record) === batchSpans) this.send(waitingMax);
-    else this.timer ??= setTimeout(() => this.send(waitingMax), batchMs).unref();
-  };
+  /** For the spans of one instrumentation scope. */
+  sink(scope: string): SpanSink {
+    const batch = new SpanBatch((spans) => this.send(scope, spans));
+    this.batches.push(batch);
+    return batch;
+  }
 
   /** Exports what is left. */
   async close(): Promise<void> {
-    this.send(Number.POSITIVE_INFINITY);
+    this.isClosing = true;
+    for (const batch of this.batches) batch.flush();
     this.thread.postMessage(null);
     const late = setTimeout(() => {
       this.warn("the collector did not take the last spans in time");
@@ -64,15 +72,12 @@ export class SpanExport {
     clearTimeout(late);
   }
 
-  private send(most: number): void {
-    const { batch } = this;
-    this.batch = [];
-    clearTimeout(this.timer);
-    this.timer = undefined;
-    if (batch.length === 0) return;
-    if (this.waiting >= most) return this.warn("spans are made faster than they are exported; sample fewer traces");
+  private send(scope: string, bytes: Uint8Array): void {
+    if (this.waiting >= waitingMax && !this.isClosing)
+      return this.warn("spans are made faster than they are exported; sample fewer traces");
     this.waiting++;
-    this.thread.postMessage(batch);
+    const spans = new Uint8Array(bytes);
+    this.thread.postMessage({ scope, spans } satisfies Batch, [spans.buffer]);
   }
 
   private warn(problem: string): void {
