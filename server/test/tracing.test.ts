@@ -54,7 +54,7 @@ interface Collected {
   traceId: string;
   spanId: string;
   parentSpanId?: string;
-  links: object[];
+  links?: object[];
   attributes: { key: string; value: { stringValue?: string } }[];
 }
 
@@ -97,7 +97,7 @@ function ofJobs(spans: readonly Collected[], method: string) {
       trace: span.traceId,
       parent: span.parentSpanId,
       id: span.spanId,
-      links: span.links.length,
+      links: span.links?.length ?? 0,
     });
   }
   return found;
@@ -329,4 +329,36 @@ it("one trace in five: a sampled job of a frame has all its spans, and the other
   const expected = [...sampled].map(([id, trace]) => `${id} ${trace}`).sort();
   for (const what of ["Enqueue", "Fetch", "Ack"])
     expect([what, spans[what].map((one) => `${one.job_id} ${one.trace}`).sort()]).toEqual([what, expected]);
+});
+
+it("a job that is repeated in another trace is the same job", async () => {
+  const { server, end } = await traced();
+  const { worker } = server.rpc;
+  const ids = new Set<string>();
+  for (const traceparent of ["", "", given, given.replace("4bf9", "5bf9")]) {
+    const job = { queue: "a", payloadJson: "{}", traceparent };
+    const stream = talk(server.rpc, {});
+    ids.add((await worker.enqueue({ ...job, requestId: "single" })).jobId);
+    ids.add((await worker.enqueueBatch({ jobs: [job], requestId: "list" })).jobIds[0]);
+    ids.add((await worker.enqueueBatch({ jobs: [{ ...job, requestId: "item" }] })).jobIds[0]);
+    ids.add((await stream.say({ enqueues: [{ ...job, requestId: "item" }] })).enqueuedJobIds[0]);
+    await stream.end();
+  }
+  expect(ids.size).toBe(3);
+  await expect(worker.enqueueBatch({ jobs: [{ queue: "b" }], requestId: "list" })).rejects.toThrow("already used");
+  await end();
+});
+
+it("an ack for the job of another namespace adds no span to its trace", async () => {
+  const { server, end } = await traced({ "admin-password": "root" });
+  const root = { "x-api-key": "root" };
+  const made = await server.rest.post("auth/keys", { name: "k", role: "worker", namespace: "other" }, root);
+  const { job_id } = (await server.rest.post("enqueue", { queue: "a" }, { ...root, traceparent: given })).json;
+  const headers = { "x-api-key": made.json.api_key, traceparent: given.replace("4bf9", "5bf9") };
+  await server.rpc.worker.ackBatch({ items: [{ jobId: job_id }] }, { headers });
+  const stream = talk(server.rpc, headers);
+  await stream.say({ acks: [{ jobId: job_id }] });
+  await stream.end();
+  const acks = (await end()).spans.filter(({ name }) => name.endsWith(" Ack"));
+  expect(acks.map(({ traceId }) => traceId.slice(0, 4))).toEqual(["5bf9", "5bf9"]);
 });

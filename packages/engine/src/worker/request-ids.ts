@@ -1,4 +1,4 @@
-import { putText, type Writer } from "@corvo/gen/corvo/fast/runtime.js";
+import { putRaw, putText, Writer } from "@corvo/gen/corvo/fast/runtime.js";
 import type { EnqueueRequestReader } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { limits, nodeRequestIdPrefix, type Refusal, refuse } from "@corvo/protocol";
 import { textOf } from "../state/command.js";
@@ -132,13 +132,30 @@ const answer = new Uint8Array(24);
 const answerNumbers = new Float64Array(answer.buffer);
 let keyBytes = 0;
 
+function hashItem(buf: Uint8Array, start: number, end: number): void {
+  for (let i = 0; i < 4; i++) hashWords[i] = hashBytes(0x1000193 * (i + 1), buf, start, end);
+}
+
+const untraced = new Writer();
+/** Tag and length of a trace context. */
+const traceHeadBytes = 3;
+
+/** The trace context is not part of the content: it differs when an item is repeated. */
+function withoutTrace(r: EnqueueRequestReader): Uint8Array {
+  untraced.reset();
+  putRaw(untraced, r.buf, r.start, r.traceparentStart - traceHeadBytes);
+  putRaw(untraced, r.buf, r.traceparentEnd, r.end);
+  return untraced.buf;
+}
+
 /** Same for items of batches and frames. They have no hash, so four 32-bit hashes of the item's bytes are used. */
 export const ItemKeys = {
   /** 0: no ID, or a new one. 1: known, see `recall`. -1: the ID was used for another item. */
   find(s: State, r: EnqueueRequestReader): number {
     keyBytes = makeKey(itemVerb, s, r.buf, r.requestIdStart, r.requestIdEnd);
     if (keyBytes === 0) return 0;
-    for (let i = 0; i < 4; i++) hashWords[i] = hashBytes(0x1000193 * (i + 1), r.buf, r.start, r.end);
+    if (r.traceparentEnd === r.traceparentStart) hashItem(r.buf, r.start, r.end);
+    else hashItem(withoutTrace(r), 0, untraced.pos);
     const entry = s.remembered.find(key, keyBytes);
     if (entry === -1) return 0;
     if (!s.remembered.sameHash(entry, hash, 0)) return -1;
