@@ -206,7 +206,7 @@ function sendRefusal(send: Send, refusal: RpcError): void {
 
 /** A failed scrape must get a response. */
 function answer(route: TextRoute, send: Send): void {
-  Promise.resolve(route(send)).catch((cause: Error) =>
+  new Promise((resolve) => resolve(route(send))).catch((cause: Error) =>
     send(500, "text/plain; charset=utf-8", Buffer.from(`${cause.message}\n`)),
   );
 }

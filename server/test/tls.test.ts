@@ -1,6 +1,8 @@
 import { execFile } from "node:child_process";
+import { once } from "node:events";
 import { copyFileSync, readFileSync } from "node:fs";
 import { connect as connectTcp, type Socket } from "node:net";
+import { setImmediate as nextTurn } from "node:timers/promises";
 import { connect as connectTls } from "node:tls";
 import { createClient } from "@connectrpc/connect";
 import { createGrpcTransport } from "@connectrpc/connect-node";
@@ -13,6 +15,9 @@ import { watchCertificates } from "../src/startup/certificates.js";
 import { Authority, type Certificate, hasOpenssl } from "./certificates.js";
 import { serve, type TestServer } from "./harness.js";
 import { afterKeyUpdates } from "./key-updates.js";
+import { afterRecords } from "./tls-records.js";
+
+const preface = "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n\0\0\0\x04\0\0\0\0\0";
 
 /** Status and HTTP version of a request by curl, or its exit code. */
 function curl(port: number, ...args: string[]): Promise<string> {
@@ -59,6 +64,35 @@ describe.skipIf(!hasOpenssl)("the HTTP port with TLS", () => {
   test("a connection may renew its keys, but a flood of updates closes it", async () => {
     expect(await afterKeyUpdates(server.port, authority.pem, 3)).toBe("answered");
     expect(await afterKeyUpdates(server.port, authority.pem, 1000)).toBe("closed");
+  });
+
+  test.each([
+    { http: "1.1", head: "GET /livez HTTP/1.1\r\nhost: a\r\nx: ", rest: "\r\n\r\n" },
+    // A frame of an unknown type with 2,000 bytes, and a PING.
+    { http: "2", head: `${preface}\0\x07\xd0\x77\0\0\0\0\0`, rest: "\0\0\x08\x06\0\0\0\0\0answered" },
+  ])("many small records at once close a connection of HTTP/$http without a credential", async ({ head, rest }) => {
+    const inRecordsOf = (bytes: number) => [head, ...Array(2000 / bytes).fill("a".repeat(bytes)), rest];
+    expect(await afterRecords(server.port, authority.pem, inRecordsOf(10))).toBe("answered");
+    expect(await afterRecords(server.port, authority.pem, inRecordsOf(1))).toBe("closed");
+  });
+
+  test("a connection that begins HTTP/2 without having chosen it is closed at once", async () => {
+    const tcp = connectTcp({ host: "127.0.0.1", port: server.port, allowHalfOpen: true }).on("error", () => {});
+    const socket = connectTls({ socket: tcp, host: "127.0.0.1", ca: authority.pem }).on("error", () => {});
+    await once(socket.resume(), "secureConnect");
+    for (let i = 0; i < 2000 && !socket.destroyed; i++) await nextTurn(socket.write("PRI"));
+    expect(socket.destroyed).toBe(true);
+  });
+
+  test.each([
+    ["P-256", "secureConnect"],
+    ["P-521", "error"],
+  ])("a key exchange with %s ends with %s", async (ecdhCurve, outcome) => {
+    const socket = connectTls({ host: "127.0.0.1", port: server.port, ca: authority.pem, ecdhCurve });
+    const first = new Promise((resolve) => {
+      for (const event of ["secureConnect", "error"]) socket.on(event, () => resolve(event));
+    });
+    expect(await first.finally(() => socket.destroy())).toBe(outcome);
   });
 
   test("wants a certificate from clients when it has an authority for them", async () => {

@@ -86,7 +86,10 @@ export class Http2Server {
     };
     this.server.once("session", onSession);
     this.server.emit("connection", socket);
+    if (!this.server.listeners("session").includes(onSession)) return;
+    // With TLS, Node makes no session unless ALPN chose h2. It would go on reading the socket for 10 s, without any limit of ours.
     this.server.off("session", onSession);
+    guard.drop();
   }
 
   check(nowMs: number): void {

@@ -1,4 +1,5 @@
 import type { AddressInfo, Socket } from "node:net";
+import { TLSSocket } from "node:tls";
 import type { Registry } from "@bufbuild/protobuf";
 import type { NodeHandler } from "./connect/drain-request.js";
 import { Budget } from "./core/budget.js";
@@ -9,6 +10,7 @@ import { type Authenticate, type Observer, type OnError, OpenCalls, type ServerC
 import { Cors } from "./core/cors.js";
 import { afterLongResponses } from "./core/long-responses.js";
 import { SharedTurns } from "./core/shared-turns.js";
+import { closeAtOnce, SmallRecords } from "./core/small-records.js";
 import { UnreadAnswers } from "./core/unread-answers.js";
 import { detectProtocol } from "./detect-protocol.js";
 import { type BufferedHandler, BufferedLane } from "./http1/lane.js";
@@ -174,6 +176,11 @@ export class Listener {
     const guard = new ConnectionGuard(socket, (cause, where, peer) => observe.failed?.(cause, where, peer), peer);
     if (!this.shares.add(guard)) return;
     setGuard(socket, guard);
+    if (socket instanceof TLSSocket)
+      guard.smallRecords = new SmallRecords(() => {
+        observe.abuse?.("small records", peer);
+        closeAtOnce(socket);
+      });
     this.guards.add(guard);
     socket.on("error", () => {
       // `close` follows.

@@ -3,6 +3,7 @@ import type { ServerHttp2Stream } from "node:http2";
 import type { Socket } from "node:net";
 import type { Duplex } from "node:stream";
 import type { TransportLimits } from "../limits.js";
+import type { SmallRecords } from "./small-records.js";
 import { waitingMemory } from "./waiting-writes.js";
 
 const guardOf = Symbol("guard");
@@ -12,6 +13,11 @@ type Guarded = { [guardOf]?: ConnectionGuard; [onCaller]?: (principal: unknown) 
 /** Notes whose stream or socket this is, for `noteCaller`. */
 export function setGuard(stream: ServerHttp2Stream | Socket, guard: ConnectionGuard): void {
   (stream as Guarded)[guardOf] = guard;
+}
+
+/** A socket has read a chunk. With TLS, that is one record, and the socket may be closed for it. */
+export function noteRead(socket: Socket, chunk: Buffer): void {
+  (socket as Guarded)[guardOf]?.smallRecords?.add(chunk.length);
 }
 
 /** Calls back each time the caller of this stream was authenticated, also as anonymous. */
@@ -66,6 +72,8 @@ export class ConnectionGuard<Connection extends Duplex = Duplex> {
   caller: unknown;
   /** See UnsentOutput, SessionInput and ParserInput. */
   keptBytes = 0;
+  /** Only with TLS, and until a caller is known. */
+  smallRecords: SmallRecords | undefined;
   readonly #whenKnown: (() => void)[] = [];
   #whenClosed: Set<() => void> | undefined;
   readonly #emit: EventEmitter["emit"];
@@ -93,6 +101,7 @@ export class ConnectionGuard<Connection extends Duplex = Duplex> {
       this.caller = principal;
       if (!this.known) {
         this.known = true;
+        this.smallRecords = undefined;
         for (const run of this.#whenKnown.splice(0)) run();
       }
     }

@@ -27,7 +27,8 @@ export interface Observer {
   frames?(route: Route, direction: "in" | "out", count: number, bytes: number): void;
   /**
    * A connection or streams were closed because of abuse: `rapid reset`, `control frames`, `header blocks`, `pipelining`,
-   * `keepalive`, `protocol error`, `GOAWAY`, `connections`, `key updates`, `slow reader`, `unread responses`.
+   * `keepalive`, `protocol error`, `GOAWAY`, `connections`, `key updates`, `small records`, `slow reader`,
+   * `unread responses`.
    */
   abuse?(why: string, peer: string): void;
   /**

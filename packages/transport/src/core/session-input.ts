@@ -1,7 +1,7 @@
 import type { Http2Session } from "node:http2";
 import type { Socket } from "node:net";
 import { chunkOverheadBytes } from "./body-buffer.js";
-import type { SocketGuard } from "./connection-guard.js";
+import { noteRead, type SocketGuard } from "./connection-guard.js";
 import type { InputFrames } from "./input-frames.js";
 import { nativeOf } from "./native-session.js";
 
@@ -68,6 +68,7 @@ export class SessionInput {
   }
 
   readonly #add = (chunk: Buffer): void => {
+    noteRead(this.connection.socket, chunk);
     this.connection.keptBytes += chunk.length + chunkOverheadBytes;
     if (this.#chunks.push(chunk) === 1) return this.#feed();
     if (!this.#isWaiting) return;

@@ -1,5 +1,6 @@
 import { Socket } from "node:net";
 import { TLSSocket } from "node:tls";
+import { noteRead } from "../core/connection-guard.js";
 import { pushJoined } from "./paused-input.js";
 
 /** All sockets read into it. Its bytes are copied before anything else runs. */
@@ -31,6 +32,7 @@ export function shareReadBuffer(socket: Socket): boolean {
 /** `push` of a socket without its bookkeeping, which queues a task after each read that finds nothing to do. */
 export function pushAtOnce(this: Socket, chunk: Buffer | null): boolean {
   if (chunk === null || this.readableFlowing !== true || this.readableLength > 0) return pushJoined.call(this, chunk);
+  noteRead(this, chunk);
   this.emit("data", chunk);
   return true;
 }

@@ -1,5 +1,6 @@
 import { Socket } from "node:net";
 import { BodyBuffer } from "../core/body-buffer.js";
+import { noteRead } from "../core/connection-guard.js";
 
 const waiting = new WeakMap<Socket, BodyBuffer>();
 
@@ -8,6 +9,7 @@ const waiting = new WeakMap<Socket, BodyBuffer>();
  * on until it has 16 KiB: with TLS, that can be 16,000 records of one byte, which take 3 MiB.
  */
 export function pushJoined(this: Socket, chunk: Buffer | null): boolean {
+  if (chunk !== null) noteRead(this, chunk);
   if (chunk === null || !this.isPaused()) {
     release.call(this);
     return Socket.prototype.push.call(this, chunk);
