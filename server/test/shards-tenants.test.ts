@@ -104,3 +104,16 @@ test("chains and moves do not go to a shard whose memory is full", async () => {
   ];
   expect(answers.map(({ json }) => json.reason)).toEqual(Array(4).fill("MEMORY_FULL"));
 });
+
+test("the ID of a batch with its namespace before it is refused in every shard", async () => {
+  const key = as(await newKey({ name: "batches", role: "worker", namespace: "gamma" }));
+  const queues = inEachShard("q", "gamma::");
+  for (const callback_queue of queues) {
+    const { batch_id } = (await call("POST", "/batch", { callback_queue }, key)).json;
+    for (const queue of queues) {
+      const add = async (id: string) => (await call("POST", "/enqueue", { queue, batch_id: id }, key)).json;
+      expect(await add(`gamma::${batch_id}`)).toMatchObject({ reason: "UNSUPPORTED", field: "batch_id" });
+      expect(await add(batch_id)).toMatchObject({ status: "pending" });
+    }
+  }
+});

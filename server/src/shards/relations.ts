@@ -1,5 +1,5 @@
 import { ChainReader, ChainStepReader, EnqueueRequestReader } from "@corvo/gen/corvo/v1/worker_fast.js";
-import { commandFlags, namespaceIn, parseJobId, type Refusal, refuse, Verb } from "@corvo/protocol";
+import { commandFlags, namespaceIn, parseEntityId, parseJobId, type Refusal, refuse, Verb } from "@corvo/protocol";
 import type { Command } from "@corvo/replica";
 import type { Places } from "./place.js";
 import { everybody, unsupported } from "./unsupported.js";
@@ -24,6 +24,7 @@ export function relationsFault(place: Places, command: Command, job: Uint8Array,
   if (r.idempotencyKeyEnd > r.idempotencyKeyStart) return unsupported("an idempotency key", "idempotency_key");
   if (r.callbackUrlEnd > r.callbackUrlStart) return unsupported("a callback", "callback_url");
   const batchId = textOf(job, r.batchIdStart, r.batchIdEnd);
+  if (batchId.includes("::")) return unsupported("a namespace before the ID of a batch", "batch_id");
   if (isBeyondScope(place, command, batchId, shard))
     return refuse("NOT_FOUND", `batch "${batchId}" not found`, { field: "batch_id" });
   if (!r.hasChain && r.dependsOnCount === 0) return undefined;
@@ -96,7 +97,7 @@ export function wantedParts(place: Places, command: Command): WantedPart[] {
     const queue = place.fullName(command, stringField(job, 1));
     const shard = place.queue({ namespace: "" }, queue);
     const namespace = namespaceIn(queue);
-    if (batchId === "" || place.entity("batch_", batchId) === shard) return 0;
+    if (parseEntityId("batch_", batchId) === undefined || place.entity("batch_", batchId) === shard) return 0;
     // Such a job is refused, and its caller must not learn whether the batch exists.
     const isForeign = namespace !== command.namespace && (command.flags & commandFlags.allNamespaces) === 0;
     if (isForeign || isBeyondScope(place, command, batchId, shard)) return 0;

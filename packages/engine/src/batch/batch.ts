@@ -168,7 +168,11 @@ export function addBatch(s: State, r: CallbackGiven): number {
 
 /** Why a job cannot join the batch that it names. */
 export function batchRefusal(s: State, buf: Uint8Array, start: number, end: number): Refusal | undefined {
-  const batch = findEntityOf(s, s.tenant, EntityKind.batch, buf, start, end);
+  return joinRefusal(s, findEntityOf(s, s.tenant, EntityKind.batch, buf, start, end), buf, start, end);
+}
+
+/** The same for the row that was found for this ID. -1: none. */
+export function joinRefusal(s: State, batch: number, buf: Uint8Array, start: number, end: number): Refusal | undefined {
   if (batch === -1 || !reachesCallback(s, batch))
     return refuse("NOT_FOUND", `batch "${textOf(buf, start, end)}" not found`, { field: "batch_id" });
   if ((s.entities.flag(batch) & BatchFlag.sealed) === 0) return undefined;

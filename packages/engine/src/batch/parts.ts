@@ -6,7 +6,7 @@ import { answerStatus, type Command, textOf } from "../state/command.js";
 import { findOwnEntity } from "../state/resolve.js";
 import type { State } from "../state/state.js";
 import { EntityKind } from "../tables/entities.js";
-import { BatchFlag, BatchInt, BatchNumber, batchRefusal, completeWhenDone } from "./batch.js";
+import { BatchFlag, BatchInt, BatchNumber, completeWhenDone, joinRefusal } from "./batch.js";
 
 /**
  * Members of a batch can be in several shards. Each of these shards has a part: a batch with the same ID, which counts
@@ -22,9 +22,9 @@ export function batchPart(s: State, c: Command): Refusal | undefined {
   const r = reader.read(c.buf, c.start, c.end);
   const given = { buf: c.buf, batchIdStart: r.batchIdStart, batchIdEnd: r.batchIdEnd };
   if (r.shard !== s.shard) {
-    const refusal = batchRefusal(s, c.buf, r.batchIdStart, r.batchIdEnd);
-    if (refusal !== undefined) return refusal;
     const batch = batchOf(s, given);
+    const refusal = joinRefusal(s, batch, c.buf, r.batchIdStart, r.batchIdEnd);
+    if (refusal !== undefined) return refusal;
     s.entities.setInt4(batch, BatchInt.parts, s.entities.int4(batch, BatchInt.parts) | (1 << r.shard));
   } else if (batchOf(s, given) === -1) addPart(s, given);
   if (s.answering) answerStatus(s.out, "ok");
