@@ -133,19 +133,18 @@ export class Replica {
     return this.inFlight.commands + (this.gathering?.commands ?? 0) + this.fair.waiting + this.handingOver.commands;
   }
 
-  /**
-   * All timers up to this time have run (leases, retries, schedules, expiries). Equal to now, unless a tick is late.
-   */
+  /** All timers up to this time have run (leases, retries, schedules, expiries). Equal to now, unless a tick is late. */
   get timersDoneMs(): number {
     return this.serving ? Math.min(this.clock.nowMs(), this.engine.nextTimerMs()) : this.counters.lastTickMs;
   }
 
-  /** How long the earliest lease end and the earliest scheduled job have been due. 0 or less: nothing is due. */
+  /** How long the earliest lease end and the earliest scheduled job have been due without an entry. 0 or less: nothing is due. */
   get overdueMs(): { leases: number; scheduled: number } {
     if (!this.serving) return { leases: 0, scheduled: 0 };
     const nowMs = this.clock.nowMs();
     const { leaseMs, scheduledMs } = this.engine.nextDeadlines();
-    return { leases: nowMs - leaseMs, scheduled: nowMs - scheduledMs };
+    const since = (dueMs: number): number => nowMs - Math.max(dueMs, this.engine.logTimeMs); // callers can give past times
+    return { leases: since(leaseMs), scheduled: since(scheduledMs) };
   }
 
   /** Resolves when this node serves. */

@@ -73,3 +73,20 @@ test("a node that has none gets its first one in half a minute, however little i
   await stopped.snapshotter.stop();
   expect(stopped.clock.pending).toBe(0);
 });
+
+test("several are cut together after a running snapshot, and none begins by itself meanwhile", async () => {
+  const [busy, idle] = [0, 1].map(() => room({ thresholdEntries: 1, logBytesMin: 0 }));
+  const applied = [busy.apply(1)];
+  const all = [busy.snapshotter, idle.snapshotter];
+  const together = Snapshotter.whenAllSettled(all, async () => {
+    expect([busy.cuts, idle.cuts]).toEqual([[2], []]);
+    await Promise.all(all.map((one) => one.cut()));
+  });
+  applied.push(busy.apply(1), idle.apply(1));
+  await Promise.all([together, ...applied]);
+  await idle.apply(1);
+  expect([busy.cuts, idle.cuts]).toEqual([
+    [2, 3],
+    [2, 3],
+  ]);
+});

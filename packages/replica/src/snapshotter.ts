@@ -35,6 +35,8 @@ export class Snapshotter {
   latestMs = 0;
   kept = 0;
   private running: Promise<void> | undefined;
+  /** While above 0, only callers of `cut` start a snapshot. */
+  private holds = 0;
   private lastIndex: number;
   private logBytesAtLast: number;
   private appended = 0;
@@ -55,7 +57,7 @@ export class Snapshotter {
   /** Call it after entries up to `index` were applied. Cheap if there is nothing to do. */
   entriesApplied(index: number, bytes: number): void {
     this.appended += bytes;
-    if (this.running || index - this.lastIndex < this.o.thresholdEntries || !this.pays()) return;
+    if (this.running || this.holds > 0 || index - this.lastIndex < this.o.thresholdEntries || !this.pays()) return;
     void this.cut();
   }
 
@@ -94,6 +96,20 @@ export class Snapshotter {
   stop(): Promise<void> {
     this.cancelFirst();
     return this.settled();
+  }
+
+  /**
+   * Calls `cutAll` at a moment when none of these writes a snapshot, so that it can cut all of them before any applies
+   * another entry.
+   */
+  static async whenAllSettled<T>(all: readonly Snapshotter[], cutAll: () => Promise<T>): Promise<T> {
+    for (const one of all) one.holds++;
+    try {
+      while (all.some(({ running }) => running !== undefined)) await Promise.all(all.map((one) => one.settled()));
+      return await cutAll();
+    } finally {
+      for (const one of all) one.holds--;
+    }
   }
 
   /** Waits for a running snapshot. */

@@ -1,6 +1,6 @@
 import { randomUUID } from "node:crypto";
 import { failpoint } from "@corvo/protocol";
-import { writeBackup } from "@corvo/replica";
+import { Snapshotter, writeBackup } from "@corvo/replica";
 import { endOfParts } from "@corvo/storage";
 import { refused } from "@corvo/transport";
 import type { Group, Shard } from "../group.js";
@@ -60,16 +60,17 @@ function sourceOf({ replica, snapshotter, stores }: Shard): Parameters<typeof wr
 }
 
 /**
- * Takes the snapshots of all shards. No notes are delivered meanwhile: otherwise one could be in the snapshot of neither
+ * Takes the snapshots of all shards at one moment. No notes are delivered meanwhile: otherwise one could be in the snapshot of neither
  * shard, or of the target alone.
  */
 async function cutTogether(
-  { holdNotes }: Group,
+  { holdNotes, shards }: Group,
   parts: readonly AsyncGenerator<Uint8Array>[],
 ): Promise<IteratorResult<Uint8Array>[]> {
   const release = await holdNotes();
   try {
-    return await Promise.all(parts.map((part) => part.next()));
+    const snapshotters = shards.map(({ snapshotter }) => snapshotter);
+    return await Snapshotter.whenAllSettled(snapshotters, () => Promise.all(parts.map((part) => part.next())));
   } finally {
     release();
   }

@@ -16,7 +16,7 @@ import { checkWebhooks } from "../webhook/outbox.js";
 
 /** Checks that lists, counters, timers, indexes and texts are consistent. Throws InvariantBroken. */
 export function checkInvariants(s: State): void {
-  const seen = new Set<number>();
+  const seen = new Uint8Array(s.jobs.rows); // a Set holds at most 2^24
   let waiting = 0;
   for (const queue of s.queues.bySerial.values()) {
     ensure(s.queues.byNumber[queue.number] === queue && !queue.destroyed, `queue ${queue.name} is not at its number`);
@@ -30,14 +30,15 @@ export function checkInvariants(s: State): void {
   }
   for (const head of s.garbage.waiting()) {
     for (let row = head; row !== -1; row = s.jobs.next(row)) {
-      ensure(!seen.has(row), `deleted row ${row} is in a list`);
+      ensure(seen[row] === 0, `deleted row ${row} is in a list`);
       ensure(s.jobs.state(row) !== 0 && !isVisible(s, row), `deleted row ${row} can be found`);
-      seen.add(row);
+      seen[row] = 1;
       waiting++;
     }
   }
   ensure(waiting === s.garbage.rows, `${waiting} rows are to be removed, not ${s.garbage.rows}`);
-  ensure(seen.size === s.jobs.used, `${s.jobs.used} rows in use, ${seen.size} in lists`);
+  const listed = seen.reduce((sum, one) => sum + one, 0);
+  ensure(listed === s.jobs.used, `${s.jobs.used} rows in use, ${listed} in lists`);
   ensure(s.jobs.freeRows() + s.jobs.used === s.jobs.rows, "job rows are neither free nor used");
   ensure(s.locks.freeRows() + s.locks.used === s.locks.rows, "lock rows are neither free nor used");
   ensure(s.remembered.freeRows() + s.remembered.used === s.remembered.rows, "request rows are neither free nor used");
@@ -108,13 +109,13 @@ function checkSchedules(s: State): void {
   ensure(s.asking.size === asking && s.awaited.size === awaited, "a deleted schedule needs slots or waits");
 }
 
-function checkList(s: State, queue: Queue, list: number, seen: Set<number>): void {
+function checkList(s: State, queue: Queue, list: number, seen: Uint8Array): void {
   const { jobs } = s;
   let prev = -1;
   let count = 0;
   for (let row = queue.head[list]; row !== -1; row = jobs.next(row)) {
-    ensure(!seen.has(row), `row ${row} is in two lists`);
-    seen.add(row);
+    ensure(seen[row] === 0, `row ${row} is in two lists`);
+    seen[row] = 1;
     ensure(jobs.prev(row) === prev, `row ${row} has the wrong neighbour`);
     ensure(
       jobs.queue(row) === queue.number && listOf(jobs.state(row), jobs.priority(row), jobs.waits(row)) === list,
