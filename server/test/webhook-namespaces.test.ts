@@ -56,8 +56,10 @@ it("webhooks of four namespaces that hang do not stop those of others", async ()
   for (const who of [umbrella, root]) await hook(quick, who, ["quick"]);
   const jobs = (queue: string, count: number) => ({ jobs: Array.from({ length: count }, () => ({ queue })) });
   // Each wants 160 of 256 places, and gets half of what is left.
-  for (const who of hanging) expect((await own.rest.post("enqueue/batch", jobs("stuck", 8), who)).status).toBe(201);
-  await stuck.until((all) => all.length === 128 + 64 + 32 + 16);
+  for (const [i, who] of hanging.entries()) {
+    expect((await own.rest.post("enqueue/batch", jobs("stuck", 8), who)).status).toBe(201);
+    await stuck.until((all) => all.length === 256 - (128 >> i));
+  }
   for (const who of [umbrella, root])
     expect((await own.rest.post("enqueue/batch", jobs("quick", 20), who)).status).toBe(201);
   await quick.until((all) => all.length === 40);

@@ -1,6 +1,7 @@
 import { setImmediate } from "node:timers/promises";
 import type { Engine, WebhookRecord } from "@corvo/engine";
-import { expect, test } from "vitest";
+import { SharedLimit } from "@corvo/transport";
+import { expect, test, vi } from "vitest";
 import { openLog } from "../log.js";
 import type { PostResult } from "./client.js";
 import { type DelivererOptions, WebhookDeliverer } from "./deliverer.js";
@@ -61,5 +62,23 @@ test("a server that does not answer delays only its own callbacks", async () => 
   deliverer.wake();
   await last;
   deliverer.stop();
-  expect(posted).toEqual([...Array(8).fill("http://slow.example/"), "http://fast.example/"]);
+  expect(posted.sort()).toEqual(["http://fast.example/", ...Array(8).fill("http://slow.example/")]);
+});
+
+test("receivers that wait for room are not looked at after each entry", async () => {
+  let posted = 0;
+  const deliverer = delivererOf(
+    () => new Promise(() => posted++),
+    (serial) => `http://host-${serial}.example/`,
+  );
+  deliverer.wake();
+  while (posted < 128) await setImmediate();
+  await setImmediate();
+  const asked = vi.spyOn(SharedLimit.prototype, "add");
+  deliverer.wake();
+  await setImmediate();
+  deliverer.stop();
+  const { length } = asked.mock.calls;
+  asked.mockRestore();
+  expect([posted, length]).toEqual([128, 1]);
 });

@@ -60,6 +60,8 @@ interface Receiver {
   key: string;
   /** Serial of the webhook. */
   webhook: number;
+  /** Under which its deliveries count in the limit of all. */
+  namespace: string;
   /** Events by job, in order. Events without a job: 0. */
   lines: Map<number, Line>;
   /** Lines with events that are not busy. */
@@ -90,6 +92,8 @@ export class WebhookDeliverer {
   readonly counters: DelivererCounters = { attempts: 0, delivered: 0, failed: 0, dead: 0 };
   private readonly hooks = new Map<number, WebhookRecord>();
   private readonly receivers = new Map<string, Receiver>();
+  /** Those that may have a delivery to start, by namespace. A tenant can have very many that wait for another attempt. */
+  private readonly due = new Map<string, Set<Receiver>>();
   private version = -1;
   private seenSerial = 0;
   /** Concurrent deliveries, by namespace: webhooks of one that hang leave room for those of others. */
@@ -126,6 +130,7 @@ export class WebhookDeliverer {
   private forgetAll(): void {
     for (const receiver of this.receivers.values()) this.forget(receiver);
     this.hooks.clear();
+    this.due.clear();
     this.version = -1;
     this.seenSerial = 0;
   }
@@ -172,12 +177,13 @@ export class WebhookDeliverer {
     if (this.receivers.get(receiver.key) === receiver) this.receivers.delete(receiver.key);
   }
 
-  private receiverOf({ serial, url }: WebhookRecord, delivery: number): Receiver {
+  private receiverOf({ serial, url, namespace: given }: WebhookRecord, delivery: number): Receiver {
     const own = url === "" ? this.o.engine.webhookDelivery(delivery)?.url : undefined;
     const key = own === undefined ? String(serial) : `${serial} ${serverOf(own)}`;
     let receiver = this.receivers.get(key);
     if (receiver === undefined) {
-      receiver = { key, webhook: serial, lines: new Map(), ready: [], inFlight: 0 };
+      const namespace = isOther(given) ? given : "";
+      receiver = { key, webhook: serial, namespace, lines: new Map(), ready: [], inFlight: 0 };
       this.receivers.set(key, receiver);
     }
     return receiver;
@@ -188,40 +194,48 @@ export class WebhookDeliverer {
     if (line === undefined) receiver.lines.set(jobSeq, (line = { jobSeq, events: [], busy: false, timer: undefined }));
     line.events.push({ serial, attempts });
     if (line.events.length === 1 && !line.busy) receiver.ready.push(line);
+    this.noteDue(receiver);
   }
 
-  /** Receivers take turns: one whose deliveries start moves to the end. */
+  /** A delivery can end after its receiver was forgotten. */
+  private mayStart(receiver: Receiver): boolean {
+    const { key, inFlight, ready } = receiver;
+    return inFlight < perReceiverMax && ready.length > 0 && this.receivers.get(key) === receiver;
+  }
+
+  private noteDue(receiver: Receiver): void {
+    if (!this.mayStart(receiver)) return;
+    const receivers = this.due.get(receiver.namespace) ?? new Set();
+    this.due.set(receiver.namespace, receivers.add(receiver));
+  }
+
+  /** Namespaces take turns, and so do the receivers of each: one whose delivery starts moves to the end. */
   private startSome(): void {
     let left = startsMax;
-    for (const receiver of [...this.receivers.values()]) {
-      const started = this.start(receiver, left);
-      if (started === 0) continue;
-      this.receivers.delete(receiver.key);
-      this.receivers.set(receiver.key, receiver);
-      left -= started;
-      if (left === 0) return this.plan();
+    for (const [namespace, receivers] of this.due) {
+      const [receiver] = receivers;
+      const starts = this.mayStart(receiver);
+      if (starts && !this.inFlight.add([namespace], 1)) continue;
+      receivers.delete(receiver);
+      this.due.delete(namespace);
+      if (receivers.size > 0) this.due.set(namespace, receivers);
+      if (starts) this.start(receiver);
+      if (starts && --left === 0) return this.plan();
     }
   }
 
-  /** Starts at most `max` deliveries to a receiver, and returns their number. */
-  private start(receiver: Receiver, max: number): number {
-    const hook = this.hooks.get(receiver.webhook)!;
-    const namespace = isOther(hook.namespace) ? hook.namespace : "";
-    let started = 0;
-    while (started < max && receiver.inFlight < perReceiverMax && receiver.ready.length > 0) {
-      if (!this.inFlight.add([namespace], 1)) break;
-      const line = receiver.ready.shift()!;
-      line.busy = true;
-      receiver.inFlight++;
-      started++;
-      void this.attempt(receiver, line).finally(() => {
-        receiver.inFlight--;
-        if (receiver.inFlight === 0 && receiver.lines.size === 0) this.forget(receiver);
-        this.inFlight.add([namespace], -1);
-        this.plan();
-      });
-    }
-    return started;
+  private start(receiver: Receiver): void {
+    const line = receiver.ready.shift()!;
+    line.busy = true;
+    receiver.inFlight++;
+    void this.attempt(receiver, line).finally(() => {
+      receiver.inFlight--;
+      if (receiver.inFlight === 0 && receiver.lines.size === 0) this.forget(receiver);
+      this.inFlight.add([receiver.namespace], -1);
+      this.noteDue(receiver);
+      this.plan();
+    });
+    this.noteDue(receiver);
   }
 
   private async attempt(receiver: Receiver, line: Line): Promise<void> {
@@ -297,6 +311,7 @@ export class WebhookDeliverer {
       line.timer = undefined;
       line.busy = false;
       receiver.ready.push(line);
+      this.noteDue(receiver);
       this.plan();
     }, waitMs);
   }
