@@ -5,8 +5,10 @@ import type { View } from "@corvo/view";
 import { AdminShared } from "./admin/shared.js";
 import { limitNames } from "./auth/principal.js";
 import { ProtectedMode } from "./auth/protected-mode.js";
+import { signingKeysOf } from "./auth/signing-keys.js";
 import { flagsSinceMs } from "./auth/sso/flags-since.js";
 import type { Cluster } from "./cluster/cluster.js";
+import { clusterKeys } from "./cluster/cluster-file.js";
 import type { Membership } from "./cluster/membership.js";
 import { NodeReports } from "./cluster/node-reports.js";
 import { CodeqAccess } from "./codeq/access.js";
@@ -14,7 +16,7 @@ import { CodeqMemory } from "./codeq/memory.js";
 import { CodeqMetrics } from "./codeq/metrics.js";
 import { EventHub } from "./events/event-hub.js";
 import { IndexWaits } from "./index-waits.js";
-import { Guard } from "./interceptors/authorize.js";
+import { Guard, type GuardOptions } from "./interceptors/authorize.js";
 import type { Log } from "./log.js";
 import { RecentTimes } from "./metrics/recent-times.js";
 import type { StreamCounters } from "./native/lifecycle.js";
@@ -120,7 +122,8 @@ export async function openGroup(given: GroupOptions): Promise<Group> {
     const reports = membership?.reports ?? new NodeReports(options.dataDir);
     reports.snapshotMs = () => Math.max(...shards.map(({ snapshotter }) => snapshotter.latestMs));
     const ssoSinceMs = await flagsSinceMs(options.dataDir, options.sso, nowOf(options)(), log);
-    const guard = createGuard(replica, options, log, ssoSinceMs);
+    const signingKeys = await signingKeysOf(clusterKeys(options.cluster.keys, membership?.file), options.dataDir, log);
+    const guard = createGuard(replica, options, log, { ssoSinceMs, signingKeys });
     const indexWaits = new IndexWaits(replica.engine);
     const codeqMetrics = new CodeqMetrics(replica);
     return {
@@ -198,12 +201,17 @@ function nowOf({ virtualClock }: ServerOptions): () => number {
   return () => (virtualClock ?? nodeClock).nowMs();
 }
 
-function createGuard(replica: ReplicaAccess, options: ServerOptions, log: Log, ssoSinceMs: number): Guard {
+function createGuard(
+  replica: ReplicaAccess,
+  options: ServerOptions,
+  log: Log,
+  sessions: Pick<GuardOptions, "ssoSinceMs" | "signingKeys">,
+): Guard {
   return new Guard({
     replica,
     adminPassword: options.adminPassword,
     sso: options.sso,
-    ssoSinceMs,
+    ...sessions,
     limits: options.rateLimits,
     trustedProxies: options.trustedProxies,
     protectedMode: options.insecureOpen ? undefined : new ProtectedMode(options.trustedProxies, options.corsOrigins),

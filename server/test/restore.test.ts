@@ -154,12 +154,12 @@ it("the command line restores into a directory that exists without replacing it,
   const restored = await serve({}, dir);
   expect((await restored.rest.job(id)).state).toBe("pending");
   await restored.stop();
-  // A name that is missing here would survive a restore. The flags belong to the node, not to its data.
+  // A name that is missing here would survive a restore. The flags and the signing key belong to the node, not to its data.
   expect(
     readdirSync(dir)
       .filter((name) => !isDataFile(name))
       .sort(),
-  ).toEqual(["lock", "lost+found", "sso-flags"]);
+  ).toEqual(["lock", "lost+found", "signing-key", "sso-flags"]);
 });
 
 it("a node that starts with copied snapshots has everything that they hold", async () => {

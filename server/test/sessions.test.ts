@@ -1,4 +1,7 @@
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
 import { beforeAll, describe, expect, it } from "vitest";
+import { restoreDirectory } from "../src/index.js";
 import { serve, type TestServer, temporaryDirectory } from "./harness.js";
 
 /** What a browser sends with each call of a page. */
@@ -161,6 +164,45 @@ describe("a session", () => {
       "nonsense",
     ])
       expect(await whoIs({ cookie: `corvo_session=${text}` })).toContain("session is over");
+  });
+
+  it("cannot be signed by the reader of a backup, who cannot derive a key from its request ID either", async () => {
+    const { key } = await makeKey("saved");
+    const admin = { "x-api-key": "secret" };
+    const backup = join(temporaryDirectory(), "backup");
+    const saved = await fetch(`${server.url}/api/v1/admin/backup`, { headers: admin });
+    writeFileSync(backup, Buffer.from(await saved.arrayBuffer()));
+    const copy = temporaryDirectory();
+    await restoreDirectory(backup, copy);
+    const original = server;
+    const derived = async (): Promise<unknown> =>
+      (await server.rest.post("auth/keys", { name: "ci", request_id: "deploy-1" }, admin)).json.api_key;
+    const ofOriginal = await derived();
+    expect(await derived()).toBe(ofOriginal);
+    server = await serve({ "admin-password": "secret" }, copy);
+    expect(await derived()).not.toBe(ofOriginal);
+    const ofCopy = await signIn(key);
+    expect(await whoIs(ofCopy)).toBe("saved");
+    await server.stop();
+    server = original;
+    expect(await whoIs(ofCopy)).toContain("session is over");
+  });
+
+  it("is signed with the old cluster key while that is changed, and ends for good with it", async () => {
+    const [old, fresh] = ["a", "b"].map((digit) => digit.repeat(64));
+    const startWith = async (keys: string): Promise<void> => {
+      await server.stop();
+      server = await serve({ "admin-password": "secret", "cluster-key": keys }, dir);
+    };
+    const ofFile = await signIn("secret");
+    await startWith(`${fresh},${old}`);
+    const ofOld = await signIn("secret");
+    await startWith(old);
+    expect(await whoIs(ofOld)).toBe("admin");
+    for (const keys of [fresh, ""]) {
+      await startWith(keys);
+      for (const ended of [ofFile, ofOld]) expect(await whoIs(ended)).toContain("session is over");
+    }
   });
 
   it("does not begin with a wrong key", async () => {

@@ -305,8 +305,7 @@ export class Directory {
   }
 
   /**
-   * Also for sessions, and for generated keys, which must be the same when a request is repeated. Their texts contain a
-   * space, which keys cannot, so the hash of a chosen key never reveals them.
+   * Also for `SigningKeys`, whose texts contain a space. Keys cannot, so the hash of a chosen key is never that of such a text.
    */
   mac(text: string): Buffer {
     if (this.secret === undefined) throw new Error("the server has no secret yet");

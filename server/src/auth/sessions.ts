@@ -4,6 +4,7 @@ import { RpcError } from "@corvo/transport";
 import type { EngineAccess } from "../shards/interfaces.js";
 import { type Directory, unauthenticated } from "./key-directory.js";
 import type { Identity } from "./principal.js";
+import type { SigningKeys } from "./signing-keys.js";
 import type { Person } from "./sso/person.js";
 import type { SingleSignOn } from "./sso/single-sign-on.js";
 
@@ -29,7 +30,7 @@ export interface Session {
 }
 
 /**
- * Sessions of browsers. The text of a session names its key and is signed with the secret of the cluster, so every node
+ * Sessions of browsers. The text of a session names its key and is signed with the key of the cluster, so every node
  * accepts it, also after a change of the leader. The log contains only those that were ended by their users.
  */
 export class Sessions {
@@ -43,6 +44,7 @@ export class Sessions {
     private readonly nowMs: () => number,
     /** People who signed in before this time must do so again. */
     private readonly ssoSinceMs: number,
+    private readonly keys: SigningKeys,
   ) {}
 
   /** A new session for an identity with a credential. The cluster must have a secret. */
@@ -60,7 +62,7 @@ export class Sessions {
   private signed(subject: string, lastsMs: number): { session: Session; text: string } {
     const session = this.sessionOf(randomBytes(16).toString("hex"), subject, this.nowMs() + lastsMs);
     const signed = `${session.id}.${session.expiresAtMs}.${subject}`;
-    return { session, text: `${signed}.${this.sign(signed, session)}` };
+    return { session, text: `${signed}.${this.keys.sign(covered(signed, session)).toString("hex")}` };
   }
 
   private sessionOf(id: string, subject: string, expiresAtMs: number): Session {
@@ -81,7 +83,8 @@ export class Sessions {
       /^(([0-9a-f]{32})\.(\d{1,15})\.([0-9a-f]{64}|password|sso-[\w-]+))\.([0-9a-f]{64})$/.exec(text) ?? [];
     if (signed === undefined || !this.directory.hasSecret) return over();
     const session = this.sessionOf(id, subject, Number(expiresAt));
-    if (!timingSafeEqual(Buffer.from(this.sign(signed, session)), Buffer.from(signature))) return over();
+    const given = Buffer.from(signature, "hex");
+    if (!this.keys.accepted(covered(signed, session)).some((one) => timingSafeEqual(one, given))) return over();
     const fault = this.fault(session);
     if (fault !== undefined) return fault;
     const identity = this.identityOf(session, wanted);
@@ -103,10 +106,6 @@ export class Sessions {
     return isOver || mark !== this.markOf(subject) ? over() : undefined;
   }
 
-  private sign(signed: string, { mark }: Session): string {
-    return this.directory.mac(`session ${signed} ${mark}`).toString("hex");
-  }
-
   /**
    * A session ends when this changes: the password, the settings that gave a person its roles, or the serial of a key and
    * how often it was disabled. A key that is deleted and created again with the same text has another serial, and
@@ -118,6 +117,11 @@ export class Sessions {
     const key = this.engine.entity(EntityKind.apiKey, subject);
     return `${key?.serial} ${key?.ints[keyDisablings]}`;
   }
+}
+
+/** What the signature of a session covers. */
+function covered(signed: string, { mark }: Session): string {
+  return `session ${signed} ${mark}`;
 }
 
 /** The engine finds the sign-outs of a key by its hash, to delete them together with it. */

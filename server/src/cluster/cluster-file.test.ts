@@ -2,7 +2,14 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync, statSync, truncateSync, w
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { clusterFileNames, KeptClusterFile, readClusterFile, writeClusterFile } from "./cluster-file.js";
+import {
+  type ClusterFile,
+  clusterFileNames,
+  isKeyReplaced,
+  KeptClusterFile,
+  readClusterFile,
+  writeClusterFile,
+} from "./cluster-file.js";
 
 let dir: string;
 beforeEach(() => {
@@ -57,4 +64,16 @@ test("a running member notes where the others are; if that fails, it tries again
   mkdirSync(join(dir, "later"));
   await kept.noteMembers(all);
   expect((await readClusterFile(join(dir, "later")))?.others).toEqual(["host-6:9000", "host-7:9000"]);
+});
+
+test.each([
+  { given: "", others: 0, replaced: false },
+  { given: "a", others: 0, replaced: false },
+  { given: "b", others: 0, replaced: true },
+  { given: "b", others: 2, replaced: false },
+  { given: "ba", others: 2, replaced: true },
+])("with the keys '$given' and $others others, the key a of the file is replaced: $replaced", (one) => {
+  const keys = [...one.given].map((digit) => Buffer.from(digit.repeat(64), "hex"));
+  const known = { key: "a".repeat(64), others: Array(one.others).fill("h:1") } as unknown as ClusterFile;
+  expect(isKeyReplaced(keys, known)).toBe(one.replaced);
 });

@@ -43,6 +43,20 @@ export interface Rejoin {
   hidden: boolean;
 }
 
+/** The keys of a node, the newest first: those of `--cluster-key`, or else that of its file. */
+export function clusterKeys(given: readonly Uint8Array[], file: ClusterFile | undefined): readonly Uint8Array[] {
+  return given.length > 0 || !file?.key ? given : [Buffer.from(file.key, "hex")];
+}
+
+/**
+ * True: `--cluster-key` takes over from the key in the file, which must not count again at a start without the flag. A member with
+ * others must name the old key too, so that a wrong flag does not cost it the right key.
+ */
+export function isKeyReplaced(given: readonly Uint8Array[], { key, others = [] }: ClusterFile): boolean {
+  const at = given.findIndex((one) => Buffer.from(one).toString("hex") === key);
+  return given.length > 0 && (at > 0 || (at < 0 && others.length === 0));
+}
+
 /** Undefined: the node has never had a peer port. If one of the two copies is damaged or missing, writes it again. */
 export async function readClusterFile(dataDir: string): Promise<ClusterFile | undefined> {
   const root = resolve(dataDir);

@@ -18,7 +18,7 @@ import type { ServerOptions } from "../startup/options.js";
 import { Addresses } from "./addresses.js";
 import { ArchiveCheck } from "./archive-check.js";
 import type { Cluster } from "./cluster.js";
-import { type ClusterFile, KeptClusterFile } from "./cluster-file.js";
+import { type ClusterFile, clusterKeys, KeptClusterFile } from "./cluster-file.js";
 import { Copies } from "./copies.js";
 import { answerAsMember } from "./discover.js";
 import { Elections } from "./elections.js";
@@ -94,11 +94,11 @@ export class Membership implements Cluster {
   ) {
     this.kept = new KeptClusterFile(options.dataDir, file);
     this.reports = new NodeReports(options.dataDir, file.member);
-    const { keys } = options.cluster;
-    if (keys.length === 0 && file.key === "")
+    const keys = clusterKeys(options.cluster.keys, file);
+    if (keys.length === 0)
       throw new Error("this node got the key of its cluster with --cluster-key; start it with the same key");
     const links = new TlsLinks({
-      credentials: { keys: keys.length > 0 ? keys : [Buffer.from(file.key, "hex")] },
+      credentials: { keys },
       onError: (address, error) => log.debug("connection with a member failed", { address, error: error.message }),
     });
     answerAsMember(links, () => this.self.clientUrl);

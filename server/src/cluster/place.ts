@@ -10,7 +10,7 @@ import { isAnyHost, joinHostPort, parseBind } from "../startup/cluster-options.j
 import { machineStart } from "../startup/log-end.js";
 import type { ServerOptions } from "../startup/options.js";
 import { waitToBeAdded } from "./adopt.js";
-import { type ClusterFile, readClusterFile, writeClusterFile } from "./cluster-file.js";
+import { type ClusterFile, isKeyReplaced, readClusterFile, writeClusterFile } from "./cluster-file.js";
 import { damageIn } from "./damage.js";
 import { discover, placesOf } from "./discover.js";
 import { joinCluster } from "./join.js";
@@ -135,7 +135,9 @@ export async function openMembership(
 ): Promise<Membership> {
   const file = known === undefined ? foundersFile(stores.identity, options, key) : whereItListens(known, options);
   const opened = { ...file, hasData: true, unsynced: options.durable ? undefined : machineStart() };
-  if (!file.hasData || file.unsynced !== opened.unsynced) await writeClusterFile(options.dataDir, opened);
+  if (isKeyReplaced(options.cluster.keys, file)) opened.key = "";
+  if (!file.hasData || file.unsynced !== opened.unsynced || file.key !== opened.key)
+    await writeClusterFile(options.dataDir, opened);
   if (known === undefined) {
     log.info("this node founds a cluster of its own", {
       cluster_id: file.clusterId,

@@ -24,6 +24,7 @@ import type { ProtectedMode } from "../auth/protected-mode.js";
 import { ProviderWaits } from "../auth/provider-waits.js";
 import { accessChanged, forbidden, mustExistHeader, noNamespace, tokenOutlived } from "../auth/refusals.js";
 import { type Session, Sessions } from "../auth/sessions.js";
+import { SigningKeys } from "../auth/signing-keys.js";
 import type { SsoSettings } from "../auth/sso/settings.js";
 import { SingleSignOn } from "../auth/sso/single-sign-on.js";
 import type { SignedIn } from "../auth/sso/token-people.js";
@@ -39,6 +40,8 @@ export interface GuardOptions extends CallLimitOptions {
   sso: SsoSettings;
   /** When these flags were last changed, in Unix milliseconds. */
   ssoSinceMs: number;
+  /** See `signingKeysOf`. */
+  signingKeys: readonly Uint8Array[];
   /** Decides which requests are accepted while no credential exists. Undefined: all. */
   protectedMode?: ProtectedMode;
   /** Unix milliseconds. */
@@ -70,6 +73,7 @@ export class Guard {
   readonly directory: Directory;
   readonly sso: SingleSignOn;
   readonly providerWaits: ProviderWaits;
+  readonly signing: SigningKeys;
   readonly sessions: Sessions;
   readonly audit: AuditLog;
   readonly granting: Granting;
@@ -92,7 +96,8 @@ export class Guard {
     this.directory.onSignedOut = (ids) => this.watched.endSessions(ids);
     this.providerWaits = new ProviderWaits(limitNames(trustedProxies));
     this.sso = new SingleSignOn({ engine, flags, trustedProxies, nowMs, waits: this.providerWaits });
-    this.sessions = new Sessions(engine, this.directory, this.sso, nowMs, options.ssoSinceMs);
+    this.signing = new SigningKeys(this.directory, options.signingKeys);
+    this.sessions = new Sessions(engine, this.directory, this.sso, nowMs, options.ssoSinceMs, this.signing);
     this.audit = new AuditLog(options.replica, options.onError);
     this.granting = new Granting(this.directory, this.sso, () => this.accesses());
     this.limits = new CallLimits(this.directory, options);

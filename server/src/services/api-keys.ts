@@ -207,26 +207,25 @@ function parseRfc3339(text: string): number | undefined {
 }
 
 /**
- * Derives a key from request ID, sender, secret and hour, so that a repeated request returns the same key. The engine
+ * Derives a key from request ID, sender, signing key and hour, so that a repeated request returns the same key. The engine
  * knows the ID for an hour. A later request with it makes another key, because the first one may have been revoked.
  */
 function generated({ guard, nowMs }: Group, who: Principal, namespace: string, requestId: string): string {
   const keyOf = (bytes: Buffer): string => `corvo_${bytes.toString("base64url")}`;
   if (requestId === "") return keyOf(randomBytes(32));
-  const { directory } = guard;
+  const { directory, signing } = guard;
   // The engine knows an ID in the namespace of the call, which need not be that of the key.
   const sender = `${who.identity.credential}${who.identity.keyHash} ${who.namespace}`;
   const atMs = nowMs();
   const hourAgoMs = atMs - limits.requestIdKeepMs;
-  const [earlier, current] = [hourAgoMs, atMs].map((ms) => {
-    const hour = Math.floor(ms / limits.requestIdKeepMs);
-    return keyOf(directory.mac(`key ${sender} ${namespace} ${hour} ${requestId}`));
-  });
-  const made = directory.key(directory.hashOf(earlier));
-  return made !== undefined && made.createdMs > hourAgoMs ? earlier : current;
+  const textAt = (ms: number): string =>
+    `key ${sender} ${namespace} ${Math.floor(ms / limits.requestIdKeepMs)} ${requestId}`;
+  const earlier = [hourAgoMs, atMs].flatMap((ms) => signing.accepted(textAt(ms))).map(keyOf);
+  const made = earlier.find((key) => (directory.key(directory.hashOf(key))?.createdMs ?? 0) > hourAgoMs);
+  return made ?? keyOf(signing.sign(textAt(atMs)));
 }
 
-/** Log and state get only a hash of the request ID, because they have all else that a generated key is derived from. */
+/** Log and state get only a hash of the request ID, because a data directory has all else that a generated key is derived from. */
 function storedId(requestId: string): string {
   if (requestId === "") return "";
   return `${requestId.startsWith(nodeRequestIdPrefix) ? nodeRequestIdPrefix : ""}${createHash("sha256").update(requestId).digest("hex")}`;

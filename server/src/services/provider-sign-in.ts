@@ -88,4 +88,4 @@ async function providerOf({ guard }: Group): Promise<Provider> {
   return provider;
 }
 
-const secretOf = ({ guard }: Group): Uint8Array => guard.directory.mac("sign-in with the identity provider");
+const secretOf = ({ guard }: Group): Uint8Array => guard.signing.sign("sign-in with the identity provider");
