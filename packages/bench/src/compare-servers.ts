@@ -81,7 +81,7 @@ async function roundOf(bed: TestBed, home: string, comparison: Comparison, order
     const ratios = rates[1].map((value, pair) => value / rates[0][pair]);
     return { cost: 100 - 100 * median(ratios), rates: rates.map(median), jobs, errors };
   } finally {
-    await Promise.all(servers.map((server) => server.stop("SIGKILL")));
+    await Promise.all(servers.map((server) => server.stop()));
     rmSync(home, { recursive: true, force: true });
   }
 }

@@ -2,8 +2,8 @@ import type { SpanSink } from "./span.js";
 
 /** About 2,500 spans of jobs. The longest span, with all its links, has 20 KB. */
 export const batchBytes = 1024 * 1024;
-/** How long a span waits for a full batch. */
-const batchMs = 1000;
+/** How long a span waits for a full batch: the default of OpenTelemetry. */
+const batchMs = 5000;
 const comma = 0x2c;
 
 /** Collects spans as UTF-8, separated by commas. As strings, each collection of garbage would copy them. */

@@ -26,18 +26,18 @@ function exported() {
   return { spans, thread, sizes, add, warn };
 }
 
-it("spans go to the thread in batches of 1 MiB, or after a second", () => {
+it("spans go to the thread in batches of 1 MiB, or after 5 s", () => {
   const { sizes, add } = exported();
   add(full + 3);
   expect(sizes).toEqual([full]);
-  vi.advanceTimersByTime(1000);
+  vi.advanceTimersByTime(5000);
   expect(sizes).toEqual([full, 3]);
 });
 
 it("no span is cut at the end of a batch", () => {
   const { sizes, add } = exported();
   add(600, wide);
-  vi.advanceTimersByTime(1000);
+  vi.advanceTimersByTime(5000);
   expect(sizes).toEqual([524, 76]);
 });
 
