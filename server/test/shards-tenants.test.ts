@@ -117,3 +117,30 @@ test("the ID of a batch with its namespace before it is refused in every shard",
     }
   }
 });
+
+test("the child of a step in another shard is acknowledged in a frame", async () => {
+  const { rest, rpc } = await serve({ "raft-shards": "2" });
+  const [parents, children] = inEachShard("q");
+  await rest.add(parents);
+  const step = await rpc.worker.step({ jobId: String((await rest.take(parents)).job_id), jobs: [{ queue: children }] });
+  await rest.take(children);
+  async function* frames() {
+    yield { acks: [{ jobId: step.jobIds[0] }] };
+  }
+  const acked: number[] = [];
+  for await (const answer of rpc.worker.streamLifecycle(frames())) acked.push(answer.acked);
+  expect(acked).toEqual([1]);
+});
+
+test("a part of a batch is not sealed by itself", async () => {
+  const key = as(await newKey({ name: "sealer", role: "operator", namespace: "delta" }));
+  const [first, second] = inEachShard("q", "delta::");
+  for (const callback_queue of [first, second]) {
+    const { batch_id } = (await call("POST", "/batch", { callback_queue }, key)).json;
+    const add = async () => (await call("POST", "/enqueue", { queue: first, batch_id }, key)).status;
+    await add();
+    const isSealed = (await call("POST", `/batch/delta::${batch_id}/seal`, {}, key)).status === 200;
+    expect((await call("GET", `/batches/${batch_id}`, undefined, key)).json.state !== "open").toBe(isSealed);
+    expect(await add()).toBe(isSealed ? 409 : 201);
+  }
+});

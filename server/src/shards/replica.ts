@@ -76,7 +76,10 @@ export class ShardedReplica implements ReplicaAccess {
     if (whole !== undefined) return this.submitToOne(command, whole, reply);
     const wanted = wantedParts(this.places, command);
     if (wanted.length > 0) return void this.submitJoining(command, wanted, reply);
-    const to = this.placeOf(command);
+    this.submitTo(command, this.placeOf(command), reply);
+  }
+
+  private submitTo(command: Command, to: Destination, reply: Reply): void {
     if (typeof to === "number") this.submitToOne(command, to, reply);
     else if (isRefusal(to)) reply.refused(to);
     else if (command.verb !== Verb.ENQUEUE_BATCH) this.submitParts(command, to, reply);
@@ -126,11 +129,7 @@ export class ShardedReplica implements ReplicaAccess {
     const refusal = refusals.find((one) => one !== undefined);
     // In a frame, each job has an outcome of its own.
     if (refusal !== undefined && command.verb !== Verb.LIFECYCLE) return reply.refused(refusal);
-    const to = accessLost(command) ?? this.placeOf(command);
-    if (isRefusal(to)) reply.refused(to);
-    else if (typeof to === "number") this.submitToOne(command, to, reply);
-    else if (command.verb === Verb.ENQUEUE_BATCH) void this.addAll(command, to, reply);
-    else this.submitParts(command, to, reply);
+    this.submitTo(command, accessLost(command) ?? this.placeOf(command), reply);
   }
 
   private async openPart({ batchId, namespace, shard }: WantedPart): Promise<Refusal | undefined> {

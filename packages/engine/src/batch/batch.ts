@@ -89,7 +89,7 @@ export function sealBatch(s: State, c: Command): Refusal | undefined {
   const r = sealing.read(c.buf, c.start, c.end);
   if (r.batchIdEnd === r.batchIdStart) return refuse("REQUIRED", "batch_id is required", { field: "batch_id" });
   const batch = findEntity(s, EntityKind.batch, c.buf, r.batchIdStart, r.batchIdEnd);
-  if (batch === -1 || !reachesCallback(s, batch))
+  if (batch === -1 || (s.entities.flag(batch) & BatchFlag.part) !== 0 || !reachesCallback(s, batch))
     return refuse("NOT_FOUND", `batch "${textOf(c.buf, r.batchIdStart, r.batchIdEnd)}" not found`, {
       field: "batch_id",
     });

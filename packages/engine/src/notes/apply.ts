@@ -4,7 +4,7 @@ import { isRefusal, type Refusal, refuse } from "@corvo/protocol";
 import { callbackAdded } from "../batch/batch.js";
 import { release, watchedStateUnknown, watchFor } from "../batch/dependencies.js";
 import { batchOf, partEnded, partSealed } from "../batch/parts.js";
-import { takeMoved } from "../job/move-away.js";
+import { gotForeignJobs, takeMoved } from "../job/move-away.js";
 import { takeSchedule } from "../schedule/put.js";
 import { type Command, staleLookup } from "../state/command.js";
 import { addToCount, countOf } from "../state/counts.js";
@@ -98,6 +98,7 @@ function addJob(s: State, n: NoteReader, source: number): void {
   const batchId = new TextDecoder().decode(buf.subarray(batchIdStart, batchIdEnd));
   const namespace = s.namespaceNames[s.tenant.namespace];
   const added = insert(s, r, n.seq === 0 ? undefined : n);
+  if (n.seq !== 0) gotForeignJobs(s);
   if (batchId === "" || isRefusal(added)) return;
   const { seq, createdMs } = added;
   sendNote(s, source, { kind: NoteKind.callbackAdded, namespace, batchId, seq, createdMs });

@@ -1,4 +1,4 @@
-import { putBytes, putPackedInt32, putUint64 } from "@corvo/gen/corvo/fast/runtime.js";
+import { putBytes, putPackedInt32, putText, putUint64 } from "@corvo/gen/corvo/fast/runtime.js";
 import {
   AgentConfigReader,
   BatchCallbackReader,
@@ -14,7 +14,7 @@ import { DepthQuota } from "../queue/depth.js";
 import { type Command, putJobIdField, staleLookup, textOf } from "../state/command.js";
 import { findQueue, queueQuota, tenantOfQueue } from "../state/resolve.js";
 import type { State } from "../state/state.js";
-import { checkItem, insert, noMemoryFor } from "./enqueue.js";
+import { checkItem, EnqueueOutcome, type Inserted, insertChecked, noMemoryFor, placeRefusal } from "./enqueue.js";
 import { ItemKeys, reused } from "./request-ids.js";
 
 const reader = new EnqueueBatchRequestReader();
@@ -33,11 +33,13 @@ export function enqueueBatch(s: State, c: Command): Refusal | undefined {
   if (r.jobsCount === 0) return refuse("REQUIRED", "jobs is required", { field: "jobs" });
   if (r.jobsCount > limits.itemsMax) return refuse("TOO_LARGE", `more than ${limits.itemsMax} jobs`, { field: "jobs" });
   const end = r.hasBatch ? callback.read(r.buf, r.batchStart, r.batchEnd) : undefined;
-  const refusal = jobsRefusal(s, r) ?? (end && callbackRefusal(s, end));
+  const checked = checkJobs(s, r);
+  if (isRefusal(checked)) return checked;
+  const refusal = end && callbackRefusal(s, end);
   if (refusal !== undefined) return refusal;
   const batch = end === undefined ? -1 : addBatch(s, end);
   if (batch !== -1) s.intoBatch = s.entities.serial(batch);
-  const added = addJobs(s, r, EnqueueBatchResponseTag.jobIds);
+  const added = addJobs(s, checked, EnqueueBatchResponseTag.jobIds);
   s.intoBatch = 0;
   if (batch !== -1) {
     s.entities.setFlag(batch, BatchFlag.sealed);
@@ -51,35 +53,57 @@ export function enqueueBatch(s: State, c: Command): Refusal | undefined {
   return undefined;
 }
 
-/** Adds validated jobs, and writes their IDs to the response. Returns their outcomes, valid until the next call. */
-export function addJobs(s: State, r: EnqueueBatchRequestReader, idsTag: number): Int32Array {
+/** Jobs that can be added together. */
+export interface CheckedJobs {
+  readonly jobs: EnqueueBatchRequestReader;
+  /** The results of items that were added before, by their position. Adding the others can make the engine forget them. */
+  readonly recalled: ReadonlyMap<number, Inserted>;
+}
+
+/**
+ * Adds the jobs, and writes their IDs to the response. Returns their outcomes, valid until the next call. Nothing that was checked
+ * is decided again: the items before one can change the answer, and the command can no longer be refused.
+ */
+export function addJobs(s: State, { jobs: r, recalled }: CheckedJobs, idsTag: number): Int32Array {
   for (let i = 0; i < r.jobsCount; i++) {
     item.read(r.buf, r.jobsStart[i], r.jobsEnd[i]);
-    const known = ItemKeys.find(s, item);
-    const inserted = known > 0 ? ItemKeys.recall() : insert(s, item);
-    if (isRefusal(inserted)) throw new Error(`an item was refused after a successful dry run: ${inserted.message}`);
-    outcomes[i] = inserted.outcome;
-    if (known === 0) ItemKeys.keep(s, item, inserted);
-    if (s.answering) putJobIdField(s.out, idsTag, inserted.createdMs, inserted.seq);
+    const inserted = (recalled.size === 0 ? undefined : recalled.get(i)) ?? addItem(s);
+    outcomes[i] = isRefusal(inserted) ? EnqueueOutcome.refused : inserted.outcome;
+    if (!s.answering) continue;
+    if (isRefusal(inserted)) putText(s.out, idsTag, "");
+    else putJobIdField(s.out, idsTag, inserted.createdMs, inserted.seq);
   }
   return outcomes;
 }
 
-/** Why these jobs cannot be added together: the first reason. */
-export function jobsRefusal(s: State, r: EnqueueBatchRequestReader): Refusal | undefined {
+/** Adds the item that was read last. Refused only if it needs a new namespace and the items before it took the last ones. */
+function addItem(s: State): Inserted | Refusal {
+  const known = ItemKeys.find(s, item);
+  if (known > 0) return ItemKeys.recall();
+  const inserted = insertChecked(s, item);
+  if (known === 0 && !isRefusal(inserted)) ItemKeys.keep(s, item, inserted);
+  return inserted;
+}
+
+/** The jobs, or the first reason why they cannot be added together. */
+export function checkJobs(s: State, r: EnqueueBatchRequestReader): CheckedJobs | Refusal {
   const { tenant } = s;
   const seen = new SeenItems();
+  const recalled = new Map<number, Inserted>();
   try {
     for (let i = 0; i < r.jobsCount; i++) {
       item.read(r.buf, r.jobsStart[i], r.jobsEnd[i]);
+      // IDs belong to the namespace of the caller, all else to that of the queue.
+      const known = ItemKeys.find(s, item);
+      if (known > 0) recalled.set(i, ItemKeys.recall());
       if (tenant.allNamespaces) s.tenant = tenantOfQueue(s, r.buf, item.queueStart, item.queueEnd);
-      const refusal = itemRefusal(s, seen);
+      const refusal = itemRefusal(s, seen, known);
       s.tenant = tenant;
       if (refusal === staleLookup) return refusal;
       if (refusal !== undefined)
         return { ...refusal, message: `job ${i}: ${refusal.message}`, field: `jobs[${i}].${refusal.field ?? ""}` };
     }
-    return undefined;
+    return { jobs: r, recalled };
   } finally {
     s.tenant = tenant;
   }
@@ -93,17 +117,18 @@ class SeenItems {
   readonly queues = new Map<number, Set<string>>();
 }
 
-/** The same for the item that was read last. */
-function itemRefusal(s: State, seen: SeenItems): Refusal | undefined {
+/** Why the item that was read last cannot be added. `found`: what `ItemKeys.find` has said about it. */
+function itemRefusal(s: State, seen: SeenItems, found: number): Refusal | undefined {
   const { buf } = item;
   if (item.hasAgent) agent.read(buf, item.agentStart, item.agentEnd);
   if (item.hasScheduledAt) timestamp.read(buf, item.scheduledAtStart, item.scheduledAtEnd);
   // An item with a remembered response gets it again, whatever has happened to its relations.
-  const known = ItemKeys.find(s, item) > 0;
+  const known = found > 0;
   return (
     checkItem(s, item) ??
+    placeRefusal(s, item) ??
     (known ? undefined : relationsRefusal(s, item)) ??
-    checkRequestId(s, seen.ids) ??
+    checkRequestId(found, seen.ids) ??
     (s.depthLimits > 0 ? seen.depth.refusal(s, item, known) : undefined) ??
     (known ? undefined : noMemoryFor(s, item)) ??
     newQueueRefusal(s, seen.queues)
@@ -122,9 +147,9 @@ function newQueueRefusal(s: State, fresh: Map<number, Set<string>>): Refusal | u
 }
 
 /** Another item, of this batch or an earlier one, has the same ID. */
-function checkRequestId(s: State, ids: Map<string, string>): Refusal | undefined {
+function checkRequestId(found: number, ids: Map<string, string>): Refusal | undefined {
   if (item.requestIdEnd === item.requestIdStart) return undefined;
-  if (ItemKeys.find(s, item) < 0) return reused();
+  if (found < 0) return reused();
   const id = textOf(item.buf, item.requestIdStart, item.requestIdEnd);
   const before = ids.get(id);
   if (before !== undefined && before !== ItemKeys.fingerprint()) return reused();

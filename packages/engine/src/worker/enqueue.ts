@@ -66,11 +66,20 @@ export function noMemoryFor(s: State, r: EnqueueRequestReader): Refusal | undefi
  * time; else it is pending. `given`: the ID that it has already, because another shard wanted it.
  */
 export function insert(s: State, r: EnqueueRequestReader, given?: JobNumbers): Inserted | Refusal {
+  return addForQueue(s, r, given, false);
+}
+
+/** The same for a job whose relations and queue quota were checked at the start of its command. */
+export function insertChecked(s: State, r: EnqueueRequestReader): Inserted | Refusal {
+  return addForQueue(s, r, undefined, true);
+}
+
+function addForQueue(s: State, r: EnqueueRequestReader, given: JobNumbers | undefined, isChecked: boolean) {
   const { tenant } = s;
-  if (!tenant.allNamespaces) return add(s, r, given);
+  if (!tenant.allNamespaces) return add(s, r, given, isChecked);
   s.tenant = tenantOfQueue(s, r.buf, r.queueStart, r.queueEnd);
   try {
-    return add(s, r, given);
+    return add(s, r, given, isChecked);
   } finally {
     s.tenant = tenant;
   }
@@ -78,7 +87,7 @@ export function insert(s: State, r: EnqueueRequestReader, given?: JobNumbers): I
 
 type JobNumbers = Pick<Inserted, "seq" | "createdMs">;
 
-function add(s: State, r: EnqueueRequestReader, given: JobNumbers | undefined): Inserted | Refusal {
+function add(s: State, r: EnqueueRequestReader, given: JobNumbers | undefined, isChecked: boolean): Inserted | Refusal {
   const { jobs } = s;
   const { buf } = r;
   const known = findQueue(s, buf, r.queueStart, r.queueEnd);
@@ -89,12 +98,12 @@ function add(s: State, r: EnqueueRequestReader, given: JobNumbers | undefined): 
   if (known === undefined && isForElsewhere(s, r))
     return placedVerbs.has(s.command.verb) ? inOtherShard : addElsewhere(s, r, dueMs);
   const joins = hasRelations(s, r);
-  const no = joins ? relationsRefusal(s, r) : undefined;
+  const no = joins && !isChecked ? relationsRefusal(s, r) : undefined;
   if (no !== undefined) return no;
   const again = heldIdempotencyKey(s, r);
   if (again !== -1)
     return { outcome: EnqueueOutcome.duplicate, seq: s.locks.seq(again), createdMs: s.locks.createdMs(again) };
-  const queue = known ?? createQueue(s, buf, r.queueStart, r.queueEnd);
+  const queue = known ?? createQueue(s, buf, r.queueStart, r.queueEnd, isChecked);
   if ("refused" in queue) return queue;
   if (s.tenant.namespace === unknownNamespace) s.tenant = tenantOf(queue.namespace);
   const unique = r.uniqueKeyEnd > r.uniqueKeyStart;
@@ -133,6 +142,12 @@ function add(s: State, r: EnqueueRequestReader, given: JobNumbers | undefined): 
 /** The server sends their jobs to the right shard. As notes, these would skip its checks. */
 const placedVerbs: ReadonlySet<Verb> = new Set([Verb.ENQUEUE, Verb.ENQUEUE_BATCH, Verb.LIFECYCLE]);
 const inOtherShard = refuse("UNSUPPORTED", "the queue belongs to another shard", { field: "queue" });
+
+/** Why this command cannot add a job to the queue of this request in this shard. */
+export function placeRefusal(s: State, r: EnqueueRequestReader): Refusal | undefined {
+  if (s.shards === 1 || !placedVerbs.has(s.command.verb)) return undefined;
+  return findQueue(s, r.buf, r.queueStart, r.queueEnd) === undefined && isForElsewhere(s, r) ? inOtherShard : undefined;
+}
 
 /** A new queue of another shard: the server sends all other jobs to their shard itself. */
 function isForElsewhere(s: State, r: EnqueueRequestReader): boolean {

@@ -25,7 +25,7 @@ import { isOtherLease, staleFence } from "../state/stale-fence.js";
 import type { State } from "../state/state.js";
 import { JobState, jobStateNames } from "../tables/job-table.js";
 import { type Acknowledged, acknowledge, stateOf } from "./acknowledge.js";
-import { addJobs, jobsRefusal } from "./enqueue-batch.js";
+import { addJobs, checkJobs } from "./enqueue-batch.js";
 import { charge, type JobNews, newsRefusal, recordHeartbeat, renewLease } from "./heartbeat.js";
 
 const reader = new StepRequestReader();
@@ -53,15 +53,14 @@ export function step(s: State, c: Command): Refusal | undefined {
     });
   }
   const bytes = r.jobsCount === 0 ? 0 : writeChildren(r); // may replace the buffer of `w`, so read it afterwards
-  const jobs = r.jobsCount === 0 ? undefined : children.read(w.buf, 0, bytes);
-  const refusal =
-    (jobs && jobsRefusal(s, jobs)) ??
-    (r.keep ? newsRefusal(s, row, newsOf(r)) : dryRun(s, s.logTimeMs, () => refusalOf(s, row, r, c.flags)));
+  const jobs = r.jobsCount === 0 ? undefined : checkJobs(s, children.read(w.buf, 0, bytes));
+  if (jobs !== undefined && isRefusal(jobs)) return jobs;
+  const refusal = r.keep ? newsRefusal(s, row, newsOf(r)) : dryRun(s, s.logTimeMs, () => refusalOf(s, row, r, c.flags));
   if (refusal !== undefined) return refusal;
   // Adds the children first, while their parent still exists.
   const outcomes = jobs && addJobs(s, jobs, StepResponseTag.jobIds);
   const acknowledged = r.keep ? undefined : acknowledgeStep(s, row, r, c.flags);
-  const state = acknowledged ? stateOf(acknowledged) : keep(s, row, r);
+  const state = r.keep ? keep(s, row, r) : acknowledged ? stateOf(acknowledged) : "active";
   if (!s.answering) return undefined;
   const { out } = s;
   putText(out, StepResponseTag.state, state);
@@ -70,7 +69,7 @@ export function step(s: State, c: Command): Refusal | undefined {
     if (holdReason.length > 0) putBytes(out, StepResponseTag.holdReason, holdReason);
     putInt32(out, StepResponseTag.iteration, iteration);
   }
-  if (jobs && outcomes) putPackedInt32(out, StepResponseTag.outcomes, outcomes, jobs.jobsCount);
+  if (jobs && outcomes) putPackedInt32(out, StepResponseTag.outcomes, outcomes, r.jobsCount);
   putUint64(out, StepResponseTag.logIndex, s.appliedIndex);
   return undefined;
 }
@@ -95,11 +94,16 @@ function refusalOf(s: State, row: number, r: StepRequestReader, flags: number): 
   return isRefusal(acknowledged) ? acknowledged : undefined;
 }
 
-function acknowledgeStep(s: State, row: number, r: StepRequestReader, flags: number): Acknowledged {
+/**
+ * The ack was checked before the children were added, so the memory that they take does not count against it. Undefined: it is
+ * refused nevertheless, for which no reason is known. The job then stays active, because the children cannot be taken back.
+ */
+function acknowledgeStep(s: State, row: number, r: StepRequestReader, flags: number): Acknowledged | undefined {
+  const { freeBytes } = s;
+  s.freeBytes = Infinity;
   const acknowledged = acknowledge(s, row, r, flags);
-  if (isRefusal(acknowledged))
-    throw new Error(`a step was refused after a successful dry run: ${acknowledged.message}`);
-  return acknowledged;
+  s.freeBytes = freeBytes;
+  return isRefusal(acknowledged) ? undefined : acknowledged;
 }
 
 /** The worker keeps the job, unless its budget is exceeded. */

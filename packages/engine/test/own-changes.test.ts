@@ -1,0 +1,94 @@
+// Commands that check all their jobs first, and whose first jobs change what the check of a later one would say.
+import { create, fromBinary, type MessageInitShape, toBinary } from "@bufbuild/protobuf";
+import {
+  CreateBatchRequestSchema,
+  CreateBatchResponseSchema,
+  SealBatchRequestSchema,
+} from "@corvo/gen/corvo/v1/batch_pb.js";
+import {
+  EnqueueBatchRequestSchema,
+  EnqueueBatchResponseSchema,
+  EnqueueOutcome,
+  type EnqueueRequestSchema,
+  FetchRequestSchema,
+  StepRequestSchema,
+  StepResponseSchema,
+} from "@corvo/gen/corvo/v1/worker_pb.js";
+import { formatJobId, limits, parseJobId, Verb } from "@corvo/protocol";
+import { expect, test } from "vitest";
+import { Bench } from "./kit.js";
+
+type Job = MessageInitShape<typeof EnqueueRequestSchema>;
+const { PENDING, ENDED } = EnqueueOutcome;
+
+function send<Schema extends Parameters<typeof create>[0]>(
+  bench: Bench,
+  verb: Verb,
+  schema: Schema,
+  request: MessageInitShape<Schema>,
+  caller: { namespace?: string } = { namespace: "acme" },
+) {
+  const answer = bench.apply({ verb, ...caller, body: toBinary(schema, create(schema, request)) });
+  bench.nowMs++;
+  return answer;
+}
+
+function add(bench: Bench, jobs: Job[]) {
+  const { bytes } = send(bench, Verb.ENQUEUE_BATCH, EnqueueBatchRequestSchema, { jobs });
+  return fromBinary(EnqueueBatchResponseSchema, bytes!);
+}
+
+/** A job with a request ID that was added to a batch, which is sealed now. */
+function inSealedBatch(bench: Bench): { job: Job; id: string } {
+  const created = send(bench, Verb.CREATE_BATCH, CreateBatchRequestSchema, {});
+  const { batchId } = fromBinary(CreateBatchResponseSchema, created.bytes!);
+  const job = { queue: "acme::q", batchId, requestId: "r" };
+  const [id] = add(bench, [job]).jobIds;
+  send(bench, Verb.SEAL_BATCH, SealBatchRequestSchema, { batchId });
+  return { job, id };
+}
+
+test("a job depends on the sequence that an earlier one takes and ends with", () => {
+  const bench = new Bench();
+  const { createdMs, seq40 } = parseJobId(add(bench, [{ queue: "q" }]).jobIds[0])!;
+  const jobs = [
+    { queue: "q", ending: { state: "completed" } },
+    { queue: "q", dependsOn: [formatJobId(createdMs, seq40 + 1)] },
+  ];
+  expect(add(bench, jobs).outcomes).toEqual([ENDED, PENDING]);
+  bench.engine.checkInvariants();
+});
+
+test("the request that crosses the limit of dependent jobs is the last one", () => {
+  const bench = new Bench();
+  const jobs = Array(9999).fill({ queue: "q", dependsOn: add(bench, [{ queue: "q" }]).jobIds });
+  for (let count = 0; count < limits.dependentsMax; count += jobs.length)
+    expect(new Set(add(bench, jobs).outcomes)).toEqual(new Set([PENDING]));
+  expect(send(bench, Verb.ENQUEUE_BATCH, EnqueueBatchRequestSchema, { jobs }).refusal?.message).toContain("wait for");
+});
+
+test("a repeated job keeps its ID although those before it make the engine forget it", () => {
+  const bench = new Bench({ requestIdsMax: 8 });
+  const { job, id } = inSealedBatch(bench);
+  const others = Array.from({ length: 20 }, (_, i) => ({ queue: "q", requestId: `other-${i}` }));
+  expect(add(bench, [...others, job]).jobIds.at(-1)).toBe(id);
+});
+
+test("the request ID of a tenant's job does not count for an administrator", () => {
+  const bench = new Bench();
+  const { job } = inSealedBatch(bench);
+  const { refusal } = send(bench, Verb.ENQUEUE_BATCH, EnqueueBatchRequestSchema, { jobs: [job] }, {});
+  expect(refusal?.message).toContain("is sealed");
+});
+
+test("the children of a step take the memory that its checkpoint needs", () => {
+  const bench = new Bench();
+  const [jobId] = add(bench, [{ queue: "q", agent: { maxIterations: 9 } }]).jobIds;
+  send(bench, Verb.FETCH, FetchRequestSchema, { queues: ["q"], workerId: "w", leaseDuration: 60 });
+  bench.freeMemoryBytes = 50_000;
+  const text = (length: number) => JSON.stringify("x".repeat(length));
+  const jobs = Array(20).fill({ queue: "q", payloadJson: text(10_000) });
+  const request = { jobId, agentStatus: "continue", checkpointJson: text(1000), jobs };
+  const { bytes } = send(bench, Verb.STEP, StepRequestSchema, request);
+  expect(fromBinary(StepResponseSchema, bytes!).state).toBe("pending");
+});
