@@ -9,6 +9,7 @@ export type { AnsweredRequest, Authenticate, Observer, OnError } from "./core/co
 export { checkRoomForResponse, hasRoomForResponse } from "./core/conversions.js";
 export { outOfBudget } from "./core/envelope.js";
 export { invalidJson, JsonCursor, openBrace, openBracket } from "./core/json-cursor.js";
+export { jsonExcess } from "./core/json-guard.js";
 export { keepSession } from "./core/native-session.js";
 export { OpenLimit } from "./core/open-limit.js";
 export { droppedKey, droppedKeyError } from "./core/reject-unknown-fields.js";

@@ -10,7 +10,7 @@ import { type Authenticate, type Observer, type OnError, OpenCalls, type ServerC
 import { Cors } from "./core/cors.js";
 import { afterLongResponses } from "./core/long-responses.js";
 import { SharedTurns } from "./core/shared-turns.js";
-import { closeAtOnce, SmallRecords } from "./core/small-records.js";
+import { SmallRecords } from "./core/small-records.js";
 import { UnreadAnswers } from "./core/unread-answers.js";
 import { detectProtocol } from "./detect-protocol.js";
 import { type BufferedHandler, BufferedLane } from "./http1/lane.js";
@@ -179,7 +179,7 @@ export class Listener {
     if (socket instanceof TLSSocket)
       guard.smallRecords = new SmallRecords(() => {
         observe.abuse?.("small records", peer);
-        closeAtOnce(socket);
+        guard.drop();
       });
     this.guards.add(guard);
     socket.on("error", () => {

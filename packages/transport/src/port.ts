@@ -1,5 +1,6 @@
 import { type AddressInfo, createServer, type Server, type Socket } from "node:net";
 import tls from "node:tls";
+import { stopReadWhenClosed } from "./core/small-records.js";
 import { limitKeyUpdates } from "./key-updates.js";
 import { PortSockets } from "./port-sockets.js";
 
@@ -55,6 +56,7 @@ export class Port {
       });
       server.on("secureConnection", (socket) => {
         sockets.proven(socket);
+        stopReadWhenClosed(socket);
         limitKeyUpdates(socket, () => this.drop(socket, "key updates"));
         this.serve(socket);
       });

@@ -5,6 +5,7 @@ import { MethodOptions_IdempotencyLevel } from "@bufbuild/protobuf/wkt";
 import { HeartbeatRequestSchema, WorkerService } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { limits, nodeRequestIdPrefix } from "@corvo/protocol";
 import type { IncomingRequest } from "@corvo/transport";
+import { jsonExcess } from "@corvo/transport";
 import { decode } from "../rpc/messages.js";
 
 /** A request to a method, which may go to one leader after the other. */
@@ -112,7 +113,7 @@ const jsonBytesMax = 1024 * 1024;
 function idOf(json: Buffer): string | undefined {
   // Names may be written with escapes.
   if (!["request_id", "requestId", "\\u"].some((mention) => json.includes(mention))) return undefined;
-  if (json.length > jsonBytesMax) return "";
+  if (json.length > jsonBytesMax || jsonExcess(json) !== undefined) return "";
   try {
     const request = JSON.parse(json.toString());
     if (!("request_id" in request || "requestId" in request)) return undefined;

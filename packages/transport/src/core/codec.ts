@@ -12,7 +12,14 @@ import { limits, manyPartsRefusal } from "@corvo/protocol";
 import { type Call, RpcError, refused } from "../rpc.js";
 import { uncountedBytesMax } from "./budget.js";
 import { convertInTurns } from "./conversions.js";
-import { type JsonExcess, jsonDepthMax, jsonExcess, jsonItemsMax, jsonValuesMax } from "./json-guard.js";
+import {
+  type JsonExcess,
+  jsonDepthMax,
+  jsonExcess,
+  jsonItemsMax,
+  jsonNameBytesMax,
+  jsonValuesMax,
+} from "./json-guard.js";
 import { jsonSteps } from "./json-steps.js";
 import { ListCounter } from "./list-counter.js";
 import { type DecodePart, decodeInParts, shortJsonBytesMax } from "./long-json.js";
@@ -24,6 +31,7 @@ const excessText: Record<JsonExcess, string> = {
   values: `JSON of more than ${jsonValuesMax} values`,
   items: `JSON with a list of more than ${jsonItemsMax} objects`,
   members: `JSON with an object of more than ${jsonItemsMax} members`,
+  name: `the name of a JSON member is longer than ${jsonNameBytesMax} bytes`,
 };
 
 /** Converts between the format on the wire and the binary protobuf of the handlers. */

@@ -30,3 +30,9 @@ it("counts the members of each object by itself", () => {
   expect(excess(`{"a":${object(jsonItemsMax)},"b":${object(jsonItemsMax)}}`)).toBeUndefined();
   expect(excess(`{"tags":${object(jsonItemsMax + 1)}}`)).toBe("members");
 });
+
+it("limits the names of members, not values", () => {
+  const text = (bytes: number) => `"${"a".repeat(bytes)}"`;
+  expect(excess(`{${text(16_383)}:${text(20_000)},"b":1}`)).toBeUndefined();
+  expect(excess(`{${text(16_384)} :1}`)).toBe("name");
+});

@@ -14,8 +14,11 @@ export const jsonValuesMax = limits.valuesMax;
  */
 export const jsonItemsMax = 10_000;
 
+/** V8 hashes longer strings by their length alone, so such names would collide with all others that the process has parsed. */
+export const jsonNameBytesMax = 16_383;
+
 /** The exceeded limit, for the error message. */
-export type JsonExcess = "depth" | "values" | "items" | "members";
+export type JsonExcess = "depth" | "values" | "items" | "members" | "name";
 
 /** Number of lists and objects in each open one. Reused, because reading is synchronous. */
 const items = new Uint32Array(jsonDepthMax + 1);
@@ -27,9 +30,11 @@ export function jsonExcess(text: Uint8Array): JsonExcess | undefined {
   if (text.length < jsonDepthMax) return undefined;
   let depth = 0;
   let values = 0;
+  let stringBytes = 0;
   for (let i = 0; i < text.length; i++) {
     const byte = text[i]!;
     if (byte === quote) {
+      const start = i + 1;
       for (;;) {
         i = text.indexOf(quote, i + 1);
         if (i === -1) return undefined;
@@ -37,6 +42,9 @@ export function jsonExcess(text: Uint8Array): JsonExcess | undefined {
         while (text[i - 1 - backslashes] === backslash) backslashes++;
         if ((backslashes & 1) === 0) break;
       }
+      stringBytes = i - start;
+    } else if (byte === colon) {
+      if (stringBytes > jsonNameBytesMax) return "name";
     } else if (byte === openBrace || byte === openBracket) {
       if (depth > 0 && ++items[depth] > jsonItemsMax) return "items";
       if (++depth > jsonDepthMax) return "depth";
@@ -60,3 +68,4 @@ const closeBrace = 0x7d;
 const openBracket = 0x5b;
 const closeBracket = 0x5d;
 const comma = 0x2c;
+const colon = 0x3a;

@@ -4,6 +4,7 @@ import { chunkOverheadBytes } from "./body-buffer.js";
 import { noteRead, type SocketGuard } from "./connection-guard.js";
 import type { InputFrames } from "./input-frames.js";
 import { nativeOf } from "./native-session.js";
+import type { TlsHandle } from "./small-records.js";
 
 /** One read can bring 3,000 requests. So many of them begin together: 15 ms with the dearest headers. */
 export const blocksTogetherMax = 32;
@@ -57,7 +58,8 @@ export class SessionInput {
   start(): void {
     const { socket } = this.connection;
     if (socket.destroyed) return;
-    takeReads(socket, this.#add);
+    const handle = this.#handle as Partial<TlsHandle> | null;
+    takeReads(socket, (chunk) => (socket.destroyed ? handle?.destroySSL?.() : this.#add(chunk)));
     socket.once("close", () => this.#drop(this.#chunks.length));
     // What was read before. The session would take it in the next tick.
     for (let chunk = socket.read(); chunk !== null; chunk = socket.read()) this.#add(chunk);

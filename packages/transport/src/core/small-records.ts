@@ -6,7 +6,7 @@ const togetherMax = 256;
 
 /**
  * Counts the TLS records of a connection in each turn of the event loop. Node decrypts all records of a read at once, up to 2,800,
- * and calls JavaScript for each. Only `closeAtOnce` stops that.
+ * and calls JavaScript for each. Only closing the connection stops that: see `stopReadWhenClosed`.
  */
 export class SmallRecords {
   #count = 0;
@@ -25,9 +25,18 @@ export class SmallRecords {
   };
 }
 
-/** Call it for a record that was read, not from a callback within OpenSSL. After `destroy` alone, Node decrypts the rest of the read. */
-export function closeAtOnce(socket: TLSSocket): void {
-  const { _handle: handle } = socket as unknown as { _handle: { destroySSL?(): void } | null };
-  socket.destroy();
-  handle?.destroySSL?.();
+/** The native part of a TLS socket. `destroySSL` must not run within OpenSSL; the report of a record that was read never does. */
+export interface TlsHandle {
+  onread: () => void;
+  destroySSL?(): void;
+}
+
+/** After `destroy` alone, Node would decrypt the rest of a read. `SessionInput` does the same for the records that it gets. */
+export function stopReadWhenClosed(socket: TLSSocket): void {
+  const { _destroy: destroy, _handle: handle } = socket as TLSSocket & { _handle: TlsHandle | null };
+  if (handle === null) return;
+  socket._destroy = (error, done) => {
+    destroy.call(socket, error, done);
+    handle.onread = () => handle.destroySSL?.();
+  };
 }
