@@ -70,3 +70,11 @@ it("the older copy is used when the newest is damaged; without an intact one not
   expect(refused.lines.join("\n")).toMatch(/a copied snapshot is damaged.*identity: the file is missing/s);
   expect([snapshotsIn(join(both, "snapshots")), existsSync(join(both, "identity"))]).toEqual([names, false]);
 });
+
+it("copies for several shards are refused, and stay as they are", async () => {
+  const { dir, names } = await copies();
+  const root = temporaryDirectory();
+  for (const shard of ["shard-00", "shard-01"]) cpSync(dir, join(root, shard), { recursive: true });
+  await expect(serve({ "raft-shards": "2" }, root)).rejects.toThrow("corvo backup");
+  expect(snapshotsIn(join(root, "shard-00/snapshots"))).toEqual(names);
+});

@@ -15,11 +15,13 @@ import { openFresh } from "./restore-parts.js";
  * leaves either the copies or the new data.
  */
 export async function restoreCopiedSnapshots(
-  options: Pick<ServerOptions, "dataDir" | "logBackend">,
+  options: Pick<ServerOptions, "dataDir" | "logBackend" | "shards">,
   log: Pick<Log, "info" | "warn">,
 ): Promise<void> {
   const root = resolve(options.dataDir);
   if (!(await holdsSnapshotsOnly(root))) return;
+  if (options.shards > 1)
+    throw new Error("copied snapshots of several shards are from different moments; restore a file of `corvo backup`");
   const dir = join(root, staging);
   const disk = nodeDisk(root);
   for (const name of await copiedSnapshots(disk)) {
