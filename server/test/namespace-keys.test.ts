@@ -187,3 +187,12 @@ it("limits guesses of keys by deleting them, but not the deletion of one's own",
   expect(await remove(own)).toBe(200);
   expect((await call("GET", "/queues", undefined, as(own))).status).toBe(401);
 });
+
+it("limits the guesses of an admin whose key expires, also of keys that it sees", async () => {
+  const expires_at = new Date(Date.now() + 3_600_000).toISOString();
+  const guesser = as(await newKey({ name: "guesser", role: "admin", namespace: "expiring", expires_at }));
+  const key = await newKey({ name: "lasting", role: "admin", namespace: "expiring" });
+  const guess = async () =>
+    (await call("POST", "/auth/keys", { name: "k", key, expires_at, validate_only: true }, guesser)).status;
+  expect(new Set(await Promise.all(Array.from({ length: 50 }, guess)))).toEqual(new Set([200, 429]));
+});

@@ -2,14 +2,7 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync, statSync, truncateSync, w
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, test } from "vitest";
-import {
-  type ClusterFile,
-  clusterFileNames,
-  isKeyReplaced,
-  KeptClusterFile,
-  readClusterFile,
-  writeClusterFile,
-} from "./cluster-file.js";
+import { clusterFileNames, KeptClusterFile, readClusterFile, writeClusterFile } from "./cluster-file.js";
 
 let dir: string;
 beforeEach(() => {
@@ -67,13 +60,15 @@ test("a running member notes where the others are; if that fails, it tries again
 });
 
 test.each([
-  { given: "", others: 0, replaced: false },
-  { given: "a", others: 0, replaced: false },
-  { given: "b", others: 0, replaced: true },
-  { given: "b", others: 2, replaced: false },
-  { given: "ba", others: 2, replaced: true },
-])("with the keys '$given' and $others others, the key a of the file is replaced: $replaced", (one) => {
-  const keys = [...one.given].map((digit) => Buffer.from(digit.repeat(64), "hex"));
-  const known = { key: "a".repeat(64), others: Array(one.others).fill("h:1") } as unknown as ClusterFile;
-  expect(isKeyReplaced(keys, known)).toBe(one.replaced);
+  { given: "", left: "a" },
+  { given: "a", left: "a" },
+  { given: "b", left: "" },
+  { given: "ba", left: "" },
+])("after a member has accepted the keys $given, the key of the file is $left", async ({ given, left }) => {
+  const known = { clusterId: "c".repeat(32), member: 1, founders: [1], key: "a".repeat(64), peerAddress: "h:1" };
+  await writeClusterFile(dir, known);
+  const kept = new KeptClusterFile(dir, known);
+  kept.keysAccepted([...given].map((digit) => Buffer.from(digit.repeat(64), "hex")));
+  await kept.settled();
+  expect((await readClusterFile(dir))?.key).toBe(left.repeat(64));
 });

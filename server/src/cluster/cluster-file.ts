@@ -48,13 +48,9 @@ export function clusterKeys(given: readonly Uint8Array[], file: ClusterFile | un
   return given.length > 0 || !file?.key ? given : [Buffer.from(file.key, "hex")];
 }
 
-/**
- * True: `--cluster-key` takes over from the key in the file, which must not count again at a start without the flag. A member with
- * others must name the old key too, so that a wrong flag does not cost it the right key.
- */
-export function isKeyReplaced(given: readonly Uint8Array[], { key, others = [] }: ClusterFile): boolean {
-  const at = given.findIndex((one) => Buffer.from(one).toString("hex") === key);
-  return given.length > 0 && (at > 0 || (at < 0 && others.length === 0));
+/** True: `--cluster-key` takes over from the key in the file, which must not count again at a start without the flag. */
+export function isKeyReplaced([newest]: readonly Uint8Array[], { key }: ClusterFile): boolean {
+  return newest !== undefined && key !== "" && Buffer.from(newest).toString("hex") !== key;
 }
 
 /** Undefined: the node has never had a peer port. If one of the two copies is damaged or missing, writes it again. */
@@ -176,6 +172,12 @@ export class KeptClusterFile {
       this.noted = undefined; // the next call tries again
     });
     return written;
+  }
+
+  /** Another member has accepted the keys of `--cluster-key`. Before that, a wrong flag must not cost this node the right key. */
+  keysAccepted(given: readonly Uint8Array[]): void {
+    // Each later change writes all of the file again.
+    if (isKeyReplaced(given, this.content)) this.change({ key: "" }).catch(() => {});
   }
 
   /** Resolves when all changes are written. */

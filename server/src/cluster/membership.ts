@@ -52,10 +52,7 @@ export class Membership implements Cluster {
   private reopen: () => void = () => {};
   readonly elections = new Elections();
   readonly reports: NodeReports;
-  /**
-   * True: this node starts again in a moment, with a copy of the state. Were the leader told about the copy before that, it could let the node
-   * vote and then miss its vote.
-   */
+  /** True: it restarts in a moment with a copy of the state. A leader that knew of the copy could let it vote, and then miss its vote. */
   private isLeaving = false;
   readonly kept: KeptClusterFile;
   readonly mender: Mender;
@@ -352,6 +349,7 @@ export class Membership implements Cluster {
     } catch (cause) {
       return this.opened?.replica.stopNow(cause);
     }
+    this.kept.keysAccepted(this.options.cluster.keys);
     this.known?.announce(factsOf(hello));
     this.addresses.found(Number(hello.sender), hello.peerAddress);
   }

@@ -135,7 +135,7 @@ export async function openMembership(
 ): Promise<Membership> {
   const file = known === undefined ? foundersFile(stores.identity, options, key) : whereItListens(known, options);
   const opened = { ...file, hasData: true, unsynced: options.durable ? undefined : machineStart() };
-  if (isKeyReplaced(options.cluster.keys, file)) opened.key = "";
+  if (!file.others?.length && isKeyReplaced(options.cluster.keys, file)) opened.key = "";
   if (!file.hasData || file.unsynced !== opened.unsynced || file.key !== opened.key)
     await writeClusterFile(options.dataDir, opened);
   if (known === undefined) {

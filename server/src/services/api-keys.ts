@@ -248,9 +248,9 @@ function limitChoices(guard: Guard, who: Principal, keyHash: string): void {
   spendGuess(guard, who);
 }
 
-/** The text of a key that an admin sees gives it no more rights. */
-function isAdmin(who: Principal): boolean {
-  return who.identity.role === "admin";
+/** The text of a key that an admin sees gives it no more rights, unless its own key expires. */
+function isAdmin({ identity: { role, credential, expiresAtMs } }: Principal): boolean {
+  return role === "admin" && (credential !== "key" || expiresAtMs === 0);
 }
 
 function spendGuess(guard: Guard, who: Principal): void {
