@@ -17,14 +17,14 @@ const nothingTouched = {
 
 /**
  * Runs a command up to its first change. Returns why it would be refused now, or undefined. It relies on two rules for
- * verbs: they check everything before they change anything, and they call `touch` before each change. The state stays
- * unchanged.
+ * verbs: they check everything before they change anything, and they call `touch` before each change. An event is a
+ * change too. The state stays unchanged.
  */
 export function dryRun(s: State, nowMs: number, run: () => Refusal | undefined): Refusal | undefined {
-  const { cut, guard, answering, granted, logTimeMs, lastSeq, lastFence } = s;
+  const { cut, guard, answering, granted, logTimeMs, lastSeq, lastFence, command } = s;
   const { low, high } = s.hash;
   const open = s.pages().map((table) => table.guard(stop));
-  s.guard = stop;
+  s.guard = s.events.guard = stop;
   s.cut = nothingTouched;
   s.answering = false;
   s.granted = 0;
@@ -36,7 +36,8 @@ export function dryRun(s: State, nowMs: number, run: () => Refusal | undefined):
     return undefined;
   } finally {
     for (const end of open) end();
-    s.guard = guard;
+    s.guard = s.events.guard = guard;
+    s.command = command;
     s.cut = cut;
     s.answering = answering;
     s.granted = granted;

@@ -5,6 +5,7 @@ import {
   CreateBatchResponseSchema,
   SealBatchRequestSchema,
 } from "@corvo/gen/corvo/v1/batch_pb.js";
+import { SetBudgetRequestSchema } from "@corvo/gen/corvo/v1/budget_pb.js";
 import {
   EnqueueBatchRequestSchema,
   EnqueueBatchResponseSchema,
@@ -91,4 +92,38 @@ test("the children of a step take the memory that its checkpoint needs", () => {
   const request = { jobId, agentStatus: "continue", checkpointJson: text(1000), jobs };
   const { bytes } = send(bench, Verb.STEP, StepRequestSchema, request);
   expect(fromBinary(StepResponseSchema, bytes!).state).toBe("pending");
+});
+
+test("a dry run, also the one within a step, adds no event", () => {
+  const bench = new Bench();
+  const budget = { scope: "queue", target: "q", perJobUsd: 1, onExceed: "alert_only" };
+  send(bench, Verb.SET_BUDGET, SetBudgetRequestSchema, budget);
+  const [jobId] = add(bench, [{ queue: "q" }]).jobIds;
+  send(bench, Verb.FETCH, FetchRequestSchema, { queues: ["q"], workerId: "w", leaseDuration: 60 });
+  const { engine } = bench;
+  const before = engine.lastEventSeq;
+  const request = { jobId, usage: { costUsd: 5 } };
+  const body = toBinary(StepRequestSchema, create(StepRequestSchema, request));
+  const command = { verb: Verb.STEP, flags: 0, namespace: "acme", requestHash: undefined, body };
+  expect(engine.dryRun(command, bench.nowMs)).toBeUndefined();
+  expect(engine.lastEventSeq).toBe(before);
+  send(bench, Verb.STEP, StepRequestSchema, request);
+  expect(engine.eventsSince(before, 9).map(({ type }) => type)).toEqual(["budget_exceeded", "completed"]);
+});
+
+test("queues that chains create above the limit of their namespace leave room for other namespaces", () => {
+  const bench = new Bench({ queuesMax: 20 });
+  const steps = [{ queue: "q" }, { queue: "q" }];
+  const failing = (i: number) => ({ queue: "q", expireAfterMs: 1n, chain: { steps, onFailure: { queue: `f${i}` } } });
+  add(
+    bench,
+    Array.from({ length: 30 }, (_, i) => failing(i)),
+  );
+  bench.nowMs += 10;
+  bench.apply({ verb: Verb.TICK });
+  expect(bench.engine.queues()).toHaveLength(31);
+  const request = { jobs: [{ queue: "new" }] };
+  const reasonFor = (namespace: string) =>
+    send(bench, Verb.ENQUEUE_BATCH, EnqueueBatchRequestSchema, request, { namespace }).refusal?.reason;
+  expect([reasonFor("acme"), reasonFor("beta")]).toEqual(["QUOTA_EXCEEDED", undefined]);
 });

@@ -59,6 +59,7 @@ export interface Shared {
   readonly ofOthers: number;
 }
 const shares = 10;
+export const shareOf = (max: number): number => Math.ceil(max / shares);
 
 /**
  * Why a namespace can have no more of these things. `more`: how many would be new; `others`: how many of all that would
@@ -69,7 +70,7 @@ export function shareExceeded(
   more = 1,
   others = more,
 ): Refusal | undefined {
-  const ownMax = namespace === 0 ? max : Math.ceil(max / shares);
+  const ownMax = namespace === 0 ? max : shareOf(max);
   if (own + more > ownMax) return tooMany(`the namespace has ${own} ${what}`, ownMax, field);
   if (namespace === 0 || ofOthers + others <= max) return undefined;
   return tooMany(`all namespaces together have ${ofOthers} ${what}`, max, field);

@@ -6,7 +6,7 @@ import { JobState } from "../tables/job-table.js";
 import type { Queue } from "../tables/queues.js";
 import { Hashed } from "../tables/rolling-hash.js";
 import { textOf } from "./command.js";
-import { shareExceeded } from "./namespace-quotas.js";
+import { shareExceeded, shareOf } from "./namespace-quotas.js";
 import type { State } from "./state.js";
 import { everyTenant, namespaceNumber, numberedNamespace, type Tenant, tenantOf, unknownNamespace } from "./tenant.js";
 
@@ -216,7 +216,9 @@ export function queueQuota(
   others = more,
 ): Refusal | undefined {
   const own = queues.countOf(namespace);
-  const ofOthers = queues.size - queues.countOf(0);
+  const all = queues.size - queues.countOf(0);
+  // Steps of chains and callbacks create queues beyond the limit of their namespace, which must not lock out the others.
+  const ofOthers = all + others <= queuesMax ? all : queues.countOfOthers(shareOf(queuesMax));
   return shareExceeded({ what: "queues", field: "queue", max: queuesMax, namespace, own, ofOthers }, more, others);
 }
 

@@ -97,6 +97,8 @@ export const eventReasonBytesMax = 256;
  * newest ones, so that readers can continue after a restart. Lost events leave a gap in `seq`.
  */
 export class Events {
+  /** See `State.guard`. */
+  guard: (() => never) | undefined;
   /** Number of the newest event. 0: none yet. */
   lastSeq = 0;
   /** Number of the oldest stored event. */
@@ -151,6 +153,7 @@ export class Events {
 
   /** Adds an event. `jobSeq` 0: it does not concern one job. `queue` undefined: it does not concern a queue. */
   add(type: number, jobSeq: number, createdMs: number, queue: EventQueue | undefined, atMs: number): void {
+    this.guard?.();
     if (this.kept > 0 && this.lastSeq + 1 - this.firstSeq >= this.kept) this.dropOldest();
     const seq = ++this.lastSeq;
     this.counts[type]++;

@@ -218,6 +218,13 @@ export class Queues {
     return this.counts.get(namespace) ?? 0;
   }
 
+  /** Queues of all namespaces except `default`, of each at most `eachMax`. */
+  countOfOthers(eachMax: number): number {
+    let sum = 0;
+    for (const [namespace, count] of this.counts) if (namespace !== 0) sum += Math.min(count, eachMax);
+    return sum;
+  }
+
   of(number: number): Queue {
     return this.byNumber[number]!;
   }
