@@ -260,8 +260,8 @@ test.each([
   const pair = new Pair();
   pair.shards.splice(0, 2, sources[0], targets[1]);
   const [source, target] = pair.shards.map(({ engine }) => engine);
-  target.agreeOnNotesOf(source);
-  source.agreeOnNotesOf(target);
+  const marks = [source.noteMarks, target.noteMarks];
+  for (const engine of [source, target]) engine.agreeOnNotes(marks);
   pair.enqueue({ queue: here, chain });
   pair.work(here);
   pair.deliver();

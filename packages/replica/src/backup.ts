@@ -13,6 +13,7 @@ import {
   type BackupStep,
   openBackup,
   readBackup,
+  SnapshotDamaged,
   type SnapshotStore,
   type Storage,
 } from "@corvo/storage";
@@ -83,6 +84,9 @@ export async function* writeBackup(
       if (bytes !== undefined) yield bytes;
     }
     yield* encoder.end();
+  } catch (cause) {
+    if (cause instanceof SnapshotDamaged) snapshotter.forgetLatest(); // so that the next backup gets a new one
+    throw cause;
   } finally {
     release();
   }
@@ -101,6 +105,8 @@ export interface BackupContent {
   onInconsistent?: (what: string) => void;
   /** Gets its state, after all checks. */
   onExamined?: (engine: Engine) => void;
+  /** Those of all its shards. A node without a leader can have saved them at different moments. */
+  noteMarks?: readonly Engine["noteMarks"][];
 }
 
 export function backupFile(file: BackupFile, place?: BackupContent["place"]): BackupContent {
@@ -189,6 +195,7 @@ export async function restoreBackup(
     }
     await archive.sync();
     if (backup.withoutFinished) engine.restoredWithoutArchive();
+    if (backup.noteMarks !== undefined) engine.agreeOnNotes(backup.noteMarks);
     await writeRestored(engine, storage, fenceFloor);
   } finally {
     await storage.close();

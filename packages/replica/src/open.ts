@@ -51,6 +51,8 @@ export interface OpenReplicaOptions extends ReplicaOptions {
   onDamagedSnapshot: (cause: SnapshotDamaged) => void;
   /** The disk had no space for a snapshot. The next attempt follows after as many log entries again. */
   onNoRoomForSnapshot?: (cause: unknown) => void;
+  /** See `SnapshotterOptions.hasRoom`. */
+  hasRoomForSnapshot?: (bytes: number, total: number) => Promise<boolean>;
   /** Log output of the Raft library. */
   onRaftLog?: (level: number, text: string) => void;
 }
@@ -131,6 +133,7 @@ export async function openReplica(options: OpenReplicaOptions): Promise<OpenedRe
     latest: restoredFrom,
     onFatal: (cause) => replica.stopNow(cause),
     onNoRoom: options.onNoRoomForSnapshot,
+    hasRoom: options.hasRoomForSnapshot,
   });
   failpoint("start-after-replay");
   const stop = async (): Promise<void> => {

@@ -6,15 +6,19 @@ import { FakeClock } from "./fake-clock.js";
 import { Snapshotter } from "./snapshotter.js";
 
 /** A snapshotter with stores that only count. `apply` logs entries of 100 bytes. */
-function room(given: { thresholdEntries: number; logBytesMin: number }) {
+function room(given: { thresholdEntries: number; logBytesMin: number; hasRoom?: () => Promise<boolean> }) {
   const clock = new FakeClock();
   const engine = {
     appliedIndex: 1,
     appliedTerm: 1,
     stateBytes: 1_000_000,
-    cut: () => ({ next: () => undefined, release: () => {} }),
+    cut() {
+      const chunks = given.hasRoom ? [new Uint8Array(1)] : [];
+      return { next: () => chunks.pop(), release: () => {} };
+    },
   };
   const cuts: number[] = [];
+  if (given.hasRoom) clock.soon = (run) => run();
   const create = async ({ index }: { index: number }) => ({
     write: async () => {},
     abort: async () => {},
@@ -89,4 +93,14 @@ test("several are cut together after a running snapshot, and none begins by itse
     [2, 3],
     [2, 3],
   ]);
+});
+
+test("a snapshot ends when it has no room, and can be cut at the same index afterwards", async () => {
+  let isFull = true;
+  const { cuts, snapshotter, apply } = room({ thresholdEntries: 1, logBytesMin: 0, hasRoom: async () => !isFull });
+  await apply(1);
+  expect(cuts).toEqual([]);
+  isFull = false;
+  await snapshotter.cut();
+  expect(cuts).toEqual([2]);
 });

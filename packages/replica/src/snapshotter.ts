@@ -23,6 +23,8 @@ export interface SnapshotterOptions {
   onFatal: (cause: unknown) => void;
   /** The disk had no space for a snapshot. The log since the last one is kept and grows. */
   onNoRoom?: (cause: unknown) => void;
+  /** Whether the next chunk may be written. `total`: the size of the snapshot with it. Default: always. */
+  hasRoom?: ((bytes: number, total: number) => Promise<boolean>) | undefined;
 }
 
 /**
@@ -118,10 +120,10 @@ export class Snapshotter {
   }
 
   private async cutOnce(): Promise<void> {
-    const { engine, raft, archive, snapshots } = this.o;
+    const { engine, raft, archive, snapshots, hasRoom } = this.o;
     const index = engine.appliedIndex;
     const term = engine.appliedTerm;
-    if (index <= this.lastIndex) return;
+    if (index <= (this.latest?.index ?? 1)) return;
     failpoint("snapshot-before-cut");
     const conf = raft.confState;
     this.lastIndex = index;
@@ -131,7 +133,9 @@ export class Snapshotter {
     try {
       const writer = await snapshots.create({ index, term, conf });
       try {
-        for (let chunk = cut.next(); chunk; chunk = cut.next()) {
+        for (let chunk = cut.next(), total = 0; chunk; chunk = cut.next()) {
+          total += chunk.length;
+          if (hasRoom !== undefined && !(await hasRoom(chunk.length, total))) throw new DiskFull();
           await writer.write(chunk);
           failpoint("snapshot-mid-write");
           await new Promise<void>((resolve) => this.o.clock.soon(resolve));

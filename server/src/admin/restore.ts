@@ -77,7 +77,7 @@ export class IncomingBackup {
       this.checkedAt = this.at;
     }
     try {
-      await this.file.write(bytes, 0, bytes.length, this.at);
+      await this.file.writeFile(bytes); // `write` can take a part of them
     } catch (cause) {
       throw asRefusal(cause);
     }
@@ -169,7 +169,8 @@ const mebibytes = (bytes: number): string => `${Math.ceil(bytes / 1048576)} MiB`
 /** Throws if a restore would use the space that the running server needs for its log. */
 async function assertRoom({ options, shards }: Group, bytes: number): Promise<void> {
   const { bavail, bsize } = await statfs(resolve(options.dataDir));
-  const needed = bytes + 4 * options.logSegmentBytes;
+  // Each restored shard needs its open segment, the spare ones and a reserve, while the former data keep theirs.
+  const needed = bytes + shards.length * (4 * options.logSegmentBytes + options.archiveReserveBytes);
   if (shards.some(({ stores }) => stores.space.pressure !== "none") || bavail * bsize < needed)
     throw noRoom(`: ${mebibytes(bavail * bsize)} are free, and ${mebibytes(needed)} are needed`);
 }
@@ -311,7 +312,7 @@ async function unpackArchive(path: string, reader: ArchiveInJson, start: number,
   const out = await open(to, "w", 0o600);
   try {
     for await (const part of createReadStream(path, { start, highWaterMark: 1024 * 1024 }))
-      for (const bytes of reader.read(part)) await out.write(bytes);
+      for (const bytes of reader.read(part)) await out.writeFile(bytes);
   } finally {
     await out.close();
   }

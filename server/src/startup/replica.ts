@@ -1,10 +1,12 @@
 import { readFile } from "node:fs/promises";
+import { join } from "node:path";
 import { coreUrl } from "@corvo/raft";
 import { type OpenedReplica, openReplica } from "@corvo/replica";
 import type { Storage } from "@corvo/storage";
 import { calendar } from "../calendar.js";
 import type { Membership } from "../cluster/membership.js";
 import type { Log } from "../log.js";
+import { freeBytesOf } from "./free-space.js";
 import { nodeClock, nodeRandom } from "./node-platform.js";
 import type { ServerOptions } from "./options.js";
 
@@ -54,6 +56,10 @@ export async function startReplica(
     onFatal,
     onDamagedSnapshot: (cause) =>
       log.warn("damaged snapshot; using an older one and the log", { error: cause.message }),
+    // A write of the archive that finds no room stops the node, and its reserve becomes ordinary free space when it is used. A
+    // small snapshot may take some of it, because the log before it can then be deleted.
+    hasRoomForSnapshot: async (bytes, total) =>
+      (await freeBytesOf(join(options.dataDir, "snapshots"))) - bytes >= Math.min(total, options.archiveReserveBytes),
     onNoRoomForSnapshot: (cause) =>
       log.warn("no disk space for a snapshot; the log keeps growing until one can be written", {
         error: (cause as Error).message,
