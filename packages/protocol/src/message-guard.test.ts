@@ -1,6 +1,10 @@
-import { create, fromBinary, toBinary } from "@bufbuild/protobuf";
+import { create, type DescMessage, fromBinary, type MessageInitShape, toBinary } from "@bufbuild/protobuf";
 import { GetStatsResponseSchema } from "@corvo/gen/corvo/v1/stats_pb.js";
-import { EnqueueBatchRequestSchema, HeartbeatRequestSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
+import {
+  EnqueueBatchRequestSchema,
+  EnqueueRequestSchema,
+  HeartbeatRequestSchema,
+} from "@corvo/gen/corvo/v1/worker_pb.js";
 import { expect, test } from "vitest";
 import { partsRefusal } from "./message-guard.js";
 import { validateEnqueueBatch } from "./validation/enqueue.js";
@@ -50,4 +54,13 @@ test("lists in many messages count together", () => {
   };
   expect(batch(10_000, 5)).toBeUndefined();
   expect(batch(110, 1000)).toBe("the message has more than 500000 values");
+});
+
+test("refuses long texts in lists and long keys of maps, but not other long texts", () => {
+  const [longest, longer] = [16_383, 16_384].map((length) => "a".repeat(length));
+  const field = <Desc extends DescMessage>(schema: Desc, message: MessageInitShape<Desc>) =>
+    partsRefusal(schema, toBinary(schema, create(schema, message)))?.field;
+  expect(field(EnqueueRequestSchema, { dependsOn: [longest], payloadJson: longer })).toBeUndefined();
+  expect(field(EnqueueRequestSchema, { dependsOn: [longer] })).toBe("depends_on");
+  expect(field(HeartbeatRequestSchema, { jobs: { [longer]: {} } })).toBe("jobs");
 });

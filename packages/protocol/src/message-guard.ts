@@ -7,6 +7,12 @@ const { jsonDepthMax, valuesMax } = limits;
 /** A message in a message counts as so many values. */
 const valuesOfMessage = 5;
 
+/**
+ * V8 hashes longer strings by their length alone. As keys of a Set or an object they all collide, so 1,000 of them took seconds. No
+ * key of a map and no text in a list is valid with more bytes.
+ */
+export const keyBytesMax = 16_383;
+
 /** What the decoder finds in a message: its fields by number. */
 interface Shape {
   fields: ReadonlyMap<number, Field>;
@@ -17,6 +23,8 @@ interface Field {
   wire: WireType;
   isPacked: boolean;
   inner?: () => Shape;
+  /** Of a list of texts, or of the map whose key this is. */
+  keyOf?: string;
 }
 const shapes = new WeakMap<DescMessage, Shape>();
 
@@ -74,6 +82,7 @@ class PartCounter {
       const size = this.sizeOf(wire, end);
       const partEnd = this.pos + size;
       if (partEnd > end) throw new Error("cut field");
+      if (size > keyBytesMax && field?.keyOf !== undefined) throw longKey(field.keyOf);
       if (field?.inner !== undefined && wire === field.wire) {
         const found = ((items ??= new Map()).get(number) ?? 0) + 1;
         if (found > this.itemsMax) throw tooMany(`a list of more than ${limits.itemsMax} messages`);
@@ -136,8 +145,9 @@ function fieldOf(field: DescField): Field {
   const { message } = field;
   const inner = message && { inner: () => shapeOf(message) };
   const value = { wire: message ? WireType.LengthDelimited : wireOf(field.scalar), isPacked: false, ...inner };
+  if (field.fieldKind === "list" && field.scalar === ScalarType.STRING) return { ...value, keyOf: field.name };
   if (field.fieldKind !== "map") return { ...value, isPacked: field.fieldKind === "list" };
-  const key = { wire: wireOf(field.mapKey), isPacked: false };
+  const key = { wire: wireOf(field.mapKey), isPacked: false, keyOf: field.name };
   const fields = new Map([key, value].map((part, i) => [i + 1, part]));
   return { wire: WireType.LengthDelimited, isPacked: false, inner: () => ({ fields, isEntry: true }) };
 }
@@ -162,3 +172,5 @@ function wireOf(type: ScalarType | undefined): WireType {
 }
 
 const tooMany = (what: string): Refusal => refuse("TOO_LARGE", `the message has ${what}`);
+const longKey = (field: string): Refusal =>
+  refuse("TOO_LARGE", `an item of ${field} is longer than ${keyBytesMax} bytes`, { field });

@@ -27,7 +27,7 @@ export interface TransportLimits {
    */
   pipelinedRequestsMax: number;
   /**
-   * Maximum size of all request headers. 32 KiB: enough for a large token and all cookies. Beyond: 431, or the HTTP/2
+   * Maximum size of all request headers. 16 KiB, as in Node: enough for a large token and cookies. Beyond: 431, or the HTTP/2
    * stream is reset. Beyond twice as much, the HTTP/2 connection is closed.
    */
   headerBytesMax: number;
@@ -127,7 +127,7 @@ export const transportLimits: TransportLimits = {
   anonymousStreamsMax: 1024,
   openRequestBytesMax: 1024 * 1024 * 1024,
   pipelinedRequestsMax: 64,
-  headerBytesMax: 32 * 1024,
+  headerBytesMax: 16 * 1024, // names and tokens become keys: see `keyBytesMax`
   headersMax: 128,
   messageBytesMax: 16 * 1024 * 1024,
   anonymousMessageBytesMax: 64 * 1024,

@@ -56,7 +56,7 @@ beforeAll(async () => {
   });
   ours = (await listener.listen(0)).port;
   node = createServer({
-    maxHeaderSize: 32 * 1024,
+    maxHeaderSize: 16 * 1024,
     headersTimeout: limits.headersTimeoutMs,
     requestTimeout: limits.requestTimeoutMs + limits.headersTimeoutMs,
     keepAliveTimeout: limits.idleTimeoutMs,

@@ -29,11 +29,14 @@ export function writeCursor(sort: string, order: string, key: number, seq: numbe
   return Buffer.from(JSON.stringify({ s: sort, o: order, k: key, q: seq })).toString("base64");
 }
 
+/** No valid one is as long. */
+const cursorCharsMax = 1024;
+
 /** Undefined: from the beginning. */
 export function readCursor(text: string, sort: string, order: string): Cursor | undefined {
   if (text === "") return undefined;
   try {
-    const read = JSON.parse(Buffer.from(text, "base64").toString()) as Record<string, unknown>;
+    const read = JSON.parse(Buffer.from(text.slice(0, cursorCharsMax), "base64").toString()) as Record<string, unknown>;
     if (
       typeof read.offset === "number" &&
       Number.isInteger(read.offset) &&

@@ -60,8 +60,14 @@ export function namesClient(header: Headers): boolean {
   return isIP(hopsOf(header).pop()!) !== 0;
 }
 
+/** Of the end of the header. The client can have written thousands before them. */
+const hopsMax = 16;
+
 function hopsOf(header: Headers): string[] {
-  return (header("x-forwarded-for") ?? "").split(",").map((hop) => plainAddress(hop.trim()));
+  return (header("x-forwarded-for") ?? "")
+    .split(",")
+    .slice(-hopsMax)
+    .map((hop) => plainAddress(hop.trim()));
 }
 
 /**

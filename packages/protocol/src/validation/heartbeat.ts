@@ -6,6 +6,7 @@ import {
 import { HeartbeatRequestSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { isBlank } from "../json-members.js";
 import { limits } from "../limits.js";
+import { keyBytesMax } from "../message-guard.js";
 import type { Refusal } from "../refusal.js";
 import { quoted } from "../refusal.js";
 import { textOf } from "../utf8.js";
@@ -154,7 +155,10 @@ function hasTwice(r: HeartbeatRequestReader): boolean {
   if (n > 16) {
     const seen = new Set<string>();
     const all = Buffer.from(r.buf.buffer, r.buf.byteOffset, r.buf.byteLength);
-    for (let i = 0; i < n; i++) seen.add(all.toString("latin1", r.jobsKeyStart[i], r.jobsKeyEnd[i]));
+    for (let i = 0; i < n; i++) {
+      if (r.jobsKeyEnd[i] - r.jobsKeyStart[i] > keyBytesMax) return true; // `rewrite` refuses it
+      seen.add(all.toString("latin1", r.jobsKeyStart[i], r.jobsKeyEnd[i]));
+    }
     return seen.size < n;
   }
   for (let i = 1; i < n; i++) for (let k = 0; k < i; k++) if (sameKey(r, i, k)) return true;

@@ -1,4 +1,4 @@
-import { limits } from "@corvo/protocol";
+import { keyBytesMax, limits } from "@corvo/protocol";
 
 /**
  * Limits for JSON that are checked before it is parsed: sixteen million brackets would keep JSON.parse busy for seconds
@@ -14,8 +14,8 @@ export const jsonValuesMax = limits.valuesMax;
  */
 export const jsonItemsMax = 10_000;
 
-/** V8 hashes longer strings by their length alone, so such names would collide with all others that the process has parsed. */
-export const jsonNameBytesMax = 16_383;
+/** Longer names would collide with all others that the process has parsed. */
+export const jsonNameBytesMax = keyBytesMax;
 
 /** The exceeded limit, for the error message. */
 export type JsonExcess = "depth" | "values" | "items" | "members" | "name";

@@ -1,4 +1,5 @@
 import type { VerifiedToken } from "@corvo/identity";
+import { keyBytesMax } from "@corvo/protocol";
 import { type RpcError, refused } from "@corvo/transport";
 import type { ProviderWaits } from "../provider-waits.js";
 import { type Person, personOf } from "./person.js";
@@ -48,6 +49,8 @@ export class TokenPeople {
 
   /** Never rejects. */
   find(token: string, peer: string): SignedIn | Promise<SignedIn> {
+    if (token.length > keyBytesMax)
+      return { refusal: refused("UNAUTHENTICATED", `the token has more than ${keyBytesMax} bytes`), isGuess: true };
     const known = this.known.get(token);
     if (known !== undefined && known.untilMs > this.nowMs()) return known.signedIn;
     return this.waits.during(peer, (mayWait) => (mayWait ? this.sharedCheck(token) : this.check(token, false)));
