@@ -12,6 +12,7 @@ import {
   EnqueueOutcome,
   type EnqueueRequestSchema,
   FetchRequestSchema,
+  FetchResponseSchema,
   StepRequestSchema,
   StepResponseSchema,
 } from "@corvo/gen/corvo/v1/worker_pb.js";
@@ -126,4 +127,24 @@ test("queues that chains create above the limit of their namespace leave room fo
   const reasonFor = (namespace: string) =>
     send(bench, Verb.ENQUEUE_BATCH, EnqueueBatchRequestSchema, request, { namespace }).refusal?.reason;
   expect([reasonFor("acme"), reasonFor("beta")]).toEqual(["QUOTA_EXCEEDED", undefined]);
+});
+
+test("far above that limit, the jobs of chains wait in an overflow queue", () => {
+  const bench = new Bench({ queuesMax: 20 });
+  const steps = [{ queue: "q" }, { queue: "q" }];
+  const onFailure = (i: number) => ({ queue: `f${i}`, payloadJson: '{"a":1}' });
+  const failing = (i: number) => ({ queue: "q", expireAfterMs: 1n, chain: { steps, onFailure: onFailure(i) } });
+  add(
+    bench,
+    Array.from({ length: 1010 }, (_, i) => failing(i)),
+  );
+  bench.nowMs += 10;
+  for (let i = 0; i < 10; i++) bench.apply({ verb: Verb.TICK });
+  const queues = bench.engine.queues();
+  expect(queues).toHaveLength(1003);
+  expect(queues.find(({ name }) => name === "acme::corvo.overflow.0")?.pending).toBe(9);
+  const { bytes } = send(bench, Verb.FETCH, FetchRequestSchema, { queues: ["corvo.overflow.0"], workerId: "w" });
+  const { queue, payloadJson } = fromBinary(FetchResponseSchema, bytes!);
+  expect([queue, JSON.parse(payloadJson).a]).toEqual(["corvo.overflow.0", 1]);
+  bench.engine.checkInvariants();
 });

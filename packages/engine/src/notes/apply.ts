@@ -5,10 +5,10 @@ import { callbackAdded } from "../batch/batch.js";
 import { release, watchedStateUnknown, watchFor } from "../batch/dependencies.js";
 import { batchOf, partEnded, partSealed } from "../batch/parts.js";
 import { gotForeignJobs, takeMoved } from "../job/move-away.js";
+import { withQueue } from "../queue/overflow.js";
 import { takeSchedule } from "../schedule/put.js";
 import { type Command, staleLookup } from "../state/command.js";
 import { addToCount, countOf } from "../state/counts.js";
-import { createQueue } from "../state/resolve.js";
 import type { State } from "../state/state.js";
 import { numberedNamespace, tenantOf, unknownNamespace } from "../state/tenant.js";
 import { insert } from "../worker/enqueue.js";
@@ -91,9 +91,8 @@ function applyNote(s: State, n: NoteReader, source: number): void {
  * step, whose ID its worker knows already.
  */
 function addJob(s: State, n: NoteReader, source: number): void {
-  const r = request.read(n.buf, n.requestStart, n.requestEnd);
-  // A refusal would have no caller, so a new queue is created even if there are too many.
-  if (isRefusal(createQueue(s, r.buf, r.queueStart, r.queueEnd, true))) return;
+  const r = withQueue(s, request.read(n.buf, n.requestStart, n.requestEnd));
+  if (r === undefined) return;
   const { buf, batchIdStart, batchIdEnd } = n;
   const batchId = new TextDecoder().decode(buf.subarray(batchIdStart, batchIdEnd));
   const namespace = s.namespaceNames[s.tenant.namespace];

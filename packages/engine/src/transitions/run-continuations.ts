@@ -6,8 +6,8 @@ import { release } from "../batch/dependencies.js";
 import { NoteKind } from "../notes/kinds.js";
 import { sendNote } from "../notes/send.js";
 import { shardOfName } from "../notes/shard-of.js";
+import { withQueue } from "../queue/overflow.js";
 import { textOf } from "../state/command.js";
-import { createQueue } from "../state/resolve.js";
 import type { State } from "../state/state.js";
 import { tenantOf } from "../state/tenant.js";
 import { EntityKind } from "../tables/entities.js";
@@ -49,10 +49,10 @@ function addWanted(s: State): void {
     if (end === start) continue;
     const r = reader.read(w.buf, start, end);
     if (goesElsewhere(s, r, { batch, member })) continue;
-    // A refusal would have no caller, so a new queue is created even if there are too many.
-    if (isRefusal(createQueue(s, r.buf, r.queueStart, r.queueEnd, true))) continue;
+    const job = withQueue(s, r);
+    if (job === undefined) continue;
     s.intoBatch = member;
-    const inserted = insert(s, r);
+    const inserted = insert(s, job);
     s.intoBatch = 0;
     if (member !== 0) memberReplaced(s, member);
     if (batch !== 0 && !isRefusal(inserted)) callbackAdded(s, batch, inserted.seq, inserted.createdMs);
