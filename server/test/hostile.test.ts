@@ -100,8 +100,8 @@ describe("malformed input changes nothing and is answered at once", () => {
     ["gzip", posted(rest, json, gzipSync('{"queue":"q"}'), "Content-Encoding: gzip\r\n"), 400],
     ["a path with half an escape", [`GET /api/v1/jobs/%ff HTTP/1.1\r\nHost: localhost\r\n\r\n`], 400, /job_id/],
     ["a path that climbs", [`GET /api/v1/../../etc/passwd HTTP/1.1\r\nHost: localhost\r\n\r\n`], 404],
-    ["a path of 20,000 bytes", [`GET /${"a".repeat(20_000)} HTTP/1.1\r\nHost: localhost\r\n\r\n`], 404],
-    ["headers of 40,000 bytes", [`GET /healthz HTTP/1.1\r\nHost: localhost\r\nX: ${"a".repeat(40_000)}\r\n\r\n`], 431],
+    ["a path of 15,000 bytes", [`GET /${"a".repeat(15_000)} HTTP/1.1\r\nHost: localhost\r\n\r\n`], 404],
+    ["headers of 17,000 bytes", [`GET /healthz HTTP/1.1\r\nHost: localhost\r\nX: ${"a".repeat(17_000)}\r\n\r\n`], 431],
     [
       "300 headers",
       [

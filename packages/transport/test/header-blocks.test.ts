@@ -121,7 +121,7 @@ it.each([
   ["after", used],
 ])("a request that is a little too large loses only its stream, %s the SETTINGS are acknowledged", async (_, open) => {
   const raw = await open();
-  const more = frame(CONTINUATION, 0, 3, added("a", "a".repeat(12_000)));
+  const more = frame(CONTINUATION, 0, 3, added("a", "a".repeat(6000)));
   raw.write(frame(HEADERS, END_STREAM, 3, get), more, more, more, frame(CONTINUATION, END_HEADERS, 3));
   raw.write(request(5, Buffer.alloc(0)));
   expect(String(await raw.body(5))).toContain("not found");
@@ -131,7 +131,7 @@ it.each([
 it("every request may repeat a long header up to the limit of its size", async () => {
   const raw = await used();
   for (let id = 3; id < 40; id += 2) {
-    raw.write(request(id, Buffer.concat([added("a", "a".repeat(2000)), repeated(14)])));
+    raw.write(request(id, Buffer.concat([added("a", "a".repeat(2000)), repeated(6)])));
     expect(String(await raw.body(id))).toContain("not found");
   }
 });

@@ -62,8 +62,8 @@ export class IncomingBackup {
     const dir = join(resolve(context.options.dataDir), staging);
     try {
       await rm(dir, { recursive: true, force: true });
-      await mkdir(dir, { recursive: true });
       await assertRoom(context, 2 * bytes);
+      await mkdir(dir, { recursive: true });
       return new IncomingBackup(context, caller, dir, await open(join(dir, "archive"), "wx"), leave);
     } catch (cause) {
       leave();
