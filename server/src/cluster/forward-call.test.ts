@@ -130,11 +130,11 @@ test.each([true, false])("a leader is lost while it executes a call: it may be r
 test.each([
   [2, 201],
   [5, 400],
-])("a call with %i headers of 40 KB gets status %i at its first try", async (count, status) => {
+])("a call with %i headers of 20 KB gets status %i at its first try", async (count, status) => {
   const { http, listener } = await peer();
   http.on("/", (stream) => stream.on("error", () => {}).respond({ ":status": 201 }, { endStream: true }));
   const whenLeader = vi.fn(async () => ({ peerAddress: listener.address }));
-  const headers = Object.fromEntries(Array.from({ length: count }, (_, i) => [`x-${i}`, "a".repeat(40_000)]));
+  const headers = Object.fromEntries(Array.from({ length: count }, (_, i) => [`x-${i}`, "a".repeat(20_000)]));
   const rest = new Rest(await follower({ http, whenLeader } as unknown as Cluster, true, headers));
   expect([(await rest.post("a", "x")).status, whenLeader.mock.calls.length]).toEqual([status, 1]);
   rest.close();

@@ -98,7 +98,7 @@ test.each([1, 0])("a stream ends when too many claims wait already, with %i queu
   await send({ case: "ready", value: {} });
   await vi.advanceTimersByTimeAsync(10);
   expect(ends.map((why) => why?.reason)).toEqual(["TOO_MANY_STREAMS"]);
-  const commands = [" ".repeat(40_000)];
+  const commands = Array(4).fill(" ".repeat(10_000));
   expect(() => send({ case: "ready", value: { commands } })).toThrow("a request for tasks is longer than 32768 bytes");
 });
 
