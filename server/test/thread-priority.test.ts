@@ -9,7 +9,7 @@ import { smallFiles } from "./small-files.js";
 // Only root may raise a priority. For other users, a thread that tried it would end.
 it.runIf(process.platform === "linux")("no thread of a server under `nice` raises its priority", async () => {
   const dir = temporaryDirectory();
-  const settings = { bind: "127.0.0.1:0", "data-dir": dir, ...smallFiles };
+  const settings = { bind: "127.0.0.1:0", "data-dir": dir, "otel-endpoint": "127.0.0.1:1", ...smallFiles };
   const flags = Object.entries(settings).flatMap(([name, value]) => [`--${name}`, value]);
   const child = spawn("nice", ["-n", "11", process.execPath, corvo, "server", ...flags]);
   const server = new ServerProcess(child, dir);

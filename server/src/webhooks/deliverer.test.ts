@@ -65,7 +65,7 @@ test("a server that does not answer delays only its own callbacks", async () => 
   expect(posted.sort()).toEqual(["http://fast.example/", ...Array(8).fill("http://slow.example/")]);
 });
 
-test("receivers that wait for room are not looked at after each entry", async () => {
+test("receivers that wait for room are not inspected after each entry", async () => {
   let posted = 0;
   const deliverer = delivererOf(
     () => new Promise(() => posted++),
