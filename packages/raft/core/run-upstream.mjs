@@ -7,7 +7,17 @@
  * repository.
  */
 import { execFileSync, spawnSync } from "node:child_process";
-import { cpSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import {
+  closeSync,
+  cpSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  openSync,
+  readFileSync,
+  rmSync,
+  writeFileSync,
+} from "node:fs";
 import { tmpdir } from "node:os";
 import { basename, join } from "node:path";
 import { fileURLToPath } from "node:url";
@@ -75,12 +85,15 @@ function compile(source, name, work) {
 
 /** Runs one test binary in the directory of its package. Returns the number of tests and subtests that passed. */
 function runOne(directory, file) {
+  // Not a pipe: Go makes it non-blocking, and under node:wasi drops what it writes while the pipe is full.
+  const report = `${file}.txt`;
+  const fd = openSync(report, "w");
   const run = spawnSync(process.execPath, ["--no-warnings", runner, file, "-test.v"], {
     cwd: directory,
-    encoding: "utf8",
-    maxBuffer: 256 << 20,
+    stdio: ["ignore", fd, fd],
   });
-  const output = `${run.stdout}\n${run.stderr}`;
+  closeSync(fd);
+  const output = readFileSync(report, "utf8");
   const count = (word) => output.match(new RegExp(`^ *--- ${word}: `, "gm"))?.length ?? 0;
   const failed = count("FAIL");
   if (run.status !== 0 || failed > 0 || !/^PASS$/m.test(output)) {
