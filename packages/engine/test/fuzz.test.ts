@@ -96,9 +96,7 @@ async function run(seed: number): Promise<void> {
   cut?.release();
 
   // The whole log again, without pauses.
-  const again = new Engine({ ...bench.options, archive: new MemoryArchive() });
-  for (const { entry, index } of bench.log) again.apply(entry, index, 1);
-  expect(again.contentDigest()).toBe(engine.contentDigest());
+  expect(bench.replayed().contentDigest()).toBe(engine.contentDigest());
 }
 
 test("damaged requests are refused, never thrown", () => {

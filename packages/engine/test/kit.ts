@@ -172,6 +172,13 @@ export class Bench {
     return restarted(this.engine, this.options);
   }
 
+  /** An engine that has applied the kept log, and done nothing else. */
+  replayed(): Engine {
+    const engine = new Engine({ ...this.options, archive: new MemoryArchive() });
+    for (const { entry, index } of this.log) engine.apply(entry, index, 1);
+    return engine;
+  }
+
   /**
    * Applies the kept log to a replica that starts from a snapshot before each entry, and returns the first index after which
    * it differs from one that never stopped. What an engine derives from its state is not in a snapshot, and only shows in this way.

@@ -1,10 +1,11 @@
 import { Verb } from "@corvo/protocol";
 import { expect, test } from "vitest";
+import type { Engine } from "../src/index.js";
 import { Dice } from "./dice.js";
 import { RandomShards } from "./shards-fuzz.js";
 
 /** `SEED=7` runs one seed, `SEEDS=300` so many. */
-const { SEED, SEEDS = "3" } = process.env;
+const { SEED, SEEDS = "8" } = process.env;
 const seeds = SEED === undefined ? Array.from({ length: Number(SEEDS) }, (_, i) => i + 1) : [Number(SEED)];
 const steps = 2000;
 
@@ -12,10 +13,12 @@ const steps = 2000;
 const needed = [
   ...[Verb.MOVE, Verb.RETRY, Verb.STEP, Verb.BULK_CHUNK, Verb.NOTES, Verb.PUT_SCHEDULE, Verb.BATCH_PART],
   ...[Verb.SEAL_BATCH, Verb.SET_BUDGET, Verb.SET_WEBHOOK, Verb.SHARED_SETTINGS, Verb.DESTROY_QUEUE],
+  ...[Verb.ENQUEUE_BATCH, Verb.LIFECYCLE],
 ];
+const onlyBetweenShards = [Verb.NOTES, Verb.BATCH_PART, Verb.SHARED_SETTINGS];
 
-test.each(seeds)("several shards reach only states that a restore accepts (SEED=%d)", async (seed) => {
-  const run = new RandomShards(new Dice(seed), 2 + (seed % 3));
+test.each(seeds)("a restore accepts every state, and restarts and dry runs change nothing (SEED=%d)", async (seed) => {
+  const run = new RandomShards(new Dice(seed), 1 + (seed % 4));
   let step = 0;
   const fail = (what: string): never => {
     throw new Error(`step ${step}: ${what}`);
@@ -23,7 +26,7 @@ test.each(seeds)("several shards reach only states that a restore accepts (SEED=
   while (++step <= steps) {
     run.step();
     if (step % 50 === 0) for (const { engine } of run.shards) engine.examine(fail);
-    if (step !== steps / 2) continue;
+    if (step % 100 !== 0) continue;
     for (const shard of run.shards) {
       const restored = await shard.restored();
       restored.examine(fail);
@@ -31,5 +34,11 @@ test.each(seeds)("several shards reach only states that a restore accepts (SEED=
       shard.engine = restored;
     }
   }
-  expect(needed.filter((verb) => !run.done.has(verb))).toEqual([]);
+  for (const shard of run.shards) expect(summary(shard.engine)).toEqual(summary(shard.replayed()));
+  const missing = needed.filter((verb) => !run.done.has(verb));
+  expect(missing).toEqual(run.shards.length === 1 ? onlyBetweenShards : []);
 });
+
+function summary(engine: Engine) {
+  return { hash: engine.stateHash, events: engine.lastEventSeq, content: engine.contentDigest() };
+}

@@ -20,13 +20,22 @@ const queues = ["a", "b", "c", "d", "e"];
 const fullName = (namespace: string, queue: string): string => (namespace === "" ? queue : `${namespace}::${queue}`);
 const jobVerbs = [Verb.RETRY, Verb.RETRY, Verb.REQUEUE, Verb.CANCEL, Verb.HOLD, Verb.APPROVE, Verb.REJECT, Verb.DELETE];
 
+interface Lease {
+  jobId: string;
+  fence: number;
+  namespace: string;
+}
+
 function body<T>(encode: (w: Writer, init: T) => void, init: T): Uint8Array {
   const w = new Writer(256);
   encode(w, init);
   return w.copy();
 }
 
-/** Several shards that get random commands, each where the server would send it. Their notes arrive late. */
+/**
+ * Shards that get random commands of two namespaces, each where the server would send it. Their notes arrive late. Each
+ * command of a caller has a dry run first, which must leave no trace.
+ */
 export class RandomShards {
   readonly shards: Bench[];
   /** Verbs that were executed, and not refused. */
@@ -35,7 +44,7 @@ export class RandomShards {
   private readonly known = new Map(
     ["", "acme"].map((name) => [name, { jobs: [] as string[], batches: [] as string[] }]),
   );
-  private readonly leased: { jobId: string; fence: number; namespace: string }[] = [];
+  private readonly leased: Lease[] = [];
   private readonly fences = new Map<string, number>();
   private readonly eventsSeen: number[];
   private namespace = "";
@@ -46,6 +55,7 @@ export class RandomShards {
   ) {
     const sizes = { archiveSegmentBytesMax: 20_000, shards: count };
     this.shards = Array.from({ length: count }, (_, shard) => new Bench({ ...sizes, shard }));
+    for (const shard of this.shards) shard.keepLog = true;
     this.eventsSeen = this.shards.map(() => 0);
   }
 
@@ -55,7 +65,8 @@ export class RandomShards {
     for (const shard of this.shards) shard.nowMs += passedMs;
     this.namespace = dice.chance(70) ? "" : "acme";
     const n = dice.below(100);
-    if (n < 16) this.enqueue();
+    if (n < 12) this.enqueue();
+    else if (n < 16) this.several();
     else if (n < 32) this.fetch();
     else if (n < 46) this.finish();
     else if (n < 68) this.changeJob();
@@ -94,9 +105,52 @@ export class RandomShards {
     this.call(shard, Verb.ENQUEUE, body(worker.encodeEnqueueRequest, { ...job, ...more }));
   }
 
-  private request(): worker.EnqueueRequestInit & { queue: string } {
+  /** Several jobs of one queue, in a batch or in a frame that also ends and fetches jobs. */
+  private several(): void {
     const { dice } = this;
     const queue = dice.one(queues);
+    const shard = this.shardOfQueue(queue);
+    const jobs = Array.from({ length: 1 + dice.below(4) }, () => this.item(queue));
+    if (dice.chance(50)) {
+      const batch = this.rarely(50, () => ({ callbackQueue: dice.one([queue, ""]) }));
+      const members = batch === undefined ? jobs : jobs.filter(({ ending }) => ending === undefined);
+      return void this.call(
+        shard,
+        Verb.ENQUEUE_BATCH,
+        body(worker.encodeEnqueueBatchRequest, { jobs: members, batch }),
+      );
+    }
+    const acks = this.leased.slice(-3).map((lease) => this.ack(lease));
+    const fetch = { queues: [queue], workerId: "w1", fetchCount: dice.below(3), leaseDuration: 3 };
+    this.call(shard, Verb.LIFECYCLE, body(worker.encodeLifecycleStreamRequest, { ...fetch, acks, enqueues: jobs }));
+  }
+
+  /** May repeat an earlier item, or a key of one, or be added as finished. */
+  private item(queue: string): worker.EnqueueRequestInit {
+    const { dice } = this;
+    const requestId = this.rarely(10, () => `r${dice.below(40)}`);
+    if (dice.chance(15)) return { queue, requestId, ending: { state: dice.one(["completed", "dead", "cancelled"]) } };
+    const alone = this.shards.length === 1;
+    return {
+      ...this.request(queue),
+      requestId,
+      uniqueKey: this.rarely(20, () => dice.one(["k1", "k2"])),
+      idempotencyKey: this.rarely(alone ? 10 : 0, () => `i${dice.below(20)}`),
+      callbackUrl: this.rarely(alone ? 10 : 0, () => "http://callbacks.test/"),
+    };
+  }
+
+  private ack(lease: Lease) {
+    const { dice } = this;
+    return {
+      ...lease,
+      usage: this.rarely(40, () => ({ costUsd: dice.below(4), model: "m" })),
+      agentStatus: this.rarely(20, () => dice.one(["continue", "hold", "done"])),
+    };
+  }
+
+  private request(queue = this.dice.one(queues)): worker.EnqueueRequestInit & { queue: string } {
+    const { dice } = this;
     const next = () => ({ queue: dice.one(queues) });
     return {
       queue,
@@ -131,17 +185,15 @@ export class RandomShards {
     if (lease === undefined) return;
     this.namespace = lease.namespace;
     const shard = this.shardOfJob(lease.jobId);
-    const ack = {
-      ...lease,
-      usage: this.rarely(40, () => ({ costUsd: dice.below(4), model: "m" })),
-      agentStatus: this.rarely(20, () => dice.one(["continue", "hold", "done"])),
-    };
+    const ack = this.ack(lease);
     const n = dice.below(10);
     if (n < 5) this.call(shard, Verb.ACK, body(worker.encodeAckRequest, ack));
     else if (n < 7) this.call(shard, Verb.FAIL, body(worker.encodeFailRequest, { ...lease, error: "e" }));
     else if (n < 8) this.call(shard, Verb.RELEASE, body(worker.encodeReleaseRequest, lease));
-    else
-      this.call(shard, Verb.STEP, body(worker.encodeStepRequest, { ...ack, jobs: [this.request(), this.request()] }));
+    else {
+      const step = { ...ack, keep: dice.chance(20), jobs: [this.request(), this.request()] };
+      this.call(shard, Verb.STEP, body(worker.encodeStepRequest, step));
+    }
   }
 
   private changeJob(): void {
@@ -196,16 +248,17 @@ export class RandomShards {
     if (n < 6) {
       const scope = dice.one(["queue", "tag", "global"]);
       const target = scope === "tag" ? "team:x" : dice.one(queues);
-      const limits = { dailyUsd: dice.below(200), onExceed: dice.one(["hold", "reject", "alert_only"]) };
+      const usd = dice.chance(50) ? { dailyUsd: dice.below(200) } : { perJobUsd: 2 };
+      const limits = { ...usd, onExceed: dice.one(["hold", "reject", "alert_only"]) };
       const shard = scope === "queue" ? this.shardOfQueue(target) : 0;
       if (dice.chance(40))
         this.call(shard, Verb.SET_BUDGET, body(encodeSetBudgetRequest, { scope, target, ...limits }));
       else this.call(shard, Verb.DELETE_BUDGET, body(encodeSetBudgetRequest, { scope, target }));
     } else if (n < 9) {
-      const id = dice.one(["w1", "w2", "w3"]);
-      const hook = { id, url: "http://hooks.test/", events: ["job.completed"], enabled: dice.chance(70) };
-      if (dice.chance(60)) this.asServer(0, Verb.SET_WEBHOOK, body(encodeSetWebhookRequest, hook));
-      else this.asServer(0, Verb.DELETE_WEBHOOK, body(encodeSetWebhookRequest, { id }));
+      const id = dice.one(["", ...this.shards[0].engine.webhooks().map((hook) => hook.id)]);
+      const hook = { id, url: "http://hooks.test/", events: ["enqueued", "completed"], enabled: dice.chance(70) };
+      if (dice.chance(60)) this.call(0, Verb.SET_WEBHOOK, body(encodeSetWebhookRequest, hook));
+      else this.call(0, Verb.DELETE_WEBHOOK, body(encodeSetWebhookRequest, { id }));
       const copy = this.shards[0].engine.sharedSettings();
       for (let shard = 1; shard < this.shards.length; shard++)
         if (dice.chance(80)) this.asServer(shard, Verb.SHARED_SETTINGS, copy);
@@ -265,7 +318,18 @@ export class RandomShards {
   }
 
   private call(shard: number, verb: Verb, bytes: Uint8Array): Answer {
-    return this.noted(verb, this.shards[shard].apply({ verb, body: bytes, namespace: this.namespace }));
+    const bench = this.shards[shard];
+    const queueScope = this.rarely(8, () => this.dice.one(["*", "a*", "b"]));
+    const command = bench.looked({ verb, body: bytes, namespace: this.namespace, queueScope });
+    if (verb !== Verb.BULK_CHUNK) {
+      const { body = bytes, flags = 0 } = command;
+      const tried = { verb, body, flags, namespace: this.namespace, queueScope, requestHash: undefined };
+      bench.engine.dryRun(tried, bench.nowMs);
+    }
+    bench.freeMemoryBytes = this.rarely(3, () => this.dice.below(3000));
+    const [answer] = bench.applyAll([command]);
+    bench.freeMemoryBytes = undefined;
+    return this.noted(verb, answer);
   }
 
   private asServer(shard: number, verb: Verb, bytes: Uint8Array): Answer {
