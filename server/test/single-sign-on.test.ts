@@ -95,6 +95,19 @@ describe("a token of the provider", () => {
     expect(await pause()).toBe(403);
   });
 
+  it.each([
+    ["corvo_namespace", ["acme"]],
+    ["corvo_namespace", ""],
+    ["namespace", 4711],
+    ["corvo_role", ["worker"]],
+  ])("is refused if %s is %j, and does not get the rights of default", async (claim, value) => {
+    const { status, json } = await get(
+      "queues",
+      bearer(await provider.token("bob", { [claim]: value, groups: ["root"] })),
+    );
+    expect([status, json.error]).toEqual([403, expect.stringContaining(`the claim ${claim} `)]);
+  });
+
   it("is refused when it is expired or for another audience, with the reason", async () => {
     const past = Math.floor(Date.now() / 1000) - 120;
     const refusal = async (token: string): Promise<string> => {

@@ -15,9 +15,14 @@ export interface Person {
 
 /** spec/rest.md §2.4. Throws an error for people if the token gives no access. */
 export function personOf({ issuer, subject, claims }: VerifiedToken, settings: SsoSettings): Person {
-  const name = [claims.email_verified === false ? "" : claims.email, claims.preferred_username, subject]
+  const isUnverified = claims.email_verified === false || claims.email_verified === "false"; // some providers send texts
+  const name = [isUnverified ? "" : claims.email, claims.preferred_username, subject]
     .filter((one): one is string => typeof one === "string" && one !== "")[0]
     .slice(0, 255);
+  // Taken as absent, these would give the person `default`, or the roles of its groups. Providers use `role` for lists of their own.
+  for (const claim of ["corvo_namespace", "namespace", "corvo_role"])
+    if (claims[claim] === "" || typeof (claims[claim] ?? "") !== "string")
+      throw new Error(`the claim ${claim} in the token of ${name} must be one text that is not empty, or absent`);
   const namespace = first(claims, ["corvo_namespace", "namespace"]) ?? defaultNamespace;
   if (!namespacePattern.test(namespace)) throw new Error(`the token of ${name} names an invalid namespace`);
   const role = first(claims, ["corvo_role", "role"]);

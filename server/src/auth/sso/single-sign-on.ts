@@ -99,7 +99,8 @@ export class SingleSignOn {
     }
     const person = settings.samlHeaders ? this.behindProxy(header, peer) : undefined;
     if (person === undefined) return undefined;
-    return "roles" in person ? { person, expiresAtMs: 0, settings } : { refusal: person, isGuess: false };
+    if ("roles" in person) return { person, expiresAtMs: 0, settings };
+    return { refusal: person, isGuess: credentialOf(header) !== "" }; // a right key would be accepted instead
   }
 
   /** The rights of a person for a call. `wanted`: the namespace that the call names; empty: none. */
