@@ -1,7 +1,7 @@
 import fc from "fast-check";
 import { expect, it } from "vitest";
 import { readGlob } from "./glob.js";
-import { queueScopeFault, scopeWithin } from "./queue-scope.js";
+import { queueScopeFault, readQueueScope, scopeWithin } from "./queue-scope.js";
 
 /** The definition: slow, but short enough to be obviously correct. */
 function matches(pattern: string, text: string): boolean {
@@ -45,3 +45,10 @@ it("limits the work of matching a scope", () => {
   expect(queueScopeFault(scope("a*b", 26))).toMatch(/25 patterns with/);
   expect(queueScopeFault("*a*a*a*,*a*a*")).toMatch(/4 texts between/);
 });
+
+it.each(["*", "c*", "*.0", "corvo.overflow.0"])(
+  "the scope %s has no overflow queue, which takes the jobs of other scopes",
+  (scope) => {
+    expect(readQueueScope(scope)?.("corvo.overflow.0")).toBe(false);
+  },
+);

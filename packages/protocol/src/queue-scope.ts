@@ -8,6 +8,9 @@ const searchedPartsMax = 4;
 /** No name is longer, and no pattern of another scope. */
 const nameCharsMax = 4096;
 
+/** The start of the names of queues that take jobs of any queue of their namespace. No scope includes them. */
+export const overflowPrefix = "corvo.overflow.";
+
 /**
  * Parses the queue scope of a key: patterns separated by commas, in which `*` matches any text. Undefined (an empty
  * text): all queues.
@@ -17,7 +20,10 @@ export function readQueueScope(scope: string): ((queue: string) => boolean) | un
   const patterns = patternsOf(scope);
   const names = new Set(patterns.filter((one) => !hasWildcard(one)));
   const globs = patterns.filter(hasWildcard).map(readGlob);
-  return (queue) => queue.length <= nameCharsMax && (names.has(queue) || globs.some((matches) => matches(queue)));
+  return (queue) =>
+    queue.length <= nameCharsMax &&
+    !queue.startsWith(overflowPrefix) &&
+    (names.has(queue) || globs.some((matches) => matches(queue)));
 }
 
 /** Why a text is not a valid queue scope. Undefined: it is valid. */

@@ -1,6 +1,6 @@
 import { putRaw, putText, Writer } from "@corvo/gen/corvo/fast/runtime.js";
 import { EnqueueRequestReader, EnqueueRequestTag } from "@corvo/gen/corvo/v1/worker_fast.js";
-import { isRefusal } from "@corvo/protocol";
+import { isRefusal, overflowPrefix } from "@corvo/protocol";
 import { shardOfName } from "../notes/shard-of.js";
 import { shareOf } from "../state/namespace-quotas.js";
 import { createQueue, findQueue } from "../state/resolve.js";
@@ -36,7 +36,7 @@ function toOverflow(s: State, r: EnqueueRequestReader): EnqueueRequestReader {
 /** The first of `corvo.overflow.0`, `corvo.overflow.1` and so on that belongs to this shard. */
 function overflowQueue(s: State): string {
   for (let number = 0; ; number++) {
-    const name = `corvo.overflow.${number}`;
+    const name = `${overflowPrefix}${number}`;
     if (shardOfName(s, encoder.encode(name), 0, name.length) === s.shard) return name;
   }
 }
