@@ -7,7 +7,7 @@ import { purgeEnded } from "./leader/purge.js";
 import { reachLevel } from "./level.js";
 import { compactBytesMax, entryWorkMax, forgetMax, sweepJobsMax } from "./limits.js";
 import { forgetMembers } from "./members/remove-member.js";
-import { agreeOnNotes, type NoteMarks, noteMarks } from "./notes/agree.js";
+import { agreeWithShards, type ShardMarks, shardMarks } from "./notes/agree.js";
 import { Reads } from "./reads/reads.js";
 import { cutState, type SnapshotCut } from "./snapshot/cut.js";
 import { restoreState } from "./snapshot/restore.js";
@@ -274,13 +274,13 @@ export class Engine extends Reads {
     s.hash.keep(s.appliedIndex);
   }
 
-  get noteMarks(): NoteMarks {
-    return noteMarks(this.state);
+  get shardMarks(): ShardMarks {
+    return shardMarks(this.state);
   }
 
-  /** Call it with the `noteMarks` of all shards if their states may be from different moments, before the node serves. */
-  agreeOnNotes(all: readonly NoteMarks[]): void {
-    agreeOnNotes(this.state, all);
+  /** Call it with the `shardMarks` of all shards if their states may be from different moments, before the node serves. */
+  agreeWithShards(all: readonly ShardMarks[]): void {
+    agreeWithShards(this.state, all);
   }
 
   /** Frees at once what was cleared or destroyed, and does what follows from it. */

@@ -260,10 +260,55 @@ test.each([
   const pair = new Pair();
   pair.shards.splice(0, 2, sources[0], targets[1]);
   const [source, target] = pair.shards.map(({ engine }) => engine);
-  const marks = [source.noteMarks, target.noteMarks];
-  for (const engine of [source, target]) engine.agreeOnNotes(marks);
+  const marks = [source.shardMarks, target.shardMarks];
+  for (const engine of [source, target]) engine.agreeWithShards(marks);
   pair.enqueue({ queue: here, chain });
   pair.work(here);
   pair.deliver();
   expect(target.queues()[0].pending).toBe(applied + 1);
+});
+
+/** The first shard has lost what `lost` does, and the second one has kept it. */
+function survivor(kept: (pair: Pair) => void, lost: (pair: Pair) => void): Pair {
+  const [behind, pair] = [new Pair(), new Pair()];
+  for (const one of [behind, pair]) kept(one);
+  for (const shard of pair.shards) shard.nowMs++;
+  lost(pair);
+  pair.deliver();
+  pair.shards[0] = behind.shards[0];
+  const marks = pair.shards.map(({ engine }) => engine.shardMarks);
+  for (const { engine } of pair.shards) engine.agreeWithShards(marks);
+  return pair;
+}
+
+const moveThere = (pair: Pair, jobId: string): void =>
+  void pair.run(here, Verb.MOVE, body(encodeMoveJobRequest, { jobId, queue: there }));
+const addThere = (payloadJson: string) => (pair: Pair) => moveThere(pair, pair.enqueue({ queue: here, payloadJson }));
+const workAll = (pair: Pair, queue: string): string[] => {
+  const payload = pair.work(queue);
+  return payload === undefined ? [] : [payload, ...workAll(pair, queue)];
+};
+
+test("a shard that is behind gives out no sequence again, and its waiting notes leave no gap", () => {
+  const pair = survivor(addThere("1"), (one) => ["2", "3"].map((payload) => addThere(payload)(one)));
+  for (const payload of ["4", "5", "6"]) addThere(payload)(pair);
+  pair.deliver();
+  expect(workAll(pair, there)).toEqual(["1", "2", "3", "4", "5", "6"]);
+});
+
+test("a job whose move one shard has lost is only in the other", () => {
+  let jobId = "";
+  const pair = survivor(
+    (one) => (jobId = one.enqueue({ queue: here, payloadJson: "1" })),
+    (one) => moveThere(one, jobId),
+  );
+  expect([workAll(pair, here), workAll(pair, there)]).toEqual([[], ["1"]]);
+  pair.deliver();
+});
+
+test("a schedule whose move one shard has lost is only in the other", () => {
+  const put = (queue: string) => (pair: Pair) =>
+    pair.run(here, Verb.PUT_SCHEDULE, body(encodePutScheduleRequest, { name: "n", cron: "@every 1h", job: { queue } }));
+  const { shards } = survivor(put(here), put(there));
+  expect(shards.map(({ engine }) => engine.schedule("n") !== undefined)).toEqual([false, true]);
 });

@@ -39,6 +39,16 @@ test.each(seeds)("a restore accepts every state, and restarts and dry runs chang
   expect(missing).toEqual(run.shards.length === 1 ? onlyBetweenShards : []);
 });
 
+test.each(seeds)("shards that have lost the ends of their logs go on, and stay consistent (SEED=%d)", (seed) => {
+  const run = new RandomShards(new Dice(seed), 2 + (seed % 3));
+  for (let step = 1; step <= 1100; step++) {
+    run.step();
+    if (step === 500) run.loseEntries();
+    if (step % 50 === 0)
+      for (const { engine } of run.shards) engine.examine((what) => expect.fail(`step ${step}: ${what}`));
+  }
+});
+
 function summary(engine: Engine) {
   return { hash: engine.stateHash, events: engine.lastEventSeq, content: engine.contentDigest() };
 }

@@ -48,6 +48,7 @@ export class RandomShards {
   private readonly fences = new Map<string, number>();
   private readonly eventsSeen: number[];
   private namespace = "";
+  private hasLostEntries = false;
 
   constructor(
     private readonly dice: Dice,
@@ -76,6 +77,20 @@ export class RandomShards {
     else if (n < 85) this.upkeep();
     else this.deliver(dice.below(this.shards.length));
     this.learn();
+  }
+
+  /** Each shard loses some of its last entries, as those of a last survivor can. A job may be in two of them afterwards. */
+  loseEntries(): void {
+    for (const [shard, { options, nowMs, log }] of this.shards.entries()) {
+      const bench = new Bench(options, nowMs);
+      for (const { entry } of log.slice(0, log.length - this.dice.below(60)))
+        bench.engine.apply(entry, ++bench.index, 1);
+      this.shards[shard] = bench;
+      this.eventsSeen[shard] = bench.engine.lastEventSeq;
+    }
+    const marks = this.shards.map(({ engine }) => engine.shardMarks);
+    for (const { engine } of this.shards) engine.agreeWithShards(marks);
+    this.hasLostEntries = true;
   }
 
   /** Some notes of a shard arrive. Sometimes it does not hear of it, and sends them again. */
@@ -174,7 +189,8 @@ export class RandomShards {
     const r = bytes && new worker.FetchResponseReader().read(bytes, 0, bytes.length);
     if (!r?.found) return;
     const jobId = Buffer.from(r.buf.subarray(r.jobIdStart, r.jobIdEnd)).toString();
-    if (r.fence <= (this.fences.get(jobId) ?? 0)) throw new Error(`${jobId} gets the old fence ${r.fence}`);
+    if (!this.hasLostEntries && r.fence <= (this.fences.get(jobId) ?? 0))
+      throw new Error(`${jobId} gets the old fence ${r.fence}`);
     this.fences.set(jobId, r.fence);
     this.leased.push({ jobId, fence: r.fence, namespace: this.namespace });
   }
@@ -291,7 +307,7 @@ export class RandomShards {
   /** Throws if two shards have the job. */
   private shardOfJob(id: string): number {
     const having = this.shards.flatMap((bench, shard) => (bench.job(id) === undefined ? [] : [shard]));
-    if (having.length > 1) throw new Error(`${id} is in the shards ${having}`);
+    if (having.length > 1 && !this.hasLostEntries) throw new Error(`${id} is in the shards ${having}`);
     return having[0] ?? (parseJobId(id)?.seq40 ?? 0) % this.shards.length;
   }
 

@@ -106,7 +106,7 @@ export interface BackupContent {
   /** Gets its state, after all checks. */
   onExamined?: (engine: Engine) => void;
   /** Those of all its shards. A node without a leader can have saved them at different moments. */
-  noteMarks?: readonly Engine["noteMarks"][];
+  shardMarks?: readonly Engine["shardMarks"][];
 }
 
 export function backupFile(file: BackupFile, place?: BackupContent["place"]): BackupContent {
@@ -195,7 +195,7 @@ export async function restoreBackup(
     }
     await archive.sync();
     if (backup.withoutFinished) engine.restoredWithoutArchive();
-    if (backup.noteMarks !== undefined) engine.agreeOnNotes(backup.noteMarks);
+    if (backup.shardMarks !== undefined) engine.agreeWithShards(backup.shardMarks);
     await writeRestored(engine, storage, fenceFloor);
   } finally {
     await storage.close();

@@ -46,19 +46,19 @@ export async function restoreInto(root: string, file: BackupFile, request: Resto
   const restored: RestoredBackup[] = [];
   if (parts.length === 1) restored.push(await divideBackup(contents[0], shards, open, fenceFloor, cluster));
   else {
-    const noteMarks = [];
-    for (const part of contents) noteMarks.push(await noteMarksOf(part, cluster));
+    const shardMarks = [];
+    for (const part of contents) shardMarks.push(await shardMarksOf(part, cluster));
     for (const [shard, part] of contents.entries())
-      restored.push(await restoreBackup({ ...part, noteMarks }, () => open(shard), fenceFloor, cluster));
+      restored.push(await restoreBackup({ ...part, shardMarks }, () => open(shard), fenceFloor, cluster));
   }
   await noteShards(root, shards);
   return together(restored);
 }
 
 /** Reads the part once more, so that only one state is in memory at a time. Its warnings come from the second reading. */
-async function noteMarksOf(part: BackupContent, cluster: string | undefined) {
+async function shardMarksOf(part: BackupContent, cluster: string | undefined) {
   const { engine } = await examineBackup({ ...part, onInconsistent() {}, onExamined() {} }, cluster);
-  return engine.noteMarks;
+  return engine.shardMarks;
 }
 
 /** Reads a backup to its end, without writing anything. */

@@ -74,8 +74,8 @@ async function copyStates(
       opened.push(await openStorage({ disk: nodeDisk(dir), random: nodeRandom, levelPath: `${dir}/log-level` }));
     const engines: Engine[] = [];
     for (const stores of opened) engines.push(await replayed(stores, dirs.length));
-    const marks = engines.map(({ noteMarks }) => noteMarks);
-    for (const engine of engines) engine.agreeOnNotes(marks);
+    const marks = engines.map(({ shardMarks }) => shardMarks);
+    for (const engine of engines) engine.agreeWithShards(marks);
     const copies: RestoredBackup[] = [];
     const fenceFloor = fenceFloorAt(Date.now());
     let clusterId: string | undefined;

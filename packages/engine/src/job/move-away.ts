@@ -77,7 +77,6 @@ function takeRecord(s: State, c: Command, queue: Uint8Array): MovedJobInit {
 
 function takeJob(s: State, row: number, queue: Uint8Array): MovedJobInit {
   const { jobs } = s;
-  const seq = jobs.seq(row);
   const state = jobs.state(row);
   const flags = jobs.flags(row);
   w.reset();
@@ -93,17 +92,25 @@ function takeJob(s: State, row: number, queue: Uint8Array): MovedJobInit {
     fetched: jobs.expireMs(row) < 0,
     flags,
   };
+  removeMoved(s, row);
+  return note;
+}
+
+/** Removes a live job that is in another shard from now on. */
+export function removeMoved(s: State, row: number): void {
+  const seq = s.jobs.seq(row);
+  const state = s.jobs.state(row);
   leave(s, row);
   s.feed?.deleted(seq);
   s.hash.mix(Hashed.movedAway, seq, state);
   forget(s, row);
-  return note;
 }
 
 /** The job of a note comes to this shard. */
 export function takeMoved(s: State, n: NoteReader): void {
   const m = moved.read(n.buf, n.movedStart, n.movedEnd);
   const r = job.read(m.buf, m.recordStart, m.recordEnd);
+  if (s.sequences.get(r.seq) >= 0) return; // a second copy, after the loss of a log: see `notes/agree.ts`
   const queue = createQueue(s, r.buf, r.queueStart, r.queueEnd, true);
   if (isRefusal(queue)) return;
   if (isFinished(r.state)) {

@@ -9,7 +9,10 @@ const reader = new NotesDeliveredCommandReader();
 /** Another shard has applied notes up to this number: they are forgotten. */
 export function notesDelivered(s: State, c: Command): void {
   const { target, through } = reader.read(c.buf, c.start, c.end);
-  const { entities } = s;
+  forgetNotes(s, target, through);
+}
+
+export function forgetNotes({ entities }: State, target: number, through: number): void {
   for (let row = entities.first(EntityKind.note); row !== -1; ) {
     const next = entities.following(row);
     if (entities.num(row, NoteNum.target) === target) {

@@ -97,7 +97,16 @@ function leavesShard(s: State, row: number, r: PutScheduleRequestReader): boolea
 
 /** The schedule of a note comes to this shard. */
 export function takeSchedule(s: State, n: NoteReader): void {
+  dropCopyOfSchedule(s, n.seq);
   add(s, reader.read(n.buf, n.requestStart, n.requestEnd), n.createdMs, n.seq);
+}
+
+/** A shard that has lost the end of its log can still have a schedule that has left it. */
+export function dropCopyOfSchedule(s: State, serial: number): void {
+  const row = s.entities.bySerial(EntityKind.schedule, serial);
+  if (row === -1) return;
+  dropSlots(s, row);
+  s.entities.remove(row);
 }
 
 function quotaOf({ entities, schedulesMax: max }: State, namespace: number): Refusal | undefined {
