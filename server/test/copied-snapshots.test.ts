@@ -78,3 +78,15 @@ it("copies for several shards are refused, and stay as they are", async () => {
   await expect(serve({ "raft-shards": "2" }, root)).rejects.toThrow("corvo backup");
   expect(snapshotsIn(join(root, "shard-00/snapshots"))).toEqual(names);
 });
+
+it("copies of one shard are refused with several, and are served without the flag afterwards", async () => {
+  const { dir, ids } = await copies();
+  await expect(serve({ "raft-shards": "2" }, dir)).rejects.toThrow("leave out --raft-shards");
+  expect(await (await serve({}, dir)).rest.job(ids.waits)).toMatchObject({ state: "pending" });
+});
+
+it("a shard whose first start ended after its directories starts again", async () => {
+  const root = temporaryDirectory();
+  mkdirSync(join(root, "shard-01/snapshots/archive"), { recursive: true });
+  expect((await (await serve({ "raft-shards": "2" }, root)).rest.get("queues")).json).toEqual([]);
+});

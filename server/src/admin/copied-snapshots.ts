@@ -20,11 +20,12 @@ export async function restoreCopiedSnapshots(
 ): Promise<void> {
   const root = resolve(options.dataDir);
   if (!(await holdsSnapshotsOnly(root))) return;
-  if (options.shards > 1)
+  const disk = nodeDisk(root);
+  const names = await copiedSnapshots(disk);
+  if (options.shards > 1 && names.length > 0)
     throw new Error("copied snapshots of several shards are from different moments; restore a file of `corvo backup`");
   const dir = join(root, staging);
-  const disk = nodeDisk(root);
-  for (const name of await copiedSnapshots(disk)) {
+  for (const name of names) {
     try {
       const content = await copiedContent(disk, name);
       try {

@@ -122,6 +122,7 @@ export class IncomingBackup {
         await writeSynced(join(dir, "ready"));
         failpoint("restore-ready");
       } catch (cause) {
+        await rm(join(dir, "ready"), { force: true }); // else the next start would replace what is added from now on
         await replica.close(undefined);
         throw cause;
       }
@@ -374,10 +375,10 @@ async function move(names: readonly string[], from: string, to: string, moved: (
   }
 }
 
+/** Writes a mark in the staging directory, whose own entry may be new too. */
 export async function writeSynced(path: string): Promise<void> {
   await writeFile(path, "");
-  await syncDirectory(path);
-  await syncDirectory(resolve(path, ".."));
+  for (const one of [".", "..", "../.."]) await syncDirectory(resolve(path, one));
 }
 
 async function syncDirectory(path: string): Promise<void> {

@@ -1,7 +1,7 @@
 import { existsSync } from "node:fs";
 import { mkdir, readdir } from "node:fs/promises";
 import { join, resolve } from "node:path";
-import { DataDirectoryError, nodeDisk, readWholeFile, writeWholeFile } from "@corvo/storage";
+import { copiedSnapshots, DataDirectoryError, nodeDisk, readWholeFile, writeWholeFile } from "@corvo/storage";
 import { joinHostPort, parseBind } from "../startup/cluster-options.js";
 import type { ServerOptions } from "../startup/options.js";
 
@@ -67,6 +67,11 @@ export async function settleShards({ dataDir, shards }: ServerOptions): Promise<
   if (shards === 1) return;
   if (existsSync(join(root, "identity")))
     throw new DataDirectoryError("identity", `the data have one shard, not ${shards}; leave out --raft-shards`);
+  if (existsSync(join(root, "snapshots")) && (await copiedSnapshots(nodeDisk(root))).length > 0)
+    throw new DataDirectoryError(
+      "snapshots",
+      `copied snapshots have one shard, not ${shards}; leave out --raft-shards`,
+    );
   await noteShards(root, shards);
 }
 
