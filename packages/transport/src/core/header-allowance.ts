@@ -1,3 +1,5 @@
+import { keyBytesMax } from "@corvo/protocol";
+
 /** Size of HPACK's dynamic table (RFC 7541). The server never announces another one. */
 const tableBytes = 4096;
 /** An entry takes at least 32 bytes. */
@@ -6,6 +8,9 @@ const entriesMax = tableBytes / 32;
 const firstDynamicIndex = 62;
 /** A connection can save the allowance of so many requests. */
 const saved = { fields: 32, bytes: 4 };
+
+/** A longer coded name can have more than `keyBytesMax` characters. Node puts it into an object before any limit of ours applies. */
+const nameBytesMax = Math.floor((keyBytesMax * 5) / 8);
 
 /** What the next byte of a header block belongs to. */
 type Part = "field" | "index" | "name" | "value";
@@ -73,6 +78,7 @@ export class HeaderAllowance {
       if (this.#part === "index") this.#useIndex(integer);
       else at += this.#useLength(integer);
       if (this.#fields < 0 || this.#bytes < 0 || this.#blockBytes > this.blockBytesMax) return false;
+      if (this.#nameBytes > nameBytesMax) return false;
     }
     this.#skip = at - to;
     return true;

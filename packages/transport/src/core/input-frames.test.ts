@@ -38,6 +38,11 @@ describe.each([1, 7, 65_536])("in reads of %d bytes", (readBytes) => {
     return true;
   }
 
+  test("a name that can decode to more than 16,383 characters is refused when its length is read", () => {
+    const named = (low: number) => block(1, [0x00, 0xff, low, 0x4f]); // 127 + 79 * 128 = 10,239
+    expect([admits(named(0x80)), admits(named(0x81))]).toEqual([true, false]);
+  });
+
   test.each([
     ["indexed", [0x82]],
     ["indexed by two bytes", [0xff, 0]],
