@@ -88,12 +88,26 @@ export function eachJsonItem(
   }
 }
 
-/** True if the name of a member, as `eachJsonMember` finds it, is this one. */
+/** True if the name of a member, as `eachJsonMember` finds it, is this one. It is only parsed if it may be. */
 export function isNamed(buf: Uint8Array, start: number, end: number, name: string): boolean {
-  for (let i = start; i < end; i++) {
-    if (buf[i] === 0x5c || buf[i] > 127) return (JSON.parse(`"${textOf(buf, start, end)}"`) as string) === name;
+  let at = start;
+  for (let i = 0; i < name.length; i++) {
+    if (at >= end) return false;
+    const wanted = name.charCodeAt(i);
+    if (wanted > 127) return (JSON.parse(`"${textOf(buf, start, end)}"`) as string) === name;
+    const isEscape = buf[at] === 0x5c;
+    if ((isEscape ? escaped(buf, at + 1) : buf[at]) !== wanted) return false;
+    at += !isEscape ? 1 : buf[at + 1] === 0x75 ? 6 : 2;
   }
-  if (end - start !== name.length) return false;
-  for (let i = 0; i < name.length; i++) if (buf[start + i] !== name.charCodeAt(i)) return false;
-  return true;
+  return at === end;
+}
+
+const controls: Record<number, number | undefined> = { 98: 8, 102: 12, 110: 10, 114: 13, 116: 9 }; // b, f, n, r, t
+
+/** The code unit of the valid escape whose backslash is before `at`. */
+function escaped(buf: Uint8Array, at: number): number {
+  if (buf[at] !== 0x75) return controls[buf[at]] ?? buf[at];
+  let code = 0;
+  for (let i = at + 1; i <= at + 4; i++) code = 16 * code + ((buf[i] + 9 * (buf[i] >> 6)) & 15); // letters have the bit 64
+  return code;
 }

@@ -5,7 +5,7 @@ import type { OperationService } from "@corvo/gen/codeq/v1/operation_pb.js";
 import { DeleteJobRequestSchema, RetryJobRequestSchema } from "@corvo/gen/corvo/v1/job_pb.js";
 import { type JobSummary, SearchJobsRequestSchema, type SearchJobsResponse } from "@corvo/gen/corvo/v1/search_pb.js";
 import { Verb } from "@corvo/protocol";
-import { type Call, RpcError } from "@corvo/transport";
+import { type Call, jsonExcess, RpcError } from "@corvo/transport";
 import { memberRows } from "../cluster/status.js";
 import type { Group } from "../group.js";
 import { callOf } from "../rpc/call-context.js";
@@ -120,7 +120,7 @@ const cleanupOptionsCharsMax = 64 * 1024;
 
 /** Anything that is not an object counts as `{}`. */
 function cleanupOptions(json: string): CleanupOptions {
-  if (json.length > cleanupOptionsCharsMax) throw wrong("invalid body: too large");
+  if (json.length > cleanupOptionsCharsMax || jsonExcess(Buffer.from(json))) throw wrong("invalid body: too large");
   const given = Object(JSON.parse(json === "" ? "{}" : json)) as Record<string, unknown>;
   const { limit, before, includeActive } = given;
   if (before !== undefined && before !== "" && (typeof before !== "string" || parseTime(before) === undefined))

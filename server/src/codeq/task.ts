@@ -1,4 +1,5 @@
 import { type JobBrief, type JobRecord, JobState } from "@corvo/engine";
+import { jsonExcess } from "@corvo/transport";
 import { taskIdOf } from "./ids.js";
 import { timeFormat, wholeSeconds } from "./times.js";
 
@@ -57,7 +58,7 @@ export function attemptsOf(
 }
 
 export function outcomeOf({ checkpoint }: Pick<JobRecord, "checkpoint">): Outcome {
-  if (checkpoint.length === 0) return {};
+  if (checkpoint.length === 0 || jsonExcess(checkpoint) !== undefined) return {}; // any worker can write one
   const { codeq } = Object(JSON.parse(decoder.decode(checkpoint))) as { codeq?: Outcome };
   return codeq ?? {};
 }

@@ -2,7 +2,7 @@ import type { MessageInitShape } from "@bufbuild/protobuf";
 import type { ServiceImpl } from "@connectrpc/connect";
 import type { DocumentRecord } from "@corvo/engine";
 import type { OperationService, TopicSchema } from "@corvo/gen/codeq/v1/operation_pb.js";
-import { type Call, type RpcError, refused } from "@corvo/transport";
+import { type Call, jsonExcess, type RpcError, refused } from "@corvo/transport";
 import type { Group } from "../group.js";
 import { callOf } from "../rpc/call-context.js";
 import { readsOf } from "../rpc/context.js";
@@ -101,7 +101,8 @@ function policyOf(topic: string, json: string): Record<string, unknown> {
 }
 
 function parse(json: string): Record<string, unknown> {
-  if (Buffer.byteLength(json) > bodyBytesMax) throw wrong("invalid request body: too large");
+  if (Buffer.byteLength(json) > bodyBytesMax || jsonExcess(Buffer.from(json)))
+    throw wrong("invalid request body: too large");
   // Anything that is not JSON arrives as a string.
   const value: unknown = JSON.parse(json === "" ? "{}" : json);
   if (typeof value !== "object" || value === null || Array.isArray(value))

@@ -1,6 +1,7 @@
 import type { DescMessage } from "@bufbuild/protobuf";
-import { type CheckedJson, checkJsonTexts, hasRawRelations, relationsInSteps } from "@corvo/protocol";
+import { type CheckedJson, checkJsonTexts, hasRawRelations, partsRefusal, relationsInSteps } from "@corvo/protocol";
 import type { Call } from "@corvo/transport";
+import { toRpcError } from "./context.js";
 import { shortRequestBytesMax, whileWanted } from "./long-requests.js";
 
 /**
@@ -17,5 +18,9 @@ export function checkedJson(call: Call, request: Uint8Array): CheckedJson | unde
 }
 
 function* withRelations(input: DescMessage, request: Uint8Array): Generator<void, CheckedJson> {
-  return yield* checkJsonTexts(input, yield* relationsInSteps(input, request));
+  const converted = yield* relationsInSteps(input, request);
+  // The limit of values did not see the steps and dependencies within the texts.
+  const refusal = partsRefusal(input, converted, Number.POSITIVE_INFINITY);
+  if (refusal !== undefined) throw toRpcError(refusal);
+  return yield* checkJsonTexts(input, converted);
 }

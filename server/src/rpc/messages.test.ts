@@ -47,3 +47,8 @@ test("a message with very many empty parts is refused before they take memory", 
   );
   expect(() => decode(ProducerEventSchema, event)).toThrow("a list of more than 10000 messages");
 });
+
+test("a long request has the limit of texts in lists too, which REST has not checked", () => {
+  const request = toBinary(BulkRequestSchema, create(BulkRequestSchema, { jobIds: Array(9).fill("a".repeat(16_384)) }));
+  expect(() => [...decodeSteps(BulkRequestSchema, request)]).toThrow("an item of job_ids is longer than 16383 bytes");
+});

@@ -25,9 +25,7 @@ const known = { readUnknownFields: false };
  * caller.
  */
 export function decode<M extends DescMessage>(schema: M, bytes: Uint8Array): MessageShape<M> {
-  const refusal = partsRefusal(schema, bytes);
-  if (refusal !== undefined) throw toRpcError(refusal);
-  checkMapKeys(schema, bytes);
+  checkParts(schema, bytes);
   try {
     return fromBinary(schema, bytes, known);
   } catch {
@@ -42,7 +40,7 @@ const partBytesMax = 64 * 1024;
 export function* decodeSteps<M extends DescMessage>(schema: M, bytes: Uint8Array): Generator<void, MessageShape<M>> {
   const message = create(schema);
   for (const part of messageParts(bytes, partBytesMax)) {
-    checkMapKeys(schema, part);
+    checkParts(schema, part);
     try {
       mergeFromBinary(schema, message, part, known);
     } catch {
@@ -51,6 +49,12 @@ export function* decodeSteps<M extends DescMessage>(schema: M, bytes: Uint8Array
     yield;
   }
   return message;
+}
+
+function checkParts(schema: DescMessage, bytes: Uint8Array): void {
+  const refusal = partsRefusal(schema, bytes);
+  if (refusal !== undefined) throw toRpcError(refusal);
+  checkMapKeys(schema, bytes);
 }
 
 function malformed(schema: DescMessage): RpcError {

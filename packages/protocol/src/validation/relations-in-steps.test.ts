@@ -1,4 +1,8 @@
-import { EnqueueBatchRequestSchema, LifecycleStreamRequestSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
+import {
+  EnqueueBatchRequestSchema,
+  LifecycleStreamRequestSchema,
+  StepRequestSchema,
+} from "@corvo/gen/corvo/v1/worker_pb.js";
 import { expect, test } from "vitest";
 import { isRefusal } from "../refusal.js";
 import { checkEnqueueBatch } from "./index.js";
@@ -30,6 +34,22 @@ test.each([
 test("only lists of jobs with a chain as text are converted", () => {
   const frame = encode(LifecycleStreamRequestSchema, { enqueues: [{ queue: "q" }, raw] });
   expect(hasRawRelations(LifecycleStreamRequestSchema, frame)).toBe(true);
+  expect(hasRawRelations(StepRequestSchema, encode(StepRequestSchema, { jobs: [raw] }))).toBe(true);
   expect(hasRawRelations(EnqueueBatchRequestSchema, encode(EnqueueBatchRequestSchema, { jobs: [{}] }))).toBe(false);
   expect(hasRawRelations(EnqueueBatchRequestSchema, Buffer.from("0a05", "hex"))).toBe(false);
+});
+
+test.each([
+  ["steps that are none", { steps: Array(100_000).fill(0) }, 20, "chain step has empty queue"],
+  ["too many steps", { steps: Array(15_000).fill({ queue: "a" }) }, 6000, "too many chain steps"],
+  ["too many dependencies", { depends_on: Array(60_000).fill("a") }, 50_000, "too many dependencies"],
+])("%s are only converted as far as the refusal needs them", (_name, config, bytesMax, message) => {
+  const request = encode(EnqueueBatchRequestSchema, {
+    jobs: [{ queue: "q", chainConfigJson: JSON.stringify(config) }],
+  });
+  const all = relationsInSteps(EnqueueBatchRequestSchema, request);
+  let step = all.next();
+  while (step.done !== true) step = all.next();
+  expect(step.value.length).toBeLessThan(bytesMax);
+  expect(checkEnqueueBatch(step.value)).toMatchObject({ message: expect.stringContaining(message) });
 });

@@ -3,12 +3,14 @@ import {
   EnqueueBatchRequestReader,
   EnqueueRequestReader,
   LifecycleStreamRequestReader,
+  StepRequestReader,
 } from "@corvo/gen/corvo/v1/worker_fast.js";
 import {
   EnqueueBatchRequestSchema,
   type EnqueueRequest,
   type LifecycleEnqueueItem,
   LifecycleStreamRequestSchema,
+  StepRequestSchema,
 } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { messageParts } from "../message-parts.js";
 import { isRefusal } from "../refusal.js";
@@ -19,14 +21,19 @@ import { rewrite } from "./validate-request.js";
 const partBytesMax = 64 * 1024;
 
 const batch = new EnqueueBatchRequestReader();
+const step = new StepRequestReader();
 const frame = new LifecycleStreamRequestReader();
 const job = new EnqueueRequestReader();
 
 /** True: a job in this list of jobs has a `chain_config_json`. Bytes that are not a valid message have none. */
 export function hasRawRelations(schema: DescMessage, request: Uint8Array): boolean {
   try {
-    if (schema === EnqueueBatchRequestSchema) {
-      const { jobsCount, jobsStart, jobsEnd } = batch.read(request, 0, request.length);
+    if (schema === EnqueueBatchRequestSchema || schema === StepRequestSchema) {
+      const { jobsCount, jobsStart, jobsEnd } = (schema === StepRequestSchema ? step : batch).read(
+        request,
+        0,
+        request.length,
+      );
       return anyRaw(request, jobsCount, jobsStart, jobsEnd);
     }
     if (schema !== LifecycleStreamRequestSchema) return false;

@@ -51,7 +51,11 @@ function chainViolation(r: EnqueueRequestReader, options: ValidationOptions): Vi
     r.hasUnknown = true;
   const { raw, stepsCount, hasOnFailure, hasOnExit, onFailureStart, onFailureEnd, onExitStart, onExitEnd } = chain;
   if (stepsCount > limits.chainStepsMax)
-    return violation("TOO_LARGE", "chain.steps", `too many chain steps: ${stepsCount} (max ${limits.chainStepsMax})`);
+    return violation(
+      "TOO_LARGE",
+      "chain.steps",
+      `too many chain steps: ${raw ? "at least " : ""}${stepsCount} (max ${limits.chainStepsMax})`,
+    );
   for (let i = 0; i < stepsCount; i++) {
     const fault = stepViolation(
       r,
@@ -216,6 +220,7 @@ export function normalizeRelations(message: EnqueueRequest | LifecycleEnqueueIte
   }
   if (message.chain !== undefined)
     for (const one of stepsOf(message.chain)) one.payloadJson = unlessBlankText(one.payloadJson);
+  if (message.dependsOn.length > limits.itemsMax) return; // refused, also if all are the same
   message.dependsOn = [...new Set(message.dependsOn.map((id) => id.trim()).filter((id) => id !== ""))];
 }
 
@@ -237,7 +242,10 @@ function readConfig(message: EnqueueRequest | LifecycleEnqueueItem): void {
   const range = { start: 0, end: 0 };
   const steps: ChainStep[] = [];
   if (jsonMember(buf, 0, buf.length, "steps", range)) {
-    eachJsonItem(buf, range.start, range.end, (start, end) => void steps.push(stepOf(buf, start, end)));
+    // Two bytes make a step, so none is made after the first that the validation refuses.
+    eachJsonItem(buf, range.start, range.end, (start, end) => {
+      if (steps.length <= limits.chainStepsMax && steps.at(-1)?.queue !== "") steps.push(stepOf(buf, start, end));
+    });
     const handler = (name: string) =>
       jsonMember(buf, 0, buf.length, name, range) ? stepOf(buf, range.start, range.end) : undefined;
     message.chain = {
@@ -252,8 +260,7 @@ function readConfig(message: EnqueueRequest | LifecycleEnqueueItem): void {
     jsonMember(buf, 0, buf.length, "depends_on", range) && idsViolation(buf, range.start, range.end) === undefined;
   if (depends) {
     eachJsonItem(buf, range.start, range.end, (start, end) => {
-      const value: unknown = JSON.parse(textOf(buf, start, end));
-      if (typeof value === "string") message.dependsOn.push(value);
+      if (message.dependsOn.length <= limits.itemsMax) message.dependsOn.push(JSON.parse(textOf(buf, start, end)));
     });
   }
   if (message.chain !== undefined || depends) message.chainConfigJson = withoutRelations(buf, depends);
@@ -272,11 +279,8 @@ function withoutRelations(buf: Uint8Array, depends: boolean): string {
 /** A value that is not a step has no queue, and is rejected for that reason. */
 function stepOf(buf: Uint8Array, start: number, end: number): ChainStep {
   const range = { start: 0, end: 0 };
-  let queue = "";
-  if (jsonMember(buf, start, end, "queue", range)) {
-    const value: unknown = JSON.parse(textOf(buf, range.start, range.end));
-    if (typeof value === "string") queue = value;
-  }
+  const hasQueue = jsonMember(buf, start, end, "queue", range) && buf[range.start] === 0x22;
+  const queue = hasQueue ? (JSON.parse(textOf(buf, range.start, range.end)) as string) : "";
   const payloadJson = jsonMember(buf, start, end, "payload", range) ? textOf(buf, range.start, range.end) : "";
   return { $typeName: "corvo.v1.ChainStep", queue, payloadJson };
 }

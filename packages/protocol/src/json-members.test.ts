@@ -1,0 +1,30 @@
+import fc from "fast-check";
+import { it } from "vitest";
+import { isNamed } from "./json-members.js";
+
+const written = [
+  "a",
+  "n",
+  "é",
+  "/",
+  "\\/",
+  "\\n",
+  "\\t",
+  '\\"',
+  "\\\\",
+  "\\u0061",
+  "\\u006E",
+  "\\u006e",
+  "\\u00e9",
+  "\\u000a",
+];
+const name = fc.array(fc.constantFrom(...written), { maxLength: 2 }).map((parts) => parts.join(""));
+
+it("compares names as JSON.parse reads them", () => {
+  const holds = (one: string, other: string): boolean => {
+    const [read, wanted] = [one, other].map((text) => JSON.parse(`"${text}"`) as string);
+    const buf = Buffer.from(`"${one}"`);
+    return isNamed(buf, 1, buf.length - 1, read) && isNamed(buf, 1, buf.length - 1, wanted) === (read === wanted);
+  };
+  fc.assert(fc.property(name, name, holds), { numRuns: 3000 });
+});
