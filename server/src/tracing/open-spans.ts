@@ -53,9 +53,9 @@ export class SomeSpans {
   end(outcome: (item: number) => string, id: (item: number) => string = () => ""): void {
     const nowMs = this.isEmpty ? 0 : Date.now();
     for (const { item, span } of this.take()) {
-      span.set("corvo.outcome", outcome(item));
+      span.setPlain("corvo.outcome", outcome(item));
       const known = id(item);
-      if (known !== "") span.set("corvo.job_id", known);
+      if (known !== "") span.setPlain("corvo.job_id", known);
       span.end(nowMs);
     }
   }

@@ -28,6 +28,11 @@ export function attribute(key: string, value: string | number): string {
     : `{"key":"${key}","value":{"stringValue":${JSON.stringify(value)}}}`;
 }
 
+/** The same for a text that needs no escapes either. */
+export function plainAttribute(key: string, value: string): string {
+  return `{"key":"${key}","value":{"stringValue":"${value}"}}`;
+}
+
 /** The name of the span must need no escapes. */
 export function spanJson(span: SpanRecord, endMs: number): string {
   const { name, kind, context, parentId, startMs, attributes, error, links } = span;

@@ -1,6 +1,6 @@
 import type { SpanContext, SpanKind } from "@opentelemetry/api";
 import type { Ids } from "./ids.js";
-import { attribute, type SpanRecord, spanJson } from "./otlp.js";
+import { attribute, plainAttribute, type SpanRecord, spanJson } from "./otlp.js";
 
 /** Values of `SpanKind`. This thread does not load OpenTelemetry. */
 export const internal = 0 satisfies SpanKind.INTERNAL;
@@ -52,6 +52,11 @@ export class Span implements SpanRecord {
   /** Adds an attribute that the span does not have yet. */
   set(key: string, value: string | number): void {
     this.attributes += `,${attribute(key, value)}`;
+  }
+
+  /** The same for a text of the server that needs no escapes, such as the ID of a job. */
+  setPlain(key: string, value: string): void {
+    this.attributes += `,${plainAttribute(key, value)}`;
   }
 
   /** `code`: that of a refusal. Only some are errors of the server. */
