@@ -312,3 +312,13 @@ test("a schedule whose move one shard has lost is only in the other", () => {
   const { shards } = survivor(put(here), put(there));
   expect(shards.map(({ engine }) => engine.schedule("n") !== undefined)).toEqual([false, true]);
 });
+
+test.each([here, there])("a job in %s can depend on a completed one that is just moving", (queue) => {
+  const pair = new Pair();
+  const jobId = pair.enqueue({ queue: here });
+  pair.work(here);
+  moveThere(pair, jobId);
+  pair.enqueue({ queue, dependsOn: [jobId], payloadJson: "1" });
+  pair.deliver();
+  expect(pair.work(queue)).toBe("1");
+});

@@ -11,7 +11,8 @@ import { encodePauseQueueRequest } from "@corvo/gen/corvo/v1/queue_fast.js";
 import { encodePauseScheduleRequest, encodePutScheduleRequest } from "@corvo/gen/corvo/v1/schedule_fast.js";
 import { encodeSetWebhookRequest } from "@corvo/gen/corvo/v1/webhook_fast.js";
 import * as worker from "@corvo/gen/corvo/v1/worker_fast.js";
-import { commandFlags, formatJobId, parseEntityId, parseJobId, shardOfQueue, Verb } from "@corvo/protocol";
+import { commandFlags, formatJobId, namespaceIn, parseEntityId, parseJobId, shardOfQueue, Verb } from "@corvo/protocol";
+import { JobState } from "../src/index.js";
 import type { Dice } from "./dice.js";
 import { type Answer, Bench } from "./kit.js";
 
@@ -91,6 +92,22 @@ export class RandomShards {
     const marks = this.shards.map(({ engine }) => engine.shardMarks);
     for (const { engine } of this.shards) engine.agreeWithShards(marks);
     this.hasLostEntries = true;
+  }
+
+  /** Delivers all notes. Returns the dependencies that a job still waits for although they are completed. */
+  lostDependencies(): string[] {
+    const hasNotes = (): number => this.shards.findIndex(({ engine }) => engine.waitingNotes(1).length > 0);
+    for (let source = hasNotes(); source !== -1; source = hasNotes()) this.deliver(source);
+    const isCompleted = (id: string, queue: string): boolean =>
+      this.shards.some((bench) => {
+        const job = bench.job(id);
+        return job?.state === JobState.completed && namespaceIn(job.queue) === namespaceIn(queue);
+      });
+    return this.shards.flatMap(({ engine }) =>
+      engine
+        .liveFrom(0, 10_000)
+        .jobs.flatMap((job) => job.dependsOn.filter((id) => engine.stillWaits(job, id) && isCompleted(id, job.queue))),
+    );
   }
 
   /** Some notes of a shard arrive. Sometimes it does not hear of it, and sends them again. */

@@ -4,7 +4,7 @@ import { type MovedJobInit, MovedJobReader, type NoteReader } from "@corvo/gen/c
 import { EnqueueRequestReader } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { isRefusal, namespaceIn, type Refusal, refuse } from "@corvo/protocol";
 import { archiveIterations, reviveIterations } from "../agent/iterations.js";
-import { hasDependents } from "../batch/dependencies.js";
+import { hasDependents, release } from "../batch/dependencies.js";
 import { isLinked } from "../batch/ended.js";
 import { keepHold } from "../budget/holds.js";
 import { NoteKind } from "../notes/kinds.js";
@@ -120,12 +120,17 @@ export function takeMoved(s: State, n: NoteReader): void {
     queue.countFinished(r.state, 1);
     s.marks.set(r.seq, MarkKind.moved, place.segment, place.offset);
     s.hash.mix(Hashed.recordMoved, r.seq, queue.serial);
+    s.endedNow?.set(r.seq, { state: r.state, createdMs: r.createdMs });
+    if (r.state === JobState.completed) release(s, r.seq, r.createdMs, queue.namespace);
   } else {
     const row = addRow(s, r, m);
     reviveIterations(s, r, queue.namespace);
     enter(s, row, queue, r.state);
     countJobMemory(s, row, 1);
     if ((m.flags & JobFlag.overBudget) !== 0) keepHold(s, row);
+    // Jobs here may have begun to wait for it while it was on its way.
+    if (hasDependents(s, r.seq, r.createdMs, queue.namespace))
+      s.jobs.setFlags(row, s.jobs.flags(row) | JobFlag.awaited);
   }
   gotForeignJobs(s);
   s.events.add(EventType.moved, r.seq, r.createdMs, queue, s.logTimeMs);

@@ -42,6 +42,7 @@ export function applyNotes(s: State, c: Command): Refusal | undefined {
       return s.tenant.namespace === unknownNamespace || run(n);
     });
   const isKnown = each((n) => n.kind !== NoteKind.watchJob || !watchedStateUnknown(s, n.createdMs, n.seq));
+  s.endedNow = new Map(); // the leader could not look up the finished jobs that these notes bring
   if (isKnown)
     each((n) => {
       applyNote(s, n, source);
