@@ -100,6 +100,7 @@ describe("a token of the provider", () => {
     ["corvo_namespace", ""],
     ["namespace", 4711],
     ["corvo_role", ["worker"]],
+    ["corvo_roles", [["worker"]]],
   ])("is refused if %s is %j, and does not get the rights of default", async (claim, value) => {
     const { status, json } = await get(
       "queues",
@@ -344,6 +345,7 @@ it.each(["admin", "operator@acme"])("an operator cannot get the default role %s 
 it("headers of a SAML proxy count only from trusted proxies, and not for pages of other sites", async () => {
   const headers = { "x-corvo-saml-subject": "bob", "x-corvo-saml-role": "operator", "x-corvo-saml-namespace": "acme" };
   expect(await whoIs(headers)).toMatchObject({ principal: "bob", role: "operator", namespace: "acme" });
+  expect((await whoIs({ ...headers, "x-corvo-saml-namespace": "" })).error).toContain("not a valid namespace");
   expect((await whoIs({ ...headers, origin: "https://evil.example" })).error).toBe("missing API key");
   const others = await serve({ "saml-header-auth": "true", "trusted-proxies": "10.0.0.0/8" });
   expect((await others.rest.get("auth/whoami", headers)).json.error).toBe("missing API key");

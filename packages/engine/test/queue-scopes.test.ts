@@ -132,3 +132,9 @@ test("the idempotency key of a key with a queue scope keeps no job out of anothe
   expect([add(mail, "mail", "b"), add(mail, "mail", "b")]).toEqual(["pending", "duplicate"]);
   bench.engine.checkInvariants();
 });
+
+test("a scope that matches the name of its namespace gives no second name to the chains of other scopes", () => {
+  const key = new Key(new Bench(), "a*");
+  const named = (chainId: string) => key.enqueue({ queue: "a", chainId, chain: { ...chainOf("a", "a"), raw: true } });
+  expect(["acme::acme::pay", "acme::pay", "acme::a1"].map(named)).toEqual(["FORBIDDEN", "FORBIDDEN", "pending"]);
+});

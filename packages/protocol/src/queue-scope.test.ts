@@ -52,3 +52,8 @@ it.each(["*", "c*", "*.0", "corvo.overflow.0"])(
     expect(readQueueScope(scope)?.("corvo.overflow.0")).toBe(false);
   },
 );
+
+it("a scope that names an overflow queue is refused, and an existing one stays within wider ones", () => {
+  expect(queueScopeFault("a,corvo.overflow.*")).toContain("overflow");
+  expect(scopeWithin("a,corvo.overflow.*", "*")).toBe(true);
+});

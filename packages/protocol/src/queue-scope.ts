@@ -17,13 +17,15 @@ export const overflowPrefix = "corvo.overflow.";
  */
 export function readQueueScope(scope: string): ((queue: string) => boolean) | undefined {
   if (scope === "") return undefined;
+  const matches = matcherOf(scope);
+  return (queue) => !queue.startsWith(overflowPrefix) && matches(queue);
+}
+
+function matcherOf(scope: string): (text: string) => boolean {
   const patterns = patternsOf(scope);
   const names = new Set(patterns.filter((one) => !hasWildcard(one)));
   const globs = patterns.filter(hasWildcard).map(readGlob);
-  return (queue) =>
-    queue.length <= nameCharsMax &&
-    !queue.startsWith(overflowPrefix) &&
-    (names.has(queue) || globs.some((matches) => matches(queue)));
+  return (text) => text.length <= nameCharsMax && (names.has(text) || globs.some((matches) => matches(text)));
 }
 
 /** Why a text is not a valid queue scope. Undefined: it is valid. */
@@ -31,6 +33,7 @@ export function queueScopeFault(scope: string): string | undefined {
   if (scope === "") return undefined;
   const patterns = patternsOf(scope);
   if (patterns.length === 0) return "queue_scope contains no queue; leave it empty for all queues";
+  if (patterns.some((one) => one.startsWith(overflowPrefix))) return "queue_scope cannot include an overflow queue";
   if (patterns.length > patternsMax) return `queue_scope has more than ${patternsMax} patterns`;
   if (patterns.filter(hasWildcard).length > wildcardPatternsMax)
     return `queue_scope has more than ${wildcardPatternsMax} patterns with *`;
@@ -45,8 +48,8 @@ export function queueScopeFault(scope: string): string | undefined {
  * by one.
  */
 export function scopeWithin(inner: string, outer: string): boolean {
-  const outside = readQueueScope(outer);
-  if (outside === undefined) return true;
+  if (outer === "") return true;
+  const outside = matcherOf(outer);
   const patterns = patternsOf(inner);
   // A `*` of the inner pattern must be covered by a `*` of the outer one, which then also covers everything that it
   // matches.

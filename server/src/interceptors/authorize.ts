@@ -10,7 +10,7 @@ import {
   restExtensions,
 } from "@corvo/transport";
 import { AccessChanges } from "../auth/access-changes.js";
-import { clientAddress } from "../auth/addresses.js";
+import { clientAddress, clientNetwork } from "../auth/addresses.js";
 import { type CallLimitOptions, CallLimits } from "../auth/call-limits.js";
 import { credentialOf, sessionOf } from "../auth/credential.js";
 import { Granting } from "../auth/grants.js";
@@ -210,6 +210,11 @@ export class Guard {
   blocked(header: (name: string) => string | undefined, peer: string): RpcError | undefined {
     const ms = this.wrongCredentials.blockedMs(clientAddress(header, peer, this.options.trustedProxies));
     return ms > 0 ? blocked(ms) : undefined;
+  }
+
+  /** The name under which a caller without a credential shares a limit. */
+  networkOf(call: Call): string {
+    return clientNetwork(clientAddress((name) => call.header(name), call.peer, this.options.trustedProxies));
   }
 
   noteWrong(credential: string, header: (name: string) => string | undefined, peer: string): void {

@@ -36,7 +36,7 @@ export const providerMethods = (group: Group): ProviderMethods => ({
     if (page.search !== "" || page.hash !== "") throw invalid("page_url", "page_url must not have parameters");
     const provider = await providerOf(group);
     await needSecret(group, call);
-    const begun = await provider.begin(page.href, secretOf(group));
+    const begun = await provider.begin(page.href, secretOf(group), group.guard.networkOf(call));
     setCookie(call, begun.transaction, signInSeconds, signInCookie);
     return { providerUrl: begun.url };
   },
@@ -52,10 +52,12 @@ export const providerMethods = (group: Group): ProviderMethods => ({
     const header = (name: string): string | undefined => call.header(name);
     const blocked = guard.blocked(header, call.peer);
     if (blocked !== undefined) throw blocked;
-    const token = await provider.finish(page, transaction, secretOf(group)).catch((refusal: RpcError) => {
-      if (refusal.reason === "UNAUTHENTICATED") guard.noteWrong(page.search, header, call.peer);
-      throw refusal;
-    });
+    const token = await provider
+      .finish(page, transaction, secretOf(group), guard.networkOf(call))
+      .catch((refusal: RpcError) => {
+        if (refusal.reason === "UNAUTHENTICATED") guard.noteWrong(page.search, header, call.peer);
+        throw refusal;
+      });
     const signedIn = guard.sso.personOf(token, settings);
     if ("refusal" in signedIn) throw signedIn.refusal;
     const begun = guard.sessions.beginFor(signedIn.person);

@@ -115,7 +115,9 @@ function joinRefusal(s: State, chain: number, joined: JoinedChains): Refusal | u
 function newIdRefusal(s: State, id: string): Refusal | undefined {
   const { tenant } = s;
   const own = writtenNameFor(s, tenant, tenant.namespace, id);
-  if (id === "" || (tenant.inScope?.(own) && !isServerChainId(own))) return undefined;
+  // Such a chain could be joined by a text that names another chain wherever this one does not exist.
+  const repeatsNamespace = writtenNameFor(s, tenant, tenant.namespace, own) !== own;
+  if (id === "" || (tenant.inScope?.(own) && !isServerChainId(own) && !repeatsNamespace)) return undefined;
   return refuse("FORBIDDEN", `the ID "${own}" of a new chain is outside the key's queue scope`, { field: "chain_id" });
 }
 

@@ -23,6 +23,8 @@ export function personOf({ issuer, subject, claims }: VerifiedToken, settings: S
   for (const claim of ["corvo_namespace", "namespace", "corvo_role"])
     if (claims[claim] === "" || typeof (claims[claim] ?? "") !== "string")
       throw new Error(`the claim ${claim} in the token of ${name} must be one text that is not empty, or absent`);
+  if (![claims.corvo_roles ?? []].flat().every((one) => typeof one === "string" && one !== ""))
+    throw new Error(`the claim corvo_roles in the token of ${name} must be a list of texts that are not empty`);
   const namespace = first(claims, ["corvo_namespace", "namespace"]) ?? defaultNamespace;
   if (!namespacePattern.test(namespace)) throw new Error(`the token of ${name} names an invalid namespace`);
   const role = first(claims, ["corvo_role", "role"]);
@@ -72,7 +74,7 @@ export function samlPerson(header: (name: string) => string | undefined): Person
   if (subject === undefined || subject === "") return undefined;
   const role = header("x-corvo-saml-role")?.trim() || "readonly";
   const more = (header("x-corvo-saml-roles") ?? "").split(",").map((one) => one.trim());
-  const namespace = header("x-corvo-saml-namespace")?.trim() || defaultNamespace;
+  const namespace = header("x-corvo-saml-namespace")?.trim() ?? defaultNamespace;
   if (!namespacePattern.test(namespace)) throw new Error("X-Corvo-SAML-Namespace is not a valid namespace");
   return {
     id: `saml ${subject}`,

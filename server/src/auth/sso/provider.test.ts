@@ -5,7 +5,7 @@ import { expect, onTestFinished, test } from "vitest";
 import { Provider } from "./provider.js";
 import type { SsoSettings } from "./settings.js";
 
-test("only 64 sign-ins wait for the provider at once", async () => {
+test("only 64 sign-ins of one address wait for the provider at once, and leave room for others", async () => {
   const waiting: ServerResponse[] = [];
   let answers = false;
   const refuse = (response: ServerResponse) => response.writeHead(400).end('{"error":"invalid_grant"}');
@@ -29,13 +29,14 @@ test("only 64 sign-ins wait for the provider at once", async () => {
   };
   const provider = new Provider(settings as Partial<SsoSettings> as SsoSettings, Date.now);
   const secret = new Uint8Array(32);
-  const { url, transaction } = await provider.begin("http://corvo/ui/", secret);
+  const { url, transaction } = await provider.begin("http://corvo/ui/", secret, "a");
   const back = new URL(`http://corvo/ui/?code=x&state=${new URL(url).searchParams.get("state")}`);
-  const finish = () => provider.finish(back, transaction, secret).catch(({ reason }) => reason);
+  const finish = () => provider.finish(back, transaction, secret, "a").catch(({ reason }) => reason);
 
   const signIns = Array.from({ length: 65 }, finish);
   expect(await Promise.race(signIns)).toBe("OVERLOADED");
-  await expect(provider.begin("http://corvo/ui/", secret)).rejects.toMatchObject({ reason: "OVERLOADED" });
+  await expect(provider.begin("http://corvo/ui/", secret, "a")).rejects.toMatchObject({ reason: "OVERLOADED" });
+  await provider.begin("http://corvo/ui/", secret, "b");
   answers = true;
   for (const response of waiting) refuse(response);
   expect((await Promise.all(signIns)).filter((reason) => reason === "OVERLOADED")).toHaveLength(1);

@@ -1,5 +1,5 @@
 import { JwksVerifier, TokenRefused, type VerifiedToken } from "@corvo/identity";
-import { RpcError, refused } from "@corvo/transport";
+import { RpcError, refused, SharedLimit } from "@corvo/transport";
 import { EncryptJWT, jwtDecrypt } from "jose";
 import * as oidc from "openid-client";
 import type { SsoSettings } from "./settings.js";
@@ -11,7 +11,7 @@ const metadataMs = 3_600_000;
 /** How long a person may take to sign in. */
 const signInSeconds = 600;
 /** Sign-ins that wait for the provider. They need no credential; each keeps its request, and a connection while its code is exchanged. */
-const waitingMax = 64;
+const waitingMax = 128;
 
 /** A sign-in on its way through the provider. */
 interface Transaction {
@@ -26,7 +26,7 @@ export class Provider {
   readonly verifier: JwksVerifier;
   private metadata: Promise<oidc.Configuration> | undefined;
   private readMs = 0;
-  private waiting = 0;
+  private readonly waiting = new SharedLimit(waitingMax);
 
   constructor(
     private readonly settings: SsoSettings,
@@ -42,9 +42,9 @@ export class Provider {
     });
   }
 
-  /** Begins a sign-in. Returns the page of the provider, and a text that only this cluster can read. */
-  async begin(page: string, secret: Uint8Array): Promise<{ url: string; transaction: string }> {
-    const configuration = await this.ask(() => this.configuration());
+  /** Begins a sign-in. Returns the page of the provider, and a text that only this cluster can read. `client`: its network. */
+  async begin(page: string, secret: Uint8Array, client: string): Promise<{ url: string; transaction: string }> {
+    const configuration = await this.ask(client, () => this.configuration());
     const verifier = oidc.randomPKCECodeVerifier();
     const transaction: Transaction = { state: oidc.randomState(), nonce: oidc.randomNonce(), verifier, page };
     const url = oidc.buildAuthorizationUrl(configuration, {
@@ -63,13 +63,13 @@ export class Provider {
   }
 
   /** Exchanges the code that the provider has added to the address of the page. */
-  async finish(address: URL, transaction: string, secret: Uint8Array): Promise<VerifiedToken> {
+  async finish(address: URL, transaction: string, secret: Uint8Array, client: string): Promise<VerifiedToken> {
     const begun = await this.open(transaction, secret);
     const expected = new URL(begun.page);
     if (address.origin !== expected.origin || address.pathname !== expected.pathname) throw notBegunHere();
     if (address.searchParams.get("state") !== begun.state) throw notBegunHere();
     const checks = { pkceCodeVerifier: begun.verifier, expectedState: begun.state, expectedNonce: begun.nonce };
-    return this.ask(async () => {
+    return this.ask(client, async () => {
       const configuration = await this.configuration();
       const tokens = await oidc.authorizationCodeGrant(configuration, address, { ...checks, idTokenExpected: true });
       // openid-client trusts the connection to the provider. The signature is checked like that of any token.
@@ -78,16 +78,15 @@ export class Provider {
   }
 
   /** Counts a sign-in while it waits for the provider. */
-  private async ask<T>(question: () => Promise<T>): Promise<T> {
-    if (this.waiting >= waitingMax)
+  private async ask<T>(client: string, question: () => Promise<T>): Promise<T> {
+    if (!this.waiting.add([client], 1))
       throw refused("OVERLOADED", "too many sign-ins wait for the provider; try again", { retryAfterMs: 1000 });
-    this.waiting++;
     try {
       return await question();
     } catch (cause) {
       return throwRefusal(cause);
     } finally {
-      this.waiting--;
+      this.waiting.add([client], -1);
     }
   }
 
