@@ -40,6 +40,7 @@ export async function recoverCluster(
   { examine = false }: { examine?: boolean } = {},
 ): Promise<RecoveredCluster> {
   const root = resolve(dataDir);
+  assertNoPendingData(root);
   const shards = await shardsOf(root);
   const dirs = shards === 1 ? [root] : Array.from({ length: shards }, (_, shard) => directoryOfShard(root, shard));
   const missing = dirs.find((dir) => !existsSync(join(dir, "identity")));
@@ -48,6 +49,7 @@ export async function recoverCluster(
     throw cause instanceof DataDirectoryError ? new RestoreRefused(cause.message) : cause;
   });
   try {
+    assertNoPendingData(root); // of a server that had the lock until now
     await rm(join(root, staging), { recursive: true, force: true });
     await mkdir(join(root, staging));
     const { meta: _, ...found } = await copyStates(dirs, join(root, staging, "data"));
@@ -61,6 +63,14 @@ export async function recoverCluster(
   } finally {
     unlock();
   }
+}
+
+/** The staging directory of a restore or recovery that is ready can have the only copy of the data. */
+function assertNoPendingData(root: string): void {
+  if (existsSync(join(root, staging, "ready")))
+    throw new RestoreRefused(
+      `an earlier recovery or restore of ${root} is not complete; start the server, which completes it`,
+    );
 }
 
 /** Replays the logs of all shards, and writes their states to a new data directory like a restored backup. */

@@ -1,0 +1,15 @@
+import { existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { expect, it, onTestFinished } from "vitest";
+import { staging } from "../admin/restore.js";
+import { recoverCluster } from "./recover.js";
+
+it.each([true, false])("leaves the data of an interrupted recovery alone (examine: %s)", async (examine) => {
+  const root = mkdtempSync(join(tmpdir(), "corvo-recover-"));
+  onTestFinished(() => rmSync(root, { recursive: true }));
+  mkdirSync(join(root, staging, "before"), { recursive: true });
+  for (const file of ["identity", `${staging}/ready`]) writeFileSync(join(root, file), "");
+  await expect(recoverCluster(root, { examine })).rejects.toThrow("start the server");
+  expect(existsSync(join(root, staging, "before"))).toBe(true);
+});
