@@ -258,10 +258,8 @@ test.each([
     return pair.shards;
   });
   const pair = new Pair();
-  pair.shards.splice(0, 2, sources[0], targets[1]);
-  const [source, target] = pair.shards.map(({ engine }) => engine);
-  const marks = [source.shardMarks, target.shardMarks];
-  for (const engine of [source, target]) engine.agreeWithShards(marks);
+  agree(pair, sources[0], targets[1]);
+  const target = targets[1].engine;
   pair.enqueue({ queue: here, chain });
   pair.work(here);
   pair.deliver();
@@ -275,10 +273,14 @@ function survivor(kept: (pair: Pair) => void, lost: (pair: Pair) => void): Pair 
   for (const shard of pair.shards) shard.nowMs++;
   lost(pair);
   pair.deliver();
-  pair.shards[0] = behind.shards[0];
-  const marks = pair.shards.map(({ engine }) => engine.shardMarks);
-  for (const { engine } of pair.shards) engine.agreeWithShards(marks);
+  agree(pair, behind.shards[0], pair.shards[1]);
   return pair;
+}
+
+function agree(pair: Pair, ...shards: Bench[]): void {
+  pair.shards.splice(0, 2, ...shards);
+  const marks = shards.map(({ engine }) => engine.shardMarks);
+  for (const { engine } of shards) engine.agreeWithShards(marks);
 }
 
 const moveThere = (pair: Pair, jobId: string): void =>
@@ -294,6 +296,7 @@ test("a shard that is behind gives out no sequence again, and its waiting notes 
   for (const payload of ["4", "5", "6"]) addThere(payload)(pair);
   pair.deliver();
   expect(workAll(pair, there)).toEqual(["1", "2", "3", "4", "5", "6"]);
+  expect(pair.shards[0].engine.jobsAdded).toBe(4);
 });
 
 test("a job whose move one shard has lost is only in the other", () => {
@@ -321,4 +324,19 @@ test.each([here, there])("a job in %s can depend on a completed one that is just
   pair.enqueue({ queue, dependsOn: [jobId], payloadJson: "1" });
   pair.deliver();
   expect(pair.work(queue)).toBe("1");
+});
+
+test("a job that has moved back stays there, if the other shard has lost that move", () => {
+  const [behind, pair] = [new Pair(), new Pair()];
+  const [jobId] = [behind, pair].map((one) => {
+    const id = one.enqueue({ queue: here, payloadJson: "1" });
+    moveThere(one, id);
+    one.deliver();
+    return id;
+  });
+  for (const shard of pair.shards) shard.nowMs++;
+  pair.run(there, Verb.MOVE, body(encodeMoveJobRequest, { jobId, queue: here }));
+  pair.deliver();
+  agree(pair, pair.shards[0], behind.shards[1]);
+  expect([workAll(pair, here), workAll(pair, there)]).toEqual([["1"], []]);
 });

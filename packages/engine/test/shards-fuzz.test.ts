@@ -41,7 +41,7 @@ test.each(seeds)("a restore accepts every state, and restarts and dry runs chang
 });
 
 test.each(seeds)("shards that have lost the ends of their logs go on, and stay consistent (SEED=%d)", (seed) => {
-  const run = new RandomShards(new Dice(seed), 2 + (seed % 3));
+  const run = new RandomShards(new Dice(seed), [2, 3, 4, 16][seed % 4]); // with 16, numbers skip to more than 32 bits
   for (let step = 1; step <= 1100; step++) {
     run.step();
     if (step === 500) run.loseEntries();

@@ -149,6 +149,7 @@ function addRow(s: State, r: ArchivedJobReader, m: MovedJobReader): number {
   jobs.setFailedMs(row, r.failedMs);
   keepFence(s, row, r.fence);
   jobs.setFlags(row, m.flags & (JobFlag.agent | JobFlag.hasChildren | JobFlag.overruled));
+  jobs.setArrived(row);
   // It was here before.
   if (s.marks.find(r.seq) !== -1) jobs.setRevived(row);
   jobs.setRequest(row, arena.put(TextKind.request, row, r.buf, r.requestStart, r.requestEnd));

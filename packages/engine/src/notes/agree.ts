@@ -24,6 +24,13 @@ export interface ShardMarks {
 /** More jobs or entities than one shard adds while another waits for its log. With 16 shards, it is 1/256 of all sequences. */
 const lostMax = 2 ** 28;
 
+const skipped = "skipped sequences";
+
+/** How many sequences of this shard belong to no job. */
+export function skippedSequences(s: State): number {
+  return countOf(s, skipped);
+}
+
 export function shardMarks(s: State): ShardMarks {
   const notes = Array.from({ length: s.shards }, (_, other) => {
     const sent = countOf(s, notesTo(other));
@@ -51,6 +58,7 @@ export function agreeWithShards(s: State, all: readonly ShardMarks[]): void {
     // Any shard can have jobs and entities with numbers that this one has given out and forgotten.
     s.lastSeq += lostMax * s.shards;
     s.entities.lastSerial += lostMax * s.shards;
+    addToCount(s, skipped, lostMax);
   }
   for (const other of all.keys()) {
     if (other === s.shard) continue;
@@ -86,5 +94,5 @@ function liveRow(s: State, seq: number): number {
 }
 
 function hasArrived({ jobs, shard, shards }: State, row: number): boolean {
-  return jobs.seq(row) % shards !== shard || jobs.revived(row);
+  return jobs.seq(row) % shards !== shard || jobs.hasArrived(row) || jobs.revived(row);
 }

@@ -92,6 +92,7 @@ function applyNote(s: State, n: NoteReader, source: number): void {
  * step, whose ID its worker knows already.
  */
 function addJob(s: State, n: NoteReader, source: number): void {
+  if (n.seq !== 0 && s.sequences.get(n.seq) >= 0) return; // a second copy, after the loss of a log: see `agree.ts`
   const r = withQueue(s, request.read(n.buf, n.requestStart, n.requestEnd));
   if (r === undefined) return;
   const { buf, batchIdStart, batchIdEnd } = n;

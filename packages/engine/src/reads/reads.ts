@@ -6,6 +6,7 @@ import { stillWaits, waitingFor } from "../batch/dependencies.js";
 import { type Explanation, explain } from "../explain/index.js";
 import { hadForeignJobs } from "../job/move-away.js";
 import { nextTimerMs } from "../leader/tick.js";
+import { skippedSequences } from "../notes/agree.js";
 import { type WaitingNotes, waitingNotes } from "../notes/send.js";
 import { sharedSettings } from "../settings/shared.js";
 import { staleLookup } from "../state/command.js";
@@ -322,7 +323,7 @@ export class Reads extends QueueReads {
   }
   /** Number of jobs that were ever added. */
   get jobsAdded(): number {
-    return Math.floor(this.state.lastSeq / this.state.shards);
+    return Math.floor(this.state.lastSeq / this.state.shards) - skippedSequences(this.state);
   }
   /** Effects on other shards that wait for delivery, the oldest first. */
   waitingNotes(max: number): WaitingNotes[] {

@@ -67,10 +67,11 @@ enum B {
   flags = 111,
 }
 /** Bits of the byte `history`, for which `flags` has no room. */
-const History = { revived: 1, callback: 2 } as const;
+const History = { revived: 1, callback: 2, arrived: 4 } as const;
 /** Fields after the bytes. */
 enum I2 {
   batch = 28,
+  /** In the lower 16 bits. The upper ones continue `batch`. */
   waits = 29,
 }
 
@@ -307,18 +308,26 @@ export class JobTable extends Pages {
 
   /** Serial of its batch. 0: none. */
   batch(row: number): number {
-    return this.i32[row >>> 10][(row & 1023) * integers + I2.batch] >>> 0;
+    const page = this.i32[row >>> 10];
+    const at = (row & 1023) * integers;
+    const high = page[at + I2.waits] >>> 16;
+    return (page[at + I2.batch] >>> 0) + (high === 0 ? 0 : high * 2 ** 32);
   }
   setBatch(row: number, value: number): void {
-    this.i32[row >>> 10][(row & 1023) * integers + I2.batch] = value | 0;
+    const page = this.i32[row >>> 10];
+    const at = (row & 1023) * integers;
+    page[at + I2.batch] = value | 0;
+    page[at + I2.waits] = ((value / 2 ** 32) << 16) | this.waits(row);
   }
 
-  /** Number of dependencies that are not met. */
+  /** Number of dependencies that are not met, at most `limits.dependsOnMax`. */
   waits(row: number): number {
-    return this.i32[row >>> 10][(row & 1023) * integers + I2.waits];
+    return this.i32[row >>> 10][(row & 1023) * integers + I2.waits] & 0xffff;
   }
   setWaits(row: number, value: number): void {
-    this.i32[row >>> 10][(row & 1023) * integers + I2.waits] = value;
+    const page = this.i32[row >>> 10];
+    const at = (row & 1023) * integers + I2.waits;
+    page[at] = (page[at] & ~0xffff) | value;
   }
 
   /** Bits of `JobFlag`. */
@@ -351,6 +360,14 @@ export class JobTable extends Pages {
   }
   setRevived(row: number): void {
     this.u8[row >>> 10][(row & 1023) * strideBytes + B.history] |= History.revived;
+  }
+
+  /** True: it was moved here from another shard. */
+  hasArrived(row: number): boolean {
+    return (this.u8[row >>> 10][(row & 1023) * strideBytes + B.history] & History.arrived) !== 0;
+  }
+  setArrived(row: number): void {
+    this.u8[row >>> 10][(row & 1023) * strideBytes + B.history] |= History.arrived;
   }
 
   /** True: its request has a `callback_url`. */
