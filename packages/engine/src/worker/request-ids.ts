@@ -96,9 +96,10 @@ function findRequestId(buf: Uint8Array, start: number, end: number, range: { sta
         break;
       case 2: {
         let n = 0;
-        for (let shift = 0; pos < end && shift < 35; shift += 7) {
+        // As the readers do, it takes the lower 32 bits of a longer number.
+        for (let shift = 0; pos < end; shift += 7) {
           const b = buf[pos++];
-          n |= (b & 127) << shift;
+          if (shift < 32) n |= (b & 127) << shift;
           if (b < 128) break;
         }
         n >>>= 0;
