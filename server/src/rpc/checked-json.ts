@@ -1,5 +1,5 @@
 import type { DescMessage } from "@bufbuild/protobuf";
-import { type CheckedJson, checkJsonTexts, hasRawRelations, partsRefusal, relationsInSteps } from "@corvo/protocol";
+import { type CheckedJson, checkJsonTexts, convertedRefusal, hasRawRelations, relationsInSteps } from "@corvo/protocol";
 import type { Call } from "@corvo/transport";
 import { toRpcError } from "./context.js";
 import { shortRequestBytesMax, whileWanted } from "./long-requests.js";
@@ -19,8 +19,7 @@ export function checkedJson(call: Call, request: Uint8Array): CheckedJson | unde
 
 function* withRelations(input: DescMessage, request: Uint8Array): Generator<void, CheckedJson> {
   const converted = yield* relationsInSteps(input, request);
-  // The limit of values did not see the steps and dependencies within the texts.
-  const refusal = partsRefusal(input, converted, Number.POSITIVE_INFINITY);
+  const refusal = convertedRefusal(input, converted);
   if (refusal !== undefined) throw toRpcError(refusal);
   return yield* checkJsonTexts(input, converted);
 }

@@ -225,3 +225,12 @@ function encodeJob(item: { queue: string; payloadJson: string; tagsJson: string;
   const frame = encode({ enqueues: [item] });
   return frame.subarray(2); // one item below 128 bytes: one byte each for tag and length
 }
+
+test.each(["workerId", "hostname", "queues"])("a long %s without a fetch is not logged", (field) => {
+  const long = "x".repeat(100_000);
+  const found = say({ [field]: field === "queues" ? [long] : long, enqueues: [{ queue: "q" }] });
+  expect(found).toMatchObject({
+    error: "",
+    left: { workerId: "", hostname: "", queues: [], enqueues: [{ queue: "q" }] },
+  });
+});

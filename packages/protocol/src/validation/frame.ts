@@ -95,7 +95,7 @@ export class FrameCheck {
     for (let i = 0; i < r.queuesCount; i++) mustBeUtf8(r.buf, r.queuesStart[i], r.queuesEnd[i], "queues");
     if (r.acksCount > 0 && !this.inspectAcks(r, options)) return false;
     if (r.fetchCount > 0) this.inspectFetch(r);
-    else this.refusedFetch = r.fetchCount < 0 || r.queuesCount > limits.fetchQueuesMax;
+    else this.refusedFetch = r.fetchCount < 0 || r.queuesCount > limits.fetchQueuesMax || fetchBytes(r) > fetchBytesMax;
     return r.enqueuesCount === 0 || this.inspectEnqueues(r, options);
   }
 
@@ -180,6 +180,15 @@ export class FrameCheck {
     r.read(this.bytes, 0, this.bytes.length);
     return undefined;
   }
+}
+
+/** More than the names of any valid fetch. Without a fetch nothing else checks them, and each shard would log them. */
+const fetchBytesMax = 64 * 1024;
+
+function fetchBytes(r: LifecycleStreamRequestReader): number {
+  let sum = r.workerIdEnd - r.workerIdStart + r.hostnameEnd - r.hostnameStart;
+  for (let i = 0; i < r.queuesCount; i++) sum += r.queuesEnd[i] - r.queuesStart[i];
+  return sum;
 }
 
 /** Calls `copy` for each of `count` positions that is not in `refused`, which is ascending. */

@@ -6,7 +6,7 @@ import {
 import { expect, test } from "vitest";
 import { isRefusal } from "../refusal.js";
 import { checkEnqueueBatch } from "./index.js";
-import { hasRawRelations, relationsInSteps } from "./relations-in-steps.js";
+import { convertedRefusal, hasRawRelations, relationsInSteps } from "./relations-in-steps.js";
 import { encode } from "./testing.js";
 
 const steps = `{"steps":[{"queue":"a"},{"queue":"b","payload":[${"1,".repeat(30_000)}1]}],"x":1}`;
@@ -52,4 +52,12 @@ test.each([
   while (step.done !== true) step = all.next();
   expect(step.value.length).toBeLessThan(bytesMax);
   expect(checkEnqueueBatch(step.value)).toMatchObject({ message: expect.stringContaining(message) });
+});
+
+test("what remains of the texts, and what they became, have limits for the whole request", () => {
+  const refusalOf = (count: number, job: object) =>
+    convertedRefusal(StepRequestSchema, encode(StepRequestSchema, { jobs: Array(count).fill(job) }))?.message;
+  const other = { chainConfigJson: `{"x":"${"x".repeat(250_000)}"}` };
+  expect([refusalOf(4, other), refusalOf(5, other)]).toEqual([undefined, expect.stringContaining("besides steps")]);
+  expect(refusalOf(101, { chain: { steps: Array(1000).fill({}) } })).toContain("500000 values");
 });

@@ -12,44 +12,57 @@ import {
   LifecycleStreamRequestSchema,
   StepRequestSchema,
 } from "@corvo/gen/corvo/v1/worker_pb.js";
+import { partsRefusal } from "../message-guard.js";
 import { messageParts } from "../message-parts.js";
-import { isRefusal } from "../refusal.js";
+import { isRefusal, type Refusal, refuse } from "../refusal.js";
 import { normalizeJob } from "./enqueue.js";
 import { rewrite } from "./validate-request.js";
 
 /** Jobs are converted together up to this size. */
 const partBytesMax = 64 * 1024;
+/** Takes about 0.15 s at worst. */
+const restBytesMax = 1024 * 1024;
 
 const batch = new EnqueueBatchRequestReader();
 const step = new StepRequestReader();
 const frame = new LifecycleStreamRequestReader();
 const job = new EnqueueRequestReader();
 
-/** True: a job in this list of jobs has a `chain_config_json`. Bytes that are not a valid message have none. */
+/** True: a job in this list of jobs has a `chain_config_json`. */
 export function hasRawRelations(schema: DescMessage, request: Uint8Array): boolean {
+  return configBytes(schema, request) > 0;
+}
+
+/** Of all `chain_config_json` in this list of jobs. Bytes that are not a valid message have none. */
+function configBytes(schema: DescMessage, request: Uint8Array): number {
   try {
     if (schema === EnqueueBatchRequestSchema || schema === StepRequestSchema) {
-      const { jobsCount, jobsStart, jobsEnd } = (schema === StepRequestSchema ? step : batch).read(
-        request,
-        0,
-        request.length,
-      );
-      return anyRaw(request, jobsCount, jobsStart, jobsEnd);
+      const { jobsCount, jobsStart, jobsEnd } = (schema === StepRequestSchema ? step : batch).read(request);
+      return sumOfConfigs(request, jobsCount, jobsStart, jobsEnd);
     }
-    if (schema !== LifecycleStreamRequestSchema) return false;
-    const { enqueuesCount, enqueuesStart, enqueuesEnd } = frame.read(request, 0, request.length);
-    return anyRaw(request, enqueuesCount, enqueuesStart, enqueuesEnd);
+    if (schema !== LifecycleStreamRequestSchema) return 0;
+    const { enqueuesCount, enqueuesStart, enqueuesEnd } = frame.read(request);
+    return sumOfConfigs(request, enqueuesCount, enqueuesStart, enqueuesEnd);
   } catch {
-    return false; // the validation says why
+    return 0; // the validation says why
   }
 }
 
-function anyRaw(buf: Uint8Array, count: number, starts: ArrayLike<number>, ends: ArrayLike<number>): boolean {
-  for (let i = 0; i < count; i++) {
-    job.read(buf, starts[i], ends[i]);
-    if (job.chainConfigJsonEnd > job.chainConfigJsonStart) return true;
-  }
-  return false;
+function sumOfConfigs(buf: Uint8Array, count: number, starts: ArrayLike<number>, ends: ArrayLike<number>): number {
+  let sum = 0;
+  for (let i = 0; i < count; i++)
+    sum += job.read(buf, starts[i], ends[i]).chainConfigJsonEnd - job.chainConfigJsonStart;
+  return sum;
+}
+
+/**
+ * Limits the work of the validation on a converted request. The limit of values has not seen the steps and dependencies
+ * within the texts, and what remains of the texts may be converted once more, in one step.
+ */
+export function convertedRefusal(schema: DescMessage, request: Uint8Array): Refusal | undefined {
+  if (configBytes(schema, request) <= restBytesMax) return partsRefusal(schema, request, Number.POSITIVE_INFINITY);
+  const message = `the chain_config of all jobs has more than ${restBytesMax} bytes besides steps, handlers and dependencies`;
+  return refuse("TOO_LARGE", message, { field: "chain_config_json" });
 }
 
 /**
