@@ -88,9 +88,19 @@ export async function strike(
       return "all put back to an old copy of their data";
     default: {
       const others = nodes.filter((one) => one !== node);
-      return `${name} ${fault}, ${await strikeMachine(fault, node, others, [first, second])}`;
+      const how = await strikeMachine(fault, node, others, [first, second]);
+      const hasExited = fault === "diskFull" && (await startedAfterReserve(node));
+      return `${name} ${fault}, ${how}${hasExited ? ", beyond its reserve" : ""}`;
     }
   }
+}
+
+/** A node exits when its disk is full and its reserve is used up. Starts it again, as a service manager does. False: it had enough. */
+async function startedAfterReserve(node: ClusterNode): Promise<boolean> {
+  if (!node.process.lines.some((line) => line.includes('exiting" error="DiskFull'))) return false;
+  await node.process.exit;
+  await node.start();
+  return true;
 }
 
 /** The leader or, with several shards, that of one of them. `which`: from 0 to 1. */
