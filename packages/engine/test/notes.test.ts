@@ -340,3 +340,17 @@ test("a job that has moved back stays there, if the other shard has lost that mo
   agree(pair, pair.shards[0], behind.shards[1]);
   expect([workAll(pair, here), workAll(pair, there)]).toEqual([["1"], []]);
 });
+
+test("a shard forgets that another one waits, when the waiting job has ended", () => {
+  const pair = new Pair();
+  const jobId = pair.enqueue({ queue: here });
+  pair.run(here, Verb.CANCEL, body(encodeRetryJobRequest, { jobId }));
+  const waiting = pair.enqueue({ queue: there, dependsOn: [jobId] });
+  const moveRefusal = (): string | undefined => {
+    pair.deliver();
+    return pair.run(here, Verb.MOVE, body(encodeMoveJobRequest, { jobId, queue: there })).refusal?.message;
+  };
+  expect(moveRefusal()).toContain("linked to others");
+  pair.run(there, Verb.CANCEL, body(encodeRetryJobRequest, { jobId: waiting }));
+  expect(moveRefusal()).toBeUndefined();
+});

@@ -125,7 +125,7 @@ export function addDependencies(s: State, row: number, r: EnqueueRequestReader):
     const isFirst = isElsewhere && headOf(s, s.tenant.namespace, r.buf, start, end) === -1;
     if (!addEdge(s, s.jobs.seq(row), r.buf, start, end)) continue;
     waits++;
-    if (isFirst) askToWatch(s, r.buf, start, end);
+    if (isFirst && foreignId.read(r.buf, start, end)) ask(s, NoteKind.watchJob, s.tenant.namespace, foreignId);
     if (other < 0) continue;
     s.jobs.touch(other);
     s.jobs.setFlags(other, s.jobs.flags(other) | JobFlag.awaited);
@@ -196,8 +196,8 @@ function waitsForLess(s: State, row: number): void {
   s.events.add(EventType.promoted, jobs.seq(row), jobs.createdMs(row), queue, s.logTimeMs);
 }
 
-/** Removes the edges of a job that ends while it waits. */
-export function removeDependencies(s: State, row: number): void {
+/** Removes the edges of a job that ends while it waits. `hasAsked`: other shards may watch its dependencies for this one. */
+export function removeDependencies(s: State, row: number, hasAsked = s.shards > 1): void {
   const { arena, jobs } = s;
   const address = jobs.request(row);
   const start = arena.start(address);
@@ -207,11 +207,14 @@ export function removeDependencies(s: State, row: number): void {
   for (let i = 0; i < r.dependsOnCount; i++) {
     const head = headOf(s, namespace, r.buf, r.dependsOnStart[i], r.dependsOnEnd[i]);
     const edge = head === -1 ? -1 : edgeOf(s, seq, head);
-    if (edge !== -1) removeEdge(s, head, edge);
+    if (edge === -1 || !removeEdge(s, head, edge) || !hasAsked) continue;
+    if (foreignId.read(r.buf, r.dependsOnStart[i], r.dependsOnEnd[i]) && s.sequences.get(foreignId.seq40) < 0)
+      ask(s, NoteKind.unwatchJob, namespace, foreignId);
   }
 }
 
-function removeEdge(s: State, head: number, edge: number): void {
+/** True: it was the last one of its head. */
+function removeEdge(s: State, head: number, edge: number): boolean {
   const { entities } = s;
   const prev = entities.num(edge, EdgeNumber.prev);
   const next = entities.num(edge, EdgeNumber.next);
@@ -223,6 +226,7 @@ function removeEdge(s: State, head: number, edge: number): void {
   const count = entities.num(head, HeadNumber.count) - 1;
   if (count === 0) entities.remove(head);
   else entities.setNum(head, HeadNumber.count, count);
+  return count === 0;
 }
 
 /** Records that a job runs again on which others may depend. */
@@ -268,13 +272,18 @@ function isForeign(s: State, buf: Uint8Array, start: number, end: number): boole
   return findJob(s, buf, start, end) < 0;
 }
 
-/** Asks the other shards to say when a job is completed: first the one that its ID names. */
-function askToWatch(s: State, buf: Uint8Array, start: number, end: number): void {
-  if (!foreignId.read(buf, start, end)) return;
-  const { seq40: seq, createdMs } = foreignId;
+/** Asks the other shards to watch a job, or to stop that: first the one that its ID names. */
+function ask(s: State, kind: number, namespace: number, { seq40: seq, createdMs }: JobIdReader): void {
   const home = seq % s.shards;
+  const note = { kind, namespace: s.namespaceNames[namespace], seq, createdMs };
+  sendNote(s, home === s.shard ? (home + 1) % s.shards : home, note);
+}
+
+/** A job that is not here may have moved, so the next shard gets the question, until all were asked. */
+function askNext(s: State, kind: number, createdMs: number, seq: number, asker: number): void {
+  const next = (s.shard + 1) % s.shards;
   const namespace = s.namespaceNames[s.tenant.namespace];
-  sendNote(s, home === s.shard ? (home + 1) % s.shards : home, { kind: NoteKind.watchJob, namespace, seq, createdMs });
+  if (next !== seq % s.shards) sendNote(s, next, { kind, namespace, seq, createdMs, asker: asker + 1 });
 }
 
 function sayCompleted(s: State, shard: number, namespace: number, createdMs: number, seq: number): void {
@@ -297,24 +306,24 @@ export function waitFrom(s: State, namespace: number, other: Uint8Array, shard: 
   s.tenant = tenant;
 }
 
-/**
- * Tells another shard when this job is completed, which may be now. A job that is not here may have moved, so the next
- * shard gets the question, until all were asked.
- */
+/** Tells another shard when this job is completed, which may be now. */
 export function watchFor(s: State, createdMs: number, seq: number, asker: number): void {
   const row = findSeq40(s, s.tenant, createdMs, seq);
   const finished = row === notLive ? stateOfFinished(s) : 0;
   if (finished === JobState.completed) return sayCompleted(s, asker, s.tenant.namespace, createdMs, seq);
-  if (row < 0 && finished === 0) {
-    const next = (s.shard + 1) % s.shards;
-    const namespace = s.namespaceNames[s.tenant.namespace];
-    if (next !== seq % s.shards)
-      sendNote(s, next, { kind: NoteKind.watchJob, namespace, seq, createdMs, asker: asker + 1 });
-    return;
-  }
+  if (row < 0 && finished === 0) return askNext(s, NoteKind.watchJob, createdMs, seq, asker);
   putJobId(id, 0, createdMs, seq);
   addEdge(s, -1 - asker, id.slice(), 0, id.length);
   if (row < 0) return;
   s.jobs.touch(row);
   s.jobs.setFlags(row, s.jobs.flags(row) | JobFlag.awaited);
+}
+
+/** Without this, the edge of another shard would stay for ever if its job is never completed. */
+export function unwatchFor(s: State, createdMs: number, seq: number, asker: number): void {
+  putJobId(id, 0, createdMs, seq);
+  const head = headOf(s, s.tenant.namespace, id, 0, id.length);
+  const edge = head === -1 ? -1 : edgeOf(s, -1 - asker, head);
+  if (edge === -1) askNext(s, NoteKind.unwatchJob, createdMs, seq, asker);
+  else removeEdge(s, head, edge);
 }

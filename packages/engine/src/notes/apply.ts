@@ -2,7 +2,7 @@ import { NoteReader, NotesCommandReader } from "@corvo/gen/corvo/internal/v1/log
 import { EnqueueRequestReader } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { isRefusal, type Refusal, refuse } from "@corvo/protocol";
 import { callbackAdded } from "../batch/batch.js";
-import { release, watchedStateUnknown, watchFor } from "../batch/dependencies.js";
+import { release, unwatchFor, watchedStateUnknown, watchFor } from "../batch/dependencies.js";
 import { batchOf, partEnded, partSealed } from "../batch/parts.js";
 import { gotForeignJobs, takeMoved } from "../job/move-away.js";
 import { withQueue } from "../queue/overflow.js";
@@ -66,6 +66,8 @@ function applyNote(s: State, n: NoteReader, source: number): void {
     }
     case NoteKind.watchJob:
       return watchFor(s, n.createdMs, n.seq, n.asker === 0 ? source : n.asker - 1);
+    case NoteKind.unwatchJob:
+      return unwatchFor(s, n.createdMs, n.seq, n.asker === 0 ? source : n.asker - 1);
     case NoteKind.jobCompleted:
       return release(s, n.seq, n.createdMs, namespace);
     case NoteKind.batchSealed:

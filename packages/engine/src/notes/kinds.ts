@@ -12,4 +12,5 @@ export const NoteKind = {
   dropBudget: 10,
   budgetSpent: 11,
   budgetReached: 12,
+  unwatchJob: 13,
 } as const;

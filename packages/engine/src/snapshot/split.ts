@@ -230,7 +230,7 @@ function waitsBetweenShards(s: State, owners: Owners): Wait[] {
 function removeOthersJobs(s: State, owners: Owners): void {
   for (const row of liveRows(s)) {
     if (owners.ofJob(row) === s.shard) continue;
-    if (s.jobs.waits(row) !== 0) removeDependencies(s, row);
+    if (s.jobs.waits(row) !== 0) removeDependencies(s, row, false);
     leave(s, row);
     forget(s, row);
   }
