@@ -416,6 +416,8 @@ const (
 	NoteKind_NOTE_KIND_BUDGET_SPENT NoteKind = 11
 	// With the cost of this job, `budget` has reached its daily limit.
 	NoteKind_NOTE_KIND_BUDGET_REACHED NoteKind = 12
+	// No job waits for this job any more.
+	NoteKind_NOTE_KIND_UNWATCH_JOB NoteKind = 13
 )
 
 // Enum value maps for NoteKind.
@@ -434,6 +436,7 @@ var (
 		10: "NOTE_KIND_DROP_BUDGET",
 		11: "NOTE_KIND_BUDGET_SPENT",
 		12: "NOTE_KIND_BUDGET_REACHED",
+		13: "NOTE_KIND_UNWATCH_JOB",
 	}
 	NoteKind_value = map[string]int32{
 		"NOTE_KIND_UNSPECIFIED":    0,
@@ -449,6 +452,7 @@ var (
 		"NOTE_KIND_DROP_BUDGET":    10,
 		"NOTE_KIND_BUDGET_SPENT":   11,
 		"NOTE_KIND_BUDGET_REACHED": 12,
+		"NOTE_KIND_UNWATCH_JOB":    13,
 	}
 )
 
@@ -2090,7 +2094,7 @@ const file_corvo_internal_v1_log_proto_rawDesc = "" +
 	"\x14VERB_NOTES_DELIVERED\x10W\x12\x13\n" +
 	"\x0fVERB_BATCH_PART\x10X\x12\x18\n" +
 	"\x14VERB_SHARED_SETTINGS\x10Y\x12\x15\n" +
-	"\x11VERB_PUT_DOCUMENT\x10Z*\xea\x02\n" +
+	"\x11VERB_PUT_DOCUMENT\x10Z*\x85\x03\n" +
 	"\bNoteKind\x12\x19\n" +
 	"\x15NOTE_KIND_UNSPECIFIED\x10\x00\x12\x15\n" +
 	"\x11NOTE_KIND_ADD_JOB\x10\x01\x12\x1c\n" +
@@ -2105,7 +2109,8 @@ const file_corvo_internal_v1_log_proto_rawDesc = "" +
 	"\x15NOTE_KIND_DROP_BUDGET\x10\n" +
 	"\x12\x1a\n" +
 	"\x16NOTE_KIND_BUDGET_SPENT\x10\v\x12\x1c\n" +
-	"\x18NOTE_KIND_BUDGET_REACHED\x10\fB5Z3corvo.dev/corvo/gen/go/corvo/internal/v1;internalv1b\x06proto3"
+	"\x18NOTE_KIND_BUDGET_REACHED\x10\f\x12\x19\n" +
+	"\x15NOTE_KIND_UNWATCH_JOB\x10\rB5Z3corvo.dev/corvo/gen/go/corvo/internal/v1;internalv1b\x06proto3"
 
 var (
 	file_corvo_internal_v1_log_proto_rawDescOnce sync.Once
