@@ -1,4 +1,4 @@
-import { constants, createReadStream, existsSync } from "node:fs";
+import { constants, createReadStream, existsSync, fstatSync, writeFileSync } from "node:fs";
 import {
   access,
   chmod,
@@ -21,16 +21,27 @@ import type { Io, Machine } from "./io.js";
 import type { Loaders } from "./loaders.js";
 import { isProgram, startProgram } from "./programs.js";
 
+/** If the reader has exited (`corvo queues | head -1`), that is not an error. */
+function outputFailed(error: NodeJS.ErrnoException): void {
+  if (error.code === "EPIPE") process.exit(exitCodes.ok);
+  process.stderr.write(`error: standard output cannot be written: ${error.message}\n`);
+  process.exit(exitCodes.failed);
+}
+
+/** Node's stream drops the rest of a write of which a full disk has taken a part. */
+function writeToOutputFile(text: string | Uint8Array): void {
+  try {
+    writeFileSync(1, text);
+  } catch (error) {
+    outputFailed(error as NodeJS.ErrnoException);
+  }
+}
+
 /** This process: its streams, files and clock. */
 export function nodeIo(): Io {
-  // If the reader has exited (`corvo queues | head -1`), that is not an error.
-  process.stdout.on("error", (error: NodeJS.ErrnoException) => {
-    if (error.code === "EPIPE") process.exit(exitCodes.ok);
-    process.stderr.write(`error: standard output cannot be written: ${error.message}\n`);
-    process.exit(exitCodes.failed);
-  });
+  process.stdout.on("error", outputFailed);
   return {
-    stdout: (text) => void process.stdout.write(text),
+    stdout: fstatSync(1).isFile() ? writeToOutputFile : (text) => void process.stdout.write(text),
     stderr: (text) => void process.stderr.write(text),
     stdoutIsTty: process.stdout.isTTY === true,
     stderrIsTty: process.stderr.isTTY === true,
@@ -155,7 +166,7 @@ async function receive(path: string, parts: AsyncIterable<Uint8Array>): Promise<
     const file = await open(incoming, "wx", 0o600);
     try {
       for await (const part of parts) {
-        await file.write(part, 0, part.length, bytes);
+        await file.writeFile(part); // `write` can take a part of it, when the disk becomes full
         bytes += part.length;
       }
       await file.sync();
