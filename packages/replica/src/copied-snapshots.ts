@@ -1,4 +1,4 @@
-import { snapshotArchiveEnd } from "@corvo/engine";
+import { type Engine, snapshotArchiveEnd } from "@corvo/engine";
 import {
   ArchiveDamaged,
   type ArchivePlace,
@@ -8,6 +8,7 @@ import {
   type CopiedSnapshot,
   type Disk,
   openCopiedSnapshot,
+  readDroppedMark,
   SnapshotDamaged,
 } from "@corvo/storage";
 import type { BackupContent } from "./backup.js";
@@ -23,7 +24,17 @@ export async function copiedContent(disk: Disk, name: string): Promise<BackupCon
   for await (const chunk of copied.read()) end ??= snapshotArchiveEnd(chunk);
   if (end === undefined) throw new SnapshotDamaged(name, "it is empty");
   const hasArchive = (await disk.list(archiveDirectory)).some((file) => file.endsWith(".seg"));
-  return contentOf(copied, end, hasArchive ? await openArchive(disk, copied, end) : undefined);
+  // Retention goes on after the snapshot. A replay of the log would drop the same segments, but a copy has no log.
+  const mark = await readDroppedMark(disk, archiveDirectory, copied.identity);
+  const dropped = typeof mark === "object" ? mark.segment : 0;
+  if (!hasArchive || dropped >= end.segment) return contentOf(copied, end, undefined);
+  const read = new Set<number>();
+  const onExamined = ({ archiveSegments }: Engine): void => {
+    const missing = archiveSegments.find(({ number }) => number > dropped && !read.has(number));
+    if (missing !== undefined)
+      throw new SnapshotDamaged(name, `its finished jobs are incomplete: segment ${missing.number} is missing`);
+  };
+  return { ...contentOf(copied, end, await openArchive(disk, copied, end), read), onExamined };
 }
 
 async function openArchive(
@@ -49,11 +60,15 @@ function contentOf(
   { snapshot, identity, read }: CopiedSnapshot,
   end: ArchivePlace,
   archive: ArchiveSegments | undefined,
+  segmentsRead?: Set<number>,
 ) {
   const { index, term } = snapshot;
   async function* steps(): AsyncIterable<BackupStep> {
     for await (const bytes of read()) yield { type: "chunk", bytes };
-    if (archive !== undefined) for await (const record of archive.records(end)) yield { type: "record", record };
+    for await (const record of archive?.records(end) ?? []) {
+      segmentsRead?.add(record.place.segment);
+      yield { type: "record", record };
+    }
   }
   return {
     meta: async () => ({

@@ -1,3 +1,4 @@
+export { readDroppedMark } from "./archive-mark.js";
 export { archiveDirectory } from "./archive-scan.js";
 export { ArchiveSegments, type ArchiveSegmentsOptions } from "./archive-segments.js";
 export * from "./archive-store.js";

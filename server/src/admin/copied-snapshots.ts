@@ -41,7 +41,8 @@ export async function restoreCopiedSnapshots(
           finished_jobs: finishedJobs,
           queues,
         });
-        if (content.withoutFinished) log.warn("finished jobs are missing: snapshots/archive was not copied");
+        if (content.withoutFinished)
+          log.warn("finished jobs are missing: snapshots/archive was not copied, or their retention had ended");
       } finally {
         await content.close();
       }

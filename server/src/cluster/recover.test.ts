@@ -13,3 +13,7 @@ it.each([true, false])("leaves the data of an interrupted recovery alone (examin
   await expect(recoverCluster(root, { examine })).rejects.toThrow("start the server");
   expect(existsSync(join(root, staging, "before"))).toBe(true);
 });
+
+it("refuses the directory of one shard before it reads anything", async () => {
+  await expect(recoverCluster("/data/corvo/shard-00", { examine: true })).rejects.toThrow("give /data/corvo");
+});

@@ -1,6 +1,6 @@
 import { existsSync } from "node:fs";
 import { mkdir, rm } from "node:fs/promises";
-import { join, resolve } from "node:path";
+import { basename, dirname, join, resolve } from "node:path";
 import { type Engine, fenceFloorAt } from "@corvo/engine";
 import { type BackupContent, openReplica, type RestoredBackup, restoreBackup } from "@corvo/replica";
 import {
@@ -40,6 +40,9 @@ export async function recoverCluster(
   { examine = false }: { examine?: boolean } = {},
 ): Promise<RecoveredCluster> {
   const root = resolve(dataDir);
+  // The server's lock is in the whole directory, and a shard that is replayed alone loses finished jobs.
+  if (/^shard-\d+$/.test(basename(root)))
+    throw new RestoreRefused(`${root} is one shard of a data directory; give ${dirname(root)}`);
   assertNoPendingData(root);
   const shards = await shardsOf(root);
   const dirs = shards === 1 ? [root] : Array.from({ length: shards }, (_, shard) => directoryOfShard(root, shard));
