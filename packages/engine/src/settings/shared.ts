@@ -11,6 +11,7 @@ import type { State } from "../state/state.js";
 import { numberedNamespace, ownerName, unknownNamespace } from "../state/tenant.js";
 import { EntityKind } from "../tables/entities.js";
 import { wholeServer } from "../tables/entity-counts.js";
+import { isForCallbacks } from "../webhook/callbacks.js";
 import { removeWebhook } from "../webhook/delete.js";
 
 /**
@@ -66,8 +67,9 @@ export function copySharedSettings(s: State, c: Command): void {
     for (let row = s.entities.first(kind); row !== -1; ) {
       const next = s.entities.following(row);
       if (!there.has(s.entities.serial(row))) {
-        if (kind === EntityKind.webhook) removeWebhook(s, row);
-        else s.entities.remove(row);
+        // Each shard makes the webhook for callbacks when one of its jobs needs it.
+        if (kind !== EntityKind.webhook) s.entities.remove(row);
+        else if (!isForCallbacks(s, row)) removeWebhook(s, row);
       }
       row = next;
     }

@@ -1,5 +1,5 @@
 import { Writer } from "@corvo/gen/corvo/fast/runtime.js";
-import { encodeWebhookText } from "@corvo/gen/corvo/internal/v1/webhook_fast.js";
+import { encodeWebhookText, WebhookTextReader } from "@corvo/gen/corvo/internal/v1/webhook_fast.js";
 import { EnqueueRequestReader } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { webhookPendingOfNamespaceMax } from "../limits.js";
 import { textOf } from "../state/command.js";
@@ -43,6 +43,12 @@ export function callBack(s: State, row: number, state: FinishedState, queue: Que
     reason: nothing,
     url: textOf(r.buf, r.callbackUrlStart, r.callbackUrlEnd),
   });
+}
+
+/** True for a result of `webhookOf`: only these have no URL. */
+export function isForCallbacks({ entities: e }: State, hook: number): boolean {
+  const { urlStart, urlEnd } = new WebhookTextReader().read(e.textMemory(hook), e.textStart(hook), e.textEnd(hook));
+  return urlStart === urlEnd;
 }
 
 /** The webhook to which the callbacks of a namespace belong. */
