@@ -125,15 +125,16 @@ export function planFilter(
   return { sources: [everyJob], rest: [...inScope, ...rest], known, scope: facts };
 }
 
-/** Undefined: the filter does not restrict the queues. */
+/** `queues`: all that the view has in this transaction. Undefined: the filter does not restrict them. */
 function chosenQueues(filter: JobFilter, queues: readonly QueueFacts[]): readonly QueueFacts[] | undefined {
   const { queue, queuePrefix, onlyQueues } = filter;
   if (!queue && !queuePrefix && !onlyQueues) return undefined;
   const only = onlyQueues && new Set(onlyQueues);
-  return queues.filter(
+  const chosen = queues.filter(
     ({ name }) =>
       (!queue || name === queue) && (!queuePrefix || name.startsWith(queuePrefix)) && (!only || only.has(name)),
   );
+  return queue || queuePrefix || chosen.length < queues.length ? chosen : undefined;
 }
 
 /** The source for a value that few jobs have. `count`: jobs in the queues and states of the filter. Undefined: there is none. */

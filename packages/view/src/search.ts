@@ -167,15 +167,16 @@ export class Searcher {
   fulltext(q: string, limit: number, onlyQueues: readonly string[] | undefined, deadlineMs: number): Uint8Array {
     return this.reading(deadlineMs, (index) => {
       const only = onlyQueues && new Set(onlyQueues);
-      const queues = this.loadQueues().filter(({ name }) => only === undefined || only.has(name));
+      const all = this.loadQueues();
+      const queues = all.filter(({ name }) => only === undefined || only.has(name));
       const named = queues.filter((queue) => queue.name.toLowerCase().includes(q.toLowerCase()));
       const rows = findText(this.db, {
         q,
         limit,
-        scope: onlyQueues && queues.map((queue) => queue.serial),
+        scope: queues.length < all.length ? queues.map((queue) => queue.serial) : undefined,
         named: named.map((queue) => queue.serial),
         ofNamed: (upTo, max) => {
-          const plan = planFilter({ onlyQueues: named.map((queue) => queue.name) }, named, () => ({
+          const plan = planFilter({ onlyQueues: named.map((queue) => queue.name) }, all, () => ({
             low: 1,
             high: 0,
             exact: true,

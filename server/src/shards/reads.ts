@@ -140,8 +140,7 @@ export class ShardedReads implements ReadAccess {
   }
   fullQueueNames(): string[] | undefined {
     const names = this.parts.map((part) => part.fullQueueNames());
-    if (names.every((own) => own === undefined)) return undefined;
-    return names.flatMap((own, i) => own ?? [...this.parts[i].queueNames()]);
+    return names[0] && names.flatMap((own) => own ?? []);
   }
   oldestPendingMs(queue: string) {
     return this.known((part) => part.oldestPendingMs(queue) || undefined) ?? 0;
