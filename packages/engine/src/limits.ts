@@ -69,7 +69,7 @@ export const eventDataBytesMax = 4096;
 /** Maximum number of recent events in a snapshot. 60 bytes each, so 2 MiB. */
 export const snapshotEventsMax = 32_768;
 
-/** Maximum number of rows in the usage ledger with their own names. Further usage is counted without names. */
+/** Maximum number of rows in the usage ledger with their own names: see `hasRoomFor`. Further usage is counted without names. */
 export const usageRowsMax = 200_000;
 
 /** Maximum number and size of stored iteration records per job. The newest is always kept. */

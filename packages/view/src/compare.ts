@@ -30,13 +30,10 @@ export function compareGroup(db: Db, group: string, queue: string, index: number
         `SELECT j.priority, j.tags, j.payload FROM jobs j ${where} AND in_time() ORDER BY j.seq DESC LIMIT ${jobsMax}`,
       )
       .iterate(...values) as Iterable<Row>;
-  const failed = sharesOf(rows("INDEXED BY jobs_cause WHERE j.cause = ?", group));
-  const completed = sharesOf(
-    rows(
-      `INDEXED BY jobs_queue WHERE j.queue = (SELECT serial FROM queues WHERE name = ?) AND j.state = ${JobState.completed}`,
-      queue,
-    ),
-  );
+  // The ID of a group does not prove its queue: a worker can choose an error that gives any ID.
+  const ofQueue = "j.queue = (SELECT serial FROM queues WHERE name = ?)";
+  const failed = sharesOf(rows(`INDEXED BY jobs_cause WHERE j.cause = ? AND ${ofQueue}`, group, queue));
+  const completed = sharesOf(rows(`INDEXED BY jobs_queue WHERE ${ofQueue} AND j.state = ${JobState.completed}`, queue));
   const facts = [...failed.shares]
     .map(([key, share]) => ({ key, failed: share, completed: completed.shares.get(key) ?? 0 }))
     .filter((one) => one.failed - one.completed >= differenceMin)

@@ -1,4 +1,4 @@
-import { errorCause } from "@corvo/protocol";
+import { errorCause, namespaceIn } from "@corvo/protocol";
 import { Turn } from "@corvo/transport";
 import { Counter, Gauge, Registry } from "prom-client";
 import { Distribution, register } from "../metrics/distribution.js";
@@ -97,7 +97,8 @@ export class CodeqMetrics {
       const command = this.labelOfQueue(queue.name);
       this.subscriptions.inc({ command }, ofAll.get(tenantPrefix(queue.name)) ?? 0);
       this.addDepth(command, queue);
-      const expired = engine.errorGroup(errorCause(queue.name, leaseExpired))?.failures ?? 0;
+      const owner = engine.reads({ flags: 0, namespace: namespaceIn(queue.name) });
+      const expired = owner.errorGroup(errorCause(queue.name, leaseExpired))?.failures ?? 0;
       if (expired > 0) this.expired.inc({ command }, expired);
       await turn.end();
     }

@@ -24,7 +24,7 @@ export const statsService = (group: Group): ServiceImpl<typeof pb.StatsService> 
   async compareErrorGroup({ id, minIndex }, context) {
     const call = callOf(context);
     await applied(group, call, Number(minIndex));
-    const found = group.replica.engine.errorGroup(id);
+    const found = readsOf(group, call).errorGroup(id);
     if (found === undefined || !mayKnowQueue(principalOf(call), found.queue)) {
       setLogIndex(call, group.replica.engine.appliedIndex);
       throw refused("NOT_FOUND", `error group "${id}" not found`, { field: "id" });

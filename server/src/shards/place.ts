@@ -215,8 +215,8 @@ export const rules: Partial<Record<Verb, Rule>> = {
     const full = isMove && place.noRoomIn(command, stringField(requestOfItem(messageField(command.body, 4)), 2));
     return full || parts(command, { 4: (item) => place.job(jobOfItem(item)) });
   },
-  [Verb.SET_ERROR_GROUP]: (place, { body }) => {
-    const queue = place.engine.errorGroup(stringField(body, 1))?.queue;
+  [Verb.SET_ERROR_GROUP]: (place, command) => {
+    const queue = place.engine.reads(command).errorGroup(stringField(command.body, 1))?.queue;
     return queue === undefined ? 0 : shardOfQueue(encoder.encode(queue), place.shards);
   },
 

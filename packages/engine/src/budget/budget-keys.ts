@@ -1,6 +1,7 @@
 import { decodeUtf8 } from "@corvo/protocol";
 import { addToCount, countOf } from "../state/counts.js";
 import { defaultNamespace, isOther } from "../state/namespace-quotas.js";
+import { qualifierEnd } from "../state/resolve.js";
 import type { State } from "../state/state.js";
 import { EntityKind, noNamespace } from "../tables/entities.js";
 
@@ -16,7 +17,6 @@ const ofNamespace = 16;
 const encoder = new TextEncoder();
 const none = new Uint8Array(0);
 const defaultBytes = encoder.encode(defaultNamespace);
-const colon = 0x3a;
 
 /** The key that was built last. */
 export const budgetKey = new Uint8Array(1024);
@@ -58,9 +58,8 @@ export function findBudget(
 
 /** The namespace in the name of a queue. */
 export function namespaceOf(queue: Uint8Array): Uint8Array {
-  for (let i = 0; i + 1 < queue.length; i++)
-    if (queue[i] === colon && queue[i + 1] === colon) return queue.subarray(0, i);
-  return defaultBytes;
+  const end = qualifierEnd(queue, 0, queue.length);
+  return end === -1 ? defaultBytes : queue.subarray(0, end);
 }
 
 export function scopeOfBudget(s: State, budget: number): number {

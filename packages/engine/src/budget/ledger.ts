@@ -1,7 +1,10 @@
-import { decodeUtf8, limits } from "@corvo/protocol";
+import { decodeUtf8, limits, overflowPrefix } from "@corvo/protocol";
 import { usageRowsMax } from "../limits.js";
+import { hasRoomFor } from "../state/namespace-quotas.js";
+import { findQueueByFullName } from "../state/resolve.js";
 import type { State } from "../state/state.js";
-import { EntityKind, noNamespace } from "../tables/entities.js";
+import { EntityKind } from "../tables/entities.js";
+import type { Queue } from "../tables/queues.js";
 import type { UsageReport } from "./usage-report.js";
 
 /**
@@ -29,6 +32,7 @@ export const UsageNumber = {
 /** grain, start, then queue, model and provider, each with its length (two bytes) first. */
 const key = new Uint8Array(9 + 3 * (2 + 255) + limits.namespaceBytesMax + 2);
 const view = new DataView(key.buffer);
+const encoder = new TextEncoder();
 const nothing = new Uint8Array(0);
 
 function keyOf(grain: number, startMs: number): number {
@@ -44,13 +48,13 @@ function name(at: number, buf: Uint8Array, start: number, end: number): number {
 }
 
 /** Records a usage report for a job of this queue. */
-export function enterUsage(s: State, queue: Uint8Array, u: UsageReport, byAck: boolean): void {
+export function enterUsage(s: State, { nameBytes: queue, namespace }: Queue, u: UsageReport, byAck: boolean): void {
   const startMs = Math.floor(s.logTimeMs / grainMs[Grain.minute]) * grainMs[Grain.minute];
   let at = name(keyOf(Grain.minute, startMs), queue, 0, queue.length);
   at = name(name(at, u.buf, u.modelStart, u.modelEnd), u.buf, u.providerStart, u.providerEnd);
   add(
     s,
-    rowFor(s, Grain.minute, startMs, at),
+    rowFor(s, namespace, Grain.minute, startMs, at),
     u.inputTokens,
     u.outputTokens,
     u.cacheCreationTokens,
@@ -60,25 +64,26 @@ export function enterUsage(s: State, queue: Uint8Array, u: UsageReport, byAck: b
   );
   if (!byAck) return;
   at = name(keyOf(Grain.ever, 0), queue, 0, queue.length);
-  const known = s.entities.find(EntityKind.usage, noNamespace, key, 0, at);
-  if (known === -1 && s.entities.count(EntityKind.usage) >= usageRowsMax) return;
-  const ever = known === -1 ? s.entities.add(EntityKind.usage, noNamespace, key, 0, at, nothing, 0, 0) : known;
+  const known = s.entities.find(EntityKind.usage, namespace, key, 0, at);
+  if (known === -1 && !hasRoomFor(s, EntityKind.usage, namespace, usageRowsMax)) return;
+  const ever = known === -1 ? s.entities.add(EntityKind.usage, namespace, key, 0, at, nothing, 0, 0) : known;
   s.entities.setNum(ever, UsageNumber.cost, s.entities.num(ever, UsageNumber.cost) + u.costNanos);
   s.entities.setNum(ever, UsageNumber.count, s.entities.num(ever, UsageNumber.count) + 1);
 }
 
-/** The row for the current key. Above the limit, one common row without names. */
-function rowFor(s: State, grain: number, startMs: number, keyBytes: number): number {
+/** The row for the current key. Above the limit of the namespace, one common row for all its queues and models. */
+function rowFor(s: State, namespace: number, grain: number, startMs: number, keyBytes: number): number {
   const { entities } = s;
   let end = keyBytes;
-  let row = entities.find(EntityKind.usage, noNamespace, key, 0, end);
+  let row = entities.find(EntityKind.usage, namespace, key, 0, end);
   if (row !== -1) return row;
-  if (entities.count(EntityKind.usage) >= usageRowsMax) {
-    end = name(name(name(keyOf(grain, startMs), nothing, 0, 0), nothing, 0, 0), nothing, 0, 0);
-    row = entities.find(EntityKind.usage, noNamespace, key, 0, end);
+  if (!hasRoomFor(s, EntityKind.usage, namespace, usageRowsMax)) {
+    const queue = namespace === 0 ? nothing : encoder.encode(`${s.namespaceNames[namespace]}::${overflowPrefix}usage`);
+    end = name(name(name(keyOf(grain, startMs), queue, 0, queue.length), nothing, 0, 0), nothing, 0, 0);
+    row = entities.find(EntityKind.usage, namespace, key, 0, end);
     if (row !== -1) return row;
   }
-  row = entities.add(EntityKind.usage, noNamespace, key, 0, end, nothing, 0, 0);
+  row = entities.add(EntityKind.usage, namespace, key, 0, end, nothing, 0, 0);
   entities.setNum(row, UsageNumber.startMs, startMs);
   if (keptMs[grain] > 0) entities.setDue(row, startMs + grainMs[grain] + keptMs[grain]);
   return row;
@@ -120,8 +125,9 @@ export function usageDue(s: State, row: number): void {
     UsageNumber.cost,
     UsageNumber.count,
   ].map((i) => e.num(row, i));
+  const namespace = e.namespace(row);
   e.remove(row);
-  add(s, rowFor(s, grain, startMs, old.length), sums[0], sums[1], sums[2], sums[3], sums[4], sums[5]);
+  add(s, rowFor(s, namespace, grain, startMs, old.length), sums[0], sums[1], sums[2], sums[3], sums[4], sums[5]);
 }
 
 /** Cost on the UTC day of this log time, in billionths of a dollar: of one queue, of some, or of all. */
@@ -157,7 +163,8 @@ export function nameEnd(keyBytes: Uint8Array, at: number): number {
 /** Average cost of the acks of a queue, in billionths of a dollar. 0: there were none. */
 export function averageCost(s: State, queue: Uint8Array): number {
   const at = name(keyOf(Grain.ever, 0), queue, 0, queue.length);
-  const row = s.entities.find(EntityKind.usage, noNamespace, key, 0, at);
+  const namespace = findQueueByFullName(s, queue, 0, queue.length)?.namespace ?? 0;
+  const row = s.entities.find(EntityKind.usage, namespace, key, 0, at);
   return row === -1 ? 0 : s.entities.num(row, UsageNumber.cost) / s.entities.num(row, UsageNumber.count);
 }
 

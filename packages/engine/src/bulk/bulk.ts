@@ -15,6 +15,7 @@ import { bulkActions, type Refusal, refuse, type Verb } from "@corvo/protocol";
 import { answerStatus, Command, staleLookup, textOf } from "../state/command.js";
 import { hasWrittenEnough } from "../state/command-work.js";
 import { hasRoomForData } from "../state/memory-share.js";
+import { hasRoomFor, oldestOf } from "../state/namespace-quotas.js";
 import { writtenNameFor } from "../state/shown-names.js";
 import type { State } from "../state/state.js";
 import type { Tenant } from "../state/tenant.js";
@@ -101,7 +102,7 @@ export function bulkStart(s: State, c: Command): Refusal | undefined {
     entities.add(EntityKind.bulkItem, namespace, name, 0, name.length, c.buf, r.blocksStart[i], r.blocksEnd[i]);
   }
   if (r.blocksCount === 0) endTask(s, task, BulkState.completed);
-  while (entities.count(EntityKind.bulkTask) > keptMax && forgetOldest(s));
+  forgetOldest(s, s.tenant.namespace);
   if (s.answering) {
     putText(s.out, BulkStartedTag.id, id);
     putUint64(s.out, BulkStartedTag.logIndex, s.appliedIndex);
@@ -276,14 +277,12 @@ export function endTasks(s: State): void {
     if (s.entities.flag(row) === BulkState.running) endTask(s, row, BulkState.cancelled);
 }
 
-function forgetOldest(s: State): boolean {
-  const { entities } = s;
-  for (let row = entities.first(EntityKind.bulkTask); row !== -1; row = entities.following(row)) {
-    if (entities.flag(row) === BulkState.running) continue;
+function forgetOldest(s: State, namespace: number): void {
+  while (!hasRoomFor(s, EntityKind.bulkTask, namespace, keptMax + 1)) {
+    const row = oldestOf(s, EntityKind.bulkTask, namespace, (task) => s.entities.flag(task) !== BulkState.running);
+    if (row === -1) return;
     forgetTask(s, row);
-    return true;
   }
-  return false;
 }
 
 /** Deletes a task and its jobs. */

@@ -5,8 +5,7 @@ import { type Refusal, refuse } from "@corvo/protocol";
 import { answerStatus, type Command, textOf } from "../state/command.js";
 import { findQueueByFullName, reaches } from "../state/resolve.js";
 import type { State } from "../state/state.js";
-import { GroupNumber } from "../state/statistics.js";
-import { EntityKind, noNamespace } from "../tables/entities.js";
+import { GroupNumber, groupRow } from "../state/statistics.js";
 
 /** What a person said about a group. The position is its flag. */
 export const errorGroupStates = ["open", "muted", "resolved"] as const;
@@ -19,7 +18,7 @@ const w = new Writer(2048);
 export function setErrorGroup(s: State, c: Command): Refusal | undefined {
   const r = request.read(c.buf, c.start, c.end);
   const { entities: e } = s;
-  const row = e.find(EntityKind.fingerprint, noNamespace, c.buf, r.idStart, r.idEnd);
+  const row = groupRow(s, s.tenant, c.buf, r.idStart, r.idEnd);
   const old = row === -1 ? undefined : e.textOf(row);
   const t = old && text.read(old, 0, old.length);
   const queue = t && findQueueByFullName(s, t.buf, t.queueStart, t.queueEnd);

@@ -41,7 +41,7 @@ export class QueueReads extends EntityReads {
   }
   /** The group with this ID, of any queue. Undefined: it does not exist. */
   errorGroup(id: string): ErrorGroupRecord | undefined {
-    return errorGroup(this.state, id);
+    return errorGroup(this.state, this.tenant, id);
   }
 
   /** Name that the tenant has for a queue which an entity of this namespace calls `name`. */
@@ -53,11 +53,14 @@ export class QueueReads extends EntityReads {
   queueNames(): Iterable<string> {
     return this.state.queues.byName.keys();
   }
-  /** Full names of the tenant's queues, as the read view knows them. Undefined: all queues are its own. */
+  /**
+   * Full names of the tenant's queues, as the read view knows them. Undefined: it reaches all namespaces. That all queues are
+   * its own does not suffice: the view can have more when it answers.
+   */
   fullQueueNames(): string[] | undefined {
-    const { queues } = this.state;
-    const own = [...queues.bySerial.values()].filter((queue) => reaches(this.tenant, queue));
-    return own.length === queues.size ? undefined : own.map(({ name }) => name);
+    const { state, tenant } = this;
+    if (tenant.allNamespaces) return undefined;
+    return [...state.queues.bySerial.values()].filter((queue) => reaches(tenant, queue)).map(({ name }) => name);
   }
 
   /**

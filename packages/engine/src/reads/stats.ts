@@ -3,8 +3,9 @@ import { decodeUtf8, formatJobId } from "@corvo/protocol";
 import { errorGroupStates } from "../errors/set-error-group.js";
 import { textOf } from "../state/command.js";
 import type { State } from "../state/state.js";
-import { GroupNumber } from "../state/statistics.js";
-import { EntityKind, noNamespace } from "../tables/entities.js";
+import { GroupNumber, groupRow } from "../state/statistics.js";
+import type { Tenant } from "../state/tenant.js";
+import { EntityKind } from "../tables/entities.js";
 import { List, priorities } from "../tables/queues.js";
 
 const text = new ErrorGroupTextReader();
@@ -45,10 +46,10 @@ export function errorGroups(s: State, max: number, isWanted: (queue: string) => 
   return found;
 }
 
-/** The group with this ID, of any queue. */
-export function errorGroup(s: State, id: string): ErrorGroupRecord | undefined {
+/** The group with this ID, of any queue in the namespaces of the tenant. */
+export function errorGroup(s: State, tenant: Tenant, id: string): ErrorGroupRecord | undefined {
   const key = new TextEncoder().encode(id);
-  const row = s.entities.find(EntityKind.fingerprint, noNamespace, key, 0, key.length);
+  const row = groupRow(s, tenant, key, 0, key.length);
   return row === -1 ? undefined : groupRecord(s, row);
 }
 

@@ -1,6 +1,7 @@
 import { type Refusal, refuse } from "@corvo/protocol";
 import { wholeServer } from "../tables/entity-counts.js";
 import type { EventQueue } from "../tables/events.js";
+import type { State } from "./state.js";
 import type { Tenant } from "./tenant.js";
 
 /**
@@ -92,4 +93,20 @@ export function isOther(namespace: string): boolean {
  */
 export function noQueueOf(namespace: string): EventQueue | undefined {
   return namespace === "" || namespace === defaultNamespace ? undefined : { name: `${namespace}::` };
+}
+
+/**
+ * For records that the engine keeps without a caller that could be refused. `default` may have `max`, and so may all other namespaces
+ * together, of which each may have as many as are left: the first one gets half. A namespace that has none can always have one.
+ */
+export function hasRoomFor({ entities }: State, kind: number, namespace: number, max: number): boolean {
+  const { own, ofOthers } = entities.counts.share(kind, namespace);
+  return own === 0 || own < (namespace === 0 ? max : max - ofOthers);
+}
+
+/** The oldest entity of a namespace for which `may` holds. -1: there is none. */
+export function oldestOf({ entities }: State, kind: number, namespace: number, may = (_row: number) => true): number {
+  let row = entities.first(kind);
+  while (row !== -1 && !(entities.namespace(row) === namespace && may(row))) row = entities.following(row);
+  return row;
 }

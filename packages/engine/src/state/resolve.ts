@@ -97,7 +97,7 @@ function take(s: State, tenant: Tenant, buf: Uint8Array, start: number, end: num
 }
 
 /** Where the namespace of a qualified name ends; -1: it has none. */
-function qualifierEnd(buf: Uint8Array, start: number, end: number): number {
+export function qualifierEnd(buf: Uint8Array, start: number, end: number): number {
   let at = start;
   while (at < end && isNamespaceByte(buf[at])) at++;
   if (at === start || at - start > limits.namespaceBytesMax || buf[start] === dash || buf[at - 1] === dash) return -1;

@@ -1,14 +1,18 @@
 import { Writer } from "@corvo/gen/corvo/fast/runtime.js";
-import { encodeErrorGroupText } from "@corvo/gen/corvo/internal/v1/stats_fast.js";
+import { ErrorGroupTextReader, encodeErrorGroupText } from "@corvo/gen/corvo/internal/v1/stats_fast.js";
 import { errorCause, errorWords } from "@corvo/protocol";
 import { Counted } from "../tables/counters.js";
-import { EntityKind, noNamespace } from "../tables/entities.js";
+import { EntityKind } from "../tables/entities.js";
+import { sameBytes } from "../tables/hash-index.js";
 import { type FinishedState, JobState } from "../tables/job-table.js";
 import type { Queue } from "../tables/queues.js";
 import { textOf } from "./command.js";
+import { hasRoomFor, oldestOf } from "./namespace-quotas.js";
+import { findEntityAnywhere } from "./resolve.js";
 import type { State } from "./state.js";
+import type { Tenant } from "./tenant.js";
 
-/** Maximum number of error groups. The oldest are removed. */
+/** Maximum number of error groups: see `hasRoomFor`. A namespace loses only its own oldest ones. */
 const groupsMax = 10_000;
 const sampleCharsMax = 500;
 
@@ -24,6 +28,7 @@ export const GroupNumber = {
 } as const;
 
 const w = new Writer(2048);
+const group = new ErrorGroupTextReader();
 const encoder = new TextEncoder();
 
 /** A job was added. */
@@ -78,12 +83,16 @@ export function countFailure(
   const words = errorWords(error);
   const key = encoder.encode(errorCause(queue.name, words));
   const { entities } = s;
-  let row = entities.find(EntityKind.fingerprint, noNamespace, key, 0, key.length);
+  const { namespace } = queue;
+  let row = entities.find(EntityKind.fingerprint, namespace, key, 0, key.length);
+  // A worker can choose an error that gives the ID of any other group.
+  if (row !== -1 && !isOfQueue(s, row, queue)) return;
   if (row === -1) {
-    if (entities.count(EntityKind.fingerprint) >= groupsMax) entities.remove(entities.first(EntityKind.fingerprint));
+    if (!hasRoomFor(s, EntityKind.fingerprint, namespace, groupsMax))
+      entities.remove(oldestOf(s, EntityKind.fingerprint, namespace));
     w.reset();
     encodeErrorGroupText(w, { queue: queue.name, words, sample: error.slice(0, sampleCharsMax) });
-    row = entities.add(EntityKind.fingerprint, noNamespace, key, 0, key.length, w.buf, 0, w.pos);
+    row = entities.add(EntityKind.fingerprint, namespace, key, 0, key.length, w.buf, 0, w.pos);
     entities.setNum(row, GroupNumber.firstMs, s.logTimeMs);
   }
   entities.setNum(row, GroupNumber.failures, entities.num(row, GroupNumber.failures) + 1);
@@ -92,4 +101,20 @@ export function countFailure(
   entities.setNum(row, GroupNumber.lastSeq, seq);
   entities.setNum(row, GroupNumber.lastCreatedMs, createdMs);
   s.errorTrends.add(entities.serial(row), s.logTimeMs);
+}
+
+/** The group with this ID in the namespace of a tenant, or in any. -1: there is none. */
+export function groupRow(s: State, tenant: Tenant, buf: Uint8Array, start: number, end: number): number {
+  return tenant.allNamespaces
+    ? findEntityAnywhere(s, EntityKind.fingerprint, buf, start, end)
+    : s.entities.find(EntityKind.fingerprint, tenant.namespace, buf, start, end);
+}
+
+function isOfQueue({ entities }: State, row: number, { nameBytes }: Queue): boolean {
+  const { buf, queueStart, queueEnd } = group.read(
+    entities.textMemory(row),
+    entities.textStart(row),
+    entities.textEnd(row),
+  );
+  return sameBytes(buf, queueStart, queueEnd, nameBytes, 0, nameBytes.length);
 }

@@ -120,7 +120,7 @@ export function acknowledge(s: State, row: number, r: Acknowledgement, flags: nu
       }
       if (facts.costNanos <= limit) alert(s, row, queue, budget, "per_job", facts.costNanos + cost, limit);
     }
-    enterUsage(s, queue.nameBytes, report, true);
+    enterUsage(s, queue, report, true);
     spend(s, row, queue, cost);
     facts.costNanos += cost;
   }

@@ -158,7 +158,7 @@ export function charge(s: State, row: number, buf: Uint8Array, update: JobNews):
   if (!report.read(buf, update.usageStart, update.usageEnd)) return false;
   const { jobs } = s;
   const queue = s.queues.of(jobs.queue(row));
-  enterUsage(s, queue.nameBytes, report, false);
+  enterUsage(s, queue, report, false);
   spend(s, row, queue, report.costNanos);
   const change = edit.clear(buf);
   const before = factsOf(s, row, facts).costNanos;
