@@ -46,6 +46,8 @@ export function printReader({ f, runtime }, message) {
   f.print("    this.hasUnknown = false;");
   for (const { members: list } of fields)
     for (const { name, reset } of list) if (reset !== undefined) f.print("    this.", name, " = ", reset, ";");
+  if (numbersOf(message).length > 30) throw new Error(`${message.typeName}: more numbers than a reader has bits for`);
+  if (numbersOf(message).length > 0) f.print("    let seen = 0;");
   f.print("    let pos = start;");
   f.print("    while (pos < end) {");
   f.print("      let tag = buf[pos++];");
@@ -70,6 +72,11 @@ export function printReader({ f, runtime }, message) {
   f.print("    return this;");
   f.print("  }");
   f.print("}");
+}
+
+/** The singular fields that have no range. Each has a bit in the variable `seen`. */
+function numbersOf(message) {
+  return message.fields.filter((field) => ["scalar", "enum"].includes(field.fieldKind) && !isText(field));
 }
 
 /** Members of the reader for a field. An initial value of -0 makes V8 store the member as a double from the start. */
@@ -178,6 +185,9 @@ function printCase({ f, runtime }, field) {
     if (field.fieldKind === "message" || isOptional(field)) print("this.has", capital(name), " = true;");
   } else {
     oddUnless(wireType(field));
+    const bit = 1 << numbersOf(field.parent).indexOf(field);
+    print("if ((seen & ", bit, ") !== 0) this.hasUnknown = true;");
+    print("seen |= ", bit, ";");
     printNumber({ print, runtime }, field, name);
     if (isOptional(field)) print("this.has", capital(name), " = true;");
   }

@@ -68,6 +68,7 @@ export class TaskReader extends Reader {
     this.updatedAtStart = 0;
     this.updatedAtEnd = 0;
     this.hasUpdatedAt = false;
+    let seen = 0;
     let pos = start;
     while (pos < end) {
       let tag = buf[pos++];
@@ -130,6 +131,8 @@ export class TaskReader extends Reader {
         }
         case 4: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 1) !== 0) this.hasUnknown = true;
+          seen |= 1;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -158,6 +161,8 @@ export class TaskReader extends Reader {
         }
         case 6: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 2) !== 0) this.hasUnknown = true;
+          seen |= 2;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -216,6 +221,8 @@ export class TaskReader extends Reader {
         }
         case 10: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 4) !== 0) this.hasUnknown = true;
+          seen |= 4;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -793,6 +800,7 @@ export class ResultAckReader extends Reader {
     this.ok = false;
     this.errorMessageStart = 0;
     this.errorMessageEnd = 0;
+    let seen = 0;
     let pos = start;
     while (pos < end) {
       let tag = buf[pos++];
@@ -825,6 +833,8 @@ export class ResultAckReader extends Reader {
         }
         case 2: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 1) !== 0) this.hasUnknown = true;
+          seen |= 1;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;

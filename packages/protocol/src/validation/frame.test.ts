@@ -234,3 +234,11 @@ test.each(["workerId", "hostname", "queues"])("a long %s without a fetch is not 
     left: { workerId: "", hostname: "", queues: [], enqueues: [{ queue: "q" }] },
   });
 });
+
+test("copies of a number are not logged: each reader of the stored job would pass them", () => {
+  const job = Buffer.concat([Buffer.from("0a0171", "hex"), Buffer.alloc(3000, "b80601", "hex")]);
+  const valid = validateEnqueue(job);
+  expect(isRefusal(valid) ? valid : valid.body.length).toBe(6);
+  check.check(Buffer.alloc(2000, "0801", "hex"));
+  expect([...check.bytes]).toEqual([8, 1]);
+});

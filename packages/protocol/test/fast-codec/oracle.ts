@@ -35,8 +35,7 @@ function walk(desc: DescMessage, reader: BinaryReader, end: number, facts: Facts
       facts.odd = true;
       reader.skip(wireType, no, 100 - depth);
     } else {
-      const singularBytes = field.fieldKind === "message" || (field.fieldKind === "scalar" && isBytes(field.scalar));
-      if (singularBytes && seen.has(no)) {
+      if (field.fieldKind !== "list" && field.fieldKind !== "map" && seen.has(no)) {
         facts.odd = true;
         facts.merged ||= field.fieldKind === "message";
       }

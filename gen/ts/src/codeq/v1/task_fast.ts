@@ -82,6 +82,7 @@ export class TaskReader extends Reader {
     this.createdAtEnd = 0;
     this.updatedAtStart = 0;
     this.updatedAtEnd = 0;
+    let seen = 0;
     let pos = start;
     while (pos < end) {
       let tag = buf[pos++];
@@ -145,6 +146,8 @@ export class TaskReader extends Reader {
         }
         case 4: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 1) !== 0) this.hasUnknown = true;
+          seen |= 1;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -263,6 +266,8 @@ export class TaskReader extends Reader {
         }
         case 12: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 2) !== 0) this.hasUnknown = true;
+          seen |= 2;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -276,6 +281,8 @@ export class TaskReader extends Reader {
         }
         case 13: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 4) !== 0) this.hasUnknown = true;
+          seen |= 4;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -749,6 +756,7 @@ export class CreateTaskRequestReader extends Reader {
     this.runAtStart = 0;
     this.runAtEnd = 0;
     this.delaySeconds = 0;
+    let seen = 0;
     let pos = start;
     while (pos < end) {
       let tag = buf[pos++];
@@ -796,6 +804,8 @@ export class CreateTaskRequestReader extends Reader {
         }
         case 3: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 1) !== 0) this.hasUnknown = true;
+          seen |= 1;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -824,6 +834,8 @@ export class CreateTaskRequestReader extends Reader {
         }
         case 5: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 2) !== 0) this.hasUnknown = true;
+          seen |= 2;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -867,6 +879,8 @@ export class CreateTaskRequestReader extends Reader {
         }
         case 8: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 4) !== 0) this.hasUnknown = true;
+          seen |= 4;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -1182,6 +1196,7 @@ export class ClaimTaskRequestReader extends Reader {
     this.commandsCount = 0;
     this.leaseSeconds = 0;
     this.waitSeconds = 0;
+    let seen = 0;
     let pos = start;
     while (pos < end) {
       let tag = buf[pos++];
@@ -1218,6 +1233,8 @@ export class ClaimTaskRequestReader extends Reader {
         }
         case 2: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 1) !== 0) this.hasUnknown = true;
+          seen |= 1;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -1231,6 +1248,8 @@ export class ClaimTaskRequestReader extends Reader {
         }
         case 3: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 2) !== 0) this.hasUnknown = true;
+          seen |= 2;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -1287,6 +1306,7 @@ export class ClaimTaskResponseReader extends Reader {
     this.taskStart = 0;
     this.taskEnd = 0;
     this.hasTask = false;
+    let seen = 0;
     let pos = start;
     while (pos < end) {
       let tag = buf[pos++];
@@ -1304,6 +1324,8 @@ export class ClaimTaskResponseReader extends Reader {
       switch (tag >>> 3) {
         case 1: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 1) !== 0) this.hasUnknown = true;
+          seen |= 1;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -1377,6 +1399,7 @@ export class ClaimTasksResponseReader extends Reader {
     this.hasUnknown = false;
     this.found = false;
     this.tasksCount = 0;
+    let seen = 0;
     let pos = start;
     while (pos < end) {
       let tag = buf[pos++];
@@ -1394,6 +1417,8 @@ export class ClaimTasksResponseReader extends Reader {
       switch (tag >>> 3) {
         case 1: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 1) !== 0) this.hasUnknown = true;
+          seen |= 1;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;

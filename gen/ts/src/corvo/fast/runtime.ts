@@ -13,9 +13,8 @@
  * - map with string keys and message values `foo`: `fooCount`, `fooKeyStart[i]`, `fooKeyEnd[i]`, `fooValueStart[i]`,
  *   `fooValueEnd[i]`.
  *    Entries are in order of appearance. The caller handles repeated keys (the last one counts).
- * - `hasUnknown`: the bytes contain an unknown field, a wrong wire type, or a singular string, bytes or message (or a
- *   map entry's key or
- *    value) more than once. This is rare. To store such bytes, or to merge fields like protobuf, decode them with protobuf-es.
+ * - `hasUnknown`: the bytes contain an unknown field, a wrong wire type, or a singular field (or a map entry's key or value)
+ *   more than once. This is rare. To store such bytes, or to merge fields like protobuf, decode them with protobuf-es.
  *
  * `read` throws WireError where protobuf-es 2.13.0 throws, with these differences: a nested message or packed list that
  * exceeds its own end is rejected here; the caller validates UTF-8; nested messages are validated when they are read.

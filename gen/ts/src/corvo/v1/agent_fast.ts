@@ -30,6 +30,7 @@ export class ReplayJobRequestReader extends Reader {
     this.requestIdStart = 0;
     this.requestIdEnd = 0;
     this.validateOnly = false;
+    let seen = 0;
     let pos = start;
     while (pos < end) {
       let tag = buf[pos++];
@@ -63,6 +64,8 @@ export class ReplayJobRequestReader extends Reader {
         }
         case 2: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 1) !== 0) this.hasUnknown = true;
+          seen |= 1;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -96,6 +99,8 @@ export class ReplayJobRequestReader extends Reader {
         }
         case 190: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 2) !== 0) this.hasUnknown = true;
+          seen |= 2;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -197,6 +202,7 @@ export class ApprovalPolicyReader extends Reader {
     this.namespaceStart = 0;
     this.namespaceEnd = 0;
     this.answerWithinSeconds = 0;
+    let seen = 0;
     let pos = start;
     while (pos < end) {
       let tag = buf[pos++];
@@ -260,6 +266,8 @@ export class ApprovalPolicyReader extends Reader {
         }
         case 4: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 1) !== 0) this.hasUnknown = true;
+          seen |= 1;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -355,6 +363,8 @@ export class ApprovalPolicyReader extends Reader {
         }
         case 101: {
           if ((tag & 7) !== 1) this.odd(tag, pos);
+          if ((seen & 2) !== 0) this.hasUnknown = true;
+          seen |= 2;
           if (end - pos < 8) truncated(pos);
           this.minCostUsd = doubleAt(buf, pos);
           pos += 8;
@@ -363,6 +373,8 @@ export class ApprovalPolicyReader extends Reader {
         }
         case 102: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 4) !== 0) this.hasUnknown = true;
+          seen |= 4;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -391,6 +403,8 @@ export class ApprovalPolicyReader extends Reader {
         }
         case 104: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 8) !== 0) this.hasUnknown = true;
+          seen |= 8;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -517,6 +531,7 @@ export class SetApprovalPolicyRequestReader extends Reader {
     this.requestIdStart = 0;
     this.requestIdEnd = 0;
     this.validateOnly = false;
+    let seen = 0;
     let pos = start;
     while (pos < end) {
       let tag = buf[pos++];
@@ -565,6 +580,8 @@ export class SetApprovalPolicyRequestReader extends Reader {
         }
         case 3: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 1) !== 0) this.hasUnknown = true;
+          seen |= 1;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -645,6 +662,8 @@ export class SetApprovalPolicyRequestReader extends Reader {
         }
         case 101: {
           if ((tag & 7) !== 1) this.odd(tag, pos);
+          if ((seen & 2) !== 0) this.hasUnknown = true;
+          seen |= 2;
           if (end - pos < 8) truncated(pos);
           this.minCostUsd = doubleAt(buf, pos);
           pos += 8;
@@ -653,6 +672,8 @@ export class SetApprovalPolicyRequestReader extends Reader {
         }
         case 102: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 4) !== 0) this.hasUnknown = true;
+          seen |= 4;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -666,6 +687,8 @@ export class SetApprovalPolicyRequestReader extends Reader {
         }
         case 103: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 8) !== 0) this.hasUnknown = true;
+          seen |= 8;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -694,6 +717,8 @@ export class SetApprovalPolicyRequestReader extends Reader {
         }
         case 190: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 16) !== 0) this.hasUnknown = true;
+          seen |= 16;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -854,6 +879,7 @@ export class DeleteApprovalPolicyRequestReader extends Reader {
     this.requestIdStart = 0;
     this.requestIdEnd = 0;
     this.validateOnly = false;
+    let seen = 0;
     let pos = start;
     while (pos < end) {
       let tag = buf[pos++];
@@ -907,6 +933,8 @@ export class DeleteApprovalPolicyRequestReader extends Reader {
         }
         case 190: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 1) !== 0) this.hasUnknown = true;
+          seen |= 1;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;

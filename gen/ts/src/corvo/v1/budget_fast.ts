@@ -62,6 +62,7 @@ export class BudgetReader extends Reader {
     this.hasResetsAt = false;
     this.namespaceStart = 0;
     this.namespaceEnd = 0;
+    let seen = 0;
     let pos = start;
     while (pos < end) {
       let tag = buf[pos++];
@@ -125,6 +126,8 @@ export class BudgetReader extends Reader {
         }
         case 4: {
           if ((tag & 7) !== 1) this.odd(tag, pos);
+          if ((seen & 1) !== 0) this.hasUnknown = true;
+          seen |= 1;
           if (end - pos < 8) truncated(pos);
           this.dailyUsd = doubleAt(buf, pos);
           pos += 8;
@@ -133,6 +136,8 @@ export class BudgetReader extends Reader {
         }
         case 5: {
           if ((tag & 7) !== 1) this.odd(tag, pos);
+          if ((seen & 2) !== 0) this.hasUnknown = true;
+          seen |= 2;
           if (end - pos < 8) truncated(pos);
           this.perJobUsd = doubleAt(buf, pos);
           pos += 8;
@@ -177,6 +182,8 @@ export class BudgetReader extends Reader {
       switch (tag >>> 3) {
         case 100: {
           if ((tag & 7) !== 1) this.odd(tag, pos);
+          if ((seen & 4) !== 0) this.hasUnknown = true;
+          seen |= 4;
           if (end - pos < 8) truncated(pos);
           this.spentUsd = doubleAt(buf, pos);
           pos += 8;
@@ -184,6 +191,8 @@ export class BudgetReader extends Reader {
         }
         case 101: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 8) !== 0) this.hasUnknown = true;
+          seen |= 8;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -329,6 +338,7 @@ export class SetBudgetRequestReader extends Reader {
     this.namespaceStart = 0;
     this.namespaceEnd = 0;
     this.validateOnly = false;
+    let seen = 0;
     let pos = start;
     while (pos < end) {
       let tag = buf[pos++];
@@ -377,6 +387,8 @@ export class SetBudgetRequestReader extends Reader {
         }
         case 3: {
           if ((tag & 7) !== 1) this.odd(tag, pos);
+          if ((seen & 1) !== 0) this.hasUnknown = true;
+          seen |= 1;
           if (end - pos < 8) truncated(pos);
           this.dailyUsd = doubleAt(buf, pos);
           pos += 8;
@@ -385,6 +397,8 @@ export class SetBudgetRequestReader extends Reader {
         }
         case 4: {
           if ((tag & 7) !== 1) this.odd(tag, pos);
+          if ((seen & 2) !== 0) this.hasUnknown = true;
+          seen |= 2;
           if (end - pos < 8) truncated(pos);
           this.perJobUsd = doubleAt(buf, pos);
           pos += 8;
@@ -443,6 +457,8 @@ export class SetBudgetRequestReader extends Reader {
         }
         case 190: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 4) !== 0) this.hasUnknown = true;
+          seen |= 4;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -599,6 +615,7 @@ export class DeleteBudgetRequestReader extends Reader {
     this.namespaceStart = 0;
     this.namespaceEnd = 0;
     this.validateOnly = false;
+    let seen = 0;
     let pos = start;
     while (pos < end) {
       let tag = buf[pos++];
@@ -682,6 +699,8 @@ export class DeleteBudgetRequestReader extends Reader {
         }
         case 190: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 1) !== 0) this.hasUnknown = true;
+          seen |= 1;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;

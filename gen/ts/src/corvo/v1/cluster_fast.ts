@@ -26,6 +26,7 @@ export class QuietWorkerRequestReader extends Reader {
     this.requestIdStart = 0;
     this.requestIdEnd = 0;
     this.validateOnly = false;
+    let seen = 0;
     let pos = start;
     while (pos < end) {
       let tag = buf[pos++];
@@ -79,6 +80,8 @@ export class QuietWorkerRequestReader extends Reader {
         }
         case 190: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 1) !== 0) this.hasUnknown = true;
+          seen |= 1;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -139,6 +142,7 @@ export class StopWorkerRequestReader extends Reader {
     this.requestIdStart = 0;
     this.requestIdEnd = 0;
     this.validateOnly = false;
+    let seen = 0;
     let pos = start;
     while (pos < end) {
       let tag = buf[pos++];
@@ -192,6 +196,8 @@ export class StopWorkerRequestReader extends Reader {
         }
         case 190: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 1) !== 0) this.hasUnknown = true;
+          seen |= 1;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -252,6 +258,7 @@ export class ResumeWorkerRequestReader extends Reader {
     this.requestIdStart = 0;
     this.requestIdEnd = 0;
     this.validateOnly = false;
+    let seen = 0;
     let pos = start;
     while (pos < end) {
       let tag = buf[pos++];
@@ -305,6 +312,8 @@ export class ResumeWorkerRequestReader extends Reader {
         }
         case 190: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 1) !== 0) this.hasUnknown = true;
+          seen |= 1;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;

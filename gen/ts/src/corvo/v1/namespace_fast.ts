@@ -26,6 +26,7 @@ export class CreateNamespaceRequestReader extends Reader {
     this.requestIdStart = 0;
     this.requestIdEnd = 0;
     this.validateOnly = false;
+    let seen = 0;
     let pos = start;
     while (pos < end) {
       let tag = buf[pos++];
@@ -79,6 +80,8 @@ export class CreateNamespaceRequestReader extends Reader {
         }
         case 190: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 1) !== 0) this.hasUnknown = true;
+          seen |= 1;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -139,6 +142,7 @@ export class DeleteNamespaceRequestReader extends Reader {
     this.requestIdStart = 0;
     this.requestIdEnd = 0;
     this.validateOnly = false;
+    let seen = 0;
     let pos = start;
     while (pos < end) {
       let tag = buf[pos++];
@@ -192,6 +196,8 @@ export class DeleteNamespaceRequestReader extends Reader {
         }
         case 190: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 1) !== 0) this.hasUnknown = true;
+          seen |= 1;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -268,6 +274,7 @@ export class SetNamespaceRateLimitRequestReader extends Reader {
     this.requestIdStart = 0;
     this.requestIdEnd = 0;
     this.validateOnly = false;
+    let seen = 0;
     let pos = start;
     while (pos < end) {
       let tag = buf[pos++];
@@ -301,6 +308,8 @@ export class SetNamespaceRateLimitRequestReader extends Reader {
         }
         case 2: {
           if ((tag & 7) !== 1) this.odd(tag, pos);
+          if ((seen & 1) !== 0) this.hasUnknown = true;
+          seen |= 1;
           if (end - pos < 8) truncated(pos);
           this.readRps = doubleAt(buf, pos);
           pos += 8;
@@ -309,6 +318,8 @@ export class SetNamespaceRateLimitRequestReader extends Reader {
         }
         case 3: {
           if ((tag & 7) !== 1) this.odd(tag, pos);
+          if ((seen & 2) !== 0) this.hasUnknown = true;
+          seen |= 2;
           if (end - pos < 8) truncated(pos);
           this.readBurst = doubleAt(buf, pos);
           pos += 8;
@@ -317,6 +328,8 @@ export class SetNamespaceRateLimitRequestReader extends Reader {
         }
         case 4: {
           if ((tag & 7) !== 1) this.odd(tag, pos);
+          if ((seen & 4) !== 0) this.hasUnknown = true;
+          seen |= 4;
           if (end - pos < 8) truncated(pos);
           this.writeRps = doubleAt(buf, pos);
           pos += 8;
@@ -325,6 +338,8 @@ export class SetNamespaceRateLimitRequestReader extends Reader {
         }
         case 5: {
           if ((tag & 7) !== 1) this.odd(tag, pos);
+          if ((seen & 8) !== 0) this.hasUnknown = true;
+          seen |= 8;
           if (end - pos < 8) truncated(pos);
           this.writeBurst = doubleAt(buf, pos);
           pos += 8;
@@ -353,6 +368,8 @@ export class SetNamespaceRateLimitRequestReader extends Reader {
         }
         case 190: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 16) !== 0) this.hasUnknown = true;
+          seen |= 16;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;

@@ -27,6 +27,7 @@ export class AgentConfigReader extends Reader {
     this.maxCostUsd = 0;
     this.iterationTimeoutStart = 0;
     this.iterationTimeoutEnd = 0;
+    let seen = 0;
     let pos = start;
     while (pos < end) {
       let tag = buf[pos++];
@@ -44,6 +45,8 @@ export class AgentConfigReader extends Reader {
       switch (tag >>> 3) {
         case 1: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 1) !== 0) this.hasUnknown = true;
+          seen |= 1;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -57,6 +60,8 @@ export class AgentConfigReader extends Reader {
         }
         case 2: {
           if ((tag & 7) !== 1) this.odd(tag, pos);
+          if ((seen & 2) !== 0) this.hasUnknown = true;
+          seen |= 2;
           if (end - pos < 8) truncated(pos);
           this.maxCostUsd = doubleAt(buf, pos);
           pos += 8;
@@ -126,6 +131,7 @@ export class AgentStateReader extends Reader {
     this.iterationTimeoutEnd = 0;
     this.iteration = 0;
     this.totalCostUsd = 0;
+    let seen = 0;
     let pos = start;
     while (pos < end) {
       let tag = buf[pos++];
@@ -143,6 +149,8 @@ export class AgentStateReader extends Reader {
       switch (tag >>> 3) {
         case 1: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 1) !== 0) this.hasUnknown = true;
+          seen |= 1;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -156,6 +164,8 @@ export class AgentStateReader extends Reader {
         }
         case 2: {
           if ((tag & 7) !== 1) this.odd(tag, pos);
+          if ((seen & 2) !== 0) this.hasUnknown = true;
+          seen |= 2;
           if (end - pos < 8) truncated(pos);
           this.maxCostUsd = doubleAt(buf, pos);
           pos += 8;
@@ -178,6 +188,8 @@ export class AgentStateReader extends Reader {
         }
         case 4: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 4) !== 0) this.hasUnknown = true;
+          seen |= 4;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -191,6 +203,8 @@ export class AgentStateReader extends Reader {
         }
         case 5: {
           if ((tag & 7) !== 1) this.odd(tag, pos);
+          if ((seen & 8) !== 0) this.hasUnknown = true;
+          seen |= 8;
           if (end - pos < 8) truncated(pos);
           this.totalCostUsd = doubleAt(buf, pos);
           pos += 8;
@@ -257,6 +271,7 @@ export class ChainReader extends Reader {
     this.onExitEnd = 0;
     this.hasOnExit = false;
     this.raw = false;
+    let seen = 0;
     let pos = start;
     while (pos < end) {
       let tag = buf[pos++];
@@ -325,6 +340,8 @@ export class ChainReader extends Reader {
         }
         case 10: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 1) !== 0) this.hasUnknown = true;
+          seen |= 1;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -631,6 +648,7 @@ export class EnqueueRequestReader extends Reader {
     this.endingStart = 0;
     this.endingEnd = 0;
     this.hasEnding = false;
+    let seen = 0;
     let pos = start;
     while (pos < end) {
       let tag = buf[pos++];
@@ -730,6 +748,8 @@ export class EnqueueRequestReader extends Reader {
         }
         case 102: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 1) !== 0) this.hasUnknown = true;
+          seen |= 1;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -748,6 +768,8 @@ export class EnqueueRequestReader extends Reader {
         }
         case 103: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 2) !== 0) this.hasUnknown = true;
+          seen |= 2;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -898,6 +920,8 @@ export class EnqueueRequestReader extends Reader {
         }
         case 113: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 16) !== 0) this.hasUnknown = true;
+          seen |= 16;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -916,6 +940,8 @@ export class EnqueueRequestReader extends Reader {
         }
         case 114: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 32) !== 0) this.hasUnknown = true;
+          seen |= 32;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -934,6 +960,8 @@ export class EnqueueRequestReader extends Reader {
         }
         case 115: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 64) !== 0) this.hasUnknown = true;
+          seen |= 64;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -983,6 +1011,8 @@ export class EnqueueRequestReader extends Reader {
         }
         case 118: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 128) !== 0) this.hasUnknown = true;
+          seen |= 128;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -1046,6 +1076,8 @@ export class EnqueueRequestReader extends Reader {
         }
         case 122: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 256) !== 0) this.hasUnknown = true;
+          seen |= 256;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -1094,6 +1126,8 @@ export class EnqueueRequestReader extends Reader {
         }
         case 130: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 4) !== 0) this.hasUnknown = true;
+          seen |= 4;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -1158,6 +1192,8 @@ export class EnqueueRequestReader extends Reader {
         }
         case 190: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 8) !== 0) this.hasUnknown = true;
+          seen |= 8;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -1332,6 +1368,7 @@ export class JobEndingReader extends Reader {
     this.errorStart = 0;
     this.errorEnd = 0;
     this.attempts = 0;
+    let seen = 0;
     let pos = start;
     while (pos < end) {
       let tag = buf[pos++];
@@ -1394,6 +1431,8 @@ export class JobEndingReader extends Reader {
         }
         case 4: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 1) !== 0) this.hasUnknown = true;
+          seen |= 1;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -1471,6 +1510,7 @@ export class EnqueueResponseReader extends Reader {
     this.hasJob = false;
     this.uniqueJobIdStart = 0;
     this.uniqueJobIdEnd = 0;
+    let seen = 0;
     let pos = start;
     while (pos < end) {
       let tag = buf[pos++];
@@ -1519,6 +1559,8 @@ export class EnqueueResponseReader extends Reader {
         }
         case 3: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 1) !== 0) this.hasUnknown = true;
+          seen |= 1;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -1538,6 +1580,8 @@ export class EnqueueResponseReader extends Reader {
       switch (tag >>> 3) {
         case 100: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 2) !== 0) this.hasUnknown = true;
+          seen |= 2;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -1653,6 +1697,7 @@ export class EnqueueBatchRequestReader extends Reader {
     this.requestIdStart = 0;
     this.requestIdEnd = 0;
     this.validateOnly = false;
+    let seen = 0;
     let pos = start;
     while (pos < end) {
       let tag = buf[pos++];
@@ -1726,6 +1771,8 @@ export class EnqueueBatchRequestReader extends Reader {
         }
         case 190: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 1) !== 0) this.hasUnknown = true;
+          seen |= 1;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -1899,6 +1946,7 @@ export class EnqueueBatchResponseReader extends Reader {
     this.logIndex = 0;
     this.logIndexLo = 0;
     this.logIndexHi = 0;
+    let seen = 0;
     let pos = start;
     while (pos < end) {
       let tag = buf[pos++];
@@ -1999,6 +2047,8 @@ export class EnqueueBatchResponseReader extends Reader {
         }
         case 102: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 1) !== 0) this.hasUnknown = true;
+          seen |= 1;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -2214,6 +2264,7 @@ export class FetchRequestReader extends Reader {
     this.requestIdStart = 0;
     this.requestIdEnd = 0;
     this.validateOnly = false;
+    let seen = 0;
     let pos = start;
     while (pos < end) {
       let tag = buf[pos++];
@@ -2281,6 +2332,8 @@ export class FetchRequestReader extends Reader {
         }
         case 4: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 1) !== 0) this.hasUnknown = true;
+          seen |= 1;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -2314,6 +2367,8 @@ export class FetchRequestReader extends Reader {
         }
         case 190: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 2) !== 0) this.hasUnknown = true;
+          seen |= 2;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -2423,6 +2478,7 @@ export class FetchResponseReader extends Reader {
     this.releases = 0;
     this.traceparentStart = 0;
     this.traceparentEnd = 0;
+    let seen = 0;
     let pos = start;
     while (pos < end) {
       let tag = buf[pos++];
@@ -2441,6 +2497,8 @@ export class FetchResponseReader extends Reader {
       switch (tag >>> 3) {
         case 1: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 1) !== 0) this.hasUnknown = true;
+          seen |= 1;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -2500,6 +2558,8 @@ export class FetchResponseReader extends Reader {
         }
         case 5: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 2) !== 0) this.hasUnknown = true;
+          seen |= 2;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -2513,6 +2573,8 @@ export class FetchResponseReader extends Reader {
         }
         case 6: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 4) !== 0) this.hasUnknown = true;
+          seen |= 4;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -2526,6 +2588,8 @@ export class FetchResponseReader extends Reader {
         }
         case 7: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 8) !== 0) this.hasUnknown = true;
+          seen |= 8;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -2590,6 +2654,8 @@ export class FetchResponseReader extends Reader {
       switch (tag >>> 3) {
         case 100: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 16) !== 0) this.hasUnknown = true;
+          seen |= 16;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -2623,6 +2689,8 @@ export class FetchResponseReader extends Reader {
         }
         case 121: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 32) !== 0) this.hasUnknown = true;
+          seen |= 32;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -2747,6 +2815,7 @@ export class FetchBatchRequestReader extends Reader {
     this.requestIdStart = 0;
     this.requestIdEnd = 0;
     this.validateOnly = false;
+    let seen = 0;
     let pos = start;
     while (pos < end) {
       let tag = buf[pos++];
@@ -2814,6 +2883,8 @@ export class FetchBatchRequestReader extends Reader {
         }
         case 4: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 1) !== 0) this.hasUnknown = true;
+          seen |= 1;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -2827,6 +2898,8 @@ export class FetchBatchRequestReader extends Reader {
         }
         case 5: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 2) !== 0) this.hasUnknown = true;
+          seen |= 2;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -2860,6 +2933,8 @@ export class FetchBatchRequestReader extends Reader {
         }
         case 190: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 4) !== 0) this.hasUnknown = true;
+          seen |= 4;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -2970,6 +3045,7 @@ export class FetchBatchJobReader extends Reader {
     this.releases = 0;
     this.traceparentStart = 0;
     this.traceparentEnd = 0;
+    let seen = 0;
     let pos = start;
     while (pos < end) {
       let tag = buf[pos++];
@@ -3033,6 +3109,8 @@ export class FetchBatchJobReader extends Reader {
         }
         case 4: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 1) !== 0) this.hasUnknown = true;
+          seen |= 1;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -3046,6 +3124,8 @@ export class FetchBatchJobReader extends Reader {
         }
         case 5: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 2) !== 0) this.hasUnknown = true;
+          seen |= 2;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -3059,6 +3139,8 @@ export class FetchBatchJobReader extends Reader {
         }
         case 6: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 4) !== 0) this.hasUnknown = true;
+          seen |= 4;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -3123,6 +3205,8 @@ export class FetchBatchJobReader extends Reader {
       switch (tag >>> 3) {
         case 100: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 8) !== 0) this.hasUnknown = true;
+          seen |= 8;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -3156,6 +3240,8 @@ export class FetchBatchJobReader extends Reader {
         }
         case 121: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 16) !== 0) this.hasUnknown = true;
+          seen |= 16;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -3365,6 +3451,7 @@ export class UsageReportReader extends Reader {
     this.providerStart = 0;
     this.providerEnd = 0;
     this.costUsd = 0;
+    let seen = 0;
     let pos = start;
     while (pos < end) {
       let tag = buf[pos++];
@@ -3382,6 +3469,8 @@ export class UsageReportReader extends Reader {
       switch (tag >>> 3) {
         case 1: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 1) !== 0) this.hasUnknown = true;
+          seen |= 1;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -3400,6 +3489,8 @@ export class UsageReportReader extends Reader {
         }
         case 2: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 2) !== 0) this.hasUnknown = true;
+          seen |= 2;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -3418,6 +3509,8 @@ export class UsageReportReader extends Reader {
         }
         case 3: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 4) !== 0) this.hasUnknown = true;
+          seen |= 4;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -3436,6 +3529,8 @@ export class UsageReportReader extends Reader {
         }
         case 4: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 8) !== 0) this.hasUnknown = true;
+          seen |= 8;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -3484,6 +3579,8 @@ export class UsageReportReader extends Reader {
         }
         case 7: {
           if ((tag & 7) !== 1) this.odd(tag, pos);
+          if ((seen & 16) !== 0) this.hasUnknown = true;
+          seen |= 16;
           if (end - pos < 8) truncated(pos);
           this.costUsd = doubleAt(buf, pos);
           pos += 8;
@@ -3598,6 +3695,7 @@ export class AckRequestReader extends Reader {
     this.stepStatusEnd = 0;
     this.exitReasonStart = 0;
     this.exitReasonEnd = 0;
+    let seen = 0;
     let pos = start;
     while (pos < end) {
       let tag = buf[pos++];
@@ -3727,6 +3825,8 @@ export class AckRequestReader extends Reader {
       switch (tag >>> 3) {
         case 100: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 1) !== 0) this.hasUnknown = true;
+          seen |= 1;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -3760,6 +3860,8 @@ export class AckRequestReader extends Reader {
         }
         case 102: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 2) !== 0) this.hasUnknown = true;
+          seen |= 2;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -3833,6 +3935,8 @@ export class AckRequestReader extends Reader {
         }
         case 190: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 4) !== 0) this.hasUnknown = true;
+          seen |= 4;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -3934,6 +4038,7 @@ export class AckResponseReader extends Reader {
     this.holdReasonStart = 0;
     this.holdReasonEnd = 0;
     this.iteration = 0;
+    let seen = 0;
     let pos = start;
     while (pos < end) {
       let tag = buf[pos++];
@@ -3981,6 +4086,8 @@ export class AckResponseReader extends Reader {
         }
         case 122: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 1) !== 0) this.hasUnknown = true;
+          seen |= 1;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -4071,6 +4178,7 @@ export class AckBatchItemReader extends Reader {
     this.holdReasonEnd = 0;
     this.stepStatusStart = 0;
     this.stepStatusEnd = 0;
+    let seen = 0;
     let pos = start;
     while (pos < end) {
       let tag = buf[pos++];
@@ -4140,6 +4248,8 @@ export class AckBatchItemReader extends Reader {
       switch (tag >>> 3) {
         case 100: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 1) !== 0) this.hasUnknown = true;
+          seen |= 1;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -4173,6 +4283,8 @@ export class AckBatchItemReader extends Reader {
         }
         case 102: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 2) !== 0) this.hasUnknown = true;
+          seen |= 2;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -4318,6 +4430,7 @@ export class AckBatchRequestReader extends Reader {
     this.requestIdStart = 0;
     this.requestIdEnd = 0;
     this.validateOnly = false;
+    let seen = 0;
     let pos = start;
     while (pos < end) {
       let tag = buf[pos++];
@@ -4375,6 +4488,8 @@ export class AckBatchRequestReader extends Reader {
         }
         case 190: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 1) !== 0) this.hasUnknown = true;
+          seen |= 1;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -4437,6 +4552,7 @@ export class AckBatchResponseReader extends Reader {
     this.hasUnknown = false;
     this.acked = 0;
     this.outcomesCount = 0;
+    let seen = 0;
     let pos = start;
     while (pos < end) {
       let tag = buf[pos++];
@@ -4455,6 +4571,8 @@ export class AckBatchResponseReader extends Reader {
       switch (tag >>> 3) {
         case 1: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 1) !== 0) this.hasUnknown = true;
+          seen |= 1;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -4585,6 +4703,7 @@ export class LifecycleStreamRequestReader extends Reader {
     this.waitMs = 0;
     this.retryIdStart = 0;
     this.retryIdEnd = 0;
+    let seen = 0;
     let pos = start;
     while (pos < end) {
       let tag = buf[pos++];
@@ -4603,6 +4722,8 @@ export class LifecycleStreamRequestReader extends Reader {
       switch (tag >>> 3) {
         case 1: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 1) !== 0) this.hasUnknown = true;
+          seen |= 1;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -4670,6 +4791,8 @@ export class LifecycleStreamRequestReader extends Reader {
         }
         case 5: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 2) !== 0) this.hasUnknown = true;
+          seen |= 2;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -4683,6 +4806,8 @@ export class LifecycleStreamRequestReader extends Reader {
         }
         case 6: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 4) !== 0) this.hasUnknown = true;
+          seen |= 4;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -4739,6 +4864,8 @@ export class LifecycleStreamRequestReader extends Reader {
       switch (tag >>> 3) {
         case 100: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 8) !== 0) this.hasUnknown = true;
+          seen |= 8;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -4988,6 +5115,7 @@ export class LifecycleEnqueueItemReader extends Reader {
     this.endingStart = 0;
     this.endingEnd = 0;
     this.hasEnding = false;
+    let seen = 0;
     let pos = start;
     while (pos < end) {
       let tag = buf[pos++];
@@ -5087,6 +5215,8 @@ export class LifecycleEnqueueItemReader extends Reader {
         }
         case 102: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 1) !== 0) this.hasUnknown = true;
+          seen |= 1;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -5105,6 +5235,8 @@ export class LifecycleEnqueueItemReader extends Reader {
         }
         case 103: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 2) !== 0) this.hasUnknown = true;
+          seen |= 2;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -5255,6 +5387,8 @@ export class LifecycleEnqueueItemReader extends Reader {
         }
         case 113: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 4) !== 0) this.hasUnknown = true;
+          seen |= 4;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -5273,6 +5407,8 @@ export class LifecycleEnqueueItemReader extends Reader {
         }
         case 114: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 8) !== 0) this.hasUnknown = true;
+          seen |= 8;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -5291,6 +5427,8 @@ export class LifecycleEnqueueItemReader extends Reader {
         }
         case 115: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 16) !== 0) this.hasUnknown = true;
+          seen |= 16;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -5340,6 +5478,8 @@ export class LifecycleEnqueueItemReader extends Reader {
         }
         case 118: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 128) !== 0) this.hasUnknown = true;
+          seen |= 128;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -5403,6 +5543,8 @@ export class LifecycleEnqueueItemReader extends Reader {
         }
         case 122: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 256) !== 0) this.hasUnknown = true;
+          seen |= 256;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -5451,6 +5593,8 @@ export class LifecycleEnqueueItemReader extends Reader {
         }
         case 130: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 32) !== 0) this.hasUnknown = true;
+          seen |= 32;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -5515,6 +5659,8 @@ export class LifecycleEnqueueItemReader extends Reader {
         }
         case 190: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 64) !== 0) this.hasUnknown = true;
+          seen |= 64;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -5705,6 +5851,7 @@ export class LifecycleStreamResponseReader extends Reader {
     this.leaderAddrEnd = 0;
     this.outcomesCount = 0;
     this.enqueueOutcomesCount = 0;
+    let seen = 0;
     let pos = start;
     while (pos < end) {
       let tag = buf[pos++];
@@ -5723,6 +5870,8 @@ export class LifecycleStreamResponseReader extends Reader {
       switch (tag >>> 3) {
         case 1: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 1) !== 0) this.hasUnknown = true;
+          seen |= 1;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -5760,6 +5909,8 @@ export class LifecycleStreamResponseReader extends Reader {
         }
         case 3: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 2) !== 0) this.hasUnknown = true;
+          seen |= 2;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -6011,6 +6162,7 @@ export class FailRequestReader extends Reader {
     this.retryAfterMsHi = 0;
     this.hasRetryAfterMs = false;
     this.final = false;
+    let seen = 0;
     let pos = start;
     while (pos < end) {
       let tag = buf[pos++];
@@ -6079,6 +6231,8 @@ export class FailRequestReader extends Reader {
       switch (tag >>> 3) {
         case 100: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 1) !== 0) this.hasUnknown = true;
+          seen |= 1;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -6112,6 +6266,8 @@ export class FailRequestReader extends Reader {
         }
         case 102: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 2) !== 0) this.hasUnknown = true;
+          seen |= 2;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -6140,6 +6296,8 @@ export class FailRequestReader extends Reader {
         }
         case 120: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 8) !== 0) this.hasUnknown = true;
+          seen |= 8;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -6159,6 +6317,8 @@ export class FailRequestReader extends Reader {
         }
         case 121: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 16) !== 0) this.hasUnknown = true;
+          seen |= 16;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -6173,6 +6333,8 @@ export class FailRequestReader extends Reader {
         }
         case 190: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 4) !== 0) this.hasUnknown = true;
+          seen |= 4;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -6256,6 +6418,7 @@ export class FailResponseReader extends Reader {
     this.nextAttemptAtEnd = 0;
     this.hasNextAttemptAt = false;
     this.attemptsRemaining = 0;
+    let seen = 0;
     let pos = start;
     while (pos < end) {
       let tag = buf[pos++];
@@ -6304,6 +6467,8 @@ export class FailResponseReader extends Reader {
         }
         case 3: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 1) !== 0) this.hasUnknown = true;
+          seen |= 1;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -6411,6 +6576,7 @@ export class StepRequestReader extends Reader {
     this.requestIdStart = 0;
     this.requestIdEnd = 0;
     this.validateOnly = false;
+    let seen = 0;
     let pos = start;
     while (pos < end) {
       let tag = buf[pos++];
@@ -6459,6 +6625,8 @@ export class StepRequestReader extends Reader {
         }
         case 3: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 1) !== 0) this.hasUnknown = true;
+          seen |= 1;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -6573,6 +6741,8 @@ export class StepRequestReader extends Reader {
       switch (tag >>> 3) {
         case 100: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 2) !== 0) this.hasUnknown = true;
+          seen |= 2;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -6606,6 +6776,8 @@ export class StepRequestReader extends Reader {
         }
         case 102: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 4) !== 0) this.hasUnknown = true;
+          seen |= 4;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -6634,6 +6806,8 @@ export class StepRequestReader extends Reader {
         }
         case 190: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 8) !== 0) this.hasUnknown = true;
+          seen |= 8;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -6752,6 +6926,7 @@ export class StepResponseReader extends Reader {
     this.logIndex = 0;
     this.logIndexLo = 0;
     this.logIndexHi = 0;
+    let seen = 0;
     let pos = start;
     while (pos < end) {
       let tag = buf[pos++];
@@ -6819,6 +6994,8 @@ export class StepResponseReader extends Reader {
         }
         case 4: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 1) !== 0) this.hasUnknown = true;
+          seen |= 1;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -6880,6 +7057,8 @@ export class StepResponseReader extends Reader {
         }
         case 192: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 2) !== 0) this.hasUnknown = true;
+          seen |= 2;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -6983,6 +7162,7 @@ export class ReleaseRequestReader extends Reader {
     this.reasonStart = 0;
     this.reasonEnd = 0;
     this.countAttempt = false;
+    let seen = 0;
     let pos = start;
     while (pos < end) {
       let tag = buf[pos++];
@@ -7036,6 +7216,8 @@ export class ReleaseRequestReader extends Reader {
       switch (tag >>> 3) {
         case 100: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 1) !== 0) this.hasUnknown = true;
+          seen |= 1;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -7069,6 +7251,8 @@ export class ReleaseRequestReader extends Reader {
         }
         case 102: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 2) !== 0) this.hasUnknown = true;
+          seen |= 2;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -7097,6 +7281,8 @@ export class ReleaseRequestReader extends Reader {
         }
         case 120: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 8) !== 0) this.hasUnknown = true;
+          seen |= 8;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -7115,6 +7301,8 @@ export class ReleaseRequestReader extends Reader {
         }
         case 121: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 16) !== 0) this.hasUnknown = true;
+          seen |= 16;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -7144,6 +7332,8 @@ export class ReleaseRequestReader extends Reader {
         }
         case 123: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 32) !== 0) this.hasUnknown = true;
+          seen |= 32;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -7158,6 +7348,8 @@ export class ReleaseRequestReader extends Reader {
         }
         case 190: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 4) !== 0) this.hasUnknown = true;
+          seen |= 4;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -7329,6 +7521,7 @@ export class HeartbeatJobUpdateReader extends Reader {
     this.workerIdEnd = 0;
     this.attempt = 0;
     this.leaseDuration = 0;
+    let seen = 0;
     let pos = start;
     while (pos < end) {
       let tag = buf[pos++];
@@ -7413,6 +7606,8 @@ export class HeartbeatJobUpdateReader extends Reader {
       switch (tag >>> 3) {
         case 100: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 1) !== 0) this.hasUnknown = true;
+          seen |= 1;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -7446,6 +7641,8 @@ export class HeartbeatJobUpdateReader extends Reader {
         }
         case 102: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 2) !== 0) this.hasUnknown = true;
+          seen |= 2;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -7459,6 +7656,8 @@ export class HeartbeatJobUpdateReader extends Reader {
         }
         case 103: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 4) !== 0) this.hasUnknown = true;
+          seen |= 4;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -7560,6 +7759,7 @@ export class WorkerFactsReader extends Reader {
     this.leaving = false;
     this.versionStart = 0;
     this.versionEnd = 0;
+    let seen = 0;
     let pos = start;
     while (pos < end) {
       let tag = buf[pos++];
@@ -7637,6 +7837,8 @@ export class WorkerFactsReader extends Reader {
         }
         case 5: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 1) !== 0) this.hasUnknown = true;
+          seen |= 1;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -7688,6 +7890,8 @@ export class WorkerFactsReader extends Reader {
         }
         case 8: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 2) !== 0) this.hasUnknown = true;
+          seen |= 2;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -7784,6 +7988,7 @@ export class HeartbeatRequestReader extends Reader {
     this.workerEnd = 0;
     this.hasWorker = false;
     this.validateOnly = false;
+    let seen = 0;
     let pos = start;
     while (pos < end) {
       let tag = buf[pos++];
@@ -7848,6 +8053,8 @@ export class HeartbeatRequestReader extends Reader {
         }
         case 190: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 1) !== 0) this.hasUnknown = true;
+          seen |= 1;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -7929,6 +8136,7 @@ export class HeartbeatJobResponseReader extends Reader {
     this.leaseExpiresAtStart = 0;
     this.leaseExpiresAtEnd = 0;
     this.hasLeaseExpiresAt = false;
+    let seen = 0;
     let pos = start;
     while (pos < end) {
       let tag = buf[pos++];
@@ -7982,6 +8190,8 @@ export class HeartbeatJobResponseReader extends Reader {
         }
         case 101: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 1) !== 0) this.hasUnknown = true;
+          seen |= 1;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;

@@ -52,6 +52,7 @@ export class TimestampReader extends Reader {
     this.secondsLo = 0;
     this.secondsHi = 0;
     this.nanos = 0;
+    let seen = 0;
     let pos = start;
     while (pos < end) {
       let tag = buf[pos++];
@@ -69,6 +70,8 @@ export class TimestampReader extends Reader {
       switch (tag >>> 3) {
         case 1: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 1) !== 0) this.hasUnknown = true;
+          seen |= 1;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -87,6 +90,8 @@ export class TimestampReader extends Reader {
         }
         case 2: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 2) !== 0) this.hasUnknown = true;
+          seen |= 2;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;

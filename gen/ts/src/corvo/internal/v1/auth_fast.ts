@@ -48,6 +48,7 @@ export class ApiKeyCommandReader extends Reader {
     this.expiresAtMsHi = 0;
     this.requestIdStart = 0;
     this.requestIdEnd = 0;
+    let seen = 0;
     let pos = start;
     while (pos < end) {
       let tag = buf[pos++];
@@ -141,6 +142,8 @@ export class ApiKeyCommandReader extends Reader {
         }
         case 6: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 1) !== 0) this.hasUnknown = true;
+          seen |= 1;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -155,6 +158,8 @@ export class ApiKeyCommandReader extends Reader {
         }
         case 7: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 2) !== 0) this.hasUnknown = true;
+          seen |= 2;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -280,6 +285,7 @@ export class AuditEntryReader extends Reader {
     this.subjectEnd = 0;
     this.noteStart = 0;
     this.noteEnd = 0;
+    let seen = 0;
     let pos = start;
     while (pos < end) {
       let tag = buf[pos++];
@@ -372,6 +378,8 @@ export class AuditEntryReader extends Reader {
         }
         case 6: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 1) !== 0) this.hasUnknown = true;
+          seen |= 1;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -385,6 +393,8 @@ export class AuditEntryReader extends Reader {
         }
         case 7: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 2) !== 0) this.hasUnknown = true;
+          seen |= 2;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -647,6 +657,7 @@ export class EndSessionCommandReader extends Reader {
     this.expiresAtMsHi = 0;
     this.userStart = 0;
     this.userEnd = 0;
+    let seen = 0;
     let pos = start;
     while (pos < end) {
       let tag = buf[pos++];
@@ -679,6 +690,8 @@ export class EndSessionCommandReader extends Reader {
         }
         case 2: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 1) !== 0) this.hasUnknown = true;
+          seen |= 1;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;

@@ -88,6 +88,7 @@ export class JobDocumentReader extends Reader {
     this.heldAtMs = 0;
     this.heldAtMsLo = 0;
     this.heldAtMsHi = 0;
+    let seen = 0;
     let pos = start;
     while (pos < end) {
       let tag = buf[pos++];
@@ -185,6 +186,8 @@ export class JobDocumentReader extends Reader {
         }
         case 6: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 1) !== 0) this.hasUnknown = true;
+          seen |= 1;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -203,6 +206,8 @@ export class JobDocumentReader extends Reader {
       switch (tag >>> 3) {
         case 20: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 2) !== 0) this.hasUnknown = true;
+          seen |= 2;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -216,6 +221,8 @@ export class JobDocumentReader extends Reader {
         }
         case 21: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 4) !== 0) this.hasUnknown = true;
+          seen |= 4;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -234,6 +241,8 @@ export class JobDocumentReader extends Reader {
         }
         case 22: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 8) !== 0) this.hasUnknown = true;
+          seen |= 8;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -252,6 +261,8 @@ export class JobDocumentReader extends Reader {
         }
         case 23: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 16) !== 0) this.hasUnknown = true;
+          seen |= 16;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -265,6 +276,8 @@ export class JobDocumentReader extends Reader {
         }
         case 24: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 32) !== 0) this.hasUnknown = true;
+          seen |= 32;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -278,6 +291,8 @@ export class JobDocumentReader extends Reader {
         }
         case 25: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 64) !== 0) this.hasUnknown = true;
+          seen |= 64;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -291,6 +306,8 @@ export class JobDocumentReader extends Reader {
         }
         case 26: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 128) !== 0) this.hasUnknown = true;
+          seen |= 128;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -304,6 +321,8 @@ export class JobDocumentReader extends Reader {
         }
         case 27: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 256) !== 0) this.hasUnknown = true;
+          seen |= 256;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -337,6 +356,8 @@ export class JobDocumentReader extends Reader {
         }
         case 29: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 512) !== 0) this.hasUnknown = true;
+          seen |= 512;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -350,6 +371,8 @@ export class JobDocumentReader extends Reader {
         }
         case 30: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 1024) !== 0) this.hasUnknown = true;
+          seen |= 1024;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -363,6 +386,8 @@ export class JobDocumentReader extends Reader {
         }
         case 31: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 2048) !== 0) this.hasUnknown = true;
+          seen |= 2048;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -376,6 +401,8 @@ export class JobDocumentReader extends Reader {
         }
         case 32: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 4096) !== 0) this.hasUnknown = true;
+          seen |= 4096;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -404,6 +431,8 @@ export class JobDocumentReader extends Reader {
         }
         case 40: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 8192) !== 0) this.hasUnknown = true;
+          seen |= 8192;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -547,6 +576,7 @@ export class IterationRecordReader extends Reader {
     this.atMs = 0;
     this.atMsLo = 0;
     this.atMsHi = 0;
+    let seen = 0;
     let pos = start;
     while (pos < end) {
       let tag = buf[pos++];
@@ -564,6 +594,8 @@ export class IterationRecordReader extends Reader {
       switch (tag >>> 3) {
         case 1: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 1) !== 0) this.hasUnknown = true;
+          seen |= 1;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -577,6 +609,8 @@ export class IterationRecordReader extends Reader {
         }
         case 2: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 2) !== 0) this.hasUnknown = true;
+          seen |= 2;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -590,6 +624,8 @@ export class IterationRecordReader extends Reader {
         }
         case 3: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 4) !== 0) this.hasUnknown = true;
+          seen |= 4;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -663,6 +699,8 @@ export class IterationRecordReader extends Reader {
         }
         case 8: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 8) !== 0) this.hasUnknown = true;
+          seen |= 8;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -761,6 +799,7 @@ export class JobFailureReader extends Reader {
     this.startedAtMsHi = 0;
     this.workerVersionStart = 0;
     this.workerVersionEnd = 0;
+    let seen = 0;
     let pos = start;
     while (pos < end) {
       let tag = buf[pos++];
@@ -778,6 +817,8 @@ export class JobFailureReader extends Reader {
       switch (tag >>> 3) {
         case 1: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 1) !== 0) this.hasUnknown = true;
+          seen |= 1;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -821,6 +862,8 @@ export class JobFailureReader extends Reader {
         }
         case 4: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 2) !== 0) this.hasUnknown = true;
+          seen |= 2;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -854,6 +897,8 @@ export class JobFailureReader extends Reader {
         }
         case 6: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 4) !== 0) this.hasUnknown = true;
+          seen |= 4;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -1016,6 +1061,7 @@ export class ArchivedJobReader extends Reader {
     this.namespaceEnd = 0;
     this.replacedInBatch = false;
     this.iterationsCount = 0;
+    let seen = 0;
     let pos = start;
     while (pos < end) {
       let tag = buf[pos++];
@@ -1034,6 +1080,8 @@ export class ArchivedJobReader extends Reader {
       switch (tag >>> 3) {
         case 1: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 1) !== 0) this.hasUnknown = true;
+          seen |= 1;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -1052,6 +1100,8 @@ export class ArchivedJobReader extends Reader {
         }
         case 2: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 2) !== 0) this.hasUnknown = true;
+          seen |= 2;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -1070,6 +1120,8 @@ export class ArchivedJobReader extends Reader {
         }
         case 3: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 4) !== 0) this.hasUnknown = true;
+          seen |= 4;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -1128,6 +1180,8 @@ export class ArchivedJobReader extends Reader {
         }
         case 7: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 8) !== 0) this.hasUnknown = true;
+          seen |= 8;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -1141,6 +1195,8 @@ export class ArchivedJobReader extends Reader {
         }
         case 8: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 16) !== 0) this.hasUnknown = true;
+          seen |= 16;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -1159,6 +1215,8 @@ export class ArchivedJobReader extends Reader {
         }
         case 9: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 32) !== 0) this.hasUnknown = true;
+          seen |= 32;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -1177,6 +1235,8 @@ export class ArchivedJobReader extends Reader {
         }
         case 10: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 64) !== 0) this.hasUnknown = true;
+          seen |= 64;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -1195,6 +1255,8 @@ export class ArchivedJobReader extends Reader {
         }
         case 11: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 128) !== 0) this.hasUnknown = true;
+          seen |= 128;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -1243,6 +1305,8 @@ export class ArchivedJobReader extends Reader {
         }
         case 14: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 256) !== 0) this.hasUnknown = true;
+          seen |= 256;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -1261,6 +1325,8 @@ export class ArchivedJobReader extends Reader {
         }
         case 15: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 512) !== 0) this.hasUnknown = true;
+          seen |= 512;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -1299,6 +1365,8 @@ export class ArchivedJobReader extends Reader {
         }
         case 17: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 1024) !== 0) this.hasUnknown = true;
+          seen |= 1024;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;

@@ -45,6 +45,7 @@ export class LogEntryReader extends Reader {
     this.freeMemoryBytesLo = 0;
     this.freeMemoryBytesHi = 0;
     this.hasFreeMemoryBytes = false;
+    let seen = 0;
     let pos = start;
     while (pos < end) {
       let tag = buf[pos++];
@@ -62,6 +63,8 @@ export class LogEntryReader extends Reader {
       switch (tag >>> 3) {
         case 1: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 1) !== 0) this.hasUnknown = true;
+          seen |= 1;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -75,6 +78,8 @@ export class LogEntryReader extends Reader {
         }
         case 2: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 2) !== 0) this.hasUnknown = true;
+          seen |= 2;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -88,6 +93,8 @@ export class LogEntryReader extends Reader {
         }
         case 3: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 4) !== 0) this.hasUnknown = true;
+          seen |= 4;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -125,6 +132,8 @@ export class LogEntryReader extends Reader {
         }
         case 5: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 8) !== 0) this.hasUnknown = true;
+          seen |= 8;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -143,6 +152,8 @@ export class LogEntryReader extends Reader {
         }
         case 6: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 16) !== 0) this.hasUnknown = true;
+          seen |= 16;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -237,6 +248,7 @@ export class CommandReader extends Reader {
     this.bodyEnd = 0;
     this.queueScopeStart = 0;
     this.queueScopeEnd = 0;
+    let seen = 0;
     let pos = start;
     while (pos < end) {
       let tag = buf[pos++];
@@ -254,6 +266,8 @@ export class CommandReader extends Reader {
       switch (tag >>> 3) {
         case 1: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 1) !== 0) this.hasUnknown = true;
+          seen |= 1;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -267,6 +281,8 @@ export class CommandReader extends Reader {
         }
         case 2: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 2) !== 0) this.hasUnknown = true;
+          seen |= 2;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -414,6 +430,7 @@ export class NotesCommandReader extends Reader {
     this.firstLo = 0;
     this.firstHi = 0;
     this.notesCount = 0;
+    let seen = 0;
     let pos = start;
     while (pos < end) {
       let tag = buf[pos++];
@@ -431,6 +448,8 @@ export class NotesCommandReader extends Reader {
       switch (tag >>> 3) {
         case 1: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 1) !== 0) this.hasUnknown = true;
+          seen |= 1;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -444,6 +463,8 @@ export class NotesCommandReader extends Reader {
         }
         case 2: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 2) !== 0) this.hasUnknown = true;
+          seen |= 2;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -524,6 +545,7 @@ export class NotesDeliveredCommandReader extends Reader {
     this.through = 0;
     this.throughLo = 0;
     this.throughHi = 0;
+    let seen = 0;
     let pos = start;
     while (pos < end) {
       let tag = buf[pos++];
@@ -541,6 +563,8 @@ export class NotesDeliveredCommandReader extends Reader {
       switch (tag >>> 3) {
         case 1: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 1) !== 0) this.hasUnknown = true;
+          seen |= 1;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -554,6 +578,8 @@ export class NotesDeliveredCommandReader extends Reader {
         }
         case 2: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 2) !== 0) this.hasUnknown = true;
+          seen |= 2;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -668,6 +694,7 @@ export class NoteReader extends Reader {
     this.budgetStart = 0;
     this.budgetEnd = 0;
     this.hasBudget = false;
+    let seen = 0;
     let pos = start;
     while (pos < end) {
       let tag = buf[pos++];
@@ -685,6 +712,8 @@ export class NoteReader extends Reader {
       switch (tag >>> 3) {
         case 1: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 1) !== 0) this.hasUnknown = true;
+          seen |= 1;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -713,6 +742,8 @@ export class NoteReader extends Reader {
         }
         case 3: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 2) !== 0) this.hasUnknown = true;
+          seen |= 2;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -731,6 +762,8 @@ export class NoteReader extends Reader {
         }
         case 4: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 4) !== 0) this.hasUnknown = true;
+          seen |= 4;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -779,6 +812,8 @@ export class NoteReader extends Reader {
         }
         case 7: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 8) !== 0) this.hasUnknown = true;
+          seen |= 8;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -797,6 +832,8 @@ export class NoteReader extends Reader {
         }
         case 8: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 16) !== 0) this.hasUnknown = true;
+          seen |= 16;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -815,6 +852,8 @@ export class NoteReader extends Reader {
         }
         case 9: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 32) !== 0) this.hasUnknown = true;
+          seen |= 32;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -833,6 +872,8 @@ export class NoteReader extends Reader {
         }
         case 10: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 64) !== 0) this.hasUnknown = true;
+          seen |= 64;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -851,6 +892,8 @@ export class NoteReader extends Reader {
         }
         case 11: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 128) !== 0) this.hasUnknown = true;
+          seen |= 128;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -997,6 +1040,7 @@ export class BudgetNewsReader extends Reader {
     this.scope = 0;
     this.queueStart = 0;
     this.queueEnd = 0;
+    let seen = 0;
     let pos = start;
     while (pos < end) {
       let tag = buf[pos++];
@@ -1029,6 +1073,8 @@ export class BudgetNewsReader extends Reader {
         }
         case 2: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 1) !== 0) this.hasUnknown = true;
+          seen |= 1;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -1047,6 +1093,8 @@ export class BudgetNewsReader extends Reader {
         }
         case 3: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 2) !== 0) this.hasUnknown = true;
+          seen |= 2;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -1060,6 +1108,8 @@ export class BudgetNewsReader extends Reader {
         }
         case 4: {
           if ((tag & 7) !== 1) this.odd(tag, pos);
+          if ((seen & 4) !== 0) this.hasUnknown = true;
+          seen |= 4;
           if (end - pos < 8) truncated(pos);
           this.spentNanos = doubleAt(buf, pos);
           pos += 8;
@@ -1067,6 +1117,8 @@ export class BudgetNewsReader extends Reader {
         }
         case 5: {
           if ((tag & 7) !== 1) this.odd(tag, pos);
+          if ((seen & 8) !== 0) this.hasUnknown = true;
+          seen |= 8;
           if (end - pos < 8) truncated(pos);
           this.dailyNanos = doubleAt(buf, pos);
           pos += 8;
@@ -1074,6 +1126,8 @@ export class BudgetNewsReader extends Reader {
         }
         case 6: {
           if ((tag & 7) !== 1) this.odd(tag, pos);
+          if ((seen & 16) !== 0) this.hasUnknown = true;
+          seen |= 16;
           if (end - pos < 8) truncated(pos);
           this.perJobNanos = doubleAt(buf, pos);
           pos += 8;
@@ -1081,6 +1135,8 @@ export class BudgetNewsReader extends Reader {
         }
         case 7: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 32) !== 0) this.hasUnknown = true;
+          seen |= 32;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -1094,6 +1150,8 @@ export class BudgetNewsReader extends Reader {
         }
         case 8: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 64) !== 0) this.hasUnknown = true;
+          seen |= 64;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -1193,6 +1251,7 @@ export class MovedJobReader extends Reader {
     this.maxRetries = 0;
     this.fetched = false;
     this.flags = 0;
+    let seen = 0;
     let pos = start;
     while (pos < end) {
       let tag = buf[pos++];
@@ -1225,6 +1284,8 @@ export class MovedJobReader extends Reader {
         }
         case 2: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 1) !== 0) this.hasUnknown = true;
+          seen |= 1;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -1243,6 +1304,8 @@ export class MovedJobReader extends Reader {
         }
         case 3: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 2) !== 0) this.hasUnknown = true;
+          seen |= 2;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -1256,6 +1319,8 @@ export class MovedJobReader extends Reader {
         }
         case 4: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 4) !== 0) this.hasUnknown = true;
+          seen |= 4;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -1269,6 +1334,8 @@ export class MovedJobReader extends Reader {
         }
         case 5: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 8) !== 0) this.hasUnknown = true;
+          seen |= 8;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -1283,6 +1350,8 @@ export class MovedJobReader extends Reader {
         }
         case 6: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 16) !== 0) this.hasUnknown = true;
+          seen |= 16;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -1346,6 +1415,7 @@ export class BatchPartCommandReader extends Reader {
     this.batchIdStart = 0;
     this.batchIdEnd = 0;
     this.shard = 0;
+    let seen = 0;
     let pos = start;
     while (pos < end) {
       let tag = buf[pos++];
@@ -1378,6 +1448,8 @@ export class BatchPartCommandReader extends Reader {
         }
         case 2: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 1) !== 0) this.hasUnknown = true;
+          seen |= 1;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -1433,6 +1505,7 @@ export class SharedSettingsCommandReader extends Reader {
     this.version = 0;
     this.versionLo = 0;
     this.versionHi = 0;
+    let seen = 0;
     let pos = start;
     while (pos < end) {
       let tag = buf[pos++];
@@ -1469,6 +1542,8 @@ export class SharedSettingsCommandReader extends Reader {
         }
         case 2: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 1) !== 0) this.hasUnknown = true;
+          seen |= 1;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -1554,6 +1629,7 @@ export class SharedSettingReader extends Reader {
     this.createdMs = 0;
     this.createdMsLo = 0;
     this.createdMsHi = 0;
+    let seen = 0;
     let pos = start;
     while (pos < end) {
       let tag = buf[pos++];
@@ -1571,6 +1647,8 @@ export class SharedSettingReader extends Reader {
       switch (tag >>> 3) {
         case 1: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 1) !== 0) this.hasUnknown = true;
+          seen |= 1;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -1584,6 +1662,8 @@ export class SharedSettingReader extends Reader {
         }
         case 2: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 2) !== 0) this.hasUnknown = true;
+          seen |= 2;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -1647,6 +1727,8 @@ export class SharedSettingReader extends Reader {
         }
         case 6: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 4) !== 0) this.hasUnknown = true;
+          seen |= 4;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -1660,6 +1742,8 @@ export class SharedSettingReader extends Reader {
         }
         case 7: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 8) !== 0) this.hasUnknown = true;
+          seen |= 8;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -1731,6 +1815,7 @@ export class LeadershipCommandReader extends Reader {
     this.pauseMs = 0;
     this.pauseMsLo = 0;
     this.pauseMsHi = 0;
+    let seen = 0;
     let pos = start;
     while (pos < end) {
       let tag = buf[pos++];
@@ -1748,6 +1833,8 @@ export class LeadershipCommandReader extends Reader {
       switch (tag >>> 3) {
         case 1: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 1) !== 0) this.hasUnknown = true;
+          seen |= 1;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -1805,6 +1892,7 @@ export class StateHashCommandReader extends Reader {
     this.indexHi = 0;
     this.hashLow = 0;
     this.hashHigh = 0;
+    let seen = 0;
     let pos = start;
     while (pos < end) {
       let tag = buf[pos++];
@@ -1822,6 +1910,8 @@ export class StateHashCommandReader extends Reader {
       switch (tag >>> 3) {
         case 1: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 1) !== 0) this.hasUnknown = true;
+          seen |= 1;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -1840,6 +1930,8 @@ export class StateHashCommandReader extends Reader {
         }
         case 2: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 2) !== 0) this.hasUnknown = true;
+          seen |= 2;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -1853,6 +1945,8 @@ export class StateHashCommandReader extends Reader {
         }
         case 3: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 4) !== 0) this.hasUnknown = true;
+          seen |= 4;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -1907,6 +2001,7 @@ export class PurgeCommandReader extends Reader {
     this.endedBeforeMs = 0;
     this.endedBeforeMsLo = 0;
     this.endedBeforeMsHi = 0;
+    let seen = 0;
     let pos = start;
     while (pos < end) {
       let tag = buf[pos++];
@@ -1924,6 +2019,8 @@ export class PurgeCommandReader extends Reader {
       switch (tag >>> 3) {
         case 1: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 1) !== 0) this.hasUnknown = true;
+          seen |= 1;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -2053,6 +2150,7 @@ export class ScheduleSlotReader extends Reader {
     this.atMs = 0;
     this.atMsLo = 0;
     this.atMsHi = 0;
+    let seen = 0;
     let pos = start;
     while (pos < end) {
       let tag = buf[pos++];
@@ -2070,6 +2168,8 @@ export class ScheduleSlotReader extends Reader {
       switch (tag >>> 3) {
         case 1: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 1) !== 0) this.hasUnknown = true;
+          seen |= 1;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -2149,6 +2249,7 @@ export class ScheduleSlotsReader extends Reader {
     this.nextMs = 0;
     this.nextMsLo = 0;
     this.nextMsHi = 0;
+    let seen = 0;
     let pos = start;
     while (pos < end) {
       let tag = buf[pos++];
@@ -2166,6 +2267,8 @@ export class ScheduleSlotsReader extends Reader {
       switch (tag >>> 3) {
         case 1: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 1) !== 0) this.hasUnknown = true;
+          seen |= 1;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -2184,6 +2287,8 @@ export class ScheduleSlotsReader extends Reader {
         }
         case 2: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 2) !== 0) this.hasUnknown = true;
+          seen |= 2;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -2197,6 +2302,8 @@ export class ScheduleSlotsReader extends Reader {
         }
         case 3: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 4) !== 0) this.hasUnknown = true;
+          seen |= 4;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -2234,6 +2341,8 @@ export class ScheduleSlotsReader extends Reader {
         }
         case 5: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 8) !== 0) this.hasUnknown = true;
+          seen |= 8;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -2247,6 +2356,8 @@ export class ScheduleSlotsReader extends Reader {
         }
         case 6: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 16) !== 0) this.hasUnknown = true;
+          seen |= 16;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -2265,6 +2376,8 @@ export class ScheduleSlotsReader extends Reader {
         }
         case 7: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 32) !== 0) this.hasUnknown = true;
+          seen |= 32;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -2353,6 +2466,7 @@ export class FinishedJobCommandReader extends Reader {
     this.segment = 0;
     this.offset = 0;
     this.othersCount = 0;
+    let seen = 0;
     let pos = start;
     while (pos < end) {
       let tag = buf[pos++];
@@ -2400,6 +2514,8 @@ export class FinishedJobCommandReader extends Reader {
         }
         case 3: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 1) !== 0) this.hasUnknown = true;
+          seen |= 1;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -2413,6 +2529,8 @@ export class FinishedJobCommandReader extends Reader {
         }
         case 4: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 2) !== 0) this.hasUnknown = true;
+          seen |= 2;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -2515,6 +2633,7 @@ export class FinishedJobFactReader extends Reader {
     this.queueEnd = 0;
     this.segment = 0;
     this.offset = 0;
+    let seen = 0;
     let pos = start;
     while (pos < end) {
       let tag = buf[pos++];
@@ -2532,6 +2651,8 @@ export class FinishedJobFactReader extends Reader {
       switch (tag >>> 3) {
         case 1: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 1) !== 0) this.hasUnknown = true;
+          seen |= 1;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -2550,6 +2671,8 @@ export class FinishedJobFactReader extends Reader {
         }
         case 2: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 2) !== 0) this.hasUnknown = true;
+          seen |= 2;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -2563,6 +2686,8 @@ export class FinishedJobFactReader extends Reader {
         }
         case 3: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 4) !== 0) this.hasUnknown = true;
+          seen |= 4;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -2596,6 +2721,8 @@ export class FinishedJobFactReader extends Reader {
         }
         case 5: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 8) !== 0) this.hasUnknown = true;
+          seen |= 8;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -2609,6 +2736,8 @@ export class FinishedJobFactReader extends Reader {
         }
         case 6: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 16) !== 0) this.hasUnknown = true;
+          seen |= 16;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;

@@ -40,6 +40,7 @@ export class MemberCommandReader extends Reader {
     this.versionStart = 0;
     this.versionEnd = 0;
     this.engineLevelMax = 0;
+    let seen = 0;
     let pos = start;
     while (pos < end) {
       let tag = buf[pos++];
@@ -57,6 +58,8 @@ export class MemberCommandReader extends Reader {
       switch (tag >>> 3) {
         case 1: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 1) !== 0) this.hasUnknown = true;
+          seen |= 1;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -135,6 +138,8 @@ export class MemberCommandReader extends Reader {
         }
         case 6: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 2) !== 0) this.hasUnknown = true;
+          seen |= 2;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -198,6 +203,7 @@ export class RemoveMemberCommandReader extends Reader {
     this.id = 0;
     this.idLo = 0;
     this.idHi = 0;
+    let seen = 0;
     let pos = start;
     while (pos < end) {
       let tag = buf[pos++];
@@ -215,6 +221,8 @@ export class RemoveMemberCommandReader extends Reader {
       switch (tag >>> 3) {
         case 1: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 1) !== 0) this.hasUnknown = true;
+          seen |= 1;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
