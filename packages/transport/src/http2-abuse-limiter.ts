@@ -48,6 +48,8 @@ interface Session {
   idleSinceMs: number;
   pingedMs: number;
   pongPending: boolean;
+  /** Bytes written until the last check. Only kept after a GOAWAY. */
+  written: number;
   /** Bytes written until the last check, if that found frames queued for a free socket. */
   queuedAt: number | undefined;
   /** Number of received bytes at the last PING response or the last check. */
@@ -116,6 +118,7 @@ export class Http2AbuseLimiter {
       idleSinceMs: nowMs,
       pingedMs: nowMs,
       pongPending: false,
+      written: 0,
       queuedAt: undefined,
       read: 0,
       active: false,
@@ -238,6 +241,13 @@ export class Http2AbuseLimiter {
       guarded.active ||= !quiet;
       if (blockAgeMs(guarded, nowMs) > headersTimeoutMs) {
         this.destroy(guarded, "header blocks");
+      } else if (guarded.session.closed) {
+        // After a GOAWAY, Node sends no PING.
+        const { bytesWritten } = guarded.connection.socket;
+        if (!quiet || bytesWritten !== guarded.written) guarded.pingedMs = nowMs;
+        guarded.written = bytesWritten;
+        if (isOver(guarded)) this.destroy(guarded, "protocol error");
+        else if (nowMs - guarded.pingedMs > keepaliveMs + idleTimeoutMs) this.destroy(guarded, "keepalive");
       } else if (guarded.streams.size === 0 && nowMs - guarded.idleSinceMs > idleTimeoutMs) {
         guarded.session.close();
       } else if (guarded.pongPending) {

@@ -11,6 +11,7 @@ import {
   END_STREAM,
   envelope,
   frame,
+  GOAWAY,
   HEADERS,
   post,
   RawHttp2,
@@ -87,6 +88,22 @@ describe("what is slow is ended by our limits", () => {
     expect(served.abuse).toEqual(["keepalive"]);
     expect(session.closed).toBe(false);
     session.destroy();
+    await until(() => served.listener.calls === 0);
+  });
+
+  it("an HTTP/2 peer that is silent after its GOAWAY", async () => {
+    served = await serve({ limits: { keepaliveMs: 100, idleTimeoutMs: 200 } });
+    const silent = await tcp(served.port);
+    silent.write(
+      Buffer.concat([
+        Buffer.from("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"),
+        frame(SETTINGS, 0, 0),
+        frame(HEADERS, END_HEADERS, 1, post(lifecycle, "application/connect+proto")),
+        frame(GOAWAY, 0, 0, Buffer.alloc(8)),
+      ]),
+    );
+    await closed(silent);
+    expect(served.abuse).toEqual(["keepalive"]);
     await until(() => served.listener.calls === 0);
   });
 
