@@ -4,7 +4,7 @@ import { JobState } from "@corvo/gen/corvo/v1/job_pb.js";
 import { AckOutcome, EnqueueOutcome } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { FrameCheck } from "@corvo/protocol";
 import { beforeAll, describe, expect, it, vi } from "vitest";
-import { Slots } from "../src/native/lifecycle.js";
+import { Slots } from "../src/native/slots.js";
 import { type Clients, clients, serve, type TestServer } from "./harness.js";
 import { Stream } from "./lifecycle-stream.js";
 
@@ -219,9 +219,9 @@ describe("pacing and waiting", () => {
   it("a frame whose stream ends while it waits for its turn is not executed", async () => {
     const { take } = Slots.prototype;
     let go: (() => void) | undefined;
-    const held = vi.spyOn(Slots.prototype, "take").mockImplementationOnce(async function (this: Slots) {
+    const held = vi.spyOn(Slots.prototype, "take").mockImplementationOnce(async function (this: Slots, namespace) {
       await new Promise<void>((resolve) => (go = resolve));
-      await take.call(this);
+      await take.call(this, namespace);
     });
     const stream = new Stream(rpc.worker);
     const answer = stream.ask({ enqueues: [{ queue: "too-late" }] }).catch(() => "gone");

@@ -23,6 +23,13 @@ export class FairQueue<Item> {
     return true;
   }
 
+  /** The oldest item of this client, out of turn. */
+  takeOf(client: string): Item | undefined {
+    const item = this.#waiting.get(client)?.[0];
+    if (item !== undefined) this.remove(client, item);
+    return item;
+  }
+
   /** The oldest item of the client whose turn it is. Undefined: nothing waits. */
   take(): Item | undefined {
     for (const [client, items] of this.#waiting) {

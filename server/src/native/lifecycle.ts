@@ -13,6 +13,7 @@ import { namespaceName, namespaceOfJobs, readsOf, toRpcError } from "../rpc/cont
 import type { ReadAccess } from "../shards/interfaces.js";
 import { frameWithTrace, traceparentOf, tracing } from "../tracing/carry.js";
 import { FrameReport } from "./frame-report.js";
+import { Slots } from "./slots.js";
 
 /** Counters of all lifecycle streams, for metrics. */
 export interface StreamCounters {
@@ -91,6 +92,7 @@ interface FetchReply {
 
 class LifecycleStream implements BidiStream {
   private readonly check = new FrameCheck();
+  private readonly namespace: string;
   private strikes = 0;
   private lastFrameMs = Number.NEGATIVE_INFINITY;
   private isClosed = false;
@@ -111,6 +113,7 @@ class LifecycleStream implements BidiStream {
     private readonly leave: (() => void) | undefined,
   ) {
     this.traceparent = traceparentOf(call);
+    this.namespace = namespaceName(call);
   }
 
   message(request: Uint8Array): Promise<void> {
@@ -153,7 +156,7 @@ class LifecycleStream implements BidiStream {
     if (report.refused) throw toRpcError(report.refused);
     try {
       if (!report.hasWork) return await this.answer(report, report.answer(undefined));
-      const turn = this.slots.take();
+      const turn = this.slots.take(this.namespace);
       if (turn) await turn;
       this.holdsSlot = true;
       if (this.call.aborted) return;
@@ -187,7 +190,7 @@ class LifecycleStream implements BidiStream {
   private giveSlot(): void {
     if (!this.holdsSlot) return;
     this.holdsSlot = false;
-    this.slots.give();
+    this.slots.give(this.namespace);
   }
 
   /** The command and the fetch of a frame. If the worker may not fetch, only the rest is executed. */
@@ -311,27 +314,5 @@ class LifecycleStream implements BidiStream {
         refused,
       });
     });
-  }
-}
-
-/** Frames that are worked on at a time; the others wait in line. */
-export class Slots {
-  private readonly waiting: (() => void)[] = [];
-  constructor(
-    private readonly max: number,
-    private readonly counters: StreamCounters,
-  ) {}
-  take(): void | Promise<void> {
-    this.counters.frames++;
-    if (this.counters.framesInFlight < this.max) {
-      this.counters.framesInFlight++;
-      return;
-    }
-    return new Promise((resolve) => this.waiting.push(resolve));
-  }
-  give(): void {
-    const next = this.waiting.shift();
-    if (next) next();
-    else this.counters.framesInFlight--;
   }
 }
