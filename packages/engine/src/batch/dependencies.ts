@@ -208,7 +208,7 @@ export function removeDependencies(s: State, row: number, hasAsked = s.shards > 
     const head = headOf(s, namespace, r.buf, r.dependsOnStart[i], r.dependsOnEnd[i]);
     const edge = head === -1 ? -1 : edgeOf(s, seq, head);
     if (edge === -1 || !removeEdge(s, head, edge) || !hasAsked) continue;
-    if (foreignId.read(r.buf, r.dependsOnStart[i], r.dependsOnEnd[i]) && s.sequences.get(foreignId.seq40) < 0)
+    if (foreignId.read(r.buf, r.dependsOnStart[i], r.dependsOnEnd[i]) && keptJob(s, foreignId.seq40) < 0)
       ask(s, NoteKind.unwatchJob, namespace, foreignId);
   }
 }

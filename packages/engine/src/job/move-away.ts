@@ -15,7 +15,7 @@ import type { Command } from "../state/command.js";
 import { addToCount, countOf } from "../state/counts.js";
 import { countJobMemory } from "../state/job-memory.js";
 import { enter, leave } from "../state/lists.js";
-import { createQueue } from "../state/resolve.js";
+import { createQueue, keptJob } from "../state/resolve.js";
 import type { State } from "../state/state.js";
 import { MarkKind } from "../tables/archive-marks.js";
 import { TextKind } from "../tables/arena.js";
@@ -110,7 +110,7 @@ export function removeMoved(s: State, row: number): void {
 export function takeMoved(s: State, n: NoteReader): void {
   const m = moved.read(n.buf, n.movedStart, n.movedEnd);
   const r = job.read(m.buf, m.recordStart, m.recordEnd);
-  if (s.sequences.get(r.seq) >= 0) return; // a second copy, after the loss of a log: see `notes/agree.ts`
+  if (keptJob(s, r.seq) >= 0) return; // a second copy, after the loss of a log: see `notes/agree.ts`
   const queue = createQueue(s, r.buf, r.queueStart, r.queueEnd, true);
   if (isRefusal(queue)) return;
   if (isFinished(r.state)) {

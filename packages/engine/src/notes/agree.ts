@@ -4,7 +4,7 @@ import { isLinked } from "../batch/ended.js";
 import { removeMoved } from "../job/move-away.js";
 import { dropCopyOfSchedule } from "../schedule/put.js";
 import { addToCount, countOf } from "../state/counts.js";
-import { isVisible } from "../state/resolve.js";
+import { isVisible, keptJob } from "../state/resolve.js";
 import type { State } from "../state/state.js";
 import { EntityKind } from "../tables/entities.js";
 import { forgetNotes } from "./delivered.js";
@@ -89,7 +89,7 @@ function dropOlderCopies(s: State, other: number, { arrived, schedules, logTimeM
 }
 
 function liveRow(s: State, seq: number): number {
-  const row = s.sequences.get(seq);
+  const row = keptJob(s, seq);
   return row >= 0 && isVisible(s, row) ? row : -1;
 }
 

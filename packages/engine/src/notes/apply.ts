@@ -9,6 +9,7 @@ import { withQueue } from "../queue/overflow.js";
 import { takeSchedule } from "../schedule/put.js";
 import { type Command, staleLookup } from "../state/command.js";
 import { addToCount, countOf } from "../state/counts.js";
+import { keptJob } from "../state/resolve.js";
 import type { State } from "../state/state.js";
 import { numberedNamespace, tenantOf, unknownNamespace } from "../state/tenant.js";
 import { insert } from "../worker/enqueue.js";
@@ -94,7 +95,7 @@ function applyNote(s: State, n: NoteReader, source: number): void {
  * step, whose ID its worker knows already.
  */
 function addJob(s: State, n: NoteReader, source: number): void {
-  if (n.seq !== 0 && s.sequences.get(n.seq) >= 0) return; // a second copy, after the loss of a log: see `agree.ts`
+  if (n.seq !== 0 && keptJob(s, n.seq) >= 0) return; // a second copy, after the loss of a log: see `agree.ts`
   const r = withQueue(s, request.read(n.buf, n.requestStart, n.requestEnd));
   if (r === undefined) return;
   const { buf, batchIdStart, batchIdEnd } = n;
