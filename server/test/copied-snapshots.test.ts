@@ -90,3 +90,21 @@ it("a shard whose first start ended after its directories starts again", async (
   mkdirSync(join(root, "shard-01/snapshots/archive"), { recursive: true });
   expect((await (await serve({ "raft-shards": "2" }, root)).rest.get("queues")).json).toEqual([]);
 });
+
+it("a copy is served although retention has dropped the finished jobs of its snapshot", async () => {
+  const { rest, dir, stop } = await serve({ retention: "2s", "retention-interval": "1s" });
+  const finishOne = async () => {
+    const id = await rest.add("mail");
+    await rest.take("mail");
+    await rest.post(`ack/${id}`, {});
+  };
+  await finishOne();
+  const waits = await rest.add("later");
+  await rest.get("admin/backup"); // writes a snapshot
+  await expect.poll(() => existsSync(join(dir, "snapshots/archive/dropped")), { timeout: 30_000 }).toBe(true);
+  await finishOne();
+  await stop();
+  const copy = temporaryDirectory();
+  cpSync(join(dir, "snapshots"), join(copy, "snapshots"), { recursive: true });
+  expect(await (await serve({}, copy)).rest.job(waits)).toMatchObject({ state: "pending" });
+});

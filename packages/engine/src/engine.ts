@@ -314,4 +314,10 @@ export class Engine extends Reads {
   restoredWithoutArchive(): void {
     purgeEnded(this.state, Number.MAX_SAFE_INTEGER);
   }
+
+  /** The same if only the segments up to this one are missing, because their retention has ended. */
+  restoredWithoutSegments(last: number): void {
+    const ends = this.state.archive.segments.filter(({ number }) => number <= last).map(({ newestMs }) => newestMs);
+    if (ends.length > 0) purgeEnded(this.state, Math.max(...ends) + 1);
+  }
 }

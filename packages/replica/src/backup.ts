@@ -99,6 +99,8 @@ export interface BackupContent {
   steps(): AsyncIterable<BackupStep>;
   /** The finished jobs are missing, so the restored node starts without them. */
   withoutFinished?: boolean;
+  /** The last segment of finished jobs that retention has dropped since its state was saved. */
+  lastDropped?: number;
   /** Which shard it is of how many. Undefined: the only one. */
   place?: { shard: number; shards: number };
   /** Gets the first invariant that its state breaks, if its structure is sound. Default: the backup is refused. */
@@ -195,6 +197,7 @@ export async function restoreBackup(
     }
     await archive.sync();
     if (backup.withoutFinished) engine.restoredWithoutArchive();
+    if (backup.lastDropped !== undefined) engine.restoredWithoutSegments(backup.lastDropped);
     if (backup.shardMarks !== undefined) engine.agreeWithShards(backup.shardMarks);
     await writeRestored(engine, storage, fenceFloor);
   } finally {

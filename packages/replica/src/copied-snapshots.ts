@@ -34,7 +34,7 @@ export async function copiedContent(disk: Disk, name: string): Promise<BackupCon
     if (missing !== undefined)
       throw new SnapshotDamaged(name, `its finished jobs are incomplete: segment ${missing.number} is missing`);
   };
-  return { ...contentOf(copied, end, await openArchive(disk, copied, end), read), onExamined };
+  return { ...contentOf(copied, end, await openArchive(disk, copied, end), read), onExamined, lastDropped: dropped };
 }
 
 async function openArchive(
