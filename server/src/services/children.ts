@@ -18,8 +18,8 @@ export async function getChildren(
   { jobId, limit, cursor, minIndex }: GetChildrenRequest,
 ): Promise<MessageInitShape<typeof GetChildrenResponseSchema>> {
   const { engine } = group.replica;
-  const filter = { parent: jobId, ...within(group, call) };
   await applied(group, call, Number(minIndex));
+  const filter = { parent: jobId, ...within(group, call) };
   const list =
     group.view !== undefined && jobId !== ""
       ? await ask(group, call, Number(minIndex), (view, timeMs, by) =>

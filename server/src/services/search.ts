@@ -40,9 +40,9 @@ export const searchService = (group: Group): ServiceImpl<typeof SearchService> =
   async searchJobs(request, context) {
     const call = callOf(context);
     const { sort, order, limit, cursor } = request;
-    const filter = { ...filterOf(call, request), ...within(group, call) };
+    const filter = filterOf(call, request);
     const page = await ask(group, call, Number(request.minIndex), (view, timeMs, by) =>
-      view.page({ filter, sort, order, limit, cursor }, timeMs, by),
+      view.page({ filter: { ...filter, ...within(group, call) }, sort, order, limit, cursor }, timeMs, by),
     );
     const found = withLive(group.replica.engine, fromBinary(SearchJobsResponseSchema, page));
     shownJobs(call, found.jobs);
@@ -83,14 +83,14 @@ async function countJobs(group: Group, call: Call, request: CountJobsRequest): P
       field: "by",
     });
   const who = principalOf(call);
-  const filter = { ...filterOf(call, request.filter ?? create(SearchFilterSchema)), ...within(group, call) };
+  const filter = filterOf(call, request.filter ?? create(SearchFilterSchema));
   const by = request.by.map((name) => ({
     name,
     prefix: name === "queue" ? (who?.prefix ?? "") + request.prefix : request.prefix,
   }));
   const limit = request.limit >= 1 && request.limit <= 100 ? request.limit : 10;
   const counted = await ask(group, call, Number(request.minIndex), (view, timeMs, asker) =>
-    view.count({ filter, by, limit }, Math.min(countMsMax, timeMs), asker),
+    view.count({ filter: { ...filter, ...within(group, call) }, by, limit }, Math.min(countMsMax, timeMs), asker),
   );
   const response = fromBinary(CountJobsResponseSchema, counted);
   for (const one of response.counts) if (one.by === "queue") one.value = ownName(who, one.value);
@@ -186,7 +186,7 @@ export function refusal(cause: unknown): unknown {
   return cause;
 }
 
-/** Limits a search to the queues that the caller may see. */
+/** Limits a search to the queues that the caller may see. Call it after any wait, which can bring new ones. */
 export function within(group: Group, call: Call): { onlyQueues?: string[] } {
   const onlyQueues = readsOf(group, call).fullQueueNames();
   return onlyQueues === undefined ? {} : { onlyQueues };
