@@ -9,7 +9,7 @@ export function* messageParts(message: Uint8Array, bytesMax: number): Generator<
     let value = 0;
     for (let scale = 1; pos < message.length; scale *= 128) {
       const byte = message[pos++];
-      value += (byte & 127) * scale;
+      if (scale < 2 ** 32) value += (byte & 127) * scale;
       if (byte < 128) break;
     }
     return value;
@@ -19,7 +19,7 @@ export function* messageParts(message: Uint8Array, bytesMax: number): Generator<
     if (wireType === 0) varint();
     else if (wireType === 1) pos += 8;
     else if (wireType === 2) {
-      const bytes = varint();
+      const bytes = varint() % 2 ** 32; // as the readers do
       pos += bytes;
     } else if (wireType === 5) pos += 4;
     else break;
