@@ -81,3 +81,15 @@ test("the queue `acme::` of default does not charge the budgets of acme", () => 
   plain.report(jobId, "m", 100);
   expect(acme.leased()).toMatch(/^job_/);
 });
+
+test("a namespace that comes when the others have all groups of errors still keeps its own", () => {
+  const { bench, acme } = tenants();
+  for (let n = 0; n < 101; n++) for (let i = 0; i < 100; i++) new Tenant(bench, `t${n}`).fail(word(i));
+  for (const error of ["one", "other", "one"]) acme.fail(error);
+  expect(
+    bench.engine
+      .errorGroups(9, (name) => name === "acme::q")
+      .map(({ failures }) => failures)
+      .sort(),
+  ).toEqual([1, 2]);
+});

@@ -41,6 +41,8 @@ export class RandomShards {
   readonly shards: Bench[];
   /** Verbs that were executed, and not refused. */
   readonly done = new Set<Verb>();
+  /** Jobs that were in a command to move them. */
+  readonly moved = new Set<string>();
   /** Recent jobs and batches by namespace. */
   private readonly known = new Map(
     ["", "acme"].map((name) => [name, { jobs: [] as string[], batches: [] as string[] }]),
@@ -234,6 +236,7 @@ export class RandomShards {
     const jobId = this.job();
     const shard = this.shardOfJob(jobId);
     const n = dice.below(20);
+    if (n >= 1 && n < 10) this.moved.add(jobId);
     if (n === 0) return void this.call(shard, Verb.REPLAY, body(encodeReplayJobRequest, { jobId, from: 1 }));
     if (n === 1) {
       const queue = fullName(dice.one(["", "acme"]), dice.one(queues));

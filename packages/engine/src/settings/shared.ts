@@ -11,7 +11,7 @@ import type { State } from "../state/state.js";
 import { numberedNamespace, ownerName, unknownNamespace } from "../state/tenant.js";
 import { EntityKind } from "../tables/entities.js";
 import { wholeServer } from "../tables/entity-counts.js";
-import { isForCallbacks } from "../webhook/callbacks.js";
+import { isOfThisShard } from "../webhook/callbacks.js";
 import { removeWebhook } from "../webhook/delete.js";
 
 /**
@@ -67,9 +67,8 @@ export function copySharedSettings(s: State, c: Command): void {
     for (let row = s.entities.first(kind); row !== -1; ) {
       const next = s.entities.following(row);
       if (!there.has(s.entities.serial(row))) {
-        // Each shard makes the webhook for callbacks when one of its jobs needs it.
         if (kind !== EntityKind.webhook) s.entities.remove(row);
-        else if (!isForCallbacks(s, row)) removeWebhook(s, row);
+        else if (!isOfThisShard(s, row)) removeWebhook(s, row);
       }
       row = next;
     }

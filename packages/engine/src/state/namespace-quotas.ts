@@ -97,11 +97,12 @@ export function noQueueOf(namespace: string): EventQueue | undefined {
 
 /**
  * For records that the engine keeps without a caller that could be refused. `default` may have `max`, and so may all other namespaces
- * together, of which each may have as many as are left: the first one gets half. A namespace that has none can always have one.
+ * together, of which each may have as many as are left: the first one gets half. Nothing takes them from a namespace, so one that
+ * comes late can always have a few.
  */
 export function hasRoomFor({ entities }: State, kind: number, namespace: number, max: number): boolean {
   const { own, ofOthers } = entities.counts.share(kind, namespace);
-  return own === 0 || own < (namespace === 0 ? max : max - ofOthers);
+  return own < Math.min(100, max / 100) || own < (namespace === 0 ? max : max - ofOthers);
 }
 
 /** The oldest entity of a namespace for which `may` holds. -1: there is none. */

@@ -1,5 +1,5 @@
 import { Writer } from "@corvo/gen/corvo/fast/runtime.js";
-import { encodeWebhookText, WebhookTextReader } from "@corvo/gen/corvo/internal/v1/webhook_fast.js";
+import { encodeWebhookText } from "@corvo/gen/corvo/internal/v1/webhook_fast.js";
 import { EnqueueRequestReader } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { webhookPendingOfNamespaceMax } from "../limits.js";
 import { textOf } from "../state/command.js";
@@ -45,10 +45,12 @@ export function callBack(s: State, row: number, state: FinishedState, queue: Que
   });
 }
 
-/** True for a result of `webhookOf`: only these have no URL. */
-export function isForCallbacks({ entities: e }: State, hook: number): boolean {
-  const { urlStart, urlEnd } = new WebhookTextReader().read(e.textMemory(hook), e.textStart(hook), e.textEnd(hook));
-  return urlStart === urlEnd;
+/** The integer of a webhook that is 1 if a shard other than the first one has made it for callbacks. */
+const ofShard = 1;
+
+/** True if the first shard does not know this webhook. */
+export function isOfThisShard({ entities }: State, hook: number): boolean {
+  return entities.int4(hook, ofShard) === 1;
 }
 
 /** The webhook to which the callbacks of a namespace belong. */
@@ -61,6 +63,7 @@ function webhookOf(s: State, namespace: number): number {
   encodeWebhookText(w, { retryLimit: attemptsDefault, createdMs: s.logTimeMs });
   const made = entities.add(EntityKind.webhook, namespace, id, 0, id.length, w.buf, 0, w.pos);
   entities.setFlag(made, 1);
+  if (s.shard !== 0) entities.setInt4(made, ofShard, 1);
   s.outbox.refresh();
   return made;
 }
