@@ -40,8 +40,10 @@ function writeToOutputFile(text: string | Uint8Array): void {
 /** This process: its streams, files and clock. */
 export function nodeIo(): Io {
   process.stdout.on("error", outputFailed);
+  // Without `bigint`, Node's `realpathSync` later finds this result, takes a directory for a pipe, and stops resolving links.
+  const isFile = fstatSync(1, { bigint: true }).isFile();
   return {
-    stdout: fstatSync(1).isFile() ? writeToOutputFile : (text) => void process.stdout.write(text),
+    stdout: isFile ? writeToOutputFile : (text) => void process.stdout.write(text),
     stderr: (text) => void process.stderr.write(text),
     stdoutIsTty: process.stdout.isTTY === true,
     stderrIsTty: process.stderr.isTTY === true,
