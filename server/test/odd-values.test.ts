@@ -41,7 +41,7 @@ test("a filter with the tag __proto__ is refused, not taken without that conditi
   const queue = "tagged";
   const id = await rest.add(queue, {});
   const filter = { queue, tags: JSON.parse('{"__proto__": "x"}') };
-  const long = { ...filter, state: ["pending", "x".repeat(70_000)] };
+  const long = { ...filter, state: ["pending", ...Array(7).fill("x".repeat(10_000))] };
   for (const [path, body, field] of [
     ["jobs/search", filter, "tags"],
     ["jobs/bulk", { action: "delete", filter }, "filter.tags"],
