@@ -138,15 +138,15 @@ export class Engine extends Reads {
 
   /**
    * True if the response to this request is remembered: apply would return it again, or refuse the request because its
-   * ID was used for different content.
+   * ID was used for different content. With `requestHash`, only the first counts.
    */
-  remembers(verb: number, namespace: string, body: Uint8Array): boolean {
+  remembers(verb: number, namespace: string, body: Uint8Array, requestHash?: Uint8Array): boolean {
     const { memory, state: s } = this;
     const bytes = encoder.encode(namespace);
     s.tenant = tenantOf(namespaceNumber(s, bytes, 0, bytes.length));
-    const known = memory.begin(s, verb, body, 0, body.length) && memory.find(s) !== -1;
+    const known = memory.begin(s, verb, body, 0, body.length) ? memory.find(s) : -1;
     s.tenant = everyTenant;
-    return known;
+    return known !== -1 && (requestHash === undefined || s.remembered.sameHash(known, requestHash, 0));
   }
 
   /**

@@ -34,14 +34,16 @@ export class FrameReport {
     private readonly check: FrameCheck,
     request: Uint8Array,
     options: ValidationOptions,
-    noNewWork: Refusal | undefined,
+    /** Why the new jobs of this valid frame are refused. Undefined: they are not. */
+    refusesJobs: (frame: Uint8Array) => Refusal | undefined,
   ) {
     this.refused = check.check(request, options);
     this.refusedAcks = check.refusedAcks;
     this.refusedEnqueues = check.refusedEnqueues;
     this.error = check.error;
     this.body = check.bytes;
-    if (noNewWork && !this.refused && check.frame.enqueuesCount > 0) {
+    const noNewWork = !this.refused && check.frame.enqueuesCount > 0 ? refusesJobs(check.bytes) : undefined;
+    if (noNewWork) {
       const count = check.frame.enqueuesCount + check.refusedEnqueues.length;
       this.refusedEnqueues = Array.from({ length: count }, (_, i) => i);
       this.error ||= `enqueue: ${noNewWork.message}`;

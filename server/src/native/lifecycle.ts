@@ -9,10 +9,11 @@ import type { Cluster } from "../cluster/cluster.js";
 import type { Group } from "../group.js";
 import { checkedJson } from "../rpc/checked-json.js";
 import { toCommand } from "../rpc/commands.js";
-import { namespaceName, namespaceOfJobs, readsOf, toRpcError } from "../rpc/context.js";
+import { namespaceName, readsOf, toRpcError } from "../rpc/context.js";
 import type { ReadAccess } from "../shards/interfaces.js";
 import { frameWithTrace, traceparentOf, tracing } from "../tracing/carry.js";
 import { FrameReport } from "./frame-report.js";
+import { refusesJobsOf } from "./frame-room.js";
 import { Slots } from "./slots.js";
 
 /** Counters of all lifecycle streams, for metrics. */
@@ -151,7 +152,7 @@ class LifecycleStream implements BidiStream {
       this.check,
       checked?.request ?? request,
       { payloadBytesMax: this.context.options.payloadBytesMax, rest: false, checkedJson: checked },
-      this.context.replica.refusesNewWork(namespaceOfJobs(this.call)),
+      (frame) => refusesJobsOf(this.context, this.call, frame),
     );
     if (report.refused) throw toRpcError(report.refused);
     try {

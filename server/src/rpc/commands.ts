@@ -65,7 +65,7 @@ export function commandHandler(group: Group, rule: CommandRule, respond: Respond
   return {
     kind: "unary",
     handle(call, request) {
-      if (rule.addsJobs) acceptNewJobs(group, call); // before the request is read
+      if (rule.addsJobs) acceptNewJobs(group, call, { verb: rule.verb, body: request }); // before the request is checked
       const json = checkedJson(call, request);
       return json instanceof Promise
         ? json.then((checked) => {
@@ -83,9 +83,7 @@ export function commandHandler(group: Group, rule: CommandRule, respond: Respond
  */
 export function executeOwn(group: Group, call: Call, verb: ClientVerb, request: Uint8Array): Promise<Uint8Array> {
   checkStep(group, call);
-  const rule = commandRule(verb);
-  if (rule.addsJobs) acceptNewJobs(group, call);
-  return execute(group, call, rule, shortCopy, request, undefined);
+  return execute(group, call, commandRule(verb), shortCopy, request, undefined);
 }
 
 function execute(
@@ -97,7 +95,7 @@ function execute(
   json: CheckedJson | undefined,
 ): Promise<Uint8Array> {
   const { command, valid } = validated(group, call, rule, request, json);
-  if (valid.addsJobs && !rule.addsJobs) acceptNewJobs(group, call);
+  if (valid.addsJobs || rule.addsJobs) acceptNewJobs(group, call, command);
   if (valid.dryRun) return dryRun(group, call, command, rule);
   return new Promise((resolve, reject) =>
     submitFor(group, call, command, {
@@ -107,10 +105,15 @@ function execute(
   );
 }
 
-/** Rejects the request while memory or disk is short. */
-function acceptNewJobs({ replica }: Group, call: Call): void {
+/** Rejects the request while memory or disk is short, unless it was executed before: its caller must learn that its jobs exist. */
+function acceptNewJobs(
+  { replica }: Group,
+  call: Call,
+  { verb, body, requestHash }: Pick<Command, "verb" | "body"> & Partial<Command>,
+): void {
   const refusal = replica.refusesNewWork(namespaceOfJobs(call));
-  if (refusal) throw toRpcError(refusal);
+  if (refusal && !replica.engine.remembers(verb, callerOf(call).namespace, body, requestHash))
+    throw toRpcError(refusal);
 }
 
 /** `validate_only`: throws the refusal that the command would get. Otherwise returns an empty response. */
