@@ -8,7 +8,12 @@ test("a frame that was not executed has no outcomes, not even of its invalid par
   const acks = ["{}", "{}", "{"].map((resultJson, i) => ({ jobId: `job_${i}`, resultJson }));
   const frame = create(LifecycleStreamRequestSchema, { requestId: 7n, acks });
   const options = { payloadBytesMax: 1_000, rest: false };
-  const report = new FrameReport(new FrameCheck(), toBinary(LifecycleStreamRequestSchema, frame), options, () => undefined);
+  const report = new FrameReport(
+    new FrameCheck(),
+    toBinary(LifecycleStreamRequestSchema, frame),
+    options,
+    () => undefined,
+  );
   const bytes = report.refusedAnswer(refuse("OVERLOADED", "busy"));
   const { requestId, error, outcomes } = fromBinary(LifecycleStreamResponseSchema, bytes);
   expect({ requestId, error, outcomes }).toEqual({ requestId: 7n, error: "OVERLOADED: ack: busy", outcomes: [] });
