@@ -6,6 +6,8 @@ import { expect, onTestFinished, test, vi } from "vitest";
 import type { Group } from "../group.js";
 import { lifecycleHandler } from "./lifecycle.js";
 
+const engine = { remembers: () => false };
+
 test("a stream that is sent to the new leader is not counted any more", async () => {
   const group = {
     options: { framesInFlightMax: 1, framesPerSecondMax: 0, payloadBytesMax: 1000 },
@@ -13,6 +15,7 @@ test("a stream that is sent to the new leader is not counted any more", async ()
     cluster: { hasPeers: true, leads: true },
     replica: {
       serving: true,
+      engine,
       refusesNewWork: () => undefined,
       submit: (_command: unknown, reply: { refused(why: unknown): void }) => reply.refused(refuse("NOT_LEADER", "")),
     },
@@ -45,7 +48,7 @@ test.each([
     options: { ...options, payloadBytesMax: 1000 },
     open: {},
     guard: { checkUnchanged },
-    replica: { serving: true, refusesNewWork() {}, submit: (_: unknown, reply: never) => replies.push(reply) },
+    replica: { serving: true, engine, refusesNewWork() {}, submit: (_: unknown, reply: never) => replies.push(reply) },
   } as unknown as Group;
   const counters = { open: 0, opened: 0, framesInFlight: 0, frames: 0, idleFetches: 0, overloaded: 0 };
   const call = { method: WorkerService.method.streamLifecycle, header() {}, onAbort() {} } as unknown as Call;
