@@ -111,8 +111,11 @@ export function planFilter(
     if (!exact) rest.unshift({ sql: "j.created > ? AND j.created < ?", values: [range.after, range.before] });
     rest.unshift({ sql: "j.seq BETWEEN ? AND ?", values: [low, high] });
   }
-  const inScope = scope(chosen, states);
   const all = chosen ?? queues;
+  const isEveryQueue = all.length === queues.length;
+  // Chosen queues are checked even if they are all that the view has: this condition separates the tenants.
+  const inQueues = chosen === undefined ? [] : [queueCondition(chosen, isEveryQueue)];
+  const inScope = [...inQueues, ...stateCondition(states)];
   const count = all.reduce((sum, q) => sum + states.reduce((part, state) => part + q.counts[state], 0), 0);
   if (count === 0) return nothing;
   const rare = rareSource(filter, count);
@@ -120,8 +123,10 @@ export function planFilter(
   const simple = rest.length === 0;
   const known = simple ? count : undefined;
   const facts = simple ? { queues: all, states } : undefined;
-  const sources = scopeSources(all, chosen === undefined, states);
-  if (sources !== undefined) return { sources, rest, known, scope: facts };
+  const byState = isEveryQueue ? stateSources(states) : undefined;
+  if (byState !== undefined) return { sources: byState, rest: [...inQueues, ...rest], known, scope: facts };
+  const byQueue = queueSources(all, states);
+  if (byQueue !== undefined) return { sources: byQueue, rest, known, scope: facts };
   return { sources: [everyJob], rest: [...inScope, ...rest], known, scope: facts };
 }
 
@@ -130,11 +135,10 @@ function chosenQueues(filter: JobFilter, queues: readonly QueueFacts[]): readonl
   const { queue, queuePrefix, onlyQueues } = filter;
   if (!queue && !queuePrefix && !onlyQueues) return undefined;
   const only = onlyQueues && new Set(onlyQueues);
-  const chosen = queues.filter(
+  return queues.filter(
     ({ name }) =>
       (!queue || name === queue) && (!queuePrefix || name.startsWith(queuePrefix)) && (!only || only.has(name)),
   );
-  return queue || queuePrefix || chosen.length < queues.length ? chosen : undefined;
 }
 
 /** The source for a value that few jobs have. `count`: jobs in the queues and states of the filter. Undefined: there is none. */
@@ -156,17 +160,17 @@ function rareSource(filter: JobFilter, count: number): Source | undefined {
   return undefined;
 }
 
+/** Sources that contain exactly the jobs in these states, of all queues. Undefined: a state has no index. */
+function stateSources(states: readonly number[]): Source[] | undefined {
+  if (states.length === allStates.length) return [everyJob];
+  if (!states.every((state) => indexedStates.has(state))) return undefined;
+  return states.map((state) =>
+    jobsBy("jobs_state", { sql: `j.state = ${state} AND ${indexedStateCondition("j.state")}`, values: [] }),
+  );
+}
+
 /** Sources that contain exactly the jobs in these queues and states. Undefined: they would be too many. */
-function scopeSources(
-  queues: readonly QueueFacts[],
-  isEveryQueue: boolean,
-  states: readonly number[],
-): Source[] | undefined {
-  if (isEveryQueue && states.length === allStates.length) return [everyJob];
-  if (isEveryQueue && states.every((state) => indexedStates.has(state)))
-    return states.map((state) =>
-      jobsBy("jobs_state", { sql: `j.state = ${state} AND ${indexedStateCondition("j.state")}`, values: [] }),
-    );
+function queueSources(queues: readonly QueueFacts[], states: readonly number[]): Source[] | undefined {
   const sources = queues.flatMap(({ serial, counts }) =>
     states
       .filter((state) => counts[state] > 0)
@@ -189,12 +193,14 @@ function tagged(pair: string): Source {
 
 const everyJob: Source = { from: "jobs j", seq: "j.seq", condition: { sql: "1", values: [] } };
 
-function scope(chosen: readonly QueueFacts[] | undefined, states: readonly number[]): Condition[] {
-  const found: Condition[] = [];
-  if (chosen !== undefined)
-    found.push({ sql: `j.queue IN (${chosen.map((q) => String(Math.trunc(q.serial))).join(", ")})`, values: [] });
-  if (states.length < allStates.length) found.push({ sql: `j.state IN (${states.join(", ")})`, values: [] });
-  return found;
+/** The unary plus keeps SQLite from the index of queues, with which it would sort every job for each page. */
+function queueCondition(queues: readonly QueueFacts[], isEveryQueue: boolean): Condition {
+  const serials = queues.map(({ serial }) => Math.trunc(serial)).join(", ");
+  return { sql: `${isEveryQueue ? "+" : ""}j.queue IN (${serials})`, values: [] };
+}
+
+function stateCondition(states: readonly number[]): Condition[] {
+  return states.length < allStates.length ? [{ sql: `j.state IN (${states.join(", ")})`, values: [] }] : [];
 }
 
 function conditions(f: JobFilter): Condition[] {

@@ -129,6 +129,7 @@ function contains(text: string): Condition {
   return { sql: `((${payload.sql}) OR (${tags.sql}))`, values: [...payload.values, ...tags.values] };
 }
 
+/** The unary plus keeps SQLite from the index of queues, with which it would read whole queues for each range. */
 function inQueues(serials: readonly number[] | undefined): string {
-  return serials === undefined ? "1" : `j.queue IN (${serials.map((serial) => Math.trunc(serial)).join(", ")})`;
+  return serials === undefined ? "1" : `+j.queue IN (${serials.map((serial) => Math.trunc(serial)).join(", ")})`;
 }

@@ -173,7 +173,7 @@ export class Searcher {
       const rows = findText(this.db, {
         q,
         limit,
-        scope: queues.length < all.length ? queues.map((queue) => queue.serial) : undefined,
+        scope: only && queues.map((queue) => queue.serial),
         named: named.map((queue) => queue.serial),
         ofNamed: (upTo, max) => {
           const plan = planFilter({ onlyQueues: named.map((queue) => queue.name) }, all, () => ({

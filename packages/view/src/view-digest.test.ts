@@ -20,6 +20,7 @@ for (const seed of seeds) {
     const feed = bench.engine.feed!;
     const followed = ViewStore.make(new Database(":memory:"), 8);
     followed.ready();
+    const withoutQueue = followed.db.prepare("SELECT seq FROM jobs WHERE queue NOT IN (SELECT serial FROM queues)");
     let compared = 0;
     for (let step = 0; step < 900; step++) {
       bench.nowMs += dice.chance(70) ? 0 : dice.below(1500);
@@ -31,6 +32,7 @@ for (const seed of seeds) {
       if (!feed.packing && dice.chance(20)) feed.begin();
       // One part at a time. Changes in between belong to the next interval.
       if (feed.packing && dice.chance(60)) followed.apply(feed.pack(1 + dice.below(3000)).chunks);
+      expect(withoutQueue.all()).toEqual([]);
       // At any time: jobs of an interval are unordered, and some are later than others that are already indexed.
       if (dice.chance(30)) void (followed.indexWords(1 + dice.below(20)) || followed.tidy());
       if (step % 150 !== 149) continue;

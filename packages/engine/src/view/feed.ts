@@ -15,7 +15,8 @@ const copyBytesMax = 32 * 1024 * 1024;
 interface Interval {
   index: number;
   queues: Queue[];
-  queuesAt: number;
+  /** Queues that changed after the start of the interval, and that were packed before a job of theirs. */
+  laterQueues: Set<Queue>;
   ops: FeedChunk[];
   finished: FeedChunk[];
   /** Finished jobs between here and `scanTo` must be read from the archive. */
@@ -36,7 +37,7 @@ interface Interval {
  *
  * The view reads it interval by interval: `begin`, then `pack` until the interval is complete; in the meantime, changes
  * are collected for the next one. A row is packed with its current data, so after an interval the view has everything
- * up to its index, and possibly more.
+ * up to its index, and possibly more. A queue is always packed before its first job.
  */
 export class ViewFeed {
   private bits = new Int32Array(1024);
@@ -148,7 +149,7 @@ export class ViewFeed {
     this.interval = {
       index: s.appliedIndex,
       queues: this.queues,
-      queuesAt: 0,
+      laterQueues: new Set(),
       ops: this.ops,
       finished: this.finishedChunks,
       scanFrom: this.scanFrom,
@@ -265,7 +266,7 @@ export class ViewFeed {
           one.stage++;
           break;
         case Stage.rows:
-          while (left > 0 && one.rowsAt < one.rowsCount) left -= this.packRow(out, one.rows[one.rowsAt++]);
+          while (left > 0 && one.rowsAt < one.rowsCount) left -= this.packRow(one, out, one.rows[one.rowsAt++]);
           if (one.rowsAt < one.rowsCount) return { chunks: out, done: false };
           one.stage++;
           break;
@@ -331,11 +332,17 @@ export class ViewFeed {
     );
   }
 
-  private packRow(out: FeedChunk[], row: number): number {
+  private packRow(one: Interval, out: FeedChunk[], row: number): number {
     if (!this.isChanged(row)) return 4; // it was freed, or is already packed
     this.removed(row);
     const { s } = this;
     if (!isVisible(s, row)) return putDeleted(this.chunks, out, s.jobs.seq(row));
+    // The job may have been added or moved during the interval, in a queue that the view does not know yet.
+    const queue = s.queues.of(s.jobs.queue(row));
+    if (queue.fed && !one.laterQueues.has(queue)) {
+      one.laterQueues.add(queue);
+      putQueue(this.chunks, out, queue);
+    }
     return putLive(s, this.chunks, out, row);
   }
 
