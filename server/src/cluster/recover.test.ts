@@ -17,3 +17,15 @@ it.each([true, false])("leaves the data of an interrupted recovery alone (examin
 it("refuses the directory of one shard before it reads anything", async () => {
   await expect(recoverCluster("/data/corvo/shard-00", { examine: true })).rejects.toThrow("give /data/corvo");
 });
+
+it("explains damaged data, and leaves no staging directory", async () => {
+  const root = mkdtempSync(join(tmpdir(), "corvo-recover-"));
+  onTestFinished(() => rmSync(root, { recursive: true }));
+  writeFileSync(join(root, "identity"), "not an identity");
+  await expect(recoverCluster(root, { examine: true })).rejects.toMatchObject({
+    name: "RecoveryFailed",
+    message: expect.stringContaining("identity"),
+    hint: expect.stringContaining("recover another node"),
+  });
+  expect(existsSync(join(root, staging))).toBe(false);
+});

@@ -18,6 +18,7 @@ import { directoryOfShard, noteShards, shardsOf } from "../shards/directory.js";
 import { nodeClock, nodeRandom } from "../startup/node-platform.js";
 import { compileCore } from "../startup/replica.js";
 import { serverVersion } from "../version.js";
+import { damageIn } from "./damage.js";
 
 /** What `recoverCluster` has saved. */
 export interface RecoveredCluster extends Omit<RestoredBackup, "meta"> {
@@ -29,6 +30,21 @@ export interface RecoveredCluster extends Omit<RestoredBackup, "meta"> {
   index: number;
   /** Where the data of the old cluster are now. */
   previous: string;
+}
+
+/** The state of the node could not be read or copied. Its data stay where they are. */
+export class RecoveryFailed extends Error {
+  override name = "RecoveryFailed";
+  /** The next step for the operator. */
+  readonly hint: string;
+
+  constructor(root: string, cause: NodeJS.ErrnoException) {
+    super(`${root} cannot be recovered: ${cause.message}`, { cause });
+    const isFull = cause.name === "DiskFull" || cause.code === "ENOSPC" || cause.code === "EDQUOT";
+    if (isFull) this.hint = "a recovery needs room for a second copy of the data; free some space";
+    else if (damageIn(cause)) this.hint = `recover another node, or restore a backup; see also: corvo verify ${root}`;
+    else this.hint = "solve this and try again, or recover another node";
+  }
 }
 
 /**
@@ -55,7 +71,10 @@ export async function recoverCluster(
     assertNoPendingData(root); // of a server that had the lock until now
     await rm(join(root, staging), { recursive: true, force: true });
     await mkdir(join(root, staging));
-    const { meta: _, ...found } = await copyStates(dirs, join(root, staging, "data"));
+    const { meta: _, ...found } = await copyStates(dirs, join(root, staging, "data")).catch(async (cause) => {
+      await rm(join(root, staging), { recursive: true, force: true });
+      throw new RecoveryFailed(root, cause);
+    });
     if (examine) await rm(join(root, staging), { recursive: true });
     else {
       await writeSynced(join(root, staging, "keep"));

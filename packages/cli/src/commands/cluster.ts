@@ -224,7 +224,10 @@ const recover: CommandSpec = {
       );
       if (!examine) session.did(`${dataDir} is a cluster of its own now; the old data are in ${previous}`);
     } catch (error) {
-      if (!(error instanceof Error) || error.name !== "RestoreRefused") throw error;
+      if (!(error instanceof Error)) throw error;
+      if (error.name === "RecoveryFailed")
+        throw new Failure(exitCodes.failed, error.message, { hint: (error as Error & { hint: string }).hint });
+      if (error.name !== "RestoreRefused") throw error;
       throw new Failure(exitCodes.wrongState, error.message, {
         hint: "stop the node first; --data-dir names its data",
       });
