@@ -24,6 +24,7 @@ test("a frame that fetches is not executed while many responses of its caller wa
     open: {},
     replica: {
       serving: true,
+      engine: { remembers: () => false },
       refusesNewWork() {},
       submit: (_: unknown, reply: { refused(why: unknown): void }) => reply.refused(refuse("WRONG_STATE", "submitted")),
     },
