@@ -149,7 +149,8 @@ export class IncomingBackup {
   async end(): Promise<void> {
     if (this.ended) return;
     this.ended = true;
-    await this.file.close();
+    // A file that counts was synced before. An error in closing must not keep later restores out.
+    await this.file.close().catch(() => {});
     if (existsSync(join(this.dir, "ready"))) return;
     await rm(this.dir, { recursive: true, force: true }).finally(this.leave);
   }
