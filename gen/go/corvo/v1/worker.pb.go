@@ -2136,7 +2136,7 @@ type AckRequest struct {
 	AckStatus string `protobuf:"bytes,120,opt,name=ack_status,json=ackStatus,proto3" json:"ack_status,omitempty"`
 	// For a job of a chain. Empty or `continue`: adds the next step. `exit`: ends the chain here. Ignored for other jobs.
 	StepStatus string `protobuf:"bytes,130,opt,name=step_status,json=stepStatus,proto3" json:"step_status,omitempty"`
-	// Reason for ending the chain, up to 64 KiB. Accepted for compatibility, not stored.
+	// Reason for ending the chain. Accepted for compatibility, not stored.
 	ExitReason    string `protobuf:"bytes,131,opt,name=exit_reason,json=exitReason,proto3" json:"exit_reason,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

@@ -1359,7 +1359,7 @@ export type AckRequest = Message<"corvo.v1.AckRequest"> & {
   stepStatus: string;
 
   /**
-   * Reason for ending the chain, up to 64 KiB. Accepted for compatibility, not stored.
+   * Reason for ending the chain. Accepted for compatibility, not stored.
    *
    * @generated from field: string exit_reason = 131;
    */
