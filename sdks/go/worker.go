@@ -57,7 +57,10 @@ type Worker struct {
 	order   string               // of an operator
 	held    map[string]*Delivery // leased, and the server has not confirmed their end
 	ready   []*Delivery          // of these: waiting for a free slot
-	running int                  // handlers that have not returned
+	running int                  // jobs with a slot: their handlers have not returned
+	starts  []slotted            // of these: waiting for a goroutine
+	// hasSpare: a goroutine has been started that has not looked for a job yet.
+	hasSpare bool
 	// abandoned is the number of handlers that Run does not wait for any more.
 	abandoned int
 	turn      int
@@ -308,20 +311,6 @@ func (w *Worker) take(jobs []*corvov1.FetchBatchJob) {
 		w.ready = append(w.ready, d)
 	}
 	w.startReady()
-}
-
-// startReady starts handlers in free slots. The caller holds w.mu.
-func (w *Worker) startReady() {
-	for w.running < w.o.concurrency && len(w.ready) > 0 {
-		d := w.ready[0]
-		w.ready[0] = nil
-		w.ready = w.ready[1:]
-		w.running++
-		d.state = stateRunning
-		ctx, cancel := context.WithCancelCause(w.values)
-		d.cancel = cancel
-		go w.work(ctx, d)
-	}
 }
 
 // lose ends the work on a job that is no longer this worker's. The acknowledgement of a finished job finds out by itself.
