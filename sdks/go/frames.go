@@ -26,6 +26,13 @@ const (
 	// trustFor is how long after an answer cuts are taken for faults of network or server. A unary call does not get the
 	// jobs that were granted to the frame that it replaces, so each of them would lose an attempt.
 	trustFor = time.Minute
+	// frameSpacing is the least time between two frames of a stream that a server allows by default
+	// (--stream-max-fps).
+	frameSpacing = 2 * time.Millisecond
+	// restMax is how long the second stream may be unused before it is ended.
+	restMax = time.Second
+	// singleFor is how long no second stream is opened after the server had no room for one.
+	singleFor = time.Minute
 )
 
 // frameStream exchanges frames with the leader: one out, one answer in. A broken stream is an error; the next exchange
@@ -33,7 +40,10 @@ const (
 type frameStream struct {
 	client *Client
 	open   *openStream
-	frames uint64
+	// resting is the stream whose turn it is not: see takeTurns. nil: there is only one.
+	resting     *openStream
+	singleUntil time.Time
+	frames      uint64
 	// cuts counts the streams that broke before their first answer, in a row.
 	cuts       int
 	answeredAt time.Time
@@ -48,6 +58,19 @@ type openStream struct {
 	stream   *connect.BidiStreamForClient[frame, frameAnswer]
 	cancel   context.CancelFunc
 	answered bool
+	sentAt   time.Time
+}
+
+// takeTurns lets the next frame go on a second stream if jobs wait for it and the server would delay it on the first one.
+// One stream gives at most 500 fetches a second, however quick the handlers are.
+func (s *frameStream) takeTurns(backlog bool) {
+	if s.resting != nil && time.Since(s.resting.sentAt) > restMax {
+		s.resting.end()
+		s.resting = nil
+	}
+	if backlog && s.open != nil && time.Since(s.open.sentAt) < frameSpacing && time.Now().After(s.singleUntil) {
+		s.open, s.resting = s.resting, s.open
+	}
 }
 
 // exchange sends a frame and waits for its answer. If the server names the leader, the frame goes there.
@@ -79,6 +102,12 @@ func (s *frameStream) try(ctx context.Context, f *frame) (*frameAnswer, error) {
 	}
 	open := s.open
 	answer, err := open.exchange(ctx, f)
+	if connect.CodeOf(err) == connect.CodeResourceExhausted && !open.answered && s.resting != nil { // no room for two
+		open.end()
+		open = s.resting
+		s.open, s.resting, s.singleUntil = open, nil, time.Now().Add(singleFor)
+		answer, err = open.exchange(ctx, f)
+	}
 	if err != nil {
 		s.end()
 		e := toError(ctx, err)
@@ -129,6 +158,7 @@ func (s *frameStream) dial() *openStream {
 
 func (o *openStream) exchange(ctx context.Context, f *frame) (*frameAnswer, error) {
 	defer context.AfterFunc(ctx, o.abort)()
+	o.sentAt = time.Now()
 	if err := o.stream.Send(f); err != nil && !errors.Is(err, io.EOF) { // EOF: Receive has the reason
 		return nil, err
 	}
@@ -150,13 +180,18 @@ func (o *openStream) abort() {
 	_ = o.stream.CloseRequest()
 }
 
-// end breaks the stream off.
-func (s *frameStream) end() {
-	if s.open != nil {
-		s.open.abort()
-		_ = s.open.stream.CloseResponse()
-		s.open = nil
+func (o *openStream) end() {
+	if o != nil {
+		o.abort()
+		_ = o.stream.CloseResponse()
 	}
+}
+
+// end breaks the streams off.
+func (s *frameStream) end() {
+	s.open.end()
+	s.resting.end()
+	s.open, s.resting = nil, nil
 }
 
 // unary does the work of a frame by unary calls. The ID of the frame makes them safe to repeat, too.

@@ -200,6 +200,7 @@ func (w *Worker) fetch(ctx context.Context) error {
 		repeated := unanswered != nil
 		if !repeated {
 			unanswered, sent = w.frame(room), time.Now()
+			stream.takeTurns(backlog)
 		}
 		jobs, err := w.granted(stream.exchange(ctx, unanswered))
 		if err == nil && (repeated || stream.isUnary()) && time.Since(sent) > w.o.lease/3 {
