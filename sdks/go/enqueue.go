@@ -53,6 +53,14 @@ func (c *Client) enqueueMany(ctx context.Context, jobs []NewJob, options ...Call
 	if len(jobs) == 0 {
 		return nil, nil
 	}
+	if request := plainList(jobs, c.traceparent(ctx)); request != nil {
+		request.RequestId = requestIDOf(options)
+		answer, err := call(ctx, c, c.rpc.worker.EnqueueBatch, request)
+		if err != nil {
+			return nil, err
+		}
+		return enqueuedOf(answer), nil
+	}
 	requests, err := c.requests(ctx, jobs)
 	if err != nil {
 		return nil, err
@@ -109,10 +117,7 @@ func (c *Client) EnqueueBatch(
 // requests converts jobs and adds the caller's trace context.
 func (c *Client) requests(ctx context.Context, jobs []NewJob) ([]*corvov1.EnqueueRequest, error) {
 	requests := make([]*corvov1.EnqueueRequest, len(jobs))
-	trace := ""
-	if c.o.trace != nil {
-		trace = c.o.trace(ctx)
-	}
+	trace := c.traceparent(ctx)
 	for i, job := range jobs {
 		request, err := job.request()
 		if err != nil {
@@ -124,6 +129,14 @@ func (c *Client) requests(ctx context.Context, jobs []NewJob) ([]*corvov1.Enqueu
 		requests[i] = request
 	}
 	return requests, nil
+}
+
+// traceparent is the caller's trace context. "": none.
+func (c *Client) traceparent(ctx context.Context) string {
+	if c.o.trace == nil {
+		return ""
+	}
+	return c.o.trace(ctx)
 }
 
 // inList names the job of a list in an error.

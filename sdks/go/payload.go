@@ -19,6 +19,9 @@ import (
 // call win over them. For a queue whose name is known only at run time, see [To].
 type Payload interface{ Queue() string }
 
+// defaulter is a payload type with options for all its jobs.
+type defaulter interface{ Defaults() []EnqueueOption }
+
 // To addresses any value to a queue, where no payload type exists. nil is an empty JSON object; json.RawMessage is sent
 // as it is.
 func To(queue string, value any) Payload { return addressed{queue, value} }
@@ -55,7 +58,7 @@ func (j NewJob) request() (*corvov1.EnqueueRequest, error) {
 		return nil, err
 	}
 	var options []EnqueueOption
-	if kind, ok := j.payload.(interface{ Defaults() []EnqueueOption }); ok {
+	if kind, ok := j.payload.(defaulter); ok {
 		options = kind.Defaults()
 	}
 	for _, option := range append(options[:len(options):len(options)], j.options...) {
@@ -75,19 +78,24 @@ func checkedQueue(queue string) (string, error) {
 
 // jsonText returns a value as JSON text. nil is the empty text: not given.
 func jsonText(field string, value any) (string, error) {
-	if value == nil {
-		return "", nil
-	}
-	if a, ok := value.(addressed); ok {
-		return jsonText(field, a.value)
-	}
-	text, err := marshal(value)
+	text, err := jsonBytes(value)
 	if err != nil {
 		refused := invalid(field, "has no JSON: "+err.Error())
 		refused.cause = err
 		return "", refused
 	}
 	return validText(string(text)), nil // raw JSON may have other bytes, and one of them would spoil a whole frame
+}
+
+// jsonBytes returns the JSON of a value, or of what [To] has wrapped. nil has none.
+func jsonBytes(value any) ([]byte, error) {
+	if value == nil {
+		return nil, nil
+	}
+	if a, ok := value.(addressed); ok {
+		return jsonBytes(a.value)
+	}
+	return marshal(value)
 }
 
 // marshal is json.Marshal without escapes for HTML, which would make texts longer. Raw JSON keeps its bytes.
