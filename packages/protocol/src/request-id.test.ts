@@ -58,3 +58,17 @@ test("ids of items inside count; the correlation number of a frame is no request
     );
   expect(frame(1n)).not.toBe(frame(2n));
 });
+
+test("golden: a list of jobs has the same hash with and without their trace contexts", () => {
+  const list = (traceparent: string) => {
+    const jobs = [
+      { queue: "q", payloadJson: "1".repeat(200), traceparent, callbackUrl: "https://example.com", delayMs: 5n },
+      { queue: "other", traceparent },
+      {},
+    ];
+    const request = create(EnqueueBatchRequestSchema, { jobs, requestId: "a" });
+    return hex(requestHash(EnqueueBatchRequestSchema, Buffer.from(toBinary(EnqueueBatchRequestSchema, request))));
+  };
+  expect(list("00-trace")).toBe(list(""));
+  expect(list("")).toBe("477bb626813783a11e1d90aa90495a0c");
+});

@@ -1,6 +1,5 @@
 import { hash } from "node:crypto";
 import type { DescMessage } from "@bufbuild/protobuf";
-import { BinaryReader } from "@bufbuild/protobuf/wire";
 import { putRaw, putText, putUint32, Writer } from "@corvo/gen/corvo/fast/runtime.js";
 
 /** Length of a request hash. */
@@ -18,19 +17,26 @@ export function requestHash(schema: DescMessage, request: Uint8Array): Uint8Arra
   putText(scratch, 0, schema.typeName); // the same bytes in another message type are a different request
   const jobs = schema.fields.find(({ message }) => message?.field.traceparent !== undefined)?.number;
   for (const { no, start, end } of inOrder(split(request)))
-    if (no === jobs) putJobs(request.subarray(start, end));
+    if (no === jobs) putJobs(request, start, end);
     else if (no !== cleared && no !== traceparentField) putRaw(scratch, request, start, end);
   return hash("sha256", scratch.view(), "buffer").subarray(0, requestHashBytes);
 }
 
 /** Writes each job of a list without its trace context, and then its length. */
-function putJobs(list: Uint8Array): void {
-  const reader = new BinaryReader(list);
-  while (reader.pos < reader.len) {
-    reader.tag();
-    const job = reader.bytes();
+function putJobs(bytes: Uint8Array, start: number, end: number): void {
+  // The views of a Buffer take several times as long to make.
+  const list = new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.length);
+  const jobs = new Fields(list, start, end);
+  const job = new Fields(list, 0, 0);
+  while (jobs.next()) {
     const from = scratch.pos;
-    for (const { no, start, end } of split(job)) if (no !== traceparentField) putRaw(scratch, job, start, end);
+    let kept = jobs.valueStart;
+    for (job.moveTo(kept, jobs.end); job.next(); ) {
+      if (job.no !== traceparentField) continue;
+      putRaw(scratch, list, kept, job.start);
+      kept = job.end;
+    }
+    putRaw(scratch, list, kept, jobs.end);
     putUint32(scratch, 0, scratch.pos - from);
   }
 }
@@ -59,32 +65,58 @@ function inOrder(pieces: Piece[]): Piece[] {
   return pieces;
 }
 
-/**
- * The fields of a valid message with their tags. Consecutive fields with the same number are one piece. Validation
- * rejects groups.
- */
+/** The fields of a valid message with their tags. Consecutive fields with the same number are one piece. */
 function split(bytes: Uint8Array): Piece[] {
   const pieces: Piece[] = [];
-  let pos = 0;
-  const varint = () => {
+  for (const field = new Fields(bytes, 0, bytes.length); field.next(); ) {
+    const last = pieces.at(-1);
+    if (last !== undefined && last.no === field.no) last.end = field.end;
+    else pieces.push({ no: field.no, start: field.start, end: field.end });
+  }
+  return pieces;
+}
+
+/** Goes through the fields of a valid message. Validation rejects groups. */
+class Fields {
+  /** Of the current field: its number, where its tag starts, and, if it has a length, where its content starts. */
+  no = 0;
+  start = 0;
+  valueStart = 0;
+
+  constructor(
+    private readonly bytes: Uint8Array,
+    /** Of the current field. */
+    public end: number,
+    private messageEnd: number,
+  ) {}
+
+  /** Goes on with another message in the same bytes. */
+  moveTo(start: number, end: number): void {
+    this.end = start;
+    this.messageEnd = end;
+  }
+
+  /** False: there are no more fields. */
+  next(): boolean {
+    if (this.end >= this.messageEnd) return false;
+    this.start = this.end;
+    const tag = this.varint();
+    this.no = tag >>> 3;
+    if ((tag & 7) === 0) this.varint();
+    else if ((tag & 7) === 2) {
+      const length = this.varint();
+      this.valueStart = this.end;
+      this.end += length;
+    } else this.end += (tag & 7) === 1 ? 8 : 4;
+    return true;
+  }
+
+  private varint(): number {
     let value = 0;
     for (let shift = 0; ; shift += 7) {
-      const b = bytes[pos++];
+      const b = this.bytes[this.end++];
       if (shift < 32) value |= (b & 127) << shift;
       if (b < 128) return value >>> 0;
     }
-  };
-  while (pos < bytes.length) {
-    const start = pos;
-    const tag = varint();
-    if ((tag & 7) === 0) varint();
-    else if ((tag & 7) === 2) {
-      const n = varint();
-      pos += n;
-    } else pos += (tag & 7) === 1 ? 8 : 4;
-    const last = pieces.at(-1);
-    if (last !== undefined && last.no === tag >>> 3) last.end = pos;
-    else pieces.push({ no: tag >>> 3, start, end: pos });
   }
-  return pieces;
 }
