@@ -8,8 +8,9 @@ import { WorkerService } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { type HealthAddress, serveHealth, Vitals } from "./health.js";
 import { heartbeats, type Lease } from "./heartbeats.js";
 import { LoopWatch } from "./loop-watch.js";
-import { type Connecting, openTransport } from "./node-transport.js";
+import type { Connecting } from "./node-transport.js";
 import { defaultBackoff, repeat } from "./retry.js";
+import { openServers } from "./sessions.js";
 import { type HeartbeatAnswer, heartbeatAnswer, type WorkerFacts } from "./views.js";
 
 /** What a worker starts with. */
@@ -91,7 +92,10 @@ async function serve(port: MessagePort, { connecting, awaitsToken, facts, leaseM
   if (!connecting) return;
 
   const bearerToken = token && (async () => (await token) ?? "");
-  const { transport, close: disconnect } = openTransport({ ...connecting, bearerToken }, { impatient: true });
+  const { transport, close: disconnect } = openServers({ ...connecting, bearerToken }, true, (unary) => ({
+    unary,
+    stream: () => Promise.reject(new Error("the heartbeat thread opens no streams")),
+  }));
   const rpc = createClient(WorkerService, transport);
   let toldGivenUp = false;
   const intervalMs = leaseMs / 3;

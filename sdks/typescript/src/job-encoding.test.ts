@@ -1,9 +1,14 @@
 import { create, toBinary } from "@bufbuild/protobuf";
 import { scalarZeroValue } from "@bufbuild/protobuf/reflect";
-import { EnqueueBatchRequestSchema, type EnqueueRequest, EnqueueRequestSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
+import {
+  EnqueueBatchRequestSchema,
+  EnqueueBatchResponseSchema,
+  type EnqueueRequest,
+  EnqueueRequestSchema,
+} from "@corvo/gen/corvo/v1/worker_pb.js";
 import { expect, test } from "vitest";
 import type { EnqueueOptions } from "./job.js";
-import { withEncodedJobs } from "./job-encoding.js";
+import { decodeAdded, encodeBatch } from "./job-encoding.js";
 import { enqueueRequest } from "./requests.js";
 
 const options: (EnqueueOptions & { requestId?: string })[] = [
@@ -22,18 +27,28 @@ const payloads = [undefined, 0, "x".repeat(125), "😀".repeat(40), "é".repeat(
 const requestOf = (jobs: EnqueueRequest[]) => create(EnqueueBatchRequestSchema, { jobs });
 const hex = (request: ReturnType<typeof requestOf>) =>
   Buffer.from(toBinary(EnqueueBatchRequestSchema, request)).toString("hex");
+const encoded = (request: ReturnType<typeof requestOf>) => Buffer.from(encodeBatch(request)).toString("hex");
 
 test("jobs have the bytes that protobuf-es gives them", () => {
   const request = requestOf(options.flatMap((one) => payloads.map((payload) => enqueueRequest("q", payload, one))));
-  const encoded = withEncodedJobs(request);
-  expect(encoded.jobs).toEqual([]);
-  expect(hex(encoded)).toBe(hex(request));
+  expect(encoded(request)).toBe(hex(request));
+  const whole = create(EnqueueBatchRequestSchema, { jobs: request.jobs, batch: {}, requestId: "r" });
+  expect(encoded(whole)).toBe(hex(whole));
+});
+
+test("a response has the fields that protobuf-es finds in it", () => {
+  const bytesOf = (fields: object) =>
+    Buffer.from(toBinary(EnqueueBatchResponseSchema, create(EnqueueBatchResponseSchema, fields)));
+  const fields = { jobIds: ["job_1", "", "größe"], batchId: "batch_1", outcomes: [1, 0, 3], logIndex: 2n ** 40n };
+  expect(decodeAdded(bytesOf(fields))).toEqual(fields);
+  expect(decodeAdded(bytesOf({}))).toEqual({ jobIds: [], batchId: "", outcomes: [], logIndex: 0n });
+  expect(decodeAdded(bytesOf({ jobs: [{ id: "job_1" }] }))).toBeUndefined();
 });
 
 test("a number that does not fit its field is refused, not cut", () => {
   const job = enqueueRequest("q", 1, {});
   for (const wrong of [{ maxRetries: 2 ** 31 }, { maxRetries: 1.5 }, { delayMs: 2n ** 63n }])
-    expect(() => withEncodedJobs(requestOf([{ ...job, ...wrong }]))).toThrow(/cannot encode field/);
+    expect(() => encodeBatch(requestOf([{ ...job, ...wrong }]))).toThrow(/cannot encode field/);
 });
 
 test("every field that is given as zero has the bytes that protobuf-es gives it, also an optional one", () => {
@@ -41,5 +56,5 @@ test("every field that is given as zero has the bytes that protobuf-es gives it,
     field.fieldKind === "scalar" ? [{ [field.localName]: scalarZeroValue(field.scalar, false) }] : [],
   );
   const request = requestOf(zeros.map((zero) => ({ ...enqueueRequest("q", 1, {}), ...zero })));
-  expect(hex(withEncodedJobs(request))).toBe(hex(request));
+  expect(encoded(request)).toBe(hex(request));
 });

@@ -1,35 +1,27 @@
-import { type DescField, ScalarType, toBinary } from "@bufbuild/protobuf";
+import { type DescField, type MessageInitShape, ScalarType, toBinary } from "@bufbuild/protobuf";
 import { WireType } from "@bufbuild/protobuf/wire";
-import type { Interceptor } from "@connectrpc/connect";
 import {
   beginMessage,
   endMessage,
   putBytes,
   putInt32,
+  putRaw,
   putText,
   putUint64,
   Writer,
 } from "@corvo/gen/corvo/fast/runtime.js";
+import { EnqueueBatchResponseReader } from "@corvo/gen/corvo/v1/worker_fast.js";
 import {
   type EnqueueBatchRequest,
   EnqueueBatchRequestSchema,
+  type EnqueueBatchResponseSchema,
   type EnqueueRequest,
   EnqueueRequestSchema,
-  WorkerService,
 } from "@corvo/gen/corvo/v1/worker_pb.js";
 
-/** For a transport with the binary format: encodes the jobs of `EnqueueBatch` several times as fast as protobuf-es does by reflection. */
-export const encodeJobs: Interceptor = (next) => (request) =>
-  !request.stream && request.method === WorkerService.method.enqueueBatch
-    ? next({ ...request, message: withEncodedJobs(request.message as EnqueueBatchRequest) })
-    : next(request);
-
-/** The same request on the wire. Its jobs are one unknown field, which protobuf-es writes as it is. */
-export function withEncodedJobs(request: EnqueueBatchRequest): EnqueueBatchRequest {
-  if (request.jobs.length === 0) return request;
-  const no = EnqueueBatchRequestSchema.field.jobs.number;
-  const wireType = WireType.LengthDelimited;
-  const tag = (no << 3) | wireType;
+/** The bytes that protobuf-es gives the request, several times as fast as it does by reflection. */
+export function encodeBatch(request: EnqueueBatchRequest): Uint8Array {
+  const tag = (EnqueueBatchRequestSchema.field.jobs.number << 3) | WireType.LengthDelimited;
   const w = new Writer(request.jobs.reduce((bytes, job) => bytes + job.payloadJson.length + 64, 1024));
   for (const job of request.jobs) {
     const start = w.pos;
@@ -40,8 +32,25 @@ export function withEncodedJobs(request: EnqueueBatchRequest): EnqueueBatchReque
       putBytes(w, tag, toBinary(EnqueueRequestSchema, job));
     }
   }
-  const data = w.view(1); // protobuf-es writes the first tag, which has one byte
-  return { ...request, jobs: [], $unknown: [{ no, wireType, data }, ...(request.$unknown ?? [])] };
+  const rest = toBinary(EnqueueBatchRequestSchema, { ...request, jobs: [] }); // the jobs are the first field
+  putRaw(w, rest, 0, rest.length);
+  return w.view();
+}
+
+const added = new EnqueueBatchResponseReader();
+
+/** The fields of an `EnqueueBatchResponse`. Undefined: it has something unusual, which is left to protobuf-es. */
+export function decodeAdded(body: Buffer): MessageInitShape<typeof EnqueueBatchResponseSchema> | undefined {
+  const r = added.read(body);
+  if (r.hasUnknown || r.jobsCount > 0 || !Number.isSafeInteger(r.logIndex)) return undefined;
+  const jobIds: string[] = [];
+  for (let i = 0; i < r.jobIdsCount; i++) jobIds.push(body.toString("utf8", r.jobIdsStart[i], r.jobIdsEnd[i]));
+  return {
+    jobIds,
+    batchId: body.toString("utf8", r.batchIdStart, r.batchIdEnd),
+    outcomes: Array.from(r.outcomes.subarray(0, r.outcomesCount)),
+    logIndex: BigInt(r.logIndex),
+  };
 }
 
 interface Field {

@@ -18,17 +18,28 @@ export interface Credentials {
 }
 
 /** Says who calls, and which software it is; the server logs the latter at debug level. */
+export async function identity({ apiKey, namespace, bearerToken }: Credentials): Promise<Record<string, string>> {
+  const headers: Record<string, string> = {
+    "x-corvo-client-name": sdkName,
+    "x-corvo-client-version": sdkVersion,
+    "x-corvo-namespace-must-exist": "1", // a slip must not be an empty list, or a new namespace
+  };
+  // Without white space at their ends, for example the line break of a file, as `Headers` would send them.
+  if (apiKey) headers["x-api-key"] = apiKey.trim();
+  if (namespace) headers["x-corvo-namespace"] = namespace.trim();
+  if (bearerToken)
+    headers.authorization = `Bearer ${typeof bearerToken === "string" ? bearerToken : await bearerToken()}`.trim();
+  // Node would leave such a header out, and the call would have other rights or another namespace.
+  for (const name in headers)
+    if (/[^\t\x20-\x7e\x80-\xff]/.test(headers[name])) throw new TypeError(`${name}: invalid header value`);
+  return headers;
+}
+
+/** Adds the headers of `identity` to each call. */
 export function identify(credentials: Credentials): Interceptor {
   return (next) => async (request) => {
     const { header } = request;
-    header.set("x-corvo-client-name", sdkName);
-    header.set("x-corvo-client-version", sdkVersion);
-    header.set("x-corvo-namespace-must-exist", "1"); // a slip must not be an empty list, or a new namespace
-    if (credentials.apiKey) header.set("x-api-key", credentials.apiKey);
-    if (credentials.namespace) header.set("x-corvo-namespace", credentials.namespace);
-    const { bearerToken } = credentials;
-    if (bearerToken)
-      header.set("authorization", `Bearer ${typeof bearerToken === "string" ? bearerToken : await bearerToken()}`);
+    for (const [name, value] of Object.entries(await identity(credentials))) header.set(name, value);
     const timeoutMs = request.contextValues.get(serverTimeoutMs);
     if (timeoutMs !== undefined) header.set("connect-timeout-ms", String(timeoutMs));
     return next(request);
