@@ -103,7 +103,7 @@ const sources = [
 ];
 
 /**
- * Compiles what is out of date: the raft core (Go to WebAssembly), TypeScript, the bundles of heartbeat thread, server,
+ * Compiles what is out of date: the raft core (Go to WebAssembly), TypeScript, the bundles of SDK, server,
  * dashboard and command line.
  */
 export async function ensureBuilt({ force = false } = {}) {
@@ -115,7 +115,7 @@ export async function ensureBuilt({ force = false } = {}) {
   const stamp = join(root, "node_modules", ".cache", "corvo-built");
   if (!force && existsSync(stamp) && statSync(stamp).mtimeMs > newest(sources)) return;
   await step("compile TypeScript", () => run("tsc", ["-b"]));
-  await step("bundle the heartbeat thread", () => run(process.execPath, ["sdks/typescript/build.mjs"]));
+  await step("bundle the TypeScript SDK", () => run(process.execPath, ["sdks/typescript/build.mjs"]));
   await step("bundle the server", () => run(process.execPath, ["server/build.mjs"]));
   await step("bundle the dashboard", () => run(process.execPath, ["packages/dashboard/build.mjs"]));
   await step("bundle the command line", () => run(process.execPath, ["packages/cli/build.mjs"]));

@@ -55,7 +55,7 @@ function coreComponents() {
 }
 
 async function sdk(copy, stage) {
-  // The bundle of the heartbeat thread contains parts of them.
+  // The bundles for Node contain parts of them.
   writeFileSync(join(stage, "LICENSES.txt"), licencesOf(placesOf(["@corvo/sdk"])));
   copy("sdks/typescript/dist", "dist");
   copy("sdks/typescript/README.md", "README.md");

@@ -1,8 +1,9 @@
 import { timestampDate } from "@bufbuild/protobuf/wkt";
-import { type Client, createClient, type Transport, type CallOptions as WireOptions } from "@connectrpc/connect";
+import type { Client, Transport, CallOptions as WireOptions } from "@connectrpc/connect";
 import { AuthService } from "@corvo/gen/corvo/v1/auth_pb.js";
 import { NamespaceService } from "@corvo/gen/corvo/v1/namespace_pb.js";
 import type { CallOptions, ChangeOptions } from "./client-options.js";
+import { lazyClient } from "./lazy.js";
 
 /** A key without the key. */
 export interface KeyInfo {
@@ -103,8 +104,8 @@ export class Access {
     private readonly repeat: Repeat,
     private readonly change: Change,
   ) {
-    this.auth = createClient(AuthService, transport);
-    this.ns = createClient(NamespaceService, transport);
+    this.auth = lazyClient(AuthService, transport);
+    this.ns = lazyClient(NamespaceService, transport);
   }
 
   async whoAmI(options: CallOptions = {}): Promise<Identity> {

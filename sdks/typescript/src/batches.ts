@@ -1,7 +1,8 @@
 import { type Timestamp, timestampDate } from "@bufbuild/protobuf/wkt";
-import { type Client, createClient, type CallOptions as WireOptions } from "@connectrpc/connect";
+import type { Client, CallOptions as WireOptions } from "@connectrpc/connect";
 import { type Batch, BatchService, type ChainInfo as WireChain } from "@corvo/gen/corvo/v1/batch_pb.js";
 import type { CallOptions, ChangeOptions, ClientOptions } from "./client-options.js";
+import { lazyClient } from "./lazy.js";
 import { jsonText } from "./requests.js";
 import { type FoundJob, foundJob } from "./search.js";
 
@@ -93,7 +94,7 @@ export class Batches {
     { transport }: ClientOptions,
     private readonly caller: Caller,
   ) {
-    this.rpc = createClient(BatchService, transport);
+    this.rpc = lazyClient(BatchService, transport);
   }
 
   /** Opens a batch; give its id as `batchId` when adding jobs, and seal it at the end. */

@@ -1,4 +1,3 @@
-import { createClient } from "@connectrpc/connect";
 import { AgentService } from "@corvo/gen/corvo/v1/agent_pb.js";
 import { BudgetService } from "@corvo/gen/corvo/v1/budget_pb.js";
 import { Access } from "./access.js";
@@ -11,6 +10,7 @@ import { CorvoError, toCorvoError } from "./errors.js";
 import { finished, resultOf } from "./finished.js";
 import type { EnqueueOptions, JobDefinition } from "./job.js";
 import { JobCalls } from "./job-calls.js";
+import { lazyClient } from "./lazy.js";
 import { seeing } from "./min-index.js";
 import type { Connecting } from "./node-transport.js";
 import { checkedMs, jitteredMs, pause } from "./retry.js";
@@ -46,8 +46,8 @@ export class CorvoClient extends JobCalls {
     this.schedules = new Schedules(options, caller);
     this.webhooks = new Webhooks(options, caller);
     this.batches = new Batches(options, caller);
-    this.agents = new AgentCalls(createClient(AgentService, options.transport), caller);
-    this.budgets = new Budgets(createClient(BudgetService, options.transport), caller);
+    this.agents = new AgentCalls(lazyClient(AgentService, options.transport), caller);
+    this.budgets = new Budgets(lazyClient(BudgetService, options.transport), caller);
   }
 
   /** @internal What a thread needs to open a connection of its own. */

@@ -10,6 +10,7 @@ import { WorkerService } from "@corvo/gen/corvo/v1/worker_pb.js";
 import type { Caller } from "./agent-calls.js";
 import type { CallOptions, ChangeOptions, ClientOptions } from "./client-options.js";
 import { cancelled } from "./errors.js";
+import { lazyClient } from "./lazy.js";
 import { newRequestId } from "./requests.js";
 import { type Backoff, checkedMs, defaultBackoff, repeat } from "./retry.js";
 
@@ -41,13 +42,13 @@ export class Connection {
     const { transport } = options;
     this.rpc = {
       worker: createClient(WorkerService, transport),
-      jobs: createClient(JobService, transport),
-      queues: createClient(QueueService, transport),
-      cluster: createClient(ClusterService, transport),
-      events: createClient(EventService, transport),
-      admin: createClient(AdminService, transport),
-      explain: createClient(ExplainService, transport),
-      batches: createClient(BatchService, transport),
+      jobs: lazyClient(JobService, transport),
+      queues: lazyClient(QueueService, transport),
+      cluster: lazyClient(ClusterService, transport),
+      events: lazyClient(EventService, transport),
+      admin: lazyClient(AdminService, transport),
+      explain: lazyClient(ExplainService, transport),
+      batches: lazyClient(BatchService, transport),
     };
     this.timeoutMs = checkedMs("timeoutMs", options.timeoutMs ?? 30_000);
     this.tries = options.tries ?? 10;

@@ -1,4 +1,4 @@
-import { createServer, type Server, type ServerResponse } from "node:http";
+import type { Server, ServerResponse } from "node:http";
 
 const names = [
   "turns",
@@ -63,6 +63,7 @@ export async function serveHealth(
   leaseMs: number,
   silentMs: () => number,
 ): Promise<Server> {
+  const { createServer } = await import("node:http"); // most workers serve nothing
   const server = createServer((request, response) => {
     const [path] = (request.url ?? "").split("?");
     if (path === "/livez") return say(response, silentMs() < 10 * leaseMs, "the event loop is blocked");

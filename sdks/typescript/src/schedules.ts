@@ -1,8 +1,9 @@
 import { type Timestamp, timestampDate } from "@bufbuild/protobuf/wkt";
-import { type Client, createClient, type CallOptions as WireOptions } from "@connectrpc/connect";
+import type { Client, CallOptions as WireOptions } from "@connectrpc/connect";
 import { CatchUpPolicy, OverlapPolicy, type Schedule, ScheduleService } from "@corvo/gen/corvo/v1/schedule_pb.js";
 import type { CallOptions, ChangeOptions, ClientOptions } from "./client-options.js";
 import type { EnqueueOptions, JobDefinition } from "./job.js";
+import { lazyClient } from "./lazy.js";
 import { checkedRequest } from "./requests.js";
 
 /** How a schedule runs. */
@@ -61,7 +62,7 @@ export class Schedules {
     options: ClientOptions,
     private readonly calls: Caller,
   ) {
-    this.rpc = createClient(ScheduleService, options.transport);
+    this.rpc = lazyClient(ScheduleService, options.transport);
   }
 
   /** Adds a schedule, or gives the one of this name another content. `cron`: five or six fields, `@daily` and the like, or `@every 5m`. */

@@ -1,10 +1,11 @@
 import { type Timestamp, timestampDate, timestampFromDate } from "@bufbuild/protobuf/wkt";
-import { type Client, createClient } from "@connectrpc/connect";
+import type { Client } from "@connectrpc/connect";
 import { type BulkRequest, BulkService, type BulkTask } from "@corvo/gen/corvo/v1/bulk_pb.js";
 import { JobState } from "@corvo/gen/corvo/v1/job_pb.js";
 import { type JobSummary, SearchService } from "@corvo/gen/corvo/v1/search_pb.js";
 import { type ErrorGroup, StatsService } from "@corvo/gen/corvo/v1/stats_pb.js";
 import type { CallOptions, ChangeOptions, ClientOptions } from "./client-options.js";
+import { lazyClient } from "./lazy.js";
 import type { Caller } from "./schedules.js";
 
 /** What jobs must have in common; what is not given does not count. */
@@ -145,9 +146,9 @@ export class Search {
     options: ClientOptions,
     private readonly calls: Caller,
   ) {
-    this.rpc = createClient(SearchService, options.transport);
-    this.bulkRpc = createClient(BulkService, options.transport);
-    this.stats = createClient(StatsService, options.transport);
+    this.rpc = lazyClient(SearchService, options.transport);
+    this.bulkRpc = lazyClient(BulkService, options.transport);
+    this.stats = lazyClient(StatsService, options.transport);
   }
 
   /** One page of the jobs that match. */

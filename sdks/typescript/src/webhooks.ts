@@ -1,7 +1,8 @@
 import { timestampDate } from "@bufbuild/protobuf/wkt";
-import { type Client, createClient, type CallOptions as WireOptions } from "@connectrpc/connect";
+import type { Client, CallOptions as WireOptions } from "@connectrpc/connect";
 import { type Webhook, type WebhookDelivery, WebhookService } from "@corvo/gen/corvo/v1/webhook_pb.js";
 import type { CallOptions, ChangeOptions, ClientOptions } from "./client-options.js";
+import { lazyClient } from "./lazy.js";
 
 export interface WebhookOptions {
   /** The one to change. Default: a new one. */
@@ -72,7 +73,7 @@ export class Webhooks {
     options: ClientOptions,
     private readonly calls: Caller,
   ) {
-    this.rpc = createClient(WebhookService, options.transport);
+    this.rpc = lazyClient(WebhookService, options.transport);
   }
 
   /** All of them, oldest first. */
