@@ -161,9 +161,14 @@ export class Http2Exchange implements Exchange {
   }
   end(bytes?: Uint8Array, sent?: (error?: Error | null) => void): void {
     if (this.stream.destroyed || this.stream.writableEnded) return;
-    if (bytes !== undefined && sent !== undefined) this.stream.write(bytes, sent);
-    if (bytes === undefined || sent !== undefined) this.stream.end();
-    else this.stream.end(bytes);
+    const { stream } = this;
+    // Node can report the last write after it has destroyed the stream, but before `close`.
+    const written = (error?: Error | null): void => {
+      if (stream.destroyed) spareError(stream);
+      sent?.(error);
+    };
+    if (bytes !== undefined) stream.write(bytes, written);
+    stream.end();
     this.#leave();
   }
   endWith(trailers: OutgoingHttpHeaders): void {
