@@ -60,7 +60,8 @@ interface On {
 
 type SdkRow = RowPlan<On> & { needs: readonly ProgramName[] };
 
-const latencyJobs = 250;
+/** Of these, 1,000 count: the p99 of fewer is one of the two or three slowest. */
+const latencyJobs = 1250;
 const peerJobs = 10_000;
 
 /** What users of the SDKs get, beside the raw load generator, and beside what they would use otherwise. */
@@ -126,6 +127,7 @@ function envOf(server: ServerProcess): Record<string, string> {
 }
 
 async function latency({ programs, server }: On, sdk: Sdk): Promise<Result> {
+  await server.idle();
   const measured = await outputOf<{ p50Ms: number; p99Ms: number }>(
     programs[sdk],
     ["latency", String(latencyJobs)],
@@ -138,6 +140,7 @@ async function latency({ programs, server }: On, sdk: Sdk): Promise<Result> {
 async function share(on: On, sdk: Sdk, what: "work" | "enqueue"): Promise<Result> {
   const { bed, server } = on;
   const load = what === "work" ? {} : { enqueue: 100, fetch: 0, count: "enqueue" as const, queue: "bench.enqueue" };
+  await server.idle(); // neither side pays for what the other has left to do
   const raw = rate(await bed.stream(server, { ...load, ms: bed.ms / 2 }));
   const [must] = limits[sdk][what === "work" ? "worker" : "enqueue"];
   const { perSecond, cpuUs } = await sdkRate(on, sdk, what, (raw.value * must) / 100);
@@ -155,6 +158,7 @@ interface SdkRate {
 async function sdkRate({ bed, server, programs }: On, sdk: Sdk, what: string, expected: number): Promise<SdkRate> {
   const jobs = 1000 * Math.ceil((expected * bed.ms) / 1e6);
   if (what === "work") await bed.fill(server, jobs, { queue: "bench.worker" });
+  await server.idle();
   return outputOf(programs[sdk], [what, String(jobs)], envOf(server));
 }
 

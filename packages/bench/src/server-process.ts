@@ -53,6 +53,20 @@ export class ServerProcess {
     return this.child.pid ?? 0;
   }
 
+  /** Waits until the server uses less than 5 % of a core, for a minute at most. After a load, it goes on indexing for seconds. */
+  async idle(): Promise<void> {
+    const stepMs = 1200; // longer than the pause before it indexes words
+    const usedMs = async () => {
+      const facts = await runtimeFacts(this.url);
+      return facts ? (Number(facts.cpu_user_ns) + Number(facts.cpu_sys_ns)) / 1e6 : 0;
+    };
+    for (let waitedMs = 0; waitedMs < 60_000; waitedMs += stepMs) {
+      const before = await usedMs();
+      await new Promise((resolve) => setTimeout(resolve, stepMs));
+      if ((await usedMs()) - before < stepMs / 20) return;
+    }
+  }
+
   stop(signal: "SIGTERM" | "SIGKILL" = "SIGTERM"): Promise<void> {
     if (this.child.exitCode !== null || this.child.signalCode !== null) return Promise.resolve();
     return new Promise((resolve) => {
