@@ -11,14 +11,14 @@ import { findGo, requirePython } from "./toolchain.mjs";
 const { version } = readJson("package.json");
 const goArchive = `corvo-go-${version}`;
 
-/** Wheel and source archive of `corvo`. */
+/** Wheel and source archive of `corvo-sdk`. */
 export async function packPython(folder) {
   requirePython("packing the Python SDK");
   const python = await preparePython();
   await staged(async (stage) => {
     const filter = (path) => !/__pycache__|\.pytest_cache/.test(path);
     cpSync(join(root, "sdks/python"), stage, { recursive: true, dereference: true, filter });
-    writeJson(join(stage, "sbom.cdx.json"), contentsOf({ name: "corvo", version }, pythonComponents()));
+    writeJson(join(stage, "sbom.cdx.json"), contentsOf({ name: "corvo-sdk", version }, pythonComponents()));
     const project = join(stage, "pyproject.toml");
     const wheel = "[tool.hatch.build.targets.wheel]\n";
     writeFileSync(project, readFileSync(project, "utf8").replace(wheel, `${wheel}sbom-files = ["sbom.cdx.json"]\n`));

@@ -43,14 +43,14 @@ test("its own tests pass against real servers", async () => {
 test("wheel and sdist do a job in an empty environment", async () => {
   await run(python, ["-m", "build", "--no-isolation", "--outdir", temporary, "."]);
   expect(readdirSync(temporary).sort()).toEqual([
-    expect.stringMatching(/^corvo-.*-py3-none-any\.whl$/),
-    expect.stringMatching(/^corvo-.*\.tar\.gz$/),
+    expect.stringMatching(/^corvo_sdk-.*-py3-none-any\.whl$/),
+    expect.stringMatching(/^corvo_sdk-.*\.tar\.gz$/),
   ]);
   const empty = join(temporary, "empty");
   await run("python3", ["-m", "venv", "--without-pip", empty]);
   const own = join(empty, "bin", "python");
   const from = ["--no-index", "--find-links", wheels, "--find-links", temporary];
-  await run(python, ["-m", "pip", "--python", own, "install", "--quiet", "--no-compile", ...from, "corvo"]);
+  await run(python, ["-m", "pip", "--python", own, "install", "--quiet", "--no-compile", ...from, "corvo-sdk"]);
   const server = await TestServer.start();
   try {
     const env = { PATH: process.env.PATH, CORVO_SERVER: server.url };

@@ -31,7 +31,7 @@ type Server struct {
 }
 
 // Start runs `corvo dev --virtual-clock` until the test ends, on a free port and with no data. The environment variable
-// CORVO_BIN names the program. Default: corvo in the PATH, else npx @corvo/cli.
+// CORVO_BIN names the program. Default: corvo in the PATH, else an installed npm package @corvo/cli.
 func Start(t testing.TB) *Server {
 	t.Helper()
 	name, arguments := program()
@@ -83,7 +83,7 @@ func program() (name string, arguments []string) {
 	if path, err := exec.LookPath("corvo"); err == nil {
 		return path, nil
 	}
-	return "npx", []string{"--yes", "@corvo/cli"}
+	return "npx", []string{"--no", "--", "@corvo/cli"} // only if it is installed: tests download nothing
 }
 
 // Client returns a client of the server. It is closed when the test ends.

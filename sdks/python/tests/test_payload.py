@@ -79,7 +79,7 @@ def test_newer_producers_may_send_more() -> None:
 
 def test_types_without_json_are_refused_when_the_job_is_defined(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setitem(sys.modules, "pydantic", None)
-    with pytest.raises(TypeError, match=r"payload: date has no JSON; use JSON types .* or install corvo\[pydantic\]"):
+    with pytest.raises(TypeError, match=r"payload: date has no JSON; use JSON types .* corvo-sdk\[pydantic\]"):
 
         @corvo.job("dates")
         async def dates(task: date) -> None: ...

@@ -27,7 +27,7 @@ def _program() -> list[str]:
     if named:
         return [named]
     if shutil.which("npx"):
-        return ["npx", "--yes", "@corvo/cli"]
+        return ["npx", "--no", "--", "@corvo/cli"]  # only if it is installed: tests download nothing
     raise RuntimeError("no Corvo server: set CORVO_BIN to the program, or install Node.js 20.19 or newer")
 
 

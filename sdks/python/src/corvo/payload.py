@@ -80,7 +80,7 @@ class Codec(Generic[T]):
         try:
             from pydantic import TypeAdapter  # noqa: PLC0415
         except ImportError:
-            hint = "use JSON types and dataclasses of them, or install corvo[pydantic]"
+            hint = "use JSON types and dataclasses of them, or install corvo-sdk[pydantic]"
             raise TypeError(f"{self.what}: {unsupported} has no JSON; {hint}") from None
         adapter: TypeAdapter[T] = TypeAdapter(declared)
         self.encode = lambda value: adapter.dump_json(value, by_alias=True).decode()

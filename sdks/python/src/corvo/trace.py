@@ -1,4 +1,4 @@
-"""OpenTelemetry, where the program has set it up (`corvo[otel]`)."""
+"""OpenTelemetry, where the program has set it up (`corvo-sdk[otel]`)."""
 
 from __future__ import annotations
 
