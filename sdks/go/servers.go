@@ -57,6 +57,8 @@ func isBaseURL(text string) bool {
 	return err == nil && (u.Scheme == "http" || u.Scheme == "https") && u.Host != ""
 }
 
+func isTLS(url string) bool { return strings.HasPrefix(strings.ToLower(url), "https:") }
+
 func (s *servers) pick() target {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -94,7 +96,7 @@ func (s *servers) follow(t target, leader string) {
 	}
 	isLost := leader == s.lost && time.Now().Before(s.lostUntil)
 	// Credentials do not leave TLS.
-	s.proxied = isLost || (strings.HasPrefix(t.url, "https:") && !strings.HasPrefix(leader, "https:"))
+	s.proxied = isLost || (isTLS(t.url) && !isTLS(leader))
 	if !s.proxied {
 		s.current = leader
 	}

@@ -33,9 +33,11 @@ func TestServers(t *testing.T) {
 	s.follow(target{url: "http://a:1"}, "not an address")
 	expect("http://a:1", false)
 
-	s, _ = newServers("https://a:1")
-	s.follow(target{url: "https://a:1"}, "http://b:1") // credentials do not leave TLS
-	expect("https://a:1", true)
+	for _, secure := range []string{"https://a:1", "HTTPS://a:1"} {
+		s, _ = newServers(secure)
+		s.follow(target{url: secure}, "http://b:1") // credentials do not leave TLS
+		expect(secure, true)
+	}
 	for _, wrong := range []string{"", "localhost:8080", "http://a,", "ftp://a"} {
 		if _, err := newServers(wrong); err == nil {
 			t.Errorf("%q is accepted", wrong)

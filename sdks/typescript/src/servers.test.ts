@@ -135,8 +135,8 @@ test("a leader that only the servers can reach gets its streams through one of t
   expect(cluster.log).toContain("proxied stream a");
 });
 
-test("credentials do not go from a server with TLS to one without", async () => {
-  const cluster = new FakeCluster(["https://a"]);
+test.each(["https://a", "HTTPS://a"])("credentials do not go from %s to a server without TLS", async (url) => {
+  const cluster = new FakeCluster([url]);
   await work(cluster);
   expect(cluster.log.filter((line) => !line.endsWith("/a"))).toEqual([]);
 });

@@ -9,6 +9,7 @@ const proxyStreamHeader = "x-corvo-proxy-stream";
 const leaveReasons = new Set(["UNAVAILABLE", "SHUTTING_DOWN", "NOT_LEADER"]);
 /** A leader that did not answer is not tried again for this time. */
 const lostMs = 10_000;
+const isTls = (url: string): boolean => new URL(url).protocol === "https:";
 
 /**
  * One of several servers of a cluster at a time. Calls go to the same one until it does not answer, then to the next. Any of them takes
@@ -90,7 +91,7 @@ export class Servers {
     if (url !== this.current || !URL.canParse(leader)) return;
     const isLost = leader === this.lost.url && performance.now() < this.lost.untilMs;
     // Credentials do not leave TLS.
-    this.proxied = isLost || (url.startsWith("https:") && !leader.startsWith("https:"));
+    this.proxied = isLost || (isTls(url) && !isTls(leader));
     if (!this.proxied) this.current = leader;
   }
 }

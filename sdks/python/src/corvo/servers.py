@@ -150,7 +150,7 @@ class Servers:
             return
         lost = leader == self._lost[0] and time.monotonic() < self._lost[1]
         # Credentials do not leave TLS.
-        self._proxied = lost or (url.startswith("https:") and not leader.startswith("https:"))
+        self._proxied = lost or (urlsplit(url).scheme == "https" and not leader.lower().startswith("https:"))
         if not self._proxied:
             self._current = leader.rstrip("/")
 
