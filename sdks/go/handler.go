@@ -56,6 +56,8 @@ func (f OnErrorOption) applyToWorker(o *workerOptions) { o.onError = f }
 // ([Timeout]), and when the worker's time to finish is over ([Shutdown]); context.Cause returns the reason. It inherits
 // the values of the context of [Worker.Run], but not its end.
 //
+// Like the handlers of net/http, handlers share goroutines: one that calls runtime.LockOSThread must unlock before it returns.
+//
 // Like http.Handle, it panics if the queue has a handler already. Call it before Run.
 func Handle[P Payload](w *Worker, do func(ctx context.Context, job *Job[P]) error, options ...HandlerOption) {
 	HandleQueue(w, queueOf[P](), do, options...)
