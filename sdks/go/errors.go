@@ -94,6 +94,8 @@ type Error struct {
 	Enqueued []Enqueued
 
 	cause error
+	// afterUnknown: the server refused the last try, but an earlier one may have taken effect.
+	afterUnknown bool
 }
 
 // Error implements error: the message.
@@ -120,16 +122,27 @@ func (e *Error) OutcomeUnknown() bool {
 	case Unavailable, Timeout, Cancelled, OutcomeUnknown:
 		return true
 	}
-	return e.Code == "unknown"
+	return e.afterUnknown || e.Code == "unknown"
 }
 
 // Retryable reports whether nothing happened and the same call may succeed later.
 func (e *Error) Retryable() bool {
 	switch e.Reason {
 	case Overloaded, NotLeader, ShuttingDown, TooManyStreams:
-		return true
+		return !e.OutcomeUnknown()
 	}
 	return e.RetryAfter > 0 && !e.OutcomeUnknown()
+}
+
+// ofCall returns the error of a call whose last try ended with e. wasUnknown: an earlier try has an unknown outcome. A
+// refusal for overload or credentials comes before the server looks up the request ID, so it says nothing about that try.
+func (e *Error) ofCall(wasUnknown bool) *Error {
+	if !wasUnknown || !(e.Retryable() || e.Code == "unauthenticated" || e.Code == "permission_denied") {
+		return e
+	}
+	marked := *e
+	marked.afterUnknown = true
+	return &marked
 }
 
 // final reports whether the server will not change its mind about a worker.

@@ -56,6 +56,7 @@ func (c *Client) repeatTries(ctx context.Context, tries int, call func(context.C
 	defer cancel(nil)
 	stop := context.AfterFunc(c.life, func() { cancel(context.Cause(c.life)) })
 	defer stop()
+	wasUnknown := false
 	for try := 1; ; try++ {
 		if ctx.Err() != nil {
 			return contextError(ctx)
@@ -68,12 +69,13 @@ func (c *Client) repeatTries(ctx context.Context, tries int, call func(context.C
 		e := toError(ctx, err)
 		c.servers.failed(target, e)
 		if ctx.Err() != nil || try == tries || !(e.Retryable() || e.OutcomeUnknown() || e.Reason == Behind) {
-			return e
+			return e.ofCall(wasUnknown)
 		}
 		wait := max(e.RetryAfter, c.backoff.wait(try-1))
 		if deadline, ok := ctx.Deadline(); ok && time.Until(deadline) <= wait {
-			return e
+			return e.ofCall(wasUnknown)
 		}
+		wasUnknown = wasUnknown || e.OutcomeUnknown()
 		pause(ctx, wait)
 	}
 }

@@ -25,3 +25,25 @@ func TestAFrameIsTriedTwelveTimesWithinALease(t *testing.T) {
 		}
 	}
 }
+
+func TestARefusalDoesNotHideThatAnEarlierTryHadNoAnswer(t *testing.T) {
+	client, err := Connect()
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer client.Close()
+	for last, unknown := range map[*Error]bool{
+		{Reason: Overloaded, Code: "resource_exhausted"}:   true,
+		{Reason: Unauthenticated, Code: "unauthenticated"}: true,
+		{Reason: NotFound, Code: "not_found"}:              false,
+	} {
+		next := &Error{Reason: Unavailable}
+		e := client.repeatTries(context.Background(), 2, func(context.Context) error {
+			defer func() { next = last }()
+			return next
+		}).(*Error)
+		if e.Reason != last.Reason || e.OutcomeUnknown() != unknown || e.Retryable() {
+			t.Errorf("%s: %#v", last.Reason, e)
+		}
+	}
+}

@@ -69,6 +69,18 @@ async def test_frames_follow_the_leader(server: RealServer, queue: str) -> None:
             assert await other.call(double, 2, timeout=20) == 4
 
 
+@pytest.mark.parametrize(
+    ("last", "unknown"), [(grpc.StatusCode.UNAUTHENTICATED, True), (grpc.StatusCode.NOT_FOUND, False)]
+)
+async def test_a_refusal_does_not_hide_that_an_earlier_try_had_no_answer(last: grpc.StatusCode, unknown: bool) -> None:
+    answers = iter([grpc.StatusCode.UNAVAILABLE, last])
+    with FakeServer(lambda *_: next(answers)) as url:
+        async with corvo.connect(url) as client:
+            with pytest.raises(corvo.CorvoError) as raised:
+                await client.enqueue("q", 1)
+    assert (raised.value.reason, raised.value.outcome_unknown) == (last.name, unknown)
+
+
 async def test_the_next_server_takes_over(server: RealServer, queue: str) -> None:
     async with corvo.connect(f"http://127.0.0.1:1, {server.url}") as client:
         added = await client.enqueue(queue, 1)

@@ -19,6 +19,8 @@ export interface ErrorFacts {
   enqueued?: readonly Enqueued[];
   /** Of `call`: the job that failed. */
   job?: string;
+  /** The server refused the last try, but an earlier one may have taken effect. */
+  afterUnknown?: boolean;
   cause?: unknown;
 }
 
@@ -30,6 +32,7 @@ export class CorvoError extends Error implements ErrorFacts {
   readonly retryAfterMs: number | undefined;
   readonly enqueued: readonly Enqueued[];
   readonly job: string | undefined;
+  readonly afterUnknown: boolean;
 
   constructor(message: string, facts: ErrorFacts) {
     super(message, { cause: facts.cause });
@@ -40,19 +43,20 @@ export class CorvoError extends Error implements ErrorFacts {
     this.retryAfterMs = facts.retryAfterMs;
     this.enqueued = facts.enqueued ?? [];
     this.job = facts.job;
+    this.afterUnknown = facts.afterUnknown ?? false;
   }
 
   /**
-   * True when it is not known whether the call took effect: no answer came, or leadership was lost. Repeating it with the same
-   * `requestId` is safe. Any other error means that nothing happened.
+   * True when it is not known whether the call took effect: no answer came to one of its tries, or leadership was lost. Repeating it
+   * with the same `requestId` is safe. Any other error means that nothing happened.
    */
   get outcomeUnknown(): boolean {
-    return unknownReasons.has(this.reason) || this.code === "unknown";
+    return this.afterUnknown || unknownReasons.has(this.reason) || this.code === "unknown";
   }
 
   /** True when nothing happened and the same call may succeed later. */
   get retryable(): boolean {
-    return laterReasons.has(this.reason) || (this.retryAfterMs !== undefined && !this.outcomeUnknown);
+    return !this.outcomeUnknown && (laterReasons.has(this.reason) || this.retryAfterMs !== undefined);
   }
 }
 
@@ -73,6 +77,15 @@ export function toCorvoError(thrown: unknown, signal?: AbortSignal): CorvoError 
     retryAfterMs: detail?.retryAfterMs || undefined,
     cause: thrown,
   });
+}
+
+/**
+ * The error of a call whose earlier try has an unknown outcome. A refusal for overload or credentials comes before the server looks up the
+ * request ID, so it says nothing about that try.
+ */
+export function afterUnknown(error: CorvoError): CorvoError {
+  const early = error.retryable || error.code === "unauthenticated" || error.code === "permission_denied";
+  return early ? new CorvoError(error.message, { ...error, cause: error.cause, afterUnknown: true }) : error;
 }
 
 /** The request itself is wrong, so it would be refused again. A broken connection can have the same code. */

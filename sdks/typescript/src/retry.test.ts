@@ -85,3 +85,16 @@ test("durations out of range are named", () => {
   for (const ms of [0, Number.NaN, Number.POSITIVE_INFINITY, -1])
     expect(() => checkedMs("timeoutMs", ms)).toThrow(/^timeoutMs must be/);
 });
+
+test.each([
+  ["resource_exhausted", "OVERLOADED", true],
+  ["unauthenticated", "UNAUTHENTICATED", true],
+  ["not_found", "NOT_FOUND", false],
+])(
+  "after a try without an answer, the outcome of a call that ends with %s is unknown: %s %s",
+  async (code, reason, outcomeUnknown) => {
+    const errors = [broken, new CorvoError("no", { code, reason })];
+    const call = repeat(() => Promise.reject(errors.shift()), policy({ tries: 2 }));
+    await expect(call).rejects.toMatchObject({ message: "no", code, reason, outcomeUnknown, retryable: false });
+  },
+);

@@ -1,4 +1,4 @@
-import { cancelled, toCorvoError } from "./errors.js";
+import { afterUnknown, cancelled, toCorvoError } from "./errors.js";
 
 /** Full jitter: a random wait between 0 and the doubling bound ("Exponential Backoff And Jitter", AWS Architecture Blog, 2015). */
 export interface Backoff {
@@ -37,6 +37,7 @@ export async function repeat<T>(
 ): Promise<T> {
   const { signal, closed } = policy;
   const untilMs = performance.now() + policy.timeoutMs;
+  let wasUnknown = false;
   for (let attempt = 0; ; attempt++) {
     for (const ended of [signal, closed]) if (ended?.aborted) throw cancelled(ended.reason);
     try {
@@ -45,7 +46,9 @@ export async function repeat<T>(
       const error = toCorvoError(thrown, signal?.aborted ? signal : closed);
       const again = error.reason !== "CANCELLED" && (error.retryable || error.outcomeUnknown);
       const waitMs = Math.max(error.retryAfterMs ?? 0, jitteredMs(attempt, policy.backoff));
-      if (!again || attempt + 1 >= policy.tries || performance.now() + waitMs >= untilMs) throw error;
+      if (!again || attempt + 1 >= policy.tries || performance.now() + waitMs >= untilMs)
+        throw wasUnknown ? afterUnknown(error) : error;
+      wasUnknown ||= error.outcomeUnknown;
       await pause(waitMs, signal, closed);
     }
   }

@@ -296,10 +296,9 @@ function part(requestId: string, name: string): string {
 
 /** A refusal of one of several requests, with the places in the whole list. */
 function inWholeList(error: CorvoError, before: number, enqueued: readonly Enqueued[]): CorvoError {
-  const { code, reason, retryAfterMs, cause } = error;
   const field = error.field?.replace(/^jobs\[(\d+)\]/, (_, i) => `jobs[${Number(i) + before}]`);
   const message = error.message.replace(/^job (\d+)/, (_, i) => `job ${Number(i) + before}`);
-  return new CorvoError(message, { code, reason, field, retryAfterMs, enqueued, cause });
+  return new CorvoError(message, { ...error, cause: error.cause, field, enqueued });
 }
 
 function enqueuedOf({ jobIds, outcomes }: { jobIds: string[]; outcomes: EnqueueOutcome[] }): Enqueued[] {

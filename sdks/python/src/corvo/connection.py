@@ -89,6 +89,7 @@ class Connection:
         path = f"/corvo.v1.{method}"
         until = time.monotonic() + (self.timeout if timeout is None else timeout)
         attempt = 0
+        was_unknown = False
         while True:
             try:
                 left = max(0.001, until - time.monotonic())
@@ -100,7 +101,11 @@ class Connection:
                 wait = self.backoff.wait(attempt, error.retry_after)
                 attempt += 1
                 if not again or attempt >= self.tries or time.monotonic() + wait >= until:
+                    # These refusals come before the server looks up the request ID: they say nothing of earlier tries.
+                    early = error.retryable or error.code in ("unauthenticated", "permission_denied")
+                    error.after_unknown = was_unknown and early
                     raise
+                was_unknown = was_unknown or error.outcome_unknown
             await self.wire.sleep(wait)
 
     def stream(

@@ -23,6 +23,7 @@ class CorvoError(Exception):
         retry_after: Seconds that the server asks to wait before another try. None: not said.
         enqueued: Only of `enqueue_many` and `enqueue_batch` with lists that took several requests: the jobs at the
             beginning of the list that were added.
+        after_unknown: The server refused the last try, but an earlier one may have taken effect.
     """
 
     def __init__(
@@ -40,6 +41,7 @@ class CorvoError(Exception):
         self.field = field
         self.retry_after = retry_after
         self.enqueued: list[Enqueued] = []
+        self.after_unknown = False
 
     @property
     def outcome_unknown(self) -> bool:
@@ -47,12 +49,12 @@ class CorvoError(Exception):
 
         False: nothing has happened.
         """
-        return self.reason in _UNKNOWN or self.code == "unknown"
+        return self.after_unknown or self.reason in _UNKNOWN or self.code == "unknown"
 
     @property
     def retryable(self) -> bool:
         """Whether nothing has happened, and the same call may succeed later."""
-        return self.reason in _LATER or (self.retry_after is not None and not self.outcome_unknown)
+        return not self.outcome_unknown and (self.reason in _LATER or self.retry_after is not None)
 
 
 class UnavailableError(CorvoError):
