@@ -1,9 +1,13 @@
 import type { Call } from "@corvo/transport";
 
+interface Shared {
+  readonly aborts: Set<() => void>;
+  over: boolean;
+}
+
 /** Runs parts of a call that can last for months. What a part registers is forgotten when it ends. */
 export class CallParts {
-  private readonly aborts = new Set<() => void>();
-  private over = false;
+  private readonly shared: Shared = { aborts: new Set(), over: false };
 
   constructor(private readonly whole: Call) {
     whole.onAbort(() => this.abort());
@@ -11,35 +15,68 @@ export class CallParts {
 
   /** Ends what waits in the parts that run, and in later ones. */
   abort(): void {
-    this.over = true;
-    for (const run of [...this.aborts]) run();
+    this.shared.over = true;
+    for (const run of [...this.shared.aborts]) run();
   }
 
   /** `principal`: for whom it runs. */
-  async run<T>(part: (call: Call) => Promise<T>, principal = this.whole.principal): Promise<T> {
-    const own = new Set<() => void>();
+  async run<T>(work: (call: Call) => Promise<T>, principal = this.whole.principal): Promise<T> {
+    const part = new Part(this.whole, this.shared, principal);
     try {
-      return await part(this.callFor(own, principal));
+      return await work(part);
     } finally {
-      for (const run of own) this.aborts.delete(run);
+      part.forget();
     }
   }
+}
 
-  private callFor(own: Set<() => void>, principal: unknown): Call {
-    const { aborts, whole } = this;
-    const isOver = (): boolean => this.over;
-    return Object.create(whole, {
-      principal: { value: principal },
-      peer: { value: whole.peer },
-      checkedRequest: { value: undefined },
-      aborted: { get: isOver },
-      onAbort: {
-        value(run: () => void) {
-          if (isOver()) return run();
-          own.add(run);
-          aborts.add(run);
-        },
-      },
-    }) as Call;
+/** The whole call with another principal and its own end. `Object.create` would give each part a new class in V8. */
+class Part implements Call {
+  private own: (() => void)[] | undefined;
+
+  constructor(
+    private readonly whole: Call,
+    private readonly shared: Shared,
+    public principal: unknown,
+  ) {}
+
+  get aborted(): boolean {
+    return this.shared.over;
+  }
+  onAbort(run: () => void): void {
+    if (this.shared.over) return run();
+    (this.own ??= []).push(run);
+    this.shared.aborts.add(run);
+  }
+  forget(): void {
+    if (this.own !== undefined) for (const run of this.own) this.shared.aborts.delete(run);
+  }
+
+  get method(): Call["method"] {
+    return this.whole.method;
+  }
+  get protocol(): Call["protocol"] {
+    return this.whole.protocol;
+  }
+  get rest(): Call["rest"] {
+    return this.whole.rest;
+  }
+  get peer(): string {
+    return this.whole.peer;
+  }
+  get deadlineMs(): number | undefined {
+    return this.whole.deadlineMs;
+  }
+  header(name: string): string | undefined {
+    return this.whole.header(name);
+  }
+  headers(): ReturnType<Call["headers"]> {
+    return this.whole.headers();
+  }
+  addHeader(name: string, value: string): void {
+    this.whole.addHeader(name, value);
+  }
+  addTrailer(name: string, value: string): void {
+    this.whole.addTrailer(name, value);
   }
 }

@@ -1,23 +1,17 @@
-import { type JobBrief, JobState } from "@corvo/engine";
-import {
-  encodeFetchBatchRequest,
-  FetchBatchJobReader,
-  FetchBatchResponseReader,
-} from "@corvo/gen/corvo/v1/worker_fast.js";
+import { encodeFetchBatchRequest } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { ReleaseRequestSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
-import { commandRule, JobIdReader, limits, textOf, Verb } from "@corvo/protocol";
+import { commandRule, limits, Verb } from "@corvo/protocol";
 import { type Call, checkRoomForResponse, refused } from "@corvo/transport";
 import type { Group } from "../group.js";
 import { fetchJobs } from "../native/fetch.js";
 import { validated } from "../rpc/commands.js";
 import { readsOf } from "../rpc/context.js";
 import { submit } from "../rpc/submit.js";
-import type { ReadAccess } from "../shards/interfaces.js";
 import { CallParts } from "./call-parts.js";
 import { codeqCaller } from "./caller.js";
+import { type Claimed, claimedIn, idOfClaimed } from "./claimed.js";
 import { wrong } from "./create.js";
 import { memoryOfFetch } from "./memory.js";
-import { repeatedText } from "./read-fields.js";
 import { commandOf, queueOf } from "./task.js";
 import { writtenToKeep } from "./written.js";
 
@@ -45,7 +39,7 @@ export class TaskClaims {
   constructor(private readonly group: Group) {}
 
   /** Leases tasks for the caller, and waits for the first one. Empty: none came in time. */
-  async claim(call: Call, wish: Wish): Promise<JobBrief[]> {
+  async claim(call: Call, wish: Wish): Promise<Claimed[]> {
     const commands = allowedCommands(call, wish.commands);
     checkRoomForResponse(call.principal);
     if (commands !== undefined) return lease(this.group, call, wish, commands.map(queueOf), wish.waitMs);
@@ -59,7 +53,7 @@ export class TaskClaims {
   }
 
   /** Queues can appear while it waits, so it looks again and again. */
-  private async any(call: Call, wish: Wish, namespace: string): Promise<JobBrief[]> {
+  private async any(call: Call, wish: Wish, namespace: string): Promise<Claimed[]> {
     const { readTurns, replica } = this.group;
     const untilMs = performance.now() + wish.waitMs;
     const looks = new CallParts(call);
@@ -135,7 +129,7 @@ async function lease(
   { leaseSeconds, count, bytesMax = Number.POSITIVE_INFINITY }: Wish,
   queues: readonly string[],
   waitMs: number,
-): Promise<JobBrief[]> {
+): Promise<Claimed[]> {
   const workerId = codeqCaller(call).rights.id;
   const leaseDuration = leaseSeconds > 0 ? leaseSeconds : group.options.codeq.defaultLeaseSeconds;
   const request = { queues: [...queues], workerId, count, leaseDuration: Math.min(leaseDuration, 86_400) };
@@ -153,44 +147,11 @@ async function lease(
   if (answer === undefined) return [];
   const jobs = claimedIn(answer, readsOf(group, call), workerId);
   const kept = call.aborted ? 0 : fitting(jobs, bytesMax);
-  for (const { id, fence } of jobs.splice(kept)) void giveBack(group, call, id, fence);
-  for (const job of jobs) group.codeqMetrics.taskClaimed(commandOf(job));
-  return jobs;
-}
-
-const response = new FetchBatchResponseReader();
-const fetched = new FetchBatchJobReader();
-const jobId = new JobIdReader();
-const queueName = repeatedText(textOf);
-const noTags = new Uint8Array(0);
-
-/** The leased jobs, without those that were cancelled or deleted meanwhile. */
-function claimedIn(answer: Uint8Array, reads: ReadAccess, workerId: string): JobBrief[] {
-  const { jobsCount, jobsStart, jobsEnd } = response.read(answer);
-  const jobs: JobBrief[] = [];
-  for (let i = 0; i < jobsCount; i++) {
-    const r = fetched.read(answer, jobsStart[i], jobsEnd[i]);
-    const lease = jobId.read(answer, r.jobIdStart, r.jobIdEnd) ? reads.leaseOfLive(jobId) : undefined;
-    if (lease === undefined) continue;
-    jobs.push({
-      id: textOf(answer, r.jobIdStart, r.jobIdEnd),
-      queue: queueName(answer, r.queueStart, r.queueEnd),
-      state: JobState.active,
-      payload: answer.subarray(r.payloadJsonStart, r.payloadJsonEnd),
-      tags: r.tagsJsonEnd === 0 ? noTags : answer.subarray(r.tagsJsonStart, r.tagsJsonEnd),
-      priority: lease.priority,
-      callbackUrl: lease.callbackUrl,
-      traceparent: textOf(answer, r.traceparentStart, r.traceparentEnd),
-      attempt: r.attempt,
-      maxRetries: r.maxRetries,
-      failuresTotal: lease.failuresTotal,
-      workerId,
-      fence: r.fence,
-      createdMs: jobId.createdMs,
-      startedMs: lease.startedMs,
-      failedMs: lease.failedMs,
-      leaseExpiresMs: lease.leaseExpiresMs,
-    });
+  for (const job of jobs.splice(kept)) void giveBack(group, call, idOfClaimed(job), job.fence);
+  for (let from = 0, to = 1; from < jobs.length; to++) {
+    if (to < jobs.length && jobs[to].traits === jobs[from].traits) continue;
+    group.codeqMetrics.taskClaimed(commandOf(jobs[from].traits), to - from);
+    from = to;
   }
   return jobs;
 }
@@ -199,10 +160,12 @@ function claimedIn(answer: Uint8Array, reads: ReadAccess, workerId: string): Job
 const taskBytes = 256;
 
 /** How many of these jobs fit, at least one. */
-function fitting(jobs: readonly JobBrief[], bytesMax: number): number {
+function fitting(jobs: readonly Claimed[], bytesMax: number): number {
   let bytes = 0;
-  for (const [i, { payload, tags, queue, workerId, callbackUrl }] of jobs.entries()) {
-    bytes += taskBytes + payload.length + tags.length + 3 * (queue.length + workerId.length + callbackUrl.length);
+  for (let i = 0; i < jobs.length; i++) {
+    const { tags, queue, workerId, callbackUrl } = jobs[i].traits;
+    const payloadBytes = jobs[i].payloadEnd - jobs[i].payloadStart;
+    bytes += taskBytes + payloadBytes + tags.length + 3 * (queue.length + workerId.length + callbackUrl.length);
     if (bytes > bytesMax) return Math.max(1, i);
   }
   return jobs.length;

@@ -142,12 +142,17 @@ export function wrong(message: string): RpcError {
   return refused("INVALID_VALUE", message);
 }
 
-function isCommand(command: string): boolean {
+export function isCommand(command: string): boolean {
   // biome-ignore lint/suspicious/noControlCharactersInRegex: they are what is refused
   return command.trim() !== "" && command.length <= shortCharsMax && !/[\u0000-\u001f\u007f]/.test(command);
 }
 
-function requestOf(task: NewTask, idempotencyKey: string, settings: CodeqSettings, nowMs: number): EnqueueRequestInit {
+export function requestOf(
+  task: NewTask,
+  idempotencyKey: string,
+  settings: CodeqSettings,
+  nowMs: number,
+): EnqueueRequestInit {
   const { command, webhook, priority, maxAttempts, traceParent = "", traceState = "" } = task;
   const queue = queueOf(command);
   if (!isCommand(command)) throw wrong("invalid command");

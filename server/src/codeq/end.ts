@@ -44,6 +44,8 @@ export interface Completion {
   result: string | Uint8Array;
 }
 
+export type JobId = NonNullable<ReturnType<typeof parseJobId>>;
+
 /** `FAILED` cancels the job, as Release does. */
 const releaseAccess = accessOf(WorkerService.method.release, restExtensions);
 const batchResponse = new AckBatchResponseReader();
@@ -123,18 +125,23 @@ export class TaskHolder {
    * Completes tasks with one command; the engine checks who holds them. Says of each whether it was completed. For the others,
    * `finish` has the answer.
    */
-  async completeTogether(call: Call, completions: readonly Completion[]): Promise<boolean[]> {
-    const { group } = this;
-    const { rights } = codeqCaller(call);
-    const workerId = rights.id;
-    // Without a name, the engine would accept the result for any worker.
-    if (workerId === "" || completions.length === 0) return [];
-    const reads = readsOf(group, call);
+  completeTogether(call: Call, completions: readonly Completion[]): Promise<boolean[]> {
+    const workerId = codeqCaller(call).rights.id;
     const items = completions.map(({ taskId, result }) => ({ jobId: jobIdOf(taskId), workerId, resultJson: result }));
     const ids = items.map(({ jobId }) => parseJobId(jobId));
+    return this.acknowledge(call, ids, written(encodeAckBatchRequest, { items }));
+  }
+
+  /** The same with the command. Each of its items must name the caller as the worker. `ids`: of their jobs. */
+  async acknowledge(call: Call, ids: readonly (JobId | undefined)[], request: Uint8Array): Promise<boolean[]> {
+    const { group } = this;
+    const { rights } = codeqCaller(call);
+    // Without a name, the engine would accept the result for any worker.
+    if (rights.id === "" || ids.length === 0) return [];
+    const reads = readsOf(group, call);
     const queues = ids.map((id) => id && reads.queueOfLive(id));
     if (!worksOn(rights, queues)) return [];
-    const answer = await executeBatch(group, call, Verb.ACK_BATCH, written(encodeAckBatchRequest, { items }));
+    const answer = await executeBatch(group, call, Verb.ACK_BATCH, request);
     if (answer === undefined) return [];
     const { outcomes } = batchResponse.read(answer);
     const nowMs = group.nowMs();

@@ -29,6 +29,8 @@ export class CodeqMetrics {
   private readonly commands = new Map(builtIn.map((command) => [queueOf(command), command]));
   /** By label. */
   private readonly tallies = new Map<string, Tally>();
+  /** Tasks that follow each other mostly have the same command. */
+  private last: { command: string; tally: Tally } | undefined;
   private readonly created = this.counter("codeq_task_created_total", "Added tasks", ["command"]);
   private readonly claimed = this.counter("codeq_task_claimed_total", "Delivered tasks", ["command"]);
   private readonly ended = this.counter("codeq_task_completed_total", "Ended tasks", ["command", "status"]);
@@ -56,11 +58,11 @@ export class CodeqMetrics {
     );
   }
 
-  taskCreated(command: string): void {
-    this.tallyOf(command).created++;
+  taskCreated(command: string, count = 1): void {
+    this.tallyOf(command).created += count;
   }
-  taskClaimed(command: string): void {
-    this.tallyOf(command).claimed++;
+  taskClaimed(command: string, count: number): void {
+    this.tallyOf(command).claimed += count;
   }
   taskEnded(command: string, status: "COMPLETED" | "FAILED", ms: number): void {
     this.tallyOf(command).ended[status].add(ms / 1000);
@@ -123,9 +125,11 @@ export class CodeqMetrics {
   }
 
   private tallyOf(command: string): Tally {
+    if (this.last?.command === command) return this.last.tally;
     const label = this.labelOf(command);
     let tally = this.tallies.get(label);
     if (tally === undefined) this.tallies.set(label, (tally = new Tally()));
+    this.last = { command, tally };
     return tally;
   }
 

@@ -7,6 +7,7 @@ import type { Group } from "../group.js";
 import { decode, encode } from "../rpc/messages.js";
 import { codeqCaller } from "./caller.js";
 import { TaskClaims } from "./claim.js";
+import { briefOf } from "./claimed.js";
 import { type NewTask, parseTime, TaskCreator, wrong } from "./create.js";
 import { TaskHolder } from "./end.js";
 import { findTask } from "./find-task.js";
@@ -57,13 +58,16 @@ export function taskRoutes(group: Group): Route[] {
     hot(method.claimTask, readClaim, async ({ commands, leaseSeconds, waitSeconds }, call) => {
       const waitMs = Math.min(Math.max(0, Math.min(waitSeconds, claimWaitMax)) * 1000, claimWaitMsMax);
       const [job] = await claims.claim(call, { commands, leaseSeconds, count: 1, waitMs });
-      return written(fast.encodeClaimTaskResponse, { found: job !== undefined, task: job && shown(call, job) });
+      return written(fast.encodeClaimTaskResponse, {
+        found: job !== undefined,
+        task: job && shown(call, briefOf(job)),
+      });
     }),
     direct(method.claimTasks, async ({ count, commands, leaseSeconds }, call) => {
       if (count < 1) throw wrong("invalid body");
       if (count > claimMax) throw wrong(`count exceeds maximum of ${claimMax}`);
       const jobs = await claims.claim(call, { commands, leaseSeconds, count, waitMs: 0 });
-      const tasks = jobs.map((job) => shown(call, job));
+      const tasks = jobs.map((job) => shown(call, briefOf(job)));
       return written(fast.encodeClaimTasksResponse, { found: tasks.length > 0, tasks });
     }),
     direct(method.heartbeatTask, async ({ id, extendSeconds }, call) => {

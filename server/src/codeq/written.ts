@@ -25,3 +25,10 @@ export function writtenEvent<T>(field: { number: number }, encoder: Encoder<T>, 
   endMessage(writer, at);
   return writer.copy();
 }
+
+/** Appends fields that are written already. */
+export function putAll(w: Writer, fields: Uint8Array): void {
+  w.ensure(fields.length);
+  w.buf.set(fields, w.pos);
+  w.pos += fields.length;
+}

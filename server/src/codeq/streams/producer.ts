@@ -1,21 +1,23 @@
 import { type CreateAckInit, encodeCreateAck, encodeCreateAckBatch } from "@corvo/gen/producerpb/producer_fast.js";
 import {
   type CreateTask,
+  type CreateTaskBatch,
   type ProducerEvent,
   ProducerEventSchema,
   ServerEventSchema,
 } from "@corvo/gen/producerpb/producer_pb.js";
-import { isUtf8Range } from "@corvo/protocol";
+import { isUtf8Range, Verb } from "@corvo/protocol";
 import { type BidiHandler, type Call, type MessageSink, refused } from "@corvo/transport";
 import type { Group } from "../../group.js";
 import { streamAccess } from "../access.js";
-import { answerTheRest } from "../batch.js";
+import { answerTheRest, executeBatch } from "../batch.js";
 import type { CodeqCaller } from "../caller.js";
 import { type NewTask, TaskCreator } from "../create.js";
 import { taskIdOf } from "../ids.js";
 import { writtenEvent } from "../written.js";
+import { encodeAdded, type PlainTasks, readPlainTasks } from "./plain-batches.js";
 import { batchMax, readTaskBatch } from "./read-batches.js";
-import { refusalText, type Sent, Session } from "./session.js";
+import { refusalText, type Sent, Session, type Work } from "./session.js";
 
 type Answer = Sent<typeof ServerEventSchema>;
 
@@ -49,6 +51,11 @@ class ProducerSession extends Session<typeof ProducerEventSchema, typeof ServerE
 
   protected readFast = readTaskBatch;
 
+  protected readPlain(bytes: Uint8Array): Work<typeof ServerEventSchema> | undefined {
+    const plain = readPlainTasks(bytes, this.group.options.codeq);
+    return plain && { items: plain.seqs.length, waits: false, run: (call) => this.createPlain(plain, bytes, call) };
+  }
+
   protected waits(): boolean {
     return false;
   }
@@ -56,15 +63,15 @@ class ProducerSession extends Session<typeof ProducerEventSchema, typeof ServerE
   protected async handle({ event }: ProducerEvent, call: Call): Promise<Answer | undefined> {
     switch (event.case) {
       case "create": {
-        const ack = this.limited([event.value])?.[0] ?? (await this.create(event.value, call));
+        const ack = this.limited([event.value.seq])?.[0] ?? (await this.create(event.value, call));
         return writtenEvent(field.createAck, encodeCreateAck, ack);
       }
       case "createBatch": {
         const { tasks } = event.value;
         if (tasks.length === 0) return undefined;
         if (tasks.length > batchMax) return problem("InvalidArgument", `batch size exceeds maximum of ${batchMax}`);
-        const acks = this.limited(tasks) ?? (await this.createAll(tasks, call));
-        return writtenEvent(field.createAckBatch, encodeCreateAckBatch, { acks });
+        const acks = this.limited(tasks.map(({ seq }) => seq)) ?? (await this.createAll(tasks, call));
+        return ackBatch(acks);
       }
       case "hello":
         return problem("FailedPrecondition", "already-authenticated");
@@ -74,12 +81,30 @@ class ProducerSession extends Session<typeof ProducerEventSchema, typeof ServerE
   }
 
   /** Counts tasks like the jobs of EnqueueBatch. Undefined: they are within the rate limit. */
-  private limited(tasks: readonly CreateTask[]): CreateAckInit[] | undefined {
+  private limited(seqs: readonly (number | bigint)[]): CreateAckInit[] | undefined {
     const { caller, stream, access } = this;
     if (!caller?.hasRateLimit) return undefined;
     const header = (name: string): string | undefined => stream.header(name);
-    const refusal = this.group.guard.limits.spend(caller, access, tasks.length, header, stream.peer);
-    return refusal && tasks.map(({ seq }) => ({ seq, errorMessage: refusal.message }));
+    const refusal = this.group.guard.limits.spend(caller, access, seqs.length, header, stream.peer);
+    return refusal && seqs.map((seq) => ({ seq, errorMessage: refusal.message }));
+  }
+
+  private async createPlain({ request, seqs, kinds }: PlainTasks, bytes: Uint8Array, call: Call): Promise<Answer> {
+    const limited = this.limited(seqs);
+    if (limited !== undefined) return ackBatch(limited);
+    let answer: Uint8Array | undefined;
+    try {
+      answer = await executeBatch(this.group, call, Verb.ENQUEUE_BATCH, request);
+    } catch (cause) {
+      const errorMessage = refusalText(cause);
+      return ackBatch(seqs.map((seq) => ({ seq, errorMessage })));
+    }
+    if (answer === undefined) {
+      const { tasks } = this.read(bytes).event.event.value as CreateTaskBatch;
+      return ackBatch(await this.createAll(tasks, call));
+    }
+    for (const { command, count } of kinds) this.group.codeqMetrics.taskCreated(command, count);
+    return writtenEvent(field.createAckBatch, encodeAdded, { seqs, answer });
   }
 
   private async createAll(tasks: readonly CreateTask[], call: Call): Promise<CreateAckInit[]> {
@@ -126,6 +151,10 @@ function newTask(task: CreateTask): NewTask | string {
     traceParent,
     traceState,
   };
+}
+
+function ackBatch(acks: CreateAckInit[]): Answer {
+  return writtenEvent(field.createAckBatch, encodeCreateAckBatch, { acks });
 }
 
 function added({ seq }: CreateTask, jobId: string): CreateAckInit {

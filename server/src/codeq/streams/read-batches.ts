@@ -69,10 +69,15 @@ export function readResultBatch(bytes: Uint8Array): WorkerEvent | undefined {
 }
 
 /** Reads an event that consists of this field alone. */
-function readField<T>(bytes: Uint8Array, field: { number: number }, read: (body: Uint8Array) => T): T | undefined {
+export function readField<T>(
+  bytes: Uint8Array,
+  field: { number: number },
+  read: (body: Uint8Array) => T,
+): T | undefined {
   if (bytes[0] !== ((field.number << 3) | 2)) return undefined;
   try {
-    const event = new BinaryReader(bytes.subarray(1));
+    // Views of a `Buffer` take several times as long to make.
+    const event = new BinaryReader(new Uint8Array(bytes.buffer, bytes.byteOffset + 1, bytes.length - 1));
     const body = event.bytes();
     return event.pos === event.len ? read(body) : undefined;
   } catch {

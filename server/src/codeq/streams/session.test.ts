@@ -11,6 +11,7 @@ class Greeted extends Session<typeof EmptySchema, typeof EmptySchema> {
     { isOfCorvo: true } as CodeqCaller,
     new Uint8Array(),
   ];
+  protected readPlain = () => undefined;
   protected readFast = () => undefined;
   protected handle = async () => undefined;
   protected waits = () => false;

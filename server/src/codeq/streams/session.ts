@@ -22,6 +22,15 @@ const helloMs = 10_000;
 /** An answer, or its bytes. */
 export type Sent<Answer extends DescMessage> = MessageInitShape<Answer> | Uint8Array;
 
+/** An event that was read. */
+export interface Work<Answer extends DescMessage> {
+  /** Number of items in its lists. */
+  items: number;
+  /** True: its answer can take as long as the stream. */
+  waits: boolean;
+  run(call: Call): Promise<Sent<Answer> | undefined>;
+}
+
 /** What both streams have in common: the first event authenticates, all others are handled side by side. */
 export abstract class Session<Event extends DescMessage, Answer extends DescMessage> implements BidiStream {
   protected caller: CodeqCaller | undefined;
@@ -52,6 +61,8 @@ export abstract class Session<Event extends DescMessage, Answer extends DescMess
 
   /** Returns the caller and the answer to its first event, or throws why the stream must end. */
   protected abstract hello(event: MessageShape<Event>): Promise<[CodeqCaller, Sent<Answer>]>;
+  /** For the most frequent events, which need no message objects. Undefined: it is another one. */
+  protected abstract readPlain(bytes: Uint8Array): Work<Answer> | undefined;
   /** Undefined: protobuf-es has to read it. */
   protected abstract readFast(bytes: Uint8Array): MessageShape<Event> | undefined;
   protected abstract handle(event: MessageShape<Event>, call: Call): Promise<Sent<Answer> | undefined>;
@@ -60,13 +71,12 @@ export abstract class Session<Event extends DescMessage, Answer extends DescMess
 
   message(bytes: Uint8Array): void | Promise<void> {
     const own = bytes.slice();
-    const event = this.readFast(own) ?? decode(this.events, own);
-    const items = limitTexts(this.events, event);
-    if (this.caller === undefined) return this.begin(event);
+    if (this.caller === undefined) return this.begin(this.read(own).event);
+    const { items, waits, run } = this.readPlain(own) ?? this.workOf(own);
     const refusal = this.caller.isOfCorvo ? this.group.guard.refused(this.caller, this.access) : undefined;
     if (refusal !== undefined) throw refusal;
     this.caller.identity.used = true;
-    const set = this.waits(event) ? this.waiting : this.busy;
+    const set = waits ? this.waiting : this.busy;
     if (set === this.waiting && bytes.length > waitingBytesMax)
       throw refused("TOO_LARGE", `a request for tasks is longer than ${waitingBytesMax} bytes`);
     if (set.size >= waitingMax) throw refused("OVERLOADED", `more than ${waitingMax} events wait for tasks`);
@@ -78,7 +88,7 @@ export abstract class Session<Event extends DescMessage, Answer extends DescMess
     const size = set === this.busy ? bytes.length : 0;
     this.busyBytes += size;
     const work: Promise<void> = (set === this.busy ? this.busyParts : this.waitingParts)
-      .run((call) => this.answer(event, call), this.caller)
+      .run((call) => this.answer(run, call), this.caller)
       .finally(() => {
         set.delete(work);
         this.busyBytes -= size;
@@ -98,6 +108,16 @@ export abstract class Session<Event extends DescMessage, Answer extends DescMess
     this.leave();
   }
 
+  protected read(bytes: Uint8Array): { event: MessageShape<Event>; items: number } {
+    const event = this.readFast(bytes) ?? decode(this.events, bytes);
+    return { event, items: limitTexts(this.events, event) };
+  }
+
+  private workOf(bytes: Uint8Array): Work<Answer> {
+    const { event, items } = this.read(bytes);
+    return { items, waits: this.waits(event), run: (call) => this.handle(event, call) };
+  }
+
   private async begin(event: MessageShape<Event>): Promise<void> {
     const [caller, answer] = await this.hello(event);
     clearTimeout(this.nameless);
@@ -109,9 +129,9 @@ export abstract class Session<Event extends DescMessage, Answer extends DescMess
     await this.send(answer);
   }
 
-  private async answer(event: MessageShape<Event>, call: Call): Promise<void> {
+  private async answer(run: Work<Answer>["run"], call: Call): Promise<void> {
     try {
-      const answer = await this.handle(event, call);
+      const answer = await run(call);
       if (answer !== undefined) await this.send(answer);
     } catch (cause) {
       if (!(cause instanceof RpcError))

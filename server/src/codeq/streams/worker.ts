@@ -1,10 +1,10 @@
 import type { DescMethod } from "@bufbuild/protobuf";
-import type { JobBrief } from "@corvo/engine";
 import { TaskService } from "@corvo/gen/codeq/v1/task_pb.js";
 import * as fast from "@corvo/gen/workerpb/worker_fast.js";
 import {
   type Ready,
   type Result,
+  type ResultBatch,
   ServerEventSchema,
   type WorkerEvent,
   WorkerEventSchema,
@@ -26,13 +26,13 @@ import { CallParts } from "../call-parts.js";
 import { CodeqCaller } from "../caller.js";
 import { pause, TaskClaims } from "../claim.js";
 import { TaskHolder } from "../end.js";
-import { jobIdOf, taskIdOf } from "../ids.js";
+import { jobIdOf } from "../ids.js";
 import { checkOutcomes } from "../outcomes.js";
-import { attemptsOf, commandOf, tagsOf, turned } from "../task.js";
-import { wholeSeconds } from "../times.js";
-import { writtenEvent } from "../written.js";
+import { putAll, writtenEvent } from "../written.js";
+import { type PlainResults, readPlainResults } from "./plain-batches.js";
 import { batchMax, readResultBatch } from "./read-batches.js";
-import { refusalText, type Sent, Session } from "./session.js";
+import { refusalText, type Sent, Session, type Work } from "./session.js";
+import { encodeTasks } from "./write-tasks.js";
 
 type Answer = Sent<typeof ServerEventSchema>;
 
@@ -89,6 +89,11 @@ class WorkerSession extends Session<typeof WorkerEventSchema, typeof ServerEvent
 
   protected readFast = readResultBatch;
 
+  protected readPlain(bytes: Uint8Array): Work<typeof ServerEventSchema> | undefined {
+    const plain = readPlainResults(bytes, this.caller!.rights.id);
+    return plain && { items: plain.ids.length, waits: false, run: (call) => this.completePlain(plain, bytes, call) };
+  }
+
   protected waits({ event }: WorkerEvent): boolean {
     return event.case === "ready";
   }
@@ -96,7 +101,7 @@ class WorkerSession extends Session<typeof WorkerEventSchema, typeof ServerEvent
   protected async handle({ event }: WorkerEvent, call: Call): Promise<Answer | undefined> {
     if (event.case === "hello") return problem("FailedPrecondition", "already-authenticated");
     if (event.case === undefined) return problem("InvalidArgument", "unknown-event");
-    if (!needs[event.case](this.caller!)) return problem("PermissionDenied", "missing scope");
+    if (!needs[event.case](this.caller!)) return missingScope;
     switch (event.case) {
       case "ready":
         return this.ready(event.value, call);
@@ -106,9 +111,7 @@ class WorkerSession extends Session<typeof WorkerEventSchema, typeof ServerEvent
         const { results } = event.value;
         if (results.length === 0) return undefined;
         if (results.length > batchMax) return problem("InvalidArgument", `batch size exceeds maximum of ${batchMax}`);
-        return writtenEvent(field.resultAckBatch, fast.encodeResultAckBatch, {
-          acks: await this.results(results, call),
-        });
+        return ackBatch(await this.results(results, call));
       }
       case "nack": {
         const { taskId, delaySeconds, reason } = event.value;
@@ -144,9 +147,10 @@ class WorkerSession extends Session<typeof WorkerEventSchema, typeof ServerEvent
         // While the server stops, fetches do not wait. Without a pause, nothing else would ever run again.
         if (jobs.length === 0 && performance.now() - startMs < retryMs) await attempts.run(rest);
         if (jobs.length === 0) continue;
-        const tasks = jobs.map((job) => this.task(job));
-        if (count > 1) return writtenEvent(field.taskBatch, fast.encodeTaskBatch, { tasks });
-        return writtenEvent(field.task, fast.encodeTaskAssignment, { task: tasks[0] });
+        return writtenEvent(count > 1 ? field.taskBatch : field.task, encodeTasks, {
+          jobs,
+          tenant: this.caller!.tenant,
+        });
       } catch (cause) {
         // A client can open many streams: if each had thousands of events that try again, they would take all memory.
         if (!(cause instanceof RpcError) || cause.reason === "TOO_MANY_STREAMS") throw cause;
@@ -156,6 +160,26 @@ class WorkerSession extends Session<typeof WorkerEventSchema, typeof ServerEvent
       }
     }
     return undefined;
+  }
+
+  private async completePlain(
+    { request, ids, accepted }: PlainResults,
+    bytes: Uint8Array,
+    call: Call,
+  ): Promise<Answer> {
+    if (!needs.resultBatch(this.caller!)) return missingScope;
+    const read = (): Result[] => (this.read(bytes).event.event.value as ResultBatch).results;
+    let completed: boolean[];
+    try {
+      completed = await this.holder.acknowledge(call, ids, request);
+    } catch (cause) {
+      const errorMessage = refusalText(cause);
+      return ackBatch(read().map(({ taskId }) => ({ taskId, errorMessage })));
+    }
+    if (completed.length > 0 && !completed.includes(false)) return writtenEvent(field.resultAckBatch, putAll, accepted);
+    const results = read();
+    const acks = results.map(({ taskId }, at) => (completed[at] ? { taskId, ok: true } : undefined));
+    return ackBatch(await answerTheRest<Acknowledged>(this.group, call, acks, (at) => this.result(results[at], call)));
   }
 
   /** Plain completions share one command, unless another result of their task comes before them. */
@@ -199,32 +223,6 @@ class WorkerSession extends Session<typeof WorkerEventSchema, typeof ServerEvent
       await this.holder.finish(call, taskId, ending);
     });
   }
-
-  private task(job: JobBrief): fast.TaskInit {
-    const tags = tagsOf(job);
-    const { attempts, maxAttempts } = attemptsOf(job, tags);
-    return {
-      id: taskIdOf(job.id),
-      command: commandOf(job, tags),
-      payload: job.payload,
-      priority: turned(job.priority),
-      webhook: job.callbackUrl,
-      maxAttempts,
-      status: "IN_PROGRESS",
-      workerId: job.workerId,
-      leaseUntil: wholeSeconds(job.leaseExpiresMs),
-      attempts,
-      tenantId: this.caller!.tenant,
-      createdAt: timestamp(job.createdMs),
-      updatedAt: timestamp(job.startedMs),
-    };
-  }
-}
-
-/** Without the BigInt of protobuf-es. */
-function timestamp(ms: number): { seconds: number; nanos: number } {
-  const seconds = Math.floor(ms / 1000);
-  return { seconds, nanos: (ms - seconds * 1000) * 1_000_000 };
 }
 
 interface Acknowledged {
@@ -233,6 +231,10 @@ interface Acknowledged {
   errorMessage?: string;
   appliedDelaySeconds?: number;
   dlq?: boolean;
+}
+
+function ackBatch(acks: Acknowledged[]): Answer {
+  return writtenEvent(field.resultAckBatch, fast.encodeResultAckBatch, { acks });
 }
 
 async function acknowledged(taskId: string, run: () => Promise<Partial<Acknowledged> | void>): Promise<Acknowledged> {
@@ -251,6 +253,8 @@ function isPlain({ status, resultJson, error }: Result): boolean {
 function problem(code: string, message: string): Answer {
   return { event: { case: "error", value: { code, message } } };
 }
+
+const missingScope = problem("PermissionDenied", "missing scope");
 
 const strict = new TextDecoder("utf-8", { fatal: true });
 
