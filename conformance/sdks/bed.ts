@@ -74,6 +74,12 @@ export class Bed {
     return Date.parse(job.lease_expires_at);
   }
 
+  /** How many jobs of a queue are pending. */
+  async pending(queue: string): Promise<number> {
+    const queues = (await (await this.call("GET", "queues")).json()) as { name: string; pending: number }[];
+    return queues.find(({ name }) => name === queue)?.pending ?? 0;
+  }
+
   /** How many fetches wait for jobs. */
   async waitingFetches(): Promise<number> {
     const counts = await Promise.all(this.servers.filter(({ runs }) => runs).map((one) => one.waitingFetches()));

@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Rest } from "../../server/test/rest.js";
+import { type Bug, Planted } from "./busy-bugs.js";
 import type { Driver, DriverEvent } from "./driver.js";
-import { type Bug, Planted } from "./plants.js";
 import { aligned } from "./report.js";
 import { startDriver } from "./suite.js";
 
@@ -53,7 +53,7 @@ export class Busy {
   /** `urls`: of the servers, with commas between. With `bug`, the SDK has one. */
   static async start(sdk: string, urls: string, bug?: Bug): Promise<Busy> {
     const busy = new Busy(sdk, `busy-${sdk}`);
-    const driver = await startDriver(sdk, undefined, (event) => busy.happened(event));
+    const driver = await startDriver(sdk, { heard: (event) => busy.happened(event) });
     busy.driver = bug ? new Planted(driver, bug) : driver;
     await busy.must("connect", { url: urls });
     const options = { signals: false, concurrency: 20, leaseSeconds: 5, shutdownTimeoutMs: 5000 };

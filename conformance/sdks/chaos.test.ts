@@ -5,7 +5,7 @@ import { startProcess } from "../../server/test/process.js";
 import { Rest } from "../../server/test/rest.js";
 import { documented, leaderOf, nodesOf, voting } from "../test/cluster/nodes.js";
 import { accountTable, Busy } from "./busy.js";
-import { busyBugs } from "./plants.js";
+import { busyBugs } from "./busy-bugs.js";
 import { FaultyProxy } from "./proxy.js";
 import { killLeaders, storm } from "./storm.js";
 import { sdkNames } from "./suite.js";

@@ -17,16 +17,17 @@ export async function main(argv: readonly string[]): Promise<number> {
       plant: { type: "string" },
     },
   });
-  const drivers = values.driver?.split(",") ?? driverNames();
   if (values.plant !== undefined && !(values.plant in plants)) {
     process.stderr.write(`error: unknown bug "${values.plant}"\nhint:  ${Object.keys(plants).join(", ")}\n`);
     return 2;
   }
+  const plant = values.plant === undefined ? undefined : plants[values.plant];
+  const drivers = values.driver?.split(",") ?? (plant ? [plant.sdk] : driverNames());
   const report = await runSuite({
     drivers,
     text: values.text,
     nodes: values.cluster ? 3 : 1,
-    plant: values.plant === undefined ? undefined : plants[values.plant],
+    plant,
     onWrong: (driver, name, why) => process.stderr.write(`${driver}: ${name}\n    ${why}\n`),
     log: values.verbose ? (line) => process.stderr.write(`${line}\n`) : undefined,
   });

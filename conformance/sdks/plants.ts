@@ -1,105 +1,69 @@
-import type { Answer, Driver, DriverEvent } from "./driver.js";
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { basename, join } from "node:path";
+import { fileURLToPath } from "node:url";
 
-type Args = Record<string, unknown>;
-
-/** A bug as an SDK could have it. */
-export interface Bug {
-  /** What the SDK does wrong. */
-  what: string;
-  request?: (verb: string, args: Args) => Args;
-  answer?: (verb: string, answer: Answer) => Answer;
-}
-
-/** A bug that the cases must notice. */
-export interface Plant extends Bug {
-  /** Text in the names of cases that notice it. */
+/** A bug in the code of an SDK, which the cases must notice. */
+export interface Plant {
+  sdk: string;
+  /** From the root of the repository. */
+  file: string;
+  /** Text that the file has exactly once, and what replaces it. */
+  right: string;
+  wrong: string;
+  /** The name of a case that fails with the bug, and how it fails. */
   noticedBy: string;
+  why: RegExp;
 }
 
 export const plants: Readonly<Record<string, Plant>> = {
-  "no-fence": {
-    what: "acknowledges without the fence of its lease",
-    noticedBy: "somebody else has now",
-    request: (verb, { fence, ...args }) => (verb === "ack" || verb === "fail" ? args : { fence, ...args }),
+  "new-request-id": {
+    sdk: "go",
+    file: "sdks/go/client.go",
+    right: "got, err := m(ctx, connect.NewRequest(request))",
+    wrong: `if r, ok := any(request).(*corvov1.EnqueueRequest); ok { r.RequestId = newRequestID() }
+      got, err := m(ctx, connect.NewRequest(request))`,
+    noticedBy: "faults: a job is added once when it is stored and its answer is lost",
+    why: /fetch: \.jobs is \[.*"payload":1.*"payload":1/,
   },
-  "backoff-in-seconds": {
-    what: "sends the base of the back-off in another unit",
-    noticedBy: "linear back-off",
-    request: (_verb, args) => {
-      const options = args.options as Args | undefined;
-      if (options?.backoffBaseMs === undefined) return args;
-      return { ...args, options: { ...options, backoffBaseMs: Number(options.backoffBaseMs) * 1000 } };
-    },
+  "discard-is-retried": {
+    sdk: "python",
+    file: "sdks/python/src/corvo/reports.py",
+    right: "final=isinstance(outcome, Discard),",
+    wrong: "final=False,",
+    noticedBy: "workers: the outcome discard ends the job",
+    why: /job: \.state is "retrying", not "dead"/,
   },
-  "duplicates-look-new": {
-    what: "does not say that a unique key was held",
-    noticedBy: "unique: while the holder",
-    answer: (verb, answer) =>
-      verb === "enqueue" && "result" in answer ? { result: { ...(answer.result as Args), duplicate: false } } : answer,
-  },
-  "retry-without-id": {
-    what: "sends a repeated request with a new request id",
-    noticedBy: "a request id adds one job",
-    request: (_verb, { requestId: _, ...args }) => {
-      const { requestId: _id, ...options } = (args.options ?? {}) as Args;
-      return args.options === undefined ? args : { ...args, options };
-    },
+  "ack-without-fence": {
+    sdk: "typescript",
+    // The bundle is what Node loads. The line comes from `src/acks.ts`.
+    file: "sdks/typescript/dist/index.mjs",
+    right: "jobId: delivery.job.id, fence: delivery.job.fence }",
+    wrong: "jobId: delivery.job.id }",
+    noticedBy: "workers: a late return does not end the lease of another worker with the same ID",
+    why: /job: \.state is "completed", not "active"/,
   },
 };
 
-/** Bugs that the account of a busy SDK must show, with what it says. `leavesOpen`: a job never ends. */
-export const busyBugs: readonly (Bug & { shown: RegExp; leavesOpen?: true })[] = [
-  {
-    what: "adds a job twice",
-    shown: /^there are \d+ jobs, but \d+ were added$/,
-    request(verb, args) {
-      const jobs = args.jobs as unknown[];
-      return verb === "enqueueMany" ? { ...args, jobs: [...jobs, jobs[0]] } : args;
-    },
-    answer(verb, answer) {
-      if (verb !== "enqueueMany" || "error" in answer) return answer;
-      return { result: { jobs: (answer.result as { jobs: unknown[] }).jobs.slice(0, -1) } };
-    },
-  },
-  {
-    what: "acknowledges with the result of another job",
-    shown: /^job_\w+ has the result 8, not 7$/,
-    request: (verb, args) => (verb === "finish" && returned(args) === 7 ? { ...args, outcome: { return: 8 } } : args),
-  },
-  {
-    what: "forgets a job in hand",
-    shown: /^job_\w+ is active$/,
-    leavesOpen: true,
-    request: (verb, args) => (verb === "finish" && returned(args) === 7 ? { ...args, run: "none" } : args),
-  },
-];
+/** What `prepare` of a driver gets: see DRIVER.md. */
+export interface Patch {
+  original: string;
+  patched: string;
+  folder: string;
+}
 
-const returned = ({ outcome }: Args): unknown => (outcome as Args).return;
+/** Writes the file with the bug into a temporary folder. The checkout does not change. */
+export function writePatch({ file, right, wrong }: Plant): Patch {
+  const original = fileURLToPath(new URL(`../../${file}`, import.meta.url));
+  const parts = readFileSync(original, "utf8").split(right);
+  if (parts.length !== 2)
+    throw new Error(`the bug cannot be planted: ${file} has "${right}" ${parts.length - 1} times; update plants.ts`);
+  const folder = mkdtempSync(join(tmpdir(), "corvo-plant-"));
+  const patched = join(folder, basename(file));
+  writeFileSync(patched, parts.join(wrong));
+  return { original, patched, folder };
+}
 
-/** A driver with a bug. */
-export class Planted implements Driver {
-  readonly name: string;
-  readonly verbs?: ReadonlySet<string>;
-
-  constructor(
-    private readonly driver: Driver,
-    private readonly bug: Bug,
-  ) {
-    this.name = driver.name;
-    this.verbs = driver.verbs;
-  }
-
-  async request(verb: string, args: Args): Promise<Answer> {
-    const answer = await this.driver.request(verb, this.bug.request?.(verb, args) ?? args);
-    return this.bug.answer?.(verb, answer) ?? answer;
-  }
-  event(wanted: Args, withinMs: number): Promise<DriverEvent> {
-    return this.driver.event(wanted, withinMs);
-  }
-  forget(): void {
-    this.driver.forget();
-  }
-  close(): Promise<void> {
-    return this.driver.close();
-  }
+export function removePatch({ folder }: Patch): void {
+  rmSync(folder, { recursive: true, force: true });
 }

@@ -26,12 +26,18 @@ const own: Record<string, (player: Player, args: Args) => Promise<unknown>> = {
   advance: ({ bed, scope }, { ms, value = ms, less = 0, settle = false }) =>
     bed.advance(Number(value) - Number(less), settle === true).then((nowMs) => (scope.nowMs = nowMs)),
   /** Waits for an event of the driver. */
-  event: ({ driver }, { withinMs = eventMs, ...wanted }) => driver.event(wanted, Number(withinMs)),
+  async event({ driver, workers }, { withinMs = eventMs, ...wanted }) {
+    const event = await driver.event(wanted, Number(withinMs));
+    if (event.event === "stopped") workers.delete(String(event.worker));
+    return event;
+  },
   /** Waits in real time, where a thing must not happen. */
   pause: (_, { value }) => sleep(Number(value)),
   /** Waits until a heartbeat has come for a job since the clock was moved. The driver is not asked. */
   renewed: ({ bed, scope }, { id }) =>
     until("the lease is not renewed", async () => (await bed.leaseEndMs(String(id))) >= scope.nowMs + renewalMs),
+  /** Waits until a queue has a pending job. The driver is not asked. */
+  stored: ({ bed }, { queue }) => until("no job is stored", async () => (await bed.pending(String(queue))) > 0),
   /** Waits until the server has noticed the end of all fetches. */
   noFetchWaits: ({ bed }) => until("a fetch still waits", async () => (await bed.waitingFetches()) === 0),
   /** Ends what `block` has begun. */
@@ -44,6 +50,8 @@ const own: Record<string, (player: Player, args: Args) => Promise<unknown>> = {
   },
   /** Kills the leader's process. A single node does not play such cases. */
   killLeader: ({ bed }) => bed.killLeader(),
+  /** Sends a request and goes on without its answer. A later step `answer` waits for that. */
+  begin: async (player, args) => player.begin(args),
   /** Adds a job and brings it into a state. */
   make: (player, args) => player.make(args),
 };
@@ -53,7 +61,7 @@ async function until(otherwise: string, holds: () => Promise<boolean>): Promise<
     if (performance.now() > untilMs) throw new Error(otherwise);
 }
 
-export const ownVerbs: ReadonlySet<string> = new Set([...Object.keys(own), "do"]);
+export const ownVerbs: ReadonlySet<string> = new Set([...Object.keys(own), "do", "answer"]);
 
 /** Plays a case with a driver. Returns why it failed; undefined: everything was as expected. */
 export async function play(one: Case, driver: Driver, bed: Bed): Promise<string | undefined> {
@@ -88,10 +96,12 @@ export async function play(one: Case, driver: Driver, bed: Bed): Promise<string 
 }
 
 class Player {
-  private readonly workers = new Set<string>();
+  /** Those that have not stopped yet. */
+  readonly workers = new Set<string>();
   /** Paths of what does not end with its queue. */
   readonly made = new Set<string>();
   readonly duplicatesBefore: number;
+  private begun: Promise<Answer> | undefined;
   /** A handler blocks as long as this file exists: a blocked driver reads no requests. */
   private readonly blocking = join(tmpdir(), `corvo-block-${randomUUID()}`);
 
@@ -131,7 +141,13 @@ class Player {
     return { reason: all.join("|"), field: (filled(field, this.scope) ?? undefined) as string | undefined };
   }
 
+  /** `{ verb, … }`, as for `do`. */
+  begin(args: Args): void {
+    this.begun = this.request("do", args);
+  }
+
   private request(verb: string, args: Args): Promise<Answer> {
+    if (verb === "answer") return this.begun ?? Promise.reject(new Error("no request has begun"));
     if (verb === "do") {
       const { verb: named, ...more } = args;
       return this.request(String(named), more);

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { readCases } from "./case.js";
-import { plants } from "./plants.js";
+import { plants, writePatch } from "./plants.js";
 import { table } from "./report.js";
 import { driverNames, runSuite, type Suite, sdkNames } from "./suite.js";
 
@@ -35,18 +35,19 @@ test(
     }),
 );
 
-/** Each SDK has one of the bugs, in turn. */
-const planted = Object.entries(plants).map(([name, plant], i) => ({
-  name,
-  plant,
-  sdk: sdkNames()[i % sdkNames().length],
-}));
-
-test.each(planted)(
-  "the suite notices the bug $name in the SDK for $sdk",
+test.each(Object.entries(plants))(
+  "a case passes, and fails when its SDK has the bug %s",
   { timeout: 300_000 },
-  async ({ plant, sdk }) => {
-    const [outcome] = await runSuite({ drivers: [sdk], text: plant.noticedBy, plant });
-    expect(outcome.wrong).not.toEqual([]);
+  async (_, plant) => {
+    const suite = { drivers: [plant.sdk], text: plant.noticedBy };
+    expect(await runSuite(suite)).toMatchObject([{ passed: 1, wrong: [] }]);
+    const wrong = [{ name: plant.noticedBy, why: expect.stringMatching(plant.why) }];
+    expect(await runSuite({ ...suite, plant })).toMatchObject([{ passed: 0, wrong }]);
   },
 );
+
+test("a bug is not planted in code that has changed", () => {
+  const plant = { ...plants["new-request-id"], right: "a line that is gone" };
+  expect(() => writePatch(plant)).toThrow(/cannot be planted: sdks\/go\/client.go has .* 0 times/);
+  expect(() => writePatch({ ...plant, right: "func " })).toThrow(/cannot be planted: .* \d\d times/);
+});

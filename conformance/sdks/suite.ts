@@ -3,7 +3,7 @@ import { fileURLToPath } from "node:url";
 import { Bed } from "./bed.js";
 import { type Case, readCases } from "./case.js";
 import { type Driver, type DriverEvent, type Prepared, ProcessDriver } from "./driver.js";
-import { type Plant, Planted } from "./plants.js";
+import { type Patch, type Plant, removePatch, writePatch } from "./plants.js";
 import { ownVerbs, play } from "./play.js";
 import { RawDriver } from "./raw/raw-driver.js";
 import { lines } from "./raw/transports.js";
@@ -19,7 +19,7 @@ export interface Suite {
   nodes?: number;
   /** Each protocol plays one case in so many, each protocol others. Default 1: all. SDKs always play all. */
   share?: number;
-  /** A bug between the cases and the SDK. */
+  /** A bug that its SDK has during this run. */
   plant?: Plant;
   log?: (line: string) => void;
   /** Told at once of each case that is wrong. */
@@ -61,20 +61,24 @@ export async function runSuite(suite: Suite): Promise<Outcome[]> {
   const protocols = drivers.filter((name) => name in lines);
   const sdks = drivers.filter((name) => !(name in lines));
   const lanes = nodes > 1 ? [drivers] : [...sdks.map((name) => [name]), protocols];
-  const outcomes = await Promise.all(lanes.filter((lane) => lane.length > 0).map((lane) => playLane(lane)));
-  return outcomes.flat();
+  const patch = plant && writePatch(plant);
+  try {
+    return (await Promise.all(lanes.filter((lane) => lane.length > 0).map((lane) => playLane(lane)))).flat();
+  } finally {
+    if (patch) removePatch(patch);
+  }
 
   async function playLane(lane: readonly string[]): Promise<Outcome[]> {
     const bed = await Bed.start(`${root}bin/corvo`, nodes);
     const done: Outcome[] = [];
     try {
       for (const name of lane) {
-        const driver = name in lines ? new RawDriver(name) : await startDriver(name, log);
-        const played = plant ? new Planted(driver, plant) : driver;
-        await played.request("connect", { client: "main", url: bed.url });
+        const start = { log, patch: name === plant?.sdk ? patch : undefined };
+        const driver = name in lines ? new RawDriver(name) : await startDriver(name, start);
+        await driver.request("connect", { client: "main", url: bed.url });
         const first = protocols.indexOf(name);
         const own = first < 0 ? cases : cases.filter((_, i) => (i + first) % share === 0);
-        done.push(await playAll(own, played, bed, log, onWrong));
+        done.push(await playAll(own, driver, bed, log, onWrong));
         await driver.close();
       }
     } finally {
@@ -84,14 +88,16 @@ export async function runSuite(suite: Suite): Promise<Outcome[]> {
   }
 }
 
+interface Start {
+  log?: (line: string) => void;
+  heard?: (event: DriverEvent) => void;
+  patch?: Patch;
+}
+
 /** Builds and starts the driver of an SDK. */
-export async function startDriver(
-  name: string,
-  log?: (line: string) => void,
-  heard?: (event: DriverEvent) => void,
-): Promise<Driver> {
-  const { prepare } = (await import(`${here}drivers/${name}/driver.mjs`)) as { prepare(): Promise<Prepared> };
-  return ProcessDriver.start(name, await prepare(), root, log, heard);
+export async function startDriver(name: string, { log, heard, patch }: Start): Promise<Driver> {
+  const { prepare } = (await import(`${here}drivers/${name}/driver.mjs`)) as { prepare(patch?: Patch): Promise<Prepared> };
+  return ProcessDriver.start(name, await prepare(patch), root, log, heard);
 }
 
 async function playAll(
@@ -131,4 +137,4 @@ function canPlay({ verbs }: Driver, { steps, given }: Case): boolean {
 }
 
 /** A single call does not ride over a bad network. */
-const needsSdk = new Set(["event", "net", "killLeader"]);
+const needsSdk = new Set(["event", "net", "killLeader", "begin"]);

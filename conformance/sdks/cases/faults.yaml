@@ -9,6 +9,19 @@
     - fetch: { queues: [=q], count: 9, waitMs: 0 }
       gives: { jobs: [{ id: $job.id }] }
 
+# The first call opens the connection, so that the request is not lost with its answer.
+- name: a job is added once when it is stored and its answer is lost
+  steps:
+    - enqueue: { queue: =other, payload: 0 }
+    - net: { halfOpen: true }
+    - begin: { verb: enqueue, queue: =q, payload: 1 }
+    - stored: { queue: =q }
+    - net: {}
+    - answer:
+      as: job
+    - fetch: { queues: [=q], count: 9, waitMs: 0 }
+      gives: { jobs: [{ id: $job.id }] }
+
 - name: "a list is added once when the request is cut after {bytes} bytes"
   each: [{ bytes: 0 }, { bytes: 20 }, { bytes: 100 }]
   steps:

@@ -37,15 +37,38 @@
     - { what: discard ends the job, outcome: { discard: { cause: declined } }, gives: { state: dead, errors: [{ error: "/declined/" }] } }
     - { what: cancel ends the job without a failure, outcome: { cancel: { reason: obsolete } }, gives: { state: cancelled, errors: [] } }
   steps:
-    - work: { worker: =w, handlers: [{ queue: =q }] }
+    - work: { worker: =w, options: { concurrency: 1, shutdownTimeoutMs: 20000 }, handlers: [{ queue: =q }] }
     - enqueue: { queue: =q, payload: 1, options: { maxAttempts: 5 } }
       as: job
     - event: { event: started, worker: =w }
       as: run
     - finish: { run: $run.run, outcome: $outcome }
+    - stop: { worker: =w }
+    - event: { event: stopped, worker: =w }
     - job: { id: $job.id }
       gives: $gives
-      eventually: true
+
+# Two workers have one ID if it is configured, or if their containers have one host name. Only the fence tells them apart.
+- name: "a late {what} does not end the lease of another worker with the same ID"
+  each:
+    - { what: return, outcome: { return: late } }
+    - { what: throw, outcome: { throw: late } }
+    - { what: release, outcome: { release: {} } }
+  steps:
+    - work: { worker: =w, options: { workerId: =twin, concurrency: 1, shutdownTimeoutMs: 20000 }, handlers: [{ queue: =q }] }
+    - enqueue: { queue: =q, payload: 1, options: { backoff: none } }
+      as: job
+    - event: { event: started, worker: =w }
+      as: run
+    - advance: 60001
+    - fetch: { queues: [=q], workerId: =twin }
+      as: second
+      gives: { jobs: [{ id: $job.id, attempt: 2 }] }
+    - finish: { run: $run.run, outcome: $outcome }
+    - stop: { worker: =w }
+    - event: { event: stopped, worker: =w }
+    - job: { id: $job.id }
+      gives: { state: active, attempt: 2, fence: $second.jobs.0.fence, result: null }
 
 - name: a released job starts again at once, as the same attempt
   steps:
