@@ -236,7 +236,29 @@
       gives: { state: completed, result: 9 }
       eventually: true
 
-- name: call gives back what the handler returned
+- name: "call gives back what the handler returned: {value}"
+  each: [{ value: { sum: 5 } }, { value: text }]
+  steps:
+    - work: { worker: =w, handlers: [{ queue: =q }] }
+    - begin: { verb: call, queue: =q, payload: [2, 3], timeoutMs: 60000 }
+    - event: { event: started, worker: =w }
+      as: run
+      gives: { job: { payload: [2, 3] } }
+    - finish: { run: $run.run, outcome: { return: $value } }
+    - answer:
+      gives: { value: $value }
+
+- name: call fails when the last attempt has failed
+  steps:
+    - work: { worker: =w, handlers: [{ queue: =q }] }
+    - begin: { verb: call, queue: =q, payload: 1, options: { maxAttempts: 1 }, timeoutMs: 60000 }
+    - event: { event: started, worker: =w }
+      as: run
+    - finish: { run: $run.run, outcome: { throw: "no" } }
+    - answer:
+      fails: JOB_FAILED
+
+- name: finished gives back the job with its result
   steps:
     - work: { worker: =w, handlers: [{ queue: =q }] }
     - enqueue: { queue: =q, payload: 1 }
