@@ -1,10 +1,10 @@
 import { setTimeout as sleep } from "node:timers/promises";
-import { DevCluster, DevServer } from "./dev-servers.js";
+import { adminKey, DevCluster, DevServer } from "./dev-servers.js";
 import type { Weather } from "./proxy.js";
 
 const dayMs = 86_400_000;
 
-/** The servers of a run, with a virtual clock, behind a network that can fail. */
+/** The servers of a run, with a virtual clock and authentication, behind a network that can fail. */
 export class Bed {
   private readonly cluster: DevCluster | undefined;
   private nowMs = 0;
@@ -18,6 +18,7 @@ export class Bed {
     const bed = new Bed(await Promise.all(Array.from({ length: nodes }, () => DevServer.of(program))));
     try {
       await (bed.cluster ?? bed.servers[0]).start();
+      await bed.setKey({ name: "admin", key: adminKey, role: "admin" });
       await bed.advance(0, false);
       // A node's clock begins at the real time of its start. It must not be ahead of the log when that node leads.
       if (bed.cluster) await bed.advance(dayMs, false);
@@ -66,6 +67,21 @@ export class Bed {
       } else if (this.cluster && response.status >= 500 && failures++ < 600) stepMs = await sleep(100, 0);
       else throw new Error(`the clock does not move: ${said.error}`);
     }
+  }
+
+  /** Creates or changes an API key, and waits until each node knows it. */
+  async setKey(key: {
+    name: string;
+    key: string;
+    role: string;
+    enabled?: boolean;
+    expires_at?: string;
+  }): Promise<void> {
+    const response = await this.call("POST", "auth/keys", key);
+    const said = await response.text();
+    if (!response.ok) throw new Error(`the key is refused: ${said}`);
+    for (const server of this.servers)
+      while (!(await (await server.call("GET", "auth/keys")).text()).includes(`"${key.name}"`)) await sleep(10);
   }
 
   /** When the lease of a job ends, in Unix milliseconds. */

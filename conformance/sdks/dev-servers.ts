@@ -8,6 +8,9 @@ import { freePort } from "../../packages/bench/src/free-port.js";
 import { smallFilesEnv } from "../../server/test/small-files.js";
 import { FaultyProxy } from "./proxy.js";
 
+/** Of the runner, and of each client for which a case names no other. */
+export const adminKey = "conformance-admin";
+
 /** `corvo dev` with a virtual clock, in a process of its own, behind a network that can fail. */
 export class DevServer {
   net!: FaultyProxy;
@@ -45,7 +48,7 @@ export class DevServer {
   call(method: string, path: string, body?: unknown): Promise<Response> {
     return fetch(`http://127.0.0.1:${this.port}/api/v1/${path}`, {
       method,
-      headers: { "content-type": "application/json" },
+      headers: { "content-type": "application/json", "x-api-key": adminKey },
       body: body === undefined ? undefined : JSON.stringify(body),
     });
   }

@@ -6,6 +6,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { reasons } from "@corvo/protocol";
 import type { Bed } from "./bed.js";
 import type { Case, Step } from "./case.js";
+import { adminKey } from "./dev-servers.js";
 import type { Answer, Driver, Failure } from "./driver.js";
 import { difference, filled, type Scope } from "./values.js";
 
@@ -50,6 +51,16 @@ const own: Record<string, (player: Player, args: Args) => Promise<unknown>> = {
   },
   /** Kills the leader's process. A single node does not play such cases. */
   killLeader: ({ bed }) => bed.killLeader(),
+  /** `{ role, is }`: an API key that is `valid`, `disabled`, `expired`, `unknown` or `missing`. */
+  async key({ bed }, { role, is = "valid" }) {
+    if (is === "missing") return null;
+    // The same text in each case: the server blocks an address that sends many different wrong keys.
+    const key = `conformance-${role}-${is}`;
+    const expires_at = is === "expired" ? "2001-01-01T00:00:00Z" : undefined;
+    if (is !== "unknown")
+      await bed.setKey({ name: key, key, role: String(role), enabled: is !== "disabled", expires_at });
+    return key;
+  },
   /** Sends a request and goes on without its answer. A later step `answer` waits for that. */
   begin: async (player, args) => player.begin(args),
   /** Adds a job and brings it into a state. */
@@ -154,7 +165,10 @@ class Player {
     }
     if (verb === "schedules.put") this.made.add(`schedules/${args.name}`);
     if (verb === "budgets.set") this.made.add(`budgets/queue/${args.queue}`);
-    if (verb === "connect") return this.driver.request(verb, { url: this.bed.url, ...args });
+    if (verb === "connect") {
+      const { apiKey = adminKey } = args; // null: none
+      return this.driver.request(verb, { url: this.bed.url, ...args, apiKey: apiKey ?? undefined });
+    }
     if (verb === "block") {
       writeFileSync(this.blocking, "");
       return this.driver.request(verb, { ...args, file: this.blocking });

@@ -2,6 +2,7 @@ import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { Bed } from "./bed.js";
 import { type Case, readCases } from "./case.js";
+import { adminKey } from "./dev-servers.js";
 import { type Driver, type DriverEvent, type Prepared, ProcessDriver } from "./driver.js";
 import { type Patch, type Plant, removePatch, writePatch } from "./plants.js";
 import { ownVerbs, play } from "./play.js";
@@ -75,7 +76,7 @@ export async function runSuite(suite: Suite): Promise<Outcome[]> {
       for (const name of lane) {
         const start = { log, patch: name === plant?.sdk ? patch : undefined };
         const driver = name in lines ? new RawDriver(name) : await startDriver(name, start);
-        await driver.request("connect", { client: "main", url: bed.url });
+        await driver.request("connect", { client: "main", url: bed.url, apiKey: adminKey });
         const first = protocols.indexOf(name);
         const own = first < 0 ? cases : cases.filter((_, i) => (i + first) % share === 0);
         done.push(await playAll(own, driver, bed, log, onWrong));
@@ -96,7 +97,9 @@ interface Start {
 
 /** Builds and starts the driver of an SDK. */
 export async function startDriver(name: string, { log, heard, patch }: Start): Promise<Driver> {
-  const { prepare } = (await import(`${here}drivers/${name}/driver.mjs`)) as { prepare(patch?: Patch): Promise<Prepared> };
+  const { prepare } = (await import(`${here}drivers/${name}/driver.mjs`)) as {
+    prepare(patch?: Patch): Promise<Prepared>;
+  };
   return ProcessDriver.start(name, await prepare(patch), root, log, heard);
 }
 

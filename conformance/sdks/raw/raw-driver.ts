@@ -1,4 +1,5 @@
 import { setTimeout as sleep } from "node:timers/promises";
+import { adminKey } from "../dev-servers.js";
 import type { Answer, Driver, DriverEvent } from "../driver.js";
 import { type Args, rawVerbs } from "./requests.js";
 import { type Line, lines } from "./transports.js";
@@ -6,24 +7,26 @@ import { type Line, lines } from "./transports.js";
 /** Does what cases say by single calls of one protocol, without an SDK. */
 export class RawDriver implements Driver {
   readonly verbs = new Set(["connect", "close", "queue", ...Object.keys(rawVerbs)]);
-  private line: Line | undefined;
+  /** By the name of the client. */
+  private readonly clients = new Map<string, Line>();
   /** Calls go to the first one. */
   private urls: string[] = [];
 
   constructor(readonly name: string) {}
 
-  async request(verb: string, { client: _client, waitMs, ...args }: Args): Promise<Answer> {
+  async request(verb: string, { client = "main", waitMs, ...args }: Args): Promise<Answer> {
+    const line = this.clients.get(client);
     if (verb === "connect") {
-      this.line?.close();
+      line?.close();
       this.urls = args.url.split(",");
-      this.line = lines[this.name](this.urls[0]);
+      this.clients.set(client, lines[this.name](this.urls[0], args.apiKey ? { "x-api-key": args.apiKey } : {}));
       return { result: null };
     }
     if (verb === "close") return { result: null };
     if (verb === "queue") return this.queue(String(args.queue));
     const rule = rawVerbs[verb === "setThrottle" && args.rate === undefined ? "removeThrottle" : verb];
-    if (!rule || !this.line) return { error: { reason: "UNSUPPORTED", message: verb } };
-    const call = this.line.call.bind(this.line, rule.method, defined(rule.request(args)) as Args);
+    if (!rule || !line) return { error: { reason: "UNSUPPORTED", message: verb } };
+    const call = line.call.bind(line, rule.method, defined(rule.request(args)) as Args);
     // Without a time to wait, an SDK waits for a job as long as its lease; no case needs that.
     const answer = await (verb === "fetch" ? this.fetch(call, Number(waitMs ?? 0)) : call());
     if ("error" in answer) return answer;
@@ -47,7 +50,10 @@ export class RawDriver implements Driver {
   }
 
   private async hasWaiters(): Promise<boolean> {
-    const metrics = await Promise.all(this.urls.map(async (url) => (await fetch(`${url}/api/v1/metrics`)).text()));
+    const headers = { "x-api-key": adminKey };
+    const metrics = await Promise.all(
+      this.urls.map(async (url) => (await fetch(`${url}/api/v1/metrics`, { headers })).text()),
+    );
     return metrics.some((text) => /^corvo_fetch_waiters [1-9]/m.test(text));
   }
 
@@ -63,7 +69,7 @@ export class RawDriver implements Driver {
   }
   forget(): void {}
   async close(): Promise<void> {
-    this.line?.close();
+    for (const line of this.clients.values()) line.close();
   }
 }
 

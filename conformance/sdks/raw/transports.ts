@@ -20,16 +20,20 @@ export interface Line {
   close(): void;
 }
 
+/** Sent with each call. */
+export type Headers = Record<string, string>;
+
 /** Every protocol that the server speaks, over every version of HTTP that can carry it. */
-export const lines: Readonly<Record<string, (url: string) => Line>> = {
-  "connect h2": (url) => rpc(url, (o) => createConnectTransport({ ...o, useBinaryFormat: true })),
-  "connect json http/1.1": (url) =>
-    overHttp1(createConnectTransport({ baseUrl: url, httpVersion: "1.1", useBinaryFormat: false })),
-  "grpc h2": (url) => rpc(url, createGrpcTransport),
-  "grpc-web h2": (url) => rpc(url, createGrpcWebTransport),
-  "grpc-web http/1.1": (url) => overHttp1(createGrpcWebTransport({ baseUrl: url, httpVersion: "1.1" })),
-  "rest http/1.1": (url) => new RestLine(http1(url)),
-  "rest h2": (url) => new RestLine(http2(url)),
+export const lines: Readonly<Record<string, (url: string, headers: Headers) => Line>> = {
+  "connect h2": (url, headers) => rpc(url, headers, (o) => createConnectTransport({ ...o, useBinaryFormat: true })),
+  "connect json http/1.1": (url, headers) =>
+    overHttp1(createConnectTransport({ baseUrl: url, httpVersion: "1.1", useBinaryFormat: false }), headers),
+  "grpc h2": (url, headers) => rpc(url, headers, createGrpcTransport),
+  "grpc-web h2": (url, headers) => rpc(url, headers, createGrpcWebTransport),
+  "grpc-web http/1.1": (url, headers) =>
+    overHttp1(createGrpcWebTransport({ baseUrl: url, httpVersion: "1.1" }), headers),
+  "rest http/1.1": (url, headers) => new RestLine(http1(url, headers)),
+  "rest h2": (url, headers) => new RestLine(http2(url, headers)),
 };
 
 interface Http2Options {
@@ -38,25 +42,22 @@ interface Http2Options {
   sessionManager: Http2SessionManager;
 }
 
-function rpc(url: string, make: (options: Http2Options) => Transport): Line {
+function rpc(url: string, headers: Headers, make: (options: Http2Options) => Transport): Line {
   const sessionManager = new Http2SessionManager(url);
   const transport = make({ baseUrl: url, httpVersion: "2", sessionManager });
-  return { call: caller(transport), close: () => sessionManager.abort() };
+  return { call: caller(transport, headers), close: () => sessionManager.abort() };
 }
 
-const overHttp1 = (transport: Transport): Line => ({ call: caller(transport), close: () => {} });
+const overHttp1 = (transport: Transport, headers: Headers): Line => ({
+  call: caller(transport, headers),
+  close: () => {},
+});
 
-function caller(transport: Transport): Line["call"] {
+function caller(transport: Transport, headers: Headers): Line["call"] {
   return async (method, request, signal) => {
     const message = fromJson(method.input, request as JsonValue);
     try {
-      const { message: answer } = await transport.unary(
-        method as never,
-        signal,
-        undefined,
-        undefined,
-        message as never,
-      );
+      const { message: answer } = await transport.unary(method as never, signal, undefined, headers, message as never);
       return { result: toJson(method.output, answer as never, { useProtoFieldName: true, alwaysEmitImplicit: true }) };
     } catch (thrown) {
       const error = ConnectError.from(thrown);
@@ -127,11 +128,12 @@ function asRest(value: unknown): string {
 
 const json = { "content-type": "application/json" };
 
-function http1(url: string): Http {
+function http1(url: string, always: Headers): Http {
   const agent = new Agent({ keepAlive: true });
   const send: Http["send"] = (method, path, body, signal) =>
     new Promise((resolve, reject) => {
-      const call = http1Request(new URL(path, url), { agent, method, headers: body === undefined ? {} : json, signal });
+      const headers = { ...always, ...(body === undefined ? {} : json) };
+      const call = http1Request(new URL(path, url), { agent, method, headers, signal });
       call.once("error", reject);
       call.once("response", (response) => {
         let text = "";
@@ -145,7 +147,7 @@ function http1(url: string): Http {
   return { send, close: () => agent.destroy() };
 }
 
-function http2(url: string): Http {
+function http2(url: string, always: Headers): Http {
   let session: ClientHttp2Session | undefined;
   const open = (): ClientHttp2Session => {
     if (session && !session.closed && !session.destroyed) return session;
@@ -155,7 +157,7 @@ function http2(url: string): Http {
   };
   const send: Http["send"] = (method, path, body, signal) =>
     new Promise((resolve, reject) => {
-      const headers = { ":method": method, ":path": path, ...(body === undefined ? {} : json) };
+      const headers = { ":method": method, ":path": path, ...always, ...(body === undefined ? {} : json) };
       const call = open().request(headers, { signal, endStream: body === undefined });
       let status = 0;
       let text = "";

@@ -1,7 +1,10 @@
 /** The TypeScript SDK as it was built: `npm run build`. */
 export async function prepare(patch) {
   const hook = patch ? ["--import", registration(patch)] : [];
-  return { command: process.execPath, args: ["--import", "tsx", ...hook, "conformance/sdks/drivers/typescript/main.ts"] };
+  return {
+    command: process.execPath,
+    args: ["--import", "tsx", ...hook, "conformance/sdks/drivers/typescript/main.ts"],
+  };
 }
 
 /** A module that registers `load-patched.mjs`. */
