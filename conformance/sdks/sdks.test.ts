@@ -26,12 +26,12 @@ test("every SDK and every protocol keeps to all cases", { timeout: 900_000 }, ()
 );
 
 test(
-  `on three nodes, too: ${proves ? "all cases" : "a leader is killed"}`,
+  `on three nodes, too: ${proves ? "all cases" : "those that kill the leader"}`,
   { timeout: proves ? 3_600_000 : 600_000 },
   () =>
     expectKept({
       nodes: 3,
-      ...(proves ? { drivers: driverNames() } : { drivers: sdkNames(), text: "cluster: calls" }),
+      ...(proves ? { drivers: driverNames() } : { drivers: sdkNames(), text: "cluster: " }),
     }),
 );
 
