@@ -13,3 +13,13 @@ func (w *Worker) PendingAcks() int {
 	defer w.acks.mu.Unlock()
 	return len(w.acks.pending)
 }
+
+// Room is how many jobs the worker would fetch now.
+func (w *Worker) Room() int { return w.room() }
+
+// InHand is the number of jobs whose handlers run, and of those that wait for a slot.
+func (w *Worker) InHand() (running, waiting int) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.running, len(w.ready)
+}

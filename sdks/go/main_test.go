@@ -72,3 +72,23 @@ func within(t *testing.T) context.Context {
 	t.Cleanup(cancel)
 	return ctx
 }
+
+// eventually waits for a state about which the worker has no event.
+func eventually(t *testing.T, what string, holds func() bool) {
+	t.Helper()
+	for ctx := within(t); !holds(); time.Sleep(time.Millisecond) {
+		if ctx.Err() != nil {
+			t.Fatal("timed out: ", what)
+		}
+	}
+}
+
+func receive[T any](t *testing.T, from <-chan T) (value T) {
+	t.Helper()
+	select {
+	case value = <-from:
+	case <-within(t).Done():
+		t.Fatal("nothing has come")
+	}
+	return value
+}

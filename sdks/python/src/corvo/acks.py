@@ -20,9 +20,8 @@ from .worker_options import WorkerEvent, WorkerOptions
 
 _ITEMS_MAX = 2_000
 _BYTES_MAX = 4 * 1024 * 1024
-UNACKED_MAX = 2_000
-UNACKED_BYTES_MAX = 64 * 1024 * 1024
-"""With more results without an answer, a worker fetches nothing."""
+_UNACKED_BYTES_MAX = 64 * 1024 * 1024
+"""With more bytes of results without an answer, a worker fetches nothing."""
 
 
 def ack_item(job: Any, outcome: Done | Continue | Hold, encode: Callable[[Any], str]) -> pb.AckBatchItem:
@@ -60,7 +59,6 @@ class AckSender:
         self._changed = threading.Condition()
         self._pending: deque[pb.AckBatchItem] = deque()
         self._bytes = 0
-        self._count = 0
         self._thread = threading.Thread(target=self._run, name="corvo-acks", daemon=True)
 
     def start(self) -> None:
@@ -69,12 +67,11 @@ class AckSender:
 
     @property
     def full(self) -> bool:
-        """Whether too many results wait for an answer."""
-        return self._count >= UNACKED_MAX or self._bytes >= UNACKED_BYTES_MAX
+        """Whether too many bytes of results wait for an answer."""
+        return self._bytes >= _UNACKED_BYTES_MAX
 
     def add(self, item: pb.AckBatchItem) -> None:
         """Sends an acknowledgement soon."""
-        self._count += 1
         self._bytes += item.ByteSize()
         with self._changed:
             self._pending.append(item)
@@ -96,7 +93,6 @@ class AckSender:
             post(self._loop, self._done, items, answer)
 
     def _done(self, items: Sequence[pb.AckBatchItem], answer: pb.LifecycleStreamResponse) -> None:
-        self._count -= len(items)
         self._bytes -= sum(item.ByteSize() for item in items)
         self._settled(items, answer)
 

@@ -32,6 +32,8 @@ _LAST_ANSWER_S = 0.25
 _LAST_WORDS_S = 2.0
 """For handlers that save where they are, after the worker's time to stop is over."""
 _LAST_REPORTS_S = 5.0
+_UNACKED_MAX = 2_000
+"""With so many results, failures and releases without an answer, a worker fetches nothing."""
 _ACKED = frozenset({pb.ACK_OUTCOME_ACKED, pb.ACK_OUTCOME_CONTINUED, pb.ACK_OUTCOME_HELD})
 _INVALID = frozenset({pb.ACK_OUTCOME_REFUSED, pb.ACK_OUTCOME_BUDGET_EXCEEDED})
 
@@ -126,9 +128,10 @@ class Deliveries:
         self._changed.set()
 
     def _room(self) -> int:
-        if self.quiet or self._acks.full:
+        in_hand = self.running + len(self._ready)
+        if self.quiet or self._acks.full or len(self._held) - in_hand >= _UNACKED_MAX:
             return 0
-        return self._options.concurrency + self._options.prefetch - self.running - len(self._ready)
+        return self._options.concurrency + self._options.prefetch - in_hand
 
     # Jobs come and go.
 

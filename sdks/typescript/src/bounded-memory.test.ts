@@ -1,0 +1,36 @@
+import { Code, ConnectError } from "@connectrpc/connect";
+import { AckOutcome } from "@corvo/gen/corvo/v1/worker_pb.js";
+import { expect, test } from "vitest";
+import { during, gate } from "./testing/events.js";
+import { type FakeServer, never } from "./testing/fake-server.js";
+import { leased, make } from "./testing/fake-worker.js";
+
+test.each([
+  { name: "2,000 results", bound: 2_000, jobs: 2_500, concurrency: 100, bytes: 1 },
+  { name: "64 MiB of results", bound: 64, jobs: 70, concurrency: 1, bytes: 1024 * 1024 },
+])("with $name unacknowledged, nothing is fetched until acknowledgements get through", async (row) => {
+  const { bound, jobs, concurrency, bytes } = row;
+  const reached = gate();
+  let granted = 0;
+  let refusals = 0;
+  let grantedWithoutAck: number | undefined;
+  const server: FakeServer = {
+    async frame({ acks, fetchCount }, signal) {
+      if (acks.length === 0) {
+        if (granted === jobs) return never(signal);
+        const count = Math.min(fetchCount, jobs - granted);
+        if (granted + count >= bound) reached.open();
+        return { jobs: Array.from({ length: count }, () => leased(++granted)) };
+      }
+      await reached.promise;
+      // Each refusal costs the worker more turns of the event loop than a fetch does.
+      if (refusals++ < 10) throw new ConnectError("not now", Code.ResourceExhausted);
+      grantedWithoutAck ??= granted;
+      return { outcomes: acks.map(() => AckOutcome.ACKED) };
+    },
+  };
+  const { worker, events } = make(server, { concurrency });
+  worker.handle("q", () => "x".repeat(bytes));
+  await during(worker, () => events.until("acked", jobs));
+  expect(grantedWithoutAck).toBeLessThan(bound + concurrency);
+});
