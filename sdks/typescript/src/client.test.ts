@@ -214,7 +214,11 @@ test("steering jobs and queues", async () => {
   expect(await found()).toMatchObject({ paused: false, throttle: undefined });
   await client.destroyQueue("steered");
   expect(await found()).toBeUndefined();
-  expect(await client.status()).toMatchObject({ state: "Leader", status: "healthy" });
+  const status = await client.status();
+  expect(status).toMatchObject({ state: "Leader", status: "healthy", leaderId: status.nodeId, shards: 1 });
+  expect(status.nodes).toMatchObject([{ id: status.nodeId, role: "Leader", lag: 0 }]);
+  expect(status.appliedIndex).toBeGreaterThan(0n);
+  expect(status).not.toHaveProperty("$typeName");
   expect(await client.serverInfo()).toEqual({
     serverVersion: expect.stringMatching(/^\d/),
     apiVersion: expect.any(String),

@@ -1,7 +1,7 @@
 export * from "./access.js";
 export type { Restored, RestoreOptions } from "./admin.js";
 export type { AgentLimits, AgentPosition, IterationOptions } from "./agent.js";
-export { AgentCalls, type IterationInfo, type PolicyConditions, type PolicyInfo } from "./agent-calls.js";
+export type { AgentCalls, IterationInfo, PolicyConditions, PolicyInfo } from "./agent-calls.js";
 export type {
   BatchCallback,
   Batches,
@@ -11,14 +11,7 @@ export type {
   ChildrenInfo,
   DependencyInfo,
 } from "./batches.js";
-export {
-  type BudgetInfo,
-  type BudgetLimits,
-  type BudgetScope,
-  Budgets,
-  type UsageSummary,
-  type UsageTotals,
-} from "./budgets.js";
+export type { BudgetInfo, BudgetLimits, BudgetScope, Budgets, UsageSummary, UsageTotals } from "./budgets.js";
 export * from "./client.js";
 export * from "./client-options.js";
 export { CorvoError, type ErrorFacts } from "./errors.js";
@@ -40,7 +33,19 @@ export type {
   JobStateName,
   Search,
 } from "./search.js";
+export type { ClusterStatus, NodeInfo } from "./status.js";
 export type { StepOptions, Stepped, Usage } from "./step.js";
-export * from "./views.js";
+export {
+  FetchedJob,
+  type HeartbeatAnswer,
+  type JobEvent,
+  JobInfo,
+  type JobState,
+  type QueueInfo,
+  type WorkerFacts,
+  type WorkerInfo,
+  type WorkerOrder,
+} from "./views.js";
 export * from "./webhooks.js";
+export type { JobToAdd } from "./work-calls.js";
 export * from "./worker.js";

@@ -1,8 +1,8 @@
-import type { GetClusterStatusResponse } from "@corvo/gen/corvo/v1/cluster_pb.js";
 import type { CallOptions, ChangeOptions } from "./client-options.js";
 import { CorvoError } from "./errors.js";
 import { type Explanation, explanation } from "./explain.js";
 import { jsonText } from "./requests.js";
+import { type ClusterStatus, clusterStatus } from "./status.js";
 import { JobInfo, type QueueInfo, queueInfo, type WorkerInfo, type WorkerOrder, workerInfo } from "./views.js";
 import { WorkCalls } from "./work-calls.js";
 
@@ -131,9 +131,9 @@ export class JobCalls extends WorkCalls {
       return order === "stop" ? cluster.stopWorker({ id, requestId }, o) : cluster.resumeWorker({ id, requestId }, o);
     });
   }
-  /** Consensus, log and limits of the asked node, as the wire has it. */
-  async status(options: CallOptions = {}): Promise<GetClusterStatusResponse> {
-    return this.repeat(options, (o) => this.rpc.cluster.getClusterStatus({}, o));
+  /** Health, leader and members of the cluster, as the node that answers sees them. */
+  async status(options: CallOptions = {}): Promise<ClusterStatus> {
+    return clusterStatus(await this.repeat(options, (o) => this.rpc.cluster.getClusterStatus({}, o)));
   }
   async serverInfo(options: CallOptions = {}): Promise<{ serverVersion: string; apiVersion: string }> {
     const { serverVersion, apiVersion } = await this.repeat(options, (o) => this.rpc.worker.getServerInfo({}, o));

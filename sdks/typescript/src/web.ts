@@ -8,7 +8,18 @@ export * from "./client-options.js";
 export { CorvoError, type ErrorFacts } from "./errors.js";
 export { defineJob, type EnqueueOptions, type JobDefinition } from "./job.js";
 export type { Backoff } from "./retry.js";
-export * from "./views.js";
+export type { ClusterStatus, NodeInfo } from "./status.js";
+export {
+  FetchedJob,
+  type HeartbeatAnswer,
+  type JobEvent,
+  JobInfo,
+  type JobState,
+  type QueueInfo,
+  type WorkerFacts,
+  type WorkerInfo,
+  type WorkerOrder,
+} from "./views.js";
 
 export interface ConnectWebOptions extends Credentials, RetryOptions {
   /** Of the server, for example `location.origin`. */

@@ -1,5 +1,5 @@
 import { expect, onTestFinished, test, vi } from "vitest";
-import { agent, connect, defineJob, outcome, Worker } from "./index.js";
+import { agent, connect, defineJob, type EnqueueOptions, outcome, Worker } from "./index.js";
 import { recorder, work } from "./without-server.js";
 
 const book = defineJob<{ pages: number }, { pages: number }>("book", { agent: {} });
@@ -40,11 +40,26 @@ test("recorder: remembers jobs; what needs a server is refused", async () => {
   await client.enqueue(book, { pages: 1 }, { priority: "high" });
   await client.enqueueMany([{ job: "mail", payload: "hello" }]);
   expect(client.added).toMatchObject([
-    { queue: "book", payload: { pages: 1 }, request: { priority: "high" } },
+    { queue: "book", payload: { pages: 1 }, options: { priority: "high", agent: {} } },
     { queue: "mail", payload: "hello" },
   ]);
   // At once: a pause before another try would never end.
   vi.useFakeTimers({ toFake: ["setTimeout"] });
   onTestFinished(() => void vi.useRealTimers());
   await expect(client.job("job_1")).rejects.toMatchObject({ code: "unimplemented" });
+});
+
+test("recorder: has the options as they were given, and no others", async () => {
+  const then = [{ job: "second", payload: { n: 2 } }];
+  const all: Required<Omit<EnqueueOptions, "scheduledAt">> = {
+    ...{ traceparent: "00-1-2-01", priority: "high", uniqueKey: "key", uniquePeriodSeconds: 1, maxAttempts: 2 },
+    ...{ backoff: "fixed", backoffBaseMs: 0, backoffMaxMs: 4, delayMs: 5, expireAfterMs: 6 },
+    ...{ tags: { a: 7 }, checkpoint: [8], parentId: "parent", dependsOn: ["other"], batchId: "batch" },
+    agent: { maxIterations: 9, maxCostUsd: 0.5, iterationTimeoutMs: 10 },
+    chain: { then, onFailure: { job: "failed" }, onExit: { job: "ended" } },
+  };
+  const given = [all, { scheduledAt: new Date(11), backoffMaxMs: Number.POSITIVE_INFINITY }, {}];
+  const client = recorder();
+  for (const options of given) await client.enqueue("q", 1, options);
+  expect(client.added.map(({ options }) => options)).toStrictEqual(given);
 });

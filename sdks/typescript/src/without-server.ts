@@ -6,6 +6,7 @@ import {
   FetchBatchJobSchema,
   WorkerService,
 } from "@corvo/gen/corvo/v1/worker_pb.js";
+import { type Added, addedBy } from "./added.js";
 import { attempt } from "./attempt.js";
 import { CorvoClient } from "./client.js";
 import { Delivery } from "./delivery.js";
@@ -16,14 +17,7 @@ import type { Usage } from "./step.js";
 import { FetchedJob } from "./views.js";
 import type { Worker } from "./worker.js";
 
-/** A job that was added. */
-export interface Added {
-  queue: string;
-  /** After JSON: lists, objects, texts, numbers. */
-  payload: unknown;
-  /** What the server would have got, with all options. */
-  request: EnqueueRequest;
-}
+export type { Added };
 
 /** What a worker did with a job. */
 export interface Worked<Result = unknown> {
@@ -75,8 +69,7 @@ class Recording {
   });
 
   private add(request: EnqueueRequest): string {
-    const { queue, payloadJson } = request;
-    return `job_${this.added.push({ queue, payload: JSON.parse(payloadJson || "{}"), request })}`;
+    return `job_${this.added.push(addedBy(request))}`;
   }
 
   note(checkpointJson: string, usage: Parameters<typeof usageOf>[0] | undefined): void {

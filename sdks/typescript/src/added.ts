@@ -1,0 +1,62 @@
+import { timestampDate } from "@bufbuild/protobuf/wkt";
+import type { AgentConfig, Chain, EnqueueRequest } from "@corvo/gen/corvo/v1/worker_pb.js";
+import type { AgentLimits } from "./agent.js";
+import { parseDurationMs } from "./duration.js";
+import type { ChainOptions, ChainStep, EnqueueOptions } from "./job.js";
+
+/** A job that was added. */
+export interface Added {
+  queue: string;
+  /** After JSON: lists, objects, texts, numbers. */
+  payload: unknown;
+  /** Those of the call and of the job's definition, without what is left to the server. Steps of a chain have their queue as `job`. */
+  options: EnqueueOptions;
+}
+
+/** The reverse of `enqueueRequest`. */
+export function addedBy(r: EnqueueRequest): Added {
+  const options = given<EnqueueOptions>({
+    traceparent: r.traceparent || undefined,
+    priority: (r.priority || undefined) as EnqueueOptions["priority"],
+    uniqueKey: r.uniqueKey || undefined,
+    uniquePeriodSeconds: Number(r.uniquePeriod) || undefined,
+    maxAttempts: r.maxRetries,
+    backoff: (r.retryBackoff || undefined) as EnqueueOptions["backoff"],
+    backoffBaseMs: parseDurationMs(r.retryBaseDelay),
+    backoffMaxMs: r.retryMaxDelay === "0s" ? Number.POSITIVE_INFINITY : parseDurationMs(r.retryMaxDelay),
+    delayMs: Number(r.delayMs) || undefined,
+    scheduledAt: r.scheduledAt && timestampDate(r.scheduledAt),
+    expireAfterMs: Number(r.expireAfterMs) || undefined,
+    tags: parsed(r.tagsJson),
+    checkpoint: parsed(r.checkpointJson),
+    parentId: r.parentId || undefined,
+    agent: r.agent && limits(r.agent),
+    chain: r.chain && chainOptions(r.chain),
+    dependsOn: r.dependsOn.length > 0 ? r.dependsOn : undefined,
+    batchId: r.batchId || undefined,
+  });
+  return { queue: r.queue, payload: JSON.parse(r.payloadJson || "{}"), options };
+}
+
+function limits({ maxIterations, maxCostUsd, iterationTimeout }: AgentConfig): AgentLimits {
+  return given({
+    maxIterations: maxIterations || undefined,
+    maxCostUsd: maxCostUsd || undefined,
+    iterationTimeoutMs: parseDurationMs(iterationTimeout),
+  });
+}
+
+function chainOptions({ steps, onFailure, onExit }: Chain): ChainOptions {
+  const step = ({ queue, payloadJson }: Chain["steps"][number]): ChainStep =>
+    given({ job: queue, payload: parsed(payloadJson) });
+  const then = steps.slice(1).map(step);
+  return given({ then, onFailure: onFailure && step(onFailure), onExit: onExit && step(onExit) });
+}
+
+function given<T extends object>(all: T): T {
+  return Object.fromEntries(Object.entries(all).filter(([, value]) => value !== undefined)) as T;
+}
+
+function parsed(text: string): Record<string, unknown> | undefined {
+  return text === "" ? undefined : JSON.parse(text);
+}
