@@ -2,32 +2,14 @@ package corvo_test
 
 import (
 	"context"
-	"net/http"
-	"net/http/httputil"
-	"net/url"
 	"strings"
 	"testing"
 
 	"corvo.dev/corvo"
-	"corvo.dev/corvo/internal/servertest"
 )
 
-// connectWithoutStreams returns a client behind a proxy that passes only unary calls on.
-func connectWithoutStreams(t *testing.T) *corvo.Client {
-	target, err := url.Parse(servertest.Shared(t).URL)
-	must(t, err)
-	proxy := &httputil.ReverseProxy{Rewrite: func(r *httputil.ProxyRequest) { r.SetURL(target) }}
-	return connectToHandler(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if strings.HasSuffix(r.URL.Path, "/StreamLifecycle") {
-			w.WriteHeader(http.StatusHTTPVersionNotSupported)
-			return
-		}
-		proxy.ServeHTTP(w, r)
-	}))
-}
-
 func TestARefusedResultHoldsUpNoOtherAcknowledgement(t *testing.T) {
-	client, queue := connectWithoutStreams(t), queueName(t)
+	client, queue := connectWithoutStreams(t, onlyHTTP1), queueName(t)
 	worker := corvo.NewWorker(client, corvo.WithSignals(false), corvo.WithOnEvent(nil))
 	corvo.HandleQueue(worker, queue, func(_ context.Context, job *corvo.Job[int]) error {
 		return job.SetResult(strings.Repeat("x", job.Payload))

@@ -12,7 +12,8 @@ from pathlib import Path
 class RealServer:
     """Keeps its port and its data over `kill` and `start`."""
 
-    def __init__(self) -> None:
+    def __init__(self, *flags: str) -> None:
+        self._flags = flags
         self._folder = tempfile.TemporaryDirectory(prefix="corvo-python-")
         self._port = 0
         self.url = ""
@@ -20,7 +21,7 @@ class RealServer:
 
     def start(self) -> None:
         """Returns when it serves."""
-        flags = ["--data-dir", str(Path(self._folder.name, "data")), "--log-segment-size", "1MiB"]
+        flags = ["--data-dir", str(Path(self._folder.name, "data")), "--log-segment-size", "1MiB", *self._flags]
         command = [os.environ["CORVO_BIN"], "server", "--bind", f"127.0.0.1:{self._port}", *flags]
         self._process = subprocess.Popen(command, stderr=subprocess.PIPE, text=True)
         lines = []

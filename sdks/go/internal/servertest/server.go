@@ -21,16 +21,17 @@ type Server struct {
 	fail    func(...any)
 	dir     string
 	bind    string
+	flags   []string
 	command *exec.Cmd
 	ended   chan struct{}
 }
 
 var readyLine = regexp.MustCompile(`corvo server ready.* bind=(\S+)`)
 
-// Start starts a server with an empty data directory. It ends with the test.
-func Start(t testing.TB) *Server {
+// Start starts a server with an empty data directory and further flags. It ends with the test.
+func Start(t testing.TB, flags ...string) *Server {
 	t.Helper()
-	s := &Server{fail: t.Fatal, dir: t.TempDir(), bind: "127.0.0.1:0"}
+	s := &Server{fail: t.Fatal, dir: t.TempDir(), bind: "127.0.0.1:0", flags: flags}
 	s.Start()
 	t.Cleanup(s.Kill)
 	return s
@@ -39,6 +40,7 @@ func Start(t testing.TB) *Server {
 // Start starts the server again, at the same address with the same data.
 func (s *Server) Start() {
 	s.command = exec.Command(Program(), "server", "--data-dir", s.dir, "--bind", s.bind, "--log-segment-size", "1MiB")
+	s.command.Args = append(s.command.Args, s.flags...)
 	stderr, err := s.command.StderrPipe()
 	if err != nil {
 		s.fail(err)

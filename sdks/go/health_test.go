@@ -1,0 +1,89 @@
+package corvo_test
+
+import (
+	"context"
+	"io"
+	"net"
+	"net/http"
+	"strings"
+	"testing"
+
+	"corvo.dev/corvo"
+)
+
+// freeAddress returns an address at which nobody listens.
+func freeAddress(t *testing.T) string {
+	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	must(t, err)
+	defer listener.Close()
+	return listener.Addr().String()
+}
+
+// probe returns status and body of a page. 0: nobody answers.
+func probe(address, path string) (int, string) {
+	answer, err := http.Get("http://" + address + path)
+	if err != nil {
+		return 0, err.Error()
+	}
+	defer answer.Body.Close()
+	body, _ := io.ReadAll(answer.Body)
+	return answer.StatusCode, string(body)
+}
+
+func expectProbe(t *testing.T, address, path string, wanted int, lines ...string) {
+	t.Helper()
+	status, body := probe(address, path)
+	if status != wanted {
+		t.Errorf("%s: %d %s", path, status, body)
+	}
+	for _, line := range lines {
+		if !strings.Contains(body, line+"\n") {
+			t.Errorf("%s lacks %s:\n%s", path, line, body)
+		}
+	}
+}
+
+func TestProbesAndMetricsAreServedWhileAWorkerRuns(t *testing.T) {
+	client, queue := connect(t)
+	for n := range 4 {
+		_, err := client.Enqueue(within(t), corvo.To(queue, n))
+		must(t, err)
+	}
+	var events counts
+	address := freeAddress(t)
+	worker := corvo.NewWorker(client, corvo.WithSignals(false), corvo.WithHealth(address), events.option(),
+		corvo.WithConcurrency(2), corvo.WithPrefetch(2))
+	finish := make(chan struct{})
+	corvo.HandleQueue(worker, queue, func(_ context.Context, job *corvo.Job[int]) error {
+		if job.Payload > 0 {
+			<-finish
+		}
+		return nil
+	})
+	stop := start(t, worker)
+	eventually(t, "one job is done", func() bool {
+		return events.get(corvo.EventAcked) == 1 && events.get(corvo.EventStarted) == 3
+	})
+	expectProbe(t, address, "/livez", http.StatusOK)
+	expectProbe(t, address, "/readyz", http.StatusOK)
+	expectProbe(t, address, "/metrics", http.StatusOK,
+		"corvo_worker_running 2", "corvo_worker_waiting 1", "corvo_worker_slots 2",
+		`corvo_worker_events_total{queue="`+queue+`",event="started"} 3`,
+		`corvo_worker_events_total{queue="`+queue+`",event="acked"} 1`)
+	expectProbe(t, address, "/", http.StatusNotFound)
+	close(finish)
+	stop()
+	expectProbe(t, address, "/livez", 0)
+}
+
+func TestAWorkerWithoutAServerIsAliveButNotReady(t *testing.T) {
+	var events counts
+	address := freeAddress(t)
+	worker := corvo.NewWorker(connectTo(t, "http://127.0.0.1:1"),
+		corvo.WithSignals(false), corvo.WithHealth(address), events.option())
+	corvo.HandleQueue(worker, "q", func(context.Context, *corvo.Job[any]) error { return nil })
+	start(t, worker)
+	eventually(t, "the server is missed", func() bool { return events.get(corvo.EventConnectionLost) > 0 })
+	expectProbe(t, address, "/livez", http.StatusOK)
+	expectProbe(t, address, "/readyz", http.StatusServiceUnavailable)
+}

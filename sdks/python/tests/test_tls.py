@@ -1,0 +1,70 @@
+"""A server with a private authority, which also wants a certificate of its clients."""
+
+from __future__ import annotations
+
+import subprocess
+from collections.abc import Iterator
+from pathlib import Path
+
+import pytest
+from real_server import RealServer
+
+import corvo
+
+
+@pytest.fixture(scope="module")
+def files(tmp_path_factory: pytest.TempPathFactory) -> Path:
+    """A folder with the certificates and keys of `server` and `client`. Each is its own authority."""
+    folder = tmp_path_factory.mktemp("tls")
+    for name in ("server", "client"):
+        command = f"openssl req -x509 -newkey rsa:2048 -nodes -days 2 -subj /CN={name} -keyout {name}.key"
+        command += f" -out {name}.pem -addext subjectAltName=IP:127.0.0.1"
+        subprocess.run(command.split(), cwd=folder, check=True, capture_output=True)
+    return folder
+
+
+@pytest.fixture(scope="module")
+def url(files: Path) -> Iterator[str]:
+    flags = {"tls-cert": "server.pem", "tls-key": "server.key", "tls-client-ca": "client.pem"}
+    server = RealServer(*(f"--{flag}={files / name}" for flag, name in flags.items()))
+    yield server.url.replace("http:", "https:")
+    server.stop()
+
+
+def tls(files: Path, **names: str) -> corvo.Tls:
+    return corvo.Tls(**{part: (files / name).read_bytes() for part, name in names.items()})
+
+
+async def test_a_worker_with_certificates_as_an_option(
+    url: str, files: Path, queue: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setenv("CORVO_CA_CERT", str(files / "client.pem"))  # the option counts instead
+
+    @corvo.job(queue)
+    async def double(task: int) -> int:
+        return task * 2
+
+    given = tls(files, ca="server.pem", cert="client.pem", key="client.key")
+    async with corvo.connect(url, tls=given) as client, corvo.Worker(client, [double]):
+        assert await client.call(double, 2, timeout=20) == 4
+
+
+def test_a_blocking_client_with_certificates_of_the_environment(
+    url: str, files: Path, queue: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    for name, file in {"CA_CERT": "server.pem", "CLIENT_CERT": "client.pem", "CLIENT_KEY": "client.key"}.items():
+        monkeypatch.setenv(f"CORVO_{name}", str(files / file))
+    with corvo.connect_sync(url) as client:
+        assert client.enqueue(queue, 1).status == "pending"
+
+
+@pytest.mark.parametrize(
+    "names",
+    [{"cert": "client.pem", "key": "client.key"}, {"ca": "server.pem"}],
+    ids=["unknown authority", "no client certificate"],
+)
+async def test_both_sides_must_be_trusted(url: str, files: Path, names: dict[str, str]) -> None:
+    async with corvo.connect(url, tls=tls(files, **names), tries=1) as client:
+        with pytest.raises(corvo.CorvoError) as refused:
+            await client.server_version()
+    assert refused.value.reason == "UNAVAILABLE"
