@@ -4,6 +4,7 @@ import asyncio
 from datetime import UTC, datetime, timedelta
 
 import pytest
+from watching import until
 
 import corvo
 from corvo.search import JobFilter
@@ -121,6 +122,25 @@ async def test_a_chain_passes_results_on(client: corvo.Client, queue: str) -> No
     assert (info.state, info.step) == ("running", 1)
 
 
+async def test_a_step_of_a_handler_ends_a_chain_or_an_iteration(client: corvo.Client, queue: str) -> None:
+    stepped: list[str] = []
+
+    @corvo.job(f"{queue}-chain", chain=corvo.Chain([corvo.Step(f"{queue}-never")]))
+    async def exits(task: dict[str, int], job: corvo.Job[dict[str, int]]) -> None:
+        stepped.append((await job.step(exit_chain=True)).state)
+
+    @corvo.job(f"{queue}-agent", agent=corvo.Agent())
+    def asks(task: int, job: corvo.SyncJob[int]) -> None:
+        stepped.append(job.step(agent_status="hold", hold_reason="may I?").state)
+
+    first, agent = await client.enqueue(exits, {}), await client.enqueue(asks, 1)
+    async with corvo.Worker(client, [exits, asks]):
+        await until(lambda: len(stepped) == 2)
+    assert sorted(stepped) == ["completed", "held"]
+    assert (await client.batches.chain((await client.job(first.id)).chain_id or "")).state == "exited"
+    assert (await client.job(agent.id)).hold_reason == "may I?"
+
+
 async def test_people_steer_jobs_and_queues(client: corvo.Client, queue: str) -> None:
     added = await client.enqueue(queue, 1)
     await client.hold(added.id)
@@ -138,6 +158,16 @@ async def test_people_steer_jobs_and_queues(client: corvo.Client, queue: str) ->
     await client.cancel(job.id)
     with pytest.raises(corvo.WrongStateError):
         await client.approve(job.id)
+
+
+async def test_a_dead_job_runs_again_with_another_priority(client: corvo.Client, queue: str) -> None:
+    added = await client.enqueue(queue, 1, max_attempts=1)
+    await client.fetch([queue])
+    await client.fail(added.id, "no")
+    await client.requeue(added.id)
+    await client.set_priority(added.id, "high")
+    job = await client.job(added.id)
+    assert (job.state, job.attempt, job.priority) == ("pending", 1, "high")
 
 
 async def test_schedules_add_jobs(client: corvo.Client, queue: str) -> None:
@@ -189,6 +219,10 @@ def test_the_blocking_client_does_the_same(server, queue: str) -> None:
         assert client.finished(added.id, timeout=20).result == 2
         events = client.subscribe(job_ids=[added.id])
         assert [next(events).type for _ in range(3)] == ["enqueued", "started", "completed"]
+        page = client.events(job_ids=[added.id], limit=2)
+        rest = client.events(job_ids=[added.id], after=page.next)
+        assert [[one.type for one in some.events] for some in (page, rest)] == [["enqueued", "started"], ["completed"]]
+        assert page.newest >= rest.events[0].seq
         assert [one.id for one in client.search.jobs(JobFilter(queue=queue))] == [added.id]
         assert client.schedules.next_runs("@hourly", count=1)
         with pytest.raises(corvo.CallTimeoutError):

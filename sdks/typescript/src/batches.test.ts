@@ -130,6 +130,13 @@ test("a chain adds each step with the result of the one before, and its end", as
   expect((await client.batches.chains({ state: "exited" })).chains.map((chain) => chain.id)).toEqual([chainId]);
 });
 
+test("an atomic step can end its chain", async () => {
+  await client.enqueue("sdk.exits", {}, { chain: chainOf([{ job: "sdk.never" }]) });
+  const { id } = await take("sdk.exits");
+  await client.step(id, { exitChain: true });
+  expect(await client.batches.chain((await client.job(id)).chainId)).toMatchObject({ state: "exited", step: 0 });
+});
+
 test("a step that dies fails the chain; a retry of it lets the chain go on", async () => {
   const chain = chainOf([{ job: "sdk.second" }], { onFailure: { job: "sdk.failed", payload: { page: "ops" } } });
   const { id } = await client.enqueue("sdk.first", {}, { chain, maxAttempts: 1 });

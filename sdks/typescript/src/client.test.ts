@@ -193,16 +193,21 @@ test("steering jobs and queues", async () => {
   await client.hold(id);
   await client.reject(id);
   expect(await client.job(id)).toMatchObject({ state: "dead", queue: "steered" });
+  await client.requeue(id);
+  await client.setPriority(id, "high");
+  expect(await client.job(id)).toMatchObject({ state: "pending", priority: "high" });
   await client.delete(id);
   expect(await refused(client.job(id))).toMatchObject({ code: "not_found", reason: "NOT_FOUND", field: "job_id" });
 
   await client.pauseQueue("steered");
   await client.setConcurrency("steered", 4);
+  await client.setDepthLimit("steered", 7);
   await client.setThrottle("steered", { rate: 10, windowMs: 1000 });
   const found = async (): Promise<unknown> => (await client.queues()).find(({ name }) => name === "steered");
   expect(await found()).toMatchObject({
     paused: true,
     maxConcurrency: 4,
+    maxDepth: 7,
     throttle: { rate: 10, windowMs: 1000 },
     pending: 0,
   });

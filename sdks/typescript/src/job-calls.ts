@@ -36,6 +36,10 @@ export class JobCalls extends WorkCalls {
   async retry(id: string, options: ChangeOptions = {}): Promise<void> {
     await this.change(options, (o, requestId) => this.rpc.jobs.retryJob({ jobId: id, requestId }, o));
   }
+  /** Runs a dead job again without new attempts: its next failure ends it. Rejects with reason `ALREADY_EXISTS` while another job holds its unique key. */
+  async requeue(id: string, options: ChangeOptions = {}): Promise<void> {
+    await this.change(options, (o, requestId) => this.rpc.jobs.requeueJob({ jobId: id, requestId }, o));
+  }
   /** `cancelling`: it was active; its worker learns of it by its next heartbeat. */
   async cancel(id: string, options: ChangeOptions = {}): Promise<"cancelled" | "cancelling"> {
     return (await this.change(options, (o, requestId) => this.rpc.jobs.cancelJob({ jobId: id, requestId }, o)))
@@ -72,6 +76,10 @@ export class JobCalls extends WorkCalls {
   /** To the tail of another queue. */
   async move(id: string, queue: string, options: ChangeOptions = {}): Promise<void> {
     await this.change(options, (o, requestId) => this.rpc.jobs.moveJob({ jobId: id, queue, requestId }, o));
+  }
+  /** Changes the priority of a pending or scheduled job. A pending job moves to the end of its new priority. */
+  async setPriority(id: string, priority: JobInfo["priority"], options: ChangeOptions = {}): Promise<void> {
+    await this.change(options, (o, requestId) => this.rpc.jobs.changeJobPriority({ jobId: id, priority, requestId }, o));
   }
   async delete(id: string, options: ChangeOptions = {}): Promise<void> {
     await this.change(options, (o, requestId) => this.rpc.jobs.deleteJob({ jobId: id, requestId }, o));

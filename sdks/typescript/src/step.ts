@@ -29,6 +29,8 @@ export interface StepOptions {
   keep?: boolean;
   /** Not with `keep`. */
   result?: unknown;
+  /** Ends the chain of the job: no next step follows. Not with `keep`. Default false. */
+  exitChain?: boolean;
   /** Agent jobs: `continue` or `hold`. Not with `keep`. */
   agentStatus?: "done" | "continue" | "hold";
   holdReason?: string;
@@ -53,6 +55,7 @@ export async function stepRequest(
     checkpointJson: jsonText(step.checkpoint, "checkpoint"),
     resultJson: jsonText(step.result, "result"),
     keep: step.keep ?? false,
+    stepStatus: step.exitChain ? "exit" : "",
     agentStatus: step.agentStatus ?? "",
     holdReason: step.holdReason ?? "",
     usage: usage && {

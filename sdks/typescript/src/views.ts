@@ -207,6 +207,8 @@ export interface QueueInfo {
   paused: boolean;
   /** Active jobs at most. 0: no cap. */
   maxConcurrency: number;
+  /** Waiting jobs at most. 0: no cap. */
+  maxDepth: number;
   throttle: { rate: number; windowMs: number } | undefined;
   createdAt: Date | undefined;
   /** Jobs by state; finished ones as long as they are kept. */
@@ -231,6 +233,7 @@ export function queueInfo(q: WireQueue): QueueInfo {
     name: q.name,
     paused: q.paused,
     maxConcurrency: q.maxConcurrency,
+    maxDepth: Number(q.maxDepth),
     throttle: q.rateLimit > 0 ? { rate: q.rateLimit, windowMs: q.rateWindowMs } : undefined,
     createdAt: date(q.createdAt),
     pending: Number(q.pending),

@@ -38,7 +38,7 @@ from .outcome import Cancel, Continue, Discard, Done, Hold, Outcome, Release, Re
 from .search import JobFilter
 from .servers import Tls
 from .sync_client import SyncClient, connect_sync
-from .views import Event, JobInfo, QueueInfo, WorkerInfo
+from .views import Event, EventPage, JobInfo, QueueInfo, WorkerInfo
 from .work_calls import Acked, FailedAttempt, Heartbeat, Lease, Stepped
 from .worker import Worker
 from .worker_options import WorkerEvent, log_event
@@ -60,6 +60,7 @@ __all__ = [
     "EnqueueOptions",
     "Enqueued",
     "Event",
+    "EventPage",
     "Explanation",
     "FailedAttempt",
     "FetchedJob",

@@ -24,7 +24,7 @@ from .job_calls import JobCalls
 from .schedules import Schedules
 from .search import Search
 from .servers import Servers, Tls, addresses
-from .views import FINAL, Event, JobInfo, event
+from .views import FINAL, Event, EventPage, JobInfo, event
 from .webhooks import Webhooks
 from .wire import Awaiting, Blocking
 
@@ -186,6 +186,28 @@ class Client(JobCalls):
         finally:
             await stream.aclose()
         return after
+
+    async def events(
+        self,
+        *,
+        queues: Sequence[str] = (),
+        job_ids: Sequence[str] = (),
+        types: Sequence[str] = (),
+        after: int = 0,
+        limit: int = 100,
+    ) -> EventPage:
+        """Events that are kept, oldest first. It does not wait for new ones: see `subscribe`.
+
+        Args:
+            queues, job_ids, types: Only these. Default: all.
+            after: `next` of the page before, or a `seq`. Default: from the oldest event that is kept.
+            limit: 1 to 1,000.
+        """
+        request = event_pb2.ListEventsRequest(
+            queues=queues, job_ids=job_ids, types=types, after_seq=after, limit=whole("limit", limit, 1, 1_000)
+        )
+        answer = await self._connection.call("EventService/ListEvents", request, event_pb2.ListEventsResponse)
+        return EventPage([event(one) for one in answer.events], answer.next_after_seq, answer.last_seq)
 
     async def subscribe(
         self,

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass, replace
 from datetime import datetime
-from typing import Any, Generic
+from typing import Any, Generic, Literal
 
 from typing_extensions import TypeVar
 
@@ -129,9 +129,13 @@ class SyncJob(_Held[In, State]):
         usage: Usage | None = None,
         result: Any = MISSING,
         keep: bool = False,
+        exit_chain: bool = False,
+        agent_status: Literal["continue", "hold", "done"] | None = None,
+        hold_reason: str = "",
     ) -> Stepped:
         """See `Job.step`."""
-        return run(self._step(add=add, checkpoint=checkpoint, usage=usage, result=result, keep=keep))
+        end = {"exit_chain": exit_chain, "agent_status": agent_status, "hold_reason": hold_reason}
+        return run(self._step(add=add, checkpoint=checkpoint, usage=usage, result=result, keep=keep, **end))
 
 
 class Job(_Held[In, State]):
@@ -169,18 +173,25 @@ class Job(_Held[In, State]):
         usage: Usage | None = None,
         result: Any = MISSING,
         keep: bool = False,
+        exit_chain: bool = False,
+        agent_status: Literal["continue", "hold", "done"] | None = None,
+        hold_reason: str = "",
     ) -> Stepped:
         """One step, whole or not at all.
 
         Args:
             add: Jobs to add, made by `corvo.add`; children of this one. At most 10,000 and 15 MiB.
-            checkpoint: For the next attempt.
+            checkpoint: For the next attempt, at most 256 KiB as JSON. Default: the stored one stays.
             usage: Since the last report.
-            result: The job's result. Not with `keep`.
+            result: The job's result, at most 256 KiB as JSON. Not with `keep`.
             keep: The handler goes on. Otherwise the step completes the job, and what the handler returns counts for
                 nothing.
+            exit_chain: The chain of the job ends here. Not with `keep`.
+            agent_status: Of an agent job: how its iteration ends. Default: the job is done. Not with `keep`.
+            hold_reason: With `hold`, at most 4 KiB.
         """
-        return await self._step(add=add, checkpoint=checkpoint, usage=usage, result=result, keep=keep)
+        end = {"exit_chain": exit_chain, "agent_status": agent_status, "hold_reason": hold_reason}
+        return await self._step(add=add, checkpoint=checkpoint, usage=usage, result=result, keep=keep, **end)
 
     def for_thread(self) -> SyncJob[In, State]:
         """The same job for a thread. Internal."""

@@ -13,6 +13,7 @@ from corvo.v1 import queue_pb2 as queues
 from .durations import Duration, millis
 from .errors import error_of
 from .explain import Explanation, explanation
+from .job import Priority
 from .payload import MISSING, optional_json
 from .views import JobInfo, QueueInfo, WorkerInfo, job_info, queue_info, worker_info
 from .work_calls import WorkCalls
@@ -54,6 +55,11 @@ class JobCalls(WorkCalls):
         await self._change(
             "JobService/RetryJob", jobs.RetryJobRequest(job_id=job_id), jobs.RetryJobResponse, request_id
         )
+
+    async def requeue(self, job_id: str, *, request_id: str | None = None) -> None:
+        """Runs a dead job again without new attempts: its next failure ends it."""
+        request = jobs.RequeueJobRequest(job_id=job_id)
+        await self._change("JobService/RequeueJob", request, jobs.RequeueJobResponse, request_id)
 
     async def cancel(self, job_id: str, *, request_id: str | None = None) -> Literal["cancelled", "cancelling"]:
         """Cancels a job. `cancelling`: it is active, and its worker learns of it by its next heartbeat."""
@@ -105,6 +111,11 @@ class JobCalls(WorkCalls):
         """Moves a job to the end of another queue."""
         request = jobs.MoveJobRequest(job_id=job_id, queue=queue)
         await self._change("JobService/MoveJob", request, jobs.MoveJobResponse, request_id)
+
+    async def set_priority(self, job_id: str, priority: Priority, *, request_id: str | None = None) -> None:
+        """Changes the priority of a pending or scheduled job. A pending job moves to the end of its new priority."""
+        request = jobs.ChangeJobPriorityRequest(job_id=job_id, priority=priority)
+        await self._change("JobService/ChangeJobPriority", request, jobs.ChangeJobPriorityResponse, request_id)
 
     async def delete(self, job_id: str, *, request_id: str | None = None) -> None:
         """Deletes a job."""

@@ -320,6 +320,21 @@ class Event:
     worker_id: str | None
 
 
+@dataclass(frozen=True, slots=True)
+class EventPage:
+    """Some of the events that are kept.
+
+    Attributes:
+        events: Oldest first.
+        next: `after` for the next page.
+        newest: `seq` of the latest event, whatever the filter.
+    """
+
+    events: list[Event]
+    next: int
+    newest: int
+
+
 def event(message: Any) -> Event:
     """From the server's message."""
     at = datetime.fromtimestamp(message.at_ns / 1e9, UTC)

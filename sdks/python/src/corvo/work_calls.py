@@ -275,6 +275,7 @@ class WorkCalls(EnqueueCalls):
         usage: Usage | None = None,
         result: Any = MISSING,
         keep: bool = False,
+        exit_chain: bool = False,
         agent_status: Literal["continue", "hold", "done"] | None = None,
         hold_reason: str = "",
         request_id: str | None = None,
@@ -283,7 +284,12 @@ class WorkCalls(EnqueueCalls):
 
         Args:
             add: Jobs to add, at most 10,000 and 15 MiB; children of this one unless they have another parent.
-            keep: The job stays with its worker. Excludes `result` and `agent_status`.
+            keep: The job stays with its worker. Excludes `result`, `exit_chain` and `agent_status`.
+            fence, checkpoint, usage, result, exit_chain, agent_status, hold_reason: See `ack`.
+
+        Raises:
+            StaleFenceError: Another worker has the job.
+            WrongStateError: The job is not leased.
         """
         jobs = [one._request for one in add]
         await self._check(jobs)
@@ -298,6 +304,7 @@ class WorkCalls(EnqueueCalls):
             usage=usage_report(usage),
             result_json=optional_json(result, "result"),
             keep=keep,
+            step_status="exit" if exit_chain else "",
             agent_status=agent_status or "",
             hold_reason=hold_reason,
             request_id=request_id or new_request_id(),
