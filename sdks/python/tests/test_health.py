@@ -37,7 +37,7 @@ async def test_probes_tell_the_worker_from_the_server(client: corvo.Client, queu
         text = await asyncio.to_thread(
             lambda: urllib.request.urlopen(f"http://127.0.0.1:{port}/metrics").read().decode()
         )
-        assert 'corvo_worker_events_total{type="acked"} 1' in text
+        assert 'corvo_worker_events_total{event="acked"} 1' in text
         assert "corvo_worker_slots 10" in text
     async with corvo.connect("http://127.0.0.1:1") as away, corvo.Worker(away, [fast], health="127.0.0.1:0") as worker:
         await until(lambda: worker.health_port is not None)

@@ -237,7 +237,9 @@ test("probes and metrics", async () => {
         [200, "ok\n"],
         [200, "ok\n"],
       ]);
-      expect((await get("/metrics"))[1]).toContain('corvo_worker_jobs_total{event="acked"} 1');
+      const [, metrics] = await get("/metrics");
+      expect(metrics).toContain('corvo_worker_events_total{event="acked"} 1');
+      expect(metrics).toMatch(/^corvo_worker_slots 10$/m);
       expect((await get("/"))[0]).toBe(404);
     },
   );

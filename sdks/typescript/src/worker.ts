@@ -76,7 +76,8 @@ export class Worker {
     options: WorkerOptions = {},
   ) {
     this.o = resolveWorkerOptions(options);
-    const { leaseSeconds, health } = this.o;
+    const { leaseSeconds, health, concurrency } = this.o;
+    this.vitals.set("slots", concurrency);
     const tell = (event: WorkerEvent): void => this.tell(event);
     this.fetching = new FrameStream(client.rpc.worker);
     const facts = (): WorkerFacts | undefined => this.facts();

@@ -25,7 +25,7 @@ class Health:
 
         def metrics() -> str:
             lines = [f"corvo_worker_{name} {value}" for name, value in gauges().items()]
-            lines += [f'corvo_worker_events_total{{type="{name}"}} {n}' for name, n in sorted(self.events.items())]
+            lines += [f'corvo_worker_events_total{{event="{name}"}} {n}' for name, n in sorted(self.events.items())]
             return "\n".join(lines) + "\n"
 
         class Handler(BaseHTTPRequestHandler):
