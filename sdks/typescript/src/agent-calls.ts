@@ -78,7 +78,7 @@ export class AgentCalls {
     }));
   }
 
-  /** Adds a new job that starts with the checkpoint of an iteration of this one; gives its id. The original stays as it is. */
+  /** Adds a new job that starts with the checkpoint of iteration `from` (1 or more) of this one; gives its id. The original stays as it is. */
   async replay(jobId: string, from: number, options: ChangeOptions = {}): Promise<string> {
     return (await this.caller.change(options, (o, requestId) => this.rpc.replayJob({ jobId, from, requestId }, o)))
       .jobId;
@@ -89,7 +89,7 @@ export class AgentCalls {
     return (await this.caller.repeat(options, (o) => this.rpc.listApprovalPolicies({}, o))).policies.map(policyInfo);
   }
 
-  /** Adds an approval policy. Without a condition it never holds a job. */
+  /** Adds an approval policy. Without a condition it never holds a job. Defaults: `mode` `any`, enabled. */
   async addPolicy(
     name: string,
     given: PolicyConditions & { mode?: "any" | "all"; enabled?: boolean },

@@ -4,9 +4,11 @@ import type { Usage } from "./step.js";
 
 /** Limits of an agent job: above them it is held for a person. */
 export interface AgentLimits {
+  /** Default: no limit. */
   maxIterations?: number;
+  /** Of all iterations, in US dollars. Default: no limit. */
   maxCostUsd?: number;
-  /** Longest time of one iteration from its fetch; after it the attempt has failed. */
+  /** Longest time of one iteration from its fetch, in ms; after it the attempt has failed. Default: no limit. */
   iterationTimeoutMs?: number;
 }
 
@@ -26,7 +28,7 @@ export interface AgentPosition {
 
 /** What an iteration leaves behind. */
 export interface IterationOptions {
-  /** The next iteration finds it in `job.checkpoint`. Default: the stored one stays. */
+  /** The next iteration finds it in `job.checkpoint`, at most 256 KiB as JSON. Default: the stored one stays. */
   checkpoint?: unknown;
   usage?: Usage;
 }

@@ -9,7 +9,10 @@ import { WorkCalls } from "./work-calls.js";
 /** Payloads, results and checkpoints come along: up to 768 KiB a job. */
 const jobsPerCall = 100;
 
-/** What people do: look at jobs, queues and workers, and steer them. */
+/**
+ * What people do: look at jobs, queues and workers, and steer them. Calls about one job reject with reason `NOT_FOUND` when there is none, and
+ * with `WRONG_STATE` when its state does not allow them.
+ */
 export class JobCalls extends WorkCalls {
   /** Everything about a job. Rejects with reason `NOT_FOUND` when there is none. */
   async job(id: string, options: CallOptions = {}): Promise<JobInfo> {
@@ -40,7 +43,7 @@ export class JobCalls extends WorkCalls {
   async requeue(id: string, options: ChangeOptions = {}): Promise<void> {
     await this.change(options, (o, requestId) => this.rpc.jobs.requeueJob({ jobId: id, requestId }, o));
   }
-  /** `cancelling`: it was active; its worker learns of it by its next heartbeat. */
+  /** Cancels a pending, active, scheduled or retrying job. `cancelling`: it was active; its worker learns of it by its next heartbeat. */
   async cancel(id: string, options: ChangeOptions = {}): Promise<"cancelled" | "cancelling"> {
     return (await this.change(options, (o, requestId) => this.rpc.jobs.cancelJob({ jobId: id, requestId }, o)))
       .status as "cancelled" | "cancelling";
@@ -53,12 +56,15 @@ export class JobCalls extends WorkCalls {
   async approve(id: string, options: ChangeOptions = {}): Promise<void> {
     await this.change(options, (o, requestId) => this.rpc.jobs.approveJob({ jobId: id, requestId }, o));
   }
-  /** Ends a held job as dead. */
+  /** Ends a held job as dead. `note`: why, at most 4 KiB. */
   async reject(id: string, options: ChangeOptions & { note?: string } = {}): Promise<void> {
     const { note = "" } = options;
     await this.change(options, (o, requestId) => this.rpc.jobs.rejectJob({ jobId: id, note, requestId }, o));
   }
-  /** Sends a held job back to its queue with another payload, another checkpoint or a note for its worker. Its attempts start anew. */
+  /**
+   * Sends a held job back to its queue with another payload or checkpoint (at most 256 KiB as JSON each), or a note for its worker (4 KiB). At
+   * least one is needed. Its attempts start anew.
+   */
   async revise(
     id: string,
     revision: { payload?: unknown; checkpoint?: unknown; note?: string },
@@ -73,14 +79,17 @@ export class JobCalls extends WorkCalls {
       this.rpc.jobs.rejectJob({ jobId: id, revise: true, ...texts, note, requestId }, o),
     );
   }
-  /** To the tail of another queue. */
+  /** Moves a job to the end of another queue. Its state stays. */
   async move(id: string, queue: string, options: ChangeOptions = {}): Promise<void> {
     await this.change(options, (o, requestId) => this.rpc.jobs.moveJob({ jobId: id, queue, requestId }, o));
   }
   /** Changes the priority of a pending or scheduled job. A pending job moves to the end of its new priority. */
   async setPriority(id: string, priority: JobInfo["priority"], options: ChangeOptions = {}): Promise<void> {
-    await this.change(options, (o, requestId) => this.rpc.jobs.changeJobPriority({ jobId: id, priority, requestId }, o));
+    await this.change(options, (o, requestId) =>
+      this.rpc.jobs.changeJobPriority({ jobId: id, priority, requestId }, o),
+    );
   }
+  /** Deletes a job in any state. */
   async delete(id: string, options: ChangeOptions = {}): Promise<void> {
     await this.change(options, (o, requestId) => this.rpc.jobs.deleteJob({ jobId: id, requestId }, o));
   }
@@ -93,6 +102,7 @@ export class JobCalls extends WorkCalls {
   async pauseQueue(name: string, options: ChangeOptions = {}): Promise<void> {
     await this.change(options, (o, requestId) => this.rpc.queues.pauseQueue({ name, requestId }, o));
   }
+  /** Ends a pause. */
   async resumeQueue(name: string, options: ChangeOptions = {}): Promise<void> {
     await this.change(options, (o, requestId) => this.rpc.queues.resumeQueue({ name, requestId }, o));
   }
@@ -108,15 +118,15 @@ export class JobCalls extends WorkCalls {
   async destroyQueue(name: string, options: ChangeOptions = {}): Promise<void> {
     await this.change(options, (o, requestId) => this.rpc.queues.destroyQueue({ name, requestId }, o));
   }
-  /** Caps the active jobs of a queue over all workers. 0: no cap. */
+  /** Caps the active jobs of a queue over all workers, at most 1,000,000. 0: no cap. */
   async setConcurrency(name: string, max: number, options: ChangeOptions = {}): Promise<void> {
     await this.change(options, (o, requestId) => this.rpc.queues.setConcurrency({ name, max, requestId }, o));
   }
-  /** Caps the jobs of a queue that wait; beyond it new ones are refused with reason `QUEUE_FULL`. 0: no cap. */
+  /** Caps the jobs of a queue that wait, at most 1,000,000,000; beyond it new ones are refused with reason `QUEUE_FULL`. 0: no cap. */
   async setDepthLimit(name: string, max: number, options: ChangeOptions = {}): Promise<void> {
     await this.change(options, (o, requestId) => this.rpc.queues.setDepthLimit({ name, max, requestId }, o));
   }
-  /** Fetches at most `rate` per window; undefined removes the cap. */
+  /** Fetches at most `rate` (1 to 1,000,000) per window (1 ms to 24 h); undefined removes the cap. */
   async setThrottle(
     name: string,
     throttle: { rate: number; windowMs: number } | undefined,
@@ -143,6 +153,7 @@ export class JobCalls extends WorkCalls {
   async status(options: CallOptions = {}): Promise<ClusterStatus> {
     return clusterStatus(await this.repeat(options, (o) => this.rpc.cluster.getClusterStatus({}, o)));
   }
+  /** Versions of the server and of its API. */
   async serverInfo(options: CallOptions = {}): Promise<{ serverVersion: string; apiVersion: string }> {
     const { serverVersion, apiVersion } = await this.repeat(options, (o) => this.rpc.worker.getServerInfo({}, o));
     return { serverVersion, apiVersion };

@@ -98,7 +98,7 @@ export class Schedules {
     return scheduleInfo(schedule!);
   }
 
-  /** All of them, in the order in which they were made, page by page as they are asked for. */
+  /** All of them, in the order in which they were made, page by page as they are asked for. `pageSize`: 1 to 1,000, default 100. */
   async *list(options: CallOptions & { pageSize?: number } = {}): AsyncGenerator<ScheduleInfo, void, undefined> {
     for (let pageToken = ""; ; ) {
       const page = await this.calls.repeat(options, (o) =>
@@ -130,7 +130,7 @@ export class Schedules {
     return { jobId, duplicate };
   }
 
-  /** The next slots of a schedule, or of an expression that is being tried out. */
+  /** The next slots of a schedule, or of an expression that is being tried out. `count`: 1 to 100, default 5. `timezone`: default UTC. */
   async next(
     of: { name: string } | { cron: string; timezone?: string },
     options: CallOptions & { count?: number } = {},

@@ -155,10 +155,15 @@ export class Search {
   async page(
     filter: JobFilter,
     options: CallOptions & {
+      /** `created_at` (default), `priority`, `started_at`, `completed_at` or `attempt`. */
       sort?: string;
+      /** Default `desc`. */
       order?: "asc" | "desc";
+      /** 1 to 1,000. Default 50. */
       limit?: number;
+      /** Of the page before. Default: the first page. */
       cursor?: string;
+      /** Log index that the answer must have seen; rejects with reason `BEHIND` after 5 s. Default: none. */
       minIndex?: bigint;
     } = {},
   ): Promise<FoundJobs> {
@@ -176,7 +181,7 @@ export class Search {
     };
   }
 
-  /** All that match, page by page as they are asked for, newest first. */
+  /** All that match, page by page as they are asked for, newest first. `pageSize`: 1 to 1,000, default 200. */
   async *jobs(
     filter: JobFilter,
     options: CallOptions & { pageSize?: number } = {},
@@ -189,7 +194,7 @@ export class Search {
     }
   }
 
-  /** Jobs with all these words, or with this text, in payload or tags. */
+  /** Jobs with all these words, or with this text, in payload or tags, newest first. `q`: up to 1,000 characters. `limit`: 1 to 500, default 50. */
   async fulltext(
     q: string,
     options: CallOptions & { limit?: number } = {},
@@ -239,7 +244,7 @@ export class Search {
     };
   }
 
-  /** How far a bulk action in the background is. */
+  /** How far a bulk action in the background is. `status`: `running`, `completed` or `cancelled`. */
   async task(
     id: string,
     options: CallOptions = {},
@@ -255,13 +260,13 @@ export class Search {
     };
   }
 
-  /** Stops a bulk action in the background; what was done stays done. */
+  /** Stops a bulk action in the background; what was done stays done. Gives its status. */
   async cancelTask(id: string, options: ChangeOptions = {}): Promise<string> {
     return (await this.calls.change(options, (o, requestId) => this.bulkRpc.cancelBulkTask({ id, requestId }, o)))
       .status;
   }
 
-  /** Why jobs fail: the group that failed last first. */
+  /** Why jobs fail: the group that failed last first. `queue`: default all. `limit`: 1 to 1,000, default 100. */
   async errors(options: CallOptions & { queue?: string; limit?: number } = {}): Promise<ErrorGroupInfo[]> {
     const answer = await this.calls.repeat(options, (o) =>
       this.stats.listErrorGroups({ queue: options.queue ?? "", limit: options.limit ?? 100 }, o),

@@ -8,35 +8,42 @@ import { checkedRequests, jsonText, newRequestId } from "./requests.js";
 export interface Usage {
   inputTokens?: number;
   outputTokens?: number;
+  /** Tokens written to a prompt cache. */
   cacheCreationTokens?: number;
+  /** Tokens read from a prompt cache. */
   cacheReadTokens?: number;
   model?: string;
   provider?: string;
+  /** In US dollars, 0 to 1,000,000. Default 0. */
   costUsd?: number;
 }
 
 /** One step of a job: applied whole or not at all. */
 export interface StepOptions {
-  /** Jobs to add; children of this one unless `parentId` says otherwise. */
+  /** Jobs to add, at most 10,000 and 15 MiB, without `dependsOn`; children of this one unless `parentId` says otherwise. */
   jobs?: readonly {
     job: AnyJob;
     payload: unknown;
     options?: EnqueueOptions;
   }[];
+  /** For the next attempt or iteration, at most 256 KiB as JSON. Default: the stored one stays. */
   checkpoint?: unknown;
+  /** Since the last report. */
   usage?: Usage;
   /** The job stays with its worker. Default false: it is completed. */
   keep?: boolean;
-  /** Not with `keep`. */
+  /** At most 256 KiB as JSON. Not with `keep`. */
   result?: unknown;
   /** Ends the chain of the job: no next step follows. Not with `keep`. Default false. */
   exitChain?: boolean;
   /** Agent jobs: `continue` or `hold`. Not with `keep`. */
   agentStatus?: "done" | "continue" | "hold";
+  /** With `hold`: why a person has to decide, at most 4 KiB. */
   holdReason?: string;
 }
 
 export interface Stepped {
+  /** `active`: kept. `pending`: the next iteration waits. `cancelled`: kept, but over its budget. */
   state: "completed" | "active" | "pending" | "held" | "cancelled";
   /** Of the jobs that were added, in their order; for a duplicate the holder's. */
   jobIds: string[];

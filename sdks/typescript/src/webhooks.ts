@@ -104,7 +104,7 @@ export class Webhooks {
     await this.calls.change(options, (o, requestId) => this.rpc.deleteWebhook({ id, requestId }, o));
   }
 
-  /** What waits for delivery, and the dead letters, oldest first. */
+  /** What waits for delivery, and the dead letters, oldest first. `state`: default both. `limit`: 1 to 1,000, default 100. */
   async deliveries(
     id: string,
     options: CallOptions & { state?: "pending" | "dead"; limit?: number } = {},

@@ -22,7 +22,10 @@ _JOBS_PER_CALL = 100  # with payloads, results and checkpoints: up to 768 KiB ea
 
 
 class JobCalls(WorkCalls):
-    """Calls of operators. Each one that changes something takes a `request_id`: see `EnqueueOptions`."""
+    """Calls of operators. Each one that changes something takes a `request_id`: see `EnqueueOptions`.
+
+    Calls about one job raise `NotFoundError` if there is none, and `WrongStateError` if its state does not allow them.
+    """
 
     async def job(self, job_id: str) -> JobInfo:
         """Everything about a job. Raises `NotFoundError` if there is none."""
@@ -79,7 +82,7 @@ class JobCalls(WorkCalls):
         )
 
     async def reject(self, job_id: str, *, note: str = "", request_id: str | None = None) -> None:
-        """Ends a held job as dead. `note`: why."""
+        """Ends a held job as dead. `note`: why, at most 4 KiB."""
         request = jobs.RejectJobRequest(job_id=job_id, note=note)
         await self._change("JobService/RejectJob", request, jobs.RejectJobResponse, request_id)
 
@@ -95,8 +98,8 @@ class JobCalls(WorkCalls):
         """Sends a held job back to its queue. Its attempts start anew.
 
         Args:
-            payload, checkpoint: In place of the stored ones. Default: they stay.
-            note: For the handler, which finds it in `job.revision_note`.
+            payload, checkpoint: In place of the stored ones, at most 256 KiB as JSON each. Default: they stay.
+            note: For the handler, which finds it in `job.revision_note`. At most 4 KiB.
         """
         request = jobs.RejectJobRequest(
             job_id=job_id,
@@ -118,7 +121,7 @@ class JobCalls(WorkCalls):
         await self._change("JobService/ChangeJobPriority", request, jobs.ChangeJobPriorityResponse, request_id)
 
     async def delete(self, job_id: str, *, request_id: str | None = None) -> None:
-        """Deletes a job."""
+        """Deletes a job in any state."""
         await self._change(
             "JobService/DeleteJob", jobs.DeleteJobRequest(job_id=job_id), jobs.DeleteJobResponse, request_id
         )
@@ -155,17 +158,17 @@ class JobCalls(WorkCalls):
         )
 
     async def set_concurrency(self, queue: str, most: int, *, request_id: str | None = None) -> None:
-        """Limits the active jobs of a queue over all workers. 0: no limit."""
+        """Limits the active jobs of a queue over all workers, at most 1,000,000. 0: no limit."""
         request = queues.SetConcurrencyRequest(name=queue, max=most)
         await self._change("QueueService/SetConcurrency", request, queues.SetConcurrencyResponse, request_id)
 
     async def set_depth_limit(self, queue: str, most: int, *, request_id: str | None = None) -> None:
-        """Limits the waiting jobs of a queue; more are refused with `QUEUE_FULL`. 0: no limit."""
+        """Limits the waiting jobs of a queue (up to 1,000,000,000); more get `QUEUE_FULL`. 0: no limit."""
         request = queues.SetDepthLimitRequest(name=queue, max=most)
         await self._change("QueueService/SetDepthLimit", request, queues.SetDepthLimitResponse, request_id)
 
     async def set_throttle(self, queue: str, rate: int, window: Duration, *, request_id: str | None = None) -> None:
-        """Starts at most `rate` jobs of a queue within `window`."""
+        """Starts at most `rate` (1 to 1,000,000) jobs of a queue within `window` (1 ms to 24 h)."""
         request = queues.SetThrottleRequest(name=queue, rate=rate, window_ms=millis("window", window))
         await self._change("QueueService/SetThrottle", request, queues.SetThrottleResponse, request_id)
 

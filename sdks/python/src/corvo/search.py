@@ -187,7 +187,13 @@ class Search(Calls):
         limit: int = 50,
         cursor: str = "",
     ) -> Page:
-        """One page of the jobs that match. `limit`: 1 to 1,000. `cursor`: of the page before."""
+        """One page of the jobs that match.
+
+        Args:
+            sort: `created_at` (default), `priority`, `started_at`, `completed_at` or `attempt`.
+            limit: 1 to 1,000.
+            cursor: Of the page before.
+        """
         request = pb.SearchJobsRequest(**filter.words(), sort=sort, order=order, limit=limit, cursor=cursor)
         answer = await self._connection.call("SearchService/SearchJobs", request, pb.SearchJobsResponse)
         return view(Page, answer, jobs=[found_job(one) for one in answer.jobs])
@@ -254,7 +260,7 @@ class Search(Calls):
         return answer.status
 
     async def errors(self, queue: str = "", *, limit: int = 100) -> list[ErrorGroup]:
-        """Why jobs fail: the group that failed last first."""
+        """Why jobs fail: the group that failed last first. `queue`: default all. `limit`: 1 to 1,000."""
         request = stats_pb2.ListErrorGroupsRequest(queue=queue, limit=limit)
         answer = await self._connection.call("StatsService/ListErrorGroups", request, stats_pb2.ListErrorGroupsResponse)
         return [view(ErrorGroup, one) for one in answer.groups]
