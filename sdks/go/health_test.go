@@ -11,7 +11,7 @@ import (
 	"corvo.dev/corvo"
 )
 
-// freeAddress returns an address at which nobody listens.
+// freeAddress returns an address that is not in use.
 func freeAddress(t *testing.T) string {
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	must(t, err)
@@ -19,7 +19,7 @@ func freeAddress(t *testing.T) string {
 	return listener.Addr().String()
 }
 
-// probe returns status and body of a page. 0: nobody answers.
+// probe returns status and body of a page. 0: the call has failed.
 func probe(address, path string) (int, string) {
 	answer, err := http.Get("http://" + address + path)
 	if err != nil {
