@@ -11,7 +11,9 @@ type Generated<T, Path extends string, Depth extends 0[] = []> = Depth["length"]
   : T extends Opaque
     ? never
     : T extends (...given: infer Given) => infer Result
-      ? Generated<Given[number] | Awaited<Result>, Path, [...Depth, 0]>
+      ?
+          | { [At in keyof Given]-?: Generated<Given[At], Path, [...Depth, 0]> }[number]
+          | Generated<Awaited<Result>, Path, [...Depth, 0]>
       : T extends (Iterable<infer Item> & object) | AsyncIterable<infer Item>
         ? Generated<Item, Path, [...Depth, 0]>
         : T extends object
