@@ -1,6 +1,6 @@
 import fc from "fast-check";
-import { it } from "vitest";
-import { isNamed } from "./json-members.js";
+import { expect, it } from "vitest";
+import { isBlank, isNamed } from "./json-members.js";
 
 const written = [
   "a",
@@ -27,4 +27,8 @@ it("compares names as JSON.parse reads them", () => {
     return isNamed(buf, 1, buf.length - 1, read) && isNamed(buf, 1, buf.length - 1, wanted) === (read === wanted);
   };
   fc.assert(fc.property(name, name, holds), { numRuns: 3000 });
+});
+
+it("does not take NUL for white space", () => {
+  expect([0, 0x20].map((byte) => isBlank(Uint8Array.of(byte), 0, 1))).toEqual([false, true]);
 });

@@ -7,7 +7,7 @@ function isSpace(c: number): boolean {
 }
 
 /** Position after white space and one optional byte, like a comma or colon. */
-function skip(buf: Uint8Array, at: number, end: number, also = 0): number {
+function skip(buf: Uint8Array, at: number, end: number, also = -1): number {
   let pos = at;
   while (pos < end && (isSpace(buf[pos]) || buf[pos] === also)) pos++;
   return pos;
