@@ -21,12 +21,12 @@ export interface OpenTransport {
 export function openServers(
   { urls, tls, ...credentials }: Connecting,
   impatient: boolean,
-  complete: (directCall: Transport["unary"], baseUrl: string, sessions: Sessions) => Transport,
+  complete: (directCall: Transport["unary"], baseUrl: string, sessions: Http2SessionManager) => Transport,
 ): OpenTransport {
   const headers = async () => ({ ...(await identity(credentials)), [noStaleReads]: "1" });
   const opened: Sessions[] = [];
   const open = (baseUrl: string, gone: (error: unknown) => void): Transport => {
-    const sessions = new Sessions(() => new Manager(baseUrl, tls, gone));
+    const sessions = new Sessions(baseUrl, tls, gone);
     opened.push(sessions);
     return complete(directCalls(baseUrl, sessions, headers), baseUrl, sessions);
   };
@@ -44,63 +44,51 @@ const connectMs = 5_000;
  */
 const maxSessionMemory = 2 ** 32 - 1;
 
-type Request = Parameters<Http2SessionManager["request"]>;
-
-/**
- * The connection to one server. Before a call on a connection that was silent, connect-node sends a PING. If the connection ends without an
- * error before the answer, its manager waits for ever, with all later calls. So it is replaced then.
- */
-export class Sessions {
-  readonly authority: string;
-  private manager: Manager;
-  private session: Http2Session | undefined;
-  private closed = false;
-
-  constructor(private readonly newManager: () => Manager) {
-    this.manager = newManager();
-    this.authority = this.manager.authority;
-  }
-
-  async request(...call: Request): Promise<ClientHttp2Stream> {
-    const { manager, session } = this;
-    const opening = manager.request(...call);
-    const stream = await (session && manager.state() === "verifying" ? unlessClosed(session, opening) : opening);
-    if (stream !== undefined) {
-      this.session = stream.session;
-      return stream;
-    }
-    if (this.closed) throw new ConnectError("connection aborted", Code.Canceled);
-    if (manager === this.manager) {
-      this.manager = this.newManager();
-      manager.abort(new ConnectError("the connection has ended", Code.Unavailable));
-    }
-    return this.request(...call);
-  }
-
-  notifyResponseByteRead(stream: ClientHttp2Stream): void {
-    this.manager.notifyResponseByteRead(stream);
-  }
-
-  abort(): void {
-    this.closed = true;
-    this.manager.abort();
-  }
+/** The private state of connect-node's manager while it has a connection. */
+interface Ready {
+  t: "ready";
+  conn: Http2Session;
+  isShuttingDown(): boolean;
+  requiresVerify(): boolean;
+  verify(): Promise<boolean>;
 }
 
-/** Undefined: the session has closed first, without an error. After an error, the manager connects again by itself. */
-function unlessClosed(
-  session: Http2Session,
-  opening: Promise<ClientHttp2Stream>,
-): Promise<ClientHttp2Stream | undefined> {
-  return new Promise((resolve, reject) => {
-    const closed = (): void => resolve(undefined);
-    const leave = (): void => void session.off("close", closed).off("error", leave);
-    session.setMaxListeners(0).on("close", closed).on("error", leave);
-    opening.then(resolve, reject).finally(leave);
+/**
+ * Before a call on a connection that was silent, connect-node sends a PING. If the connection ends meanwhile, it waits for ever with all later
+ * calls, or connects twice and leaves an error unhandled. So the PING is sent here first, and connect-node finds a live or a closed connection.
+ */
+function pingBeforeCalls(sessions: Http2SessionManager): void {
+  const manager = sessions as unknown as { s: Ready | { t: "other" }; gotoReady(): Promise<unknown> };
+  const gotoReady = manager.gotoReady.bind(manager);
+  const pings = new WeakMap<Ready, Promise<unknown>>();
+  manager.gotoReady = async () => {
+    const { s } = manager;
+    if (s.t === "ready" && !s.isShuttingDown() && !s.conn.closed && !s.conn.destroyed && s.requiresVerify()) {
+      if (!pings.has(s))
+        pings.set(
+          s,
+          ping(s).finally(() => pings.delete(s)),
+        );
+      await pings.get(s);
+    }
+    return gotoReady();
+  };
+}
+
+/** Resolves when the answer has come or the connection has ended. */
+function ping(ready: Ready): Promise<void> {
+  return new Promise((resolve) => {
+    const done = (): void => {
+      ready.conn.off("close", done);
+      resolve();
+    };
+    ready.conn.on("close", done);
+    void ready.verify().then(done);
   });
 }
 
-class Manager extends Http2SessionManager {
+/** The connection to one server. */
+class Sessions extends Http2SessionManager {
   private readonly newestSocket: { end?: AbortController };
 
   constructor(
@@ -121,6 +109,7 @@ class Manager extends Http2SessionManager {
     // A silent peer is found out after 15 s, well within the shortest default lease.
     super(url, { pingIntervalMs: 10_000, pingTimeoutMs: 5_000 }, options);
     this.newestSocket = newestSocket;
+    pingBeforeCalls(this);
   }
 
   override abort(reason?: Error): void {
@@ -129,7 +118,7 @@ class Manager extends Http2SessionManager {
     this.newestSocket.end?.abort();
   }
 
-  override async request(...call: Request): Promise<ClientHttp2Stream> {
+  override async request(...call: Parameters<Http2SessionManager["request"]>): Promise<ClientHttp2Stream> {
     const timer = setTimeout(() => {
       if (this.state() !== "connecting") return;
       const error = new ConnectError(`connect ETIMEDOUT ${this.url}`, Code.Unavailable);
