@@ -77,7 +77,9 @@ export class LeaseKeeper {
     if (!this.o.health) return;
     const port = this.open();
     if (!port) throw new Error("health needs the file heartbeat-thread.mjs of @corvo/sdk beside the program");
+    port.ref(); // nothing else may keep the process alive yet
     await new Promise<void>((resolve, reject) => {
+      port.on("close", () => reject(new Error("health: its thread has ended")));
       port.on("message", (word: FromThread) => {
         if (word.type === "ready") resolve();
         if (word.type === "refused") reject(new Error(`health: ${word.message}`));
@@ -86,6 +88,7 @@ export class LeaseKeeper {
       await this.end();
       throw cause;
     });
+    port.unref();
   }
 
   /** Renews leases until the signal fires. */

@@ -5,6 +5,7 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { expect, test } from "vitest";
+import { freePort } from "../../../packages/bench/src/free-port.js";
 import { TestServer } from "./testing/server.js";
 
 const root = fileURLToPath(new URL("../../..", import.meta.url));
@@ -43,6 +44,15 @@ test("the package works outside of this checkout, with the first program of its 
       stdout: "64-cat.png\n",
       stderr: "",
     });
+    // In a process of its own, because here the test runner keeps it alive.
+    const withHealth = `import { connect, Worker } from "@corvo/sdk";
+      const client = connect();
+      const worker = new Worker(client, { health: ${await freePort()} }).handle("h", () => void worker.stop());
+      setTimeout(() => client.enqueue("h", 1), 200).unref();
+      await worker.run();
+      console.log("ended");`;
+    const ran = await run(process.execPath, ["--input-type=module", "-e", withHealth], { cwd: folder, env });
+    expect(ran.stdout).toBe("ended\n");
   } finally {
     await server.end();
     await rm(folder, { recursive: true, force: true });
