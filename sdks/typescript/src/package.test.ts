@@ -44,15 +44,17 @@ test("the package works outside of this checkout, with the first program of its 
       stdout: "64-cat.png\n",
       stderr: "",
     });
-    // In a process of its own, because here the test runner keeps it alive.
-    const withHealth = `import { connect, Worker } from "@corvo/sdk";
-      const client = connect();
-      const worker = new Worker(client, { health: ${await freePort()} }).handle("h", () => void worker.stop());
-      setTimeout(() => client.enqueue("h", 1), 200).unref();
-      await worker.run();
-      console.log("ended");`;
-    const ran = await run(process.execPath, ["--input-type=module", "-e", withHealth], { cwd: folder, env });
-    expect(ran.stdout).toBe("ended\n");
+    // In a process of its own, where neither the test runner nor a call keeps it alive.
+    const program = (text: string) =>
+      run(process.execPath, ["--input-type=module", "-e", `import { connect, Worker } from "@corvo/sdk"; ${text}`], {
+        cwd: folder,
+        env,
+      });
+    await program(`await connect().enqueue("h", 1);`);
+    const withHealth = await program(`const worker = new Worker(connect(), { health: ${await freePort()} });
+      await worker.handle("h", () => void worker.stop()).run();
+      console.log("ended");`);
+    expect(withHealth.stdout).toBe("ended\n");
   } finally {
     await server.end();
     await rm(folder, { recursive: true, force: true });
