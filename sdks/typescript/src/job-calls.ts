@@ -10,8 +10,8 @@ import { WorkCalls } from "./work-calls.js";
 const jobsPerCall = 100;
 
 /**
- * What people do: look at jobs, queues and workers, and steer them. Calls about one job reject with reason `NOT_FOUND` when there is none, and
- * with `WRONG_STATE` when its state does not allow them.
+ * Reads and changes jobs, queues and workers. A call for one job rejects with reason `NOT_FOUND` if the job does not exist, and with
+ * `WRONG_STATE` if the job's state does not allow the call.
  */
 export class JobCalls extends WorkCalls {
   /** Everything about a job. Rejects with reason `NOT_FOUND` when there is none. */

@@ -1,4 +1,4 @@
-"""What people do: look at jobs, queues and workers, and steer them."""
+"""Reads and changes jobs, queues and workers."""
 
 from __future__ import annotations
 
@@ -24,7 +24,8 @@ _JOBS_PER_CALL = 100  # with payloads, results and checkpoints: up to 768 KiB ea
 class JobCalls(WorkCalls):
     """Calls of operators. Each one that changes something takes a `request_id`: see `EnqueueOptions`.
 
-    Calls about one job raise `NotFoundError` if there is none, and `WrongStateError` if its state does not allow them.
+    A call for one job raises `NotFoundError` if the job does not exist, and `WrongStateError` if the job's state
+    does not allow the call.
     """
 
     async def job(self, job_id: str) -> JobInfo:
