@@ -44,6 +44,21 @@ func TestEnqueueRefusesBeforeSending(t *testing.T) {
 	}
 }
 
+func TestAListWithWrongRawJSONAddsNothing(t *testing.T) {
+	client, queue := connect(t)
+	good := corvo.Add(corvo.To(queue, json.RawMessage(`{"a":1}`)))
+	for _, text := range []string{`{`, `{"a":1}}`, `{"a":01}`, "{\"a\":\"\n\"}", `[`, ` `} {
+		_, err := client.EnqueueMany(within(t), good, corvo.Add(corvo.To(queue, json.RawMessage(text))))
+		var refused *corvo.Error
+		if !errors.As(err, &refused) || refused.Reason != corvo.InvalidArgument || refused.Field != "jobs[1].payload" {
+			t.Errorf("%q: %#v", text, err)
+		}
+	}
+	for job, err := range client.Search.Jobs(within(t), corvo.JobFilter{Queue: queue}) {
+		t.Error(job, err)
+	}
+}
+
 func TestAServerThatIsAway(t *testing.T) {
 	client, err := corvo.Connect(corvo.WithURL("http://127.0.0.1:1"), corvo.WithTries(2))
 	must(t, err)

@@ -53,13 +53,9 @@ func (c *Client) enqueueMany(ctx context.Context, jobs []NewJob, options ...Call
 	if len(jobs) == 0 {
 		return nil, nil
 	}
-	if request := plainList(jobs, c.traceparent(ctx)); request != nil {
-		request.RequestId = requestIDOf(options)
-		answer, err := call(ctx, c, c.rpc.worker.EnqueueBatch, request)
-		if err != nil {
-			return nil, err
-		}
-		return enqueuedOf(answer), nil
+	requestID := requestIDOf(options)
+	if added, isPlain, err := c.enqueuePlain(ctx, jobs, requestID); isPlain {
+		return added, err
 	}
 	requests, err := c.requests(ctx, jobs)
 	if err != nil {
@@ -69,7 +65,7 @@ func (c *Client) enqueueMany(ctx context.Context, jobs []NewJob, options ...Call
 	if err != nil {
 		return nil, err
 	}
-	return c.addAll(ctx, messages, requestIDOf(options))
+	return c.addAll(ctx, messages, requestID)
 }
 
 // EnqueueBatch adds jobs as a batch. When all new jobs have ended, the server adds the callback; nil: none. Long lists

@@ -1,7 +1,10 @@
 package corvo
 
 import (
+	"context"
+	"encoding/json"
 	"slices"
+	"sync"
 	"unicode/utf8"
 
 	corvov1 "corvo.dev/corvo/gen/go/corvo/v1"
@@ -16,25 +19,73 @@ const (
 	traceparentField = 128
 )
 
-// plainList returns the request for jobs without options, with the jobs already encoded. That takes half the time of a
-// message with all its fields for each job. nil: a job has options, is large or is wrong, or one request is not enough.
-func plainList(jobs []NewJob, traceparent string) *corvov1.EnqueueBatchRequest {
+// listBuffers are reused, which saves most of the garbage of a call. Longer ones than listBufferBytesMax are not kept.
+var listBuffers = sync.Pool{New: func() any { return new([]byte) }}
+
+const listBufferBytesMax = 1 << 20
+
+// enqueuePlain adds jobs without options, encoded directly. That takes half the time of a message with all its fields for
+// each job. isPlain false: nothing was sent.
+func (c *Client) enqueuePlain(ctx context.Context, jobs []NewJob, requestID string) (added []Enqueued, isPlain bool, err error) {
+	buffer := listBuffers.Get().(*[]byte)
+	defer listBuffers.Put(buffer)
+	list := appendPlainList((*buffer)[:0], jobs, c.traceparent(ctx))
+	if list == nil {
+		return nil, false, nil
+	}
+	if cap(list) <= listBufferBytesMax {
+		*buffer = list
+	}
+	request := &corvov1.EnqueueBatchRequest{RequestId: requestID}
+	request.ProtoReflect().SetUnknown(list) // each try copies them before it returns
+	answer, err := call(ctx, c, c.rpc.worker.EnqueueBatch, request)
+	if err == nil {
+		return enqueuedOf(answer), true, nil
+	}
+	// No server accepts a list with wrong JSON. The caller gets the same error as for any other list.
+	if wrong := wrongRawJSON(jobs); wrong != nil {
+		return nil, true, wrong
+	}
+	return nil, true, err
+}
+
+// appendPlainList adds the jobs of an EnqueueBatchRequest. nil: a job has options, is large or is wrong, or one request is
+// not enough.
+func appendPlainList(list []byte, jobs []NewJob, traceparent string) []byte {
 	if len(jobs) > jobsMax || slices.ContainsFunc(jobs, NewJob.hasOptions) || !utf8.ValidString(traceparent) {
 		return nil
 	}
-	var list, one []byte
-	for i, job := range jobs {
+	var one []byte
+	for _, job := range jobs {
 		if one = job.appendPlain(one[:0], traceparent); one == nil || len(list)+len(one) > jobBytesMax {
 			return nil
 		}
-		if i == 0 { // the others are mostly about as long
-			list = make([]byte, 0, min(len(jobs)*(len(one)+16), 1<<20))
-		}
 		list = appendField(list, jobsField, one)
 	}
-	request := new(corvov1.EnqueueBatchRequest)
-	request.ProtoReflect().SetUnknown(list) // they are sent as they are
-	return request
+	return list
+}
+
+// rawObject returns a payload that the caller has given as the JSON text of an object. nil: it is something else.
+//
+// Such a text is sent unchecked: the server checks it anyway, and a check here is a third of the client's work.
+func (j NewJob) rawObject() json.RawMessage {
+	to, _ := j.payload.(addressed)
+	if raw, _ := to.value.(json.RawMessage); len(raw) > 0 && raw[0] == '{' {
+		return raw
+	}
+	return nil
+}
+
+// wrongRawJSON returns the error of the first unchecked payload that is not JSON.
+func wrongRawJSON(jobs []NewJob) error {
+	for i, job := range jobs {
+		if raw := job.rawObject(); raw != nil {
+			if _, err := jsonText("payload", raw); err != nil {
+				return inList(err, len(jobs), i)
+			}
+		}
+	}
+	return nil
 }
 
 func (j NewJob) hasOptions() bool {
@@ -51,7 +102,10 @@ func (j NewJob) appendPlain(b []byte, traceparent string) []byte {
 	if err != nil || !utf8.ValidString(queue) {
 		return nil
 	}
-	payload, err := jsonBytes(j.payload)
+	payload := []byte(j.rawObject())
+	if payload == nil {
+		payload, err = jsonBytes(j.payload)
+	}
 	if err != nil || len(payload) > payloadBytesDefault || !utf8.Valid(payload) {
 		return nil
 	}

@@ -23,6 +23,7 @@ func TestAPlainListHasTheBytesOfItsMessages(t *testing.T) {
 	jobs := []NewJob{
 		Add(To("q", nil)), Add(To("größe", json.RawMessage(` {"a": 1} `))), Add(plainMail{"<b>"}),
 		Add(&plainMail{strings.Repeat("é", 20_000)}), Add(To("q", To("other", 1))),
+		Add(To("q", json.RawMessage(`{"a": "<b>"} `))),
 	}
 	for _, trace := range []string{"", "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01"} {
 		whole := new(corvov1.EnqueueBatchRequest)
@@ -35,7 +36,7 @@ func TestAPlainListHasTheBytesOfItsMessages(t *testing.T) {
 			whole.Jobs = append(whole.Jobs, request)
 		}
 		expected, _ := proto.Marshal(whole)
-		if got, _ := proto.Marshal(plainList(jobs, trace)); !bytes.Equal(got, expected) {
+		if got := appendPlainList(nil, jobs, trace); !bytes.Equal(got, expected) {
 			t.Errorf("with the trace context %q, the bytes differ", trace)
 		}
 	}
@@ -48,13 +49,13 @@ func TestOtherListsAreNotPlain(t *testing.T) {
 		"defaults":        {Add(urgentMail{})},
 		"no payload":      {Add(nil)},
 		"no queue":        {Add(To("", 1))},
-		"no JSON":         {Add(To("q", json.RawMessage("{")))},
+		"no JSON":         {Add(To("q", json.RawMessage("[")))},
 		"no UTF-8":        {Add(To("q", json.RawMessage("\"\xff\"")))},
 		"a large payload": {Add(To("q", strings.Repeat("x", payloadBytesDefault)))},
 		"too many jobs":   slices.Repeat([]NewJob{plain}, jobsMax),
 		"too many bytes":  slices.Repeat([]NewJob{Add(To("q", strings.Repeat("x", 200<<10)))}, 80),
 	} {
-		if plainList(append([]NewJob{plain}, jobs...), "") != nil {
+		if appendPlainList(nil, append([]NewJob{plain}, jobs...), "") != nil {
 			t.Errorf("a list with %s is plain", name)
 		}
 	}
