@@ -61,7 +61,7 @@ test("a JWT has one rate limit, however its signature is written", async () => {
   const token = await people.sign({});
   // The last character of 256 bytes in Base64 has four bits that mean nothing.
   const rewritten = token.slice(0, -1) + String.fromCharCode(token.charCodeAt(token.length - 1) + 1);
-  expect([await add(token), await add(rewritten)]).toEqual([202, 429]);
+  expect([await add(token), await add(rewritten), await add(`${token}==`)]).toEqual([202, 429, 429]);
 });
 
 test("time decides: a task for later is delivered then, and a lease that expires is a failure", async () => {

@@ -142,7 +142,7 @@ export class CodeqAccess {
       const caller = await this.callerOf(kind, token, isAdministrator(header("x-role")), peer);
       // Only valid tokens have buckets: a client that invents tokens cannot fill the memory with them.
       const buckets = limit && this.buckets[limit];
-      const refusal = buckets?.isOn ? buckets.refusal(hashOf(token), limited[limit!]) : undefined;
+      const refusal = buckets?.isOn ? buckets.refusal(this.bucketOf(token), limited[limit!]) : undefined;
       if (refusal !== undefined) return refusal;
       if (scope !== undefined && !caller.rights.scopes.includes(scope)) return refused("FORBIDDEN", "missing scope");
       return caller;
@@ -173,6 +173,12 @@ export class CodeqAccess {
     if (isBlocked !== undefined) throw isBlocked;
     // A JWT is no guess: all of a provider become invalid when it replaces its keys.
     if (!isJwt(token) && !this.staticTokens.has(hashOf(token))) this.guard.noteWrong(token, header, peer);
+  }
+
+  /** For a valid token. Without the signature of a JWT: its holder can write that in many ways, which all are valid. */
+  private bucketOf(token: string): string {
+    const whole = hashOf(token);
+    return this.staticTokens.has(whole) ? whole : hashOf(token.split(".", 2).join("."));
   }
 
   /** Who opened a stream with a credential of Corvo. It is admitted like a call that has it in its header. */
@@ -275,10 +281,8 @@ async function verified(verifier: TokenVerifier | undefined, { token, mayWait }:
   }
 }
 
-/** Without the signature of a JWT: its holder can write that in several ways, which all are valid. */
 function hashOf(token: string): string {
-  const signed = isJwt(token) ? token.split(".", 2).join(".") : token;
-  return createHash("sha256").update(signed).digest("base64");
+  return createHash("sha256").update(token).digest("base64");
 }
 
 function bearerOf(authorization: string | undefined): string {
