@@ -1,6 +1,7 @@
 import fc from "fast-check";
 import { it } from "vitest";
 import { isTraceparent } from "./context.js";
+import { contextOfText } from "./context-bytes.js";
 
 /** The definition, from https://www.w3.org/TR/trace-context/#traceparent-header-field-values. */
 const wellFormed = /^(?!ff)[0-9a-f]{2}-(?!0{32})[0-9a-f]{32}-(?!0{16})[0-9a-f]{16}-[0-9a-f]{2}$/;
@@ -13,7 +14,8 @@ const change = fc.tuple(fc.nat(55), fc.constantFrom("", "0", "f", "-", "g", "A",
 it("accepts the same texts as the pattern of a trace context", () => {
   const agrees = (text: string, [at, letters]: [number, string]): boolean => {
     const changed = text.slice(0, at) + letters + text.slice(at + 1);
-    return isTraceparent(changed) === wellFormed.test(changed);
+    const is = wellFormed.test(changed);
+    return isTraceparent(changed) === is && (contextOfText(changed) !== undefined) === is;
   };
   fc.assert(fc.property(base, change, agrees), { numRuns: 5000 });
 });

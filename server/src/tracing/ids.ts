@@ -1,43 +1,56 @@
 import { randomBytes } from "node:crypto";
+import { copyFew, spanIdBytes, traceIdBytes } from "./context-bytes.js";
 
-/** Random bytes are drawn and converted to text for many IDs at once. */
-const stockBytes = 4096;
+/** Random bytes are drawn and converted to digits for many IDs at once. */
+const stockBytes = 16_384;
 
 /** IDs for spans, and for new traces that are sampled. */
 export class Ids {
-  private spans = "";
-  private traces = "";
-  private spanAt = 0;
-  private traceAt = 0;
+  readonly spans = new IdStock(spanIdBytes, () => randomBytes(stockBytes));
+  /** Samplers that use the ID also sample them, here and in other programs. */
+  readonly traces = new IdStock(traceIdBytes, () => this.sampledIds());
 
   /** `bound`: OpenTelemetry's ratio sampler takes a trace if the XOR of the four words of its ID is below this. */
   constructor(private readonly bound: number) {}
 
-  spanId(): string {
-    if (this.spanAt === this.spans.length) {
-      this.spans = randomBytes(stockBytes).toString("hex");
-      this.spanAt = 0;
-    }
-    this.spanAt += 16;
-    return this.spans.slice(this.spanAt - 16, this.spanAt);
-  }
-
-  /** Samplers that use the ID also sample it, here and in other programs. */
-  traceId(): string {
-    if (this.traceAt === this.traces.length) {
-      this.traces = this.sampledIds().toString("hex");
-      this.traceAt = 0;
-    }
-    this.traceAt += 32;
-    return this.traces.slice(this.traceAt - 32, this.traceAt);
-  }
-
   private sampledIds(): Buffer {
     const bytes = randomBytes(stockBytes);
+    const words = new DataView(bytes.buffer, bytes.byteOffset, stockBytes);
     for (let at = 0; at < stockBytes; at += 16) {
-      const others = bytes.readInt32BE(at) ^ bytes.readInt32BE(at + 4) ^ bytes.readInt32BE(at + 8);
-      bytes.writeInt32BE(others ^ Math.floor(Math.random() * this.bound), at + 12);
+      const others = words.getInt32(at) ^ words.getInt32(at + 4) ^ words.getInt32(at + 8);
+      words.setInt32(at + 12, others ^ Math.floor(Math.random() * this.bound));
     }
     return bytes;
+  }
+}
+
+/** IDs of one length, in hexadecimal digits. */
+class IdStock {
+  private digits = "";
+  private readonly bytes = Buffer.allocUnsafeSlow(2 * stockBytes);
+  private at = 0;
+
+  constructor(
+    private readonly length: number,
+    private readonly draw: () => Buffer,
+  ) {}
+
+  text(): string {
+    const at = this.next();
+    return this.digits.slice(at, at + this.length);
+  }
+
+  put(to: Uint8Array, toAt: number): void {
+    copyFew(this.bytes, this.next(), this.length, to, toAt);
+  }
+
+  private next(): number {
+    if (this.at === this.digits.length) {
+      this.digits = this.draw().toString("hex");
+      this.bytes.write(this.digits, "latin1");
+      this.at = 0;
+    }
+    this.at += this.length;
+    return this.at - this.length;
   }
 }

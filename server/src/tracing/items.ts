@@ -1,3 +1,5 @@
+import { type ContextBytes, contextBytes, copyFew, hasSampledFlag } from "./context-bytes.js";
+
 /** Encoded messages of a repeated field, as a generated reader reports them. Valid until that reader reads again. */
 export interface Items {
   buf: Uint8Array;
@@ -7,7 +9,7 @@ export interface Items {
 }
 
 /** Tag and length of field 128, `traceparent`, in every message: a trace context has 55 bytes. */
-const head = Buffer.from([0x82, 0x08, 55]);
+const head = Buffer.from([0x82, 0x08, contextBytes]);
 /** The last two bytes of it. JSON text does not contain this control character, so a search for them is fast. */
 const rare = head.subarray(1);
 
@@ -22,7 +24,7 @@ export function nextCarrier({ buf, starts, ends, count }: Items, from: number, s
   if (from >= count) return -1;
   let item = from;
   for (let at = indexOfRare(buf, starts[from]); at >= 0; at = indexOfRare(buf, at + 1)) {
-    if (buf[at - 1] !== head[0] || (sampledOnly && !isOddDigit(buf[at + 1 + head[2]]))) continue;
+    if (buf[at - 1] !== head[0] || (sampledOnly && !hasSampledFlag(buf, at + rare.length))) continue;
     while (item < count && ends[item] <= at) item++;
     if (item === count) return -1;
     if (starts[item] <= at) return item;
@@ -30,37 +32,34 @@ export function nextCarrier({ buf, starts, ends, count }: Items, from: number, s
   return -1;
 }
 
-/** True if the last digit of a trace context says that its trace is sampled. */
-function isOddDigit(letter: number): boolean {
-  return (letter & 1) === (letter <= 0x39 ? 1 : 0);
-}
-
 /** A trace context for an item without one. */
 export interface Added {
   item: number;
-  traceparent: string;
+  context: ContextBytes;
 }
 
 /** Adds these contexts, which are sorted by item. All other bytes are copied unchanged. */
 export function addContexts({ buf, starts, ends }: Items, added: readonly Added[]): Uint8Array {
   if (added.length === 0) return buf;
   // The length of an item can need one more byte.
-  const room = added.reduce((sum, { traceparent }) => sum + head.length + traceparent.length + 1, buf.length);
-  const out = Buffer.allocUnsafe(room);
+  const room = added.length * (head.length + contextBytes + 1);
+  const out = Buffer.allocUnsafe(room + buf.length);
+  out.set(buf, room); // moving its parts forward from there needs no views
   let at = 0;
   let copied = 0;
   const copy = (start: number, end: number): void => {
-    out.set(buf.subarray(start, end), at);
+    if (end > start) out.copyWithin(at, room + start, room + end);
     at += end - start;
   };
-  for (const { item, traceparent } of added) {
+  for (const { item, context } of added) {
     let length = starts[item] - 1; // start of the item's length, in which all bytes but the last have the high bit
     while ((buf[length - 1] & 0x80) !== 0) length--;
     copy(copied, length);
-    at = putVarint(out, at, ends[item] - starts[item] + head.length + traceparent.length);
+    at = putVarint(out, at, ends[item] - starts[item] + head.length + contextBytes);
     copy(starts[item], ends[item]);
     for (let i = 0; i < head.length; i++) out[at++] = head[i];
-    at += out.write(traceparent, at, "latin1");
+    copyFew(context.buf, context.at, contextBytes, out, at);
+    at += contextBytes;
     copied = ends[item];
   }
   copy(copied, buf.length);

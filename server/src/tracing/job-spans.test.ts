@@ -1,4 +1,4 @@
-import { create, type MessageInitShape, toBinary } from "@bufbuild/protobuf";
+import { create, fromBinary, type MessageInitShape, toBinary } from "@bufbuild/protobuf";
 import {
   AckBatchItemReader,
   AckBatchItemTag,
@@ -26,15 +26,22 @@ afterEach(() => void vi.restoreAllMocks());
 
 interface Ended {
   name: string;
+  traceId: string;
+  spanId: string;
+  parentSpanId?: string;
+  links?: { spanId: string }[];
   attributes: { key: string; value: { stringValue: string } }[];
 }
-const jobIdOf = ({ attributes }: Ended) => attributes.find(({ key }) => key === "corvo.job_id")?.value.stringValue;
+const attributeOf = ({ attributes }: Ended, name: string) =>
+  attributes.find(({ key }) => key === name)?.value.stringValue;
+const jobIdOf = (span: Ended) => attributeOf(span, "corvo.job_id");
 
 function traced(ratio: string) {
   const env = { OTEL_TRACES_SAMPLER: "parentbased_traceidratio", OTEL_TRACES_SAMPLER_ARG: ratio };
   const sampling = new Sampling(env, log);
   const ended: Ended[] = [];
-  const tracer = new Tracer({ add: (json) => ended.push(JSON.parse(json)) }, sampling.ids);
+  const add = (json: string | Uint8Array) => ended.push(JSON.parse(Buffer.from(json).toString()));
+  const tracer = new Tracer({ add, addEncoded: add }, sampling.ids);
   const spans = new JobSpans(tracer, sampling);
   /** Sends a frame that has been validated. Returns how many messages were decoded for its spans. */
   const exchange = (
@@ -52,7 +59,7 @@ function traced(ratio: string) {
     vi.restoreAllMocks();
     return decoded;
   };
-  return { sampling, tracer, ended, exchange };
+  return { sampling, spans, tracer, ended, exchange };
 }
 
 function frameOf(request: MessageInitShape<typeof LifecycleStreamRequestSchema>): Uint8Array {
@@ -129,4 +136,44 @@ it("a span ends once, with its error, and not before it began", () => {
   span.end(1_798_321_083_000);
   span.end(1_798_321_085_000);
   expect(ended).toMatchObject([{ endTimeUnixNano: "1798321083999000000", status: { message: "unavailable" } }]);
+});
+
+/** The jobs of a frame as they are logged. */
+function logged(spans: JobSpans, request: Uint8Array, caller?: string) {
+  const read = new LifecycleStreamRequestReader().read(request);
+  const frame = spans.frame(caller, request, read, { traceparentOfLive: () => undefined });
+  return { frame, jobs: fromBinary(LifecycleStreamRequestSchema, frame.body).enqueues };
+}
+
+it("jobs that differ in queue, parent, outcome or ID each have their own in their span", () => {
+  const { spans, ended } = traced("1");
+  const own = `00-${"a".repeat(32)}-${"b".repeat(16)}-01`;
+  const kinds = [
+    { queue: "größe", traceparent: "", outcome: 1, word: "pending" },
+    { queue: "größe", traceparent: own, outcome: 1, word: "pending" },
+    { queue: "größe", traceparent: own, outcome: 2, word: "scheduled" },
+    { queue: '"mail"', traceparent: own, outcome: 2, word: "scheduled" },
+    { queue: '"mail"', traceparent: own, outcome: 4, word: "refused" },
+  ];
+  const items = kinds.flatMap((kind) => [kind, kind, kind, kind]);
+  const enqueuedJobIds = items.map(({ outcome }, i) => (outcome === 4 ? "" : ids[i]));
+  const { frame, jobs } = logged(spans, frameOf({ enqueues: items }), traceparent);
+  const response = { enqueuedJobIds, enqueueOutcomes: items.map(({ outcome }) => outcome) };
+  frame.answered(toBinary(LifecycleStreamResponseSchema, create(LifecycleStreamResponseSchema, response)));
+  expect(new Set(ended.map(({ spanId }) => spanId)).size).toBe(items.length);
+  for (const [i, { queue, word, traceparent: given }] of items.entries()) {
+    const span = ended[i];
+    expect([attributeOf(span, "corvo.queue"), attributeOf(span, "corvo.outcome")]).toEqual([queue, word]);
+    expect(jobIdOf(span) ?? "").toBe(enqueuedJobIds[i]);
+    expect(`00-${span.traceId}-${span.parentSpanId}-01`).toBe(given || traceparent);
+    expect(span.links?.[0].spanId).toBe(given ? traceparent.slice(36, 52) : undefined);
+    expect(jobs[i].traceparent).toBe(given || `00-${span.traceId}-${span.spanId}-01`);
+  }
+});
+
+it("a job with a text that resembles the field of a trace context is logged unharmed", () => {
+  const uniqueKey = `\u0082\b7${"1".repeat(60)}`;
+  const enqueues = [{ queue: "a" }, { queue: "b", uniqueKey }, { queue: "c" }];
+  const { jobs } = logged(traced("1").spans, frameOf({ enqueues }));
+  expect(jobs).toMatchObject(enqueues.map((job) => ({ ...job, traceparent: expect.stringMatching(/^00-.{49}-01$/) })));
 });

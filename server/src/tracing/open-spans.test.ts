@@ -4,16 +4,16 @@ import { OpenSpans, SomeSpans } from "./open-spans.js";
 import { server, Tracer } from "./span.js";
 
 function spansOf(open: OpenSpans, count: number): SomeSpans {
-  const tracer = new Tracer({ add() {} }, new Ids(1));
-  const spans = new SomeSpans(open);
-  for (let item = 0; item < count; item++) spans.add(item, tracer.start("a", server, undefined, "", 0));
+  const tracer = new Tracer({ add() {}, addEncoded() {} }, new Ids(1));
+  const spans = new SomeSpans(open, tracer, { method: "a", verb: "Ack", kind: server, startMs: 0, call: undefined });
+  for (let item = 0; item < count; item++) spans.begin(item, undefined, "");
   return spans;
 }
 
 it("spans that have ended are not kept, and do not count", () => {
   const open = new OpenSpans();
   const [waiting, done, failed] = [1, 10_000, 10_000].map((count) => spansOf(open, count));
-  done.end(() => "acked");
+  done.end(() => "");
   failed.fail("internal");
   spansOf(open, 30_000);
   expect([waiting, done, failed].map(({ isEmpty }) => isEmpty)).toEqual([false, true, true]);

@@ -16,10 +16,20 @@ export class SpanBatch implements SpanSink {
   constructor(private readonly send: (spans: Uint8Array) => void) {}
 
   add(json: string): void {
-    if (this.length + 3 * json.length >= batchBytes) this.flush();
+    this.makeRoom(3 * json.length);
+    this.length += this.bytes.write(json, this.length);
+  }
+
+  addEncoded(json: Uint8Array): void {
+    this.makeRoom(json.length);
+    this.bytes.set(json, this.length);
+    this.length += json.length;
+  }
+
+  private makeRoom(bytes: number): void {
+    if (this.length + bytes >= batchBytes) this.flush();
     if (this.length === 0) this.timer = setTimeout(() => this.flush(), batchMs).unref();
     else this.bytes[this.length++] = comma;
-    this.length += this.bytes.write(json, this.length);
   }
 
   flush(): void {

@@ -1,6 +1,6 @@
 import type { SpanContext, SpanKind } from "@opentelemetry/api";
 import type { Ids } from "./ids.js";
-import { attribute, plainAttribute, type SpanRecord, spanJson } from "./otlp.js";
+import { attribute, type SpanRecord, spanJson } from "./otlp.js";
 
 /** Values of `SpanKind`. This thread does not load OpenTelemetry. */
 export const internal = 0 satisfies SpanKind.INTERNAL;
@@ -13,6 +13,8 @@ export const textMax = 256;
 /** Takes the spans of one instrumentation scope when they end. */
 export interface SpanSink {
   add(json: string): void;
+  /** The same in UTF-8. The bytes are copied. */
+  addEncoded(json: Uint8Array): void;
 }
 
 /**
@@ -21,16 +23,21 @@ export interface SpanSink {
  */
 export class Tracer {
   constructor(
-    private readonly sink: SpanSink,
-    private readonly ids: Ids,
+    readonly sink: SpanSink,
+    readonly ids: Ids,
   ) {}
 
   /** The trace must be sampled. Without `parent`, it is a new one. `attributes`: see `SpanRecord`. */
   start(name: string, kind: SpanKind, parent: SpanContext | undefined, attributes: string, startMs: number): Span {
-    const traceId = parent === undefined ? this.ids.traceId() : parent.traceId;
-    const context = { traceId, spanId: this.ids.spanId(), traceFlags: 1 };
+    const traceId = parent === undefined ? this.ids.traces.text() : parent.traceId;
+    const context = { traceId, spanId: this.ids.spans.text(), traceFlags: 1 };
     return new Span(this.sink, name, kind, context, parent?.spanId, attributes, startMs);
   }
+}
+
+/** The status of a span whose call was refused. Only some codes are errors of the server. */
+export function errorOf(code: string): string | undefined {
+  return code === "internal" || code === "unavailable" || code === "unknown" ? code : undefined;
 }
 
 /** A span that has begun. Times are Unix milliseconds. */
@@ -54,15 +61,10 @@ export class Span implements SpanRecord {
     this.attributes += `,${attribute(key, value)}`;
   }
 
-  /** The same for a text of the server that needs no escapes, such as the ID of a job. */
-  setPlain(key: string, value: string): void {
-    this.attributes += `,${plainAttribute(key, value)}`;
-  }
-
-  /** `code`: that of a refusal. Only some are errors of the server. */
+  /** `code`: that of a refusal. */
   setRefusal(code: string): void {
     this.set("rpc.code", code);
-    if (code === "internal" || code === "unavailable" || code === "unknown") this.error = code;
+    this.error = errorOf(code);
   }
 
   /** Hands the span over for export, once. */
