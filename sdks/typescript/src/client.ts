@@ -7,7 +7,7 @@ import { Batches } from "./batches.js";
 import { Budgets } from "./budgets.js";
 import type { CallOptions, ChangeOptions, ClientOptions } from "./client-options.js";
 import { CorvoError, toCorvoError } from "./errors.js";
-import { finished, resultOf } from "./finished.js";
+import { JobWaiters, resultOf } from "./finished.js";
 import type { EnqueueOptions, JobDefinition } from "./job.js";
 import { JobCalls } from "./job-calls.js";
 import { lazyClient } from "./lazy.js";
@@ -38,6 +38,7 @@ export class CorvoClient extends JobCalls {
   /** Budgets and the usage ledger. */
   readonly budgets: Budgets;
   private accessCalls: Access | undefined;
+  private waiters: JobWaiters | undefined;
 
   constructor(options: ClientOptions) {
     super(options);
@@ -88,11 +89,12 @@ export class CorvoClient extends JobCalls {
 
   /**
    * Resolves when a job has ended, with everything about it: look at `state` (`completed`, `dead` or `cancelled`), `result` and `errors`.
-   * Rejects with reason `NOT_FOUND` when there is no such job, or none any more (within some seconds when its queue was cleared or
-   * destroyed), and `CANCELLED` when the signal fires or the client is closed.
+   * Rejects with reason `NOT_FOUND` when there is no such job, or none any more, and `CANCELLED` when the signal fires or the client is
+   * closed. All who wait on one client share one stream of events.
    */
   finished(id: string, options: { signal?: AbortSignal } = {}): Promise<JobInfo> {
-    return finished(this, id, options.signal, this.life.signal);
+    this.waiters ??= new JobWaiters(this, this.life.signal);
+    return this.waiters.finished(id, options.signal);
   }
 
   /**

@@ -1,5 +1,5 @@
-import { expect, test, vi } from "vitest";
-import { connect, Worker } from "./index.js";
+import { describe, expect, onTestFinished, test, vi } from "vitest";
+import { type CorvoClient, CorvoError, connect, Worker } from "./index.js";
 import { TestServer } from "./testing/server.js";
 
 test("finished: the result of a job that ends while one waits, of one that has ended, and what became of one that failed", async () => {
@@ -46,4 +46,128 @@ test.each(["clearQueue", "destroyQueue"] as const)("finished: rejects when %s ta
   await gone;
   client.close();
   await server.end();
+});
+
+describe("the stream that waiters share", () => {
+  /** `other` is a second client. `streams`: the signals of the client's subscriptions. `reads`: of jobs, answered. */
+  async function started() {
+    const server = await TestServer.start();
+    const [client, other] = [connect({ url: server.url }), connect({ url: server.url })];
+    onTestFinished(() => {
+      client.close();
+      other.close();
+      return server.end();
+    });
+    const subscribe = vi.spyOn(client, "subscribe");
+    const job = vi.spyOn(client, "job");
+    const streams = () => subscribe.mock.calls.map(([filter]) => filter?.signal);
+    const reads = () => job.mock.settledResults.filter(({ type }) => type === "fulfilled").length;
+    return { server, client, other, streams, reads };
+  }
+  const until = (isSo: () => boolean) => vi.waitUntil(isSo, { timeout: 20_000, interval: 5 });
+  /** From now on, only events wake a waiter. */
+  function withoutTimers(): void {
+    const real = setTimeout;
+    const timers = vi.spyOn(globalThis, "setTimeout");
+    timers.mockImplementation(((run: () => void, ms: number) =>
+      real(run.name === "wake" ? () => {} : run, ms)) as typeof setTimeout);
+    onTestFinished(() => timers.mockRestore());
+  }
+  function echo(client: CorvoClient): void {
+    const worker = new Worker(client, { signals: false, concurrency: 500 }).handle("q", (n) => n);
+    const running = worker.run();
+    onTestFinished(() => {
+      worker.stop();
+      return running;
+    });
+  }
+
+  test("is one for more calls than a connection has streams, and ends after the last", async () => {
+    const { client, streams, reads } = await started();
+    withoutTimers();
+    const numbers = Array.from({ length: 2_100 }, (_, n) => n);
+    const calls = Promise.all(numbers.map((n) => client.call("q", n)));
+    await until(() => reads() >= numbers.length);
+    echo(client);
+    expect(await calls).toEqual(numbers);
+    expect(streams()).toHaveLength(1);
+    await until(() => streams()[0]!.aborted);
+  });
+
+  test("stays open between waiters that follow each other", async () => {
+    const { client, other, streams, reads } = await started();
+    const jobs = [await other.enqueue("q", 1), await other.enqueue("q", 2)];
+    const first = client.finished(jobs[0].id);
+    await until(() => reads() === 2);
+    const second = first.then(() => client.finished(jobs[1].id));
+    await other.cancel(jobs[0].id);
+    await until(() => reads() >= 4);
+    await other.cancel(jobs[1].id);
+    await second;
+    expect(streams()).toHaveLength(1);
+  });
+
+  test("misses no end before it is open", async () => {
+    const { client, other } = await started();
+    withoutTimers();
+    const { id } = await client.enqueue("q", 1);
+    vi.spyOn(client, "events").mockImplementation(async (filter) => {
+      await other.cancel(id);
+      return other.events(filter);
+    });
+    expect(await client.finished(id)).toMatchObject({ state: "cancelled" });
+  });
+
+  test("outlasts the waiter that opened it, and a restart of the server", async () => {
+    const { server, client, other, streams, reads } = await started();
+    withoutTimers();
+    const { id } = await client.enqueue("q", 1);
+    const stop = new AbortController();
+    const first = client.finished(id, { signal: stop.signal });
+    await until(() => reads() === 2);
+    const second = client.finished(id);
+    await until(() => reads() === 3);
+    stop.abort();
+    await expect(first).rejects.toMatchObject({ reason: "CANCELLED" });
+    await server.kill();
+    await server.start();
+    await other.cancel(id);
+    expect(await second).toMatchObject({ state: "cancelled" });
+    expect(streams()).toHaveLength(1);
+  });
+
+  test("is left where many other jobs end", async () => {
+    const { client, other, reads } = await started();
+    const { id } = await client.enqueue("q", 1);
+    let taken = 0;
+    vi.spyOn(client, "subscribe").mockImplementation(async function* () {
+      for (; taken < 100_000; taken++) yield { type: "completed", jobId: "job_other" } as never;
+    });
+    const waiting = client.finished(id);
+    await until(() => reads() >= 4);
+    expect(taken).toBeLessThan(10_000);
+    await other.cancel(id);
+    expect(await waiting).toMatchObject({ state: "cancelled" });
+  });
+
+  test("is not needed: a key may lack the right to read events", async () => {
+    const { client, other, reads } = await started();
+    const refusal = new CorvoError("no", { code: "permission_denied", reason: "PERMISSION_DENIED" });
+    vi.spyOn(client, "events").mockRejectedValue(refusal);
+    const { id } = await client.enqueue("q", 1);
+    const waiting = client.finished(id);
+    await until(() => reads() >= 1);
+    await other.cancel(id);
+    expect(await waiting).toMatchObject({ state: "cancelled" });
+  });
+
+  test("ends with the client, and so do its waiters", async () => {
+    const { client, streams, reads } = await started();
+    withoutTimers();
+    const waiting = client.call("q", 1);
+    await until(() => reads() === 2);
+    client.close();
+    await expect(waiting).rejects.toMatchObject({ reason: "CANCELLED" });
+    expect(streams()[0]?.aborted).toBe(true);
+  });
 });
