@@ -13,7 +13,7 @@ export { jsonExcess } from "./core/json-guard.js";
 export { keepSession } from "./core/native-session.js";
 export { OpenLimit } from "./core/open-limit.js";
 export { droppedKey, droppedKeyError } from "./core/reject-unknown-fields.js";
-export { isCutOff, resetStream } from "./core/reset-stream.js";
+export { endOnlyWhenComplete, isCutOff, resetStream } from "./core/reset-stream.js";
 export { SharedLimit } from "./core/shared-limit.js";
 export { detachChunks } from "./core/small-chunks.js";
 export { timeoutMs } from "./core/timeout.js";

@@ -1,5 +1,5 @@
 import { constants, type OutgoingHttpHeaders } from "node:http2";
-import { misdirected, resetStream } from "@corvo/transport";
+import { endOnlyWhenComplete, misdirected, resetStream } from "@corvo/transport";
 import type { Answer } from "./forward-answer.js";
 import { leadsHeader } from "./forward-headers.js";
 import type { PeerHttp } from "./peer-http.js";
@@ -23,6 +23,7 @@ export function askLeader(
 ): Promise<Outcome> {
   return new Promise((resolve) => {
     const stream = http.request(address, headers, { endStream: body.length === 0 });
+    endOnlyWhenComplete(stream);
     const answer: Answer = { headers: {}, trailers: {}, parts: [], rest: undefined };
     let isEnded = false;
     let bytes = 0;

@@ -1,8 +1,9 @@
 import { once } from "node:events";
-import { connect, type ServerHttp2Stream } from "node:http2";
+import { connect, constants, type ServerHttp2Stream } from "node:http2";
 import { TlsLinks } from "@corvo/raft";
-import { Budget, Listener, type NodeHandler } from "@corvo/transport";
-import { expect, onTestFinished, test } from "vitest";
+import { Budget, Listener, type NodeHandler, resetStream } from "@corvo/transport";
+import { expect, onTestFinished, test, vi } from "vitest";
+import { askLeader } from "./ask-leader.js";
 import type { Cluster } from "./cluster.js";
 import { forwardCall } from "./forward-call.js";
 import { forwardStream } from "./forward-stream.js";
@@ -84,3 +85,39 @@ test("a small chunk from a member does not keep what was read together with it",
   const [chunk] = await once(stream, "data");
   expect(chunk.buffer.byteLength).toBe(1);
 });
+
+const cuts: Record<string, (stream: ServerHttp2Stream) => void> = {
+  "a reset without an error": (stream) => stream.destroy(),
+  "a reset": (stream) => resetStream(stream),
+  "a lost connection": (stream) => stream.session?.destroy(),
+};
+
+test.each(Object.keys(cuts))("a short answer that ends with %s is lost", async (how) => {
+  const { cluster, streams } = await leaderWith(1);
+  const { signal } = new AbortController();
+  const asked = askLeader(cluster.http, cluster.leader!.peerAddress, { ":path": "/a" }, new Uint8Array(), signal);
+  await vi.waitUntil(() => streams[0]?.writableLength === 0, { timeout: 20_000, interval: 5 });
+  cuts[how](streams[0]);
+  expect(await asked).toBe("lost");
+});
+
+test.each(Object.keys(cuts).flatMap((how) => Object.keys(forwarders).map((kind) => [kind, how])))(
+  "a long answer of a %s that ends with %s is cut for the client, too",
+  async (kind, how) => {
+    const { cluster, streams } = await leaderWith(100_000);
+    const listener = new Listener({ routes: [], http: forwarders[kind](cluster), onError() {} });
+    const client = connect(`http://127.0.0.1:${(await listener.listen(0)).port}`).on("error", () => {});
+    onTestFinished(async () => {
+      client.destroy();
+      await listener.close({ graceMs: 0 });
+    });
+    const stream = client.request({ ":path": "/a" }).on("error", () => {});
+    let bytes = 0;
+    stream.on("data", (part: Buffer) => {
+      bytes += part.length;
+      if (bytes === 100_000) cuts[how](streams[0]);
+    });
+    await new Promise((resolve) => stream.on("close", resolve));
+    expect(stream.rstCode).toBe(constants.NGHTTP2_REFUSED_STREAM);
+  },
+);

@@ -2,6 +2,7 @@ import { once } from "node:events";
 import type { ClientHttp2Stream } from "node:http2";
 import {
   answerError,
+  endOnlyWhenComplete,
   type NodeRequest,
   type NodeResponse,
   type RpcError,
@@ -25,6 +26,7 @@ export async function forwardStream(
   count(leader === undefined ? "unavailable" : "answered");
   if (leader === undefined) return answerError(req, res, isRpc, leaderGone());
   const stream = http.request(leader.peerAddress, requestHeaders(req, res), { endStream: false });
+  endOnlyWhenComplete(stream);
   res.once("close", () => resetStream(stream));
   stream.on("error", () => {}); // `close` follows
   void send(req, stream);

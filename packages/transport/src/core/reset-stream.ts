@@ -29,6 +29,21 @@ export function isCutOff(bytes: number, declared: number | undefined, stream: Ht
   return declared === undefined ? stream !== undefined && wasReset(stream) : bytes < declared;
 }
 
+/**
+ * Lets a response that is cut off close without `end`, so that reading it fails. Node ends it like a complete one when its stream
+ * is reset or its connection closes. The difference: END_STREAM arrives while the stream is still open.
+ */
+export function endOnlyWhenComplete(stream: Http2Stream): void {
+  const { push } = stream;
+  let isComplete = false;
+  stream.push = (chunk: Buffer | null): boolean => {
+    if (chunk === null) isComplete ||= !stream.closed && !stream.destroyed;
+    if (chunk !== null || isComplete) return push.call(stream, chunk);
+    process.nextTick(() => stream.destroy()); // Node still uses the stream
+    return false;
+  };
+}
+
 /** Frees the stream if its peer resets it with NO_ERROR while output waits. Node takes that for a normal end. */
 export function freeWhenAbandoned(stream: Http2Stream): void {
   stream.push = push;
