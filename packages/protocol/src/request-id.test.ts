@@ -72,3 +72,8 @@ test("golden: a list of jobs has the same hash with and without their trace cont
   expect(list("00-trace")).toBe(list(""));
   expect(list("")).toBe("477bb626813783a11e1d90aa90495a0c");
 });
+
+test("a request that ends within a number is an error", () => {
+  for (const bytes of [[0x80], [0x08], [0x08, 0x80]])
+    expect(() => requestHash(EnqueueRequestSchema, new Uint8Array(bytes))).toThrow("ends within a number");
+});

@@ -114,6 +114,7 @@ class Fields {
   private varint(): number {
     let value = 0;
     for (let shift = 0; ; shift += 7) {
+      if (this.end >= this.messageEnd) throw new RangeError("the message ends within a number");
       const b = this.bytes[this.end++];
       if (shift < 32) value |= (b & 127) << shift;
       if (b < 128) return value >>> 0;
