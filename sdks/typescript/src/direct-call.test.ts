@@ -44,10 +44,10 @@ const responds =
   };
 /** Sends the beginning of a response, which is a valid message by itself. */
 const breaks =
-  (cut: Answer): Answer =>
+  (cut: Answer, bytes = [0xf8, 0x7f, 1]): Answer =>
   (stream, ...rest) => {
     stream.respond(proto);
-    stream.write(Buffer.from([0xf8, 0x7f, 1]), () => setTimeout(() => cut(stream, ...rest), 10));
+    stream.write(Buffer.from(bytes), () => setTimeout(() => cut(stream, ...rest), 10));
   };
 
 test.each<[string, string, Answer, CallOptions?]>([
@@ -59,12 +59,22 @@ test.each<[string, string, Answer, CallOptions?]>([
   ["a refused stream", "UNAVAILABLE", (stream) => stream.close(constants.NGHTTP2_REFUSED_STREAM)],
   ["a connection lost before the response", "UNAVAILABLE", (_, __, socket) => socket.destroy()],
   ["a reset within the response", "UNAVAILABLE", breaks((stream) => stream.destroy(new Error("broken")))],
+  ["a reset without an error within the response", "UNAVAILABLE", breaks((stream) => stream.destroy())],
+  ["a reset without an error before the response", "UNAVAILABLE", (stream) => stream.destroy(), { timeoutMs: 5000 }],
+  ["a reset without an error after the headers", "UNAVAILABLE", breaks((stream) => stream.destroy(), [])],
   ["a connection lost within the response", "UNAVAILABLE", breaks((_, __, socket) => socket.destroy())],
   ["silence", "TIMEOUT", () => {}, { timeoutMs: 50 }],
 ])("%s has the reason %s, as with connect-node", async (_, reason, answer, options) => {
   const client = await clientOf(answer);
   expect(await reasonOf(client.enqueue({}, options))).toBe(reason);
   expect(await reasonOf(client.ack({}, options))).toBe(reason);
+});
+
+test("an empty response has added no job, unless the call was only to be checked", async () => {
+  const client = await clientOf(responds(200, "application/proto", ""));
+  expect(await reasonOf(client.enqueue({}))).toBe("UNAVAILABLE");
+  expect(await reasonOf(client.enqueueBatch({ jobs: [{}] }))).toBe("UNAVAILABLE");
+  expect(await reasonOf(client.enqueue({ validateOnly: true }))).toBe("none");
 });
 
 test("a direct call has the headers of the others, and returns those of its response", async () => {

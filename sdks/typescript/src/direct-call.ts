@@ -47,6 +47,8 @@ export function directCalls(
       const { head, body } = await exchange(sessions, open, request, signal, limitMs);
       if (request.length > shortBytesMax) await longCalls.wait();
       if (head[":status"] !== 200 || head["content-type"] !== contentType) checkResponse(head, body);
+      if (body.length === 0 && namesJobs(method, input))
+        throw new ConnectError("the response is empty", Code.Unavailable);
       return {
         stream: false,
         service: method.parent,
@@ -63,6 +65,13 @@ export function directCalls(
       throw ConnectError.from(thrown);
     }
   };
+}
+
+/** True: the response has the IDs of the jobs that were added. */
+function namesJobs(method: DescMethodUnary, { validateOnly, jobs }: Record<string, unknown>): boolean {
+  if (validateOnly) return false;
+  if (method === WorkerService.method.enqueueBatch) return Array.isArray(jobs) && jobs.length > 0;
+  return method === WorkerService.method.enqueue;
 }
 
 function encode(method: DescMethodUnary, input: Record<string, unknown>): Uint8Array {
@@ -102,7 +111,10 @@ function headersOf(head: Head): Headers {
   return headers;
 }
 
-/** Sends a request and reads its whole response. The time limit and the signal also count while the stream is being opened. */
+/**
+ * Sends a request and reads its whole response; `Sessions` lets one that is cut off fail. The time limit and the signal also count while the stream is
+ * being opened.
+ */
 function exchange(
   sessions: Sessions,
   open: (bytes: number) => Promise<ClientHttp2Stream>,
@@ -144,10 +156,9 @@ function exchange(
         sessions.notifyResponseByteRead(opened);
       });
       opened.on("end", () => {
-        // Node also reports an end when the stream was reset or its connection is lost.
         const body = Buffer.concat(parts);
         const length = head?.["content-length"];
-        const isWhole = length === undefined ? !opened.rstCode : Number(length) === body.length;
+        const isWhole = length === undefined || Number(length) === body.length;
         if (!head || !isWhole) return; // an error or `close` follows
         end();
         resolve({ head, body });

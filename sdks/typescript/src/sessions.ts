@@ -87,6 +87,22 @@ function ping(ready: Ready): Promise<void> {
   });
 }
 
+/**
+ * Node ends a response like a complete one when its stream is reset with NO_ERROR, and any beginning of a message may be a valid message. The
+ * difference: END_STREAM arrives while the stream is still open.
+ */
+function failWhenCut(stream: ClientHttp2Stream): void {
+  const { push } = stream;
+  let isComplete = false;
+  stream.push = (chunk: Buffer | null): boolean => {
+    if (chunk === null) isComplete ||= !stream.closed && !stream.destroyed;
+    if (chunk !== null || isComplete) return push.call(stream, chunk);
+    // Node still uses the stream.
+    process.nextTick(() => stream.destroy(new ConnectError("the response was cut off", Code.Unavailable)));
+    return false;
+  };
+}
+
 /** The connection to one server. */
 class Sessions extends Http2SessionManager {
   private readonly newestSocket: { end?: AbortController };
@@ -126,7 +142,10 @@ class Sessions extends Http2SessionManager {
       this.abort(error);
     }, connectMs);
     try {
-      return await super.request(...call);
+      const stream = await super.request(...call);
+      // The response of a stream has a last message, which connect-node misses by itself.
+      if (call[2]["content-type"] === "application/proto") failWhenCut(stream);
+      return stream;
     } finally {
       clearTimeout(timer);
     }
