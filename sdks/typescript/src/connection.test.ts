@@ -1,7 +1,8 @@
 import { once } from "node:events";
 import { createServer, type Socket } from "node:net";
-import { afterAll, beforeAll, expect, test } from "vitest";
-import { CorvoError, connect } from "./index.js";
+import { describe, afterAll, beforeAll, expect, test } from "vitest";
+import { type CorvoClient, CorvoError, connect } from "./index.js";
+import { connectWeb } from "./web.js";
 import { CuttingProxy } from "./testing/cutting-proxy.js";
 import { TestServer } from "./testing/server.js";
 
@@ -86,6 +87,22 @@ test("nobody listens: tries as often as told, then says where", async () => {
     reason: "UNAVAILABLE",
     code: "unavailable",
     message: "connect ECONNREFUSED 127.0.0.1:1",
+  });
+});
+
+describe.each([
+  { kind: "a direct call", open: connect, call: (client: CorvoClient, o = {}) => client.enqueue("q", 1, o) },
+  { kind: "another call", open: connect, call: (client: CorvoClient, o = {}) => client.ack("job", o) },
+  { kind: "a call of a page", open: connectWeb, call: (client: CorvoClient, o = {}) => client.ack("job", o) },
+])("$kind that waits for its token", ({ open, call }) => {
+  test.each(["close", "signal"])("ends by %s", async (how) => {
+    const stop = new AbortController();
+    const bearerToken = (): Promise<string> => {
+      setImmediate(how === "close" ? client.close : () => stop.abort());
+      return new Promise(() => {});
+    };
+    const client: CorvoClient = open({ url: "http://127.0.0.1:1", bearerToken });
+    expect(await refused(call(client, { signal: stop.signal }))).toMatchObject({ reason: "CANCELLED" });
   });
 });
 

@@ -31,15 +31,14 @@ const direct = new Set<DescMethod>([WorkerService.method.enqueue, WorkerService.
 
 /** For all calls. Those that add jobs take the short way of `directCalls`. */
 export function openTransport(connecting: Connecting): OpenTransport {
-  const interceptors = [identify(connecting), withNoStaleReads];
-  return openServers(connecting, false, (directCall, baseUrl, sessionManager) => {
+  return openServers(connecting, false, (directCall, baseUrl, sessionManager, identity) => {
     const { unary, stream } = createConnectTransport({
       baseUrl,
       httpVersion: "2",
       useBinaryFormat: true,
       // A server that refuses a message while it is being sent ends the connection, and every other call on it.
       writeMaxBytes: messageBytesMax,
-      interceptors,
+      interceptors: [identify(identity), withNoStaleReads],
       sessionManager,
     });
     return { unary: (method, ...rest) => (direct.has(method) ? directCall : unary)(method, ...rest), stream };

@@ -4,7 +4,7 @@ import { Http2SessionManager } from "@connectrpc/connect-node";
 import { directCalls } from "./direct-call.js";
 import type { Connecting, TlsOptions } from "./node-transport.js";
 import { Servers } from "./servers.js";
-import { identity } from "./transport-options.js";
+import { Identity } from "./transport-options.js";
 
 /** A node without a leader must not answer from its old state. With this header it refuses, and the call goes to the next server. */
 export const noStaleReads = "x-corvo-no-stale-reads";
@@ -21,16 +21,18 @@ export interface OpenTransport {
 export function openServers(
   { urls, tls, ...credentials }: Connecting,
   impatient: boolean,
-  complete: (directCall: Transport["unary"], baseUrl: string, sessions: Http2SessionManager) => Transport,
+  complete: (directCall: Transport["unary"], baseUrl: string, sessions: Http2SessionManager, identity: Identity) => Transport,
 ): OpenTransport {
-  const headers = async () => ({ ...(await identity(credentials)), [noStaleReads]: "1" });
+  const identity = new Identity(credentials);
+  const headers = async () => ({ ...(await identity.headers()), [noStaleReads]: "1" });
   const opened: Sessions[] = [];
   const open = (baseUrl: string, gone: (error: unknown) => void): Transport => {
     const sessions = new Sessions(baseUrl, tls, gone);
     opened.push(sessions);
-    return complete(directCalls(baseUrl, sessions, headers), baseUrl, sessions);
+    return complete(directCalls(baseUrl, sessions, headers), baseUrl, sessions, identity);
   };
   const close = (): void => {
+    identity.cancel();
     for (const sessions of opened) sessions.abort();
   };
   return { transport: new Servers(urls, open, impatient).transport, close };

@@ -1,4 +1,4 @@
-import { createContextKey, type Interceptor } from "@connectrpc/connect";
+import { Code, ConnectError, createContextKey, type Interceptor } from "@connectrpc/connect";
 
 /** What this software calls itself. */
 export const sdkName = "corvo-typescript";
@@ -18,7 +18,7 @@ export interface Credentials {
 }
 
 /** Says who calls, and which software it is; the server logs the latter at debug level. */
-export async function identity({ apiKey, namespace, bearerToken }: Credentials): Promise<Record<string, string>> {
+async function headersOf({ apiKey, namespace, bearerToken }: Credentials): Promise<Record<string, string>> {
   const headers: Record<string, string> = {
     "x-corvo-client-name": sdkName,
     "x-corvo-client-version": sdkVersion,
@@ -35,11 +35,40 @@ export async function identity({ apiKey, namespace, bearerToken }: Credentials):
   return headers;
 }
 
-/** Adds the headers of `identity` to each call. */
-export function identify(credentials: Credentials): Interceptor {
+/** Makes the headers that say who calls. A token function may take any time, so the wait for it can be ended. */
+export class Identity {
+  private readonly waiting = new Set<(error: ConnectError) => void>();
+
+  constructor(private readonly credentials: Credentials) {}
+
+  async headers(signal?: AbortSignal): Promise<Record<string, string>> {
+    let fail!: (error: unknown) => void;
+    const cancel = (): void => fail(ConnectError.from(signal?.reason, Code.Canceled));
+    try {
+      return await new Promise((resolve, reject) => {
+        fail = reject;
+        this.waiting.add(fail);
+        signal?.addEventListener("abort", cancel);
+        if (signal?.aborted) cancel();
+        else headersOf(this.credentials).then(resolve, reject);
+      });
+    } finally {
+      this.waiting.delete(fail);
+      signal?.removeEventListener("abort", cancel);
+    }
+  }
+
+  /** The calls that wait for their headers fail, and are not sent. */
+  readonly cancel = (): void => {
+    for (const fail of this.waiting) fail(new ConnectError("the client was closed", Code.Canceled));
+  };
+}
+
+/** Adds the headers of an identity to each call. */
+export function identify(identity: Identity): Interceptor {
   return (next) => async (request) => {
     const { header } = request;
-    for (const [name, value] of Object.entries(await identity(credentials))) header.set(name, value);
+    for (const [name, value] of Object.entries(await identity.headers(request.signal))) header.set(name, value);
     const timeoutMs = request.contextValues.get(serverTimeoutMs);
     if (timeoutMs !== undefined) header.set("connect-timeout-ms", String(timeoutMs));
     return next(request);

@@ -1,7 +1,7 @@
 import { createConnectTransport } from "@connectrpc/connect-web";
 import { CorvoClient } from "./client.js";
 import type { RetryOptions } from "./client-options.js";
-import { baseUrlOf, type Credentials, identify } from "./transport-options.js";
+import { baseUrlOf, type Credentials, Identity, identify } from "./transport-options.js";
 
 export * from "./client.js";
 export * from "./client-options.js";
@@ -33,11 +33,12 @@ export interface ConnectWebOptions extends Credentials, RetryOptions {
  * can send: work by `fetch`, `ack`, `fail` and `heartbeat`.
  */
 export function connectWeb(options: ConnectWebOptions): CorvoClient {
+  const identity = new Identity(options);
   const transport = createConnectTransport({
     baseUrl: baseUrlOf(options.url),
     fetch: options.fetch,
     useBinaryFormat: true, // in JSON a message may be twice as large, and has a smaller limit
-    interceptors: [identify(options)],
+    interceptors: [identify(identity)],
   });
-  return new CorvoClient({ ...options, transport });
+  return new CorvoClient({ ...options, transport, onClose: identity.cancel });
 }
