@@ -6,6 +6,7 @@ import type {
   WorkerService,
 } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { CorvoError, toCorvoError } from "./errors.js";
+import { pause } from "./retry.js";
 import { serverTimeoutMs } from "./transport-options.js";
 
 export type Frame = MessageInitShape<typeof LifecycleStreamRequestSchema>;
@@ -23,10 +24,14 @@ const trustMs = 60_000;
 const callsMs = 300_000;
 /** How long an answer may take beyond the wait of its frame. */
 const answerMs = 30_000;
+/** A server sends its headers when it has the first frame. After so long without them, a call finds out whether the server is there. */
+const headersMs = 2_000;
+/** How much longer than that call the headers may take. */
+const headersLaterMs = 1_000;
 
 /**
  * One lifecycle stream: frames out, answers in, one after the other. A broken stream rejects; the next exchange opens a new one. Where a proxy breaks
- * all of them, single calls serve for five minutes.
+ * or holds back all of them, single calls serve for five minutes.
  */
 export class FrameStream {
   private open: OpenStream | undefined;
@@ -53,7 +58,7 @@ export class FrameStream {
   }
 
   private async tryExchange(frame: Frame): Promise<FrameAnswer & { leaderAddr?: string }> {
-    this.open ??= new OpenStream(this.rpc);
+    this.open ??= new OpenStream(this.rpc, performance.now() >= this.trustedUntilMs);
     const open = this.open;
     // A proxy can keep a connection alive whose server is gone. The frame can be repeated.
     const timer = setTimeout(() => open.end(), (frame.waitMs ?? 0) + answerMs);
@@ -68,7 +73,7 @@ export class FrameStream {
       open.end();
       if (!ended) this.open = undefined;
       const error = toCorvoError(thrown);
-      if (ended || !this.breaksStreams(error, open.answered)) throw error;
+      if (ended || !(open.isHeldBack || this.breaksStreams(error, open.answered))) throw error;
       this.cuts = 0;
       const answer = await this.call(frame);
       this.callsUntilMs = performance.now() + callsMs;
@@ -121,9 +126,14 @@ class OpenStream {
   private readonly queued: Frame[] = [];
   private wanted: ((frame: IteratorResult<Frame, undefined>) => void) | undefined;
   private ended = false;
+  /** Fires when the headers of the response have come, or the stream has ended. */
+  private readonly heard = new AbortController();
   answered = false;
+  /** It was ended because it stayed silent while the server answered a call. */
+  isHeldBack = false;
 
-  constructor(rpc: Client<typeof WorkerService>) {
+  /** `doubted`: no stream has worked lately. */
+  constructor(rpc: Client<typeof WorkerService>, doubted: boolean) {
     const over = (): Promise<IteratorReturnResult<undefined>> => {
       this.finish();
       return Promise.resolve({ done: true, value: undefined });
@@ -131,8 +141,25 @@ class OpenStream {
     // The transport insists on `throw`: by it, it tells of a broken connection, which the answers tell too.
     const frames = { next: () => this.nextFrame(), return: over, throw: over };
     this.answers = rpc
-      .streamLifecycle({ [Symbol.asyncIterator]: () => frames }, { signal: this.abort.signal })
+      .streamLifecycle({ [Symbol.asyncIterator]: () => frames }, { signal: this.abort.signal, onHeader: () => this.heard.abort() })
       [Symbol.asyncIterator]();
+    if (doubted) void this.endIfHeldBack(rpc);
+  }
+
+  /** A proxy that passes a request on when it has all of it, like `proxy_pass` of nginx, never passes on a stream. */
+  private async endIfHeldBack(rpc: Client<typeof WorkerService>): Promise<void> {
+    const { signal } = this.heard;
+    await pause(headersMs, signal);
+    if (signal.aborted) return;
+    try {
+      await rpc.getServerInfo({}, { signal, timeoutMs: answerMs });
+    } catch {
+      return; // the silence says nothing about streams
+    }
+    await pause(headersLaterMs, signal);
+    if (signal.aborted) return;
+    this.isHeldBack = true;
+    this.end();
   }
 
   async exchange(frame: Frame): Promise<LifecycleStreamResponse> {
@@ -152,6 +179,7 @@ class OpenStream {
 
   end(): void {
     this.finish();
+    this.heard.abort();
     this.abort.abort();
   }
 
