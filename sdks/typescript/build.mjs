@@ -1,5 +1,5 @@
 // Bundles what Node loads of the SDK. Hundreds of single modules take over ten megabytes more than the parts of them that are used.
-import { readdirSync, rmSync } from "node:fs";
+import { readdirSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { build } from "esbuild";
@@ -32,11 +32,27 @@ const lazyDescriptors = {
 
 // The entries share their classes, so what they have in common is in files of its own. package.json names them for Node only.
 for (const name of readdirSync(dist)) if (name.startsWith("shared-")) rmSync(`${dist}/${name}`);
+const entries = ["index", "without-server", "web", "where"];
 await build({
   ...options,
-  entryPoints: ["index", "without-server", "web", "where"].map((name) => `${dist}/${name}.js`),
+  entryPoints: entries.map((name) => `${dist}/${name}.js`),
   plugins: [lazyDescriptors],
   splitting: true,
   chunkNames: "shared-[hash]",
   external: ["@opentelemetry/api"],
 });
+
+// For loaders whose `require` cannot load a module, like that of Jest. CommonJS cannot be split, so one file has all entries.
+await build({
+  ...options,
+  format: "cjs",
+  outdir: undefined,
+  outfile: `${dist}/entries.cjs`,
+  stdin: { contents: entries.map((name) => `export * as "${name}" from "./${name}.js";`).join("\n"), resolveDir: dist },
+  plugins: [lazyDescriptors],
+  define: { "import.meta.url": "undefined" },
+  supported: { "dynamic-import": false },
+  external: ["@opentelemetry/api"],
+});
+for (const name of entries)
+  writeFileSync(`${dist}/${name}.cjs`, `module.exports = require("./entries.cjs")["${name}"];\n`);

@@ -1,3 +1,4 @@
+import { setImmediate } from "node:timers"; // a test may have replaced the global one
 import { AckOutcome } from "@corvo/gen/corvo/v1/worker_pb.js";
 import type { AckWords } from "./agent.js";
 import { ChangeSignal } from "./change-signal.js";

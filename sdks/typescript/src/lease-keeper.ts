@@ -1,5 +1,7 @@
 import { once } from "node:events";
 import { existsSync } from "node:fs";
+import { dirname, join } from "node:path";
+import { fileURLToPath } from "node:url";
 import { MessageChannel, type MessagePort, Worker as Thread } from "node:worker_threads";
 import type { CorvoClient } from "./client.js";
 import type { Delivery } from "./delivery.js";
@@ -198,14 +200,29 @@ export class LeaseKeeper {
 let shared: Thread | undefined;
 let broken = false;
 
+const bundleWarning =
+  "@corvo/sdk is inside a bundle, without its thread for heartbeats: a handler that blocks the event loop can lose its lease. " +
+  "Keep @corvo/sdk out of the bundle, or copy its dist/heartbeat-thread.mjs beside the bundle";
+
+/** Found by paths, because webpack takes a URL that is relative to the module for an import. */
+function threadFile(): string | undefined {
+  const url: string | undefined = import.meta.url; // CommonJS has none
+  const commonFolder = typeof __dirname === "string" ? __dirname : undefined;
+  const folder = url?.startsWith("file:") ? dirname(fileURLToPath(url)) : commonFolder;
+  if (folder === undefined) return undefined;
+  const places = ["heartbeat-thread.mjs", "../dist/heartbeat-thread.mjs"]; // beside this file; for tests, which run the source
+  return places.map((place) => join(folder, place)).find((path) => existsSync(path));
+}
+
 /** One for all workers of the process. It does not keep the process alive. Undefined: its file is missing. */
 function heartbeatThread(): Thread | undefined {
   if (shared || broken) return shared;
-  if (!import.meta.url) return undefined; // in a bundle for CommonJS
-  const places = ["./heartbeat-thread.mjs", "../dist/heartbeat-thread.mjs"]; // beside this file; for tests, which run the source
-  const file = places.map((place) => new URL(place, import.meta.url)).find((url) => existsSync(url));
-  broken = file === undefined;
-  if (!file) return undefined;
+  const file = threadFile();
+  if (!file) {
+    broken = true;
+    process.emitWarning(bundleWarning, "CorvoWarning");
+    return undefined;
+  }
   // It keeps little, so the space for new objects need not grow.
   shared = new Thread(file, {
     execArgv: [],

@@ -6,8 +6,17 @@ let loaded: Promise<Api | undefined> | undefined;
 /** OpenTelemetry, where the program has set it up. It is an optional peer: a program without it pays a look at a symbol. */
 function openTelemetry(): Promise<Api | undefined> | undefined {
   if (!(Symbol.for("opentelemetry.js.api.1") in globalThis)) return undefined;
-  loaded ??= import("@opentelemetry/api").catch(() => undefined);
+  loaded ??= load();
   return loaded;
+}
+
+/** Only within `try` does webpack accept that a package is missing. */
+async function load(): Promise<Api | undefined> {
+  try {
+    return await import("@opentelemetry/api");
+  } catch {
+    return undefined;
+  }
 }
 
 /** The trace context that runs here; empty: none. */

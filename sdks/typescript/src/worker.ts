@@ -1,3 +1,5 @@
+// Not the global ones, which a test may have replaced by fake timers: the worker would stand still.
+import { clearTimeout, setImmediate, setTimeout } from "node:timers";
 import type { Handler, Handling, OnError } from "./attempt.js";
 import { ChangeSignal } from "./change-signal.js";
 import type { CorvoClient } from "./client.js";
