@@ -35,6 +35,21 @@ test("work: outcomes and errors", async () => {
   });
 });
 
+test.each([
+  ["continue", "continue", "pending"],
+  ["hold", "hold", "held"],
+  ["done", "complete", "completed"],
+] as const)("work: a step with %s decides, whatever the handler does then", async (agentStatus, outcome, state) => {
+  let stepped: unknown;
+  const worker = new Worker(connect()).handle(book, async (_, { step }) => {
+    stepped = await step({ agentStatus, checkpoint: { page: 1 } });
+    throw new Error("too late");
+  });
+  const worked = await work(worker, book, { pages: 7 });
+  expect(worked).toMatchObject({ outcome, error: undefined, checkpoints: [{ page: 1 }] });
+  expect(stepped).toMatchObject({ state });
+});
+
 test("recorder: remembers jobs; what needs a server is refused", async () => {
   const client = recorder();
   await client.enqueue(book, { pages: 1 }, { priority: "high" });

@@ -21,7 +21,7 @@ export type { Added };
 
 /** What a worker did with a job. */
 export interface Worked<Result = unknown> {
-  /** `complete`, `fail` (the job's back-off decides), or the outcome that the handler or `onError` chose. */
+  /** `complete`, `fail` (the job's back-off decides), or the outcome that the handler, a step or `onError` chose. */
   outcome: "complete" | "fail" | "retry" | "snooze" | "discard" | "cancel" | "release" | "continue" | "hold";
   /** What the handler returned, after JSON. */
   result: Result | undefined;
@@ -35,14 +35,16 @@ export interface Worked<Result = unknown> {
   added: Added[];
 }
 
+const stateAfter = { complete: "completed", continue: "pending", hold: "held" } as const;
+
 /** What was said to a server that does not exist. */
 class Recording {
   readonly added: Added[] = [];
   readonly checkpoints: unknown[] = [];
   readonly progress: unknown[] = [];
   readonly usage: Usage[] = [];
-  /** Of a step that completed the job, as JSON. */
-  result: string | undefined;
+  /** Of the step that ended the attempt. */
+  stepped: { outcome: keyof typeof stateAfter; resultJson: string } | undefined;
 
   /** Agrees to everything. What needs a real server is refused as `unimplemented`. */
   readonly transport = createRouterTransport(({ service }) => {
@@ -60,10 +62,11 @@ class Recording {
         }
         return { jobs: Object.fromEntries(Object.keys(jobs).map((id) => [id, { status: "ok" }])) };
       },
-      step: ({ jobs, keep, resultJson, checkpointJson, usage }) => {
+      step: ({ jobs, keep, resultJson, checkpointJson, usage, agentStatus }) => {
         this.note(checkpointJson, usage);
-        if (!keep) this.result = resultJson;
-        return { state: keep ? "active" : "completed", jobIds: jobs.map((job) => this.add(job)) };
+        const outcome = agentStatus === "continue" || agentStatus === "hold" ? agentStatus : "complete";
+        if (!keep) this.stepped = { outcome, resultJson };
+        return { state: keep ? "active" : stateAfter[outcome], jobIds: jobs.map((job) => this.add(job)) };
       },
     });
   });
@@ -126,16 +129,17 @@ export async function work<Payload, Result>(
   const delivery = new Delivery(new FetchedJob(leased), client, () => {});
   delivery.state = "running";
   const verdict = await attempt(delivery, worker.handlings.get(queue), worker.middleware);
+  const { checkpoints, progress, usage, added, stepped } = said;
+  const worked = (outcome: Worked["outcome"], resultJson: string, error?: unknown): Worked<Result> => {
+    const result = resultJson === "" ? undefined : JSON.parse(resultJson);
+    return { outcome, result, error, checkpoints, progress, usage, added };
+  };
+  // After a step that ended the attempt, a worker ignores what the handler returns or throws.
+  if (stepped) return worked(stepped.outcome, stepped.resultJson);
   if (verdict.call === "ack") said.note(verdict.words.checkpointJson, verdict.words.usage);
   if (verdict.call === "release") said.note(jsonText(verdict.how.checkpoint, "checkpoint"), undefined);
-  const resultJson = said.result ?? (verdict.call === "ack" ? verdict.words.resultJson : "");
-  const { checkpoints, progress, usage, added } = said;
-  return {
-    outcome: wordFor(verdict),
-    result: resultJson === "" ? undefined : JSON.parse(resultJson),
-    error: verdict.call === "fail" ? verdict.thrown : undefined,
-    ...{ checkpoints, progress, usage, added },
-  };
+  const resultJson = verdict.call === "ack" ? verdict.words.resultJson : "";
+  return worked(wordFor(verdict), resultJson, verdict.call === "fail" ? verdict.thrown : undefined);
 }
 
 function agentAt({ maxIterations, maxCostUsd, iterationTimeout }: AgentConfig, iteration: number) {
