@@ -3,23 +3,7 @@ import { CorvoClient } from "./client.js";
 import type { RetryOptions } from "./client-options.js";
 import { baseUrlOf, type Credentials, Identity, identify } from "./transport-options.js";
 
-export * from "./client.js";
-export * from "./client-options.js";
-export { CorvoError, type ErrorFacts } from "./errors.js";
-export { defineJob, type EnqueueOptions, type JobDefinition } from "./job.js";
-export type { Backoff } from "./retry.js";
-export type { ClusterStatus, NodeInfo } from "./status.js";
-export {
-  FetchedJob,
-  type HeartbeatAnswer,
-  type JobEvent,
-  JobInfo,
-  type JobState,
-  type QueueInfo,
-  type WorkerFacts,
-  type WorkerInfo,
-  type WorkerOrder,
-} from "./views.js";
+export * from "./common-exports.js";
 
 export interface ConnectWebOptions extends Credentials, RetryOptions {
   /** Of the server, for example `location.origin`. */

@@ -1,0 +1,49 @@
+// What the entries for Node and for browsers both export.
+export * from "./access.js";
+export type { Restored, RestoreOptions } from "./admin.js";
+export type { AgentLimits, AgentPosition, IterationOptions } from "./agent.js";
+export type { AgentCalls, IterationInfo, PolicyConditions, PolicyInfo } from "./agent-calls.js";
+export type {
+  BatchCallback,
+  Batches,
+  BatchInfo,
+  ChainInfo,
+  ChainStepInfo,
+  ChildrenInfo,
+  DependencyInfo,
+} from "./batches.js";
+export type { BudgetInfo, BudgetLimits, BudgetScope, Budgets, UsageSummary, UsageTotals } from "./budgets.js";
+export * from "./client.js";
+export * from "./client-options.js";
+export { CorvoError, type ErrorFacts } from "./errors.js";
+export type { Explanation, WaitReason } from "./explain.js";
+export { type ChainOptions, type ChainStep, defineJob, type EnqueueOptions, type JobDefinition } from "./job.js";
+export type { Backoff } from "./retry.js";
+export type { ScheduleInfo, ScheduleOptions, Schedules } from "./schedules.js";
+export type { StandardSchema } from "./schema.js";
+export type {
+  BulkAction,
+  BulkOptions,
+  BulkResult,
+  ErrorGroupInfo,
+  FoundJob,
+  FoundJobs,
+  JobFilter,
+  JobStateName,
+  Search,
+} from "./search.js";
+export type { ClusterStatus, NodeInfo } from "./status.js";
+export type { StepOptions, Stepped, Usage } from "./step.js";
+export {
+  FetchedJob,
+  type HeartbeatAnswer,
+  type JobEvent,
+  JobInfo,
+  type JobState,
+  type QueueInfo,
+  type WorkerFacts,
+  type WorkerInfo,
+  type WorkerOrder,
+} from "./views.js";
+export * from "./webhooks.js";
+export type { JobToAdd } from "./work-calls.js";
