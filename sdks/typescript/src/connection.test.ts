@@ -86,7 +86,7 @@ test("nobody listens: tries as often as told, then says where", async () => {
   expect(await refused(lonely.serverInfo())).toMatchObject({
     reason: "UNAVAILABLE",
     code: "unavailable",
-    message: "connect ECONNREFUSED 127.0.0.1:1",
+    message: expect.stringMatching(/^connect ECONNREFUSED http:\/\/127.0.0.1:1: .*corvo dev.*CORVO_SERVER/),
   });
 });
 

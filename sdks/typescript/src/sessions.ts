@@ -105,6 +105,13 @@ function failWhenCut(stream: ClientHttp2Stream): void {
   };
 }
 
+const startHint = "Start one with `corvo dev` of the package @corvo/cli, or set CORVO_SERVER to the URL of yours";
+
+/** The error for a name with several addresses has the code of the first. */
+function isRefused(thrown: unknown): boolean {
+  return thrown instanceof Error && ((thrown as NodeJS.ErrnoException).code === "ECONNREFUSED" || isRefused(thrown.cause));
+}
+
 /** The connection to one server. */
 class Sessions extends Http2SessionManager {
   private readonly newestSocket: { end?: AbortController };
@@ -148,6 +155,10 @@ class Sessions extends Http2SessionManager {
       // The response of a stream has a last message, which connect-node misses by itself.
       if (call[2]["content-type"] === "application/proto") failWhenCut(stream);
       return stream;
+    } catch (thrown) {
+      if (!isRefused(thrown)) throw thrown;
+      const message = `connect ECONNREFUSED ${this.url}: no server listens there. ${startHint}`;
+      throw new ConnectError(message, Code.Unavailable, undefined, undefined, thrown);
     } finally {
       clearTimeout(timer);
     }
