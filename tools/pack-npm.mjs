@@ -59,6 +59,9 @@ async function sdk(copy, stage) {
   writeFileSync(join(stage, "LICENSES.txt"), licencesOf(placesOf(["@corvo/sdk"])));
   copy("sdks/typescript/dist", "dist");
   copy("sdks/typescript/README.md", "README.md");
+  // The other files there test the SDK's types.
+  for (const name of ["first", "invoices", "model", "payments", "research", "worker", "worker.test"])
+    copy(`sdks/typescript/examples/${name}.ts`, `examples/${name}.ts`);
   copy("gen/ts/dist", "node_modules/@corvo/gen/dist");
   copy("gen/ts/package.json", "node_modules/@corvo/gen/package.json");
   return readJson("sdks/typescript/package.json");

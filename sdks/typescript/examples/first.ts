@@ -1,4 +1,4 @@
-// A job from its enqueue to its result:  npx tsx sdks/typescript/examples/first.ts
+// A job from its enqueue to its result:  npx tsx first.ts
 import { connect, defineJob, Worker } from "@corvo/sdk";
 
 const resize = defineJob<{ image: string; width: number }, string>("resize", { maxAttempts: 5 });

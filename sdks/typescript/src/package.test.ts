@@ -32,7 +32,7 @@ test("the package works outside of this checkout, with the first program of its 
     );
     expect([license, isPrivate]).toEqual(["Apache-2.0", undefined]);
     expect(await readdir(join(folder, "node_modules/@corvo/sdk"))).toEqual(
-      expect.arrayContaining(["LICENSE", "sbom.cdx.json"]),
+      expect.arrayContaining(["LICENSE", "examples", "sbom.cdx.json"]),
     );
     const readme = await readFile(join(root, "sdks/typescript/README.md"), "utf8");
     await writeFile(join(folder, "package.json"), '{"type":"module"}');
