@@ -55,5 +55,8 @@ test("a loader whose require cannot load modules gets the entries with the same 
   const program = `const { connect, Worker, CorvoClient } = require("@corvo/sdk");
     console.log(require("@corvo/sdk/testing").recorder() instanceof CorvoClient);
     ${contents.replace(/import .*/, "")}`;
-  expect(await node("--no-experimental-require-module", "-e", program)).toEqual({ stdout: "true\njob 1\n", stderr: "" });
+  expect(await node("--no-experimental-require-module", "-e", program)).toEqual({
+    stdout: "true\njob 1\n",
+    stderr: "",
+  });
 });

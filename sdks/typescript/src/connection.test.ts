@@ -1,10 +1,10 @@
 import { once } from "node:events";
 import { createServer, type Socket } from "node:net";
-import { describe, afterAll, beforeAll, expect, test } from "vitest";
+import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { type CorvoClient, CorvoError, connect } from "./index.js";
-import { connectWeb } from "./web.js";
 import { CuttingProxy } from "./testing/cutting-proxy.js";
 import { TestServer } from "./testing/server.js";
+import { connectWeb } from "./web.js";
 
 let server: TestServer;
 let client: ReturnType<typeof connect>;

@@ -1,4 +1,11 @@
-import { type CallOptions, type Client, Code, ConnectError, createClient, createRouterTransport } from "@connectrpc/connect";
+import {
+  type CallOptions,
+  type Client,
+  Code,
+  ConnectError,
+  createClient,
+  createRouterTransport,
+} from "@connectrpc/connect";
 import { WorkerService } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { FrameStream } from "./frames.js";

@@ -141,7 +141,10 @@ class OpenStream {
     // The transport insists on `throw`: by it, it tells of a broken connection, which the answers tell too.
     const frames = { next: () => this.nextFrame(), return: over, throw: over };
     this.answers = rpc
-      .streamLifecycle({ [Symbol.asyncIterator]: () => frames }, { signal: this.abort.signal, onHeader: () => this.heard.abort() })
+      .streamLifecycle(
+        { [Symbol.asyncIterator]: () => frames },
+        { signal: this.abort.signal, onHeader: () => this.heard.abort() },
+      )
       [Symbol.asyncIterator]();
     if (doubted) void this.endIfHeldBack(rpc);
   }

@@ -6,6 +6,9 @@ import { WorkerService } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { openTransport } from "./node-transport.js";
 
+/** An EnqueueResponse with the job ID `j`. */
+const added = Buffer.from([10, 1, 106]);
+
 test("a connection stays usable after long requests were cancelled", async () => {
   const server = createServer().listen(0, "127.0.0.1");
   await once(server, "listening");
@@ -26,9 +29,9 @@ test("a connection stays usable after long requests were cancelled", async () =>
   }
   server.on("stream", (stream) => {
     stream.resume().respond({ "content-type": "application/proto" });
-    stream.end();
+    stream.end(added);
   });
-  await expect(client.enqueue({})).resolves.toMatchObject({ jobId: "" });
+  await expect(client.enqueue({})).resolves.toMatchObject({ jobId: "j" });
 });
 
 test.each(["end", "resetAndDestroy"] as const)(
@@ -38,7 +41,7 @@ test.each(["end", "resetAndDestroy"] as const)(
     server.on("session", (session) => session.on("error", () => {}));
     server.on("stream", (stream) => {
       stream.resume().respond({ "content-type": "application/proto" });
-      stream.end();
+      stream.end(added);
     });
     let pings = 0;
     const relay = createRelay((client) => {

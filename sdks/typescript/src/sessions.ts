@@ -21,7 +21,12 @@ export interface OpenTransport {
 export function openServers(
   { urls, tls, ...credentials }: Connecting,
   impatient: boolean,
-  complete: (directCall: Transport["unary"], baseUrl: string, sessions: Http2SessionManager, identity: Identity) => Transport,
+  complete: (
+    directCall: Transport["unary"],
+    baseUrl: string,
+    sessions: Http2SessionManager,
+    identity: Identity,
+  ) => Transport,
 ): OpenTransport {
   const identity = new Identity(credentials);
   const headers = async () => ({ ...(await identity.headers()), [noStaleReads]: "1" });
@@ -109,7 +114,9 @@ const startHint = "Start one with `corvo dev` of the package @corvo/cli, or set 
 
 /** The error for a name with several addresses has the code of the first. */
 function isRefused(thrown: unknown): boolean {
-  return thrown instanceof Error && ((thrown as NodeJS.ErrnoException).code === "ECONNREFUSED" || isRefused(thrown.cause));
+  return (
+    thrown instanceof Error && ((thrown as NodeJS.ErrnoException).code === "ECONNREFUSED" || isRefused(thrown.cause))
+  );
 }
 
 /** The connection to one server. */

@@ -20,7 +20,8 @@ async function leaderWith(firstBytes: number) {
   });
   const streams: ServerHttp2Stream[] = [];
   http.on("/", (stream) => {
-    stream.on("error", () => {}).respond({ ":status": 200 });
+    // As Node's response object does. Otherwise Node sends END_STREAM before a reset.
+    stream.on("error", () => {}).respond({ ":status": 200 }, { waitForTrailers: true });
     stream.write(Buffer.alloc(firstBytes));
     streams.push(stream);
   });
