@@ -150,7 +150,7 @@ export class JobWaiters {
     }
   }
 
-  /** False: the event concerns nobody here. */
+  /** False: the event concerns no waiter. */
   private wakeFor({ type, jobId, queue }: JobEvent): boolean {
     if (type === "gap") return this.wakeAll();
     if (!jobId) return this.wakeAll((waiter) => waiter.queue === queue || waiter.queue === "");
