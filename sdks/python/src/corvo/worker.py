@@ -145,17 +145,20 @@ class Worker:
         beats.start()
         jobs.start()
         try:
-            await self._stopping.wait()
-        finally:
             try:
-                await jobs.finish()
-            finally:
-                jobs.end()
-                beats.end()
-                await jobs.threads.run(beats.leave)
-                jobs.close()
-                if self._health:
-                    self._health.close()
+                await self._stopping.wait()
+            except asyncio.CancelledError:
+                if not self._stopping.is_set():  # otherwise it is the second request to stop, like a second Ctrl-C
+                    await jobs.finish()
+                raise
+            await jobs.finish()
+        finally:
+            jobs.end()
+            beats.end()
+            await jobs.threads.run(beats.leave)
+            jobs.close()
+            if self._health:
+                self._health.close()
         return jobs.error
 
     def _obey(self, order: str, jobs: Deliveries) -> None:
