@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import os
 import signal
+import socket
+import subprocess
 import time
 from dataclasses import dataclass
 
@@ -38,9 +40,10 @@ def dies(task: None) -> None:
 
 
 @corvo.job("process-hangs", process=True)
-def hangs(task: str) -> None:
-    with open(task, "w") as file:  # noqa: PTH123
-        file.write(str(os.getpid()))
+def hangs(task: int) -> None:
+    """It and its subprocess are connected to this port for as long as they live."""
+    line = socket.create_connection(("127.0.0.1", task))
+    subprocess.Popen(["sh", "-c", "echo started; exec sleep 60"], stdout=line.fileno())
     while True:
         time.sleep(60)
 

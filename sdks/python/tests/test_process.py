@@ -1,12 +1,12 @@
 from __future__ import annotations
 
+import asyncio
 import os
-from pathlib import Path
 
 import pytest
 from handlers import dies, fails, hangs, signalled, square, steps
 from real_server import RealServer
-from watching import Events, until
+from watching import Events
 
 import corvo
 
@@ -38,24 +38,16 @@ async def test_rules_and_crashes_of_a_process(client: corvo.Client) -> None:
             await client.call(dies, None, timeout=60)
 
 
-async def test_a_process_is_killed_when_its_job_is_cancelled(client: corvo.Client, tmp_path: Path) -> None:
-    events = Events()
-    place = tmp_path / "pid"
-    async with corvo.Worker(client, [hangs], lease=3, on_event=events):
-        added = await client.enqueue(hangs, str(place))
-        await until(lambda: place.exists() and place.read_text())
-        pid = int(place.read_text())
+async def test_a_process_and_its_children_are_killed_when_its_job_is_cancelled(client: corvo.Client) -> None:
+    lines: asyncio.Queue[tuple[asyncio.StreamReader, asyncio.StreamWriter]] = asyncio.Queue()
+    listening = await asyncio.start_server(lambda *line: lines.put_nowait(line), "127.0.0.1", 0)
+    async with asyncio.timeout(30), listening, corvo.Worker(client, [hangs], lease=3):
+        added = await client.enqueue(hangs, listening.sockets[0].getsockname()[1])
+        reader, writer = await lines.get()
+        assert await reader.readline() == b"started\n"
         await client.cancel(added.id)
-        await until(lambda: "lease_lost" in events.types())
-
-        def gone() -> bool:
-            try:
-                os.kill(pid, 0)
-            except ProcessLookupError:
-                return True
-            return False
-
-        await until(gone)
+        assert await reader.read() == b""
+        writer.close()
 
 
 async def test_sigterm_to_a_process_costs_no_attempt(client: corvo.Client) -> None:

@@ -22,6 +22,8 @@ from .delivery import Job, Standing, SyncJob
 from .errors import CorvoError
 from .job import JobDefinition
 from .outcome import Failed, Outcome, Release
+from .process_group import kill_group, lead_group
+from .signals import handling
 from .wire import Metadata, Wire, run
 
 Response = TypeVar("Response", bound=Message)
@@ -46,7 +48,7 @@ class Processes:
         self._busy: set[_Process] = set()
 
     def run(self, definition: JobDefinition[Any, Any], job: SyncJob[Any, Any], standing: Standing) -> Outcome:
-        """Runs a handler to its end, or until the job is lost: then its process is killed."""
+        """Runs a handler to its end, or until the job is lost: then its process is killed, with all that it started."""
         process = self._take()
         self._busy.add(process)
         standing.on_cancel = process.cancel
@@ -106,10 +108,10 @@ class _Process:
             self._process.terminate()
         else:
             self.killed = True
-            self._process.kill()
+            kill_group(self._process)
 
     def kill(self) -> None:
-        self._process.kill()
+        kill_group(self._process)
         self._process.join()
         self._pipe.close()
 
@@ -156,13 +158,18 @@ class _Forwarding:
 
 def _serve(pipe: Pipe) -> None:
     """What the process does: one job after the other."""
-    signal.signal(signal.SIGINT, signal.SIG_IGN)  # the worker decides, also if the whole process group is told
+    lead_group(pipe)
     standing = Standing()
 
     def stop(*_: object) -> None:
         standing.cancelled = "SHUTDOWN"
 
-    signal.signal(signal.SIGTERM, stop)
+    # The worker decides, also if all processes of a service get the signal.
+    with handling({signal.SIGINT: signal.SIG_IGN, signal.SIGTERM: stop}, {}):
+        _do_jobs(pipe, standing)
+
+
+def _do_jobs(pipe: Pipe, standing: Standing) -> None:
     while True:
         try:
             module, name, message = pipe.recv()

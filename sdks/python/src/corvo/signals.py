@@ -1,14 +1,19 @@
-"""SIGTERM and SIGINT stop a worker."""
+"""SIGTERM and SIGINT stop a worker. A process that is forked from it does not inherit that."""
 
 from __future__ import annotations
 
+import os
 import signal
+import sys
 import threading
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager
 from typing import Any
 
 _SIGNALS = (signal.SIGTERM, signal.SIGINT)
+_replaced: list[dict[int, Any]] = []
+"""For each open `handling`, the handlers that it has replaced."""
+_forking = threading.local()
 
 
 @contextmanager
@@ -22,18 +27,47 @@ def stopping_signals(stop: Callable[[], None]) -> Iterator[None]:
         return
     before: dict[int, Any] = {}
 
-    def restore() -> None:
-        while before:
-            number, handler = before.popitem()
-            signal.signal(number, handler)
-
     def handle(*_: object) -> None:
-        restore()
+        _restore(before)
         stop()
 
-    for number in _SIGNALS:
-        before[number] = signal.signal(number, handle)
+    with handling(dict.fromkeys(_SIGNALS, handle), before):
+        yield
+
+
+@contextmanager
+def handling(handlers: Mapping[int, Any], before: dict[int, Any]) -> Iterator[None]:
+    """Sets handlers of SIGTERM and SIGINT for this process alone. `before` keeps the former ones meanwhile."""
+    _replaced.append(before)
     try:
+        for number, handler in handlers.items():
+            before[number] = signal.signal(number, handler)
         yield
     finally:
-        restore()
+        _restore(before)
+        _replaced[:] = [one for one in _replaced if one is not before]
+
+
+def _restore(before: dict[int, Any]) -> None:
+    while before:
+        number, handler = before.popitem()
+        signal.signal(number, handler)
+
+
+if sys.platform != "win32":
+    # `multiprocessing.Pool` ends its processes by SIGTERM, and waits for them. The signal can come before the child has
+    # run at all, so it is held back until the child has the former handlers.
+
+    def _hold() -> None:
+        _forking.mask = signal.pthread_sigmask(signal.SIG_BLOCK, _SIGNALS) if _replaced else None
+
+    def _let_through() -> None:
+        if _forking.mask is not None:
+            signal.pthread_sigmask(signal.SIG_SETMASK, _forking.mask)
+
+    def _in_child() -> None:
+        while _replaced:
+            _restore(_replaced.pop())
+        _let_through()
+
+    os.register_at_fork(before=_hold, after_in_parent=_let_through, after_in_child=_in_child)

@@ -1,0 +1,73 @@
+"""A worker as a program of its own, for tests that signal or kill it. Its argument begins the names of its queues."""
+
+from __future__ import annotations
+
+import asyncio
+import ctypes
+import multiprocessing
+import os
+import signal
+import subprocess
+import sys
+import time
+from concurrent.futures import ProcessPoolExecutor
+
+import corvo
+
+PREFIX = sys.argv[1]
+_fork = multiprocessing.get_context("fork")
+
+
+def use_children() -> list[int | None]:
+    with _fork.Pool(2) as pool:
+        total = sum(pool.map(abs, range(5)))
+    child = _fork.Process(target=time.sleep, args=(600,))
+    child.start()
+    child.terminate()  # before it has run
+    child.join()
+    return [total, child.exitcode]
+
+
+@corvo.job(f"{PREFIX}-thread")
+def in_thread(task: None) -> list[int | None]:
+    return use_children()
+
+
+@corvo.job(f"{PREFIX}-process", process=True)
+def in_process(task: None) -> list[int | None]:
+    return use_children()
+
+
+@corvo.job(f"{PREFIX}-holds", process=True)
+def holds_the_interpreter(task: None) -> None:
+    subprocess.Popen(["sh", "-c", "echo started; exec sleep 600"])
+    ctypes.PyDLL(None).sleep(600)  # keeps the lock, so no other thread runs
+
+
+@corvo.job(f"{PREFIX}-crashes", process=True)
+def crashes(task: None) -> None:
+    ProcessPoolExecutor(1, _fork).submit(time.sleep, 600)
+    os._exit(7)
+
+
+@corvo.job(f"{PREFIX}-waits")
+def waits(task: None) -> None:
+    print("started", flush=True)
+    time.sleep(600)
+
+
+class Telling(corvo.Worker):
+    def stop(self) -> None:
+        super().stop()
+        os.write(1, b"stopping\n")
+
+
+async def main() -> None:
+    jobs = [in_thread, in_process, holds_the_interpreter, crashes, waits]
+    async with corvo.connect() as client:
+        await Telling(client, jobs, lease=3, shutdown_timeout=600).run()
+
+
+if __name__ == "__main__":
+    signal.signal(signal.SIGINT, signal.default_int_handler)  # a shell has its background jobs ignore it
+    asyncio.run(main())
