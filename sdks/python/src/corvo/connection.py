@@ -10,7 +10,7 @@ from typing import TypeVar
 
 from google.protobuf.message import Message
 
-from .errors import CorvoError, error_of
+from .errors import CorvoError, error_of, passing
 from .retry import Backoff
 from .servers import Servers
 from .wire import Metadata, Wire
@@ -97,10 +97,9 @@ class Connection:
                     left = min(left, try_timeout(attempt))
                 return await self.wire.unary(path, request, response, left, self.metadata())
             except CorvoError as error:
-                again = error.reason != "CANCELLED" and (error.retryable or error.outcome_unknown)
                 wait = self.backoff.wait(attempt, error.retry_after)
                 attempt += 1
-                if not again or attempt >= self.tries or time.monotonic() + wait >= until:
+                if not passing(error) or attempt >= self.tries or time.monotonic() + wait >= until:
                     # These refusals come before the server looks up the request ID: they say nothing of earlier tries.
                     early = error.retryable or error.code in ("unauthenticated", "permission_denied")
                     error.after_unknown = was_unknown and early

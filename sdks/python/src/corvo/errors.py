@@ -180,6 +180,11 @@ def error_of(
     return kind(message, reason=reason, code=code, field=field, retry_after=retry_after)
 
 
+def passing(error: CorvoError) -> bool:
+    """Whether a call that is safe to repeat may succeed later."""
+    return error.reason != "CANCELLED" and (error.retryable or error.outcome_unknown)
+
+
 def final(error: CorvoError) -> bool:
     """Whether a worker need not try again: the server will not change its mind, or the client is closed."""
     codes = ("invalid_argument", "unauthenticated", "permission_denied", "unimplemented")

@@ -151,11 +151,15 @@ class Blocking:
         with translated(self._servers, url):
             method = self._servers.method(url, "unary_stream", path, response.FromString)
             call = method(request, timeout=timeout, metadata=metadata)
+            self._begun(call)
             try:
                 for message in call:
                     yield message
             finally:
                 call.cancel()
+
+    def _begun(self, call: Any) -> None:
+        """A call with many answers is under way."""
 
     async def sleep(self, seconds: float) -> None:
         time.sleep(seconds)  # noqa: ASYNC251 - there is no event loop
@@ -179,14 +183,17 @@ class Cancellable(Blocking):
         with translated(self._servers, url):
             # Read as a stream: a unary call whose answer comes twice would hang until its deadline.
             method = self._servers.method(url, "unary_stream", path, response.FromString)
-            self._call = method(request, timeout=timeout, metadata=metadata)
-            if self._ended.is_set():
-                self._call.cancel()
+            self._begun(method(request, timeout=timeout, metadata=metadata))
             answers = list(self._call)
             if not answers:
                 raise error_of("the server ended the call without an answer", reason="UNAVAILABLE", code="unavailable")
             answer: Response = answered(self._servers, url, answers[0])
             return answer
+
+    def _begun(self, call: Any) -> None:
+        self._call = call
+        if self._ended.is_set():
+            call.cancel()
 
     async def sleep(self, seconds: float) -> None:
         self.back_off(seconds)
@@ -302,15 +309,13 @@ def corvo_error(thrown: Exception) -> CorvoError:
         return error_of(message, reason="TOO_LARGE", code="invalid_argument")
     if code is grpc.StatusCode.CANCELLED and ("Channel closed" in message or "Locally cancelled" in message):
         return error_of("the client is closed", reason="CANCELLED", code=word)
-    if code in _UNANSWERED or "http2 header with status: 404" in message:  # of a proxy
+    if code.name in _UNANSWERED or "http2 header with status: 404" in message:  # of a proxy
         return error_of(message, reason="UNAVAILABLE", code="unavailable")
     return error_of(message, reason=code.name, code=word)
 
 
-_UNANSWERED = frozenset(
-    {grpc.StatusCode.UNAVAILABLE, grpc.StatusCode.UNKNOWN, grpc.StatusCode.INTERNAL, grpc.StatusCode.CANCELLED}
-)
-"""What grpc says about broken connections."""
+_UNANSWERED = frozenset({"UNAVAILABLE", "UNKNOWN", "INTERNAL", "CANCELLED", "RESOURCE_EXHAUSTED"})
+"""What grpc says about broken connections. The last one: the peer has ended it with `ENHANCE_YOUR_CALM`."""
 
 
 def _detail_of(call: grpc.Call) -> ErrorDetail | None:

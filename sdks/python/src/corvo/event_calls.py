@@ -1,0 +1,75 @@
+"""Reads events."""
+
+from __future__ import annotations
+
+from collections.abc import AsyncIterator, Sequence
+
+from corvo.v1 import event_pb2
+from corvo.v1 import worker_pb2 as pb
+
+from .connection import Calls
+from .durations import whole
+from .errors import CorvoError, passing
+from .views import Event, EventPage, event
+
+
+class EventCalls(Calls):
+    """Calls about events."""
+
+    async def events(
+        self,
+        *,
+        queues: Sequence[str] = (),
+        job_ids: Sequence[str] = (),
+        types: Sequence[str] = (),
+        after: int = 0,
+        limit: int = 100,
+    ) -> EventPage:
+        """Events that are kept, oldest first. It does not wait for new ones: see `subscribe`.
+
+        Args:
+            queues, job_ids, types: Only these. Default: all.
+            after: `next` of the page before, or a `seq`. Default: from the oldest event that is kept.
+            limit: 1 to 1,000.
+        """
+        request = event_pb2.ListEventsRequest(
+            queues=queues, job_ids=job_ids, types=types, after_seq=after, limit=whole("limit", limit, 1, 1_000)
+        )
+        answer = await self._connection.call("EventService/ListEvents", request, event_pb2.ListEventsResponse)
+        return EventPage([event(one) for one in answer.events], answer.next_after_seq, answer.last_seq)
+
+    async def subscribe(
+        self,
+        *,
+        queues: Sequence[str] = (),
+        job_ids: Sequence[str] = (),
+        types: Sequence[str] = (),
+        after: int = 0,
+        from_now: bool = False,
+    ) -> AsyncIterator[Event]:
+        """Events, for ever. After a broken connection it goes on where it was.
+
+        Args:
+            queues, job_ids, types: Only these. Default: all.
+            after: The last `seq` that you have seen. Default: from the oldest event that is kept.
+            from_now: Only what happens from now on.
+        """
+        failures = 0
+        while True:
+            request = pb.SubscribeRequest(
+                queues=queues, job_ids=job_ids, types=types, last_event_id=after, from_now=from_now
+            )
+            stream = self._connection.stream("WorkerService/Subscribe", request, pb.SubscribeEvent)
+            try:
+                async for one in stream:
+                    failures = 0
+                    if one.seq:  # otherwise a sign of life
+                        after = one.seq
+                        yield event(one)
+            except CorvoError as error:
+                if not passing(error):
+                    raise
+            finally:
+                await stream.aclose()
+            await self._connection.wire.sleep(self._connection.backoff.wait(failures))
+            failures += 1

@@ -1,0 +1,179 @@
+"""Waits for the ends of jobs. All callers of a client share one stream of events.
+
+Events only wake a caller: the state of its job decides. The stream does not filter by job, because a filter cannot
+change, and a server closes a connection that ends more than 30 streams a second.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import math
+import threading
+import time
+from contextlib import suppress
+from dataclasses import replace
+
+from .connection import Connection
+from .errors import CorvoError, error_of, passing
+from .event_calls import EventCalls
+from .job_calls import JobCalls
+from .servers import Servers
+from .threads import post
+from .views import FINAL, Event, JobInfo
+from .wire import Cancellable, iterate, run
+
+_OF_JOBS = ("completed", "dead", "cancelled", "deleted", "expired", "rejected")
+_OF_QUEUES = ("queue_cleared", "queue_deleted")
+_LOOK_AGAIN_S = 5.0
+"""A job can go without any event, for example by a restore."""
+_POLL_S = 0.1
+"""Between two reads of a job while there is no stream."""
+_FOREIGN_MAX = 2_000
+"""With more events of other jobs in a second, it is cheaper to poll."""
+_REST_S = 30.0
+"""No stream for so long, after it was too busy or refused."""
+_LINGER_S = 0.25
+"""The stream outlives the last caller, so that calls in a row share it."""
+
+
+class _Waiter:
+    """A caller. Any thread can wake it, also before it sleeps."""
+
+    def __init__(self, blocking: bool) -> None:
+        self.queue: str | None = None
+        self._loop = None if blocking else asyncio.get_running_loop()
+        self.woken = threading.Event() if blocking else asyncio.Event()
+
+    def wake(self) -> None:
+        if self._loop:
+            post(self._loop, self.woken.set)
+        else:
+            self.woken.set()
+
+    async def sleep(self, seconds: float) -> None:
+        if isinstance(self.woken, threading.Event):
+            self.woken.wait(seconds)
+            return
+        with suppress(TimeoutError):
+            async with asyncio.timeout(seconds):
+                await self.woken.wait()
+
+
+class Endings:
+    """Who waits for which job. Threads and event loops can share it."""
+
+    def __init__(self, connection: Connection) -> None:
+        self._connection = connection
+        self._lock = threading.Lock()
+        self._waiters: dict[str, set[_Waiter]] = {}
+        self._left_at = 0.0
+        self._watcher: threading.Thread | None = None
+        self._live: Cancellable | None = None
+        """The wire of the stream, while no end can be missed."""
+
+    async def finished(self, connection: Connection, job_id: str, timeout: float | None) -> JobInfo:
+        """See `Client.finished`. `connection` is the caller's, with its options."""
+        until = math.inf if timeout is None else time.monotonic() + timeout
+        waiter = _Waiter(blocking=connection.wire.blocking() is connection.wire)
+        with self._lock:  # before the first read, so that no end falls between the two
+            self._waiters.setdefault(job_id, set()).add(waiter)
+        try:
+            job = await JobCalls(connection).job(job_id)
+            while job.state not in FINAL:
+                left = until - time.monotonic()
+                if left <= 0:
+                    raise error_of(f"job {job_id} is still {job.state}", reason="TIMEOUT", code="deadline_exceeded")
+                waiter.queue = job.queue
+                self._start()
+                await waiter.sleep(min(left, self._interval()))
+                waiter.woken.clear()
+                longest = min(connection.timeout, max(1.0, until - time.monotonic()))
+                try:
+                    job = await JobCalls(replace(connection, timeout=longest)).job(job_id)
+                except CorvoError as error:
+                    if not passing(error):
+                        raise
+            return job
+        finally:
+            with self._lock:
+                self._waiters[job_id].discard(waiter)
+                if not self._waiters[job_id]:
+                    del self._waiters[job_id]
+                self._left_at = time.monotonic()
+
+    def wake_all(self, queue: str | None = None) -> None:
+        """Callers read their jobs again. `queue`: only those whose job can be in it."""
+        with self._lock:
+            waiters = [one for some in self._waiters.values() for one in some]
+        for one in waiters:
+            if queue is None or one.queue in (None, queue):
+                one.wake()
+
+    def _interval(self) -> float:
+        """At most 100 reads a second beside a stream, and 500 without one."""
+        jobs = len(self._waiters)
+        return max(_LOOK_AGAIN_S, jobs / 100) if self._live else max(_POLL_S, jobs / 500)
+
+    def _start(self) -> None:
+        with self._lock:
+            if self._connection.servers and not (self._watcher and self._watcher.is_alive()):
+                self._watcher = threading.Thread(
+                    target=self._watch, args=(self._connection.servers,), name="corvo-endings", daemon=True
+                )
+                self._watcher.start()
+
+    def _watch(self, servers: Servers) -> None:
+        """Has another thread read events for as long as somebody waits."""
+        wire = Cancellable(servers)
+        threading.Thread(target=self._read, args=(wire,), name="corvo-events", daemon=True).start()
+        while True:
+            wire.pause(_LINGER_S)
+            with self._lock:
+                if not self._waiters and time.monotonic() - self._left_at >= _LINGER_S:
+                    self._watcher = self._live = None
+                    wire.end()
+                    return
+
+    def _read(self, wire: Cancellable) -> None:
+        """Callers never get the errors of the stream: they poll, for example if their key may not read events."""
+        while not wire.ended:
+            rest = _REST_S
+            try:
+                self._follow(wire)
+            except CorvoError as error:
+                rest = 1.0 if passing(error) else _REST_S
+            with self._lock:
+                was_live = self._live is wire
+                if was_live:
+                    self._live = None
+            if was_live:
+                self.wake_all()
+            wire.pause(rest)
+
+    def _follow(self, wire: Cancellable) -> None:
+        """Returns when there are too many events of other jobs."""
+        calls = EventCalls(replace(self._connection, wire=wire))
+        newest = run(calls.events(limit=1)).newest
+        with self._lock:
+            if wire.ended:
+                return
+            self._live = wire
+        self.wake_all()  # for ends before `newest`
+        since, foreign = time.monotonic(), 0
+        for event in iterate(calls.subscribe(types=_OF_JOBS + _OF_QUEUES, after=newest)):
+            if time.monotonic() - since > 1:
+                since, foreign = time.monotonic(), 0
+            foreign += not self._tell(event)
+            if foreign > _FOREIGN_MAX + len(self._waiters):
+                return
+
+    def _tell(self, event: Event) -> bool:
+        """False: it is about a job for which nobody waits."""
+        if not event.job_id:
+            self.wake_all(event.queue if event.type in _OF_QUEUES else None)  # otherwise a gap
+            return True
+        with self._lock:
+            waiters = list(self._waiters.get(event.job_id, ()))
+        for one in waiters:
+            one.wake()
+        return bool(waiters)
