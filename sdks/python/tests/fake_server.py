@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 from collections.abc import AsyncIterator, Callable
 from concurrent import futures
-from contextlib import asynccontextmanager, suppress
+from contextlib import AbstractAsyncContextManager, asynccontextmanager, suppress
 from functools import partial
 from typing import Any
 
@@ -60,10 +60,26 @@ class _Handler(grpc.GenericRpcHandler):
         )
 
 
+def refusing(status: int) -> AbstractAsyncContextManager[str]:
+    """The URL of something that speaks HTTP/2 and answers every request with this status. 200: without trailers."""
+    return _serving(partial(_refuse, status))
+
+
+def only_http_1() -> AbstractAsyncContextManager[str]:
+    """The URL of something that does not understand HTTP/2."""
+
+    async def answer(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
+        writer.write(b"HTTP/1.1 400 Bad Request\r\nContent-Length: 0\r\n\r\n")
+        with suppress(ConnectionError, asyncio.CancelledError):
+            await reader.read()
+        writer.close()
+
+    return _serving(answer)
+
+
 @asynccontextmanager
-async def refusing(status: int) -> AsyncIterator[str]:
-    """The URL of something that speaks HTTP/2 and answers every request with this status."""
-    server = await asyncio.start_server(partial(_refuse, status), "127.0.0.1", 0)
+async def _serving(answer: Callable[..., Any]) -> AsyncIterator[str]:
+    server = await asyncio.start_server(answer, "127.0.0.1", 0)
     try:
         yield f"http://127.0.0.1:{server.sockets[0].getsockname()[1]}"
     finally:
@@ -80,7 +96,11 @@ async def _refuse(status: int, reader: asyncio.StreamReader, writer: asyncio.Str
             head = await reader.readexactly(9)
             kind, flags, stream = head[3], head[4], head[5:]
             body = await reader.readexactly(int.from_bytes(head[:3]))
-            if kind == headers:
+            if kind == headers and status == 200:
+                data, end_of_headers, end_of_stream = 0, 4, 1
+                writer.write(bytes([0, 0, 5, headers, end_of_headers, *stream]) + b"\x08\x03200")
+                writer.write(bytes([0, 0, 5, data, end_of_stream, *stream]) + bytes(5))  # an empty message
+            elif kind == headers:
                 end_of_headers_and_stream, field = 5, b"\x08\x03%d" % status  # `:status` with a value of 3 bytes
                 writer.write(bytes([0, 0, len(field), headers, end_of_headers_and_stream, *stream]) + field)
             elif kind in (settings, ping) and not flags & acknowledged:

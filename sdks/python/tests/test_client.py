@@ -176,7 +176,7 @@ async def test_schedules_add_jobs(client: corvo.Client, queue: str) -> None:
     schedule = await client.schedules.get(queue)
     assert (schedule.cron, schedule.payload, schedule.overlap, schedule.runs) == ("@daily", {"a": 2}, "skip", 0)
     assert schedule.next_run_at
-    job_id = await client.schedules.run(queue)
+    job_id = (await client.schedules.run(queue)).job_id
     assert (await client.job(job_id)).payload == {"a": 2}
     assert len(await client.schedules.next_runs("@hourly", count=3)) == 3
     assert queue in [one.name async for one in client.schedules.list()]

@@ -3,11 +3,12 @@ from __future__ import annotations
 import asyncio
 import threading
 import time
+from functools import partial
 from itertools import count
 
 import grpc
 import pytest
-from fake_server import FakeServer, refusing
+from fake_server import FakeServer, only_http_1, refusing
 from proxy import Proxy
 from real_server import RealServer
 from watching import Events, until
@@ -285,6 +286,20 @@ async def test_fetch_uses_a_unary_call_where_a_proxy_refuses_frames(queue: str, 
     assert [(job.id, job.payload, job.fence) for job in jobs] == [("job_1", 2, 7)]
     assert (fetches[0].queues, fetches[0].count, fetches[0].lease_duration) == ([queue], 5, 9)
     assert fetches[0].request_id == fetches[1].request_id != ""
+
+
+async def test_a_refused_connection_says_how_to_get_a_server() -> None:
+    async with corvo.connect("http://127.0.0.1:1", tries=1) as client:
+        with pytest.raises(corvo.UnavailableError, match=r"at http://127.0.0.1:1\..*npx @corvo/cli dev.*CORVO_SERVER"):
+            await client.enqueue("q", 1)
+
+
+@pytest.mark.parametrize("proxy", [only_http_1, partial(refusing, 200)], ids=["HTTP/1.1", "no trailers"])
+async def test_a_proxy_that_cannot_pass_on_grpc_is_named(proxy) -> None:
+    """Both are what nginx does with `proxy_pass`, without and with `http2 on`."""
+    async with proxy() as url, corvo.connect(url, tries=1) as client:
+        with pytest.raises(corvo.UnavailableError, match=f"{url} does not pass on gRPC.*grpc_pass"):
+            await client.enqueue("q", 1)
 
 
 async def test_a_proxy_that_passes_frames_on_over_http_1_is_noticed(queue: str) -> None:

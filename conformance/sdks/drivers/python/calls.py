@@ -183,7 +183,7 @@ def verbs(clients: dict[str, corvo.Client]) -> dict[str, Callable[[Args], Awaita
         "schedules.delete": simple("schedules.delete", "name"),
         "schedules.pause": simple("schedules.pause", "name"),
         "schedules.resume": simple("schedules.resume", "name"),
-        "schedules.run": simple("schedules.run", "name", result=lambda job_id: {"jobId": job_id}),
+        "schedules.run": simple("schedules.run", "name", result=lambda run: {"jobId": run.job_id}),
         "agents.iterations": simple(
             "agents.iterations", "id", result=lambda found: {"iterations": [view(one) for one in found]}
         ),

@@ -7,6 +7,7 @@ async with corvo.connect() as client, corvo.Worker(client, [resize]):
     print(await client.call(resize, Resize("cat.png", 64)))
 """
 
+from .admin_calls import ClusterStatus, NodeInfo, Restored, ServerInfo
 from .attempt import Middleware
 from .client import Client, connect
 from .connection import SDK_VERSION as __version__
@@ -39,7 +40,7 @@ from .search import JobFilter
 from .servers import Tls
 from .sync_client import SyncClient, connect_sync
 from .views import Event, EventPage, JobInfo, QueueInfo, WorkerInfo
-from .work_calls import Acked, FailedAttempt, Heartbeat, Lease, Stepped
+from .work_calls import Acked, FailedAttempt, Heartbeat, Lease, Stepped, WorkerFacts
 from .worker import Worker
 from .worker_options import WorkerEvent, log_event
 
@@ -53,6 +54,7 @@ __all__ = [
     "Cancel",
     "Chain",
     "Client",
+    "ClusterStatus",
     "Continue",
     "CorvoError",
     "Discard",
@@ -76,6 +78,7 @@ __all__ = [
     "Lease",
     "Middleware",
     "NewJob",
+    "NodeInfo",
     "NotFoundError",
     "OutOfSpaceError",
     "Outcome",
@@ -86,7 +89,9 @@ __all__ = [
     "QuotaExceededError",
     "Release",
     "RequestIdReusedError",
+    "Restored",
     "Retry",
+    "ServerInfo",
     "Snooze",
     "StaleFenceError",
     "Step",
@@ -100,6 +105,7 @@ __all__ = [
     "WaitReason",
     "Worker",
     "WorkerEvent",
+    "WorkerFacts",
     "WorkerInfo",
     "WrongStateError",
     "__version__",

@@ -10,7 +10,7 @@ from corvo.v1 import auth_pb2 as auth
 from corvo.v1 import namespace_pb2 as ns
 
 from .connection import Calls
-from .durations import moment
+from .durations import moment, whole
 from .views import view
 
 
@@ -78,6 +78,14 @@ class AuditEntry:
     created_at: datetime
 
 
+@dataclass(frozen=True, slots=True)
+class AuditPage:
+    """Some entries of the audit log. `total`: how many match."""
+
+    entries: list[AuditEntry]
+    total: int
+
+
 class Access(Calls):
     """Keys, roles, namespaces and the audit log: `client.access`. Most of it is for admins."""
 
@@ -141,6 +149,11 @@ class Access(Calls):
             "AuthService/DeleteRole", auth.DeleteRoleRequest(name=name), auth.DeleteRoleResponse, request_id
         )
 
+    async def key_roles(self, key_hash: str) -> list[str]:
+        """The custom roles that a key has beside its own role."""
+        request = auth.ListKeyRolesRequest(key_hash=key_hash)
+        return list((await self._connection.call("AuthService/ListKeyRoles", request, auth.ListKeyRolesResponse)).roles)
+
     async def assign_role(self, key_hash: str, role: str, *, request_id: str | None = None) -> None:
         """Gives a key a custom role."""
         request = auth.AssignRoleRequest(key_hash=key_hash, role=role)
@@ -192,9 +205,36 @@ class Access(Calls):
         )
 
     async def audit_log(
-        self, *, principal: str = "", path_prefix: str = "", limit: int = 100, offset: int = 0
-    ) -> list[AuditEntry]:
-        """Who changed what, newest first. `limit`: 1 to 1,000."""
-        request = auth.ListAuditLogsRequest(principal=principal, path_prefix=path_prefix, limit=limit, offset=offset)
+        self,
+        *,
+        principal: str = "",
+        method: str = "",
+        path_prefix: str = "",
+        namespace: str = "",
+        since: datetime | None = None,
+        until: datetime | None = None,
+        limit: int = 100,
+        offset: int = 0,
+    ) -> AuditPage:
+        """Who changed what, newest first.
+
+        Args:
+            principal, path_prefix, namespace: Only such changes. Default: all.
+            method: Of HTTP. Calls of the SDKs have `POST`.
+            since, until: Both included, and with a time zone. Default: no limit.
+            limit: 1 to 1,000.
+            offset: Entries to skip.
+        """
+        request = auth.ListAuditLogsRequest(
+            principal=principal,
+            method=method,
+            path_prefix=path_prefix,
+            namespace=namespace,
+            since=moment("since", since).isoformat() if since else "",
+            until=moment("until", until).isoformat() if until else "",
+            limit=whole("limit", limit, 1, 1_000),
+            offset=offset,
+        )
         answer = await self._connection.call("AuthService/ListAuditLogs", request, auth.ListAuditLogsResponse)
-        return [view(AuditEntry, one, created_at=datetime.fromisoformat(one.created_at)) for one in answer.audit_logs]
+        rows = [view(AuditEntry, one, created_at=datetime.fromisoformat(one.created_at)) for one in answer.audit_logs]
+        return AuditPage(rows, answer.total)

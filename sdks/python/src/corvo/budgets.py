@@ -118,6 +118,15 @@ class Budgets(Calls):
             groups=[view(Totals, one) for one in answer.groups],
         )
 
+    async def billing(self, period: str = "24h") -> dict[str, Totals]:
+        """What each namespace used in a period that ends now, like `90m`, `24h` or `7d`.
+
+        Callers of a namespace other than `default` see only their own. Another `period` raises `InvalidRequestError`.
+        """
+        request = pb.GetBillingSummaryRequest(period=period)
+        answer = await self._connection.call("BudgetService/GetBillingSummary", request, pb.GetBillingSummaryResponse)
+        return {one.namespace: view(Totals, one, key=one.namespace, count=one.rows) for one in answer.summary}
+
 
 Found = list[Budget]
 

@@ -9,6 +9,7 @@ from functools import cached_property
 from typing import Any, Self, TypeVar, Unpack, overload
 
 from .access import Access
+from .admin_calls import AdminCalls
 from .agents import Agents
 from .batches import Batches
 from .budgets import Budgets
@@ -30,7 +31,7 @@ In = TypeVar("In")
 Out = TypeVar("Out")
 
 
-class Client(JobCalls, EventCalls):
+class Client(JobCalls, EventCalls, AdminCalls):
     """Corvo's API for programs with an event loop. Made by `connect`.
 
     Calls that break are repeated. Those that change something carry a request ID, so that they take effect once.

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import time
 import uuid
-from collections.abc import AsyncGenerator, Callable
+from collections.abc import AsyncGenerator, Callable, Iterator
 from dataclasses import dataclass, field
 from typing import TypeVar
 
@@ -114,6 +114,24 @@ class Connection:
         if self.validate_only:
             raise _not_checkable(method)
         return self.wire.stream(f"/corvo.v1.{method}", request, response, timeout, self.metadata())
+
+    async def upload(self, method: str, requests: Iterator[Message], response: type[Response]) -> Response:
+        """Calls a method with many requests. Nothing is repeated. Raises what `requests` raises."""
+        raised: list[Exception] = []
+
+        def watched() -> Iterator[Message]:
+            try:
+                yield from requests
+            except Exception as error:  # grpc breaks the call off, and keeps the error to itself
+                raised.append(error)
+                raise
+
+        try:
+            return await self.wire.upload(f"/corvo.v1.{method}", watched(), response, self.metadata())
+        except CorvoError:
+            if raised:
+                raise raised[0] from None
+            raise
 
     def _complete(self, method: str, request: Message) -> None:
         """Adds `validate_only` and `min_index`."""

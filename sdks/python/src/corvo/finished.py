@@ -22,7 +22,7 @@ from .threads import post
 from .views import FINAL, Event, JobInfo
 from .wire import Cancellable, iterate, run
 
-_OF_JOBS = ("completed", "dead", "cancelled", "deleted", "expired", "rejected")
+_OF_JOBS = ("completed", "dead", "cancelled", "deleted")
 _OF_QUEUES = ("queue_cleared", "queue_deleted")
 _LOOK_AGAIN_S = 5.0
 """A job can go without any event, for example by a restore."""

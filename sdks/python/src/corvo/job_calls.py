@@ -6,7 +6,7 @@ from collections.abc import Iterable
 from typing import Any, Literal
 
 from corvo.v1 import cluster_pb2 as cluster
-from corvo.v1 import explain_pb2, worker_pb2
+from corvo.v1 import explain_pb2
 from corvo.v1 import job_pb2 as jobs
 from corvo.v1 import queue_pb2 as queues
 
@@ -146,6 +146,12 @@ class JobCalls(WorkCalls):
             "QueueService/ResumeQueue", queues.ResumeQueueRequest(name=queue), queues.ResumeQueueResponse, request_id
         )
 
+    async def drain_queue(self, queue: str, *, request_id: str | None = None) -> None:
+        """Like `pause_queue`, for shutting a queue down: active jobs finish, and no others start."""
+        await self._change(
+            "QueueService/DrainQueue", queues.DrainQueueRequest(name=queue), queues.DrainQueueResponse, request_id
+        )
+
     async def clear_queue(self, queue: str, *, request_id: str | None = None) -> None:
         """Deletes the pending and scheduled jobs."""
         await self._change(
@@ -198,10 +204,3 @@ class JobCalls(WorkCalls):
         else:
             resume = cluster.ResumeWorkerRequest(id=worker_id)
             await self._change("ClusterService/ResumeWorker", resume, cluster.ResumeWorkerResponse, request_id)
-
-    async def server_version(self) -> str:
-        """Version of the server, for example `0.4.0`."""
-        request = worker_pb2.GetServerInfoRequest()
-        return (
-            await self._connection.call("WorkerService/GetServerInfo", request, worker_pb2.GetServerInfoResponse)
-        ).server_version

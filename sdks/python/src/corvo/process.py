@@ -8,7 +8,7 @@ import multiprocessing
 import pickle
 import signal
 import sys
-from collections.abc import AsyncGenerator, Iterable
+from collections.abc import AsyncGenerator, Iterable, Iterator
 from multiprocessing.connection import Connection as Pipe
 from typing import Any, TypeVar
 
@@ -147,6 +147,11 @@ class _Forwarding:
     def stream(
         self, path: str, request: Message, response: type[Response], timeout: float | None, metadata: Metadata
     ) -> AsyncGenerator[Response, None]:
+        raise NotImplementedError("a job in its own process has no streams")
+
+    async def upload(
+        self, path: str, requests: Iterator[Message], response: type[Response], metadata: Metadata
+    ) -> Response:
         raise NotImplementedError("a job in its own process has no streams")
 
     async def sleep(self, seconds: float) -> None:

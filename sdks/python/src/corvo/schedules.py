@@ -53,6 +53,14 @@ class Schedule:
     buffered_slot_at: datetime | None
 
 
+@dataclass(frozen=True, slots=True)
+class Run:
+    """The job of `Schedules.run`. `duplicate`: nothing was added, because this job holds the unique key."""
+
+    job_id: str
+    duplicate: bool
+
+
 class Schedules(Calls):
     """Jobs at times: `client.schedules`. Each slot adds one job, also when the leader changes."""
 
@@ -130,10 +138,10 @@ class Schedules(Calls):
         request = pb.ResumeScheduleRequest(name=name)
         await self._change("ScheduleService/ResumeSchedule", request, pb.ResumeScheduleResponse, request_id)
 
-    async def run(self, name: str, *, request_id: str | None = None) -> str:
-        """Adds a job now, also if the schedule is paused. Returns its ID. The slots stay as they are."""
+    async def run(self, name: str, *, request_id: str | None = None) -> Run:
+        """Adds a job now, also if the schedule is paused. The slots stay as they are."""
         request = pb.RunScheduleRequest(name=name)
-        return (await self._change("ScheduleService/RunSchedule", request, pb.RunScheduleResponse, request_id)).job_id
+        return view(Run, await self._change("ScheduleService/RunSchedule", request, pb.RunScheduleResponse, request_id))
 
     async def next_runs(self, cron: str, *, timezone: str = "", count: int = 5) -> Times:
         """The next slots of an expression. `count`: at most 100."""

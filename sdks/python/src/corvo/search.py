@@ -11,7 +11,7 @@ from corvo.v1 import bulk_pb2, stats_pb2
 from corvo.v1 import search_pb2 as pb
 
 from .connection import Calls
-from .durations import moment
+from .durations import moment, whole
 from .job import Priority
 from .payload import parsed
 from .views import JobState, state_of, view
@@ -128,6 +128,22 @@ class Page:
 
 
 @dataclass(frozen=True, slots=True)
+class TextMatch:
+    """A job that contains a text."""
+
+    id: str
+    queue: str
+    state: JobState
+    payload_json: str
+    created_at: datetime | None
+
+    @property
+    def payload(self) -> Any:
+        """The payload."""
+        return parsed(self.payload_json, {})
+
+
+@dataclass(frozen=True, slots=True)
 class Preview:
     """What a bulk action would touch. `token` stands for exactly these jobs, for 15 minutes."""
 
@@ -206,6 +222,17 @@ class Search(Calls):
             for one in page.jobs:
                 yield one
             cursor = page.cursor
+
+    async def fulltext(self, text: str, *, limit: int = 50) -> list[TextMatch]:
+        """Jobs with all words of a text in payload or tags, else jobs with the text anywhere in them. Newest first.
+
+        Args:
+            text: 1 to 1,000 characters; others raise `InvalidRequestError`.
+            limit: 1 to 500. The list also ends after 1 MiB of payloads.
+        """
+        request = pb.SearchFulltextRequest(q=text, limit=str(whole("limit", limit, 1, 500)))
+        answer = await self._connection.call("SearchService/SearchFulltext", request, pb.SearchFulltextResponse)
+        return [view(TextMatch, one, state=state_of(one.state), payload_json=one.payload) for one in answer.results]
 
     async def preview(self, action: BulkAction, filter: JobFilter) -> Preview:  # noqa: A002
         """What a bulk action would do. Nothing changes."""

@@ -65,6 +65,7 @@ class SyncSearch(Sync):
 
     page = blocking(Search.page)
     jobs = iterating(Search.jobs)
+    fulltext = blocking(Search.fulltext)
     preview = blocking(Search.preview)
     bulk = blocking(Search.bulk)
     task = blocking(Search.task)
@@ -147,6 +148,7 @@ class SyncBudgets(Sync):
     set = blocking(Budgets.set)
     delete = blocking(Budgets.delete)
     usage = blocking(Budgets.usage)
+    billing = blocking(Budgets.billing)
 
 
 class SyncWebhooks(Sync):
@@ -170,6 +172,7 @@ class SyncAccess(Sync):
     roles = blocking(Access.roles)
     set_role = blocking(Access.set_role)
     delete_role = blocking(Access.delete_role)
+    key_roles = blocking(Access.key_roles)
     assign_role = blocking(Access.assign_role)
     unassign_role = blocking(Access.unassign_role)
     namespaces = blocking(Access.namespaces)
@@ -250,6 +253,7 @@ class SyncClient(Sync):
     queues = blocking(Client.queues)
     pause_queue = blocking(Client.pause_queue)
     resume_queue = blocking(Client.resume_queue)
+    drain_queue = blocking(Client.drain_queue)
     clear_queue = blocking(Client.clear_queue)
     destroy_queue = blocking(Client.destroy_queue)
     set_concurrency = blocking(Client.set_concurrency)
@@ -259,6 +263,10 @@ class SyncClient(Sync):
     workers = blocking(Client.workers)
     order_worker = blocking(Client.order_worker)
     server_version = blocking(Client.server_version)
+    server_info = blocking(Client.server_info)
+    status = blocking(Client.status)
+    backup = iterating(Client.backup)
+    restore = blocking(Client.restore)
 
     def with_options(self, *, timeout: Duration | None = None, tries: int | None = None) -> Self:
         """See `Client.with_options`."""

@@ -19,6 +19,7 @@ from google.rpc import status_pb2
 
 from corvo.v1.worker_pb2 import ErrorDetail, LifecycleStreamResponse
 
+from .advice import advised
 from .errors import CorvoError, error_of
 from .servers import Servers
 from .threads import post
@@ -43,6 +44,12 @@ class Wire(Protocol):
         """One request, many answers. Raises `CorvoError`."""
         ...
 
+    async def upload(
+        self, path: str, requests: Iterator[Message], response: type[Response], metadata: Metadata
+    ) -> Response:
+        """Many requests, one answer, no time limit. Raises `CorvoError`."""
+        ...
+
     async def sleep(self, seconds: float) -> None:
         """Waits."""
         ...
@@ -61,8 +68,18 @@ class Awaiting:
     async def unary(
         self, path: str, request: Message, response: type[Response], timeout: float, metadata: Metadata
     ) -> Response:
+        return await self._answer("unary_unary", path, request, response, timeout, metadata)
+
+    async def upload(
+        self, path: str, requests: Iterator[Message], response: type[Response], metadata: Metadata
+    ) -> Response:
+        return await self._answer("stream_unary", path, requests, response, None, metadata)
+
+    async def _answer(
+        self, kind: str, path: str, request: object, response: type[Response], timeout: float | None, metadata: Metadata
+    ) -> Response:
         url = self._servers.current
-        method = self._servers.method(url, "unary_unary", path, response.FromString)
+        method = self._servers.method(url, kind, path, response.FromString)
         loop = asyncio.get_running_loop()
         ended: asyncio.Future[None] = loop.create_future()
 
@@ -83,11 +100,11 @@ class Awaiting:
     async def stream(
         self, path: str, request: Message, response: type[Response], timeout: float | None, metadata: Metadata
     ) -> AsyncGenerator[Response, None]:
-        """A thread reads, at most 1,000 messages ahead."""
+        """A thread reads, at most 1,000 messages or about 16 MiB ahead."""
         url = self._servers.current
         loop = asyncio.get_running_loop()
         arrived = asyncio.Event()
-        messages: deque[Response] = deque()
+        messages: deque[tuple[Response, int]] = deque()
         room = threading.Semaphore(1_000)
         ended: list[Exception | None] = []
 
@@ -95,8 +112,10 @@ class Awaiting:
             error: Exception | None = None
             try:
                 for message in call:
-                    room.acquire()
-                    messages.append(message)
+                    size = min(1_000, 1 + message.ByteSize() // 16_384)
+                    for _ in range(size):
+                        room.acquire()
+                    messages.append((message, size))
                     post(loop, arrived.set)
             except Exception as thrown:  # noqa: BLE001 - raised where the messages are read
                 error = thrown
@@ -110,8 +129,9 @@ class Awaiting:
             try:
                 while True:
                     while messages:
-                        room.release()
-                        yield messages.popleft()
+                        message, size = messages.popleft()
+                        room.release(size)
+                        yield message
                     if ended:
                         if ended[0] is not None:
                             raise ended[0]
@@ -120,7 +140,7 @@ class Awaiting:
                     arrived.clear()
             finally:
                 call.cancel()
-                room.release()
+                room.release(2_000)  # for the message that waits, and one that may have come
 
     async def sleep(self, seconds: float) -> None:
         await asyncio.sleep(seconds)
@@ -157,6 +177,15 @@ class Blocking:
                     yield message
             finally:
                 call.cancel()
+
+    async def upload(
+        self, path: str, requests: Iterator[Message], response: type[Response], metadata: Metadata
+    ) -> Response:
+        url = self._servers.current
+        with translated(self._servers, url):
+            method = self._servers.method(url, "stream_unary", path, response.FromString)
+            answer: Response = method(requests, metadata=metadata)
+            return answer
 
     def _begun(self, call: Any) -> None:
         """A call with many answers is under way."""
@@ -280,12 +309,12 @@ class translated:  # noqa: N801 - used like a function
 
     def __exit__(self, kind: object, thrown: BaseException | None, trace: object) -> None:
         if isinstance(thrown, (grpc.RpcError, grpc.FutureCancelledError, ValueError)):
-            error = corvo_error(thrown)
+            error = corvo_error(thrown, self._url)
             self._servers.failed(self._url, error)
             raise error from None
 
 
-def corvo_error(thrown: Exception) -> CorvoError:
+def corvo_error(thrown: Exception, url: str) -> CorvoError:
     """What grpc raised. Each answer of a server has an `ErrorDetail`; without it, no server answered."""
     if isinstance(thrown, ValueError):  # "Cannot invoke RPC on closed channel!"
         return error_of("the client is closed", reason="CANCELLED", code="canceled")
@@ -310,7 +339,7 @@ def corvo_error(thrown: Exception) -> CorvoError:
     if code is grpc.StatusCode.CANCELLED and ("Channel closed" in message or "Locally cancelled" in message):
         return error_of("the client is closed", reason="CANCELLED", code=word)
     if code.name in _UNANSWERED or "http2 header with status: 404" in message:  # of a proxy
-        return error_of(message, reason="UNAVAILABLE", code="unavailable")
+        return error_of(advised(url, message), reason="UNAVAILABLE", code="unavailable")
     return error_of(message, reason=code.name, code=word)
 
 

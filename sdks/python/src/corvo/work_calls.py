@@ -5,13 +5,13 @@ from __future__ import annotations
 import math
 import time
 from collections.abc import Iterable, Mapping, Sequence
-from dataclasses import dataclass, field
+from dataclasses import asdict, dataclass, field
 from datetime import datetime
 from typing import Any, Literal
 
 from corvo.v1 import worker_pb2 as pb
 
-from .connection import fill
+from .connection import SDK_NAME, SDK_VERSION, fill
 from .durations import Duration, millis, seconds, whole
 from .enqueue_calls import EnqueueCalls
 from .errors import CorvoError, error_of
@@ -71,6 +71,27 @@ class Heartbeat:
     progress: Mapping[str, Any] | None = None
     checkpoint: Mapping[str, Any] | None = None
     usage: Usage | None = None
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class WorkerFacts:
+    """What a worker that fetches by itself says to operators.
+
+    Attributes:
+        worker_id: As in its fetches, 1 to 255 bytes.
+        hostname: At most 255 bytes.
+        sdk, sdk_version, version: What it is made with, and the version of the program. At most 64 bytes each.
+        slots: Jobs that it does at a time. 0: not said.
+        queues: Those that it serves, at most 100 and 4,096 bytes together.
+    """
+
+    worker_id: str
+    hostname: str = ""
+    sdk: str = SDK_NAME
+    sdk_version: str = SDK_VERSION
+    version: str = ""
+    slots: int = 0
+    queues: Sequence[str] = ()
 
 
 @dataclass(frozen=True, slots=True)
@@ -312,9 +333,12 @@ class WorkCalls(EnqueueCalls):
         answer = await self._connection.call("WorkerService/Step", request, pb.StepResponse)
         return Stepped(answer.state, list(answer.job_ids))
 
-    async def heartbeat(self, jobs: Mapping[str, Heartbeat]) -> dict[str, Lease]:
-        """Renews leases, for workers that fetch by themselves. `Worker` does it without being asked."""
-        return (await self.beat(jobs)).jobs
+    async def heartbeat(self, jobs: Mapping[str, Heartbeat], *, worker: WorkerFacts | None = None) -> dict[str, Lease]:
+        """Renews leases, for workers that fetch by themselves. `Worker` does it without being asked.
+
+        With `worker`, the server lists the caller in `workers`, also without jobs.
+        """
+        return (await self.beat(jobs, pb.WorkerFacts(**asdict(worker)) if worker else None)).jobs
 
     async def beat(
         self,

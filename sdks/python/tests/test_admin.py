@@ -1,0 +1,126 @@
+"""Calls of operators and admins."""
+
+from __future__ import annotations
+
+import io
+import os
+from collections.abc import Iterator
+from datetime import UTC, datetime, timedelta
+
+import pytest
+from real_server import RealServer
+
+import corvo
+
+
+@pytest.fixture(scope="module")
+def own() -> Iterator[RealServer]:
+    """A restore would take the jobs of other tests."""
+    server = RealServer()
+    yield server
+    server.stop()
+
+
+def test_the_blocking_client_has_every_call() -> None:
+    def names(part: object) -> set[str]:
+        return {name for name in dir(part) if not name.startswith("_")} - {"beat"}
+
+    client, blocking = corvo.connect(), corvo.connect_sync()
+    assert names(client) == names(blocking)
+    for part in ("search", "schedules", "batches", "agents", "budgets", "webhooks", "access"):
+        assert names(getattr(client, part)) == names(getattr(blocking, part))
+
+
+async def test_status(client: corvo.Client, queue: str) -> None:
+    await client.enqueue(queue, 1)
+    status = await client.status()
+    assert (status.status, status.state, status.durable, status.shards) == ("healthy", "Leader", True, 1)
+    assert status.commit_index >= status.applied_index > 0
+    assert status.live_jobs > 0
+    (node,) = status.nodes
+    assert (node.id, node.role, node.voter) == (status.leader_id, "Leader", True)
+    info = await client.server_info()
+    assert info.server_version == corvo.__version__
+    assert info.api_version
+
+
+async def test_fulltext_and_drain(client: corvo.Client, queue: str) -> None:
+    word = queue.replace("-", "")
+    added = [await client.enqueue(queue, {"text": f"{word} {bird}"}) for bird in ("owl", "crow")]
+    (found,) = await client.search.fulltext(f"owl {word}")
+    assert (found.id, found.state, found.payload) == (added[0].id, "pending", {"text": f"{word} owl"})
+    assert [one.id for one in await client.search.fulltext(word, limit=1)] == [added[1].id]
+    await client.drain_queue(queue)
+    assert await client.fetch([queue], wait=0) == []
+
+
+async def test_billing(server: RealServer, client: corvo.Client, queue: str) -> None:
+    await client.access.create_namespace(queue)
+    async with corvo.connect(server.url, namespace=queue) as other:
+        await other.enqueue("q", 1)
+        (job,) = await other.fetch(["q"])
+        await other.ack(job.id, usage=corvo.Usage(input_tokens=7, cost_usd=0.5))
+    used = (await client.budgets.billing("1h"))[queue]
+    assert (used.input_tokens, used.cost_usd, used.count) == (7, 0.5, 1)
+    with pytest.raises(corvo.InvalidRequestError):
+        await client.budgets.billing("soon")
+
+
+async def test_a_heartbeat_lists_its_worker(client: corvo.Client, queue: str) -> None:
+    await client.heartbeat({}, worker=corvo.WorkerFacts(worker_id=queue, slots=3, queues=[queue]))
+    assert [(one.slots, one.sdk) for one in await client.workers() if one.id == queue] == [(3, "corvo-python")]
+
+
+async def test_a_run_of_a_schedule_can_be_a_duplicate(client: corvo.Client, queue: str) -> None:
+    await client.schedules.put(queue, "@yearly", queue, 1, unique_key="once")
+    first, second = [await client.schedules.run(queue) for _ in range(2)]
+    assert (first.duplicate, second.duplicate, second.job_id) == (False, True, first.job_id)
+
+
+def test_roles_of_a_key_and_the_audit_log() -> None:
+    server = RealServer()  # with a key, a server wants one from everybody
+    try:
+        with corvo.connect_sync(server.url) as client:
+            key = client.access.create_key("ada", role="admin")
+        with corvo.connect_sync(server.url, api_key=key.api_key) as client:
+            client.access.set_role("reader", {"jobs": ["read"]})
+            client.access.assign_role(key.key_hash, "reader")
+            assert client.access.key_roles(key.key_hash) == ["reader"]
+            soon = datetime.now(UTC) + timedelta(hours=1)
+            page = client.access.audit_log(method="POST", namespace="default", until=soon, limit=1)
+            assert len(page.entries) == 1 < page.total
+            for others in ({"since": soon}, {"until": soon - timedelta(days=1)}, {"method": "PUT"}, {"namespace": "x"}):
+                assert client.access.audit_log(**others).total == 0
+    finally:
+        server.stop()
+
+
+async def test_a_backup_is_restored(own: RealServer, queue: str) -> None:
+    """It is larger than a message, and than what is read ahead."""
+    async with corvo.connect(own.url) as client:
+        added = await client.enqueue_many([corvo.add(queue, os.urandom(120_000).hex()) for _ in range(150)])
+        archive = b"".join([part async for part in client.backup()])
+        assert len(archive) > 17 * 2**20
+        await client.destroy_queue(queue)
+        assert (await client.validate_only().restore(archive)).live_jobs == 150
+        assert await client.jobs([added[0].id]) == []
+        assert (await client.restore(io.BytesIO(archive))).live_jobs == 150
+        assert (await client.job(added[0].id)).state == "pending"
+        await client.destroy_queue(queue)
+
+
+def test_a_bad_archive_changes_nothing(own: RealServer, queue: str) -> None:
+    def breaking() -> Iterator[bytes]:
+        yield archive
+        raise OSError("the disk is gone")
+
+    with corvo.connect_sync(own.url) as client:
+        archive = b"".join(client.backup())
+        added = client.enqueue(queue, 1)
+        for parts, cluster_id in (([archive[:-10]], ""), ([archive], "1" * 32)):
+            with pytest.raises(corvo.InvalidRequestError) as refused:
+                client.restore(parts, cluster_id=cluster_id)
+            assert refused.value.reason == "BACKUP_DAMAGED"
+        with pytest.raises(OSError, match="the disk is gone"):
+            client.restore(breaking())
+        assert client.job(added.id).state == "pending"
