@@ -38,6 +38,27 @@ async def test_work_with_a_blocking_handler_and_rules() -> None:
     assert (await work(page, 0, on_error=lambda _: corvo.Release())).outcome == "release"
 
 
+@pytest.mark.parametrize(
+    ("status", "outcome", "state"),
+    [("hold", "hold", "held"), ("continue", "continue", "pending"), ("done", "complete", "completed")],
+)
+async def test_work_reports_how_an_agent_ends_its_iteration(status, outcome: str, state: str) -> None:
+    states = []
+
+    @corvo.job("research", agent=corvo.Agent(max_iterations=3))
+    async def research(by_step: bool, job: corvo.Job[bool]) -> None:
+        if not by_step:
+            raise {"hold": corvo.Hold("risky"), "continue": corvo.Continue(), "done": corvo.Done()}[status]
+        states.append((await job.step(agent_status=status, hold_reason="risky")).state)
+        raise OSError("too late to count")
+
+    for by_step in (False, True):
+        worked = await work(research, by_step)
+        assert worked.outcome == outcome
+        assert status != "hold" or worked.error.reason == "risky"
+    assert states == [state]
+
+
 async def test_a_recorder_remembers_jobs() -> None:
     client = recorder()
     added = await client.enqueue("mails", {"to": "ada"}, delay=60)

@@ -5,7 +5,7 @@
 
 from __future__ import annotations
 
-from collections.abc import AsyncGenerator, Callable, Sequence
+from collections.abc import AsyncGenerator, Callable, Iterator, Sequence
 from dataclasses import dataclass, field
 from typing import Any, TypeVar
 
@@ -21,7 +21,7 @@ from .delivery import Job, Standing
 from .dev_server import DevServer
 from .errors import error_of
 from .job import JobDefinition, OnError
-from .outcome import Done, Failed, Outcome, Usage
+from .outcome import Continue, Done, Failed, Hold, Outcome, Usage
 from .payload import MISSING, optional_json, parsed
 from .wire import Metadata, Wire
 
@@ -53,6 +53,8 @@ class _Record:
     progress: list[Any] = field(default_factory=list)
     usage: list[Usage] = field(default_factory=list)
     result: Any = MISSING
+    ended: Outcome | None = None
+    """How a step has ended the attempt."""
 
 
 class _Recording:
@@ -85,6 +87,12 @@ class _Recording:
         """There are no events."""
         raise error_of("events need a server: use the fixture corvo_server", reason="UNSUPPORTED", code="unimplemented")
 
+    async def upload(
+        self, path: str, requests: Iterator[Message], response: type[Response], metadata: Metadata
+    ) -> Response:
+        """There is nothing to restore."""
+        raise error_of("this needs a server: use the fixture corvo_server", reason="UNSUPPORTED", code="unimplemented")
+
     async def sleep(self, seconds: float) -> None:
         """Does not wait."""
 
@@ -112,9 +120,11 @@ class _Recording:
         if request.checkpoint_json:
             self.record.checkpoints.append(parsed(request.checkpoint_json))
         self._use(request)
+        state = "active"
         if not request.keep:
+            ends = {"continue": ("pending", Continue()), "hold": ("held", Hold(request.hold_reason))}
+            state, self.record.ended = ends.get(request.agent_status, ("completed", Done()))
             self.record.result = parsed(request.result_json)
-        state = "active" if request.keep else "completed"
         return pb.StepResponse(state=state, job_ids=[self._add(one) for one in request.jobs])
 
     def _heartbeat(self, request: pb.HeartbeatRequest) -> pb.HeartbeatResponse:
@@ -211,6 +221,7 @@ async def work(
     held: Job[In, Any] = Job(message, job.payload.decode, Connection(wire), state, Standing())
     outcome = await attempt(job, held, _execute, middleware, on_error)
     record = wire.record
+    outcome = record.ended or outcome  # after such a step, the end of the handler counts for nothing
     result = record.result
     if result is MISSING:
         returned = getattr(outcome, "result", MISSING)
