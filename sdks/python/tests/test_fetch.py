@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import threading
-import time
 from typing import Any
 
 import grpc
@@ -24,9 +23,15 @@ class Backlog:
     def __init__(self, jobs: int, bound: int) -> None:
         self._jobs, self._bound = jobs, bound
         self._reached = threading.Event()
+        self._over = threading.Event()
         self._refusals: dict[str, int] = {}
         self._granted = 0
         self.granted_before_an_end = 0
+
+    def __enter__(self) -> None: ...
+
+    def __exit__(self, *_: object) -> None:
+        self._over.set()
 
     def __call__(self, method: str, request: Any) -> object:
         if method == "Heartbeat":
@@ -41,7 +46,7 @@ class Backlog:
         if self._granted >= self._bound:
             self._reached.set()
         if not numbers:
-            time.sleep(0.05)  # as a server waits for jobs
+            self._over.wait()  # as a server waits for jobs
         jobs = [pb.FetchBatchJob(job_id=f"job_{n}", queue="q", payload_json="1", fence=n + 1) for n in numbers]
         return pb.LifecycleStreamResponse(jobs=jobs)
 
@@ -64,7 +69,7 @@ async def test_unacknowledged_results_stop_fetches(bound: int, jobs: int, concur
     async def fill(task: int) -> str:
         return "x" * size
 
-    with FakeServer(backlog) as url:
+    with FakeServer(backlog) as url, backlog:
         async with corvo.connect(url) as client, corvo.Worker(client, [fill], concurrency=concurrency, on_event=events):
             await until(lambda: events.types().count("acked") == jobs)
     assert bound <= backlog.granted_before_an_end < bound + concurrency
@@ -78,7 +83,7 @@ async def test_unreported_failures_stop_fetches(monkeypatch: pytest.MonkeyPatch)
     async def broken(task: int) -> None:
         raise ValueError(task)
 
-    with FakeServer(backlog) as url:
+    with FakeServer(backlog) as url, backlog:
         async with corvo.connect(url) as client, corvo.Worker(client, [broken], concurrency=1, on_event=events):
             await until(lambda: events.types().count("failed") == 6)
     assert backlog.granted_before_an_end == 3

@@ -58,6 +58,17 @@ def test_a_blocking_client_with_certificates_of_the_environment(
         assert client.enqueue(queue, 1).status == "pending"
 
 
+@pytest.mark.parametrize("scheme", ["https", "HTTPS"])
+async def test_credentials_stay_on_tls(url: str, files: Path, scheme: str) -> None:
+    """Also if a server names a leader without TLS. The server of this test answers nothing else."""
+    given = tls(files, ca="server.pem", cert="client.pem", key="client.key")
+    async with corvo.connect(url.replace("https", scheme), tls=given, tries=1) as client:
+        servers = client._connection.servers
+        assert servers
+        servers.follow(servers.current, "http://127.0.0.1:1")
+        assert await client.server_version()
+
+
 @pytest.mark.parametrize(
     "names",
     [{"cert": "client.pem", "key": "client.key"}, {"ca": "server.pem"}],
