@@ -40,21 +40,27 @@ test("its own tests pass against real servers", async () => {
   expect(output).not.toMatch(/skipped|xfailed/);
 }, 600_000);
 
-test("wheel and sdist do a job in an empty environment", async () => {
+test("wheel and sdist each run the sdist's example in an empty environment", async () => {
   await run(python, ["-m", "build", "--no-isolation", "--outdir", temporary, "."]);
-  expect(readdirSync(temporary).sort()).toEqual([
+  const archives = readdirSync(temporary).sort();
+  const [wheel, sdist] = archives;
+  expect(archives).toEqual([
     expect.stringMatching(/^corvo_sdk-.*-py3-none-any\.whl$/),
     expect.stringMatching(/^corvo_sdk-.*\.tar\.gz$/),
   ]);
-  const empty = join(temporary, "empty");
-  await run("python3", ["-m", "venv", "--without-pip", empty]);
-  const own = join(empty, "bin", "python");
-  const from = ["--no-index", "--find-links", wheels, "--find-links", temporary];
-  await run(python, ["-m", "pip", "--python", own, "install", "--quiet", "--no-compile", ...from, "corvo-sdk"]);
+  await run("tar", ["-xzf", sdist, "--strip-components=1"], { cwd: temporary });
   const server = await TestServer.start();
   try {
-    const env = { PATH: process.env.PATH, CORVO_SERVER: server.url };
-    expect(await run(own, [join(here, "examples", "first.py")], { cwd: temporary, env })).toBe("64-cat.png\n");
+    const options = { cwd: temporary, env: { PATH: process.env.PATH, CORVO_SERVER: server.url } };
+    for (const archive of [wheel, sdist]) {
+      const empty = join(temporary, `${archive}-venv`);
+      await run("python3", ["-m", "venv", "--without-pip", empty]);
+      // Without a registry, the sdist is built with the tools of the environment for tests.
+      const from = ["--no-index", "--find-links", wheels, "--no-build-isolation", "--no-cache-dir"];
+      const into = ["--prefix", empty, "--ignore-installed", "--no-compile"];
+      await run(python, ["-m", "pip", "install", "--quiet", ...from, ...into, archive], options);
+      expect(await run(join(empty, "bin", "python"), [join("examples", "first.py")], options)).toBe("64-cat.png\n");
+    }
   } finally {
     await server.end();
   }
