@@ -3,8 +3,10 @@
 from __future__ import annotations
 
 import asyncio
+import sys
 import threading
 from collections.abc import Callable
+from types import SimpleNamespace
 from typing import Any
 
 import grpc
@@ -152,6 +154,17 @@ async def test_callers_poll_if_events_are_refused(
     with corvo.connect_sync(server.url) as other:
         before_the_stream(monkeypatch, refuse)
         assert (await asyncio.wait_for(client.finished(added.id), 20)).state == "cancelled"
+
+
+async def test_callers_poll_under_gevent(client: corvo.Client, queue: str, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setitem(sys.modules, "gevent.monkey", SimpleNamespace(is_module_patched=lambda _: True))
+    monkeypatch.setattr(finished, "_POLL_S", 0.01)
+    added = await client.enqueue(queue, 1)
+    waiting = asyncio.create_task(client.finished(added.id, timeout=20))
+    await until(lambda: any(one.queue for one in client._endings._waiters.get(added.id, ())))
+    assert not client._endings._watcher
+    await client.cancel(added.id)
+    assert (await waiting).state == "cancelled"
 
 
 async def test_exhaustion_without_a_detail_is_a_broken_connection() -> None:

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import asyncio
 import math
+import sys
 import threading
 import time
 from contextlib import suppress
@@ -115,6 +116,9 @@ class Endings:
         return max(_LOOK_AGAIN_S, jobs / 100) if self._live else max(_POLL_S, jobs / 500)
 
     def _start(self) -> None:
+        gevent = sys.modules.get("gevent.monkey")
+        if gevent and gevent.is_module_patched("threading"):
+            return  # threads are greenlets: unless grpc knows that, a stream stops all others while it waits
         with self._lock:
             if self._connection.servers and not (self._watcher and self._watcher.is_alive()):
                 self._watcher = threading.Thread(
