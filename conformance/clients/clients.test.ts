@@ -3,7 +3,7 @@ import { fileURLToPath } from "node:url";
 import { expect, it } from "vitest";
 
 // The first run compiles the Go programs and installs Python packages, which takes minutes.
-it("Go, Python, grpcurl, buf curl and curl add, fetch and complete jobs", async () => {
+it("Go, Python, the Python packages of v0.3, grpcurl, buf curl and curl add, fetch and complete jobs", async () => {
   const child = spawn(process.execPath, [fileURLToPath(new URL("run.mjs", import.meta.url))], {
     stdio: ["ignore", "pipe", "pipe"],
   });

@@ -1,6 +1,6 @@
 #!/usr/bin/env node
 // Checks that generated code and common tools work with the server: each enqueues, fetches and completes one job.
-//   node conformance/clients/run.mjs [--url http://127.0.0.1:8080] [--only go,python,grpcurl,ghz,buf,curl] [--prepare] Without --url, it starts a server, which needs a build. Programs are built once into node_modules/.cache/corvo-clients. Missing tools are reported and skipped; with CI=true they are an error. --prepare only builds.
+//   node conformance/clients/run.mjs [--url http://127.0.0.1:8080] [--only go,python,python-v0.3,grpcurl,ghz,buf,curl] [--prepare] Without --url, it starts a server, which needs a build. Programs are built once into node_modules/.cache/corvo-clients. Missing tools are reported and skipped; with CI=true they are an error. --prepare only builds.
 import { execFile, spawn } from "node:child_process";
 import { existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, statSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -27,6 +27,19 @@ async function goTool(name) {
   return program;
 }
 
+/** The Python of a virtual environment with the requirements of a folder. */
+async function pythonFor(name) {
+  const python = join(cache, name, "bin", "python");
+  const done = join(cache, name, "pyvenv.cfg");
+  const requirements = join(here, name, "requirements.txt");
+  if (!existsSync(python) || !fresh(done, [requirements])) {
+    rmSync(join(cache, name), { recursive: true, force: true });
+    await exec("python3", ["-m", "venv", join(cache, name)]);
+    await exec(python, ["-m", "pip", "install", "--quiet", "--disable-pip-version-check", "-r", requirements]);
+  }
+  return python;
+}
+
 /** What a client needs, how it is built, and how it processes jobs. `run` resolves with a list of [tool, job ID]. */
 const clients = {
   go: {
@@ -41,22 +54,17 @@ const clients = {
   },
   python: {
     needs: "python3",
-    async prepare() {
-      const python = join(cache, "python", "bin", "python");
-      const done = join(cache, "python", "pyvenv.cfg");
-      const requirements = join(here, "python", "requirements.txt");
-      if (!existsSync(python) || !fresh(done, [requirements])) {
-        rmSync(join(cache, "python"), { recursive: true, force: true });
-        await exec("python3", ["-m", "venv", join(cache, "python")]);
-        await exec(python, ["-m", "pip", "install", "--quiet", "--disable-pip-version-check", "-r", requirements]);
-      }
-      return python;
-    },
+    prepare: () => pythonFor("python"),
     run: (python, url, prefix) =>
       printed(python, [join(here, "python", "client.py"), url, `${prefix}-py`], {
         PYTHONPATH: [join(root, "gen", "python"), process.env.PYTHONPATH].filter(Boolean).join(delimiter),
         PYTHONDONTWRITEBYTECODE: "1",
       }),
+  },
+  "python-v0.3": {
+    needs: "python3",
+    prepare: () => pythonFor("python-v0.3"),
+    run: (python, url, prefix) => printed(python, [join(here, "python-v0.3", "client.py"), url, `${prefix}-old`]),
   },
   grpcurl: {
     needs: "go",
