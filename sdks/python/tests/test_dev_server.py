@@ -1,8 +1,11 @@
 from __future__ import annotations
 
+import shutil
 import urllib.request
 from datetime import UTC, datetime, timedelta
+from pathlib import Path
 
+import pytest
 from watching import until
 
 import corvo
@@ -43,3 +46,14 @@ def test_a_test_has_jobs_and_a_clock_of_its_own(corvo_server: DevServer) -> None
         client.fetch(["reminders"])
         corvo_server.advance_sync(minutes=2, settle=False)
         assert client.queues()[0].active == 0  # the lease has ended
+
+
+def test_the_npm_package_starts_and_stops(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.delenv("CORVO_BIN")
+    which = shutil.which
+    monkeypatch.setattr(shutil, "which", lambda name, path=None: path and which(name, path=path))  # nothing on PATH
+    monkeypatch.chdir(Path(__file__).parent)
+    with DevServer() as server:
+        assert server.now()
+    with server.connect_sync(tries=1) as client, pytest.raises(corvo.UnavailableError):
+        client.server_version()

@@ -290,7 +290,7 @@ async def test_fetch_uses_a_unary_call_where_a_proxy_refuses_frames(queue: str, 
 
 async def test_a_refused_connection_says_how_to_get_a_server() -> None:
     async with corvo.connect("http://127.0.0.1:1", tries=1) as client:
-        with pytest.raises(corvo.UnavailableError, match=r"at http://127.0.0.1:1\..*npx @corvo/cli dev.*CORVO_SERVER"):
+        with pytest.raises(corvo.UnavailableError, match=r"at http://127.0.0.1:1\..*corvo dev.*CORVO_SERVER"):
             await client.enqueue("q", 1)
 
 

@@ -14,7 +14,7 @@ _NO_HTTP2 = (
 def advised(url: str, cause: str) -> str:
     """The message of its error."""
     if "connection refused" in cause.lower():
-        advice = "Start one with `npx @corvo/cli dev`, or set CORVO_SERVER to the address of yours."
+        advice = "Start one with `npx -p @corvo/cli corvo dev`, or set CORVO_SERVER to the address of yours."
         return f"no server listens at {url}. {advice} ({cause})"
     if any(words in cause for words in _NO_HTTP2):
         advice = "A proxy must use HTTP/2 on both sides: with nginx, `http2 on` and `grpc_pass`, not `proxy_pass`."

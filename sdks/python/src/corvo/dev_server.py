@@ -11,6 +11,7 @@ import urllib.error
 import urllib.request
 import uuid
 from datetime import datetime, timedelta
+from pathlib import Path
 from typing import Any, Self
 
 from .client import Client, connect
@@ -21,14 +22,13 @@ from .sync_client import SyncClient, connect_sync
 _TEN_YEARS = 3660 * 86_400
 
 
-def _program() -> list[str]:
-    """The server's program: `CORVO_BIN`, `corvo`, or the npm package."""
-    named = os.environ.get("CORVO_BIN") or shutil.which("corvo")
-    if named:
-        return [named]
-    if shutil.which("npx"):
-        return ["npx", "--no", "--", "@corvo/cli"]  # only if it is installed: tests download nothing
-    raise RuntimeError("no Corvo server: set CORVO_BIN to the program, or install Node.js 20.19 or newer")
+def _program() -> str:
+    """The server's program: `CORVO_BIN`, `corvo`, or that of the npm package. Not by npx, which a signal ends alone."""
+    installed = os.pathsep.join(str(folder / "node_modules" / ".bin") for folder in (Path.cwd(), *Path.cwd().parents))
+    found = os.environ.get("CORVO_BIN") or shutil.which("corvo") or shutil.which("corvo", path=installed)
+    if not found:
+        raise RuntimeError("no Corvo server: install the npm package @corvo/cli, or set CORVO_BIN to the program")
+    return found
 
 
 class DevServer:
@@ -46,7 +46,7 @@ class DevServer:
     def __init__(self) -> None:
         self.namespace: str | None = None
         self.moved = False
-        command = [*_program(), "dev", "--virtual-clock", "--bind", "127.0.0.1:0", "-o", "json"]
+        command = [_program(), "dev", "--virtual-clock", "--bind", "127.0.0.1:0", "-o", "json"]
         self._process = subprocess.Popen(command, stdout=subprocess.PIPE, text=True)
         assert self._process.stdout
         line = self._process.stdout.readline()
