@@ -212,7 +212,7 @@ func until[Request, Response any](
 		return nil, err
 	}
 	err = c.repeatTries(ctx, 0, func(ctx context.Context) error {
-		ctx, cancel := context.WithTimeout(ctx, answerTime)
+		ctx, cancel := context.WithTimeout(ctx, c.o.answerTime)
 		defer cancel()
 		got, err := m(ctx, connect.NewRequest(request))
 		if err == nil {

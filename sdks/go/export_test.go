@@ -7,6 +7,11 @@ func WithPing(after, timeout time.Duration) ClientOption {
 	return func(o *clientOptions) { o.pingAfter, o.pingTimeout = after, timeout }
 }
 
+// WithAnswerTime sets how long the answer to a frame may take beyond its wait.
+func WithAnswerTime(d time.Duration) ClientOption {
+	return func(o *clientOptions) { o.answerTime = d }
+}
+
 // PendingAcks is the number of acknowledgements that wait for the next frame.
 func (w *Worker) PendingAcks() int {
 	w.acks.mu.Lock()

@@ -54,14 +54,14 @@ func connectToFake(t *testing.T, answer func(*frame) *frameAnswer) *corvo.Client
 	return connectToHandler(t, mux)
 }
 
-func connectToHandler(t *testing.T, handler http.Handler) *corvo.Client {
+func connectToHandler(t *testing.T, handler http.Handler, options ...corvo.ClientOption) *corvo.Client {
 	t.Helper()
 	server := httptest.NewUnstartedServer(handler)
 	server.Config.Protocols = new(http.Protocols)
 	server.Config.Protocols.SetUnencryptedHTTP2(true)
 	server.Start()
 	t.Cleanup(server.Close)
-	return connectTo(t, server.URL)
+	return connectTo(t, server.URL, options...)
 }
 
 // leased has jobs with these fences and numbers.

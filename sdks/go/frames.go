@@ -19,8 +19,8 @@ type (
 )
 
 const (
-	// answerTime is how long an answer may take beyond the wait of its frame. The frame can be repeated.
-	answerTime = 30 * time.Second
+	// probeAfter is how long a new stream may be silent before the client finds out whether streams reach the server.
+	probeAfter = 500 * time.Millisecond
 	// unaryFor is how long unary calls replace streams that a proxy has broken.
 	unaryFor = 5 * time.Minute
 	// trustFor is how long after an answer cuts are taken for faults of network or server. A unary call does not get the
@@ -44,7 +44,7 @@ type frameStream struct {
 	resting     *openStream
 	singleUntil time.Time
 	frames      uint64
-	// cuts counts the streams that broke before their first answer, in a row.
+	// cuts counts the streams that broke or stayed silent before their first answer, in a row.
 	cuts       int
 	answeredAt time.Time
 	unaryUntil time.Time
@@ -52,6 +52,9 @@ type frameStream struct {
 
 // silent: the connection is there, but the server does not answer.
 var silent = &Error{Reason: Unavailable, Code: "unavailable", Message: "the server does not answer"}
+
+// noStreams: a proxy passes requests on as HTTP/1.1, and only when they have ended.
+var noStreams = &Error{Reason: Unsupported, Code: "unimplemented", Message: "a proxy does not pass streams on"}
 
 type openStream struct {
 	target   target
@@ -91,9 +94,6 @@ func (s *frameStream) exchange(ctx context.Context, f *frame) (*frameAnswer, err
 }
 
 func (s *frameStream) try(ctx context.Context, f *frame) (*frameAnswer, error) {
-	limit := time.Duration(f.WaitMs)*time.Millisecond + answerTime
-	ctx, cancel := context.WithTimeoutCause(ctx, limit, silent)
-	defer cancel()
 	if s.isUnary() {
 		return s.unary(ctx, f)
 	}
@@ -101,12 +101,12 @@ func (s *frameStream) try(ctx context.Context, f *frame) (*frameAnswer, error) {
 		s.open = s.dial()
 	}
 	open := s.open
-	answer, err := open.exchange(ctx, f)
+	answer, err := s.send(ctx, open, f)
 	if connect.CodeOf(err) == connect.CodeResourceExhausted && !open.answered && s.resting != nil { // no room for two
 		open.end()
 		open = s.resting
 		s.open, s.resting, s.singleUntil = open, nil, time.Now().Add(singleFor)
-		answer, err = open.exchange(ctx, f)
+		answer, err = s.send(ctx, open, f)
 	}
 	if err != nil {
 		s.end()
@@ -134,16 +134,62 @@ func (s *frameStream) try(ctx context.Context, f *frame) (*frameAnswer, error) {
 	return answer, nil
 }
 
+// limited returns a context that ends when the answer to a frame is overdue. The frame can be repeated.
+func (s *frameStream) limited(ctx context.Context, f *frame) (context.Context, context.CancelFunc) {
+	return context.WithTimeoutCause(ctx, time.Duration(f.WaitMs)*time.Millisecond+s.client.o.answerTime, silent)
+}
+
+// send exchanges a frame on a stream. It fails with silent or noStreams if no answer will come.
+func (s *frameStream) send(ctx context.Context, open *openStream, f *frame) (*frameAnswer, error) {
+	ctx, cancel := s.limited(ctx, f)
+	defer cancel()
+	if !s.trusts(open) {
+		probed, giveUp := context.WithCancelCause(ctx)
+		defer giveUp(nil)
+		defer time.AfterFunc(probeAfter, func() {
+			if refusesStreams(s.probe(probed, open.target)) {
+				giveUp(noStreams)
+			}
+		}).Stop()
+		ctx = probed
+	}
+	answer, err := open.exchange(ctx, f)
+	if err != nil && ctx.Err() != nil {
+		return nil, contextError(ctx)
+	}
+	return answer, err
+}
+
+// probe opens a stream without frames, ends it at once, and returns its error. A silent stream may wait for a job, or be in
+// the buffer of a proxy. Such a proxy passes on a request that has ended, and the server refuses it if it comes as HTTP/1.1.
+func (s *frameStream) probe(ctx context.Context, t target) error {
+	stream := s.client.rpc.worker.StreamLifecycle(onto(ctx, t))
+	defer stream.CloseResponse()
+	_ = stream.CloseRequest() // Receive has the reason
+	_, err := stream.Receive()
+	return err
+}
+
+// trusts reports whether streams are known to work.
+func (s *frameStream) trusts(open *openStream) bool {
+	return open.answered || time.Since(s.answeredAt) < trustFor
+}
+
+// refusesStreams reports whether an error says that there are no streams on this way to the server.
+func refusesStreams(err error) bool {
+	return err != nil && (connect.CodeOf(err) == connect.CodeUnimplemented || strings.Contains(err.Error(), "HTTP status 505"))
+}
+
 // isUnary reports whether unary calls replace the stream. They are repeated like all calls.
 func (s *frameStream) isUnary() bool { return time.Now().Before(s.unaryUntil) }
 
 // isBroken reports whether something between client and server does not pass streams on. A server that is away cannot be
 // dialled, which is no such sign.
 func (s *frameStream) isBroken(open *openStream, err error) bool {
-	if connect.CodeOf(err) == connect.CodeUnimplemented || strings.Contains(err.Error(), "HTTP status 505") {
+	if err == noStreams || refusesStreams(err) {
 		return true
 	}
-	if open.answered || time.Since(s.answeredAt) < trustFor || isDial(err) {
+	if s.trusts(open) || isDial(err) {
 		return false
 	}
 	s.cuts++
@@ -196,6 +242,8 @@ func (s *frameStream) end() {
 
 // unary does the work of a frame by unary calls. The ID of the frame makes them safe to repeat, too.
 func (s *frameStream) unary(ctx context.Context, f *frame) (*frameAnswer, error) {
+	ctx, cancel := s.limited(ctx, f)
+	defer cancel()
 	c, answer := s.client, new(frameAnswer)
 	if len(f.Acks) > 0 {
 		request := &corvov1.AckBatchRequest{Items: f.Acks, RequestId: f.RetryId}

@@ -26,6 +26,8 @@ type clientOptions struct {
 	trace     func(context.Context) string
 	// A peer that is silent without having closed the connection is found out after both times.
 	pingAfter, pingTimeout time.Duration
+	// answerTime is how long a worker waits for an answer, beyond the wait that it has asked for.
+	answerTime time.Duration
 }
 
 func defaultClientOptions() *clientOptions {
@@ -36,6 +38,7 @@ func defaultClientOptions() *clientOptions {
 		timeout:   30 * time.Second,
 		tries:     10,
 		pingAfter: 10 * time.Second, pingTimeout: 5 * time.Second,
+		answerTime: 30 * time.Second,
 	}
 }
 
