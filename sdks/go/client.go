@@ -30,13 +30,14 @@ type Client struct {
 	Budgets *Budgets
 	// Webhooks sends events to other systems.
 	Webhooks *Webhooks
-	// Access manages API keys, roles and namespaces.
+	// Access manages API keys, roles, namespaces and their rate limits, and reads the audit log.
 	Access *Access
 
 	o         *clientOptions
 	rpc       *services
 	connector *connector
 	servers   *servers
+	waiters   *jobWaiters
 	backoff   backoff
 	life      context.Context // ends when the client is closed
 	end       context.CancelCauseFunc
@@ -93,6 +94,7 @@ func Connect(options ...ClientOption) (*Client, error) {
 	}
 	c := &Client{o: o, connector: connector, servers: servers, backoff: defaultBackoff, rpc: newServices(connector)}
 	c.life, c.end = context.WithCancelCause(context.Background())
+	c.waiters = newJobWaiters(c)
 	c.group()
 	return c, nil
 }

@@ -1,6 +1,8 @@
 package corvo
 
-import "time"
+import (
+	"time"
+)
 
 // WithPing sets after which silence a connection is checked, and how long the answer may take.
 func WithPing(after, timeout time.Duration) ClientOption {
@@ -10,6 +12,12 @@ func WithPing(after, timeout time.Duration) ClientOption {
 // WithAnswerTime sets how long the answer to a frame may take beyond its wait.
 func WithAnswerTime(d time.Duration) ClientOption {
 	return func(o *clientOptions) { o.answerTime = d }
+}
+
+// OnlyEventsWake keeps Finished from reading a job by the clock while it has a stream, and keeps that stream for linger
+// after the last call. foreign is how many events of other jobs in a second end it.
+func (c *Client) OnlyEventsWake(linger time.Duration, foreign int) {
+	c.waiters.withEvents, c.waiters.watchLinger, c.waiters.foreignEventsMax = readPace{least: time.Hour}, linger, foreign
 }
 
 // PendingAcks is the number of acknowledgements that wait for the next frame.

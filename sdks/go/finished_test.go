@@ -1,0 +1,266 @@
+package corvo_test
+
+import (
+	"context"
+	"errors"
+	"io"
+	"net/http"
+	"path"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"corvo.dev/corvo"
+	"corvo.dev/corvo/internal/servertest"
+)
+
+// spy is a transport that tells what Finished does.
+type spy struct {
+	http.Transport
+	// before is called with the method of each request. An answer replaces that of the server.
+	before func(method string) *http.Response
+	// reads has an item for each answer to GetJob; streams one for each subscription, which is closed at its end.
+	reads   chan struct{}
+	streams chan (<-chan struct{})
+}
+
+func (s *spy) RoundTrip(request *http.Request) (*http.Response, error) {
+	method := path.Base(request.URL.Path)
+	if s.before != nil {
+		if answer := s.before(method); answer != nil {
+			return answer, nil
+		}
+	}
+	if method == "Subscribe" {
+		s.streams <- request.Context().Done()
+	}
+	answer, err := s.Transport.RoundTrip(request)
+	if method == "GetJob" {
+		select {
+		case s.reads <- struct{}{}:
+		default:
+		}
+	}
+	return answer, err
+}
+
+// spied returns a client in which only events end a wait while it has a stream.
+func spied(t *testing.T, url string) (*corvo.Client, *spy) {
+	s := &spy{reads: make(chan struct{}, 100), streams: make(chan (<-chan struct{}), 10_000)}
+	s.Protocols = new(http.Protocols)
+	s.Protocols.SetUnencryptedHTTP2(true)
+	t.Cleanup(s.CloseIdleConnections)
+	client := connectTo(t, url, corvo.WithTransport(s))
+	client.OnlyEventsWake(time.Hour, 1<<30)
+	return client, s
+}
+
+// asleep waits until the only waiter has read its job before and after the start of the stream. It returns the stream's end.
+func (s *spy) asleep(t *testing.T) <-chan struct{} {
+	t.Helper()
+	receive(t, s.reads)
+	receive(t, s.reads)
+	return receive(t, s.streams)
+}
+
+func addJob(t *testing.T, client *corvo.Client, queue string) string {
+	t.Helper()
+	added, err := client.Enqueue(within(t), corvo.To(queue, 1))
+	must(t, err)
+	return added.ID
+}
+
+func cancelJob(t *testing.T, client *corvo.Client, id string) {
+	t.Helper()
+	if _, err := client.Cancel(within(t), id); err != nil {
+		t.Error(err)
+	}
+}
+
+func awaitJob(ctx context.Context, client *corvo.Client, id string) <-chan error {
+	ended := make(chan error, 1)
+	go func() {
+		job, err := client.Finished(ctx, id)
+		if err == nil && !job.State.Ended() {
+			err = errors.New("the job is " + string(job.State))
+		}
+		ended <- err
+	}()
+	return ended
+}
+
+func doubling(t *testing.T, client *corvo.Client, queue string) {
+	worker := corvo.NewWorker(client, corvo.WithSignals(false), corvo.WithConcurrency(100))
+	corvo.HandleQueue(worker, queue, func(_ context.Context, job *corvo.Job[int]) error {
+		return job.SetResult(2 * job.Payload)
+	})
+	start(t, worker)
+}
+
+func TestFiveThousandCallsAtOnce(t *testing.T) {
+	const calls = 5_000
+	server := servertest.Start(t)
+	client, other := connectTo(t, server.URL), connectTo(t, server.URL)
+	ctx := within(t)
+	var all sync.WaitGroup
+	var failed atomic.Int64
+	for n := range calls {
+		all.Add(1)
+		go func() {
+			defer all.Done()
+			var result int
+			if err := client.Call(ctx, corvo.To("q", n), &result); (err != nil || result != 2*n) && failed.Add(1) == 1 {
+				t.Errorf("%d gives %d: %v", n, result, err)
+			}
+		}()
+	}
+	added := 0
+	for _, err := range other.Subscribe(ctx, corvo.EventFilter{Types: []string{"enqueued"}}) {
+		if added++; err != nil || added == calls {
+			break
+		}
+	}
+	doubling(t, other, "q")
+	all.Wait()
+	if failed.Load() > 0 {
+		t.Errorf("%d calls have failed", failed.Load())
+	}
+}
+
+func TestCallsShareOneStream(t *testing.T) {
+	other, queue := connect(t)
+	client, seen := spied(t, servertest.Shared(t).URL)
+	var ends []<-chan error
+	for range 20 {
+		ends = append(ends, awaitJob(within(t), client.AtLeast(1), addJob(t, other, queue)))
+	}
+	receive(t, seen.streams)
+	doubling(t, other, queue)
+	for _, ended := range ends {
+		must(t, receive(t, ended))
+	}
+	for n := range 20 { // one after the other
+		must(t, client.Call(within(t), corvo.To(queue, n), nil))
+	}
+	if len(seen.streams) > 0 {
+		t.Errorf("%d more streams", len(seen.streams))
+	}
+}
+
+func TestAnEndBetweenTheFirstReadAndTheStreamIsSeen(t *testing.T) {
+	other, queue := connect(t)
+	client, seen := spied(t, servertest.Shared(t).URL)
+	id := addJob(t, other, queue)
+	seen.before = func(method string) *http.Response {
+		if method == "ListEvents" {
+			cancelJob(t, other, id)
+		}
+		return nil
+	}
+	must(t, receive(t, awaitJob(within(t), client, id)))
+}
+
+func TestAWaiterThatLeavesDisturbsNoOtherAndTheLastEndsTheStream(t *testing.T) {
+	other, queue := connect(t)
+	client, seen := spied(t, servertest.Shared(t).URL)
+	client.OnlyEventsWake(0, 1<<30)
+	id := addJob(t, other, queue)
+	ctx, leave := context.WithCancel(within(t))
+	first := awaitJob(ctx, client, id)
+	streamEnd := seen.asleep(t)
+	second := awaitJob(within(t), client, id)
+	receive(t, seen.reads)
+	leave()
+	if err := receive(t, first); !errors.Is(err, corvo.Cancelled) {
+		t.Error(err)
+	}
+	cancelJob(t, other, id)
+	must(t, receive(t, second))
+	receive(t, streamEnd)
+}
+
+func TestWhatEndsAWait(t *testing.T) {
+	other, _ := connect(t)
+	for name, c := range map[string]struct {
+		do     func(client *corvo.Client, queue, id string) error
+		wanted error
+	}{
+		"deleted":   {func(_ *corvo.Client, _, id string) error { return other.Delete(within(t), id) }, corvo.NotFound},
+		"cleared":   {func(_ *corvo.Client, q, _ string) error { return other.ClearQueue(within(t), q) }, corvo.NotFound},
+		"destroyed": {func(_ *corvo.Client, q, _ string) error { return other.DestroyQueue(within(t), q) }, corvo.NotFound},
+		"closed":    {func(client *corvo.Client, _, _ string) error { client.Close(); return nil }, corvo.Cancelled},
+	} {
+		t.Run(name, func(t *testing.T) {
+			client, seen := spied(t, servertest.Shared(t).URL)
+			queue := queueName(t)
+			id := addJob(t, other, queue)
+			ended := awaitJob(within(t), client, id)
+			seen.asleep(t)
+			must(t, c.do(client, queue, id))
+			if err := receive(t, ended); !errors.Is(err, c.wanted) {
+				t.Error(err)
+			}
+		})
+	}
+}
+
+func TestAWaitOutlastsARestart(t *testing.T) {
+	server := servertest.Start(t)
+	client, seen := spied(t, server.URL)
+	id := addJob(t, client, "q")
+	ended := awaitJob(within(t), client, id)
+	seen.asleep(t)
+	server.Kill()
+	server.Start()
+	cancelJob(t, client, id)
+	must(t, receive(t, ended))
+}
+
+func TestInABusyNamespaceAWaiterReadsInsteadOfListening(t *testing.T) {
+	other, queue := connect(t)
+	client, seen := spied(t, servertest.Shared(t).URL)
+	client.OnlyEventsWake(time.Hour, 10)
+	id := addJob(t, other, queue+"-awaited")
+	ended := awaitJob(within(t), client, id)
+	streamEnd := seen.asleep(t)
+	var jobs []corvo.NewJob
+	for n := range 100 {
+		jobs = append(jobs, corvo.Add(corvo.To(queue, n)))
+	}
+	_, err := other.EnqueueMany(within(t), jobs...)
+	must(t, err)
+	doubling(t, other, queue)
+	receive(t, streamEnd)
+	cancelJob(t, other, id)
+	must(t, receive(t, ended))
+}
+
+func TestAWaiterWithoutTheRightToReadEventsReadsItsJob(t *testing.T) {
+	other, queue := connect(t)
+	client, seen := spied(t, servertest.Shared(t).URL)
+	seen.before = func(method string) *http.Response {
+		if method != "ListEvents" {
+			return nil
+		}
+		return &http.Response{StatusCode: http.StatusForbidden, Body: io.NopCloser(strings.NewReader(""))}
+	}
+	id := addJob(t, other, queue)
+	ended := awaitJob(within(t), client, id)
+	receive(t, seen.reads)
+	receive(t, seen.reads)
+	cancelJob(t, other, id)
+	must(t, receive(t, ended))
+}
+
+func TestCallTellsWhyAJobWasCancelled(t *testing.T) {
+	client, queue := connect(t)
+	worker := corvo.NewWorker(client, corvo.WithSignals(false))
+	corvo.HandleQueue(worker, queue, func(context.Context, *corvo.Job[int]) error { return corvo.Cancel("sold out") })
+	start(t, worker)
+	err := client.Call(within(t), corvo.To(queue, 1), nil)
+	if !errors.Is(err, corvo.JobFailed) || !strings.HasSuffix(err.Error(), "is cancelled: sold out") {
+		t.Error(err)
+	}
+}
