@@ -200,6 +200,9 @@ func ownReason(err *connect.Error) Reason {
 	case connect.CodeDeadlineExceeded:
 		return Timeout
 	case connect.CodeResourceExhausted:
+		if strings.Contains(err.Message(), "ENHANCE_YOUR_CALM") { // a reset of the stream, at any moment of the call
+			return Unavailable
+		}
 		return TooLarge // of the transport: a message above its limit
 	case connect.CodeUnauthenticated:
 		return Unauthenticated
