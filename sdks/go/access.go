@@ -7,7 +7,8 @@ import (
 	corvov1 "corvo.dev/corvo/gen/go/corvo/v1"
 )
 
-// Access manages API keys, roles and namespaces. Most of it needs an admin.
+// Access manages API keys, roles, namespaces and their rate limits, and reads the audit log. Most of it needs an admin,
+// and fails with [PermissionDenied] for others.
 type Access struct{ c *Client }
 
 // Identity is who the caller is.
@@ -64,15 +65,26 @@ func (a *Access) Keys(ctx context.Context) ([]Key, error) {
 // CreateKey makes an API key from Name, Namespace, Role, QueueScope, Disabled and ExpiresAt. Only this call returns its
 // text.
 func (a *Access) CreateKey(ctx context.Context, key Key, options ...CallOption) (text, hash string, err error) {
-	enabled := !key.Disabled
-	request := &corvov1.SetApiKeyRequest{
-		Name: key.Name, Namespace: key.Namespace, Role: key.Role, QueueScope: key.QueueScope, Enabled: &enabled,
-	}
-	if !key.ExpiresAt.IsZero() {
-		request.ExpiresAt = key.ExpiresAt.UTC().Format(time.RFC3339Nano)
-	}
-	answer, err := call(ctx, a.c, a.c.rpc.auth.SetApiKey, request, options...)
+	answer, err := a.setKey(ctx, "", key, options)
 	return answer.GetApiKey(), answer.GetKeyHash(), err
+}
+
+// SetKey is CreateKey with a text of your own: 16 to 255 printable ASCII characters without spaces. If a key has this text
+// already, its settings are replaced. It fails with [InvalidArgument] for an empty text.
+func (a *Access) SetKey(ctx context.Context, text string, key Key, options ...CallOption) (hash string, err error) {
+	if text == "" {
+		return "", invalid("key", "is required")
+	}
+	answer, err := a.setKey(ctx, text, key, options)
+	return answer.GetKeyHash(), err
+}
+
+func (a *Access) setKey(ctx context.Context, text string, key Key, options []CallOption) (*corvov1.SetApiKeyResponse, error) {
+	enabled := !key.Disabled
+	return call(ctx, a.c, a.c.rpc.auth.SetApiKey, &corvov1.SetApiKeyRequest{
+		Key: text, Name: key.Name, Namespace: key.Namespace, Role: key.Role, QueueScope: key.QueueScope, Enabled: &enabled,
+		ExpiresAt: timeText(key.ExpiresAt),
+	}, options...)
 }
 
 // RevokeKey deletes an API key, given by its hash or its text. Calls with it fail from now on, and open streams end.
@@ -118,6 +130,12 @@ func (a *Access) DeleteRole(ctx context.Context, name string, options ...CallOpt
 	return err
 }
 
+// KeyRoles returns the custom roles that an API key has in addition to its own role.
+func (a *Access) KeyRoles(ctx context.Context, keyHash string) ([]string, error) {
+	answer, err := call(ctx, a.c, a.c.rpc.auth.ListKeyRoles, &corvov1.ListKeyRolesRequest{KeyHash: keyHash})
+	return answer.GetRoles(), err
+}
+
 // AssignRole gives a custom role to an API key.
 func (a *Access) AssignRole(ctx context.Context, keyHash, role string, options ...CallOption) error {
 	request := &corvov1.AssignRoleRequest{KeyHash: keyHash, Role: role}
@@ -149,5 +167,40 @@ func (a *Access) CreateNamespace(ctx context.Context, name string, options ...Ca
 func (a *Access) DeleteNamespace(ctx context.Context, name string, options ...CallOption) error {
 	request := &corvov1.DeleteNamespaceRequest{Name: name}
 	_, err := call(ctx, a.c, a.c.rpc.namespaces.DeleteNamespace, request, options...)
+	return err
+}
+
+// RateLimits limit the requests of each key of a namespace. Beyond them, calls are refused with [RateLimited]. 0: the
+// limit of the server applies.
+type RateLimits struct {
+	// ReadsPerSecond and WritesPerSecond are the lasting rates, above 0.
+	ReadsPerSecond, WritesPerSecond float64
+	// ReadBurst and WriteBurst are how many requests may come at once, at least 1.
+	ReadBurst, WriteBurst float64
+}
+
+// RateLimits returns the limits of a namespace. The zero value: it has none of its own.
+func (a *Access) RateLimits(ctx context.Context, namespace string) (RateLimits, error) {
+	request := &corvov1.GetNamespaceRateLimitRequest{Name: namespace}
+	l, err := call(ctx, a.c, a.c.rpc.namespaces.GetNamespaceRateLimit, request)
+	if err != nil || l.UsingDefaults {
+		return RateLimits{}, err
+	}
+	return RateLimits{l.GetReadRps(), l.GetWriteRps(), l.GetReadBurst(), l.GetWriteBurst()}, nil
+}
+
+// SetRateLimits replaces all limits of a namespace; the zero value removes them. It fails with [InvalidValue] if one is out
+// of range, and with [NotFound] if there is no such namespace.
+func (a *Access) SetRateLimits(ctx context.Context, namespace string, limits RateLimits, options ...CallOption) error {
+	given := func(n float64) *float64 {
+		if n == 0 {
+			return nil
+		}
+		return &n
+	}
+	_, err := call(ctx, a.c, a.c.rpc.namespaces.SetNamespaceRateLimit, &corvov1.SetNamespaceRateLimitRequest{
+		Name: namespace, ReadRps: given(limits.ReadsPerSecond), WriteRps: given(limits.WritesPerSecond),
+		ReadBurst: given(limits.ReadBurst), WriteBurst: given(limits.WriteBurst),
+	}, options...)
 	return err
 }

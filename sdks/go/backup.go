@@ -44,6 +44,8 @@ type Restored struct {
 	Queues       int64
 	// ClusterID is the cluster from which the archive was taken.
 	ClusterID string
+	// Warnings name the API keys that become valid through the restore, such as those revoked since the backup.
+	Warnings []string
 }
 
 // Restore replaces all data of the server by an archive of [Client.Backup]. The server reads the whole archive, then restarts
@@ -74,7 +76,7 @@ func (c *Client) Restore(ctx context.Context, archive io.Reader, clusterID strin
 		return Restored{}, toError(ctx, err)
 	}
 	m := answer.Msg
-	return Restored{m.ContentDigest, int64(m.LiveJobs), int64(m.FinishedJobs), int64(m.Queues), m.ClusterId}, nil
+	return Restored{m.ContentDigest, int64(m.LiveJobs), int64(m.FinishedJobs), int64(m.Queues), m.ClusterId, m.Warnings}, nil
 }
 
 // lasting is the context of a call that is not repeated and has no time limit of its own. It ends with the client.

@@ -161,7 +161,7 @@ func (b *Batches) Dependencies(
 // Children counts the jobs of one parent: Total = Pending + Succeeded + Failed + Cancelled + Deleted.
 type Children struct {
 	Total, Pending, Succeeded, Failed, Cancelled, Deleted int64
-	// Newest has up to 1,000 of them, newest first.
+	// Newest has up to 1,000 of them, newest first. [Search.Jobs] with JobFilter.ParentID has all.
 	Newest []FoundJob
 }
 

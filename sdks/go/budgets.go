@@ -101,12 +101,12 @@ type UsageTotals struct {
 	Reports int64
 }
 
-// Usage returns what was used in a period that ends now, in total and by group, the most expensive first. groupBy is
+// Usage returns what was used in a period that ends now (0: 24h), in total and by group, the most expensive first. groupBy is
 // "queue", "model", "provider", "namespace" or "". The ledger outlives its jobs.
 func (b *Budgets) Usage(
 	ctx context.Context, period time.Duration, groupBy string,
 ) (total UsageTotals, groups []UsageTotals, err error) {
-	request := &corvov1.GetUsageSummaryRequest{Period: period.String(), GroupBy: groupBy}
+	request := &corvov1.GetUsageSummaryRequest{Period: periodText(period), GroupBy: groupBy}
 	answer, err := call(ctx, b.c, b.c.rpc.budgets.GetUsageSummary, request)
 	if err != nil {
 		return UsageTotals{}, nil, err
@@ -121,4 +121,24 @@ func (b *Budgets) Usage(
 			g.Key, g.InputTokens, g.OutputTokens, g.CacheCreationTokens, g.CacheReadTokens, g.CostUsd, g.Count,
 		}
 	}), nil
+}
+
+// Billing returns what each namespace has used in a period that ends now; 0: 24h. The Key of an item is its namespace.
+// Callers of a namespace other than "default" see only their own. It fails with the reason INVALID_PERIOD for a
+// negative period.
+func (b *Budgets) Billing(ctx context.Context, period time.Duration) ([]UsageTotals, error) {
+	answer, err := call(ctx, b.c, b.c.rpc.budgets.GetBillingSummary, &corvov1.GetBillingSummaryRequest{Period: periodText(period)})
+	return convert(answer.GetSummary(), func(r *corvov1.BillingRow) UsageTotals {
+		return UsageTotals{
+			r.Namespace, r.InputTokens, r.OutputTokens, r.CacheCreationTokens, r.CacheReadTokens, r.CostUsd, r.Rows,
+		}
+	}), err
+}
+
+// periodText returns "" for 0, which is the server's default.
+func periodText(period time.Duration) string {
+	if period == 0 {
+		return ""
+	}
+	return period.String()
 }

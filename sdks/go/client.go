@@ -92,7 +92,7 @@ func Connect(options ...ClientOption) (*Client, error) {
 	if err != nil {
 		return nil, err
 	}
-	c := &Client{o: o, connector: connector, servers: servers, backoff: defaultBackoff, rpc: newServices(connector)}
+	c := &Client{o: o, connector: connector, servers: servers, backoff: o.backoff, rpc: newServices(connector)}
 	c.life, c.end = context.WithCancelCause(context.Background())
 	c.waiters = newJobWaiters(c)
 	c.group()

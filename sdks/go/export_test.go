@@ -1,7 +1,10 @@
 package corvo
 
 import (
+	"context"
 	"time"
+
+	corvov1 "corvo.dev/corvo/gen/go/corvo/v1"
 )
 
 // WithPing sets after which silence a connection is checked, and how long the answer may take.
@@ -25,6 +28,11 @@ func (w *Worker) PendingAcks() int {
 	w.acks.mu.Lock()
 	defer w.acks.mu.Unlock()
 	return len(w.acks.pending)
+}
+
+// Introduce tells the server what the next heartbeat would tell about the worker.
+func (w *Worker) Introduce(ctx context.Context) {
+	_, _ = call(ctx, w.client, w.client.rpc.worker.Heartbeat, &corvov1.HeartbeatRequest{Worker: w.facts()})
 }
 
 // Room is how many jobs the worker would fetch now.

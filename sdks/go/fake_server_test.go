@@ -198,7 +198,7 @@ func TestA404OfAProxyIsAnOutage(t *testing.T) {
 			return
 		}
 		mux.ServeHTTP(w, r)
-	}))
+	}), corvo.WithRetryWait(time.Millisecond, 5*time.Millisecond))
 	worker := corvo.NewWorker(client, corvo.WithSignals(false), corvo.WithOnEvent(nil))
 	done := make(chan struct{})
 	finish := sync.OnceFunc(func() { close(done) })

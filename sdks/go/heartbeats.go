@@ -113,7 +113,7 @@ func (w *Worker) leave(ctx context.Context) {
 // server refuse a heartbeat.
 func (w *Worker) facts() *corvov1.WorkerFacts {
 	facts := &corvov1.WorkerFacts{
-		WorkerId: w.o.workerID, Hostname: w.o.hostname, Sdk: sdkName, SdkVersion: sdkVersion,
+		WorkerId: w.o.workerID, Hostname: w.o.hostname, Sdk: sdkName, SdkVersion: sdkVersion, Version: w.o.version,
 		Slots: int32(w.o.concurrency), Queues: w.queues, Capabilities: []string{"quiet", "stop"},
 	}
 	bytes := 0

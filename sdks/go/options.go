@@ -23,6 +23,7 @@ type clientOptions struct {
 	transport http.RoundTripper
 	timeout   time.Duration
 	tries     int
+	backoff   backoff
 	trace     func(context.Context) string
 	// A peer that is silent without having closed the connection is found out after both times.
 	pingAfter, pingTimeout time.Duration
@@ -37,6 +38,7 @@ func defaultClientOptions() *clientOptions {
 		namespace: os.Getenv("CORVO_NAMESPACE"),
 		timeout:   30 * time.Second,
 		tries:     10,
+		backoff:   defaultBackoff,
 		pingAfter: 10 * time.Second, pingTimeout: 5 * time.Second,
 		answerTime: 30 * time.Second,
 	}
@@ -49,6 +51,9 @@ func (o *clientOptions) check() error {
 	}
 	if o.tries < 1 {
 		return invalid("tries", fmt.Sprintf("must be at least 1, not %d", o.tries))
+	}
+	if b := o.backoff; b.base < time.Millisecond || b.max < b.base || b.max > time.Hour {
+		return invalid("retry_wait", fmt.Sprintf("must have 1ms <= first <= longest <= 1h, not %v and %v", b.base, b.max))
 	}
 	return nil
 }
@@ -91,6 +96,12 @@ func WithTimeout(d time.Duration) ClientOption { return func(o *clientOptions) {
 
 // WithTries limits how often a call is tried, at least 1. Default: 10, which outlasts a restart of the server.
 func WithTries(n int) ClientOption { return func(o *clientOptions) { o.tries = n } }
+
+// WithRetryWait sets the waits between the tries of a call. Each is random, below a bound that doubles from first to
+// longest: 1ms <= first <= longest <= 1h. Default: 50ms and 5s. For the attempts of a job, see [WithBackoff].
+func WithRetryWait(first, longest time.Duration) ClientOption {
+	return func(o *clientOptions) { o.backoff = backoff{first, longest} }
+}
 
 // WithTraceContext sets a function that returns the W3C trace context of a call's context, or "". New jobs carry it, and
 // their workers continue the trace. Package corvootel has one for OpenTelemetry. Default: none.

@@ -63,6 +63,13 @@ func (c *Client) ResumeQueue(ctx context.Context, name string, options ...CallOp
 	return err
 }
 
+// DrainQueue is PauseQueue under the name for shutting a queue down: active jobs finish, no new ones start. It does not
+// wait for them. ResumeQueue ends it.
+func (c *Client) DrainQueue(ctx context.Context, name string, options ...CallOption) error {
+	_, err := call(ctx, c, c.rpc.queues.DrainQueue, &corvov1.DrainQueueRequest{Name: name}, options...)
+	return err
+}
+
 // ClearQueue deletes the pending and scheduled jobs of a queue.
 func (c *Client) ClearQueue(ctx context.Context, name string, options ...CallOption) error {
 	_, err := call(ctx, c, c.rpc.queues.ClearQueue, &corvov1.ClearQueueRequest{Name: name}, options...)
@@ -131,6 +138,10 @@ type WorkerInfo struct {
 	Queues   []string
 	// SDK and its version, for example "corvo-go". "": the worker does not say.
 	SDK, SDKVersion string
+	// Version of its program: see [WithVersion]. "": it does not say.
+	Version string
+	// Capabilities are the orders that it obeys, for example "quiet" and "stop".
+	Capabilities []string
 	// Slots is how many jobs it processes at a time. 0: it does not say.
 	Slots int
 	// Active is how many jobs it holds.
@@ -151,6 +162,7 @@ func (c *Client) Workers(ctx context.Context) ([]WorkerInfo, error) {
 	for i, w := range answer.Workers {
 		workers[i] = WorkerInfo{
 			ID: w.Id, Hostname: w.Hostname, SDK: w.Sdk, SDKVersion: w.SdkVersion, Slots: int(w.Slots), Active: w.Active,
+			Version: w.Version, Capabilities: w.Capabilities,
 			Order: w.Order, StartedAt: parseTime(w.StartedAt), LastHeartbeatAt: parseTime(w.LastHeartbeat),
 		}
 		_ = json.Unmarshal([]byte(w.Queues), &workers[i].Queues) // a list of names, or nothing

@@ -72,8 +72,10 @@ type ScheduleInfo struct {
 	// NextRunAt is zero if the schedule is paused or has no further slot.
 	NextRunAt  time.Time
 	LastSlotAt time.Time
-	CreatedAt  time.Time
-	UpdatedAt  time.Time
+	// BufferedSlotAt is the slot whose job waits for the end of the previous one. Zero: none.
+	BufferedSlotAt time.Time
+	CreatedAt      time.Time
+	UpdatedAt      time.Time
 }
 
 // Put creates the schedule of this name or replaces its content. cron has five fields, or six with seconds first, or is
@@ -108,7 +110,8 @@ func scheduleInfo(s *corvov1.Schedule) ScheduleInfo {
 		Overlap: Overlap(enumWord("OVERLAP_POLICY_", s.Overlap.String())),
 		CatchUp: CatchUp(enumWord("CATCH_UP_POLICY_", s.CatchUp.String())),
 		Runs:    int(s.Runs), Skipped: int(s.Skipped), Missed: int(s.Missed), LastJobID: s.LastJobId,
-		NextRunAt: timeOf(s.NextRunAt), LastSlotAt: timeOf(s.LastSlotAt), CreatedAt: timeOf(s.CreatedAt),
+		NextRunAt: timeOf(s.NextRunAt), LastSlotAt: timeOf(s.LastSlotAt),
+		BufferedSlotAt: timeOf(s.BufferedSlotAt), CreatedAt: timeOf(s.CreatedAt),
 		UpdatedAt: timeOf(s.UpdatedAt),
 	}
 }

@@ -3,7 +3,9 @@ package corvo
 import (
 	"context"
 	"encoding/json"
+	"fmt"
 	"iter"
+	"strconv"
 	"time"
 
 	corvov1 "corvo.dev/corvo/gen/go/corvo/v1"
@@ -119,20 +121,46 @@ func foundJob(j *corvov1.JobSummary) FoundJob {
 // Jobs returns all jobs that match, newest first. It asks for the next page when the loop needs it.
 func (s *Search) Jobs(ctx context.Context, filter JobFilter) iter.Seq2[FoundJob, error] {
 	return pages(func(cursor string) ([]FoundJob, string, error) {
-		answer, err := s.page(ctx, filter, cursor, 200)
-		return convert(answer.GetJobs(), foundJob), answer.GetCursor(), err
+		page, err := s.Page(ctx, filter, PageOptions{Cursor: cursor, Limit: 200})
+		return page.Jobs, page.Cursor, err
 	})
 }
 
 // Count returns the number of jobs that match. atLeast: the server has stopped counting, and there are more.
 func (s *Search) Count(ctx context.Context, filter JobFilter) (total int64, atLeast bool, err error) {
-	answer, err := s.page(ctx, filter, "", 1)
-	return answer.GetTotal(), answer.GetTotalAtLeast(), err
+	page, err := s.Page(ctx, filter, PageOptions{Limit: 1})
+	return page.Total, page.TotalAtLeast, err
 }
 
-func (s *Search) page(
-	ctx context.Context, filter JobFilter, cursor string, limit int32,
-) (*corvov1.SearchJobsResponse, error) {
+// PageOptions selects one page of a search.
+type PageOptions struct {
+	// Sort is "created_at" (default), "priority", "started_at", "completed_at" or "attempt".
+	Sort string
+	// Ascending: the lowest value first. Default: the highest.
+	Ascending bool
+	// Limit is the largest number of jobs, 1 to 1,000. Default: 50.
+	Limit int
+	// Cursor is that of the page before. Default: the first page.
+	Cursor string
+}
+
+// FoundJobs is one page of a search.
+type FoundJobs struct {
+	Jobs []FoundJob
+	// Total is the number of jobs on all pages. TotalAtLeast: the server has stopped counting, and there are more.
+	Total        int64
+	TotalAtLeast bool
+	// Cursor selects the next page. "": this is the last.
+	Cursor string
+	// LogIndex is the log index that the answer has seen. See [Client.AtLeast].
+	LogIndex uint64
+}
+
+// Page returns one page of the jobs that match. It fails with [InvalidArgument] if the limit is out of range.
+func (s *Search) Page(ctx context.Context, filter JobFilter, o PageOptions) (FoundJobs, error) {
+	if err := checkLimit(o.Limit, 1000); err != nil {
+		return FoundJobs{}, err
+	}
 	// The request has the conditions of a filter as its own fields, under the same numbers.
 	request := new(corvov1.SearchJobsRequest)
 	conditions, err := proto.Marshal(filter.wire())
@@ -140,10 +168,51 @@ func (s *Search) page(
 		err = proto.Unmarshal(conditions, request)
 	}
 	if err != nil {
-		return nil, invalid("filter", "is not valid: "+err.Error())
+		return FoundJobs{}, invalid("filter", "is not valid: "+err.Error())
 	}
-	request.Cursor, request.Limit = cursor, limit
-	return call(ctx, s.c, s.c.rpc.search.SearchJobs, request)
+	request.Cursor, request.Limit, request.Sort = o.Cursor, int32(o.Limit), o.Sort
+	if o.Ascending {
+		request.Order = "asc"
+	}
+	answer, err := call(ctx, s.c, s.c.rpc.search.SearchJobs, request)
+	if err != nil {
+		return FoundJobs{}, err
+	}
+	return FoundJobs{convert(answer.Jobs, foundJob), answer.Total, answer.TotalAtLeast, answer.Cursor, answer.LogIndex}, nil
+}
+
+// checkLimit refuses what the server would silently replace by its default. 0 asks for that default.
+func checkLimit(limit, most int) error {
+	if limit < 0 || limit > most {
+		return invalid("limit", fmt.Sprintf("must be 1 to %d, not %d", most, limit))
+	}
+	return nil
+}
+
+// TextMatch is a job that [Search.Fulltext] has found. [Client.Job] has everything about it.
+type TextMatch struct {
+	ID      string
+	Queue   string
+	State   JobState
+	Payload json.RawMessage
+	// Tags as JSON. nil: none.
+	Tags      json.RawMessage
+	CreatedAt time.Time
+}
+
+// Fulltext returns the jobs whose payload or tags have all words of a text, newest first; if there are none, those that
+// contain the text anywhere in payload, tags or queue name. The text has 1 to 1,000 characters. The result ends after limit
+// jobs (1 to 500; 0: 50) or 1 MiB of payloads. It fails with [Required] for an empty text, and with [InvalidArgument] if the
+// limit is out of range.
+func (s *Search) Fulltext(ctx context.Context, text string, limit int) ([]TextMatch, error) {
+	if err := checkLimit(limit, 500); err != nil {
+		return nil, err
+	}
+	request := &corvov1.SearchFulltextRequest{Q: text, Limit: strconv.Itoa(limit)}
+	answer, err := call(ctx, s.c, s.c.rpc.search.SearchFulltext, request)
+	return convert(answer.GetResults(), func(r *corvov1.FulltextResult) TextMatch {
+		return TextMatch{r.Id, r.Queue, stateOf(r.State), rawJSON(r.Payload), rawJSON(r.Tags), timeOf(r.CreatedAt)}
+	}), err
 }
 
 // ErrorGroup has similar errors of one queue.

@@ -87,16 +87,19 @@ type WebhookDelivery struct {
 	LastStatusCode int
 	LastError      string
 	At             time.Time
+	// DeadAt is when the last attempt failed. Zero: it is not dead.
+	DeadAt time.Time
 }
 
-// Deliveries returns up to 1,000 events that wait for delivery or have failed for good, oldest first.
-func (w *Webhooks) Deliveries(ctx context.Context, id string) ([]WebhookDelivery, error) {
-	request := &corvov1.ListWebhookDeliveriesRequest{Id: id, Limit: 1000}
+// Deliveries returns up to 1,000 events that wait for delivery or have failed for good, oldest first. state is
+// "pending", "dead", or "" for both.
+func (w *Webhooks) Deliveries(ctx context.Context, id, state string) ([]WebhookDelivery, error) {
+	request := &corvov1.ListWebhookDeliveriesRequest{Id: id, State: state, Limit: 1000}
 	answer, err := call(ctx, w.c, w.c.rpc.webhooks.ListWebhookDeliveries, request)
 	return convert(answer.GetDeliveries(), func(d *corvov1.WebhookDelivery) WebhookDelivery {
 		return WebhookDelivery{
 			d.EventId, d.Type, d.JobId, d.Queue, d.State == "dead", int(d.Attempts), int(d.LastStatusCode), d.LastError,
-			timeOf(d.At),
+			timeOf(d.At), timeOf(d.DeadAt),
 		}
 	}), err
 }

@@ -27,6 +27,7 @@ type workerOptions struct {
 	signals         bool
 	workerID        string
 	hostname        string
+	version         string
 	health          string
 	onEvent         func(WorkerEvent)
 	onError         func(error) error
@@ -111,6 +112,12 @@ func WithWorkerID(id string) WorkerOption {
 func WithHostname(name string) WorkerOption {
 	mustBeWithin("WithHostname: length", len(name), 0, 255)
 	return workerOption(func(o *workerOptions) { o.hostname = name })
+}
+
+// WithVersion sets the version of your program in lists of workers, for example "1.9.2", at most 64 bytes. Default: none.
+func WithVersion(version string) WorkerOption {
+	mustBeWithin("WithVersion: length", len(version), 0, 64)
+	return workerOption(func(o *workerOptions) { o.version = version })
 }
 
 // WithHealth serves /livez, /readyz and /metrics over HTTP at an address like ":9090" while the worker runs. Default: off.

@@ -1,0 +1,207 @@
+package corvo_test
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"slices"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"corvo.dev/corvo"
+	"corvo.dev/corvo/internal/servertest"
+)
+
+func expectReason(t *testing.T, err error, wanted corvo.Reason) {
+	t.Helper()
+	if e := new(corvo.Error); !errors.As(err, &e) || e.Reason != wanted {
+		t.Errorf("%s, not %s: %v", string(e.Reason), string(wanted), err)
+	}
+}
+
+func TestStatus(t *testing.T) {
+	client, queue := connect(t)
+	addJob(t, client, queue)
+	s, err := client.Status(within(t))
+	must(t, err)
+	if s.Status != "healthy" || s.State != "Leader" || s.LeaderID != s.NodeID || !s.Durable || s.Shards != 1 ||
+		s.Term == 0 || s.AppliedIndex == 0 || s.CommitIndex < s.AppliedIndex || s.LiveJobs == 0 || s.StateBytes == 0 ||
+		s.LeaderSince.IsZero() || len(s.Nodes) != 1 {
+		t.Fatalf("%+v", s)
+	}
+	if n := s.Nodes[0]; n.ID != s.NodeID || n.Role != "Leader" || !n.Voter || !n.Reachable {
+		t.Errorf("%+v", n)
+	}
+}
+
+func TestADrainedQueueHandsOutNoJobs(t *testing.T) {
+	client, queue := connect(t)
+	addJob(t, client, queue)
+	fetched := func() int {
+		jobs, err := client.Fetch(within(t), corvo.FetchOptions{Queues: []string{queue}, Wait: -1})
+		must(t, err)
+		return len(jobs)
+	}
+	must(t, client.DrainQueue(within(t), queue))
+	drained := fetched()
+	must(t, client.ResumeQueue(within(t), queue))
+	if resumed := fetched(); drained != 0 || resumed != 1 {
+		t.Errorf("%d jobs, then %d", drained, resumed)
+	}
+}
+
+func TestPagesAndFulltext(t *testing.T) {
+	client, queue := connect(t)
+	ctx := within(t)
+	word := "w" + queue[len(queue)-12:]
+	var ids []string
+	for n, priority := range []corvo.Priority{corvo.High, corvo.Normal, corvo.Critical} {
+		added, err := client.Enqueue(ctx, corvo.To(queue, word+" "+"abc"[n:n+1]), corvo.WithPriority(priority))
+		must(t, err)
+		ids = append(ids, added.ID)
+	}
+	options := corvo.PageOptions{Sort: "priority", Ascending: true, Limit: 2}
+	first, err := client.Search.Page(ctx, corvo.JobFilter{Queue: queue}, options)
+	must(t, err)
+	if len(first.Jobs) != 2 || first.Jobs[0].ID != ids[2] || first.Jobs[1].ID != ids[0] || first.Total != 3 || first.LogIndex == 0 {
+		t.Errorf("%+v", first)
+	}
+	options.Cursor = first.Cursor
+	last, err := client.Search.Page(ctx, corvo.JobFilter{Queue: queue}, options)
+	if err != nil || len(last.Jobs) != 1 || last.Jobs[0].ID != ids[1] || last.Cursor != "" {
+		t.Errorf("%+v %v", last, err)
+	}
+
+	for limit, count := range map[int]int{0: 3, 2: 2} {
+		found, err := client.AtLeast(last.LogIndex).Search.Fulltext(ctx, word, limit)
+		if err != nil || len(found) != count {
+			t.Fatalf("%+v %v", found, err)
+		}
+		if m := found[0]; m.ID != ids[2] || m.Queue != queue || m.State != corvo.StatePending ||
+			string(m.Payload) != `"`+word+` c"` || m.CreatedAt.IsZero() {
+			t.Errorf("%+v", m)
+		}
+	}
+	_, err = client.Search.Fulltext(ctx, "", 0)
+	expectReason(t, err, corvo.Required)
+	_, err = client.Search.Fulltext(ctx, word, 501)
+	expectReason(t, err, corvo.InvalidArgument)
+	_, err = client.Search.Page(ctx, corvo.JobFilter{}, corvo.PageOptions{Limit: 1001})
+	expectReason(t, err, corvo.InvalidArgument)
+}
+
+func TestAdministration(t *testing.T) {
+	const adminKey, otherKey = "the-key-of-the-admin", "the-key-of-a-reader"
+	url := servertest.Start(t).URL
+	_, err := connectTo(t, url).Access.SetKey(within(t), adminKey, corvo.Key{Name: "ada", Role: "admin"})
+	must(t, err)
+	client := connectTo(t, url, corvo.WithAPIKey(adminKey))
+	access, ctx := client.Access, within(t)
+
+	t.Run("keys", func(t *testing.T) {
+		reader := connectTo(t, url, corvo.WithAPIKey(otherKey))
+		hash, err := access.SetKey(ctx, otherKey, corvo.Key{Name: "bob"})
+		must(t, err)
+		must(t, access.SetRole(ctx, corvo.Role{Name: "lister", Permissions: []corvo.Permission{{Resource: "queues", Actions: []string{"read"}}}}))
+		must(t, access.AssignRole(ctx, hash, "lister"))
+		if roles, err := access.KeyRoles(ctx, hash); err != nil || !slices.Equal(roles, []string{"lister"}) {
+			t.Error(roles, err)
+		}
+		expectReason(t, reader.Access.SetRateLimits(ctx, "default", corvo.RateLimits{}), corvo.PermissionDenied)
+		_, err = access.SetKey(ctx, otherKey, corvo.Key{Name: "bob", Disabled: true})
+		must(t, err)
+		_, err = reader.Queues(ctx)
+		expectReason(t, err, corvo.Unauthenticated)
+		_, err = access.SetKey(ctx, "", corvo.Key{Name: "eve"})
+		expectReason(t, err, corvo.InvalidArgument)
+	})
+	t.Run("rate limits", func(t *testing.T) {
+		must(t, access.CreateNamespace(ctx, "shop"))
+		all := corvo.RateLimits{ReadsPerSecond: 0.5, WritesPerSecond: 2, ReadBurst: 3, WriteBurst: 4}
+		for _, limits := range []corvo.RateLimits{all, {WriteBurst: 5}, {}} {
+			must(t, access.SetRateLimits(ctx, "shop", limits))
+			if got, err := access.RateLimits(ctx, "shop"); err != nil || got != limits {
+				t.Errorf("%+v, not %+v: %v", got, limits, err)
+			}
+		}
+		expectReason(t, access.SetRateLimits(ctx, "shop", corvo.RateLimits{ReadBurst: 0.5}), corvo.InvalidValue)
+		expectReason(t, access.SetRateLimits(ctx, "nobody", all), corvo.NotFound)
+	})
+	t.Run("audit log", func(t *testing.T) {
+		must(t, client.PauseQueue(ctx, "mail"))
+		must(t, client.DrainQueue(ctx, "mail"))
+		must(t, client.PauseQueue(ctx, "other"))
+		filter := corvo.AuditFilter{Subject: "mail", Principal: "ada", Limit: 1, Offset: 1}
+		entries, total, err := access.AuditLog(ctx, filter)
+		if err != nil || total != 2 || len(entries) != 1 {
+			t.Fatal(entries, total, err)
+		}
+		e := entries[0]
+		if e.Path != "/corvo.v1.QueueService/PauseQueue" || e.Method != "POST" || e.Principal != "ada" || e.Role != "admin" ||
+			e.Namespace != "default" || e.Subject != "mail" || e.Status != 200 || time.Since(e.At).Abs() > time.Hour {
+			t.Errorf("%+v", e)
+		}
+		for _, none := range []corvo.AuditFilter{
+			{Since: e.At.Add(time.Hour)}, {Until: e.At.Add(-time.Hour)}, {Principal: "eve"}, {Method: "DELETE"},
+			{PathPrefix: "/nothing"}, {Namespace: "shop"},
+		} {
+			if entries, _, err := access.AuditLog(ctx, none); err != nil || len(entries) > 0 {
+				t.Errorf("%+v: %v %v", none, entries, err)
+			}
+		}
+	})
+	t.Run("billing", func(t *testing.T) {
+		id := addJob(t, client, "costly")
+		_, err := client.Fetch(ctx, corvo.FetchOptions{Queues: []string{"costly"}})
+		must(t, err)
+		usage := corvo.Usage{InputTokens: 2, OutputTokens: 3, CacheCreationTokens: 4, CacheReadTokens: 5, CostUSD: 0.25}
+		_, err = client.Ack(ctx, id, corvo.AckOptions{Usage: usage})
+		must(t, err)
+		wanted := []corvo.UsageTotals{{
+			Key: "default", InputTokens: 2, OutputTokens: 3, CacheCreationTokens: 4, CacheReadTokens: 5, CostUSD: 0.25, Reports: 1,
+		}}
+		for _, period := range []time.Duration{0, 90 * time.Minute} {
+			if rows, err := client.Budgets.Billing(ctx, period); err != nil || !slices.Equal(rows, wanted) {
+				t.Error(rows, err)
+			}
+		}
+		_, err = client.Budgets.Billing(ctx, -time.Hour)
+		expectReason(t, err, "INVALID_PERIOD")
+	})
+}
+
+func TestAWorkerIsListedWithTheVersionOfItsProgram(t *testing.T) {
+	client, queue := connect(t)
+	worker := corvo.NewWorker(client, corvo.WithSignals(false), corvo.WithWorkerID(queue), corvo.WithVersion("1.9.2"))
+	corvo.HandleQueue(worker, queue, func(ctx context.Context, job *corvo.Job[int]) error {
+		worker.Introduce(ctx)
+		workers, err := client.Workers(ctx)
+		for _, w := range workers {
+			if w.ID == queue {
+				return job.SetResult(append(w.Capabilities, w.Version))
+			}
+		}
+		return err
+	})
+	start(t, worker)
+	var listed []string
+	must(t, client.Call(within(t), corvo.To(queue, 1), &listed))
+	if !slices.Equal(listed, []string{"quiet", "stop", "1.9.2"}) {
+		t.Error(listed)
+	}
+}
+
+func TestTheWaitsBetweenTriesCanBeSet(t *testing.T) {
+	_, err := corvo.Connect(corvo.WithRetryWait(time.Second, time.Millisecond))
+	expectReason(t, err, corvo.InvalidArgument)
+	var tries atomic.Int64
+	client := connectToHandler(t, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		tries.Add(1)
+		w.WriteHeader(http.StatusBadGateway)
+	}), corvo.WithTries(50), corvo.WithRetryWait(time.Millisecond, time.Millisecond))
+	_, err = client.Status(context.Background()) // with the default waits, 50 tries do not fit into its 30 s
+	if expectReason(t, err, corvo.Unavailable); tries.Load() != 50 {
+		t.Errorf("%d tries", tries.Load())
+	}
+}
