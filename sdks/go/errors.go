@@ -3,6 +3,7 @@ package corvo
 import (
 	"context"
 	"errors"
+	"fmt"
 	"net"
 	"net/url"
 	"strings"
@@ -224,6 +225,21 @@ func ownReason(err *connect.Error) Reason {
 func isDial(err error) bool {
 	var dial *net.OpError
 	return errors.As(err, &dial) && dial.Op == "dial"
+}
+
+// withServer adds the server's address to the error of a request that got no connection. For a server on this machine, it
+// also says what to do.
+func withServer(server *url.URL, err error) error {
+	if !isDial(err) {
+		return err
+	}
+	var dial *net.OpError
+	errors.As(err, &dial)
+	hint := ""
+	if address, ok := dial.Addr.(*net.TCPAddr); ok && address.IP.IsLoopback() {
+		hint = `; start one with "corvo dev" (npm package @corvo/cli), or set CORVO_SERVER to the address of yours`
+	}
+	return fmt.Errorf("no server answers at %s: %w%s", server.Redacted(), dial, hint)
 }
 
 // contextError is the reason why a context has ended.

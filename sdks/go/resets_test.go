@@ -1,6 +1,7 @@
 package corvo_test
 
 import (
+	"context"
 	"encoding/binary"
 	"errors"
 	"io"
@@ -83,4 +84,24 @@ func TestAResetIsNeitherASuccessNorARefusal(t *testing.T) {
 	// The same head with an end is a success, so the cases above fail by their resets.
 	whole := func(s uint32) []byte { return slices.Concat(h2OK(s), h2Frame(h2Data, 1, s)) }
 	must(t, connectTo(t, serveFrames(t, whole), corvo.WithTries(1)).Delete(within(t), "job_1"))
+}
+
+func TestAMissingServerIsNamedWithWhatToDo(t *testing.T) {
+	client := connectTo(t, "http://127.0.0.1:1/queue", corvo.WithTries(1))
+	_, ofCall := client.Enqueue(within(t), corvo.To("q", 1))
+	ofWorker := make(chan error, 100)
+	worker := corvo.NewWorker(client, corvo.WithSignals(false), corvo.WithOnEvent(func(e corvo.WorkerEvent) {
+		if e.During == "fetch" {
+			ofWorker <- e.Err
+		}
+	}))
+	corvo.HandleQueue(worker, "q", func(context.Context, *corvo.Job[any]) error { return nil })
+	start(t, worker)
+	const wanted = "corvo: no server answers at http://127.0.0.1:1/queue: dial tcp 127.0.0.1:1: connect: connection refused; " +
+		`start one with "corvo dev" (npm package @corvo/cli), or set CORVO_SERVER to the address of yours`
+	for _, err := range []error{ofCall, receive(t, ofWorker)} {
+		if !errors.Is(err, corvo.Unavailable) || err.Error() != wanted {
+			t.Error(err)
+		}
+	}
 }

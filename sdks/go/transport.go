@@ -90,7 +90,8 @@ func (c *connector) Do(request *http.Request) (*http.Response, error) {
 	if err := c.identify(sent, t); err != nil {
 		return nil, err
 	}
-	return c.client.Do(sent)
+	answer, err := c.client.Do(sent)
+	return answer, withServer(base, err)
 }
 
 func (c *connector) identify(request *http.Request, t target) error {
