@@ -5,6 +5,8 @@ import (
 	"errors"
 	"io"
 	"net/http"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -58,6 +60,33 @@ func TestWork(t *testing.T) {
 	}
 	if len(done.Added) != 1 || done.Added[0].Queue != "mail" || string(done.Added[0].Payload) != `"a"` {
 		t.Errorf("%+v", done.Added)
+	}
+}
+
+func TestWorkTellsHowTheIterationOfAnAgentEnds(t *testing.T) {
+	worker := corvo.NewWorker(corvotest.Recorder(t))
+	var stepped corvo.Stepped
+	corvo.Handle(worker, func(ctx context.Context, job *corvo.Job[order]) (err error) {
+		if job.Payload.ID == "returned" {
+			return corvo.Hold("ask", corvo.Iteration{})
+		}
+		stepped, err = job.Step(ctx, corvo.Step{AgentStatus: job.Payload.ID, HoldReason: "ask"})
+		return err
+	})
+	for id, wanted := range map[string]struct {
+		outcome, reason string
+		state           corvo.JobState
+	}{
+		"continue": {"continue", "", corvo.StatePending},
+		"hold":     {"hold", "ask", corvo.StateHeld},
+		"done":     {"complete", "", corvo.StateCompleted},
+		"returned": {outcome: "hold"},
+	} {
+		stepped = corvo.Stepped{}
+		done := corvotest.Work(t, worker, order{id}, corvo.WithAgent(corvo.Agent{MaxIterations: 5}))
+		if done.Outcome != wanted.outcome || stepped.State != wanted.state || stepped.HoldReason != wanted.reason {
+			t.Errorf("%s: %+v, %+v", id, done, stepped)
+		}
 	}
 }
 
@@ -141,5 +170,21 @@ func TestStart(t *testing.T) {
 		if err := <-ended; err != nil {
 			t.Fatal(err)
 		}
+	}
+}
+
+func TestStartFindsTheServerInTheNpmPackageOfAProject(t *testing.T) {
+	project := t.TempDir()
+	bin, inside := filepath.Join(project, "node_modules", ".bin"), filepath.Join(project, "internal", "pay")
+	script := []byte("#!/bin/sh\necho '{\"url\":\"http://installed\"}'\n")
+	err := errors.Join(os.MkdirAll(bin, 0o755), os.MkdirAll(inside, 0o755), os.WriteFile(filepath.Join(bin, "corvo"), script, 0o755))
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Chdir(inside)
+	t.Setenv("CORVO_BIN", "")
+	t.Setenv("PATH", "")
+	if url := corvotest.Start(t).URL; url != "http://installed" {
+		t.Error(url)
 	}
 }

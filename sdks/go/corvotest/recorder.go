@@ -181,7 +181,14 @@ func (r *recorder) Step(
 	answer := &corvov1.StepResponse{State: "active"}
 	if !step.Keep {
 		r.stepped = step
-		answer.State = "completed"
+		switch step.AgentStatus {
+		case "continue":
+			answer.State = "pending"
+		case "hold":
+			answer.State, answer.HoldReason = "held", step.HoldReason
+		default:
+			answer.State = "completed"
+		}
 	}
 	for _, job := range step.Jobs {
 		answer.JobIds = append(answer.JobIds, r.add(job, step.JobId))

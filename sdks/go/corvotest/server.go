@@ -11,6 +11,7 @@ import (
 	"net/http"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"strings"
 	"sync"
 	"testing"
@@ -31,12 +32,11 @@ type Server struct {
 }
 
 // Start runs `corvo dev --virtual-clock` until the test ends, on a free port and with no data. The environment variable
-// CORVO_BIN names the program. Default: corvo in the PATH, else an installed npm package @corvo/cli.
+// CORVO_BIN names the program. Default: corvo in the PATH, else that of the npm package @corvo/cli in a folder node_modules
+// here or above.
 func Start(t testing.TB) *Server {
 	t.Helper()
-	name, arguments := program()
-	arguments = append(arguments, "dev", "--virtual-clock", "--bind", "127.0.0.1:0", "-o", "json")
-	command := exec.Command(name, arguments...)
+	command := exec.Command(program(), "dev", "--virtual-clock", "--bind", "127.0.0.1:0", "-o", "json")
 	errors := new(lockedBuffer)
 	command.Stderr = errors
 	stdout, err := command.StdoutPipe()
@@ -44,7 +44,7 @@ func Start(t testing.TB) *Server {
 		t.Fatal(err)
 	}
 	if err := command.Start(); err != nil {
-		t.Fatalf("corvotest: %s: %v", name, err)
+		t.Fatalf("corvotest: %v; install the npm package @corvo/cli, or set CORVO_BIN", err)
 	}
 	lines, ended := make(chan string, 1), make(chan struct{})
 	go func() {
@@ -76,14 +76,20 @@ func Start(t testing.TB) *Server {
 	return &Server{URL: ready.URL, t: t}
 }
 
-func program() (name string, arguments []string) {
+// program finds the server. Tests download nothing.
+func program() string {
 	if path := os.Getenv("CORVO_BIN"); path != "" {
-		return path, nil
+		return path
 	}
 	if path, err := exec.LookPath("corvo"); err == nil {
-		return path, nil
+		return path
 	}
-	return "npx", []string{"--no", "--", "@corvo/cli"} // only if it is installed: tests download nothing
+	for dir, _ := os.Getwd(); dir != filepath.Dir(dir); dir = filepath.Dir(dir) {
+		if path, err := exec.LookPath(filepath.Join(dir, "node_modules", ".bin", "corvo")); err == nil {
+			return path
+		}
+	}
+	return "corvo"
 }
 
 // Client returns a client of the server. It is closed when the test ends.
