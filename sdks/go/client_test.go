@@ -172,23 +172,21 @@ func TestBatchChainAndChildren(t *testing.T) {
 	must(t, err)
 	job, err := client.Finished(ctx, first.ID)
 	must(t, err)
-	for {
-		chain, err := client.Batches.Chain(ctx, job.ChainID)
-		must(t, err)
-		if chain.State == "completed" && chain.OnExit.JobID != "" {
-			second, err := client.Job(ctx, chain.Steps[1].JobID)
-			must(t, err)
-			var payload struct {
-				N              int
-				PreviousResult string `json:"previous_result"`
-			}
-			must(t, json.Unmarshal(second.Payload, &payload))
-			if payload.N != 2 || payload.PreviousResult != "one" {
-				t.Fatalf("%s", second.Payload)
-			}
-			break
-		}
-		time.Sleep(10 * time.Millisecond)
+	// The end of a step and the start of the next one are one change.
+	chain, err := client.Batches.Chain(ctx, job.ChainID)
+	must(t, err)
+	second, err := client.Finished(ctx, chain.Steps[1].JobID)
+	must(t, err)
+	var payload struct {
+		N              int
+		PreviousResult string `json:"previous_result"`
+	}
+	must(t, json.Unmarshal(second.Payload, &payload))
+	if payload.N != 2 || payload.PreviousResult != "one" {
+		t.Fatalf("%s", second.Payload)
+	}
+	if chain, err = client.Batches.Chain(ctx, job.ChainID); err != nil || chain.State != "completed" || chain.OnExit.JobID == "" {
+		t.Fatal(chain, err)
 	}
 }
 

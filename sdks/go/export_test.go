@@ -23,17 +23,29 @@ func (c *Client) OnlyEventsWake(linger time.Duration, foreign int) {
 	c.waiters.withEvents, c.waiters.watchLinger, c.waiters.foreignEventsMax = readPace{least: time.Hour}, linger, foreign
 }
 
-// PendingAcks is the number of acknowledgements that wait for the next frame.
-func (w *Worker) PendingAcks() int {
-	w.acks.mu.Lock()
-	defer w.acks.mu.Unlock()
-	return len(w.acks.pending)
+// AwaitPendingAcks waits until n acknowledgements wait for the next frame. Call it while a frame of them is under way.
+func (w *Worker) AwaitPendingAcks(ctx context.Context, n int) {
+	defer w.acks.bell.ring()
+	for {
+		w.acks.mu.Lock()
+		pending := len(w.acks.pending)
+		w.acks.mu.Unlock()
+		if pending >= n || !w.acks.bell.wait(ctx) {
+			return
+		}
+	}
 }
+
+// OnNoRoom sets what the worker calls before it waits for room to fetch. Call it before Run.
+func (w *Worker) OnNoRoom(tell func()) { w.onNoRoom = tell }
 
 // Introduce tells the server what the next heartbeat would tell about the worker.
 func (w *Worker) Introduce(ctx context.Context) {
 	_, _ = call(ctx, w.client, w.client.rpc.worker.Heartbeat, &corvov1.HeartbeatRequest{Worker: w.facts()})
 }
+
+// Stopping is closed by Stop.
+func (w *Worker) Stopping() <-chan struct{} { return w.stopping.Done() }
 
 // Room is how many jobs the worker would fetch now.
 func (w *Worker) Room() int { return w.room() }

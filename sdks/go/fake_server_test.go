@@ -124,9 +124,7 @@ func TestAcknowledgementsOfAFrameThatWasNotTakenGoAgain(t *testing.T) {
 	client := connectToFake(t, func(f *frame) *frameAnswer {
 		switch {
 		case len(f.Acks) == 1 && refused.Load() == 0: // the others gather meanwhile
-			for worker.PendingAcks() < 3 && t.Context().Err() == nil {
-				time.Sleep(time.Millisecond)
-			}
+			worker.AwaitPendingAcks(t.Context(), 3)
 		case len(f.Acks) > 1 && refused.Add(1) == 1:
 			return &frameAnswer{
 				Error: "ack: result_json too large", Outcomes: []corvov1.AckOutcome{corvov1.AckOutcome_ACK_OUTCOME_REFUSED},
@@ -142,9 +140,7 @@ func TestAcknowledgementsOfAFrameThatWasNotTakenGoAgain(t *testing.T) {
 	worker = corvo.NewWorker(client, corvo.WithSignals(false), events.option())
 	corvo.HandleQueue(worker, "q", func(context.Context, *corvo.Job[any]) error { return nil })
 	start(t, worker)
-	for ctx := within(t); events.get(corvo.EventAcked) < 4 && ctx.Err() == nil; {
-		time.Sleep(time.Millisecond)
-	}
+	events.reach(t, corvo.EventAcked, 4)
 	if events.get(corvo.EventAcked) != 4 || refused.Load() < 2 {
 		t.Errorf("%d frames, events %v", refused.Load(), events.of)
 	}

@@ -17,6 +17,7 @@ import (
 
 // counts counts the events of a worker by type.
 type counts struct {
+	changes
 	mu sync.Mutex
 	of map[corvo.WorkerEventType]int
 }
@@ -24,6 +25,7 @@ type counts struct {
 func (c *counts) option() corvo.WorkerOption {
 	c.of = make(map[corvo.WorkerEventType]int)
 	return corvo.WithOnEvent(func(e corvo.WorkerEvent) {
+		defer c.tell()
 		c.mu.Lock()
 		defer c.mu.Unlock()
 		c.of[e.Type]++
@@ -36,8 +38,14 @@ func (c *counts) get(event corvo.WorkerEventType) int {
 	return c.of[event]
 }
 
+// reach waits for at least n events of a type.
+func (c *counts) reach(t *testing.T, event corvo.WorkerEventType, n int) {
+	t.Helper()
+	c.await(t, fmt.Sprint(n, " times ", event), func() bool { return c.get(event) >= n })
+}
+
 // work adds jobs, does them while faults happen, and expects that each was acknowledged exactly once.
-func work(t *testing.T, client *corvo.Client, jobs int, fault func(done func() int64)) {
+func work(t *testing.T, client *corvo.Client, jobs int, fault func(*counts)) {
 	t.Helper()
 	queue := queueName(t)
 	var events counts
@@ -55,10 +63,8 @@ func work(t *testing.T, client *corvo.Client, jobs int, fault func(done func() i
 	added, err := client.EnqueueMany(within(t), list...)
 	must(t, err)
 	stop := start(t, worker)
-	fault(handled.Load)
-	for until := within(t); events.get(corvo.EventAcked) < jobs && until.Err() == nil; {
-		time.Sleep(5 * time.Millisecond)
-	}
+	fault(&events)
+	events.reach(t, corvo.EventAcked, jobs)
 	stop()
 	var ids []string
 	for _, job := range added {
@@ -79,11 +85,9 @@ func work(t *testing.T, client *corvo.Client, jobs int, fault func(done func() i
 func TestAKilledServerLosesAndDoublesNoAcknowledgement(t *testing.T) {
 	server := servertest.Start(t)
 	client := connectTo(t, server.URL)
-	work(t, client, 300, func(done func() int64) {
-		for _, after := range []int64{20, 120} {
-			for done() < after {
-				time.Sleep(time.Millisecond)
-			}
+	work(t, client, 300, func(events *counts) {
+		for _, after := range []int{20, 120} {
+			events.reach(t, corvo.EventStarted, after)
 			server.Kill()
 			server.Start()
 		}
@@ -94,10 +98,8 @@ func TestASilentConnectionLosesAndDoublesNoAcknowledgement(t *testing.T) {
 	proxy := newProxy(t, strings.TrimPrefix(servertest.Shared(t).URL, "http://"))
 	// A slow server must not pass for a silent one twice in a row: the worker would give up its streams.
 	client := connectTo(t, "http://"+proxy.address, corvo.WithPing(200*time.Millisecond, 2*time.Second))
-	work(t, client, 200, func(done func() int64) {
-		for done() < 50 {
-			time.Sleep(time.Millisecond)
-		}
+	work(t, client, 200, func(events *counts) {
+		events.reach(t, corvo.EventStarted, 50)
 		proxy.silence()
 	})
 }

@@ -49,10 +49,11 @@ func TestNothingIsFetchedWhileTooMuchIsUnacknowledged(t *testing.T) {
 			corvo.HandleQueue(worker, "q", func(_ context.Context, job *corvo.Job[any]) error {
 				return job.SetResult(strings.Repeat("x", c.bytes))
 			})
+			worker.OnNoRoom(events.tell)
 			start(t, worker)
 			letThrough := sync.OnceFunc(func() { close(through) })
 			defer letThrough()
-			eventually(t, "the worker stops fetching", func() bool {
+			events.await(t, "the worker stops fetching", func() bool {
 				granted := jobs.taken()
 				started := events.get(corvo.EventStarted)
 				running, _ := worker.InHand()
@@ -64,7 +65,7 @@ func TestNothingIsFetchedWhileTooMuchIsUnacknowledged(t *testing.T) {
 				t.Errorf("%d jobs were fetched without an acknowledgement", granted)
 			}
 			letThrough()
-			eventually(t, "all jobs are acknowledged", func() bool { return events.get(corvo.EventAcked) == c.jobs })
+			events.reach(t, corvo.EventAcked, c.jobs)
 		})
 	}
 }
@@ -84,6 +85,8 @@ func TestPrefetchedJobsWaitForASlot(t *testing.T) {
 		<-finish
 		return nil
 	})
+	var full changes
+	worker.OnNoRoom(full.tell)
 	start(t, worker)
 	defer close(finish)
 	expect := func(count int32) {
@@ -91,7 +94,7 @@ func TestPrefetchedJobsWaitForASlot(t *testing.T) {
 		if got := receive(t, asked); got != count {
 			t.Fatalf("it asks for %d jobs, not %d", got, count)
 		}
-		eventually(t, "2 jobs run and 3 wait", func() bool {
+		full.await(t, "2 jobs run and 3 wait", func() bool {
 			running, waiting := worker.InHand()
 			return running == 2 && waiting == 3
 		})

@@ -61,9 +61,8 @@ func TestProbesAndMetricsAreServedWhileAWorkerRuns(t *testing.T) {
 		return nil
 	})
 	stop := start(t, worker)
-	eventually(t, "one job is done", func() bool {
-		return events.get(corvo.EventAcked) == 1 && events.get(corvo.EventStarted) == 3
-	})
+	events.reach(t, corvo.EventAcked, 1)
+	events.reach(t, corvo.EventStarted, 3)
 	expectProbe(t, address, "/livez", http.StatusOK)
 	expectProbe(t, address, "/readyz", http.StatusOK)
 	expectProbe(t, address, "/metrics", http.StatusOK,
@@ -83,7 +82,7 @@ func TestAWorkerWithoutAServerIsAliveButNotReady(t *testing.T) {
 		corvo.WithSignals(false), corvo.WithHealth(address), events.option())
 	corvo.HandleQueue(worker, "q", func(context.Context, *corvo.Job[any]) error { return nil })
 	start(t, worker)
-	eventually(t, "the server is missed", func() bool { return events.get(corvo.EventConnectionLost) > 0 })
+	events.reach(t, corvo.EventConnectionLost, 1)
 	expectProbe(t, address, "/livez", http.StatusOK)
 	expectProbe(t, address, "/readyz", http.StatusServiceUnavailable)
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -11,7 +12,16 @@ import (
 	"corvo.dev/corvo/internal/servertest"
 )
 
-func TestMain(m *testing.M) { servertest.Main(m) }
+// program runs instead of the tests in a process that a test has started.
+var program func()
+
+func TestMain(m *testing.M) {
+	if program != nil {
+		program()
+		return
+	}
+	servertest.Main(m)
+}
 
 // connect returns a client of the shared server, and a queue of the test's own.
 func connect(t *testing.T, options ...corvo.ClientOption) (*corvo.Client, string) {
@@ -73,11 +83,36 @@ func within(t *testing.T) context.Context {
 	return ctx
 }
 
-// eventually waits for a state about which the worker has no event.
-func eventually(t *testing.T, what string, holds func() bool) {
+// changes lets a test wait for a state without looking at the clock: whatever can change that state calls tell.
+type changes struct {
+	mu   sync.Mutex
+	next chan struct{}
+}
+
+func (c *changes) tell() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.next != nil {
+		close(c.next)
+		c.next = nil
+	}
+}
+
+func (c *changes) await(t *testing.T, what string, holds func() bool) {
 	t.Helper()
-	for ctx := within(t); !holds(); time.Sleep(time.Millisecond) {
-		if ctx.Err() != nil {
+	for ctx := within(t); ; {
+		c.mu.Lock()
+		if c.next == nil {
+			c.next = make(chan struct{})
+		}
+		next := c.next
+		c.mu.Unlock()
+		if holds() {
+			return
+		}
+		select {
+		case <-next:
+		case <-ctx.Done():
 			t.Fatal("timed out: ", what)
 		}
 	}

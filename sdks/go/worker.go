@@ -50,6 +50,7 @@ type Worker struct {
 	acks     *ackSender
 	health   *health
 	values   context.Context // of the handlers: the values of Run's context
+	onNoRoom func()          // for tests: the worker is about to wait for room
 
 	mu      sync.Mutex
 	ran     bool
@@ -171,12 +172,12 @@ func (w *Worker) stopOnSignal() {
 	signals := make(chan os.Signal, 1)
 	signal.Notify(signals, os.Interrupt, syscall.SIGTERM)
 	w.task(func() {
-		defer signal.Stop(signals) // a second one ends the process
 		select {
 		case <-signals:
-			w.Stop()
 		case <-w.over.Done():
 		}
+		signal.Stop(signals) // a second one ends the process
+		w.Stop()
 	})
 }
 
@@ -194,6 +195,9 @@ func (w *Worker) fetch(ctx context.Context) error {
 	for failures := 0; w.stopping.Err() == nil; {
 		room := w.gatheredRoom(answered, backlog)
 		if room <= 0 {
+			if w.onNoRoom != nil {
+				w.onNoRoom()
+			}
 			w.bell.wait(w.stopping)
 			continue
 		}

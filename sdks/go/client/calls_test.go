@@ -192,13 +192,9 @@ func TestEachCall(t *testing.T) {
 		}
 		request := client.BulkRequest{Action: "cancel", Filter: &client.SearchFilter{Queue: "bulk"}, Async: true}
 		id := must[*client.BulkResult](t)(c.Bulk(request)).BulkOperationID
-		for {
-			task, err := c.BulkStatus(id)
-			done(t, err)
-			if task.Status == "completed" {
-				break
-			}
-			time.Sleep(5 * time.Millisecond)
+		awaitEnd(t, second)
+		if task, err := c.BulkStatus(id); err != nil || task.Status != "completed" {
+			t.Fatal(task, err)
 		}
 		state(t, second, "cancelled")
 	})
@@ -238,14 +234,8 @@ func TestWorkerThatIsStopped(t *testing.T) {
 	w := client.NewWorker(client.WorkerConfig{URL: url, Queues: []string{"failing", "nobody"}, WorkerID: "w7"})
 	w.Register("failing", func(client.FetchedJob, *client.JobContext) error { return errors.New("no") })
 	go func() {
-		for _, want := range []struct{ id, state string }{{failing, "dead"}, {nobody, "completed"}} {
-			for {
-				if job, err := c.GetJob(want.id); err != nil || job.State == want.state {
-					break
-				}
-				time.Sleep(5 * time.Millisecond)
-			}
-		}
+		awaitEnd(t, failing)
+		awaitEnd(t, nobody)
 		w.Stop()
 	}()
 	done(t, w.Start(context.Background()))

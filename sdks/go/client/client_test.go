@@ -11,12 +11,27 @@ import (
 	"testing"
 	"time"
 
+	"corvo.dev/corvo"
 	"corvo.dev/corvo/client"
 	"corvo.dev/corvo/internal/servertest"
 	"corvo.dev/corvo/worker"
 )
 
 func TestMain(m *testing.M) { servertest.Main(m) }
+
+// awaitEnd waits for the end of a job on the shared server. The API of v0.3 has no call for that.
+func awaitEnd(t *testing.T, id string) {
+	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+	defer cancel()
+	c, err := corvo.Connect()
+	if err == nil {
+		defer c.Close()
+		_, err = c.Finished(ctx, id)
+	}
+	if err != nil {
+		t.Error(err)
+	}
+}
 
 // The worker of the usage guide, with the address of the test's server.
 func TestGuideWorker(t *testing.T) {
@@ -27,20 +42,13 @@ func TestGuideWorker(t *testing.T) {
 		t.Fatal(err)
 	}
 	go func() {
-		for {
-			job, err := c.GetJob(added.JobID)
-			if err != nil {
-				t.Error(err)
-			}
-			if err != nil || job.State == "completed" {
-				if err == nil && (job.Priority != 1 || string(job.Progress) != `{"current":1,"message":"processing","total":10}`) {
-					t.Errorf("%+v", job)
-				}
-				_ = syscall.Kill(os.Getpid(), syscall.SIGTERM)
-				return
-			}
-			time.Sleep(10 * time.Millisecond)
+		awaitEnd(t, added.JobID)
+		job, err := c.GetJob(added.JobID)
+		if err != nil || job.State != "completed" || job.Priority != 1 ||
+			string(job.Progress) != `{"current":1,"message":"processing","total":10}` {
+			t.Errorf("%+v %v", job, err)
 		}
+		_ = syscall.Kill(os.Getpid(), syscall.SIGTERM)
 	}()
 
 	w := client.NewWorker(client.WorkerConfig{
