@@ -57,7 +57,7 @@ const slow = [
   "server/test/{restore-again,search,single-sign-on,webhooks,workers}.test.ts",
   "server/test/{bulk-namespaces,caller-limits,codeq-keys,live-leaders,restore-warnings,revocations,schedules}.test.ts",
   "server/test/{access-changes,sessions,tls,webhook-namespaces,wrong-credentials}.test.ts",
-  "tools/{bench-programs,demo,start,protogen/breaking,protogen/openapi/openapi}.test.ts",
+  "tools/{bench-programs,demo,release,start,protogen/breaking,protogen/openapi/openapi}.test.ts",
 ];
 
 const never = [

@@ -1,7 +1,8 @@
 // Checks proto/: `node tools/lint-proto.mjs`. Style and comments (buf lint), layout (buf format), and compatibility
-// with clients of Corvo v0.3 (buf breaking against proto/baseline/corvo-v0.3.binpb).
+// with clients of Corvo v0.3 and of the newest release (buf breaking against the images in proto/baseline).
 import { spawnSync } from "node:child_process";
 import { fileURLToPath } from "node:url";
+import { releasedApi } from "./release-steps.mjs";
 
 const root = fileURLToPath(new URL("..", import.meta.url));
 const buf = fileURLToPath(new URL("../node_modules/.bin/buf", import.meta.url));
@@ -13,6 +14,10 @@ const checks = [
     args: ["breaking", "proto", "--against", "proto/baseline/corvo-v0.3.binpb"],
     help: "clients of Corvo v0.3 would break; take a new field number instead",
   },
+  {
+    args: ["breaking", "proto", "--against", releasedApi],
+    help: "clients of the newest release would break; add a new field or method instead",
+  },
 ];
 
 let failed = false;
@@ -22,5 +27,5 @@ for (const { args, help } of checks) {
   failed = true;
   console.error(`buf ${args.join(" ")}: ${help}\n${error?.message ?? ""}${stdout}${stderr}`);
 }
-if (!failed) console.log("proto: lint, format and compatibility with v0.3 are fine");
+if (!failed) console.log("proto: lint, format and compatibility with v0.3 and the newest release are fine");
 process.exit(failed ? 1 : 0);

@@ -32,13 +32,13 @@ function pythonComponents() {
   return [...needed.matchAll(/"([\w-]+)>=([\d.]+)/g)].map(([, name, oldest]) => component("pypi", name, oldest));
 }
 
-/** Both modules in one archive, at the same places as here. For a registry, tag the repository `sdks/go/v…` and `gen/v…`. */
+/** The modules in one archive, at the same places as here. `go get` needs the tags of `npm run release` instead. */
 export async function packGo(folder) {
   if (findGo() === undefined) throw new Error("packing the Go SDK needs Go: install it from https://go.dev/dl/");
   await staged(async (stage) => {
     const top = join(stage, goArchive);
     const filter = (path) => !path.endsWith(".test.ts");
-    for (const path of ["sdks/go", "gen/go", "gen/go.mod", "gen/go.sum", "LICENSE"])
+    for (const path of ["sdks/go", "gen/go", "gen/go.mod", "gen/go.sum", "gen/LICENSE", "LICENSE"])
       cpSync(join(root, path), join(top, path), { recursive: true, filter });
     writeJson(join(top, "sbom.cdx.json"), contentsOf({ name: "corvo.dev/corvo", version }, goComponents()));
     await run("tar", ["-czf", join(folder, `${goArchive}.tar.gz`), "-C", stage, goArchive]);

@@ -70,7 +70,7 @@ await server.stop();
 }
 
 /** What stands under "First job" after "In an empty folder". */
-async function followReadme(sdk, cwd, packages, env) {
+export async function followReadme(sdk, cwd, packages, env) {
   const readme = readFileSync(join(root, "sdks", sdk, "README.md"), "utf8");
   const part = (pattern) => {
     const found = pattern.exec(readme);

@@ -1,7 +1,11 @@
 import { spawn, spawnSync } from "node:child_process";
+import { mkdirSync, mkdtempSync, readdirSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { expect, it } from "vitest";
 import { smallFilesEnv } from "../../server/test/small-files.js";
+import { TestServer } from "../typescript/src/testing/server.js";
 
 const root = fileURLToPath(new URL("../..", import.meta.url));
 
@@ -30,5 +34,28 @@ it.skipIf(skipped)(
 it.skipIf(skipped)(
   "the Go SDK's OpenTelemetry module passes its tests",
   () => go("sdks/go/corvootel", "test", "./..."),
+  900_000,
+);
+
+it.skipIf(skipped)(
+  "the packed modules do the first job of the README in an empty folder",
+  async () => {
+    const { packGo } = await import(`${root}tools/pack-others.mjs`);
+    const { followReadme } = await import(`${root}tools/pack-try.mjs`);
+    const packages = mkdtempSync(join(tmpdir(), "corvo-go-package-"));
+    const empty = join(packages, "empty");
+    const server = await TestServer.start();
+    try {
+      await packGo(packages);
+      mkdirSync(empty);
+      await followReadme("go", empty, packages, { ...process.env, CORVO_SERVER: server.url });
+      expect(readdirSync(join(empty, "corvo"), { recursive: true })).toEqual(
+        expect.arrayContaining(["sbom.cdx.json", "gen/LICENSE", "sdks/go/LICENSE", "sdks/go/corvootel/LICENSE"]),
+      );
+    } finally {
+      await server.end();
+      rmSync(packages, { recursive: true, force: true });
+    }
+  },
   900_000,
 );

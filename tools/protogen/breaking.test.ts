@@ -30,13 +30,13 @@ const workerOf = (image: FileDescriptorSet) =>
   image.file.find((file) => file.name === "corvo/v1/worker.proto")?.messageType as DescriptorProto[];
 
 /** The current protos, modified in memory. Returns the result of buf. */
-function complaints(change: (messages: DescriptorProto[]) => void): string {
+function complaints(change: (messages: DescriptorProto[]) => void, against = baseline): string {
   const path = join(temporary, "now.binpb");
   expect(buf("build", "proto", "-o", path).status).toBe(0);
   const image = fromBinary(FileDescriptorSetSchema, readFileSync(path));
   change(workerOf(image));
   writeFileSync(path, toBinary(FileDescriptorSetSchema, image));
-  return buf("breaking", path, "--against", baseline).output;
+  return buf("breaking", path, "--against", against).output;
 }
 
 test("the protos as they are break no client of v0.3", () => {
@@ -72,4 +72,13 @@ test("another name or type of a field fails", () => {
     jobId(messages).type = FieldDescriptorProto_Type.BYTES;
   });
   expect(typed).toContain('Field "1" with name "job_id" on message "AckRequest" changed type from "string" to "bytes"');
+});
+
+test("a field that v0.3 did not have is guarded by the image of the newest release", () => {
+  const change = (messages: DescriptorProto[]) => {
+    const { field } = messages.find((message) => message.name === "AckRequest") as DescriptorProto;
+    for (const one of field) if (one.name === "fence") one.number += 50_000;
+  };
+  expect(complaints(change)).toBe("");
+  expect(complaints(change, "proto/baseline/released.binpb")).toMatch(/"fence" on message "AckRequest" was deleted/);
 });
