@@ -23,6 +23,9 @@ func (c *Client) OnlyEventsWake(linger time.Duration, foreign int) {
 	c.waiters.withEvents, c.waiters.watchLinger, c.waiters.foreignEventsMax = readPace{least: time.Hour}, linger, foreign
 }
 
+// NeverPoll keeps Finished from reading a job by the clock while it has no stream.
+func (c *Client) NeverPoll() { c.waiters.withoutEvents = readPace{least: time.Hour} }
+
 // AwaitPendingAcks waits until n acknowledgements wait for the next frame. Call it while a frame of them is under way.
 func (w *Worker) AwaitPendingAcks(ctx context.Context, n int) {
 	defer w.acks.bell.ring()

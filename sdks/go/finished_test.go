@@ -152,6 +152,7 @@ func TestCallsShareOneStream(t *testing.T) {
 func TestAnEndBetweenTheFirstReadAndTheStreamIsSeen(t *testing.T) {
 	other, queue := connect(t)
 	client, seen := spied(t, servertest.Shared(t).URL)
+	client.NeverPoll()
 	id := addJob(t, other, queue)
 	seen.before = func(method string) *http.Response {
 		if method == "ListEvents" {

@@ -41,10 +41,10 @@ type waiter struct {
 // tells when to read. Its filter cannot be changed, so it names types and no jobs.
 type jobWaiters struct {
 	client *Client
-	// The constants of these names, which tests change.
-	withEvents       readPace
-	foreignEventsMax int
-	watchLinger      time.Duration
+	// The package has the values of these fields; tests set others.
+	withEvents, withoutEvents readPace
+	foreignEventsMax          int
+	watchLinger               time.Duration
 
 	mu     sync.Mutex
 	byJob  map[string]map[*waiter]struct{}
@@ -56,7 +56,7 @@ type jobWaiters struct {
 func newJobWaiters(c *Client) *jobWaiters {
 	return &jobWaiters{
 		client: c, byJob: make(map[string]map[*waiter]struct{}),
-		withEvents: withEvents, foreignEventsMax: foreignEventsMax, watchLinger: watchLinger,
+		withEvents: withEvents, withoutEvents: withoutEvents, foreignEventsMax: foreignEventsMax, watchLinger: watchLinger,
 	}
 }
 
@@ -103,7 +103,7 @@ func (ws *jobWaiters) sleep(ctx context.Context, w *waiter, job *JobInfo) error 
 		watching, ws.stop = context.WithCancel(ws.client.life)
 		go ws.watch(watching)
 	}
-	pace := withoutEvents
+	pace := ws.withoutEvents
 	if job != nil {
 		w.queue = job.Queue
 		if ws.live {
