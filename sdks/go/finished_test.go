@@ -57,8 +57,8 @@ func spied(t *testing.T, url string) (*corvo.Client, *spy) {
 	return client, s
 }
 
-// asleep waits until the only waiter has read its job before and after the start of the stream. It returns the stream's end.
-func (s *spy) asleep(t *testing.T) <-chan struct{} {
+// waiting returns when the only waiter has read its job before and after the start of the stream. It returns the stream's end.
+func (s *spy) waiting(t *testing.T) <-chan struct{} {
 	t.Helper()
 	receive(t, s.reads)
 	receive(t, s.reads)
@@ -170,7 +170,7 @@ func TestAWaiterThatLeavesDisturbsNoOtherAndTheLastEndsTheStream(t *testing.T) {
 	id := addJob(t, other, queue)
 	ctx, leave := context.WithCancel(within(t))
 	first := awaitJob(ctx, client, id)
-	streamEnd := seen.asleep(t)
+	streamEnd := seen.waiting(t)
 	second := awaitJob(within(t), client, id)
 	receive(t, seen.reads)
 	leave()
@@ -198,7 +198,7 @@ func TestWhatEndsAWait(t *testing.T) {
 			queue := queueName(t)
 			id := addJob(t, other, queue)
 			ended := awaitJob(within(t), client, id)
-			seen.asleep(t)
+			seen.waiting(t)
 			must(t, c.do(client, queue, id))
 			if err := receive(t, ended); !errors.Is(err, c.wanted) {
 				t.Error(err)
@@ -212,7 +212,7 @@ func TestAWaitOutlastsARestart(t *testing.T) {
 	client, seen := spied(t, server.URL)
 	id := addJob(t, client, "q")
 	ended := awaitJob(within(t), client, id)
-	seen.asleep(t)
+	seen.waiting(t)
 	server.Kill()
 	server.Start()
 	cancelJob(t, client, id)
@@ -225,7 +225,7 @@ func TestInABusyNamespaceAWaiterReadsInsteadOfListening(t *testing.T) {
 	client.OnlyEventsWake(time.Hour, 10)
 	id := addJob(t, other, queue+"-awaited")
 	ended := awaitJob(within(t), client, id)
-	streamEnd := seen.asleep(t)
+	streamEnd := seen.waiting(t)
 	var jobs []corvo.NewJob
 	for n := range 100 {
 		jobs = append(jobs, corvo.Add(corvo.To(queue, n)))

@@ -174,7 +174,7 @@ func (ws *jobWaiters) setLive(watching context.Context, live bool) {
 	}
 }
 
-// wakeFor reports whether an event concerns anybody, and how many jobs are awaited.
+// wakeFor reports whether an event concerns a waiter, and how many jobs are awaited.
 func (ws *jobWaiters) wakeFor(event Event) (woke bool, jobs int) {
 	ws.mu.Lock()
 	defer ws.mu.Unlock()
