@@ -193,10 +193,14 @@ func call[Request, Response any](
 	var answer *Response
 	err := c.repeat(ctx, func(ctx context.Context) error {
 		got, err := m(ctx, connect.NewRequest(request))
-		if err == nil {
-			answer = got.Msg
+		if err != nil {
+			return err
 		}
-		return err
+		if lacksJobs(request, got.Msg) {
+			return connect.NewError(connect.CodeUnavailable, errors.New("the response is empty"))
+		}
+		answer = got.Msg
+		return nil
 	})
 	return answer, err
 }

@@ -201,6 +201,17 @@ func requestIDOf(options []CallOption) string {
 // partID is the request ID of a part of a call: the same if the call is repeated.
 func partID(requestID, part string) RequestIDOption { return RequestIDOption(requestID + "/" + part) }
 
+// lacksJobs reports whether a response to an enqueue names no job. A proxy has lost its body: no bytes are a valid message.
+func lacksJobs(request, response any) bool {
+	switch r := request.(type) {
+	case *corvov1.EnqueueRequest:
+		return !r.ValidateOnly && response.(*corvov1.EnqueueResponse).JobId == ""
+	case *corvov1.EnqueueBatchRequest:
+		return !r.ValidateOnly && len(response.(*corvov1.EnqueueBatchResponse).JobIds) == 0
+	}
+	return false
+}
+
 func enqueuedOf(answer *corvov1.EnqueueBatchResponse) []Enqueued {
 	return enqueuedIDs(answer.JobIds, answer.Outcomes)
 }
