@@ -16,18 +16,23 @@ const rare = head.subarray(1);
 /** Buffer's method works on any bytes. Making a Buffer of them would take as long as the search. */
 const indexOfRare = (buf: Uint8Array, from: number): number => Buffer.prototype.indexOf.call(buf, rare, from);
 
+/** A search for each of so many bytes costs about as much as decoding. Real contexts are further apart. */
+const bytesPerMiss = 64;
+
 /**
  * The next item from `from` on with a trace context. -1: none. Nothing is decoded, so a frame without one costs a scan
- * of its bytes. In rare cases it returns an item that contains the same bytes elsewhere.
+ * of its bytes. In rare cases it returns an item that contains the same bytes elsewhere, or many similar ones.
  */
 export function nextCarrier({ buf, starts, ends, count }: Items, from: number, sampledOnly: boolean): number {
   if (from >= count) return -1;
   let item = from;
-  for (let at = indexOfRare(buf, starts[from]); at >= 0; at = indexOfRare(buf, at + 1)) {
-    if (buf[at - 1] !== head[0] || (sampledOnly && !hasSampledFlag(buf, at + rare.length))) continue;
+  let misses = 0;
+  for (let at = indexOfRare(buf, starts[from]); at >= 0; at = indexOfRare(buf, Math.max(at + 1, starts[item]))) {
     while (item < count && ends[item] <= at) item++;
     if (item === count) return -1;
-    if (starts[item] <= at) return item;
+    if (at < starts[item]) continue;
+    if (buf[at - 1] === head[0] && (!sampledOnly || hasSampledFlag(buf, at + rare.length))) return item;
+    if (++misses > 8 + (at - starts[from]) / bytesPerMiss) return item;
   }
   return -1;
 }

@@ -177,3 +177,19 @@ it("a job with a text that resembles the field of a trace context is logged unha
   const { jobs } = logged(traced("1").spans, frameOf({ enqueues }));
   expect(jobs).toMatchObject(enqueues.map((job) => ({ ...job, traceparent: expect.stringMatching(/^00-.{49}-01$/) })));
 });
+
+it.each(["ack", "job"])("bytes in the %s that resemble a trace context do not cost a search each", (where) => {
+  const similar = "\b7".repeat(100_000);
+  const enqueues = [
+    { queue: "a", uniqueKey: where === "job" ? similar : "" },
+    { queue: "b", traceparent },
+  ];
+  const { spans, ended } = traced("0");
+  // One frame after the other is one frame, with the acks between its jobs.
+  const parts = [{ enqueues: [enqueues[0]] }, { acks: [{ jobId: where === "ack" ? similar : "" }] }];
+  const request = Buffer.concat([...parts, { enqueues: [enqueues[1]] }].map(frameOf));
+  const searches = vi.spyOn(Buffer.prototype, "indexOf");
+  logged(spans, request).frame.refused("internal");
+  expect(searches.mock.calls.length).toBeLessThan(20);
+  expect(ended.map((span) => attributeOf(span, "corvo.queue"))).toEqual(["b"]);
+});
