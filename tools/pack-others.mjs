@@ -1,6 +1,6 @@
 // Packages of the SDKs for Python and Go.
 import { execFileSync } from "node:child_process";
-import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { cpSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { prepare as preparePython } from "../sdks/python/environment.mjs";
@@ -16,7 +16,11 @@ export async function packPython(folder) {
   requirePython("packing the Python SDK");
   const python = await preparePython();
   await staged(async (stage) => {
-    const filter = (path) => !/__pycache__|\.pytest_cache/.test(path);
+    // Files that git ignores, such as logs or secrets, must not be published.
+    const filter = (path) =>
+      statSync(path).isDirectory()
+        ? !/\/(__pycache__|\.[^/]+)$/.test(path)
+        : /(\.(pyi?|toml|md|txt|typed)|LICENSE)$/.test(path);
     cpSync(join(root, "sdks/python"), stage, { recursive: true, dereference: true, filter });
     writeJson(join(stage, "sbom.cdx.json"), contentsOf({ name: "corvo-sdk", version }, pythonComponents()));
     const project = join(stage, "pyproject.toml");

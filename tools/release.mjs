@@ -10,7 +10,7 @@ import { readJson } from "./sbom.mjs";
 const help = `Publishes a version: writes it everywhere, records its API for \`npm run lint\`, packs and tries the packages, commits, tags,
 uploads to npm and PyPI, and pushes the commit with the tags of the Go modules.
 
-Without --publish it is a dry run: it packs the checkout as it is, and prints the commands. It changes and sends nothing.
+Without --publish it is a dry run: it builds and packs the checkout as it is, and prints the commands. It commits, tags and uploads nothing.
 
 Usage: npm run release -- [flags]
 
