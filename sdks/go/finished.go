@@ -8,20 +8,18 @@ import "context"
 func (c *Client) Finished(ctx context.Context, id string) (*JobInfo, error) {
 	w := c.waiters.add(id) // before the first read, so that no end falls between the two
 	defer c.waiters.remove(w)
-	job, err := c.Job(ctx, id)
-	if err != nil {
-		return nil, err
-	}
-	for job == nil || !job.State.Ended() {
+	for {
+		job, err := c.Job(ctx, id)
+		if err != nil && !isPassing(err) { // a server that is away comes back
+			return nil, err
+		}
+		if job != nil && job.State.Ended() {
+			return job, nil
+		}
 		if err := c.waiters.sleep(ctx, w, job); err != nil {
 			return nil, err
 		}
-		// A server that is away comes back.
-		if job, err = c.Job(ctx, id); err != nil && !isPassing(err) {
-			return nil, err
-		}
 	}
-	return job, nil
 }
 
 // Call adds a job, waits for its end and reads its result into the value that result points to; nil: the result is not

@@ -265,3 +265,27 @@ func TestCallTellsWhyAJobWasCancelled(t *testing.T) {
 		t.Error(err)
 	}
 }
+
+// awayAtFirstRead is a transport on which the first read of a job gets no answer.
+type awayAtFirstRead struct {
+	http.Transport
+	reads atomic.Int32
+}
+
+func (a *awayAtFirstRead) RoundTrip(request *http.Request) (*http.Response, error) {
+	if path.Base(request.URL.Path) == "GetJob" && a.reads.Add(1) == 1 {
+		return nil, io.ErrUnexpectedEOF
+	}
+	return a.Transport.RoundTrip(request)
+}
+
+func TestFinishedOutlastsAnOutageAtItsFirstRead(t *testing.T) {
+	client, queue := connect(t, corvo.WithTransport(new(awayAtFirstRead)), corvo.WithTries(1))
+	added, err := client.Enqueue(within(t), corvo.To(queue, 1))
+	must(t, err)
+	_, err = client.Cancel(within(t), added.ID)
+	must(t, err)
+	if job, err := client.Finished(within(t), added.ID); err != nil || job.State != corvo.StateCancelled {
+		t.Fatal(job, err)
+	}
+}

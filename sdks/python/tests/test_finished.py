@@ -173,3 +173,9 @@ async def test_exhaustion_without_a_detail_is_a_broken_connection() -> None:
             with pytest.raises(corvo.UnavailableError) as raised:
                 await client.enqueue("q", 1)
     assert raised.value.outcome_unknown
+
+
+async def test_a_server_that_is_away_from_the_start_ends_the_wait_by_its_timeout() -> None:
+    async with corvo.connect("http://127.0.0.1:1", tries=1) as client:
+        with pytest.raises(corvo.CallTimeoutError, match="no server has answered"):
+            await client.finished("job_1", timeout=0.05)

@@ -90,7 +90,7 @@ export class CorvoClient extends JobCalls {
   /**
    * Resolves when a job has ended, with everything about it: look at `state` (`completed`, `dead` or `cancelled`), `result` and `errors`.
    * Rejects with reason `NOT_FOUND` when there is no such job, or none any more, and `CANCELLED` when the signal fires or the client is
-   * closed. All who wait on one client share one stream of events.
+   * closed. It outlasts outages of the server. All who wait on one client share one stream of events.
    */
   finished(id: string, options: { signal?: AbortSignal } = {}): Promise<JobInfo> {
     this.waiters ??= new JobWaiters(this, this.life.signal);

@@ -161,6 +161,15 @@ describe("the stream that waiters share", () => {
     expect(await waiting).toMatchObject({ state: "cancelled" });
   });
 
+  test("a call whose job was added does not fail if the server is away at the first read", async () => {
+    const { client, other } = await started();
+    vi.spyOn(client, "job").mockImplementationOnce(async (id) => {
+      await other.cancel(id);
+      throw new CorvoError("away", { code: "unavailable", reason: "UNAVAILABLE" });
+    });
+    await expect(client.call("q", 1)).rejects.toMatchObject({ reason: "JOB_FAILED" });
+  });
+
   test("ends with the client, and so do its waiters", async () => {
     const { client, streams, reads } = await started();
     withoutTimers();

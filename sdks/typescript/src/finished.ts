@@ -67,7 +67,8 @@ export class JobWaiters {
     const waiter = this.add(id);
     signal?.addEventListener("abort", waiter.wake);
     try {
-      for (let job: JobInfo | undefined = await this.client.job(id, { signal }); ; job = await this.look(id, signal)) {
+      for (;;) {
+        const job = await this.look(id, signal);
         if (job && endStates.has(job.state)) return job;
         this.checkOpen(signal);
         if (job) waiter.queue = job.queue;

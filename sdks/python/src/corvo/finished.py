@@ -60,6 +60,17 @@ class _Waiter:
                 await self.woken.wait()
 
 
+async def _read(connection: Connection, job_id: str, until: float) -> JobInfo | None:
+    """None: no answer for now. A server that is away comes back; what it refuses, it would refuse again."""
+    longest = min(connection.timeout, max(1.0, until - time.monotonic()))
+    try:
+        return await JobCalls(replace(connection, timeout=longest)).job(job_id)
+    except CorvoError as error:
+        if passing(error):
+            return None
+        raise
+
+
 class Endings:
     """Who waits for which job. Threads and event loops can share it."""
 
@@ -79,22 +90,19 @@ class Endings:
         with self._lock:  # before the first read, so that no end falls between the two
             self._waiters.setdefault(job_id, set()).add(waiter)
         try:
-            job = await JobCalls(connection).job(job_id)
-            while job.state not in FINAL:
+            while True:
+                job = await _read(connection, job_id, until)
+                if job and job.state in FINAL:
+                    return job
                 left = until - time.monotonic()
                 if left <= 0:
-                    raise error_of(f"job {job_id} is still {job.state}", reason="TIMEOUT", code="deadline_exceeded")
-                waiter.queue = job.queue
+                    message = f"job {job_id} is still {job.state}" if job else f"no server has answered about {job_id}"
+                    raise error_of(message, reason="TIMEOUT", code="deadline_exceeded")
+                if job:
+                    waiter.queue = job.queue
                 self._start()
                 await waiter.sleep(min(left, self._interval()))
                 waiter.woken.clear()
-                longest = min(connection.timeout, max(1.0, until - time.monotonic()))
-                try:
-                    job = await JobCalls(replace(connection, timeout=longest)).job(job_id)
-                except CorvoError as error:
-                    if not passing(error):
-                        raise
-            return job
         finally:
             with self._lock:
                 self._waiters[job_id].discard(waiter)
