@@ -118,6 +118,10 @@ function print(session: Session, answer: string, cluster: ClusterStatus): void {
     { title: "VERSION", value: ({ version }: Node) => version || "-", spare: true as const },
   ];
   printTable(session, columns, nodes);
+  if (nodes.some(({ voter }) => !voter))
+    session.line(
+      "A new node votes when it has caught up and the number of voters stays odd: a fourth waits for a fifth.",
+    );
   if (cluster.engine_level === undefined) return;
   session.line("");
   session.line(levelLine(cluster.engine_level, nodes));
