@@ -9,7 +9,6 @@ import (
 	"net"
 	"net/http"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 )
@@ -22,15 +21,12 @@ type health struct {
 	mu      sync.Mutex
 	answer  time.Time
 	started time.Time
-	events  map[eventKey]int64
+	events  map[WorkerEventType]int64
 }
 
-type eventKey struct {
-	queue string
-	event WorkerEventType
+func newHealth() *health {
+	return &health{started: time.Now(), events: make(map[WorkerEventType]int64)}
 }
-
-func newHealth() *health { return &health{started: time.Now(), events: make(map[eventKey]int64)} }
 
 // heard notes an answer of the server.
 func (h *health) heard() {
@@ -52,13 +48,9 @@ func (h *health) isReady() bool {
 }
 
 func (h *health) count(event WorkerEvent) {
-	key := eventKey{event: event.Type}
-	if event.Job != nil {
-		key.queue = event.Job.Queue
-	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	h.events[key]++
+	h.events[event.Type]++
 }
 
 // serveHealth serves /livez, /readyz and /metrics until Run is over.
@@ -105,13 +97,7 @@ func (w *Worker) writeMetrics(out io.Writer) {
 	w.health.mu.Lock()
 	events := maps.Clone(w.health.events)
 	w.health.mu.Unlock()
-	keys := slices.SortedFunc(maps.Keys(events), func(a, b eventKey) int {
-		if a.queue != b.queue {
-			return strings.Compare(a.queue, b.queue)
-		}
-		return strings.Compare(string(a.event), string(b.event))
-	})
-	for _, key := range keys {
-		fmt.Fprintf(out, "corvo_worker_events_total{queue=%q,event=%q} %d\n", key.queue, key.event, events[key])
+	for _, event := range slices.Sorted(maps.Keys(events)) {
+		fmt.Fprintf(out, "corvo_worker_events_total{event=%q} %d\n", event, events[event])
 	}
 }

@@ -67,8 +67,8 @@ func TestProbesAndMetricsAreServedWhileAWorkerRuns(t *testing.T) {
 	expectProbe(t, address, "/readyz", http.StatusOK)
 	expectProbe(t, address, "/metrics", http.StatusOK,
 		"corvo_worker_running 2", "corvo_worker_waiting 1", "corvo_worker_slots 2",
-		`corvo_worker_events_total{queue="`+queue+`",event="started"} 3`,
-		`corvo_worker_events_total{queue="`+queue+`",event="acked"} 1`)
+		`corvo_worker_events_total{event="started"} 3`,
+		`corvo_worker_events_total{event="acked"} 1`)
 	expectProbe(t, address, "/", http.StatusNotFound)
 	close(finish)
 	stop()

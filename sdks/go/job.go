@@ -111,11 +111,25 @@ func (d *Delivery) Result() json.RawMessage {
 	return rawJSON(d.result)
 }
 
-// Checkpoint stores where the job is, for [Delivery.LastCheckpoint] of the next attempt: a value whose JSON is an object,
-// at most 256 KiB. It fails with [LeaseLost] if the job is no longer this worker's. After [Shutdown], a handler has 2 s to
+// Checkpoint stores where the job is, for [Delivery.LastCheckpoint] of the next attempt: any value, at most 256 KiB as
+// JSON. It fails with [LeaseLost] if the job is no longer this worker's. After [Shutdown], a handler has 2 s to
 // store a last one, with the same context.
 func (d *Delivery) Checkpoint(ctx context.Context, checkpoint any) error {
-	_, err := d.beat(ctx, Beat{Checkpoint: checkpoint})
+	text, err := jsonText("checkpoint", checkpoint)
+	if err != nil {
+		return err
+	}
+	if text == "" {
+		text = "null"
+	}
+	if isObject(text) { // a heartbeat, which also renews the lease, takes nothing else
+		_, err = d.beat(ctx, Beat{Checkpoint: json.RawMessage(text)})
+		return err
+	}
+	_, err = d.Step(ctx, Step{Checkpoint: json.RawMessage(text), Keep: true})
+	if errors.Is(err, StaleFence) || errors.Is(err, WrongState) || errors.Is(err, NotFound) {
+		return leaseLost()
+	}
 	return err
 }
 

@@ -256,10 +256,10 @@ func (c *Client) Heartbeat(ctx context.Context, jobs map[string]Beat) (map[strin
 	for id, beat := range jobs {
 		update := &corvov1.HeartbeatJobUpdate{Fence: beat.Fence, Usage: beat.Usage.wire()}
 		var err error
-		if update.ProgressJson, err = jsonText("progress", beat.Progress); err != nil {
+		if update.ProgressJson, err = objectText("progress", beat.Progress); err != nil {
 			return nil, err
 		}
-		if update.CheckpointJson, err = jsonText("checkpoint", beat.Checkpoint); err != nil {
+		if update.CheckpointJson, err = objectText("checkpoint", beat.Checkpoint); err != nil {
 			return nil, err
 		}
 		request.Jobs[id] = update

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/json"
 	"fmt"
+	"strings"
 
 	corvov1 "corvo.dev/corvo/gen/go/corvo/v1"
 )
@@ -86,6 +87,19 @@ func jsonText(field string, value any) (string, error) {
 	}
 	return validText(string(text)), nil // raw JSON may have other bytes, and one of them would spoil a whole frame
 }
+
+// objectText is jsonText where the server takes only an object.
+func objectText(field string, value any) (string, error) {
+	text, err := jsonText(field, value)
+	if err == nil && text != "" && !isObject(text) {
+		refused := invalid(field, "must be a JSON object")
+		refused.Reason = InvalidJSON // as the server says
+		return "", refused
+	}
+	return text, err
+}
+
+func isObject(text string) bool { return strings.HasPrefix(strings.TrimSpace(text), "{") }
 
 // jsonBytes returns the JSON of a value, or of what [To] has wrapped. nil has none.
 func jsonBytes(value any) ([]byte, error) {

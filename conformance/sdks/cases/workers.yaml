@@ -84,15 +84,17 @@
 
 - name: "{what} from a handler reach the job"
   each:
-    - { what: progress, verb: progress, gives: { progress: { at: 5 } } }
-    - { what: checkpoints, verb: checkpoint, gives: { checkpoint: { at: 5 } } }
+    - { what: progress, verb: progress, value: { at: 5 }, gives: { progress: { at: 5 } } }
+    - { what: checkpoints, verb: checkpoint, value: { at: 5 }, gives: { checkpoint: { at: 5 } } }
+    - { what: numbers as checkpoints, verb: checkpoint, value: 5, gives: { checkpoint: 5 } }
+    - { what: lists as checkpoints, verb: checkpoint, value: [a, b], gives: { checkpoint: [a, b] } }
   steps:
     - work: { worker: =w, handlers: [{ queue: =q }] }
     - enqueue: { queue: =q, payload: 1 }
       as: job
     - event: { event: started, worker: =w }
       as: run
-    - do: { verb: $verb, run: $run.run, value: { at: 5 } }
+    - do: { verb: $verb, run: $run.run, value: $value }
     - job: { id: $job.id }
       gives: $gives
     - finish: { run: $run.run, outcome: { return: 1 } }
@@ -274,3 +276,13 @@
   steps:
     - do: { verb: $verb, id: job_18000000000000000000000001 }
       fails: NOT_FOUND
+
+- name: progress that is no object is refused
+  steps:
+    - work: { worker: =w, handlers: [{ queue: =q }] }
+    - enqueue: { queue: =q, payload: 1 }
+    - event: { event: started, worker: =w }
+      as: run
+    - progress: { run: $run.run, value: 5 }
+      fails: INVALID_JSON
+    - finish: { run: $run.run, outcome: { return: 1 } }

@@ -187,6 +187,7 @@ async def test_many_jobs_are_found_and_changed(client: corvo.Client, queue: str)
     await client.enqueue_many(corvo.add(queue, {"n": n}, tags={"odd": str(n % 2)}) for n in range(250))
     everything = JobFilter(queue=queue)
     found = [job async for job in client.search.jobs(everything)]
+    assert (found[0].priority, found[0].max_attempts) == ("normal", 3)
     assert sorted(job.payload["n"] for job in found) == list(range(250))
     preview = await client.search.preview("cancel", JobFilter(queue=queue, tags={"odd": "1"}))
     assert (preview.count, preview.eligible) == (125, 125)

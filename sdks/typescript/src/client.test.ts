@@ -327,6 +327,6 @@ test("children of a job and members of a batch are listed, and say where they be
   const batchId = await client.batches.create();
   const member = await client.enqueue("photo", 4, { batchId });
   expect((await client.search.page({ batchId })).jobs).toMatchObject([
-    { id: member.id, batchId, chainId: "", parentId: "" },
+    { id: member.id, batchId, chainId: "", parentId: "", priority: "normal", maxAttempts: 3 },
   ]);
 });

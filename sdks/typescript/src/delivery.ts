@@ -19,14 +19,14 @@ export interface JobContext<Payload = unknown> {
    * The worker renews the lease by itself.
    */
   readonly leaseExpiresAt: Date | undefined;
-  /** Stores a checkpoint, at most 256 KiB as JSON: the next attempt finds it in `job.checkpoint`. Rejects when the lease is lost. */
-  checkpoint(value: Record<string, unknown>): Promise<void>;
+  /** Stores a checkpoint, any JSON up to 256 KiB: the next attempt finds it in `job.checkpoint`. Rejects when the lease is lost. */
+  checkpoint(value: unknown): Promise<void>;
   /**
    * Reports what was used since the last report. True: the job costs more than a budget allows; by the budget it was held or cancelled, then
    * `signal` fires with the next heartbeat. Rejects when the lease is lost.
    */
   usage(usage: Usage): Promise<boolean>;
-  /** Shows progress to those who look at the job. Rejects when the lease is lost. Need not be awaited. */
+  /** Shows progress, an object, to those who look at the job. Rejects when the lease is lost. Need not be awaited. */
   progress(value: Record<string, unknown>): Promise<void>;
   /**
    * One step, whole or not at all: checkpoint, usage and jobs to add (children of this one). With `keep` the handler goes on; without it
@@ -103,8 +103,9 @@ export class Delivery implements JobContext {
   }
 
   // What a handler calls is a bound function: handlers take their context apart, `async (payload, { checkpoint }) => …`.
-  readonly checkpoint = (checkpoint: Record<string, unknown>): Promise<void> => this.tell({ checkpoint });
-  readonly progress = (progress: Record<string, unknown>): Promise<void> => this.tell({ progress });
+  readonly checkpoint = (checkpoint: unknown): Promise<void> =>
+    optional(isPlainObject(checkpoint) ? this.update({ checkpoint }) : this.stepTo(checkpoint));
+  readonly progress = (progress: Record<string, unknown>): Promise<void> => optional(this.update({ progress }));
 
   readonly step = async (step: StepOptions): Promise<Stepped> => {
     if (this.lostBy) throw this.lostBy;
@@ -122,10 +123,14 @@ export class Delivery implements JobContext {
     return over;
   };
 
-  private tell(update: { checkpoint?: Record<string, unknown>; progress?: Record<string, unknown> }): Promise<void> {
-    const told = this.update(update);
-    told.catch(() => {}); // a handler that does not await it must not end the process
-    return told;
+  /** A heartbeat, which also renews the lease, takes only objects. */
+  private async stepTo(checkpoint: unknown): Promise<void> {
+    try {
+      await this.step({ checkpoint, keep: true });
+    } catch (thrown) {
+      if (thrown instanceof CorvoError && notOursReasons.has(thrown.reason)) this.lose();
+      throw this.lostBy ?? thrown;
+    }
   }
 
   private async update(update: {
@@ -140,4 +145,15 @@ export class Delivery implements JobContext {
   }
 }
 
+/** A handler that does not await the report must not end the process. */
+function optional(report: Promise<void>): Promise<void> {
+  report.catch(() => {});
+  return report;
+}
+
+function isPlainObject(value: unknown): value is Record<string, unknown> {
+  return typeof value === "object" && value !== null && !Array.isArray(value) && !("toJSON" in value);
+}
+
+const notOursReasons: ReadonlySet<string> = new Set(["STALE_FENCE", "WRONG_STATE", "NOT_FOUND"]);
 const leaseLost = "the lease is lost: the job was cancelled, or it was given to somebody else";

@@ -2,6 +2,7 @@ import { create } from "@bufbuild/protobuf";
 import { timestampFromDate } from "@bufbuild/protobuf/wkt";
 import { AgentConfigSchema, ChainSchema, type EnqueueRequest } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { agentConfig } from "./agent.js";
+import { CorvoError } from "./errors.js";
 import { type AnyJob, type ChainOptions, type ChainStep, type EnqueueOptions, queueOf } from "./job.js";
 import { validated } from "./schema.js";
 
@@ -93,6 +94,17 @@ export function jsonText(value: unknown, what: string): string {
   const text = JSON.stringify(value) as string | undefined;
   if (text === undefined) throw new TypeError(`${what}: a ${typeof value} has no JSON`);
   return text;
+}
+
+/** Like `jsonText`, where the server takes only an object. */
+export function objectText(value: unknown, field: string): string {
+  const text = jsonText(value, field);
+  if (text === "" || text.startsWith("{")) return text;
+  throw new CorvoError(`invalid ${field}: expected an object`, {
+    code: "invalid_argument",
+    reason: "INVALID_JSON",
+    field,
+  });
 }
 
 /** Random, 128 bits. `randomUUID` is missing in browsers on pages without TLS. */

@@ -7,6 +7,7 @@ import { type ErrorGroup, StatsService } from "@corvo/gen/corvo/v1/stats_pb.js";
 import type { CallOptions, ChangeOptions, ClientOptions } from "./client-options.js";
 import { lazyClient } from "./lazy.js";
 import type { Caller } from "./schedules.js";
+import { priorityOf } from "./views.js";
 
 /** What jobs must have in common; what is not given does not count. */
 export interface JobFilter {
@@ -74,10 +75,9 @@ export interface FoundJob {
   state: JobStateName;
   /** JSON text, as it was sent. */
   payloadJson: string;
-  /** 0 critical, 1 high, 2 normal. */
-  priority: number;
+  priority: "critical" | "high" | "normal";
   attempt: number;
-  maxRetries: number;
+  maxAttempts: number;
   /** JSON text; empty: none. */
   tagsJson: string;
   createdAt: Date | undefined;
@@ -311,9 +311,9 @@ export function foundJob(job: JobSummary): FoundJob {
     queue,
     state,
     payloadJson,
-    priority,
+    priority: priorityOf(priority),
     attempt,
-    maxRetries,
+    maxAttempts: maxRetries,
     tagsJson,
     createdAt: date(job.createdAt),
     failedAt: date(job.failedAt),

@@ -134,7 +134,7 @@ export class JobInfo {
     this.id = job.id;
     this.queue = job.queue;
     this.state = WireState[job.state].toLowerCase() as JobState;
-    this.priority = job.priority === 0 ? "critical" : job.priority === 1 ? "high" : "normal";
+    this.priority = priorityOf(job.priority);
     this.attempt = job.attempt;
     this.maxAttempts = job.maxRetries;
     this.backoff = job.retryBackoff;
@@ -367,4 +367,9 @@ function parsed(text: string, empty: unknown): unknown {
 
 function date(time: Timestamp | undefined): Date | undefined {
   return time && timestampDate(time);
+}
+
+/** The name of the server's number. */
+export function priorityOf(priority: number): "critical" | "high" | "normal" {
+  return priority === 0 ? "critical" : priority === 1 ? "high" : "normal";
 }

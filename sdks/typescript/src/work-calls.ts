@@ -7,7 +7,7 @@ import { Connection } from "./connection.js";
 import { CorvoError, toCorvoError } from "./errors.js";
 import type { EnqueueOptions, JobDefinition } from "./job.js";
 import { bytesAtMost, jobMessages, messageBytesMax, split } from "./message-size.js";
-import { checkedDelayMs, checkedRequest, checkedRequests, jsonText, newRequestId } from "./requests.js";
+import { checkedDelayMs, checkedRequest, checkedRequests, jsonText, newRequestId, objectText } from "./requests.js";
 import { type StepOptions, type Stepped, stepRequest, type Usage } from "./step.js";
 import { activeTraceparent } from "./trace.js";
 import { serverTimeoutMs } from "./transport-options.js";
@@ -236,8 +236,8 @@ export class WorkCalls extends Connection {
       return [
         id,
         {
-          progressJson: jsonText(progress, "progress"),
-          checkpointJson: jsonText(checkpoint, "checkpoint"),
+          progressJson: objectText(progress, "progress"),
+          checkpointJson: objectText(checkpoint, "checkpoint"),
           fence: fence ?? 0n,
         },
       ] as const;

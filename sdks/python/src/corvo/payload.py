@@ -13,6 +13,8 @@ from collections.abc import Callable, Mapping
 from functools import partial
 from typing import Any, Generic, Literal, TypeVar, Union, get_args, get_origin, get_type_hints, is_typeddict
 
+from .errors import error_of
+
 T = TypeVar("T")
 _Check = Callable[[Any, str], Any]
 
@@ -52,6 +54,10 @@ def optional_json(value: object, what: str) -> str:
 
 def object_json(value: Mapping[str, Any] | None, what: str) -> str:
     """JSON of an object. None: not given."""
+    if not (value is None or isinstance(value, Mapping)):
+        raise error_of(
+            f"invalid {what}: expected an object", reason="INVALID_JSON", code="invalid_argument", field=what
+        )
     return "" if value is None else json_text(value, what)
 
 

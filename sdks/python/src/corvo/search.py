@@ -14,7 +14,7 @@ from .connection import Calls
 from .durations import moment, whole
 from .job import Priority
 from .payload import parsed
-from .views import JobState, state_of, view
+from .views import JobState, priority_of, state_of, view
 
 BulkAction = Literal["retry", "delete", "cancel", "move", "requeue", "change_priority", "hold", "approve", "reject"]
 
@@ -80,7 +80,7 @@ class FoundJob:
     queue: str
     state: JobState
     payload_json: str
-    priority: int
+    priority: Priority
     attempt: int
     max_attempts: int
     tags_json: str
@@ -106,7 +106,9 @@ class FoundJob:
 
 def found_job(job: Any) -> FoundJob:
     """From the server's message."""
-    return view(FoundJob, job, state=state_of(job.state), max_attempts=job.max_retries)
+    return view(
+        FoundJob, job, state=state_of(job.state), priority=priority_of(job.priority), max_attempts=job.max_retries
+    )
 
 
 @dataclass(frozen=True, slots=True)

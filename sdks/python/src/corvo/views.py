@@ -19,7 +19,6 @@ T = TypeVar("T")
 JobState = Literal["pending", "active", "held", "retrying", "scheduled", "completed", "dead", "cancelled"]
 """`held` waits for a person, `retrying` for its back-off, `scheduled` for its time. The last three are final."""
 FINAL = frozenset({"completed", "dead", "cancelled"})
-_PRIORITIES = {0: "critical", 1: "high"}
 
 
 def view(kind: type[T], message: Message, **given: Any) -> T:
@@ -52,6 +51,11 @@ def _taker(name: str, hint: Any, field: Any) -> Callable[[Message], Any]:
 def time_of(stamp: Timestamp) -> datetime:
     """With the time zone UTC."""
     return stamp.ToDatetime(UTC)
+
+
+def priority_of(priority: int) -> Literal["normal", "high", "critical"]:
+    """The name of the server's number."""
+    return "critical" if priority == 0 else "high" if priority == 1 else "normal"
 
 
 def state_of(number: int) -> Any:
@@ -198,7 +202,7 @@ def job_info(job: Any) -> JobInfo:
         JobInfo,
         job,
         state=state_of(job.state),
-        priority=_PRIORITIES.get(job.priority, "normal"),
+        priority=priority_of(job.priority),
         max_attempts=job.max_retries,
         backoff=job.retry_backoff,
         backoff_base=job.retry_base_delay_ms / 1000,
