@@ -9,6 +9,7 @@ import pytest
 
 import corvo
 from corvo.payload import Codec
+from corvo.testing import recorder
 
 
 @dataclass
@@ -90,3 +91,28 @@ def test_values_without_json_are_refused() -> None:
         corvo.add("q", {1})
     with pytest.raises(ValueError, match="payload: Out of range float"):
         corvo.add("q", float("nan"))
+
+
+@pytest.mark.parametrize(
+    ("declared", "payload", "message"),
+    [
+        (Address, Address("x", "1"), r'payload\.floor: "1" is not a whole number'),  # type: ignore[arg-type]
+        (Address, Person("a", 1), r"payload\.city is missing"),
+        (Address, "x", 'payload: "x" is not an object'),
+        (dict[str, date], {"due": "soon"}, r"due\n.* valid date"),  # pydantic
+    ],
+)
+@pytest.mark.filterwarnings("ignore:Pydantic serializer warnings")
+async def test_enqueue_refuses_what_the_worker_would_refuse(declared: Any, payload: Any, message: str) -> None:
+    client = recorder()
+    with pytest.raises(ValueError, match=message):
+        await client.enqueue(corvo.define_job("q", declared), payload)
+    assert client.added == []
+
+
+def test_steps_of_a_chain_may_lack_what_the_server_adds() -> None:
+    class Next(TypedDict):
+        previous_result: str
+
+    step = corvo.Step(corvo.define_job("next", Next), {})
+    assert corvo.add("first", 1, chain=corvo.Chain([step]))._request.chain.steps[1].payload_json == "{}"

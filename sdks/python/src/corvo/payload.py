@@ -71,12 +71,20 @@ class Codec(Generic[T]):
 
     def __init__(self, declared: Any, what: str) -> None:
         self.what = what
+        self._takes_all = declared in (Any, object)
         self.encode: Callable[[T], str] = partial(json_text, what=what)
         self.decode: Callable[[str], T] = self._decode
         try:
             self._check = _checker(declared)
         except _Unsupported as unsupported:
             self._use_pydantic(declared, unsupported)
+
+    def checked(self, value: T) -> str:
+        """JSON of a value. Raises `ValueError`, with the field, if `decode` would refuse it."""
+        text = self.encode(value)
+        if not self._takes_all:
+            self.decode(text)
+        return text
 
     def _decode(self, text: str) -> T:
         value: T = self._check(json.loads(text), self.what)

@@ -30,11 +30,16 @@ def queue_of(job: JobDefinition[Any, Any] | str) -> str:
     return short("queue", job, 255, 1) if isinstance(job, str) else job.queue
 
 
-def payload_text(job: JobDefinition[Any, Any] | str, payload: Any) -> str:
-    """JSON of a payload. Raises if it has none."""
+def payload_text(job: JobDefinition[Any, Any] | str, payload: Any, *, check: bool = False) -> str:
+    """JSON of a payload. Raises if it has none, and with `check` if the job's worker would refuse it.
+
+    Steps of chains cannot be checked, because the server adds fields to their payloads.
+    """
     if payload is MISSING:
         return ""
-    return json_text(payload, "payload") if isinstance(job, str) else job.payload.encode(payload)
+    if isinstance(job, str):
+        return json_text(payload, "payload")
+    return job.payload.checked(payload) if check else job.payload.encode(payload)
 
 
 def enqueue_request(job: JobDefinition[Any, Any] | str, payload: Any, given: JobOptions) -> pb.EnqueueRequest:
@@ -47,7 +52,7 @@ def enqueue_request(job: JobDefinition[Any, Any] | str, payload: Any, given: Job
         raise ValueError("delay and scheduled_at exclude each other")
     request = pb.EnqueueRequest(
         queue=queue_of(job),
-        payload_json=payload_text(job, payload),
+        payload_json=payload_text(job, payload, check=True),
         priority=one_of("priority", options.get("priority", "normal"), _PRIORITIES) if "priority" in options else "",
         unique_key=short("unique_key", options.get("unique_key", "")),
         unique_period=math.ceil(seconds("unique_period", options.get("unique_period", 0))),
