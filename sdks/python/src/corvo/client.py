@@ -137,8 +137,8 @@ class Client(JobCalls, EventCalls, AdminCalls):
         """Adds a job, waits for its end, and returns what its handler returned.
 
         Args:
-            timeout: How long to wait. The job itself goes on. Default: for ever.
-            **options: See `EnqueueOptions`.
+            timeout: How long to wait, in seconds or as a `timedelta`. The job itself goes on. Default: for ever.
+            **options: As for `enqueue`, whose errors it also raises. See `EnqueueOptions`.
 
         Raises:
             JobFailedError: The job is dead or cancelled.

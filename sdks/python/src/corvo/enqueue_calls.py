@@ -58,8 +58,9 @@ class EnqueueCalls(Calls):
 
         Args:
             job: A definition, or the name of a queue.
-            payload: At most 256 KiB as JSON, unless the server has another limit.
-            **options: Before those of the definition. See `EnqueueOptions`.
+            payload: Of the definition's type. At most 256 KiB as JSON, unless the server has another limit.
+            **options: Before those of the definition. Durations are seconds or a `timedelta`. By default it can start
+                at once, with normal `priority`, 3 `max_attempts` and a `backoff_base` of 5 s. See `EnqueueOptions`.
 
         Raises:
             CorvoError: The server refused. Unless `outcome_unknown`, nothing was added.

@@ -89,7 +89,11 @@ class Schedules(Calls):
             catch_up: For slots that passed while no server ran. `last`: one job for all of them.
             jitter: Each slot starts up to so much later, for example `30s`; at most an hour. Default: none.
             paused: Default: an existing schedule stays as it is, a new one is not paused.
-            **options: Of each job. See `JobOptions`.
+            **options: Of each job. Durations are seconds or a `timedelta`. See `JobOptions`.
+
+        Raises:
+            InvalidRequestError: `field` is wrong, for example `cron` or `timezone`.
+            ValueError, TypeError: An argument is wrong; nothing was sent.
         """
         request = pb.PutScheduleRequest(
             name=name,

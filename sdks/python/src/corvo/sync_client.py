@@ -92,7 +92,21 @@ class SyncSchedules(Sync):
         request_id: str | None = None,
         **options: Unpack[JobOptions],
     ) -> bool:
-        """See `Schedules.put`."""
+        """Adds a schedule, or gives the one of this name a new content. Returns whether there was one.
+
+        Args:
+            cron: Five or six fields, `@daily` and the like, or `@every 5m`.
+            timezone: For example `Europe/Madrid`. Default: UTC.
+            overlap: At a slot while the job of the slot before has not ended.
+            catch_up: For slots that passed while no server ran. `last`: one job for all of them.
+            jitter: Each slot starts up to so much later, for example `30s`; at most an hour. Default: none.
+            paused: Default: an existing schedule stays as it is, a new one is not paused.
+            **options: Of each job. Durations are seconds or a `timedelta`. See `JobOptions`.
+
+        Raises:
+            InvalidRequestError: `field` is wrong, for example `cron` or `timezone`.
+            ValueError, TypeError: An argument is wrong; nothing was sent.
+        """
         made: Coroutine[Any, Any, bool] = self._calls.put(
             name,
             cron,
@@ -199,7 +213,18 @@ class SyncClient(Sync):
         self._calls.close()
 
     def enqueue(self, job: JobDefinition[In, Any] | str, payload: In, **options: Unpack[EnqueueOptions]) -> Enqueued:
-        """See `Client.enqueue`."""
+        """Adds a job. When it returns, the job is on disk.
+
+        Args:
+            job: A definition, or the name of a queue.
+            payload: Of the definition's type. At most 256 KiB as JSON, unless the server has another limit.
+            **options: Before those of the definition. Durations are seconds or a `timedelta`. By default it can start
+                at once, with normal `priority`, 3 `max_attempts` and a `backoff_base` of 5 s. See `EnqueueOptions`.
+
+        Raises:
+            CorvoError: The server refused. Unless `outcome_unknown`, nothing was added.
+            ValueError, TypeError: An argument is wrong; nothing was sent.
+        """
         return run(self._calls.enqueue(job, payload, **options))
 
     @overload
@@ -223,7 +248,16 @@ class SyncClient(Sync):
         timeout: Duration | None = None,
         **options: Unpack[EnqueueOptions],
     ) -> Any:
-        """See `Client.call`."""
+        """Adds a job, waits for its end, and returns what its handler returned.
+
+        Args:
+            timeout: How long to wait, in seconds or as a `timedelta`. The job itself goes on. Default: for ever.
+            **options: As for `enqueue`, whose errors it also raises. See `EnqueueOptions`.
+
+        Raises:
+            JobFailedError: The job is dead or cancelled.
+            CallTimeoutError: It has not ended within `timeout`.
+        """
         return run(self._calls.call(job, payload, timeout=timeout, **options))
 
     enqueue_many = blocking(Client.enqueue_many)
@@ -269,15 +303,22 @@ class SyncClient(Sync):
     restore = blocking(Client.restore)
 
     def with_options(self, *, timeout: Duration | None = None, tries: int | None = None) -> Self:
-        """See `Client.with_options`."""
+        """The same client with another `timeout` or other `tries`, over the same connection."""
         return type(self)(self._calls.with_options(timeout=timeout, tries=tries))
 
     def validate_only(self) -> Self:
-        """See `Client.validate_only`."""
+        """The same client, but what changes something is only checked.
+
+        Calls raise what they would raise, and otherwise return empty values. Nothing changes.
+        """
         return type(self)(self._calls.validate_only())
 
     def at_least(self, index: int) -> Self:
-        """See `Client.at_least`."""
+        """The same client, but its reads show nothing older than this log index.
+
+        A read waits for it up to 5 s, and is then repeated. For what another program has written: `Page.log_index`, or
+        the header `Corvo-Log-Index` of REST.
+        """
         return type(self)(self._calls.at_least(index))
 
     @cached_property
