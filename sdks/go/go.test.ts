@@ -1,7 +1,7 @@
 import { spawn, spawnSync } from "node:child_process";
-import { mkdirSync, mkdtempSync, readdirSync, rmSync } from "node:fs";
+import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { join, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
 import { expect, it } from "vitest";
 import { smallFilesEnv } from "../../server/test/small-files.js";
@@ -12,12 +12,12 @@ const root = fileURLToPath(new URL("../..", import.meta.url));
 /** Runs a program of Go in a module. Its caches are those of the user, so that only the first run compiles everything. */
 async function go(module: string, ...args: string[]): Promise<void> {
   const env = { ...process.env, ...smallFilesEnv, CORVO_BIN: `${root}/bin/corvo`, GOFLAGS: "-buildvcs=false" };
-  const child = spawn("go", args, { cwd: `${root}/${module}`, env, stdio: ["ignore", "pipe", "pipe"] });
+  const child = spawn("go", args, { cwd: resolve(root, module), env, stdio: ["ignore", "pipe", "pipe"] });
   let output = "";
   for (const stream of [child.stdout, child.stderr]) stream.on("data", (chunk: Buffer) => (output += chunk));
-  const code = await new Promise((resolve, reject) => {
+  const code = await new Promise((closed, reject) => {
     child.once("error", reject);
-    child.once("close", resolve);
+    child.once("close", closed);
   });
   expect(code, `go ${args.join(" ")}\n${output}`).toBe(0);
 }
@@ -37,8 +37,20 @@ it.skipIf(skipped)(
   900_000,
 );
 
+/** The README's other calls and the module for OpenTelemetry, as a file beside its first program. */
+function otherCalls(): string {
+  const readme = readFileSync(`${root}sdks/go/README.md`, "utf8");
+  const block = (title: string) => new RegExp(`## ${title}.*?\`\`\`go\n(.*?)\`\`\``, "s").exec(readme)![1];
+  return `package main
+import ("context"; "crypto/tls"; "crypto/x509"; "fmt"; "log"; "time"; "corvo.dev/corvo"; "corvo.dev/corvo/corvootel")
+func _(ctx context.Context, client *corvo.Client, id, key string, authorities *x509.CertPool) {
+${block("Schedules")}${block("Connections")}
+worker.Use(corvootel.Middleware())
+}`;
+}
+
 it.skipIf(skipped)(
-  "the packed modules do the first job of the README in an empty folder",
+  "the packed modules do the first job of the README in an empty folder, and compile its other calls",
   async () => {
     const { packGo } = await import(`${root}tools/pack-others.mjs`);
     const { followReadme } = await import(`${root}tools/pack-try.mjs`);
@@ -52,6 +64,9 @@ it.skipIf(skipped)(
       expect(readdirSync(join(empty, "corvo"), { recursive: true })).toEqual(
         expect.arrayContaining(["sbom.cdx.json", "gen/LICENSE", "sdks/go/LICENSE", "sdks/go/corvootel/LICENSE"]),
       );
+      writeFileSync(join(empty, "calls.go"), otherCalls());
+      await go(empty, "mod", "tidy");
+      await go(empty, "build", ".");
     } finally {
       await server.end();
       rmSync(packages, { recursive: true, force: true });

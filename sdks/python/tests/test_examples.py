@@ -9,10 +9,13 @@ import sys
 from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
+from typing import Any
 
+import pytest
 from real_server import RealServer
 
 import corvo
+from corvo.dev_server import DevServer
 
 EXAMPLES = Path(__file__).parent.parent / "examples"
 
@@ -45,6 +48,16 @@ def test_the_first_program_of_the_readme(server: RealServer) -> None:
         compile(block, "README.md", "exec", ast.PyCF_ALLOW_TOP_LEVEL_AWAIT)
     with program(server, "-c", blocks[0]) as process:
         assert process.communicate(timeout=60)[0] == "64-cat.png\n"
+
+
+async def test_the_calls_of_the_readme(corvo_server: DevServer, capsys: pytest.CaptureFixture[str]) -> None:
+    readme = (EXAMPLES.parent / "README.md").read_text()
+    first, calls = re.findall(r"(?:Save this as|## Schedules).*?```python\n(.*?)```", readme, re.DOTALL)
+    names: dict[str, Any] = {}
+    exec(compile(first.removesuffix("asyncio.run(main())\n"), "README.md", "exec", dont_inherit=True), names)
+    async with corvo_server.connect() as names["client"]:
+        await eval(compile(calls, "README.md", "exec", ast.PyCF_ALLOW_TOP_LEVEL_AWAIT), names)
+    assert "held" in capsys.readouterr().out
 
 
 async def test_invoices_ends_at_sigterm(server: RealServer, client: corvo.Client) -> None:

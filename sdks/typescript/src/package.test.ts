@@ -22,7 +22,7 @@ async function install(folder: string): Promise<void> {
     await symlink(join(root, "node_modules", scope), join(folder, "node_modules", scope));
 }
 
-test("the package works outside of this checkout, with the first program of its README", async () => {
+test("the package works outside of this checkout, with the programs of its README", async () => {
   const folder = await mkdtemp(join(tmpdir(), "corvo-package-"));
   const server = await TestServer.start();
   try {
@@ -36,14 +36,18 @@ test("the package works outside of this checkout, with the first program of its 
     );
     const readme = await readFile(join(root, "sdks/typescript/README.md"), "utf8");
     await writeFile(join(folder, "package.json"), '{"type":"module"}');
-    await writeFile(join(folder, "first.ts"), /```ts\n(.*?)```/s.exec(readme)![1]);
+    const first = /```ts\n(.*?)```/s.exec(readme)![1];
+    await writeFile(join(folder, "first.ts"), first);
+    const calls = /## Schedules.*?```ts\n(.*?)```/s.exec(readme)![1];
+    await writeFile(join(folder, "calls.ts"), first.slice(0, first.indexOf("void worker.run()")) + calls);
     const tsc = [join(root, "node_modules/typescript/bin/tsc"), "--module", "nodenext", "--strict", "--skipLibCheck"];
-    await run(process.execPath, [...tsc, "--target", "es2022", "first.ts"], { cwd: folder });
+    await run(process.execPath, [...tsc, "--target", "es2022", "first.ts", "calls.ts"], { cwd: folder });
     const env = { ...process.env, CORVO_SERVER: server.url };
     expect(await run(process.execPath, ["first.js"], { cwd: folder, env })).toEqual({
       stdout: "64-cat.png\n",
       stderr: "",
     });
+    expect((await run(process.execPath, ["calls.js"], { cwd: folder, env })).stdout).toContain("held");
     // In a process of its own, where neither the test runner nor a call keeps it alive.
     const program = (text: string) =>
       run(process.execPath, ["--input-type=module", "-e", `import { connect, Worker } from "@corvo/sdk"; ${text}`], {
