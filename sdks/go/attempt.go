@@ -47,11 +47,13 @@ func (w *Worker) attempt(ctx context.Context, d *Delivery) error {
 	if h == nil {
 		return fmt.Errorf("no handler for queue %q", d.Queue)
 	}
-	do := h.do
-	for i := len(w.middleware) - 1; i >= 0; i-- {
-		do = w.middleware[i](do)
-	}
-	return w.judged(h, caught(func() error { return do(ctx, d) }))
+	return w.judged(h, caught(func() error {
+		do := h.do
+		for i := len(w.middleware) - 1; i >= 0; i-- {
+			do = w.middleware[i](do)
+		}
+		return do(ctx, d)
+	}))
 }
 
 // judged maps an error to the outcome that the program has for it: [WithOnError].
@@ -156,7 +158,11 @@ func ackOf(d *Delivery, o *outcome) (*corvov1.AckBatchItem, error) {
 	if o.kind != outcomeComplete {
 		options.AgentStatus = string(o.kind)
 	}
-	item, err := ackItem(d.ID, options)
+	var item *corvov1.AckBatchItem
+	err := caught(func() (err error) { // MarshalJSON of a checkpoint or result is the program's code
+		item, err = ackItem(d.ID, options)
+		return err
+	})
 	if err == nil && textBytes(item) > ackBytesPerFrame {
 		err = fmt.Errorf("the result is too large: %d bytes", textBytes(item))
 	}

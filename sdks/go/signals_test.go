@@ -40,7 +40,7 @@ func init() {
 	}
 }
 
-func TestASecondSignalEndsTheProcess(t *testing.T) {
+func TestARepeatedSignalEndsTheProcessOnlyAfterASecond(t *testing.T) {
 	client, queue := connect(t)
 	addJob(t, client, queue)
 	process := exec.CommandContext(within(t), os.Args[0])
@@ -49,13 +49,25 @@ func TestASecondSignalEndsTheProcess(t *testing.T) {
 	must(t, err)
 	must(t, process.Start())
 	lines := bufio.NewScanner(out)
+	var first time.Time
 	for _, wanted := range []string{"working", "stopping"} {
 		if lines.Scan(); lines.Text() != wanted {
 			t.Fatalf("%q, not %q", lines.Text(), wanted)
 		}
+		if first.IsZero() {
+			first = time.Now()
+		}
 		must(t, process.Process.Signal(syscall.SIGTERM))
 	}
+	go func() {
+		for process.Process.Signal(syscall.SIGTERM) == nil {
+			time.Sleep(20 * time.Millisecond)
+		}
+	}()
 	err = process.Wait()
+	if lived := time.Since(first); lived < time.Second {
+		t.Error("it ended after", lived)
+	}
 	if process.ProcessState.Sys().(syscall.WaitStatus).Signal() != syscall.SIGTERM {
 		t.Error(err)
 	}

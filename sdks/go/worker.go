@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"math"
 	"os"
 	"os/signal"
@@ -164,6 +165,10 @@ func (w *Worker) task(do func()) {
 	}()
 }
 
+// signalRepeatTime is how long further signals count as the first. A signal to a process group comes twice where a parent
+// like timeout hands it on.
+const signalRepeatTime = time.Second
+
 // stopOnSignal listens before it returns: a signal must not end the process once a job can be in hand.
 func (w *Worker) stopOnSignal() {
 	if !w.o.signals {
@@ -172,12 +177,16 @@ func (w *Worker) stopOnSignal() {
 	signals := make(chan os.Signal, 1)
 	signal.Notify(signals, os.Interrupt, syscall.SIGTERM)
 	w.task(func() {
+		defer signal.Stop(signals) // the next one ends the process
 		select {
 		case <-signals:
+			w.Stop()
 		case <-w.over.Done():
 		}
-		signal.Stop(signals) // a second one ends the process
-		w.Stop()
+		select {
+		case <-time.After(signalRepeatTime):
+		case <-w.over.Done():
+		}
 	})
 }
 
@@ -350,7 +359,10 @@ func (w *Worker) forget(d *Delivery) {
 
 func (w *Worker) tell(event WorkerEvent) {
 	w.health.count(event)
-	if w.o.onEvent != nil {
-		w.o.onEvent(event)
+	if w.o.onEvent == nil {
+		return
+	}
+	if err := caught(func() error { w.o.onEvent(event); return nil }); err != nil {
+		slog.Error("corvo: the function of WithOnEvent has panicked", "error", err, "stack", backtrace(err))
 	}
 }

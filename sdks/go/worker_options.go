@@ -97,7 +97,8 @@ func WithShutdownTimeout(d time.Duration) WorkerOption {
 	return workerOption(func(o *workerOptions) { o.shutdownTimeout = d })
 }
 
-// WithSignals sets whether SIGTERM and SIGINT stop the worker. A second one ends the process as usual. Default: true.
+// WithSignals sets whether SIGTERM and SIGINT stop the worker. Another one, at least 1 s later, ends the process as usual.
+// Default: true.
 func WithSignals(on bool) WorkerOption {
 	return workerOption(func(o *workerOptions) { o.signals = on })
 }
@@ -126,7 +127,7 @@ func WithHealth(address string) WorkerOption {
 }
 
 // WithOnEvent sets a function that is told what the worker does. It is called from several goroutines and must be quick.
-// Default: warnings go to slog.Default(), those of an outage once a minute.
+// A panic in it is logged. Default: warnings go to slog.Default(), those of an outage once a minute.
 func WithOnEvent(f func(WorkerEvent)) WorkerOption {
 	return workerOption(func(o *workerOptions) { o.onEvent = f })
 }
