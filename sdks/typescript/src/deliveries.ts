@@ -1,3 +1,4 @@
+import { AsyncResource } from "node:async_hooks";
 import { AckSender } from "./acks.js";
 import { attempt, type Handling, verdictOnError } from "./attempt.js";
 import type { ChangeSignal } from "./change-signal.js";
@@ -21,6 +22,8 @@ const lastCheckpointMs = 2_000;
 /** Results that may wait for their acknowledgement: then nothing more is fetched. */
 const unackedMax = 2_000;
 const unackedTextMax = 64 * 1024 * 1024;
+
+const copyOfContext = (): AsyncResource => new AsyncResource("corvo.attempt");
 
 /** The parts of a worker that share its work. */
 export interface WorkerParts {
@@ -46,6 +49,7 @@ export class Deliveries {
   /** Fires when the worker ends: what still tries to reach the server gives up. */
   private readonly over = new AbortController();
   private readonly acks: AckSender;
+  private context = new AsyncResource("corvo.worker");
 
   constructor(private readonly w: WorkerParts) {
     this.acks = new AckSender(w.client, w.o.workerId, {
@@ -60,6 +64,11 @@ export class Deliveries {
       invalid: (delivery, error) => void this.fail(delivery, error, {}),
       trouble: (error, retryInMs) => this.w.tell({ type: "connection_lost", during: "ack", error, retryInMs }),
     });
+  }
+
+  /** Attempts start with the asynchronous context of this call. That switches on no hooks, which would slow down every promise. */
+  keepContext(): void {
+    this.context = new AsyncResource("corvo.worker");
   }
 
   /** Sends acknowledgements until `end`. */
@@ -90,13 +99,14 @@ export class Deliveries {
       if (!delivery) return;
       this.w.vitals.set("running", ++this.running);
       delivery.state = "running";
-      this.w.tell({ type: "started", job: delivery.job });
-      void this.work(delivery);
+      // The caller may be the end of another job. Each attempt has a copy of the context, because `enterWith` changes it.
+      void this.context.runInAsyncScope(copyOfContext).runInAsyncScope(this.work, this, delivery);
     }
   }
 
   /** One attempt. Never rejects. */
   private async work(delivery: Delivery): Promise<void> {
+    this.w.tell({ type: "started", job: delivery.job });
     const handling = this.w.handlings.get(delivery.job.queue);
     const timeoutMs = handling?.timeoutMs;
     const timer =

@@ -95,6 +95,49 @@ test("a worker that stopped holds its process no longer, even with its client op
   expect(child.signalCode).toBeNull();
 });
 
+test.each([
+  ["alone", ""],
+  [
+    "beside a listener that ends the process if it is the only one, as that of signal-exit does",
+    `process.on("SIGTERM", function last() {
+      if (process.listenerCount("SIGTERM") > 1) return;
+      process.removeListener("SIGTERM", last);
+      process.kill(process.pid, "SIGTERM");
+    });`,
+  ],
+])("a signal that is repeated ends the process only after a second: %s", async (_, listen) => {
+  const program = `import { connect, Worker } from "@corvo/sdk";
+    const client = connect();
+    const queue = "stuck-" + process.pid;
+    await client.enqueue(queue, 1);
+    await new Worker(client, { shutdownTimeoutMs: 600_000 }).handle(queue, () => {
+      ${listen}
+      console.log("working");
+      return new Promise(() => {});
+    }).run();`;
+  const { child, until, end } = run(["--input-type=module", "-e", program]);
+  await until(/^working$/);
+  const startMs = performance.now();
+  const repeats = setInterval(() => child.kill("SIGTERM"), 20);
+  await end.finally(() => clearInterval(repeats));
+  expect(child.signalCode).toBe("SIGTERM");
+  expect(performance.now() - startMs).toBeGreaterThan(1_000);
+});
+
+test("a worker switches on no async hooks, which would slow down every promise", async () => {
+  const program = `import { executionAsyncId } from "node:async_hooks";
+    import { connect, Worker } from "@corvo/sdk";
+    const client = connect();
+    const worker = new Worker(client);
+    await client.enqueue("hooks", 1);
+    await worker.handle("hooks", async () => {
+      await null;
+      console.log(executionAsyncId()); // only hooks give promises an ID
+      worker.stop();
+    }).run();`;
+  expect(await run(["--input-type=module", "-e", program]).end).toEqual({ code: 0, lines: ["0"] });
+});
+
 test("types refuse what would go wrong", async () => {
   expect(await run(["node_modules/typescript/bin/tsc", "-p", "sdks/typescript/examples"]).end).toEqual({
     code: 0,

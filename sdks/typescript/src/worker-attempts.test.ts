@@ -1,3 +1,4 @@
+import { AsyncLocalStorage } from "node:async_hooks";
 import { Code, ConnectError } from "@connectrpc/connect";
 import { AckOutcome } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { expect, test, vi } from "vitest";
@@ -162,4 +163,17 @@ test("a worker whose client is closed ends with an error", async () => {
 
 test("half a handler cannot run", () => {
   expect(() => make(serving([]), { concurrency: 1.5 })).toThrow("concurrency must be a whole number, not 1.5");
+});
+
+test("each attempt starts with the context of run, whatever the one before it has entered", async () => {
+  const storage = new AsyncLocalStorage<unknown>();
+  const { worker, events } = make(serving([leased(1), leased(2), leased(3)]), { concurrency: 1, prefetch: 2 });
+  const seen: unknown[] = [];
+  worker.handle("q", (payload) => {
+    seen.push(storage.getStore());
+    storage.enterWith(payload);
+  });
+  await storage.run("of run", () => during(worker, () => events.until("acked", 3)));
+  storage.disable();
+  expect(seen).toEqual(["of run", "of run", "of run"]);
 });

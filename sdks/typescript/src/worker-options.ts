@@ -35,7 +35,7 @@ export interface WorkerOptions {
    * kills after 30 s.
    */
   shutdownTimeoutMs?: number;
-  /** Stop on SIGTERM and SIGINT; a second one ends the process as usual. Default true. */
+  /** Stop on SIGTERM and SIGINT; another one, at least 1 s later, ends the process as usual. Default true. */
   signals?: boolean;
   /** How long a fetch waits on the server for a job, at most 60,000 ms. Default 20,000. */
   waitMs?: number;

@@ -13,6 +13,7 @@ import { LeaseKeeper } from "./lease-keeper.js";
 import type { Middleware } from "./middleware.js";
 import { newRequestId } from "./requests.js";
 import { checkedMs, jitteredMs, pause } from "./retry.js";
+import { stopOnSignal } from "./signals.js";
 import { sdkName, sdkVersion } from "./transport-options.js";
 import { FetchedJob, type WorkerFacts, type WorkerOrder } from "./views.js";
 import {
@@ -126,19 +127,20 @@ export class Worker {
 
   /**
    * Works until `stop`, SIGTERM or SIGINT; resolves when everything in hand is finished or given up. Rides over any outage of the server;
-   * rejects when the server refuses this worker for good, for example for its credentials. Can be called once.
+   * rejects when the server refuses this worker for good, for example for its credentials. Can be called once. Each attempt starts with what the
+   * `AsyncLocalStorage`s hold at this call.
    */
   async run(): Promise<void> {
     if (this.ran) throw new Error("a worker runs once: make another");
     if (this.handlings.size === 0) throw new Error("a worker needs at least one handler: worker.handle(job, …)");
     this.ran = true;
-    const signals = this.o.signals ? (["SIGTERM", "SIGINT"] as const) : [];
-    for (const name of signals) process.once(name, this.stop);
+    this.deliveries.keepContext();
+    const endSignals = this.o.signals ? stopOnSignal(this.stop) : undefined;
     try {
       await this.keeper.start();
       await this.work();
     } finally {
-      for (const name of signals) process.removeListener(name, this.stop);
+      endSignals?.();
     }
   }
 
