@@ -27,6 +27,13 @@ from .threads import post
 Response = TypeVar("Response", bound=Message)
 T = TypeVar("T")
 Metadata = tuple[tuple[str, str], ...]
+_IN_FLIGHT_MAX = 64
+"""Calls of one event loop. Behind a burst of thousands, a keepalive is answered too late, and they all fail."""
+_UNLIMITED = frozenset(
+    f"/corvo.v1.WorkerService/{method}"
+    for method in ("StreamLifecycle", "FetchBatch", "Heartbeat", "Ack", "AckBatch", "Fail", "Release", "Step")
+)
+"""Fetches wait on the server for long, and leases depend on the others."""
 
 
 class Wire(Protocol):
@@ -64,11 +71,33 @@ class Awaiting:
 
     def __init__(self, servers: Servers) -> None:
         self._servers = servers
+        self._of_thread = threading.local()
 
     async def unary(
         self, path: str, request: Message, response: type[Response], timeout: float, metadata: Metadata
     ) -> Response:
-        return await self._answer("unary_unary", path, request, response, timeout, metadata)
+        if path in _UNLIMITED:
+            return await self._answer("unary_unary", path, request, response, timeout, metadata)
+        until, places = time.monotonic() + timeout, self._places()
+        try:
+            async with asyncio.timeout(timeout if places.locked() else None):
+                await places.acquire()
+        except TimeoutError:
+            message = f"the time was over while {_IN_FLIGHT_MAX} other calls waited for their answers"
+            raise error_of(message, reason="TIMEOUT", code="deadline_exceeded") from None
+        try:
+            left = max(0.001, until - time.monotonic())
+            return await self._answer("unary_unary", path, request, response, left, metadata)
+        finally:
+            places.release()
+
+    def _places(self) -> asyncio.Semaphore:
+        """A semaphore belongs to one event loop, and a client can serve several."""
+        own, loop = self._of_thread, asyncio.get_running_loop()
+        if getattr(own, "loop", None) is not loop:
+            own.loop, own.places = loop, asyncio.Semaphore(_IN_FLIGHT_MAX)
+        places: asyncio.Semaphore = own.places
+        return places
 
     async def upload(
         self, path: str, requests: Iterator[Message], response: type[Response], metadata: Metadata
