@@ -7,9 +7,12 @@ import signal
 import socket
 import subprocess
 import time
+from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
 
 import corvo
+from corvo.job_calls import JobCalls
+from corvo.wire import run
 
 
 @dataclass
@@ -54,3 +57,31 @@ def signalled(task: None, job: corvo.SyncJob[None]) -> int:
         signal.raise_signal(signal.SIGTERM)
     job.raise_if_cancelled()
     return job.releases
+
+
+@corvo.job("process-threads", process=True, max_attempts=1)
+def threads(task: int, job: corvo.SyncJob[int]) -> int:
+    """Requests are longer than the buffer of the pipe, and the two kinds have different answers."""
+
+    def call(number: int) -> None:
+        if number % 2:
+            job.progress({"number": number})
+        else:
+            job.checkpoint("x" * 250_000)
+
+    with ThreadPoolExecutor(8) as pool:
+        return len(list(pool.map(call, range(task))))
+
+
+_earlier: list[corvo.SyncJob[None]] = []
+
+
+@corvo.job("process-late", process=True, max_attempts=1)
+def late(task: None, job: corvo.SyncJob[None]) -> str:
+    """Calls through the connection of the attempt before, as a thread would that has outlived it."""
+    _earlier.append(job)
+    try:
+        run(JobCalls(_earlier[0].connection).job(job.id))
+    except corvo.JobCancelledError as error:
+        return error.reason
+    return "answered"

@@ -4,7 +4,7 @@ import asyncio
 import os
 
 import pytest
-from handlers import dies, fails, hangs, signalled, square, steps
+from handlers import dies, fails, hangs, late, signalled, square, steps, threads
 from real_server import RealServer
 from watching import Events
 
@@ -54,3 +54,13 @@ async def test_sigterm_to_a_process_costs_no_attempt(client: corvo.Client) -> No
     """systemd sends it to all processes of a service."""
     async with corvo.Worker(client, [signalled]):
         assert await client.call(signalled, None, timeout=60) == 1
+
+
+async def test_threads_of_a_process_can_call_at_the_same_time(client: corvo.Client) -> None:
+    async with corvo.Worker(client, [threads], shutdown_timeout=0):
+        assert await client.call(threads, 32, timeout=20) == 32
+
+
+async def test_a_process_refuses_calls_of_an_attempt_that_has_ended(client: corvo.Client) -> None:
+    async with corvo.Worker(client, [late]):
+        assert [await client.call(late, None, timeout=60) for _ in range(2)] == ["answered", "LEASE_LOST"]

@@ -8,6 +8,7 @@ import multiprocessing
 import pickle
 import signal
 import sys
+import threading
 from collections.abc import AsyncGenerator, Iterable, Iterator
 from multiprocessing.connection import Connection as Pipe
 from typing import Any, TypeVar
@@ -19,11 +20,11 @@ from corvo.v1.worker_pb2 import FetchBatchJob, StepResponse
 from .attempt import attempt, described
 from .connection import Connection
 from .delivery import Job, Standing, SyncJob
-from .errors import CorvoError
+from .errors import CorvoError, JobCancelledError
 from .job import JobDefinition
 from .outcome import Failed, Outcome, Release
 from .process_group import kill_group, lead_group
-from .signals import handling
+from .signals import accept_signals, handling, held_back
 from .wire import Metadata, Wire, run
 
 Response = TypeVar("Response", bound=Message)
@@ -87,7 +88,8 @@ class _Process:
         self.killed = False
         self._pipe, other = _spawn.Pipe()
         self._process = _spawn.Process(target=_serve, args=(other,), name="corvo-handler", daemon=True)
-        self._process.start()
+        with held_back():  # it imports the program before it has handlers
+            self._process.start()
         other.close()
 
     def work(self, definition: JobDefinition[Any, Any], job: SyncJob[Any, Any]) -> Outcome:
@@ -129,16 +131,27 @@ def _forward(connection: Connection, path: str, request: Message, kind: type[Mes
 
 
 class _Forwarding:
-    """The wire of a handler in its own process."""
+    """The wire of one attempt in its own process. Its threads take turns: answers do not say whose they are."""
 
     def __init__(self, pipe: Pipe) -> None:
         self._pipe = pipe
+        self._turn = threading.Lock()
+        self._ended = False
+
+    def end(self) -> None:
+        """Refuses the calls of threads that outlive the handler. Returns when the pipe is free."""
+        self._ended = True
+        with self._turn:
+            pass
 
     async def unary(
         self, path: str, request: Message, response: type[Response], timeout: float, metadata: Metadata
     ) -> Response:
-        self._pipe.send((path, request, response, timeout))
-        answer = self._pipe.recv()
+        with self._turn:
+            if self._ended:
+                raise JobCancelledError("LEASE_LOST")
+            self._pipe.send((path, request, response, timeout))
+            answer = self._pipe.recv()
         if isinstance(answer, CorvoError):
             raise answer
         answered: Response = answer
@@ -171,6 +184,7 @@ def _serve(pipe: Pipe) -> None:
 
     # The worker decides, also if all processes of a service get the signal.
     with handling({signal.SIGINT: signal.SIG_IGN, signal.SIGTERM: stop}, {}):
+        accept_signals()
         _do_jobs(pipe, standing)
 
 
@@ -181,12 +195,14 @@ def _do_jobs(pipe: Pipe, standing: Standing) -> None:
         except EOFError:
             return
         definition: JobDefinition[Any, Any] = getattr(importlib.import_module(module), name)
-        connection = Connection(_Forwarding(pipe), tries=1)
+        wire = _Forwarding(pipe)
+        connection = Connection(wire, tries=1)
         standing.acknowledged = False
         job: Job[Any, Any] = Job(
             FetchBatchJob.FromString(message), definition.payload.decode, connection, None, standing
         )
         outcome = asyncio.run(attempt(definition, job, _execute))
+        wire.end()
         if standing.cancelled and isinstance(outcome, Failed):  # also if the signal did not come from the worker
             outcome = Release()
         standing.cancelled = None

@@ -6,11 +6,15 @@ import os
 import signal
 import sys
 import threading
+import time
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager
+from multiprocessing import resource_tracker
 from typing import Any
 
 _SIGNALS = (signal.SIGTERM, signal.SIGINT)
+_REPEAT_S = 1.0
+"""A signal to a process group comes twice where a parent like `uv run` or `timeout` hands it on."""
 _replaced: list[dict[int, Any]] = []
 """For each open `handling`, the handlers that it has replaced."""
 _forking = threading.local()
@@ -18,7 +22,7 @@ _forking = threading.local()
 
 @contextmanager
 def stopping_signals(stop: Callable[[], None]) -> Iterator[None]:
-    """Calls `stop` at the first signal. A second one does what it did before, usually end the process.
+    """Calls `stop` at the first signal. One that comes at least 1 s later does as before: usually the process ends.
 
     Does nothing outside of the main thread, where Python has no signals.
     """
@@ -26,10 +30,16 @@ def stopping_signals(stop: Callable[[], None]) -> Iterator[None]:
         yield
         return
     before: dict[int, Any] = {}
+    first: float | None = None
 
-    def handle(*_: object) -> None:
-        _restore(before)
-        stop()
+    def handle(number: int, _: object) -> None:
+        nonlocal first
+        if first is None:
+            first = time.monotonic()
+            stop()
+        elif time.monotonic() - first >= _REPEAT_S:
+            _restore(before)
+            signal.raise_signal(number)
 
     with handling(dict.fromkeys(_SIGNALS, handle), before):
         yield
@@ -46,6 +56,26 @@ def handling(handlers: Mapping[int, Any], before: dict[int, Any]) -> Iterator[No
     finally:
         _restore(before)
         _replaced[:] = [one for one in _replaced if one is not before]
+
+
+@contextmanager
+def held_back() -> Iterator[None]:
+    """A process that this thread spawns meanwhile gets neither SIGTERM nor SIGINT until it calls `accept_signals`."""
+    if sys.platform == "win32":
+        yield
+        return
+    resource_tracker.ensure_running()  # otherwise the first spawn starts it, which unblocks both signals
+    mask = signal.pthread_sigmask(signal.SIG_BLOCK, _SIGNALS)
+    try:
+        yield
+    finally:
+        signal.pthread_sigmask(signal.SIG_SETMASK, mask)
+
+
+def accept_signals() -> None:
+    """Those that were held back arrive now."""
+    if sys.platform != "win32":
+        signal.pthread_sigmask(signal.SIG_UNBLOCK, _SIGNALS)
 
 
 def _restore(before: dict[int, Any]) -> None:
