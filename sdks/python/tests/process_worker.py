@@ -16,6 +16,8 @@ import corvo
 
 PREFIX = sys.argv[1]
 _fork = multiprocessing.get_context("fork")
+if __name__ != "__main__" and "SIGNAL_AT_IMPORT" in os.environ:  # in the process of a handler
+    os.kill(os.getpid(), int(os.environ["SIGNAL_AT_IMPORT"]))
 
 
 def use_children() -> list[int | None]:
@@ -56,6 +58,39 @@ def waits(task: None) -> None:
     time.sleep(600)
 
 
+@corvo.job(f"{PREFIX}-asks", process=True)
+def asks(task: None, job: corvo.SyncJob[None]) -> int:
+    job.raise_if_cancelled()
+    return job.releases
+
+
+@corvo.job(f"{PREFIX}-outlasts")
+async def outlasts(task: None) -> None:
+    over = asyncio.Event()
+    asyncio.get_running_loop().add_signal_handler(signal.SIGUSR1, over.set)
+    print("started", flush=True)
+    await over.wait()
+
+
+@corvo.job(f"{PREFIX}-exits")
+async def exits(how: str) -> str:
+    async def leave() -> None:
+        sys.exit(3)
+
+    if how == "gather":
+        await asyncio.gather(leave())
+    if how == "wait_for":
+        await asyncio.wait_for(leave(), 600)
+    if how == "interrupt":
+        raise KeyboardInterrupt
+    return "alive"
+
+
+@corvo.job(f"{PREFIX}-interrupts")
+def interrupts(task: None) -> None:
+    raise KeyboardInterrupt
+
+
 class Telling(corvo.Worker):
     def stop(self) -> None:
         super().stop()
@@ -63,7 +98,7 @@ class Telling(corvo.Worker):
 
 
 async def main() -> None:
-    jobs = [in_thread, in_process, holds_the_interpreter, crashes, waits]
+    jobs = [in_thread, in_process, holds_the_interpreter, crashes, waits, asks, outlasts, exits, interrupts]
     async with corvo.connect() as client:
         await Telling(client, jobs, lease=3, shutdown_timeout=600).run()
 

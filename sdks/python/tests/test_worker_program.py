@@ -6,9 +6,10 @@ import asyncio
 import os
 import signal
 import sys
+import time
 from asyncio.subprocess import PIPE, Process
 from collections.abc import AsyncIterator
-from contextlib import suppress
+from contextlib import asynccontextmanager, suppress
 from pathlib import Path
 
 import pytest
@@ -19,15 +20,23 @@ import corvo
 
 @pytest.fixture
 async def worker(server: RealServer, queue: str) -> AsyncIterator[Process]:
+    async with running(server, queue) as process:
+        yield process
+
+
+@asynccontextmanager
+async def running(server: RealServer, queue: str, **variables: str) -> AsyncIterator[Process]:
     program = Path(__file__).with_name("process_worker.py")
-    environment = {**os.environ, "CORVO_SERVER": server.url}
+    environment = {**os.environ, "CORVO_SERVER": server.url, **variables}
     process = await asyncio.create_subprocess_exec(
         sys.executable, program, queue, stdout=PIPE, env=environment, process_group=0
     )
-    yield process
-    with suppress(ProcessLookupError):
-        os.killpg(process.pid, signal.SIGKILL)
-    await asyncio.wait_for(process.communicate(), 20)
+    try:
+        yield process
+    finally:
+        with suppress(ProcessLookupError):
+            os.killpg(process.pid, signal.SIGKILL)
+        await asyncio.wait_for(process.communicate(), 20)
 
 
 async def line_of(worker: Process) -> bytes:
@@ -54,11 +63,59 @@ async def test_a_crash_is_noticed_although_children_live(client: corvo.Client, w
 
 
 @pytest.mark.parametrize("number", [signal.SIGTERM, signal.SIGINT], ids=["SIGTERM", "SIGINT"])
-async def test_a_second_signal_ends_the_process(client: corvo.Client, worker: Process, queue: str, number: int) -> None:
+async def test_a_repeated_signal_ends_the_process_only_after_a_second(
+    client: corvo.Client, worker: Process, queue: str, number: int
+) -> None:
     await client.enqueue(f"{queue}-waits", None)
     assert await line_of(worker) == b"started\n"
+    first = time.monotonic()
     worker.send_signal(number)
     assert await line_of(worker) == b"stopping\n"
-    worker.send_signal(number)
-    assert await line_of(worker) == b""
-    assert await worker.wait() == -number
+    async with asyncio.timeout(20):
+        while worker.returncode is None:
+            with suppress(ProcessLookupError):
+                os.kill(worker.pid, number)
+            await asyncio.sleep(0.05)
+    assert time.monotonic() - first >= 1
+    assert worker.returncode == -number
+
+
+@pytest.mark.parametrize("number", [signal.SIGTERM, signal.SIGINT], ids=["SIGTERM", "SIGINT"])
+async def test_a_signal_to_a_process_that_still_imports_costs_no_attempt(
+    client: corvo.Client, server: RealServer, queue: str, number: int
+) -> None:
+    async with running(server, queue, SIGNAL_AT_IMPORT=str(int(number))):
+        releases = await client.call(f"{queue}-asks", None, max_attempts=1, timeout=20)
+    assert releases == (1 if number == signal.SIGTERM else 0)
+
+
+@pytest.mark.parametrize(
+    ("kind", "how", "stored"),
+    [
+        ("exits", "gather", "SystemExit: 3"),
+        ("exits", "wait_for", "SystemExit: 3"),
+        ("interrupts", None, "KeyboardInterrupt"),
+    ],
+)
+async def test_an_exit_fails_only_its_attempt(
+    client: corvo.Client, worker: Process, queue: str, kind: str, how: str | None, stored: str
+) -> None:
+    other = await client.enqueue(f"{queue}-outlasts", None, max_attempts=1)
+    assert await line_of(worker) == b"started\n"
+    with pytest.raises(corvo.JobFailedError, match=stored):
+        await client.call(f"{queue}-{kind}", how, max_attempts=1, timeout=20)
+    assert await client.call(f"{queue}-exits", "not", timeout=20) == "alive"
+    worker.send_signal(signal.SIGUSR1)
+    assert (await client.finished(other.id, timeout=20)).state == "completed"
+
+
+async def test_an_interrupt_on_the_loop_ends_the_worker_after_its_other_jobs(
+    client: corvo.Client, worker: Process, queue: str
+) -> None:
+    other = await client.enqueue(f"{queue}-outlasts", None, max_attempts=1)
+    assert await line_of(worker) == b"started\n"
+    with pytest.raises(corvo.JobFailedError, match="KeyboardInterrupt"):
+        await client.call(f"{queue}-exits", "interrupt", max_attempts=1, timeout=20)
+    worker.send_signal(signal.SIGUSR1)
+    assert (await client.finished(other.id, timeout=20)).state == "completed"
+    assert await asyncio.wait_for(worker.wait(), 20) == -signal.SIGINT

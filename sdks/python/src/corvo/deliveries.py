@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import contextvars
 from collections import deque
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
@@ -17,6 +18,7 @@ from .client import Client
 from .connection import Connection
 from .delivery import Job, Standing
 from .errors import JobCancelledError
+from .exits import contain_exits
 from .frames import Fetcher, FrameLine
 from .heartbeats import Held
 from .job import JobDefinition, OnError
@@ -80,19 +82,21 @@ class Deliveries:
         handling: Handling,
         stop: Callable[[], None],
     ) -> None:
-        """`stop` is called when nothing more is fetched; `error` says why, if the server refuses this worker."""
+        """`stop` is called when nothing more is fetched; `error` says why, if the worker cannot go on."""
         self._client = client
         self._connection = connection
         self._options = options
         self._handling = handling
         self._stop = stop
         self._loop = asyncio.get_running_loop()
+        self._context = contextvars.copy_context()
         self._held: dict[str, _Delivery] = {}
         self._ready: deque[_Delivery] = deque()
         self._attempts: set[asyncio.Task[None]] = set()
         self._reports: set[asyncio.Task[None]] = set()
         self._changed = asyncio.Event()
         self._fetching = True
+        self._finishing = False
         self._acks = AckSender(FrameLine(connection, servers), options, self._settled)
         self._processes = Processes()
         self.fetcher = Fetcher(
@@ -104,7 +108,7 @@ class Deliveries:
         self.running = 0
         self.quiet = False
         """An operator wants no more jobs to be fetched."""
-        self.error: Exception | None = None
+        self.error: BaseException | None = None
 
     @property
     def held(self) -> int:
@@ -120,12 +124,14 @@ class Deliveries:
     def proceed(self) -> None:
         """Starts handlers as long as hands are free, and has more jobs fetched."""
         while self._ready and self.running < self._options.concurrency:
-            delivery = self._ready.popleft()
-            self.running += 1
-            self._options.tell(WorkerEvent("started", job=delivery.job))
-            keep(self._attempts, self._changed, self._attempt(delivery))
+            self._context.copy().run(self._start, self._ready.popleft())  # the caller may be the end of another job
         self.fetcher.set_room(self._room())
         self._changed.set()
+
+    def _start(self, delivery: _Delivery) -> None:
+        self.running += 1
+        self._options.tell(WorkerEvent("started", job=delivery.job))
+        keep(self._attempts, self._changed, self._attempt(delivery))
 
     def _room(self) -> int:
         in_hand = self.running + len(self._ready)
@@ -175,12 +181,18 @@ class Deliveries:
         # A task that is cancelled before it runs would never come here, and its hand would never be free.
         delivery.task = asyncio.current_task()
         rules = self._handling
+        contain_exits(self._loop)
         try:
             if delivery.standing.cancelled:
                 raise asyncio.CancelledError(delivery.standing.cancelled)
             outcome = await attempt(delivery.definition, delivery.job, self._execute, rules.middleware, rules.on_error)
         except asyncio.CancelledError as error:
             outcome = Failed(error)
+        except KeyboardInterrupt as error:  # it may be a Ctrl-C: the first one stops the worker, the second one ends it
+            if self._finishing:
+                raise
+            outcome, self.error = Failed(error), error
+            self._stop()
         finally:
             if timer:
                 timer.cancel()
@@ -288,12 +300,13 @@ class Deliveries:
     def _fetched(self, error: Exception | None) -> None:
         """The thread that fetches has ended."""
         self._fetching = False
-        self.error = error
+        self.error = self.error or error
         self._stop()
         self._changed.set()
 
     async def finish(self) -> None:
         """Jobs in hand may finish. Then their handlers are cancelled, and what still runs is given back."""
+        self._finishing = True
         self.fetcher.stop(_LAST_ANSWER_S)
         # Otherwise it could fetch what is given back.
         await until(self._changed, lambda: not self._fetching, _LAST_REPORTS_S)

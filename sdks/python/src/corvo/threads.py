@@ -69,8 +69,9 @@ class HandlerThreads:
             error: BaseException | None = None
             try:
                 value = context.run(function, *arguments)
-            except StopIteration as stop:  # a future refuses it
+            except (StopIteration, KeyboardInterrupt) as stop:  # a future refuses one; Ctrl-C never comes to a thread
                 error = RuntimeError(f"the handler raised {stop!r}")
+                error.__cause__ = stop
             except BaseException as thrown:  # noqa: BLE001 - raised where the result is awaited
                 error = thrown
             post(loop, settle, value, error)

@@ -60,7 +60,8 @@ class Worker:
             wait: How long a fetch waits on the server for jobs, up to 60 s.
             order: `fair`: each queue in turn. `strict`: a queue is served when those before it in `jobs` are empty.
             shutdown_timeout: How long running jobs may finish after `stop`. Kubernetes kills after 30 s.
-            signals: `run` stops at SIGTERM and SIGINT; a second one ends the process. Needs the main thread.
+            signals: `run` stops at SIGTERM and SIGINT; another one, at least 1 s later, ends the process. Needs the
+                main thread.
             worker_id, hostname: Shown to operators, at most 255 bytes. Default: `host:pid` and the host.
             health: Address for `/livez`, `/readyz` and `/metrics`, for example `:8081`. Default: none.
             lifespan: Makes what handlers share, for example a connection pool; they find it in `job.state`.
@@ -119,6 +120,7 @@ class Worker:
 
         Raises:
             CorvoError: The server refuses this worker for good, for example because of its API key.
+            KeyboardInterrupt: It was raised in an `async def` handler. The other jobs in hand were finished.
         """
         if self._loop is not None:
             raise RuntimeError("a worker runs once: make another one")
@@ -129,8 +131,8 @@ class Worker:
         if error:
             raise error
 
-    async def _work(self, state: Any) -> Exception | None:
-        """Returns why the server refuses this worker."""
+    async def _work(self, state: Any) -> BaseException | None:
+        """Returns what `run` raises."""
         connection, servers = self._client._connection, self._client._connection.servers
         if servers is None:
             raise TypeError("a worker needs a client with a server: see corvo.connect")
