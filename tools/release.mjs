@@ -54,7 +54,7 @@ main(
   async ({ version, publish, remote }) => {
     // From 2.0.0 on, Go needs other paths of modules. PyPI and npm spell prereleases differently.
     if (!/^[01](\.(0|[1-9]\d*)){2}$/.test(version))
-      throw new Error(`--version "${version}" is not like 0.5.0 or 1.2.3`);
+      throw new Error(`--version "${version}" must be three numbers like 0.5.0, and below 2.0.0`);
     const steps = stepsOf(version, folder, remote);
     const found = obstacles(version);
     if (publish) {

@@ -44,7 +44,7 @@ git push --atomic origin HEAD v1.98.7 gen/v1.98.7 sdks/go/v1.98.7 sdks/go/corvoo
 
 test.each(["v0.5.0", "0.5", "0.5.0-rc.1", "2.0.0"])("version %s is refused", async (version) => {
   await expect(release("--version", version)).rejects.toMatchObject({
-    stderr: `error: --version "${version}" is not like 0.5.0 or 1.2.3\n`,
+    stderr: `error: --version "${version}" must be three numbers like 0.5.0, and below 2.0.0\n`,
   });
 });
 
