@@ -135,7 +135,7 @@ class Endings:
                 self._watcher.start()
 
     def _watch(self, servers: Servers) -> None:
-        """Has another thread read events for as long as somebody waits."""
+        """Starts the thread that reads events, and ends it when no caller waits any more."""
         wire = Cancellable(servers)
         threading.Thread(target=self._read, args=(wire,), name="corvo-events", daemon=True).start()
         while True:
