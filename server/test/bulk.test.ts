@@ -260,6 +260,16 @@ describe("in the background", () => {
     );
   });
 
+  it("takes a repeated request whose tags have another order, as Go encodes them", async () => {
+    const begin = (tags: object) =>
+      rest.post("jobs/bulk", { action: "hold", filter: { queue: "tagged", tags }, async: true, request_id: "tags" });
+    await rest.post("enqueue", { queue: "tagged", tags: { a: "1", b: "2" } });
+    const first = await begin({ a: "1", b: "2" });
+    const again = await begin({ b: "2", a: "1" });
+    expect([again.status, again.json.bulk_operation_id]).toEqual([202, first.json.bulk_operation_id]);
+    expect((await begin({ a: "1" })).json.code).toBe("REQUEST_ID_REUSED");
+  });
+
   it("counts ids that no job has had yet as not found", async () => {
     const ids = await add("future", 2);
     const begun = await rest.post("jobs/bulk", {

@@ -231,12 +231,16 @@ function ownerOfTask(group: BulkContext, call: Call, target: string): Caller {
   return hasOthers ? caller : { ...caller, flags: caller.flags & ~commandFlags.allNamespaces };
 }
 
+/** With the tags in the order of their names: Go encodes a map in another order each time. */
+function hashOf(request: pb.BulkRequest): Uint8Array {
+  const tags = Object.entries(request.filter?.tags ?? {}).sort(([a], [b]) => (a < b ? -1 : 1));
+  const sorted = { ...request, filter: request.filter && { ...request.filter, tags: Object.fromEntries(tags) } };
+  return requestHash(pb.BulkRequestSchema, toBinary(pb.BulkRequestSchema, sorted, { writeUnknownFields: false }));
+}
+
 /** Creates a task that runs in the background. */
 async function begin(group: BulkContext, call: Call, request: pb.BulkRequest, chosen: Chosen): Promise<BulkResponse> {
-  const hash =
-    request.requestId === ""
-      ? undefined
-      : requestHash(pb.BulkRequestSchema, toBinary(pb.BulkRequestSchema, request, { writeUnknownFields: false }));
+  const hash = request.requestId === "" ? undefined : hashOf(request);
   const w = new Writer(64 * 1024);
   const blocks: Uint8Array[] = [];
   const turn = new Turn(call.principal);
