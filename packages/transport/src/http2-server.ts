@@ -146,9 +146,7 @@ export class Http2Server {
       header,
       http2: true,
       forwarded,
-      get gone() {
-        return stream.closed || stream.destroyed;
-      },
+      isGone: () => stream.closed || stream.destroyed,
       addHeader(name, value) {
         more[name] = value;
       },
@@ -169,7 +167,7 @@ export class Http2Server {
     if (turn === undefined) return this.router.route(incoming);
     stream.on("error", () => {});
     turn
-      .then(() => (incoming.gone ? undefined : this.router.route(incoming)))
+      .then(() => (incoming.isGone() ? undefined : this.router.route(incoming)))
       .catch((cause) => guard.fail(cause, "stream"));
   }
 

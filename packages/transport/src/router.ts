@@ -18,7 +18,7 @@ export interface IncomingRequest {
   /** Another node has handed it on. */
   readonly forwarded: boolean;
   /** The caller has disconnected. */
-  readonly gone: boolean;
+  isGone(): boolean;
   /** Adds a header to the response. Call it before `exchange` and `serve`. */
   addHeader(name: string, value: string): void;
   exchange(): Exchange;
@@ -50,7 +50,7 @@ export class Router {
     if (placement === undefined || !placement.active || placement.isHere(request)) return this.serve(request);
     placement.decide(request).then(
       (here) => {
-        if (request.gone) return;
+        if (request.isGone()) return;
         if (here === true) this.serve(request);
         else if (here !== false) this.fail(request, here);
         else if (request.forwarded) refuse(request.exchange(), misdirected, {});

@@ -78,8 +78,8 @@ export class Forwarding implements Placement {
     const { cluster } = this;
     const cameMs = performance.now();
     for (let leftMs = leaderWaitMs; leftMs > 0; leftMs = cameMs + leaderWaitMs - performance.now()) {
-      if (!request.forwarded && (await cluster.whenLeader(leftMs, () => !request.gone)) === undefined) break;
-      if (!cluster.leads || request.gone) return false;
+      if (!request.forwarded && (await cluster.whenLeader(leftMs, () => !request.isGone())) === undefined) break;
+      if (!cluster.leads || request.isGone()) return false;
       if (cluster.takesWrites && cameMs < cluster.leadsUntilMs) return true;
       await this.#lease.changed();
     }
@@ -94,17 +94,17 @@ export class Forwarding implements Placement {
 
   /** A node that is alone for good must still give its data away. */
   async #decideCopy(request: IncomingRequest): Promise<boolean> {
-    if (!(await this.#rounds.wait(() => !request.gone))) request.addHeader(staleHeader, "true");
+    if (!(await this.#rounds.wait(() => !request.isGone()))) request.addHeader(staleHeader, "true");
     return true;
   }
 
   async #decideRead(request: IncomingRequest): Promise<boolean> {
     const { cluster } = this;
     const untilMs = performance.now() + readWaitMs;
-    const isWanted = () => !request.gone;
+    const isWanted = () => !request.isGone();
     for (let leftMs = readWaitMs; leftMs > 0; leftMs = untilMs - performance.now()) {
       if (cluster.leads && (await this.#rounds.wait(isWanted))) return true;
-      if (request.forwarded || request.gone) return false;
+      if (request.forwarded || request.isGone()) return false;
       const leader = await cluster.whenLeader(leftMs, isWanted);
       if (leader !== undefined && !cluster.leads) return false;
       await delay(pauseMs);

@@ -194,9 +194,7 @@ export class Http1Server {
       header: req.headers,
       http2: false,
       forwarded: false,
-      get gone() {
-        return req.socket.destroyed;
-      },
+      isGone: () => req.socket.destroyed,
       addHeader: (name, value) => void res.setHeader(name, value),
       exchange,
       serve: (handler) => {
