@@ -4,7 +4,7 @@ import {
   EnqueueBatchResponseTag,
   EnqueuedJobTag,
 } from "@corvo/gen/corvo/v1/worker_fast.js";
-import { commandRule, Verb } from "@corvo/protocol";
+import { commandRule, shortCopy, Verb } from "@corvo/protocol";
 import type { UnaryHandler } from "@corvo/transport";
 import type { Group } from "../group.js";
 import { commandHandler } from "../rpc/commands.js";
@@ -18,7 +18,7 @@ const reader = new EnqueueBatchResponseReader();
  */
 export function enqueueBatchHandler(group: Group): UnaryHandler {
   return commandHandler(group, commandRule(Verb.ENQUEUE_BATCH), (answer, call) =>
-    isNewerRoute(call) ? withJobs(answer) : answer.slice(),
+    isNewerRoute(call) ? withJobs(answer) : shortCopy(answer),
   );
 }
 

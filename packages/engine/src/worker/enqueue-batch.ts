@@ -14,6 +14,7 @@ import { DepthQuota } from "../queue/depth.js";
 import { type Command, putJobIdField, staleLookup, textOf } from "../state/command.js";
 import { findQueue, queueQuota, tenantOfQueue } from "../state/resolve.js";
 import type { State } from "../state/state.js";
+import { areAlike } from "./alike-jobs.js";
 import { checkItem, EnqueueOutcome, type Inserted, insertChecked, noMemoryFor, placeRefusal } from "./enqueue.js";
 import { ItemKeys, reused } from "./request-ids.js";
 
@@ -90,9 +91,13 @@ export function checkJobs(s: State, r: EnqueueBatchRequestReader): CheckedJobs |
   const { tenant } = s;
   const seen = new SeenItems();
   const recalled = new Map<number, Inserted>();
+  // No check reads a payload. Only IDs and depth limits make the result for a job depend on the jobs before it.
+  let isRepeatable = false;
   try {
     for (let i = 0; i < r.jobsCount; i++) {
+      if (isRepeatable && areAlike(r.buf, item.start, item.end, r.jobsStart[i], r.jobsEnd[i])) continue;
       item.read(r.buf, r.jobsStart[i], r.jobsEnd[i]);
+      isRepeatable = s.depthLimits === 0 && item.requestIdEnd === item.requestIdStart;
       // IDs belong to the namespace of the caller, all else to that of the queue.
       const known = ItemKeys.find(s, item);
       if (known > 0) recalled.set(i, ItemKeys.recall());
