@@ -231,9 +231,9 @@ func (c *Client) prepare(request proto.Message, options []CallOption) error {
 	return nil
 }
 
-// newRequestID returns 128 random bits.
+// newRequestID returns 128 random bits. The prefix promises the server that the request is repeated byte for byte.
 func newRequestID() string {
 	var id [16]byte
 	rand.Read(id[:]) // never fails
-	return hex.EncodeToString(id[:])
+	return "corvo-sdk-" + hex.EncodeToString(id[:])
 }

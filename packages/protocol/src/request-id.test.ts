@@ -6,7 +6,7 @@ import {
   LifecycleStreamRequestSchema,
 } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { expect, test } from "vitest";
-import { requestHash, requestHashBytes } from "./request-id.js";
+import { requestHash, requestHashBytes, sdkRequestIdPrefix } from "./request-id.js";
 
 const hex = (bytes: Uint8Array) => Buffer.from(bytes).toString("hex");
 const job = (init: object) =>
@@ -71,6 +71,14 @@ test("golden: a list of jobs has the same hash with and without their trace cont
   };
   expect(list("00-trace")).toBe(list(""));
   expect(list("")).toBe("477bb626813783a11e1d90aa90495a0c");
+});
+
+test("golden: a request with an ID of an SDK has a checksum of all its bytes", () => {
+  const request = { queue: "mail", payloadJson: "{}", requestId: `${sdkRequestIdPrefix}a` };
+  expect(job(request)).toMatchInlineSnapshot(`"8dd048ae180000000000000000000000"`);
+  expect(job({ ...request, payloadJson: "[]" })).not.toBe(job(request));
+  for (const requestId of ["corvo-sdk", "corvo-sdx-a", "a-corvo-sdk-"])
+    expect(job({ ...request, requestId })).toBe(job({ ...request, requestId: "a" }));
 });
 
 test("a request that ends within a number is an error", () => {

@@ -1,6 +1,8 @@
 import { hash } from "node:crypto";
+import { crc32 } from "node:zlib";
 import type { DescMessage } from "@bufbuild/protobuf";
 import { putRaw, putText, putUint32, Writer } from "@corvo/gen/corvo/fast/runtime.js";
+import { rangeIs } from "./utf8.js";
 
 /** Length of a request hash. */
 export const requestHashBytes = 16;
@@ -9,17 +11,36 @@ export const requestHashBytes = 16;
  * Hash that tells whether two requests with the same request ID have the same content: the first 16 bytes of the
  * SHA-256 of the request without its own `request_id`, with its fields sorted by number. `request` is validated. IDs of
  * nested items are part of the content; trace contexts are not, because they differ when a request is repeated. Computed before the command is logged, never when it is applied.
+ * For the IDs of SDKs see `sdkRequestIdPrefix`.
  */
 export function requestHash(schema: DescMessage, request: Uint8Array): Uint8Array {
   const cleared =
     schema.fields.find((field) => field.number === requestIdField && field.fieldKind === "scalar")?.number ?? 0;
+  const pieces = split(request);
+  const id = pieces.find(({ no }) => no === cleared);
+  if (id !== undefined && isOfSdk(request, id)) return checksum(request);
   scratch.reset();
   putText(scratch, 0, schema.typeName); // the same bytes in another message type are a different request
   const jobs = schema.fields.find(({ message }) => message?.field.traceparent !== undefined)?.number;
-  for (const { no, start, end } of inOrder(split(request)))
+  for (const { no, start, end } of inOrder(pieces))
     if (no === jobs) putJobs(request, start, end);
     else if (no !== cleared && no !== traceparentField) putRaw(scratch, request, start, end);
   return hash("sha256", scratch.view(), "buffer").subarray(0, requestHashBytes);
+}
+
+function isOfSdk(request: Uint8Array, { start, end }: Piece): boolean {
+  const id = new Fields(request, start, end);
+  id.next();
+  const prefixEnd = id.valueStart + sdkRequestIdPrefix.length;
+  return prefixEnd <= id.end && rangeIs(request, id.valueStart, prefixEnd, sdkRequestIdPrefix);
+}
+
+/** The CRC-32 of the request and its length, as long as a hash. */
+function checksum(request: Uint8Array): Uint8Array {
+  const sum = Buffer.alloc(requestHashBytes);
+  sum.writeUInt32LE(crc32(request), 0);
+  sum.writeUInt32LE(request.length, 4);
+  return sum;
 }
 
 /** Writes each job of a list without its trace context, and then its length. */
@@ -46,6 +67,13 @@ function putJobs(bytes: Uint8Array, start: number, end: number): void {
  * out those of clients.
  */
 export const nodeRequestIdPrefix = "corvo-node-";
+
+/**
+ * Starts the request IDs that SDKs make for themselves. Such an ID is random and belongs to one request, which is repeated
+ * byte for byte. No other caller can know it, so a checksum is enough to catch a faulty client. SHA-256 took up to a
+ * sixth of the server's time for a list of jobs.
+ */
+export const sdkRequestIdPrefix = "corvo-sdk-";
 
 /** `request_id`, or `retry_id` in messages where `request_id` is a different field. */
 const requestIdField = 110;

@@ -53,8 +53,8 @@ test("what no server could take is refused here, by name", () => {
 });
 
 test("request ids are random, also where randomUUID is missing", () => {
-  expect(newRequestId()).toMatch(/^[0-9a-f-]{36}$/);
+  expect(newRequestId()).toMatch(/^corvo-sdk-[0-9a-f-]{36}$/);
   vi.stubGlobal("crypto", { getRandomValues: crypto.getRandomValues.bind(crypto) });
-  expect(newRequestId()).toMatch(/^[0-9a-f]{32}$/);
+  expect(newRequestId()).toMatch(/^corvo-sdk-[0-9a-f]{32}$/);
   expect(newRequestId()).not.toBe(newRequestId());
 });

@@ -107,8 +107,13 @@ export function objectText(value: unknown, field: string): string {
   });
 }
 
-/** Random, 128 bits. `randomUUID` is missing in browsers on pages without TLS. */
+/** The prefix promises the server that the request is repeated byte for byte. */
 export function newRequestId(): string {
+  return `corvo-sdk-${randomId()}`;
+}
+
+/** 128 bits. `randomUUID` is missing in browsers on pages without TLS. */
+function randomId(): string {
   const { crypto } = globalThis;
   if (typeof crypto.randomUUID === "function") return crypto.randomUUID();
   return Array.from(crypto.getRandomValues(new Uint8Array(16)), (byte) => byte.toString(16).padStart(2, "0")).join("");

@@ -484,7 +484,8 @@ type EnqueueRequest struct {
 	TagsJson string `protobuf:"bytes,109,opt,name=tags_json,json=tagsJson,proto3" json:"tags_json,omitempty"`
 	// Idempotency key, up to 128 bytes. A request that repeats the key within an hour gets the first response again; a
 	// different request with the same key fails with `REQUEST_ID_REUSED`. The server remembers the newest 1,000,000 keys
-	// and 256 MiB of responses. Empty: none.
+	// and 256 MiB of responses. Keys that start with `corvo-sdk-` or `corvo-node-` are reserved for SDKs and nodes.
+	// Empty: none.
 	RequestId string `protobuf:"bytes,110,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
 	// W3C trace context of the caller, `00-<trace id>-<parent id>-<flags>`, at most 64 bytes. Workers receive it with
 	// every lease, so that their work continues the trace. Empty: Enqueue, EnqueueBatch and StreamLifecycle use the

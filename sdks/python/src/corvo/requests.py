@@ -21,8 +21,8 @@ _BACKOFFS = ("exponential", "linear", "fixed", "none")
 
 
 def new_request_id() -> str:
-    """Random, 128 bits."""
-    return uuid.uuid4().hex
+    """Random, 128 bits. The prefix promises the server that the request is repeated byte for byte."""
+    return f"corvo-sdk-{uuid.uuid4().hex}"
 
 
 def queue_of(job: JobDefinition[Any, Any] | str) -> str:

@@ -283,7 +283,8 @@ export type EnqueueRequest = Message<"corvo.v1.EnqueueRequest"> & {
   /**
    * Idempotency key, up to 128 bytes. A request that repeats the key within an hour gets the first response again; a
    * different request with the same key fails with `REQUEST_ID_REUSED`. The server remembers the newest 1,000,000 keys
-   * and 256 MiB of responses. Empty: none.
+   * and 256 MiB of responses. Keys that start with `corvo-sdk-` or `corvo-node-` are reserved for SDKs and nodes.
+   * Empty: none.
    *
    * @generated from field: string request_id = 110;
    */
