@@ -1,9 +1,9 @@
 import { create, type MessageInitShape, toBinary } from "@bufbuild/protobuf";
-import { EnqueueRequestSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
+import { type EnqueueRequest, EnqueueRequestSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { expect, test } from "vitest";
 import { areAlike } from "./alike-jobs.js";
 
-type Job = MessageInitShape<typeof EnqueueRequestSchema>;
+type Job = Exclude<MessageInitShape<typeof EnqueueRequestSchema>, EnqueueRequest>;
 const encoded = (job: Job) => toBinary(EnqueueRequestSchema, create(EnqueueRequestSchema, job));
 const alike = (a: Uint8Array, b: Uint8Array) =>
   areAlike(Buffer.concat([a, b, a]), 0, a.length, a.length, a.length + b.length);
