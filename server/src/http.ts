@@ -48,6 +48,8 @@ export interface HttpContext {
   guard: Guard;
   /** False during start and stop. */
   accepting: () => boolean;
+  /** Logs and counts an exception that ended a request. */
+  failed?: (cause: unknown, where: string, peer: string) => void;
 }
 
 /** Handles all requests except RPC: probes, metrics, documents, REST. */
@@ -85,6 +87,11 @@ export function httpHandler(context: HttpContext): NodeHandler {
       ),
     );
     const send: Send = (status, type, body, headers) => write(res, startMs, status, type, body, headers);
+    // The guard of the connection only sees exceptions before the first wait. A later one would end the process.
+    const failed = (cause: unknown): void => {
+      context.failed?.(cause, "HTTP request", peerOf(req));
+      res.destroy();
+    };
     const serve = (asked: Admitted | undefined): void => {
       if (asked !== undefined && !(asked instanceof RpcError)) noteCaller(req, asked);
       if (asked instanceof RpcError) sendRefusal(send, asked);
@@ -103,12 +110,12 @@ export function httpHandler(context: HttpContext): NodeHandler {
           if (!(thrown instanceof RpcError)) throw thrown;
           sendRefusal(send, thrown);
         }
-      } else if (route && asked === undefined) answer(route, send);
-      else if (route) void answerInTurn(context, { req, res, asked: asked as Principal, name }, route, send);
+      } else if (route && asked === undefined) answer(route, send).catch(failed);
+      else if (route) answerInTurn(context, { req, res, asked: asked as Principal, name }, route, send).catch(failed);
     };
     const needed = method !== "OPTIONS" && (isGuarded(path) || (path === "/metrics" && !ofCodeq));
     const asked = needed ? admit(req, route || stream ? name : undefined) : undefined;
-    if (asked instanceof Promise) void asked.then((settled) => res.destroyed || serve(settled));
+    if (asked instanceof Promise) asked.then((settled) => res.destroyed || serve(settled)).catch(failed);
     else serve(asked);
   };
 }
@@ -127,7 +134,7 @@ async function answerInTurn(
     return; // the caller has left
   }
   const lost = guard.lost(asked, httpAccess(name));
-  if (lost === undefined) answer(route, send);
+  if (lost === undefined) await answer(route, send);
   else sendRefusal(send, lost);
 }
 
@@ -205,10 +212,12 @@ function sendRefusal(send: Send, refusal: RpcError): void {
 }
 
 /** A failed scrape must get a response. */
-function answer(route: TextRoute, send: Send): void {
-  new Promise((resolve) => resolve(route(send))).catch((cause: Error) =>
-    send(500, "text/plain; charset=utf-8", Buffer.from(`${cause.message}\n`)),
-  );
+async function answer(route: TextRoute, send: Send): Promise<void> {
+  try {
+    await route(send);
+  } catch (cause) {
+    send(500, "text/plain; charset=utf-8", Buffer.from(`${(cause as Error).message}\n`));
+  }
 }
 
 /** Undefined: the path does not belong to the dashboard. */

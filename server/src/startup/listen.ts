@@ -175,6 +175,7 @@ function otherRequests(
     docs: options.docs ? documents() : undefined,
     dashboard: Dashboard.find(),
     accepting: () => state.accepting,
+    failed: shared.observe.failed,
   });
   return (req, res) => void (admin(req, res) || http(req, res));
 }
