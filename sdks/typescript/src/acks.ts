@@ -1,5 +1,6 @@
 import { setImmediate } from "node:timers"; // a test may have replaced the global one
-import { AckOutcome } from "@corvo/gen/corvo/v1/worker_pb.js";
+import { create } from "@bufbuild/protobuf";
+import { type AckBatchItem, AckOutcome, UsageReportSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
 import type { AckWords } from "./agent.js";
 import { ChangeSignal } from "./change-signal.js";
 import type { CorvoClient } from "./client.js";
@@ -21,6 +22,23 @@ function textLength({ resultJson, checkpointJson }: AckWords): number {
 interface PendingAck {
   delivery: Delivery;
   words: AckWords;
+}
+
+/** All fields are written out, because spreading them and `create` took a tenth of a worker's time. */
+function itemOf({ delivery: { job }, words }: PendingAck): AckBatchItem {
+  return {
+    $typeName: "corvo.v1.AckBatchItem",
+    jobId: job.id,
+    fence: job.fence,
+    resultJson: words.resultJson,
+    checkpointJson: words.checkpointJson,
+    agentStatus: words.agentStatus,
+    holdReason: words.holdReason,
+    usage: words.usage && create(UsageReportSchema, words.usage),
+    workerId: "",
+    attempt: 0,
+    stepStatus: "",
+  };
 }
 
 export interface AckListener {
@@ -76,7 +94,7 @@ export class AckSender {
   private async send(batch: readonly PendingAck[]): Promise<void> {
     const answer = await this.answered({
       workerId: this.workerId,
-      acks: batch.map(({ delivery, words }) => ({ ...words, jobId: delivery.job.id, fence: delivery.job.fence })),
+      acks: batch.map(itemOf),
       retryId: newRequestId(),
     });
     if (answer === undefined) return;
