@@ -38,3 +38,18 @@ test("a snooze whose checkpoint is refused fails the attempt with the reason", a
   worker.handle("q", () => outcome.snooze({ delayMs: 1, checkpoint: {} }));
   expect(await during(worker, () => events.until("failed"))).toMatchObject([{ error: { message: "too large" } }]);
 });
+
+test("a checkpoint of undefined replaces the one before it", async () => {
+  const sent: string[] = [];
+  const server = serving([leased(1)]);
+  server.worker = {
+    step({ checkpointJson }) {
+      sent.push(checkpointJson);
+      return { state: "active" };
+    },
+  };
+  const { worker, events } = make(server);
+  worker.handle("q", (_payload, { checkpoint }) => checkpoint(undefined));
+  await during(worker, () => events.until("acked"));
+  expect(sent).toEqual(["null"]);
+});

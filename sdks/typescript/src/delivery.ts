@@ -126,7 +126,7 @@ export class Delivery implements JobContext {
   /** A heartbeat, which also renews the lease, takes only objects. */
   private async stepTo(checkpoint: unknown): Promise<void> {
     try {
-      await this.step({ checkpoint, keep: true });
+      await this.step({ checkpoint: checkpoint ?? null, keep: true }); // a step takes `undefined` for "unchanged"
     } catch (thrown) {
       if (thrown instanceof CorvoError && notOursReasons.has(thrown.reason)) this.lose();
       throw this.lostBy ?? thrown;
