@@ -97,4 +97,21 @@ export function moreRows(pair: () => OneAndFour): void {
       expect(states).toEqual(["cancelled", "cancelled", "held", "cancelled"]);
     });
   });
+
+  test("a bulk request that is repeated after its jobs are gone returns its first task", async () => {
+    await pair().same(async ({ rest }) => {
+      await Promise.all(inEachShard("again").map((queue) => rest.add(queue)));
+      await searchable(rest);
+      const filter = { queue_prefix: "again-" };
+      const request = { action: "delete", filter, async: true, expected_count: 4, request_id: "again" };
+      const { json } = await rest.post("jobs/bulk", request);
+      await expect.poll(async () => (await rest.get(`bulk/${json.bulk_operation_id}`)).json.status).toBe("completed");
+      await searchable(rest);
+      expect((await rest.post("jobs/bulk", request)).json).toMatchObject({
+        bulk_operation_id: json.bulk_operation_id,
+        estimated_total: 4,
+      });
+      expect((await rest.post("jobs/bulk", { ...request, request_id: "other" })).json.code).toBe("SCOPE_CHANGED");
+    });
+  });
 }

@@ -105,6 +105,8 @@ async function bulk(group: BulkContext, call: Call, request: pb.BulkRequest): Pr
   checkCondition(request.filter?.payloadJq ?? "");
   if (request.unchanged && request.token === "")
     throw refused("REQUIRED", "unchanged needs the token of a preview", { field: "token" });
+  const first = firstResponse(group, call, request);
+  if (first !== undefined) return first;
   const chosen = await choose(group, call, request);
   group.guard.checkUnchanged(call);
   const total = chosen.seqs.length + chosen.unknown;
@@ -238,6 +240,30 @@ function hashOf(request: pb.BulkRequest): Uint8Array {
   return requestHash(pb.BulkRequestSchema, toBinary(pb.BulkRequestSchema, sorted, { writeUnknownFields: false }));
 }
 
+/**
+ * The response for a request that has started a task before. Its filter matches other jobs by now, and its preview may
+ * be gone, so selecting again could refuse it, or run it a second time. A list of IDs always has the same total.
+ */
+function firstResponse(group: BulkContext, call: Call, request: pb.BulkRequest): BulkResponse | undefined {
+  if (request.requestId === "" || request.validateOnly || request.jobIds.length > 0) return undefined;
+  const reads = readsOf(group, call);
+  const started = reads.bulkTaskOfRequest(request.requestId, hashOf(request));
+  const task = started && reads.bulkTask(started.id);
+  return task && queued(call, started, task.total);
+}
+
+function queued(call: Call, { id, logIndex }: { id: string; logIndex: number }, total: number): BulkResponse {
+  setLogIndex(call, logIndex);
+  return {
+    bulkOperationId: id,
+    status: "queued",
+    estimatedTotal: BigInt(total),
+    progressUrl: `/api/v1/bulk/${id}/progress`,
+    queued: true,
+    logIndex: BigInt(logIndex),
+  };
+}
+
 /** Creates a task that runs in the background. */
 async function begin(group: BulkContext, call: Call, request: pb.BulkRequest, chosen: Chosen): Promise<BulkResponse> {
   const hash = request.requestId === "" ? undefined : hashOf(request);
@@ -272,17 +298,9 @@ async function begin(group: BulkContext, call: Call, request: pb.BulkRequest, ch
   const r = new BulkStartedReader().read(response, 0, response.length);
   const id = Buffer.from(response.subarray(r.idStart, r.idEnd)).toString();
   group.runner.wake();
-  setLogIndex(call, r.logIndex);
-  return {
-    bulkOperationId: id,
-    status: "queued",
-    estimatedTotal: BigInt(chosen.seqs.length),
-    progressUrl: `/api/v1/bulk/${id}/progress`,
-    queued: true,
-    // The task contains only existing jobs. IDs without a job are reported here.
-    skipped: (chosen.unknown > 0 ? { not_found: BigInt(chosen.unknown) } : {}) as Record<string, bigint>,
-    logIndex: BigInt(r.logIndex),
-  };
+  // The task contains only existing jobs. IDs without a job are reported here.
+  const skipped: Record<string, bigint> = chosen.unknown > 0 ? { not_found: BigInt(chosen.unknown) } : {};
+  return Object.assign(queued(call, { id, logIndex: r.logIndex }, chosen.seqs.length), { skipped });
 }
 
 function moreOf(request: pb.BulkRequest): string {

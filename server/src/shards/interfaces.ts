@@ -24,6 +24,7 @@ export interface ReadAccess
     | "bulkBlock"
     | "briefOfLive"
     | "bulkTask"
+    | "bulkTaskOfRequest"
     | "bulkTasks"
     | "chain"
     | "chains"

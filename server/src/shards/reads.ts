@@ -245,6 +245,9 @@ export class ShardedReads implements ReadAccess {
   bulkTask(id: string) {
     return mergedTask(this.tasksOf(id));
   }
+  bulkTaskOfRequest(requestId: string, hash: Uint8Array) {
+    return this.parts.map((part) => part.bulkTaskOfRequest(requestId, hash)).find((task) => task !== undefined);
+  }
   private tasksOf(id: string) {
     return this.parts.map((part) => part.bulkTask(id)).filter((task) => task !== undefined);
   }

@@ -1,4 +1,6 @@
+import { BulkStartedReader } from "@corvo/gen/corvo/internal/v1/bulk_fast.js";
 import type { Refusal } from "@corvo/protocol";
+import { Verb } from "@corvo/protocol";
 import { type PolicyRecord, policyRecords } from "../agent/policies.js";
 import { type AuditQuery, type AuditRecord, auditRecords } from "../audit-records.js";
 import {
@@ -32,6 +34,7 @@ import {
   schedulePage,
   schedulesAwaitingSlots,
 } from "../schedule/records.js";
+import { textOf } from "../state/command.js";
 import { memoryRefusal } from "../state/memory-share.js";
 import { findEntity, keptJob, reaches } from "../state/resolve.js";
 import type { State } from "../state/state.js";
@@ -46,6 +49,7 @@ import {
   webhookPending,
   webhookRecords,
 } from "../webhook/records.js";
+import { rememberedAnswer } from "../worker/request-ids.js";
 import { type WorkerOrder, workerOrder } from "../worker/worker-orders.js";
 import { type EntityRecord, entityRecord, entityRecords, entityRecordsOf } from "./entity-records.js";
 import { sortedWorkers, type WorkerRecord, workerRecords } from "./worker-records.js";
@@ -179,6 +183,14 @@ export class EntityReads {
 
   bulkTask(id: string): BulkTaskRecord | undefined {
     return bulkTask(this.state, this.tenant, id);
+  }
+
+  /** The task that a request with this ID and hash has started, for as long as request IDs are remembered. */
+  bulkTaskOfRequest(requestId: string, hash: Uint8Array): { id: string; logIndex: number } | undefined {
+    const answer = rememberedAnswer(this.state, this.tenant.namespace, Verb.BULK_START, requestId, hash);
+    if (answer === undefined) return undefined;
+    const { idStart, idEnd, logIndex } = new BulkStartedReader().read(answer, 0, answer.length);
+    return { id: textOf(answer, idStart, idEnd), logIndex };
   }
 
   /** One block of its jobs, as a BulkBlock. */

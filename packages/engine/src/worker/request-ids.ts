@@ -12,7 +12,7 @@ import type { Inserted } from "./enqueue.js";
 const key = new Uint8Array(3 + limits.requestIdBytesMax);
 
 /** Writes the key. Returns its length, or 0 if the request has no valid ID. */
-function makeKey(verb: number, { tenant: { namespace } }: State, buf: Uint8Array, start: number, end: number): number {
+function makeKey(verb: number, namespace: number, buf: Uint8Array, start: number, end: number): number {
   if (end === start || end - start > limits.requestIdBytesMax) return 0;
   key[0] = verb;
   key[1] = namespace & 255;
@@ -34,7 +34,7 @@ export class RequestKeys {
   /** Does this command of the tenant carry an ID? Then `find` and `keep` mean it. */
   begin(s: State, verb: number, buf: Uint8Array, start: number, end: number): boolean {
     findRequestId(buf, start, end, this.range);
-    this.keyBytes = makeKey(verb, s, buf, this.range.start, this.range.end);
+    this.keyBytes = makeKey(verb, s.tenant.namespace, buf, this.range.start, this.range.end);
     this.kept.set(key.subarray(0, this.keyBytes));
     return this.keyBytes > 0;
   }
@@ -58,6 +58,20 @@ export class RequestKeys {
     );
     s.hash.mix(Hashed.answerKept, s.appliedIndex, s.out.pos);
   }
+}
+
+/** The response to the request with this verb, ID and hash. Undefined: none is remembered. Valid until the next change. */
+export function rememberedAnswer(
+  s: State,
+  namespace: number,
+  verb: number,
+  id: string,
+  hash: Uint8Array,
+): Uint8Array | undefined {
+  const text = new TextEncoder().encode(id);
+  const keyBytes = makeKey(verb, namespace, text, 0, text.length);
+  const entry = keyBytes === 0 ? -1 : s.remembered.find(key, keyBytes);
+  return entry !== -1 && s.remembered.sameHash(entry, hash, 0) ? s.remembered.answer(entry) : undefined;
 }
 
 export function reused(): Refusal {
@@ -153,7 +167,7 @@ function withoutTrace(r: EnqueueRequestReader): Uint8Array {
 export const ItemKeys = {
   /** 0: no ID, or a new one. 1: known, see `recall`. -1: the ID was used for another item. */
   find(s: State, r: EnqueueRequestReader): number {
-    keyBytes = makeKey(itemVerb, s, r.buf, r.requestIdStart, r.requestIdEnd);
+    keyBytes = makeKey(itemVerb, s.tenant.namespace, r.buf, r.requestIdStart, r.requestIdEnd);
     if (keyBytes === 0) return 0;
     if (r.traceparentEnd === r.traceparentStart) hashItem(r.buf, r.start, r.end);
     else hashItem(withoutTrace(r), 0, untraced.pos);
