@@ -38,8 +38,8 @@ export const plants: Readonly<Record<string, Plant>> = {
     sdk: "typescript",
     // The bundle is what Node loads. The line comes from `src/acks.ts`.
     file: "sdks/typescript/dist/index.mjs",
-    right: "jobId: delivery.job.id, fence: delivery.job.fence }",
-    wrong: "jobId: delivery.job.id }",
+    right: "fence: job.fence,\n    resultJson:",
+    wrong: "fence: 0n,\n    resultJson:",
     noticedBy: "workers: a late return does not end the lease of another worker with the same ID",
     why: /job: \.state is "completed", not "active"/,
   },
