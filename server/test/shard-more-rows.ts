@@ -100,9 +100,9 @@ export function moreRows(pair: () => OneAndFour): void {
 
   test("a bulk request that is repeated after its jobs are gone returns its first task", async () => {
     await pair().same(async ({ rest }) => {
-      await Promise.all(inEachShard("again").map((queue) => rest.add(queue)));
+      await Promise.all(inEachShard("gone").map((queue) => rest.add(queue)));
       await searchable(rest);
-      const filter = { queue_prefix: "again-" };
+      const filter = { queue_prefix: "gone-" };
       const request = { action: "delete", filter, async: true, expected_count: 4, request_id: "again" };
       const { json } = await rest.post("jobs/bulk", request);
       await expect.poll(async () => (await rest.get(`bulk/${json.bulk_operation_id}`)).json.status).toBe("completed");
