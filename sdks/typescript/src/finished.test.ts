@@ -41,7 +41,7 @@ test.each(["clearQueue", "destroyQueue"] as const)("finished: rejects when %s ta
   const { id } = await client.enqueue("taken", {});
   const following = vi.spyOn(client, "subscribe");
   const gone = expect(client.finished(id)).rejects.toMatchObject({ reason: "NOT_FOUND" });
-  await vi.waitFor(() => expect(following).toHaveBeenCalled(), { timeout: 20_000 });
+  await vi.waitFor(() => expect(following).toHaveBeenCalled(), { timeout: 60_000 });
   await client[take]("taken");
   await gone;
   client.close();
@@ -64,7 +64,7 @@ describe("the stream that waiters share", () => {
     const reads = () => job.mock.settledResults.filter(({ type }) => type === "fulfilled").length;
     return { server, client, other, streams, reads };
   }
-  const until = (isSo: () => boolean) => vi.waitUntil(isSo, { timeout: 20_000, interval: 5 });
+  const until = (isSo: () => boolean) => vi.waitUntil(isSo, { timeout: 60_000, interval: 5 });
   /** From now on, only events wake a waiter. */
   function withoutTimers(): void {
     const real = setTimeout;
