@@ -47,11 +47,12 @@ test.each([
     delay(0).then(() => (isWanted() ? new Promise(() => {}) : undefined));
   const cluster = { leads, confirm, whenLeader };
   const forwarding = new Forwarding(cluster as never, { kindOf: () => kind } as never, {} as never);
-  const request = { gone: false, header: {}, addHeader() {} };
+  let gone = false;
+  const request = { isGone: () => gone, header: {}, addHeader() {} };
   // The second one waits for the next round.
   const decided = [forwarding.decide(request as never)];
   if (leads) decided.push(forwarding.decide(request as never));
-  request.gone = true;
+  gone = true;
   await Promise.all(decided);
   for (const end of ends) end(false);
 });
