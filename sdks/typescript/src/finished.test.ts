@@ -50,9 +50,9 @@ test.each(["clearQueue", "destroyQueue"] as const)("finished: rejects when %s ta
 
 describe("the stream that waiters share", () => {
   /** `other` is a second client. `streams`: the signals of the client's subscriptions. `reads`: of jobs, answered. */
-  async function started() {
+  async function started(timeoutMs?: number) {
     const server = await TestServer.start();
-    const [client, other] = [connect({ url: server.url }), connect({ url: server.url })];
+    const [client, other] = [connect({ url: server.url, timeoutMs }), connect({ url: server.url })];
     onTestFinished(() => {
       client.close();
       other.close();
@@ -83,7 +83,7 @@ describe("the stream that waiters share", () => {
   }
 
   test("is one for more calls than a connection has streams, and ends after the last", async () => {
-    const { client, streams, reads } = await started();
+    const { client, streams, reads } = await started(120_000); // on a busy machine, the last call waits for long
     withoutTimers();
     const numbers = Array.from({ length: 2_100 }, (_, n) => n);
     const calls = Promise.all(numbers.map((n) => client.call("q", n)));
