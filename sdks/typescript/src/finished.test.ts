@@ -41,7 +41,7 @@ test.each(["clearQueue", "destroyQueue"] as const)("finished: rejects when %s ta
   const { id } = await client.enqueue("taken", {});
   const following = vi.spyOn(client, "subscribe");
   const gone = expect(client.finished(id)).rejects.toMatchObject({ reason: "NOT_FOUND" });
-  await vi.waitFor(() => expect(following).toHaveBeenCalled(), { timeout: 60_000 });
+  await vi.waitFor(() => expect(following).toHaveBeenCalled(), { timeout: 20_000 });
   await client[take]("taken");
   await gone;
   client.close();
