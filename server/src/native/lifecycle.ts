@@ -261,7 +261,7 @@ class LifecycleStream implements BidiStream {
   private work(report: FrameReport): Promise<void> {
     return new Promise((done, reject) => {
       const query = this.allowed(report);
-      const spans = tracing.jobs?.frame(this.traceparent, query.command.body, this.check.frame, this.contexts);
+      const spans = tracing.jobs?.frame(this.traceparent, query.command.body, this.check, this.contexts);
       if (spans) {
         if (spans.body !== query.command.body) query.command = { ...query.command, body: spans.body };
       } else if (this.traceparent !== undefined && report.adds)
@@ -294,11 +294,15 @@ class LifecycleStream implements BidiStream {
       const idle = (): void => {
         this.counters.idleFetches++;
       };
-      const granted = (bytes: Uint8Array): void => spans?.answered(bytes);
-      if (report.fetchOnly) return this.fetch(report, query, idleMs, { granted, answer: resolve, refused, idle });
+      const endSpans = (bytes: Uint8Array): void => {
+        spans?.answered(bytes);
+        if (report.fetches) tracing.jobs?.fetchedByFrame(this.traceparent, this.lastFrameMs, bytes);
+      };
+      if (report.fetchOnly)
+        return this.fetch(report, query, idleMs, { granted: endSpans, answer: resolve, refused, idle });
       this.context.replica.submit(query.command, {
         answer: (bytes, granted) => {
-          spans?.answered(bytes);
+          endSpans(bytes);
           if (granted > 0 || !report.isIdle(bytes)) return resolve(report.answer(bytes));
           const answer = report.answer(bytes).slice();
           idle();

@@ -1,7 +1,8 @@
 // Trace contexts where they stand in a message. Making texts of them would take most of the time of a job's span.
+// They are checked and copied four bytes at a time.
 
 export interface Place {
-  readonly buf: Uint8Array;
+  readonly view: DataView;
   readonly at: number;
 }
 
@@ -17,52 +18,73 @@ export const spanIdBytes = 16;
 const flagsAt = 53;
 
 const dash = 0x2d;
-const letterF = 0x66;
-const noDigit = 16;
-const digitValues = Uint8Array.from({ length: 256 }, (_, code) => {
-  const value = "0123456789abcdef".indexOf(String.fromCharCode(code));
-  return value < 0 ? noDigit : value;
-});
+const versionFf = 0x6666;
+const fourZeros = 0x3030_3030;
+const highBits = 0x8080_8080 | 0;
+
+export const viewOf = (buf: Uint8Array): DataView => new DataView(buf.buffer, buf.byteOffset, buf.byteLength);
 
 /** Undefined: these bytes are no trace context. The same rules as `isTraceparent`. */
-export function contextIn(buf: Uint8Array, at: number, end: number): ContextBytes | undefined {
-  if (end - at !== contextBytes || (buf[at] === letterF && buf[at + 1] === letterF)) return undefined;
-  if (buf[at + traceIdAt - 1] !== dash || buf[at + spanIdAt - 1] !== dash || buf[at + flagsAt - 1] !== dash)
-    return undefined;
-  const trace = bitsOf(buf, at + traceIdAt, traceIdBytes);
-  const span = bitsOf(buf, at + spanIdAt, spanIdBytes);
-  const rest = bitsOf(buf, at, 2) | bitsOf(buf, at + flagsAt, 2);
-  return trace !== 0 && span !== 0 && (trace | span | rest) < noDigit ? { buf, at } : undefined;
+export function contextIn(view: DataView, at: number, end: number): ContextBytes | undefined {
+  const isValid =
+    end - at === contextBytes &&
+    view.getUint16(at) !== versionFf &&
+    areDigits((view.getUint16(at) << 16) | view.getUint16(at + flagsAt)) &&
+    isId(view, at + traceIdAt, traceIdBytes) &&
+    isId(view, at + spanIdAt, spanIdBytes) &&
+    view.getUint8(at + flagsAt - 1) === dash;
+  return isValid ? { view, at } : undefined;
 }
 
-/** The bits of all these digits together. */
-function bitsOf(buf: Uint8Array, at: number, count: number): number {
-  let bits = 0;
-  for (let i = at; i < at + count; i++) bits |= digitValues[buf[i]];
-  return bits;
+/** An ID follows a dash and consists of digits, not all of them zero. */
+function isId(view: DataView, at: number, count: number): boolean {
+  let isZero = true;
+  for (let i = at; i < at + count; i += 4) {
+    const word = view.getInt32(i, true);
+    if (!areDigits(word)) return false;
+    isZero &&= word === fourZeros;
+  }
+  return !isZero && view.getUint8(at - 1) === dash;
+}
+
+/** True if all four bytes are in `0-9a-f`. Adding 128 − n to an ASCII byte sets its high bit if it is at least n. */
+function areDigits(word: number): boolean {
+  const numbers = (word + 0x5050_5050) & ~(word + 0x4646_4646);
+  const letters = (word + 0x1f1f_1f1f) & ~(word + 0x1919_1919);
+  return ((numbers | letters) & ~word & highBits) === highBits;
+}
+
+export function contextOfBytes(bytes: Uint8Array | undefined): ContextBytes | undefined {
+  return bytes && contextIn(viewOf(bytes), 0, bytes.length);
 }
 
 export function contextOfText(text: string | undefined): ContextBytes | undefined {
-  if (text === undefined) return undefined;
-  const buf = Buffer.from(text);
-  return contextIn(buf, 0, buf.length);
+  return text === undefined ? undefined : contextOfBytes(Buffer.from(text));
 }
 
-export function textOfContext({ buf, at }: ContextBytes): string {
-  return String.fromCharCode(...buf.subarray(at, at + contextBytes));
+export function textOfContext({ view, at }: ContextBytes): string {
+  return Buffer.from(view.buffer, view.byteOffset + at, contextBytes).toString("latin1");
 }
 
-/** True if the flags of the trace context at this place say that its trace is sampled. */
-export function hasSampledFlag(buf: Uint8Array, at: number): boolean {
-  return (digitValues[buf[at + contextBytes - 1]] & 1) === 1;
+/** The value of a hexadecimal digit. Letters have the bit 64. */
+export function digitOf(letter: number): number {
+  return (letter + 9 * (letter >> 6)) & 15;
+}
+
+/** True if the last byte of a trace context says that its trace is sampled. */
+export function hasSampledFlag(lastByte: number): boolean {
+  return (digitOf(lastByte) & 1) === 1;
 }
 
 export function isSameSpan(a: ContextBytes, b: ContextBytes): boolean {
-  for (let i = traceIdAt; i < spanIdAt + spanIdBytes; i++) if (a.buf[a.at + i] !== b.buf[b.at + i]) return false;
+  for (let i = traceIdAt; i < spanIdAt + spanIdBytes; i++)
+    if (a.view.getUint8(a.at + i) !== b.view.getUint8(b.at + i)) return false;
   return true;
 }
 
-/** For so few bytes, faster than a view and `set`. */
-export function copyFew(from: Uint8Array, at: number, count: number, to: Uint8Array, toAt: number): void {
-  for (let i = 0; i < count; i++) to[toAt + i] = from[at + i];
+/** For so few bytes, faster than `subarray` and `set`. `count`: at least 4. */
+export function copyFew(from: DataView, at: number, count: number, to: DataView, toAt: number): void {
+  const last = count - 4;
+  for (let i = 0; i < last; i += 4) to.setInt32(toAt + i, from.getInt32(at + i, true), true);
+  to.setInt32(toAt + last, from.getInt32(at + last, true), true);
 }

@@ -1,5 +1,5 @@
 import { randomBytes } from "node:crypto";
-import { copyFew, spanIdBytes, traceIdBytes } from "./context-bytes.js";
+import { copyFew, spanIdBytes, traceIdBytes, viewOf } from "./context-bytes.js";
 
 /** Random bytes are drawn and converted to digits for many IDs at once. */
 const stockBytes = 16_384;
@@ -28,6 +28,7 @@ export class Ids {
 class IdStock {
   private digits = "";
   private readonly bytes = Buffer.allocUnsafeSlow(2 * stockBytes);
+  private readonly view = viewOf(this.bytes);
   private at = 0;
 
   constructor(
@@ -40,8 +41,8 @@ class IdStock {
     return this.digits.slice(at, at + this.length);
   }
 
-  put(to: Uint8Array, toAt: number): void {
-    copyFew(this.bytes, this.next(), this.length, to, toAt);
+  put(to: DataView, toAt: number): void {
+    copyFew(this.view, this.next(), this.length, to, toAt);
   }
 
   private next(): number {

@@ -1,4 +1,4 @@
-import { type ContextBytes, contextBytes, copyFew, hasSampledFlag } from "./context-bytes.js";
+import { type ContextBytes, contextBytes, copyFew, hasSampledFlag, viewOf } from "./context-bytes.js";
 
 /** Encoded messages of a repeated field, as a generated reader reports them. Valid until that reader reads again. */
 export interface Items {
@@ -16,6 +16,9 @@ const rare = head.subarray(1);
 /** Buffer's method works on any bytes. Making a Buffer of them would take as long as the search. */
 const indexOfRare = (buf: Uint8Array, from: number): number => Buffer.prototype.indexOf.call(buf, rare, from);
 
+/** False: no item of this message has a trace context. */
+export const mayHaveContexts = (buf: Uint8Array): boolean => indexOfRare(buf, 0) >= 0;
+
 /** A search for each of so many bytes costs about as much as decoding. Real contexts are further apart. */
 const bytesPerMiss = 64;
 
@@ -31,7 +34,8 @@ export function nextCarrier({ buf, starts, ends, count }: Items, from: number, s
     while (item < count && ends[item] <= at) item++;
     if (item === count) return -1;
     if (at < starts[item]) continue;
-    if (buf[at - 1] === head[0] && (!sampledOnly || hasSampledFlag(buf, at + rare.length))) return item;
+    if (buf[at - 1] === head[0] && (!sampledOnly || hasSampledFlag(buf[at + rare.length + contextBytes - 1])))
+      return item;
     if (++misses > 8 + (at - starts[from]) / bytesPerMiss) return item;
   }
   return -1;
@@ -50,6 +54,7 @@ export function addContexts({ buf, starts, ends }: Items, added: readonly Added[
   const room = added.length * (head.length + contextBytes + 1);
   const out = Buffer.allocUnsafe(room + buf.length);
   out.set(buf, room); // moving its parts forward from there needs no views
+  const view = viewOf(out);
   let at = 0;
   let copied = 0;
   const copy = (start: number, end: number): void => {
@@ -63,7 +68,7 @@ export function addContexts({ buf, starts, ends }: Items, added: readonly Added[
     at = putVarint(out, at, ends[item] - starts[item] + head.length + contextBytes);
     copy(starts[item], ends[item]);
     for (let i = 0; i < head.length; i++) out[at++] = head[i];
-    copyFew(context.buf, context.at, contextBytes, out, at);
+    copyFew(context.view, context.at, contextBytes, view, at);
     at += contextBytes;
     copied = ends[item];
   }

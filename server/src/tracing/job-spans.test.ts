@@ -9,6 +9,7 @@ import {
   LifecycleStreamResponseReader,
 } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { LifecycleStreamRequestSchema, LifecycleStreamResponseSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
+import { FrameCheck } from "@corvo/protocol";
 import { isSpanContextValid, ROOT_CONTEXT } from "@opentelemetry/api";
 import { SamplingDecision, TraceIdRatioBasedSampler } from "@opentelemetry/sdk-trace-node";
 import { afterEach, expect, it, vi } from "vitest";
@@ -49,17 +50,24 @@ function traced(ratio: string) {
     response: MessageInitShape<typeof LifecycleStreamResponseSchema>,
     caller?: string,
   ): number => {
-    const read = new LifecycleStreamRequestReader().read(body);
+    const read = checked(body);
     const reads = [LifecycleStreamRequestReader, EnqueueRequestReader, AckBatchItemReader, FetchBatchJobReader].map(
       ({ prototype }) => vi.spyOn(prototype as unknown as { read(): unknown }, "read"),
     );
-    const frame = spans.frame(caller, body, read, { traceparentOfLive: () => traceparent });
-    frame.answered(toBinary(LifecycleStreamResponseSchema, create(LifecycleStreamResponseSchema, response)));
+    const frame = spans.frame(caller, body, read, { traceparentOfLive: () => Buffer.from(traceparent) });
+    const answer = toBinary(LifecycleStreamResponseSchema, create(LifecycleStreamResponseSchema, response));
+    frame?.answered(answer);
+    spans.fetchedByFrame(caller, performance.now(), answer);
     const decoded = reads.reduce((sum, { mock }) => sum + mock.calls.length, 0);
     vi.restoreAllMocks();
     return decoded;
   };
   return { sampling, spans, tracer, ended, exchange };
+}
+
+function checked(body: Uint8Array) {
+  const hasTraceContexts = fromBinary(LifecycleStreamRequestSchema, body).enqueues.some((job) => job.traceparent);
+  return { frame: new LifecycleStreamRequestReader().read(body), hasTraceContexts };
 }
 
 function frameOf(request: MessageInitShape<typeof LifecycleStreamRequestSchema>): Uint8Array {
@@ -83,6 +91,19 @@ it("the response to a frame without sampled jobs is not decoded", () => {
   const read = vi.spyOn(LifecycleStreamResponseReader.prototype, "read");
   traced("0").exchange(frameOf({ acks }), { jobs: acks, outcomes });
   expect(read).not.toHaveBeenCalled();
+});
+
+it("a frame is searched only if its validation has found a trace context", () => {
+  const { spans } = traced("0");
+  const check = new FrameCheck();
+  const searches = vi.spyOn(Buffer.prototype, "indexOf");
+  for (const own of ["", traceparent, ""]) {
+    const body = frameOf({ enqueues: [{ queue: "a" }, { queue: "a", traceparent: own }] });
+    check.check(body);
+    searches.mockClear();
+    const frame = spans.frame(undefined, body, check, { traceparentOfLive: () => undefined });
+    expect([frame !== undefined, searches.mock.calls.length > 0]).toEqual([own !== "", own !== ""]);
+  }
 });
 
 it("while sampled jobs are leased, the acks of the others are not decoded", () => {
@@ -140,8 +161,8 @@ it("a span ends once, with its error, and not before it began", () => {
 
 /** The jobs of a frame as they are logged. */
 function logged(spans: JobSpans, request: Uint8Array, caller?: string) {
-  const read = new LifecycleStreamRequestReader().read(request);
-  const frame = spans.frame(caller, request, read, { traceparentOfLive: () => undefined });
+  const read = checked(request);
+  const frame = spans.frame(caller, request, read, { traceparentOfLive: () => undefined })!;
   return { frame, jobs: fromBinary(LifecycleStreamRequestSchema, frame.body).enqueues };
 }
 

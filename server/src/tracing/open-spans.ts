@@ -12,6 +12,7 @@ import {
   textOfContext,
   traceIdAt,
   traceIdBytes,
+  viewOf,
 } from "./context-bytes.js";
 import type { Items } from "./items.js";
 import { attribute } from "./otlp.js";
@@ -87,17 +88,25 @@ export class SomeSpans {
   begin(item: number, parent: ContextBytes | undefined, attributes: string, jobId?: Place): ContextBytes {
     const { spans, tracer } = this;
     const at = (spans.length % spansInPage) * begunBytes;
-    const buf = at === 0 ? Buffer.from(blankPage) : spans[spans.length - 1].buf;
-    tracer.ids.spans.put(buf, at + spanIdAt);
-    if (parent === undefined) tracer.ids.traces.put(buf, at + traceIdAt);
+    const view = at === 0 ? viewOf(Buffer.from(blankPage)) : spans[spans.length - 1].view;
+    tracer.ids.spans.put(view, at + spanIdAt);
+    if (parent === undefined) tracer.ids.traces.put(view, at + traceIdAt);
     else {
-      copyFew(parent.buf, parent.at + traceIdAt, traceIdBytes, buf, at + traceIdAt);
-      copyFew(parent.buf, parent.at + spanIdAt, spanIdBytes, buf, at + parentIdAt);
+      copyFew(parent.view, parent.at + traceIdAt, traceIdBytes, view, at + traceIdAt);
+      copyFew(parent.view, parent.at + spanIdAt, spanIdBytes, view, at + parentIdAt);
     }
-    if (jobId !== undefined) copyFew(jobId.buf, jobId.at, jobIdBytes, buf, at + jobIdAt);
+    if (jobId !== undefined) copyFew(jobId.view, jobId.at, jobIdBytes, view, at + jobIdAt);
     const { call } = this.operation;
     const hasLink = parent !== undefined && call !== undefined && !isSameSpan(parent, call);
-    const span = { buf, at, item, attributes, hasParent: parent !== undefined, hasLink, hasJobId: jobId !== undefined };
+    const span = {
+      view,
+      at,
+      item,
+      attributes,
+      hasParent: parent !== undefined,
+      hasLink,
+      hasJobId: jobId !== undefined,
+    };
     this.open.added(this, spans.push(span) === 1);
     return span;
   }
@@ -115,20 +124,24 @@ export class SomeSpans {
   end(outcome: (item: number) => string, jobIds?: Items, error?: string): void {
     if (this.isEmpty) return;
     const endMs = Date.now();
+    const given = jobIds && viewOf(jobIds.buf);
     let last: { span: Begun; result: string; hasJobId: boolean; form: SpanForm } | undefined;
     for (const span of this.take()) {
-      const { item, buf, at } = span;
+      const { item, view, at } = span;
       const result = outcome(item);
       const isGiven =
-        jobIds !== undefined && item < jobIds.count && jobIds.ends[item] - jobIds.starts[item] === jobIdBytes;
+        given !== undefined &&
+        jobIds !== undefined &&
+        item < jobIds.count &&
+        jobIds.ends[item] - jobIds.starts[item] === jobIdBytes;
       const hasJobId = isGiven || span.hasJobId;
       if (last === undefined || last.result !== result || last.hasJobId !== hasJobId || !areAlike(last.span, span))
         last = { span, result, hasJobId, form: this.formOf(span, result, hasJobId, endMs, error) };
       const { form } = last;
       form.putContext(span);
-      if (span.hasParent) form.putParentId(buf, at + parentIdAt);
-      if (isGiven) form.putJobId(jobIds.buf, jobIds.starts[item]);
-      else if (hasJobId) form.putJobId(buf, at + jobIdAt);
+      if (span.hasParent) form.putParentId(view, at + parentIdAt);
+      if (isGiven) form.putJobId(given, jobIds.starts[item]);
+      else if (hasJobId) form.putJobId(view, at + jobIdAt);
       this.tracer.sink.addEncoded(form.bytes);
     }
   }

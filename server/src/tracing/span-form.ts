@@ -1,5 +1,5 @@
 import { jobIdBytes } from "@corvo/protocol";
-import { type ContextBytes, copyFew, spanIdAt, spanIdBytes, traceIdAt, traceIdBytes } from "./context-bytes.js";
+import { type ContextBytes, copyFew, spanIdAt, spanIdBytes, traceIdAt, traceIdBytes, viewOf } from "./context-bytes.js";
 import { plainAttribute, type SpanRecord, spanJson } from "./otlp.js";
 
 /** What the spans of several jobs have in common: all but their IDs. */
@@ -21,6 +21,7 @@ const parentIdPlace = spanIdPlace + spanIdBytes + '","parentSpanId":"'.length;
 /** An encoded span with blanks for its IDs. The jobs of a frame mostly share one, so their spans need no encoding. */
 export class SpanForm {
   readonly bytes: Buffer;
+  private readonly view: DataView;
   private readonly jobIdPlace: number;
 
   constructor(shape: SpanShape) {
@@ -30,21 +31,22 @@ export class SpanForm {
     const span = { name, kind, context, parentId, startMs, attributes, error, links };
     const json = spanJson(span, Math.max(startMs, shape.endMs));
     this.bytes = Buffer.from(json);
+    this.view = viewOf(this.bytes);
     // Counted from the end: what follows the attributes is ASCII.
     this.jobIdPlace = this.bytes.length - json.length + json.lastIndexOf(jobIdAttribute) + jobIdInAttribute;
   }
 
-  putContext({ buf, at }: ContextBytes): void {
-    copyFew(buf, at + traceIdAt, traceIdBytes, this.bytes, traceIdPlace);
-    copyFew(buf, at + spanIdAt, spanIdBytes, this.bytes, spanIdPlace);
+  putContext({ view, at }: ContextBytes): void {
+    copyFew(view, at + traceIdAt, traceIdBytes, this.view, traceIdPlace);
+    copyFew(view, at + spanIdAt, spanIdBytes, this.view, spanIdPlace);
   }
 
-  putParentId(buf: Uint8Array, at: number): void {
-    copyFew(buf, at, spanIdBytes, this.bytes, parentIdPlace);
+  putParentId(view: DataView, at: number): void {
+    copyFew(view, at, spanIdBytes, this.view, parentIdPlace);
   }
 
   /** The bytes must be a valid job ID. */
-  putJobId(buf: Uint8Array, at: number): void {
-    copyFew(buf, at, jobIdBytes, this.bytes, this.jobIdPlace);
+  putJobId(view: DataView, at: number): void {
+    copyFew(view, at, jobIdBytes, this.view, this.jobIdPlace);
   }
 }

@@ -1,3 +1,5 @@
+import { digitOf } from "./context-bytes.js";
+
 /** Above this number the oldest are removed, and their acks have no spans. */
 const leasesMax = 10_000;
 /** Number of hexadecimal digits at the end of a job ID that identify it here. */
@@ -36,11 +38,6 @@ export class TracedLeases {
     this.counts[tail & 255]--;
     return true;
   }
-}
-
-/** Letters have the bit 64. */
-function digitOf(letter: number): number {
-  return (letter + 9 * (letter >> 6)) & 15;
 }
 
 function tailOf(buf: Uint8Array, end: number): number {

@@ -206,8 +206,8 @@ export class Reads extends QueueReads {
     return row < 0 ? undefined : jobBrief(this.state, this.tenant, row);
   }
 
-  /** W3C trace context of a live job. Undefined: none. */
-  traceparentOfLive(id: { createdMs: number; seq40: number }): string | undefined {
+  /** W3C trace context of a live job, valid until the next command. Undefined: none. */
+  traceparentOfLive(id: { createdMs: number; seq40: number }): Uint8Array | undefined {
     const row = findSeq40(this.state, this.tenant, id.createdMs, id.seq40);
     return row < 0 ? undefined : traceparentOf(this.state, row);
   }

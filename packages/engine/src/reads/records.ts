@@ -177,10 +177,11 @@ export function liveRecord(s: State, tenant: Tenant, row: number): JobRecord {
   return record;
 }
 
-export function traceparentOf({ jobs, arena }: State, row: number): string | undefined {
-  const memory = arena.view(jobs.request(row));
-  const r = request.read(memory, 0, memory.length);
-  return textOf(memory, r.traceparentStart, r.traceparentEnd) || undefined;
+export function traceparentOf({ jobs, arena }: State, row: number): Uint8Array | undefined {
+  const address = jobs.request(row);
+  const start = arena.start(address);
+  const r = request.read(arena.memory(address), start, start + arena.length(address));
+  return r.traceparentEnd > r.traceparentStart ? r.buf.subarray(r.traceparentStart, r.traceparentEnd) : undefined;
 }
 
 /** The queue of a finished job, from its archive record. Undefined: the record is void, or of another tenant. */

@@ -45,6 +45,8 @@ export class FrameCheck {
   refusedFetch = false;
   /** One of its jobs depends on other jobs. */
   dependsOn = false;
+  /** One of its jobs has a `traceparent`. */
+  hasTraceContexts = false;
   /** Reads `bytes`. Handlers can use it to see the content of the frame. */
   frame = new LifecycleStreamRequestReader();
 
@@ -86,6 +88,7 @@ export class FrameCheck {
     if (this.refusedEnqueues.length > 0) this.refusedEnqueues = [];
     this.refusedFetch = false;
     this.dependsOn = false;
+    this.hasTraceContexts = false;
     const r = this.frame.read(this.bytes, 0, this.bytes.length);
     if (r.hasUnknown) return false;
     mustBeUtf8(r.buf, r.workerIdStart, r.workerIdEnd, "worker_id");
@@ -139,6 +142,7 @@ export class FrameCheck {
       const fault = tooManyDependencies(job, dependencies) ?? inspectJob(job, options) ?? nestedDryRun(job);
       if (job.hasUnknown) return false;
       if (job.dependsOnCount > 0) this.dependsOn = true;
+      if (job.traceparentEnd > job.traceparentStart) this.hasTraceContexts = true;
       if (fault === undefined) continue;
       this.refusedEnqueues.push(i);
       this.fail("enqueue", fault);
