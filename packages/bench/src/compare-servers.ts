@@ -2,12 +2,15 @@ import { rmSync } from "node:fs";
 import { join } from "node:path";
 import type { Bounds, Measured } from "./loads.js";
 import { ServerProcess } from "./server-process.js";
+import { sideBySide } from "./side-by-side.js";
 import { median, type Result, rate, round, type TestBed } from "./test-bed.js";
 
 /** The speed of a shared machine changes from second to second, so both halves of a pair fit into one. */
 const turnMs = 200;
 /** Least number of rounds; `--runs` can ask for more. */
 const roundsMin = 7;
+/** Each turn has new connections. When the first ones end, V8 compiles much again, so that must happen in the warm-up. */
+const warmParts = 20;
 
 export interface Setting {
   flags: readonly string[];
@@ -25,6 +28,8 @@ export interface Comparison {
 interface Round {
   /** In per cent. */
   cost: number;
+  /** Of the main thread's processor time, in per cent. Undefined: this system cannot measure it. */
+  cpuCost: number | undefined;
   /** Jobs a second, without and with the setting. */
   rates: number[];
   /** All that the server with the setting has completed. */
@@ -44,7 +49,9 @@ export async function costOfSetting(
   const rounds: Round[] = [];
   for (let i = 0; i < Math.max(roundsMin, bed.options.runs); i++) {
     rounds.push(await roundOf(bed, join(home, "round"), comparison, i % 2 === 0 ? [0, 1] : [1, 0]));
-    bed.options.say(`  round ${i + 1}: ${round(rounds[i].cost)} % of ${rounds[i].rates[0]} jobs/s`);
+    const { cost, cpuCost, rates } = rounds[i];
+    const cpu = cpuCost === undefined ? "" : `, ${round(cpuCost)} % of the main thread`;
+    bed.options.say(`  round ${i + 1}: ${round(cost)} % of ${rates[0]} jobs/s${cpu}`);
   }
   const { mean, low, high } = meanInterval(rounds.map(({ cost }) => cost));
   const [bare, loaded] = [0, 1].map((side) => median(rounds.map(({ rates }) => rates[side])));
@@ -53,8 +60,15 @@ export async function costOfSetting(
     value: round(mean),
     jobs: rounds.reduce((sum, { jobs }) => sum + jobs, 0),
     errors: rounds.reduce((sum, { errors }) => sum + errors, 0),
-    note: `${bare} jobs/s without, ${loaded} with; ${spread}`,
+    note: `${bare} jobs/s without, ${loaded} with; ${spread}${cpuNote(rounds)}`,
   };
+}
+
+function cpuNote(rounds: readonly Round[]): string {
+  const costs = rounds.flatMap(({ cpuCost }) => cpuCost ?? []);
+  if (costs.length < rounds.length) return "";
+  const { mean, low, high } = meanInterval(costs);
+  return `; time of the main thread ${round(mean)} % (${round(low)} to ${round(high)} %)`;
 }
 
 /** The median of the pairs of turns, in the order A B B A. Each server works for `--seconds`. */
@@ -66,20 +80,22 @@ async function roundOf(bed: TestBed, home: string, comparison: Comparison, order
       const { flags, env } = [without, having][side];
       servers[side] = await ServerProcess.start(bed.options.corvo, join(home, String(side)), flags, env);
     }
-    const warmed = await Promise.all(order.map((side) => load(servers[side], { jobs: warmJobs, ms: 60_000 })));
-    let jobs = warmed[order.indexOf(1)].completed;
+    let [jobs, errors] = [0, 0];
+    const loadOn = async (side: number, bounds: Bounds): Promise<Measured> => {
+      const measured = await load(servers[side], bounds);
+      if (side === 1) jobs += measured.completed;
+      errors += rate(measured).errors;
+      return measured;
+    };
+    for (let part = 0; part < warmParts; part++)
+      await Promise.all(order.map((side) => loadOn(side, { jobs: warmJobs / warmParts, ms: 60_000 })));
+    const cpuCost = await sideBySide(servers, bed.ms, loadOn);
     const rates: number[][] = [[], []];
-    let errors = 0;
     for (let pair = 0; pair < bed.ms / turnMs; pair++)
-      for (const side of pair % 2 === 0 ? order : order.toReversed()) {
-        const measured = await load(servers[side], { jobs: Number.POSITIVE_INFINITY, ms: turnMs });
-        if (side === 1) jobs += measured.completed;
-        const turn = rate(measured);
-        rates[side].push(turn.value);
-        errors += turn.errors;
-      }
+      for (const side of pair % 2 === 0 ? order : order.toReversed())
+        rates[side].push(rate(await loadOn(side, { jobs: Number.POSITIVE_INFINITY, ms: turnMs })).value);
     const ratios = rates[1].map((value, pair) => value / rates[0][pair]);
-    return { cost: 100 - 100 * median(ratios), rates: rates.map(median), jobs, errors };
+    return { cost: 100 - 100 * median(ratios), cpuCost, rates: rates.map(median), jobs, errors };
   } finally {
     await Promise.all(servers.map((server) => server.stop()));
     rmSync(home, { recursive: true, force: true });
