@@ -139,6 +139,7 @@ export class Http2Server {
     const more: Record<string, string> = { [requestIdHeader]: id, ...this.cors.headers(header, verb) };
     reportHttp2(this.context.observe, id, header, stream, guard.peer);
     const exchange = (): Http2Exchange => new Http2Exchange(stream, header, guard, this.context.limits, more);
+    stream.on("error", ignoreReset);
     if (verb === "CONNECT") return refuse(exchange(), 405, { allow: "GET, POST" });
     const incoming: IncomingRequest = {
       path: pathOf(header[":path"] as string),
@@ -147,6 +148,7 @@ export class Http2Server {
       http2: true,
       forwarded,
       isGone: () => stream.closed || stream.destroyed,
+      fail: (cause) => guard.fail(cause, "stream"),
       addHeader(name, value) {
         more[name] = value;
       },
@@ -165,10 +167,7 @@ export class Http2Server {
     // One read can bring hundreds of streams. The first one shows whether the connection is that of a stranger.
     const turn = forwarded || stream.id === 1 ? undefined : this.turn(guard);
     if (turn === undefined) return this.router.route(incoming);
-    stream.on("error", () => {});
-    turn
-      .then(() => (incoming.isGone() ? undefined : this.router.route(incoming)))
-      .catch((cause) => guard.fail(cause, "stream"));
+    turn.then(() => (incoming.isGone() ? undefined : this.router.route(incoming))).catch(incoming.fail);
   }
 
   private turn(guard: ConnectionGuard): Promise<void> | undefined {
@@ -176,11 +175,11 @@ export class Http2Server {
   }
 }
 
+/** A stream can be reset while it waits for a turn or for the leader. Its request learns of that by `close`. */
+function ignoreReset(): void {}
+
 /** Node's response object for a stream that may be reset at any time. */
 function responseOn(stream: ServerHttp2Stream, guard: ConnectionGuard): ServerResponse {
-  stream.on("error", () => {
-    // Reported to the request by `close`.
-  });
   const { respond } = stream;
   // Node's response throws when its stream was reset a moment ago.
   stream.respond = (...values) => {

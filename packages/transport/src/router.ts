@@ -19,6 +19,8 @@ export interface IncomingRequest {
   readonly forwarded: boolean;
   /** The caller has disconnected. */
   isGone(): boolean;
+  /** Reports an exception and ends the connection. */
+  fail(cause: unknown): void;
   /** Adds a header to the response. Call it before `exchange` and `serve`. */
   addHeader(name: string, value: string): void;
   exchange(): Exchange;
@@ -48,16 +50,16 @@ export class Router {
   route(request: IncomingRequest): void {
     const { placement } = this.context;
     if (placement === undefined || !placement.active || placement.isHere(request)) return this.serve(request);
-    placement.decide(request).then(
-      (here) => {
+    placement
+      .decide(request)
+      .then((here) => {
         if (request.isGone()) return;
         if (here === true) this.serve(request);
         else if (here !== false) this.fail(request, here);
         else if (request.forwarded) refuse(request.exchange(), misdirected, {});
         else request.serve(this.forward!);
-      },
-      (cause) => this.context.onError(cause, "placement"),
-    );
+      })
+      .catch(request.fail);
   }
 
   private serve(request: IncomingRequest): void {

@@ -195,6 +195,7 @@ export class Http1Server {
       http2: false,
       forwarded: false,
       isGone: () => req.socket.destroyed,
+      fail: (cause) => guard.fail(cause, "request"),
       addHeader: (name, value) => void res.setHeader(name, value),
       exchange,
       serve: (handler) => {
