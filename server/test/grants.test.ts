@@ -225,3 +225,36 @@ it("requests at the same time do not pass the limit of the keys of a namespace",
   const made = await Promise.allSettled(Array.from({ length: 1100 }, create));
   expect(made.filter(({ status }) => status === "fulfilled")).toHaveLength(999);
 });
+
+const revoke = (hash: string, key = password): Promise<Answer> =>
+  server.rest.call("DELETE", "auth/keys", { key_hash: hash }, { "x-api-key": key });
+
+it("another tenant cannot take over a generated key that was revoked", async () => {
+  const leaked = await newKey({ role: "worker", namespace: "acme" });
+  const other = await newKey({ role: "admin", namespace: "other" });
+  await revoke(leaked.hash);
+  const { key } = leaked;
+  expect(await refusal("auth/keys", { name: "k", role: "worker", key }, other.key)).toMatch(/^400 .*generated/);
+  expect((await post("enqueue", { queue: "q", payload: {} }, leaked.key)).status).toBe(401);
+  await newKey({ name: "renamed", role: "admin", key: other.key }, other.key);
+  await newKey({ role: "worker", namespace: "acme", key: leaked.key });
+});
+
+it("only an admin revokes the key of an admin", async () => {
+  const admin = await newKey({ role: "admin" });
+  const manager = await newKey({ role: "keys" });
+  expect((await revoke(admin.hash, manager.key)).status).toBe(403);
+  const worker = await newKey({ role: "worker" }, admin.key);
+  expect((await revoke(worker.hash, manager.key)).status).toBe(200);
+  expect((await revoke(admin.hash, admin.key)).status).toBe(200);
+});
+
+it("a server that stays open says so when it gets an identity provider", async () => {
+  const open = await serve();
+  await open.rest.post("settings/sso", {
+    provider: "oidc",
+    oidc_issuer_url: "https://id.example",
+    oidc_client_id: "c",
+  });
+  expect(open.lines.join("\n")).toContain("single sign-on has no effect");
+});

@@ -68,6 +68,7 @@ export const apiKeyMethods = (group: Group): ApiKeyMethods => ({
       const hash = guard.directory.hashOf(text());
       if (given !== "") limitChoices(guard, who, hash);
       mayChange(guard, who, hash, role);
+      checkChosen(guard, who, given, hash);
     }
     if (request.validateOnly) {
       call.addHeader("corvo-validate-only", "true");
@@ -107,6 +108,7 @@ export const apiKeyMethods = (group: Group): ApiKeyMethods => ({
     // A hash that was looked up by name is never a text.
     const hash = byName === "" ? hashGiven(guard, who, request.keyHash) : request.keyHash;
     if (byName !== "" && guard.directory.hasSecret) checkName(guard, who, request.keyHash, byName);
+    if (hash !== undefined) mayRevoke(guard, who, hash);
     if (request.validateOnly) return dryRun(group, call, Verb.DELETE_API_KEY, DeleteApiKeyRequestSchema, request);
     if (hash !== undefined && hash !== request.keyHash && isAdmin(who)) limitChoices(guard, who, hash);
     if (hash !== undefined && reachable(guard, who, hash))
@@ -263,6 +265,22 @@ function spendGuess(guard: Guard, who: Principal): void {
 function mayChange(guard: Guard, who: Principal, keyHash: string, role: string): void {
   if (!reachable(guard, who, keyHash)) throw forbidden("the key belongs to another user");
   guard.granting.roles(who, [role, ...(guard.directory.identityOf(keyHash)?.roles ?? [])]);
+}
+
+/** The form of the results of `generated`. */
+const generatedPattern = /^corvo_[\w-]{43}$/;
+
+/** Clients may still send a key that was revoked after a leak. A tenant who could add its text would get their jobs. */
+function checkChosen({ directory }: Guard, who: Principal, given: string, keyHash: string): void {
+  if (!who.overAll && generatedPattern.test(given) && directory.identityOf(keyHash) === undefined)
+    throw invalid("key", "a new key must not have the form of a generated one; leave it empty or choose another text");
+}
+
+/** Otherwise a caller with a custom role could lock out all admins. */
+function mayRevoke({ directory }: Guard, who: Principal, keyHash: string): void {
+  const key = directory.identityOf(keyHash);
+  if (key?.role === "admin" && who.identity.role !== "admin" && sees(who, key))
+    throw forbidden("only an admin may revoke the key of an admin");
 }
 
 /** Whether the caller may see a key. True if the key does not exist. */

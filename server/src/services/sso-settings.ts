@@ -59,6 +59,10 @@ export const ssoMethods = (group: Group): SsoMethods => ({
     // Storing ends the sessions and open calls of everybody who uses single sign-on.
     if (differs(group.options.sso, before, request))
       await submit(group, call, Verb.SET_SSO_SETTINGS, pb.SetSsoSettingsRequestSchema, request);
+    if (group.guard.directory.open)
+      group.log.warn("single sign-on has no effect while the server needs no credential", {
+        hint: "create a key for an admin, or start the server with --admin-password or --oidc-issuer-url",
+      });
     return { status: "ok" };
   },
 });
