@@ -1,6 +1,7 @@
 import { shardOfQueue } from "@corvo/protocol";
 import { expect, test } from "vitest";
 import type { OneAndFour } from "./one-and-four.js";
+import { Receiver } from "./receiver.js";
 import type { Rest } from "./rest.js";
 import { hour, searchable } from "./shard-rows.js";
 
@@ -22,7 +23,7 @@ async function withinOneDay(): Promise<void> {
   await expect.poll(() => dayMs - (Date.now() % dayMs)).toBeGreaterThan(45_000);
 }
 
-/** Like `everyRow`: budgets and previews. */
+/** Like `everyRow`: budgets, previews and callbacks. */
 export function moreRows(pair: () => OneAndFour): void {
   test("a budget of all queues begins with the costs of every shard, and stops them all", async () => {
     await withinOneDay();
@@ -112,6 +113,42 @@ export function moreRows(pair: () => OneAndFour): void {
         estimated_total: 4,
       });
       expect((await rest.post("jobs/bulk", { ...request, request_id: "other" })).json.code).toBe("SCOPE_CHANGED");
+    });
+  });
+
+  test("the callbacks of all shards belong to one webhook, which signs, lists, repeats and ends them", async () => {
+    await pair().same(async ({ rest }) => {
+      const receiver = await new Receiver().start();
+      const names = inEachShard("called");
+      const complete = async (queue: string): Promise<void> => {
+        await rest.add(queue, { callback_url: receiver.url });
+        await rest.post(`ack/${(await rest.take(queue, hour)).job_id}`);
+      };
+      const hooks = async () =>
+        (await rest.get("webhooks")).json.filter(({ id }: { id: string }) => id === "callbacks");
+      const redeliver = async () => (await rest.post("webhooks/callbacks/redeliver", {})).status;
+      await complete(names[2]);
+      await expect.poll(hooks).toMatchObject([{ delivered: 1 }]);
+      expect(await redeliver()).toBe(200);
+
+      const settings = { url: receiver.url, enabled: true, queues: ["none"], retry_limit: 1, generate_secret: true };
+      expect((await rest.post("webhooks", { id: "callbacks", ...settings })).status).toBe(200);
+      receiver.behave = () => 500;
+      for (const queue of names) await complete(queue);
+      await expect.poll(hooks).toMatchObject([{ delivered: 1, dead: 4 }]);
+      const listed = JSON.stringify((await rest.get("webhooks/callbacks/deliveries")).json);
+      for (const queue of names) expect(listed).toContain(queue);
+      receiver.behave = () => 200;
+      expect(await redeliver()).toBe(200);
+      await expect.poll(hooks).toMatchObject([{ delivered: 5 }]);
+
+      await rest.delete("webhooks/callbacks");
+      await complete(names[2]);
+      await expect.poll(hooks).toMatchObject([{ delivered: 1 }]);
+      await rest.delete("webhooks/callbacks");
+      await receiver.stop();
+      const signed = receiver.received.map(({ headers }) => "webhook-signature" in headers);
+      expect(signed).toEqual([false, ...Array(8).fill(true), false]);
     });
   });
 }

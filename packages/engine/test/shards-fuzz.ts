@@ -170,7 +170,7 @@ export class RandomShards {
       requestId,
       uniqueKey: this.rarely(20, () => dice.one(["k1", "k2"])),
       idempotencyKey: this.rarely(alone ? 10 : 0, () => `i${dice.below(20)}`),
-      callbackUrl: this.rarely(alone ? 10 : 0, () => "http://callbacks.test/"),
+      callbackUrl: this.rarely(10, () => "http://callbacks.test/"),
     };
   }
 

@@ -156,8 +156,8 @@ class Import {
   ): Promise<Imported> {
     const { plan, namespace } = this;
     const warnings = new ImportWarnings();
-    const { shards, options } = this.context;
-    const requests = new ImportRequests(plan, warnings, shards.length === 1, payloadLimits(options.payloadBytesMax));
+    const { options } = this.context;
+    const requests = new ImportRequests(plan, warnings, payloadLimits(options.payloadBytesMax));
     const counts = { restoredJobs: 0, skippedJobs: 0 };
     let batch: Batch = { jobs: [], fields: [], bytes: 0, parts: 0, level: 0 };
     const flush = async (level: number): Promise<void> => {

@@ -28,7 +28,6 @@ export class ImportRequests {
   constructor(
     private readonly plan: ImportPlan,
     private readonly warnings: ImportWarnings,
-    private readonly hasCallbacks: boolean,
     private readonly payload: ReturnType<typeof payloadLimits>,
   ) {}
 
@@ -48,7 +47,7 @@ export class ImportRequests {
       uniqueKey: job.isFinished ? "" : members.string("unique_key"),
       uniquePeriod: BigInt(members.int32("unique_period") ?? 0),
       traceparent: members.string("traceparent"),
-      callbackUrl: this.callbackOf(job),
+      callbackUrl: members.string("callback_url", 6 * limits.webhookUrlBytesMax),
       agent: await this.agentOf(job),
       parentId: this.parentOf(job),
       dependsOn: await this.dependenciesOf(job),
@@ -67,13 +66,6 @@ export class ImportRequests {
       scheduledAt: isLater ? timestampFromMs(atMs) : undefined,
       expireAfterMs: Number.isNaN(leftMs) ? undefined : BigInt(leftMs),
     };
-  }
-
-  private callbackOf({ members, value }: FileJob): string {
-    const url = members.string("callback_url", 6 * limits.webhookUrlBytesMax);
-    if (url === "" || this.hasCallbacks) return url;
-    this.warnings.add("callback", value.field);
-    return "";
   }
 
   private async agentOf({ members, value }: FileJob): Promise<JobRequest["agent"]> {

@@ -6,7 +6,6 @@ const texts = {
   agent: "iterations and cost of the agent are counted from the start",
   idempotency: "idempotency_key is left out, so a repeated enqueue with it adds another job",
   batch: "no longer in a batch, whose callback does not follow",
-  callback: "callback_url is left out, because a server with several shards has no callbacks",
   chainStep: "no chain_step, so the chain goes on with its second step",
   chainOver: "added without its chain, which goes on behind a later job or has ended",
   parent: "the parent is not imported, so parent_id is its old ID",

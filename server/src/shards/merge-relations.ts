@@ -34,13 +34,18 @@ export function mergedChain(found: readonly (ChainRecord | undefined)[]): ChainR
 /** Each shard delivers its own events, so it counts them. */
 export function mergedWebhooks([own, ...others]: readonly (readonly WebhookRecord[])[]): WebhookRecord[] {
   return own.map((hook) => {
-    const all = [hook, ...others.flatMap((hooks) => hooks.filter(({ serial }) => serial === hook.serial))];
+    const all = [hook, ...others.flatMap((hooks) => hooks.filter((one) => isSameWebhook(one, hook)))];
     const latest = all.reduce((a, b) => (b.lastMs > a.lastMs ? b : a));
     const merged = { ...hook, lastStatus: latest.lastStatus, lastError: latest.lastError, lastMs: latest.lastMs };
     for (const name of ["delivered", "pending", "dead", "dropped"] as const)
       merged[name] = all.reduce((sum, one) => sum + one[name], 0);
     return merged;
   });
+}
+
+/** The webhook for callbacks can have another serial in each shard. */
+export function isSameWebhook(a: WebhookRecord, b: WebhookRecord): boolean {
+  return a.id === b.id && a.namespace === b.namespace;
 }
 
 type PageQuery = Parameters<ReadAccess["batches"]>[0];

@@ -226,7 +226,16 @@ export const rules: Partial<Record<Verb, Rule>> = {
   [Verb.DELETE_BUDGET]: ofBudget,
   [Verb.SET_WEBHOOK]: ofServer,
   [Verb.DELETE_WEBHOOK]: ofServer,
-  [Verb.REDELIVER_WEBHOOK]: (place, { body }) => place.all(body),
+  [Verb.REDELIVER_WEBHOOK]: (place, command) => {
+    const wanted = stringField(command.body, 1);
+    const hasIt = ({ shard }: Part): boolean =>
+      place.engine
+        .inShard(shard, command)
+        .webhooks()
+        .some(({ id }) => id === wanted);
+    const parts = place.all(command.body).filter(hasIt);
+    return parts.length > 0 ? parts : 0;
+  },
   [Verb.TEST_WEBHOOK]: ofServer,
 
   [Verb.QUIET_WORKER]: ofServer,

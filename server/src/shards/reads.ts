@@ -3,7 +3,7 @@ import { parseEntityId, parseJobId } from "@corvo/protocol";
 import { mergedTask } from "./bulk.js";
 import type { Measured, ReadAccess, UsageAccess } from "./interfaces.js";
 import { mergedCounts, mergedMeasured, mergedWorkers, sumOfFamilies, UsageOfAll } from "./merge.js";
-import { mergedBatch, mergedChain, mergedWebhooks, newestOfAll } from "./merge-relations.js";
+import { isSameWebhook, mergedBatch, mergedChain, mergedWebhooks, newestOfAll } from "./merge-relations.js";
 import { stringField } from "./wire.js";
 
 type Id = { createdMs: number; seq40: number };
@@ -303,7 +303,11 @@ export class ShardedReads implements ReadAccess {
     return mergedWebhooks(this.parts.map((part) => part.webhooks()));
   }
   webhookDeliveries(...[webhook, dead, max]: Given<"webhookDeliveries">) {
-    const all = this.all((part) => part.webhookDeliveries(webhook, dead, max));
+    const wanted = this.first.webhooks().find(({ serial }) => serial === webhook);
+    const all = this.all((part) => {
+      const own = wanted && part.webhooks().find((one) => isSameWebhook(one, wanted));
+      return own ? part.webhookDeliveries(own.serial, dead, max) : [];
+    });
     return all.sort((a, b) => a.atMs - b.atMs).slice(0, max);
   }
   jobWithIdempotencyKey(key: string) {

@@ -11,10 +11,7 @@ const step = new ChainStepReader();
 
 /** True if nothing but its queue decides where and how a new job is added. */
 export function isPlain(r: EnqueueRequestReader): boolean {
-  const hasTexts =
-    r.idempotencyKeyEnd > r.idempotencyKeyStart ||
-    r.callbackUrlEnd > r.callbackUrlStart ||
-    r.batchIdEnd > r.batchIdStart;
+  const hasTexts = r.idempotencyKeyEnd > r.idempotencyKeyStart || r.batchIdEnd > r.batchIdStart;
   return !hasTexts && r.dependsOnCount === 0 && !r.hasChain;
 }
 
@@ -22,7 +19,6 @@ export function isPlain(r: EnqueueRequestReader): boolean {
 export function relationsFault(place: Places, command: Command, job: Uint8Array, shard: number): Refusal | undefined {
   const r = request.read(job, 0, job.length);
   if (r.idempotencyKeyEnd > r.idempotencyKeyStart) return unsupported("an idempotency key", "idempotency_key");
-  if (r.callbackUrlEnd > r.callbackUrlStart) return unsupported("a callback", "callback_url");
   const batchId = textOf(job, r.batchIdStart, r.batchIdEnd);
   if (batchId.includes("::")) return unsupported("a namespace before the ID of a batch", "batch_id");
   if (isBeyondScope(place, command, batchId, shard))

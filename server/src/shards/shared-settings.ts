@@ -36,8 +36,14 @@ export class SharedSettings {
     const early = accessLost(command) ?? (adding.has(command.verb) ? noRoom(first, command) : undefined);
     const answer = early ?? (await first.call(command));
     if (isRefusal(answer)) return answer;
-    const refusal = await shareSettings(this.shards);
+    const refusal = (await shareSettings(this.shards)) ?? (await this.deleteInOthers(command));
     return refusal === undefined ? answer : onlySome(refusal);
+  }
+
+  /** A shard keeps the webhook that it has made for its callbacks when it gets the settings. */
+  private async deleteInOthers(command: Command): Promise<Refusal | undefined> {
+    if (command.verb !== Verb.DELETE_WEBHOOK) return undefined;
+    return (await Promise.all(this.shards.slice(1).map((shard) => shard.call(command)))).find(isRefusal);
   }
 }
 

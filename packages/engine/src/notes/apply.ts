@@ -12,6 +12,7 @@ import { addToCount, countOf } from "../state/counts.js";
 import { keptJob } from "../state/resolve.js";
 import type { State } from "../state/state.js";
 import { numberedNamespace, tenantOf, unknownNamespace } from "../state/tenant.js";
+import { callbackWebhook } from "../webhook/callbacks.js";
 import { insert } from "../worker/enqueue.js";
 import { budgetReached, budgetSpent, dropBudget, putBudget } from "./budgets.js";
 import { NoteKind } from "./kinds.js";
@@ -87,6 +88,8 @@ function applyNote(s: State, n: NoteReader, source: number): void {
       return budgetSpent(s, n, source);
     case NoteKind.budgetReached:
       return budgetReached(s, n);
+    case NoteKind.addCallbackWebhook:
+      return void callbackWebhook(s, namespace);
   }
 }
 

@@ -13,4 +13,5 @@ export const NoteKind = {
   budgetSpent: 11,
   budgetReached: 12,
   unwatchJob: 13,
+  addCallbackWebhook: 14,
 } as const;

@@ -7,8 +7,9 @@ import {
 } from "@corvo/gen/corvo/internal/v1/log_fast.js";
 import type { Command } from "../state/command.js";
 import { addToCount, countOf } from "../state/counts.js";
+import { findOwnEntity } from "../state/resolve.js";
 import type { State } from "../state/state.js";
-import { numberedNamespace, ownerName, unknownNamespace } from "../state/tenant.js";
+import { numberedNamespace, ownerName, tenantOf, unknownNamespace } from "../state/tenant.js";
 import { EntityKind } from "../tables/entities.js";
 import { wholeServer } from "../tables/entity-counts.js";
 import { isOfThisShard } from "../webhook/callbacks.js";
@@ -76,6 +77,12 @@ export function copySharedSettings(s: State, c: Command): void {
   s.memo.policies.clear();
 }
 
+/** The webhook with the ID that was read last, if this shard has made it for its callbacks. It takes the place of a copy. */
+function ownWebhook(s: State, owner: number): number {
+  const row = findOwnEntity(s, tenantOf(owner), EntityKind.webhook, one.buf, one.nameStart, one.nameEnd);
+  return row !== -1 && isOfThisShard(s, row) ? row : -1;
+}
+
 /** The setting that was read last. */
 function copy(s: State): void {
   const { entities } = s;
@@ -87,7 +94,9 @@ function copy(s: State): void {
     const isOfServer = namespaceStart === namespaceEnd;
     const owner = isOfServer ? wholeServer : numberedNamespace(s, buf, namespaceStart, namespaceEnd);
     if (owner === unknownNamespace) return; // this shard has no number left, and so no jobs of that namespace
-    row = entities.add(kind, owner, buf, nameStart, nameEnd, buf, contentStart, contentEnd, serial);
+    row = kind === EntityKind.webhook && !isOfServer ? ownWebhook(s, owner) : -1;
+    if (row !== -1) entities.setText(row, buf, contentStart, contentEnd);
+    else row = entities.add(kind, owner, buf, nameStart, nameEnd, buf, contentStart, contentEnd, serial);
     if (createdMs !== 0) entities.setNum(row, 0, createdMs);
   }
   entities.setFlag(row, flag);

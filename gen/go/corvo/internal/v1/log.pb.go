@@ -418,6 +418,8 @@ const (
 	NoteKind_NOTE_KIND_BUDGET_REACHED NoteKind = 12
 	// No job waits for this job any more.
 	NoteKind_NOTE_KIND_UNWATCH_JOB NoteKind = 13
+	// To the first shard: add the webhook for the callbacks of the namespace, if it has none.
+	NoteKind_NOTE_KIND_ADD_CALLBACK_WEBHOOK NoteKind = 14
 )
 
 // Enum value maps for NoteKind.
@@ -437,22 +439,24 @@ var (
 		11: "NOTE_KIND_BUDGET_SPENT",
 		12: "NOTE_KIND_BUDGET_REACHED",
 		13: "NOTE_KIND_UNWATCH_JOB",
+		14: "NOTE_KIND_ADD_CALLBACK_WEBHOOK",
 	}
 	NoteKind_value = map[string]int32{
-		"NOTE_KIND_UNSPECIFIED":    0,
-		"NOTE_KIND_ADD_JOB":        1,
-		"NOTE_KIND_CALLBACK_ADDED": 2,
-		"NOTE_KIND_WATCH_JOB":      3,
-		"NOTE_KIND_JOB_COMPLETED":  4,
-		"NOTE_KIND_BATCH_SEALED":   5,
-		"NOTE_KIND_PART_ENDED":     6,
-		"NOTE_KIND_TAKE_JOB":       7,
-		"NOTE_KIND_TAKE_SCHEDULE":  8,
-		"NOTE_KIND_PUT_BUDGET":     9,
-		"NOTE_KIND_DROP_BUDGET":    10,
-		"NOTE_KIND_BUDGET_SPENT":   11,
-		"NOTE_KIND_BUDGET_REACHED": 12,
-		"NOTE_KIND_UNWATCH_JOB":    13,
+		"NOTE_KIND_UNSPECIFIED":          0,
+		"NOTE_KIND_ADD_JOB":              1,
+		"NOTE_KIND_CALLBACK_ADDED":       2,
+		"NOTE_KIND_WATCH_JOB":            3,
+		"NOTE_KIND_JOB_COMPLETED":        4,
+		"NOTE_KIND_BATCH_SEALED":         5,
+		"NOTE_KIND_PART_ENDED":           6,
+		"NOTE_KIND_TAKE_JOB":             7,
+		"NOTE_KIND_TAKE_SCHEDULE":        8,
+		"NOTE_KIND_PUT_BUDGET":           9,
+		"NOTE_KIND_DROP_BUDGET":          10,
+		"NOTE_KIND_BUDGET_SPENT":         11,
+		"NOTE_KIND_BUDGET_REACHED":       12,
+		"NOTE_KIND_UNWATCH_JOB":          13,
+		"NOTE_KIND_ADD_CALLBACK_WEBHOOK": 14,
 	}
 )
 
@@ -2094,7 +2098,7 @@ const file_corvo_internal_v1_log_proto_rawDesc = "" +
 	"\x14VERB_NOTES_DELIVERED\x10W\x12\x13\n" +
 	"\x0fVERB_BATCH_PART\x10X\x12\x18\n" +
 	"\x14VERB_SHARED_SETTINGS\x10Y\x12\x15\n" +
-	"\x11VERB_PUT_DOCUMENT\x10Z*\x85\x03\n" +
+	"\x11VERB_PUT_DOCUMENT\x10Z*\xa9\x03\n" +
 	"\bNoteKind\x12\x19\n" +
 	"\x15NOTE_KIND_UNSPECIFIED\x10\x00\x12\x15\n" +
 	"\x11NOTE_KIND_ADD_JOB\x10\x01\x12\x1c\n" +
@@ -2110,7 +2114,8 @@ const file_corvo_internal_v1_log_proto_rawDesc = "" +
 	"\x12\x1a\n" +
 	"\x16NOTE_KIND_BUDGET_SPENT\x10\v\x12\x1c\n" +
 	"\x18NOTE_KIND_BUDGET_REACHED\x10\f\x12\x19\n" +
-	"\x15NOTE_KIND_UNWATCH_JOB\x10\rB5Z3corvo.dev/corvo/gen/go/corvo/internal/v1;internalv1b\x06proto3"
+	"\x15NOTE_KIND_UNWATCH_JOB\x10\r\x12\"\n" +
+	"\x1eNOTE_KIND_ADD_CALLBACK_WEBHOOK\x10\x0eB5Z3corvo.dev/corvo/gen/go/corvo/internal/v1;internalv1b\x06proto3"
 
 var (
 	file_corvo_internal_v1_log_proto_rawDescOnce sync.Once

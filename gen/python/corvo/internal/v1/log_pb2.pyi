@@ -107,6 +107,7 @@ class NoteKind(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
     NOTE_KIND_BUDGET_SPENT: _ClassVar[NoteKind]
     NOTE_KIND_BUDGET_REACHED: _ClassVar[NoteKind]
     NOTE_KIND_UNWATCH_JOB: _ClassVar[NoteKind]
+    NOTE_KIND_ADD_CALLBACK_WEBHOOK: _ClassVar[NoteKind]
 VERB_UNSPECIFIED: Verb
 VERB_ENQUEUE: Verb
 VERB_ENQUEUE_BATCH: Verb
@@ -201,6 +202,7 @@ NOTE_KIND_DROP_BUDGET: NoteKind
 NOTE_KIND_BUDGET_SPENT: NoteKind
 NOTE_KIND_BUDGET_REACHED: NoteKind
 NOTE_KIND_UNWATCH_JOB: NoteKind
+NOTE_KIND_ADD_CALLBACK_WEBHOOK: NoteKind
 
 class LogEntry(_message.Message):
     __slots__ = ()
