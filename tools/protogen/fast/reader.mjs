@@ -203,13 +203,17 @@ function printNumber({ print, runtime }, field, name) {
     return;
   }
   const wide = is64(field);
-  print("const b = pos < end ? buf[pos] : 255;");
-  print("if (b < 128) {");
-  print("  pos++;");
-  print("  this.", name, " = b", field.scalar === ScalarType.BOOL ? " !== 0" : "", ";");
   if (wide) {
-    print("  this.", name, "Lo = b;");
+    print("const short = ", runtime("shortVarint"), "(buf, pos, end);");
+    print("if (short >= 0) {");
+    print("  pos += (short & 3) + 1;");
+    print("  this.", name, " = this.", name, "Lo = short >> 2;");
     print("  this.", name, "Hi = 0;");
+  } else {
+    print("const b = pos < end ? buf[pos] : 255;");
+    print("if (b < 128) {");
+    print("  pos++;");
+    print("  this.", name, " = b", field.scalar === ScalarType.BOOL ? " !== 0" : "", ";");
   }
   print("} else {");
   print("  this.pos = pos;");

@@ -196,6 +196,19 @@ export abstract class Reader {
   }
 }
 
+/**
+ * For generated readers: a varint of up to four bytes, as its value times 4 plus its length minus 1. -1: it is longer, or
+ * truncated. Faster than a method, whose members V8 has to look up, because all readers share it.
+ */
+export function shortVarint(buf: Uint8Array, pos: number, end: number): number {
+  for (let i = 0, value = 0; i < 4 && pos + i < end; i++) {
+    const b = buf[pos + i];
+    value |= (b & 127) << (7 * i);
+    if (b < 128) return (value << 2) | i;
+  }
+  return -1;
+}
+
 /** For generated readers. */
 export function truncated(pos: number): never {
   throw new WireError(pos, "truncated field");

@@ -5,7 +5,7 @@
 /* eslint-disable */
 
 import type { Writer } from "../corvo/fast/runtime.js";
-import { beginMessage, endMessage, grown, putBool, putInt32, putInt64OrBigInt, putStringOrBytes, Reader, truncated } from "../corvo/fast/runtime.js";
+import { beginMessage, endMessage, grown, putBool, putInt32, putInt64OrBigInt, putStringOrBytes, Reader, shortVarint, truncated } from "../corvo/fast/runtime.js";
 import type { TimestampInit } from "../google/protobuf/timestamp_fast.js";
 import { encodeTimestamp } from "../google/protobuf/timestamp_fast.js";
 
@@ -80,11 +80,10 @@ export class CreateTaskReader extends Reader {
           if ((tag & 7) !== 0) this.odd(tag, pos);
           if ((seen & 1) !== 0) this.hasUnknown = true;
           seen |= 1;
-          const b = pos < end ? buf[pos] : 255;
-          if (b < 128) {
-            pos++;
-            this.seq = b;
-            this.seqLo = b;
+          const short = shortVarint(buf, pos, end);
+          if (short >= 0) {
+            pos += (short & 3) + 1;
+            this.seq = this.seqLo = short >> 2;
             this.seqHi = 0;
           } else {
             this.pos = pos;
@@ -425,11 +424,10 @@ export class CreateAckReader extends Reader {
           if ((tag & 7) !== 0) this.odd(tag, pos);
           if ((seen & 1) !== 0) this.hasUnknown = true;
           seen |= 1;
-          const b = pos < end ? buf[pos] : 255;
-          if (b < 128) {
-            pos++;
-            this.seq = b;
-            this.seqLo = b;
+          const short = shortVarint(buf, pos, end);
+          if (short >= 0) {
+            pos += (short & 3) + 1;
+            this.seq = this.seqLo = short >> 2;
             this.seqHi = 0;
           } else {
             this.pos = pos;

@@ -350,6 +350,116 @@ export function encodeTask(w: Writer, init: TaskInit): void {
   }
 }
 
+/** Reads workerpb.Ready. */
+export class ReadyReader extends Reader {
+  commandsCount = 0;
+  commandsStart: Int32Array<ArrayBuffer> = new Int32Array(8);
+  commandsEnd: Int32Array<ArrayBuffer> = new Int32Array(8);
+  leaseSeconds = 0;
+  count = 0;
+
+  read(buf: Uint8Array, start = 0, end = buf.length): this {
+    this.buf = buf;
+    this.start = start;
+    this.end = end;
+    this.hasUnknown = false;
+    this.commandsCount = 0;
+    this.leaseSeconds = 0;
+    this.count = 0;
+    let seen = 0;
+    let pos = start;
+    while (pos < end) {
+      let tag = buf[pos++];
+      if (tag > 127) {
+        const b = pos < end ? buf[pos] : 128;
+        if (b < 128) {
+          tag = (tag & 127) | (b << 7);
+          pos++;
+        } else {
+          this.pos = pos - 1;
+          tag = this.tag();
+          pos = this.pos;
+        }
+      }
+      switch (tag >>> 3) {
+        case 1: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          const i = this.commandsCount++;
+          if (i === this.commandsStart.length) {
+            this.commandsStart = grown(this.commandsStart);
+            this.commandsEnd = grown(this.commandsEnd);
+          }
+          this.commandsStart[i] = pos;
+          this.commandsEnd[i] = pos += n;
+          break;
+        }
+        case 2: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 1) !== 0) this.hasUnknown = true;
+          seen |= 1;
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.leaseSeconds = b;
+          } else {
+            this.pos = pos;
+            this.leaseSeconds = this.varint32() | 0;
+            pos = this.pos;
+          }
+          break;
+        }
+        case 3: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 2) !== 0) this.hasUnknown = true;
+          seen |= 2;
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.count = b;
+          } else {
+            this.pos = pos;
+            this.count = this.varint32() | 0;
+            pos = this.pos;
+          }
+          break;
+        }
+        default:
+          pos = this.unknown(tag, pos);
+      }
+    }
+    return this;
+  }
+}
+
+/** Tags of workerpb.Ready for the put functions. */
+export const ReadyTag = {
+  commands: 10,
+  leaseSeconds: 16,
+  count: 24,
+} as const;
+
+/** What `encodeReady` writes. What is absent or zero is not written. */
+export interface ReadyInit {
+  commands?: readonly (string | Uint8Array)[];
+  leaseSeconds?: number;
+  count?: number;
+}
+
+/** Writes the fields of workerpb.Ready, without a length before them. */
+export function encodeReady(w: Writer, init: ReadyInit): void {
+  if (init.commands !== undefined) for (const one of init.commands) putStringOrBytes(w, 10, one);
+  if (init.leaseSeconds !== undefined && init.leaseSeconds !== 0) putInt32(w, 16, init.leaseSeconds);
+  if (init.count !== undefined && init.count !== 0) putInt32(w, 24, init.count);
+}
+
 /** Reads workerpb.Result. */
 export class ResultReader extends Reader {
   taskIdStart = 0;

@@ -5,7 +5,7 @@
 /* eslint-disable */
 
 import type { Writer } from "../fast/runtime.js";
-import { beginMessage, endMessage, grown, putBool, putInt64OrBigInt, putStringOrBytes, Reader, truncated } from "../fast/runtime.js";
+import { beginMessage, endMessage, grown, putBool, putInt64OrBigInt, putStringOrBytes, Reader, shortVarint, truncated } from "../fast/runtime.js";
 import type { TimestampInit } from "../../google/protobuf/timestamp_fast.js";
 import { encodeTimestamp } from "../../google/protobuf/timestamp_fast.js";
 
@@ -338,11 +338,10 @@ export class ListApiKeysResponseReader extends Reader {
           if ((tag & 7) !== 0) this.odd(tag, pos);
           if ((seen & 1) !== 0) this.hasUnknown = true;
           seen |= 1;
-          const b = pos < end ? buf[pos] : 255;
-          if (b < 128) {
-            pos++;
-            this.logIndex = b;
-            this.logIndexLo = b;
+          const short = shortVarint(buf, pos, end);
+          if (short >= 0) {
+            pos += (short & 3) + 1;
+            this.logIndex = this.logIndexLo = short >> 2;
             this.logIndexHi = 0;
           } else {
             this.pos = pos;

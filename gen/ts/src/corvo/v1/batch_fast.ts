@@ -5,7 +5,7 @@
 /* eslint-disable */
 
 import type { Writer } from "../fast/runtime.js";
-import { beginMessage, endMessage, putBool, putInt64OrBigInt, putStringOrBytes, putUint32, Reader, truncated } from "../fast/runtime.js";
+import { beginMessage, endMessage, putBool, putInt64OrBigInt, putStringOrBytes, putUint32, Reader, shortVarint, truncated } from "../fast/runtime.js";
 
 
 /** Reads corvo.v1.CreateBatchRequest. */
@@ -225,11 +225,10 @@ export class CreateBatchResponseReader extends Reader {
           if ((tag & 7) !== 0) this.odd(tag, pos);
           if ((seen & 1) !== 0) this.hasUnknown = true;
           seen |= 1;
-          const b = pos < end ? buf[pos] : 255;
-          if (b < 128) {
-            pos++;
-            this.logIndex = b;
-            this.logIndexLo = b;
+          const short = shortVarint(buf, pos, end);
+          if (short >= 0) {
+            pos += (short & 3) + 1;
+            this.logIndex = this.logIndexLo = short >> 2;
             this.logIndexHi = 0;
           } else {
             this.pos = pos;
@@ -465,11 +464,10 @@ export class SealBatchResponseReader extends Reader {
           if ((tag & 7) !== 0) this.odd(tag, pos);
           if ((seen & 1) !== 0) this.hasUnknown = true;
           seen |= 1;
-          const b = pos < end ? buf[pos] : 255;
-          if (b < 128) {
-            pos++;
-            this.logIndex = b;
-            this.logIndexLo = b;
+          const short = shortVarint(buf, pos, end);
+          if (short >= 0) {
+            pos += (short & 3) + 1;
+            this.logIndex = this.logIndexLo = short >> 2;
             this.logIndexHi = 0;
           } else {
             this.pos = pos;

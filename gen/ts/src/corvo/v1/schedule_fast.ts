@@ -5,7 +5,7 @@
 /* eslint-disable */
 
 import type { Writer } from "../fast/runtime.js";
-import { beginMessage, endMessage, putBool, putInt32, putInt64OrBigInt, putStringOrBytes, Reader, truncated } from "../fast/runtime.js";
+import { beginMessage, endMessage, putBool, putInt32, putInt64OrBigInt, putStringOrBytes, Reader, shortVarint, truncated } from "../fast/runtime.js";
 import type { EnqueueRequestInit } from "./worker_fast.js";
 import { encodeEnqueueRequest } from "./worker_fast.js";
 
@@ -426,11 +426,10 @@ export class PutScheduleResponseReader extends Reader {
           if ((tag & 7) !== 0) this.odd(tag, pos);
           if ((seen & 2) !== 0) this.hasUnknown = true;
           seen |= 2;
-          const b = pos < end ? buf[pos] : 255;
-          if (b < 128) {
-            pos++;
-            this.logIndex = b;
-            this.logIndexLo = b;
+          const short = shortVarint(buf, pos, end);
+          if (short >= 0) {
+            pos += (short & 3) + 1;
+            this.logIndex = this.logIndexLo = short >> 2;
             this.logIndexHi = 0;
           } else {
             this.pos = pos;
@@ -1016,11 +1015,10 @@ export class RunScheduleResponseReader extends Reader {
           if ((tag & 7) !== 0) this.odd(tag, pos);
           if ((seen & 2) !== 0) this.hasUnknown = true;
           seen |= 2;
-          const b = pos < end ? buf[pos] : 255;
-          if (b < 128) {
-            pos++;
-            this.logIndex = b;
-            this.logIndexLo = b;
+          const short = shortVarint(buf, pos, end);
+          if (short >= 0) {
+            pos += (short & 3) + 1;
+            this.logIndex = this.logIndexLo = short >> 2;
             this.logIndexHi = 0;
           } else {
             this.pos = pos;

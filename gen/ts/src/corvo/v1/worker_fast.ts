@@ -6,7 +6,7 @@
 /* eslint-disable */
 
 import type { Writer } from "../fast/runtime.js";
-import { beginMessage, doubleAt, endMessage, grown, putBool, putDouble, putInt32, putInt64OrBigInt, putPackedInt32, putStringOrBytes, putText, putUint32, Reader, truncated } from "../fast/runtime.js";
+import { beginMessage, doubleAt, endMessage, grown, putBool, putDouble, putInt32, putInt64OrBigInt, putPackedInt32, putStringOrBytes, putText, putUint32, Reader, shortVarint, truncated } from "../fast/runtime.js";
 import type { TimestampInit } from "../../google/protobuf/timestamp_fast.js";
 import { encodeTimestamp } from "../../google/protobuf/timestamp_fast.js";
 
@@ -750,11 +750,10 @@ export class EnqueueRequestReader extends Reader {
           if ((tag & 7) !== 0) this.odd(tag, pos);
           if ((seen & 1) !== 0) this.hasUnknown = true;
           seen |= 1;
-          const b = pos < end ? buf[pos] : 255;
-          if (b < 128) {
-            pos++;
-            this.uniquePeriod = b;
-            this.uniquePeriodLo = b;
+          const short = shortVarint(buf, pos, end);
+          if (short >= 0) {
+            pos += (short & 3) + 1;
+            this.uniquePeriod = this.uniquePeriodLo = short >> 2;
             this.uniquePeriodHi = 0;
           } else {
             this.pos = pos;
@@ -922,11 +921,10 @@ export class EnqueueRequestReader extends Reader {
           if ((tag & 7) !== 0) this.odd(tag, pos);
           if ((seen & 16) !== 0) this.hasUnknown = true;
           seen |= 16;
-          const b = pos < end ? buf[pos] : 255;
-          if (b < 128) {
-            pos++;
-            this.expireAfterMs = b;
-            this.expireAfterMsLo = b;
+          const short = shortVarint(buf, pos, end);
+          if (short >= 0) {
+            pos += (short & 3) + 1;
+            this.expireAfterMs = this.expireAfterMsLo = short >> 2;
             this.expireAfterMsHi = 0;
           } else {
             this.pos = pos;
@@ -942,11 +940,10 @@ export class EnqueueRequestReader extends Reader {
           if ((tag & 7) !== 0) this.odd(tag, pos);
           if ((seen & 32) !== 0) this.hasUnknown = true;
           seen |= 32;
-          const b = pos < end ? buf[pos] : 255;
-          if (b < 128) {
-            pos++;
-            this.retryBaseDelayMs = b;
-            this.retryBaseDelayMsLo = b;
+          const short = shortVarint(buf, pos, end);
+          if (short >= 0) {
+            pos += (short & 3) + 1;
+            this.retryBaseDelayMs = this.retryBaseDelayMsLo = short >> 2;
             this.retryBaseDelayMsHi = 0;
           } else {
             this.pos = pos;
@@ -962,11 +959,10 @@ export class EnqueueRequestReader extends Reader {
           if ((tag & 7) !== 0) this.odd(tag, pos);
           if ((seen & 64) !== 0) this.hasUnknown = true;
           seen |= 64;
-          const b = pos < end ? buf[pos] : 255;
-          if (b < 128) {
-            pos++;
-            this.retryMaxDelayMs = b;
-            this.retryMaxDelayMsLo = b;
+          const short = shortVarint(buf, pos, end);
+          if (short >= 0) {
+            pos += (short & 3) + 1;
+            this.retryMaxDelayMs = this.retryMaxDelayMsLo = short >> 2;
             this.retryMaxDelayMsHi = 0;
           } else {
             this.pos = pos;
@@ -1078,11 +1074,10 @@ export class EnqueueRequestReader extends Reader {
           if ((tag & 7) !== 0) this.odd(tag, pos);
           if ((seen & 256) !== 0) this.hasUnknown = true;
           seen |= 256;
-          const b = pos < end ? buf[pos] : 255;
-          if (b < 128) {
-            pos++;
-            this.delayMs = b;
-            this.delayMsLo = b;
+          const short = shortVarint(buf, pos, end);
+          if (short >= 0) {
+            pos += (short & 3) + 1;
+            this.delayMs = this.delayMsLo = short >> 2;
             this.delayMsHi = 0;
           } else {
             this.pos = pos;
@@ -1128,11 +1123,10 @@ export class EnqueueRequestReader extends Reader {
           if ((tag & 7) !== 0) this.odd(tag, pos);
           if ((seen & 4) !== 0) this.hasUnknown = true;
           seen |= 4;
-          const b = pos < end ? buf[pos] : 255;
-          if (b < 128) {
-            pos++;
-            this.scheduleSlotMs = b;
-            this.scheduleSlotMsLo = b;
+          const short = shortVarint(buf, pos, end);
+          if (short >= 0) {
+            pos += (short & 3) + 1;
+            this.scheduleSlotMs = this.scheduleSlotMsLo = short >> 2;
             this.scheduleSlotMsHi = 0;
           } else {
             this.pos = pos;
@@ -1582,11 +1576,10 @@ export class EnqueueResponseReader extends Reader {
           if ((tag & 7) !== 0) this.odd(tag, pos);
           if ((seen & 2) !== 0) this.hasUnknown = true;
           seen |= 2;
-          const b = pos < end ? buf[pos] : 255;
-          if (b < 128) {
-            pos++;
-            this.logIndex = b;
-            this.logIndexLo = b;
+          const short = shortVarint(buf, pos, end);
+          if (short >= 0) {
+            pos += (short & 3) + 1;
+            this.logIndex = this.logIndexLo = short >> 2;
             this.logIndexHi = 0;
           } else {
             this.pos = pos;
@@ -2049,11 +2042,10 @@ export class EnqueueBatchResponseReader extends Reader {
           if ((tag & 7) !== 0) this.odd(tag, pos);
           if ((seen & 1) !== 0) this.hasUnknown = true;
           seen |= 1;
-          const b = pos < end ? buf[pos] : 255;
-          if (b < 128) {
-            pos++;
-            this.logIndex = b;
-            this.logIndexLo = b;
+          const short = shortVarint(buf, pos, end);
+          if (short >= 0) {
+            pos += (short & 3) + 1;
+            this.logIndex = this.logIndexLo = short >> 2;
             this.logIndexHi = 0;
           } else {
             this.pos = pos;
@@ -2656,11 +2648,10 @@ export class FetchResponseReader extends Reader {
           if ((tag & 7) !== 0) this.odd(tag, pos);
           if ((seen & 16) !== 0) this.hasUnknown = true;
           seen |= 16;
-          const b = pos < end ? buf[pos] : 255;
-          if (b < 128) {
-            pos++;
-            this.fence = b;
-            this.fenceLo = b;
+          const short = shortVarint(buf, pos, end);
+          if (short >= 0) {
+            pos += (short & 3) + 1;
+            this.fence = this.fenceLo = short >> 2;
             this.fenceHi = 0;
           } else {
             this.pos = pos;
@@ -3207,11 +3198,10 @@ export class FetchBatchJobReader extends Reader {
           if ((tag & 7) !== 0) this.odd(tag, pos);
           if ((seen & 8) !== 0) this.hasUnknown = true;
           seen |= 8;
-          const b = pos < end ? buf[pos] : 255;
-          if (b < 128) {
-            pos++;
-            this.fence = b;
-            this.fenceLo = b;
+          const short = shortVarint(buf, pos, end);
+          if (short >= 0) {
+            pos += (short & 3) + 1;
+            this.fence = this.fenceLo = short >> 2;
             this.fenceHi = 0;
           } else {
             this.pos = pos;
@@ -3471,11 +3461,10 @@ export class UsageReportReader extends Reader {
           if ((tag & 7) !== 0) this.odd(tag, pos);
           if ((seen & 1) !== 0) this.hasUnknown = true;
           seen |= 1;
-          const b = pos < end ? buf[pos] : 255;
-          if (b < 128) {
-            pos++;
-            this.inputTokens = b;
-            this.inputTokensLo = b;
+          const short = shortVarint(buf, pos, end);
+          if (short >= 0) {
+            pos += (short & 3) + 1;
+            this.inputTokens = this.inputTokensLo = short >> 2;
             this.inputTokensHi = 0;
           } else {
             this.pos = pos;
@@ -3491,11 +3480,10 @@ export class UsageReportReader extends Reader {
           if ((tag & 7) !== 0) this.odd(tag, pos);
           if ((seen & 2) !== 0) this.hasUnknown = true;
           seen |= 2;
-          const b = pos < end ? buf[pos] : 255;
-          if (b < 128) {
-            pos++;
-            this.outputTokens = b;
-            this.outputTokensLo = b;
+          const short = shortVarint(buf, pos, end);
+          if (short >= 0) {
+            pos += (short & 3) + 1;
+            this.outputTokens = this.outputTokensLo = short >> 2;
             this.outputTokensHi = 0;
           } else {
             this.pos = pos;
@@ -3511,11 +3499,10 @@ export class UsageReportReader extends Reader {
           if ((tag & 7) !== 0) this.odd(tag, pos);
           if ((seen & 4) !== 0) this.hasUnknown = true;
           seen |= 4;
-          const b = pos < end ? buf[pos] : 255;
-          if (b < 128) {
-            pos++;
-            this.cacheCreationTokens = b;
-            this.cacheCreationTokensLo = b;
+          const short = shortVarint(buf, pos, end);
+          if (short >= 0) {
+            pos += (short & 3) + 1;
+            this.cacheCreationTokens = this.cacheCreationTokensLo = short >> 2;
             this.cacheCreationTokensHi = 0;
           } else {
             this.pos = pos;
@@ -3531,11 +3518,10 @@ export class UsageReportReader extends Reader {
           if ((tag & 7) !== 0) this.odd(tag, pos);
           if ((seen & 8) !== 0) this.hasUnknown = true;
           seen |= 8;
-          const b = pos < end ? buf[pos] : 255;
-          if (b < 128) {
-            pos++;
-            this.cacheReadTokens = b;
-            this.cacheReadTokensLo = b;
+          const short = shortVarint(buf, pos, end);
+          if (short >= 0) {
+            pos += (short & 3) + 1;
+            this.cacheReadTokens = this.cacheReadTokensLo = short >> 2;
             this.cacheReadTokensHi = 0;
           } else {
             this.pos = pos;
@@ -3827,11 +3813,10 @@ export class AckRequestReader extends Reader {
           if ((tag & 7) !== 0) this.odd(tag, pos);
           if ((seen & 1) !== 0) this.hasUnknown = true;
           seen |= 1;
-          const b = pos < end ? buf[pos] : 255;
-          if (b < 128) {
-            pos++;
-            this.fence = b;
-            this.fenceLo = b;
+          const short = shortVarint(buf, pos, end);
+          if (short >= 0) {
+            pos += (short & 3) + 1;
+            this.fence = this.fenceLo = short >> 2;
             this.fenceHi = 0;
           } else {
             this.pos = pos;
@@ -4250,11 +4235,10 @@ export class AckBatchItemReader extends Reader {
           if ((tag & 7) !== 0) this.odd(tag, pos);
           if ((seen & 1) !== 0) this.hasUnknown = true;
           seen |= 1;
-          const b = pos < end ? buf[pos] : 255;
-          if (b < 128) {
-            pos++;
-            this.fence = b;
-            this.fenceLo = b;
+          const short = shortVarint(buf, pos, end);
+          if (short >= 0) {
+            pos += (short & 3) + 1;
+            this.fence = this.fenceLo = short >> 2;
             this.fenceHi = 0;
           } else {
             this.pos = pos;
@@ -4724,11 +4708,10 @@ export class LifecycleStreamRequestReader extends Reader {
           if ((tag & 7) !== 0) this.odd(tag, pos);
           if ((seen & 1) !== 0) this.hasUnknown = true;
           seen |= 1;
-          const b = pos < end ? buf[pos] : 255;
-          if (b < 128) {
-            pos++;
-            this.requestId = b;
-            this.requestIdLo = b;
+          const short = shortVarint(buf, pos, end);
+          if (short >= 0) {
+            pos += (short & 3) + 1;
+            this.requestId = this.requestIdLo = short >> 2;
             this.requestIdHi = 0;
           } else {
             this.pos = pos;
@@ -5217,11 +5200,10 @@ export class LifecycleEnqueueItemReader extends Reader {
           if ((tag & 7) !== 0) this.odd(tag, pos);
           if ((seen & 1) !== 0) this.hasUnknown = true;
           seen |= 1;
-          const b = pos < end ? buf[pos] : 255;
-          if (b < 128) {
-            pos++;
-            this.uniquePeriod = b;
-            this.uniquePeriodLo = b;
+          const short = shortVarint(buf, pos, end);
+          if (short >= 0) {
+            pos += (short & 3) + 1;
+            this.uniquePeriod = this.uniquePeriodLo = short >> 2;
             this.uniquePeriodHi = 0;
           } else {
             this.pos = pos;
@@ -5389,11 +5371,10 @@ export class LifecycleEnqueueItemReader extends Reader {
           if ((tag & 7) !== 0) this.odd(tag, pos);
           if ((seen & 4) !== 0) this.hasUnknown = true;
           seen |= 4;
-          const b = pos < end ? buf[pos] : 255;
-          if (b < 128) {
-            pos++;
-            this.expireAfterMs = b;
-            this.expireAfterMsLo = b;
+          const short = shortVarint(buf, pos, end);
+          if (short >= 0) {
+            pos += (short & 3) + 1;
+            this.expireAfterMs = this.expireAfterMsLo = short >> 2;
             this.expireAfterMsHi = 0;
           } else {
             this.pos = pos;
@@ -5409,11 +5390,10 @@ export class LifecycleEnqueueItemReader extends Reader {
           if ((tag & 7) !== 0) this.odd(tag, pos);
           if ((seen & 8) !== 0) this.hasUnknown = true;
           seen |= 8;
-          const b = pos < end ? buf[pos] : 255;
-          if (b < 128) {
-            pos++;
-            this.retryBaseDelayMs = b;
-            this.retryBaseDelayMsLo = b;
+          const short = shortVarint(buf, pos, end);
+          if (short >= 0) {
+            pos += (short & 3) + 1;
+            this.retryBaseDelayMs = this.retryBaseDelayMsLo = short >> 2;
             this.retryBaseDelayMsHi = 0;
           } else {
             this.pos = pos;
@@ -5429,11 +5409,10 @@ export class LifecycleEnqueueItemReader extends Reader {
           if ((tag & 7) !== 0) this.odd(tag, pos);
           if ((seen & 16) !== 0) this.hasUnknown = true;
           seen |= 16;
-          const b = pos < end ? buf[pos] : 255;
-          if (b < 128) {
-            pos++;
-            this.retryMaxDelayMs = b;
-            this.retryMaxDelayMsLo = b;
+          const short = shortVarint(buf, pos, end);
+          if (short >= 0) {
+            pos += (short & 3) + 1;
+            this.retryMaxDelayMs = this.retryMaxDelayMsLo = short >> 2;
             this.retryMaxDelayMsHi = 0;
           } else {
             this.pos = pos;
@@ -5545,11 +5524,10 @@ export class LifecycleEnqueueItemReader extends Reader {
           if ((tag & 7) !== 0) this.odd(tag, pos);
           if ((seen & 256) !== 0) this.hasUnknown = true;
           seen |= 256;
-          const b = pos < end ? buf[pos] : 255;
-          if (b < 128) {
-            pos++;
-            this.delayMs = b;
-            this.delayMsLo = b;
+          const short = shortVarint(buf, pos, end);
+          if (short >= 0) {
+            pos += (short & 3) + 1;
+            this.delayMs = this.delayMsLo = short >> 2;
             this.delayMsHi = 0;
           } else {
             this.pos = pos;
@@ -5595,11 +5573,10 @@ export class LifecycleEnqueueItemReader extends Reader {
           if ((tag & 7) !== 0) this.odd(tag, pos);
           if ((seen & 32) !== 0) this.hasUnknown = true;
           seen |= 32;
-          const b = pos < end ? buf[pos] : 255;
-          if (b < 128) {
-            pos++;
-            this.scheduleSlotMs = b;
-            this.scheduleSlotMsLo = b;
+          const short = shortVarint(buf, pos, end);
+          if (short >= 0) {
+            pos += (short & 3) + 1;
+            this.scheduleSlotMs = this.scheduleSlotMsLo = short >> 2;
             this.scheduleSlotMsHi = 0;
           } else {
             this.pos = pos;
@@ -5872,11 +5849,10 @@ export class LifecycleStreamResponseReader extends Reader {
           if ((tag & 7) !== 0) this.odd(tag, pos);
           if ((seen & 1) !== 0) this.hasUnknown = true;
           seen |= 1;
-          const b = pos < end ? buf[pos] : 255;
-          if (b < 128) {
-            pos++;
-            this.requestId = b;
-            this.requestIdLo = b;
+          const short = shortVarint(buf, pos, end);
+          if (short >= 0) {
+            pos += (short & 3) + 1;
+            this.requestId = this.requestIdLo = short >> 2;
             this.requestIdHi = 0;
           } else {
             this.pos = pos;
@@ -6233,11 +6209,10 @@ export class FailRequestReader extends Reader {
           if ((tag & 7) !== 0) this.odd(tag, pos);
           if ((seen & 1) !== 0) this.hasUnknown = true;
           seen |= 1;
-          const b = pos < end ? buf[pos] : 255;
-          if (b < 128) {
-            pos++;
-            this.fence = b;
-            this.fenceLo = b;
+          const short = shortVarint(buf, pos, end);
+          if (short >= 0) {
+            pos += (short & 3) + 1;
+            this.fence = this.fenceLo = short >> 2;
             this.fenceHi = 0;
           } else {
             this.pos = pos;
@@ -6298,11 +6273,10 @@ export class FailRequestReader extends Reader {
           if ((tag & 7) !== 0) this.odd(tag, pos);
           if ((seen & 8) !== 0) this.hasUnknown = true;
           seen |= 8;
-          const b = pos < end ? buf[pos] : 255;
-          if (b < 128) {
-            pos++;
-            this.retryAfterMs = b;
-            this.retryAfterMsLo = b;
+          const short = shortVarint(buf, pos, end);
+          if (short >= 0) {
+            pos += (short & 3) + 1;
+            this.retryAfterMs = this.retryAfterMsLo = short >> 2;
             this.retryAfterMsHi = 0;
           } else {
             this.pos = pos;
@@ -6743,11 +6717,10 @@ export class StepRequestReader extends Reader {
           if ((tag & 7) !== 0) this.odd(tag, pos);
           if ((seen & 2) !== 0) this.hasUnknown = true;
           seen |= 2;
-          const b = pos < end ? buf[pos] : 255;
-          if (b < 128) {
-            pos++;
-            this.fence = b;
-            this.fenceLo = b;
+          const short = shortVarint(buf, pos, end);
+          if (short >= 0) {
+            pos += (short & 3) + 1;
+            this.fence = this.fenceLo = short >> 2;
             this.fenceHi = 0;
           } else {
             this.pos = pos;
@@ -7059,11 +7032,10 @@ export class StepResponseReader extends Reader {
           if ((tag & 7) !== 0) this.odd(tag, pos);
           if ((seen & 2) !== 0) this.hasUnknown = true;
           seen |= 2;
-          const b = pos < end ? buf[pos] : 255;
-          if (b < 128) {
-            pos++;
-            this.logIndex = b;
-            this.logIndexLo = b;
+          const short = shortVarint(buf, pos, end);
+          if (short >= 0) {
+            pos += (short & 3) + 1;
+            this.logIndex = this.logIndexLo = short >> 2;
             this.logIndexHi = 0;
           } else {
             this.pos = pos;
@@ -7218,11 +7190,10 @@ export class ReleaseRequestReader extends Reader {
           if ((tag & 7) !== 0) this.odd(tag, pos);
           if ((seen & 1) !== 0) this.hasUnknown = true;
           seen |= 1;
-          const b = pos < end ? buf[pos] : 255;
-          if (b < 128) {
-            pos++;
-            this.fence = b;
-            this.fenceLo = b;
+          const short = shortVarint(buf, pos, end);
+          if (short >= 0) {
+            pos += (short & 3) + 1;
+            this.fence = this.fenceLo = short >> 2;
             this.fenceHi = 0;
           } else {
             this.pos = pos;
@@ -7283,11 +7254,10 @@ export class ReleaseRequestReader extends Reader {
           if ((tag & 7) !== 0) this.odd(tag, pos);
           if ((seen & 8) !== 0) this.hasUnknown = true;
           seen |= 8;
-          const b = pos < end ? buf[pos] : 255;
-          if (b < 128) {
-            pos++;
-            this.delayMs = b;
-            this.delayMsLo = b;
+          const short = shortVarint(buf, pos, end);
+          if (short >= 0) {
+            pos += (short & 3) + 1;
+            this.delayMs = this.delayMsLo = short >> 2;
             this.delayMsHi = 0;
           } else {
             this.pos = pos;
@@ -7608,11 +7578,10 @@ export class HeartbeatJobUpdateReader extends Reader {
           if ((tag & 7) !== 0) this.odd(tag, pos);
           if ((seen & 1) !== 0) this.hasUnknown = true;
           seen |= 1;
-          const b = pos < end ? buf[pos] : 255;
-          if (b < 128) {
-            pos++;
-            this.fence = b;
-            this.fenceLo = b;
+          const short = shortVarint(buf, pos, end);
+          if (short >= 0) {
+            pos += (short & 3) + 1;
+            this.fence = this.fenceLo = short >> 2;
             this.fenceHi = 0;
           } else {
             this.pos = pos;

@@ -33,7 +33,7 @@
 /* eslint-disable */
 
 import type { Writer } from "../../corvo/fast/runtime.js";
-import { putInt32, putInt64OrBigInt, Reader } from "../../corvo/fast/runtime.js";
+import { putInt32, putInt64OrBigInt, Reader, shortVarint } from "../../corvo/fast/runtime.js";
 
 
 /** Reads google.protobuf.Timestamp. */
@@ -72,11 +72,10 @@ export class TimestampReader extends Reader {
           if ((tag & 7) !== 0) this.odd(tag, pos);
           if ((seen & 1) !== 0) this.hasUnknown = true;
           seen |= 1;
-          const b = pos < end ? buf[pos] : 255;
-          if (b < 128) {
-            pos++;
-            this.seconds = b;
-            this.secondsLo = b;
+          const short = shortVarint(buf, pos, end);
+          if (short >= 0) {
+            pos += (short & 3) + 1;
+            this.seconds = this.secondsLo = short >> 2;
             this.secondsHi = 0;
           } else {
             this.pos = pos;

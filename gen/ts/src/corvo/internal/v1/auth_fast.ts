@@ -5,7 +5,7 @@
 /* eslint-disable */
 
 import type { Writer } from "../../fast/runtime.js";
-import { grown, putBool, putInt64OrBigInt, putStringOrBytes, putUint32, Reader, truncated } from "../../fast/runtime.js";
+import { grown, putBool, putInt64OrBigInt, putStringOrBytes, putUint32, Reader, shortVarint, truncated } from "../../fast/runtime.js";
 
 
 /** Reads corvo.internal.v1.ApiKeyCommand. */
@@ -160,11 +160,10 @@ export class ApiKeyCommandReader extends Reader {
           if ((tag & 7) !== 0) this.odd(tag, pos);
           if ((seen & 2) !== 0) this.hasUnknown = true;
           seen |= 2;
-          const b = pos < end ? buf[pos] : 255;
-          if (b < 128) {
-            pos++;
-            this.expiresAtMs = b;
-            this.expiresAtMsLo = b;
+          const short = shortVarint(buf, pos, end);
+          if (short >= 0) {
+            pos += (short & 3) + 1;
+            this.expiresAtMs = this.expiresAtMsLo = short >> 2;
             this.expiresAtMsHi = 0;
           } else {
             this.pos = pos;
@@ -692,11 +691,10 @@ export class EndSessionCommandReader extends Reader {
           if ((tag & 7) !== 0) this.odd(tag, pos);
           if ((seen & 1) !== 0) this.hasUnknown = true;
           seen |= 1;
-          const b = pos < end ? buf[pos] : 255;
-          if (b < 128) {
-            pos++;
-            this.expiresAtMs = b;
-            this.expiresAtMsLo = b;
+          const short = shortVarint(buf, pos, end);
+          if (short >= 0) {
+            pos += (short & 3) + 1;
+            this.expiresAtMs = this.expiresAtMsLo = short >> 2;
             this.expiresAtMsHi = 0;
           } else {
             this.pos = pos;

@@ -5,7 +5,7 @@
 /* eslint-disable */
 
 import type { Writer } from "../../fast/runtime.js";
-import { beginMessage, endMessage, grown, putInt64OrBigInt, putStringOrBytes, putUint32, Reader, truncated } from "../../fast/runtime.js";
+import { beginMessage, endMessage, grown, putInt64OrBigInt, putStringOrBytes, putUint32, Reader, shortVarint, truncated } from "../../fast/runtime.js";
 
 
 /** Reads corvo.internal.v1.BatchFacts. */
@@ -86,11 +86,10 @@ export class BatchFactsReader extends Reader {
           if ((tag & 7) !== 0) this.odd(tag, pos);
           if ((seen & 1) !== 0) this.hasUnknown = true;
           seen |= 1;
-          const b = pos < end ? buf[pos] : 255;
-          if (b < 128) {
-            pos++;
-            this.callbackSeq = b;
-            this.callbackSeqLo = b;
+          const short = shortVarint(buf, pos, end);
+          if (short >= 0) {
+            pos += (short & 3) + 1;
+            this.callbackSeq = this.callbackSeqLo = short >> 2;
             this.callbackSeqHi = 0;
           } else {
             this.pos = pos;
@@ -106,11 +105,10 @@ export class BatchFactsReader extends Reader {
           if ((tag & 7) !== 0) this.odd(tag, pos);
           if ((seen & 2) !== 0) this.hasUnknown = true;
           seen |= 2;
-          const b = pos < end ? buf[pos] : 255;
-          if (b < 128) {
-            pos++;
-            this.callbackCreatedMs = b;
-            this.callbackCreatedMsLo = b;
+          const short = shortVarint(buf, pos, end);
+          if (short >= 0) {
+            pos += (short & 3) + 1;
+            this.callbackCreatedMs = this.callbackCreatedMsLo = short >> 2;
             this.callbackCreatedMsHi = 0;
           } else {
             this.pos = pos;
@@ -309,11 +307,10 @@ export class ChainJobReader extends Reader {
           if ((tag & 7) !== 0) this.odd(tag, pos);
           if ((seen & 2) !== 0) this.hasUnknown = true;
           seen |= 2;
-          const b = pos < end ? buf[pos] : 255;
-          if (b < 128) {
-            pos++;
-            this.seq = b;
-            this.seqLo = b;
+          const short = shortVarint(buf, pos, end);
+          if (short >= 0) {
+            pos += (short & 3) + 1;
+            this.seq = this.seqLo = short >> 2;
             this.seqHi = 0;
           } else {
             this.pos = pos;
@@ -329,11 +326,10 @@ export class ChainJobReader extends Reader {
           if ((tag & 7) !== 0) this.odd(tag, pos);
           if ((seen & 4) !== 0) this.hasUnknown = true;
           seen |= 4;
-          const b = pos < end ? buf[pos] : 255;
-          if (b < 128) {
-            pos++;
-            this.createdMs = b;
-            this.createdMsLo = b;
+          const short = shortVarint(buf, pos, end);
+          if (short >= 0) {
+            pos += (short & 3) + 1;
+            this.createdMs = this.createdMsLo = short >> 2;
             this.createdMsHi = 0;
           } else {
             this.pos = pos;

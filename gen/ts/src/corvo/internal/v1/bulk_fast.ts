@@ -5,7 +5,7 @@
 /* eslint-disable */
 
 import type { Writer } from "../../fast/runtime.js";
-import { beginMessage, endMessage, grown, putBool, putInt64OrBigInt, putStringOrBytes, putUint32, Reader, truncated } from "../../fast/runtime.js";
+import { beginMessage, endMessage, grown, putBool, putInt64OrBigInt, putStringOrBytes, putUint32, Reader, shortVarint, truncated } from "../../fast/runtime.js";
 
 
 /** Reads corvo.internal.v1.BulkStartCommand. */
@@ -138,11 +138,10 @@ export class BulkStartCommandReader extends Reader {
           if ((tag & 7) !== 0) this.odd(tag, pos);
           if ((seen & 1) !== 0) this.hasUnknown = true;
           seen |= 1;
-          const b = pos < end ? buf[pos] : 255;
-          if (b < 128) {
-            pos++;
-            this.total = b;
-            this.totalLo = b;
+          const short = shortVarint(buf, pos, end);
+          if (short >= 0) {
+            pos += (short & 3) + 1;
+            this.total = this.totalLo = short >> 2;
             this.totalHi = 0;
           } else {
             this.pos = pos;
@@ -192,11 +191,10 @@ export class BulkStartCommandReader extends Reader {
           if ((tag & 7) !== 0) this.odd(tag, pos);
           if ((seen & 2) !== 0) this.hasUnknown = true;
           seen |= 2;
-          const b = pos < end ? buf[pos] : 255;
-          if (b < 128) {
-            pos++;
-            this.unchangedSinceMs = b;
-            this.unchangedSinceMsLo = b;
+          const short = shortVarint(buf, pos, end);
+          if (short >= 0) {
+            pos += (short & 3) + 1;
+            this.unchangedSinceMs = this.unchangedSinceMsLo = short >> 2;
             this.unchangedSinceMsHi = 0;
           } else {
             this.pos = pos;
@@ -212,11 +210,10 @@ export class BulkStartCommandReader extends Reader {
           if ((tag & 7) !== 0) this.odd(tag, pos);
           if ((seen & 4) !== 0) this.hasUnknown = true;
           seen |= 4;
-          const b = pos < end ? buf[pos] : 255;
-          if (b < 128) {
-            pos++;
-            this.spreadMs = b;
-            this.spreadMsLo = b;
+          const short = shortVarint(buf, pos, end);
+          if (short >= 0) {
+            pos += (short & 3) + 1;
+            this.spreadMs = this.spreadMsLo = short >> 2;
             this.spreadMsHi = 0;
           } else {
             this.pos = pos;
@@ -247,11 +244,10 @@ export class BulkStartCommandReader extends Reader {
           if ((tag & 7) !== 0) this.odd(tag, pos);
           if ((seen & 8) !== 0) this.hasUnknown = true;
           seen |= 8;
-          const b = pos < end ? buf[pos] : 255;
-          if (b < 128) {
-            pos++;
-            this.unchangedSinceIndex = b;
-            this.unchangedSinceIndexLo = b;
+          const short = shortVarint(buf, pos, end);
+          if (short >= 0) {
+            pos += (short & 3) + 1;
+            this.unchangedSinceIndex = this.unchangedSinceIndexLo = short >> 2;
             this.unchangedSinceIndexHi = 0;
           } else {
             this.pos = pos;
@@ -408,11 +404,10 @@ export class BulkStartedReader extends Reader {
           if ((tag & 7) !== 0) this.odd(tag, pos);
           if ((seen & 1) !== 0) this.hasUnknown = true;
           seen |= 1;
-          const b = pos < end ? buf[pos] : 255;
-          if (b < 128) {
-            pos++;
-            this.logIndex = b;
-            this.logIndexLo = b;
+          const short = shortVarint(buf, pos, end);
+          if (short >= 0) {
+            pos += (short & 3) + 1;
+            this.logIndex = this.logIndexLo = short >> 2;
             this.logIndexHi = 0;
           } else {
             this.pos = pos;
@@ -579,11 +574,10 @@ export class BulkTaskTextReader extends Reader {
           if ((tag & 7) !== 0) this.odd(tag, pos);
           if ((seen & 1) !== 0) this.hasUnknown = true;
           seen |= 1;
-          const b = pos < end ? buf[pos] : 255;
-          if (b < 128) {
-            pos++;
-            this.total = b;
-            this.totalLo = b;
+          const short = shortVarint(buf, pos, end);
+          if (short >= 0) {
+            pos += (short & 3) + 1;
+            this.total = this.totalLo = short >> 2;
             this.totalHi = 0;
           } else {
             this.pos = pos;
@@ -599,11 +593,10 @@ export class BulkTaskTextReader extends Reader {
           if ((tag & 7) !== 0) this.odd(tag, pos);
           if ((seen & 2) !== 0) this.hasUnknown = true;
           seen |= 2;
-          const b = pos < end ? buf[pos] : 255;
-          if (b < 128) {
-            pos++;
-            this.createdMs = b;
-            this.createdMsLo = b;
+          const short = shortVarint(buf, pos, end);
+          if (short >= 0) {
+            pos += (short & 3) + 1;
+            this.createdMs = this.createdMsLo = short >> 2;
             this.createdMsHi = 0;
           } else {
             this.pos = pos;
@@ -664,11 +657,10 @@ export class BulkTaskTextReader extends Reader {
           if ((tag & 7) !== 0) this.odd(tag, pos);
           if ((seen & 8) !== 0) this.hasUnknown = true;
           seen |= 8;
-          const b = pos < end ? buf[pos] : 255;
-          if (b < 128) {
-            pos++;
-            this.unchangedSinceMs = b;
-            this.unchangedSinceMsLo = b;
+          const short = shortVarint(buf, pos, end);
+          if (short >= 0) {
+            pos += (short & 3) + 1;
+            this.unchangedSinceMs = this.unchangedSinceMsLo = short >> 2;
             this.unchangedSinceMsHi = 0;
           } else {
             this.pos = pos;
@@ -684,11 +676,10 @@ export class BulkTaskTextReader extends Reader {
           if ((tag & 7) !== 0) this.odd(tag, pos);
           if ((seen & 16) !== 0) this.hasUnknown = true;
           seen |= 16;
-          const b = pos < end ? buf[pos] : 255;
-          if (b < 128) {
-            pos++;
-            this.spreadMs = b;
-            this.spreadMsLo = b;
+          const short = shortVarint(buf, pos, end);
+          if (short >= 0) {
+            pos += (short & 3) + 1;
+            this.spreadMs = this.spreadMsLo = short >> 2;
             this.spreadMsHi = 0;
           } else {
             this.pos = pos;
@@ -719,11 +710,10 @@ export class BulkTaskTextReader extends Reader {
           if ((tag & 7) !== 0) this.odd(tag, pos);
           if ((seen & 32) !== 0) this.hasUnknown = true;
           seen |= 32;
-          const b = pos < end ? buf[pos] : 255;
-          if (b < 128) {
-            pos++;
-            this.unchangedSinceIndex = b;
-            this.unchangedSinceIndexLo = b;
+          const short = shortVarint(buf, pos, end);
+          if (short >= 0) {
+            pos += (short & 3) + 1;
+            this.unchangedSinceIndex = this.unchangedSinceIndexLo = short >> 2;
             this.unchangedSinceIndexHi = 0;
           } else {
             this.pos = pos;
@@ -1003,11 +993,10 @@ export class BulkChunkCommandReader extends Reader {
           if ((tag & 7) !== 0) this.odd(tag, pos);
           if ((seen & 1) !== 0) this.hasUnknown = true;
           seen |= 1;
-          const b = pos < end ? buf[pos] : 255;
-          if (b < 128) {
-            pos++;
-            this.task = b;
-            this.taskLo = b;
+          const short = shortVarint(buf, pos, end);
+          if (short >= 0) {
+            pos += (short & 3) + 1;
+            this.task = this.taskLo = short >> 2;
             this.taskHi = 0;
           } else {
             this.pos = pos;
@@ -1088,11 +1077,10 @@ export class BulkChunkCommandReader extends Reader {
           if ((tag & 7) !== 0) this.odd(tag, pos);
           if ((seen & 16) !== 0) this.hasUnknown = true;
           seen |= 16;
-          const b = pos < end ? buf[pos] : 255;
-          if (b < 128) {
-            pos++;
-            this.unchangedSinceMs = b;
-            this.unchangedSinceMsLo = b;
+          const short = shortVarint(buf, pos, end);
+          if (short >= 0) {
+            pos += (short & 3) + 1;
+            this.unchangedSinceMs = this.unchangedSinceMsLo = short >> 2;
             this.unchangedSinceMsHi = 0;
           } else {
             this.pos = pos;
@@ -1123,11 +1111,10 @@ export class BulkChunkCommandReader extends Reader {
           if ((tag & 7) !== 0) this.odd(tag, pos);
           if ((seen & 32) !== 0) this.hasUnknown = true;
           seen |= 32;
-          const b = pos < end ? buf[pos] : 255;
-          if (b < 128) {
-            pos++;
-            this.unchangedSinceIndex = b;
-            this.unchangedSinceIndexLo = b;
+          const short = shortVarint(buf, pos, end);
+          if (short >= 0) {
+            pos += (short & 3) + 1;
+            this.unchangedSinceIndex = this.unchangedSinceIndexLo = short >> 2;
             this.unchangedSinceIndexHi = 0;
           } else {
             this.pos = pos;

@@ -5,7 +5,7 @@
 /* eslint-disable */
 
 import type { Writer } from "../../fast/runtime.js";
-import { beginMessage, endMessage, grown, putBool, putInt64OrBigInt, putStringOrBytes, putUint32, Reader, truncated } from "../../fast/runtime.js";
+import { beginMessage, endMessage, grown, putBool, putInt64OrBigInt, putStringOrBytes, putUint32, Reader, shortVarint, truncated } from "../../fast/runtime.js";
 
 
 /** Reads corvo.internal.v1.JobDocument. */
@@ -223,11 +223,10 @@ export class JobDocumentReader extends Reader {
           if ((tag & 7) !== 0) this.odd(tag, pos);
           if ((seen & 4) !== 0) this.hasUnknown = true;
           seen |= 4;
-          const b = pos < end ? buf[pos] : 255;
-          if (b < 128) {
-            pos++;
-            this.agentCostNanos = b;
-            this.agentCostNanosLo = b;
+          const short = shortVarint(buf, pos, end);
+          if (short >= 0) {
+            pos += (short & 3) + 1;
+            this.agentCostNanos = this.agentCostNanosLo = short >> 2;
             this.agentCostNanosHi = 0;
           } else {
             this.pos = pos;
@@ -243,11 +242,10 @@ export class JobDocumentReader extends Reader {
           if ((tag & 7) !== 0) this.odd(tag, pos);
           if ((seen & 8) !== 0) this.hasUnknown = true;
           seen |= 8;
-          const b = pos < end ? buf[pos] : 255;
-          if (b < 128) {
-            pos++;
-            this.costNanos = b;
-            this.costNanosLo = b;
+          const short = shortVarint(buf, pos, end);
+          if (short >= 0) {
+            pos += (short & 3) + 1;
+            this.costNanos = this.costNanosLo = short >> 2;
             this.costNanosHi = 0;
           } else {
             this.pos = pos;
@@ -323,11 +321,10 @@ export class JobDocumentReader extends Reader {
           if ((tag & 7) !== 0) this.odd(tag, pos);
           if ((seen & 256) !== 0) this.hasUnknown = true;
           seen |= 256;
-          const b = pos < end ? buf[pos] : 255;
-          if (b < 128) {
-            pos++;
-            this.iterationEndsMs = b;
-            this.iterationEndsMsLo = b;
+          const short = shortVarint(buf, pos, end);
+          if (short >= 0) {
+            pos += (short & 3) + 1;
+            this.iterationEndsMs = this.iterationEndsMsLo = short >> 2;
             this.iterationEndsMsHi = 0;
           } else {
             this.pos = pos;
@@ -433,11 +430,10 @@ export class JobDocumentReader extends Reader {
           if ((tag & 7) !== 0) this.odd(tag, pos);
           if ((seen & 8192) !== 0) this.hasUnknown = true;
           seen |= 8192;
-          const b = pos < end ? buf[pos] : 255;
-          if (b < 128) {
-            pos++;
-            this.heldAtMs = b;
-            this.heldAtMsLo = b;
+          const short = shortVarint(buf, pos, end);
+          if (short >= 0) {
+            pos += (short & 3) + 1;
+            this.heldAtMs = this.heldAtMsLo = short >> 2;
             this.heldAtMsHi = 0;
           } else {
             this.pos = pos;
@@ -701,11 +697,10 @@ export class IterationRecordReader extends Reader {
           if ((tag & 7) !== 0) this.odd(tag, pos);
           if ((seen & 8) !== 0) this.hasUnknown = true;
           seen |= 8;
-          const b = pos < end ? buf[pos] : 255;
-          if (b < 128) {
-            pos++;
-            this.atMs = b;
-            this.atMsLo = b;
+          const short = shortVarint(buf, pos, end);
+          if (short >= 0) {
+            pos += (short & 3) + 1;
+            this.atMs = this.atMsLo = short >> 2;
             this.atMsHi = 0;
           } else {
             this.pos = pos;
@@ -864,11 +859,10 @@ export class JobFailureReader extends Reader {
           if ((tag & 7) !== 0) this.odd(tag, pos);
           if ((seen & 2) !== 0) this.hasUnknown = true;
           seen |= 2;
-          const b = pos < end ? buf[pos] : 255;
-          if (b < 128) {
-            pos++;
-            this.atMs = b;
-            this.atMsLo = b;
+          const short = shortVarint(buf, pos, end);
+          if (short >= 0) {
+            pos += (short & 3) + 1;
+            this.atMs = this.atMsLo = short >> 2;
             this.atMsHi = 0;
           } else {
             this.pos = pos;
@@ -899,11 +893,10 @@ export class JobFailureReader extends Reader {
           if ((tag & 7) !== 0) this.odd(tag, pos);
           if ((seen & 4) !== 0) this.hasUnknown = true;
           seen |= 4;
-          const b = pos < end ? buf[pos] : 255;
-          if (b < 128) {
-            pos++;
-            this.startedAtMs = b;
-            this.startedAtMsLo = b;
+          const short = shortVarint(buf, pos, end);
+          if (short >= 0) {
+            pos += (short & 3) + 1;
+            this.startedAtMs = this.startedAtMsLo = short >> 2;
             this.startedAtMsHi = 0;
           } else {
             this.pos = pos;
@@ -1082,11 +1075,10 @@ export class ArchivedJobReader extends Reader {
           if ((tag & 7) !== 0) this.odd(tag, pos);
           if ((seen & 1) !== 0) this.hasUnknown = true;
           seen |= 1;
-          const b = pos < end ? buf[pos] : 255;
-          if (b < 128) {
-            pos++;
-            this.seq = b;
-            this.seqLo = b;
+          const short = shortVarint(buf, pos, end);
+          if (short >= 0) {
+            pos += (short & 3) + 1;
+            this.seq = this.seqLo = short >> 2;
             this.seqHi = 0;
           } else {
             this.pos = pos;
@@ -1102,11 +1094,10 @@ export class ArchivedJobReader extends Reader {
           if ((tag & 7) !== 0) this.odd(tag, pos);
           if ((seen & 2) !== 0) this.hasUnknown = true;
           seen |= 2;
-          const b = pos < end ? buf[pos] : 255;
-          if (b < 128) {
-            pos++;
-            this.createdMs = b;
-            this.createdMsLo = b;
+          const short = shortVarint(buf, pos, end);
+          if (short >= 0) {
+            pos += (short & 3) + 1;
+            this.createdMs = this.createdMsLo = short >> 2;
             this.createdMsHi = 0;
           } else {
             this.pos = pos;
@@ -1197,11 +1188,10 @@ export class ArchivedJobReader extends Reader {
           if ((tag & 7) !== 0) this.odd(tag, pos);
           if ((seen & 16) !== 0) this.hasUnknown = true;
           seen |= 16;
-          const b = pos < end ? buf[pos] : 255;
-          if (b < 128) {
-            pos++;
-            this.startedMs = b;
-            this.startedMsLo = b;
+          const short = shortVarint(buf, pos, end);
+          if (short >= 0) {
+            pos += (short & 3) + 1;
+            this.startedMs = this.startedMsLo = short >> 2;
             this.startedMsHi = 0;
           } else {
             this.pos = pos;
@@ -1217,11 +1207,10 @@ export class ArchivedJobReader extends Reader {
           if ((tag & 7) !== 0) this.odd(tag, pos);
           if ((seen & 32) !== 0) this.hasUnknown = true;
           seen |= 32;
-          const b = pos < end ? buf[pos] : 255;
-          if (b < 128) {
-            pos++;
-            this.endedMs = b;
-            this.endedMsLo = b;
+          const short = shortVarint(buf, pos, end);
+          if (short >= 0) {
+            pos += (short & 3) + 1;
+            this.endedMs = this.endedMsLo = short >> 2;
             this.endedMsHi = 0;
           } else {
             this.pos = pos;
@@ -1237,11 +1226,10 @@ export class ArchivedJobReader extends Reader {
           if ((tag & 7) !== 0) this.odd(tag, pos);
           if ((seen & 64) !== 0) this.hasUnknown = true;
           seen |= 64;
-          const b = pos < end ? buf[pos] : 255;
-          if (b < 128) {
-            pos++;
-            this.failedMs = b;
-            this.failedMsLo = b;
+          const short = shortVarint(buf, pos, end);
+          if (short >= 0) {
+            pos += (short & 3) + 1;
+            this.failedMs = this.failedMsLo = short >> 2;
             this.failedMsHi = 0;
           } else {
             this.pos = pos;
@@ -1257,11 +1245,10 @@ export class ArchivedJobReader extends Reader {
           if ((tag & 7) !== 0) this.odd(tag, pos);
           if ((seen & 128) !== 0) this.hasUnknown = true;
           seen |= 128;
-          const b = pos < end ? buf[pos] : 255;
-          if (b < 128) {
-            pos++;
-            this.expireMs = b;
-            this.expireMsLo = b;
+          const short = shortVarint(buf, pos, end);
+          if (short >= 0) {
+            pos += (short & 3) + 1;
+            this.expireMs = this.expireMsLo = short >> 2;
             this.expireMsHi = 0;
           } else {
             this.pos = pos;
@@ -1307,11 +1294,10 @@ export class ArchivedJobReader extends Reader {
           if ((tag & 7) !== 0) this.odd(tag, pos);
           if ((seen & 256) !== 0) this.hasUnknown = true;
           seen |= 256;
-          const b = pos < end ? buf[pos] : 255;
-          if (b < 128) {
-            pos++;
-            this.fence = b;
-            this.fenceLo = b;
+          const short = shortVarint(buf, pos, end);
+          if (short >= 0) {
+            pos += (short & 3) + 1;
+            this.fence = this.fenceLo = short >> 2;
             this.fenceHi = 0;
           } else {
             this.pos = pos;
@@ -1327,11 +1313,10 @@ export class ArchivedJobReader extends Reader {
           if ((tag & 7) !== 0) this.odd(tag, pos);
           if ((seen & 512) !== 0) this.hasUnknown = true;
           seen |= 512;
-          const b = pos < end ? buf[pos] : 255;
-          if (b < 128) {
-            pos++;
-            this.endedIndex = b;
-            this.endedIndexLo = b;
+          const short = shortVarint(buf, pos, end);
+          if (short >= 0) {
+            pos += (short & 3) + 1;
+            this.endedIndex = this.endedIndexLo = short >> 2;
             this.endedIndexHi = 0;
           } else {
             this.pos = pos;

@@ -6,7 +6,7 @@
 /* eslint-disable */
 
 import type { Writer } from "../../fast/runtime.js";
-import { beginMessage, doubleAt, endMessage, grown, putBool, putDouble, putInt32, putInt64OrBigInt, putStringOrBytes, putUint32, Reader, truncated } from "../../fast/runtime.js";
+import { beginMessage, doubleAt, endMessage, grown, putBool, putDouble, putInt32, putInt64OrBigInt, putStringOrBytes, putUint32, Reader, shortVarint, truncated } from "../../fast/runtime.js";
 
 
 /** Reads corvo.internal.v1.LogEntry. */
@@ -95,11 +95,10 @@ export class LogEntryReader extends Reader {
           if ((tag & 7) !== 0) this.odd(tag, pos);
           if ((seen & 4) !== 0) this.hasUnknown = true;
           seen |= 4;
-          const b = pos < end ? buf[pos] : 255;
-          if (b < 128) {
-            pos++;
-            this.logTimeMs = b;
-            this.logTimeMsLo = b;
+          const short = shortVarint(buf, pos, end);
+          if (short >= 0) {
+            pos += (short & 3) + 1;
+            this.logTimeMs = this.logTimeMsLo = short >> 2;
             this.logTimeMsHi = 0;
           } else {
             this.pos = pos;
@@ -134,11 +133,10 @@ export class LogEntryReader extends Reader {
           if ((tag & 7) !== 0) this.odd(tag, pos);
           if ((seen & 8) !== 0) this.hasUnknown = true;
           seen |= 8;
-          const b = pos < end ? buf[pos] : 255;
-          if (b < 128) {
-            pos++;
-            this.clockStepMs = b;
-            this.clockStepMsLo = b;
+          const short = shortVarint(buf, pos, end);
+          if (short >= 0) {
+            pos += (short & 3) + 1;
+            this.clockStepMs = this.clockStepMsLo = short >> 2;
             this.clockStepMsHi = 0;
           } else {
             this.pos = pos;
@@ -154,11 +152,10 @@ export class LogEntryReader extends Reader {
           if ((tag & 7) !== 0) this.odd(tag, pos);
           if ((seen & 16) !== 0) this.hasUnknown = true;
           seen |= 16;
-          const b = pos < end ? buf[pos] : 255;
-          if (b < 128) {
-            pos++;
-            this.freeMemoryBytes = b;
-            this.freeMemoryBytesLo = b;
+          const short = shortVarint(buf, pos, end);
+          if (short >= 0) {
+            pos += (short & 3) + 1;
+            this.freeMemoryBytes = this.freeMemoryBytesLo = short >> 2;
             this.freeMemoryBytesHi = 0;
           } else {
             this.pos = pos;
@@ -465,11 +462,10 @@ export class NotesCommandReader extends Reader {
           if ((tag & 7) !== 0) this.odd(tag, pos);
           if ((seen & 2) !== 0) this.hasUnknown = true;
           seen |= 2;
-          const b = pos < end ? buf[pos] : 255;
-          if (b < 128) {
-            pos++;
-            this.first = b;
-            this.firstLo = b;
+          const short = shortVarint(buf, pos, end);
+          if (short >= 0) {
+            pos += (short & 3) + 1;
+            this.first = this.firstLo = short >> 2;
             this.firstHi = 0;
           } else {
             this.pos = pos;
@@ -580,11 +576,10 @@ export class NotesDeliveredCommandReader extends Reader {
           if ((tag & 7) !== 0) this.odd(tag, pos);
           if ((seen & 2) !== 0) this.hasUnknown = true;
           seen |= 2;
-          const b = pos < end ? buf[pos] : 255;
-          if (b < 128) {
-            pos++;
-            this.through = b;
-            this.throughLo = b;
+          const short = shortVarint(buf, pos, end);
+          if (short >= 0) {
+            pos += (short & 3) + 1;
+            this.through = this.throughLo = short >> 2;
             this.throughHi = 0;
           } else {
             this.pos = pos;
@@ -744,11 +739,10 @@ export class NoteReader extends Reader {
           if ((tag & 7) !== 0) this.odd(tag, pos);
           if ((seen & 2) !== 0) this.hasUnknown = true;
           seen |= 2;
-          const b = pos < end ? buf[pos] : 255;
-          if (b < 128) {
-            pos++;
-            this.seq = b;
-            this.seqLo = b;
+          const short = shortVarint(buf, pos, end);
+          if (short >= 0) {
+            pos += (short & 3) + 1;
+            this.seq = this.seqLo = short >> 2;
             this.seqHi = 0;
           } else {
             this.pos = pos;
@@ -764,11 +758,10 @@ export class NoteReader extends Reader {
           if ((tag & 7) !== 0) this.odd(tag, pos);
           if ((seen & 4) !== 0) this.hasUnknown = true;
           seen |= 4;
-          const b = pos < end ? buf[pos] : 255;
-          if (b < 128) {
-            pos++;
-            this.createdMs = b;
-            this.createdMsLo = b;
+          const short = shortVarint(buf, pos, end);
+          if (short >= 0) {
+            pos += (short & 3) + 1;
+            this.createdMs = this.createdMsLo = short >> 2;
             this.createdMsHi = 0;
           } else {
             this.pos = pos;
@@ -814,11 +807,10 @@ export class NoteReader extends Reader {
           if ((tag & 7) !== 0) this.odd(tag, pos);
           if ((seen & 8) !== 0) this.hasUnknown = true;
           seen |= 8;
-          const b = pos < end ? buf[pos] : 255;
-          if (b < 128) {
-            pos++;
-            this.succeeded = b;
-            this.succeededLo = b;
+          const short = shortVarint(buf, pos, end);
+          if (short >= 0) {
+            pos += (short & 3) + 1;
+            this.succeeded = this.succeededLo = short >> 2;
             this.succeededHi = 0;
           } else {
             this.pos = pos;
@@ -834,11 +826,10 @@ export class NoteReader extends Reader {
           if ((tag & 7) !== 0) this.odd(tag, pos);
           if ((seen & 16) !== 0) this.hasUnknown = true;
           seen |= 16;
-          const b = pos < end ? buf[pos] : 255;
-          if (b < 128) {
-            pos++;
-            this.failed = b;
-            this.failedLo = b;
+          const short = shortVarint(buf, pos, end);
+          if (short >= 0) {
+            pos += (short & 3) + 1;
+            this.failed = this.failedLo = short >> 2;
             this.failedHi = 0;
           } else {
             this.pos = pos;
@@ -854,11 +845,10 @@ export class NoteReader extends Reader {
           if ((tag & 7) !== 0) this.odd(tag, pos);
           if ((seen & 32) !== 0) this.hasUnknown = true;
           seen |= 32;
-          const b = pos < end ? buf[pos] : 255;
-          if (b < 128) {
-            pos++;
-            this.cancelled = b;
-            this.cancelledLo = b;
+          const short = shortVarint(buf, pos, end);
+          if (short >= 0) {
+            pos += (short & 3) + 1;
+            this.cancelled = this.cancelledLo = short >> 2;
             this.cancelledHi = 0;
           } else {
             this.pos = pos;
@@ -874,11 +864,10 @@ export class NoteReader extends Reader {
           if ((tag & 7) !== 0) this.odd(tag, pos);
           if ((seen & 64) !== 0) this.hasUnknown = true;
           seen |= 64;
-          const b = pos < end ? buf[pos] : 255;
-          if (b < 128) {
-            pos++;
-            this.deleted = b;
-            this.deletedLo = b;
+          const short = shortVarint(buf, pos, end);
+          if (short >= 0) {
+            pos += (short & 3) + 1;
+            this.deleted = this.deletedLo = short >> 2;
             this.deletedHi = 0;
           } else {
             this.pos = pos;
@@ -1075,11 +1064,10 @@ export class BudgetNewsReader extends Reader {
           if ((tag & 7) !== 0) this.odd(tag, pos);
           if ((seen & 1) !== 0) this.hasUnknown = true;
           seen |= 1;
-          const b = pos < end ? buf[pos] : 255;
-          if (b < 128) {
-            pos++;
-            this.origin = b;
-            this.originLo = b;
+          const short = shortVarint(buf, pos, end);
+          if (short >= 0) {
+            pos += (short & 3) + 1;
+            this.origin = this.originLo = short >> 2;
             this.originHi = 0;
           } else {
             this.pos = pos;
@@ -1286,11 +1274,10 @@ export class MovedJobReader extends Reader {
           if ((tag & 7) !== 0) this.odd(tag, pos);
           if ((seen & 1) !== 0) this.hasUnknown = true;
           seen |= 1;
-          const b = pos < end ? buf[pos] : 255;
-          if (b < 128) {
-            pos++;
-            this.dueMs = b;
-            this.dueMsLo = b;
+          const short = shortVarint(buf, pos, end);
+          if (short >= 0) {
+            pos += (short & 3) + 1;
+            this.dueMs = this.dueMsLo = short >> 2;
             this.dueMsHi = 0;
           } else {
             this.pos = pos;
@@ -1544,11 +1531,10 @@ export class SharedSettingsCommandReader extends Reader {
           if ((tag & 7) !== 0) this.odd(tag, pos);
           if ((seen & 1) !== 0) this.hasUnknown = true;
           seen |= 1;
-          const b = pos < end ? buf[pos] : 255;
-          if (b < 128) {
-            pos++;
-            this.version = b;
-            this.versionLo = b;
+          const short = shortVarint(buf, pos, end);
+          if (short >= 0) {
+            pos += (short & 3) + 1;
+            this.version = this.versionLo = short >> 2;
             this.versionHi = 0;
           } else {
             this.pos = pos;
@@ -1664,11 +1650,10 @@ export class SharedSettingReader extends Reader {
           if ((tag & 7) !== 0) this.odd(tag, pos);
           if ((seen & 2) !== 0) this.hasUnknown = true;
           seen |= 2;
-          const b = pos < end ? buf[pos] : 255;
-          if (b < 128) {
-            pos++;
-            this.serial = b;
-            this.serialLo = b;
+          const short = shortVarint(buf, pos, end);
+          if (short >= 0) {
+            pos += (short & 3) + 1;
+            this.serial = this.serialLo = short >> 2;
             this.serialHi = 0;
           } else {
             this.pos = pos;
@@ -1744,11 +1729,10 @@ export class SharedSettingReader extends Reader {
           if ((tag & 7) !== 0) this.odd(tag, pos);
           if ((seen & 8) !== 0) this.hasUnknown = true;
           seen |= 8;
-          const b = pos < end ? buf[pos] : 255;
-          if (b < 128) {
-            pos++;
-            this.createdMs = b;
-            this.createdMsLo = b;
+          const short = shortVarint(buf, pos, end);
+          if (short >= 0) {
+            pos += (short & 3) + 1;
+            this.createdMs = this.createdMsLo = short >> 2;
             this.createdMsHi = 0;
           } else {
             this.pos = pos;
@@ -1835,11 +1819,10 @@ export class LeadershipCommandReader extends Reader {
           if ((tag & 7) !== 0) this.odd(tag, pos);
           if ((seen & 1) !== 0) this.hasUnknown = true;
           seen |= 1;
-          const b = pos < end ? buf[pos] : 255;
-          if (b < 128) {
-            pos++;
-            this.pauseMs = b;
-            this.pauseMsLo = b;
+          const short = shortVarint(buf, pos, end);
+          if (short >= 0) {
+            pos += (short & 3) + 1;
+            this.pauseMs = this.pauseMsLo = short >> 2;
             this.pauseMsHi = 0;
           } else {
             this.pos = pos;
@@ -1912,11 +1895,10 @@ export class StateHashCommandReader extends Reader {
           if ((tag & 7) !== 0) this.odd(tag, pos);
           if ((seen & 1) !== 0) this.hasUnknown = true;
           seen |= 1;
-          const b = pos < end ? buf[pos] : 255;
-          if (b < 128) {
-            pos++;
-            this.index = b;
-            this.indexLo = b;
+          const short = shortVarint(buf, pos, end);
+          if (short >= 0) {
+            pos += (short & 3) + 1;
+            this.index = this.indexLo = short >> 2;
             this.indexHi = 0;
           } else {
             this.pos = pos;
@@ -2021,11 +2003,10 @@ export class PurgeCommandReader extends Reader {
           if ((tag & 7) !== 0) this.odd(tag, pos);
           if ((seen & 1) !== 0) this.hasUnknown = true;
           seen |= 1;
-          const b = pos < end ? buf[pos] : 255;
-          if (b < 128) {
-            pos++;
-            this.endedBeforeMs = b;
-            this.endedBeforeMsLo = b;
+          const short = shortVarint(buf, pos, end);
+          if (short >= 0) {
+            pos += (short & 3) + 1;
+            this.endedBeforeMs = this.endedBeforeMsLo = short >> 2;
             this.endedBeforeMsHi = 0;
           } else {
             this.pos = pos;
@@ -2170,11 +2151,10 @@ export class ScheduleSlotReader extends Reader {
           if ((tag & 7) !== 0) this.odd(tag, pos);
           if ((seen & 1) !== 0) this.hasUnknown = true;
           seen |= 1;
-          const b = pos < end ? buf[pos] : 255;
-          if (b < 128) {
-            pos++;
-            this.atMs = b;
-            this.atMsLo = b;
+          const short = shortVarint(buf, pos, end);
+          if (short >= 0) {
+            pos += (short & 3) + 1;
+            this.atMs = this.atMsLo = short >> 2;
             this.atMsHi = 0;
           } else {
             this.pos = pos;
@@ -2269,11 +2249,10 @@ export class ScheduleSlotsReader extends Reader {
           if ((tag & 7) !== 0) this.odd(tag, pos);
           if ((seen & 1) !== 0) this.hasUnknown = true;
           seen |= 1;
-          const b = pos < end ? buf[pos] : 255;
-          if (b < 128) {
-            pos++;
-            this.serial = b;
-            this.serialLo = b;
+          const short = shortVarint(buf, pos, end);
+          if (short >= 0) {
+            pos += (short & 3) + 1;
+            this.serial = this.serialLo = short >> 2;
             this.serialHi = 0;
           } else {
             this.pos = pos;
@@ -2304,11 +2283,10 @@ export class ScheduleSlotsReader extends Reader {
           if ((tag & 7) !== 0) this.odd(tag, pos);
           if ((seen & 4) !== 0) this.hasUnknown = true;
           seen |= 4;
-          const b = pos < end ? buf[pos] : 255;
-          if (b < 128) {
-            pos++;
-            this.afterMs = b;
-            this.afterMsLo = b;
+          const short = shortVarint(buf, pos, end);
+          if (short >= 0) {
+            pos += (short & 3) + 1;
+            this.afterMs = this.afterMsLo = short >> 2;
             this.afterMsHi = 0;
           } else {
             this.pos = pos;
@@ -2358,11 +2336,10 @@ export class ScheduleSlotsReader extends Reader {
           if ((tag & 7) !== 0) this.odd(tag, pos);
           if ((seen & 16) !== 0) this.hasUnknown = true;
           seen |= 16;
-          const b = pos < end ? buf[pos] : 255;
-          if (b < 128) {
-            pos++;
-            this.untilMs = b;
-            this.untilMsLo = b;
+          const short = shortVarint(buf, pos, end);
+          if (short >= 0) {
+            pos += (short & 3) + 1;
+            this.untilMs = this.untilMsLo = short >> 2;
             this.untilMsHi = 0;
           } else {
             this.pos = pos;
@@ -2378,11 +2355,10 @@ export class ScheduleSlotsReader extends Reader {
           if ((tag & 7) !== 0) this.odd(tag, pos);
           if ((seen & 32) !== 0) this.hasUnknown = true;
           seen |= 32;
-          const b = pos < end ? buf[pos] : 255;
-          if (b < 128) {
-            pos++;
-            this.nextMs = b;
-            this.nextMsLo = b;
+          const short = shortVarint(buf, pos, end);
+          if (short >= 0) {
+            pos += (short & 3) + 1;
+            this.nextMs = this.nextMsLo = short >> 2;
             this.nextMsHi = 0;
           } else {
             this.pos = pos;
@@ -2653,11 +2629,10 @@ export class FinishedJobFactReader extends Reader {
           if ((tag & 7) !== 0) this.odd(tag, pos);
           if ((seen & 1) !== 0) this.hasUnknown = true;
           seen |= 1;
-          const b = pos < end ? buf[pos] : 255;
-          if (b < 128) {
-            pos++;
-            this.seq = b;
-            this.seqLo = b;
+          const short = shortVarint(buf, pos, end);
+          if (short >= 0) {
+            pos += (short & 3) + 1;
+            this.seq = this.seqLo = short >> 2;
             this.seqHi = 0;
           } else {
             this.pos = pos;
@@ -2688,11 +2663,10 @@ export class FinishedJobFactReader extends Reader {
           if ((tag & 7) !== 0) this.odd(tag, pos);
           if ((seen & 4) !== 0) this.hasUnknown = true;
           seen |= 4;
-          const b = pos < end ? buf[pos] : 255;
-          if (b < 128) {
-            pos++;
-            this.createdMs = b;
-            this.createdMsLo = b;
+          const short = shortVarint(buf, pos, end);
+          if (short >= 0) {
+            pos += (short & 3) + 1;
+            this.createdMs = this.createdMsLo = short >> 2;
             this.createdMsHi = 0;
           } else {
             this.pos = pos;

@@ -5,7 +5,7 @@
 /* eslint-disable */
 
 import type { Writer } from "../../fast/runtime.js";
-import { beginMessage, endMessage, grown, putBool, putInt64OrBigInt, putStringOrBytes, putUint32, Reader, truncated } from "../../fast/runtime.js";
+import { beginMessage, endMessage, grown, putBool, putInt64OrBigInt, putStringOrBytes, putUint32, Reader, shortVarint, truncated } from "../../fast/runtime.js";
 
 
 /** Reads corvo.internal.v1.WebhookText. */
@@ -147,11 +147,10 @@ export class WebhookTextReader extends Reader {
           if ((tag & 7) !== 0) this.odd(tag, pos);
           if ((seen & 2) !== 0) this.hasUnknown = true;
           seen |= 2;
-          const b = pos < end ? buf[pos] : 255;
-          if (b < 128) {
-            pos++;
-            this.createdMs = b;
-            this.createdMsLo = b;
+          const short = shortVarint(buf, pos, end);
+          if (short >= 0) {
+            pos += (short & 3) + 1;
+            this.createdMs = this.createdMsLo = short >> 2;
             this.createdMsHi = 0;
           } else {
             this.pos = pos;
@@ -311,11 +310,10 @@ export class WebhookDeliveryTextReader extends Reader {
           if ((tag & 7) !== 0) this.odd(tag, pos);
           if ((seen & 1) !== 0) this.hasUnknown = true;
           seen |= 1;
-          const b = pos < end ? buf[pos] : 255;
-          if (b < 128) {
-            pos++;
-            this.seq = b;
-            this.seqLo = b;
+          const short = shortVarint(buf, pos, end);
+          if (short >= 0) {
+            pos += (short & 3) + 1;
+            this.seq = this.seqLo = short >> 2;
             this.seqHi = 0;
           } else {
             this.pos = pos;
@@ -346,11 +344,10 @@ export class WebhookDeliveryTextReader extends Reader {
           if ((tag & 7) !== 0) this.odd(tag, pos);
           if ((seen & 2) !== 0) this.hasUnknown = true;
           seen |= 2;
-          const b = pos < end ? buf[pos] : 255;
-          if (b < 128) {
-            pos++;
-            this.jobSeq = b;
-            this.jobSeqLo = b;
+          const short = shortVarint(buf, pos, end);
+          if (short >= 0) {
+            pos += (short & 3) + 1;
+            this.jobSeq = this.jobSeqLo = short >> 2;
             this.jobSeqHi = 0;
           } else {
             this.pos = pos;
@@ -366,11 +363,10 @@ export class WebhookDeliveryTextReader extends Reader {
           if ((tag & 7) !== 0) this.odd(tag, pos);
           if ((seen & 4) !== 0) this.hasUnknown = true;
           seen |= 4;
-          const b = pos < end ? buf[pos] : 255;
-          if (b < 128) {
-            pos++;
-            this.jobCreatedMs = b;
-            this.jobCreatedMsLo = b;
+          const short = shortVarint(buf, pos, end);
+          if (short >= 0) {
+            pos += (short & 3) + 1;
+            this.jobCreatedMs = this.jobCreatedMsLo = short >> 2;
             this.jobCreatedMsHi = 0;
           } else {
             this.pos = pos;
@@ -401,11 +397,10 @@ export class WebhookDeliveryTextReader extends Reader {
           if ((tag & 7) !== 0) this.odd(tag, pos);
           if ((seen & 8) !== 0) this.hasUnknown = true;
           seen |= 8;
-          const b = pos < end ? buf[pos] : 255;
-          if (b < 128) {
-            pos++;
-            this.atMs = b;
-            this.atMsLo = b;
+          const short = shortVarint(buf, pos, end);
+          if (short >= 0) {
+            pos += (short & 3) + 1;
+            this.atMs = this.atMsLo = short >> 2;
             this.atMsHi = 0;
           } else {
             this.pos = pos;
@@ -421,11 +416,10 @@ export class WebhookDeliveryTextReader extends Reader {
           if ((tag & 7) !== 0) this.odd(tag, pos);
           if ((seen & 16) !== 0) this.hasUnknown = true;
           seen |= 16;
-          const b = pos < end ? buf[pos] : 255;
-          if (b < 128) {
-            pos++;
-            this.index = b;
-            this.indexLo = b;
+          const short = shortVarint(buf, pos, end);
+          if (short >= 0) {
+            pos += (short & 3) + 1;
+            this.index = this.indexLo = short >> 2;
             this.indexHi = 0;
           } else {
             this.pos = pos;
@@ -730,11 +724,10 @@ export class WebhookOutcomeReader extends Reader {
           if ((tag & 7) !== 0) this.odd(tag, pos);
           if ((seen & 1) !== 0) this.hasUnknown = true;
           seen |= 1;
-          const b = pos < end ? buf[pos] : 255;
-          if (b < 128) {
-            pos++;
-            this.delivery = b;
-            this.deliveryLo = b;
+          const short = shortVarint(buf, pos, end);
+          if (short >= 0) {
+            pos += (short & 3) + 1;
+            this.delivery = this.deliveryLo = short >> 2;
             this.deliveryHi = 0;
           } else {
             this.pos = pos;
@@ -811,11 +804,10 @@ export class WebhookOutcomeReader extends Reader {
           if ((tag & 7) !== 0) this.odd(tag, pos);
           if ((seen & 16) !== 0) this.hasUnknown = true;
           seen |= 16;
-          const b = pos < end ? buf[pos] : 255;
-          if (b < 128) {
-            pos++;
-            this.atMs = b;
-            this.atMsLo = b;
+          const short = shortVarint(buf, pos, end);
+          if (short >= 0) {
+            pos += (short & 3) + 1;
+            this.atMs = this.atMsLo = short >> 2;
             this.atMsHi = 0;
           } else {
             this.pos = pos;
