@@ -22,3 +22,4 @@ export * from "./shards.js";
 export * from "./short-copy.js";
 export * from "./utf8.js";
 export * from "./validation/index.js";
+export { WordView } from "./word-view.js";

@@ -1,5 +1,7 @@
 import { EnqueueRequestTag } from "@corvo/gen/corvo/v1/worker_fast.js";
-import { sameBytes } from "../tables/hash-index.js";
+import { WordView } from "@corvo/protocol";
+
+const words = new WordView();
 
 /**
  * True: two encoded jobs differ only in their payloads, as most jobs of a list do. False says nothing: it only recognizes
@@ -10,12 +12,16 @@ export function areAlike(buf: Uint8Array, a: number, aEnd: number, b: number, bE
   const head = 2 + buf[a + 1];
   const aRest = afterPayload(buf, a + head, aEnd);
   const bRest = afterPayload(buf, b + head, bEnd);
-  return (
-    aRest !== -1 &&
-    bRest !== -1 &&
-    sameBytes(buf, a, a + head, buf, b, b + head) &&
-    sameBytes(buf, aRest, aEnd, buf, bRest, bEnd)
-  );
+  if (aRest === -1 || bRest === -1 || aEnd - aRest !== bEnd - bRest) return false;
+  const view = words.of(buf);
+  return areSame(view, a, b, head) && areSame(view, aRest, bRest, aEnd - aRest);
+}
+
+function areSame(view: DataView, a: number, b: number, bytes: number): boolean {
+  let i = 0;
+  for (; i + 4 <= bytes; i += 4) if (view.getInt32(a + i, true) !== view.getInt32(b + i, true)) return false;
+  for (; i < bytes; i++) if (view.getUint8(a + i) !== view.getUint8(b + i)) return false;
+  return true;
 }
 
 /** Where the payload field that starts at `at` ends. -1: there is none, or it has 2 MiB or more. */
