@@ -18,7 +18,7 @@ export { InvariantBroken } from "./invariant.js";
 export { ProgramTooOld } from "./level.js";
 export { type MemberRecord, Standing } from "./members/records.js";
 export type { WaitingNotes } from "./notes/send.js";
-export type { JobBrief } from "./reads/brief.js";
+export type { HolderRecord, JobBrief } from "./reads/brief.js";
 export type { EntityRecord } from "./reads/entity-records.js";
 export type { Reads } from "./reads/reads.js";
 export type { FailureRecord, JobRecord, QueueRecord } from "./reads/records.js";

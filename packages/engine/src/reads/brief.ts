@@ -31,19 +31,42 @@ export type JobBrief = LeaseRecord &
     | "createdMs"
   >;
 
+/** Who holds an active job, and what is needed to end it. Do not keep it for long either. */
+export interface HolderRecord extends Pick<JobRecord, "queue" | "tags" | "workerId" | "fence" | "createdMs"> {
+  hasCheckpoint: boolean;
+}
+
 const request = new EnqueueRequestReader();
 const document = new JobDocumentReader();
 const emptyObject = new TextEncoder().encode("{}");
 const nothing = new Uint8Array(0);
 
-export function leaseRecord(s: State, row: number): LeaseRecord {
-  const { jobs, arena } = s;
+function requestOf({ jobs, arena }: State, row: number): EnqueueRequestReader {
   const address = jobs.request(row);
   const start = arena.start(address);
-  const r = request.read(arena.memory(address), start, start + arena.length(address));
+  return request.read(arena.memory(address), start, start + arena.length(address));
+}
+
+export function holderRecord(s: State, tenant: Tenant, row: number): HolderRecord {
+  const { jobs, arena } = s;
+  const r = requestOf(s, row);
+  const isStored = jobs.document(row) !== 0 && document.read(arena.view(jobs.document(row))).checkpointJsonEnd > 0;
+  return {
+    queue: nameFor(tenant, s.queues.of(jobs.queue(row))),
+    tags: copyOf(r.buf, r.tagsJsonStart, r.tagsJsonEnd) ?? nothing,
+    workerId: workerOf(s, row),
+    fence: jobs.fence(row),
+    createdMs: jobs.createdMs(row),
+    hasCheckpoint: isStored || r.checkpointJsonEnd > 0,
+  };
+}
+
+export function leaseRecord(s: State, row: number): LeaseRecord {
+  const { jobs } = s;
+  const r = jobs.hasCallback(row) ? requestOf(s, row) : undefined;
   return {
     priority: jobs.priority(row),
-    callbackUrl: textOf(r.buf, r.callbackUrlStart, r.callbackUrlEnd),
+    callbackUrl: r === undefined ? "" : textOf(r.buf, r.callbackUrlStart, r.callbackUrlEnd),
     startedMs: jobs.startedMs(row),
     failedMs: jobs.failedMs(row),
     leaseExpiresMs: jobs.dueMs(row) + s.pausedMs,
@@ -52,13 +75,10 @@ export function leaseRecord(s: State, row: number): LeaseRecord {
 }
 
 export function jobBrief(s: State, tenant: Tenant, row: number): JobBrief {
-  const { jobs, arena } = s;
-  const address = jobs.request(row);
-  const start = arena.start(address);
-  const r = request.read(arena.memory(address), start, start + arena.length(address));
+  const { jobs } = s;
+  const r = requestOf(s, row);
   const state = jobs.state(row);
   const isActive = state === JobState.active;
-  const worker = jobs.worker(row) === 0 ? undefined : s.workers.byNumber[jobs.worker(row)]!;
   return {
     id: formatJobId(jobs.createdMs(row), jobs.seq(row)),
     queue: nameFor(tenant, s.queues.of(jobs.queue(row))),
@@ -71,13 +91,24 @@ export function jobBrief(s: State, tenant: Tenant, row: number): JobBrief {
     attempt: jobs.attempt(row),
     maxRetries: r.hasMaxRetries ? r.maxRetries : limits.attemptsDefault,
     failuresTotal: failuresOf(s, row),
-    workerId: worker === undefined ? "" : textOf(worker.name, 0, worker.idBytes),
+    workerId: workerOf(s, row),
     fence: isActive ? jobs.fence(row) : 0,
     createdMs: jobs.createdMs(row),
     startedMs: jobs.startedMs(row),
     failedMs: jobs.failedMs(row),
     leaseExpiresMs: isActive ? jobs.dueMs(row) + s.pausedMs : 0,
   };
+}
+
+/** Decoding takes longer than the rest of a record. */
+const workerIds = new WeakMap<object, string>();
+
+function workerOf({ jobs, workers }: State, row: number): string {
+  const worker = jobs.worker(row) === 0 ? undefined : workers.byNumber[jobs.worker(row)]!;
+  if (worker === undefined) return "";
+  let id = workerIds.get(worker);
+  if (id === undefined) workerIds.set(worker, (id = textOf(worker.name, 0, worker.idBytes)));
+  return id;
 }
 
 function failuresOf({ jobs, arena }: State, row: number): number {

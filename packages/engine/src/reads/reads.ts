@@ -20,10 +20,9 @@ import { EntityKind, entityKindsMax } from "../tables/entities.js";
 import { JobState } from "../tables/job-table.js";
 import type { ViewFeed } from "../view/feed.js";
 import { textBytes } from "../worker/fetch.js";
-import { type JobBrief, jobBrief, type LeaseRecord, leaseRecord } from "./brief.js";
+import { BriefReads } from "./brief-reads.js";
 import { contentDigest } from "./digest.js";
 import { checkInvariants, examine } from "./invariants.js";
-import { QueueReads } from "./queue-reads.js";
 import { archivedQueue, archivedRecord, type JobRecord, liveRecord, traceparentOf } from "./records.js";
 import { markOf } from "./watched.js";
 
@@ -49,7 +48,7 @@ const facts = new JobFacts();
  * Read access to an engine between two entries: for the leader before it proposes, and for handlers, read view and
  * metrics. Nothing here changes the state.
  */
-export class Reads extends QueueReads {
+export class Reads extends BriefReads {
   /** What the caller of a command would see: only its own things, under its own names. */
   reads({ flags, namespace, queueScope }: { flags: number; namespace: string; queueScope?: string }): Reads {
     return new Reads(this.state, tenantNamed(this.state, flags, namespace, queueScope));
@@ -200,22 +199,10 @@ export class Reads extends QueueReads {
     return row < 0 ? undefined : liveRecord(this.state, this.tenant, row);
   }
 
-  /** The same with few of its data, which is faster. */
-  briefOfLive(id: { createdMs: number; seq40: number }): JobBrief | undefined {
-    const row = findSeq40(this.state, this.tenant, id.createdMs, id.seq40);
-    return row < 0 ? undefined : jobBrief(this.state, this.tenant, row);
-  }
-
   /** W3C trace context of a live job. Undefined: none. */
   traceparentOfLive(id: { createdMs: number; seq40: number }): string | undefined {
     const row = findSeq40(this.state, this.tenant, id.createdMs, id.seq40);
     return row < 0 ? undefined : traceparentOf(this.state, row);
-  }
-
-  /** The lease of an active job, without reading the job. Undefined: the job is not active. */
-  leaseOfLive(id: { createdMs: number; seq40: number }): LeaseRecord | undefined {
-    const row = findSeq40(this.state, this.tenant, id.createdMs, id.seq40);
-    return row < 0 || this.state.jobs.state(row) !== JobState.active ? undefined : leaseRecord(this.state, row);
   }
 
   /** Differs after every change of a live job, except that its lease is extended. Undefined: the job is not live. */

@@ -1,0 +1,26 @@
+import { findSeq40 } from "../state/resolve.js";
+import { JobState } from "../tables/job-table.js";
+import { type HolderRecord, holderRecord, type JobBrief, jobBrief, type LeaseRecord, leaseRecord } from "./brief.js";
+import { QueueReads } from "./queue-reads.js";
+
+/** Reads parts of live jobs, which is faster than reading their records. */
+export class BriefReads extends QueueReads {
+  /** Undefined: the job is not live. */
+  briefOfLive(id: { createdMs: number; seq40: number }): JobBrief | undefined {
+    const row = findSeq40(this.state, this.tenant, id.createdMs, id.seq40);
+    return row < 0 ? undefined : jobBrief(this.state, this.tenant, row);
+  }
+
+  /** The lease of an active job, without reading the job. Undefined: the job is not active. */
+  leaseOfLive(id: { createdMs: number; seq40: number }): LeaseRecord | undefined {
+    const row = findSeq40(this.state, this.tenant, id.createdMs, id.seq40);
+    return row < 0 || this.state.jobs.state(row) !== JobState.active ? undefined : leaseRecord(this.state, row);
+  }
+
+  /** The holder of an active job, without its payload. Undefined: the job is not active. */
+  holderOfLive(id: { createdMs: number; seq40: number }): HolderRecord | undefined {
+    const { state: s, tenant } = this;
+    const row = findSeq40(s, tenant, id.createdMs, id.seq40);
+    return row < 0 || s.jobs.state(row) !== JobState.active ? undefined : holderRecord(s, tenant, row);
+  }
+}
