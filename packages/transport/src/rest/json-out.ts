@@ -30,6 +30,8 @@ export class JsonOut extends ByteBuffer {
     this.buf[this.pos++] = 0x22;
     let run = from;
     for (let i = from; i < to; i++) {
+      while (i + 4 < to && (plain[text[i]] & plain[text[i + 1]] & plain[text[i + 2]] & plain[text[i + 3]]) === 1)
+        i += 4;
       const c = text[i];
       if (plain[c] === 1) continue;
       this.put(text, run, i);

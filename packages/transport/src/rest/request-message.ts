@@ -26,17 +26,8 @@ export function requestMessage(context: RestContext, head: RequestHead, body: Ui
   const { route } = head;
   addHead(decoder, head);
   if (route.rawBody !== undefined) decoder.bytes(route.rawBody, context.rawText(body));
-  if (route.body === "json" && !(route.bodyOptional && isBlank(body)))
-    decoder.body(route.input, route.plainErrors === undefined ? body : firstValue(context, body));
+  if (route.body === "json" && !(route.bodyOptional && isBlank(body))) decoder.body(route.input, body);
   return decoder.take();
-}
-
-/** The body up to the end of its first JSON value. */
-function firstValue({ scanJson }: RestContext, body: Uint8Array): Uint8Array {
-  let start = 0;
-  while (start < body.length && body[start] <= 0x20) start++;
-  const end = scanJson(body, start, body.length);
-  return end > start ? body.subarray(start, end) : body;
 }
 
 /**
