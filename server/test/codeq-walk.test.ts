@@ -54,7 +54,6 @@ test("no endpoint shows or changes anything of another tenant, whatever the cred
   const victim = await victimOf(server);
   const before = await dataOf(server, victim);
   expect(JSON.stringify(before)).toContain(secret);
-  const [done, , held] = victim.tasks;
   const body = {
     ...{ command, commands: [command], eventTypes: [command], payload: 1, idempotencyKey: "key", count: 10 },
     ...{ status: "COMPLETED", result: {}, includeActive: true, callbackUrl: "http://127.0.0.1:9/" },
@@ -65,7 +64,7 @@ test("no endpoint shows or changes anything of another tenant, whatever the cred
   const reached = new Set<string>();
   for (const token of ["producer", "admin", "worker", "only-mail", "nobody"])
     for (const { verb, segments } of endpoints)
-      for (const id of [done, held, victim.subscription]) {
+      for (const id of [...victim.tasks, victim.subscription]) {
         const values: Record<string, string> = { id, command, topic_name: topic };
         const path = segments.map((part) => (typeof part === "string" ? part : values[part.name])).join("/");
         const query = verb === "DELETE" ? "?deletionPolicy=Delete" : "";
