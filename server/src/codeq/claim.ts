@@ -38,11 +38,15 @@ export class TaskClaims {
 
   constructor(private readonly group: Group) {}
 
-  /** Leases tasks for the caller, and waits for the first one. Empty: none came in time. */
-  async claim(call: Call, wish: Wish): Promise<Claimed[]> {
+  /** Leases tasks for the caller, and waits for the first one. Empty: none came in time. Can throw at once. */
+  claim(call: Call, wish: Wish): Promise<Claimed[]> {
     const commands = allowedCommands(call, wish.commands);
     checkRoomForResponse(call.principal);
     if (commands !== undefined) return lease(this.group, call, wish, commands.map(queueOf), wish.waitMs);
+    return this.counted(call, wish);
+  }
+
+  private async counted(call: Call, wish: Wish): Promise<Claimed[]> {
     const { namespace } = codeqCaller(call);
     this.count(namespace, 1);
     try {
@@ -127,15 +131,15 @@ async function lease(
   group: Group,
   call: Call,
   { leaseSeconds, count, bytesMax = Number.POSITIVE_INFINITY }: Wish,
-  queues: readonly string[],
+  queues: string[],
   waitMs: number,
 ): Promise<Claimed[]> {
   const workerId = codeqCaller(call).rights.id;
   const leaseDuration = leaseSeconds > 0 ? leaseSeconds : group.options.codeq.defaultLeaseSeconds;
-  const request = { queues: [...queues], workerId, count, leaseDuration: Math.min(leaseDuration, 86_400) };
+  const request = { queues, workerId, count, leaseDuration: Math.min(leaseDuration, 86_400) };
   const bytes = writtenToKeep(encodeFetchBatchRequest, request);
   const { command } = validated(group, call, commandRule(Verb.FETCH_BATCH), bytes);
-  const query = { queues: request.queues, leaseSeconds: leaseDuration, workerId, hostname: "" };
+  const query = { queues, leaseSeconds: leaseDuration, workerId, hostname: "" };
   // A claim for any command is short, but its fetch names up to 100 queues.
   const memory = group.codeqMemory.forClaim(call, waitMs > 0 ? memoryOfFetch(bytes.length, queues.length) : 0);
   let answer: Uint8Array | undefined;
@@ -147,7 +151,7 @@ async function lease(
   if (answer === undefined) return [];
   const jobs = claimedIn(answer, readsOf(group, call), workerId);
   const kept = call.aborted ? 0 : fitting(jobs, bytesMax);
-  for (const job of jobs.splice(kept)) void giveBack(group, call, idOfClaimed(job), job.fence);
+  if (kept < jobs.length) for (const job of jobs.splice(kept)) void giveBack(group, call, idOfClaimed(job), job.fence);
   for (let from = 0, to = 1; from < jobs.length; to++) {
     if (to < jobs.length && jobs[to].traits === jobs[from].traits) continue;
     group.codeqMetrics.taskClaimed(commandOf(jobs[from].traits), to - from);

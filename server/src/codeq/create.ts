@@ -9,13 +9,15 @@ import {
   encodeEnqueueRequest,
 } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { EnqueueOutcome } from "@corvo/gen/corvo/v1/worker_pb.js";
-import { commandRule, isRefusal, limits, textOf, Verb } from "@corvo/protocol";
+import { commandRule, formatJobId, isRefusal, JobIdReader, limits, textOf, Verb } from "@corvo/protocol";
 import { type Call, RpcError, refused } from "@corvo/transport";
 import type { Group } from "../group.js";
-import { executeOwn } from "../rpc/commands.js";
+import { executeTranslated } from "../rpc/commands.js";
+import { readsOf } from "../rpc/context.js";
 import { timestamp } from "../rpc/messages.js";
 import { executeBatch } from "./batch.js";
-import { findBrief, findLikelyLive } from "./find-task.js";
+import { findLikelyLive } from "./find-task.js";
+import type { JobId } from "./ids.js";
 import type { BackoffPolicy, CodeqSettings } from "./settings.js";
 import { shortCharsMax } from "./short-fields.js";
 import { commandTag, maxAttemptsTag, queueOf, traceStateTag, turned } from "./task.js";
@@ -46,6 +48,7 @@ interface Item {
 
 const keyBytesMax = 128;
 const response = new EnqueueResponseReader();
+const jobId = new JobIdReader();
 const batchResponse = new EnqueueBatchResponseReader();
 
 /** Adds tasks as jobs. */
@@ -57,8 +60,11 @@ export class TaskCreator {
     const key = keyOf(task.idempotencyKey);
     let suffix = "";
     for (;;) {
-      const id = await this.add(call, task, key === "" ? "" : key + suffix);
-      const record = findBrief(this.group, call, id) ?? (await findLikelyLive(this.group, call, id));
+      const added = await this.add(call, task, key === "" ? "" : key + suffix);
+      const live = readsOf(this.group, call).briefOfLive(added);
+      if (live !== undefined) return live;
+      const id = formatJobId(added.createdMs, added.seq40);
+      const record = await findLikelyLive(this.group, call, id);
       if (record !== undefined) return record;
       // The job with this key was deleted: its place is taken by the next one.
       if (key === "" || suffix.endsWith(id)) throw refused("UNAVAILABLE", "the task was deleted at once");
@@ -68,7 +74,9 @@ export class TaskCreator {
 
   /** The same for a caller that needs only the ID of the job. */
   async createId(call: Call, task: NewTask): Promise<string> {
-    return task.idempotencyKey === "" ? await this.add(call, task, "") : (await this.create(call, task)).id;
+    if (task.idempotencyKey !== "") return (await this.create(call, task)).id;
+    const { createdMs, seq40 } = await this.add(call, task, "");
+    return formatJobId(createdMs, seq40);
   }
 
   /**
@@ -109,14 +117,13 @@ export class TaskCreator {
     return true;
   }
 
-  private async add(call: Call, task: NewTask, key: string): Promise<string> {
+  private async add(call: Call, task: NewTask, key: string): Promise<JobId> {
     const { group } = this;
     const request = written(encodeEnqueueRequest, requestOf(task, key, group.options.codeq, group.nowMs()));
     try {
-      const answer = await executeOwn(group, call, Verb.ENQUEUE, request);
-      const { jobIdStart, jobIdEnd, uniqueExisting } = response.read(answer);
-      if (!uniqueExisting) group.codeqMetrics.taskCreated(task.command);
-      return textOf(answer, jobIdStart, jobIdEnd);
+      const added = await executeTranslated(group, call, Verb.ENQUEUE, request, readAdded);
+      if (added.isNew) group.codeqMetrics.taskCreated(task.command);
+      return added.id;
     } catch (cause) {
       if (!(cause instanceof RpcError)) throw cause;
       if (cause.more.field === "queue" && cause.code !== "resource_exhausted") throw wrong("invalid command");
@@ -125,6 +132,12 @@ export class TaskCreator {
       throw cause;
     }
   }
+}
+
+function readAdded(answer: Uint8Array): { id: JobId; isNew: boolean } {
+  const { jobIdStart, jobIdEnd, uniqueExisting } = response.read(answer);
+  jobId.read(answer, jobIdStart, jobIdEnd);
+  return { id: { createdMs: jobId.createdMs, seq40: jobId.seq40 }, isNew: !uniqueExisting };
 }
 
 function byQueue(items: readonly Item[]): Item[][] {

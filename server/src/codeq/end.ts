@@ -1,6 +1,6 @@
 import { randomInt } from "node:crypto";
 import { fromBinary } from "@bufbuild/protobuf";
-import { type JobBrief, type JobRecord, JobState } from "@corvo/engine";
+import { type HolderRecord, type JobBrief, JobState } from "@corvo/engine";
 import { AckBatchResponseReader, encodeAckBatchRequest, encodeAckRequest } from "@corvo/gen/corvo/v1/worker_fast.js";
 import {
   AckOutcome,
@@ -15,8 +15,8 @@ import { type ClientVerb, parseJobId, Verb } from "@corvo/protocol";
 import { accessOf, type Call, RpcError, refused, restExtensions } from "@corvo/transport";
 import { denied } from "../auth/permissions.js";
 import type { Group } from "../group.js";
-import { executeOwn } from "../rpc/commands.js";
-import { readsOf } from "../rpc/context.js";
+import { executeOwn, executeTranslated } from "../rpc/commands.js";
+import { callerOf, readsOf } from "../rpc/context.js";
 import { findJob } from "../rpc/find-job.js";
 import { encode } from "../rpc/messages.js";
 import { type ArtifactToStore, placeOf, storeArtifacts } from "./artifacts.js";
@@ -24,9 +24,18 @@ import { executeBatch } from "./batch.js";
 import { codeqCaller, type WorkerRights } from "./caller.js";
 import { wrong } from "./create.js";
 import { findBrief, findLikelyLive, findTask } from "./find-task.js";
-import { jobIdOf, taskIdOf } from "./ids.js";
+import { type JobId, jobIdOf, taskIdOf } from "./ids.js";
 import type { CodeqSettings } from "./settings.js";
-import { attemptsOf, commandOf, type Outcome, queueOf, type StoredArtifact, tagsOf } from "./task.js";
+import {
+  attemptsOf,
+  commandOf,
+  type Outcome,
+  plainResult,
+  queueOf,
+  resultOf,
+  type StoredArtifact,
+  tagsOf,
+} from "./task.js";
 import { written } from "./written.js";
 
 /** How a worker ends a task. */
@@ -44,7 +53,7 @@ export interface Completion {
   result: string | Uint8Array;
 }
 
-export type JobId = NonNullable<ReturnType<typeof parseJobId>>;
+type Result = ReturnType<typeof resultOf>;
 
 /** `FAILED` cancels the job, as Release does. */
 const releaseAccess = accessOf(WorkerService.method.release, restExtensions);
@@ -91,11 +100,38 @@ export class TaskHolder {
     return undefined;
   }
 
-  /** Returns the ended job. */
-  async submit(call: Call, id: string, ending: Ending): Promise<JobRecord> {
+  /** Returns the result as it is stored. */
+  async submit(call: Call, id: string, ending: Ending): Promise<Result> {
+    const { group } = this;
+    const jobId = jobIdOf(id);
+    const job = this.plainlyCompleted(call, jobId, ending);
+    if (job === undefined) return this.submitAndRead(call, id, ending);
+    const request = written(encodeAckRequest, { jobId, fence: job.fence, resultJson: ending.result });
+    try {
+      const endedMs = await executeTranslated(group, call, Verb.ACK, request, this.timeOfEntry);
+      this.count(job, "COMPLETED");
+      return plainResult(jobId, ending.result, endedMs);
+    } catch (cause) {
+      throw inOwnWords(cause, "not-in-progress");
+    }
+  }
+
+  /** Several shards have only the latest of their times. */
+  private readonly timeOfEntry = (): number => this.group.replica.engine.logTimeMs;
+
+  /** The job, if the caller holds it, and the archive would add nothing to this ending but `timeOfEntry`. */
+  private plainlyCompleted(call: Call, jobId: string, ending: Ending): HolderRecord | undefined {
+    const { status, result, error, artifacts } = ending;
+    if (status !== "COMPLETED" || result[0] !== "{" || error !== "" || artifacts.length > 0) return undefined;
+    const id = this.group.shards.length === 1 ? parseJobId(jobId) : undefined;
+    const job = id && this.group.shards[0].replica.engine.reads(callerOf(call)).holderOfLive(id);
+    return job !== undefined && !job.hasCheckpoint && holds(call, job) ? job : undefined;
+  }
+
+  private async submitAndRead(call: Call, id: string, ending: Ending): Promise<Result> {
     const ended = await findJob(this.group, call, await this.finish(call, id, ending));
     if (ended === undefined) throw notFound();
-    return ended;
+    return resultOf(ended);
   }
 
   /** The same without reading the archive. Returns the ID of the job. */
@@ -170,7 +206,7 @@ export class TaskHolder {
     return jobId;
   }
 
-  private count(job: JobBrief, status: "COMPLETED" | "FAILED"): void {
+  private count(job: JobBrief | HolderRecord, status: "COMPLETED" | "FAILED"): void {
     this.group.codeqMetrics.taskEnded(commandOf(job), status, this.group.nowMs() - job.createdMs);
   }
 
@@ -179,8 +215,7 @@ export class TaskHolder {
     const job = findBrief(this.group, call, jobIdOf(id)) ?? (await findTask(this.group, call, id, findLikelyLive));
     if (job === undefined) throw notFound();
     if (job.state !== JobState.active) throw late === "not-owner" ? notOwner() : notInProgress();
-    const { rights } = codeqCaller(call);
-    if (job.workerId !== rights.id || !worksOn(rights, [job.queue])) throw notOwner();
+    if (!holds(call, job)) throw notOwner();
     return job;
   }
 
@@ -193,13 +228,22 @@ export class TaskHolder {
     try {
       return await executeOwn(this.group, call, verb, request);
     } catch (cause) {
-      if (!(cause instanceof RpcError)) throw cause;
-      if (cause.reason === "STALE_FENCE") throw notOwner();
-      if (cause.reason === "WRONG_STATE") throw late === "not-owner" ? notOwner() : notInProgress();
-      if (cause.reason === "NOT_FOUND") throw notFound();
-      throw cause;
+      throw inOwnWords(cause, late);
     }
   }
+}
+
+function inOwnWords(cause: unknown, late: "not-owner" | "not-in-progress"): unknown {
+  if (!(cause instanceof RpcError)) return cause;
+  if (cause.reason === "STALE_FENCE") return notOwner();
+  if (cause.reason === "WRONG_STATE") return late === "not-owner" ? notOwner() : notInProgress();
+  return cause.reason === "NOT_FOUND" ? notFound() : cause;
+}
+
+/** For an active job. */
+function holds(call: Call, job: Pick<JobBrief, "workerId" | "queue">): boolean {
+  const { rights } = codeqCaller(call);
+  return job.workerId === rights.id && worksOn(rights, [job.queue]);
 }
 
 /**

@@ -1,5 +1,5 @@
 import type { Writer } from "@corvo/gen/corvo/fast/runtime.js";
-import { jobIdBytes } from "@corvo/protocol";
+import { jobIdBytes, WordView } from "@corvo/protocol";
 
 /**
  * Clients of codeQ expect UUIDs. The ID of a task is one of version 4 that contains the 26 digits of its job's ID, so no
@@ -16,6 +16,12 @@ const taskCodes = [...Buffer.from(form)];
 const jobCodes = [...Buffer.from(prefix), ...places];
 const lowerCase = 0x20;
 
+/** The numbers in the ID of a job. */
+export interface JobId {
+  createdMs: number;
+  seq40: number;
+}
+
 export function taskIdOf(jobId: string): string {
   for (let i = 0; i < places.length; i++) taskCodes[places[i]] = jobId.charCodeAt(prefix.length + i);
   return String.fromCharCode(...taskCodes);
@@ -28,18 +34,30 @@ export function jobIdOf(taskId: string): string {
   return String.fromCharCode(...jobCodes);
 }
 
-const formBytes = Uint8Array.from(Buffer.from(form));
-const prefixBytes = Uint8Array.from(Buffer.from(prefix));
-const digitPlaces = Uint8Array.from(places);
-const otherPlaces = Uint8Array.from([...form.matchAll(/[^x]/g)], ({ index }) => index);
+const sources = new WordView();
+const targets = new WordView();
+const [dash, version, variant, zeros, jobStart] = ["-", "-4", "-8", "0000", prefix].map((text) =>
+  Buffer.from(text).readUIntBE(0, text.length),
+);
 
 /** Writes a field with the ID of a task. That of its job is in `source` at `start`. `tag`: of one byte. */
 export function putTaskId(w: Writer, tag: number, source: Uint8Array, start: number): void {
   const at = beginField(w, tag, form.length);
-  const { buf } = w;
-  const digits = start + prefix.length;
-  for (let i = 0; i < otherPlaces.length; i++) buf[at + otherPlaces[i]] = formBytes[otherPlaces[i]];
-  for (let i = 0; i < digitPlaces.length; i++) buf[at + digitPlaces[i]] = source[digits + i];
+  const job = sources.of(source);
+  const task = targets.of(w.buf);
+  // After three digits, the next line overwrites the fourth.
+  task.setInt32(at, job.getInt32(start + 4));
+  task.setInt32(at + 4, job.getInt32(start + 8));
+  task.setUint8(at + 8, dash);
+  task.setInt32(at + 9, job.getInt32(start + 12));
+  task.setUint16(at + 13, version);
+  task.setInt32(at + 15, job.getInt32(start + 16));
+  task.setUint16(at + 18, variant);
+  task.setInt32(at + 20, job.getInt32(start + 19));
+  task.setUint8(at + 23, dash);
+  task.setInt32(at + 24, job.getInt32(start + 22));
+  task.setInt32(at + 28, job.getInt32(start + 26));
+  task.setInt32(at + 32, zeros);
 }
 
 /**
@@ -48,13 +66,20 @@ export function putTaskId(w: Writer, tag: number, source: Uint8Array, start: num
  */
 export function putJobIdOf(w: Writer, tag: number, source: Uint8Array, start: number, end: number): boolean {
   if (end - start !== form.length) return false;
-  for (let i = 0; i < otherPlaces.length; i++)
-    if (source[start + otherPlaces[i]] !== formBytes[otherPlaces[i]]) return false;
+  const task = sources.of(source);
+  if (task.getUint8(start + 8) !== dash || task.getUint8(start + 23) !== dash) return false;
+  if (task.getUint16(start + 13) !== version || task.getUint16(start + 18) !== variant) return false;
+  if (task.getInt32(start + 32) !== zeros) return false;
   const at = beginField(w, tag, jobIdBytes);
-  const { buf } = w;
-  const digits = at + prefix.length;
-  for (let i = 0; i < prefixBytes.length; i++) buf[at + i] = prefixBytes[i];
-  for (let i = 0; i < digitPlaces.length; i++) buf[digits + i] = source[start + digitPlaces[i]];
+  const job = targets.of(w.buf);
+  job.setInt32(at, jobStart);
+  job.setInt32(at + 4, task.getInt32(start));
+  job.setInt32(at + 8, task.getInt32(start + 4));
+  job.setInt32(at + 12, task.getInt32(start + 9));
+  job.setInt32(at + 16, task.getInt32(start + 15));
+  job.setInt32(at + 19, task.getInt32(start + 20));
+  job.setInt32(at + 22, task.getInt32(start + 24));
+  job.setInt32(at + 26, task.getInt32(start + 28));
   return true;
 }
 

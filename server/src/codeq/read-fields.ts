@@ -1,15 +1,25 @@
 import { isUtf8Range, rangeIs, textOf } from "@corvo/protocol";
+import { shortCharsMax } from "./short-fields.js";
 
 type ReadText = (buf: Uint8Array, start: number, end: number) => string;
 
 /** A field of text. Throws if protobuf-es would read something else: it refuses what is not UTF-8, and drops a byte order mark. */
 export function text(buf: Uint8Array, start: number, end: number): string {
-  return textOf(checked(buf, start, end), start, end);
+  if (start === end) return "";
+  checked(buf, start, end);
+  return buf instanceof Buffer ? buf.toString("utf8", start, end) : textOf(buf, start, end);
 }
 
-/** The same for one that stays in bytes. */
+/** The same, but throws also if `limitTexts` might replace it. */
+export function shortText(buf: Uint8Array, start: number, end: number): string {
+  if (end - start > shortCharsMax) throw new Error("perhaps too long");
+  return text(buf, start, end);
+}
+
+/** `text` for a field that stays in bytes. */
 export function textBytes(buf: Uint8Array, start: number, end: number): Uint8Array {
-  return checked(buf, start, end).subarray(start, end);
+  // Views of a `Buffer` take several times as long to make.
+  return checked(new Uint8Array(buf.buffer, buf.byteOffset + start, end - start), 0, end - start);
 }
 
 function checked(buf: Uint8Array, start: number, end: number): Uint8Array {

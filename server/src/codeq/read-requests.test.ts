@@ -1,4 +1,4 @@
-import type { DescMessage } from "@bufbuild/protobuf";
+import { type DescMessage, ScalarType } from "@bufbuild/protobuf";
 import {
   ClaimTaskRequestSchema,
   CreateTaskRequestSchema,
@@ -7,6 +7,7 @@ import {
 import { expect, test } from "vitest";
 import { decode, encode } from "../rpc/messages.js";
 import { type ReadUsual, readClaim, readCreate, readRequest, readResult } from "./read-requests.js";
+import { limitTexts } from "./short-fields.js";
 
 const task = { command: "é", payloadJson: '"ü"', priority: -1, webhook: "w", maxAttempts: 2, idempotencyKey: "k" };
 const cases: [name: string, type: DescMessage, usual: ReadUsual<object>, request: object][] = [
@@ -26,6 +27,12 @@ function outcome(read: () => object): unknown {
   }
 }
 
+function limited(type: DescMessage, bytes: Uint8Array): object {
+  const request = decode(type, bytes);
+  limitTexts(type, request);
+  return request;
+}
+
 test.each(cases)("%s is read as protobuf-es reads it, also if it is damaged or unusual", (_, type, usual, request) => {
   const bytes = encode(type, request as never);
   expect(usual(bytes)).toBeDefined();
@@ -36,6 +43,14 @@ test.each(cases)("%s is read as protobuf-es reads it, also if it is damaged or u
     Uint8Array.of(0x0a, 2, ...Buffer.from("é")),
     Uint8Array.of(0x0a, 1, "é".charCodeAt(0)),
     Uint8Array.of(...bytes, 0x2a, 3, 0x0a, 1, 0x61),
+    ...type.fields
+      .filter(({ scalar }) => scalar === ScalarType.STRING)
+      .flatMap(({ localName, fieldKind }) =>
+        [256, 257, 2049].map((chars) => {
+          const long = "x".repeat(chars);
+          return encode(type, { [localName]: fieldKind === "list" ? [long] : long } as never);
+        }),
+      ),
     ...Array.from(bytes, (_, at) => bytes.slice(0, at)),
     ...[0, 0x08, 0x7a, 0xff].flatMap((byte) =>
       Array.from(bytes, (_, at) => bytes.map((b, i) => (i === at ? byte : b))),
@@ -45,5 +60,5 @@ test.each(cases)("%s is read as protobuf-es reads it, also if it is damaged or u
     expect(
       outcome(() => readRequest(type, usual, one)),
       one.join(),
-    ).toEqual(outcome(() => decode(type, one)));
+    ).toEqual(outcome(() => limited(type, one)));
 });

@@ -7,7 +7,8 @@ import {
 import type { ClaimTaskRequest, CreateTaskRequest, SubmitResultRequest } from "@corvo/gen/codeq/v1/task_pb.js";
 import { limits } from "@corvo/protocol";
 import { decode } from "../rpc/messages.js";
-import { repeatedText, text, textBytes } from "./read-fields.js";
+import { repeatedText, shortText, text, textBytes } from "./read-fields.js";
+import { limitTexts } from "./short-fields.js";
 
 /** Reads a usual request several times faster than protobuf-es. Throws or returns undefined for others. */
 export type ReadUsual<Request> = (bytes: Uint8Array) => Request | undefined;
@@ -15,7 +16,7 @@ export type ReadUsual<Request> = (bytes: Uint8Array) => Request | undefined;
 /** A request up to this size cannot have more parts than `decode` allows. */
 const usualBytesMax = 2 * limits.itemsMax;
 
-/** Has the result of `decode`, and its errors. `Request` must include the message of `type`. */
+/** Has the result of `decode` and `limitTexts`, and their errors. `Request` must include the message of `type`. */
 export function readRequest<Request>(type: DescMessage, usual: ReadUsual<Request>, bytes: Uint8Array): Request {
   try {
     const request = bytes.length <= usualBytesMax ? usual(bytes) : undefined;
@@ -23,7 +24,9 @@ export function readRequest<Request>(type: DescMessage, usual: ReadUsual<Request
   } catch {
     // `decode` says what is wrong.
   }
-  return decode(type, bytes) as Request;
+  const request = decode(type, bytes);
+  limitTexts(type, request);
+  return request as Request;
 }
 
 /** The payload may be a view of the request. */
@@ -32,9 +35,9 @@ export type TaskRequest = Omit<CreateTaskRequest, "payloadJson"> & { payloadJson
 const create = new CreateTaskRequestReader();
 const claim = new ClaimTaskRequestReader();
 const result = new SubmitResultRequestReader();
-const created = repeatedText();
-const claimed = repeatedText();
-const status = repeatedText();
+const created = repeatedText(shortText);
+const claimed = repeatedText(shortText);
+const status = repeatedText(shortText);
 
 export function readCreate(bytes: Uint8Array): TaskRequest | undefined {
   const r = create.read(bytes);
@@ -44,10 +47,10 @@ export function readCreate(bytes: Uint8Array): TaskRequest | undefined {
     command: created(bytes, r.commandStart, r.commandEnd),
     payloadJson: textBytes(bytes, r.payloadJsonStart, r.payloadJsonEnd),
     priority: r.priority,
-    webhook: text(bytes, r.webhookStart, r.webhookEnd),
+    webhook: shortText(bytes, r.webhookStart, r.webhookEnd),
     maxAttempts: r.maxAttempts,
     idempotencyKey: text(bytes, r.idempotencyKeyStart, r.idempotencyKeyEnd),
-    runAt: text(bytes, r.runAtStart, r.runAtEnd),
+    runAt: shortText(bytes, r.runAtStart, r.runAtEnd),
     delaySeconds: r.delaySeconds,
   };
 }
@@ -65,7 +68,7 @@ export function readResult(bytes: Uint8Array): SubmitResultRequest | undefined {
   if (r.hasUnknown || r.artifactsCount > 0) return undefined;
   return {
     $typeName: "codeq.v1.SubmitResultRequest",
-    id: text(bytes, r.idStart, r.idEnd),
+    id: shortText(bytes, r.idStart, r.idEnd),
     status: status(bytes, r.statusStart, r.statusEnd),
     resultJson: text(bytes, r.resultJsonStart, r.resultJsonEnd),
     error: text(bytes, r.errorStart, r.errorEnd),

@@ -79,21 +79,21 @@ export function isEnded(state: number): boolean {
   return state === JobState.completed || state === JobState.dead || state === JobState.cancelled;
 }
 
-function placeOf(state: number): [status: string, location: string] {
+function placeOf(state: number): { status: string; lastKnownLocation: string } {
   switch (state) {
     case JobState.pending:
     case JobState.held:
-      return ["PENDING", "PENDING_LIST"];
+      return { status: "PENDING", lastKnownLocation: "PENDING_LIST" };
     case JobState.active:
-      return ["IN_PROGRESS", "INPROG_SET"];
+      return { status: "IN_PROGRESS", lastKnownLocation: "INPROG_SET" };
     case JobState.completed:
-      return ["COMPLETED", "NONE"];
+      return { status: "COMPLETED", lastKnownLocation: "NONE" };
     case JobState.dead:
-      return ["FAILED", "DLQ_SET"];
+      return { status: "FAILED", lastKnownLocation: "DLQ_SET" };
     case JobState.cancelled:
-      return ["FAILED", "NONE"];
+      return { status: "FAILED", lastKnownLocation: "NONE" };
     default:
-      return ["PENDING", "DELAYED_ZSET"];
+      return { status: "PENDING", lastKnownLocation: "DELAYED_ZSET" };
   }
 }
 
@@ -111,7 +111,7 @@ export const turned = (priority: number): number => 9 - priority;
 
 /** `tenant`: empty for the default one. The payload stays in bytes, which only the generated writers accept. */
 export function taskOf(record: JobBrief | JobRecord, tenant: string) {
-  const [status, lastKnownLocation] = placeOf(record.state);
+  const { status, lastKnownLocation } = placeOf(record.state);
   const tags = tagsOf(record);
   const traceState = tags[traceStateTag];
   const { attempts, maxAttempts } = attemptsOf(record, tags);
@@ -158,6 +158,12 @@ export function resultOf(record: JobRecord) {
     artifacts,
     completedAt: changedTime(endedMs),
   };
+}
+
+/** The same for a job that was completed with this result, and has no checkpoint. */
+export function plainResult(jobId: string, resultJson: string, endedMs: number): ReturnType<typeof resultOf> {
+  const completedAt = changedTime(endedMs);
+  return { taskId: taskIdOf(jobId), status: "COMPLETED", resultJson, error: "", artifacts: undefined, completedAt };
 }
 
 const createdTime = timeFormat();

@@ -16,6 +16,7 @@ import { type ReadUsual, readClaim, readCreate, readRequest, readResult, type Ta
 import { limitTexts } from "./short-fields.js";
 import { isEnded, resultOf, taskMessage, taskOf } from "./task.js";
 import { JobEnds } from "./wait.js";
+import { resultJson, taskJson } from "./write-json.js";
 import { written } from "./written.js";
 
 const batchMax = 100;
@@ -40,8 +41,8 @@ export function taskRoutes(group: Group): Route[] {
   return [
     hot(method.createTask, readCreate, async (request, call) => {
       if (request.payloadJson.length === 0 || request.command === "") throw wrong("invalid body");
-      const job = await creator.create(call, newTask(request, request.payloadJson));
-      return written(fast.encodeCreateTaskResponse, { task: shown(call, job) });
+      const task = shown(call, await creator.create(call, newTask(request, request.payloadJson)));
+      return asJson(call, taskJson, task) ?? written(fast.encodeCreateTaskResponse, { task });
     }),
     direct(method.createTasks, async ({ tasks }, call) => {
       checkBatch(tasks.length);
@@ -57,11 +58,10 @@ export function taskRoutes(group: Group): Route[] {
     }),
     hot(method.claimTask, readClaim, async ({ commands, leaseSeconds, waitSeconds }, call) => {
       const waitMs = Math.min(Math.max(0, Math.min(waitSeconds, claimWaitMax)) * 1000, claimWaitMsMax);
-      const [job] = await claims.claim(call, { commands, leaseSeconds, count: 1, waitMs });
-      return written(fast.encodeClaimTaskResponse, {
-        found: job !== undefined,
-        task: job && shown(call, briefOf(job)),
-      });
+      const jobs = await claims.claim(call, { commands, leaseSeconds, count: 1, waitMs });
+      if (jobs.length === 0) return nothing;
+      const task = shown(call, briefOf(jobs[0]));
+      return asJson(call, taskJson, task) ?? written(fast.encodeClaimTaskResponse, { found: true, task });
     }),
     direct(method.claimTasks, async ({ count, commands, leaseSeconds }, call) => {
       if (count < 1) throw wrong("invalid body");
@@ -85,8 +85,12 @@ export function taskRoutes(group: Group): Route[] {
     hot(method.submitResult, readResult, async (request, call) => {
       checkOutcomes([request]);
       const { id, resultJson: result, status, error, artifacts } = request;
-      const job = await holder.submit(call, id, { status, error, artifacts, result }).catch(taskNotFound);
-      return written(fast.encodeSubmitResultResponse, { result: resultOf(job) });
+      try {
+        const stored = await holder.submit(call, id, { status, error, artifacts, result });
+        return asJson(call, resultJson, stored) ?? written(fast.encodeSubmitResultResponse, { result: stored });
+      } catch (cause) {
+        return taskNotFound(cause);
+      }
     }),
     direct(method.submitResults, async ({ results }, call) => {
       checkBatch(results.length);
@@ -94,8 +98,8 @@ export function taskRoutes(group: Group): Route[] {
       const submitted = results.map(async (one): Promise<fast.SubmittedResultInit> => {
         const { taskId, resultJson: result, status, error, artifacts } = one;
         try {
-          const job = await holder.submit(call, taskId, { status, error, artifacts, result }).catch(taskNotFound);
-          return { taskId, result: resultOf(job) };
+          const stored = await holder.submit(call, taskId, { status, error, artifacts, result }).catch(taskNotFound);
+          return { taskId, result: stored };
         } catch (cause) {
           return { taskId, error: messageOf(cause) };
         }
@@ -117,6 +121,15 @@ export function taskRoutes(group: Group): Route[] {
       return { task: taskMessage(job, codeqCaller(call).tenant), result: resultOf(job) };
     }),
   ];
+}
+
+const nothing = new Uint8Array(0);
+
+/** Responds to a call of REST without a message. Undefined: the caller has to make one. */
+function asJson<T>(call: Call, write: (value: T) => string | undefined, value: T): Uint8Array | undefined {
+  if (call.protocol !== "rest") return undefined;
+  call.restBody = write(value);
+  return call.restBody === undefined ? undefined : nothing;
 }
 
 function shown(call: Call, job: JobBrief): ReturnType<typeof taskOf> {
@@ -154,11 +167,7 @@ function hot<Request extends object>(
   usual: ReadUsual<Request>,
   run: (request: Request, call: Call) => Promise<Uint8Array>,
 ): Route {
-  const handle = (call: Call, bytes: Uint8Array): Promise<Uint8Array> => {
-    const request = readRequest(method.input, usual, bytes);
-    limitTexts(method.input, request);
-    return run(request, call);
-  };
+  const handle = (call: Call, bytes: Uint8Array) => run(readRequest(method.input, usual, bytes), call);
   return { method, hot: true, handler: { kind: "unary", handle } };
 }
 

@@ -18,12 +18,17 @@ export function writtenToKeep<T>(encoder: Encoder<T>, message: T): Uint8Array {
   return writer.copy();
 }
 
-/** The bytes of an event that has the message in this field. There are no generated writers for a `oneof`. */
-export function writtenEvent<T>(field: { number: number }, encoder: Encoder<T>, message: T): Uint8Array {
-  const at = beginMessage(writer.reset(), (field.number << 3) | 2);
-  encoder(writer, message);
-  endMessage(writer, at);
-  return writer.copy();
+/** Writes an event when it is sent. The bytes are valid until the next message is written: a stream copies them anyway. */
+export type WriteEvent = () => Uint8Array;
+
+/** An event that has the message in this field. There are no generated writers for a `oneof`. */
+export function writtenEvent<T>(field: { number: number }, encoder: Encoder<T>, message: T): WriteEvent {
+  return () => {
+    const at = beginMessage(writer.reset(), (field.number << 3) | 2);
+    encoder(writer, message);
+    endMessage(writer, at);
+    return writer.view();
+  };
 }
 
 /** Appends fields that are written already. */

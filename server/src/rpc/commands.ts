@@ -86,6 +86,29 @@ export function executeOwn(group: Group, call: Call, verb: ClientVerb, request: 
   return execute(group, call, commandRule(verb), shortCopy, request, undefined);
 }
 
+/**
+ * The same for a command whose JSON texts are those of the call's request, or were made by the server: what REST has read is
+ * not checked again. `respond` is called as soon as the command is applied. It must not throw, nor keep the bytes.
+ */
+export function executeTranslated<T>(
+  group: Group,
+  call: Call,
+  verb: Verb.ENQUEUE | Verb.ACK,
+  request: Uint8Array,
+  respond: (answer: Uint8Array) => T,
+): Promise<T> {
+  checkStep(group, call);
+  const rule = commandRule(verb);
+  const { command, valid } = validated(group, call, rule, request, call.checkedRequest && { request, texts: "valid" });
+  if (valid.addsJobs) acceptNewJobs(group, call, command);
+  return new Promise((resolve, reject) =>
+    submitFor(group, call, command, {
+      answer: (bytes) => resolve(respond(bytes)),
+      refused: (refusal) => reject(refusalOf(rule, refusal)),
+    }),
+  );
+}
+
 function execute(
   group: Group,
   call: Call,

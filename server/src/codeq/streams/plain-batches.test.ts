@@ -11,7 +11,8 @@ import { jobIdOf, taskIdOf } from "../ids.js";
 import { type CodeqSettings, codeqDefaults } from "../settings.js";
 import { limitTexts } from "../short-fields.js";
 import { written } from "../written.js";
-import { encodeAdded, readPlainResults, readPlainTasks } from "./plain-batches.js";
+import { encodeAccepted, encodeAdded, readPlainResults, readPlainTasks } from "./plain-batches.js";
+import { readReady } from "./read-batches.js";
 
 let state = 1;
 /** The same numbers in each run. */
@@ -108,13 +109,30 @@ test("plain results give the command of the general way", () => {
       expect([status, error, resultJson[0] ?? 0x7b]).toEqual(["COMPLETED", "", 0x7b]);
     expect(plain.ids).toEqual(results.map(({ taskId }) => parseJobId(jobIdOf(taskId))));
     const acks = results.map(({ taskId }) => ({ taskId, ok: true }));
-    expect(hex(plain.accepted)).toBe(hex(encode(ResultAckBatchSchema, { acks })));
+    expect(hex(written(encodeAccepted, plain))).toBe(hex(encode(ResultAckBatchSchema, { acks })));
     const items = results.map(({ taskId, resultJson }) => ({
       jobId: jobIdOf(taskId),
       workerId,
       resultJson: resultJson.length === 0 ? "{}" : resultJson,
     }));
     expect(hex(plain.request), hex(bytes)).toBe(hex(written(encodeAckBatchRequest, { items })));
+  }
+  expect(read).toBeGreaterThan(1000);
+});
+
+test("a Ready is read as on the general way", () => {
+  let read = 0;
+  const make = () => {
+    const value = { commands: some(() => anyTask().command), leaseSeconds: oneOf(0, 300, -1), count: oneOf(0, 64, -1) };
+    return { event: { case: "ready" as const, value } };
+  };
+  for (const bytes of events(WorkerEventSchema, make)) {
+    const value = readReady(bytes);
+    if (value === undefined) continue;
+    read++;
+    const general = decode(WorkerEventSchema, bytes);
+    limitTexts(WorkerEventSchema, general);
+    expect({ case: "ready", value }, hex(bytes)).toEqual(general.event);
   }
   expect(read).toBeGreaterThan(1000);
 });

@@ -27,8 +27,7 @@ import { ResultAckBatchTag, ResultAckTag, ResultBatchReader, ResultReader } from
 import { WorkerEventSchema } from "@corvo/gen/workerpb/worker_pb.js";
 import { JobIdReader, jobIdBytes, rangeIs, shortCopy } from "@corvo/protocol";
 import { isCommand, requestOf } from "../create.js";
-import type { JobId } from "../end.js";
-import { putJobIdOf, putTaskId } from "../ids.js";
+import { type JobId, putJobIdOf, putTaskId } from "../ids.js";
 import { repeatedText } from "../read-fields.js";
 import type { CodeqSettings } from "../settings.js";
 import { putAll, written } from "../written.js";
@@ -131,11 +130,9 @@ export interface PlainResults {
   /** An AckBatchRequest. */
   request: Uint8Array;
   ids: JobId[];
-  /** The ResultAckBatch for the case that all are accepted. */
-  accepted: Uint8Array;
+  /** Where each of them is in the request. */
+  idStarts: number[];
 }
-
-const acks = new Writer();
 
 export function readPlainResults(bytes: Uint8Array, workerId: string): PlainResults | undefined {
   if (bytes.length > plainBytesMax) return undefined;
@@ -143,9 +140,9 @@ export function readPlainResults(bytes: Uint8Array, workerId: string): PlainResu
     const { resultsCount, resultsStart, resultsEnd, hasUnknown } = results.read(body);
     if (hasUnknown || resultsCount === 0 || resultsCount > batchMax) return undefined;
     const ids: JobId[] = [];
+    const idStarts: number[] = [];
     const worker = written(encodeAckBatchItem, { workerId });
     w.reset();
-    acks.reset();
     for (let i = 0, guess = 0; i < resultsCount; i++) {
       const r = result.read(body, resultsStart[i], resultsEnd[i]);
       if (r.hasUnknown || r.errorEnd !== 0 || !rangeIs(body, r.statusStart, r.statusEnd, "COMPLETED")) return undefined;
@@ -158,11 +155,18 @@ export function readPlainResults(bytes: Uint8Array, workerId: string): PlainResu
       else putRange(w, AckBatchItemTag.resultJson, body, r.resultJsonStart, r.resultJsonEnd);
       putAll(w, worker);
       guess = endMessage(w, at);
-      const ack = beginMessage(acks, ResultAckBatchTag.acks);
-      putRange(acks, ResultAckTag.taskId, body, r.taskIdStart, r.taskIdEnd);
-      putBool(acks, ResultAckTag.ok, true);
-      endMessage(acks, ack);
+      idStarts.push(w.pos - guess + 2); // behind tag and length of the first field
     }
-    return { request: shortCopy(w.view()), ids, accepted: shortCopy(acks.view()) };
+    return { request: shortCopy(w.view()), ids, idStarts };
   });
+}
+
+/** Writes the ResultAckBatch for results that were all accepted. */
+export function encodeAccepted(out: Writer, { request, idStarts }: PlainResults): void {
+  for (let i = 0; i < idStarts.length; i++) {
+    const at = beginMessage(out, ResultAckBatchTag.acks);
+    putTaskId(out, ResultAckTag.taskId, request, idStarts[i]);
+    putBool(out, ResultAckTag.ok, true);
+    endMessage(out, at);
+  }
 }

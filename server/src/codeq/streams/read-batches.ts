@@ -1,9 +1,10 @@
 import { BinaryReader } from "@bufbuild/protobuf/wire";
 import { CreateTaskBatchReader, CreateTaskReader } from "@corvo/gen/producerpb/producer_fast.js";
 import { type CreateTask, type ProducerEvent, ProducerEventSchema } from "@corvo/gen/producerpb/producer_pb.js";
-import { ResultBatchReader, ResultReader } from "@corvo/gen/workerpb/worker_fast.js";
-import { type Result, type WorkerEvent, WorkerEventSchema } from "@corvo/gen/workerpb/worker_pb.js";
-import { repeatedText, text } from "../read-fields.js";
+import { ReadyReader, ResultBatchReader, ResultReader } from "@corvo/gen/workerpb/worker_fast.js";
+import { type Ready, type Result, type WorkerEvent, WorkerEventSchema } from "@corvo/gen/workerpb/worker_pb.js";
+import { limits } from "@corvo/protocol";
+import { repeatedText, shortText, text } from "../read-fields.js";
 
 /**
  * Reads the usual batches several times faster than protobuf-es, with the same result. Undefined: the event is another one,
@@ -65,6 +66,21 @@ export function readResultBatch(bytes: Uint8Array): WorkerEvent | undefined {
     }
     const value = { $typeName: "workerpb.ResultBatch", results: all } as const;
     return { $typeName: "workerpb.WorkerEvent", event: { case: "resultBatch", value } };
+  });
+}
+
+const ready = new ReadyReader();
+const wanted = repeatedText(shortText);
+
+/** Only one that `limitTexts` would not change. */
+export function readReady(bytes: Uint8Array): Ready | undefined {
+  if (bytes.length > limits.itemsMax) return undefined; // it could have more parts than `decode` allows
+  return readField(bytes, WorkerEventSchema.field.ready, (body) => {
+    const r = ready.read(body);
+    if (r.hasUnknown) return undefined;
+    const commands: string[] = [];
+    for (let i = 0; i < r.commandsCount; i++) commands.push(wanted(body, r.commandsStart[i], r.commandsEnd[i]));
+    return { $typeName: "workerpb.Ready", commands, leaseSeconds: r.leaseSeconds, count: r.count };
   });
 }
 

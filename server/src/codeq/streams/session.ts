@@ -6,6 +6,7 @@ import { CallParts } from "../call-parts.js";
 import type { CodeqCaller } from "../caller.js";
 import { memoryOfEvent } from "../memory.js";
 import { limitTexts } from "../short-fields.js";
+import type { WriteEvent } from "../written.js";
 
 /** Events of one stream that are worked on at a time. Above it, the client has to wait. */
 const busyMax = 256;
@@ -19,8 +20,8 @@ const waitingBytesMax = 32 * 1024;
 /** A stream must say who it is within this time. */
 const helloMs = 10_000;
 
-/** An answer, or its bytes. */
-export type Sent<Answer extends DescMessage> = MessageInitShape<Answer> | Uint8Array;
+/** An answer, or what writes it. */
+export type Sent<Answer extends DescMessage> = MessageInitShape<Answer> | WriteEvent;
 
 /** An event that was read. */
 export interface Work<Answer extends DescMessage> {
@@ -141,7 +142,7 @@ export abstract class Session<Event extends DescMessage, Answer extends DescMess
   }
 
   private send(answer: Sent<Answer>): void | Promise<void> {
-    return this.out.send(answer instanceof Uint8Array ? answer : encode(this.answers, answer));
+    return this.out.send(typeof answer === "function" ? answer() : encode(this.answers, answer));
   }
 }
 

@@ -28,9 +28,9 @@ import { pause, TaskClaims } from "../claim.js";
 import { TaskHolder } from "../end.js";
 import { jobIdOf } from "../ids.js";
 import { checkOutcomes } from "../outcomes.js";
-import { putAll, writtenEvent } from "../written.js";
-import { type PlainResults, readPlainResults } from "./plain-batches.js";
-import { batchMax, readResultBatch } from "./read-batches.js";
+import { writtenEvent } from "../written.js";
+import { encodeAccepted, type PlainResults, readPlainResults } from "./plain-batches.js";
+import { batchMax, readReady, readResultBatch } from "./read-batches.js";
 import { refusalText, type Sent, Session, type Work } from "./session.js";
 import { encodeTasks } from "./write-tasks.js";
 
@@ -90,6 +90,9 @@ class WorkerSession extends Session<typeof WorkerEventSchema, typeof ServerEvent
   protected readFast = readResultBatch;
 
   protected readPlain(bytes: Uint8Array): Work<typeof ServerEventSchema> | undefined {
+    const ready = readReady(bytes);
+    if (ready !== undefined)
+      return { items: ready.commands.length, waits: true, run: (call) => this.ready(ready, call) };
     const plain = readPlainResults(bytes, this.caller!.rights.id);
     return plain && { items: plain.ids.length, waits: false, run: (call) => this.completePlain(plain, bytes, call) };
   }
@@ -136,6 +139,7 @@ class WorkerSession extends Session<typeof WorkerEventSchema, typeof ServerEvent
 
   /** Exactly one answer, when there are tasks. Clients never ask again, so an error that passes is no answer. */
   private async ready({ commands, leaseSeconds, count }: Ready, call: Call): Promise<Answer | undefined> {
+    if (!needs.ready(this.caller!)) return missingScope;
     const wish = { commands, leaseSeconds, count: Math.min(Math.max(1, count), batchMax), waitMs, bytesMax };
     const attempts = new CallParts(call);
     const rest = (part: Call): Promise<void> => pause(part, retryMs);
@@ -162,21 +166,18 @@ class WorkerSession extends Session<typeof WorkerEventSchema, typeof ServerEvent
     return undefined;
   }
 
-  private async completePlain(
-    { request, ids, accepted }: PlainResults,
-    bytes: Uint8Array,
-    call: Call,
-  ): Promise<Answer> {
+  private async completePlain(plain: PlainResults, bytes: Uint8Array, call: Call): Promise<Answer> {
     if (!needs.resultBatch(this.caller!)) return missingScope;
     const read = (): Result[] => (this.read(bytes).event.event.value as ResultBatch).results;
     let completed: boolean[];
     try {
-      completed = await this.holder.acknowledge(call, ids, request);
+      completed = await this.holder.acknowledge(call, plain.ids, plain.request);
     } catch (cause) {
       const errorMessage = refusalText(cause);
       return ackBatch(read().map(({ taskId }) => ({ taskId, errorMessage })));
     }
-    if (completed.length > 0 && !completed.includes(false)) return writtenEvent(field.resultAckBatch, putAll, accepted);
+    if (completed.length > 0 && !completed.includes(false))
+      return writtenEvent(field.resultAckBatch, encodeAccepted, plain);
     const results = read();
     const acks = results.map(({ taskId }, at) => (completed[at] ? { taskId, ok: true } : undefined));
     return ackBatch(await answerTheRest<Acknowledged>(this.group, call, acks, (at) => this.result(results[at], call)));
