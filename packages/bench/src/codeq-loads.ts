@@ -58,7 +58,10 @@ export async function codeqStreamLoad(url: string, load: Shape): Promise<Measure
   return run.end();
 }
 
-/** A frame of Corvo adds, fetches and acknowledges at once. So the three events of a round are sent together, too. */
+/**
+ * A frame of Corvo adds, fetches and acknowledges at once, and its fetch gets jobs of earlier frames. So the three events of a
+ * round are sent together, too, and its Ready is for the tasks of the round before.
+ */
 async function cycles(producer: FrameStream, worker: FrameStream, run: Run, load: Shape): Promise<void> {
   const hello = event(events.hello, () => putText(w, bytesTag(1), "any"));
   await Promise.all([producer.exchange(hello), worker.exchange(hello)]);
@@ -73,9 +76,12 @@ async function cycles(producer: FrameStream, worker: FrameStream, run: Run, load
     putText(w, bytesTag(3), load.payload);
   };
   let held: Uint8Array | undefined;
-  for (let count = run.take(load.enqueue); count > 0 || held !== undefined; count = run.take(load.enqueue)) {
+  let hasCreated = false;
+  for (let count = run.take(load.enqueue); count > 0 || hasCreated || held; count = run.take(load.enqueue)) {
     const startMs = performance.now();
-    const sent = count > 0 ? [producer.exchange(batch(events.createBatch, count, create)), worker.exchange(ready)] : [];
+    const sent = count > 0 ? [producer.exchange(batch(events.createBatch, count, create))] : [];
+    if (hasCreated) sent.push(worker.exchange(ready));
+    hasCreated = count > 0;
     if (held !== undefined) sent.push(worker.exchange(resultsFor(held)));
     held = undefined;
     for (const answer of await Promise.all(sent)) {
