@@ -6,26 +6,30 @@ import { type Group, payload, type TestBed } from "./test-bed.js";
 
 const bounds = { unit: "%", more: false, must: 15, aim: 5, once: true };
 
+/** V8 compiles what runs once for each batch only after many seconds, and again when the other API comes. */
+const warmMs = 16_000;
+const measuredMs = 24_000;
+
 /** How much slower codeQ's API is than Corvo's own, for the same load on the same server. */
 export function codeqGroup(bed: TestBed): Group<ServerProcess> {
-  const load = { jobs: Number.POSITIVE_INFINITY, ms: halfMs(bed), queue: "bench.q", payload };
-  const compare = async (server: ServerProcess, own: () => Promise<Measured>, ofCodeq: () => Promise<Measured>) => {
-    await bed.warm(server, own);
-    await bed.warm(server, ofCodeq);
-    return costOf(bed, own, ofCodeq);
+  const load = { jobs: Number.POSITIVE_INFINITY, queue: "bench.q", payload };
+  const compare = async (ms: number, own: () => Promise<Measured>, ofCodeq: () => Promise<Measured>) => {
+    for (let turn = 0; turn < warmMs / ms; turn++) await (turn % 2 === 0 ? own() : ofCodeq());
+    return costOf(bed, own, ofCodeq, measuredMs / ms / 2);
   };
-  const rest = (what: "enqueue" | "cycle") => (server: ServerProcess) => {
-    const shape = { ...load, queue: `bench.${what}`, concurrency: 10, what };
+  const rest = (what: "enqueue" | "cycle") => async (server: ServerProcess) => {
+    await server.idle(); // the read view still works on the row before, which would hide the difference
+    const shape = { ...load, ms: halfMs(bed) / 4, queue: `bench.${what}`, concurrency: 10, what };
     return compare(
-      server,
+      shape.ms,
       () => bed.unary(server, { ...shape, protocol: "rest" }),
       () => codeqRestLoad(server.url, shape),
     );
   };
   const streams = (server: ServerProcess) => {
-    const shape = { ...load, streams: 16, streamsPerConnection: 4, enqueue: 64, fetch: 64 };
+    const shape = { ...load, ms: halfMs(bed), streams: 16, streamsPerConnection: 4, enqueue: 64, fetch: 64 };
     return compare(
-      server,
+      shape.ms,
       () => bed.stream(server, shape),
       () => codeqStreamLoad(server.url, shape),
     );
