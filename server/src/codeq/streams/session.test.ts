@@ -7,9 +7,9 @@ import { Session } from "./session.js";
 
 class Greeted extends Session<typeof EmptySchema, typeof EmptySchema> {
   protected readonly access = {} as Access;
-  protected hello = async (): Promise<[CodeqCaller, Uint8Array]> => [
+  protected hello = async (): Promise<[CodeqCaller, () => Uint8Array]> => [
     { isOfCorvo: true } as CodeqCaller,
-    new Uint8Array(),
+    () => new Uint8Array(),
   ];
   protected readPlain = () => undefined;
   protected readFast = () => undefined;
