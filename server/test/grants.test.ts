@@ -244,9 +244,21 @@ it("only an admin revokes the key of an admin", async () => {
   const admin = await newKey({ role: "admin" });
   const manager = await newKey({ role: "keys" });
   expect((await revoke(admin.hash, manager.key)).status).toBe(403);
+  expect(await refusal("auth/keys", { name: "k", role: "keys", key: admin.key }, manager.key)).toMatch(
+    /^403 only an admin/,
+  );
   const worker = await newKey({ role: "worker" }, admin.key);
   expect((await revoke(worker.hash, manager.key)).status).toBe(200);
   expect((await revoke(admin.hash, admin.key)).status).toBe(200);
+});
+
+it("a change does not move the key of a tenant unasked", async () => {
+  const { key } = await newKey({ role: "admin", namespace: "acme" });
+  expect(await refusal("auth/keys", { name: "renamed", role: "admin", key }, password)).toMatch(
+    /^400 .*namespace acme/,
+  );
+  await newKey({ key, namespace: "acme", enabled: false });
+  expect((await post("enqueue", { queue: "q", payload: {} }, key)).status).toBe(401);
 });
 
 it("a server that stays open says so when it gets an identity provider", async () => {

@@ -69,6 +69,7 @@ export const apiKeyMethods = (group: Group): ApiKeyMethods => ({
       if (given !== "") limitChoices(guard, who, hash);
       mayChange(guard, who, hash, role);
       checkChosen(guard, who, given, hash);
+      if (request.namespace === "") checkStays(guard, hash, namespace);
     }
     if (request.validateOnly) {
       call.addHeader("corvo-validate-only", "true");
@@ -264,6 +265,7 @@ function spendGuess(guard: Guard, who: Principal): void {
 /** An existing key can only be changed by callers who may see it. Its additional roles stay. */
 function mayChange(guard: Guard, who: Principal, keyHash: string, role: string): void {
   if (!reachable(guard, who, keyHash)) throw forbidden("the key belongs to another user");
+  mayRevoke(guard, who, keyHash);
   guard.granting.roles(who, [role, ...(guard.directory.identityOf(keyHash)?.roles ?? [])]);
 }
 
@@ -276,11 +278,21 @@ function checkChosen({ directory }: Guard, who: Principal, given: string, keyHas
     throw invalid("key", "a new key must not have the form of a generated one; leave it empty or choose another text");
 }
 
+/** The admin of a tenant would become one of the whole server if a change moved its key to `default` unasked. */
+function checkStays({ directory }: Guard, keyHash: string, namespace: string): void {
+  const now = directory.identityOf(keyHash)?.namespace ?? namespace;
+  if (now !== namespace)
+    throw invalid(
+      "namespace",
+      `this key belongs to the namespace ${now}; set namespace to keep it there or to move it`,
+    );
+}
+
 /** Otherwise a caller with a custom role could lock out all admins. */
 function mayRevoke({ directory }: Guard, who: Principal, keyHash: string): void {
   const key = directory.identityOf(keyHash);
   if (key?.role === "admin" && who.identity.role !== "admin" && sees(who, key))
-    throw forbidden("only an admin may revoke the key of an admin");
+    throw forbidden("only an admin may change or revoke the key of an admin");
 }
 
 /** Whether the caller may see a key. True if the key does not exist. */
