@@ -36,6 +36,16 @@ it("a restore names the keys that become valid again", async () => {
   expect(warnings.sentences()).toEqual([expect.stringMatching(/revoked.*"kept" in "default", "leaked"/)]);
 });
 
+it("a restore says that it turns authentication off", async () => {
+  const server = await serve();
+  onTestFinished(() => server.stop());
+  const archive = await archiveOf(server);
+  const dryRun = async (headers = {}) => (await server.rest.post("admin/restore?validate_only", archive, headers)).json;
+  expect(await dryRun()).not.toHaveProperty("warnings");
+  const { api_key } = (await server.rest.post("auth/keys", { name: "root", role: "admin" })).json;
+  expect((await dryRun({ "x-api-key": api_key })).warnings).toEqual([expect.stringContaining("needs no credential")]);
+});
+
 it("an upload ends when its key is revoked, and another restore can begin", async () => {
   const server = await serve({ "admin-password": password, "rate-limit-enabled": "false" });
   onTestFinished(() => server.stop());

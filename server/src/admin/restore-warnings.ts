@@ -1,16 +1,19 @@
-import { type Engine, EntityKind } from "@corvo/engine";
+import { type Engine, EntityKind, Settings } from "@corvo/engine";
 import { ApiKeyCommandReader } from "@corvo/gen/corvo/internal/v1/auth_fast.js";
 import { decodeUtf8 } from "@corvo/protocol";
 import type { BackupContent } from "@corvo/replica";
 
-type Keys = Pick<Engine, "entities">;
+type Keys = Pick<Engine, "entities" | "entity">;
 
 const namesMax = 100;
+const opensServer =
+  "the backup is from before the first API key: after the restore, the server needs no credential unless its flags have an admin password or single sign-on";
 const key = new ApiKeyCommandReader();
 
 /** Collects what an operator must know about a backup while it is read. */
 export class RestoreWarnings {
   private keys = new Map<string, string>();
+  private hadKeys = false;
   private readonly inconsistent: string[] = [];
 
   /** Only for a restore without a server: no request may give a server a state that it cannot rely on. */
@@ -25,13 +28,16 @@ export class RestoreWarnings {
       ...part,
       onInconsistent: this.acceptsInconsistent ? accept : undefined,
       onExamined: (engine) => {
-        if (shard === 0) this.keys = validKeys(engine);
+        if (shard !== 0) return;
+        this.keys = validKeys(engine);
+        this.hadKeys = hadKeys(engine);
       },
     };
   }
 
   /** `replaced`: the state that the backup replaces. Without one, nothing says which keys were revoked. */
   sentences(replaced?: Keys): string[] {
+    if (replaced && hadKeys(replaced) && !this.hadKeys) return [...this.inconsistent, opensServer];
     const valid = replaced && validKeys(replaced);
     const names = [...this.keys].filter(([hash]) => !valid?.has(hash)).map(([, name]) => name);
     if (names.length === 0) return this.inconsistent;
@@ -42,6 +48,11 @@ export class RestoreWarnings {
         : "these API keys are not valid before the restore, and are valid after it";
     return [...this.inconsistent, `${what}: ${names.slice(0, namesMax).join(", ")}${more}`];
   }
+}
+
+/** True once there has been an enabled key. */
+function hadKeys(engine: Keys): boolean {
+  return engine.entity(EntityKind.setting, Settings.authSecret)?.ints[0] === 1;
 }
 
 /** Names by hash. */
