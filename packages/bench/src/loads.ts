@@ -255,12 +255,7 @@ export async function unaryLoad(target: Target, load: UnaryLoad): Promise<Measur
         if (load.what === "cycle") {
           const fetched = await connection.request(heads.fetch, bodies.fetch);
           if (fetched.status !== 200) throw new Error(`fetch: ${fetched.status} ${fetched.body.toString()}`);
-          const { id, fence } =
-            load.protocol === "connect"
-              ? readFetched(fetched.body)
-              : (JSON.parse(fetched.body.toString()) as { job_id: string; fence: number } & { id: string });
-          const jobId =
-            load.protocol === "connect" ? id : (JSON.parse(fetched.body.toString()) as { job_id: string }).job_id;
+          const { id: jobId, fence } = (load.protocol === "connect" ? readFetched : parseFetched)(fetched.body);
           const acked =
             load.protocol === "connect"
               ? await connection.request(head("Ack", ""), ackBody(jobId, fence))
@@ -284,6 +279,11 @@ const fetchedReader = new FetchResponseReader();
 function readFetched(body: Buffer): { id: string; fence: number } {
   const f = fetchedReader.read(body, 0, body.length);
   return { id: body.toString("latin1", f.jobIdStart, f.jobIdEnd), fence: f.fence };
+}
+
+function parseFetched(body: Buffer): { id: string; fence: number } {
+  const { job_id: id, fence } = JSON.parse(body.toString()) as { job_id: string; fence: number };
+  return { id, fence };
 }
 
 function ackBody(id: string, fence: number): Uint8Array {
