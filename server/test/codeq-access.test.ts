@@ -1,5 +1,5 @@
 import { beforeAll, describe, expect, test } from "vitest";
-import { type CodeqClient, type CodeqServer, serveCodeq } from "./codeq-server.js";
+import { type CodeqClient, type CodeqServer, serveCodeq, staticToken, testTokens } from "./codeq-server.js";
 import { Receiver } from "./receiver.js";
 
 let server: CodeqServer;
@@ -47,6 +47,21 @@ test("subscribers learn of the first task of a command, and of nobody else's", a
   const tooLong = { error: expect.stringContaining("is longer than 255 bytes") };
   expect((await subscribe("worker", { groupId: long })).json).toEqual(tooLong);
   expect((await subscribe("worker", { eventTypes: [long] })).json).toEqual(tooLong);
+});
+
+test("a JWT is not called invalid while its provider is down, whatever else could accept it", async () => {
+  const down = { type: "jwks", config: { jwksUrl: "http://127.0.0.1:9/keys", issuer: "id" } };
+  const providers = JSON.stringify({ providers: [down, staticToken("worker")] });
+  const { as } = await serveCodeq({ ...testTokens, WORKER_AUTH_CONFIG: providers });
+  const parts = [{ alg: "RS256", kid: "a" }, { iss: "id", sub: "w", exp: 2 ** 32 }, "signature"];
+  const jwt = parts.map((part) => Buffer.from(JSON.stringify(part)).toString("base64url")).join(".");
+  const statuses = async (token: string) => [
+    (await as(token).post("tasks/claim", { commands: ["a"] })).status,
+    (await as(token).get("tasks/unknown")).status,
+  ];
+  expect(await statuses(jwt)).toEqual([503, 503]);
+  expect(await statuses("a-guess")).toEqual([401, 401]);
+  expect(await statuses("worker")).toEqual([204, 404]);
 });
 
 test("nobody subscribes to a command of another tenant", async () => {

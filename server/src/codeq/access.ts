@@ -215,12 +215,11 @@ export class CodeqAccess {
       case "worker":
         return this.verifyWorker(check);
       case "either":
-        return this.verifyWorker(check).catch(async () => {
+        return this.verifyWorker(check).catch(async (ofWorker) => {
           try {
             return this.asProducer(await verified(this.producer, check));
           } catch (cause) {
-            if (cause instanceof RpcError && cause.reason !== "UNAUTHENTICATED") throw cause;
-            throw refused("UNAUTHENTICATED", "invalid token");
+            throw [cause, ofWorker].find(isUndecided) ?? refused("UNAUTHENTICATED", "invalid token");
           }
         });
     }
@@ -235,8 +234,8 @@ export class CodeqAccess {
       return this.caller(found, "worker", found.scopes, eventTypes);
     } catch (cause) {
       if (!this.settings.allowProducerAsWorker || this.producer === undefined) throw cause;
-      const found = await verified(this.producer, check).catch(() => {
-        throw cause;
+      const found = await verified(this.producer, check).catch((ofProducer) => {
+        throw isUndecided(ofProducer) ? ofProducer : cause;
       });
       return this.caller(found, "worker", workerScopes, ["*"]);
     }
@@ -279,6 +278,11 @@ async function verified(verifier: TokenVerifier | undefined, { token, mayWait }:
     if (cause instanceof VerifierUnavailable) throw refused("UNAVAILABLE", cause.message);
     throw cause;
   }
+}
+
+/** The token may be valid: for example, its provider is down. */
+function isUndecided(cause: unknown): boolean {
+  return cause instanceof RpcError && cause.reason !== "UNAUTHENTICATED";
 }
 
 function hashOf(token: string): string {

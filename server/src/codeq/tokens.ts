@@ -42,7 +42,7 @@ class StaticVerifier implements TokenVerifier {
   }
 }
 
-/** The first verifier that accepts a token wins. */
+/** The first verifier that accepts a token wins. While one of them is unavailable, no token is called invalid. */
 class AnyOf implements TokenVerifier {
   constructor(private readonly verifiers: readonly TokenVerifier[]) {}
 
@@ -52,7 +52,7 @@ class AnyOf implements TokenVerifier {
       try {
         return await verifier.verify(token, mayWait);
       } catch (cause) {
-        last = cause;
+        if (last instanceof TokenRefused) last = cause;
       }
     }
     throw last;
