@@ -71,10 +71,10 @@ export function publicRoutes(group: Group, traces: Tracing | undefined): Route[]
   ];
   const ofAccess = [...interceptors, oneChange(group)];
   const ofCodeq = [shortFields, ...interceptors];
-  const native = nativeRoutes(group);
+  const traced = (routes: Route[]): Route[] => traces?.wrap(routes) ?? routes;
   const live = liveService(group);
   return [
-    ...(traces?.wrap(native) ?? native),
+    ...traced(nativeRoutes(group)),
     ...methodRoutes(WorkerService, workerMethods(group), tracing),
     ...serviceRoutes(JobService, jobService(group), interceptors),
     ...serviceRoutes(QueueService, queueService(group), interceptors),
@@ -96,7 +96,7 @@ export function publicRoutes(group: Group, traces: Tracing | undefined): Route[]
     ...serviceRoutes(NamespaceService, namespaceService(group), ofAccess),
     ...serviceRoutes(AdminService, adminService(group), interceptors),
     ...serviceRoutes(DevService, devService(group), interceptors),
-    ...taskRoutes(group),
+    ...traced(taskRoutes(group)),
     { method: ProducerStream.method.stream, handler: producerStream(group), hot: true },
     { method: WorkerStream.method.stream, handler: workerStream(group), hot: true },
     ...serviceRoutes(CodeqSubscriptionService, codeqSubscriptionService(group), ofCodeq),

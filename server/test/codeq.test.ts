@@ -328,6 +328,41 @@ describe("callbacks", () => {
     await receiver.stop();
   });
 
+  test.each(["replay", "purge"])("stay the same after a %s of the dead letter", async (action) => {
+    const receiver = await new Receiver().start();
+    receiver.behave = () => 503;
+    await producer.add(action, { webhook: receiver.url, maxAttempts: 1 });
+    await worker.post(`tasks/${await worker.take(action)}/nack`, { reason: "no" });
+    const [first] = await receiver.until((received) => received.length > 0);
+    await expect
+      .poll(async () => JSON.stringify((await admin.get(`admin/dlq/${action}`)).json))
+      .toContain(first.json.taskId);
+    expect((await admin.post(`admin/dlq/${action}/${action}`, {})).status).toBe(200);
+    receiver.behave = () => 200;
+    const received = await receiver.until((all) => all.at(-1)?.status === 200);
+    expect(received.at(-1)?.body).toBe(first.body);
+    await receiver.stop();
+  });
+
+  test("carry the trace state of their task, unless a header cannot have it", async () => {
+    const receiver = await new Receiver().start();
+    const traceparent = "00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01";
+    await producer.call(
+      "POST",
+      "tasks",
+      { command: "traced", payload: {}, priority: 9, webhook: receiver.url },
+      { traceparent, tracestate: "a=1" },
+    );
+    const tags = { "codeq.command": "traced", "codeq.trace_state": "a\nb" };
+    await server.rest.add("traced", { traceparent, tags, callback_url: receiver.url });
+    for (const [at, state] of ["a=1", undefined].entries()) {
+      await worker.post(`tasks/${await worker.take("traced")}/result`, { status: "COMPLETED", result: {} });
+      const { headers } = (await receiver.until((received) => received.length > at))[at];
+      expect([headers.traceparent, headers.tracestate]).toEqual([traceparent, state]);
+    }
+    await receiver.stop();
+  });
+
   test("to private addresses are refused unless they are allowed", async () => {
     const receiver = await new Receiver().start();
     const strict = await serveCodeq(testTokens, { "webhook-allow-private": "false" });

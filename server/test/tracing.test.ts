@@ -362,3 +362,11 @@ it("an ack for the job of another namespace adds no span to its trace", async ()
   const acks = (await end()).spans.filter(({ name }) => name.endsWith(" Ack"));
   expect(acks.map(({ traceId }) => traceId.slice(0, 4))).toEqual(["5bf9", "5bf9"]);
 });
+
+it("a call of codeQ's REST API has a span, which its task continues", async () => {
+  const { server, end } = await traced();
+  const headers = { authorization: "Bearer any", traceparent: given };
+  const { json } = await server.rest.post("/v1/codeq/tasks", { command: "a", payload: {} }, headers);
+  const span = (await end()).spans.find(({ name }) => name === "POST CreateTask");
+  expect(json.traceParent).toBe(`00-${trace}-${span?.spanId}-01`);
+});

@@ -1,19 +1,23 @@
 import type { JobRecord, WebhookDeliveryRecord } from "@corvo/engine";
 import { parseJobId } from "@corvo/protocol";
-import type { Group } from "../group.js";
+import type { Group, Shard } from "../group.js";
+import { isTraceparent } from "../tracing/context.js";
 import type { Message } from "../webhooks/deliverer.js";
 import { signedHeaders } from "./sign.js";
-import { commandOf, commandTag, outcomeOf, resultOf, tagsOf, traceStateTag } from "./task.js";
+import { commandOf, commandTag, isTraceState, outcomeOf, resultOf, tagsOf, traceStateTag } from "./task.js";
 
 /**
- * The callback of a task, in the form of codeQ. Undefined: the job is none, or was deleted. A number: the rate limit of its
+ * The callback of a task, in the form of codeQ. Undefined: the job is none, or its record is gone. A number: the rate limit of its
  * URL allows it after so many milliseconds. The body of each attempt is the same, its signature contains the time.
  */
 export async function taskCallback(
   group: Pick<Group, "replica" | "archive" | "options" | "nowMs" | "codeq" | "codeqMetrics">,
+  shard: Shard,
   event: WebhookDeliveryRecord,
 ): Promise<Message | number | undefined> {
-  const job = event.url === "" ? undefined : await endedJob(group, event.jobId);
+  const job = event.place
+    ? shard.replica.engine.readEnded(await shard.stores.archive.read(event.place))
+    : await endedJob(group, event.jobId);
   const result = job && tagsOf(job)[commandTag] !== undefined ? resultOf(job) : undefined;
   if (job === undefined || result === undefined) return undefined;
   const waitMs = group.codeq.buckets.webhook.waitMs(event.url, "task_result");
@@ -39,11 +43,12 @@ export async function taskCallback(
 
 /** The trace of the producer goes on. */
 function traceHeaders(job: JobRecord): Record<string, string> {
-  if (job.traceparent === "") return {};
+  if (!isTraceparent(job.traceparent)) return {};
   const state = tagsOf(job)[traceStateTag];
-  return { traceparent: job.traceparent, ...(typeof state === "string" && { tracestate: state }) };
+  return { traceparent: job.traceparent, ...(isTraceState(state) && { tracestate: state }) };
 }
 
+/** The latest end of a job. A restore into several shards gives records other places. */
 async function endedJob({ replica, archive }: Pick<Group, "replica" | "archive">, id: string) {
   const parsed = parseJobId(id);
   const seq = parsed && replica.engine.finishedSeq(parsed);

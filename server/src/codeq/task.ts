@@ -30,6 +30,11 @@ export const leaseExpired = "lease expired";
 
 const decoder = new TextDecoder();
 
+/** Only printable ASCII can be sent in a header (https://www.w3.org/TR/trace-context/#tracestate-header-field-values). */
+export function isTraceState(value: unknown): value is string {
+  return typeof value === "string" && /^[\t -~]+$/.test(value);
+}
+
 /** Queue of a command: without regard to case. */
 export function queueOf(command: string): string {
   return command.toLowerCase();

@@ -41,7 +41,7 @@ export function taskRoutes(group: Group): Route[] {
   return [
     hot(method.createTask, readCreate, async (request, call) => {
       if (request.payloadJson.length === 0 || request.command === "") throw wrong("invalid body");
-      const task = shown(call, await creator.create(call, newTask(request, request.payloadJson)));
+      const task = shown(call, await creator.create(call, newTask(call, request, request.payloadJson)));
       return asJson(call, taskJson, task) ?? written(fast.encodeCreateTaskResponse, { task });
     }),
     direct(method.createTasks, async ({ tasks }, call) => {
@@ -49,7 +49,9 @@ export function taskRoutes(group: Group): Route[] {
       // Each failure is the answer to its own item.
       const results = tasks.map(async (request): Promise<fast.CreatedTaskInit> => {
         try {
-          return { task: shown(call, await creator.create(call, newTask(request, request.payloadJson || "null"))) };
+          return {
+            task: shown(call, await creator.create(call, newTask(call, request, request.payloadJson || "null"))),
+          };
         } catch (cause) {
           return { error: messageOf(cause) };
         }
@@ -136,12 +138,13 @@ function shown(call: Call, job: JobBrief): ReturnType<typeof taskOf> {
   return taskOf(job, codeqCaller(call).tenant);
 }
 
-function newTask(request: TaskRequest, payload: string | Uint8Array): NewTask {
+function newTask(call: Call, request: TaskRequest, payload: string | Uint8Array): NewTask {
   const { command, priority, webhook, maxAttempts, idempotencyKey, runAt, delaySeconds } = request;
   const at = runAt === "" ? undefined : parseTime(runAt);
   if (runAt !== "" && at === undefined) throw wrong("invalid 'runAt' (use RFC3339)");
   if (delaySeconds < 0) throw wrong("invalid 'delaySeconds' (must be >= 0)");
-  return { command, payload, priority, webhook, maxAttempts, idempotencyKey, runAt: at, delaySeconds };
+  const traceState = call.header("tracestate") ?? "";
+  return { command, payload, priority, webhook, maxAttempts, idempotencyKey, runAt: at, delaySeconds, traceState };
 }
 
 function checkBatch(items: number): void {

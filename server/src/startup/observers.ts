@@ -61,14 +61,15 @@ export async function observe(group: Group): Promise<Observers> {
   };
 }
 
-function deliverWebhooks(group: Group, { replica }: Shard, client: WebhookSender): WebhookDeliverer {
+function deliverWebhooks(group: Group, shard: Shard, client: WebhookSender): WebhookDeliverer {
+  const { replica } = shard;
   const { events, log, nowMs } = group;
   const webhooks = new WebhookDeliverer({
     engine: replica.engine,
     serving: () => replica.serving,
     propose: (body) => replica.submitInternal(Verb.WEBHOOK_DELIVERED, body),
     post: (url, headers, body) => client.post(url, headers, body),
-    callback: (event) => taskCallback(group, event),
+    callback: (event) => taskCallback(group, shard, event),
     nowMs,
     random: Math.random,
     log,

@@ -23,7 +23,7 @@ import { textBytes } from "../worker/fetch.js";
 import { BriefReads } from "./brief-reads.js";
 import { contentDigest } from "./digest.js";
 import { checkInvariants, examine } from "./invariants.js";
-import { archivedQueue, archivedRecord, type JobRecord, liveRecord, traceparentOf } from "./records.js";
+import { archivedQueue, archivedRecord, endedRecord, type JobRecord, liveRecord, traceparentOf } from "./records.js";
 import { markOf } from "./watched.js";
 
 const administrative: ReadonlySet<number> = new Set([
@@ -240,6 +240,11 @@ export class Reads extends BriefReads {
    */
   readArchived(bytes: Uint8Array, place: ArchivePlace): JobRecord | undefined {
     return archivedRecord(this.state, this.tenant, bytes, place);
+  }
+
+  /** The same for a record that may be void. Only for the server itself: it reads jobs of all tenants. */
+  readEnded(bytes: Uint8Array): JobRecord | undefined {
+    return endedRecord(this.state, bytes);
   }
 
   /** True if this is the valid archive record of a job of the tenant. */

@@ -12,7 +12,7 @@ import { textOf } from "../state/command.js";
 import { findQueueByFullName, reaches } from "../state/resolve.js";
 import { chainNameFor, nameFor, writtenNameFor } from "../state/shown-names.js";
 import type { State } from "../state/state.js";
-import type { Tenant } from "../state/tenant.js";
+import { everyTenant, type Tenant } from "../state/tenant.js";
 import type { ArchivePlace } from "../tables/archive.js";
 import { JobState } from "../tables/job-table.js";
 import type { Queue } from "../tables/queues.js";
@@ -200,7 +200,18 @@ export function archivedRecord(
   place: ArchivePlace,
 ): JobRecord | undefined {
   const queue = archivedQueue(s, tenant, bytes, place);
-  if (queue === undefined) return undefined;
+  return queue && recordIn(s, tenant, queue, bytes);
+}
+
+/** A job as it has ended, also if it was retried or deleted since. Undefined: its queue was deleted. */
+export function endedRecord(s: State, bytes: Uint8Array): JobRecord | undefined {
+  const r = archived.read(bytes, 0, bytes.length);
+  const queue = findQueueByFullName(s, bytes, r.queueStart, r.queueEnd);
+  return queue && recordIn(s, everyTenant, queue, bytes);
+}
+
+/** The archive record that was read last. */
+function recordIn(s: State, tenant: Tenant, queue: Queue, bytes: Uint8Array): JobRecord {
   const r = archived;
   const shown = { s, tenant, home: queue.namespace };
   const record = recordOf(shown, r.seq, r.createdMs, r.state, bytes.slice(r.requestStart, r.requestEnd));

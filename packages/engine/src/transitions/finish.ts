@@ -56,7 +56,7 @@ export function finish(s: State, row: number, state: FinishedState, change: Docu
   if (jobs.revived(row)) s.marks.set(seq, MarkKind.moved, place.segment, place.offset);
   s.hash.mix(state, seq, s.logTimeMs);
   s.hash.mix(Hashed.archived, place.segment, place.offset);
-  if (jobs.hasCallback(row)) callBack(s, row, state, queue);
+  if (jobs.hasCallback(row)) callBack(s, row, state, queue, place);
   forget(s, row);
   return queue;
 }

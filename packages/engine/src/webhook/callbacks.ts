@@ -8,6 +8,7 @@ import { textOf } from "../state/command.js";
 import { findOwnEntity } from "../state/resolve.js";
 import type { State } from "../state/state.js";
 import { tenantOf } from "../state/tenant.js";
+import type { ArchivePlace } from "../tables/archive.js";
 import { EntityKind } from "../tables/entities.js";
 import { type FinishedState, jobStateNames } from "../tables/job-table.js";
 import type { Queue } from "../tables/queues.js";
@@ -23,7 +24,7 @@ const attemptsDefault = 5;
  * so that callbacks are delivered, counted and listed like events. If too many are pending, it is dropped and counted.
  * Call it before the row is freed.
  */
-export function callBack(s: State, row: number, state: FinishedState, queue: Queue): void {
+export function callBack(s: State, row: number, state: FinishedState, queue: Queue, place: ArchivePlace): void {
   const { jobs, arena, events } = s;
   const webhook = callbackWebhook(s, queue.namespace);
   if (!s.outbox.hasRoom(webhook, webhookPendingOfNamespaceMax)) return;
@@ -44,6 +45,7 @@ export function callBack(s: State, row: number, state: FinishedState, queue: Que
     data: nothing,
     reason: nothing,
     url: textOf(r.buf, r.callbackUrlStart, r.callbackUrlEnd),
+    place,
   });
 }
 

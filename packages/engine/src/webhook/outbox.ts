@@ -12,6 +12,7 @@ import { hasRoomForData } from "../state/memory-share.js";
 import { queuesOf } from "../state/namespace-quotas.js";
 import type { State } from "../state/state.js";
 import { ownerName } from "../state/tenant.js";
+import type { ArchivePlace } from "../tables/archive.js";
 import { EntityKind } from "../tables/entities.js";
 import { type EventExtra, type EventQueue, type EventWorker, eventTypes } from "../tables/events.js";
 
@@ -41,6 +42,9 @@ export const DeliveryNum = {
   jobSeq: 1,
   /** When it became a dead letter. */
   deadMs: 2,
+  /** For a callback: where the archive has this end of its job. */
+  segment: 3,
+  offset: 4,
 } as const;
 
 /** Types of deliveries that are not events of the stream. */
@@ -72,6 +76,7 @@ interface Waiting {
   reason: Uint8Array;
   /** Where it goes. Absent: to the URL of the webhook. */
   url?: string;
+  place?: ArchivePlace;
 }
 
 const nothing = new Uint8Array(0);
@@ -254,6 +259,10 @@ export class Outbox {
     const made = entities.add(EntityKind.webhookDelivery, entities.namespace(row), key, 0, key.length, w.buf, 0, w.pos);
     entities.setNum(made, DeliveryNum.webhook, entities.serial(row));
     if (event.jobSeq !== 0) entities.setNum(made, DeliveryNum.jobSeq, event.jobSeq);
+    if (event.place !== undefined) {
+      entities.setNum(made, DeliveryNum.segment, event.place.segment);
+      entities.setNum(made, DeliveryNum.offset, event.place.offset);
+    }
     entities.setNum(row, WebhookNum.pending, entities.num(row, WebhookNum.pending) + 1);
   }
 }

@@ -5,6 +5,7 @@ import { reachesOwner } from "../state/namespace-quotas.js";
 import { ownNameFor } from "../state/shown-names.js";
 import type { State } from "../state/state.js";
 import type { Tenant } from "../state/tenant.js";
+import type { ArchivePlace } from "../tables/archive.js";
 import { EntityKind } from "../tables/entities.js";
 import { webhookNamespace } from "../webhook-namespace.js";
 import { DeliveryNum, WebhookNum } from "./outbox.js";
@@ -38,6 +39,8 @@ export interface WebhookDeliveryRecord {
   webhook: number;
   /** Where it goes. Empty: to the URL of the webhook. */
   url: string;
+  /** For a callback: the record of this end of its job, until the archive drops that segment. */
+  place?: ArchivePlace | undefined;
   eventId: string;
   seq: number;
   index: number;
@@ -104,6 +107,7 @@ export function webhookDelivery(s: State, serial: number): WebhookDeliveryRecord
     serial,
     webhook: entities.num(row, DeliveryNum.webhook),
     url: textOf(t.buf, t.urlStart, t.urlEnd),
+    place: placeOf(s, row),
     eventId: decodeUtf8(entities.keyOf(row)),
     seq: t.seq,
     index: t.index,
@@ -122,6 +126,12 @@ export function webhookDelivery(s: State, serial: number): WebhookDeliveryRecord
     lastError: textOf(t.buf, t.lastErrorStart, t.lastErrorEnd),
     deadMs: entities.num(row, DeliveryNum.deadMs),
   };
+}
+
+function placeOf({ entities, archive }: State, row: number): ArchivePlace | undefined {
+  const segment = entities.num(row, DeliveryNum.segment);
+  const isKept = segment !== 0 && archive.segments.some(({ number }) => number === segment);
+  return isKept ? { segment, offset: entities.num(row, DeliveryNum.offset) } : undefined;
 }
 
 /** Deliveries of a webhook, oldest first, at most `max`. `dead` undefined: both kinds. */

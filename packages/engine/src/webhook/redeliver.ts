@@ -54,18 +54,18 @@ export function redeliverWebhook(s: State, c: Command): Refusal | undefined {
   return undefined;
 }
 
+const keptNumbers = [DeliveryNum.webhook, DeliveryNum.jobSeq, DeliveryNum.segment, DeliveryNum.offset];
+
 /** Creates a new entity, because the order of entities is the order of delivery. */
 function again(s: State, delivery: number): void {
   const { entities } = s;
   const key = entities.keyOf(delivery);
   const text = entities.textOf(delivery);
-  const webhook = entities.num(delivery, DeliveryNum.webhook);
-  const jobSeq = entities.num(delivery, DeliveryNum.jobSeq);
+  const values = keptNumbers.map((number) => entities.num(delivery, number));
   const namespace = entities.namespace(delivery);
   entities.remove(delivery);
   const made = entities.add(EntityKind.webhookDelivery, namespace, key, 0, key.length, text, 0, text.length);
-  entities.setNum(made, DeliveryNum.webhook, webhook);
-  if (jobSeq !== 0) entities.setNum(made, DeliveryNum.jobSeq, jobSeq);
+  for (const [i, value] of values.entries()) if (value !== 0) entities.setNum(made, keptNumbers[i], value);
 }
 
 export function WebhookNotFound(id: string): Refusal {
