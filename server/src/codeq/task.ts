@@ -1,4 +1,5 @@
 import { type JobBrief, type JobRecord, JobState } from "@corvo/engine";
+import { checkJson } from "@corvo/protocol";
 import { jsonExcess } from "@corvo/transport";
 import { taskIdOf } from "./ids.js";
 import { timeFormat, wholeSeconds } from "./times.js";
@@ -40,8 +41,13 @@ export function queueOf(command: string): string {
   return command.toLowerCase();
 }
 
+/** Callers of Corvo can write any JSON into tags and checkpoints, so the type of each member must be checked. */
+function membersOf(value: unknown): Record<string, unknown> {
+  return Object(value);
+}
+
 export function tagsOf({ tags }: Pick<JobRecord, "tags">): Record<string, unknown> {
-  return tags.length === 0 ? {} : (JSON.parse(decoder.decode(tags)) as Record<string, unknown>);
+  return tags.length === 0 ? {} : membersOf(JSON.parse(decoder.decode(tags)));
 }
 
 /** The command of a job, as its producer wrote it. */
@@ -55,29 +61,43 @@ export function attemptsOf(
   { attempt, maxRetries, failuresTotal }: Pick<JobRecord, "attempt" | "maxRetries" | "failuresTotal">,
   tags: Record<string, unknown>,
 ): { attempts: number; maxAttempts: number } {
-  const maxAttempts = Number(tags[maxAttemptsTag]);
+  const tag = tags[maxAttemptsTag];
+  const maxAttempts = typeof tag === "string" ? Number(tag) : Number.NaN;
   if (!(Number.isInteger(maxAttempts) && Math.ceil(maxAttempts / 2) === maxRetries))
     return { attempts: attempt, maxAttempts: maxRetries };
   // A replay starts the attempts again, but keeps the failures.
   return { attempts: attempt + Math.min(attempt, failuresTotal), maxAttempts };
 }
 
+/** What has another form is left out. */
 export function outcomeOf({ checkpoint }: Pick<JobRecord, "checkpoint">): Outcome {
-  if (checkpoint.length === 0 || jsonExcess(checkpoint) !== undefined) return {}; // any worker can write one
-  const { codeq } = Object(JSON.parse(decoder.decode(checkpoint))) as { codeq?: Outcome };
-  return codeq ?? {};
+  if (checkpoint.length === 0 || jsonExcess(checkpoint) !== undefined) return {};
+  const { result, error, artifacts } = membersOf(membersOf(JSON.parse(decoder.decode(checkpoint))).codeq);
+  return {
+    ...(typeof result === "string" && isJson(result) && { result }),
+    ...(typeof error === "string" && { error }),
+    ...(Array.isArray(artifacts) && { artifacts: artifacts.slice(0, artifactsMax).flatMap(artifactIn) }),
+  };
+}
+
+/** A result is inserted as it is into responses and signed callbacks. */
+function isJson(text: string): boolean {
+  const bytes = Buffer.from(text);
+  return checkJson(bytes, 0, bytes.length) === undefined;
+}
+
+function artifactIn(value: unknown): StoredArtifact[] {
+  const { name, url } = membersOf(value);
+  return typeof name === "string" && typeof url === "string" ? [{ name, url }] : [];
 }
 
 const artifactsMark = Buffer.from('"artifacts"');
 
-/** The artifacts of an ended job. Workers of Corvo can write any checkpoint, so what has another form is left out. */
+/** The artifacts of an ended job. */
 export function artifactsOf({ state, checkpoint }: Pick<JobRecord, "state" | "checkpoint">): StoredArtifact[] {
   const text = Buffer.from(checkpoint.buffer, checkpoint.byteOffset, checkpoint.length);
   if (!isEnded(state) || !text.includes(artifactsMark)) return [];
-  const { artifacts } = outcomeOf({ checkpoint });
-  return (Array.isArray(artifacts) ? artifacts.slice(0, artifactsMax) : [])
-    .filter((one) => typeof one?.name === "string" && typeof one.url === "string")
-    .map(({ name, url }) => ({ name, url }));
+  return outcomeOf({ checkpoint }).artifacts ?? [];
 }
 
 export function isEnded(state: number): boolean {

@@ -1,0 +1,56 @@
+import { createClient } from "@connectrpc/connect";
+import { createConnectTransport } from "@connectrpc/connect-node";
+import { TaskService } from "@corvo/gen/codeq/v1/task_pb.js";
+import { putStringOrBytes, Writer } from "@corvo/gen/corvo/fast/runtime.js";
+import { beforeAll, expect, onTestFinished, test } from "vitest";
+import { type CodeqClient, type CodeqServer, serveCodeq } from "./codeq-server.js";
+import { Receiver } from "./receiver.js";
+
+/** codeQ's API keeps data in tags and checkpoints, where callers of Corvo's API can write anything. */
+
+let server: CodeqServer;
+let worker: CodeqClient;
+beforeAll(async () => {
+  server = await serveCodeq();
+  worker = server.as("worker");
+});
+
+const notText = { length: "200", toString: 1 };
+
+test.each([{ error: notText }, { artifacts: [{ name: notText, url: "u" }, null] }, { artifacts: notText }])(
+  "a result has nothing of the checkpoint %j",
+  async (codeq) => {
+    await server.rest.add("odd", { checkpoint: { codeq } });
+    const tasks = createClient(TaskService, createConnectTransport({ baseUrl: server.url, httpVersion: "1.1" }));
+    const request = { id: await worker.take("odd"), status: "COMPLETED", resultJson: "{}" };
+    const { result } = await tasks.submitResult(request, { headers: { authorization: "Bearer worker" } });
+    expect(result).toMatchObject({ taskId: request.id, error: "", artifacts: [] });
+  },
+);
+
+test("a writer refuses an object that only has a length", () => {
+  expect(() => putStringOrBytes(new Writer(), 10, notText as never)).toThrow("must be a string or bytes");
+});
+
+test.each(['{},"taskId":"forged"', " "])("the stored result %j does not get into a signed callback", async (result) => {
+  const receiver = await new Receiver().start();
+  onTestFinished(() => receiver.stop());
+  const tags = { "codeq.command": "signed" };
+  await server.rest.add("signed", {
+    checkpoint: { codeq: { result } },
+    tags,
+    callback_url: receiver.url,
+    max_retries: 1,
+  });
+  const taskId = await worker.take("signed");
+  await worker.post(`tasks/${taskId}/nack`, {});
+  const [{ json }] = await receiver.until((received) => received.length > 0);
+  expect(json).toMatchObject({ taskId, status: "FAILED", result: null });
+});
+
+test("tags of other types do not fail a claim", async () => {
+  for (const name of ["max_attempts", "command", "trace_state"])
+    await server.rest.add("tagged", { tags: { [`codeq.${name}`]: notText } });
+  const { json } = await worker.post("tasks/claim/batch", { commands: ["tagged"], count: 3 });
+  expect(json.tasks).toHaveLength(3);
+});
