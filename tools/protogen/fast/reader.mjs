@@ -135,10 +135,14 @@ function printSwitch(context, fields) {
   if (both) f.print("      }");
 }
 
+// Lengths of two bytes are usual. The method that all readers share gets slower with each type that calls it.
 const len = [
   "let n = pos < end ? buf[pos] : 255;",
   "if (n < 128) pos++;",
-  "else {",
+  "else if (pos + 1 < end && buf[pos + 1] < 128) {",
+  "  n = (n & 127) | (buf[pos + 1] << 7);",
+  "  pos += 2;",
+  "} else {",
   "  this.pos = pos;",
   "  n = this.varint32();",
   "  pos = this.pos;",

@@ -88,7 +88,10 @@ export class TaskReader extends Reader {
           if ((tag & 7) !== 2) this.odd(tag, pos);
           let n = pos < end ? buf[pos] : 255;
           if (n < 128) pos++;
-          else {
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
             this.pos = pos;
             n = this.varint32();
             pos = this.pos;
@@ -103,7 +106,10 @@ export class TaskReader extends Reader {
           if ((tag & 7) !== 2) this.odd(tag, pos);
           let n = pos < end ? buf[pos] : 255;
           if (n < 128) pos++;
-          else {
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
             this.pos = pos;
             n = this.varint32();
             pos = this.pos;
@@ -118,7 +124,10 @@ export class TaskReader extends Reader {
           if ((tag & 7) !== 2) this.odd(tag, pos);
           let n = pos < end ? buf[pos] : 255;
           if (n < 128) pos++;
-          else {
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
             this.pos = pos;
             n = this.varint32();
             pos = this.pos;
@@ -148,7 +157,10 @@ export class TaskReader extends Reader {
           if ((tag & 7) !== 2) this.odd(tag, pos);
           let n = pos < end ? buf[pos] : 255;
           if (n < 128) pos++;
-          else {
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
             this.pos = pos;
             n = this.varint32();
             pos = this.pos;
@@ -178,7 +190,10 @@ export class TaskReader extends Reader {
           if ((tag & 7) !== 2) this.odd(tag, pos);
           let n = pos < end ? buf[pos] : 255;
           if (n < 128) pos++;
-          else {
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
             this.pos = pos;
             n = this.varint32();
             pos = this.pos;
@@ -193,7 +208,10 @@ export class TaskReader extends Reader {
           if ((tag & 7) !== 2) this.odd(tag, pos);
           let n = pos < end ? buf[pos] : 255;
           if (n < 128) pos++;
-          else {
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
             this.pos = pos;
             n = this.varint32();
             pos = this.pos;
@@ -208,7 +226,10 @@ export class TaskReader extends Reader {
           if ((tag & 7) !== 2) this.odd(tag, pos);
           let n = pos < end ? buf[pos] : 255;
           if (n < 128) pos++;
-          else {
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
             this.pos = pos;
             n = this.varint32();
             pos = this.pos;
@@ -238,7 +259,10 @@ export class TaskReader extends Reader {
           if ((tag & 7) !== 2) this.odd(tag, pos);
           let n = pos < end ? buf[pos] : 255;
           if (n < 128) pos++;
-          else {
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
             this.pos = pos;
             n = this.varint32();
             pos = this.pos;
@@ -253,7 +277,10 @@ export class TaskReader extends Reader {
           if ((tag & 7) !== 2) this.odd(tag, pos);
           let n = pos < end ? buf[pos] : 255;
           if (n < 128) pos++;
-          else {
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
             this.pos = pos;
             n = this.varint32();
             pos = this.pos;
@@ -269,7 +296,10 @@ export class TaskReader extends Reader {
           if ((tag & 7) !== 2) this.odd(tag, pos);
           let n = pos < end ? buf[pos] : 255;
           if (n < 128) pos++;
-          else {
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
             this.pos = pos;
             n = this.varint32();
             pos = this.pos;
@@ -386,7 +416,10 @@ export class ReadyReader extends Reader {
           if ((tag & 7) !== 2) this.odd(tag, pos);
           let n = pos < end ? buf[pos] : 255;
           if (n < 128) pos++;
-          else {
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
             this.pos = pos;
             n = this.varint32();
             pos = this.pos;
@@ -503,7 +536,10 @@ export class ResultReader extends Reader {
           if ((tag & 7) !== 2) this.odd(tag, pos);
           let n = pos < end ? buf[pos] : 255;
           if (n < 128) pos++;
-          else {
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
             this.pos = pos;
             n = this.varint32();
             pos = this.pos;
@@ -518,7 +554,10 @@ export class ResultReader extends Reader {
           if ((tag & 7) !== 2) this.odd(tag, pos);
           let n = pos < end ? buf[pos] : 255;
           if (n < 128) pos++;
-          else {
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
             this.pos = pos;
             n = this.varint32();
             pos = this.pos;
@@ -533,7 +572,10 @@ export class ResultReader extends Reader {
           if ((tag & 7) !== 2) this.odd(tag, pos);
           let n = pos < end ? buf[pos] : 255;
           if (n < 128) pos++;
-          else {
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
             this.pos = pos;
             n = this.varint32();
             pos = this.pos;
@@ -548,7 +590,10 @@ export class ResultReader extends Reader {
           if ((tag & 7) !== 2) this.odd(tag, pos);
           let n = pos < end ? buf[pos] : 255;
           if (n < 128) pos++;
-          else {
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
             this.pos = pos;
             n = this.varint32();
             pos = this.pos;
@@ -622,7 +667,10 @@ export class ResultBatchReader extends Reader {
           if ((tag & 7) !== 2) this.odd(tag, pos);
           let n = pos < end ? buf[pos] : 255;
           if (n < 128) pos++;
-          else {
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
             this.pos = pos;
             n = this.varint32();
             pos = this.pos;
@@ -700,7 +748,10 @@ export class TaskAssignmentReader extends Reader {
           if ((tag & 7) !== 2) this.odd(tag, pos);
           let n = pos < end ? buf[pos] : 255;
           if (n < 128) pos++;
-          else {
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
             this.pos = pos;
             n = this.varint32();
             pos = this.pos;
@@ -771,7 +822,10 @@ export class TaskBatchReader extends Reader {
           if ((tag & 7) !== 2) this.odd(tag, pos);
           let n = pos < end ? buf[pos] : 255;
           if (n < 128) pos++;
-          else {
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
             this.pos = pos;
             n = this.varint32();
             pos = this.pos;
@@ -847,7 +901,10 @@ export class ResultAckBatchReader extends Reader {
           if ((tag & 7) !== 2) this.odd(tag, pos);
           let n = pos < end ? buf[pos] : 255;
           if (n < 128) pos++;
-          else {
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
             this.pos = pos;
             n = this.varint32();
             pos = this.pos;
@@ -930,7 +987,10 @@ export class ResultAckReader extends Reader {
           if ((tag & 7) !== 2) this.odd(tag, pos);
           let n = pos < end ? buf[pos] : 255;
           if (n < 128) pos++;
-          else {
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
             this.pos = pos;
             n = this.varint32();
             pos = this.pos;
@@ -961,7 +1021,10 @@ export class ResultAckReader extends Reader {
           if ((tag & 7) !== 2) this.odd(tag, pos);
           let n = pos < end ? buf[pos] : 255;
           if (n < 128) pos++;
-          else {
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
             this.pos = pos;
             n = this.varint32();
             pos = this.pos;

@@ -405,7 +405,9 @@ function putLongText(w: Writer, tag: number, text: string): void {
 /** A string or bytes field. */
 export function putStringOrBytes(w: Writer, tag: number, value: string | Uint8Array): void {
   if (typeof value === "string") putText(w, tag, value);
-  else putBytes(w, tag, value);
+  else if (ArrayBuffer.isView(value)) putBytes(w, tag, value);
+  // With the `length` of another object, the message could include old bytes of the writer.
+  else throw new TypeError(`field ${tag >>> 3} must be a string or bytes`);
 }
 
 /** A repeated int32 or enum field, packed: `count` numbers of `values`. Writes nothing if there are none. */

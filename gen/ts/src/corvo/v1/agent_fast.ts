@@ -51,7 +51,10 @@ export class ReplayJobRequestReader extends Reader {
           if ((tag & 7) !== 2) this.odd(tag, pos);
           let n = pos < end ? buf[pos] : 255;
           if (n < 128) pos++;
-          else {
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
             this.pos = pos;
             n = this.varint32();
             pos = this.pos;
@@ -86,7 +89,10 @@ export class ReplayJobRequestReader extends Reader {
           if ((tag & 7) !== 2) this.odd(tag, pos);
           let n = pos < end ? buf[pos] : 255;
           if (n < 128) pos++;
-          else {
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
             this.pos = pos;
             n = this.varint32();
             pos = this.pos;
@@ -223,7 +229,10 @@ export class ApprovalPolicyReader extends Reader {
           if ((tag & 7) !== 2) this.odd(tag, pos);
           let n = pos < end ? buf[pos] : 255;
           if (n < 128) pos++;
-          else {
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
             this.pos = pos;
             n = this.varint32();
             pos = this.pos;
@@ -238,7 +247,10 @@ export class ApprovalPolicyReader extends Reader {
           if ((tag & 7) !== 2) this.odd(tag, pos);
           let n = pos < end ? buf[pos] : 255;
           if (n < 128) pos++;
-          else {
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
             this.pos = pos;
             n = this.varint32();
             pos = this.pos;
@@ -253,7 +265,10 @@ export class ApprovalPolicyReader extends Reader {
           if ((tag & 7) !== 2) this.odd(tag, pos);
           let n = pos < end ? buf[pos] : 255;
           if (n < 128) pos++;
-          else {
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
             this.pos = pos;
             n = this.varint32();
             pos = this.pos;
@@ -284,7 +299,10 @@ export class ApprovalPolicyReader extends Reader {
           if ((tag & 7) !== 2) this.odd(tag, pos);
           let n = pos < end ? buf[pos] : 255;
           if (n < 128) pos++;
-          else {
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
             this.pos = pos;
             n = this.varint32();
             pos = this.pos;
@@ -299,7 +317,10 @@ export class ApprovalPolicyReader extends Reader {
           if ((tag & 7) !== 2) this.odd(tag, pos);
           let n = pos < end ? buf[pos] : 255;
           if (n < 128) pos++;
-          else {
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
             this.pos = pos;
             n = this.varint32();
             pos = this.pos;
@@ -314,7 +335,10 @@ export class ApprovalPolicyReader extends Reader {
           if ((tag & 7) !== 2) this.odd(tag, pos);
           let n = pos < end ? buf[pos] : 255;
           if (n < 128) pos++;
-          else {
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
             this.pos = pos;
             n = this.varint32();
             pos = this.pos;
@@ -329,7 +353,10 @@ export class ApprovalPolicyReader extends Reader {
           if ((tag & 7) !== 2) this.odd(tag, pos);
           let n = pos < end ? buf[pos] : 255;
           if (n < 128) pos++;
-          else {
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
             this.pos = pos;
             n = this.varint32();
             pos = this.pos;
@@ -350,7 +377,10 @@ export class ApprovalPolicyReader extends Reader {
           if ((tag & 7) !== 2) this.odd(tag, pos);
           let n = pos < end ? buf[pos] : 255;
           if (n < 128) pos++;
-          else {
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
             this.pos = pos;
             n = this.varint32();
             pos = this.pos;
@@ -390,7 +420,10 @@ export class ApprovalPolicyReader extends Reader {
           if ((tag & 7) !== 2) this.odd(tag, pos);
           let n = pos < end ? buf[pos] : 255;
           if (n < 128) pos++;
-          else {
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
             this.pos = pos;
             n = this.varint32();
             pos = this.pos;
@@ -552,7 +585,10 @@ export class SetApprovalPolicyRequestReader extends Reader {
           if ((tag & 7) !== 2) this.odd(tag, pos);
           let n = pos < end ? buf[pos] : 255;
           if (n < 128) pos++;
-          else {
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
             this.pos = pos;
             n = this.varint32();
             pos = this.pos;
@@ -567,7 +603,10 @@ export class SetApprovalPolicyRequestReader extends Reader {
           if ((tag & 7) !== 2) this.odd(tag, pos);
           let n = pos < end ? buf[pos] : 255;
           if (n < 128) pos++;
-          else {
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
             this.pos = pos;
             n = this.varint32();
             pos = this.pos;
@@ -599,7 +638,10 @@ export class SetApprovalPolicyRequestReader extends Reader {
           if ((tag & 7) !== 2) this.odd(tag, pos);
           let n = pos < end ? buf[pos] : 255;
           if (n < 128) pos++;
-          else {
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
             this.pos = pos;
             n = this.varint32();
             pos = this.pos;
@@ -614,7 +656,10 @@ export class SetApprovalPolicyRequestReader extends Reader {
           if ((tag & 7) !== 2) this.odd(tag, pos);
           let n = pos < end ? buf[pos] : 255;
           if (n < 128) pos++;
-          else {
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
             this.pos = pos;
             n = this.varint32();
             pos = this.pos;
@@ -629,7 +674,10 @@ export class SetApprovalPolicyRequestReader extends Reader {
           if ((tag & 7) !== 2) this.odd(tag, pos);
           let n = pos < end ? buf[pos] : 255;
           if (n < 128) pos++;
-          else {
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
             this.pos = pos;
             n = this.varint32();
             pos = this.pos;
@@ -649,7 +697,10 @@ export class SetApprovalPolicyRequestReader extends Reader {
           if ((tag & 7) !== 2) this.odd(tag, pos);
           let n = pos < end ? buf[pos] : 255;
           if (n < 128) pos++;
-          else {
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
             this.pos = pos;
             n = this.varint32();
             pos = this.pos;
@@ -704,7 +755,10 @@ export class SetApprovalPolicyRequestReader extends Reader {
           if ((tag & 7) !== 2) this.odd(tag, pos);
           let n = pos < end ? buf[pos] : 255;
           if (n < 128) pos++;
-          else {
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
             this.pos = pos;
             n = this.varint32();
             pos = this.pos;
@@ -821,7 +875,10 @@ export class SetApprovalPolicyResponseReader extends Reader {
           if ((tag & 7) !== 2) this.odd(tag, pos);
           let n = pos < end ? buf[pos] : 255;
           if (n < 128) pos++;
-          else {
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
             this.pos = pos;
             n = this.varint32();
             pos = this.pos;
@@ -900,7 +957,10 @@ export class DeleteApprovalPolicyRequestReader extends Reader {
           if ((tag & 7) !== 2) this.odd(tag, pos);
           let n = pos < end ? buf[pos] : 255;
           if (n < 128) pos++;
-          else {
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
             this.pos = pos;
             n = this.varint32();
             pos = this.pos;
@@ -920,7 +980,10 @@ export class DeleteApprovalPolicyRequestReader extends Reader {
           if ((tag & 7) !== 2) this.odd(tag, pos);
           let n = pos < end ? buf[pos] : 255;
           if (n < 128) pos++;
-          else {
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
             this.pos = pos;
             n = this.varint32();
             pos = this.pos;

@@ -83,7 +83,10 @@ export class BudgetReader extends Reader {
           if ((tag & 7) !== 2) this.odd(tag, pos);
           let n = pos < end ? buf[pos] : 255;
           if (n < 128) pos++;
-          else {
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
             this.pos = pos;
             n = this.varint32();
             pos = this.pos;
@@ -98,7 +101,10 @@ export class BudgetReader extends Reader {
           if ((tag & 7) !== 2) this.odd(tag, pos);
           let n = pos < end ? buf[pos] : 255;
           if (n < 128) pos++;
-          else {
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
             this.pos = pos;
             n = this.varint32();
             pos = this.pos;
@@ -113,7 +119,10 @@ export class BudgetReader extends Reader {
           if ((tag & 7) !== 2) this.odd(tag, pos);
           let n = pos < end ? buf[pos] : 255;
           if (n < 128) pos++;
-          else {
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
             this.pos = pos;
             n = this.varint32();
             pos = this.pos;
@@ -148,7 +157,10 @@ export class BudgetReader extends Reader {
           if ((tag & 7) !== 2) this.odd(tag, pos);
           let n = pos < end ? buf[pos] : 255;
           if (n < 128) pos++;
-          else {
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
             this.pos = pos;
             n = this.varint32();
             pos = this.pos;
@@ -163,7 +175,10 @@ export class BudgetReader extends Reader {
           if ((tag & 7) !== 2) this.odd(tag, pos);
           let n = pos < end ? buf[pos] : 255;
           if (n < 128) pos++;
-          else {
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
             this.pos = pos;
             n = this.varint32();
             pos = this.pos;
@@ -209,7 +224,10 @@ export class BudgetReader extends Reader {
           if ((tag & 7) !== 2) this.odd(tag, pos);
           let n = pos < end ? buf[pos] : 255;
           if (n < 128) pos++;
-          else {
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
             this.pos = pos;
             n = this.varint32();
             pos = this.pos;
@@ -225,7 +243,10 @@ export class BudgetReader extends Reader {
           if ((tag & 7) !== 2) this.odd(tag, pos);
           let n = pos < end ? buf[pos] : 255;
           if (n < 128) pos++;
-          else {
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
             this.pos = pos;
             n = this.varint32();
             pos = this.pos;
@@ -359,7 +380,10 @@ export class SetBudgetRequestReader extends Reader {
           if ((tag & 7) !== 2) this.odd(tag, pos);
           let n = pos < end ? buf[pos] : 255;
           if (n < 128) pos++;
-          else {
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
             this.pos = pos;
             n = this.varint32();
             pos = this.pos;
@@ -374,7 +398,10 @@ export class SetBudgetRequestReader extends Reader {
           if ((tag & 7) !== 2) this.odd(tag, pos);
           let n = pos < end ? buf[pos] : 255;
           if (n < 128) pos++;
-          else {
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
             this.pos = pos;
             n = this.varint32();
             pos = this.pos;
@@ -409,7 +436,10 @@ export class SetBudgetRequestReader extends Reader {
           if ((tag & 7) !== 2) this.odd(tag, pos);
           let n = pos < end ? buf[pos] : 255;
           if (n < 128) pos++;
-          else {
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
             this.pos = pos;
             n = this.varint32();
             pos = this.pos;
@@ -429,7 +459,10 @@ export class SetBudgetRequestReader extends Reader {
           if ((tag & 7) !== 2) this.odd(tag, pos);
           let n = pos < end ? buf[pos] : 255;
           if (n < 128) pos++;
-          else {
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
             this.pos = pos;
             n = this.varint32();
             pos = this.pos;
@@ -444,7 +477,10 @@ export class SetBudgetRequestReader extends Reader {
           if ((tag & 7) !== 2) this.odd(tag, pos);
           let n = pos < end ? buf[pos] : 255;
           if (n < 128) pos++;
-          else {
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
             this.pos = pos;
             n = this.varint32();
             pos = this.pos;
@@ -549,7 +585,10 @@ export class SetBudgetResponseReader extends Reader {
           if ((tag & 7) !== 2) this.odd(tag, pos);
           let n = pos < end ? buf[pos] : 255;
           if (n < 128) pos++;
-          else {
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
             this.pos = pos;
             n = this.varint32();
             pos = this.pos;
@@ -636,7 +675,10 @@ export class DeleteBudgetRequestReader extends Reader {
           if ((tag & 7) !== 2) this.odd(tag, pos);
           let n = pos < end ? buf[pos] : 255;
           if (n < 128) pos++;
-          else {
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
             this.pos = pos;
             n = this.varint32();
             pos = this.pos;
@@ -651,7 +693,10 @@ export class DeleteBudgetRequestReader extends Reader {
           if ((tag & 7) !== 2) this.odd(tag, pos);
           let n = pos < end ? buf[pos] : 255;
           if (n < 128) pos++;
-          else {
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
             this.pos = pos;
             n = this.varint32();
             pos = this.pos;
@@ -671,7 +716,10 @@ export class DeleteBudgetRequestReader extends Reader {
           if ((tag & 7) !== 2) this.odd(tag, pos);
           let n = pos < end ? buf[pos] : 255;
           if (n < 128) pos++;
-          else {
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
             this.pos = pos;
             n = this.varint32();
             pos = this.pos;
@@ -686,7 +734,10 @@ export class DeleteBudgetRequestReader extends Reader {
           if ((tag & 7) !== 2) this.odd(tag, pos);
           let n = pos < end ? buf[pos] : 255;
           if (n < 128) pos++;
-          else {
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
             this.pos = pos;
             n = this.varint32();
             pos = this.pos;

@@ -109,7 +109,10 @@ export class JobDocumentReader extends Reader {
           if ((tag & 7) !== 2) this.odd(tag, pos);
           let n = pos < end ? buf[pos] : 255;
           if (n < 128) pos++;
-          else {
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
             this.pos = pos;
             n = this.varint32();
             pos = this.pos;
@@ -124,7 +127,10 @@ export class JobDocumentReader extends Reader {
           if ((tag & 7) !== 2) this.odd(tag, pos);
           let n = pos < end ? buf[pos] : 255;
           if (n < 128) pos++;
-          else {
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
             this.pos = pos;
             n = this.varint32();
             pos = this.pos;
@@ -139,7 +145,10 @@ export class JobDocumentReader extends Reader {
           if ((tag & 7) !== 2) this.odd(tag, pos);
           let n = pos < end ? buf[pos] : 255;
           if (n < 128) pos++;
-          else {
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
             this.pos = pos;
             n = this.varint32();
             pos = this.pos;
@@ -154,7 +163,10 @@ export class JobDocumentReader extends Reader {
           if ((tag & 7) !== 2) this.odd(tag, pos);
           let n = pos < end ? buf[pos] : 255;
           if (n < 128) pos++;
-          else {
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
             this.pos = pos;
             n = this.varint32();
             pos = this.pos;
@@ -169,7 +181,10 @@ export class JobDocumentReader extends Reader {
           if ((tag & 7) !== 2) this.odd(tag, pos);
           let n = pos < end ? buf[pos] : 255;
           if (n < 128) pos++;
-          else {
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
             this.pos = pos;
             n = this.varint32();
             pos = this.pos;
@@ -340,7 +355,10 @@ export class JobDocumentReader extends Reader {
           if ((tag & 7) !== 2) this.odd(tag, pos);
           let n = pos < end ? buf[pos] : 255;
           if (n < 128) pos++;
-          else {
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
             this.pos = pos;
             n = this.varint32();
             pos = this.pos;
@@ -415,7 +433,10 @@ export class JobDocumentReader extends Reader {
           if ((tag & 7) !== 2) this.odd(tag, pos);
           let n = pos < end ? buf[pos] : 255;
           if (n < 128) pos++;
-          else {
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
             this.pos = pos;
             n = this.varint32();
             pos = this.pos;
@@ -637,7 +658,10 @@ export class IterationRecordReader extends Reader {
           if ((tag & 7) !== 2) this.odd(tag, pos);
           let n = pos < end ? buf[pos] : 255;
           if (n < 128) pos++;
-          else {
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
             this.pos = pos;
             n = this.varint32();
             pos = this.pos;
@@ -652,7 +676,10 @@ export class IterationRecordReader extends Reader {
           if ((tag & 7) !== 2) this.odd(tag, pos);
           let n = pos < end ? buf[pos] : 255;
           if (n < 128) pos++;
-          else {
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
             this.pos = pos;
             n = this.varint32();
             pos = this.pos;
@@ -667,7 +694,10 @@ export class IterationRecordReader extends Reader {
           if ((tag & 7) !== 2) this.odd(tag, pos);
           let n = pos < end ? buf[pos] : 255;
           if (n < 128) pos++;
-          else {
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
             this.pos = pos;
             n = this.varint32();
             pos = this.pos;
@@ -682,7 +712,10 @@ export class IterationRecordReader extends Reader {
           if ((tag & 7) !== 2) this.odd(tag, pos);
           let n = pos < end ? buf[pos] : 255;
           if (n < 128) pos++;
-          else {
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
             this.pos = pos;
             n = this.varint32();
             pos = this.pos;
@@ -829,7 +862,10 @@ export class JobFailureReader extends Reader {
           if ((tag & 7) !== 2) this.odd(tag, pos);
           let n = pos < end ? buf[pos] : 255;
           if (n < 128) pos++;
-          else {
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
             this.pos = pos;
             n = this.varint32();
             pos = this.pos;
@@ -844,7 +880,10 @@ export class JobFailureReader extends Reader {
           if ((tag & 7) !== 2) this.odd(tag, pos);
           let n = pos < end ? buf[pos] : 255;
           if (n < 128) pos++;
-          else {
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
             this.pos = pos;
             n = this.varint32();
             pos = this.pos;
@@ -878,7 +917,10 @@ export class JobFailureReader extends Reader {
           if ((tag & 7) !== 2) this.odd(tag, pos);
           let n = pos < end ? buf[pos] : 255;
           if (n < 128) pos++;
-          else {
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
             this.pos = pos;
             n = this.varint32();
             pos = this.pos;
@@ -912,7 +954,10 @@ export class JobFailureReader extends Reader {
           if ((tag & 7) !== 2) this.odd(tag, pos);
           let n = pos < end ? buf[pos] : 255;
           if (n < 128) pos++;
-          else {
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
             this.pos = pos;
             n = this.varint32();
             pos = this.pos;
@@ -1128,7 +1173,10 @@ export class ArchivedJobReader extends Reader {
           if ((tag & 7) !== 2) this.odd(tag, pos);
           let n = pos < end ? buf[pos] : 255;
           if (n < 128) pos++;
-          else {
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
             this.pos = pos;
             n = this.varint32();
             pos = this.pos;
@@ -1143,7 +1191,10 @@ export class ArchivedJobReader extends Reader {
           if ((tag & 7) !== 2) this.odd(tag, pos);
           let n = pos < end ? buf[pos] : 255;
           if (n < 128) pos++;
-          else {
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
             this.pos = pos;
             n = this.varint32();
             pos = this.pos;
@@ -1158,7 +1209,10 @@ export class ArchivedJobReader extends Reader {
           if ((tag & 7) !== 2) this.odd(tag, pos);
           let n = pos < end ? buf[pos] : 255;
           if (n < 128) pos++;
-          else {
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
             this.pos = pos;
             n = this.varint32();
             pos = this.pos;
@@ -1264,7 +1318,10 @@ export class ArchivedJobReader extends Reader {
           if ((tag & 7) !== 2) this.odd(tag, pos);
           let n = pos < end ? buf[pos] : 255;
           if (n < 128) pos++;
-          else {
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
             this.pos = pos;
             n = this.varint32();
             pos = this.pos;
@@ -1279,7 +1336,10 @@ export class ArchivedJobReader extends Reader {
           if ((tag & 7) !== 2) this.odd(tag, pos);
           let n = pos < end ? buf[pos] : 255;
           if (n < 128) pos++;
-          else {
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
             this.pos = pos;
             n = this.varint32();
             pos = this.pos;
@@ -1337,7 +1397,10 @@ export class ArchivedJobReader extends Reader {
           if ((tag & 7) !== 2) this.odd(tag, pos);
           let n = pos < end ? buf[pos] : 255;
           if (n < 128) pos++;
-          else {
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
             this.pos = pos;
             n = this.varint32();
             pos = this.pos;
@@ -1368,7 +1431,10 @@ export class ArchivedJobReader extends Reader {
           if ((tag & 7) !== 2) this.odd(tag, pos);
           let n = pos < end ? buf[pos] : 255;
           if (n < 128) pos++;
-          else {
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
             this.pos = pos;
             n = this.varint32();
             pos = this.pos;

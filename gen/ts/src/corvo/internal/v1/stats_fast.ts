@@ -51,7 +51,10 @@ export class ErrorGroupTextReader extends Reader {
           if ((tag & 7) !== 2) this.odd(tag, pos);
           let n = pos < end ? buf[pos] : 255;
           if (n < 128) pos++;
-          else {
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
             this.pos = pos;
             n = this.varint32();
             pos = this.pos;
@@ -66,7 +69,10 @@ export class ErrorGroupTextReader extends Reader {
           if ((tag & 7) !== 2) this.odd(tag, pos);
           let n = pos < end ? buf[pos] : 255;
           if (n < 128) pos++;
-          else {
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
             this.pos = pos;
             n = this.varint32();
             pos = this.pos;
@@ -81,7 +87,10 @@ export class ErrorGroupTextReader extends Reader {
           if ((tag & 7) !== 2) this.odd(tag, pos);
           let n = pos < end ? buf[pos] : 255;
           if (n < 128) pos++;
-          else {
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
             this.pos = pos;
             n = this.varint32();
             pos = this.pos;
@@ -96,7 +105,10 @@ export class ErrorGroupTextReader extends Reader {
           if ((tag & 7) !== 2) this.odd(tag, pos);
           let n = pos < end ? buf[pos] : 255;
           if (n < 128) pos++;
-          else {
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
             this.pos = pos;
             n = this.varint32();
             pos = this.pos;
