@@ -54,3 +54,20 @@ test("tags of other types do not fail a claim", async () => {
   const { json } = await worker.post("tasks/claim/batch", { commands: ["tagged"], count: 3 });
   expect(json.tasks).toHaveLength(3);
 });
+
+test("a tag cannot name another command than that of its queue", async () => {
+  await server.rest.add("harmless", { tags: { "codeq.command": "PAYOUT" } });
+  expect((await worker.post("tasks/claim", { commands: ["harmless"] })).json.command).toBe("harmless");
+  const { text } = await server.rest.get("/metrics");
+  expect([text.includes("harmless"), text.includes("PAYOUT")]).toEqual([true, false]);
+});
+
+test("the callback of a tenant has the command as it was written", async () => {
+  const receiver = await new Receiver().start();
+  onTestFinished(() => receiver.stop());
+  await server.as("producer-of-acme").add("Bill", { webhook: receiver.url });
+  const own = server.as("worker-of-acme");
+  await own.post(`tasks/${await own.take("bill")}/result`, { status: "COMPLETED", result: {} });
+  const [{ json }] = await receiver.until((received) => received.length > 0);
+  expect(json.eventType).toBe("Bill");
+});

@@ -1,8 +1,9 @@
 import type { JobRecord, WebhookDeliveryRecord } from "@corvo/engine";
-import { parseJobId } from "@corvo/protocol";
+import { namespaceIn, parseJobId } from "@corvo/protocol";
 import type { Group, Shard } from "../group.js";
 import { isTraceparent } from "../tracing/context.js";
 import type { Message } from "../webhooks/deliverer.js";
+import { plainQueue } from "../webhooks/sign.js";
 import { signedHeaders } from "./sign.js";
 import { commandOf, commandTag, isTraceState, outcomeOf, resultOf, tagsOf, traceStateTag } from "./task.js";
 
@@ -23,7 +24,7 @@ export async function taskCallback(
   const waitMs = group.codeq.buckets.webhook.waitMs(event.url, "task_result");
   if (waitMs > 0) return waitMs;
   const { codeq } = group.options;
-  const command = commandOf(job);
+  const command = commandOf({ tags: job.tags, queue: plainQueue({ namespace: namespaceIn(job.queue) }, job.queue) });
   const json = result.resultJson || "null";
   const { taskId, status, error = "", completedAt } = result;
   const { artifacts = null } = outcomeOf(job);

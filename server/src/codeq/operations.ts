@@ -1,6 +1,6 @@
 import { create } from "@bufbuild/protobuf";
 import type { HandlerContext, ServiceImpl } from "@connectrpc/connect";
-import type { JobRecord, QueueRecord } from "@corvo/engine";
+import type { QueueRecord } from "@corvo/engine";
 import type { OperationService } from "@corvo/gen/codeq/v1/operation_pb.js";
 import { DeleteJobRequestSchema, RetryJobRequestSchema } from "@corvo/gen/corvo/v1/job_pb.js";
 import { type JobSummary, SearchJobsRequestSchema, type SearchJobsResponse } from "@corvo/gen/corvo/v1/search_pb.js";
@@ -76,10 +76,13 @@ export const operationService = (group: Group): ServiceImpl<typeof OperationServ
       const call = callOf(context);
       const { tenant } = codeqCaller(call);
       const found = await jobs.deadLetters(context, command, limit);
-      const records = await Promise.all(found.map(({ id }) => findJob(group, call, id)));
-      return {
-        tasks: records.filter((job): job is JobRecord => job !== undefined).map((job) => taskMessage(job, tenant)),
-      };
+      const tasks = [];
+      // One at a time: records also have checkpoints, which the size of the page does not count.
+      for (const { id } of found) {
+        const job = await findJob(group, call, id);
+        if (job !== undefined) tasks.push(taskMessage(job, tenant));
+      }
+      return { tasks };
     },
     async replayDeadLetters({ command, limit }, context) {
       const found = await jobs.deadLetters(context, command, limit);

@@ -50,10 +50,10 @@ export function tagsOf({ tags }: Pick<JobRecord, "tags">): Record<string, unknow
   return tags.length === 0 ? {} : membersOf(JSON.parse(decoder.decode(tags)));
 }
 
-/** The command of a job, as its producer wrote it. */
+/** The command of a job, as its producer wrote it. Any caller can write the tag, so it only says how the queue is spelled. */
 export function commandOf(record: Pick<JobRecord, "tags" | "queue">, tags = tagsOf(record)): string {
   const command = tags[commandTag];
-  return typeof command === "string" ? command : record.queue;
+  return typeof command === "string" && queueOf(command) === record.queue ? command : record.queue;
 }
 
 /** Each delivery counts, and for a task that counts like codeQ each NACK and each expired lease, too. */

@@ -28,7 +28,7 @@ export function bodyOf(hook: WebhookRecord, event: WebhookDeliveryRecord, nowMs:
 }
 
 /** Name of a queue within the namespace of the webhook. */
-export function plainQueue({ namespace }: WebhookRecord, queue: string): string {
+export function plainQueue({ namespace }: Pick<WebhookRecord, "namespace">, queue: string): string {
   const prefix = `${namespace}::`;
   return namespace !== "" && queue.startsWith(prefix) ? queue.slice(prefix.length) : queue;
 }
