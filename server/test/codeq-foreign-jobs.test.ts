@@ -2,7 +2,7 @@ import { createClient } from "@connectrpc/connect";
 import { createConnectTransport } from "@connectrpc/connect-node";
 import { TaskService } from "@corvo/gen/codeq/v1/task_pb.js";
 import { putStringOrBytes, Writer } from "@corvo/gen/corvo/fast/runtime.js";
-import { beforeAll, expect, onTestFinished, test } from "vitest";
+import { beforeAll, expect, onTestFinished, test, vi } from "vitest";
 import { type CodeqClient, type CodeqServer, serveCodeq } from "./codeq-server.js";
 import { Receiver } from "./receiver.js";
 
@@ -70,4 +70,35 @@ test("the callback of a tenant has the command as it was written", async () => {
   await own.post(`tasks/${await own.take("bill")}/result`, { status: "COMPLETED", result: {} });
   const [{ json }] = await receiver.until((received) => received.length > 0);
   expect(json.eventType).toBe("Bill");
+});
+
+test("objects in tags and checkpoints are not parsed", async () => {
+  const nested = { costly: { a: 1 } };
+  await server.rest.add("nested", { tags: nested, checkpoint: { codeq: { error: "kept", result: nested } } });
+  const parse = vi.spyOn(JSON, "parse");
+  onTestFinished(() => parse.mockRestore());
+  const { json } = await worker.post(`tasks/${await worker.take("nested")}/result`, {
+    status: "COMPLETED",
+    result: {},
+  });
+  expect(json.error).toBe("kept");
+  expect(parse.mock.calls.filter(([text]) => String(text).includes("costly"))).toEqual([]);
+});
+
+test("a create ends if the deleted jobs of its key form a cycle", async () => {
+  const { rest } = server;
+  const first = await rest.add("cycle", { idempotency_key: "k", unique_key: "u" });
+  const second = await rest.add("cycle", { idempotency_key: `k ${first}` });
+  await rest.post("enqueue", { queue: "cycle", idempotency_key: `k ${second}`, unique_key: "u" });
+  for (const id of [first, second]) await rest.delete(`jobs/${id}`);
+  const { status, json } = await server
+    .as("producer")
+    .post("tasks", { command: "cycle", payload: {}, idempotencyKey: "k" });
+  expect([status, json.error]).toEqual([400, expect.stringContaining("use another key")]);
+});
+
+test("a list of dead letters counts their errors", async () => {
+  const ending = { state: "dead", error: "x".repeat(60_000) };
+  for (let i = 0; i < 75; i++) await server.rest.add("long-errors", { ending });
+  expect((await server.as("admin").get("admin/dlq/long-errors")).json.tasks).toHaveLength(70);
 });

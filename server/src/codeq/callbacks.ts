@@ -5,7 +5,7 @@ import { isTraceparent } from "../tracing/context.js";
 import type { Message } from "../webhooks/deliverer.js";
 import { plainQueue } from "../webhooks/sign.js";
 import { signedHeaders } from "./sign.js";
-import { commandOf, commandTag, isTraceState, outcomeOf, resultOf, tagsOf, traceStateTag } from "./task.js";
+import { commandOf, commandTag, isTraceState, resultOf, tagsOf, traceStateTag } from "./task.js";
 
 /**
  * The callback of a task, in the form of codeQ. Undefined: the job is none, or its record is gone. A number: the rate limit of its
@@ -26,8 +26,7 @@ export async function taskCallback(
   const { codeq } = group.options;
   const command = commandOf({ tags: job.tags, queue: plainQueue({ namespace: namespaceIn(job.queue) }, job.queue) });
   const json = result.resultJson || "null";
-  const { taskId, status, error = "", completedAt } = result;
-  const { artifacts = null } = outcomeOf(job);
+  const { taskId, status, error = "", artifacts = null, completedAt } = result;
   const text = JSON.stringify({ taskId, eventType: command, status, result: 0, error, artifacts, completedAt });
   const body = Buffer.from(text.replace('"result":0', () => `"result":${json}`));
   return {

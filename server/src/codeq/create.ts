@@ -47,6 +47,8 @@ interface Item {
 }
 
 const keyBytesMax = 128;
+/** Deleted tasks of one key. Each costs a command, and callers of Corvo can arrange them in a cycle. */
+const deletedMax = 16;
 const response = new EnqueueResponseReader();
 const jobId = new JobIdReader();
 const batchResponse = new EnqueueBatchResponseReader();
@@ -59,7 +61,7 @@ export class TaskCreator {
   async create(call: Call, task: NewTask): Promise<JobBrief> {
     const key = keyOf(task.idempotencyKey);
     let suffix = "";
-    for (;;) {
+    for (let round = 0; round <= deletedMax; round++) {
       const added = await this.add(call, task, key === "" ? "" : key + suffix);
       const live = readsOf(this.group, call).briefOfLive(added);
       if (live !== undefined) return live;
@@ -70,6 +72,7 @@ export class TaskCreator {
       if (key === "" || suffix.endsWith(id)) throw refused("UNAVAILABLE", "the task was deleted at once");
       suffix = ` ${id}`;
     }
+    throw wrong(`more than ${deletedMax} tasks with this idempotency key were deleted within a day; use another key`);
   }
 
   /** The same for a caller that needs only the ID of the job. */

@@ -77,10 +77,15 @@ export const operationService = (group: Group): ServiceImpl<typeof OperationServ
       const { tenant } = codeqCaller(call);
       const found = await jobs.deadLetters(context, command, limit);
       const tasks = [];
-      // One at a time: records also have checkpoints, which the size of the page does not count.
+      let chars = 0;
+      // One at a time: the page of the search does not count checkpoints and errors.
       for (const { id } of found) {
         const job = await findJob(group, call, id);
-        if (job !== undefined) tasks.push(taskMessage(job, tenant));
+        if (job === undefined) continue;
+        const task = taskMessage(job, tenant);
+        tasks.push(task);
+        chars += task.payload.length + task.error.length + task.traceState.length + task.webhook.length;
+        if (chars >= pageCharsMax) break;
       }
       return { tasks };
     },
@@ -134,6 +139,9 @@ function cleanupOptions(json: string): CleanupOptions {
     includeActive: includeActive === true,
   };
 }
+
+/** A list of dead letters ends with the task that reaches this size. */
+const pageCharsMax = 4 * 1024 * 1024;
 
 const schemas = { [Verb.RETRY]: RetryJobRequestSchema, [Verb.DELETE]: DeleteJobRequestSchema };
 

@@ -1,7 +1,7 @@
 import { type JobBrief, type JobRecord, JobState } from "@corvo/engine";
 import { checkJson } from "@corvo/protocol";
-import { jsonExcess } from "@corvo/transport";
 import { taskIdOf } from "./ids.js";
+import { StoredJson } from "./stored-json.js";
 import { timeFormat, wholeSeconds } from "./times.js";
 
 /** Tag with the command as the producer wrote it, if its queue does not say it. Callbacks of such jobs are codeQ's. */
@@ -41,28 +41,27 @@ export function queueOf(command: string): string {
   return command.toLowerCase();
 }
 
-/** Callers of Corvo can write any JSON into tags and checkpoints, so the type of each member must be checked. */
-function membersOf(value: unknown): Record<string, unknown> {
-  return Object(value);
-}
+type Tags = Record<string, string | undefined>;
 
-export function tagsOf({ tags }: Pick<JobRecord, "tags">): Record<string, unknown> {
-  return tags.length === 0 ? {} : membersOf(JSON.parse(decoder.decode(tags)));
+/** Only those of codeQ. */
+export function tagsOf({ tags }: Pick<JobRecord, "tags">): Tags {
+  if (tags.length === 0) return {};
+  const [command, state, attempts] = new StoredJson(tags).members(commandTag, traceStateTag, maxAttemptsTag);
+  return { [commandTag]: command?.text, [traceStateTag]: state?.text, [maxAttemptsTag]: attempts?.text };
 }
 
 /** The command of a job, as its producer wrote it. Any caller can write the tag, so it only says how the queue is spelled. */
 export function commandOf(record: Pick<JobRecord, "tags" | "queue">, tags = tagsOf(record)): string {
   const command = tags[commandTag];
-  return typeof command === "string" && queueOf(command) === record.queue ? command : record.queue;
+  return command !== undefined && queueOf(command) === record.queue ? command : record.queue;
 }
 
 /** Each delivery counts, and for a task that counts like codeQ each NACK and each expired lease, too. */
 export function attemptsOf(
   { attempt, maxRetries, failuresTotal }: Pick<JobRecord, "attempt" | "maxRetries" | "failuresTotal">,
-  tags: Record<string, unknown>,
+  tags: Tags,
 ): { attempts: number; maxAttempts: number } {
-  const tag = tags[maxAttemptsTag];
-  const maxAttempts = typeof tag === "string" ? Number(tag) : Number.NaN;
+  const maxAttempts = Number(tags[maxAttemptsTag]);
   if (!(Number.isInteger(maxAttempts) && Math.ceil(maxAttempts / 2) === maxRetries))
     return { attempts: attempt, maxAttempts: maxRetries };
   // A replay starts the attempts again, but keeps the failures.
@@ -70,13 +69,16 @@ export function attemptsOf(
 }
 
 /** What has another form is left out. */
-export function outcomeOf({ checkpoint }: Pick<JobRecord, "checkpoint">): Outcome {
-  if (checkpoint.length === 0 || jsonExcess(checkpoint) !== undefined) return {};
-  const { result, error, artifacts } = membersOf(membersOf(JSON.parse(decoder.decode(checkpoint))).codeq);
+function outcomeOf({ checkpoint }: Pick<JobRecord, "checkpoint">): Outcome {
+  const [codeq] = new StoredJson(checkpoint).members("codeq");
+  if (codeq === undefined) return {};
+  const stored = codeq.members("result", "error", "artifacts");
+  const [result, error] = [stored[0]?.text, stored[1]?.text];
+  const artifacts = stored[2]?.items(artifactsMax).flatMap(artifactIn) ?? [];
   return {
-    ...(typeof result === "string" && isJson(result) && { result }),
-    ...(typeof error === "string" && { error }),
-    ...(Array.isArray(artifacts) && { artifacts: artifacts.slice(0, artifactsMax).flatMap(artifactIn) }),
+    ...(result !== undefined && isJson(result) && { result }),
+    ...(error !== undefined && { error }),
+    ...(artifacts.length > 0 && { artifacts }),
   };
 }
 
@@ -86,9 +88,9 @@ function isJson(text: string): boolean {
   return checkJson(bytes, 0, bytes.length) === undefined;
 }
 
-function artifactIn(value: unknown): StoredArtifact[] {
-  const { name, url } = membersOf(value);
-  return typeof name === "string" && typeof url === "string" ? [{ name, url }] : [];
+function artifactIn(item: StoredJson): StoredArtifact[] {
+  const [name, url] = item.members("name", "url").map((member) => member?.text);
+  return name !== undefined && url !== undefined ? [{ name, url }] : [];
 }
 
 const artifactsMark = Buffer.from('"artifacts"');
@@ -123,9 +125,10 @@ function placeOf(state: number): { status: string; lastKnownLocation: string } {
 }
 
 /** Why a job has failed. Empty: it has not. */
-export function errorOf(record: JobRecord): string {
-  if (record.state === JobState.completed) return outcomeOf(record).error ?? "";
-  if (record.state === JobState.cancelled) return outcomeOf(record).error ?? (record.releaseReason || "cancelled");
+export function errorOf(record: JobRecord, outcome?: Outcome): string {
+  if (record.state === JobState.completed) return (outcome ?? outcomeOf(record)).error ?? "";
+  if (record.state === JobState.cancelled)
+    return (outcome ?? outcomeOf(record)).error ?? (record.releaseReason || "cancelled");
   if (record.state !== JobState.dead) return "";
   const last = record.failures.at(-1)?.error ?? "";
   return last === leaseExpired ? "LEASE_EXPIRED" : last;
@@ -149,7 +152,7 @@ export function taskOf(record: JobBrief | JobRecord, tenant: string) {
     priority: turned(record.priority),
     webhook: record.callbackUrl,
     traceParent: record.traceparent,
-    traceState: typeof traceState === "string" ? traceState : "",
+    traceState: traceState ?? "",
     status,
     lastKnownLocation,
     workerId: record.state === JobState.active ? record.workerId : "",
@@ -172,14 +175,15 @@ export function taskMessage(record: JobRecord, tenant: string) {
 /** How a job has ended. Undefined: it has not. */
 export function resultOf(record: JobRecord) {
   if (!isEnded(record.state)) return undefined;
-  const { result, artifacts } = outcomeOf(record);
+  const outcome = outcomeOf(record);
+  const { result, artifacts } = outcome;
   const endedMs = record.completedMs || record.cancelledMs || record.failedMs;
   const ofWorker = record.state === JobState.completed ? decoder.decode(record.result) : undefined;
   return {
     taskId: taskIdOf(record.id),
     status: record.state === JobState.completed ? "COMPLETED" : "FAILED",
     resultJson: ofWorker ?? result,
-    error: errorOf(record),
+    error: errorOf(record, outcome),
     artifacts,
     completedAt: changedTime(endedMs),
   };
