@@ -38,15 +38,11 @@ export class TaskClaims {
 
   constructor(private readonly group: Group) {}
 
-  /** Leases tasks for the caller, and waits for the first one. Empty: none came in time. Can throw at once. */
-  claim(call: Call, wish: Wish): Promise<Claimed[]> {
+  /** Leases tasks for the caller, and waits for the first one. Empty: none came in time. */
+  async claim(call: Call, wish: Wish): Promise<Claimed[]> {
     const commands = allowedCommands(call, wish.commands);
     checkRoomForResponse(call.principal);
     if (commands !== undefined) return lease(this.group, call, wish, commands.map(queueOf), wish.waitMs);
-    return this.counted(call, wish);
-  }
-
-  private async counted(call: Call, wish: Wish): Promise<Claimed[]> {
     const { namespace } = codeqCaller(call);
     this.count(namespace, 1);
     try {
