@@ -8,7 +8,7 @@ import { signedHeaders } from "./sign.js";
 import { commandOf, commandTag, isTraceState, resultOf, tagsOf, traceStateTag } from "./task.js";
 
 /**
- * The callback of a task, in the form of codeQ. Undefined: the job is none, or its record is gone. A number: the rate limit of its
+ * The callback of a task, in the form of codeQ. Undefined: the job is not a task, or its record is gone. A number: the rate limit of its
  * URL allows it after so many milliseconds. The body of each attempt is the same, its signature contains the time.
  */
 export async function taskCallback(
