@@ -1,8 +1,9 @@
 import { beginMessage, endMessage, putInt32, putRange, putText, Writer } from "@corvo/gen/corvo/fast/runtime.js";
 import { CreateAckBatchReader, CreateAckReader } from "@corvo/gen/producerpb/producer_fast.js";
 import { ResultAckBatchReader, ResultAckReader, TaskBatchReader, TaskReader } from "@corvo/gen/workerpb/worker_fast.js";
-import { type Measured, Run, type StreamLoad, type UnaryLoad } from "./loads.js";
-import { envelope, type FrameStream, StreamPool } from "./stream-client.js";
+import { type Measured, Run, type UnaryLoad } from "./loads.js";
+import { envelope } from "./stream-client.js";
+import type { Api } from "./stream-pairs.js";
 import { requestHead, UnaryConnection } from "./unary-client.js";
 
 /** Like `unaryLoad` over REST, with codeQ's requests: create, claim, result. */
@@ -38,62 +39,44 @@ export async function codeqRestLoad(url: string, load: Omit<UnaryLoad, "protocol
 
 /** Numbers of fields in `producerpb` and `workerpb`. A general codec would cost the client more than the server. */
 const events = { hello: 1, createBatch: 3, ready: 2, resultBatch: 7 };
-const answers = { createAckBatch: 4, taskBatch: 8, resultAckBatch: 9 };
+const answers = { taskBatch: 8, resultAckBatch: 9 };
 const numberTag = (field: number): number => field << 3;
 const bytesTag = (field: number): number => (field << 3) | 2;
 
-type Shape = Pick<StreamLoad, "jobs" | "ms" | "streams" | "streamsPerConnection" | "queue" | "payload" | "enqueue">;
-
-/** Like the full cycle of `streamLoad`, on codeQ's two streams: a batch of tasks, a Ready, a batch of results. */
-export async function codeqStreamLoad(url: string, load: Shape): Promise<Measured> {
-  const poolOf = (path: string): StreamPool =>
-    new StreamPool(url, load.streamsPerConnection, { ":path": path, "content-type": "application/grpc" });
-  const producers = poolOf("/producerpb.ProducerStream/Stream");
-  const workers = poolOf("/workerpb.WorkerStream/Stream");
-  const run = new Run(load);
-  const work = () => cycles(producers.open(), workers.open(), run, load).catch((cause) => run.failed(String(cause)));
-  await Promise.all(Array.from({ length: load.streams }, work));
-  producers.close();
-  workers.close();
-  return run.end();
-}
-
-/**
- * A frame of Corvo adds, fetches and acknowledges at once, and its fetch gets jobs of earlier frames. So the three events of a
- * round are sent together, too, and its Ready is for the tasks of the round before.
- */
-async function cycles(producer: FrameStream, worker: FrameStream, run: Run, load: Shape): Promise<void> {
-  const hello = event(events.hello, () => putText(w, bytesTag(1), "any"));
-  await Promise.all([producer.exchange(hello), worker.exchange(hello)]);
-  const ready = event(events.ready, () => {
-    putText(w, bytesTag(1), load.queue);
-    putInt32(w, numberTag(3), load.enqueue);
-  });
-  let seq = 0;
-  const create = (): void => {
-    putInt32(w, numberTag(1), ++seq);
-    putText(w, bytesTag(2), load.queue);
-    putText(w, bytesTag(3), load.payload);
-  };
-  let held: Uint8Array | undefined;
-  let hasCreated = false;
-  for (let count = run.take(load.enqueue); count > 0 || hasCreated || held; count = run.take(load.enqueue)) {
-    const startMs = performance.now();
-    const sent = count > 0 ? [producer.exchange(batch(events.createBatch, count, create))] : [];
-    if (hasCreated) sent.push(worker.exchange(ready));
-    hasCreated = count > 0;
-    if (held !== undefined) sent.push(worker.exchange(resultsFor(held)));
-    held = undefined;
-    for (const answer of await Promise.all(sent)) {
-      const body = bodyOf(answer);
-      if (answer[0] === bytesTag(answers.taskBatch)) held = body;
-      else if (answer[0] === bytesTag(answers.createAckBatch)) confirmed(body, createAcks, createAck);
-      else if (answer[0] === bytesTag(answers.resultAckBatch))
-        run.done(confirmed(body, resultAcks, resultAck), (performance.now() - startMs) * 1000);
-      else throw new Error(`unexpected answer: ${Buffer.from(answer)}`);
-    }
-  }
-}
+/** codeQ's two streams: a batch of tasks, a Ready, a batch of results. */
+export const codeqStreams: Api = {
+  producerPath: "/producerpb.ProducerStream/Stream",
+  workerPath: "/workerpb.WorkerStream/Stream",
+  async begin(producer, worker, { queue, payload, count }) {
+    const hello = event(events.hello, () => putText(w, bytesTag(1), "any"));
+    await Promise.all([producer.exchange(hello), worker.exchange(hello)]);
+    const ready = event(events.ready, () => {
+      putText(w, bytesTag(1), queue);
+      putInt32(w, numberTag(3), count);
+    });
+    const create = batch(events.createBatch, count, (i) => {
+      putInt32(w, numberTag(1), i + 1);
+      putText(w, bytesTag(2), queue);
+      putText(w, bytesTag(3), payload);
+    });
+    let held: Uint8Array | undefined;
+    return {
+      add: async () => confirmed(bodyOf(await producer.exchange(create)), createAcks, createAck),
+      async work() {
+        const sent = [worker.exchange(ready)];
+        if (held !== undefined) sent.push(worker.exchange(resultsFor(held)));
+        let completed = 0;
+        for (const answer of await Promise.all(sent)) {
+          const body = bodyOf(answer);
+          if (answer[0] === bytesTag(answers.taskBatch)) held = body;
+          else if (answer[0] === bytesTag(answers.resultAckBatch)) completed = confirmed(body, resultAcks, resultAck);
+          else throw new Error(`unexpected answer: ${Buffer.from(answer)}`);
+        }
+        return completed;
+      },
+    };
+  },
+};
 
 const w = new Writer(64 * 1024);
 const createAcks = new CreateAckBatchReader();

@@ -1,14 +1,24 @@
-import { codeqRestLoad, codeqStreamLoad } from "./codeq-loads.js";
+import { codeqRestLoad, codeqStreams } from "./codeq-loads.js";
 import { costOf, halfMs } from "./compare-rates.js";
 import type { Measured } from "./loads.js";
 import type { ServerProcess } from "./server-process.js";
+import { corvoStreams, openPairs } from "./stream-pairs.js";
 import { type Group, payload, type TestBed } from "./test-bed.js";
 
 const bounds = { unit: "%", more: false, must: 15, aim: 5, once: true };
 
+/** What a task has with codeQ's default settings. */
+const taskSettings = {
+  priority: "9",
+  maxRetries: 5,
+  retryBackoff: "full_jitter",
+  retryBaseDelayMs: 10_000,
+  retryMaxDelayMs: 900_000,
+};
+
 /** V8 compiles what runs once for each batch only after many seconds, and again when the other API comes. */
 const warmMs = 16_000;
-const measuredMs = 24_000;
+const measuredMs = 48_000;
 
 /** How much slower codeQ's API is than Corvo's own, for the same load on the same server. */
 export function codeqGroup(bed: TestBed): Group<ServerProcess> {
@@ -26,13 +36,28 @@ export function codeqGroup(bed: TestBed): Group<ServerProcess> {
       () => codeqRestLoad(server.url, shape),
     );
   };
-  const streams = (server: ServerProcess) => {
-    const shape = { ...load, ms: halfMs(bed), streams: 16, streamsPerConnection: 4, enqueue: 64, fetch: 64 };
-    return compare(
-      shape.ms,
-      () => bed.stream(server, shape),
-      () => codeqStreamLoad(server.url, shape),
-    );
+  const streams = async (server: ServerProcess) => {
+    const shape = { payload, pairs: 16, streamsPerConnection: 4, count: 64 };
+    const own = await openPairs(server.url, corvoStreams(taskSettings), { ...shape, queue: "bench.j" });
+    const codeq = await openPairs(server.url, codeqStreams, { ...shape, queue: "bench.t" });
+    try {
+      const ms = halfMs(bed);
+      const same = await compare(
+        ms / 4,
+        () => own.run(ms / 4),
+        () => codeq.run(ms / 4),
+      );
+      const fastest = await costOf(
+        bed,
+        () => bed.stream(server, { ms }),
+        () => codeq.run(ms),
+      );
+      const note = `${same.note}; ${fastest.value} % against one frame for all three steps and jobs without settings`;
+      return { value: same.value, errors: same.errors + fastest.errors, note };
+    } finally {
+      own.close();
+      codeq.close();
+    }
   };
   return {
     flags: [],
