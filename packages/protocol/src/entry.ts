@@ -33,6 +33,8 @@ export const commandFlags = {
   allNamespaces: 8,
   /** It is left out if the commands before it were too much work for one entry. The leader then logs it again. */
   mayWait: 16,
+  /** In the response of FetchBatch, a job without a queue is like the one before it, except for ID, payload and fence. */
+  runs: 32,
 } as const;
 
 /** Names of the verbs in metrics, logs and tests, for example `enqueue` or `pause_queue`, by number of the verb. */

@@ -1,4 +1,4 @@
-import { createHash } from "node:crypto";
+import { hash } from "node:crypto";
 import { OperationService } from "@corvo/gen/codeq/v1/operation_pb.js";
 import { SubscriptionService } from "@corvo/gen/codeq/v1/subscription_pb.js";
 import { TaskService } from "@corvo/gen/codeq/v1/task_pb.js";
@@ -286,7 +286,7 @@ function isUndecided(cause: unknown): boolean {
 }
 
 function hashOf(token: string): string {
-  return createHash("sha256").update(token).digest("base64");
+  return hash("sha256", token, "base64");
 }
 
 function bearerOf(authorization: string | undefined): string {

@@ -1,6 +1,6 @@
 import { encodeFetchBatchRequest } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { ReleaseRequestSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
-import { commandRule, limits, Verb } from "@corvo/protocol";
+import { commandFlags, commandRule, limits, Verb } from "@corvo/protocol";
 import { type Call, checkRoomForResponse, refused } from "@corvo/transport";
 import type { Group } from "../group.js";
 import { fetchJobs } from "../native/fetch.js";
@@ -135,6 +135,7 @@ async function lease(
   const request = { queues, workerId, count, leaseDuration: Math.min(leaseDuration, 86_400) };
   const bytes = writtenToKeep(encodeFetchBatchRequest, request);
   const { command } = validated(group, call, commandRule(Verb.FETCH_BATCH), bytes);
+  command.flags |= commandFlags.runs;
   const query = { queues, leaseSeconds: leaseDuration, workerId, hostname: "" };
   // A claim for any command is short, but its fetch names up to 100 queues.
   const memory = group.codeqMemory.forClaim(call, waitMs > 0 ? memoryOfFetch(bytes.length, queues.length) : 0);

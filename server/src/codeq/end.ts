@@ -169,7 +169,12 @@ export class TaskHolder {
   }
 
   /** The same with the command. Each of its items must name the caller as the worker. `ids`: of their jobs. */
-  async acknowledge(call: Call, ids: readonly (JobId | undefined)[], request: Uint8Array): Promise<boolean[]> {
+  async acknowledge(
+    call: Call,
+    ids: readonly (JobId | undefined)[],
+    request: Uint8Array,
+    known?: "valid",
+  ): Promise<boolean[]> {
     const { group } = this;
     const { rights } = codeqCaller(call);
     // Without a name, the engine would accept the result for any worker.
@@ -177,7 +182,7 @@ export class TaskHolder {
     const reads = readsOf(group, call);
     const queues = ids.map((id) => id && reads.queueOfLive(id));
     if (!worksOn(rights, queues)) return [];
-    const answer = await executeBatch(group, call, Verb.ACK_BATCH, request);
+    const answer = await executeBatch(group, call, Verb.ACK_BATCH, request, known);
     if (answer === undefined) return [];
     const { outcomes } = batchResponse.read(answer);
     const nowMs = group.nowMs();

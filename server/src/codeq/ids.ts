@@ -1,4 +1,3 @@
-import type { Writer } from "@corvo/gen/corvo/fast/runtime.js";
 import { jobIdBytes, WordView } from "@corvo/protocol";
 
 /**
@@ -40,11 +39,16 @@ const [dash, version, variant, zeros, jobStart] = ["-", "-4", "-8", "0000", pref
   Buffer.from(text).readUIntBE(0, text.length),
 );
 
-/** Writes a field with the ID of a task. That of its job is in `source` at `start`. `tag`: of one byte. */
-export function putTaskId(w: Writer, tag: number, source: Uint8Array, start: number): void {
-  const at = beginField(w, tag, form.length);
+/** Sizes of fields with an ID, whose tag has one byte. */
+export const taskIdFieldBytes = 2 + form.length;
+export const jobIdFieldBytes = 2 + jobIdBytes;
+
+/** Writes a field with the ID of a task to `field`. That of its job is in `source` at `start`. */
+export function setTaskId(target: Uint8Array, field: number, tag: number, source: Uint8Array, start: number): void {
   const job = sources.of(source);
-  const task = targets.of(w.buf);
+  const task = targets.of(target);
+  const at = field + 2;
+  task.setUint16(field, (tag << 8) | form.length);
   // After three digits, the next line overwrites the fourth.
   task.setInt32(at, job.getInt32(start + 4));
   task.setInt32(at + 4, job.getInt32(start + 8));
@@ -61,17 +65,17 @@ export function putTaskId(w: Writer, tag: number, source: Uint8Array, start: num
 }
 
 /**
- * The other way round. False: the range does not have the form of a task's ID, and nothing is written. The digits are copied
+ * The other way round. False: the 36 bytes do not have the form of a task's ID, and nothing is written. The digits are copied
  * as they are: read the result with `JobIdReader`.
  */
-export function putJobIdOf(w: Writer, tag: number, source: Uint8Array, start: number, end: number): boolean {
-  if (end - start !== form.length) return false;
+export function setJobId(target: Uint8Array, field: number, tag: number, source: Uint8Array, start: number): boolean {
   const task = sources.of(source);
   if (task.getUint8(start + 8) !== dash || task.getUint8(start + 23) !== dash) return false;
   if (task.getUint16(start + 13) !== version || task.getUint16(start + 18) !== variant) return false;
   if (task.getInt32(start + 32) !== zeros) return false;
-  const at = beginField(w, tag, jobIdBytes);
-  const job = targets.of(w.buf);
+  const job = targets.of(target);
+  const at = field + 2;
+  job.setUint16(field, (tag << 8) | jobIdBytes);
   job.setInt32(at, jobStart);
   job.setInt32(at + 4, task.getInt32(start));
   job.setInt32(at + 8, task.getInt32(start + 4));
@@ -81,13 +85,4 @@ export function putJobIdOf(w: Writer, tag: number, source: Uint8Array, start: nu
   job.setInt32(at + 22, task.getInt32(start + 24));
   job.setInt32(at + 26, task.getInt32(start + 28));
   return true;
-}
-
-/** Returns the place for the value. */
-function beginField(w: Writer, tag: number, bytes: number): number {
-  w.ensure(2 + bytes);
-  w.buf[w.pos] = tag;
-  w.buf[w.pos + 1] = bytes;
-  w.pos += 2 + bytes;
-  return w.pos - bytes;
 }

@@ -28,13 +28,6 @@ function checked(buf: Uint8Array, start: number, end: number): Uint8Array {
   return buf;
 }
 
-/** True if the range has these bytes. */
-export function rangeHas(buf: Uint8Array, start: number, end: number, bytes: Uint8Array): boolean {
-  if (end - start !== bytes.length) return false;
-  for (let i = 0; i < bytes.length; i++) if (buf[start + i] !== bytes[i]) return false;
-  return true;
-}
-
 const repeatedCharsMax = 256;
 
 /** For a field that mostly has the text of the last time, like a command. Comparing is faster than decoding. */

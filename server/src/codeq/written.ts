@@ -30,10 +30,3 @@ export function writtenEvent<T>(field: { number: number }, encoder: Encoder<T>, 
     return writer.view();
   };
 }
-
-/** Appends fields that are written already. */
-export function putAll(w: Writer, fields: Uint8Array): void {
-  w.ensure(fields.length);
-  w.buf.set(fields, w.pos);
-  w.pos += fields.length;
-}

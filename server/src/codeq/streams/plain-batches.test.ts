@@ -3,7 +3,7 @@ import { encodeAckBatchRequest, encodeEnqueueBatchRequest } from "@corvo/gen/cor
 import { EnqueueBatchResponseSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { CreateAckBatchSchema, type CreateTaskBatch, ProducerEventSchema } from "@corvo/gen/producerpb/producer_pb.js";
 import { ResultAckBatchSchema, type ResultBatch, WorkerEventSchema } from "@corvo/gen/workerpb/worker_pb.js";
-import { formatJobId, parseJobId } from "@corvo/protocol";
+import { type ClientVerb, commandRule, formatJobId, parseJobId, type ValidRequest, Verb } from "@corvo/protocol";
 import { expect, test } from "vitest";
 import { decode, encode } from "../../rpc/messages.js";
 import { isCommand, requestOf } from "../create.js";
@@ -28,7 +28,7 @@ const hex = (bytes: Uint8Array): string => Buffer.from(bytes).toString("hex");
 
 /** Events, each also with a changed byte, cut, and twice. */
 function* events<Type extends DescMessage>(type: Type, make: () => MessageInitShape<Type>): Generator<Uint8Array> {
-  for (let i = 0; i < 2000; i++) {
+  for (let i = 0; i < 2500; i++) {
     const bytes = encode(type, make());
     yield Buffer.concat([Buffer.of(0), bytes]).subarray(1);
     for (const byte of [0, 0xff, below(256), below(256)]) yield bytes.with(below(bytes.length), byte);
@@ -37,11 +37,17 @@ function* events<Type extends DescMessage>(type: Type, make: () => MessageInitSh
   }
 }
 
+/** Nothing else checks these commands. */
+function expectValid(verb: ClientVerb, request: Uint8Array): void {
+  const valid = commandRule(verb).validate(request, { payloadBytesMax: 180, rest: false });
+  expect((valid as ValidRequest).body, hex(request)).toBe(request);
+}
+
 function anyTask() {
   return {
     seq: rarely(BigInt(below(300)), 0n, 2n ** 53n - 1n, 2n ** 53n + 1n, 2n ** 64n - 1n),
-    command: rarely(oneOf("a", "a", "Mail", "é"), "", " a", "a\n", "\ufeffa", "c".repeat(256), "c".repeat(257)),
-    payload: Buffer.from(oneOf("", "{}", " ", "x", `"${"p".repeat(below(200))}"`)),
+    command: rarely(oneOf("a", "a", "Mail", "é"), "", " a", "a\n", "\ufeffa", "c".repeat(256), "n::", "c".repeat(257)),
+    payload: Buffer.from(rarely(oneOf("", "{}", `"${"p".repeat(below(200))}"`), " ", "x")),
     priority: oneOf(0, 0, 9, 12, -1),
     maxAttempts: oneOf(0, 0, 3, -1, 2 ** 31 - 1),
     ...rarely<object>(
@@ -62,7 +68,7 @@ test.each([codeqDefaults, countsTwice])("plain tasks give the command of the gen
   let read = 0;
   const make = () => ({ event: { case: "createBatch" as const, value: { tasks: some(anyTask) } } });
   for (const bytes of events(ProducerEventSchema, make)) {
-    const plain = readPlainTasks(bytes, settings);
+    const plain = readPlainTasks(bytes, { codeq: settings, payloadBytesMax: 180 });
     if (plain === undefined) continue;
     read++;
     const event = decode(ProducerEventSchema, bytes);
@@ -74,6 +80,7 @@ test.each([codeqDefaults, countsTwice])("plain tasks give the command of the gen
     });
     expect(tasks.every(({ command, delaySeconds }) => isCommand(command) && delaySeconds === 0)).toBe(true);
     expect(hex(plain.request), hex(bytes)).toBe(hex(written(encodeEnqueueBatchRequest, { jobs })));
+    expectValid(Verb.ENQUEUE_BATCH, plain.request);
     const commands = plain.kinds.flatMap(({ command, count }) => Array(count).fill(command));
     expect(commands).toEqual(tasks.map(({ command }) => command));
 
@@ -91,7 +98,7 @@ function anyResult() {
   return {
     taskId: rarely(id, "", jobId, id.toUpperCase(), `${id}0`, id.replace("-4", "-5"), id.replace(/0$/, "1")),
     status: rarely("COMPLETED", "FAILED", "", "completed"),
-    resultJson: Buffer.from(rarely(oneOf("", "{}", "{", `{"a":"${"r".repeat(below(200))}"}`), "[]", " {}")),
+    resultJson: Buffer.from(rarely(oneOf("", "{}", `{"a":"${"r".repeat(below(200))}"}`), "[]", " {}", "{")),
     error: rarely("", "e"),
   };
 }
@@ -100,13 +107,14 @@ test("plain results give the command of the general way", () => {
   let read = 0;
   const make = () => ({ event: { case: "resultBatch" as const, value: { results: some(anyResult) } } });
   for (const bytes of events(WorkerEventSchema, make)) {
-    const workerId = oneOf("w", "é".repeat(100));
+    const workerId = rarely(oneOf("w", "é".repeat(100)), "é".repeat(1000), "\ud800");
     const plain = readPlainResults(bytes, workerId);
     if (plain === undefined) continue;
     read++;
     const { results } = decode(WorkerEventSchema, bytes).event.value as ResultBatch;
     for (const { status, error, resultJson } of results)
       expect([status, error, resultJson[0] ?? 0x7b]).toEqual(["COMPLETED", "", 0x7b]);
+    expectValid(Verb.ACK_BATCH, plain.request);
     expect(plain.ids).toEqual(results.map(({ taskId }) => parseJobId(jobIdOf(taskId))));
     const acks = results.map(({ taskId }) => ({ taskId, ok: true }));
     expect(hex(written(encodeAccepted, plain))).toBe(hex(encode(ResultAckBatchSchema, { acks })));

@@ -1,12 +1,4 @@
-import {
-  beginMessage,
-  endMessage,
-  putBool,
-  putRange,
-  putText,
-  putUint64,
-  Writer,
-} from "@corvo/gen/corvo/fast/runtime.js";
+import { putUint64, Writer } from "@corvo/gen/corvo/fast/runtime.js";
 import {
   AckBatchItemTag,
   AckBatchRequestTag,
@@ -25,17 +17,19 @@ import {
 import { ProducerEventSchema } from "@corvo/gen/producerpb/producer_pb.js";
 import { ResultAckBatchTag, ResultAckTag, ResultBatchReader, ResultReader } from "@corvo/gen/workerpb/worker_fast.js";
 import { WorkerEventSchema } from "@corvo/gen/workerpb/worker_pb.js";
-import { JobIdReader, jobIdBytes, rangeIs, shortCopy } from "@corvo/protocol";
+import { checkJson, commandRule, isRefusal, JobIdReader, limits, rangeIs, shortCopy, Verb } from "@corvo/protocol";
 import { isCommand, requestOf } from "../create.js";
-import { type JobId, putJobIdOf, putTaskId } from "../ids.js";
+import { type JobId, jobIdFieldBytes, setJobId, setTaskId, taskIdFieldBytes } from "../ids.js";
 import { repeatedText } from "../read-fields.js";
 import type { CodeqSettings } from "../settings.js";
-import { putAll, written } from "../written.js";
+import { written } from "../written.js";
+import { type ItemForm, putItem } from "./items.js";
 import { batchMax, readField } from "./read-batches.js";
 
 /**
  * Translates the most frequent batches into commands, and the responses back, without objects for their items. The command is
- * the one that the general way makes, and it is validated like any other. Undefined: the event takes the general way.
+ * the one that the general way makes, and it is valid: what its items have in common is checked once, their JSON one by one.
+ * Undefined: the event takes the general way.
  */
 
 /** A batch whose command is refused takes the general way afterwards. This limits the work that is done twice. */
@@ -49,6 +43,13 @@ const results = new ResultBatchReader();
 const result = new ResultReader();
 const jobId = new JobIdReader();
 const commandText = repeatedText();
+const [noPayload, noResult] = ["null", "{}"].map((text) => new TextEncoder().encode(text));
+
+interface Options {
+  codeq: CodeqSettings;
+  /** 0: no limit. */
+  payloadBytesMax: number;
+}
 
 /** Tasks without a webhook, an idempotency key, a time or a trace context. */
 export interface PlainTasks {
@@ -64,12 +65,12 @@ interface Kind {
   priority: number;
   maxAttempts: number;
   count: number;
-  /** The fields of their jobs before and after the payload. */
-  before: Uint8Array;
-  after: Uint8Array;
+  /** The field before the payload. */
+  queue: Uint8Array;
+  form: ItemForm;
 }
 
-export function readPlainTasks(bytes: Uint8Array, settings: CodeqSettings): PlainTasks | undefined {
+export function readPlainTasks(bytes: Uint8Array, options: Options): PlainTasks | undefined {
   if (bytes.length > plainBytesMax) return undefined;
   return readField(bytes, ProducerEventSchema.field.createBatch, (body) => {
     const { tasksCount, tasksStart, tasksEnd, hasUnknown } = tasks.read(body);
@@ -83,21 +84,27 @@ export function readPlainTasks(bytes: Uint8Array, settings: CodeqSettings): Plai
       if (!isPlainTask(r)) return undefined;
       const command = commandText(body, r.commandStart, r.commandEnd);
       if (kind?.command !== command || kind.priority !== r.priority || kind.maxAttempts !== r.maxAttempts) {
-        if (!isCommand(command) || command !== command.trim()) return undefined;
-        kinds.push((kind = kindOf(command, r, settings)));
+        kind = kindOf(command, r, options.codeq);
+        if (kind === undefined) return undefined;
+        kinds.push(kind);
       }
       kind.count++;
       seqs.push(r.seq);
-      const guess = kind.before.length + r.payloadEnd - r.payloadStart + kind.after.length + 2;
-      const at = beginMessage(w, EnqueueBatchRequestTag.jobs, guess);
-      putAll(w, kind.before);
-      if (r.payloadEnd === r.payloadStart) putText(w, EnqueueRequestTag.payloadJson, "null");
-      else putRange(w, EnqueueRequestTag.payloadJson, body, r.payloadStart, r.payloadEnd);
-      putAll(w, kind.after);
-      endMessage(w, at);
+      const head =
+        r.payloadEnd === r.payloadStart
+          ? putJson(kind.form, noPayload, 0, noPayload.length, options.payloadBytesMax)
+          : putJson(kind.form, body, r.payloadStart, r.payloadEnd, options.payloadBytesMax);
+      if (head === -1) return undefined;
+      w.buf.set(kind.queue, head);
     }
     return { request: shortCopy(w.view()), seqs, kinds };
   });
+}
+
+/** `putItem` for JSON. -1: it is not valid, or too long. `bytesMax`: 0 for no limit. */
+function putJson(form: ItemForm, source: Uint8Array, start: number, end: number, bytesMax: number): number {
+  if ((bytesMax > 0 && end - start > bytesMax) || checkJson(source, start, end) !== undefined) return -1;
+  return putItem(w, form, source, start, end);
 }
 
 function isPlainTask(r: CreateTaskReader): boolean {
@@ -105,23 +112,45 @@ function isPlainTask(r: CreateTaskReader): boolean {
   return r.webhookEnd + r.idempotencyKeyEnd + r.traceParentEnd + r.traceStateEnd === 0;
 }
 
-function kindOf(command: string, { priority, maxAttempts }: CreateTaskReader, settings: CodeqSettings): Kind {
+function kindOf(
+  command: string,
+  { priority, maxAttempts }: CreateTaskReader,
+  settings: CodeqSettings,
+): Kind | undefined {
+  if (!isCommand(command) || command !== command.trim()) return undefined;
   const one = { command, priority, maxAttempts, payload: "", webhook: "", idempotencyKey: "", delaySeconds: 0 };
   const job = requestOf(one, "", settings, 0);
-  const before = written(encodeEnqueueRequest, { queue: job.queue });
-  const after = written(encodeEnqueueRequest, job).subarray(before.length);
-  return { command, priority, maxAttempts, count: 0, before, after };
+  const fields = written(encodeEnqueueRequest, job);
+  const valid = commandRule(Verb.ENQUEUE).validate(fields, { payloadBytesMax: 0, rest: false });
+  if (isRefusal(valid) || valid.body !== fields) return undefined;
+  const queue = written(encodeEnqueueRequest, { queue: job.queue });
+  const form = {
+    tag: EnqueueBatchRequestTag.jobs,
+    headBytes: queue.length,
+    valueTag: EnqueueRequestTag.payloadJson,
+    tail: fields.subarray(queue.length),
+  };
+  return { command, priority, maxAttempts, count: 0, queue, form };
 }
+
+/** An acknowledgement is shorter, so its length takes one byte. */
+const ackBytesMax = 64;
 
 /** Writes the CreateAckBatch for tasks that were all added. `answer`: an EnqueueBatchResponse. */
 export function encodeAdded(out: Writer, { seqs, answer }: { seqs: readonly number[]; answer: Uint8Array }): void {
   const { jobIdsStart } = added.read(answer);
+  out.ensure(seqs.length * ackBytesMax);
+  const { buf } = out;
   for (let i = 0; i < seqs.length; i++) {
-    const at = beginMessage(out, CreateAckBatchTag.acks);
+    const start = (out.pos += 2);
     if (seqs[i] !== 0) putUint64(out, CreateAckTag.seq, seqs[i]);
-    putBool(out, CreateAckTag.ok, true);
-    putTaskId(out, CreateAckTag.taskId, answer, jobIdsStart[i]);
-    endMessage(out, at);
+    const ok = out.pos;
+    out.pos = ok + 2 + taskIdFieldBytes;
+    buf[start - 2] = CreateAckBatchTag.acks;
+    buf[start - 1] = out.pos - start;
+    buf[ok] = CreateAckTag.ok;
+    buf[ok + 1] = 1;
+    setTaskId(buf, ok + 2, CreateAckTag.taskId, answer, jobIdsStart[i]);
   }
 }
 
@@ -141,32 +170,49 @@ export function readPlainResults(bytes: Uint8Array, workerId: string): PlainResu
     if (hasUnknown || resultsCount === 0 || resultsCount > batchMax) return undefined;
     const ids: JobId[] = [];
     const idStarts: number[] = [];
-    const worker = written(encodeAckBatchItem, { workerId });
+    if (Buffer.byteLength(workerId) > limits.workerIdBytesMax) return undefined;
+    const tail = written(encodeAckBatchItem, { workerId });
+    const form = {
+      tag: AckBatchRequestTag.items,
+      headBytes: jobIdFieldBytes,
+      valueTag: AckBatchItemTag.resultJson,
+      tail,
+    };
     w.reset();
-    for (let i = 0, guess = 0; i < resultsCount; i++) {
+    for (let i = 0; i < resultsCount; i++) {
       const r = result.read(body, resultsStart[i], resultsEnd[i]);
-      if (r.hasUnknown || r.errorEnd !== 0 || !rangeIs(body, r.statusStart, r.statusEnd, "COMPLETED")) return undefined;
-      const at = beginMessage(w, AckBatchRequestTag.items, guess);
-      if (!putJobIdOf(w, AckBatchItemTag.jobId, body, r.taskIdStart, r.taskIdEnd)) return undefined;
-      if (!jobId.read(w.buf, w.pos - jobIdBytes, w.pos)) return undefined;
+      if (!isPlainResult(r)) return undefined;
+      const head =
+        r.resultJsonEnd === r.resultJsonStart
+          ? putItem(w, form, noResult, 0, noResult.length)
+          : putJson(form, body, r.resultJsonStart, r.resultJsonEnd, limits.resultBytesMax);
+      if (head === -1 || !setJobId(w.buf, head, AckBatchItemTag.jobId, body, r.taskIdStart)) return undefined;
+      if (!jobId.read(w.buf, head + 2, head + jobIdFieldBytes)) return undefined;
       ids.push({ createdMs: jobId.createdMs, seq40: jobId.seq40 });
-      if (r.resultJsonEnd === r.resultJsonStart) putText(w, AckBatchItemTag.resultJson, "{}");
-      else if (body[r.resultJsonStart] !== "{".charCodeAt(0)) return undefined;
-      else putRange(w, AckBatchItemTag.resultJson, body, r.resultJsonStart, r.resultJsonEnd);
-      putAll(w, worker);
-      guess = endMessage(w, at);
-      idStarts.push(w.pos - guess + 2); // behind tag and length of the first field
+      idStarts.push(head + 2);
     }
     return { request: shortCopy(w.view()), ids, idStarts };
   });
 }
 
+function isPlainResult(r: ResultReader): boolean {
+  if (r.hasUnknown || r.errorEnd !== 0 || r.taskIdEnd - r.taskIdStart !== taskIdFieldBytes - 2) return false;
+  if (r.resultJsonEnd > r.resultJsonStart && r.buf[r.resultJsonStart] !== noResult[0]) return false;
+  return rangeIs(r.buf, r.statusStart, r.statusEnd, "COMPLETED");
+}
+
 /** Writes the ResultAckBatch for results that were all accepted. */
 export function encodeAccepted(out: Writer, { request, idStarts }: PlainResults): void {
+  out.ensure(idStarts.length * ackBytesMax);
+  const { buf } = out;
+  let { pos } = out;
   for (let i = 0; i < idStarts.length; i++) {
-    const at = beginMessage(out, ResultAckBatchTag.acks);
-    putTaskId(out, ResultAckTag.taskId, request, idStarts[i]);
-    putBool(out, ResultAckTag.ok, true);
-    endMessage(out, at);
+    buf[pos++] = ResultAckBatchTag.acks;
+    buf[pos++] = taskIdFieldBytes + 2;
+    setTaskId(buf, pos, ResultAckTag.taskId, request, idStarts[i]);
+    pos += taskIdFieldBytes;
+    buf[pos++] = ResultAckTag.ok;
+    buf[pos++] = 1;
   }
+  out.pos = pos;
 }

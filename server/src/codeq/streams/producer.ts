@@ -52,7 +52,7 @@ class ProducerSession extends Session<typeof ProducerEventSchema, typeof ServerE
   protected readFast = readTaskBatch;
 
   protected readPlain(bytes: Uint8Array): Work<typeof ServerEventSchema> | undefined {
-    const plain = readPlainTasks(bytes, this.group.options.codeq);
+    const plain = readPlainTasks(bytes, this.group.options);
     return plain && { items: plain.seqs.length, waits: false, run: (call) => this.createPlain(plain, bytes, call) };
   }
 
@@ -94,7 +94,7 @@ class ProducerSession extends Session<typeof ProducerEventSchema, typeof ServerE
     if (limited !== undefined) return ackBatch(limited);
     let answer: Uint8Array | undefined;
     try {
-      answer = await executeBatch(this.group, call, Verb.ENQUEUE_BATCH, request);
+      answer = await executeBatch(this.group, call, Verb.ENQUEUE_BATCH, request, "valid");
     } catch (cause) {
       const errorMessage = refusalText(cause);
       return ackBatch(seqs.map((seq) => ({ seq, errorMessage })));

@@ -171,7 +171,7 @@ class WorkerSession extends Session<typeof WorkerEventSchema, typeof ServerEvent
     const read = (): Result[] => (this.read(bytes).event.event.value as ResultBatch).results;
     let completed: boolean[];
     try {
-      completed = await this.holder.acknowledge(call, plain.ids, plain.request);
+      completed = await this.holder.acknowledge(call, plain.ids, plain.request, "valid");
     } catch (cause) {
       const errorMessage = refusalText(cause);
       return ackBatch(read().map(({ taskId }) => ({ taskId, errorMessage })));

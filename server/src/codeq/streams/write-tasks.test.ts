@@ -75,3 +75,12 @@ test("tasks are written with the fields that protobuf-es writes", () => {
   const one = written(encodeTasks, { jobs: claimed().slice(0, 1), tenant: "acme" });
   expect(fromBinary(TaskAssignmentSchema, one).task).toEqual(expected.tasks[0]);
 });
+
+test("a job without a queue is like the one before it, even if that has ended meanwhile", () => {
+  const { jobId, payloadJson, fence } = jobs[1];
+  const run = encode(FetchBatchResponseSchema, { jobs: [jobs[0], { jobId, payloadJson, fence }, jobs[2]] });
+  for (const from of [0, 1, 2]) {
+    const found = claimedIn(run, { leaseOfLive: ({ seq40 }) => (seq40 < from ? undefined : jobs[seq40]) }, "w");
+    expect(found.map(briefOf)).toEqual(briefs.slice(from, 3));
+  }
+});

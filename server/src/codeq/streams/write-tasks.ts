@@ -1,33 +1,28 @@
-import { beginMessage, endMessage, putRange, Writer } from "@corvo/gen/corvo/fast/runtime.js";
+import { Writer } from "@corvo/gen/corvo/fast/runtime.js";
 import { encodeTask, TaskBatchTag, type TaskInit, TaskTag } from "@corvo/gen/workerpb/worker_fast.js";
 import type { Claimed, Traits } from "../claimed.js";
-import { putTaskId } from "../ids.js";
+import { setTaskId, taskIdFieldBytes } from "../ids.js";
 import { attemptsOf, commandOf, tagsOf, turned } from "../task.js";
 import { wholeSeconds } from "../times.js";
-import { putAll } from "../written.js";
+import { putItem } from "./items.js";
 
 const common = new Writer();
 
 /** Writes a TaskBatch. With one job, that is also a TaskAssignment. */
 export function encodeTasks(w: Writer, { jobs, tenant }: { jobs: readonly Claimed[]; tenant: string }): void {
   let written: Traits | undefined;
-  let commonBytes = common.view();
-  for (const { answer, idStart, payloadStart, payloadEnd, traits } of jobs) {
+  const form = { tag: TaskBatchTag.tasks, headBytes: taskIdFieldBytes, valueTag: TaskTag.payload, tail: common.buf };
+  for (let i = 0; i < jobs.length; i++) {
+    const { answer, idStart, payloadStart, payloadEnd, traits } = jobs[i];
     if (traits !== written) {
       encodeTask(common.reset(), commonFields(traits, tenant));
-      commonBytes = common.view();
+      form.tail = common.view();
       written = traits;
     }
-    const at = beginMessage(w, TaskBatchTag.tasks, idBytes + payloadEnd - payloadStart + commonBytes.length);
-    putTaskId(w, TaskTag.id, answer, idStart);
-    putRange(w, TaskTag.payload, answer, payloadStart, payloadEnd);
-    putAll(w, commonBytes);
-    endMessage(w, at);
+    const head = putItem(w, form, answer, payloadStart, payloadEnd);
+    setTaskId(w.buf, head, TaskTag.id, answer, idStart);
   }
 }
-
-/** The field with the ID, and the start of that with the payload. */
-const idBytes = 40;
 
 function commonFields(job: Traits, tenantId: string): TaskInit {
   const tags = tagsOf(job);
