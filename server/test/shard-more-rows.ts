@@ -1,5 +1,7 @@
 import { shardOfQueue } from "@corvo/protocol";
 import { expect, test } from "vitest";
+import { clients } from "./harness.js";
+import { Stream } from "./lifecycle-stream.js";
 import type { OneAndFour } from "./one-and-four.js";
 import { Receiver } from "./receiver.js";
 import type { Rest } from "./rest.js";
@@ -23,8 +25,49 @@ async function withinOneDay(): Promise<void> {
   await expect.poll(() => dayMs - (Date.now() % dayMs)).toBeGreaterThan(45_000);
 }
 
-/** Like `everyRow`: budgets, previews and callbacks. */
+/** Like `everyRow`: idempotency keys, budgets, previews and callbacks. */
 export function moreRows(pair: () => OneAndFour): void {
+  test("requests with one idempotency key for all shards at once add one job in each namespace", async () => {
+    await pair().same(async ({ rpc }) => {
+      const names = ["once", "default::once", "keyed::once"].flatMap(inEachShard);
+      const answers = await Promise.all(names.map((queue) => rpc.worker.enqueue({ queue, idempotencyKey: "once" })));
+      expect(answers.filter(({ status }) => status === "pending")).toHaveLength(2);
+      return answers.map(({ jobId }) => jobId);
+    });
+  });
+
+  test("the first job of a batch or frame gets an idempotency key, also when the request is repeated", async () => {
+    await pair().same(async ({ rest, rpc, url }) => {
+      const names = inEachShard("keys");
+      const jobs = (prefix: string) =>
+        ["0a", "1b", "1a", "0b", "2a", "0a", "3c", "2c", "2b"].map(([shard, key]) => ({
+          queue: names[Number(shard)],
+          idempotencyKey: prefix + key,
+        }));
+      const stream = new Stream(clients(url).worker);
+      const seen: unknown[] = [];
+      for (const id of ["keys", "keys", "other keys"]) {
+        seen.push(await rpc.worker.enqueueBatch({ jobs: jobs("batch"), requestId: id }));
+        seen.push(await stream.ask({ requestId: 1n, enqueues: jobs("frame"), retryId: id }));
+      }
+      stream.end();
+      const batch = await rpc.worker.enqueueBatch({ jobs: jobs("member"), batch: { callbackQueue: names[2] } });
+      expect(new Set(batch.jobIds).size).toBe(3);
+      const jobId = String((await rest.take(names[1], hour)).job_id);
+      return [seen, batch, await rpc.worker.step({ jobId, jobs: [jobs("batch")[2], { queue: names[2] }] })];
+    });
+  });
+
+  test("jobs that a shard adds later cannot have an idempotency key", async () => {
+    const { rest, rpc } = pair().four;
+    const [queue, other] = inEachShard("later");
+    const job = { queue: other, idempotency_key: "later" };
+    expect((await rest.post("schedules", { name: "later", cron: "@yearly", job })).json.reason).toBe("UNSUPPORTED");
+    const jobId = await rest.add(queue);
+    const step = rpc.worker.step({ jobId, jobs: [{ queue: other, idempotencyKey: "later" }] });
+    await expect(step).rejects.toThrow("not supported with several shards");
+  });
+
   test("a budget of all queues begins with the costs of every shard, and stops them all", async () => {
     await withinOneDay();
     await pair().same(async ({ rest }) => {

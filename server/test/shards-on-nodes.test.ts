@@ -53,12 +53,14 @@ everyRow(() => pair);
 moreRows(() => pair);
 
 test("two nodes go on with all shards when the third has stopped", async () => {
-  const ids = await Promise.all(queues.map((queue) => nodes[0].rest.add(`kept-${queue}`)));
+  const ids = await Promise.all(queues.map((queue) => nodes[0].rest.add(`kept-${queue}`, { idempotency_key: queue })));
   await nodes[0].stop();
   const left = nodes.slice(1);
   await expect.poll(async () => (await led(left)).reduce((a, b) => a + b)).toBe(4);
   for (const [n, queue] of queues.entries())
     expect((await left[n % 2].rest.take(`kept-${queue}`, hour)).job_id).toBe(ids[n]);
+  for (const [n, idempotency_key] of queues.entries())
+    expect((await left[n % 2].rest.post("enqueue", { queue: "again", idempotency_key })).json.job_id).toBe(ids[n]);
   const removed = await left[0].rest.call("DELETE", "cluster/nodes/a");
   expect(removed.status).toBe(200);
   const names = async () => (await left[0].rest.get("cluster/status")).json.nodes.map(({ id }: { id: string }) => id);

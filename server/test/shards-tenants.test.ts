@@ -144,3 +144,14 @@ test("a part of a batch is not sealed by itself", async () => {
     expect(await add()).toBe(isSealed ? 409 : 201);
   }
 });
+
+test("a key with a queue scope takes an idempotency key for one queue, and meets those of its namespace", async () => {
+  const whole = as(await newKey({ name: "whole", role: "worker", namespace: "keys" }));
+  const scoped = as(await newKey({ name: "part", role: "worker", namespace: "keys", queue_scope: "s*" }));
+  const [first, second] = inEachShard("s", "keys::");
+  const add = async (key: Record<string, string>, queue: string, idempotency_key: string) =>
+    (await call("POST", "/enqueue", { queue, idempotency_key }, key)).json.job_id;
+  expect(await add(scoped, first, "a")).not.toBe(await add(whole, second, "a"));
+  expect(await add(whole, first, "b")).toBe(await add(scoped, second, "b"));
+  expect(await add(whole, first, "c")).toBe(await add(admin, `keys::${second}`, "c"));
+});

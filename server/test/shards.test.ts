@@ -151,6 +151,7 @@ test("a backup of one shard is divided among several, with everything and all ID
   const from = await serve(flags);
   const rest = new OneByOne(from.port, "secret");
   const { jobs } = await fillEverything(rest);
+  const keyed = await rest.add("keyed", { idempotency_key: "kept" });
   await rest.post("budgets", { scope: "tag", target: "team=b", daily_usd: 1 });
   await searchable(rest);
   const before = steady(await readEverything(rest, jobs));
@@ -166,6 +167,8 @@ test("a backup of one shard is divided among several, with everything and all ID
   const divided = new AdminRest(to.port, "secret");
   await searchable(divided);
   expect(steady(await readEverything(divided, jobs))).toEqual(before);
+  for (const queue of queues)
+    expect((await divided.post("enqueue", { queue, idempotency_key: "kept" })).json.job_id).toBe(keyed);
   // What was linked goes on: the next step of a chain, the callback of a batch, a job that waited for another one.
   for (const queue of ["family", "family", "batched", "after", "second"]) {
     const { json } = await divided.post("fetch", { queues: [queue], worker_id: "w2", hostname: "h", timeout: hour });

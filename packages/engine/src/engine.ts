@@ -2,12 +2,14 @@ import type { CommandReader } from "@corvo/gen/corvo/internal/v1/log_fast.js";
 import { commandFlags, EntryReader, isRefusal, type Refusal, Verb } from "@corvo/protocol";
 import { sendCosts } from "./budget/spend.js";
 import { dryRun } from "./dry-run.js";
+import { type KeyUse, useOfKey } from "./idempotency-key.js";
 import { ensure, InvariantBroken } from "./invariant.js";
 import { purgeEnded } from "./leader/purge.js";
 import { reachLevel } from "./level.js";
 import { compactBytesMax, entryWorkMax, forgetMax, sweepJobsMax } from "./limits.js";
 import { forgetMembers } from "./members/remove-member.js";
 import { agreeWithShards, type ShardMarks, shardMarks } from "./notes/agree.js";
+import { keyEpoch, otherKeyEpoch } from "./notes/key-epoch.js";
 import { Reads } from "./reads/reads.js";
 import { cutState, type SnapshotCut } from "./snapshot/cut.js";
 import { restoreState } from "./snapshot/restore.js";
@@ -220,6 +222,7 @@ export class Engine extends Reads {
         s.granted = fetches(one.verb) ? 1 : 0;
         return s.remembered.sameHash(known, one.buf, one.requestHashStart) ? this.repeat(c, known) : reused();
       }
+      if (one.keyEpoch !== 0 && one.keyEpoch !== keyEpoch(s)) return otherKeyEpoch;
       s.answering ||= remember;
       const eventsBefore = s.events.lastSeq;
       refusal = run(s, c, servingBeforeMs);
@@ -272,6 +275,16 @@ export class Engine extends Reads {
     forgetMembers(s);
     s.hash.mix(Hashed.restored, s.lastFence, s.lastSeq);
     s.hash.keep(s.appliedIndex);
+  }
+
+  /** See `notes/key-epoch.ts`. */
+  get keyEpoch(): number {
+    return keyEpoch(this.state);
+  }
+
+  /** The last use of an idempotency key that this shard knows. It may have ended. */
+  useOfKey(namespace: string, key: Uint8Array): KeyUse | undefined {
+    return useOfKey(this.state, tenantNamed(this.state, 0, namespace).namespace, key);
   }
 
   get shardMarks(): ShardMarks {

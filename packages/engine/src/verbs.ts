@@ -7,6 +7,7 @@ import { deleteBudget, setBudget } from "./budget/budget-set.js";
 import { bulkCancel, bulkChunk, bulkStart } from "./bulk/bulk.js";
 import { putDocument } from "./documents/put.js";
 import { setErrorGroup } from "./errors/set-error-group.js";
+import { copyKeys } from "./idempotency-key.js";
 import { approve } from "./job/approve.js";
 import { cancel } from "./job/cancel.js";
 import { changePriority } from "./job/change-priority.js";
@@ -25,6 +26,7 @@ import { removeMember } from "./members/remove-member.js";
 import { setMember } from "./members/set-member.js";
 import { applyNotes } from "./notes/apply.js";
 import { notesDelivered } from "./notes/delivered.js";
+import { beginKeyEpoch } from "./notes/key-epoch.js";
 import { clearQueue } from "./queue/clear.js";
 import { setConcurrency } from "./queue/concurrency.js";
 import { setDepthLimit } from "./queue/depth.js";
@@ -193,6 +195,10 @@ export function run(s: State, c: Command, servingBeforeMs: number): Refusal | un
       return void notesDelivered(s, c);
     case Verb.BATCH_PART:
       return batchPart(s, c);
+    case Verb.KEY_EPOCH:
+      return beginKeyEpoch(s, c);
+    case Verb.COPY_KEYS:
+      return void copyKeys(s, c);
     case Verb.SHARED_SETTINGS:
       return void copySharedSettings(s, c);
     default:

@@ -49,6 +49,8 @@ export interface CommandInit {
   principal?: string;
   /** Queues that the caller's key is limited to. Empty: all. */
   queueScope?: string;
+  /** See `Command.key_epoch` in the proto. */
+  keyEpoch?: number;
   /** 16 bytes, if the request has a request ID. */
   requestHash?: Uint8Array;
   body?: Uint8Array;
@@ -90,6 +92,7 @@ export class EntryWriter {
     if (requestHash !== undefined) putBytes(w, CommandTag.requestHash, requestHash);
     if (body !== undefined && bodyBytes > 0) putBytes(w, CommandTag.body, body);
     if (queueScope !== "") putText(w, CommandTag.queueScope, queueScope);
+    if (command.keyEpoch) putUint32(w, CommandTag.keyEpoch, command.keyEpoch);
     endMessage(w, at);
     this.count++;
   }

@@ -13,6 +13,8 @@ export interface Command {
   principal: string;
   /** Queues that the caller's key is limited to. Absent or empty: all. */
   queueScope?: string;
+  /** See `Command.key_epoch` in the proto. */
+  keyEpoch?: number;
   /** First 16 bytes of the request's hash if it has a request ID, otherwise undefined. */
   requestHash: Uint8Array | undefined;
   /** One of its jobs depends on other jobs. Undefined: not known. */

@@ -15,7 +15,7 @@ export interface FetchRun {
 /** `request_id`, or `retry_id` of a frame. */
 const idField = 110;
 
-/** The fetch of a further run in one shard. With the ID of the first one, it would get the jobs of that one again. */
+/** A further part of a request for one shard. With the ID of the first one, it would get the answer of that one again. */
 export function withOwnId(body: Uint8Array, run: number): Uint8Array {
   const id = stringField(body, idField);
   if (id === "") return body;

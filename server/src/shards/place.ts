@@ -17,9 +17,10 @@ import type { Command, Replica } from "@corvo/replica";
 import { dividedBulk } from "./bulk.js";
 import { type Elsewhere, jobOfItem, requestOfItem } from "./elsewhere.js";
 import type { ShardedEngine } from "./engine.js";
+import { divideWithKeys, keyOf } from "./job-keys.js";
 import { relationsFault } from "./relations.js";
 import { everybody, unsupported } from "./unsupported.js";
-import { divide, frameFields, itemsOf, messageField, numberField, type Part, stringField } from "./wire.js";
+import { divide, frameFields, itemsOf, messageField, numberField, type Part, stepJobs, stringField } from "./wire.js";
 
 const encoder = new TextEncoder();
 
@@ -105,16 +106,19 @@ const ofBudget: Rule = (place, { namespace, body }) => {
   return place.queue({ namespace: namespace || (owner === "default" ? "" : owner) }, stringField(body, 2));
 };
 
-/** If all parts are in one shard, it gets the command as it is. */
 function parts(command: Command, shardOf: Parameters<typeof divide>[1]): number | readonly Part[] {
-  const found = divide(command.body, shardOf);
+  return wholeOr(divide(command.body, shardOf));
+}
+
+/** If all items are in one shard, it gets the command as it is. */
+function wholeOr(found: readonly Part[]): number | readonly Part[] {
   return found.length > 1 ? found : (found[0]?.shard ?? 0);
 }
 
 /** The same for requests that add jobs, in field `jobs`. */
 function adding(place: Places, command: Command, jobs: number, others: Parameters<typeof divide>[1] = {}): Destination {
   let fault: Refusal | undefined;
-  const found = parts(command, {
+  const found = divideWithKeys(command, jobs, place.shards, {
     ...others,
     [jobs]: (job) => {
       const shard = place.queue(command, stringField(job, 1));
@@ -122,19 +126,17 @@ function adding(place: Places, command: Command, jobs: number, others: Parameter
       return shard;
     },
   });
-  return fault ?? found;
+  return fault ?? wholeOr(found);
 }
 
-/** Field of the jobs in a StepRequest. */
-export const stepJobs = 9;
 const request = new EnqueueRequestReader();
 
 /** A job for another shard is added after the step was answered, so its outcome must be known before. */
 function stepFault(job: Uint8Array): Refusal | undefined {
   const r = request.read(job, 0, job.length);
   const needs =
-    r.uniqueKeyEnd > r.uniqueKeyStart
-      ? "a unique key"
+    r.uniqueKeyEnd > r.uniqueKeyStart || r.idempotencyKeyEnd > r.idempotencyKeyStart
+      ? "a unique key or an idempotency key"
       : r.requestIdEnd > r.requestIdStart
         ? "a request_id"
         : r.batchIdEnd > r.batchIdStart || r.dependsOnCount > 0
@@ -184,6 +186,8 @@ export const rules: Partial<Record<Verb, Rule>> = {
 
   [Verb.PUT_SCHEDULE]: (place, command) => {
     const job = messageField(command.body, 4);
+    // Its shard adds the jobs by itself, and does not know the keys of the others.
+    if (keyOf(command, job)) return unsupported("a schedule whose job has an idempotency key", "job.idempotency_key");
     // Its jobs belong to the namespace of its name.
     const namespace = namespaceIn(place.fullName(command, stringField(command.body, 1)));
     const to = place.queue({ namespace }, stringField(job, 1));

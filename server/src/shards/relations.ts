@@ -18,7 +18,6 @@ export function isPlain(r: EnqueueRequestReader): boolean {
 /** Why a new job in this shard cannot have the relations that its request names. */
 export function relationsFault(place: Places, command: Command, job: Uint8Array, shard: number): Refusal | undefined {
   const r = request.read(job, 0, job.length);
-  if (r.idempotencyKeyEnd > r.idempotencyKeyStart) return unsupported("an idempotency key", "idempotency_key");
   const batchId = textOf(job, r.batchIdStart, r.batchIdEnd);
   if (batchId.includes("::")) return unsupported("a namespace before the ID of a batch", "batch_id");
   if (isBeyondScope(place, command, batchId, shard))

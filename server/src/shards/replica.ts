@@ -16,13 +16,24 @@ import type { Courier } from "./duties.js";
 import { Elsewhere } from "./elsewhere.js";
 import type { ShardedEngine } from "./engine.js";
 import { type FetchRun, fetchFromShards, withOwnId } from "./fetch.js";
+import { IdempotencyKeys } from "./idempotency-keys.js";
 import type { ArchiveAccess, ReplicaAccess } from "./interfaces.js";
 import { joined } from "./join.js";
-import { type Destination, Places, stepJobs } from "./place.js";
+import { type Destination, Places } from "./place.js";
 import { type WantedPart, wantedParts } from "./relations.js";
 import { SharedSettings } from "./shared-settings.js";
 import { shardOfWholeFrame } from "./whole-frame.js";
-import { divide, frameFields, hasField, itemsOf, numberField, type Part, stringField, withNumber } from "./wire.js";
+import {
+  divide,
+  frameFields,
+  hasField,
+  itemsOf,
+  numberField,
+  type Part,
+  stepJobs,
+  stringField,
+  withNumber,
+} from "./wire.js";
 
 type Given<Name extends keyof Replica> = Replica[Name] extends (...given: infer P) => unknown ? P : never;
 
@@ -42,6 +53,7 @@ export class ShardedReplica implements ReplicaAccess {
   private readonly elsewhere: Elsewhere;
   private readonly afterNotes: AfterNotes;
   private readonly settings: SharedSettings;
+  private readonly keys: IdempotencyKeys;
 
   constructor(
     private readonly parts: readonly Replica[],
@@ -54,6 +66,7 @@ export class ShardedReplica implements ReplicaAccess {
     this.afterNotes = new AfterNotes(parts, couriers);
     this.places = new Places(engine, parts, this.elsewhere);
     this.settings = new SharedSettings(parts);
+    this.keys = new IdempotencyKeys(parts);
     this.waiters = waitersOf(parts, this.counted);
     this.counters = countersOf(parts);
   }
@@ -91,7 +104,7 @@ export class ShardedReplica implements ReplicaAccess {
     if (command.verb === Verb.STEP && this.foreignJobs(command, shard).length > 0)
       return void this.submitStep(command, shard, reply);
     if (this.settings.concerns(command)) void this.settings.submit(command, reply);
-    else this.parts[shard].submit(command, this.afterNotes.reply(command.verb, [shard], reply));
+    else this.keys.submit(shard, command, this.afterNotes.reply(command.verb, [shard], reply));
   }
 
   /** The jobs of a step that go to other shards, with their shards. */
@@ -108,7 +121,7 @@ export class ShardedReplica implements ReplicaAccess {
       ? undefined
       : ((await this.parts[home].dryRun(command)) ?? (await this.foreignRefusal(command, home)) ?? accessLost(command));
     if (refusal !== undefined) reply.refused(refusal);
-    else this.parts[home].submit(command, this.afterNotes.after([[home], [0]], reply));
+    else this.keys.submit(home, command, this.afterNotes.after([[home], [0]], reply));
   }
 
   private async foreignRefusal(command: Command, home: number): Promise<Refusal | undefined> {
@@ -194,7 +207,8 @@ export class ShardedReplica implements ReplicaAccess {
       else reply.refused(answered === 0 ? refusal : onlySome(refusal));
     };
     for (const [i, part] of parts.entries())
-      this.parts[part.shard].submit(
+      this.keys.submit(
+        part.shard,
         { ...command, body: part.body },
         {
           answer: (bytes, more) => {

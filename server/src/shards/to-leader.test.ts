@@ -3,7 +3,7 @@ import { connect, createServer, type ServerHttp2Stream } from "node:http2";
 import type { AddressInfo } from "node:net";
 import { fromBinary } from "@bufbuild/protobuf";
 import { AckBatchResponseSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
-import { type Refusal, Verb } from "@corvo/protocol";
+import { type Refusal, refuse, Verb } from "@corvo/protocol";
 import { type Command, internalCommand, notLeader, outcomeUnknown, type Reply } from "@corvo/replica";
 import { expect, onTestFinished, test } from "vitest";
 import { ToLeader } from "./to-leader.js";
@@ -33,6 +33,11 @@ test("a command that a lost leader may have executed is never refused as if nobo
   expect(await reasonFrom(leaving([outcomeUnknown()]), withId)).toBe("OUTCOME_UNKNOWN");
   expect(await reasonFrom(leaving([outcomeUnknown()]), plain)).toBe("OUTCOME_UNKNOWN");
   expect(await reasonFrom(leaving([notLeader()]), withId)).toBe("NOT_LEADER");
+});
+
+test("a refusal of the second try does not say that the first one has taken no idempotency key", async () => {
+  const router = leaving([outcomeUnknown(), refuse("QUEUE_FULL", "full")], async () => ({}) as never);
+  expect(await reasonFrom(router, { ...withId, keyEpoch: 1 })).toBe("OUTCOME_UNKNOWN");
 });
 
 test("a check changes nothing, so it never ends with an unknown outcome", async () => {

@@ -43,6 +43,7 @@ interface Item {
 /** Commands of nodes that change nothing more when they are executed again. */
 const repeatableVerbs: ReadonlySet<number> = new Set([
   Verb.BATCH_PART,
+  Verb.COPY_KEYS,
   Verb.NOTES,
   Verb.NOTES_DELIVERED,
   Verb.SHARED_SETTINGS,
@@ -180,7 +181,11 @@ export class ToLeader implements Router {
     const body = answer === "lost" ? undefined : await bodyOf(answer);
     const answers = body && readAnswers(body);
     if (answer === "lost" || answers?.length !== items.length) return outcomeUnknown();
-    await this.whenApplied(Number(answer.headers[appliedHeader]));
+    const index = Number(answer.headers[appliedHeader]);
+    await this.whenApplied(index);
+    // The next command with the same idempotency key relies on the state of this node.
+    if (this.replica.engine.appliedIndex < index)
+      for (const [i, { command }] of items.entries()) if (command.keyEpoch) answers[i] = outcomeUnknown();
     // That node stops, and this one goes on.
     return answers.map((one) => (isRefusal(one) && one.reason === "SHUTTING_DOWN" ? notLeader() : one));
   }
@@ -243,8 +248,11 @@ function settle(item: Item, answer: Answer): boolean {
 /** Refusals of commands that did not get into the log. They say nothing about an earlier leader. */
 const beforeLog: ReadonlySet<string> = new Set(["NOT_LEADER", "OVERLOADED", "SHUTTING_DOWN"]);
 
-function end({ mayHaveRun, done }: Item, answer: Answer): void {
-  done(mayHaveRun && isRefusal(answer) && beforeLog.has(answer.reason) ? outcomeUnknown() : answer);
+function end({ command, mayHaveRun, done }: Item, answer: Answer): void {
+  // After any refusal, an earlier try can still arrive and take its idempotency keys.
+  done(
+    mayHaveRun && isRefusal(answer) && (beforeLog.has(answer.reason) || command.keyEpoch) ? outcomeUnknown() : answer,
+  );
 }
 
 function* requestsOf(items: readonly Item[]): Generator<Item[]> {
@@ -277,6 +285,7 @@ function commandsIn(entry: Buffer): Command[] {
       principal,
       client: clientOf(namespace, principal) ?? ((c.flags & commandFlags.mayWait) === 0 ? undefined : withoutKey),
       queueScope: text(c.queueScopeStart, c.queueScopeEnd),
+      keyEpoch: c.keyEpoch,
       requestHash:
         c.requestHashEnd > c.requestHashStart ? entry.subarray(c.requestHashStart, c.requestHashEnd) : undefined,
       body: entry.subarray(c.bodyStart, c.bodyEnd),

@@ -1,5 +1,5 @@
 import { BinaryReader, BinaryWriter, WireType } from "@bufbuild/protobuf/wire";
-import { decodeUtf8 } from "@corvo/protocol";
+import { decodeUtf8, Verb } from "@corvo/protocol";
 
 /** A field of a message with content: text, bytes or another message. */
 interface Field {
@@ -86,6 +86,21 @@ export function withNumber(message: Uint8Array, number: number, value: number): 
 
 /** Numbers of the lists in a LifecycleStreamRequest. */
 export const frameFields = { queues: 2, acks: 7, enqueues: 8 } as const;
+
+/** Field of the jobs in a StepRequest. */
+export const stepJobs = 9;
+
+const jobsField: Readonly<Record<number, number>> = {
+  [Verb.ENQUEUE_BATCH]: 1,
+  [Verb.LIFECYCLE]: frameFields.enqueues,
+  [Verb.STEP]: stepJobs,
+};
+
+/** The jobs that a command adds. */
+export function jobsIn({ verb, body }: { verb: number; body: Uint8Array }): Uint8Array[] {
+  if (verb === Verb.ENQUEUE) return [body];
+  return verb in jobsField ? itemsOf(body, jobsField[verb]) : [];
+}
 
 /** One part of a request that concerns several shards. */
 export interface Part {

@@ -37,6 +37,7 @@ export interface Rest {
   namespace: string;
   principal: string;
   queueScope: string;
+  keyEpoch: number;
   requestHash: Uint8Array | undefined;
   body: Uint8Array;
 }
@@ -65,6 +66,7 @@ export function restOf(logged: CommandReader, c: Command, done: number): Rest {
     namespace: textOf(buf, logged.namespaceStart, logged.namespaceEnd),
     principal: textOf(buf, logged.principalStart, logged.principalEnd),
     queueScope: textOf(buf, logged.queueScopeStart, logged.queueScopeEnd),
+    keyEpoch: logged.keyEpoch,
     requestHash: requestHashEnd > requestHashStart ? buf.slice(requestHashStart, requestHashEnd) : undefined,
     body: w.view(),
   };

@@ -230,6 +230,7 @@ export class CommandReader extends Reader {
   bodyEnd = 0;
   queueScopeStart = 0;
   queueScopeEnd = 0;
+  keyEpoch = -0;
 
   read(buf: Uint8Array, start = 0, end = buf.length): this {
     this.buf = buf;
@@ -248,6 +249,7 @@ export class CommandReader extends Reader {
     this.bodyEnd = 0;
     this.queueScopeStart = 0;
     this.queueScopeEnd = 0;
+    this.keyEpoch = 0;
     let seen = 0;
     let pos = start;
     while (pos < end) {
@@ -384,6 +386,21 @@ export class CommandReader extends Reader {
           this.queueScopeEnd = pos += n;
           break;
         }
+        case 8: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 4) !== 0) this.hasUnknown = true;
+          seen |= 4;
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.keyEpoch = b;
+          } else {
+            this.pos = pos;
+            this.keyEpoch = this.varint32();
+            pos = this.pos;
+          }
+          break;
+        }
         default:
           pos = this.unknown(tag, pos);
       }
@@ -401,6 +418,7 @@ export const CommandTag = {
   requestHash: 42,
   body: 50,
   queueScope: 58,
+  keyEpoch: 64,
 } as const;
 
 /** What `encodeCommand` writes. What is absent or zero is not written. */
@@ -412,6 +430,7 @@ export interface CommandInit {
   requestHash?: string | Uint8Array;
   body?: string | Uint8Array;
   queueScope?: string | Uint8Array;
+  keyEpoch?: number;
 }
 
 /** Writes the fields of corvo.internal.v1.Command, without a length before them. */
@@ -423,6 +442,328 @@ export function encodeCommand(w: Writer, init: CommandInit): void {
   if (init.requestHash !== undefined && init.requestHash.length > 0) putStringOrBytes(w, 42, init.requestHash);
   if (init.body !== undefined && init.body.length > 0) putStringOrBytes(w, 50, init.body);
   if (init.queueScope !== undefined && init.queueScope.length > 0) putStringOrBytes(w, 58, init.queueScope);
+  if (init.keyEpoch !== undefined && init.keyEpoch !== 0) putUint32(w, 64, init.keyEpoch);
+}
+
+/** Reads corvo.internal.v1.KeyEpochCommand. */
+export class KeyEpochCommandReader extends Reader {
+  epoch = -0;
+
+  read(buf: Uint8Array, start = 0, end = buf.length): this {
+    this.buf = buf;
+    this.start = start;
+    this.end = end;
+    this.hasUnknown = false;
+    this.epoch = 0;
+    let seen = 0;
+    let pos = start;
+    while (pos < end) {
+      let tag = buf[pos++];
+      if (tag > 127) {
+        const b = pos < end ? buf[pos] : 128;
+        if (b < 128) {
+          tag = (tag & 127) | (b << 7);
+          pos++;
+        } else {
+          this.pos = pos - 1;
+          tag = this.tag();
+          pos = this.pos;
+        }
+      }
+      switch (tag >>> 3) {
+        case 1: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 1) !== 0) this.hasUnknown = true;
+          seen |= 1;
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.epoch = b;
+          } else {
+            this.pos = pos;
+            this.epoch = this.varint32();
+            pos = this.pos;
+          }
+          break;
+        }
+        default:
+          pos = this.unknown(tag, pos);
+      }
+    }
+    return this;
+  }
+}
+
+/** Tags of corvo.internal.v1.KeyEpochCommand for the put functions. */
+export const KeyEpochCommandTag = {
+  epoch: 8,
+} as const;
+
+/** What `encodeKeyEpochCommand` writes. What is absent or zero is not written. */
+export interface KeyEpochCommandInit {
+  epoch?: number;
+}
+
+/** Writes the fields of corvo.internal.v1.KeyEpochCommand, without a length before them. */
+export function encodeKeyEpochCommand(w: Writer, init: KeyEpochCommandInit): void {
+  if (init.epoch !== undefined && init.epoch !== 0) putUint32(w, 8, init.epoch);
+}
+
+/** Reads corvo.internal.v1.CopyKeysCommand. */
+export class CopyKeysCommandReader extends Reader {
+  keysCount = 0;
+  keysStart: Int32Array<ArrayBuffer> = new Int32Array(8);
+  keysEnd: Int32Array<ArrayBuffer> = new Int32Array(8);
+
+  read(buf: Uint8Array, start = 0, end = buf.length): this {
+    this.buf = buf;
+    this.start = start;
+    this.end = end;
+    this.hasUnknown = false;
+    this.keysCount = 0;
+    let pos = start;
+    while (pos < end) {
+      let tag = buf[pos++];
+      if (tag > 127) {
+        const b = pos < end ? buf[pos] : 128;
+        if (b < 128) {
+          tag = (tag & 127) | (b << 7);
+          pos++;
+        } else {
+          this.pos = pos - 1;
+          tag = this.tag();
+          pos = this.pos;
+        }
+      }
+      switch (tag >>> 3) {
+        case 1: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          const i = this.keysCount++;
+          if (i === this.keysStart.length) {
+            this.keysStart = grown(this.keysStart);
+            this.keysEnd = grown(this.keysEnd);
+          }
+          this.keysStart[i] = pos;
+          this.keysEnd[i] = pos += n;
+          break;
+        }
+        default:
+          pos = this.unknown(tag, pos);
+      }
+    }
+    return this;
+  }
+}
+
+/** Tags of corvo.internal.v1.CopyKeysCommand for the put functions. */
+export const CopyKeysCommandTag = {
+  keys: 10,
+} as const;
+
+/** What `encodeCopyKeysCommand` writes. What is absent or zero is not written. */
+export interface CopyKeysCommandInit {
+  keys?: readonly KeyCopyInit[];
+}
+
+let keysOfCopyKeysCommand = 0;
+/** Writes the fields of corvo.internal.v1.CopyKeysCommand, without a length before them. */
+export function encodeCopyKeysCommand(w: Writer, init: CopyKeysCommandInit): void {
+  if (init.keys !== undefined) {
+    for (const one of init.keys) {
+      const at = beginMessage(w, 10, keysOfCopyKeysCommand);
+      encodeKeyCopy(w, one);
+      keysOfCopyKeysCommand = endMessage(w, at);
+    }
+  }
+}
+
+/** Reads corvo.internal.v1.KeyCopy. */
+export class KeyCopyReader extends Reader {
+  namespaceStart = 0;
+  namespaceEnd = 0;
+  nameStart = 0;
+  nameEnd = 0;
+  seq = -0;
+  seqLo = -0;
+  seqHi = -0;
+  createdMs = -0;
+  createdMsLo = -0;
+  createdMsHi = -0;
+  untilMs = -0;
+  untilMsLo = -0;
+  untilMsHi = -0;
+
+  read(buf: Uint8Array, start = 0, end = buf.length): this {
+    this.buf = buf;
+    this.start = start;
+    this.end = end;
+    this.hasUnknown = false;
+    this.namespaceStart = 0;
+    this.namespaceEnd = 0;
+    this.nameStart = 0;
+    this.nameEnd = 0;
+    this.seq = 0;
+    this.seqLo = 0;
+    this.seqHi = 0;
+    this.createdMs = 0;
+    this.createdMsLo = 0;
+    this.createdMsHi = 0;
+    this.untilMs = 0;
+    this.untilMsLo = 0;
+    this.untilMsHi = 0;
+    let seen = 0;
+    let pos = start;
+    while (pos < end) {
+      let tag = buf[pos++];
+      if (tag > 127) {
+        const b = pos < end ? buf[pos] : 128;
+        if (b < 128) {
+          tag = (tag & 127) | (b << 7);
+          pos++;
+        } else {
+          this.pos = pos - 1;
+          tag = this.tag();
+          pos = this.pos;
+        }
+      }
+      switch (tag >>> 3) {
+        case 1: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.namespaceEnd !== 0) this.hasUnknown = true;
+          this.namespaceStart = pos;
+          this.namespaceEnd = pos += n;
+          break;
+        }
+        case 2: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.nameEnd !== 0) this.hasUnknown = true;
+          this.nameStart = pos;
+          this.nameEnd = pos += n;
+          break;
+        }
+        case 3: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 1) !== 0) this.hasUnknown = true;
+          seen |= 1;
+          const short = shortVarint(buf, pos, end);
+          if (short >= 0) {
+            pos += (short & 3) + 1;
+            this.seq = this.seqLo = short >> 2;
+            this.seqHi = 0;
+          } else {
+            this.pos = pos;
+            this.varint64();
+            this.seq = this.hi * 4294967296 + this.lo;
+            this.seqLo = this.lo;
+            this.seqHi = this.hi;
+            pos = this.pos;
+          }
+          break;
+        }
+        case 4: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 2) !== 0) this.hasUnknown = true;
+          seen |= 2;
+          const short = shortVarint(buf, pos, end);
+          if (short >= 0) {
+            pos += (short & 3) + 1;
+            this.createdMs = this.createdMsLo = short >> 2;
+            this.createdMsHi = 0;
+          } else {
+            this.pos = pos;
+            this.varint64();
+            this.createdMs = this.hi * 4294967296 + this.lo;
+            this.createdMsLo = this.lo;
+            this.createdMsHi = this.hi;
+            pos = this.pos;
+          }
+          break;
+        }
+        case 5: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 4) !== 0) this.hasUnknown = true;
+          seen |= 4;
+          const short = shortVarint(buf, pos, end);
+          if (short >= 0) {
+            pos += (short & 3) + 1;
+            this.untilMs = this.untilMsLo = short >> 2;
+            this.untilMsHi = 0;
+          } else {
+            this.pos = pos;
+            this.varint64();
+            this.untilMs = this.hi * 4294967296 + this.lo;
+            this.untilMsLo = this.lo;
+            this.untilMsHi = this.hi;
+            pos = this.pos;
+          }
+          break;
+        }
+        default:
+          pos = this.unknown(tag, pos);
+      }
+    }
+    return this;
+  }
+}
+
+/** Tags of corvo.internal.v1.KeyCopy for the put functions. */
+export const KeyCopyTag = {
+  namespace: 10,
+  name: 18,
+  seq: 24,
+  createdMs: 32,
+  untilMs: 40,
+} as const;
+
+/** What `encodeKeyCopy` writes. What is absent or zero is not written. */
+export interface KeyCopyInit {
+  namespace?: string | Uint8Array;
+  name?: string | Uint8Array;
+  seq?: number | bigint;
+  createdMs?: number | bigint;
+  untilMs?: number | bigint;
+}
+
+/** Writes the fields of corvo.internal.v1.KeyCopy, without a length before them. */
+export function encodeKeyCopy(w: Writer, init: KeyCopyInit): void {
+  if (init.namespace !== undefined && init.namespace.length > 0) putStringOrBytes(w, 10, init.namespace);
+  if (init.name !== undefined && init.name.length > 0) putStringOrBytes(w, 18, init.name);
+  if (init.seq !== undefined && init.seq != 0) putInt64OrBigInt(w, 24, init.seq);
+  if (init.createdMs !== undefined && init.createdMs != 0) putInt64OrBigInt(w, 32, init.createdMs);
+  if (init.untilMs !== undefined && init.untilMs != 0) putInt64OrBigInt(w, 40, init.untilMs);
 }
 
 /** Reads corvo.internal.v1.NotesCommand. */

@@ -14,7 +14,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file corvo/internal/v1/log.proto.
  */
 export const file_corvo_internal_v1_log: GenFile = /*@__PURE__*/
-  fileDesc("Chtjb3J2by9pbnRlcm5hbC92MS9sb2cucHJvdG8SEWNvcnZvLmludGVybmFsLnYxIt0BCghMb2dFbnRyeRIPCgd2ZXJzaW9uGAEgASgNEhQKDGVuZ2luZV9sZXZlbBgCIAEoDRIdCgtsb2dfdGltZV9tcxgDIAEoBEIIirUYBDICbXMSLAoIY29tbWFuZHMYBCADKAsyGi5jb3J2by5pbnRlcm5hbC52MS5Db21tYW5kEh8KDWNsb2NrX3N0ZXBfbXMYBSABKANCCIq1GAQyAm1zEh4KEWZyZWVfbWVtb3J5X2J5dGVzGAYgASgDSACIAQE6Bpq1GAIIAUIUChJfZnJlZV9tZW1vcnlfYnl0ZXMipgEKB0NvbW1hbmQSJQoEdmVyYhgBIAEoDjIXLmNvcnZvLmludGVybmFsLnYxLlZlcmISDQoFZmxhZ3MYAiABKA0SEQoJbmFtZXNwYWNlGAMgASgJEhEKCXByaW5jaXBhbBgEIAEoCRIUCgxyZXF1ZXN0X2hhc2gYBSABKAwSDAoEYm9keRgGIAEoDBITCgtxdWV1ZV9zY29wZRgHIAEoCToGmrUYAggBIkQKDE5vdGVzQ29tbWFuZBIOCgZzb3VyY2UYASABKA0SDQoFZmlyc3QYAiABKAQSDQoFbm90ZXMYAyADKAw6Bpq1GAIIASJAChVOb3Rlc0RlbGl2ZXJlZENvbW1hbmQSDgoGdGFyZ2V0GAEgASgNEg8KB3Rocm91Z2gYAiABKAQ6Bpq1GAIIASLLAgoETm90ZRIpCgRraW5kGAEgASgOMhsuY29ydm8uaW50ZXJuYWwudjEuTm90ZUtpbmQSEQoJbmFtZXNwYWNlGAIgASgJEgsKA3NlcRgDIAEoBBIcCgpjcmVhdGVkX21zGAQgASgEQgiKtRgEMgJtcxIPCgdyZXF1ZXN0GAUgASgMEhAKCGJhdGNoX2lkGAYgASgJEhEKCXN1Y2NlZWRlZBgHIAEoBBIOCgZmYWlsZWQYCCABKAQSEQoJY2FuY2VsbGVkGAkgASgEEg8KB2RlbGV0ZWQYCiABKAQSDQoFYXNrZXIYCyABKA0SKgoFbW92ZWQYDCABKAsyGy5jb3J2by5pbnRlcm5hbC52MS5Nb3ZlZEpvYhItCgZidWRnZXQYDSABKAsyHS5jb3J2by5pbnRlcm5hbC52MS5CdWRnZXROZXdzOgaatRgCCAEisQEKCkJ1ZGdldE5ld3MSDAoEbmFtZRgBIAEoDBIOCgZvcmlnaW4YAiABKAQSCwoDZGF5GAMgASgNEhMKC3NwZW50X25hbm9zGAQgASgBEhMKC2RhaWx5X25hbm9zGAUgASgBEhUKDXBlcl9qb2JfbmFub3MYBiABKAESEQoJb25fZXhjZWVkGAcgASgNEg0KBXNjb3BlGAggASgNEg0KBXF1ZXVlGAkgASgJOgaatRgCCAEigwEKCE1vdmVkSm9iEg4KBnJlY29yZBgBIAEoDBIYCgZkdWVfbXMYAiABKARCCIq1GAQyAm1zEhAKCHByaW9yaXR5GAMgASgNEhMKC21heF9yZXRyaWVzGAQgASgNEg8KB2ZldGNoZWQYBSABKAgSDQoFZmxhZ3MYBiABKA06Bpq1GAIIASI7ChBCYXRjaFBhcnRDb21tYW5kEhAKCGJhdGNoX2lkGAEgASgJEg0KBXNoYXJkGAIgASgNOgaatRgCCAEiZAoVU2hhcmVkU2V0dGluZ3NDb21tYW5kEjIKCHNldHRpbmdzGAEgAygLMiAuY29ydm8uaW50ZXJuYWwudjEuU2hhcmVkU2V0dGluZxIPCgd2ZXJzaW9uGAIgASgEOgaatRgCCAEikwEKDVNoYXJlZFNldHRpbmcSDAoEa2luZBgBIAEoDRIOCgZzZXJpYWwYAiABKAQSEQoJbmFtZXNwYWNlGAMgASgJEgwKBG5hbWUYBCABKAwSDwoHY29udGVudBgFIAEoDBIMCgRmbGFnGAYgASgNEhwKCmNyZWF0ZWRfbXMYByABKARCCIq1GAQyAm1zOgaatRgCCAEiNwoRTGVhZGVyc2hpcENvbW1hbmQSGgoIcGF1c2VfbXMYASABKARCCIq1GAQyAm1zOgaatRgCCAEiTgoQU3RhdGVIYXNoQ29tbWFuZBINCgVpbmRleBgBIAEoBBIQCghoYXNoX2xvdxgCIAEoDRIRCgloYXNoX2hpZ2gYAyABKA06Bpq1GAIIASI5CgxQdXJnZUNvbW1hbmQSIQoPZW5kZWRfYmVmb3JlX21zGAEgASgEQgiKtRgEMgJtczoGmrUYAggBIk8KFFNjaGVkdWxlU2xvdHNDb21tYW5kEi8KBXNsb3RzGAEgAygLMiAuY29ydm8uaW50ZXJuYWwudjEuU2NoZWR1bGVTbG90czoGmrUYAggBIi8KDFNjaGVkdWxlU2xvdBIXCgVhdF9tcxgBIAEoBEIIirUYBDICbXM6Bpq1GAIIASLPAQoNU2NoZWR1bGVTbG90cxIOCgZzZXJpYWwYASABKAQSEAoIcmV2aXNpb24YAiABKA0SGgoIYWZ0ZXJfbXMYAyABKARCCIq1GAQyAm1zEi0KBHBhc3QYBCADKAsyHy5jb3J2by5pbnRlcm5hbC52MS5TY2hlZHVsZVNsb3QSEgoKcGFzdF90b3RhbBgFIAEoDRIaCgh1bnRpbF9tcxgGIAEoBEIIirUYBDICbXMSGQoHbmV4dF9tcxgHIAEoBEIIirUYBDICbXM6Bpq1GAIIASKYAQoSRmluaXNoZWRKb2JDb21tYW5kEg8KB3JlcXVlc3QYASABKAwSFAoMYXJjaGl2ZWRfam9iGAIgASgMEg8KB3NlZ21lbnQYAyABKA0SDgoGb2Zmc2V0GAQgASgNEjIKBm90aGVycxgFIAMoCzIiLmNvcnZvLmludGVybmFsLnYxLkZpbmlzaGVkSm9iRmFjdDoGmrUYAggBIoMBCg9GaW5pc2hlZEpvYkZhY3QSCwoDc2VxGAEgASgEEg0KBXN0YXRlGAIgASgNEhwKCmNyZWF0ZWRfbXMYAyABKARCCIq1GAQyAm1zEg0KBXF1ZXVlGAQgASgMEg8KB3NlZ21lbnQYBSABKA0SDgoGb2Zmc2V0GAYgASgNOgaatRgCCAEq0w0KBFZlcmISFAoQVkVSQl9VTlNQRUNJRklFRBAAEhAKDFZFUkJfRU5RVUVVRRABEhYKElZFUkJfRU5RVUVVRV9CQVRDSBACEg4KClZFUkJfRkVUQ0gQAxIUChBWRVJCX0ZFVENIX0JBVENIEAQSDAoIVkVSQl9BQ0sQBRISCg5WRVJCX0FDS19CQVRDSBAGEg0KCVZFUkJfRkFJTBAHEhIKDlZFUkJfSEVBUlRCRUFUEAgSEgoOVkVSQl9MSUZFQ1lDTEUQCRIOCgpWRVJCX1JFVFJZEAoSDwoLVkVSQl9DQU5DRUwQCxINCglWRVJCX0hPTEQQDBIQCgxWRVJCX0FQUFJPVkUQDRIPCgtWRVJCX1JFSkVDVBAOEg0KCVZFUkJfTU9WRRAPEg8KC1ZFUkJfREVMRVRFEBASFAoQVkVSQl9QQVVTRV9RVUVVRRAREhUKEVZFUkJfUkVTVU1FX1FVRVVFEBISFAoQVkVSQl9EUkFJTl9RVUVVRRATEhQKEFZFUkJfQ0xFQVJfUVVFVUUQFBIWChJWRVJCX0RFU1RST1lfUVVFVUUQFRIYChRWRVJCX1NFVF9DT05DVVJSRU5DWRAWEhUKEVZFUkJfU0VUX1RIUk9UVExFEBcSGAoUVkVSQl9SRU1PVkVfVEhST1RUTEUQGBIVChFWRVJCX1BVVF9TQ0hFRFVMRRAiEhgKFFZFUkJfREVMRVRFX1NDSEVEVUxFECMSFwoTVkVSQl9QQVVTRV9TQ0hFRFVMRRAkEhgKFFZFUkJfUkVTVU1FX1NDSEVEVUxFECUSFQoRVkVSQl9SVU5fU0NIRURVTEUQJhIYChRWRVJCX1NFVF9ERVBUSF9MSU1JVBAnEhgKFFZFUkJfU0VUX0VSUk9SX0dST1VQECESDQoJVkVSQl9TVEVQECgSEAoMVkVSQl9SRUxFQVNFECkSEwoPVkVSQl9CVUxLX1NUQVJUECoSFAoQVkVSQl9CVUxLX0NBTkNFTBArEhgKFFZFUkJfQ0hBTkdFX1BSSU9SSVRZECwSEAoMVkVSQl9SRVFVRVVFEC0SFAoQVkVSQl9TRVRfV0VCSE9PSxAvEhcKE1ZFUkJfREVMRVRFX1dFQkhPT0sQMBIaChZWRVJCX1JFREVMSVZFUl9XRUJIT09LEDESFQoRVkVSQl9URVNUX1dFQkhPT0sQMhIVChFWRVJCX0NSRUFURV9CQVRDSBAZEhMKD1ZFUkJfU0VBTF9CQVRDSBAaEg8KC1ZFUkJfUkVQTEFZEBwSEwoPVkVSQl9TRVRfQlVER0VUEB0SFgoSVkVSQl9ERUxFVEVfQlVER0VUEB4SEwoPVkVSQl9TRVRfUE9MSUNZEB8SFgoSVkVSQl9ERUxFVEVfUE9MSUNZECASFAoQVkVSQl9TRVRfQVBJX0tFWRAzEhcKE1ZFUkJfREVMRVRFX0FQSV9LRVkQNBIRCg1WRVJCX1NFVF9ST0xFEDUSFAoQVkVSQl9ERUxFVEVfUk9MRRA2EhQKEFZFUkJfQVNTSUdOX1JPTEUQNxIWChJWRVJCX1VOQVNTSUdOX1JPTEUQOBIZChVWRVJCX0NSRUFURV9OQU1FU1BBQ0UQORIZChVWRVJCX0RFTEVURV9OQU1FU1BBQ0UQOhIhCh1WRVJCX1NFVF9OQU1FU1BBQ0VfUkFURV9MSU1JVBA7EhkKFVZFUkJfU0VUX1NTT19TRVRUSU5HUxA8EhUKEVZFUkJfUVVJRVRfV09SS0VSED0SFAoQVkVSQl9TVE9QX1dPUktFUhA+EhYKElZFUkJfUkVTVU1FX1dPUktFUhA/Eg0KCVZFUkJfVElDSxBAEhMKD1ZFUkJfTEVBREVSU0hJUBBBEhMKD1ZFUkJfU1RBVEVfSEFTSBBCEg4KClZFUkJfUFVSR0UQQxIXChNWRVJCX1NDSEVEVUxFX1NMT1RTEEQSEwoPVkVSQl9CVUxLX0NIVU5LEEgSGgoWVkVSQl9XRUJIT09LX0RFTElWRVJFRBBMEg4KClZFUkJfQVVESVQQUBISCg5WRVJCX0tFWVNfVVNFRBBREhQKEFZFUkJfQVVUSF9TRUNSRVQQUhIUChBWRVJCX0VORF9TRVNTSU9OEFMSEwoPVkVSQl9TRVRfTUVNQkVSEFQSFgoSVkVSQl9SRU1PVkVfTUVNQkVSEFUSDgoKVkVSQl9OT1RFUxBWEhgKFFZFUkJfTk9URVNfREVMSVZFUkVEEFcSEwoPVkVSQl9CQVRDSF9QQVJUEFgSGAoUVkVSQl9TSEFSRURfU0VUVElOR1MQWRIVChFWRVJCX1BVVF9ET0NVTUVOVBBaKqkDCghOb3RlS2luZBIZChVOT1RFX0tJTkRfVU5TUEVDSUZJRUQQABIVChFOT1RFX0tJTkRfQUREX0pPQhABEhwKGE5PVEVfS0lORF9DQUxMQkFDS19BRERFRBACEhcKE05PVEVfS0lORF9XQVRDSF9KT0IQAxIbChdOT1RFX0tJTkRfSk9CX0NPTVBMRVRFRBAEEhoKFk5PVEVfS0lORF9CQVRDSF9TRUFMRUQQBRIYChROT1RFX0tJTkRfUEFSVF9FTkRFRBAGEhYKEk5PVEVfS0lORF9UQUtFX0pPQhAHEhsKF05PVEVfS0lORF9UQUtFX1NDSEVEVUxFEAgSGAoUTk9URV9LSU5EX1BVVF9CVURHRVQQCRIZChVOT1RFX0tJTkRfRFJPUF9CVURHRVQQChIaChZOT1RFX0tJTkRfQlVER0VUX1NQRU5UEAsSHAoYTk9URV9LSU5EX0JVREdFVF9SRUFDSEVEEAwSGQoVTk9URV9LSU5EX1VOV0FUQ0hfSk9CEA0SIgoeTk9URV9LSU5EX0FERF9DQUxMQkFDS19XRUJIT09LEA5CNVozY29ydm8uZGV2L2NvcnZvL2dlbi9nby9jb3J2by9pbnRlcm5hbC92MTtpbnRlcm5hbHYxYgZwcm90bzM", [file_corvo_options_v1_options]);
+  fileDesc("Chtjb3J2by9pbnRlcm5hbC92MS9sb2cucHJvdG8SEWNvcnZvLmludGVybmFsLnYxIt0BCghMb2dFbnRyeRIPCgd2ZXJzaW9uGAEgASgNEhQKDGVuZ2luZV9sZXZlbBgCIAEoDRIdCgtsb2dfdGltZV9tcxgDIAEoBEIIirUYBDICbXMSLAoIY29tbWFuZHMYBCADKAsyGi5jb3J2by5pbnRlcm5hbC52MS5Db21tYW5kEh8KDWNsb2NrX3N0ZXBfbXMYBSABKANCCIq1GAQyAm1zEh4KEWZyZWVfbWVtb3J5X2J5dGVzGAYgASgDSACIAQE6Bpq1GAIIAUIUChJfZnJlZV9tZW1vcnlfYnl0ZXMiuQEKB0NvbW1hbmQSJQoEdmVyYhgBIAEoDjIXLmNvcnZvLmludGVybmFsLnYxLlZlcmISDQoFZmxhZ3MYAiABKA0SEQoJbmFtZXNwYWNlGAMgASgJEhEKCXByaW5jaXBhbBgEIAEoCRIUCgxyZXF1ZXN0X2hhc2gYBSABKAwSDAoEYm9keRgGIAEoDBITCgtxdWV1ZV9zY29wZRgHIAEoCRIRCglrZXlfZXBvY2gYCCABKA06Bpq1GAIIASIoCg9LZXlFcG9jaENvbW1hbmQSDQoFZXBvY2gYASABKA06Bpq1GAIIASJDCg9Db3B5S2V5c0NvbW1hbmQSKAoEa2V5cxgBIAMoCzIaLmNvcnZvLmludGVybmFsLnYxLktleUNvcHk6Bpq1GAIIASJ5CgdLZXlDb3B5EhEKCW5hbWVzcGFjZRgBIAEoCRIMCgRuYW1lGAIgASgMEgsKA3NlcRgDIAEoBBIcCgpjcmVhdGVkX21zGAQgASgEQgiKtRgEMgJtcxIaCgh1bnRpbF9tcxgFIAEoBEIIirUYBDICbXM6Bpq1GAIIASJECgxOb3Rlc0NvbW1hbmQSDgoGc291cmNlGAEgASgNEg0KBWZpcnN0GAIgASgEEg0KBW5vdGVzGAMgAygMOgaatRgCCAEiQAoVTm90ZXNEZWxpdmVyZWRDb21tYW5kEg4KBnRhcmdldBgBIAEoDRIPCgd0aHJvdWdoGAIgASgEOgaatRgCCAEiywIKBE5vdGUSKQoEa2luZBgBIAEoDjIbLmNvcnZvLmludGVybmFsLnYxLk5vdGVLaW5kEhEKCW5hbWVzcGFjZRgCIAEoCRILCgNzZXEYAyABKAQSHAoKY3JlYXRlZF9tcxgEIAEoBEIIirUYBDICbXMSDwoHcmVxdWVzdBgFIAEoDBIQCghiYXRjaF9pZBgGIAEoCRIRCglzdWNjZWVkZWQYByABKAQSDgoGZmFpbGVkGAggASgEEhEKCWNhbmNlbGxlZBgJIAEoBBIPCgdkZWxldGVkGAogASgEEg0KBWFza2VyGAsgASgNEioKBW1vdmVkGAwgASgLMhsuY29ydm8uaW50ZXJuYWwudjEuTW92ZWRKb2ISLQoGYnVkZ2V0GA0gASgLMh0uY29ydm8uaW50ZXJuYWwudjEuQnVkZ2V0TmV3czoGmrUYAggBIrEBCgpCdWRnZXROZXdzEgwKBG5hbWUYASABKAwSDgoGb3JpZ2luGAIgASgEEgsKA2RheRgDIAEoDRITCgtzcGVudF9uYW5vcxgEIAEoARITCgtkYWlseV9uYW5vcxgFIAEoARIVCg1wZXJfam9iX25hbm9zGAYgASgBEhEKCW9uX2V4Y2VlZBgHIAEoDRINCgVzY29wZRgIIAEoDRINCgVxdWV1ZRgJIAEoCToGmrUYAggBIoMBCghNb3ZlZEpvYhIOCgZyZWNvcmQYASABKAwSGAoGZHVlX21zGAIgASgEQgiKtRgEMgJtcxIQCghwcmlvcml0eRgDIAEoDRITCgttYXhfcmV0cmllcxgEIAEoDRIPCgdmZXRjaGVkGAUgASgIEg0KBWZsYWdzGAYgASgNOgaatRgCCAEiOwoQQmF0Y2hQYXJ0Q29tbWFuZBIQCghiYXRjaF9pZBgBIAEoCRINCgVzaGFyZBgCIAEoDToGmrUYAggBImQKFVNoYXJlZFNldHRpbmdzQ29tbWFuZBIyCghzZXR0aW5ncxgBIAMoCzIgLmNvcnZvLmludGVybmFsLnYxLlNoYXJlZFNldHRpbmcSDwoHdmVyc2lvbhgCIAEoBDoGmrUYAggBIpMBCg1TaGFyZWRTZXR0aW5nEgwKBGtpbmQYASABKA0SDgoGc2VyaWFsGAIgASgEEhEKCW5hbWVzcGFjZRgDIAEoCRIMCgRuYW1lGAQgASgMEg8KB2NvbnRlbnQYBSABKAwSDAoEZmxhZxgGIAEoDRIcCgpjcmVhdGVkX21zGAcgASgEQgiKtRgEMgJtczoGmrUYAggBIjcKEUxlYWRlcnNoaXBDb21tYW5kEhoKCHBhdXNlX21zGAEgASgEQgiKtRgEMgJtczoGmrUYAggBIk4KEFN0YXRlSGFzaENvbW1hbmQSDQoFaW5kZXgYASABKAQSEAoIaGFzaF9sb3cYAiABKA0SEQoJaGFzaF9oaWdoGAMgASgNOgaatRgCCAEiOQoMUHVyZ2VDb21tYW5kEiEKD2VuZGVkX2JlZm9yZV9tcxgBIAEoBEIIirUYBDICbXM6Bpq1GAIIASJPChRTY2hlZHVsZVNsb3RzQ29tbWFuZBIvCgVzbG90cxgBIAMoCzIgLmNvcnZvLmludGVybmFsLnYxLlNjaGVkdWxlU2xvdHM6Bpq1GAIIASIvCgxTY2hlZHVsZVNsb3QSFwoFYXRfbXMYASABKARCCIq1GAQyAm1zOgaatRgCCAEizwEKDVNjaGVkdWxlU2xvdHMSDgoGc2VyaWFsGAEgASgEEhAKCHJldmlzaW9uGAIgASgNEhoKCGFmdGVyX21zGAMgASgEQgiKtRgEMgJtcxItCgRwYXN0GAQgAygLMh8uY29ydm8uaW50ZXJuYWwudjEuU2NoZWR1bGVTbG90EhIKCnBhc3RfdG90YWwYBSABKA0SGgoIdW50aWxfbXMYBiABKARCCIq1GAQyAm1zEhkKB25leHRfbXMYByABKARCCIq1GAQyAm1zOgaatRgCCAEimAEKEkZpbmlzaGVkSm9iQ29tbWFuZBIPCgdyZXF1ZXN0GAEgASgMEhQKDGFyY2hpdmVkX2pvYhgCIAEoDBIPCgdzZWdtZW50GAMgASgNEg4KBm9mZnNldBgEIAEoDRIyCgZvdGhlcnMYBSADKAsyIi5jb3J2by5pbnRlcm5hbC52MS5GaW5pc2hlZEpvYkZhY3Q6Bpq1GAIIASKDAQoPRmluaXNoZWRKb2JGYWN0EgsKA3NlcRgBIAEoBBINCgVzdGF0ZRgCIAEoDRIcCgpjcmVhdGVkX21zGAMgASgEQgiKtRgEMgJtcxINCgVxdWV1ZRgEIAEoDBIPCgdzZWdtZW50GAUgASgNEg4KBm9mZnNldBgGIAEoDToGmrUYAggBKvsNCgRWZXJiEhQKEFZFUkJfVU5TUEVDSUZJRUQQABIQCgxWRVJCX0VOUVVFVUUQARIWChJWRVJCX0VOUVVFVUVfQkFUQ0gQAhIOCgpWRVJCX0ZFVENIEAMSFAoQVkVSQl9GRVRDSF9CQVRDSBAEEgwKCFZFUkJfQUNLEAUSEgoOVkVSQl9BQ0tfQkFUQ0gQBhINCglWRVJCX0ZBSUwQBxISCg5WRVJCX0hFQVJUQkVBVBAIEhIKDlZFUkJfTElGRUNZQ0xFEAkSDgoKVkVSQl9SRVRSWRAKEg8KC1ZFUkJfQ0FOQ0VMEAsSDQoJVkVSQl9IT0xEEAwSEAoMVkVSQl9BUFBST1ZFEA0SDwoLVkVSQl9SRUpFQ1QQDhINCglWRVJCX01PVkUQDxIPCgtWRVJCX0RFTEVURRAQEhQKEFZFUkJfUEFVU0VfUVVFVUUQERIVChFWRVJCX1JFU1VNRV9RVUVVRRASEhQKEFZFUkJfRFJBSU5fUVVFVUUQExIUChBWRVJCX0NMRUFSX1FVRVVFEBQSFgoSVkVSQl9ERVNUUk9ZX1FVRVVFEBUSGAoUVkVSQl9TRVRfQ09OQ1VSUkVOQ1kQFhIVChFWRVJCX1NFVF9USFJPVFRMRRAXEhgKFFZFUkJfUkVNT1ZFX1RIUk9UVExFEBgSFQoRVkVSQl9QVVRfU0NIRURVTEUQIhIYChRWRVJCX0RFTEVURV9TQ0hFRFVMRRAjEhcKE1ZFUkJfUEFVU0VfU0NIRURVTEUQJBIYChRWRVJCX1JFU1VNRV9TQ0hFRFVMRRAlEhUKEVZFUkJfUlVOX1NDSEVEVUxFECYSGAoUVkVSQl9TRVRfREVQVEhfTElNSVQQJxIYChRWRVJCX1NFVF9FUlJPUl9HUk9VUBAhEg0KCVZFUkJfU1RFUBAoEhAKDFZFUkJfUkVMRUFTRRApEhMKD1ZFUkJfQlVMS19TVEFSVBAqEhQKEFZFUkJfQlVMS19DQU5DRUwQKxIYChRWRVJCX0NIQU5HRV9QUklPUklUWRAsEhAKDFZFUkJfUkVRVUVVRRAtEhQKEFZFUkJfU0VUX1dFQkhPT0sQLxIXChNWRVJCX0RFTEVURV9XRUJIT09LEDASGgoWVkVSQl9SRURFTElWRVJfV0VCSE9PSxAxEhUKEVZFUkJfVEVTVF9XRUJIT09LEDISFQoRVkVSQl9DUkVBVEVfQkFUQ0gQGRITCg9WRVJCX1NFQUxfQkFUQ0gQGhIPCgtWRVJCX1JFUExBWRAcEhMKD1ZFUkJfU0VUX0JVREdFVBAdEhYKElZFUkJfREVMRVRFX0JVREdFVBAeEhMKD1ZFUkJfU0VUX1BPTElDWRAfEhYKElZFUkJfREVMRVRFX1BPTElDWRAgEhQKEFZFUkJfU0VUX0FQSV9LRVkQMxIXChNWRVJCX0RFTEVURV9BUElfS0VZEDQSEQoNVkVSQl9TRVRfUk9MRRA1EhQKEFZFUkJfREVMRVRFX1JPTEUQNhIUChBWRVJCX0FTU0lHTl9ST0xFEDcSFgoSVkVSQl9VTkFTU0lHTl9ST0xFEDgSGQoVVkVSQl9DUkVBVEVfTkFNRVNQQUNFEDkSGQoVVkVSQl9ERUxFVEVfTkFNRVNQQUNFEDoSIQodVkVSQl9TRVRfTkFNRVNQQUNFX1JBVEVfTElNSVQQOxIZChVWRVJCX1NFVF9TU09fU0VUVElOR1MQPBIVChFWRVJCX1FVSUVUX1dPUktFUhA9EhQKEFZFUkJfU1RPUF9XT1JLRVIQPhIWChJWRVJCX1JFU1VNRV9XT1JLRVIQPxINCglWRVJCX1RJQ0sQQBITCg9WRVJCX0xFQURFUlNISVAQQRITCg9WRVJCX1NUQVRFX0hBU0gQQhIOCgpWRVJCX1BVUkdFEEMSFwoTVkVSQl9TQ0hFRFVMRV9TTE9UUxBEEhMKD1ZFUkJfQlVMS19DSFVOSxBIEhoKFlZFUkJfV0VCSE9PS19ERUxJVkVSRUQQTBIOCgpWRVJCX0FVRElUEFASEgoOVkVSQl9LRVlTX1VTRUQQURIUChBWRVJCX0FVVEhfU0VDUkVUEFISFAoQVkVSQl9FTkRfU0VTU0lPThBTEhMKD1ZFUkJfU0VUX01FTUJFUhBUEhYKElZFUkJfUkVNT1ZFX01FTUJFUhBVEg4KClZFUkJfTk9URVMQVhIYChRWRVJCX05PVEVTX0RFTElWRVJFRBBXEhMKD1ZFUkJfQkFUQ0hfUEFSVBBYEhgKFFZFUkJfU0hBUkVEX1NFVFRJTkdTEFkSFQoRVkVSQl9QVVRfRE9DVU1FTlQQWhISCg5WRVJCX0tFWV9FUE9DSBBbEhIKDlZFUkJfQ09QWV9LRVlTEFwqqQMKCE5vdGVLaW5kEhkKFU5PVEVfS0lORF9VTlNQRUNJRklFRBAAEhUKEU5PVEVfS0lORF9BRERfSk9CEAESHAoYTk9URV9LSU5EX0NBTExCQUNLX0FEREVEEAISFwoTTk9URV9LSU5EX1dBVENIX0pPQhADEhsKF05PVEVfS0lORF9KT0JfQ09NUExFVEVEEAQSGgoWTk9URV9LSU5EX0JBVENIX1NFQUxFRBAFEhgKFE5PVEVfS0lORF9QQVJUX0VOREVEEAYSFgoSTk9URV9LSU5EX1RBS0VfSk9CEAcSGwoXTk9URV9LSU5EX1RBS0VfU0NIRURVTEUQCBIYChROT1RFX0tJTkRfUFVUX0JVREdFVBAJEhkKFU5PVEVfS0lORF9EUk9QX0JVREdFVBAKEhoKFk5PVEVfS0lORF9CVURHRVRfU1BFTlQQCxIcChhOT1RFX0tJTkRfQlVER0VUX1JFQUNIRUQQDBIZChVOT1RFX0tJTkRfVU5XQVRDSF9KT0IQDRIiCh5OT1RFX0tJTkRfQUREX0NBTExCQUNLX1dFQkhPT0sQDkI1WjNjb3J2by5kZXYvY29ydm8vZ2VuL2dvL2NvcnZvL2ludGVybmFsL3YxO2ludGVybmFsdjFiBnByb3RvMw", [file_corvo_options_v1_options]);
 
 /**
  * Payload of one Raft entry: all commands that the leader proposed in one turn of the event loop.
@@ -130,6 +130,14 @@ export type Command = Message<"corvo.internal.v1.Command"> & {
    * @generated from field: string queue_scope = 7;
    */
   queueScope: string;
+
+  /**
+   * With several shards, if its jobs have idempotency keys: the epoch in which these were compared with those of the
+   * other shards. In another epoch, the command is refused. 0: none.
+   *
+   * @generated from field: uint32 key_epoch = 8;
+   */
+  keyEpoch: number;
 };
 
 /**
@@ -138,6 +146,97 @@ export type Command = Message<"corvo.internal.v1.Command"> & {
  */
 export const CommandSchema: GenMessage<Command> = /*@__PURE__*/
   messageDesc(file_corvo_internal_v1_log, 1);
+
+/**
+ * Begins an epoch of idempotency keys. See `Command.key_epoch`.
+ *
+ * @generated from message corvo.internal.v1.KeyEpochCommand
+ */
+export type KeyEpochCommand = Message<"corvo.internal.v1.KeyEpochCommand"> & {
+  /**
+   * Its number. Refused unless it is above that of the shard.
+   *
+   * @generated from field: uint32 epoch = 1;
+   */
+  epoch: number;
+};
+
+/**
+ * Describes the message corvo.internal.v1.KeyEpochCommand.
+ * Use `create(KeyEpochCommandSchema)` to create a new message.
+ */
+export const KeyEpochCommandSchema: GenMessage<KeyEpochCommand> = /*@__PURE__*/
+  messageDesc(file_corvo_internal_v1_log, 2);
+
+/**
+ * Idempotency keys that jobs of other shards have.
+ *
+ * @generated from message corvo.internal.v1.CopyKeysCommand
+ */
+export type CopyKeysCommand = Message<"corvo.internal.v1.CopyKeysCommand"> & {
+  /**
+   * Each one is ignored if the shard has the key until the same time or longer.
+   *
+   * @generated from field: repeated corvo.internal.v1.KeyCopy keys = 1;
+   */
+  keys: KeyCopy[];
+};
+
+/**
+ * Describes the message corvo.internal.v1.CopyKeysCommand.
+ * Use `create(CopyKeysCommandSchema)` to create a new message.
+ */
+export const CopyKeysCommandSchema: GenMessage<CopyKeysCommand> = /*@__PURE__*/
+  messageDesc(file_corvo_internal_v1_log, 3);
+
+/**
+ * One of them.
+ *
+ * @generated from message corvo.internal.v1.KeyCopy
+ */
+export type KeyCopy = Message<"corvo.internal.v1.KeyCopy"> & {
+  /**
+   * Its namespace.
+   *
+   * @generated from field: string namespace = 1;
+   */
+  namespace: string;
+
+  /**
+   * The key.
+   *
+   * @generated from field: bytes name = 2;
+   */
+  name: Uint8Array;
+
+  /**
+   * Creation sequence of its job.
+   *
+   * @generated from field: uint64 seq = 3;
+   */
+  seq: bigint;
+
+  /**
+   * Creation time of its job, Unix milliseconds.
+   *
+   * @generated from field: uint64 created_ms = 4;
+   */
+  createdMs: bigint;
+
+  /**
+   * When the key becomes free, Unix milliseconds.
+   *
+   * @generated from field: uint64 until_ms = 5;
+   */
+  untilMs: bigint;
+};
+
+/**
+ * Describes the message corvo.internal.v1.KeyCopy.
+ * Use `create(KeyCopySchema)` to create a new message.
+ */
+export const KeyCopySchema: GenMessage<KeyCopy> = /*@__PURE__*/
+  messageDesc(file_corvo_internal_v1_log, 4);
 
 /**
  * Notes of one shard for another, in order.
@@ -172,7 +271,7 @@ export type NotesCommand = Message<"corvo.internal.v1.NotesCommand"> & {
  * Use `create(NotesCommandSchema)` to create a new message.
  */
 export const NotesCommandSchema: GenMessage<NotesCommand> = /*@__PURE__*/
-  messageDesc(file_corvo_internal_v1_log, 2);
+  messageDesc(file_corvo_internal_v1_log, 5);
 
 /**
  * Another shard has applied notes of this one.
@@ -200,7 +299,7 @@ export type NotesDeliveredCommand = Message<"corvo.internal.v1.NotesDeliveredCom
  * Use `create(NotesDeliveredCommandSchema)` to create a new message.
  */
 export const NotesDeliveredCommandSchema: GenMessage<NotesDeliveredCommand> = /*@__PURE__*/
-  messageDesc(file_corvo_internal_v1_log, 3);
+  messageDesc(file_corvo_internal_v1_log, 6);
 
 /**
  * An effect of one shard on another.
@@ -305,7 +404,7 @@ export type Note = Message<"corvo.internal.v1.Note"> & {
  * Use `create(NoteSchema)` to create a new message.
  */
 export const NoteSchema: GenMessage<Note> = /*@__PURE__*/
-  messageDesc(file_corvo_internal_v1_log, 4);
+  messageDesc(file_corvo_internal_v1_log, 7);
 
 /**
  * A budget of a tag or of all queues, as one shard tells another. Amounts are whole billionths of a US dollar.
@@ -382,7 +481,7 @@ export type BudgetNews = Message<"corvo.internal.v1.BudgetNews"> & {
  * Use `create(BudgetNewsSchema)` to create a new message.
  */
 export const BudgetNewsSchema: GenMessage<BudgetNews> = /*@__PURE__*/
-  messageDesc(file_corvo_internal_v1_log, 5);
+  messageDesc(file_corvo_internal_v1_log, 8);
 
 /**
  * A job that goes to a queue of another shard.
@@ -438,7 +537,7 @@ export type MovedJob = Message<"corvo.internal.v1.MovedJob"> & {
  * Use `create(MovedJobSchema)` to create a new message.
  */
 export const MovedJobSchema: GenMessage<MovedJob> = /*@__PURE__*/
-  messageDesc(file_corvo_internal_v1_log, 6);
+  messageDesc(file_corvo_internal_v1_log, 9);
 
 /**
  * Lets jobs of another shard join a batch. First the shard of the batch executes it, then the other one.
@@ -466,7 +565,7 @@ export type BatchPartCommand = Message<"corvo.internal.v1.BatchPartCommand"> & {
  * Use `create(BatchPartCommandSchema)` to create a new message.
  */
 export const BatchPartCommandSchema: GenMessage<BatchPartCommand> = /*@__PURE__*/
-  messageDesc(file_corvo_internal_v1_log, 7);
+  messageDesc(file_corvo_internal_v1_log, 10);
 
 /**
  * Settings that every shard needs, complete and in the order of their creation. The first shard has the originals.
@@ -494,7 +593,7 @@ export type SharedSettingsCommand = Message<"corvo.internal.v1.SharedSettingsCom
  * Use `create(SharedSettingsCommandSchema)` to create a new message.
  */
 export const SharedSettingsCommandSchema: GenMessage<SharedSettingsCommand> = /*@__PURE__*/
-  messageDesc(file_corvo_internal_v1_log, 8);
+  messageDesc(file_corvo_internal_v1_log, 11);
 
 /**
  * One of them.
@@ -557,7 +656,7 @@ export type SharedSetting = Message<"corvo.internal.v1.SharedSetting"> & {
  * Use `create(SharedSettingSchema)` to create a new message.
  */
 export const SharedSettingSchema: GenMessage<SharedSetting> = /*@__PURE__*/
-  messageDesc(file_corvo_internal_v1_log, 9);
+  messageDesc(file_corvo_internal_v1_log, 12);
 
 /**
  * First command of a new leader.
@@ -578,7 +677,7 @@ export type LeadershipCommand = Message<"corvo.internal.v1.LeadershipCommand"> &
  * Use `create(LeadershipCommandSchema)` to create a new message.
  */
 export const LeadershipCommandSchema: GenMessage<LeadershipCommand> = /*@__PURE__*/
-  messageDesc(file_corvo_internal_v1_log, 10);
+  messageDesc(file_corvo_internal_v1_log, 13);
 
 /**
  * State hash of the leader. A replica with another hash stops.
@@ -613,7 +712,7 @@ export type StateHashCommand = Message<"corvo.internal.v1.StateHashCommand"> & {
  * Use `create(StateHashCommandSchema)` to create a new message.
  */
 export const StateHashCommandSchema: GenMessage<StateHashCommand> = /*@__PURE__*/
-  messageDesc(file_corvo_internal_v1_log, 11);
+  messageDesc(file_corvo_internal_v1_log, 14);
 
 /**
  * Deletes finished jobs that ended before a time, by whole archive segments.
@@ -634,7 +733,7 @@ export type PurgeCommand = Message<"corvo.internal.v1.PurgeCommand"> & {
  * Use `create(PurgeCommandSchema)` to create a new message.
  */
 export const PurgeCommandSchema: GenMessage<PurgeCommand> = /*@__PURE__*/
-  messageDesc(file_corvo_internal_v1_log, 12);
+  messageDesc(file_corvo_internal_v1_log, 15);
 
 /**
  * Slots of schedules, computed with the leader's time zone data.
@@ -655,7 +754,7 @@ export type ScheduleSlotsCommand = Message<"corvo.internal.v1.ScheduleSlotsComma
  * Use `create(ScheduleSlotsCommandSchema)` to create a new message.
  */
 export const ScheduleSlotsCommandSchema: GenMessage<ScheduleSlotsCommand> = /*@__PURE__*/
-  messageDesc(file_corvo_internal_v1_log, 13);
+  messageDesc(file_corvo_internal_v1_log, 16);
 
 /**
  * One slot.
@@ -676,7 +775,7 @@ export type ScheduleSlot = Message<"corvo.internal.v1.ScheduleSlot"> & {
  * Use `create(ScheduleSlotSchema)` to create a new message.
  */
 export const ScheduleSlotSchema: GenMessage<ScheduleSlot> = /*@__PURE__*/
-  messageDesc(file_corvo_internal_v1_log, 14);
+  messageDesc(file_corvo_internal_v1_log, 17);
 
 /**
  * Slots of one schedule. Ignored if the schedule was deleted or changed in the meantime, or has these slots already.
@@ -739,7 +838,7 @@ export type ScheduleSlots = Message<"corvo.internal.v1.ScheduleSlots"> & {
  * Use `create(ScheduleSlotsSchema)` to create a new message.
  */
 export const ScheduleSlotsSchema: GenMessage<ScheduleSlots> = /*@__PURE__*/
-  messageDesc(file_corvo_internal_v1_log, 15);
+  messageDesc(file_corvo_internal_v1_log, 18);
 
 /**
  * A public request on a finished job, or on jobs that depend on finished jobs. The leader adds what it found in the
@@ -789,7 +888,7 @@ export type FinishedJobCommand = Message<"corvo.internal.v1.FinishedJobCommand">
  * Use `create(FinishedJobCommandSchema)` to create a new message.
  */
 export const FinishedJobCommandSchema: GenMessage<FinishedJobCommand> = /*@__PURE__*/
-  messageDesc(file_corvo_internal_v1_log, 16);
+  messageDesc(file_corvo_internal_v1_log, 19);
 
 /**
  * What the archive contains about a job.
@@ -845,7 +944,7 @@ export type FinishedJobFact = Message<"corvo.internal.v1.FinishedJobFact"> & {
  * Use `create(FinishedJobFactSchema)` to create a new message.
  */
 export const FinishedJobFactSchema: GenMessage<FinishedJobFact> = /*@__PURE__*/
-  messageDesc(file_corvo_internal_v1_log, 17);
+  messageDesc(file_corvo_internal_v1_log, 20);
 
 /**
  * Operations. The body of a public operation is the public request of the same name.
@@ -1412,6 +1511,20 @@ export enum Verb {
    * @generated from enum value: VERB_PUT_DOCUMENT = 90;
    */
   PUT_DOCUMENT = 90,
+
+  /**
+   * KeyEpochCommand.
+   *
+   * @generated from enum value: VERB_KEY_EPOCH = 91;
+   */
+  KEY_EPOCH = 91,
+
+  /**
+   * CopyKeysCommand.
+   *
+   * @generated from enum value: VERB_COPY_KEYS = 92;
+   */
+  COPY_KEYS = 92,
 }
 
 /**
