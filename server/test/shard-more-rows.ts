@@ -25,7 +25,7 @@ async function withinOneDay(): Promise<void> {
   await expect.poll(() => dayMs - (Date.now() % dayMs)).toBeGreaterThan(45_000);
 }
 
-/** Like `everyRow`: idempotency keys, budgets, previews and callbacks. */
+/** Like `everyRow`: idempotency keys, chains in batches, budgets, previews and callbacks. */
 export function moreRows(pair: () => OneAndFour): void {
   test("requests with one idempotency key for all shards at once add one job in each namespace", async () => {
     await pair().same(async ({ rpc }) => {
@@ -66,6 +66,24 @@ export function moreRows(pair: () => OneAndFour): void {
     const jobId = await rest.add(queue);
     const step = rpc.worker.step({ jobId, jobs: [{ queue: other, idempotencyKey: "later" }] });
     await expect(step).rejects.toThrow("not supported with several shards");
+  });
+
+  test("a batch waits for a chain that goes through all shards and comes back", async () => {
+    await pair().same(async ({ rest }) => {
+      const names = inEachShard("way");
+      const callback_queue = inEachShard("way-done")[1];
+      const { batch_id } = (await rest.post("batch", { callback_queue })).json;
+      const steps = [2, 3, 2, 1, 0, 3].map((shard) => ({ queue: names[shard] }));
+      await rest.add(steps[0].queue, { batch_id, chain: { steps } });
+      for (const [at, { queue }] of steps.entries()) {
+        const { job_id } = await rest.take(queue, hour);
+        if (at === 1) await rest.post(`batch/${batch_id}/seal`);
+        expect((await rest.get(`batches/${batch_id}`)).json.state).toBe(at === 0 ? "open" : "running");
+        await rest.post(`ack/${job_id}`);
+      }
+      await rest.take(callback_queue, hour);
+      expect((await rest.get(`batches/${batch_id}`)).json).toMatchObject({ total: 1, succeeded: 1 });
+    });
   });
 
   test("a budget of all queues begins with the costs of every shard, and stops them all", async () => {

@@ -127,7 +127,7 @@ export class RandomShards {
     const job = this.request();
     const shard = this.shardOfQueue(job.queue);
     const dependsOn = dice.chance(15) ? [this.job(), this.job()].filter((id) => id !== "") : undefined;
-    const batchId = job.chain === undefined && dice.chance(20) ? this.recent("batches") : "";
+    const batchId = dice.chance(20) ? this.recent("batches") : "";
     const home = this.shardOfBatch(batchId);
     if (batchId !== "" && home !== shard) {
       const part = body(log.encodeBatchPartCommand, { batchId, shard });

@@ -57,8 +57,6 @@ function chainFault(place: Places, command: Command, r: EnqueueRequestReader, sh
   const queueOf = (start: number, end: number): string =>
     textOf(buf, step.read(buf, start, end).queueStart, step.queueEnd);
   const queues = new Set(Array.from({ length: c.stepsCount }, (_, i) => queueOf(c.stepsStart[i], c.stepsEnd[i])));
-  if (r.batchIdEnd > r.batchIdStart && [...queues].some((queue) => place.queue(command, queue) !== shard))
-    return unsupported("a chain through queues of several shards in a batch", "chain");
   if (c.hasOnFailure) queues.add(queueOf(c.onFailureStart, c.onFailureEnd));
   if (c.hasOnExit) queues.add(queueOf(c.onExitStart, c.onExitEnd));
   for (const queue of queues) {

@@ -58,6 +58,8 @@ export const BatchFlag = {
 export const BatchInt = {
   /** One bit for each other shard with members that have not all ended. */
   parts: 0,
+  /** Steps of chains that it has passed on, or that a part has got, and that are not reported yet. See `steps-elsewhere.ts`. */
+  steps: 1,
 } as const;
 
 const encoder = new TextEncoder();
@@ -237,6 +239,7 @@ export function completeWhenDone(s: State, batch: number): void {
   const flag = s.entities.flag(batch);
   if ((flag & ~BatchFlag.part) !== BatchFlag.sealed || s.entities.num(batch, BatchNumber.pending) !== 0) return;
   if (s.entities.int4(batch, BatchInt.parts) !== 0) return;
+  if ((flag & BatchFlag.part) === 0 && s.entities.int4(batch, BatchInt.steps) > 0) return;
   s.entities.setFlag(batch, flag | BatchFlag.completed);
   s.entities.setNum(batch, BatchNumber.completedMs, s.logTimeMs);
   if ((flag & BatchFlag.part) !== 0) return reportPart(s, batch);

@@ -15,6 +15,7 @@ import { BatchFlag, BatchInt, BatchNumber, completeWhenDone, joinRefusal } from 
  */
 
 const reader = new BatchPartCommandReader();
+const outcomes = ["succeeded", "failed", "cancelled", "deleted"] as const;
 const nothing = new Uint8Array(0);
 
 /** Lets jobs of another shard join a batch: executed by the shard of the batch first, which refuses if it is sealed. */
@@ -38,7 +39,12 @@ export function batchOf(s: State, { buf, batchIdStart, batchIdEnd }: Given): num
   return findOwnEntity(s, s.tenant, EntityKind.batch, buf, batchIdStart, batchIdEnd);
 }
 
-function addPart(s: State, { buf, batchIdStart, batchIdEnd }: Given): number {
+/** The shard of the batch itself. */
+export function homeOf(s: State, batchId: string): number {
+  return (parseEntityId("batch_", batchId)?.serial ?? 0) % s.shards;
+}
+
+export function addPart(s: State, { buf, batchIdStart, batchIdEnd }: Given): number {
   const { entities } = s;
   const { namespace } = s.tenant;
   const part = entities.add(EntityKind.batch, namespace, buf, batchIdStart, batchIdEnd, nothing, 0, 0);
@@ -62,21 +68,22 @@ export function sealParts(s: State, batch: number): void {
     if ((parts & (1 << shard)) !== 0) sendNote(s, shard, { kind: NoteKind.batchSealed, ...nameOf(s, batch) });
 }
 
-/** All members of a part have ended. */
+/** All members of a part have ended. From now on the batch counts them, so that a further report has only later ones. */
 export function reportPart(s: State, part: number): void {
   const { batchId, namespace } = nameOf(s, part);
-  const home = parseEntityId("batch_", batchId);
   const n = (i: number): number => s.entities.num(part, i);
-  if (home !== undefined)
-    sendNote(s, home.serial % s.shards, {
-      kind: NoteKind.partEnded,
-      namespace,
-      batchId,
-      succeeded: n(BatchNumber.succeeded),
-      failed: n(BatchNumber.failed),
-      cancelled: n(BatchNumber.cancelled),
-      deleted: n(BatchNumber.deleted),
-    });
+  sendNote(s, homeOf(s, batchId), {
+    kind: NoteKind.partEnded,
+    namespace,
+    batchId,
+    succeeded: n(BatchNumber.succeeded),
+    failed: n(BatchNumber.failed),
+    cancelled: n(BatchNumber.cancelled),
+    deleted: n(BatchNumber.deleted),
+    steps: s.entities.int4(part, BatchInt.steps),
+  });
+  for (const name of [...outcomes, "total"] as const) s.entities.setNum(part, BatchNumber[name], 0);
+  s.entities.setInt4(part, BatchInt.steps, 0);
 }
 
 /** The members of a part in another shard have ended: they count here from now on. */
@@ -85,7 +92,9 @@ export function partEnded(s: State, n: NoteReader, shard: number): void {
   const batch = batchOf(s, n);
   if (batch === -1) return;
   entities.setInt4(batch, BatchInt.parts, entities.int4(batch, BatchInt.parts) & ~(1 << shard));
-  for (const name of ["succeeded", "failed", "cancelled", "deleted"] as const) {
+  // After the loss of a log, a part can report steps that the batch has forgotten.
+  entities.setInt4(batch, BatchInt.steps, Math.max(0, entities.int4(batch, BatchInt.steps) - n.steps));
+  for (const name of outcomes) {
     entities.setNum(batch, BatchNumber[name], entities.num(batch, BatchNumber[name]) + n[name]);
     entities.setNum(batch, BatchNumber.total, entities.num(batch, BatchNumber.total) + n[name]);
   }

@@ -4,6 +4,7 @@ import { isRefusal, type Refusal, refuse } from "@corvo/protocol";
 import { callbackAdded } from "../batch/batch.js";
 import { release, unwatchFor, watchedStateUnknown, watchFor } from "../batch/dependencies.js";
 import { batchOf, partEnded, partSealed } from "../batch/parts.js";
+import { stepArrives } from "../batch/steps-elsewhere.js";
 import { gotForeignJobs, takeMoved } from "../job/move-away.js";
 import { withQueue } from "../queue/overflow.js";
 import { takeSchedule } from "../schedule/put.js";
@@ -61,6 +62,8 @@ function applyNote(s: State, n: NoteReader, source: number): void {
   switch (n.kind) {
     case NoteKind.addJob:
       return addJob(s, n, source);
+    case NoteKind.addStep:
+      return stepArrives(s, n, request.read(n.buf, n.requestStart, n.requestEnd));
     case NoteKind.callbackAdded: {
       const batch = batchOf(s, n);
       if (batch !== -1) callbackAdded(s, s.entities.serial(batch), n.seq, n.createdMs);

@@ -14,4 +14,5 @@ export const NoteKind = {
   budgetReached: 12,
   unwatchJob: 13,
   addCallbackWebhook: 14,
+  addStep: 15,
 } as const;

@@ -3,6 +3,7 @@ import { isRefusal } from "@corvo/protocol";
 import { announceBatch, callbackAdded, memberEnded, memberReplaced } from "../batch/batch.js";
 import { chainLeaves } from "../batch/chain.js";
 import { release } from "../batch/dependencies.js";
+import { stepLeaves } from "../batch/steps-elsewhere.js";
 import { NoteKind } from "../notes/kinds.js";
 import { sendNote } from "../notes/send.js";
 import { shardOfName } from "../notes/shard-of.js";
@@ -66,6 +67,12 @@ function goesElsewhere(s: State, r: EnqueueRequestReader, of: { batch: number; m
   const { namespace } = s.tenant;
   const shard = shardOfName(s, r.buf, r.queueStart, r.queueEnd);
   if (shard === s.shard) return false;
+  chainLeaves(s, r);
+  const memberOf = of.member === 0 ? -1 : s.entities.bySerial(EntityKind.batch, of.member);
+  if (memberOf !== -1 && s.entities.namespace(memberOf) === namespace) {
+    stepLeaves(s, memberOf, r);
+    return true;
+  }
   const batch = of.batch === 0 ? -1 : s.entities.bySerial(EntityKind.batch, of.batch);
   sendNote(s, shard, {
     kind: NoteKind.addJob,
@@ -73,8 +80,7 @@ function goesElsewhere(s: State, r: EnqueueRequestReader, of: { batch: number; m
     request: r.buf.slice(r.start, r.end),
     batchId: batch === -1 ? "" : textOf(s.entities.keyOf(batch)),
   });
-  chainLeaves(s, r);
-  // A batch counts a chain up to the step that leaves its shard.
+  // A batch of another namespace counts a chain up to the step that leaves its shard.
   if (of.member !== 0) memberEnded(s, of.member, JobState.completed);
   return true;
 }

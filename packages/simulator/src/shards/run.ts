@@ -122,17 +122,20 @@ export class ShardRun {
 
   private addBatch(): void {
     const callbackQueue = this.random.pick(queues);
-    const members = Array.from({ length: 1 + this.random.below(5) }, () => this.random.pick(queues));
-    const { callback, member } = this.effects.batch(members.length);
+    const way = (): string[] => Array.from({ length: 1 + this.random.below(3) }, () => this.random.pick(queues));
+    const members = Array.from({ length: 1 + this.random.below(5) }, way);
+    const { callback, member } = this.effects.batch(members.flat().length);
     const home = this.shardOf(callbackQueue);
     const create = bytes(encodeCreateBatchRequest, { callbackQueue, callbackPayloadJson: callback });
     this.apply(home, Verb.CREATE_BATCH, create);
     const [{ id: batchId }] = this.engines[home].batches({ after: "", max: 1 }, "").found;
-    for (const queue of members) {
+    for (const names of members) {
+      const [queue] = names;
+      const steps = names.map((queue) => ({ queue, payloadJson: member }));
       const shard = this.shardOf(queue);
       const part = bytes(encodeBatchPartCommand, { batchId, shard });
       if (shard !== home) for (const at of [home, shard]) this.apply(at, Verb.BATCH_PART, part);
-      this.enqueue(queue, { batchId, payloadJson: member });
+      this.enqueue(queue, { batchId, payloadJson: member, chain: steps.length > 1 ? { steps } : undefined });
     }
     this.apply(home, Verb.SEAL_BATCH, bytes(encodeSealBatchRequest, { batchId }));
   }

@@ -189,6 +189,10 @@ const (
 	Verb_VERB_SHARED_SETTINGS Verb = 89
 	// PutDocumentCommand.
 	Verb_VERB_PUT_DOCUMENT Verb = 90
+	// KeyEpochCommand.
+	Verb_VERB_KEY_EPOCH Verb = 91
+	// CopyKeysCommand.
+	Verb_VERB_COPY_KEYS Verb = 92
 )
 
 // Enum value maps for Verb.
@@ -274,6 +278,8 @@ var (
 		88: "VERB_BATCH_PART",
 		89: "VERB_SHARED_SETTINGS",
 		90: "VERB_PUT_DOCUMENT",
+		91: "VERB_KEY_EPOCH",
+		92: "VERB_COPY_KEYS",
 	}
 	Verb_value = map[string]int32{
 		"VERB_UNSPECIFIED":              0,
@@ -356,6 +362,8 @@ var (
 		"VERB_BATCH_PART":               88,
 		"VERB_SHARED_SETTINGS":          89,
 		"VERB_PUT_DOCUMENT":             90,
+		"VERB_KEY_EPOCH":                91,
+		"VERB_COPY_KEYS":                92,
 	}
 )
 
@@ -420,6 +428,8 @@ const (
 	NoteKind_NOTE_KIND_UNWATCH_JOB NoteKind = 13
 	// To the first shard: add the webhook for the callbacks of the namespace, if it has none.
 	NoteKind_NOTE_KIND_ADD_CALLBACK_WEBHOOK NoteKind = 14
+	// Adds the job `request`, a step of a chain, to the batch `batch_id`. It goes through the shard of that batch.
+	NoteKind_NOTE_KIND_ADD_STEP NoteKind = 15
 )
 
 // Enum value maps for NoteKind.
@@ -440,6 +450,7 @@ var (
 		12: "NOTE_KIND_BUDGET_REACHED",
 		13: "NOTE_KIND_UNWATCH_JOB",
 		14: "NOTE_KIND_ADD_CALLBACK_WEBHOOK",
+		15: "NOTE_KIND_ADD_STEP",
 	}
 	NoteKind_value = map[string]int32{
 		"NOTE_KIND_UNSPECIFIED":          0,
@@ -457,6 +468,7 @@ var (
 		"NOTE_KIND_BUDGET_REACHED":       12,
 		"NOTE_KIND_UNWATCH_JOB":          13,
 		"NOTE_KIND_ADD_CALLBACK_WEBHOOK": 14,
+		"NOTE_KIND_ADD_STEP":             15,
 	}
 )
 
@@ -598,7 +610,10 @@ type Command struct {
 	// The public request in protobuf, as received.
 	Body []byte `protobuf:"bytes,6,opt,name=body,proto3" json:"body,omitempty"`
 	// Queues that the caller's key is limited to, as in `SetApiKeyRequest.queue_scope`. Empty: all of its namespace.
-	QueueScope    string `protobuf:"bytes,7,opt,name=queue_scope,json=queueScope,proto3" json:"queue_scope,omitempty"`
+	QueueScope string `protobuf:"bytes,7,opt,name=queue_scope,json=queueScope,proto3" json:"queue_scope,omitempty"`
+	// With several shards, if its jobs have idempotency keys: the epoch in which these were compared with those of the
+	// other shards. In another epoch, the command is refused. 0: none.
+	KeyEpoch      uint32 `protobuf:"varint,8,opt,name=key_epoch,json=keyEpoch,proto3" json:"key_epoch,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -682,6 +697,187 @@ func (x *Command) GetQueueScope() string {
 	return ""
 }
 
+func (x *Command) GetKeyEpoch() uint32 {
+	if x != nil {
+		return x.KeyEpoch
+	}
+	return 0
+}
+
+// Begins an epoch of idempotency keys. See `Command.key_epoch`.
+type KeyEpochCommand struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Its number. Refused unless it is above that of the shard.
+	Epoch         uint32 `protobuf:"varint,1,opt,name=epoch,proto3" json:"epoch,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *KeyEpochCommand) Reset() {
+	*x = KeyEpochCommand{}
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[2]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *KeyEpochCommand) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*KeyEpochCommand) ProtoMessage() {}
+
+func (x *KeyEpochCommand) ProtoReflect() protoreflect.Message {
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[2]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use KeyEpochCommand.ProtoReflect.Descriptor instead.
+func (*KeyEpochCommand) Descriptor() ([]byte, []int) {
+	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{2}
+}
+
+func (x *KeyEpochCommand) GetEpoch() uint32 {
+	if x != nil {
+		return x.Epoch
+	}
+	return 0
+}
+
+// Idempotency keys that jobs of other shards have.
+type CopyKeysCommand struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Each one is ignored if the shard has the key until the same time or longer.
+	Keys          []*KeyCopy `protobuf:"bytes,1,rep,name=keys,proto3" json:"keys,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *CopyKeysCommand) Reset() {
+	*x = CopyKeysCommand{}
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[3]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *CopyKeysCommand) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*CopyKeysCommand) ProtoMessage() {}
+
+func (x *CopyKeysCommand) ProtoReflect() protoreflect.Message {
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[3]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use CopyKeysCommand.ProtoReflect.Descriptor instead.
+func (*CopyKeysCommand) Descriptor() ([]byte, []int) {
+	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{3}
+}
+
+func (x *CopyKeysCommand) GetKeys() []*KeyCopy {
+	if x != nil {
+		return x.Keys
+	}
+	return nil
+}
+
+// One of them.
+type KeyCopy struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Its namespace.
+	Namespace string `protobuf:"bytes,1,opt,name=namespace,proto3" json:"namespace,omitempty"`
+	// The key.
+	Name []byte `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
+	// Creation sequence of its job.
+	Seq uint64 `protobuf:"varint,3,opt,name=seq,proto3" json:"seq,omitempty"`
+	// Creation time of its job, Unix milliseconds.
+	CreatedMs uint64 `protobuf:"varint,4,opt,name=created_ms,json=createdMs,proto3" json:"created_ms,omitempty"`
+	// When the key becomes free, Unix milliseconds.
+	UntilMs       uint64 `protobuf:"varint,5,opt,name=until_ms,json=untilMs,proto3" json:"until_ms,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *KeyCopy) Reset() {
+	*x = KeyCopy{}
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[4]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *KeyCopy) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*KeyCopy) ProtoMessage() {}
+
+func (x *KeyCopy) ProtoReflect() protoreflect.Message {
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[4]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use KeyCopy.ProtoReflect.Descriptor instead.
+func (*KeyCopy) Descriptor() ([]byte, []int) {
+	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{4}
+}
+
+func (x *KeyCopy) GetNamespace() string {
+	if x != nil {
+		return x.Namespace
+	}
+	return ""
+}
+
+func (x *KeyCopy) GetName() []byte {
+	if x != nil {
+		return x.Name
+	}
+	return nil
+}
+
+func (x *KeyCopy) GetSeq() uint64 {
+	if x != nil {
+		return x.Seq
+	}
+	return 0
+}
+
+func (x *KeyCopy) GetCreatedMs() uint64 {
+	if x != nil {
+		return x.CreatedMs
+	}
+	return 0
+}
+
+func (x *KeyCopy) GetUntilMs() uint64 {
+	if x != nil {
+		return x.UntilMs
+	}
+	return 0
+}
+
 // Notes of one shard for another, in order.
 type NotesCommand struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -697,7 +893,7 @@ type NotesCommand struct {
 
 func (x *NotesCommand) Reset() {
 	*x = NotesCommand{}
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[2]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -709,7 +905,7 @@ func (x *NotesCommand) String() string {
 func (*NotesCommand) ProtoMessage() {}
 
 func (x *NotesCommand) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[2]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -722,7 +918,7 @@ func (x *NotesCommand) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NotesCommand.ProtoReflect.Descriptor instead.
 func (*NotesCommand) Descriptor() ([]byte, []int) {
-	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{2}
+	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *NotesCommand) GetSource() uint32 {
@@ -759,7 +955,7 @@ type NotesDeliveredCommand struct {
 
 func (x *NotesDeliveredCommand) Reset() {
 	*x = NotesDeliveredCommand{}
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[3]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -771,7 +967,7 @@ func (x *NotesDeliveredCommand) String() string {
 func (*NotesDeliveredCommand) ProtoMessage() {}
 
 func (x *NotesDeliveredCommand) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[3]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -784,7 +980,7 @@ func (x *NotesDeliveredCommand) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NotesDeliveredCommand.ProtoReflect.Descriptor instead.
 func (*NotesDeliveredCommand) Descriptor() ([]byte, []int) {
-	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{3}
+	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *NotesDeliveredCommand) GetTarget() uint32 {
@@ -829,14 +1025,18 @@ type Note struct {
 	// A job that leaves its shard.
 	Moved *MovedJob `protobuf:"bytes,12,opt,name=moved,proto3" json:"moved,omitempty"`
 	// A budget that concerns all shards.
-	Budget        *BudgetNews `protobuf:"bytes,13,opt,name=budget,proto3" json:"budget,omitempty"`
+	Budget *BudgetNews `protobuf:"bytes,13,opt,name=budget,proto3" json:"budget,omitempty"`
+	// True: the batch of a step is sealed.
+	Sealed bool `protobuf:"varint,14,opt,name=sealed,proto3" json:"sealed,omitempty"`
+	// Steps of chains that a part of a batch has got from other shards since its last report.
+	Steps         uint32 `protobuf:"varint,15,opt,name=steps,proto3" json:"steps,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Note) Reset() {
 	*x = Note{}
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[4]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -848,7 +1048,7 @@ func (x *Note) String() string {
 func (*Note) ProtoMessage() {}
 
 func (x *Note) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[4]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -861,7 +1061,7 @@ func (x *Note) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Note.ProtoReflect.Descriptor instead.
 func (*Note) Descriptor() ([]byte, []int) {
-	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{4}
+	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *Note) GetKind() NoteKind {
@@ -955,6 +1155,20 @@ func (x *Note) GetBudget() *BudgetNews {
 	return nil
 }
 
+func (x *Note) GetSealed() bool {
+	if x != nil {
+		return x.Sealed
+	}
+	return false
+}
+
+func (x *Note) GetSteps() uint32 {
+	if x != nil {
+		return x.Steps
+	}
+	return 0
+}
+
 // A budget of a tag or of all queues, as one shard tells another. Amounts are whole billionths of a US dollar.
 type BudgetNews struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -982,7 +1196,7 @@ type BudgetNews struct {
 
 func (x *BudgetNews) Reset() {
 	*x = BudgetNews{}
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[5]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -994,7 +1208,7 @@ func (x *BudgetNews) String() string {
 func (*BudgetNews) ProtoMessage() {}
 
 func (x *BudgetNews) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[5]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1007,7 +1221,7 @@ func (x *BudgetNews) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BudgetNews.ProtoReflect.Descriptor instead.
 func (*BudgetNews) Descriptor() ([]byte, []int) {
-	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{5}
+	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *BudgetNews) GetName() []byte {
@@ -1094,7 +1308,7 @@ type MovedJob struct {
 
 func (x *MovedJob) Reset() {
 	*x = MovedJob{}
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[6]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1106,7 +1320,7 @@ func (x *MovedJob) String() string {
 func (*MovedJob) ProtoMessage() {}
 
 func (x *MovedJob) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[6]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1119,7 +1333,7 @@ func (x *MovedJob) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MovedJob.ProtoReflect.Descriptor instead.
 func (*MovedJob) Descriptor() ([]byte, []int) {
-	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{6}
+	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *MovedJob) GetRecord() []byte {
@@ -1177,7 +1391,7 @@ type BatchPartCommand struct {
 
 func (x *BatchPartCommand) Reset() {
 	*x = BatchPartCommand{}
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[7]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1189,7 +1403,7 @@ func (x *BatchPartCommand) String() string {
 func (*BatchPartCommand) ProtoMessage() {}
 
 func (x *BatchPartCommand) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[7]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1202,7 +1416,7 @@ func (x *BatchPartCommand) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BatchPartCommand.ProtoReflect.Descriptor instead.
 func (*BatchPartCommand) Descriptor() ([]byte, []int) {
-	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{7}
+	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *BatchPartCommand) GetBatchId() string {
@@ -1232,7 +1446,7 @@ type SharedSettingsCommand struct {
 
 func (x *SharedSettingsCommand) Reset() {
 	*x = SharedSettingsCommand{}
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[8]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1244,7 +1458,7 @@ func (x *SharedSettingsCommand) String() string {
 func (*SharedSettingsCommand) ProtoMessage() {}
 
 func (x *SharedSettingsCommand) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[8]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1257,7 +1471,7 @@ func (x *SharedSettingsCommand) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SharedSettingsCommand.ProtoReflect.Descriptor instead.
 func (*SharedSettingsCommand) Descriptor() ([]byte, []int) {
-	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{8}
+	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *SharedSettingsCommand) GetSettings() []*SharedSetting {
@@ -1297,7 +1511,7 @@ type SharedSetting struct {
 
 func (x *SharedSetting) Reset() {
 	*x = SharedSetting{}
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[9]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1309,7 +1523,7 @@ func (x *SharedSetting) String() string {
 func (*SharedSetting) ProtoMessage() {}
 
 func (x *SharedSetting) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[9]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1322,7 +1536,7 @@ func (x *SharedSetting) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SharedSetting.ProtoReflect.Descriptor instead.
 func (*SharedSetting) Descriptor() ([]byte, []int) {
-	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{9}
+	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *SharedSetting) GetKind() uint32 {
@@ -1385,7 +1599,7 @@ type LeadershipCommand struct {
 
 func (x *LeadershipCommand) Reset() {
 	*x = LeadershipCommand{}
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[10]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1397,7 +1611,7 @@ func (x *LeadershipCommand) String() string {
 func (*LeadershipCommand) ProtoMessage() {}
 
 func (x *LeadershipCommand) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[10]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1410,7 +1624,7 @@ func (x *LeadershipCommand) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LeadershipCommand.ProtoReflect.Descriptor instead.
 func (*LeadershipCommand) Descriptor() ([]byte, []int) {
-	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{10}
+	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *LeadershipCommand) GetPauseMs() uint64 {
@@ -1435,7 +1649,7 @@ type StateHashCommand struct {
 
 func (x *StateHashCommand) Reset() {
 	*x = StateHashCommand{}
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[11]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1447,7 +1661,7 @@ func (x *StateHashCommand) String() string {
 func (*StateHashCommand) ProtoMessage() {}
 
 func (x *StateHashCommand) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[11]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1460,7 +1674,7 @@ func (x *StateHashCommand) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StateHashCommand.ProtoReflect.Descriptor instead.
 func (*StateHashCommand) Descriptor() ([]byte, []int) {
-	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{11}
+	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *StateHashCommand) GetIndex() uint64 {
@@ -1495,7 +1709,7 @@ type PurgeCommand struct {
 
 func (x *PurgeCommand) Reset() {
 	*x = PurgeCommand{}
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[12]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1507,7 +1721,7 @@ func (x *PurgeCommand) String() string {
 func (*PurgeCommand) ProtoMessage() {}
 
 func (x *PurgeCommand) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[12]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1520,7 +1734,7 @@ func (x *PurgeCommand) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PurgeCommand.ProtoReflect.Descriptor instead.
 func (*PurgeCommand) Descriptor() ([]byte, []int) {
-	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{12}
+	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *PurgeCommand) GetEndedBeforeMs() uint64 {
@@ -1541,7 +1755,7 @@ type ScheduleSlotsCommand struct {
 
 func (x *ScheduleSlotsCommand) Reset() {
 	*x = ScheduleSlotsCommand{}
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[13]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1553,7 +1767,7 @@ func (x *ScheduleSlotsCommand) String() string {
 func (*ScheduleSlotsCommand) ProtoMessage() {}
 
 func (x *ScheduleSlotsCommand) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[13]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1566,7 +1780,7 @@ func (x *ScheduleSlotsCommand) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScheduleSlotsCommand.ProtoReflect.Descriptor instead.
 func (*ScheduleSlotsCommand) Descriptor() ([]byte, []int) {
-	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{13}
+	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *ScheduleSlotsCommand) GetSlots() []*ScheduleSlots {
@@ -1587,7 +1801,7 @@ type ScheduleSlot struct {
 
 func (x *ScheduleSlot) Reset() {
 	*x = ScheduleSlot{}
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[14]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1599,7 +1813,7 @@ func (x *ScheduleSlot) String() string {
 func (*ScheduleSlot) ProtoMessage() {}
 
 func (x *ScheduleSlot) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[14]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1612,7 +1826,7 @@ func (x *ScheduleSlot) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScheduleSlot.ProtoReflect.Descriptor instead.
 func (*ScheduleSlot) Descriptor() ([]byte, []int) {
-	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{14}
+	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *ScheduleSlot) GetAtMs() uint64 {
@@ -1645,7 +1859,7 @@ type ScheduleSlots struct {
 
 func (x *ScheduleSlots) Reset() {
 	*x = ScheduleSlots{}
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[15]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1657,7 +1871,7 @@ func (x *ScheduleSlots) String() string {
 func (*ScheduleSlots) ProtoMessage() {}
 
 func (x *ScheduleSlots) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[15]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1670,7 +1884,7 @@ func (x *ScheduleSlots) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScheduleSlots.ProtoReflect.Descriptor instead.
 func (*ScheduleSlots) Descriptor() ([]byte, []int) {
-	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{15}
+	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *ScheduleSlots) GetSerial() uint64 {
@@ -1742,7 +1956,7 @@ type FinishedJobCommand struct {
 
 func (x *FinishedJobCommand) Reset() {
 	*x = FinishedJobCommand{}
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[16]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1754,7 +1968,7 @@ func (x *FinishedJobCommand) String() string {
 func (*FinishedJobCommand) ProtoMessage() {}
 
 func (x *FinishedJobCommand) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[16]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1767,7 +1981,7 @@ func (x *FinishedJobCommand) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FinishedJobCommand.ProtoReflect.Descriptor instead.
 func (*FinishedJobCommand) Descriptor() ([]byte, []int) {
-	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{16}
+	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *FinishedJobCommand) GetRequest() []byte {
@@ -1826,7 +2040,7 @@ type FinishedJobFact struct {
 
 func (x *FinishedJobFact) Reset() {
 	*x = FinishedJobFact{}
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[17]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1838,7 +2052,7 @@ func (x *FinishedJobFact) String() string {
 func (*FinishedJobFact) ProtoMessage() {}
 
 func (x *FinishedJobFact) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[17]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1851,7 +2065,7 @@ func (x *FinishedJobFact) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FinishedJobFact.ProtoReflect.Descriptor instead.
 func (*FinishedJobFact) Descriptor() ([]byte, []int) {
-	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{17}
+	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *FinishedJobFact) GetSeq() uint64 {
@@ -1908,7 +2122,7 @@ const file_corvo_internal_v1_log_proto_rawDesc = "" +
 	"\bcommands\x18\x04 \x03(\v2\x1a.corvo.internal.v1.CommandR\bcommands\x12,\n" +
 	"\rclock_step_ms\x18\x05 \x01(\x03B\b\x8a\xb5\x18\x042\x02msR\vclockStepMs\x12/\n" +
 	"\x11free_memory_bytes\x18\x06 \x01(\x03H\x00R\x0ffreeMemoryBytes\x88\x01\x01:\x06\x9a\xb5\x18\x02\b\x01B\x14\n" +
-	"\x12_free_memory_bytes\"\xe8\x01\n" +
+	"\x12_free_memory_bytes\"\x85\x02\n" +
 	"\aCommand\x12+\n" +
 	"\x04verb\x18\x01 \x01(\x0e2\x17.corvo.internal.v1.VerbR\x04verb\x12\x14\n" +
 	"\x05flags\x18\x02 \x01(\rR\x05flags\x12\x1c\n" +
@@ -1917,14 +2131,26 @@ const file_corvo_internal_v1_log_proto_rawDesc = "" +
 	"\frequest_hash\x18\x05 \x01(\fR\vrequestHash\x12\x12\n" +
 	"\x04body\x18\x06 \x01(\fR\x04body\x12\x1f\n" +
 	"\vqueue_scope\x18\a \x01(\tR\n" +
-	"queueScope:\x06\x9a\xb5\x18\x02\b\x01\"Z\n" +
+	"queueScope\x12\x1b\n" +
+	"\tkey_epoch\x18\b \x01(\rR\bkeyEpoch:\x06\x9a\xb5\x18\x02\b\x01\"/\n" +
+	"\x0fKeyEpochCommand\x12\x14\n" +
+	"\x05epoch\x18\x01 \x01(\rR\x05epoch:\x06\x9a\xb5\x18\x02\b\x01\"I\n" +
+	"\x0fCopyKeysCommand\x12.\n" +
+	"\x04keys\x18\x01 \x03(\v2\x1a.corvo.internal.v1.KeyCopyR\x04keys:\x06\x9a\xb5\x18\x02\b\x01\"\xa3\x01\n" +
+	"\aKeyCopy\x12\x1c\n" +
+	"\tnamespace\x18\x01 \x01(\tR\tnamespace\x12\x12\n" +
+	"\x04name\x18\x02 \x01(\fR\x04name\x12\x10\n" +
+	"\x03seq\x18\x03 \x01(\x04R\x03seq\x12'\n" +
+	"\n" +
+	"created_ms\x18\x04 \x01(\x04B\b\x8a\xb5\x18\x042\x02msR\tcreatedMs\x12#\n" +
+	"\buntil_ms\x18\x05 \x01(\x04B\b\x8a\xb5\x18\x042\x02msR\auntilMs:\x06\x9a\xb5\x18\x02\b\x01\"Z\n" +
 	"\fNotesCommand\x12\x16\n" +
 	"\x06source\x18\x01 \x01(\rR\x06source\x12\x14\n" +
 	"\x05first\x18\x02 \x01(\x04R\x05first\x12\x14\n" +
 	"\x05notes\x18\x03 \x03(\fR\x05notes:\x06\x9a\xb5\x18\x02\b\x01\"Q\n" +
 	"\x15NotesDeliveredCommand\x12\x16\n" +
 	"\x06target\x18\x01 \x01(\rR\x06target\x12\x18\n" +
-	"\athrough\x18\x02 \x01(\x04R\athrough:\x06\x9a\xb5\x18\x02\b\x01\"\xbb\x03\n" +
+	"\athrough\x18\x02 \x01(\x04R\athrough:\x06\x9a\xb5\x18\x02\b\x01\"\xe9\x03\n" +
 	"\x04Note\x12/\n" +
 	"\x04kind\x18\x01 \x01(\x0e2\x1b.corvo.internal.v1.NoteKindR\x04kind\x12\x1c\n" +
 	"\tnamespace\x18\x02 \x01(\tR\tnamespace\x12\x10\n" +
@@ -1940,7 +2166,9 @@ const file_corvo_internal_v1_log_proto_rawDesc = "" +
 	" \x01(\x04R\adeleted\x12\x14\n" +
 	"\x05asker\x18\v \x01(\rR\x05asker\x121\n" +
 	"\x05moved\x18\f \x01(\v2\x1b.corvo.internal.v1.MovedJobR\x05moved\x125\n" +
-	"\x06budget\x18\r \x01(\v2\x1d.corvo.internal.v1.BudgetNewsR\x06budget:\x06\x9a\xb5\x18\x02\b\x01\"\x81\x02\n" +
+	"\x06budget\x18\r \x01(\v2\x1d.corvo.internal.v1.BudgetNewsR\x06budget\x12\x16\n" +
+	"\x06sealed\x18\x0e \x01(\bR\x06sealed\x12\x14\n" +
+	"\x05steps\x18\x0f \x01(\rR\x05steps:\x06\x9a\xb5\x18\x02\b\x01\"\x81\x02\n" +
 	"\n" +
 	"BudgetNews\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\fR\x04name\x12\x16\n" +
@@ -2011,7 +2239,7 @@ const file_corvo_internal_v1_log_proto_rawDesc = "" +
 	"created_ms\x18\x03 \x01(\x04B\b\x8a\xb5\x18\x042\x02msR\tcreatedMs\x12\x14\n" +
 	"\x05queue\x18\x04 \x01(\fR\x05queue\x12\x18\n" +
 	"\asegment\x18\x05 \x01(\rR\asegment\x12\x16\n" +
-	"\x06offset\x18\x06 \x01(\rR\x06offset:\x06\x9a\xb5\x18\x02\b\x01*\xd3\r\n" +
+	"\x06offset\x18\x06 \x01(\rR\x06offset:\x06\x9a\xb5\x18\x02\b\x01*\xfb\r\n" +
 	"\x04Verb\x12\x14\n" +
 	"\x10VERB_UNSPECIFIED\x10\x00\x12\x10\n" +
 	"\fVERB_ENQUEUE\x10\x01\x12\x16\n" +
@@ -2098,7 +2326,9 @@ const file_corvo_internal_v1_log_proto_rawDesc = "" +
 	"\x14VERB_NOTES_DELIVERED\x10W\x12\x13\n" +
 	"\x0fVERB_BATCH_PART\x10X\x12\x18\n" +
 	"\x14VERB_SHARED_SETTINGS\x10Y\x12\x15\n" +
-	"\x11VERB_PUT_DOCUMENT\x10Z*\xa9\x03\n" +
+	"\x11VERB_PUT_DOCUMENT\x10Z\x12\x12\n" +
+	"\x0eVERB_KEY_EPOCH\x10[\x12\x12\n" +
+	"\x0eVERB_COPY_KEYS\x10\\*\xc1\x03\n" +
 	"\bNoteKind\x12\x19\n" +
 	"\x15NOTE_KIND_UNSPECIFIED\x10\x00\x12\x15\n" +
 	"\x11NOTE_KIND_ADD_JOB\x10\x01\x12\x1c\n" +
@@ -2115,7 +2345,8 @@ const file_corvo_internal_v1_log_proto_rawDesc = "" +
 	"\x16NOTE_KIND_BUDGET_SPENT\x10\v\x12\x1c\n" +
 	"\x18NOTE_KIND_BUDGET_REACHED\x10\f\x12\x19\n" +
 	"\x15NOTE_KIND_UNWATCH_JOB\x10\r\x12\"\n" +
-	"\x1eNOTE_KIND_ADD_CALLBACK_WEBHOOK\x10\x0eB5Z3corvo.dev/corvo/gen/go/corvo/internal/v1;internalv1b\x06proto3"
+	"\x1eNOTE_KIND_ADD_CALLBACK_WEBHOOK\x10\x0e\x12\x16\n" +
+	"\x12NOTE_KIND_ADD_STEP\x10\x0fB5Z3corvo.dev/corvo/gen/go/corvo/internal/v1;internalv1b\x06proto3"
 
 var (
 	file_corvo_internal_v1_log_proto_rawDescOnce sync.Once
@@ -2130,44 +2361,48 @@ func file_corvo_internal_v1_log_proto_rawDescGZIP() []byte {
 }
 
 var file_corvo_internal_v1_log_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_corvo_internal_v1_log_proto_msgTypes = make([]protoimpl.MessageInfo, 18)
+var file_corvo_internal_v1_log_proto_msgTypes = make([]protoimpl.MessageInfo, 21)
 var file_corvo_internal_v1_log_proto_goTypes = []any{
 	(Verb)(0),                     // 0: corvo.internal.v1.Verb
 	(NoteKind)(0),                 // 1: corvo.internal.v1.NoteKind
 	(*LogEntry)(nil),              // 2: corvo.internal.v1.LogEntry
 	(*Command)(nil),               // 3: corvo.internal.v1.Command
-	(*NotesCommand)(nil),          // 4: corvo.internal.v1.NotesCommand
-	(*NotesDeliveredCommand)(nil), // 5: corvo.internal.v1.NotesDeliveredCommand
-	(*Note)(nil),                  // 6: corvo.internal.v1.Note
-	(*BudgetNews)(nil),            // 7: corvo.internal.v1.BudgetNews
-	(*MovedJob)(nil),              // 8: corvo.internal.v1.MovedJob
-	(*BatchPartCommand)(nil),      // 9: corvo.internal.v1.BatchPartCommand
-	(*SharedSettingsCommand)(nil), // 10: corvo.internal.v1.SharedSettingsCommand
-	(*SharedSetting)(nil),         // 11: corvo.internal.v1.SharedSetting
-	(*LeadershipCommand)(nil),     // 12: corvo.internal.v1.LeadershipCommand
-	(*StateHashCommand)(nil),      // 13: corvo.internal.v1.StateHashCommand
-	(*PurgeCommand)(nil),          // 14: corvo.internal.v1.PurgeCommand
-	(*ScheduleSlotsCommand)(nil),  // 15: corvo.internal.v1.ScheduleSlotsCommand
-	(*ScheduleSlot)(nil),          // 16: corvo.internal.v1.ScheduleSlot
-	(*ScheduleSlots)(nil),         // 17: corvo.internal.v1.ScheduleSlots
-	(*FinishedJobCommand)(nil),    // 18: corvo.internal.v1.FinishedJobCommand
-	(*FinishedJobFact)(nil),       // 19: corvo.internal.v1.FinishedJobFact
+	(*KeyEpochCommand)(nil),       // 4: corvo.internal.v1.KeyEpochCommand
+	(*CopyKeysCommand)(nil),       // 5: corvo.internal.v1.CopyKeysCommand
+	(*KeyCopy)(nil),               // 6: corvo.internal.v1.KeyCopy
+	(*NotesCommand)(nil),          // 7: corvo.internal.v1.NotesCommand
+	(*NotesDeliveredCommand)(nil), // 8: corvo.internal.v1.NotesDeliveredCommand
+	(*Note)(nil),                  // 9: corvo.internal.v1.Note
+	(*BudgetNews)(nil),            // 10: corvo.internal.v1.BudgetNews
+	(*MovedJob)(nil),              // 11: corvo.internal.v1.MovedJob
+	(*BatchPartCommand)(nil),      // 12: corvo.internal.v1.BatchPartCommand
+	(*SharedSettingsCommand)(nil), // 13: corvo.internal.v1.SharedSettingsCommand
+	(*SharedSetting)(nil),         // 14: corvo.internal.v1.SharedSetting
+	(*LeadershipCommand)(nil),     // 15: corvo.internal.v1.LeadershipCommand
+	(*StateHashCommand)(nil),      // 16: corvo.internal.v1.StateHashCommand
+	(*PurgeCommand)(nil),          // 17: corvo.internal.v1.PurgeCommand
+	(*ScheduleSlotsCommand)(nil),  // 18: corvo.internal.v1.ScheduleSlotsCommand
+	(*ScheduleSlot)(nil),          // 19: corvo.internal.v1.ScheduleSlot
+	(*ScheduleSlots)(nil),         // 20: corvo.internal.v1.ScheduleSlots
+	(*FinishedJobCommand)(nil),    // 21: corvo.internal.v1.FinishedJobCommand
+	(*FinishedJobFact)(nil),       // 22: corvo.internal.v1.FinishedJobFact
 }
 var file_corvo_internal_v1_log_proto_depIdxs = []int32{
 	3,  // 0: corvo.internal.v1.LogEntry.commands:type_name -> corvo.internal.v1.Command
 	0,  // 1: corvo.internal.v1.Command.verb:type_name -> corvo.internal.v1.Verb
-	1,  // 2: corvo.internal.v1.Note.kind:type_name -> corvo.internal.v1.NoteKind
-	8,  // 3: corvo.internal.v1.Note.moved:type_name -> corvo.internal.v1.MovedJob
-	7,  // 4: corvo.internal.v1.Note.budget:type_name -> corvo.internal.v1.BudgetNews
-	11, // 5: corvo.internal.v1.SharedSettingsCommand.settings:type_name -> corvo.internal.v1.SharedSetting
-	17, // 6: corvo.internal.v1.ScheduleSlotsCommand.slots:type_name -> corvo.internal.v1.ScheduleSlots
-	16, // 7: corvo.internal.v1.ScheduleSlots.past:type_name -> corvo.internal.v1.ScheduleSlot
-	19, // 8: corvo.internal.v1.FinishedJobCommand.others:type_name -> corvo.internal.v1.FinishedJobFact
-	9,  // [9:9] is the sub-list for method output_type
-	9,  // [9:9] is the sub-list for method input_type
-	9,  // [9:9] is the sub-list for extension type_name
-	9,  // [9:9] is the sub-list for extension extendee
-	0,  // [0:9] is the sub-list for field type_name
+	6,  // 2: corvo.internal.v1.CopyKeysCommand.keys:type_name -> corvo.internal.v1.KeyCopy
+	1,  // 3: corvo.internal.v1.Note.kind:type_name -> corvo.internal.v1.NoteKind
+	11, // 4: corvo.internal.v1.Note.moved:type_name -> corvo.internal.v1.MovedJob
+	10, // 5: corvo.internal.v1.Note.budget:type_name -> corvo.internal.v1.BudgetNews
+	14, // 6: corvo.internal.v1.SharedSettingsCommand.settings:type_name -> corvo.internal.v1.SharedSetting
+	20, // 7: corvo.internal.v1.ScheduleSlotsCommand.slots:type_name -> corvo.internal.v1.ScheduleSlots
+	19, // 8: corvo.internal.v1.ScheduleSlots.past:type_name -> corvo.internal.v1.ScheduleSlot
+	22, // 9: corvo.internal.v1.FinishedJobCommand.others:type_name -> corvo.internal.v1.FinishedJobFact
+	10, // [10:10] is the sub-list for method output_type
+	10, // [10:10] is the sub-list for method input_type
+	10, // [10:10] is the sub-list for extension type_name
+	10, // [10:10] is the sub-list for extension extendee
+	0,  // [0:10] is the sub-list for field type_name
 }
 
 func init() { file_corvo_internal_v1_log_proto_init() }
@@ -2182,7 +2417,7 @@ func file_corvo_internal_v1_log_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_corvo_internal_v1_log_proto_rawDesc), len(file_corvo_internal_v1_log_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   18,
+			NumMessages:   21,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

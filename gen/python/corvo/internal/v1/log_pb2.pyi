@@ -90,6 +90,8 @@ class Verb(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
     VERB_BATCH_PART: _ClassVar[Verb]
     VERB_SHARED_SETTINGS: _ClassVar[Verb]
     VERB_PUT_DOCUMENT: _ClassVar[Verb]
+    VERB_KEY_EPOCH: _ClassVar[Verb]
+    VERB_COPY_KEYS: _ClassVar[Verb]
 
 class NoteKind(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
     __slots__ = ()
@@ -108,6 +110,7 @@ class NoteKind(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
     NOTE_KIND_BUDGET_REACHED: _ClassVar[NoteKind]
     NOTE_KIND_UNWATCH_JOB: _ClassVar[NoteKind]
     NOTE_KIND_ADD_CALLBACK_WEBHOOK: _ClassVar[NoteKind]
+    NOTE_KIND_ADD_STEP: _ClassVar[NoteKind]
 VERB_UNSPECIFIED: Verb
 VERB_ENQUEUE: Verb
 VERB_ENQUEUE_BATCH: Verb
@@ -188,6 +191,8 @@ VERB_NOTES_DELIVERED: Verb
 VERB_BATCH_PART: Verb
 VERB_SHARED_SETTINGS: Verb
 VERB_PUT_DOCUMENT: Verb
+VERB_KEY_EPOCH: Verb
+VERB_COPY_KEYS: Verb
 NOTE_KIND_UNSPECIFIED: NoteKind
 NOTE_KIND_ADD_JOB: NoteKind
 NOTE_KIND_CALLBACK_ADDED: NoteKind
@@ -203,6 +208,7 @@ NOTE_KIND_BUDGET_SPENT: NoteKind
 NOTE_KIND_BUDGET_REACHED: NoteKind
 NOTE_KIND_UNWATCH_JOB: NoteKind
 NOTE_KIND_ADD_CALLBACK_WEBHOOK: NoteKind
+NOTE_KIND_ADD_STEP: NoteKind
 
 class LogEntry(_message.Message):
     __slots__ = ()
@@ -229,6 +235,7 @@ class Command(_message.Message):
     REQUEST_HASH_FIELD_NUMBER: _ClassVar[int]
     BODY_FIELD_NUMBER: _ClassVar[int]
     QUEUE_SCOPE_FIELD_NUMBER: _ClassVar[int]
+    KEY_EPOCH_FIELD_NUMBER: _ClassVar[int]
     verb: Verb
     flags: int
     namespace: str
@@ -236,7 +243,34 @@ class Command(_message.Message):
     request_hash: bytes
     body: bytes
     queue_scope: str
-    def __init__(self, verb: _Optional[_Union[Verb, str]] = ..., flags: _Optional[int] = ..., namespace: _Optional[str] = ..., principal: _Optional[str] = ..., request_hash: _Optional[bytes] = ..., body: _Optional[bytes] = ..., queue_scope: _Optional[str] = ...) -> None: ...
+    key_epoch: int
+    def __init__(self, verb: _Optional[_Union[Verb, str]] = ..., flags: _Optional[int] = ..., namespace: _Optional[str] = ..., principal: _Optional[str] = ..., request_hash: _Optional[bytes] = ..., body: _Optional[bytes] = ..., queue_scope: _Optional[str] = ..., key_epoch: _Optional[int] = ...) -> None: ...
+
+class KeyEpochCommand(_message.Message):
+    __slots__ = ()
+    EPOCH_FIELD_NUMBER: _ClassVar[int]
+    epoch: int
+    def __init__(self, epoch: _Optional[int] = ...) -> None: ...
+
+class CopyKeysCommand(_message.Message):
+    __slots__ = ()
+    KEYS_FIELD_NUMBER: _ClassVar[int]
+    keys: _containers.RepeatedCompositeFieldContainer[KeyCopy]
+    def __init__(self, keys: _Optional[_Iterable[_Union[KeyCopy, _Mapping]]] = ...) -> None: ...
+
+class KeyCopy(_message.Message):
+    __slots__ = ()
+    NAMESPACE_FIELD_NUMBER: _ClassVar[int]
+    NAME_FIELD_NUMBER: _ClassVar[int]
+    SEQ_FIELD_NUMBER: _ClassVar[int]
+    CREATED_MS_FIELD_NUMBER: _ClassVar[int]
+    UNTIL_MS_FIELD_NUMBER: _ClassVar[int]
+    namespace: str
+    name: bytes
+    seq: int
+    created_ms: int
+    until_ms: int
+    def __init__(self, namespace: _Optional[str] = ..., name: _Optional[bytes] = ..., seq: _Optional[int] = ..., created_ms: _Optional[int] = ..., until_ms: _Optional[int] = ...) -> None: ...
 
 class NotesCommand(_message.Message):
     __slots__ = ()
@@ -271,6 +305,8 @@ class Note(_message.Message):
     ASKER_FIELD_NUMBER: _ClassVar[int]
     MOVED_FIELD_NUMBER: _ClassVar[int]
     BUDGET_FIELD_NUMBER: _ClassVar[int]
+    SEALED_FIELD_NUMBER: _ClassVar[int]
+    STEPS_FIELD_NUMBER: _ClassVar[int]
     kind: NoteKind
     namespace: str
     seq: int
@@ -284,7 +320,9 @@ class Note(_message.Message):
     asker: int
     moved: MovedJob
     budget: BudgetNews
-    def __init__(self, kind: _Optional[_Union[NoteKind, str]] = ..., namespace: _Optional[str] = ..., seq: _Optional[int] = ..., created_ms: _Optional[int] = ..., request: _Optional[bytes] = ..., batch_id: _Optional[str] = ..., succeeded: _Optional[int] = ..., failed: _Optional[int] = ..., cancelled: _Optional[int] = ..., deleted: _Optional[int] = ..., asker: _Optional[int] = ..., moved: _Optional[_Union[MovedJob, _Mapping]] = ..., budget: _Optional[_Union[BudgetNews, _Mapping]] = ...) -> None: ...
+    sealed: bool
+    steps: int
+    def __init__(self, kind: _Optional[_Union[NoteKind, str]] = ..., namespace: _Optional[str] = ..., seq: _Optional[int] = ..., created_ms: _Optional[int] = ..., request: _Optional[bytes] = ..., batch_id: _Optional[str] = ..., succeeded: _Optional[int] = ..., failed: _Optional[int] = ..., cancelled: _Optional[int] = ..., deleted: _Optional[int] = ..., asker: _Optional[int] = ..., moved: _Optional[_Union[MovedJob, _Mapping]] = ..., budget: _Optional[_Union[BudgetNews, _Mapping]] = ..., sealed: _Optional[bool] = ..., steps: _Optional[int] = ...) -> None: ...
 
 class BudgetNews(_message.Message):
     __slots__ = ()

@@ -1013,6 +1013,8 @@ export class NoteReader extends Reader {
   budgetStart = 0;
   budgetEnd = 0;
   hasBudget = false;
+  sealed = false;
+  steps = -0;
 
   read(buf: Uint8Array, start = 0, end = buf.length): this {
     this.buf = buf;
@@ -1051,6 +1053,8 @@ export class NoteReader extends Reader {
     this.budgetStart = 0;
     this.budgetEnd = 0;
     this.hasBudget = false;
+    this.sealed = false;
+    this.steps = 0;
     let seen = 0;
     let pos = start;
     while (pos < end) {
@@ -1303,6 +1307,37 @@ export class NoteReader extends Reader {
           this.hasBudget = true;
           break;
         }
+        case 14: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 256) !== 0) this.hasUnknown = true;
+          seen |= 256;
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.sealed = b !== 0;
+          } else {
+            this.pos = pos;
+            this.varint64();
+            this.sealed = this.lo !== 0 || this.hi !== 0;
+            pos = this.pos;
+          }
+          break;
+        }
+        case 15: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 512) !== 0) this.hasUnknown = true;
+          seen |= 512;
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.steps = b;
+          } else {
+            this.pos = pos;
+            this.steps = this.varint32();
+            pos = this.pos;
+          }
+          break;
+        }
         default:
           pos = this.unknown(tag, pos);
       }
@@ -1326,6 +1361,8 @@ export const NoteTag = {
   asker: 88,
   moved: 98,
   budget: 106,
+  sealed: 112,
+  steps: 120,
 } as const;
 
 /** What `encodeNote` writes. What is absent or zero is not written. */
@@ -1343,6 +1380,8 @@ export interface NoteInit {
   asker?: number;
   moved?: MovedJobInit;
   budget?: BudgetNewsInit;
+  sealed?: boolean;
+  steps?: number;
 }
 
 let movedOfNote = 0;
@@ -1370,6 +1409,8 @@ export function encodeNote(w: Writer, init: NoteInit): void {
     encodeBudgetNews(w, init.budget);
     budgetOfNote = endMessage(w, at);
   }
+  if (init.sealed !== undefined && init.sealed) putBool(w, 112, init.sealed);
+  if (init.steps !== undefined && init.steps !== 0) putUint32(w, 120, init.steps);
 }
 
 /** Reads corvo.internal.v1.BudgetNews. */
