@@ -155,3 +155,21 @@ test("a key with a queue scope takes an idempotency key for one queue, and meets
   expect(await add(whole, first, "b")).toBe(await add(scoped, second, "b"));
   expect(await add(whole, first, "c")).toBe(await add(admin, `keys::${second}`, "c"));
 });
+
+test("a key with a queue scope waits for the jobs of all shards that it can see, and for no others", async () => {
+  const scoped = as(await newKey({ name: "waits", role: "worker", queue_scope: "w-*" }));
+  const complete = async (queue: string) => {
+    const { json } = await call("POST", "/fetch", { queues: [queue], worker_id: "w", timeout: 3600 }, admin);
+    expect((await call("POST", `/ack/${json.job_id}`, {}, admin)).status).toBe(200);
+  };
+  for (const queue of [...inEachShard("w-seen"), ...inEachShard("hidden")]) {
+    const id = (await call("POST", "/enqueue", { queue }, admin)).json.job_id;
+    const wait = () => call("POST", "/enqueue", { queue: "w-after", depends_on: [id] }, scoped);
+    const whileLive = await wait();
+    await complete(queue);
+    for (const { json, status } of [whileLive, await wait()]) {
+      expect([status, json.error]).toEqual(queue.startsWith("w-") ? [201, undefined] : [404, `job "${id}" not found`]);
+      if (status === 201) await complete("w-after");
+    }
+  }
+});

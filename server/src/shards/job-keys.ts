@@ -1,7 +1,7 @@
 import { commandFlags, namespaceIn } from "@corvo/protocol";
 import type { Command } from "@corvo/replica";
 import { withOwnId } from "./fetch.js";
-import { divide, jobsIn, messageField, type Part, stringField } from "./wire.js";
+import { divide, jobsIn, mayHaveField, messageField, type Part, stringField } from "./wire.js";
 
 const keyField = 131;
 
@@ -23,14 +23,7 @@ export function keyOf(command: Command, job: Uint8Array): JobKey | undefined {
 }
 
 export function keysIn(command: Command): JobKey[] {
-  return mayHaveKey(command.body) ? jobsIn(command).flatMap((job) => keyOf(command, job) ?? []) : [];
-}
-
-/** True if the tag of the field occurs, also with needless bytes. A match in a payload only costs a closer look. */
-function mayHaveKey(body: Uint8Array): boolean {
-  for (let at = body.indexOf(0x9a); at !== -1; at = body.indexOf(0x9a, at + 1))
-    if ((body[at + 1] & 0x7f) === 0x08) return true;
-  return false;
+  return mayHaveField(command.body, keyField) ? jobsIn(command).flatMap((job) => keyOf(command, job) ?? []) : [];
 }
 
 /**
@@ -44,7 +37,7 @@ export function divideWithKeys(
   shardOf: Parameters<typeof divide>[1],
 ): Part[] {
   // A caller with a queue scope takes a key only for one queue.
-  if (command.queueScope || !mayHaveKey(command.body)) return divide(command.body, shardOf);
+  if (command.queueScope || !mayHaveField(command.body, keyField)) return divide(command.body, shardOf);
   const shardsOfKey = new Map<string, number[]>();
   const partOf = (job: Uint8Array): number => {
     const shard = shardOf[jobs](job);

@@ -3,7 +3,7 @@ import { commandFlags, namespaceIn, parseEntityId, parseJobId, type Refusal, ref
 import type { Command } from "@corvo/replica";
 import type { Places } from "./place.js";
 import { everybody, unsupported } from "./unsupported.js";
-import { divide, frameFields, stringField } from "./wire.js";
+import { divide, frameFields, mayHaveField, stringField } from "./wire.js";
 
 const request = new EnqueueRequestReader();
 const chain = new ChainReader();
@@ -42,8 +42,9 @@ function dependencyFault(place: Places, command: Command, text: string, shard: n
   const id = parseJobId(text);
   const other = place.job(text);
   if (id === undefined || other === shard) return undefined;
-  // A key with a queue scope must not learn from the end of a job that it exists.
-  if (command.queueScope) return unsupported("depending on a job of another shard with a key that has a queue scope");
+  // The shard that the ID names would say that the job does not exist. `ScopedDependencies` checks the other IDs.
+  if (command.queueScope && id.seq40 % place.shards === shard && place.engine.reads(command).stateOfLive(id))
+    return unsupported("depending on a job that has left this shard with a key that has a queue scope");
   const reads = place.engine.inShard(other, everybody);
   const isUnknown = reads.stateOfLive(id) === undefined && reads.finishedSeq(id) === undefined;
   return isUnknown && id.createdMs >= reads.logTimeMs
@@ -83,7 +84,7 @@ const jobsField: Readonly<Record<number, number>> = {
 /** The parts of batches that the jobs of this command need and that do not exist yet. */
 export function wantedParts(place: Places, command: Command): WantedPart[] {
   const field = jobsField[command.verb];
-  if (field === undefined || !mayHaveBatch(command.body)) return [];
+  if (field === undefined || !mayHaveField(command.body, 121)) return [];
   const wanted = new Map<string, WantedPart>();
   const look = (job: Uint8Array): number => {
     const batchId = stringField(job, 121);
@@ -101,12 +102,6 @@ export function wantedParts(place: Places, command: Command): WantedPart[] {
   if (field === 0) look(command.body);
   else divide(command.body, { [field]: look });
   return [...wanted.values()];
-}
-
-/** True if the tag of `batch_id = 121` occurs. A match in a payload only costs a closer look. */
-function mayHaveBatch(body: Uint8Array): boolean {
-  for (let at = body.indexOf(0xca); at !== -1; at = body.indexOf(0xca, at + 1)) if (body[at + 1] === 0x07) return true;
-  return false;
 }
 
 function textOf(bytes: Uint8Array, start: number, end: number): string {

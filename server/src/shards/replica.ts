@@ -21,6 +21,7 @@ import type { ArchiveAccess, ReplicaAccess } from "./interfaces.js";
 import { joined } from "./join.js";
 import { type Destination, Places } from "./place.js";
 import { type WantedPart, wantedParts } from "./relations.js";
+import { ScopedDependencies } from "./scoped-dependencies.js";
 import { SharedSettings } from "./shared-settings.js";
 import { shardOfWholeFrame } from "./whole-frame.js";
 import {
@@ -54,6 +55,7 @@ export class ShardedReplica implements ReplicaAccess {
   private readonly afterNotes: AfterNotes;
   private readonly settings: SharedSettings;
   private readonly keys: IdempotencyKeys;
+  private readonly scoped: ScopedDependencies;
 
   constructor(
     private readonly parts: readonly Replica[],
@@ -67,21 +69,31 @@ export class ShardedReplica implements ReplicaAccess {
     this.places = new Places(engine, parts, this.elsewhere);
     this.settings = new SharedSettings(parts);
     this.keys = new IdempotencyKeys(parts);
+    this.scoped = new ScopedDependencies(this.places, parts, archive);
     this.waiters = waitersOf(parts, this.counted);
     this.counters = countersOf(parts);
   }
 
   submit(command: Command, reply: Reply): void {
-    if (this.elsewhere.concerns(command)) return void this.submitFound(command, reply);
+    if (this.needsLook(command)) return void this.submitFound(command, reply);
     this.submitPlaced(command, reply);
   }
 
-  /** The same after finished jobs were found that are not where their IDs say. */
+  /** The same after the jobs that it names were looked for in all shards. */
   private async submitFound(given: Command, reply: Reply): Promise<void> {
     const command = { ...given, body: given.body.slice() };
-    const refusal = (await this.elsewhere.look(command)) ?? accessLost(command);
+    const refusal = (await this.look(command)) ?? accessLost(command);
     if (refusal !== undefined) reply.refused(refusal);
     else this.submitPlaced(command, reply);
+  }
+
+  private needsLook(command: Command): boolean {
+    return this.elsewhere.concerns(command) || this.scoped.concerns(command);
+  }
+
+  /** No verb needs both. */
+  private look(command: Command): Promise<Refusal | undefined> {
+    return this.scoped.concerns(command) ? this.scoped.refusal(command) : this.elsewhere.look(command);
   }
 
   private submitPlaced(command: Command, reply: Reply): void {
@@ -162,7 +174,7 @@ export class ShardedReplica implements ReplicaAccess {
   }
 
   async dryRun(command: Command): Promise<Refusal | undefined> {
-    const unread = this.elsewhere.concerns(command) ? await this.elsewhere.look(command) : undefined;
+    const unread = this.needsLook(command) ? await this.look(command) : undefined;
     if (unread !== undefined) return unread;
     const to = this.placeOf(command);
     if (typeof to === "number")

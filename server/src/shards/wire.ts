@@ -44,6 +44,17 @@ export function hasField(message: Uint8Array, number: number): boolean {
   return false;
 }
 
+/**
+ * True if the tag of a text field with a number from 16 to 2047 occurs at any depth, also with needless bytes. A match in a
+ * payload only costs a closer look.
+ */
+export function mayHaveField(message: Uint8Array, number: number): boolean {
+  const first = 0x80 | ((number & 15) << 3) | WireType.LengthDelimited;
+  for (let at = message.indexOf(first); at !== -1; at = message.indexOf(first, at + 1))
+    if ((message[at + 1] & 0x7f) === number >> 4) return true;
+  return false;
+}
+
 /** The message without a field, and the content of the field. */
 export function withoutField(message: Uint8Array, number: number): { body: Uint8Array; rest: Uint8Array } {
   const others = [...fieldsOf(message)].filter((field) => field.number !== number).map(({ bytes }) => bytes);
