@@ -76,16 +76,18 @@ test("a batch whose last chain leaves the shard gets its callback before the nex
   const [here, there] = [0, 1].map(
     (shard) => [..."abcd"].find((name) => shardOfQueue(Buffer.from(name), 2) === shard)!,
   );
-  const fetched = () => fromBinary(FetchBatchResponseSchema, bench.apply(fetchAll(here)).bytes!).jobs;
+  const fetched = (queue = here) => fromBinary(FetchBatchResponseSchema, bench.apply(fetchAll(queue)).bytes!).jobs;
   const chained = (queue: string, payloadJson: string) => ({
     queue: here,
     chain: { steps: [{ queue: here }, { queue, payloadJson }] },
   });
-  const batch = { callbackQueue: here, callbackPayloadJson: '{"callback":1}' };
+  // Only a batch of another namespace does not wait for the rest of the chain.
+  const callbackQueue = ["acme::a", "acme::b"].find((name) => shardOfQueue(Buffer.from(name), 2) === 0);
+  const batch = { callbackQueue, callbackPayloadJson: '{"callback":1}' };
   bench.apply(command(Verb.ENQUEUE_BATCH, encodeEnqueueBatchRequest, { jobs: [chained(there, "{}")], batch }));
   bench.apply(command(Verb.ENQUEUE, encodeEnqueueRequest, chained(here, `{"step":"${"x".repeat(200)}"}`)));
   bench.applyAll(fetched().map(({ jobId }) => command(Verb.ACK_BATCH, encodeAckBatchRequest, { items: [{ jobId }] })));
-  expect(fetched().map(({ payloadJson }) => JSON.parse(payloadJson))).toMatchObject([
+  expect([...fetched(callbackQueue), ...fetched()].map(({ payloadJson }) => JSON.parse(payloadJson))).toMatchObject([
     { callback: 1 },
     { step: expect.any(String) },
   ]);
