@@ -1,5 +1,7 @@
 import { shardOfQueue } from "@corvo/protocol";
 import { expect, test } from "vitest";
+import { clients } from "./harness.js";
+import { Stream } from "./lifecycle-stream.js";
 import type { OneAndFour } from "./one-and-four.js";
 import { Receiver } from "./receiver.js";
 import type { Rest } from "./rest.js";
@@ -23,8 +25,67 @@ async function withinOneDay(): Promise<void> {
   await expect.poll(() => dayMs - (Date.now() % dayMs)).toBeGreaterThan(45_000);
 }
 
-/** Like `everyRow`: budgets, previews and callbacks. */
+/** Like `everyRow`: idempotency keys, chains in batches, budgets, previews and callbacks. */
 export function moreRows(pair: () => OneAndFour): void {
+  test("requests with one idempotency key for all shards at once add one job in each namespace", async () => {
+    await pair().same(async ({ rpc }) => {
+      const names = ["once", "default::once", "keyed::once"].flatMap(inEachShard);
+      const answers = await Promise.all(names.map((queue) => rpc.worker.enqueue({ queue, idempotencyKey: "once" })));
+      expect(answers.filter(({ status }) => status === "pending")).toHaveLength(2);
+      return answers.map(({ jobId }) => jobId);
+    });
+  });
+
+  test("the first job of a batch or frame gets an idempotency key, also when the request is repeated", async () => {
+    await pair().same(async ({ rest, rpc, url }) => {
+      const names = inEachShard("keys");
+      const jobs = (prefix: string) =>
+        ["0a", "1b", "1a", "0b", "2a", "0a", "3c", "2c", "2b"].map(([shard, key]) => ({
+          queue: names[Number(shard)],
+          idempotencyKey: prefix + key,
+        }));
+      const stream = new Stream(clients(url).worker);
+      const seen: unknown[] = [];
+      for (const id of ["keys", "keys", "other keys"]) {
+        seen.push(await rpc.worker.enqueueBatch({ jobs: jobs("batch"), requestId: id }));
+        seen.push(await stream.ask({ requestId: 1n, enqueues: jobs("frame"), retryId: id }));
+      }
+      stream.end();
+      const batch = await rpc.worker.enqueueBatch({ jobs: jobs("member"), batch: { callbackQueue: names[2] } });
+      expect(new Set(batch.jobIds).size).toBe(3);
+      const jobId = String((await rest.take(names[1], hour)).job_id);
+      return [seen, batch, await rpc.worker.step({ jobId, jobs: [jobs("batch")[2], { queue: names[2] }] })];
+    });
+  });
+
+  test("jobs that a shard adds later cannot have an idempotency key", async () => {
+    const { rest, rpc } = pair().four;
+    const [queue, other] = inEachShard("later");
+    const job = { queue: other, idempotency_key: "later" };
+    expect((await rest.post("schedules", { name: "later", cron: "@yearly", job })).json.reason).toBe("UNSUPPORTED");
+    const jobId = await rest.add(queue);
+    const step = rpc.worker.step({ jobId, jobs: [{ queue: other, idempotencyKey: "later" }] });
+    await expect(step).rejects.toThrow("not supported with several shards");
+  });
+
+  test("a batch waits for a chain that goes through all shards and comes back", async () => {
+    await pair().same(async ({ rest }) => {
+      const names = inEachShard("way");
+      const callback_queue = inEachShard("way-done")[1];
+      const { batch_id } = (await rest.post("batch", { callback_queue })).json;
+      const steps = [2, 3, 2, 1, 0, 3].map((shard) => ({ queue: names[shard] }));
+      await rest.add(steps[0].queue, { batch_id, chain: { steps } });
+      for (const [at, { queue }] of steps.entries()) {
+        const { job_id } = await rest.take(queue, hour);
+        if (at === 1) await rest.post(`batch/${batch_id}/seal`);
+        expect((await rest.get(`batches/${batch_id}`)).json.state).toBe(at === 0 ? "open" : "running");
+        await rest.post(`ack/${job_id}`);
+      }
+      await rest.take(callback_queue, hour);
+      expect((await rest.get(`batches/${batch_id}`)).json).toMatchObject({ total: 1, succeeded: 1 });
+    });
+  });
+
   test("a budget of all queues begins with the costs of every shard, and stops them all", async () => {
     await withinOneDay();
     await pair().same(async ({ rest }) => {

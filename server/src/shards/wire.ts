@@ -1,5 +1,5 @@
 import { BinaryReader, BinaryWriter, WireType } from "@bufbuild/protobuf/wire";
-import { decodeUtf8 } from "@corvo/protocol";
+import { decodeUtf8, Verb } from "@corvo/protocol";
 
 /** A field of a message with content: text, bytes or another message. */
 interface Field {
@@ -41,6 +41,17 @@ export function itemsOf(message: Uint8Array, number: number): Uint8Array[] {
 
 export function hasField(message: Uint8Array, number: number): boolean {
   for (const field of fieldsOf(message)) if (field.number === number) return true;
+  return false;
+}
+
+/**
+ * True if the tag of a text field with a number from 16 to 2047 occurs at any depth, also with needless bytes. A match in a
+ * payload only costs a closer look.
+ */
+export function mayHaveField(message: Uint8Array, number: number): boolean {
+  const first = 0x80 | ((number & 15) << 3) | WireType.LengthDelimited;
+  for (let at = message.indexOf(first); at !== -1; at = message.indexOf(first, at + 1))
+    if ((message[at + 1] & 0x7f) === number >> 4) return true;
   return false;
 }
 
@@ -86,6 +97,21 @@ export function withNumber(message: Uint8Array, number: number, value: number): 
 
 /** Numbers of the lists in a LifecycleStreamRequest. */
 export const frameFields = { queues: 2, acks: 7, enqueues: 8 } as const;
+
+/** Field of the jobs in a StepRequest. */
+export const stepJobs = 9;
+
+const jobsField: Readonly<Record<number, number>> = {
+  [Verb.ENQUEUE_BATCH]: 1,
+  [Verb.LIFECYCLE]: frameFields.enqueues,
+  [Verb.STEP]: stepJobs,
+};
+
+/** The jobs that a command adds. */
+export function jobsIn({ verb, body }: { verb: number; body: Uint8Array }): Uint8Array[] {
+  if (verb === Verb.ENQUEUE) return [body];
+  return verb in jobsField ? itemsOf(body, jobsField[verb]) : [];
+}
 
 /** One part of a request that concerns several shards. */
 export interface Part {
