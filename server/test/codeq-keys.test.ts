@@ -242,3 +242,7 @@ test("keys of one name in two namespaces have a fair share each, also for dead l
   expect(new Set(clientsOf(Verb.ENQUEUE)).size).toBe(2);
   expect(clientsOf(Verb.RETRY)).toEqual(clientsOf(Verb.ENQUEUE));
 });
+
+test("an admin of the server cannot wait for the tasks of another tenant", async () => {
+  expect((await server.rest.post("/v1/codeq/tasks/claim", { commands: ["acme::mail"] }, admin)).status).toBe(403);
+});

@@ -11,7 +11,7 @@ import type { Principal } from "./principal.js";
 export function mayKnowQueue(principal: Principal | undefined, queue: string): boolean {
   if (principal === undefined) return true;
   const { prefix, identity } = principal;
-  if (prefix === "" ? queue.includes("::") && !principal.overAll : !queue.startsWith(prefix)) return false;
+  if (prefix === "" ? queue.includes("::") && !principal.seesAll : !queue.startsWith(prefix)) return false;
   if (prefix !== "" && queue === prefix) return false; // `acme::` is a queue of `default`
   return identity.inScope === undefined || identity.inScope(queue.slice(prefix.length));
 }
@@ -26,7 +26,7 @@ export function fullName(principal: Principal | undefined, queue: string): strin
   if (principal === undefined || queue === "") return queue;
   const { prefix, identity } = principal;
   const own = ownName(principal, queue);
-  if (prefix === "" && own.includes("::") && !principal.overAll) throw denied(`queue "${own}" is in another namespace`);
+  if (prefix === "" && own.includes("::") && !principal.seesAll) throw denied(`queue "${own}" is in another namespace`);
   if (identity.inScope !== undefined && !identity.inScope(own))
     throw denied(`queue "${own}" is outside the key's queue scope`);
   return prefix + own;
