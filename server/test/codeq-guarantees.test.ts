@@ -1,29 +1,11 @@
 import { writeFileSync } from "node:fs";
-import { createServer } from "node:http";
-import type { AddressInfo } from "node:net";
 import { join } from "node:path";
-import { exportJWK, generateKeyPair, type JWTPayload, SignJWT } from "jose";
 import { expect, test } from "vitest";
 import { withVirtualClock } from "../src/index.js";
-import { cleanUps } from "./clean-up.js";
+import { issuer } from "./codeq-issuer.js";
 import { devToken, serveCodeq, testTokens } from "./codeq-server.js";
 import { temporaryDirectory } from "./harness.js";
 import { Receiver } from "./receiver.js";
-
-/** An identity service that publishes its key and signs tokens. */
-async function issuer(name: string) {
-  const { privateKey, publicKey } = await generateKeyPair("RS256", { extractable: true });
-  const keys = [{ ...(await exportJWK(publicKey)), kid: name }];
-  const http = createServer((_request, response) => response.end(JSON.stringify({ keys })));
-  await new Promise<void>((resolve) => http.listen(0, "127.0.0.1", resolve));
-  cleanUps.push(() => new Promise((resolve) => http.close(resolve)));
-  const sign = (claims: JWTPayload): Promise<string> =>
-    new SignJWT({ iss: name, sub: name, ...claims })
-      .setProtectedHeader({ alg: "RS256", kid: name })
-      .setExpirationTime("5m")
-      .sign(privateKey);
-  return { name, jwksUrl: `http://127.0.0.1:${(http.address() as AddressInfo).port}/`, sign };
-}
 
 test("a task passes from a producer of one issuer to a worker of another", async () => {
   const [people, machines] = await Promise.all([issuer("people"), issuer("machines")]);

@@ -1,7 +1,6 @@
 import type { MessageInitShape } from "@bufbuild/protobuf";
 import { timestampFromDate } from "@bufbuild/protobuf/wkt";
 import { createClient } from "@connectrpc/connect";
-import { createGrpcTransport, Http2SessionManager } from "@connectrpc/connect-node";
 import {
   type CreateAckBatch,
   type CreateTaskSchema,
@@ -20,55 +19,15 @@ import {
 import { beforeAll, expect, onTestFinished, test, vi } from "vitest";
 import { cleanUps } from "./clean-up.js";
 import { type CodeqServer, devToken, serveCodeq, staticToken, testTokens } from "./codeq-server.js";
+import { Stream, transportTo } from "./codeq-stream.js";
 
 let server: CodeqServer;
-let transport: ReturnType<typeof createGrpcTransport>;
+let transport: ReturnType<typeof transportTo>;
 
 beforeAll(async () => {
   server = await serveCodeq();
   transport = transportTo(server);
 });
-
-function transportTo({ url }: CodeqServer): typeof transport {
-  const sessionManager = new Http2SessionManager(url);
-  cleanUps.push(() => sessionManager.abort());
-  return createGrpcTransport({ baseUrl: url, sessionManager });
-}
-
-/** An open stream as codeQ's SDK has it: events go out at any time, and answers come in any order. */
-class Stream<Event, Answer> {
-  private readonly waiting: Event[] = [];
-  private wake = (): void => {};
-  private closed = false;
-  private readonly answers: AsyncIterator<Answer>;
-
-  constructor(open: (events: AsyncIterable<Event>) => AsyncIterable<Answer>) {
-    this.answers = open(this.events())[Symbol.asyncIterator]();
-  }
-
-  private async *events(): AsyncGenerator<Event> {
-    for (;;) {
-      for (let next = this.waiting.shift(); next !== undefined; next = this.waiting.shift()) yield next;
-      if (this.closed) return;
-      await new Promise<void>((resolve) => {
-        this.wake = resolve;
-      });
-    }
-  }
-
-  send(event: Event): void {
-    this.waiting.push(event);
-    this.wake();
-  }
-  close(): void {
-    this.closed = true;
-    this.wake();
-  }
-  async next(): Promise<Answer | undefined> {
-    const { done, value } = await this.answers.next();
-    return done ? undefined : value;
-  }
-}
 
 type Init<M extends Parameters<typeof createClient>[0]["methods"][number]["input"]> = MessageInitShape<M>;
 
