@@ -3,6 +3,7 @@ import { Code, createClient } from "@connectrpc/connect";
 import { createGrpcTransport, Http2SessionManager } from "@connectrpc/connect-node";
 import { type WorkerEventSchema, WorkerStream } from "@corvo/gen/workerpb/worker_pb.js";
 import { beforeAll, expect, onTestFinished, test, vi } from "vitest";
+import { TaskHolder } from "../src/codeq/end.js";
 import { WebhookSender } from "../src/webhooks/sender.js";
 import { cleanUps } from "./clean-up.js";
 import { type CodeqServer, serveCodeq } from "./codeq-server.js";
@@ -69,6 +70,23 @@ test.each([
   else await server.rest.post("auth/keys", { name: "worker", key: token, role: "readonly" }, admin);
   await server.rest.post("enqueue", { queue: `secret-${code}` }, admin);
   expect(await next).toBe(code);
+});
+
+test("an event that waits while its key is revoked changes nothing", async () => {
+  const { key, revoke } = await newKey("worker");
+  await server.as(key).add("late");
+  const taskId = await server.as(key).take("late");
+  const { abandon } = TaskHolder.prototype;
+  // The wait stands for a read of the archive.
+  const spy = vi.spyOn(TaskHolder.prototype, "abandon").mockImplementation(async function (this: TaskHolder, ...given) {
+    await revoke();
+    return abandon.apply(this, given);
+  });
+  onTestFinished(() => spy.mockRestore());
+  const answers = await streamOf(key, { case: "abandon", value: { taskId } });
+  expect(await codeOf(answers.next())).toBe(Code.Unauthenticated);
+  await Promise.allSettled([spy.mock.results[0].value]);
+  expect((await server.rest.get(`/v1/codeq/tasks/${taskId}`, admin)).json.status).toBe("IN_PROGRESS");
 });
 
 test("a key that may only fetch cannot end a task", async () => {

@@ -1,6 +1,7 @@
 import type { Refusal } from "@corvo/protocol";
 import type { Command, Reply } from "@corvo/replica";
 import type { Call } from "@corvo/transport";
+import { principalOf } from "../auth/principal.js";
 import type { Group } from "../group.js";
 
 /** By call: its commands that were not refused. Those on their way count, because a call can end before them. */
@@ -36,8 +37,8 @@ export function submitFor({ replica, guard }: Group, call: Call, given: Command,
 
 /** Call it before each command of a call that works in steps: throws if the access of its caller has changed. */
 export function checkStep({ guard }: Group, call: Call): void {
-  // A stream is ended as a whole.
-  if (call.method.methodKind === "unary") guard.checkUnchanged(call);
+  // A stream with a token of codeQ goes on after that has expired.
+  if (call.method.methodKind === "unary" || principalOf(call)?.isRevocable) guard.checkUnchanged(call);
 }
 
 /** Submits one of several commands of a call, if its caller still has the access that it began with. */
