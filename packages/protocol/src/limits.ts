@@ -5,6 +5,10 @@
 export const limits = {
   payloadBytesMax: 256 * 1024,
   checkpointBytesMax: 256 * 1024,
+  /** Of one result. */
+  artifactsMax: 100,
+  /** Of their names and URLs together. */
+  artifactsBytesMax: 256 * 1024,
   resultBytesMax: 256 * 1024,
   progressBytesMax: 64 * 1024,
   tagsBytesMax: 16 * 1024,

@@ -312,7 +312,7 @@ type Job struct {
 	ScheduleSlotAt *timestamppb.Timestamp `protobuf:"bytes,151,opt,name=schedule_slot_at,json=scheduleSlotAt,proto3" json:"schedule_slot_at,omitempty"`
 	// URL that receives a POST when the job ends. See EnqueueRequest.callback_url. Empty: none.
 	CallbackUrl string `protobuf:"bytes,152,opt,name=callback_url,json=callbackUrl,proto3" json:"callback_url,omitempty"`
-	// Files that a worker has reported with its result over codeQ's API, at most 100. Empty until the job has ended.
+	// Files that a worker has reported with its result. See AckRequest.artifacts. Empty until the job has ended.
 	Artifacts     []*JobArtifact `protobuf:"bytes,153,rep,name=artifacts,proto3" json:"artifacts,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -656,61 +656,6 @@ func (x *Job) GetArtifacts() []*JobArtifact {
 	return nil
 }
 
-// A file that belongs to the result of a job.
-type JobArtifact struct {
-	state protoimpl.MessageState `protogen:"open.v1"`
-	// Its name, as the worker gave it.
-	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	// Where it is: the URL that the worker gave, a `file:` URL on the server, or a `data:` URL with the content.
-	Url           string `protobuf:"bytes,2,opt,name=url,proto3" json:"url,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
-}
-
-func (x *JobArtifact) Reset() {
-	*x = JobArtifact{}
-	mi := &file_corvo_v1_job_proto_msgTypes[2]
-	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-	ms.StoreMessageInfo(mi)
-}
-
-func (x *JobArtifact) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
-func (*JobArtifact) ProtoMessage() {}
-
-func (x *JobArtifact) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_job_proto_msgTypes[2]
-	if x != nil {
-		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-		if ms.LoadMessageInfo() == nil {
-			ms.StoreMessageInfo(mi)
-		}
-		return ms
-	}
-	return mi.MessageOf(x)
-}
-
-// Deprecated: Use JobArtifact.ProtoReflect.Descriptor instead.
-func (*JobArtifact) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_job_proto_rawDescGZIP(), []int{2}
-}
-
-func (x *JobArtifact) GetName() string {
-	if x != nil {
-		return x.Name
-	}
-	return ""
-}
-
-func (x *JobArtifact) GetUrl() string {
-	if x != nil {
-		return x.Url
-	}
-	return ""
-}
-
 // One dependency of a job.
 type JobDependency struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -728,7 +673,7 @@ type JobDependency struct {
 
 func (x *JobDependency) Reset() {
 	*x = JobDependency{}
-	mi := &file_corvo_v1_job_proto_msgTypes[3]
+	mi := &file_corvo_v1_job_proto_msgTypes[2]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -740,7 +685,7 @@ func (x *JobDependency) String() string {
 func (*JobDependency) ProtoMessage() {}
 
 func (x *JobDependency) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_job_proto_msgTypes[3]
+	mi := &file_corvo_v1_job_proto_msgTypes[2]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -753,7 +698,7 @@ func (x *JobDependency) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobDependency.ProtoReflect.Descriptor instead.
 func (*JobDependency) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_job_proto_rawDescGZIP(), []int{3}
+	return file_corvo_v1_job_proto_rawDescGZIP(), []int{2}
 }
 
 func (x *JobDependency) GetJobId() string {
@@ -797,7 +742,7 @@ type GetJobRequest struct {
 
 func (x *GetJobRequest) Reset() {
 	*x = GetJobRequest{}
-	mi := &file_corvo_v1_job_proto_msgTypes[4]
+	mi := &file_corvo_v1_job_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -809,7 +754,7 @@ func (x *GetJobRequest) String() string {
 func (*GetJobRequest) ProtoMessage() {}
 
 func (x *GetJobRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_job_proto_msgTypes[4]
+	mi := &file_corvo_v1_job_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -822,7 +767,7 @@ func (x *GetJobRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetJobRequest.ProtoReflect.Descriptor instead.
 func (*GetJobRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_job_proto_rawDescGZIP(), []int{4}
+	return file_corvo_v1_job_proto_rawDescGZIP(), []int{3}
 }
 
 func (x *GetJobRequest) GetJobId() string {
@@ -852,7 +797,7 @@ type GetJobResponse struct {
 
 func (x *GetJobResponse) Reset() {
 	*x = GetJobResponse{}
-	mi := &file_corvo_v1_job_proto_msgTypes[5]
+	mi := &file_corvo_v1_job_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -864,7 +809,7 @@ func (x *GetJobResponse) String() string {
 func (*GetJobResponse) ProtoMessage() {}
 
 func (x *GetJobResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_job_proto_msgTypes[5]
+	mi := &file_corvo_v1_job_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -877,7 +822,7 @@ func (x *GetJobResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetJobResponse.ProtoReflect.Descriptor instead.
 func (*GetJobResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_job_proto_rawDescGZIP(), []int{5}
+	return file_corvo_v1_job_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *GetJobResponse) GetJob() *Job {
@@ -907,7 +852,7 @@ type BulkGetJobsRequest struct {
 
 func (x *BulkGetJobsRequest) Reset() {
 	*x = BulkGetJobsRequest{}
-	mi := &file_corvo_v1_job_proto_msgTypes[6]
+	mi := &file_corvo_v1_job_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -919,7 +864,7 @@ func (x *BulkGetJobsRequest) String() string {
 func (*BulkGetJobsRequest) ProtoMessage() {}
 
 func (x *BulkGetJobsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_job_proto_msgTypes[6]
+	mi := &file_corvo_v1_job_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -932,7 +877,7 @@ func (x *BulkGetJobsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BulkGetJobsRequest.ProtoReflect.Descriptor instead.
 func (*BulkGetJobsRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_job_proto_rawDescGZIP(), []int{6}
+	return file_corvo_v1_job_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *BulkGetJobsRequest) GetJobIds() []string {
@@ -962,7 +907,7 @@ type BulkGetJobsResponse struct {
 
 func (x *BulkGetJobsResponse) Reset() {
 	*x = BulkGetJobsResponse{}
-	mi := &file_corvo_v1_job_proto_msgTypes[7]
+	mi := &file_corvo_v1_job_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -974,7 +919,7 @@ func (x *BulkGetJobsResponse) String() string {
 func (*BulkGetJobsResponse) ProtoMessage() {}
 
 func (x *BulkGetJobsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_job_proto_msgTypes[7]
+	mi := &file_corvo_v1_job_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -987,7 +932,7 @@ func (x *BulkGetJobsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BulkGetJobsResponse.ProtoReflect.Descriptor instead.
 func (*BulkGetJobsResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_job_proto_rawDescGZIP(), []int{7}
+	return file_corvo_v1_job_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *BulkGetJobsResponse) GetJobs() []*Job {
@@ -1020,7 +965,7 @@ type RetryJobRequest struct {
 
 func (x *RetryJobRequest) Reset() {
 	*x = RetryJobRequest{}
-	mi := &file_corvo_v1_job_proto_msgTypes[8]
+	mi := &file_corvo_v1_job_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1032,7 +977,7 @@ func (x *RetryJobRequest) String() string {
 func (*RetryJobRequest) ProtoMessage() {}
 
 func (x *RetryJobRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_job_proto_msgTypes[8]
+	mi := &file_corvo_v1_job_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1045,7 +990,7 @@ func (x *RetryJobRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RetryJobRequest.ProtoReflect.Descriptor instead.
 func (*RetryJobRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_job_proto_rawDescGZIP(), []int{8}
+	return file_corvo_v1_job_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *RetryJobRequest) GetJobId() string {
@@ -1080,7 +1025,7 @@ type RetryJobResponse struct {
 
 func (x *RetryJobResponse) Reset() {
 	*x = RetryJobResponse{}
-	mi := &file_corvo_v1_job_proto_msgTypes[9]
+	mi := &file_corvo_v1_job_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1092,7 +1037,7 @@ func (x *RetryJobResponse) String() string {
 func (*RetryJobResponse) ProtoMessage() {}
 
 func (x *RetryJobResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_job_proto_msgTypes[9]
+	mi := &file_corvo_v1_job_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1105,7 +1050,7 @@ func (x *RetryJobResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RetryJobResponse.ProtoReflect.Descriptor instead.
 func (*RetryJobResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_job_proto_rawDescGZIP(), []int{9}
+	return file_corvo_v1_job_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *RetryJobResponse) GetStatus() string {
@@ -1133,7 +1078,7 @@ type CancelJobRequest struct {
 
 func (x *CancelJobRequest) Reset() {
 	*x = CancelJobRequest{}
-	mi := &file_corvo_v1_job_proto_msgTypes[10]
+	mi := &file_corvo_v1_job_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1145,7 +1090,7 @@ func (x *CancelJobRequest) String() string {
 func (*CancelJobRequest) ProtoMessage() {}
 
 func (x *CancelJobRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_job_proto_msgTypes[10]
+	mi := &file_corvo_v1_job_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1158,7 +1103,7 @@ func (x *CancelJobRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelJobRequest.ProtoReflect.Descriptor instead.
 func (*CancelJobRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_job_proto_rawDescGZIP(), []int{10}
+	return file_corvo_v1_job_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *CancelJobRequest) GetJobId() string {
@@ -1200,7 +1145,7 @@ type CancelJobResponse struct {
 
 func (x *CancelJobResponse) Reset() {
 	*x = CancelJobResponse{}
-	mi := &file_corvo_v1_job_proto_msgTypes[11]
+	mi := &file_corvo_v1_job_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1212,7 +1157,7 @@ func (x *CancelJobResponse) String() string {
 func (*CancelJobResponse) ProtoMessage() {}
 
 func (x *CancelJobResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_job_proto_msgTypes[11]
+	mi := &file_corvo_v1_job_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1225,7 +1170,7 @@ func (x *CancelJobResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelJobResponse.ProtoReflect.Descriptor instead.
 func (*CancelJobResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_job_proto_rawDescGZIP(), []int{11}
+	return file_corvo_v1_job_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *CancelJobResponse) GetStatus() string {
@@ -1253,7 +1198,7 @@ type HoldJobRequest struct {
 
 func (x *HoldJobRequest) Reset() {
 	*x = HoldJobRequest{}
-	mi := &file_corvo_v1_job_proto_msgTypes[12]
+	mi := &file_corvo_v1_job_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1265,7 +1210,7 @@ func (x *HoldJobRequest) String() string {
 func (*HoldJobRequest) ProtoMessage() {}
 
 func (x *HoldJobRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_job_proto_msgTypes[12]
+	mi := &file_corvo_v1_job_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1278,7 +1223,7 @@ func (x *HoldJobRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HoldJobRequest.ProtoReflect.Descriptor instead.
 func (*HoldJobRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_job_proto_rawDescGZIP(), []int{12}
+	return file_corvo_v1_job_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *HoldJobRequest) GetJobId() string {
@@ -1320,7 +1265,7 @@ type HoldJobResponse struct {
 
 func (x *HoldJobResponse) Reset() {
 	*x = HoldJobResponse{}
-	mi := &file_corvo_v1_job_proto_msgTypes[13]
+	mi := &file_corvo_v1_job_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1332,7 +1277,7 @@ func (x *HoldJobResponse) String() string {
 func (*HoldJobResponse) ProtoMessage() {}
 
 func (x *HoldJobResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_job_proto_msgTypes[13]
+	mi := &file_corvo_v1_job_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1345,7 +1290,7 @@ func (x *HoldJobResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HoldJobResponse.ProtoReflect.Descriptor instead.
 func (*HoldJobResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_job_proto_rawDescGZIP(), []int{13}
+	return file_corvo_v1_job_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *HoldJobResponse) GetStatus() string {
@@ -1373,7 +1318,7 @@ type ApproveJobRequest struct {
 
 func (x *ApproveJobRequest) Reset() {
 	*x = ApproveJobRequest{}
-	mi := &file_corvo_v1_job_proto_msgTypes[14]
+	mi := &file_corvo_v1_job_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1385,7 +1330,7 @@ func (x *ApproveJobRequest) String() string {
 func (*ApproveJobRequest) ProtoMessage() {}
 
 func (x *ApproveJobRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_job_proto_msgTypes[14]
+	mi := &file_corvo_v1_job_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1398,7 +1343,7 @@ func (x *ApproveJobRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ApproveJobRequest.ProtoReflect.Descriptor instead.
 func (*ApproveJobRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_job_proto_rawDescGZIP(), []int{14}
+	return file_corvo_v1_job_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *ApproveJobRequest) GetJobId() string {
@@ -1440,7 +1385,7 @@ type ApproveJobResponse struct {
 
 func (x *ApproveJobResponse) Reset() {
 	*x = ApproveJobResponse{}
-	mi := &file_corvo_v1_job_proto_msgTypes[15]
+	mi := &file_corvo_v1_job_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1452,7 +1397,7 @@ func (x *ApproveJobResponse) String() string {
 func (*ApproveJobResponse) ProtoMessage() {}
 
 func (x *ApproveJobResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_job_proto_msgTypes[15]
+	mi := &file_corvo_v1_job_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1465,7 +1410,7 @@ func (x *ApproveJobResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ApproveJobResponse.ProtoReflect.Descriptor instead.
 func (*ApproveJobResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_job_proto_rawDescGZIP(), []int{15}
+	return file_corvo_v1_job_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *ApproveJobResponse) GetStatus() string {
@@ -1501,7 +1446,7 @@ type RejectJobRequest struct {
 
 func (x *RejectJobRequest) Reset() {
 	*x = RejectJobRequest{}
-	mi := &file_corvo_v1_job_proto_msgTypes[16]
+	mi := &file_corvo_v1_job_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1513,7 +1458,7 @@ func (x *RejectJobRequest) String() string {
 func (*RejectJobRequest) ProtoMessage() {}
 
 func (x *RejectJobRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_job_proto_msgTypes[16]
+	mi := &file_corvo_v1_job_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1526,7 +1471,7 @@ func (x *RejectJobRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RejectJobRequest.ProtoReflect.Descriptor instead.
 func (*RejectJobRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_job_proto_rawDescGZIP(), []int{16}
+	return file_corvo_v1_job_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *RejectJobRequest) GetJobId() string {
@@ -1589,7 +1534,7 @@ type RejectJobResponse struct {
 
 func (x *RejectJobResponse) Reset() {
 	*x = RejectJobResponse{}
-	mi := &file_corvo_v1_job_proto_msgTypes[17]
+	mi := &file_corvo_v1_job_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1601,7 +1546,7 @@ func (x *RejectJobResponse) String() string {
 func (*RejectJobResponse) ProtoMessage() {}
 
 func (x *RejectJobResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_job_proto_msgTypes[17]
+	mi := &file_corvo_v1_job_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1614,7 +1559,7 @@ func (x *RejectJobResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RejectJobResponse.ProtoReflect.Descriptor instead.
 func (*RejectJobResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_job_proto_rawDescGZIP(), []int{17}
+	return file_corvo_v1_job_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *RejectJobResponse) GetStatus() string {
@@ -1642,7 +1587,7 @@ type MoveJobRequest struct {
 
 func (x *MoveJobRequest) Reset() {
 	*x = MoveJobRequest{}
-	mi := &file_corvo_v1_job_proto_msgTypes[18]
+	mi := &file_corvo_v1_job_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1654,7 +1599,7 @@ func (x *MoveJobRequest) String() string {
 func (*MoveJobRequest) ProtoMessage() {}
 
 func (x *MoveJobRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_job_proto_msgTypes[18]
+	mi := &file_corvo_v1_job_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1667,7 +1612,7 @@ func (x *MoveJobRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MoveJobRequest.ProtoReflect.Descriptor instead.
 func (*MoveJobRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_job_proto_rawDescGZIP(), []int{18}
+	return file_corvo_v1_job_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *MoveJobRequest) GetJobId() string {
@@ -1709,7 +1654,7 @@ type MoveJobResponse struct {
 
 func (x *MoveJobResponse) Reset() {
 	*x = MoveJobResponse{}
-	mi := &file_corvo_v1_job_proto_msgTypes[19]
+	mi := &file_corvo_v1_job_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1721,7 +1666,7 @@ func (x *MoveJobResponse) String() string {
 func (*MoveJobResponse) ProtoMessage() {}
 
 func (x *MoveJobResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_job_proto_msgTypes[19]
+	mi := &file_corvo_v1_job_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1734,7 +1679,7 @@ func (x *MoveJobResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MoveJobResponse.ProtoReflect.Descriptor instead.
 func (*MoveJobResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_job_proto_rawDescGZIP(), []int{19}
+	return file_corvo_v1_job_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *MoveJobResponse) GetStatus() string {
@@ -1760,7 +1705,7 @@ type DeleteJobRequest struct {
 
 func (x *DeleteJobRequest) Reset() {
 	*x = DeleteJobRequest{}
-	mi := &file_corvo_v1_job_proto_msgTypes[20]
+	mi := &file_corvo_v1_job_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1772,7 +1717,7 @@ func (x *DeleteJobRequest) String() string {
 func (*DeleteJobRequest) ProtoMessage() {}
 
 func (x *DeleteJobRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_job_proto_msgTypes[20]
+	mi := &file_corvo_v1_job_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1785,7 +1730,7 @@ func (x *DeleteJobRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteJobRequest.ProtoReflect.Descriptor instead.
 func (*DeleteJobRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_job_proto_rawDescGZIP(), []int{20}
+	return file_corvo_v1_job_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *DeleteJobRequest) GetJobId() string {
@@ -1820,7 +1765,7 @@ type DeleteJobResponse struct {
 
 func (x *DeleteJobResponse) Reset() {
 	*x = DeleteJobResponse{}
-	mi := &file_corvo_v1_job_proto_msgTypes[21]
+	mi := &file_corvo_v1_job_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1832,7 +1777,7 @@ func (x *DeleteJobResponse) String() string {
 func (*DeleteJobResponse) ProtoMessage() {}
 
 func (x *DeleteJobResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_job_proto_msgTypes[21]
+	mi := &file_corvo_v1_job_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1845,7 +1790,7 @@ func (x *DeleteJobResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteJobResponse.ProtoReflect.Descriptor instead.
 func (*DeleteJobResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_job_proto_rawDescGZIP(), []int{21}
+	return file_corvo_v1_job_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *DeleteJobResponse) GetStatus() string {
@@ -1871,7 +1816,7 @@ type RequeueJobRequest struct {
 
 func (x *RequeueJobRequest) Reset() {
 	*x = RequeueJobRequest{}
-	mi := &file_corvo_v1_job_proto_msgTypes[22]
+	mi := &file_corvo_v1_job_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1883,7 +1828,7 @@ func (x *RequeueJobRequest) String() string {
 func (*RequeueJobRequest) ProtoMessage() {}
 
 func (x *RequeueJobRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_job_proto_msgTypes[22]
+	mi := &file_corvo_v1_job_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1896,7 +1841,7 @@ func (x *RequeueJobRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RequeueJobRequest.ProtoReflect.Descriptor instead.
 func (*RequeueJobRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_job_proto_rawDescGZIP(), []int{22}
+	return file_corvo_v1_job_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *RequeueJobRequest) GetJobId() string {
@@ -1931,7 +1876,7 @@ type RequeueJobResponse struct {
 
 func (x *RequeueJobResponse) Reset() {
 	*x = RequeueJobResponse{}
-	mi := &file_corvo_v1_job_proto_msgTypes[23]
+	mi := &file_corvo_v1_job_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1943,7 +1888,7 @@ func (x *RequeueJobResponse) String() string {
 func (*RequeueJobResponse) ProtoMessage() {}
 
 func (x *RequeueJobResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_job_proto_msgTypes[23]
+	mi := &file_corvo_v1_job_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1956,7 +1901,7 @@ func (x *RequeueJobResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RequeueJobResponse.ProtoReflect.Descriptor instead.
 func (*RequeueJobResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_job_proto_rawDescGZIP(), []int{23}
+	return file_corvo_v1_job_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *RequeueJobResponse) GetStatus() string {
@@ -1985,7 +1930,7 @@ type ChangeJobPriorityRequest struct {
 
 func (x *ChangeJobPriorityRequest) Reset() {
 	*x = ChangeJobPriorityRequest{}
-	mi := &file_corvo_v1_job_proto_msgTypes[24]
+	mi := &file_corvo_v1_job_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1997,7 +1942,7 @@ func (x *ChangeJobPriorityRequest) String() string {
 func (*ChangeJobPriorityRequest) ProtoMessage() {}
 
 func (x *ChangeJobPriorityRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_job_proto_msgTypes[24]
+	mi := &file_corvo_v1_job_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2010,7 +1955,7 @@ func (x *ChangeJobPriorityRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeJobPriorityRequest.ProtoReflect.Descriptor instead.
 func (*ChangeJobPriorityRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_job_proto_rawDescGZIP(), []int{24}
+	return file_corvo_v1_job_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *ChangeJobPriorityRequest) GetJobId() string {
@@ -2052,7 +1997,7 @@ type ChangeJobPriorityResponse struct {
 
 func (x *ChangeJobPriorityResponse) Reset() {
 	*x = ChangeJobPriorityResponse{}
-	mi := &file_corvo_v1_job_proto_msgTypes[25]
+	mi := &file_corvo_v1_job_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2064,7 +2009,7 @@ func (x *ChangeJobPriorityResponse) String() string {
 func (*ChangeJobPriorityResponse) ProtoMessage() {}
 
 func (x *ChangeJobPriorityResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_job_proto_msgTypes[25]
+	mi := &file_corvo_v1_job_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2077,7 +2022,7 @@ func (x *ChangeJobPriorityResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeJobPriorityResponse.ProtoReflect.Descriptor instead.
 func (*ChangeJobPriorityResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_job_proto_rawDescGZIP(), []int{25}
+	return file_corvo_v1_job_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *ChangeJobPriorityResponse) GetStatus() string {
@@ -2161,10 +2106,7 @@ const file_corvo_v1_job_proto_rawDesc = "" +
 	"\x10schedule_slot_at\x18\x97\x01 \x01(\v2\x1a.google.protobuf.TimestampR\x0escheduleSlotAt\x12\"\n" +
 	"\fcallback_url\x18\x98\x01 \x01(\tR\vcallbackUrl\x124\n" +
 	"\tartifacts\x18\x99\x01 \x03(\v2\x15.corvo.v1.JobArtifactR\tartifactsB\r\n" +
-	"\v_chain_step\"C\n" +
-	"\vJobArtifact\x12\x1a\n" +
-	"\x04name\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x04name\x12\x18\n" +
-	"\x03url\x18\x02 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x03url\"\x80\x01\n" +
+	"\v_chain_step\"\x80\x01\n" +
 	"\rJobDependency\x12\x1f\n" +
 	"\x06job_id\x18\x01 \x01(\tB\b\x8a\xb5\x18\x04\x18\x01@\x03R\x05jobId\x12\x1c\n" +
 	"\x05state\x18\x02 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x05state\x12\x18\n" +
@@ -2306,79 +2248,79 @@ func file_corvo_v1_job_proto_rawDescGZIP() []byte {
 }
 
 var file_corvo_v1_job_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_corvo_v1_job_proto_msgTypes = make([]protoimpl.MessageInfo, 26)
+var file_corvo_v1_job_proto_msgTypes = make([]protoimpl.MessageInfo, 25)
 var file_corvo_v1_job_proto_goTypes = []any{
 	(JobState)(0),                     // 0: corvo.v1.JobState
 	(*JobError)(nil),                  // 1: corvo.v1.JobError
 	(*Job)(nil),                       // 2: corvo.v1.Job
-	(*JobArtifact)(nil),               // 3: corvo.v1.JobArtifact
-	(*JobDependency)(nil),             // 4: corvo.v1.JobDependency
-	(*GetJobRequest)(nil),             // 5: corvo.v1.GetJobRequest
-	(*GetJobResponse)(nil),            // 6: corvo.v1.GetJobResponse
-	(*BulkGetJobsRequest)(nil),        // 7: corvo.v1.BulkGetJobsRequest
-	(*BulkGetJobsResponse)(nil),       // 8: corvo.v1.BulkGetJobsResponse
-	(*RetryJobRequest)(nil),           // 9: corvo.v1.RetryJobRequest
-	(*RetryJobResponse)(nil),          // 10: corvo.v1.RetryJobResponse
-	(*CancelJobRequest)(nil),          // 11: corvo.v1.CancelJobRequest
-	(*CancelJobResponse)(nil),         // 12: corvo.v1.CancelJobResponse
-	(*HoldJobRequest)(nil),            // 13: corvo.v1.HoldJobRequest
-	(*HoldJobResponse)(nil),           // 14: corvo.v1.HoldJobResponse
-	(*ApproveJobRequest)(nil),         // 15: corvo.v1.ApproveJobRequest
-	(*ApproveJobResponse)(nil),        // 16: corvo.v1.ApproveJobResponse
-	(*RejectJobRequest)(nil),          // 17: corvo.v1.RejectJobRequest
-	(*RejectJobResponse)(nil),         // 18: corvo.v1.RejectJobResponse
-	(*MoveJobRequest)(nil),            // 19: corvo.v1.MoveJobRequest
-	(*MoveJobResponse)(nil),           // 20: corvo.v1.MoveJobResponse
-	(*DeleteJobRequest)(nil),          // 21: corvo.v1.DeleteJobRequest
-	(*DeleteJobResponse)(nil),         // 22: corvo.v1.DeleteJobResponse
-	(*RequeueJobRequest)(nil),         // 23: corvo.v1.RequeueJobRequest
-	(*RequeueJobResponse)(nil),        // 24: corvo.v1.RequeueJobResponse
-	(*ChangeJobPriorityRequest)(nil),  // 25: corvo.v1.ChangeJobPriorityRequest
-	(*ChangeJobPriorityResponse)(nil), // 26: corvo.v1.ChangeJobPriorityResponse
-	(*timestamppb.Timestamp)(nil),     // 27: google.protobuf.Timestamp
-	(*AgentState)(nil),                // 28: corvo.v1.AgentState
+	(*JobDependency)(nil),             // 3: corvo.v1.JobDependency
+	(*GetJobRequest)(nil),             // 4: corvo.v1.GetJobRequest
+	(*GetJobResponse)(nil),            // 5: corvo.v1.GetJobResponse
+	(*BulkGetJobsRequest)(nil),        // 6: corvo.v1.BulkGetJobsRequest
+	(*BulkGetJobsResponse)(nil),       // 7: corvo.v1.BulkGetJobsResponse
+	(*RetryJobRequest)(nil),           // 8: corvo.v1.RetryJobRequest
+	(*RetryJobResponse)(nil),          // 9: corvo.v1.RetryJobResponse
+	(*CancelJobRequest)(nil),          // 10: corvo.v1.CancelJobRequest
+	(*CancelJobResponse)(nil),         // 11: corvo.v1.CancelJobResponse
+	(*HoldJobRequest)(nil),            // 12: corvo.v1.HoldJobRequest
+	(*HoldJobResponse)(nil),           // 13: corvo.v1.HoldJobResponse
+	(*ApproveJobRequest)(nil),         // 14: corvo.v1.ApproveJobRequest
+	(*ApproveJobResponse)(nil),        // 15: corvo.v1.ApproveJobResponse
+	(*RejectJobRequest)(nil),          // 16: corvo.v1.RejectJobRequest
+	(*RejectJobResponse)(nil),         // 17: corvo.v1.RejectJobResponse
+	(*MoveJobRequest)(nil),            // 18: corvo.v1.MoveJobRequest
+	(*MoveJobResponse)(nil),           // 19: corvo.v1.MoveJobResponse
+	(*DeleteJobRequest)(nil),          // 20: corvo.v1.DeleteJobRequest
+	(*DeleteJobResponse)(nil),         // 21: corvo.v1.DeleteJobResponse
+	(*RequeueJobRequest)(nil),         // 22: corvo.v1.RequeueJobRequest
+	(*RequeueJobResponse)(nil),        // 23: corvo.v1.RequeueJobResponse
+	(*ChangeJobPriorityRequest)(nil),  // 24: corvo.v1.ChangeJobPriorityRequest
+	(*ChangeJobPriorityResponse)(nil), // 25: corvo.v1.ChangeJobPriorityResponse
+	(*timestamppb.Timestamp)(nil),     // 26: google.protobuf.Timestamp
+	(*AgentState)(nil),                // 27: corvo.v1.AgentState
+	(*JobArtifact)(nil),               // 28: corvo.v1.JobArtifact
 }
 var file_corvo_v1_job_proto_depIdxs = []int32{
-	27, // 0: corvo.v1.JobError.created_at:type_name -> google.protobuf.Timestamp
-	27, // 1: corvo.v1.JobError.started_at:type_name -> google.protobuf.Timestamp
+	26, // 0: corvo.v1.JobError.created_at:type_name -> google.protobuf.Timestamp
+	26, // 1: corvo.v1.JobError.started_at:type_name -> google.protobuf.Timestamp
 	0,  // 2: corvo.v1.Job.state:type_name -> corvo.v1.JobState
-	27, // 3: corvo.v1.Job.lease_expires_at:type_name -> google.protobuf.Timestamp
-	27, // 4: corvo.v1.Job.scheduled_at:type_name -> google.protobuf.Timestamp
-	27, // 5: corvo.v1.Job.expire_at:type_name -> google.protobuf.Timestamp
-	27, // 6: corvo.v1.Job.created_at:type_name -> google.protobuf.Timestamp
-	27, // 7: corvo.v1.Job.started_at:type_name -> google.protobuf.Timestamp
-	27, // 8: corvo.v1.Job.completed_at:type_name -> google.protobuf.Timestamp
-	27, // 9: corvo.v1.Job.failed_at:type_name -> google.protobuf.Timestamp
+	26, // 3: corvo.v1.Job.lease_expires_at:type_name -> google.protobuf.Timestamp
+	26, // 4: corvo.v1.Job.scheduled_at:type_name -> google.protobuf.Timestamp
+	26, // 5: corvo.v1.Job.expire_at:type_name -> google.protobuf.Timestamp
+	26, // 6: corvo.v1.Job.created_at:type_name -> google.protobuf.Timestamp
+	26, // 7: corvo.v1.Job.started_at:type_name -> google.protobuf.Timestamp
+	26, // 8: corvo.v1.Job.completed_at:type_name -> google.protobuf.Timestamp
+	26, // 9: corvo.v1.Job.failed_at:type_name -> google.protobuf.Timestamp
 	1,  // 10: corvo.v1.Job.errors:type_name -> corvo.v1.JobError
-	28, // 11: corvo.v1.Job.agent:type_name -> corvo.v1.AgentState
-	27, // 12: corvo.v1.Job.cancelled_at:type_name -> google.protobuf.Timestamp
-	4,  // 13: corvo.v1.Job.waiting_for:type_name -> corvo.v1.JobDependency
-	27, // 14: corvo.v1.Job.schedule_slot_at:type_name -> google.protobuf.Timestamp
-	3,  // 15: corvo.v1.Job.artifacts:type_name -> corvo.v1.JobArtifact
+	27, // 11: corvo.v1.Job.agent:type_name -> corvo.v1.AgentState
+	26, // 12: corvo.v1.Job.cancelled_at:type_name -> google.protobuf.Timestamp
+	3,  // 13: corvo.v1.Job.waiting_for:type_name -> corvo.v1.JobDependency
+	26, // 14: corvo.v1.Job.schedule_slot_at:type_name -> google.protobuf.Timestamp
+	28, // 15: corvo.v1.Job.artifacts:type_name -> corvo.v1.JobArtifact
 	2,  // 16: corvo.v1.GetJobResponse.job:type_name -> corvo.v1.Job
 	2,  // 17: corvo.v1.BulkGetJobsResponse.jobs:type_name -> corvo.v1.Job
-	5,  // 18: corvo.v1.JobService.GetJob:input_type -> corvo.v1.GetJobRequest
-	7,  // 19: corvo.v1.JobService.BulkGetJobs:input_type -> corvo.v1.BulkGetJobsRequest
-	9,  // 20: corvo.v1.JobService.RetryJob:input_type -> corvo.v1.RetryJobRequest
-	11, // 21: corvo.v1.JobService.CancelJob:input_type -> corvo.v1.CancelJobRequest
-	13, // 22: corvo.v1.JobService.HoldJob:input_type -> corvo.v1.HoldJobRequest
-	15, // 23: corvo.v1.JobService.ApproveJob:input_type -> corvo.v1.ApproveJobRequest
-	17, // 24: corvo.v1.JobService.RejectJob:input_type -> corvo.v1.RejectJobRequest
-	19, // 25: corvo.v1.JobService.MoveJob:input_type -> corvo.v1.MoveJobRequest
-	23, // 26: corvo.v1.JobService.RequeueJob:input_type -> corvo.v1.RequeueJobRequest
-	25, // 27: corvo.v1.JobService.ChangeJobPriority:input_type -> corvo.v1.ChangeJobPriorityRequest
-	21, // 28: corvo.v1.JobService.DeleteJob:input_type -> corvo.v1.DeleteJobRequest
-	6,  // 29: corvo.v1.JobService.GetJob:output_type -> corvo.v1.GetJobResponse
-	8,  // 30: corvo.v1.JobService.BulkGetJobs:output_type -> corvo.v1.BulkGetJobsResponse
-	10, // 31: corvo.v1.JobService.RetryJob:output_type -> corvo.v1.RetryJobResponse
-	12, // 32: corvo.v1.JobService.CancelJob:output_type -> corvo.v1.CancelJobResponse
-	14, // 33: corvo.v1.JobService.HoldJob:output_type -> corvo.v1.HoldJobResponse
-	16, // 34: corvo.v1.JobService.ApproveJob:output_type -> corvo.v1.ApproveJobResponse
-	18, // 35: corvo.v1.JobService.RejectJob:output_type -> corvo.v1.RejectJobResponse
-	20, // 36: corvo.v1.JobService.MoveJob:output_type -> corvo.v1.MoveJobResponse
-	24, // 37: corvo.v1.JobService.RequeueJob:output_type -> corvo.v1.RequeueJobResponse
-	26, // 38: corvo.v1.JobService.ChangeJobPriority:output_type -> corvo.v1.ChangeJobPriorityResponse
-	22, // 39: corvo.v1.JobService.DeleteJob:output_type -> corvo.v1.DeleteJobResponse
+	4,  // 18: corvo.v1.JobService.GetJob:input_type -> corvo.v1.GetJobRequest
+	6,  // 19: corvo.v1.JobService.BulkGetJobs:input_type -> corvo.v1.BulkGetJobsRequest
+	8,  // 20: corvo.v1.JobService.RetryJob:input_type -> corvo.v1.RetryJobRequest
+	10, // 21: corvo.v1.JobService.CancelJob:input_type -> corvo.v1.CancelJobRequest
+	12, // 22: corvo.v1.JobService.HoldJob:input_type -> corvo.v1.HoldJobRequest
+	14, // 23: corvo.v1.JobService.ApproveJob:input_type -> corvo.v1.ApproveJobRequest
+	16, // 24: corvo.v1.JobService.RejectJob:input_type -> corvo.v1.RejectJobRequest
+	18, // 25: corvo.v1.JobService.MoveJob:input_type -> corvo.v1.MoveJobRequest
+	22, // 26: corvo.v1.JobService.RequeueJob:input_type -> corvo.v1.RequeueJobRequest
+	24, // 27: corvo.v1.JobService.ChangeJobPriority:input_type -> corvo.v1.ChangeJobPriorityRequest
+	20, // 28: corvo.v1.JobService.DeleteJob:input_type -> corvo.v1.DeleteJobRequest
+	5,  // 29: corvo.v1.JobService.GetJob:output_type -> corvo.v1.GetJobResponse
+	7,  // 30: corvo.v1.JobService.BulkGetJobs:output_type -> corvo.v1.BulkGetJobsResponse
+	9,  // 31: corvo.v1.JobService.RetryJob:output_type -> corvo.v1.RetryJobResponse
+	11, // 32: corvo.v1.JobService.CancelJob:output_type -> corvo.v1.CancelJobResponse
+	13, // 33: corvo.v1.JobService.HoldJob:output_type -> corvo.v1.HoldJobResponse
+	15, // 34: corvo.v1.JobService.ApproveJob:output_type -> corvo.v1.ApproveJobResponse
+	17, // 35: corvo.v1.JobService.RejectJob:output_type -> corvo.v1.RejectJobResponse
+	19, // 36: corvo.v1.JobService.MoveJob:output_type -> corvo.v1.MoveJobResponse
+	23, // 37: corvo.v1.JobService.RequeueJob:output_type -> corvo.v1.RequeueJobResponse
+	25, // 38: corvo.v1.JobService.ChangeJobPriority:output_type -> corvo.v1.ChangeJobPriorityResponse
+	21, // 39: corvo.v1.JobService.DeleteJob:output_type -> corvo.v1.DeleteJobResponse
 	29, // [29:40] is the sub-list for method output_type
 	18, // [18:29] is the sub-list for method input_type
 	18, // [18:18] is the sub-list for extension type_name
@@ -2399,7 +2341,7 @@ func file_corvo_v1_job_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_corvo_v1_job_proto_rawDesc), len(file_corvo_v1_job_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   26,
+			NumMessages:   25,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -30,6 +30,7 @@ export const ack: CommandSpec = {
     { flags: "--result <json>", description: "the result, as JSON or @file" },
     fenceFlag,
     { flags: "--checkpoint <json>", description: "last checkpoint, as JSON or @file" },
+    { flags: "--artifact <name=url>", description: "a file of the result; can be repeated", repeated: true },
     { flags: "--exit-chain", description: "ends a chain early: no other step follows" },
     {
       flags: "--agent-status <word>",
@@ -61,6 +62,7 @@ export const ack: CommandSpec = {
       agent_status: agentStatus,
       hold_reason: text(flags, "holdReason"),
       usage: usageOf(flags),
+      artifacts: artifactsOf(flags),
     });
     const ids = await jobIds(session, args);
     onlyOneJob(ids, text(flags, "fence"), "--fence");
@@ -73,6 +75,16 @@ export const ack: CommandSpec = {
     );
   },
 };
+
+function artifactsOf(flags: Flags): object[] | undefined {
+  const artifacts = list(flags, "artifact").map((given) => {
+    const parts = /^([^=:]+)=(.+)$/s.exec(given);
+    if (parts === null)
+      throw usageFailure("--artifact needs a name and a URL", "for example report.pdf=s3://reports/7.pdf");
+    return { name: parts[1], url: parts[2] };
+  });
+  return artifacts.length > 0 ? artifacts : undefined;
+}
 
 function agentStatusOf(flags: Flags): string | undefined {
   const given = text(flags, "agentStatus");

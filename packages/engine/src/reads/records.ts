@@ -1,4 +1,4 @@
-import { ArchivedJobReader, JobDocumentReader, JobFailureReader } from "@corvo/gen/corvo/internal/v1/job_fast.js";
+import { ArchivedJobReader } from "@corvo/gen/corvo/internal/v1/job_fast.js";
 import {
   AgentConfigReader,
   ChainReader,
@@ -6,7 +6,6 @@ import {
   EnqueueRequestReader,
 } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { formatJobId, limits } from "@corvo/protocol";
-import { usdOf } from "../budget/money.js";
 import { visibleRecord } from "../state/archive-record.js";
 import { textOf } from "../state/command.js";
 import { findQueueByFullName, reaches } from "../state/resolve.js";
@@ -19,6 +18,7 @@ import type { Queue } from "../tables/queues.js";
 import { priorityOf } from "../worker/enqueue.js";
 import { baseDelayMs, maxDelayMs } from "../worker/fail.js";
 import { headOf } from "../worker/fetch.js";
+import { addDocument } from "./add-document.js";
 
 /** One failure of a job. */
 export interface FailureRecord {
@@ -100,6 +100,8 @@ export interface JobRecord {
   releases: number;
   /** Why a worker last released or cancelled it. */
   releaseReason: string;
+  /** Of the ack that completed it. Undefined: none. */
+  artifacts?: { name: string; url: string }[];
   /** Total reported cost in US dollars. */
   costUsd: number;
   /** Schedule that added it. Empty: none. */
@@ -145,8 +147,6 @@ const nothing = new Uint8Array(0);
 const request = new EnqueueRequestReader();
 const chain = new ChainReader();
 const step = new ChainStepReader();
-const document = new JobDocumentReader();
-const failure = new JobFailureReader();
 const agent = new AgentConfigReader();
 const archived = new ArchivedJobReader();
 
@@ -335,37 +335,6 @@ function stepJson({ s, tenant, home }: Shown, buf: Uint8Array, start: number, en
       : "";
   const queue = writtenNameFor(s, tenant, home, textOf(buf, one.queueStart, one.queueEnd));
   return `{"queue":${JSON.stringify(queue)}${payload}}`;
-}
-
-function addDocument(record: JobRecord, source: Uint8Array): void {
-  const d = document.read(source, 0, source.length);
-  if (d.checkpointJsonEnd > 0) record.checkpoint = source.subarray(d.checkpointJsonStart, d.checkpointJsonEnd);
-  record.progress = source.subarray(d.progressJsonStart, d.progressJsonEnd);
-  record.result = source.subarray(d.resultJsonStart, d.resultJsonEnd);
-  record.holdReason = textOf(source, d.holdReasonStart, d.holdReasonEnd);
-  record.heldMs = d.heldAtMs;
-  record.revisionNote = textOf(source, d.revisionNoteStart, d.revisionNoteEnd);
-  record.revisions = d.revisions;
-  record.releases = d.releases;
-  record.releaseReason = textOf(source, d.releaseReasonStart, d.releaseReasonEnd);
-  record.costUsd = usdOf(d.costNanos);
-  if (record.agent !== undefined) {
-    record.agent.iteration = Math.max(1, d.iteration);
-    record.agent.totalCostUsd = usdOf(d.agentCostNanos);
-  }
-  record.failuresTotal = d.failuresTotal;
-  for (let i = 0; i < d.failuresCount; i++) {
-    const f = failure.read(source, d.failuresStart[i], d.failuresEnd[i]);
-    record.failures.push({
-      attempt: f.attempt,
-      error: textOf(source, f.errorStart, f.errorEnd),
-      backtrace: textOf(source, f.backtraceStart, f.backtraceEnd),
-      atMs: f.atMs,
-      workerId: textOf(source, f.workerIdStart, f.workerIdEnd),
-      workerVersion: textOf(source, f.workerVersionStart, f.workerVersionEnd),
-      startedMs: f.startedAtMs,
-    });
-  }
 }
 
 /** The queues of a tenant, the oldest first. */

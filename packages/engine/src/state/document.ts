@@ -20,6 +20,13 @@ const emptyObject = new Uint8Array([0x7b, 0x7d]);
 const reader = new JobDocumentReader();
 const scratch = new Writer(4096);
 
+/** Where the artifacts of a request are. */
+export interface ArtifactRanges {
+  artifactsCount: number;
+  artifactsStart: ArrayLike<number>;
+  artifactsEnd: ArrayLike<number>;
+}
+
 /**
  * Changes of a job's document by a verb. A range with an end of 0 keeps the old value. A single instance is reused:
  * call `clear()` first.
@@ -34,6 +41,8 @@ export class DocumentEdit {
   resultEnd = 0;
   /** The result becomes `{}`. */
   resultObject = false;
+  /** Only for a job that ends: the next edit, which makes it run again, drops them. */
+  artifacts: ArtifactRanges | undefined;
   clearHold = false;
   /** Reason for a hold, which replaces the old one. Undefined: keeps it. */
   hold: Uint8Array | undefined;
@@ -66,14 +75,21 @@ export class DocumentEdit {
     this.startedMs = 0;
     this.failuresKeptMax = limits.failuresKeptMax;
     this.hold = undefined;
-    this.facts = undefined;
+    this.facts = this.artifacts = undefined;
     return this;
   }
 
   /** True if there are changes. */
   get any(): boolean {
     const texts = this.checkpointEnd !== 0 || this.progressEnd !== 0 || this.resultEnd !== 0 || this.resultObject;
-    return texts || this.clearHold || this.failure || this.hold !== undefined || this.facts !== undefined;
+    return (
+      texts ||
+      this.clearHold ||
+      this.failure ||
+      this.hold !== undefined ||
+      this.facts !== undefined ||
+      this.artifacts !== undefined
+    );
   }
 }
 
@@ -104,6 +120,7 @@ function writeNew(w: Writer, change: DocumentEdit): void {
     writeFailure(w, change);
     putUint32(w, JobDocumentTag.failuresTotal, 1);
   }
+  if (change.artifacts !== undefined) writeArtifacts(w, source, change.artifacts);
   if (change.facts !== undefined) writeFacts(w, change.facts);
 }
 
@@ -136,6 +153,7 @@ export function writeEdited(
   if (change.failure) writeFailure(w, change);
   const total = d.failuresTotal + (change.failure ? 1 : 0);
   if (total > 0) putUint32(w, JobDocumentTag.failuresTotal, total);
+  if (change.artifacts !== undefined) writeArtifacts(w, source, change.artifacts);
   if (change.facts !== undefined) writeFacts(w, change.facts);
   else copyFacts(w, d, change.clearHold);
 }
@@ -144,6 +162,11 @@ function writeResult(w: Writer, change: DocumentEdit): void {
   if (change.resultEnd !== 0)
     putRange(w, JobDocumentTag.resultJson, change.source, change.resultStart, change.resultEnd);
   else if (change.resultObject) putBytes(w, JobDocumentTag.resultJson, emptyObject);
+}
+
+function writeArtifacts(w: Writer, source: Uint8Array, r: ArtifactRanges): void {
+  for (let i = 0; i < r.artifactsCount; i++)
+    putRange(w, JobDocumentTag.artifacts, source, r.artifactsStart[i], r.artifactsEnd[i]);
 }
 
 function writeFailure(w: Writer, change: DocumentEdit): void {

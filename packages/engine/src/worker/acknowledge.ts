@@ -10,6 +10,7 @@ import { UsageReport } from "../budget/usage-report.js";
 import { noteBytesMax } from "../limits.js";
 import { textOf } from "../state/command.js";
 import {
+  type ArtifactRanges,
   changeDocument,
   cutText,
   type DocumentEdit,
@@ -44,7 +45,7 @@ export function accepted(outcome: number): boolean {
 }
 
 /** Fields of an ack: AckRequest, AckBatchItem and other messages with these fields. */
-export interface Acknowledgement {
+export interface Acknowledgement extends Partial<ArtifactRanges> {
   buf: Uint8Array;
   jobIdStart: number;
   jobIdEnd: number;
@@ -166,6 +167,7 @@ function documentEdit(r: Acknowledgement, flags: number, continues: boolean): Do
     change.checkpointStart = r.checkpointJsonStart;
     change.checkpointEnd = r.checkpointJsonEnd;
   }
+  if (r.artifactsCount && !continues) change.artifacts = r as ArtifactRanges;
   return change;
 }
 

@@ -21,6 +21,7 @@ import { limits } from "../limits.js";
 import type { Refusal } from "../refusal.js";
 import { quoted } from "../refusal.js";
 import { textOf } from "../utf8.js";
+import { artifactsViolation } from "./artifacts.js";
 import { inspectJob, nestedDryRun, normalizeJob, unlessBlank } from "./enqueue.js";
 import {
   cut,
@@ -127,6 +128,7 @@ function inspectAck(r: AckRequestReader, { checkedJson }: ValidationOptions): Vi
     ) ??
     agentStatusViolation(buf, r.agentStatusStart, r.agentStatusEnd, "agent_status") ??
     agentStatusViolation(buf, r.ackStatusStart, r.ackStatusEnd, "ack_status") ??
+    (r.artifactsCount > 0 ? artifactsViolation(r) : undefined) ??
     usage ??
     holderViolation(r) ??
     textViolation(buf, r.requestIdStart, r.requestIdEnd, limits.requestIdBytesMax, "request_id")

@@ -31,6 +31,7 @@ const valid: Record<string, object> = {
   FetchBatchRequest: { queues: ["a"] },
   FetchRequest: { queues: ["a"] },
   HeartbeatRequest: {},
+  JobArtifact: { url: "a" },
   ReleaseRequest: { jobId: "a" },
   StepRequest: { jobId: "a" },
   UsageReport: {},

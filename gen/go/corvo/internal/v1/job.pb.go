@@ -39,6 +39,8 @@ type JobDocument struct {
 	Failures []*JobFailure `protobuf:"bytes,5,rep,name=failures,proto3" json:"failures,omitempty"`
 	// Total number of failures, including those no longer stored.
 	FailuresTotal uint32 `protobuf:"varint,6,opt,name=failures_total,json=failuresTotal,proto3" json:"failures_total,omitempty"`
+	// Of the ack that completed the job, each a corvo.v1.JobArtifact. Live jobs have none.
+	Artifacts [][]byte `protobuf:"bytes,7,rep,name=artifacts,proto3" json:"artifacts,omitempty"`
 	// Agent jobs: the current iteration. 0: the first.
 	Iteration uint32 `protobuf:"varint,20,opt,name=iteration,proto3" json:"iteration,omitempty"`
 	// Agent jobs: cost reported by acks, in billionths of a dollar.
@@ -143,6 +145,13 @@ func (x *JobDocument) GetFailuresTotal() uint32 {
 		return x.FailuresTotal
 	}
 	return 0
+}
+
+func (x *JobDocument) GetArtifacts() [][]byte {
+	if x != nil {
+		return x.Artifacts
+	}
+	return nil
 }
 
 func (x *JobDocument) GetIteration() uint32 {
@@ -662,7 +671,7 @@ var File_corvo_internal_v1_job_proto protoreflect.FileDescriptor
 
 const file_corvo_internal_v1_job_proto_rawDesc = "" +
 	"\n" +
-	"\x1bcorvo/internal/v1/job.proto\x12\x11corvo.internal.v1\x1a\x1ecorvo/options/v1/options.proto\"\xb8\x06\n" +
+	"\x1bcorvo/internal/v1/job.proto\x12\x11corvo.internal.v1\x1a\x1ecorvo/options/v1/options.proto\"\xd6\x06\n" +
 	"\vJobDocument\x12'\n" +
 	"\x0fcheckpoint_json\x18\x01 \x01(\fR\x0echeckpointJson\x12#\n" +
 	"\rprogress_json\x18\x02 \x01(\fR\fprogressJson\x12\x1f\n" +
@@ -672,6 +681,7 @@ const file_corvo_internal_v1_job_proto_rawDesc = "" +
 	"holdReason\x129\n" +
 	"\bfailures\x18\x05 \x03(\v2\x1d.corvo.internal.v1.JobFailureR\bfailures\x12%\n" +
 	"\x0efailures_total\x18\x06 \x01(\rR\rfailuresTotal\x12\x1c\n" +
+	"\tartifacts\x18\a \x03(\fR\tartifacts\x12\x1c\n" +
 	"\titeration\x18\x14 \x01(\rR\titeration\x12(\n" +
 	"\x10agent_cost_nanos\x18\x15 \x01(\x04R\x0eagentCostNanos\x12\x1d\n" +
 	"\n" +

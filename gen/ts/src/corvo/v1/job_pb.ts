@@ -7,7 +7,7 @@
 import type { GenEnum, GenFile, GenMessage, GenService } from "@bufbuild/protobuf/codegenv2";
 import { enumDesc, fileDesc, messageDesc, serviceDesc } from "@bufbuild/protobuf/codegenv2";
 import { file_corvo_options_v1_options } from "../options/v1/options_pb.js";
-import type { AgentState } from "./worker_pb.js";
+import type { AgentState, JobArtifact } from "./worker_pb.js";
 import { file_corvo_v1_worker } from "./worker_pb.js";
 import { file_google_api_annotations } from "../../google/api/annotations_pb.js";
 import type { Timestamp } from "@bufbuild/protobuf/wkt";
@@ -18,7 +18,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file corvo/v1/job.proto.
  */
 export const file_corvo_v1_job: GenFile = /*@__PURE__*/
-  fileDesc("ChJjb3J2by92MS9qb2IucHJvdG8SCGNvcnZvLnYxIoQCCghKb2JFcnJvchISCgJpZBgBIAEoA0IGirUYAhgBEhYKBmpvYl9pZBgCIAEoCUIGirUYAhgBEhcKB2F0dGVtcHQYAyABKAVCBoq1GAIYARIVCgVlcnJvchgEIAEoCUIGirUYAhgBEhEKCWJhY2t0cmFjZRgFIAEoCRIuCgpjcmVhdGVkX2F0GAYgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIRCgl3b3JrZXJfaWQYZCABKAkSLgoKc3RhcnRlZF9hdBhlIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASFgoOd29ya2VyX3ZlcnNpb24YZiABKAkirAsKA0pvYhIUCgJpZBgBIAEoCUIIirUYBBgBQAMSFQoFcXVldWUYAiABKAlCBoq1GAIYARIpCgVzdGF0ZRgDIAEoDjISLmNvcnZvLnYxLkpvYlN0YXRlQgaKtRgCGAESHgoMcGF5bG9hZF9qc29uGAQgASgJQgiKtRgECAEYARIYCghwcmlvcml0eRgFIAEoBUIGirUYAhgBEhcKB2F0dGVtcHQYBiABKAVCBoq1GAIYARIbCgttYXhfcmV0cmllcxgHIAEoBUIGirUYAhgBEh0KDXJldHJ5X2JhY2tvZmYYCCABKAlCBoq1GAIYARInChNyZXRyeV9iYXNlX2RlbGF5X21zGAkgASgDQgqKtRgGGAEyAm1zEiYKEnJldHJ5X21heF9kZWxheV9tcxgKIAEoA0IKirUYBhgBMgJtcxISCgp1bmlxdWVfa2V5GAsgASgJEhEKCXdvcmtlcl9pZBgMIAEoCRIYCghob3N0bmFtZRgNIAEoCUIGirUYAkAJEhkKCXRhZ3NfanNvbhgOIAEoCUIGirUYAggBEh0KDXByb2dyZXNzX2pzb24YDyABKAlCBoq1GAIIARIfCg9jaGVja3BvaW50X2pzb24YECABKAlCBoq1GAIIARIbCgtyZXN1bHRfanNvbhgRIAEoCUIGirUYAggBEjQKEGxlYXNlX2V4cGlyZXNfYXQYEiABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEjAKDHNjaGVkdWxlZF9hdBgTIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASLQoJZXhwaXJlX2F0GBQgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIZCglwYXJlbnRfaWQYFSABKAlCBoq1GAJACBIuCgpjcmVhdGVkX2F0GBYgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIuCgpzdGFydGVkX2F0GBcgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIwCgxjb21wbGV0ZWRfYXQYGCABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEi0KCWZhaWxlZF9hdBgZIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASIgoGZXJyb3JzGBogAygLMhIuY29ydm8udjEuSm9iRXJyb3ISIwoFYWdlbnQYGyABKAsyFC5jb3J2by52MS5BZ2VudFN0YXRlEhMKC2hvbGRfcmVhc29uGBwgASgJEg0KBWZlbmNlGB0gASgEEjAKDGNhbmNlbGxlZF9hdBgeIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASFQoNcmV2aXNpb25fbm90ZRh4IAEoCRIRCglyZXZpc2lvbnMYeSABKAUSEAoIY29zdF91c2QYeiABKAESEAoIcmVsZWFzZXMYeyABKA0SFgoOcmVsZWFzZV9yZWFzb24YfCABKAkSGAoIY2hhaW5faWQYdSABKAlCBoq1GAJABxIXCgpjaGFpbl9zdGVwGHYgASgFSACIAQESIwoRY2hhaW5fY29uZmlnX2pzb24YdyABKAlCCIq1GAQIAUAFEiwKC3dhaXRpbmdfZm9yGHMgAygLMhcuY29ydm8udjEuSm9iRGVwZW5kZW5jeRIQCghiYXRjaF9pZBh0IAEoCRIcCgtzY2hlZHVsZV9pZBiWASABKAlCBoq1GAJAARI1ChBzY2hlZHVsZV9zbG90X2F0GJcBIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASFQoMY2FsbGJhY2tfdXJsGJgBIAEoCRIpCglhcnRpZmFjdHMYmQEgAygLMhUuY29ydm8udjEuSm9iQXJ0aWZhY3RCDQoLX2NoYWluX3N0ZXAiOAoLSm9iQXJ0aWZhY3QSFAoEbmFtZRgBIAEoCUIGirUYAhgBEhMKA3VybBgCIAEoCUIGirUYAhgBImUKDUpvYkRlcGVuZGVuY3kSGAoGam9iX2lkGAEgASgJQgiKtRgEGAFAAxIVCgVzdGF0ZRgCIAEoCUIGirUYAhgBEhMKA21ldBgDIAEoCEIGirUYAhgBEg4KBnJlYXNvbhgEIAEoCSIzCg1HZXRKb2JSZXF1ZXN0Eg4KBmpvYl9pZBgBIAEoCRISCgltaW5faW5kZXgYvwEgASgEIkgKDkdldEpvYlJlc3BvbnNlEhoKA2pvYhgBIAEoCzINLmNvcnZvLnYxLkpvYhIaCglsb2dfaW5kZXgYwAEgASgEQgaKtRgCIAEiRAoSQnVsa0dldEpvYnNSZXF1ZXN0EhoKB2pvYl9pZHMYASADKAlCCYq1GAVYAWjoBxISCgltaW5faW5kZXgYvwEgASgEIlYKE0J1bGtHZXRKb2JzUmVzcG9uc2USIwoEam9icxgBIAMoCzINLmNvcnZvLnYxLkpvYkIGirUYAhgBEhoKCWxvZ19pbmRleBjAASABKARCBoq1GAIgASJeCg9SZXRyeUpvYlJlcXVlc3QSDgoGam9iX2lkGAEgASgJEhsKCnJlcXVlc3RfaWQYbiABKAlCB4q1GANggAESFgoNdmFsaWRhdGVfb25seRi+ASABKAg6Bpq1GAIIASIqChBSZXRyeUpvYlJlc3BvbnNlEhYKBnN0YXR1cxgBIAEoCUIGirUYAhgBIngKEENhbmNlbEpvYlJlcXVlc3QSDgoGam9iX2lkGAEgASgJEhsKCnJlcXVlc3RfaWQYbiABKAlCB4q1GANggAESFgoNdmFsaWRhdGVfb25seRi+ASABKAgSFwoEbm90ZRh7IAEoCUIJirUYBUABYIAgOgaatRgCCAEiKwoRQ2FuY2VsSm9iUmVzcG9uc2USFgoGc3RhdHVzGAEgASgJQgaKtRgCGAEidgoOSG9sZEpvYlJlcXVlc3QSDgoGam9iX2lkGAEgASgJEhsKCnJlcXVlc3RfaWQYbiABKAlCB4q1GANggAESFgoNdmFsaWRhdGVfb25seRi+ASABKAgSFwoEbm90ZRh7IAEoCUIJirUYBUABYIAgOgaatRgCCAEiKQoPSG9sZEpvYlJlc3BvbnNlEhYKBnN0YXR1cxgBIAEoCUIGirUYAhgBInkKEUFwcHJvdmVKb2JSZXF1ZXN0Eg4KBmpvYl9pZBgBIAEoCRIbCgpyZXF1ZXN0X2lkGG4gASgJQgeKtRgDYIABEhYKDXZhbGlkYXRlX29ubHkYvgEgASgIEhcKBG5vdGUYeyABKAlCCYq1GAVAAWCAIDoGmrUYAggBIiwKEkFwcHJvdmVKb2JSZXNwb25zZRIWCgZzdGF0dXMYASABKAlCBoq1GAIYASLHAQoQUmVqZWN0Sm9iUmVxdWVzdBIOCgZqb2JfaWQYASABKAkSGwoKcmVxdWVzdF9pZBhuIAEoCUIHirUYA2CAARIWCg12YWxpZGF0ZV9vbmx5GL4BIAEoCBIOCgZyZXZpc2UYeCABKAgSHgoMcGF5bG9hZF9qc29uGHkgASgJQgiKtRgECAE4ARIfCg9jaGVja3BvaW50X2pzb24YeiABKAlCBoq1GAIIARIVCgRub3RlGHsgASgJQgeKtRgDYIAgOgaatRgCCAEiKwoRUmVqZWN0Sm9iUmVzcG9uc2USFgoGc3RhdHVzGAEgASgJQgaKtRgCGAEidwoOTW92ZUpvYlJlcXVlc3QSDgoGam9iX2lkGAEgASgJEhgKBXF1ZXVlGAIgASgJQgmKtRgFWAFg/wESGwoKcmVxdWVzdF9pZBhuIAEoCUIHirUYA2CAARIWCg12YWxpZGF0ZV9vbmx5GL4BIAEoCDoGmrUYAggBIikKD01vdmVKb2JSZXNwb25zZRIWCgZzdGF0dXMYASABKAlCBoq1GAIYASJfChBEZWxldGVKb2JSZXF1ZXN0Eg4KBmpvYl9pZBgBIAEoCRIbCgpyZXF1ZXN0X2lkGG4gASgJQgeKtRgDYIABEhYKDXZhbGlkYXRlX29ubHkYvgEgASgIOgaatRgCCAEiKwoRRGVsZXRlSm9iUmVzcG9uc2USFgoGc3RhdHVzGAEgASgJQgaKtRgCGAEiYAoRUmVxdWV1ZUpvYlJlcXVlc3QSDgoGam9iX2lkGAEgASgJEhsKCnJlcXVlc3RfaWQYbiABKAlCB4q1GANggAESFgoNdmFsaWRhdGVfb25seRi+ASABKAg6Bpq1GAIIASIsChJSZXF1ZXVlSm9iUmVzcG9uc2USFgoGc3RhdHVzGAEgASgJQgaKtRgCGAEigQEKGENoYW5nZUpvYlByaW9yaXR5UmVxdWVzdBIOCgZqb2JfaWQYASABKAkSGAoIcHJpb3JpdHkYAiABKAlCBoq1GAJYARIbCgpyZXF1ZXN0X2lkGG4gASgJQgeKtRgDYIABEhYKDXZhbGlkYXRlX29ubHkYvgEgASgIOgaatRgCCAEiMwoZQ2hhbmdlSm9iUHJpb3JpdHlSZXNwb25zZRIWCgZzdGF0dXMYASABKAlCBoq1GAIYASrdAQoISm9iU3RhdGUSGQoVSk9CX1NUQVRFX1VOU1BFQ0lGSUVEEAASFQoRSk9CX1NUQVRFX1BFTkRJTkcQARIUChBKT0JfU1RBVEVfQUNUSVZFEAISEgoOSk9CX1NUQVRFX0hFTEQQAxIXChNKT0JfU1RBVEVfQ09NUExFVEVEEAQSFgoSSk9CX1NUQVRFX1JFVFJZSU5HEAUSEgoOSk9CX1NUQVRFX0RFQUQQBhIXChNKT0JfU1RBVEVfQ0FOQ0VMTEVEEAcSFwoTSk9CX1NUQVRFX1NDSEVEVUxFRBAIMokNCgpKb2JTZXJ2aWNlEnYKBkdldEpvYhIXLmNvcnZvLnYxLkdldEpvYlJlcXVlc3QaGC5jb3J2by52MS5HZXRKb2JSZXNwb25zZSI5kAIBorUYEAoEam9icxIEcmVhZBgEIAOC0+STAhxiA2pvYhIVL2FwaS92MS9qb2JzL3tqb2JfaWR9EpkBCgtCdWxrR2V0Sm9icxIcLmNvcnZvLnYxLkJ1bGtHZXRKb2JzUmVxdWVzdBodLmNvcnZvLnYxLkJ1bGtHZXRKb2JzUmVzcG9uc2UiTZACAZK1GBIyEFZBTElEQVRJT05fRVJST1KitRgQCgRqb2JzEgRyZWFkGAMgA4LT5JMCGjoBKiIVL2FwaS92MS9qb2JzL2J1bGstZ2V0EpEBCghSZXRyeUpvYhIZLmNvcnZvLnYxLlJldHJ5Sm9iUmVxdWVzdBoaLmNvcnZvLnYxLlJldHJ5Sm9iUmVzcG9uc2UiTpK1GA8yC1JFVFJZX0VSUk9SUAGitRgRCgRqb2JzEgVyZXRyeRgGIAOC0+STAiA6ASoiGy9hcGkvdjEvam9icy97am9iX2lkfS9yZXRyeRKZAQoJQ2FuY2VsSm9iEhouY29ydm8udjEuQ2FuY2VsSm9iUmVxdWVzdBobLmNvcnZvLnYxLkNhbmNlbEpvYlJlc3BvbnNlIlOStRgSMgxDQU5DRUxfRVJST1JAAVABorUYEgoEam9icxIGY2FuY2VsGAYgA4LT5JMCIToBKiIcL2FwaS92MS9qb2JzL3tqb2JfaWR9L2NhbmNlbBKNAQoHSG9sZEpvYhIYLmNvcnZvLnYxLkhvbGRKb2JSZXF1ZXN0GhkuY29ydm8udjEuSG9sZEpvYlJlc3BvbnNlIk2StRgQMgpIT0xEX0VSUk9SQAFQAaK1GBAKBGpvYnMSBGhvbGQYBiADgtPkkwIfOgEqIhovYXBpL3YxL2pvYnMve2pvYl9pZH0vaG9sZBKfAQoKQXBwcm92ZUpvYhIbLmNvcnZvLnYxLkFwcHJvdmVKb2JSZXF1ZXN0GhwuY29ydm8udjEuQXBwcm92ZUpvYlJlc3BvbnNlIlaStRgTMg1BUFBST1ZFX0VSUk9SQAFQAaK1GBMKBGpvYnMSB2FwcHJvdmUYBiADgtPkkwIiOgEqIh0vYXBpL3YxL2pvYnMve2pvYl9pZH0vYXBwcm92ZRKZAQoJUmVqZWN0Sm9iEhouY29ydm8udjEuUmVqZWN0Sm9iUmVxdWVzdBobLmNvcnZvLnYxLlJlamVjdEpvYlJlc3BvbnNlIlOStRgSMgxSRUpFQ1RfRVJST1JAAVABorUYEgoEam9icxIGcmVqZWN0GAYgA4LT5JMCIToBKiIcL2FwaS92MS9qb2JzL3tqb2JfaWR9L3JlamVjdBKLAQoHTW92ZUpvYhIYLmNvcnZvLnYxLk1vdmVKb2JSZXF1ZXN0GhkuY29ydm8udjEuTW92ZUpvYlJlc3BvbnNlIkuStRgOMgpNT1ZFX0VSUk9SUAGitRgQCgRqb2JzEgRtb3ZlGAYgA4LT5JMCHzoBKiIaL2FwaS92MS9qb2JzL3tqb2JfaWR9L21vdmUSmQEKClJlcXVldWVKb2ISGy5jb3J2by52MS5SZXF1ZXVlSm9iUmVxdWVzdBocLmNvcnZvLnYxLlJlcXVldWVKb2JSZXNwb25zZSJQkrUYDzINUkVRVUVVRV9FUlJPUqK1GBEKBGpvYnMSBXdyaXRlGAYgA4LT5JMCIjoBKiIdL2FwaS92MS9qb2JzL3tqb2JfaWR9L3JlcXVldWUSsAEKEUNoYW5nZUpvYlByaW9yaXR5EiIuY29ydm8udjEuQ2hhbmdlSm9iUHJpb3JpdHlSZXF1ZXN0GiMuY29ydm8udjEuQ2hhbmdlSm9iUHJpb3JpdHlSZXNwb25zZSJSkrUYEDIOUFJJT1JJVFlfRVJST1KitRgRCgRqb2JzEgV3cml0ZRgGIAOC0+STAiM6ASoiHi9hcGkvdjEvam9icy97am9iX2lkfS9wcmlvcml0eRKLAQoJRGVsZXRlSm9iEhouY29ydm8udjEuRGVsZXRlSm9iUmVxdWVzdBobLmNvcnZvLnYxLkRlbGV0ZUpvYlJlc3BvbnNlIkWStRgOMgxERUxFVEVfRVJST1KitRgSCgRqb2JzEgZkZWxldGUYBiADgtPkkwIXKhUvYXBpL3YxL2pvYnMve2pvYl9pZH1CKVonY29ydm8uZGV2L2NvcnZvL2dlbi9nby9jb3J2by92MTtjb3J2b3YxYgZwcm90bzM", [file_corvo_options_v1_options, file_corvo_v1_worker, file_google_api_annotations, file_google_protobuf_timestamp]);
+  fileDesc("ChJjb3J2by92MS9qb2IucHJvdG8SCGNvcnZvLnYxIoQCCghKb2JFcnJvchISCgJpZBgBIAEoA0IGirUYAhgBEhYKBmpvYl9pZBgCIAEoCUIGirUYAhgBEhcKB2F0dGVtcHQYAyABKAVCBoq1GAIYARIVCgVlcnJvchgEIAEoCUIGirUYAhgBEhEKCWJhY2t0cmFjZRgFIAEoCRIuCgpjcmVhdGVkX2F0GAYgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIRCgl3b3JrZXJfaWQYZCABKAkSLgoKc3RhcnRlZF9hdBhlIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASFgoOd29ya2VyX3ZlcnNpb24YZiABKAkirAsKA0pvYhIUCgJpZBgBIAEoCUIIirUYBBgBQAMSFQoFcXVldWUYAiABKAlCBoq1GAIYARIpCgVzdGF0ZRgDIAEoDjISLmNvcnZvLnYxLkpvYlN0YXRlQgaKtRgCGAESHgoMcGF5bG9hZF9qc29uGAQgASgJQgiKtRgECAEYARIYCghwcmlvcml0eRgFIAEoBUIGirUYAhgBEhcKB2F0dGVtcHQYBiABKAVCBoq1GAIYARIbCgttYXhfcmV0cmllcxgHIAEoBUIGirUYAhgBEh0KDXJldHJ5X2JhY2tvZmYYCCABKAlCBoq1GAIYARInChNyZXRyeV9iYXNlX2RlbGF5X21zGAkgASgDQgqKtRgGGAEyAm1zEiYKEnJldHJ5X21heF9kZWxheV9tcxgKIAEoA0IKirUYBhgBMgJtcxISCgp1bmlxdWVfa2V5GAsgASgJEhEKCXdvcmtlcl9pZBgMIAEoCRIYCghob3N0bmFtZRgNIAEoCUIGirUYAkAJEhkKCXRhZ3NfanNvbhgOIAEoCUIGirUYAggBEh0KDXByb2dyZXNzX2pzb24YDyABKAlCBoq1GAIIARIfCg9jaGVja3BvaW50X2pzb24YECABKAlCBoq1GAIIARIbCgtyZXN1bHRfanNvbhgRIAEoCUIGirUYAggBEjQKEGxlYXNlX2V4cGlyZXNfYXQYEiABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEjAKDHNjaGVkdWxlZF9hdBgTIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASLQoJZXhwaXJlX2F0GBQgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIZCglwYXJlbnRfaWQYFSABKAlCBoq1GAJACBIuCgpjcmVhdGVkX2F0GBYgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIuCgpzdGFydGVkX2F0GBcgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIwCgxjb21wbGV0ZWRfYXQYGCABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEi0KCWZhaWxlZF9hdBgZIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASIgoGZXJyb3JzGBogAygLMhIuY29ydm8udjEuSm9iRXJyb3ISIwoFYWdlbnQYGyABKAsyFC5jb3J2by52MS5BZ2VudFN0YXRlEhMKC2hvbGRfcmVhc29uGBwgASgJEg0KBWZlbmNlGB0gASgEEjAKDGNhbmNlbGxlZF9hdBgeIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASFQoNcmV2aXNpb25fbm90ZRh4IAEoCRIRCglyZXZpc2lvbnMYeSABKAUSEAoIY29zdF91c2QYeiABKAESEAoIcmVsZWFzZXMYeyABKA0SFgoOcmVsZWFzZV9yZWFzb24YfCABKAkSGAoIY2hhaW5faWQYdSABKAlCBoq1GAJABxIXCgpjaGFpbl9zdGVwGHYgASgFSACIAQESIwoRY2hhaW5fY29uZmlnX2pzb24YdyABKAlCCIq1GAQIAUAFEiwKC3dhaXRpbmdfZm9yGHMgAygLMhcuY29ydm8udjEuSm9iRGVwZW5kZW5jeRIQCghiYXRjaF9pZBh0IAEoCRIcCgtzY2hlZHVsZV9pZBiWASABKAlCBoq1GAJAARI1ChBzY2hlZHVsZV9zbG90X2F0GJcBIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASFQoMY2FsbGJhY2tfdXJsGJgBIAEoCRIpCglhcnRpZmFjdHMYmQEgAygLMhUuY29ydm8udjEuSm9iQXJ0aWZhY3RCDQoLX2NoYWluX3N0ZXAiZQoNSm9iRGVwZW5kZW5jeRIYCgZqb2JfaWQYASABKAlCCIq1GAQYAUADEhUKBXN0YXRlGAIgASgJQgaKtRgCGAESEwoDbWV0GAMgASgIQgaKtRgCGAESDgoGcmVhc29uGAQgASgJIjMKDUdldEpvYlJlcXVlc3QSDgoGam9iX2lkGAEgASgJEhIKCW1pbl9pbmRleBi/ASABKAQiSAoOR2V0Sm9iUmVzcG9uc2USGgoDam9iGAEgASgLMg0uY29ydm8udjEuSm9iEhoKCWxvZ19pbmRleBjAASABKARCBoq1GAIgASJEChJCdWxrR2V0Sm9ic1JlcXVlc3QSGgoHam9iX2lkcxgBIAMoCUIJirUYBVgBaOgHEhIKCW1pbl9pbmRleBi/ASABKAQiVgoTQnVsa0dldEpvYnNSZXNwb25zZRIjCgRqb2JzGAEgAygLMg0uY29ydm8udjEuSm9iQgaKtRgCGAESGgoJbG9nX2luZGV4GMABIAEoBEIGirUYAiABIl4KD1JldHJ5Sm9iUmVxdWVzdBIOCgZqb2JfaWQYASABKAkSGwoKcmVxdWVzdF9pZBhuIAEoCUIHirUYA2CAARIWCg12YWxpZGF0ZV9vbmx5GL4BIAEoCDoGmrUYAggBIioKEFJldHJ5Sm9iUmVzcG9uc2USFgoGc3RhdHVzGAEgASgJQgaKtRgCGAEieAoQQ2FuY2VsSm9iUmVxdWVzdBIOCgZqb2JfaWQYASABKAkSGwoKcmVxdWVzdF9pZBhuIAEoCUIHirUYA2CAARIWCg12YWxpZGF0ZV9vbmx5GL4BIAEoCBIXCgRub3RlGHsgASgJQgmKtRgFQAFggCA6Bpq1GAIIASIrChFDYW5jZWxKb2JSZXNwb25zZRIWCgZzdGF0dXMYASABKAlCBoq1GAIYASJ2Cg5Ib2xkSm9iUmVxdWVzdBIOCgZqb2JfaWQYASABKAkSGwoKcmVxdWVzdF9pZBhuIAEoCUIHirUYA2CAARIWCg12YWxpZGF0ZV9vbmx5GL4BIAEoCBIXCgRub3RlGHsgASgJQgmKtRgFQAFggCA6Bpq1GAIIASIpCg9Ib2xkSm9iUmVzcG9uc2USFgoGc3RhdHVzGAEgASgJQgaKtRgCGAEieQoRQXBwcm92ZUpvYlJlcXVlc3QSDgoGam9iX2lkGAEgASgJEhsKCnJlcXVlc3RfaWQYbiABKAlCB4q1GANggAESFgoNdmFsaWRhdGVfb25seRi+ASABKAgSFwoEbm90ZRh7IAEoCUIJirUYBUABYIAgOgaatRgCCAEiLAoSQXBwcm92ZUpvYlJlc3BvbnNlEhYKBnN0YXR1cxgBIAEoCUIGirUYAhgBIscBChBSZWplY3RKb2JSZXF1ZXN0Eg4KBmpvYl9pZBgBIAEoCRIbCgpyZXF1ZXN0X2lkGG4gASgJQgeKtRgDYIABEhYKDXZhbGlkYXRlX29ubHkYvgEgASgIEg4KBnJldmlzZRh4IAEoCBIeCgxwYXlsb2FkX2pzb24YeSABKAlCCIq1GAQIATgBEh8KD2NoZWNrcG9pbnRfanNvbhh6IAEoCUIGirUYAggBEhUKBG5vdGUYeyABKAlCB4q1GANggCA6Bpq1GAIIASIrChFSZWplY3RKb2JSZXNwb25zZRIWCgZzdGF0dXMYASABKAlCBoq1GAIYASJ3Cg5Nb3ZlSm9iUmVxdWVzdBIOCgZqb2JfaWQYASABKAkSGAoFcXVldWUYAiABKAlCCYq1GAVYAWD/ARIbCgpyZXF1ZXN0X2lkGG4gASgJQgeKtRgDYIABEhYKDXZhbGlkYXRlX29ubHkYvgEgASgIOgaatRgCCAEiKQoPTW92ZUpvYlJlc3BvbnNlEhYKBnN0YXR1cxgBIAEoCUIGirUYAhgBIl8KEERlbGV0ZUpvYlJlcXVlc3QSDgoGam9iX2lkGAEgASgJEhsKCnJlcXVlc3RfaWQYbiABKAlCB4q1GANggAESFgoNdmFsaWRhdGVfb25seRi+ASABKAg6Bpq1GAIIASIrChFEZWxldGVKb2JSZXNwb25zZRIWCgZzdGF0dXMYASABKAlCBoq1GAIYASJgChFSZXF1ZXVlSm9iUmVxdWVzdBIOCgZqb2JfaWQYASABKAkSGwoKcmVxdWVzdF9pZBhuIAEoCUIHirUYA2CAARIWCg12YWxpZGF0ZV9vbmx5GL4BIAEoCDoGmrUYAggBIiwKElJlcXVldWVKb2JSZXNwb25zZRIWCgZzdGF0dXMYASABKAlCBoq1GAIYASKBAQoYQ2hhbmdlSm9iUHJpb3JpdHlSZXF1ZXN0Eg4KBmpvYl9pZBgBIAEoCRIYCghwcmlvcml0eRgCIAEoCUIGirUYAlgBEhsKCnJlcXVlc3RfaWQYbiABKAlCB4q1GANggAESFgoNdmFsaWRhdGVfb25seRi+ASABKAg6Bpq1GAIIASIzChlDaGFuZ2VKb2JQcmlvcml0eVJlc3BvbnNlEhYKBnN0YXR1cxgBIAEoCUIGirUYAhgBKt0BCghKb2JTdGF0ZRIZChVKT0JfU1RBVEVfVU5TUEVDSUZJRUQQABIVChFKT0JfU1RBVEVfUEVORElORxABEhQKEEpPQl9TVEFURV9BQ1RJVkUQAhISCg5KT0JfU1RBVEVfSEVMRBADEhcKE0pPQl9TVEFURV9DT01QTEVURUQQBBIWChJKT0JfU1RBVEVfUkVUUllJTkcQBRISCg5KT0JfU1RBVEVfREVBRBAGEhcKE0pPQl9TVEFURV9DQU5DRUxMRUQQBxIXChNKT0JfU1RBVEVfU0NIRURVTEVEEAgyiQ0KCkpvYlNlcnZpY2USdgoGR2V0Sm9iEhcuY29ydm8udjEuR2V0Sm9iUmVxdWVzdBoYLmNvcnZvLnYxLkdldEpvYlJlc3BvbnNlIjmQAgGitRgQCgRqb2JzEgRyZWFkGAQgA4LT5JMCHGIDam9iEhUvYXBpL3YxL2pvYnMve2pvYl9pZH0SmQEKC0J1bGtHZXRKb2JzEhwuY29ydm8udjEuQnVsa0dldEpvYnNSZXF1ZXN0Gh0uY29ydm8udjEuQnVsa0dldEpvYnNSZXNwb25zZSJNkAIBkrUYEjIQVkFMSURBVElPTl9FUlJPUqK1GBAKBGpvYnMSBHJlYWQYAyADgtPkkwIaOgEqIhUvYXBpL3YxL2pvYnMvYnVsay1nZXQSkQEKCFJldHJ5Sm9iEhkuY29ydm8udjEuUmV0cnlKb2JSZXF1ZXN0GhouY29ydm8udjEuUmV0cnlKb2JSZXNwb25zZSJOkrUYDzILUkVUUllfRVJST1JQAaK1GBEKBGpvYnMSBXJldHJ5GAYgA4LT5JMCIDoBKiIbL2FwaS92MS9qb2JzL3tqb2JfaWR9L3JldHJ5EpkBCglDYW5jZWxKb2ISGi5jb3J2by52MS5DYW5jZWxKb2JSZXF1ZXN0GhsuY29ydm8udjEuQ2FuY2VsSm9iUmVzcG9uc2UiU5K1GBIyDENBTkNFTF9FUlJPUkABUAGitRgSCgRqb2JzEgZjYW5jZWwYBiADgtPkkwIhOgEqIhwvYXBpL3YxL2pvYnMve2pvYl9pZH0vY2FuY2VsEo0BCgdIb2xkSm9iEhguY29ydm8udjEuSG9sZEpvYlJlcXVlc3QaGS5jb3J2by52MS5Ib2xkSm9iUmVzcG9uc2UiTZK1GBAyCkhPTERfRVJST1JAAVABorUYEAoEam9icxIEaG9sZBgGIAOC0+STAh86ASoiGi9hcGkvdjEvam9icy97am9iX2lkfS9ob2xkEp8BCgpBcHByb3ZlSm9iEhsuY29ydm8udjEuQXBwcm92ZUpvYlJlcXVlc3QaHC5jb3J2by52MS5BcHByb3ZlSm9iUmVzcG9uc2UiVpK1GBMyDUFQUFJPVkVfRVJST1JAAVABorUYEwoEam9icxIHYXBwcm92ZRgGIAOC0+STAiI6ASoiHS9hcGkvdjEvam9icy97am9iX2lkfS9hcHByb3ZlEpkBCglSZWplY3RKb2ISGi5jb3J2by52MS5SZWplY3RKb2JSZXF1ZXN0GhsuY29ydm8udjEuUmVqZWN0Sm9iUmVzcG9uc2UiU5K1GBIyDFJFSkVDVF9FUlJPUkABUAGitRgSCgRqb2JzEgZyZWplY3QYBiADgtPkkwIhOgEqIhwvYXBpL3YxL2pvYnMve2pvYl9pZH0vcmVqZWN0EosBCgdNb3ZlSm9iEhguY29ydm8udjEuTW92ZUpvYlJlcXVlc3QaGS5jb3J2by52MS5Nb3ZlSm9iUmVzcG9uc2UiS5K1GA4yCk1PVkVfRVJST1JQAaK1GBAKBGpvYnMSBG1vdmUYBiADgtPkkwIfOgEqIhovYXBpL3YxL2pvYnMve2pvYl9pZH0vbW92ZRKZAQoKUmVxdWV1ZUpvYhIbLmNvcnZvLnYxLlJlcXVldWVKb2JSZXF1ZXN0GhwuY29ydm8udjEuUmVxdWV1ZUpvYlJlc3BvbnNlIlCStRgPMg1SRVFVRVVFX0VSUk9SorUYEQoEam9icxIFd3JpdGUYBiADgtPkkwIiOgEqIh0vYXBpL3YxL2pvYnMve2pvYl9pZH0vcmVxdWV1ZRKwAQoRQ2hhbmdlSm9iUHJpb3JpdHkSIi5jb3J2by52MS5DaGFuZ2VKb2JQcmlvcml0eVJlcXVlc3QaIy5jb3J2by52MS5DaGFuZ2VKb2JQcmlvcml0eVJlc3BvbnNlIlKStRgQMg5QUklPUklUWV9FUlJPUqK1GBEKBGpvYnMSBXdyaXRlGAYgA4LT5JMCIzoBKiIeL2FwaS92MS9qb2JzL3tqb2JfaWR9L3ByaW9yaXR5EosBCglEZWxldGVKb2ISGi5jb3J2by52MS5EZWxldGVKb2JSZXF1ZXN0GhsuY29ydm8udjEuRGVsZXRlSm9iUmVzcG9uc2UiRZK1GA4yDERFTEVURV9FUlJPUqK1GBIKBGpvYnMSBmRlbGV0ZRgGIAOC0+STAhcqFS9hcGkvdjEvam9icy97am9iX2lkfUIpWidjb3J2by5kZXYvY29ydm8vZ2VuL2dvL2NvcnZvL3YxO2NvcnZvdjFiBnByb3RvMw", [file_corvo_options_v1_options, file_corvo_v1_worker, file_google_api_annotations, file_google_protobuf_timestamp]);
 
 /**
  * Error of one failed attempt.
@@ -406,7 +406,7 @@ export type Job = Message<"corvo.v1.Job"> & {
   callbackUrl: string;
 
   /**
-   * Files that a worker has reported with its result over codeQ's API, at most 100. Empty until the job has ended.
+   * Files that a worker has reported with its result. See AckRequest.artifacts. Empty until the job has ended.
    *
    * @generated from field: repeated corvo.v1.JobArtifact artifacts = 153;
    */
@@ -419,34 +419,6 @@ export type Job = Message<"corvo.v1.Job"> & {
  */
 export const JobSchema: GenMessage<Job> = /*@__PURE__*/
   messageDesc(file_corvo_v1_job, 1);
-
-/**
- * A file that belongs to the result of a job.
- *
- * @generated from message corvo.v1.JobArtifact
- */
-export type JobArtifact = Message<"corvo.v1.JobArtifact"> & {
-  /**
-   * Its name, as the worker gave it.
-   *
-   * @generated from field: string name = 1;
-   */
-  name: string;
-
-  /**
-   * Where it is: the URL that the worker gave, a `file:` URL on the server, or a `data:` URL with the content.
-   *
-   * @generated from field: string url = 2;
-   */
-  url: string;
-};
-
-/**
- * Describes the message corvo.v1.JobArtifact.
- * Use `create(JobArtifactSchema)` to create a new message.
- */
-export const JobArtifactSchema: GenMessage<JobArtifact> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_job, 2);
 
 /**
  * One dependency of a job.
@@ -488,7 +460,7 @@ export type JobDependency = Message<"corvo.v1.JobDependency"> & {
  * Use `create(JobDependencySchema)` to create a new message.
  */
 export const JobDependencySchema: GenMessage<JobDependency> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_job, 3);
+  messageDesc(file_corvo_v1_job, 2);
 
 /**
  * Identifies the job.
@@ -516,7 +488,7 @@ export type GetJobRequest = Message<"corvo.v1.GetJobRequest"> & {
  * Use `create(GetJobRequestSchema)` to create a new message.
  */
 export const GetJobRequestSchema: GenMessage<GetJobRequest> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_job, 4);
+  messageDesc(file_corvo_v1_job, 3);
 
 /**
  * The job.
@@ -544,7 +516,7 @@ export type GetJobResponse = Message<"corvo.v1.GetJobResponse"> & {
  * Use `create(GetJobResponseSchema)` to create a new message.
  */
 export const GetJobResponseSchema: GenMessage<GetJobResponse> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_job, 5);
+  messageDesc(file_corvo_v1_job, 4);
 
 /**
  * Identifies the jobs.
@@ -572,7 +544,7 @@ export type BulkGetJobsRequest = Message<"corvo.v1.BulkGetJobsRequest"> & {
  * Use `create(BulkGetJobsRequestSchema)` to create a new message.
  */
 export const BulkGetJobsRequestSchema: GenMessage<BulkGetJobsRequest> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_job, 6);
+  messageDesc(file_corvo_v1_job, 5);
 
 /**
  * The jobs.
@@ -600,7 +572,7 @@ export type BulkGetJobsResponse = Message<"corvo.v1.BulkGetJobsResponse"> & {
  * Use `create(BulkGetJobsResponseSchema)` to create a new message.
  */
 export const BulkGetJobsResponseSchema: GenMessage<BulkGetJobsResponse> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_job, 7);
+  messageDesc(file_corvo_v1_job, 6);
 
 /**
  * Identifies the job.
@@ -636,7 +608,7 @@ export type RetryJobRequest = Message<"corvo.v1.RetryJobRequest"> & {
  * Use `create(RetryJobRequestSchema)` to create a new message.
  */
 export const RetryJobRequestSchema: GenMessage<RetryJobRequest> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_job, 8);
+  messageDesc(file_corvo_v1_job, 7);
 
 /**
  * Response of RetryJob.
@@ -657,7 +629,7 @@ export type RetryJobResponse = Message<"corvo.v1.RetryJobResponse"> & {
  * Use `create(RetryJobResponseSchema)` to create a new message.
  */
 export const RetryJobResponseSchema: GenMessage<RetryJobResponse> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_job, 9);
+  messageDesc(file_corvo_v1_job, 8);
 
 /**
  * Identifies the job.
@@ -700,7 +672,7 @@ export type CancelJobRequest = Message<"corvo.v1.CancelJobRequest"> & {
  * Use `create(CancelJobRequestSchema)` to create a new message.
  */
 export const CancelJobRequestSchema: GenMessage<CancelJobRequest> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_job, 10);
+  messageDesc(file_corvo_v1_job, 9);
 
 /**
  * Response of CancelJob.
@@ -721,7 +693,7 @@ export type CancelJobResponse = Message<"corvo.v1.CancelJobResponse"> & {
  * Use `create(CancelJobResponseSchema)` to create a new message.
  */
 export const CancelJobResponseSchema: GenMessage<CancelJobResponse> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_job, 11);
+  messageDesc(file_corvo_v1_job, 10);
 
 /**
  * Identifies the job.
@@ -764,7 +736,7 @@ export type HoldJobRequest = Message<"corvo.v1.HoldJobRequest"> & {
  * Use `create(HoldJobRequestSchema)` to create a new message.
  */
 export const HoldJobRequestSchema: GenMessage<HoldJobRequest> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_job, 12);
+  messageDesc(file_corvo_v1_job, 11);
 
 /**
  * Response of HoldJob.
@@ -785,7 +757,7 @@ export type HoldJobResponse = Message<"corvo.v1.HoldJobResponse"> & {
  * Use `create(HoldJobResponseSchema)` to create a new message.
  */
 export const HoldJobResponseSchema: GenMessage<HoldJobResponse> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_job, 13);
+  messageDesc(file_corvo_v1_job, 12);
 
 /**
  * Identifies the job.
@@ -828,7 +800,7 @@ export type ApproveJobRequest = Message<"corvo.v1.ApproveJobRequest"> & {
  * Use `create(ApproveJobRequestSchema)` to create a new message.
  */
 export const ApproveJobRequestSchema: GenMessage<ApproveJobRequest> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_job, 14);
+  messageDesc(file_corvo_v1_job, 13);
 
 /**
  * Response of ApproveJob.
@@ -849,7 +821,7 @@ export type ApproveJobResponse = Message<"corvo.v1.ApproveJobResponse"> & {
  * Use `create(ApproveJobResponseSchema)` to create a new message.
  */
 export const ApproveJobResponseSchema: GenMessage<ApproveJobResponse> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_job, 15);
+  messageDesc(file_corvo_v1_job, 14);
 
 /**
  * Identifies the job.
@@ -915,7 +887,7 @@ export type RejectJobRequest = Message<"corvo.v1.RejectJobRequest"> & {
  * Use `create(RejectJobRequestSchema)` to create a new message.
  */
 export const RejectJobRequestSchema: GenMessage<RejectJobRequest> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_job, 16);
+  messageDesc(file_corvo_v1_job, 15);
 
 /**
  * Response of RejectJob.
@@ -936,7 +908,7 @@ export type RejectJobResponse = Message<"corvo.v1.RejectJobResponse"> & {
  * Use `create(RejectJobResponseSchema)` to create a new message.
  */
 export const RejectJobResponseSchema: GenMessage<RejectJobResponse> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_job, 17);
+  messageDesc(file_corvo_v1_job, 16);
 
 /**
  * Names the job and its new queue.
@@ -979,7 +951,7 @@ export type MoveJobRequest = Message<"corvo.v1.MoveJobRequest"> & {
  * Use `create(MoveJobRequestSchema)` to create a new message.
  */
 export const MoveJobRequestSchema: GenMessage<MoveJobRequest> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_job, 18);
+  messageDesc(file_corvo_v1_job, 17);
 
 /**
  * Response of MoveJob.
@@ -1000,7 +972,7 @@ export type MoveJobResponse = Message<"corvo.v1.MoveJobResponse"> & {
  * Use `create(MoveJobResponseSchema)` to create a new message.
  */
 export const MoveJobResponseSchema: GenMessage<MoveJobResponse> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_job, 19);
+  messageDesc(file_corvo_v1_job, 18);
 
 /**
  * Identifies the job.
@@ -1036,7 +1008,7 @@ export type DeleteJobRequest = Message<"corvo.v1.DeleteJobRequest"> & {
  * Use `create(DeleteJobRequestSchema)` to create a new message.
  */
 export const DeleteJobRequestSchema: GenMessage<DeleteJobRequest> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_job, 20);
+  messageDesc(file_corvo_v1_job, 19);
 
 /**
  * Response of DeleteJob.
@@ -1057,7 +1029,7 @@ export type DeleteJobResponse = Message<"corvo.v1.DeleteJobResponse"> & {
  * Use `create(DeleteJobResponseSchema)` to create a new message.
  */
 export const DeleteJobResponseSchema: GenMessage<DeleteJobResponse> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_job, 21);
+  messageDesc(file_corvo_v1_job, 20);
 
 /**
  * Identifies the job.
@@ -1093,7 +1065,7 @@ export type RequeueJobRequest = Message<"corvo.v1.RequeueJobRequest"> & {
  * Use `create(RequeueJobRequestSchema)` to create a new message.
  */
 export const RequeueJobRequestSchema: GenMessage<RequeueJobRequest> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_job, 22);
+  messageDesc(file_corvo_v1_job, 21);
 
 /**
  * Response of RequeueJob.
@@ -1114,7 +1086,7 @@ export type RequeueJobResponse = Message<"corvo.v1.RequeueJobResponse"> & {
  * Use `create(RequeueJobResponseSchema)` to create a new message.
  */
 export const RequeueJobResponseSchema: GenMessage<RequeueJobResponse> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_job, 23);
+  messageDesc(file_corvo_v1_job, 22);
 
 /**
  * Names the job and its new priority.
@@ -1158,7 +1130,7 @@ export type ChangeJobPriorityRequest = Message<"corvo.v1.ChangeJobPriorityReques
  * Use `create(ChangeJobPriorityRequestSchema)` to create a new message.
  */
 export const ChangeJobPriorityRequestSchema: GenMessage<ChangeJobPriorityRequest> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_job, 24);
+  messageDesc(file_corvo_v1_job, 23);
 
 /**
  * Response of ChangeJobPriority.
@@ -1179,7 +1151,7 @@ export type ChangeJobPriorityResponse = Message<"corvo.v1.ChangeJobPriorityRespo
  * Use `create(ChangeJobPriorityResponseSchema)` to create a new message.
  */
 export const ChangeJobPriorityResponseSchema: GenMessage<ChangeJobPriorityResponse> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_job, 25);
+  messageDesc(file_corvo_v1_job, 24);
 
 /**
  * States of a job. REST uses the last word in lower case, for example `pending`.

@@ -3876,6 +3876,9 @@ export class AckRequestReader extends Reader {
   stepStatusEnd = 0;
   exitReasonStart = 0;
   exitReasonEnd = 0;
+  artifactsCount = 0;
+  artifactsStart: Int32Array<ArrayBuffer> = new Int32Array(8);
+  artifactsEnd: Int32Array<ArrayBuffer> = new Int32Array(8);
 
   read(buf: Uint8Array, start = 0, end = buf.length): this {
     this.buf = buf;
@@ -3912,6 +3915,7 @@ export class AckRequestReader extends Reader {
     this.stepStatusEnd = 0;
     this.exitReasonStart = 0;
     this.exitReasonEnd = 0;
+    this.artifactsCount = 0;
     let seen = 0;
     let pos = start;
     while (pos < end) {
@@ -4185,6 +4189,28 @@ export class AckRequestReader extends Reader {
           this.exitReasonEnd = pos += n;
           break;
         }
+        case 150: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          const i = this.artifactsCount++;
+          if (i === this.artifactsStart.length) {
+            this.artifactsStart = grown(this.artifactsStart);
+            this.artifactsEnd = grown(this.artifactsEnd);
+          }
+          this.artifactsStart[i] = pos;
+          this.artifactsEnd[i] = pos += n;
+          break;
+        }
         case 190: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
           if ((seen & 4) !== 0) this.hasUnknown = true;
@@ -4227,6 +4253,7 @@ export const AckRequestTag = {
   ackStatus: 962,
   stepStatus: 1042,
   exitReason: 1050,
+  artifacts: 1202,
 } as const;
 
 /** What `encodeAckRequest` writes. What is absent or zero is not written. */
@@ -4246,9 +4273,11 @@ export interface AckRequestInit {
   ackStatus?: string | Uint8Array;
   stepStatus?: string | Uint8Array;
   exitReason?: string | Uint8Array;
+  artifacts?: readonly JobArtifactInit[];
 }
 
 let usageOfAckRequest = 0;
+let artifactsOfAckRequest = 0;
 /** Writes the fields of corvo.v1.AckRequest, without a length before them. */
 export function encodeAckRequest(w: Writer, init: AckRequestInit): void {
   if (init.jobId !== undefined && init.jobId.length > 0) putStringOrBytes(w, 10, init.jobId);
@@ -4269,7 +4298,107 @@ export function encodeAckRequest(w: Writer, init: AckRequestInit): void {
   if (init.ackStatus !== undefined && init.ackStatus.length > 0) putStringOrBytes(w, 962, init.ackStatus);
   if (init.stepStatus !== undefined && init.stepStatus.length > 0) putStringOrBytes(w, 1042, init.stepStatus);
   if (init.exitReason !== undefined && init.exitReason.length > 0) putStringOrBytes(w, 1050, init.exitReason);
+  if (init.artifacts !== undefined) {
+    for (const one of init.artifacts) {
+      const at = beginMessage(w, 1202, artifactsOfAckRequest);
+      encodeJobArtifact(w, one);
+      artifactsOfAckRequest = endMessage(w, at);
+    }
+  }
   if (init.validateOnly !== undefined && init.validateOnly) putBool(w, 1520, init.validateOnly);
+}
+
+/** Reads corvo.v1.JobArtifact. */
+export class JobArtifactReader extends Reader {
+  nameStart = 0;
+  nameEnd = 0;
+  urlStart = 0;
+  urlEnd = 0;
+
+  read(buf: Uint8Array, start = 0, end = buf.length): this {
+    this.buf = buf;
+    this.start = start;
+    this.end = end;
+    this.hasUnknown = false;
+    this.nameStart = 0;
+    this.nameEnd = 0;
+    this.urlStart = 0;
+    this.urlEnd = 0;
+    let pos = start;
+    while (pos < end) {
+      let tag = buf[pos++];
+      if (tag > 127) {
+        const b = pos < end ? buf[pos] : 128;
+        if (b < 128) {
+          tag = (tag & 127) | (b << 7);
+          pos++;
+        } else {
+          this.pos = pos - 1;
+          tag = this.tag();
+          pos = this.pos;
+        }
+      }
+      switch (tag >>> 3) {
+        case 1: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.nameEnd !== 0) this.hasUnknown = true;
+          this.nameStart = pos;
+          this.nameEnd = pos += n;
+          break;
+        }
+        case 2: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.urlEnd !== 0) this.hasUnknown = true;
+          this.urlStart = pos;
+          this.urlEnd = pos += n;
+          break;
+        }
+        default:
+          pos = this.unknown(tag, pos);
+      }
+    }
+    return this;
+  }
+}
+
+/** Tags of corvo.v1.JobArtifact for the put functions. */
+export const JobArtifactTag = {
+  name: 10,
+  url: 18,
+} as const;
+
+/** What `encodeJobArtifact` writes. What is absent or zero is not written. */
+export interface JobArtifactInit {
+  name?: string | Uint8Array;
+  url?: string | Uint8Array;
+}
+
+/** Writes the fields of corvo.v1.JobArtifact, without a length before them. */
+export function encodeJobArtifact(w: Writer, init: JobArtifactInit): void {
+  if (init.name !== undefined && init.name.length > 0) putStringOrBytes(w, 10, init.name);
+  if (init.url !== undefined && init.url.length > 0) putStringOrBytes(w, 18, init.url);
 }
 
 /** Reads corvo.v1.AckResponse. */

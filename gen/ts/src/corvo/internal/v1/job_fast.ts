@@ -22,6 +22,9 @@ export class JobDocumentReader extends Reader {
   failuresStart: Int32Array<ArrayBuffer> = new Int32Array(8);
   failuresEnd: Int32Array<ArrayBuffer> = new Int32Array(8);
   failuresTotal = -0;
+  artifactsCount = 0;
+  artifactsStart: Int32Array<ArrayBuffer> = new Int32Array(8);
+  artifactsEnd: Int32Array<ArrayBuffer> = new Int32Array(8);
   iteration = -0;
   agentCostNanos = -0;
   agentCostNanosLo = -0;
@@ -63,6 +66,7 @@ export class JobDocumentReader extends Reader {
     this.holdReasonEnd = 0;
     this.failuresCount = 0;
     this.failuresTotal = 0;
+    this.artifactsCount = 0;
     this.iteration = 0;
     this.agentCostNanos = 0;
     this.agentCostNanosLo = 0;
@@ -212,6 +216,28 @@ export class JobDocumentReader extends Reader {
             this.failuresTotal = this.varint32();
             pos = this.pos;
           }
+          break;
+        }
+        case 7: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          const i = this.artifactsCount++;
+          if (i === this.artifactsStart.length) {
+            this.artifactsStart = grown(this.artifactsStart);
+            this.artifactsEnd = grown(this.artifactsEnd);
+          }
+          this.artifactsStart[i] = pos;
+          this.artifactsEnd[i] = pos += n;
           break;
         }
         default:
@@ -483,6 +509,7 @@ export const JobDocumentTag = {
   holdReason: 34,
   failures: 42,
   failuresTotal: 48,
+  artifacts: 58,
   iteration: 160,
   agentCostNanos: 168,
   costNanos: 176,
@@ -508,6 +535,7 @@ export interface JobDocumentInit {
   holdReason?: string | Uint8Array;
   failures?: readonly JobFailureInit[];
   failuresTotal?: number;
+  artifacts?: readonly (string | Uint8Array)[];
   iteration?: number;
   agentCostNanos?: number | bigint;
   costNanos?: number | bigint;
@@ -540,6 +568,7 @@ export function encodeJobDocument(w: Writer, init: JobDocumentInit): void {
     }
   }
   if (init.failuresTotal !== undefined && init.failuresTotal !== 0) putUint32(w, 48, init.failuresTotal);
+  if (init.artifacts !== undefined) for (const one of init.artifacts) putStringOrBytes(w, 58, one);
   if (init.iteration !== undefined && init.iteration !== 0) putUint32(w, 160, init.iteration);
   if (init.agentCostNanos !== undefined && init.agentCostNanos != 0) putInt64OrBigInt(w, 168, init.agentCostNanos);
   if (init.costNanos !== undefined && init.costNanos != 0) putInt64OrBigInt(w, 176, init.costNanos);
