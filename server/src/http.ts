@@ -87,6 +87,11 @@ export function httpHandler(context: HttpContext): NodeHandler {
       ),
     );
     const send: Send = (status, type, body, headers) => write(res, startMs, status, type, body, headers);
+    // As codeQ does. The prefix keeps the address on this server.
+    if (path.startsWith("/v1/codeq/") && path.endsWith("/")) {
+      const location = path.slice(0, -1) + url.slice(path.length);
+      return send(method === "GET" ? 301 : 307, "text/plain", nothing, { location });
+    }
     // The guard of the connection only sees exceptions before the first wait. A later one would end the process.
     const failed = (cause: unknown): void => {
       context.failed?.(cause, "HTTP request", peerOf(req));

@@ -49,12 +49,13 @@ test("subscribers learn of the first task of a command, and of nobody else's", a
   expect((await subscribe("worker", { eventTypes: [long] })).json).toEqual(tooLong);
 });
 
+const down = { type: "jwks", config: { jwksUrl: "http://127.0.0.1:9/keys", issuer: "id" } };
+const parts = [{ alg: "RS256", kid: "a" }, { iss: "id", sub: "w", exp: 2 ** 32 }, "signature"];
+const jwt = parts.map((part) => Buffer.from(JSON.stringify(part)).toString("base64url")).join(".");
+
 test("a JWT is not called invalid while its provider is down, whatever else could accept it", async () => {
-  const down = { type: "jwks", config: { jwksUrl: "http://127.0.0.1:9/keys", issuer: "id" } };
   const providers = JSON.stringify({ providers: [down, staticToken("worker")] });
   const { as } = await serveCodeq({ ...testTokens, WORKER_AUTH_CONFIG: providers });
-  const parts = [{ alg: "RS256", kid: "a" }, { iss: "id", sub: "w", exp: 2 ** 32 }, "signature"];
-  const jwt = parts.map((part) => Buffer.from(JSON.stringify(part)).toString("base64url")).join(".");
   const statuses = async (token: string) => [
     (await as(token).post("tasks/claim", { commands: ["a"] })).status,
     (await as(token).get("tasks/unknown")).status,
@@ -62,6 +63,13 @@ test("a JWT is not called invalid while its provider is down, whatever else coul
   expect(await statuses(jwt)).toEqual([503, 503]);
   expect(await statuses("a-guess")).toEqual([401, 401]);
   expect(await statuses("worker")).toEqual([204, 404]);
+});
+
+test("nor is that of a producer which is used as a worker's", async () => {
+  const ofProducers = { PRODUCER_AUTH_PROVIDER: "jwks", PRODUCER_AUTH_CONFIG: JSON.stringify(down.config) };
+  const { as } = await serveCodeq({ ...testTokens, ...ofProducers, ALLOW_PRODUCER_AS_WORKER: "true" });
+  const claims = [jwt, "a-guess", "worker"].map((token) => as(token).post("tasks/claim", { commands: ["a"] }));
+  expect((await Promise.all(claims)).map(({ status }) => status)).toEqual([503, 401, 204]);
 });
 
 test("nobody subscribes to a command of another tenant", async () => {
