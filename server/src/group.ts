@@ -12,6 +12,7 @@ import { clusterKeys } from "./cluster/cluster-file.js";
 import type { Membership } from "./cluster/membership.js";
 import { NodeReports } from "./cluster/node-reports.js";
 import { CodeqAccess } from "./codeq/access.js";
+import { ArtifactSpace } from "./codeq/artifact-space.js";
 import { CodeqMemory } from "./codeq/memory.js";
 import { CodeqMetrics } from "./codeq/metrics.js";
 import { EventHub } from "./events/event-hub.js";
@@ -69,6 +70,7 @@ export interface Group {
   readonly codeq: CodeqAccess;
   readonly codeqMetrics: CodeqMetrics;
   readonly codeqMemory: CodeqMemory;
+  readonly artifactSpace: ArtifactSpace;
   /** Identities and permissions. */
   readonly guard: Guard;
   /** Names under which shared limits count a caller. */
@@ -146,6 +148,11 @@ export async function openGroup(given: GroupOptions): Promise<Group> {
       codeq: new CodeqAccess(options.codeq, nowOf(options), guard, codeqMetrics),
       codeqMetrics,
       codeqMemory: new CodeqMemory(clientNames),
+      artifactSpace: new ArtifactSpace(
+        options.codeq.localArtifactsDir,
+        shards[0].stores.identity.clusterId,
+        () => shards[0].raft.term,
+      ),
       guard,
       clientNames,
       open: openLimits(options, clientNames),

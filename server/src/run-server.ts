@@ -4,6 +4,7 @@ import { lockDirectory } from "@corvo/storage";
 import type { Port } from "@corvo/transport";
 import { type Membership, MustReopen } from "./cluster/membership.js";
 import { mayHavePeers, mendAtStart } from "./cluster/place.js";
+import { startArtifactSweeps } from "./codeq/artifact-sweeps.js";
 import { openGroup } from "./group.js";
 import { type Log, openLog } from "./log.js";
 import { optionsOfShard, shardOfFailure } from "./shards/directory.js";
@@ -151,6 +152,7 @@ export async function startServer(
     await whenReady(memberships);
     const observers = closers.add(await observe(group));
     closers.add(startTimers(group));
+    closers.add(startArtifactSweeps(group));
     void early?.close();
     const { address, connectionFailed } = closers.add(await listen(group, observers, restart, port));
     void whenMustReopen(memberships).then(restart.request);

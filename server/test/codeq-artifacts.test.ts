@@ -1,9 +1,9 @@
-import { readdirSync, readFileSync, truncateSync } from "node:fs";
+import { mkdirSync, readdirSync, readFileSync, truncateSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { storeArtifacts } from "../src/codeq/artifacts.js";
 import { codeqDefaults } from "../src/codeq/settings.js";
-import { serveCodeq, testTokens } from "./codeq-server.js";
+import { placeIn, serveCodeq, testTokens } from "./codeq-server.js";
 import { temporaryDirectory } from "./harness.js";
 
 test("a refused result does not replace the files of the accepted one", async () => {
@@ -22,7 +22,7 @@ test("a refused result does not replace the files of the accepted one", async ()
 
 test("in a cluster, what does not fit into the job needs a shared directory", async () => {
   const artifacts = ["a", "b"].map((name) => ({ name, url: "", contentBase64: btoa(name.repeat(100_000)) }));
-  const store = (localArtifactsDir: string) => storeArtifacts({ localArtifactsDir, inCluster: true }, "id", artifacts);
+  const store = (localArtifactsDir: string) => storeArtifacts(placeIn(localArtifactsDir, true), "id", artifacts);
   await expect(store(codeqDefaults.localArtifactsDir)).rejects.toThrow('artifact "b": too large for a cluster');
   expect((await store(temporaryDirectory())).artifacts.map(({ url }) => new URL(url).protocol)).toEqual([
     "data:",
@@ -39,7 +39,8 @@ test("a refused result leaves nothing on the disk", async () => {
   const taskId = await server.as("worker").take("files");
   const submit = (...artifacts: object[]) =>
     server.as("worker").post(`tasks/${taskId}/result`, { status: "COMPLETED", result: {}, artifacts });
-  const left = () => readdirSync(dir, { recursive: true }).filter((path) => path !== "results");
+  const left = () =>
+    readdirSync(dir, { recursive: true }).filter((path) => !/^(results|receipts(.\w+)?)$/.test(String(path)));
   for (const [why, last] of [
     ["invalid name", file("../x")],
     ["more than 1024 characters", file(`a${"/b/..".repeat(205)}`)],
@@ -47,7 +48,7 @@ test("a refused result leaves nothing on the disk", async () => {
     ["not base64", file("x", "?")],
     ["EISDIR", file("in")],
     ["ENAMETOOLONG", file(`deep/${"x".repeat(300)}/x`)],
-    ["checkpoint", { name: "x", url: "x".repeat(300_000) }],
+    ["artifacts too large", { name: "x", url: "x".repeat(300_000) }],
   ] as const) {
     expect((await submit(file("in/first"), last)).json.error).toContain(why);
     expect([why, left()]).toEqual([why, []]);
@@ -61,7 +62,7 @@ test("files of earlier results count for the limit of a task, and stay if a late
   const folder = join(localArtifactsDir, "results", "id");
   const store = (...names: string[]) =>
     storeArtifacts(
-      { localArtifactsDir },
+      placeIn(localArtifactsDir),
       "id",
       names.map((name) => file(name)),
     );
@@ -70,4 +71,22 @@ test("files of earlier results count for the limit of a task, and stay if a late
   await expect(store("a", "b")).rejects.toThrow("the artifacts of the task have more than 67108864 bytes");
   await (await store("earlier", "a", "b")).discard();
   expect(readdirSync(folder)).toEqual(["earlier"]);
+  // The refused result has replaced a file, so it still counts.
+  expect(readdirSync(join(localArtifactsDir, "receipts", "cluster"))).toHaveLength(2);
+});
+
+test("a tenant that has used its share of the disk can still end tasks without files, and others with them", async () => {
+  const env = { ...testTokens, LOCAL_ARTIFACTS_DIR: temporaryDirectory() };
+  const server = await serveCodeq(env);
+  const { clusterId } = JSON.parse(readFileSync(join(server.dir, "identity"), "utf8").split("\n")[0]);
+  const receipts = join(env.LOCAL_ARTIFACTS_DIR, "receipts", clusterId);
+  mkdirSync(receipts, { recursive: true });
+  writeFileSync(join(receipts, `a.acme.${2 ** 52}.earlier`), "");
+  const end = async (tenant: string, ...artifacts: object[]): Promise<number> => {
+    await server.as(`producer${tenant}`).add("files");
+    const worker = server.as(`worker${tenant}`);
+    const ending = { status: "COMPLETED", result: {}, artifacts };
+    return (await worker.post(`tasks/${await worker.take("files")}/result`, ending)).status;
+  };
+  expect([await end("-of-acme", file("a")), await end("-of-acme"), await end("", file("a"))]).toEqual([429, 200, 200]);
 });

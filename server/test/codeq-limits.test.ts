@@ -4,7 +4,7 @@ import { expect, test } from "vitest";
 import { RawHttp1, request1 } from "../../packages/transport/test/http1.js";
 import { storeArtifacts } from "../src/codeq/artifacts.js";
 import { withVirtualClock } from "../src/index.js";
-import { serveCodeq, testTokens } from "./codeq-server.js";
+import { placeIn, serveCodeq, testTokens } from "./codeq-server.js";
 import { temporaryDirectory } from "./harness.js";
 
 test("each valid token has a bucket of its own, and others have none", async () => {
@@ -51,9 +51,9 @@ test("guesses that come together count one by one", async () => {
 test("a result has at most 100 artifacts, because each one is a file", async () => {
   const localArtifactsDir = temporaryDirectory();
   const files = Array.from({ length: 101 }, (_, i) => ({ name: `${i}`, url: "", contentBase64: "YQ==" }));
-  await expect(storeArtifacts({ localArtifactsDir }, "task", files)).rejects.toThrow("more than 100 artifacts");
+  await expect(storeArtifacts(placeIn(localArtifactsDir), "task", files)).rejects.toThrow("more than 100 artifacts");
   expect(readdirSync(localArtifactsDir)).toEqual([]);
-  expect((await storeArtifacts({ localArtifactsDir }, "task", files.slice(1))).artifacts).toHaveLength(100);
+  expect((await storeArtifacts(placeIn(localArtifactsDir), "task", files.slice(1))).artifacts).toHaveLength(100);
 });
 
 test("a long request keeps all that it says", async () => {

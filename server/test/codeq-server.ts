@@ -1,3 +1,4 @@
+import { ArtifactSpace } from "../src/codeq/artifact-space.js";
 import { resolveServerOptions, type ServerOptions, startServer } from "../src/index.js";
 import { cleanUps } from "./clean-up.js";
 import { temporaryDirectory } from "./harness.js";
@@ -40,6 +41,11 @@ export const devToken = {
   PRODUCER_AUTH_CONFIG: JSON.stringify({ token: "dev-token", raw: { tid: "dev-tenant", role: "ADMIN" } }),
   ALLOW_PRODUCER_AS_WORKER: "true",
 };
+
+/** Where `storeArtifacts` puts files without a server. */
+export function placeIn(directory: string, inCluster = false) {
+  return { space: new ArtifactSpace(directory, "cluster", () => 1), namespace: "default", inCluster };
+}
 
 /** Calls the API of codeQ as one of its clients. */
 export class CodeqClient {

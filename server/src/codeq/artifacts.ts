@@ -1,10 +1,14 @@
 import { lstat, mkdir, readdir, rm, writeFile } from "node:fs/promises";
 import { dirname, join, relative, resolve, sep } from "node:path";
 import { pathToFileURL } from "node:url";
+import { limits } from "@corvo/protocol";
+import { type Call, RpcError } from "@corvo/transport";
 import type { Group } from "../group.js";
+import { type ArtifactSpace, folderOf } from "./artifact-space.js";
+import { codeqCaller } from "./caller.js";
 import { wrong } from "./create.js";
-import { type CodeqSettings, codeqDefaults } from "./settings.js";
-import { artifactsMax, type StoredArtifact } from "./task.js";
+import { codeqDefaults } from "./settings.js";
+import type { StoredArtifact } from "./task.js";
 
 export interface ArtifactToStore {
   name: string;
@@ -13,16 +17,19 @@ export interface ArtifactToStore {
   contentType?: string;
 }
 
-interface Place extends Pick<CodeqSettings, "localArtifactsDir"> {
+interface Place {
+  space: ArtifactSpace;
+  /** For which the files count. */
+  namespace: string;
   /** True: other nodes answer for the task, too. */
   inCluster?: boolean;
 }
 
-export function placeOf({ options, membership }: Group): Place {
-  return { localArtifactsDir: options.codeq.localArtifactsDir, inCluster: membership !== undefined };
+export function placeOf({ artifactSpace, membership }: Group, call: Call): Place {
+  return { space: artifactSpace, namespace: codeqCaller(call).namespace, inCluster: membership !== undefined };
 }
 
-/** Of all contents that are stored with one job, in base64. Its checkpoint has them, beside the error. */
+/** Of all contents that are stored with one job, in base64. The checkpoint of a failed one has them, beside the error. */
 const withJobBytesMax = 176 * 1024;
 /** Of all files of one task. It can have several results: an administrator can make an ended task run again. */
 const taskBytesMax = 64 * 1024 * 1024;
@@ -30,6 +37,8 @@ const taskBytesMax = 64 * 1024 * 1024;
 const namePartsMax = 8;
 /** Node takes quadratic time to resolve a path. */
 const nameLengthMax = 1024;
+/** What each file, directory and receipt counts beside its content. Usual file systems have one inode for so many bytes. */
+const entryBytes = 16 * 1024;
 
 interface ArtifactFile {
   name: string;
@@ -50,7 +59,7 @@ export async function storeArtifacts(
   taskId: string,
   given: readonly ArtifactToStore[],
 ): Promise<StoredArtifacts> {
-  const folder = resolve(place.localArtifactsDir, "results", taskId);
+  const folder = folderOf(place.space.directory, taskId);
   const { artifacts, files } = planned(place, folder, given);
   if (files.length === 0) return { artifacts, discard: async () => {} };
   const before = await sizesIn(folder);
@@ -61,13 +70,25 @@ export async function storeArtifacts(
     for (const path of (await sizesIn(folder)).keys())
       if (!before.has(path)) await rm(path, { recursive: true, force: true });
   };
-  try {
+  const bytes = files.reduce(
+    (sum, { path, content }) => sum + content.length + partsOf(folder, path) * entryBytes,
+    2 * entryBytes,
+  );
+  const writeAll = async (): Promise<void> => {
     for (const file of files) await write(file);
+  };
+  const replaces = files.some(({ path }) => before.has(path));
+  try {
+    const giveBack = await place.space.take({ taskId, namespace: place.namespace, bytes }, writeAll, replaces);
+    return { artifacts, discard: () => discard().then(giveBack) };
   } catch (cause) {
     await discard();
-    throw cause;
+    throw cause instanceof RpcError ? cause : notWritten(files[0].name, cause);
   }
-  return { artifacts, discard };
+}
+
+function partsOf(folder: string, path: string): number {
+  return relative(folder, path).split(sep).length;
 }
 
 /**
@@ -76,11 +97,11 @@ export async function storeArtifacts(
  * the nodes share.
  */
 function planned(
-  { localArtifactsDir, inCluster = false }: Place,
+  { space, inCluster = false }: Place,
   folder: string,
   given: readonly ArtifactToStore[],
 ): { artifacts: StoredArtifact[]; files: ArtifactFile[] } {
-  if (given.length > artifactsMax) throw wrong(`more than ${artifactsMax} artifacts`);
+  if (given.length > limits.artifactsMax) throw wrong(`more than ${limits.artifactsMax} artifacts`);
   const artifacts: StoredArtifact[] = [];
   const files: ArtifactFile[] = [];
   let room = inCluster ? withJobBytesMax : -1;
@@ -89,7 +110,7 @@ function planned(
     if (url !== "" || contentBase64 === "") continue;
     if (name.length > nameLengthMax) throw wrong(`the name of an artifact has more than ${nameLengthMax} characters`);
     const path = resolve(folder, name);
-    if (!path.startsWith(folder + sep) || relative(folder, path).split(sep).length > namePartsMax)
+    if (!path.startsWith(folder + sep) || partsOf(folder, path) > namePartsMax)
       throw wrong(`artifact "${name}": invalid name`);
     const content = decoded(name, contentBase64);
     const bytes = Math.ceil(content.length / 3) * 4;
@@ -98,7 +119,7 @@ function planned(
       artifacts.push({ name, url: dataUrl(content, contentType) });
       continue;
     }
-    if (inCluster && localArtifactsDir === codeqDefaults.localArtifactsDir)
+    if (inCluster && space.directory === codeqDefaults.localArtifactsDir)
       throw wrong(`artifact "${name}": too large for a cluster without a shared localArtifactsDir`);
     files.push({ name, path, content });
     artifacts.push({ name, url: pathToFileURL(path).href });
@@ -132,11 +153,10 @@ async function write({ name, path, content }: ArtifactFile): Promise<void> {
     await mkdir(dirname(path), { recursive: true });
     await writeFile(path, content, { flush: true });
   } catch (cause) {
-    throw wrong(`artifact "${name}": ${(cause as NodeJS.ErrnoException).code ?? "cannot be written"}`);
+    throw notWritten(name, cause);
   }
 }
 
-/** Deletes the stored files of a task. */
-export async function deleteArtifacts({ localArtifactsDir }: Place, taskId: string): Promise<void> {
-  await rm(join(localArtifactsDir, "results", taskId), { recursive: true, force: true });
+function notWritten(name: string, cause: unknown): RpcError {
+  return wrong(`artifact "${name}": ${(cause as NodeJS.ErrnoException).code ?? "cannot be written"}`);
 }

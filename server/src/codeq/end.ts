@@ -144,7 +144,11 @@ export class TaskHolder {
     // One at a time: a result that will be refused must not replace the files of the accepted one.
     const store = async (): Promise<string> => {
       await this.held(call, id, "not-in-progress");
-      const { artifacts, discard } = await storeArtifacts(placeOf(this.group), taskIdOf(job.id), ending.artifacts);
+      const { artifacts, discard } = await storeArtifacts(
+        placeOf(this.group, call),
+        taskIdOf(job.id),
+        ending.artifacts,
+      );
       return this.end(call, job, ending, artifacts).catch(async (cause) => {
         if (changedNothing(cause)) await discard();
         throw cause;
@@ -191,15 +195,16 @@ export class TaskHolder {
   private async end(call: Call, job: JobBrief, ending: Ending, artifacts: StoredArtifact[]): Promise<string> {
     const { status, result, error } = ending;
     const outcome: Outcome = {
+      ...(status === "FAILED" && { status }),
       ...(status === "FAILED" && result !== "" && { result }),
       ...(error !== "" && { error }),
-      ...(artifacts.length > 0 && { artifacts }),
+      ...(status === "FAILED" && artifacts.length > 0 && { artifacts }),
     };
     const checkpointJson = Object.keys(outcome).length === 0 ? "" : JSON.stringify({ codeq: outcome });
     const { id: jobId, fence } = job;
     const isCompleted = status === "COMPLETED";
     const request = isCompleted
-      ? written(encodeAckRequest, { jobId, fence, checkpointJson, resultJson: result })
+      ? written(encodeAckRequest, { jobId, fence, checkpointJson, resultJson: result, artifacts })
       : encode(ReleaseRequestSchema, { jobId, fence: BigInt(fence), checkpointJson, cancel: true, reason: error });
     await this.run(call, isCompleted ? Verb.ACK : Verb.RELEASE, request, "not-in-progress");
     this.count(job, isCompleted ? "COMPLETED" : "FAILED");

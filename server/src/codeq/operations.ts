@@ -14,7 +14,7 @@ import { readsOf } from "../rpc/context.js";
 import { findJob } from "../rpc/find-job.js";
 import { encode, timestamp } from "../rpc/messages.js";
 import { searchService } from "../services/search.js";
-import { deleteArtifacts } from "./artifacts.js";
+import { deleteArtifacts } from "./artifact-space.js";
 import { codeqCaller } from "./caller.js";
 import { parseTime, wrong } from "./create.js";
 import { taskIdOf } from "./ids.js";
@@ -203,7 +203,7 @@ class JobsOf {
         if (cause instanceof RpcError && (cause.reason === "NOT_FOUND" || cause.reason === "WRONG_STATE")) return false;
         throw cause;
       }
-      if (verb === Verb.DELETE) await deleteArtifacts(this.group.options.codeq, taskIdOf(id));
+      if (verb === Verb.DELETE) await deleteArtifacts(this.group.artifactSpace.directory, taskIdOf(id));
       return true;
     });
     await Promise.allSettled(done); // also a refusal is answered only when all have their outcome

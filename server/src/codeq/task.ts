@@ -1,5 +1,5 @@
 import { type JobBrief, type JobRecord, JobState } from "@corvo/engine";
-import { checkJson } from "@corvo/protocol";
+import { checkJson, limits } from "@corvo/protocol";
 import { taskIdOf } from "./ids.js";
 import { StoredJson } from "./stored-json.js";
 import { timeFormat, wholeSeconds } from "./times.js";
@@ -10,9 +10,6 @@ export const traceStateTag = "codeq.trace_state";
 /** Tag with `maxAttempts`, if the task was added with `attemptCounting: codeq`. */
 export const maxAttemptsTag = "codeq.max_attempts";
 
-/** Per result. */
-export const artifactsMax = 100;
-
 export interface StoredArtifact {
   name: string;
   url: string;
@@ -20,9 +17,12 @@ export interface StoredArtifact {
 
 /** What a worker of codeQ reported beyond the result of a job: `codeq` in its checkpoint. */
 export interface Outcome {
+  /** A retry keeps the checkpoint, so it counts only while the job is cancelled. */
+  status?: "FAILED";
   /** JSON text. Only for failed tasks; a completed job has a result of its own. */
   result?: string;
   error?: string;
+  /** Only for failed and imported tasks; an ack has artifacts of its own. */
   artifacts?: StoredArtifact[];
 }
 
@@ -69,12 +69,13 @@ export function attemptsOf(
 }
 
 /** What has another form is left out. */
-function outcomeOf({ checkpoint }: Pick<JobRecord, "checkpoint">): Outcome {
+function outcomeOf({ state, checkpoint }: Pick<JobRecord, "state" | "checkpoint">): Outcome {
   const [codeq] = new StoredJson(checkpoint).members("codeq");
   if (codeq === undefined) return {};
-  const stored = codeq.members("result", "error", "artifacts");
+  const stored = codeq.members("result", "error", "artifacts", "status");
+  if (stored[3]?.text === "FAILED" && state !== JobState.cancelled) return {};
   const [result, error] = [stored[0]?.text, stored[1]?.text];
-  const artifacts = stored[2]?.items(artifactsMax).flatMap(artifactIn) ?? [];
+  const artifacts = stored[2]?.items(limits.artifactsMax).flatMap(artifactIn) ?? [];
   return {
     ...(result !== undefined && isJson(result) && { result }),
     ...(error !== undefined && { error }),
@@ -96,10 +97,12 @@ function artifactIn(item: StoredJson): StoredArtifact[] {
 const artifactsMark = Buffer.from('"artifacts"');
 
 /** The artifacts of an ended job. */
-export function artifactsOf({ state, checkpoint }: Pick<JobRecord, "state" | "checkpoint">): StoredArtifact[] {
+export function artifactsOf(job: Pick<JobRecord, "state" | "checkpoint" | "artifacts">): StoredArtifact[] {
+  const { state, checkpoint, artifacts } = job;
+  if (artifacts !== undefined) return artifacts;
   const text = Buffer.from(checkpoint.buffer, checkpoint.byteOffset, checkpoint.length);
   if (!isEnded(state) || !text.includes(artifactsMark)) return [];
-  return outcomeOf({ checkpoint }).artifacts ?? [];
+  return outcomeOf(job).artifacts ?? [];
 }
 
 export function isEnded(state: number): boolean {
@@ -184,7 +187,7 @@ export function resultOf(record: JobRecord) {
     status: record.state === JobState.completed ? "COMPLETED" : "FAILED",
     resultJson: ofWorker ?? result,
     error: errorOf(record, outcome),
-    artifacts,
+    artifacts: record.artifacts ?? artifacts,
     completedAt: changedTime(endedMs),
   };
 }

@@ -3,14 +3,19 @@ import { parseJobId } from "@corvo/protocol";
 import { ArchiveDamaged, type ArchiveStore } from "@corvo/storage";
 import { type Call, type RpcError, refused } from "@corvo/transport";
 import type { Group } from "../group.js";
-import { readsOf } from "./context.js";
+import { type Caller, callerOf } from "./context.js";
 
 /** Finds a live or finished job of the caller. Looks again if the job has changed while the archive was read. */
-export async function findJob(group: Group, call: Call, text: string): Promise<JobRecord | undefined> {
+export function findJob(group: Group, call: Call, text: string): Promise<JobRecord | undefined> {
+  return findJobOf(group, () => callerOf(call), text);
+}
+
+/** The same without a call. */
+export async function findJobOf(group: Group, caller: () => Caller, text: string): Promise<JobRecord | undefined> {
   const id = parseJobId(text);
   if (!id) return undefined;
   for (let attempt = 0; attempt < 5; attempt++) {
-    const engine = readsOf(group, call);
+    const engine = group.replica.engine.reads(caller());
     const live = engine.findLive(id);
     if (live) return live;
     const seq = engine.finishedSeq(id);
