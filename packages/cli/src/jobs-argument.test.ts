@@ -1,4 +1,5 @@
 import { afterAll, beforeAll, beforeEach, expect, test } from "vitest";
+import { taskIdOf } from "../../../server/src/codeq/ids.js";
 import { FakeServer, jobA, jobB } from "./testing/fake-server.js";
 import { runCli, type Surroundings, shellWords } from "./testing/run-cli.js";
 
@@ -31,6 +32,11 @@ test("the beginning of an id that only one job has is that job", async () => {
   expect(await corvo(`retry ${jobA.slice(0, 16)}`)).toMatchObject({ code: 0, out: "Job retried\n" });
   expect(calls()).toEqual(["POST /api/v1/jobs/search", `POST /api/v1/jobs/${jobA}/retry`]);
   expect(JSON.parse(server.seen[0].body)).toEqual({ job_id_prefix: jobA.slice(0, 16), limit: 5 });
+});
+
+test("the id of a codeQ task is its job, in any case", async () => {
+  expect((await corvo(`retry ${taskIdOf(jobA).toUpperCase()} ${jobA}`)).code).toBe(0);
+  expect(calls()).toEqual([`POST /api/v1/jobs/${jobA}/retry`]);
 });
 
 test("a dry run looks for the job, too", async () => {

@@ -6,9 +6,11 @@ import { age } from "./time.js";
 
 /** Help text for commands that accept jobs. */
 export const jobsNote =
-  "Jobs are ids, their beginnings where only one job has it (6 characters or more behind job_), @last for the job that was added last from here,\naddresses of a job's page, or - for those on standard input: one a line, or what corvo search prints.";
+  "Jobs are ids, their beginnings where only one job has it (6 characters or more behind job_), @last for the job that was added last from here,\nids of codeQ tasks, addresses of a job's page, or - for those on standard input: one a line, or what corvo search prints.";
 
 const wholeId = /^job_[0-9a-f]{26}$/;
+/** The ID of a codeQ task is a UUID with the digits of its job. */
+const taskId = /^([0-9a-f]{8})-([0-9a-f]{4})-4([0-9a-f]{3})-8([0-9a-f]{3})-([0-9a-f]{8})0000$/i;
 const beginning = /^job_([0-9a-f]{0,25})$/;
 const charactersMin = 6;
 /** Maximum number of jobs that are listed for an ambiguous prefix. */
@@ -78,6 +80,7 @@ async function jobIdOf(session: Session, text: string): Promise<string> {
       "job ids look like job_18a3f7c2e41b9a000000000c41; -o name prints bare ones",
     );
   }
+  if (taskId.test(id)) return id.toLowerCase().replace(taskId, "job_$1$2$3$4$5");
   return beginning.test(id) && !wholeId.test(id) ? await theOneThatBegins(session, id) : id;
 }
 
