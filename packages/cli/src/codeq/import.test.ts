@@ -35,6 +35,11 @@ const results: Record<string, string> = {
   h: JSON.stringify({ taskId: "h", status: "FAILED", result: { at: 3 }, error: "broken", artifacts: [] }),
 };
 
+const keys = [
+  ...["codeq:tasks", "codeq:results", "codeq:q:generate_master:delayed", "codeq:q:generate_master:inprog"],
+  ...["codeq:idempotency:a", "codeq:idempotency:b:c", "codeq:subscriptions"],
+];
+
 /** Answers the commands of an import as Redis does, in several pieces. */
 async function startRedis(): Promise<string> {
   const text = (value: string): string => `$${Buffer.byteLength(value)}\r\n${value}\r\n`;
@@ -44,7 +49,7 @@ async function startRedis(): Promise<string> {
   const half = { "0": entries.slice(0, 3), "7": entries.slice(3) };
   const answers: Record<string, (words: string[]) => string> = {
     AUTH: ([, password]) => (password === "secret" ? "+OK\r\n" : "-WRONGPASS invalid password\r\n"),
-    SCAN: () => `*2\r\n${text("0")}${list(["codeq:q:generate_master:delayed", "codeq:q:generate_master:inprog"])}`,
+    SCAN: ([, , , match]) => `*2\r\n${text("0")}${list(keys.filter((key) => key.startsWith(match.slice(0, -1))))}`,
     ZSCAN: () => `*2\r\n${text("0")}${list(["g", String(later)])}`,
     HMGET: ([, key, ...ids]) =>
       `*${ids.length}\r\n${ids.map((id) => one((key === "codeq:tasks" ? tasks : results)[id])).join("")}`,
@@ -73,6 +78,7 @@ test("tasks become jobs with their states and results, once", async () => {
   const first = await take();
   expect(JSON.parse(first.out)).toEqual({
     ...{ open: 7, completed: 1, failed: 2, unreadable: ["f"] },
+    not_copied: { "codeq:idempotency:*": 2, "codeq:subscriptions": 1 },
     refused: [
       { id: "k", error: 'a command cannot contain "::"' },
       { id: "i", error: expect.stringContaining("payload too large") },
@@ -80,7 +86,8 @@ test("tasks become jobs with their states and results, once", async () => {
     ],
   });
   expect(first.code).toBe(7);
-  await take();
+  const again = await corvo("import", "codeq", "--redis", redis, "--redis-password", "secret");
+  expect(again.err).toContain("idempotency keys and subscriptions are not copied");
   const { applied_index } = (await server.rest.get("cluster/status")).json;
   const jobsOf = async (namespace: string) => {
     const rest = async (path: string, init: RequestInit = {}): Promise<Record<string, unknown>> => {

@@ -96,6 +96,17 @@ export async function* tasksOf(redis: RedisConnection, counts: ImportCounts): As
   for (const [tenant, { jobs }] of batches) yield { tenant, jobs };
 }
 
+/** Counts codeQ's keys that are neither tasks, results nor queues, by their beginning. A scan can return a key twice. */
+export async function otherKeys(redis: RedisConnection): Promise<Record<string, number>> {
+  const counts: Record<string, number> = {};
+  for await (const keys of redis.scan("SCAN", "?", "MATCH", "codeq:*", "COUNT", 1000))
+    for (const key of keys) {
+      const kind = key.replace(/^(codeq:[^:]*:).*/s, "$1*");
+      if (!["codeq:tasks", "codeq:results", "codeq:q:*"].includes(kind)) counts[kind] = (counts[kind] ?? 0) + 1;
+    }
+  return counts;
+}
+
 const isEnded = ({ status }: StoredTask): boolean => status === "COMPLETED" || status === "FAILED";
 
 /** The oldest first, so that queues keep their order. A hash has none, and a scan can return an entry twice. */
@@ -195,7 +206,7 @@ function endingOf(task: StoredTask, stored: StoredResult | undefined): object {
   const isCompleted = status === "COMPLETED";
   // The location is only a hint, and can be missing. Dead letters have no result.
   const isDead = !isCompleted && (lastKnownLocation === "DLQ_SET" || stored === undefined);
-  const outcome = { ...(!isCompleted && { result }), error: error || undefined, artifacts };
+  const outcome = { ...(!isCompleted && { status, result }), error: error || undefined, artifacts };
   const hasOutcome = !isDead && Object.values(outcome).some((value) => value !== undefined);
   return {
     ...(hasOutcome && { checkpoint: { codeq: outcome } }),

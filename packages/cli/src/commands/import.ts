@@ -1,4 +1,11 @@
-import { type ImportBatch, type ImportCounts, type ImportedJob, type Refused, tasksOf } from "../codeq/import.js";
+import {
+  type ImportBatch,
+  type ImportCounts,
+  type ImportedJob,
+  otherKeys,
+  type Refused,
+  tasksOf,
+} from "../codeq/import.js";
 import { RedisConnection } from "../codeq/redis.js";
 import { type CommandGroup, type CommandSpec, text } from "../command.js";
 import { exitCodes, Failure, ServerRefusal, usageFailure } from "../failure.js";
@@ -20,7 +27,7 @@ const codeq: CommandSpec = {
     { flags: "--redis-password <password>", description: "its password; default: the variable REDIS_PASSWORD" },
   ],
   notes: [
-    "codeQ can run meanwhile, but stop its workers: a task that ends there after it was copied runs again here. Tasks keep their order, state, payload, priority, time, callback, remaining attempts and result, and get new IDs, beside which the old ones work for a day; a tenant becomes a namespace. What the server refuses, for example a payload that is too large, is left out and listed. Nothing in Redis changes. After an interruption, repeat the command within a day: no task is added twice.",
+    "codeQ can run meanwhile, but stop its workers: a task that ends there after it was copied runs again here. Tasks keep their order, state, payload, priority, time, callback, remaining attempts and result, and get new IDs, beside which the old ones work for a day; a tenant becomes a namespace. What the server refuses, for example a payload that is too large, is left out and listed. Idempotency keys and subscriptions are not copied; the keys of Redis that were not read are counted. Nothing in Redis changes. After an interruption, repeat the command within a day: no task is added twice.",
   ],
   async run(session, _args, flags) {
     const address = text(flags, "redis");
@@ -28,6 +35,7 @@ const codeq: CommandSpec = {
     const redis = await connect(address, text(flags, "redisPassword") ?? session.io.env.REDIS_PASSWORD);
     const counts: ImportCounts = { open: 0, completed: 0, failed: 0, unreadable: [], refused: [] };
     const { refused } = counts;
+    let others: Record<string, number>;
     try {
       const isNew = new Map<string, boolean | ServerRefusal>([["", false]]);
       for await (const { tenant, jobs } of tasksOf(redis, counts)) {
@@ -37,17 +45,23 @@ const codeq: CommandSpec = {
           refused.push(...jobs.map(({ id }) => ({ id, error: `tenant "${tenant}": ${made.message}` })));
         else if (!session.dryRun || !made) refused.push(...(await add(session, tenant, jobs)));
       }
+      others = await otherKeys(redis);
     } finally {
       redis.close();
     }
     const { open, completed, failed, unreadable } = counts;
-    if (!session.object({ open, completed, failed, unreadable, refused })) {
+    if (!session.object({ open, completed, failed, unreadable, refused, not_copied: others })) {
       const all = open + completed + failed - refused.length;
       session.did(`${all} tasks ${session.dryRun ? "can be" : "were"} added`);
       if (completed + failed > 0) session.note(`${completed} were completed and ${failed} had failed`);
       for (const { id, error } of refused.slice(0, listedMax)) session.note(`left out ${id}: ${error}`);
       if (refused.length > listedMax) session.note(`left out: ${refused.length} in all; -o json lists them`);
       if (unreadable.length > 0) session.note(`not readable: ${unreadable.slice(0, listedMax).join(", ")}`);
+      session.note(
+        "idempotency keys and subscriptions are not copied: a repeated create adds a task, and workers must subscribe again",
+      );
+      for (const [kind, count] of Object.entries(others).slice(0, listedMax))
+        session.note(`not copied: ${kind} (${count})`);
     }
     return unreadable.length + refused.length > 0 ? exitCodes.partly : exitCodes.ok;
   },
