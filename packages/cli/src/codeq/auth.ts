@@ -1,38 +1,79 @@
+import { readFile } from "node:fs/promises";
 import { CodeqError, post } from "./client.js";
 import type { Settings } from "./profile.js";
 
 export interface SignInFlags {
   email?: string;
   password?: string;
+  payload?: string;
+  payloadFile?: string;
+  loginUrl?: string;
+  method: string;
+  contentType: string;
+  header?: string[];
+  tokenPath: string;
+  exchange: boolean;
+  exchangeUrl?: string;
+  exchangeMethod: string;
+  exchangeContentType: string;
+  exchangeHeader?: string[];
+  exchangeTokenPath: string;
   audience: string;
   tenantId?: string;
   scope?: string[];
-  exchange: boolean;
+}
+
+/** One request for a token. */
+interface Step extends Pick<SignInFlags, "method" | "contentType" | "header" | "tokenPath"> {
+  url: string;
+  /** A text is sent as it is. */
+  body: string | object;
 }
 
 /** Signs in at the identity service, and exchanges its token for one that codeQ accepts. */
 export async function signIn(
-  settings: Pick<Settings, "iamBaseUrl" | "iamApiKey">,
+  { iamBaseUrl, iamApiKey }: Pick<Settings, "iamBaseUrl" | "iamApiKey">,
   flags: SignInFlags,
 ): Promise<string> {
-  const { email, password, audience, tenantId, scope: scopes, exchange } = flags;
-  if (!email || !password) throw new CodeqError("--email and --password are required");
-  const { idToken } = await ask(settings, "signInWithPassword", { email, password });
-  if (!idToken) throw new CodeqError("the identity service sent no idToken");
-  if (!exchange) return idToken;
-  const { accessToken } = await ask(settings, "token/exchange", { idToken, audience, tenantId, scopes });
-  if (!accessToken) throw new CodeqError("the identity service sent no accessToken");
-  return accessToken;
+  const urlOf = (path: string): string => `${iamBaseUrl}/${path}?key=${encodeURIComponent(iamApiKey)}`;
+  const url = flags.loginUrl ?? urlOf("signInWithPassword");
+  const idToken = await ask("login", { ...flags, url, body: await credentialsOf(flags) });
+  if (!flags.exchange) return idToken;
+  return ask("token exchange", {
+    url: flags.exchangeUrl ?? urlOf("token/exchange"),
+    method: flags.exchangeMethod,
+    contentType: flags.exchangeContentType,
+    header: flags.exchangeHeader,
+    tokenPath: flags.exchangeTokenPath,
+    body: { idToken, audience: flags.audience, tenantId: flags.tenantId, scopes: flags.scope },
+  });
 }
 
-async function ask(
-  { iamBaseUrl, iamApiKey }: Pick<Settings, "iamBaseUrl" | "iamApiKey">,
-  path: string,
-  body: object,
-): Promise<Partial<Record<"idToken" | "accessToken", string>>> {
-  const url = `${iamBaseUrl}/${path}?key=${encodeURIComponent(iamApiKey)}`;
-  const headers = { "Content-Type": "application/json" };
-  const { status, text } = await post(url, { method: "POST", headers, body: JSON.stringify(body) });
-  if (status !== 200) throw new CodeqError(`${path} failed: ${status} ${text.slice(0, 200)}`);
-  return JSON.parse(text) as Record<string, string>;
+async function credentialsOf({ email, password, payload, payloadFile }: SignInFlags): Promise<Step["body"]> {
+  if (payloadFile !== undefined)
+    return readFile(payloadFile, "utf8").catch((cause: Error) => {
+      throw new CodeqError(cause.message);
+    });
+  if (payload !== undefined) return payload;
+  if (!email || !password) throw new CodeqError("--email and --password are required");
+  return { email, password };
+}
+
+async function ask(what: string, { url, method, contentType, header = [], tokenPath, body }: Step): Promise<string> {
+  const headers = { "content-type": contentType, ...Object.fromEntries(header.map(headerOf)) };
+  const { status, text } = await post(url, {
+    method,
+    headers,
+    body: typeof body === "string" ? body : JSON.stringify(body),
+  });
+  if (status !== 200) throw new CodeqError(`${what} failed: ${status} ${text.slice(0, 200)}`);
+  const token = tokenPath.split(".").reduce<unknown>((value, name) => Object(value)[name], JSON.parse(text));
+  if (typeof token !== "string" || token === "") throw new CodeqError(`the identity service sent no ${tokenPath}`);
+  return token;
+}
+
+function headerOf(line: string): [string, string] {
+  const parts = /^([\w-]+)\s*[:=]\s*(.*)$/.exec(line);
+  if (parts === null) throw new CodeqError('a header has the form "Name: value"');
+  return [parts[1].toLowerCase(), parts[2]];
 }

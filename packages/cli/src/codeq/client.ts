@@ -16,7 +16,7 @@ export class CodeqApi {
   constructor(private readonly settings: Pick<Settings, "baseUrl" | "admin">) {}
 
   /** Returns the response, whatever its status is. */
-  async ask(token: string, method: string, path: string, body?: unknown): Promise<Response> {
+  async ask(token: string, method: string, path: string, body?: unknown, signal?: AbortSignal): Promise<Response> {
     const { baseUrl, admin } = this.settings;
     const headers = {
       Authorization: `Bearer ${token}`,
@@ -26,6 +26,7 @@ export class CodeqApi {
     return post(`${baseUrl}/v1/codeq/${path}`, {
       method,
       headers,
+      signal,
       body: body === undefined ? undefined : JSON.stringify(body),
     });
   }
@@ -39,11 +40,19 @@ export class CodeqApi {
 }
 
 export async function post(url: string, init: RequestInit): Promise<Response> {
+  // Not `AbortSignal.any`: Node 20 can collect a timeout that only such a signal refers to.
+  const end = new AbortController();
+  const timer = setTimeout(() => end.abort(new Error(`no response within ${timeoutMs / 1000} s`)), timeoutMs);
+  const stop = (): void => end.abort();
+  init.signal?.addEventListener("abort", stop);
   try {
-    const response = await fetch(url, { ...init, redirect: "follow", signal: AbortSignal.timeout(timeoutMs) });
+    const response = await fetch(url, { ...init, redirect: "follow", signal: end.signal });
     return { status: response.status, text: await response.text() };
   } catch (cause) {
     const { message, cause: inner } = cause as Error;
     throw new CodeqError(`${url}: ${inner instanceof Error ? inner.message : message}`);
+  } finally {
+    clearTimeout(timer);
+    init.signal?.removeEventListener("abort", stop);
   }
 }

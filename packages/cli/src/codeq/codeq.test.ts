@@ -1,19 +1,21 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { beforeAll, expect, test } from "vitest";
+import { beforeAll, expect, onTestFinished, test, vi } from "vitest";
 import { cleanUps } from "../../../../server/test/clean-up.js";
-import { serveCodeq } from "../../../../server/test/codeq-server.js";
+import { type CodeqServer, serveCodeq } from "../../../../server/test/codeq-server.js";
+import { runCli } from "../testing/run-cli.js";
 import { runCodeq } from "./program.js";
 
+let server: CodeqServer;
 let env: Record<string, string>;
 
 beforeAll(async () => {
   const folder = mkdtempSync(join(tmpdir(), "corvo-codeq-cli-"));
   cleanUps.push(() => rmSync(folder, { recursive: true }));
   const tokens = { PRODUCER_AUTH_PROVIDER: "static", PRODUCER_AUTH_CONFIG: '"producer-token"' };
-  const { url } = await serveCodeq({ ...tokens, ALLOW_PRODUCER_AS_WORKER: "true", ENV: "dev" });
-  env = { CODEQ_BASE_URL: url, CODEQ_CONFIG_DIR: folder };
+  server = await serveCodeq({ ...tokens, ALLOW_PRODUCER_AS_WORKER: "true", ENV: "dev" });
+  env = { CODEQ_BASE_URL: server.url, CODEQ_CONFIG_DIR: folder };
 });
 
 async function codeq(line: string, stop = new AbortController(), until = ""): Promise<{ code: number; said: string }> {
@@ -50,6 +52,26 @@ test("tasks are added, processed and read with codeQ's own commands", async () =
   expect(none).toEqual({ code: 1, said: 'Error: request failed: 404 {"error":"result not found"}\n' });
 });
 
+test("a worker that is stopped gives up its waiting claims", async () => {
+  await codeq("task create --event idle --delay-seconds 600");
+  const stop = new AbortController();
+  const worker = codeq("worker start --events idle --concurrency 2 --wait-seconds 30", stop);
+  await expect.poll(server.waitingClaims).toBe(2);
+  stop.abort();
+  await expect.poll(server.waitingClaims).toBe(0);
+  expect(await worker).toEqual({ code: 0, said: "" });
+});
+
+test("`corvo ack` ends a task with artifacts", async () => {
+  const client = server.as("producer-token");
+  await client.add("files");
+  const id = await client.take("files");
+  const ack = async (artifact: string) =>
+    (await runCli(["ack", id, "--artifact", artifact, "--server", server.url])).code;
+  expect([await ack("s3://b/a?v=1"), await ack("a=s3://b/a?v=1")]).toEqual([2, 0]);
+  expect((await client.get(`tasks/${id}/result`)).json.result.artifacts).toEqual([{ name: "a", url: "s3://b/a?v=1" }]);
+});
+
 test("a profile remembers tokens, and what Corvo does not need says so", async () => {
   expect((await codeq("--producer-token p auth set")).said).toBe("[OK] Profile saved: default");
   expect((await codeq("auth show")).said).toContain("producerToken=set workerToken=not set");
@@ -60,4 +82,20 @@ test("a profile remembers tokens, and what Corvo does not need says so", async (
     said: expect.stringMatching(/not needed/),
   });
   expect((await codeq("task create")).code).toBe(1);
+});
+
+test("a login exchanges its token, at the usual addresses or at others", async () => {
+  const tokens = { idToken: "first", accessToken: "second", in: { a: "third" } };
+  const fetched = vi.spyOn(globalThis, "fetch").mockImplementation(async () => Response.json(tokens));
+  onTestFinished(() => fetched.mockRestore());
+  await codeq("auth login --iam-base-url http://id --iam-api-key k --email e --password p --scope s");
+  expect((await codeq("auth show")).said).toContain("producerToken=set");
+  const login = "--login-url http://a --method PUT --payload x=1 --header X-A:b --token-path in.a";
+  expect((await codeq(`auth login ${login} --exchange-url http://b --save=false`)).said).toBe("second");
+  expect(fetched.mock.calls).toMatchObject([
+    ["http://id/signInWithPassword?key=k", { method: "POST", body: '{"email":"e","password":"p"}' }],
+    ["http://id/token/exchange?key=k", { body: '{"idToken":"first","audience":"codeq-producer","scopes":["s"]}' }],
+    ["http://a", { method: "PUT", body: "x=1", headers: { "x-a": "b" } }],
+    ["http://b", { body: '{"idToken":"third","audience":"codeq-producer"}' }],
+  ]);
 });

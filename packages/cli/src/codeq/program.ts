@@ -141,6 +141,19 @@ function addAuth(program: Command, io: CodeqIo, context: () => { profiles: Profi
     .command("login")
     .option("--email <email>")
     .option("--password <password>")
+    .option("--payload <text>", "body of the login, instead of email and password")
+    .option("--payload-file <path>", "the same from a file")
+    .option("--login-url <url>")
+    .option("--method <method>", "of the login", "POST")
+    .option("--content-type <type>", "of the login", "application/json")
+    .option("--header <line...>", "of the login, as Name: value")
+    .option("--token-path <path>", "of the token in its response, with dots", "idToken")
+    .option("--exchange-url <url>")
+    .option("--exchange-method <method>", "of the exchange", "POST")
+    .option("--exchange-content-type <type>", "of the exchange", "application/json")
+    .option("--exchange-header <line...>", "of the exchange")
+    .option("--exchange-token-path <path>", "of the token in its response", "accessToken")
+    .option("--save [boolean]", "false: print the token instead", "true")
     .option("--audience <name>", "of the access token", "codeq-producer")
     .option("--tenant-id <id>")
     .option("--scope <name...>")
@@ -148,7 +161,9 @@ function addAuth(program: Command, io: CodeqIo, context: () => { profiles: Profi
     .option("--no-prompt", "accepted for compatibility")
     .action(async (flags) => {
       const { profiles, settings } = context();
-      profiles.save({ producerToken: await signIn(settings, flags) });
+      const producerToken = await signIn(settings, flags);
+      if (flags.save === "false") return io.say(producerToken);
+      profiles.save({ producerToken });
       io.say("[OK] Token saved");
     });
   auth.command("set").action(() => {

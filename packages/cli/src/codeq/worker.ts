@@ -1,3 +1,4 @@
+import { setMaxListeners } from "node:events";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { CodeqApi } from "./client.js";
 
@@ -12,7 +13,7 @@ export interface WorkerFlags {
 
 const pauseMs = 1000;
 
-/** `worker start`: claims tasks and ends each in the same way, to try things out. Runs until `stop`. */
+/** `worker start`: claims tasks and ends each in the same way, to try things out. `stop` ends waits; claimed tasks are still ended. */
 export async function startWorker(
   api: CodeqApi,
   token: string,
@@ -26,22 +27,27 @@ export async function startWorker(
     leaseSeconds: Number(flags.leaseSeconds),
     waitSeconds: Number(flags.waitSeconds),
   };
+  setMaxListeners(0, stop);
+  const pause = (): Promise<void> => sleep(pauseMs, undefined, { signal: stop }).catch(() => {});
+  const warn = (cause: unknown): Promise<void> => {
+    say(`[WARN] ${(cause as Error).message}`);
+    return pause();
+  };
   const loop = async (): Promise<void> => {
     while (!stop.aborted) {
       try {
-        const { status, text } = await api.ask(token, "POST", "tasks/claim", wish);
+        const { status, text } = await api.ask(token, "POST", "tasks/claim", wish, stop);
         if (status === 204) continue;
         if (status !== 200) {
           say(`[WARN] claim failed: ${status} ${text.trim()}`);
-          await sleep(pauseMs);
+          await pause();
           continue;
         }
         const task = JSON.parse(text) as { id: string; command: string; payload: string };
         say(`[OK] Task claimed: ${task.id} ${task.command} ${task.payload}`);
-        await end(api, token, task.id, flags);
+        await end(api, token, task.id, flags).catch(warn);
       } catch (cause) {
-        say(`[WARN] ${(cause as Error).message}`);
-        await sleep(pauseMs);
+        if (!stop.aborted) await warn(cause);
       }
     }
   };
