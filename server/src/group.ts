@@ -149,7 +149,7 @@ export async function openGroup(given: GroupOptions): Promise<Group> {
       codeqMetrics,
       codeqMemory: new CodeqMemory(clientNames),
       artifactSpace: new ArtifactSpace(
-        options.codeq.localArtifactsDir,
+        options.codeq.localArtifactsDir || `${options.dataDir}/artifacts`,
         shards[0].stores.identity.clusterId,
         () => shards[0].raft.term,
       ),

@@ -2,7 +2,6 @@ import { mkdirSync, readdirSync, readFileSync, truncateSync, writeFileSync } fro
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { storeArtifacts } from "../src/codeq/artifacts.js";
-import { codeqDefaults } from "../src/codeq/settings.js";
 import { placeIn, serveCodeq, testTokens } from "./codeq-server.js";
 import { temporaryDirectory } from "./harness.js";
 
@@ -22,19 +21,18 @@ test("a refused result does not replace the files of the accepted one", async ()
 
 test("in a cluster, what does not fit into the job needs a shared directory", async () => {
   const artifacts = ["a", "b"].map((name) => ({ name, url: "", contentBase64: btoa(name.repeat(100_000)) }));
-  const store = (localArtifactsDir: string) => storeArtifacts(placeIn(localArtifactsDir, true), "id", artifacts);
-  await expect(store(codeqDefaults.localArtifactsDir)).rejects.toThrow('artifact "b": too large for a cluster');
-  expect((await store(temporaryDirectory())).artifacts.map(({ url }) => new URL(url).protocol)).toEqual([
-    "data:",
-    "file:",
-  ]);
+  const store = (isLocal: boolean) =>
+    storeArtifacts({ ...placeIn(temporaryDirectory(), true), isLocal }, "id", artifacts);
+  await expect(store(true)).rejects.toThrow('artifact "b": too large for a cluster');
+  expect((await store(false)).artifacts.map(({ url }) => new URL(url).protocol)).toEqual(["data:", "file:"]);
 });
 
 const file = (name: string, contentBase64 = "YQ==") => ({ name, url: "", contentBase64 });
 
 test("a refused result leaves nothing on the disk", async () => {
-  const dir = temporaryDirectory();
-  const server = await serveCodeq({ ...testTokens, LOCAL_ARTIFACTS_DIR: dir });
+  const server = await serveCodeq(testTokens);
+  const dir = join(server.dir, "artifacts");
+  mkdirSync(dir);
   await server.as("producer").add("files");
   const taskId = await server.as("worker").take("files");
   const submit = (...artifacts: object[]) =>
@@ -46,6 +44,7 @@ test("a refused result leaves nothing on the disk", async () => {
     ["more than 1024 characters", file(`a${"/b/..".repeat(205)}`)],
     ["invalid name", file("1/2/3/4/5/6/7/8/9")],
     ["not base64", file("x", "?")],
+    ["the same name", file("in/./first")],
     ["EISDIR", file("in")],
     ["ENAMETOOLONG", file(`deep/${"x".repeat(300)}/x`)],
     ["artifacts too large", { name: "x", url: "x".repeat(300_000) }],

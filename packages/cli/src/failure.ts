@@ -145,7 +145,7 @@ function hintOf(answer: RefusalAnswer, exitCode: number): string | undefined {
   const { status, code, retryAfterMs } = answer;
   switch (code) {
     case "UNAUTHORIZED":
-      return "give a key with --api-key or CORVO_API_KEY";
+      return "give a key with --api-key or CORVO_API_KEY, or run: corvo login";
     case "PROTECTED_MODE":
       return undefined; // the message contains the advice
     case "FORBIDDEN":

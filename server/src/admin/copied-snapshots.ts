@@ -60,6 +60,6 @@ export async function restoreCopiedSnapshots(
 async function holdsSnapshotsOnly(root: string): Promise<boolean> {
   if (!existsSync(join(root, "snapshots"))) return false;
   return (await readdir(root)).every((name) =>
-    ["snapshots", lockFile, staging, previousData, lostAndFound].includes(name),
+    ["snapshots", "artifacts", lockFile, staging, previousData, lostAndFound].includes(name),
   );
 }

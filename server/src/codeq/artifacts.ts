@@ -7,7 +7,6 @@ import type { Group } from "../group.js";
 import { type ArtifactSpace, folderOf } from "./artifact-space.js";
 import { codeqCaller } from "./caller.js";
 import { wrong } from "./create.js";
-import { codeqDefaults } from "./settings.js";
 import type { StoredArtifact } from "./task.js";
 
 export interface ArtifactToStore {
@@ -23,10 +22,16 @@ interface Place {
   namespace: string;
   /** True: other nodes answer for the task, too. */
   inCluster?: boolean;
+  /** True: other nodes do not have the directory. */
+  isLocal?: boolean;
 }
 
-export function placeOf({ artifactSpace, membership }: Group, call: Call): Place {
-  return { space: artifactSpace, namespace: codeqCaller(call).namespace, inCluster: membership !== undefined };
+/** No setting, and codeQ's default, which its settings often repeat. */
+const localDirectories = ["", "/tmp/codeq-artifacts"];
+
+export function placeOf({ artifactSpace, membership, options }: Group, call: Call): Place {
+  const isLocal = localDirectories.includes(options.codeq.localArtifactsDir);
+  return { space: artifactSpace, namespace: codeqCaller(call).namespace, inCluster: membership !== undefined, isLocal };
 }
 
 /** Of all contents that are stored with one job, in base64. The checkpoint of a failed one has them, beside the error. */
@@ -97,7 +102,7 @@ function partsOf(folder: string, path: string): number {
  * the nodes share.
  */
 function planned(
-  { space, inCluster = false }: Place,
+  { inCluster, isLocal }: Place,
   folder: string,
   given: readonly ArtifactToStore[],
 ): { artifacts: StoredArtifact[]; files: ArtifactFile[] } {
@@ -119,8 +124,9 @@ function planned(
       artifacts.push({ name, url: dataUrl(content, contentType) });
       continue;
     }
-    if (inCluster && space.directory === codeqDefaults.localArtifactsDir)
+    if (inCluster && isLocal)
       throw wrong(`artifact "${name}": too large for a cluster without a shared localArtifactsDir`);
+    if (files.some((file) => file.path === path)) throw wrong(`artifact "${name}": another one has the same name`);
     files.push({ name, path, content });
     artifacts.push({ name, url: pathToFileURL(path).href });
   }

@@ -51,6 +51,7 @@ export interface CodeqSettings {
   resultWebhookBaseBackoffSeconds: number;
   resultWebhookMaxBackoffSeconds: number;
   subscriptionMinIntervalSeconds: number;
+  /** Empty: `artifacts` in the data directory. */
   localArtifactsDir: string;
   rateLimit: Readonly<Record<"producer" | "worker" | "webhook" | "admin", BucketSettings>>;
   /** Undefined: closed. */
@@ -81,7 +82,7 @@ export const codeqDefaults: CodeqSettings = {
   resultWebhookBaseBackoffSeconds: 2,
   resultWebhookMaxBackoffSeconds: 60,
   subscriptionMinIntervalSeconds: 5,
-  localArtifactsDir: "/tmp/codeq-artifacts",
+  localArtifactsDir: "",
   rateLimit: { producer: unlimited, worker: unlimited, webhook: unlimited, admin: unlimited },
   workerStream: undefined,
   producerStream: undefined,

@@ -44,14 +44,17 @@ export function hasField(message: Uint8Array, number: number): boolean {
   return false;
 }
 
+/** A payload can have millions, which take seconds. The closer look skips payloads. */
+const missesMax = 1000;
+
 /**
  * True if the tag of a text field with a number from 16 to 2047 occurs at any depth, also with needless bytes. A match in a
  * payload only costs a closer look.
  */
 export function mayHaveField(message: Uint8Array, number: number): boolean {
   const first = 0x80 | ((number & 15) << 3) | WireType.LengthDelimited;
-  for (let at = message.indexOf(first); at !== -1; at = message.indexOf(first, at + 1))
-    if ((message[at + 1] & 0x7f) === number >> 4) return true;
+  for (let at = message.indexOf(first), misses = 0; at !== -1; at = message.indexOf(first, at + 1))
+    if ((message[at + 1] & 0x7f) === number >> 4 || ++misses === missesMax) return true;
   return false;
 }
 

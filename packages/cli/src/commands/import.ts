@@ -27,7 +27,7 @@ const codeq: CommandSpec = {
     { flags: "--redis-password <password>", description: "its password; default: the variable REDIS_PASSWORD" },
   ],
   notes: [
-    "codeQ can run meanwhile, but stop its workers: a task that ends there after it was copied runs again here. Tasks keep their order, state, payload, priority, time, callback, remaining attempts and result, and get new IDs, beside which the old ones work for a day; a tenant becomes a namespace. What the server refuses, for example a payload that is too large, is left out and listed. Idempotency keys and subscriptions are not copied; the keys of Redis that were not read are counted. Nothing in Redis changes. After an interruption, repeat the command within a day: no task is added twice.",
+    "codeQ can run meanwhile, but stop its workers: a task that ends there after it was copied runs again here. Tasks keep their order of creation, state, payload, priority, due time, callback, remaining attempts and result, and get new IDs, beside which the old ones work for a day; a tenant becomes a namespace. What the server refuses, for example a payload that is too large, is left out and listed. Idempotency keys and subscriptions are not copied; the keys of Redis that were not read are counted. Nothing in Redis changes. After an interruption, repeat the command within a day: no task is added twice.",
   ],
   async run(session, _args, flags) {
     const address = text(flags, "redis");
@@ -52,7 +52,7 @@ const codeq: CommandSpec = {
     const { open, completed, failed, unreadable } = counts;
     if (!session.object({ open, completed, failed, unreadable, refused, not_copied: others })) {
       const all = open + completed + failed - refused.length;
-      session.did(`${all} tasks ${session.dryRun ? "can be" : "were"} added`);
+      session.did(`${all} tasks ${session.dryRun ? "can be added" : "were added, now or by an earlier run"}`);
       if (completed + failed > 0) session.note(`${completed} were completed and ${failed} had failed`);
       for (const { id, error } of refused.slice(0, listedMax)) session.note(`left out ${id}: ${error}`);
       if (refused.length > listedMax) session.note(`left out: ${refused.length} in all; -o json lists them`);
