@@ -2,7 +2,7 @@ import { lstat, mkdir, readdir, rm, writeFile } from "node:fs/promises";
 import { dirname, join, relative, resolve, sep } from "node:path";
 import { pathToFileURL } from "node:url";
 import { limits } from "@corvo/protocol";
-import { type Call, RpcError } from "@corvo/transport";
+import { type Call, RpcError, refused } from "@corvo/transport";
 import type { Group } from "../group.js";
 import { type ArtifactSpace, folderOf } from "./artifact-space.js";
 import { codeqCaller } from "./caller.js";
@@ -164,5 +164,6 @@ async function write({ name, path, content }: ArtifactFile): Promise<void> {
 }
 
 function notWritten(name: string, cause: unknown): RpcError {
-  return wrong(`artifact "${name}": ${(cause as NodeJS.ErrnoException).code ?? "cannot be written"}`);
+  const { code = "cannot be written" } = cause as NodeJS.ErrnoException;
+  return refused(code === "ENOSPC" || code === "EDQUOT" ? "DISK_FULL" : "INVALID_VALUE", `artifact "${name}": ${code}`);
 }

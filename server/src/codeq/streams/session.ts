@@ -37,6 +37,8 @@ export abstract class Session<Event extends DescMessage, Answer extends DescMess
   protected caller: CodeqCaller | undefined;
   /** What a credential of Corvo must allow. */
   protected abstract readonly access: Access;
+  /** Defined while the client reads too slowly. */
+  protected room: Promise<void> | undefined;
   private readonly busy = new Set<Promise<void>>();
   private busyBytes = 0;
   private readonly waiting = new Set<Promise<void>>();
@@ -141,8 +143,9 @@ export abstract class Session<Event extends DescMessage, Answer extends DescMess
     }
   }
 
-  private send(answer: Sent<Answer>): void | Promise<void> {
-    return this.out.send(typeof answer === "function" ? answer() : encode(this.answers, answer));
+  protected send(answer: Sent<Answer>): void | Promise<void> {
+    const sent = this.out.send(typeof answer === "function" ? answer() : encode(this.answers, answer));
+    if (sent) return (this.room ??= sent.finally(() => (this.room = undefined))).then(() => sent);
   }
 }
 

@@ -24,9 +24,11 @@ import { streamAccess } from "../access.js";
 import { answerTheRest } from "../batch.js";
 import { CallParts } from "../call-parts.js";
 import { CodeqCaller } from "../caller.js";
-import { pause, TaskClaims } from "../claim.js";
+import { giveBack, pause, TaskClaims } from "../claim.js";
+import { type Claimed, idOfClaimed } from "../claimed.js";
 import { TaskHolder } from "../end.js";
 import { jobIdOf } from "../ids.js";
+import { memoryOfEvent } from "../memory.js";
 import { checkOutcomes } from "../outcomes.js";
 import { writtenEvent } from "../written.js";
 import { encodeAccepted, type PlainResults, readPlainResults } from "./plain-batches.js";
@@ -151,10 +153,7 @@ class WorkerSession extends Session<typeof WorkerEventSchema, typeof ServerEvent
         // While the server stops, fetches do not wait. Without a pause, nothing else would ever run again.
         if (jobs.length === 0 && performance.now() - startMs < retryMs) await attempts.run(rest);
         if (jobs.length === 0) continue;
-        return writtenEvent(count > 1 ? field.taskBatch : field.task, encodeTasks, {
-          jobs,
-          tenant: this.caller!.tenant,
-        });
+        return this.deliver(jobs, count > 1 ? field.taskBatch : field.task, call);
       } catch (cause) {
         // A client can open many streams: if each had thousands of events that try again, they would take all memory.
         if (!(cause instanceof RpcError) || cause.reason === "TOO_MANY_STREAMS") throw cause;
@@ -164,6 +163,26 @@ class WorkerSession extends Session<typeof WorkerEventSchema, typeof ServerEvent
       }
     }
     return undefined;
+  }
+
+  /**
+   * Nobody knows how much of a send buffer has arrived when its stream dies. So tasks for a slow client wait here, as far as
+   * there is memory, and are given back then.
+   */
+  private async deliver(jobs: Claimed[], event: { number: number }, call: Call): Promise<undefined> {
+    const memory =
+      this.room && this.group.codeqMemory.forEvent(call, memoryOfEvent(jobs[0].answer.length, jobs.length));
+    try {
+      while (memory && this.room) await this.room;
+    } finally {
+      memory?.set(0);
+    }
+    if (call.aborted) {
+      for (const job of jobs) void giveBack(this.group, call, idOfClaimed(job), job.fence);
+      return;
+    }
+    // Not awaited: this function would keep the jobs in memory.
+    return this.send(writtenEvent(event, encodeTasks, { jobs, tenant: this.caller!.tenant }))?.then(nothing);
   }
 
   private async completePlain(plain: PlainResults, bytes: Uint8Array, call: Call): Promise<Answer> {
@@ -254,6 +273,8 @@ function isPlain({ status, resultJson, error }: Result): boolean {
 function problem(code: string, message: string): Answer {
   return { event: { case: "error", value: { code, message } } };
 }
+
+const nothing = (): undefined => undefined;
 
 const missingScope = problem("PermissionDenied", "missing scope");
 
