@@ -90,7 +90,8 @@ export type Command = Message<"corvo.internal.v1.Command"> & {
 
   /**
    * Bits: 1 = an absent result of an ack stays absent (REST); 2 = the body is a FinishedJobCommand; 4 = some job in it
-   * has dependencies; 8 = the caller reaches all namespaces; 16 = it is left out if its entry has done too much work.
+   * has dependencies; 8 = the caller reaches all namespaces; 16 = it is left out if its entry has done too much work;
+   * 32 = the response of a fetch leaves out what a job has in common with the one before it.
    *
    * @generated from field: uint32 flags = 2;
    */
