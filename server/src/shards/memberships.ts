@@ -69,9 +69,14 @@ export async function openMemberships(
   onFatal: (cause: Error, message?: string) => void,
 ): Promise<Membership[]> {
   const opened: Membership[] = [];
-  for (const [shard, store] of stores.entries()) {
-    const key = opened[0]?.file.key;
-    opened.push(await openMembership(found[shard], store, optionsOfShard(options, shard), port, log, onFatal, key));
+  try {
+    for (const [shard, store] of stores.entries()) {
+      const key = opened[0]?.file.key;
+      opened.push(await openMembership(found[shard], store, optionsOfShard(options, shard), port, log, onFatal, key));
+    }
+  } catch (cause) {
+    await Promise.allSettled(opened.map((one) => one.close()));
+    throw cause;
   }
   for (const one of opened) one.inOtherShards = opened.filter((other) => other !== one);
   return opened;
