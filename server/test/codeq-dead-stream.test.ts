@@ -11,8 +11,7 @@ const patience = { timeout: 20_000 };
 test.each(["dies", "reads at last"])("tasks for a worker that does not read are not lost if it %s", async (end) => {
   const server = await serveCodeq(devToken);
   const client = server.as("dev-token");
-  const queue = async () => (await client.get("admin/queues/slow")).json;
-  for (let i = 0; i < 20; i++) await client.add("slow", { payload: "x".repeat(200_000), maxAttempts: 1 });
+  const queue = async (name = "slow") => (await client.get(`admin/queues/${name}`)).json;
   const session = connect(server.url);
   onTestFinished(() => session.destroy());
   const path = "/workerpb.WorkerStream/Stream";
@@ -22,7 +21,12 @@ test.each(["dies", "reads at last"])("tasks for a worker that does not read are 
     stream.write(encodeEnvelope(0, encode(WorkerEventSchema, event)));
   send({ event: { case: "hello", value: { token: "dev-token" } } });
   for (let i = 0; i < 20; i++) send({ event: { case: "ready", value: { commands: ["slow"], leaseSeconds: 3600 } } });
-  await expect.poll(queue, patience).toMatchObject({ inProgress: 20 });
+  // The server reads no more events once its buffer is full, so all must have arrived before.
+  send({ event: { case: "ready", value: { commands: ["last"] } } });
+  await client.add("last");
+  await expect.poll(() => queue("last"), patience).toMatchObject({ inProgress: 1 });
+  for (let i = 0; i < 20; i++) await client.add("slow", { payload: "x".repeat(200_000), maxAttempts: 1 });
+  await expect.poll(() => queue(), patience).toMatchObject({ inProgress: 20 });
   if (end === "dies") {
     session.destroy();
     // The others are in the send buffer.

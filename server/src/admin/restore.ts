@@ -244,7 +244,7 @@ async function restoreInside(path: string, target: string, request: RestoreReque
 /** What a restore left that was killed before it was ready does not count. */
 async function assertEmpty(directory: string): Promise<void> {
   if (!existsSync(directory)) return;
-  const names = (await readdir(directory)).filter((name) => name !== lockFile && name !== lostAndFound);
+  const names = (await readdir(directory)).filter((name) => ![lockFile, lostAndFound, "artifacts"].includes(name));
   const left = names.includes(staging) ? await readdir(join(directory, staging)) : [];
   if (names.some((name) => name !== staging) || left.some((name) => name !== "archive" && name !== "data"))
     throw new RestoreRefused(`${directory} is not empty; restore into a new data directory`);

@@ -35,6 +35,7 @@ const pausePerClaimMs = 10;
 export class TaskClaims {
   /** Claims for any command that wait, by namespace. */
   private readonly waiting = new Map<string, number>();
+  private givingBack: Promise<unknown> = Promise.resolve();
 
   constructor(private readonly group: Group) {}
 
@@ -50,6 +51,12 @@ export class TaskClaims {
     } finally {
       this.count(namespace, -1);
     }
+  }
+
+  /** One claim at a time, because each job needs a command: those of all claims of a stream could fill the replica's queue. */
+  giveBackAll(call: Call, jobs: readonly Claimed[]): Promise<unknown> {
+    const one = (job: Claimed): Promise<void> => giveBack(this.group, call, idOfClaimed(job), job.fence);
+    return (this.givingBack = this.givingBack.then(() => Promise.allSettled(jobs.map(one))));
   }
 
   /** Queues can appear while it waits, so it looks again and again. */

@@ -24,8 +24,8 @@ import { streamAccess } from "../access.js";
 import { answerTheRest } from "../batch.js";
 import { CallParts } from "../call-parts.js";
 import { CodeqCaller } from "../caller.js";
-import { giveBack, pause, TaskClaims } from "../claim.js";
-import { type Claimed, idOfClaimed } from "../claimed.js";
+import { pause, TaskClaims } from "../claim.js";
+import type { Claimed } from "../claimed.js";
 import { TaskHolder } from "../end.js";
 import { jobIdOf } from "../ids.js";
 import { memoryOfEvent } from "../memory.js";
@@ -45,6 +45,8 @@ const waitMs = 60_000;
 const retryMs = 1000;
 /** Clients of gRPC end their stream if a message is longer. */
 const bytesMax = 4 * 1024 * 1024;
+/** Memory for the tasks that wait for one slow client. Other streams with its token need the rest of its share. */
+const heldBytesMax = 16 * 1024 * 1024;
 
 /** What an event needs: the scope of a token, or the rights of a key for the same request over REST. */
 const needs = {
@@ -70,6 +72,8 @@ export function workerStream(group: Group): BidiHandler {
 
 class WorkerSession extends Session<typeof WorkerEventSchema, typeof ServerEventSchema> {
   protected readonly access = streamAccess.worker;
+  private heldBytes = 0;
+
   constructor(
     group: Group,
     stream: Call,
@@ -170,16 +174,16 @@ class WorkerSession extends Session<typeof WorkerEventSchema, typeof ServerEvent
    * there is memory, and are given back then.
    */
   private async deliver(jobs: Claimed[], event: { number: number }, call: Call): Promise<undefined> {
-    const memory =
-      this.room && this.group.codeqMemory.forEvent(call, memoryOfEvent(jobs[0].answer.length, jobs.length));
+    const bytes = memoryOfEvent(jobs[0].answer.length, jobs.length);
+    const waits = this.room !== undefined && this.heldBytes + bytes <= heldBytesMax;
+    const memory = waits ? this.group.codeqMemory.forEvent(call, bytes) : undefined;
+    this.heldBytes += bytes;
     try {
       while (memory && this.room) await this.room;
+      if (call.aborted) return await this.claims.giveBackAll(call, jobs).then(nothing);
     } finally {
+      this.heldBytes -= bytes;
       memory?.set(0);
-    }
-    if (call.aborted) {
-      for (const job of jobs) void giveBack(this.group, call, idOfClaimed(job), job.fence);
-      return;
     }
     // Not awaited: this function would keep the jobs in memory.
     return this.send(writtenEvent(event, encodeTasks, { jobs, tenant: this.caller!.tenant }))?.then(nothing);
