@@ -170,7 +170,7 @@ class WorkerSession extends Session<typeof WorkerEventSchema, typeof ServerEvent
   }
 
   /**
-   * Nobody knows how much of a send buffer has arrived when its stream dies. So tasks for a slow client wait here, as far as
+   * The server cannot know how much of a send buffer has arrived when its stream dies. So tasks for a slow client wait here, as far as
    * there is memory, and are given back then.
    */
   private async deliver(jobs: Claimed[], event: { number: number }, call: Call): Promise<undefined> {
