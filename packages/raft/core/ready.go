@@ -13,30 +13,28 @@ const (
 	hasAppend
 )
 
-// takeReady replies with everything the host has to do now, or with nothing.
+// takeReady replies with everything the host has to do now, or with nothing. With asynchronous storage, no more
+// work follows until the next input.
 //
 //go:wasmexport ready
 func takeReady() int32 {
-	more := true
 	code := guard(func() error {
-		if node.HasReady() {
-			w := writer{b: out}
-			w.ready(node.Ready())
-			out = w.b
-		}
-		more = node.HasReady()
+		w := writer{b: out}
+		w.ready(node.Ready())
+		out = w.b
 		return nil
 	})
-	if !more {
-		control.hasReady = 0
-	}
+	control.hasReady = 0
 	return code
 }
 
 // ready writes u32 flags; u32 counts of entries, committed entries, read states, messages to send now and
 // messages to send once the append is durable; then what the flags announce, then the lists in that order.
 func (w *writer) ready(rd raft.Ready) {
-	now, after, appending := sortMessages(rd.Messages)
+	if rd.SoftState == nil && len(rd.Messages) == 0 && len(rd.ReadStates) == 0 {
+		return // all other work comes with a message for a storage thread
+	}
+	now, after, appending := sortMessages(rd.Messages, rd.MustSync)
 	for _, e := range rd.Entries { // a proposal was cloned by the library: let the clone's bytes go
 		if e.GetType() == pb.EntryNormal {
 			e.Data = phantom(len(e.Data))
@@ -90,10 +88,14 @@ func (w *writer) ready(rd raft.Ready) {
 
 // sortMessages queues what is for the storage threads and parts the rest into what goes now and what promises
 // something that the append has to make durable first.
-func sortMessages(messages []*pb.Message) (now, after []*pb.Message, appending bool) {
+func sortMessages(messages []*pb.Message, mustSync bool) (now, after []*pb.Message, appending bool) {
+	now = messages[:0]
 	for _, m := range messages {
 		switch m.GetType() {
 		case pb.MsgStorageAppend:
+			if !mustSync && len(m.Responses) == 0 {
+				continue // only the commit index has moved, and nothing waits for that
+			}
 			appending = true
 			appends = append(appends, m)
 			for _, resp := range m.GetResponses() {

@@ -113,7 +113,12 @@ func (r *reader) entries(n int) []*pb.Entry {
 	}
 	ents := make([]*pb.Entry, n)
 	for i := range ents {
-		e := &pb.Entry{Index: new(r.u64()), Term: new(r.u64())}
+		box := &struct {
+			entry       pb.Entry
+			index, term uint64
+		}{index: r.u64(), term: r.u64()}
+		e := &box.entry
+		e.Index, e.Term = &box.index, &box.term
 		t, size := r.u32(), int(r.u32())
 		if t&kept != 0 {
 			e.Data = r.phantom(size)
@@ -130,11 +135,22 @@ func (r *reader) entries(n int) []*pb.Entry {
 
 // message reads u32 type, u32 flags, eight u64, then context and snapshot as flagged, u32 count and entries.
 func (r *reader) message() *pb.Message {
-	t, flags := r.u32(), r.u32()
-	m := &pb.Message{
-		Type: pb.MessageType(t).Enum(), To: new(r.u64()), From: new(r.u64()), Term: new(r.u64()), LogTerm: new(r.u64()),
-		Index: new(r.u64()), Commit: new(r.u64()), Vote: new(r.u64()), RejectHint: new(r.u64()), Reject: new(flags&rejects != 0),
+	// The fields of a message are pointers. One allocation holds all of them.
+	box := &struct {
+		message pb.Message
+		numbers [8]uint64
+		kind    pb.MessageType
+		reject  bool
+	}{kind: pb.MessageType(r.u32())}
+	flags := r.u32()
+	box.reject = flags&rejects != 0
+	m, n := &box.message, &box.numbers
+	for i := range n {
+		n[i] = r.u64()
 	}
+	m.Type, m.Reject = &box.kind, &box.reject
+	m.To, m.From, m.Term, m.LogTerm = &n[0], &n[1], &n[2], &n[3]
+	m.Index, m.Commit, m.Vote, m.RejectHint = &n[4], &n[5], &n[6], &n[7]
 	if flags&hasContext != 0 {
 		m.Context = r.copy(int(r.u32()))
 	}

@@ -98,7 +98,10 @@ export interface Ready {
   softState?: { lead: number; role: Role };
   /** Send now, without waiting for the disk. */
   messages: readonly Message[];
-  /** Call appended() when snapshot, hard state and entries are durable, in the order in which they were returned. */
+  /**
+   * Call appended() when snapshot, hard state and entries are durable, in the order in which they were returned. May be false with a hard
+   * state in which only the commit index has moved.
+   */
   hasAppend: boolean;
   /** False: nothing in this append has to be durable, because only the commit index moved. */
   mustSync: boolean;

@@ -25,6 +25,8 @@ import {
   readyFlag,
   setU64,
   shortLivedBytes,
+  u32At,
+  u64At,
 } from "./layout.js";
 import { wasi, wasiModule } from "./wasi.js";
 
@@ -82,7 +84,7 @@ export class WasmRaftCore implements RaftCore {
     this.#control = this.#calls.control();
     this.#bytes = new Uint8Array(memory.buffer);
     this.#cursor = new Cursor(this.#bytes);
-    this.#view = this.#cursor.view;
+    this.#view = new DataView(this.#memory.buffer);
   }
 
   get term(): number {
@@ -306,7 +308,7 @@ export class WasmRaftCore implements RaftCore {
     if (this.#bytes.length > 0) return;
     this.#bytes = new Uint8Array(this.#memory.buffer);
     this.#cursor = new Cursor(this.#bytes);
-    this.#view = this.#cursor.view;
+    this.#view = new DataView(this.#memory.buffer);
   }
 
   #u32(at: number, value: number): number {
@@ -351,9 +353,8 @@ function readMessages(output: Cursor, count: number): readonly Message[] {
   const messages: Message[] = [];
   for (let i = 0; i < count; i++) {
     const bytes = shortLivedBytes(output.u32());
-    const { view, at } = output;
     bytes.set(output.take(bytes.length));
-    messages.push({ type: view.getUint32(at, true), to: getU64(view, at + 8), bytes });
+    messages.push({ type: u32At(bytes, 0), to: u64At(bytes, 8), bytes });
   }
   return messages;
 }

@@ -23,6 +23,18 @@ export const setU64 = (view: DataView, at: number, value: number): void => {
   view.setUint32(at + 4, Math.floor(value / high), true);
 };
 
+/** The same without a DataView: making one for a message takes longer than reading the message. */
+export const u32At = (bytes: Uint8Array, at: number): number =>
+  (bytes[at] | (bytes[at + 1] << 8) | (bytes[at + 2] << 16) | (bytes[at + 3] << 24)) >>> 0;
+export const u64At = (bytes: Uint8Array, at: number): number => u32At(bytes, at) + u32At(bytes, at + 4) * high;
+export function putU32(bytes: Uint8Array, at: number, value: number): void {
+  for (let i = 0; i < 4; i++) bytes[at + i] = value >>> (8 * i);
+}
+export function putU64(bytes: Uint8Array, at: number, value: number): void {
+  putU32(bytes, at, value >>> 0);
+  putU32(bytes, at + 4, Math.floor(value / high));
+}
+
 const blockBytes = 16 * 1024;
 let block = new ArrayBuffer(blockBytes);
 let blockUsed = 0;
@@ -43,30 +55,29 @@ export function shortLivedBytes(length: number): Uint8Array {
 
 /** A cursor over bytes that checks every step. */
 export class Cursor {
-  readonly view: DataView;
   constructor(
     readonly bytes: Uint8Array,
     public at = 0,
-  ) {
-    this.view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
-  }
+  ) {}
 
   u32(): number {
-    const value = this.view.getUint32(this.at, true);
-    this.at += 4;
-    return value;
+    return u32At(this.bytes, this.skip(4));
   }
 
   u64(): number {
-    const value = getU64(this.view, this.at);
-    this.at += 8;
-    return value;
+    return u64At(this.bytes, this.skip(8));
   }
 
   /** A view of the next `length` bytes, not a copy. */
   take(length: number): Uint8Array {
+    return this.bytes.subarray(this.skip(length), this.at);
+  }
+
+  /** Returns the position of the skipped bytes. */
+  skip(length: number): number {
     if (length > this.bytes.length - this.at) throw new RangeError("the input is truncated");
-    return this.bytes.subarray(this.at, (this.at += length));
+    this.at += length;
+    return this.at - length;
   }
 
   ids(): number[] {

@@ -1,15 +1,19 @@
-import { type CoreSnapshot, MessageType } from "./contract.js";
+import type { LoggedEntry } from "@corvo/storage";
+import { type CoreSnapshot, type Message, MessageType } from "./contract.js";
 import {
   Cursor,
   confBytes,
   entryHeadBytes,
-  getU64,
   keptBit,
   messageFlag,
   messageHeaderBytes,
   putConf,
+  putU32,
+  putU64,
   setU64,
   shortLivedBytes,
+  u32At,
+  u64At,
 } from "./layout.js";
 
 /**
@@ -20,15 +24,27 @@ import {
 export const wireVersion = 1;
 const prefixBytes = 5;
 /** Offsets in the header of a message. */
+const flagsAt = 4;
+const toAt = 8;
+const fromAt = 16;
 const termAt = 24;
+const logTermAt = 32;
 const indexAt = 40;
 const commitAt = 48;
+/** In a message without context and snapshot. */
+const entriesAt = messageHeaderBytes + 4;
 
 /** An entry of a message whose payload is sent separately. */
 export interface EntryPlace {
   index: number;
   term: number;
   size: number;
+}
+
+/** The last entry of a log. */
+export interface LogEnd {
+  index: number;
+  term: number;
 }
 
 export interface Frame {
@@ -48,13 +64,12 @@ export class MalformedFrame extends Error {
 
 /** The entries of a message whose payloads are separate, in index order. Throws MalformedFrame. */
 export function keptEntries(message: Uint8Array): EntryPlace[] {
-  return reading(() => {
-    const cursor = new Cursor(message, 4);
-    const flags = cursor.u32();
-    cursor.at = messageHeaderBytes;
-    if (flags & messageFlag.hasContext) cursor.take(cursor.u32());
+  try {
+    const cursor = new Cursor(message, messageHeaderBytes);
+    const flags = u32At(message, flagsAt);
+    if (flags & messageFlag.hasContext) cursor.skip(cursor.u32());
     if (flags & messageFlag.hasSnapshot) {
-      cursor.take(16);
+      cursor.skip(16);
       cursor.conf();
     }
     const kept: EntryPlace[] = [];
@@ -64,51 +79,99 @@ export function keptEntries(message: Uint8Array): EntryPlace[] {
       const type = cursor.u32();
       const size = cursor.u32();
       if (type >= keptBit) kept.push({ index, term, size });
-      else cursor.take(size);
+      else cursor.skip(size);
     }
     if (!cursor.done) throw new MalformedFrame("there are bytes after the last entry");
     return kept;
-  });
+  } catch (cause) {
+    throw asMalformed(cause);
+  }
 }
 
-/** True: an append message without entries, which tells the follower how far the log is committed. */
-export function hasNoEntries(message: Uint8Array): boolean {
-  const view = new DataView(message.buffer, message.byteOffset, message.byteLength);
-  return view.getUint32(4, true) === 0 && view.getUint32(messageHeaderBytes, true) === 0;
-}
+/** Number of entries in an append message, which has neither context nor snapshot. Without entries it tells how far the log is committed. */
+export const entryCountOf = (append: Uint8Array): number => u32At(append, messageHeaderBytes);
 
-/** One append message with the entries of both and the later commit index. Undefined: `next` does not continue `first`. */
-export function joinAppends(first: Uint8Array, next: Uint8Array): Uint8Array | undefined {
-  const [one, other] = [viewOf(first), viewOf(next)];
-  if (one.getUint32(4, true) !== 0 || other.getUint32(4, true) !== 0) return undefined;
-  const count = one.getUint32(messageHeaderBytes, true);
-  if (getU64(one, termAt) !== getU64(other, termAt) || getU64(one, indexAt) + count !== getU64(other, indexAt))
-    return undefined;
-  const entries = next.subarray(messageHeaderBytes + 4);
-  const joined = shortLivedBytes(first.length + entries.length);
-  joined.set(first);
-  joined.set(entries, first.length);
-  const view = viewOf(joined);
-  setU64(view, commitAt, getU64(other, commitAt));
-  view.setUint32(messageHeaderBytes, count + other.getUint32(messageHeaderBytes, true), true);
+/** True: the append message `next` begins where `first` ends, in the same term. */
+export const continues = (first: Uint8Array, next: Uint8Array): boolean =>
+  u64At(first, termAt) === u64At(next, termAt) && u64At(first, indexAt) + entryCountOf(first) === u64At(next, indexAt);
+
+/** One append message with the entries of all, and the commit index of the last. Each one continues the one before it. */
+export function joinAppends(appends: readonly Uint8Array[]): Uint8Array {
+  if (appends.length === 1) return appends[0];
+  const joined = shortLivedBytes(appends.reduce((sum, { length }) => sum + length - entriesAt, entriesAt));
+  joined.set(appends[0].subarray(0, entriesAt));
+  joined.set(appends[appends.length - 1].subarray(commitAt, commitAt + 8), commitAt);
+  let at = entriesAt;
+  let count = 0;
+  for (const append of appends) {
+    joined.set(append.subarray(entriesAt), at);
+    at += append.length - entriesAt;
+    count += entryCountOf(append);
+  }
+  putU32(joined, messageHeaderBytes, count);
   return joined;
 }
 
 /** The index up to which a follower confirms its log. Undefined: the frame is no such confirmation. */
 export function acknowledgedIndex({ type, message }: Frame): number | undefined {
   if (type !== MessageType.AppendResponse) return undefined;
-  const view = viewOf(message);
-  return view.getUint32(4, true) & messageFlag.rejects ? undefined : getU64(view, indexAt);
+  return u32At(message, flagsAt) & messageFlag.rejects ? undefined : u64At(message, indexAt);
 }
 
-const viewOf = (bytes: Uint8Array): DataView => new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
+/** The message with which a leader sends the entry after `end`. */
+export function appendOf(from: number, to: number, end: LogEnd, entry: LoggedEntry, commit: number): Message {
+  const message = messageOf(MessageType.Append, from, to, entry.term, end.index, 1);
+  const { bytes } = message;
+  putU64(bytes, logTermAt, end.term);
+  putU64(bytes, commitAt, commit);
+  putU64(bytes, entriesAt, entry.index);
+  putU64(bytes, entriesAt + 8, entry.term);
+  putU32(bytes, entriesAt + 16, keptBit);
+  putU32(bytes, entriesAt + 20, entry.data.length);
+  return message;
+}
+
+/** The message with which a follower confirms its log up to an entry of the current term. */
+export const acknowledgementOf = (from: number, to: number, { term, index }: LogEnd): Message =>
+  messageOf(MessageType.AppendResponse, from, to, term, index, 0);
+
+function messageOf(type: MessageType, from: number, to: number, term: number, index: number, count: number): Message {
+  const bytes = shortLivedBytes(entriesAt + count * entryHeadBytes);
+  putU32(bytes, 0, type);
+  putU64(bytes, toAt, to);
+  putU64(bytes, fromAt, from);
+  putU64(bytes, termAt, term);
+  putU64(bytes, indexAt, index);
+  putU32(bytes, messageHeaderBytes, count);
+  return { type, to, bytes };
+}
+
+/**
+ * The entries of an append message that continues a log at `end` with uncommitted commands of its own term, of at most `bytesMax`
+ * together. Undefined: it is any other message.
+ */
+export function newEntriesAfter(frame: Frame, end: LogEnd, bytesMax: number): LoggedEntry[] | undefined {
+  const { type, term, message, payloads } = frame;
+  if (type !== MessageType.Append || u32At(message, flagsAt) !== 0 || u64At(message, commitAt) > end.index) return;
+  if (u64At(message, indexAt) !== end.index || u64At(message, logTermAt) !== end.term) return;
+  if (payloads.length === 0 || payloads.length !== entryCountOf(message)) return;
+  const entries: LoggedEntry[] = [];
+  let bytes = 0;
+  for (const { index, term: entryTerm, data } of payloads) {
+    const isCommand = u32At(message, entriesAt + entries.length * entryHeadBytes + 16) === keptBit && data.length > 0;
+    if (!isCommand || entryTerm !== term || index !== end.index + entries.length + 1) return;
+    entries.push({ index, term, type: 0, data });
+    bytes += data.length;
+  }
+  return bytes <= bytesMax ? entries : undefined;
+}
 
 export function encodeFrame(message: Uint8Array, payloads: readonly Uint8Array[] = []): Uint8Array {
   let size = prefixBytes + message.length;
   for (const payload of payloads) size += payload.length;
   const frame = shortLivedBytes(size);
   frame[0] = wireVersion;
-  viewOf(frame).setUint32(1, message.length, true);
+  putU32(frame, 1, message.length);
   frame.set(message, prefixBytes);
   let at = prefixBytes + message.length;
   for (const payload of payloads) {
@@ -121,19 +184,23 @@ export function encodeFrame(message: Uint8Array, payloads: readonly Uint8Array[]
 /** Views into the frame, not copies. Throws MalformedFrame. */
 export function decodeFrame(frame: Uint8Array): Frame {
   if (frame[0] !== wireVersion) throw new MalformedFrame(`version ${frame[0]}, expected ${wireVersion}`);
-  return reading(() => {
+  try {
     const cursor = new Cursor(frame, 1);
     const message = cursor.take(cursor.u32());
-    const head = new Cursor(message);
-    const type = head.u32();
-    head.at = 8;
-    const to = head.u64();
-    const from = head.u64();
-    const term = head.u64();
-    const payloads = keptEntries(message).map(({ index, term, size }) => ({ index, term, data: cursor.take(size) }));
+    const payloads: Frame["payloads"] = [];
+    for (const { index, term, size } of keptEntries(message)) payloads.push({ index, term, data: cursor.take(size) });
     if (!cursor.done) throw new MalformedFrame("there are bytes after the last payload");
-    return { from, to, term, type, message, payloads };
-  });
+    return {
+      from: u64At(message, fromAt),
+      to: u64At(message, toAt),
+      term: u64At(message, termAt),
+      type: u32At(message, 0),
+      message,
+      payloads,
+    };
+  } catch (cause) {
+    throw asMalformed(cause);
+  }
 }
 
 /** Whether `sender` may send this to `receiver`. A snapshot comes with its data, through installSnapshot, and is not such a frame. */
@@ -143,7 +210,7 @@ export const isBetween = ({ from, to, type }: Frame, sender: number, receiver: n
 /** The type that a frame names, without a check of the rest. NaN: the frame is too short for one. */
 export function typeOfFrame(frame: Uint8Array): number {
   if (frame.length < prefixBytes + messageHeaderBytes) return Number.NaN;
-  return new DataView(frame.buffer, frame.byteOffset).getUint32(prefixBytes, true);
+  return u32At(frame, prefixBytes);
 }
 
 /** Replaces the snapshot in a snapshot message: the host offers its newest one, not the one that the core named. */
@@ -160,21 +227,13 @@ export function withSnapshot(message: Uint8Array, snapshot: CoreSnapshot): Uint8
 
 /** The index of the snapshot in a snapshot message. */
 export function snapshotIndexOf(message: Uint8Array): number {
-  const view = new DataView(message.buffer, message.byteOffset, message.byteLength);
-  const contextBytes =
-    view.getUint32(4, true) & messageFlag.hasContext ? 4 + view.getUint32(messageHeaderBytes, true) : 0;
-  return getU64(view, messageHeaderBytes + contextBytes);
+  const contextBytes = u32At(message, flagsAt) & messageFlag.hasContext ? 4 + u32At(message, messageHeaderBytes) : 0;
+  return u64At(message, messageHeaderBytes + contextBytes);
 }
 
 /** Size of a message with this number of entries, without payloads. */
 export const messageOverheadBytes = (entries: number): number =>
   prefixBytes + messageHeaderBytes + 4 + entries * entryHeadBytes;
 
-function reading<T>(read: () => T): T {
-  try {
-    return read();
-  } catch (cause) {
-    if (cause instanceof RangeError) throw new MalformedFrame("the frame is truncated", { cause });
-    throw cause;
-  }
-}
+const asMalformed = (cause: unknown): unknown =>
+  cause instanceof RangeError ? new MalformedFrame("the frame is truncated", { cause }) : cause;

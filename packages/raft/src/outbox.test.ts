@@ -18,7 +18,10 @@ function outboxOf() {
   const frames: [to: number, frame: Uint8Array][] = [];
   const timer: { run?: () => void } = {};
   const after = (_ms: number, run: () => void) => {
-    timer.run = run;
+    timer.run = () => {
+      timer.run = undefined;
+      run();
+    };
     return () => {
       timer.run = undefined;
     };
@@ -45,16 +48,16 @@ test("a follower hears of committed entries with the next message, or after 5 ms
   timer.run?.();
   expect(sent().slice(2)).toEqual([[3, MessageType.Append]]);
   outbox.send([message(MessageType.Append, 3)]);
-  outbox.stop();
+  outbox.deferred.stop();
   expect(timer.run).toBeUndefined();
 });
 
 /** A leader whose entry 10 was committed with follower 2, and without follower 3. */
 function leaderOf() {
   const { outbox, frames, timer } = outboxOf();
-  outbox.quorum.acknowledged(2, 10);
-  outbox.quorum.acknowledged(3, 9);
-  outbox.quorum.committed(10);
+  outbox.deferred.quorum.acknowledged(2, 10);
+  outbox.deferred.quorum.acknowledged(3, 9);
+  outbox.deferred.quorum.committed(10);
   /** Sends an entry to both, with the one before it as committed. */
   const propose = (index: number, { size = 1, term = 1 } = {}) => {
     outbox.payloads.put(index, term, new Uint8Array(size).fill(index));
@@ -77,7 +80,7 @@ function leaderOf() {
       const view = new DataView(message.buffer, message.byteOffset);
       return `to ${to}: ${payloads.map(({ data }) => data[0])} after ${getU64(view, 40)}, commit ${getU64(view, 48)}`;
     });
-  return { quorum: outbox.quorum, timer, propose, sent };
+  return { quorum: outbox.deferred.quorum, timer, propose, sent };
 }
 
 test("the follower that the last commit did not need gets small entries in one message", () => {
@@ -88,6 +91,21 @@ test("the follower that the last commit did not need gets small entries in one m
   timer.run?.();
   expect(sent()).toEqual(["to 3: 11,12 after 10, commit 11"]);
   expect(timer.run).toBeUndefined();
+});
+
+test("while entries are committed without it, that follower waits for four rounds", () => {
+  const { quorum, timer, propose, sent } = leaderOf();
+  const commitTwo = (first: number) => {
+    for (const index of [first, first + 1]) {
+      propose(index);
+      quorum.acknowledged(2, index);
+      quorum.committed(index);
+    }
+    timer.run?.();
+    return sent().filter((line) => line.startsWith("to 3"));
+  };
+  expect([11, 13, 15].flatMap(commitTwo)).toEqual([]);
+  expect(commitTwo(17)).toEqual(["to 3: 11,12,13,14,15,16,17,18 after 10, commit 17"]);
 });
 
 test("a large entry goes to all at once, with those that waited", () => {

@@ -1,38 +1,19 @@
 import type { LoggedEntry } from "@corvo/storage";
 import { type Message, MessageType } from "./contract.js";
+import { DeferredAppends } from "./deferred-appends.js";
 import { decodeConf } from "./layout.js";
-import {
-  type EntryPlace,
-  encodeFrame,
-  hasNoEntries,
-  joinAppends,
-  keptEntries,
-  snapshotIndexOf,
-  withSnapshot,
-} from "./message.js";
+import { type EntryPlace, encodeFrame, keptEntries, snapshotIndexOf, withSnapshot } from "./message.js";
 import type { ResolvedOptions, SnapshotWanted } from "./options.js";
 import type { PayloadCache } from "./payloads.js";
-import { LastQuorum } from "./quorum.js";
-
-/** How long an append message may wait for the next one. So much later an entry is committed when a needed follower fails. */
-const deferMs = 5;
-/** Payload bytes that may wait. Under load entries are larger, and one message for each costs little. */
-const deferredBytesMax = 8 * 1024;
-
-const isSmall = ({ bytes }: Message): boolean =>
-  keptEntries(bytes).reduce((sum, { size }) => sum + size, 0) <= deferredBytesMax;
 
 /**
  * Turns messages of the core into frames: adds the payloads from the cache or, for slow followers, from the log. A
  * message that waits for the log delays only later append messages to the same follower.
  */
 export class Outbox {
-  readonly quorum = new LastQuorum();
+  readonly deferred: DeferredAppends;
   /** Followers whose append messages wait for the log. */
   readonly #waiting = new Map<number, Promise<void>>();
-  /** Append messages for which nothing waits, by follower. The next message to it takes them along. */
-  readonly #deferred = new Map<number, Message>();
-  #cancelDeferred: (() => void) | undefined;
 
   constructor(
     readonly options: ResolvedOptions,
@@ -43,58 +24,27 @@ export class Outbox {
       unreachable: (id: number) => void;
       failed: (error: unknown) => void;
     },
-  ) {}
+  ) {
+    this.deferred = new DeferredAppends(options.clock, (to, message) => this.#append(to, message));
+  }
 
   send(messages: readonly Message[]): void {
     for (const message of messages) {
-      if (message.type === MessageType.Append) this.#appendOrDefer(message);
+      if (message.type === MessageType.Append) this.deferred.add(message);
       else if (message.type === MessageType.Snapshot) this.#offer(message);
       else {
-        this.#sendDeferred(message.to);
+        this.deferred.flush(message.to);
         this.options.network?.send(message.to, encodeFrame(message.bytes));
       }
     }
   }
 
-  stop(): void {
-    this.#cancelDeferred?.();
-    this.#cancelDeferred = undefined;
-    this.#deferred.clear();
-  }
-
-  /**
-   * While requests come one after the other, the next entry follows at once and tells the commit index, too. A follower that the
-   * majority does not need gets small entries together, so that it wakes, syncs and answers once for all of them.
-   */
-  #appendOrDefer(next: Message): void {
-    const { to } = next;
-    const deferred = this.#deferred.get(to);
-    const joined = deferred && !hasNoEntries(deferred.bytes) ? joinAppends(deferred.bytes, next.bytes) : next.bytes;
-    if (joined === undefined) this.#sendDeferred(to);
-    const message = { ...next, bytes: joined ?? next.bytes };
-    this.#deferred.set(to, message);
-    if (hasNoEntries(message.bytes) || (this.quorum.isSpare(to) && isSmall(message)))
-      this.#cancelDeferred ??= this.options.clock.after(deferMs, () => {
-        for (const id of [...this.#deferred.keys()]) this.#sendDeferred(id);
-      });
-    else this.#sendDeferred(to);
-  }
-
-  #sendDeferred(to: number): void {
-    const message = this.#deferred.get(to);
-    if (message === undefined) return;
-    this.#deferred.delete(to);
-    if (this.#deferred.size === 0) this.stop();
-    this.#append(message);
-  }
-
-  #append(message: Message): void {
-    const places = keptEntries(message.bytes);
+  #append(to: number, bytes: Uint8Array): void {
+    const places = keptEntries(bytes);
     const payloads = this.#cached(places);
-    const before = this.#waiting.get(message.to);
-    if (payloads !== undefined && before === undefined)
-      this.options.network?.send(message.to, encodeFrame(message.bytes, payloads));
-    else this.#appendLater(message, places, before);
+    const before = this.#waiting.get(to);
+    if (payloads !== undefined && before === undefined) this.options.network?.send(to, encodeFrame(bytes, payloads));
+    else this.#appendLater({ type: MessageType.Append, to, bytes }, places, before);
   }
 
   #cached(places: readonly EntryPlace[]): Uint8Array[] | undefined {

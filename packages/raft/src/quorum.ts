@@ -7,15 +7,15 @@ export class LastQuorum {
   readonly #acknowledged = new Map<number, number>();
   /** Followers that did not have the last committed entry when it was committed. */
   readonly #spare = new Set<number>();
-  #commit = 0;
+  commit = 0;
 
   acknowledged(from: number, index: number): void {
     this.#acknowledged.set(from, index);
   }
 
   committed(commit: number): void {
-    if (commit === this.#commit) return;
-    this.#commit = commit;
+    if (commit === this.commit) return;
+    this.commit = commit;
     for (const [id, index] of this.#acknowledged)
       if (index < commit) this.#spare.add(id);
       else this.#spare.delete(id);
@@ -24,6 +24,13 @@ export class LastQuorum {
   /** True: the last commit did not need this follower. */
   isSpare(id: number): boolean {
     return this.#spare.has(id);
+  }
+
+  /** The needed followers whose logs end at this index. */
+  neededAt(index: number): number[] {
+    const ids: number[] = [];
+    for (const [id, acknowledged] of this.#acknowledged) if (acknowledged === index && !this.isSpare(id)) ids.push(id);
+    return ids;
   }
 
   /** The leader has changed. */

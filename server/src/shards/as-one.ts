@@ -40,7 +40,9 @@ export async function asOne(shards: readonly Shard[], options: ServerOptions): P
   };
   const memberships = shards.flatMap((shard) => shard.membership ?? []);
   for (const [shard, one] of memberships.entries())
-    replicas[shard].router = new ToLeader(one, replicas[shard], options.pendingMax);
+    replicas[shard].router = new ToLeader(one, replicas[shard], options.pendingMax, () =>
+      shards[shard].raft.announceCommit(),
+    );
   const cluster = membership && new ShardedCluster(membership, memberships, begin);
   const spread = memberships.length > 0 ? spreadLeaders(memberships) : undefined;
   if (cluster === undefined) await begin();

@@ -74,6 +74,8 @@ export class ToLeader implements Router {
     },
     /** Maximum number of commands that wait for another node. */
     private readonly pendingMax: number,
+    /** Tells the followers now how far the log is committed. */
+    private readonly announceCommit: () => void = () => {},
   ) {
     for (const way of ["execute", "check"] as const)
       membership.http.on(paths[way], (stream) => {
@@ -209,6 +211,7 @@ export class ToLeader implements Router {
     const parts: Buffer[] = [];
     for await (const part of stream as AsyncIterable<Buffer>) parts.push(part);
     const answers = await Promise.all(commandsIn(Buffer.concat(parts)).map((one) => this.performPart(one, way)));
+    this.announceCommit(); // the other node answers its callers when it has applied their commands
     stream.respond({ ":status": 200, [appliedHeader]: String(this.replica.engine.appliedIndex) });
     stream.end(writeAnswers(answers));
   }

@@ -1,4 +1,5 @@
 import { PeerFrame, PeerLane } from "@corvo/gen/corvo/internal/v1/peer_pb.js";
+import { putU32, shortLivedBytes, u32At } from "../layout.js";
 
 /** Length of the body (u32, little-endian) and kind (u8). */
 export const frameHeadBytes = 5;
@@ -33,7 +34,7 @@ export function limitOf(kind: number, lane: OpenLane | undefined): number {
 
 export function frameHead(kind: PeerFrame, bodyBytes: number): Uint8Array {
   const head = new Uint8Array(frameHeadBytes);
-  for (let at = 0; at < 4; at++) head[at] = bodyBytes >>> (8 * at);
+  putU32(head, 0, bodyBytes);
   head[4] = kind;
   return head;
 }
@@ -41,7 +42,6 @@ export function frameHead(kind: PeerFrame, bodyBytes: number): Uint8Array {
 /** Cuts a stream of bytes into frames. It takes memory for one frame at a time, and only after its head was accepted. */
 export class FrameReader {
   readonly #head = new Uint8Array(frameHeadBytes);
-  readonly #headView = new DataView(this.#head.buffer);
   #body: Uint8Array | undefined;
   /** Bytes of the head, or of the body once there is one. */
   #filled = 0;
@@ -72,10 +72,10 @@ export class FrameReader {
   }
 
   #newBody(): Uint8Array {
-    const length = this.#headView.getUint32(0, true);
+    const length = u32At(this.#head, 0);
     const kind = this.#head[4];
     const max = this.limit(kind);
     if (length > max) throw new BadFrame(`a frame ${PeerFrame[kind]} of ${length} bytes, at most ${max} are allowed`);
-    return new Uint8Array(length);
+    return shortLivedBytes(length);
   }
 }

@@ -30,9 +30,12 @@ export class TlsLink implements Link {
 
   send(parts: readonly Uint8Array[]): void {
     if (this.#isClosing) return;
-    for (const part of parts)
-      for (let at = 0; at < part.length; at += writeBytesMax) this.#queue.push(part.subarray(at, at + writeBytesMax));
-    for (const { length } of parts) this.unsentBytes += length;
+    for (const part of parts) {
+      this.unsentBytes += part.length;
+      if (part.length <= writeBytesMax) this.#queue.push(part);
+      else
+        for (let at = 0; at < part.length; at += writeBytesMax) this.#queue.push(part.subarray(at, at + writeBytesMax));
+    }
     this.#write();
   }
 

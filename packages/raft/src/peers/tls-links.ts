@@ -10,6 +10,8 @@ const connectionsMax = 512;
 const unprovenMax = 256;
 /** The name of the links' own protocol in ALPN, which chooses what a connection carries. */
 const linkProtocol = "corvo-raft";
+/** With a shared key, Node would choose ChaCha20, which is slower than AES on processors that have instructions for that. */
+const ciphers = "TLS_AES_128_GCM_SHA256:TLS_AES_256_GCM_SHA384:TLS_CHACHA20_POLY1305_SHA256";
 
 export interface TlsLinksOptions {
   /** How members recognize each other. */
@@ -52,7 +54,8 @@ export class TlsLinks implements Links {
       throw new RangeError("the cluster needs at least one key, and each key needs 32 bytes");
     this.#options = options;
     this.#keys = (keys ?? []).map((key) => ({ psk: Buffer.from(key), identity: identityOf(key) }));
-    this.#common = { minVersion: "TLSv1.3", ecdhCurve: "X25519", ...("keys" in credentials ? {} : credentials) };
+    const certificates = "keys" in credentials ? {} : credentials;
+    this.#common = { minVersion: "TLSv1.3", ecdhCurve: "X25519", ciphers, ...certificates };
     tls.createSecureContext(this.#common);
   }
 

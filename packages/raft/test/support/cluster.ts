@@ -53,7 +53,7 @@ export class Machine {
       members: cluster.founders,
       clock: cluster.clock,
       random: new SeededRandom(cluster.seed * 1000 + id * 31 + start),
-      network: cluster.founders.length === 1 ? undefined : cluster.network.of(id),
+      network: cluster.founders.length === 1 ? undefined : cluster.network.of(id, isCurrent),
       onCommitted: (entries) => {
         if (!isCurrent()) throw new Error("a dead process was given entries");
         this.committed.push(...entries);

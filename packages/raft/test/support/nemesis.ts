@@ -57,7 +57,8 @@ export async function torment(seed: number, seconds: number): Promise<Run> {
   network.lossRate = 0.02;
   network.repeatRate = 0.02;
   network.onFrame = (from, to, frame) => hash.update(`${clock.monotonicMs()}:${from}>${to}:`).update(frame);
-  cluster.latency = (done) => clock.after(random.chance(0.02) ? 300 : 1 + random.below(6), done);
+  cluster.latency = (done) =>
+    random.chance(0.5) ? done() : clock.after(random.chance(0.04) ? 300 : 1 + random.below(6), done);
   cluster.onRole = (machine, role, term) => {
     if (role !== "leader") return;
     run.elections++;
