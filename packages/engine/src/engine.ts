@@ -10,6 +10,7 @@ import { compactBytesMax, entryWorkMax, forgetMax, sweepJobsMax } from "./limits
 import { forgetMembers } from "./members/remove-member.js";
 import { agreeWithShards, type ShardMarks, shardMarks } from "./notes/agree.js";
 import { keyEpoch, otherKeyEpoch } from "./notes/key-epoch.js";
+import { hasLentKeys, keysReturned } from "./notes/lent-keys.js";
 import { Reads } from "./reads/reads.js";
 import { cutState, type SnapshotCut } from "./snapshot/cut.js";
 import { restoreState } from "./snapshot/restore.js";
@@ -285,6 +286,16 @@ export class Engine extends Reads {
   /** The last use of an idempotency key that this shard knows. It may have ended. */
   useOfKey(namespace: string, key: Uint8Array): KeyUse | undefined {
     return useOfKey(this.state, tenantNamed(this.state, 0, namespace).namespace, key);
+  }
+
+  /** True while jobs of other shards hold unique keys of this one. */
+  get hasLentKeys(): boolean {
+    return hasLentKeys(this.state);
+  }
+
+  /** Rises with each note of this shard that frees a unique key. */
+  get keysReturned(): number {
+    return keysReturned(this.state);
   }
 
   get shardMarks(): ShardMarks {

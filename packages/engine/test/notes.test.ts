@@ -18,6 +18,7 @@ import {
 } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { shardOfQueue, Verb } from "@corvo/protocol";
 import { expect, test } from "vitest";
+import { EntityKind } from "../src/tables/entities.js";
 import { type Answer, Bench } from "./kit.js";
 
 /** Two shards that send each other notes, and networks that lose, double and reorder them. */
@@ -346,11 +347,24 @@ test("a shard forgets that another one waits, when the waiting job has ended", (
   const jobId = pair.enqueue({ queue: here });
   pair.run(here, Verb.CANCEL, body(encodeRetryJobRequest, { jobId }));
   const waiting = pair.enqueue({ queue: there, dependsOn: [jobId] });
-  const moveRefusal = (): string | undefined => {
+  const edges = (): number => {
     pair.deliver();
-    return pair.run(here, Verb.MOVE, body(encodeMoveJobRequest, { jobId, queue: there })).refusal?.message;
+    return pair.shards[0].engine.entities(EntityKind.dependencyEdge).length;
   };
-  expect(moveRefusal()).toContain("linked to others");
+  expect(edges()).toBe(1);
   pair.run(there, Verb.CANCEL, body(encodeRetryJobRequest, { jobId: waiting }));
-  expect(moveRefusal()).toBeUndefined();
+  expect(edges()).toBe(0);
+});
+
+test("the unique key of a job that was lost on its way to another shard is free", () => {
+  const [behind, pair] = [new Pair(), new Pair()];
+  const add = (): string => pair.enqueue({ queue: here, uniqueKey: "k" });
+  const jobId = add();
+  moveThere(pair, jobId);
+  pair.deliver();
+  agree(pair, ...pair.shards);
+  expect(add()).toBe(jobId);
+  agree(pair, pair.shards[0], behind.shards[1]);
+  expect(add()).not.toBe(jobId);
+  pair.deliver();
 });

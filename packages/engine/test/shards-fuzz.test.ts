@@ -34,8 +34,8 @@ test.each(seeds)("a restore accepts every state, and restarts and dry runs chang
       shard.engine = restored;
     }
   }
-  // With more than two shards, a move can overtake the question for a dependency: see docs/security.md.
-  expect(run.lostDependencies().filter((id) => run.shards.length <= 2 || !run.moved.has(id))).toEqual([]);
+  expect(run.lostDependencies()).toEqual([]);
+  expect(run.lostKeys()).toEqual([]);
   for (const shard of run.shards) expect(summary(shard.engine)).toEqual(summary(shard.replayed()));
   const missing = needed.filter((verb) => !run.done.has(verb));
   expect(missing).toEqual(run.shards.length === 1 ? onlyBetweenShards : []);

@@ -13,6 +13,7 @@ import { encodeSetWebhookRequest } from "@corvo/gen/corvo/v1/webhook_fast.js";
 import * as worker from "@corvo/gen/corvo/v1/worker_fast.js";
 import { commandFlags, formatJobId, namespaceIn, parseEntityId, parseJobId, shardOfQueue, Verb } from "@corvo/protocol";
 import { JobState } from "../src/index.js";
+import { EntityKind } from "../src/tables/entities.js";
 import type { Dice } from "./dice.js";
 import { type Answer, Bench } from "./kit.js";
 
@@ -41,8 +42,6 @@ export class RandomShards {
   readonly shards: Bench[];
   /** Verbs that were executed, and not refused. */
   readonly done = new Set<Verb>();
-  /** Jobs that were in a command to move them. */
-  readonly moved = new Set<string>();
   /** Recent jobs and batches by namespace. */
   private readonly known = new Map(
     ["", "acme"].map((name) => [name, { jobs: [] as string[], batches: [] as string[] }]),
@@ -112,6 +111,13 @@ export class RandomShards {
     );
   }
 
+  /** Call it when no notes wait. Returns the keys that are lent to jobs that are not live in another shard. */
+  lostKeys(): number[] {
+    const live = new Set(this.shards.flatMap(({ engine }) => engine.shardMarks.arrived));
+    const lent = this.shards.flatMap(({ engine }) => engine.entities(EntityKind.lentKey));
+    return lent.map(({ nums }) => nums[0]).filter((seq) => !live.has(seq));
+  }
+
   /** Some notes of a shard arrive. Sometimes it does not hear of it, and sends them again. */
   deliver(source: number): void {
     for (const { target, first, notes } of this.shards[source].engine.waitingNotes(1 + this.dice.below(20))) {
@@ -123,20 +129,23 @@ export class RandomShards {
   }
 
   private enqueue(): void {
-    const { dice } = this;
     const job = this.request();
     const shard = this.shardOfQueue(job.queue);
-    const dependsOn = dice.chance(15) ? [this.job(), this.job()].filter((id) => id !== "") : undefined;
-    const batchId = dice.chance(20) ? this.recent("batches") : "";
+    const uniqueKey = this.rarely(20, () => this.dice.one(["k1", "k2"]));
+    const more = { ...this.links(shard), uniqueKey, uniquePeriod: this.rarely(30, () => 5) };
+    this.call(shard, Verb.ENQUEUE, body(worker.encodeEnqueueRequest, { ...job, ...more }));
+  }
+
+  /** Dependencies and a batch for a job that this shard checks. It gets a part of the batch, unless that is sealed. */
+  private links(shard: number): worker.EnqueueRequestInit {
+    const dependsOn = this.rarely(20, () => [this.job(), this.job()].filter((id) => id !== ""));
+    const batchId = this.dice.chance(20) ? this.recent("batches") : "";
     const home = this.shardOfBatch(batchId);
     if (batchId !== "" && home !== shard) {
       const part = body(log.encodeBatchPartCommand, { batchId, shard });
-      if (this.call(home, Verb.BATCH_PART, part).refusal !== undefined) return;
-      this.call(shard, Verb.BATCH_PART, part);
+      if (this.call(home, Verb.BATCH_PART, part).refusal === undefined) this.call(shard, Verb.BATCH_PART, part);
     }
-    const uniqueKey = this.rarely(10, () => dice.one(["k1", "k2"]));
-    const more = { dependsOn, batchId, uniqueKey, uniquePeriod: this.rarely(30, () => 5) };
-    this.call(shard, Verb.ENQUEUE, body(worker.encodeEnqueueRequest, { ...job, ...more }));
+    return { dependsOn, batchId };
   }
 
   /** Several jobs of one queue, in a batch or in a frame that also ends and fetches jobs. */
@@ -226,7 +235,8 @@ export class RandomShards {
     else if (n < 7) this.call(shard, Verb.FAIL, body(worker.encodeFailRequest, { ...lease, error: "e" }));
     else if (n < 8) this.call(shard, Verb.RELEASE, body(worker.encodeReleaseRequest, lease));
     else {
-      const step = { ...ack, keep: dice.chance(20), jobs: [this.request(), this.request()] };
+      const linked = { ...this.request(), ...this.links(shard), idempotencyKey: this.rarely(20, () => "step") };
+      const step = { ...ack, keep: dice.chance(20), jobs: [this.request(), linked] };
       this.call(shard, Verb.STEP, body(worker.encodeStepRequest, step));
     }
   }
@@ -236,7 +246,6 @@ export class RandomShards {
     const jobId = this.job();
     const shard = this.shardOfJob(jobId);
     const n = dice.below(20);
-    if (n >= 1 && n < 10) this.moved.add(jobId);
     if (n === 0) return void this.call(shard, Verb.REPLAY, body(encodeReplayJobRequest, { jobId, from: 1 }));
     if (n === 1) {
       const queue = fullName(dice.one(["", "acme"]), dice.one(queues));

@@ -58,7 +58,7 @@ export const BatchFlag = {
 export const BatchInt = {
   /** One bit for each other shard with members that have not all ended. */
   parts: 0,
-  /** Steps of chains that it has passed on, or that a part has got, and that are not reported yet. See `steps-elsewhere.ts`. */
+  /** Members that it has passed on, or that a part has got, and that are not reported yet. See `steps-elsewhere.ts`. */
   steps: 1,
 } as const;
 

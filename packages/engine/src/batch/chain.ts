@@ -16,7 +16,7 @@ import { writtenNameFor } from "../state/shown-names.js";
 import type { State } from "../state/state.js";
 import { EntityKind } from "../tables/entities.js";
 import { JobFlag, JobState } from "../tables/job-table.js";
-import { addChainJob } from "./chain-jobs.js";
+import { addChainJob, type ChainJob } from "./chain-jobs.js";
 
 /** Doubles of a chain. `chain-jobs.ts` has the next one. */
 export const ChainNumber = { createdMs: 0, endedMs: 1 } as const;
@@ -54,13 +54,7 @@ export function joinChain(s: State, row: number, r: EnqueueRequestReader): Uint8
     : encoder.encode(entityId("chn_", s.logTimeMs, entities.nextSerial));
   let chain = findEntityOf(s, s.tenant, EntityKind.chain, id, 0, id.length);
   if (chain === -1) {
-    w.reset();
-    putRange(w, ChainFactsTag.chain, r.buf, r.chainStart, r.chainEnd);
-    const key = { buf: id, start: 0, end: id.length };
-    chain = addEntity(s, EntityKind.chain, key, { buf: w.buf, start: 0, end: w.pos });
-    entities.setNum(chain, ChainNumber.createdMs, s.logTimeMs);
-    entities.setInt4(chain, chainCursor, Math.max(0, at));
-    entities.setFlag(chain, ChainState.running);
+    chain = addChain(s, id, r, at);
     // A handler that comes from another shard does not make the chain run again.
     if (at < 0 && s.shards > 1) setState(s, chain, ChainState.elsewhere);
   } else if (at > entities.int4(chain, chainCursor)) entities.setInt4(chain, chainCursor, at);
@@ -71,6 +65,46 @@ export function joinChain(s: State, row: number, r: EnqueueRequestReader): Uint8
   return named ? undefined : id;
 }
 
+function addChain(s: State, id: Uint8Array, r: EnqueueRequestReader, at: number): number {
+  const { entities } = s;
+  w.reset();
+  putRange(w, ChainFactsTag.chain, r.buf, r.chainStart, r.chainEnd);
+  const key = { buf: id, start: 0, end: id.length };
+  const chain = addEntity(s, EntityKind.chain, key, { buf: w.buf, start: 0, end: w.pos });
+  entities.setNum(chain, ChainNumber.createdMs, s.logTimeMs);
+  entities.setInt4(chain, chainCursor, Math.max(0, at));
+  entities.setFlag(chain, ChainState.running);
+  return chain;
+}
+
+/** True if the end of this step continues the chain in this shard. */
+function isNewest({ entities }: State, chain: number, at: number): boolean {
+  return at === entities.int4(chain, chainCursor) && (entities.flag(chain) & chainStateMask) !== ChainState.elsewhere;
+}
+
+/** A job of a chain is moved to another shard. If it is the newest step, the chain goes with it. Returns its flag, or else 0. */
+export function stepMovesAway(s: State, r: EnqueueRequestReader): number {
+  const chain = findEntityOf(s, s.tenant, EntityKind.chain, r.buf, r.chainIdStart, r.chainIdEnd);
+  if (chain === -1 || !isNewest(s, chain, r.chainStep)) return 0;
+  const flag = s.entities.flag(chain);
+  setState(s, chain, ChainState.elsewhere);
+  return flag;
+}
+
+/** The newest step of a chain arrives with the flag of the chain. */
+export function stepMovedHere(s: State, r: EnqueueRequestReader, job: Omit<ChainJob, "step">, flag: number): void {
+  const { entities } = s;
+  const at = r.chainStep;
+  const id = r.buf.slice(r.chainIdStart, r.chainIdEnd);
+  const known = findEntityOf(s, s.tenant, EntityKind.chain, id, 0, id.length);
+  const chain = known === -1 ? addChain(s, id, r, at) : known;
+  addChainJob(s, chain, { step: at, seq: job.seq, createdMs: job.createdMs });
+  if (at < entities.int4(chain, chainCursor)) return;
+  entities.setInt4(chain, chainCursor, at);
+  entities.setFlag(chain, entities.flag(chain) | flag);
+  setState(s, chain, flag & chainStateMask);
+}
+
 /**
  * Records that a job of a chain runs again. If it is the newest step, the chain runs again too. A deleted chain stays
  * deleted.
@@ -79,7 +113,7 @@ export function stepRevived(s: State, row: number, r: EnqueueRequestReader): voi
   const chain = findEntityOf(s, s.tenant, EntityKind.chain, r.buf, r.chainIdStart, r.chainIdEnd);
   if (chain === -1) return;
   s.jobs.setFlags(row, s.jobs.flags(row) | JobFlag.chained);
-  if ((r.hasChainStep ? r.chainStep : 0) !== s.entities.int4(chain, chainCursor)) return;
+  if (!isNewest(s, chain, r.hasChainStep ? r.chainStep : 0)) return;
   setState(s, chain, ChainState.running);
 }
 
@@ -157,7 +191,7 @@ export function stepEnded(s: State, row: number, state: number, change: Document
   const r = request.read(arena.memory(address), start, start + arena.length(address));
   const at = r.hasChainStep ? r.chainStep : 0;
   const chain = findEntityOf(s, tenantOfJob(s, row), EntityKind.chain, r.buf, r.chainIdStart, r.chainIdEnd);
-  if (at < 0 || chain === -1 || at !== entities.int4(chain, chainCursor)) return false;
+  if (at < 0 || chain === -1 || !isNewest(s, chain, at)) return false;
   spec.read(r.buf, r.chainStart, r.chainEnd);
   if (state === JobState.completed) return completed(s, chain, row, r, at, change);
   if (state === JobState.dead) {

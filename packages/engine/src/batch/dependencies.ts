@@ -1,7 +1,6 @@
 import { EnqueueRequestReader } from "@corvo/gen/corvo/v1/worker_fast.js";
-import { JobIdReader, jobIdBytes, jobIdSequences, limits, putJobId, type Refusal, refuse } from "@corvo/protocol";
+import { JobIdReader, jobIdBytes, limits, putJobId, type Refusal, refuse } from "@corvo/protocol";
 import { NoteKind } from "../notes/kinds.js";
-import { sendNote } from "../notes/send.js";
 import { visibleRecord } from "../state/archive-record.js";
 import { staleLookup, textOf } from "../state/command.js";
 import { enter, leave } from "../state/lists.js";
@@ -9,7 +8,6 @@ import { tooMany } from "../state/namespace-quotas.js";
 import {
   findJob,
   findOwnEntity,
-  findSeq40,
   isFuture,
   isVisible,
   keptJob,
@@ -23,6 +21,7 @@ import { EntityKind } from "../tables/entities.js";
 import { EventType } from "../tables/events.js";
 import { JobFlag, JobState } from "../tables/job-table.js";
 import { Hashed } from "../tables/rolling-hash.js";
+import { stopWatching, tell, watch, watchedCompleted } from "./watch.js";
 
 /**
  * A job with dependencies has `JobTable.waits` above 0 and is in a separate list of its queue, from which no jobs are
@@ -30,7 +29,7 @@ import { Hashed } from "../tables/rolling-hash.js";
  * (kind `dependencyEdge`, key: sequence of the dependent job, serial of the head). The edges of a head are linked in
  * the order of their creation.
  *
- * A job of another shard that waits is an edge, too, for all of that shard together: its sequence is −1 − the shard.
+ * A job of another shard that waits is an edge, too, for all of that shard together: see `watch.ts`.
  *
  * An edge is removed when the dependency is completed (it then stays met, whatever happens to that job), or when the
  * dependent job ends. Invariant: `waits` of a row is the number of its edges.
@@ -101,7 +100,7 @@ export function dependenciesToLookUp(s: State, r: EnqueueRequestReader, into: Se
 }
 
 /** State of the job that `State.find` did not find live. 0: it does not exist. Below 0: unknown. */
-function stateOfFinished(s: State): number {
+export function stateOfFinished(s: State): number {
   const now = s.endedNow?.get(s.foundSeq);
   if (now !== undefined) return now.createdMs === s.foundCreatedMs ? now.state : 0;
   const fact = s.command.fact(s.foundSeq);
@@ -111,30 +110,31 @@ function stateOfFinished(s: State): number {
     : visibleRecord(s, fact, fact.segment, fact.offset);
 }
 
-/** Adds edges for all dependencies of a new or revived job that are not completed. Its row is not in a list yet. */
-export function addDependencies(s: State, row: number, r: EnqueueRequestReader): void {
+type Dependencies = Pick<EnqueueRequestReader, "buf" | "dependsOnCount" | "dependsOnStart" | "dependsOnEnd">;
+
+/** Adds edges for all dependencies of a new, revived or moved job that are not completed. Its row is not in a list yet. */
+export function addDependencies(s: State, row: number, r: Dependencies): void {
   let waits = 0;
   for (let i = 0; i < r.dependsOnCount; i++) {
     const start = r.dependsOnStart[i];
     const end = r.dependsOnEnd[i];
-    const foreign = isForeign(s, r.buf, start, end);
-    const other = foreign ? notFound : findJob(s, r.buf, start, end);
+    const other = isForeign(s, r.buf, start, end) ? notFound : findJob(s, r.buf, start, end);
     const finished = other === notLive ? stateOfFinished(s) : 0;
-    if (finished === JobState.completed) continue;
-    const isElsewhere = s.shards > 1 && other < 0 && finished === 0;
-    const isFirst = isElsewhere && headOf(s, s.tenant.namespace, r.buf, start, end) === -1;
-    if (!addEdge(s, s.jobs.seq(row), r.buf, start, end)) continue;
+    if (finished === JobState.completed || !addEdge(s, s.jobs.seq(row), r.buf, start, end)) continue;
     waits++;
-    if (isFirst && foreignId.read(r.buf, start, end)) ask(s, NoteKind.watchJob, s.tenant.namespace, foreignId);
-    if (other < 0) continue;
-    s.jobs.touch(other);
-    s.jobs.setFlags(other, s.jobs.flags(other) | JobFlag.awaited);
+    if (other >= 0) setAwaited(s, other);
+    else if (s.shards > 1 && finished <= 0) watch(s, headOf(s, s.tenant.namespace, r.buf, start, end));
   }
   s.jobs.setWaits(row, waits);
 }
 
+export function setAwaited({ jobs }: State, row: number): void {
+  jobs.touch(row);
+  jobs.setFlags(row, jobs.flags(row) | JobFlag.awaited);
+}
+
 /** False: the edge exists already, because an ID was given twice. */
-function addEdge(s: State, seq: number, buf: Uint8Array, start: number, end: number): boolean {
+export function addEdge(s: State, seq: number, buf: Uint8Array, start: number, end: number): boolean {
   const { entities, tenant } = s;
   let head = headOf(s, tenant.namespace, buf, start, end);
   if (head === -1) head = entities.add(EntityKind.dependency, tenant.namespace, buf, start, end, buf, 0, 0);
@@ -155,13 +155,13 @@ function addEdge(s: State, seq: number, buf: Uint8Array, start: number, end: num
   return true;
 }
 
-function headOf(s: State, namespace: number, buf: Uint8Array, start: number, end: number): number {
+export function headOf(s: State, namespace: number, buf: Uint8Array, start: number, end: number): number {
   if (s.entities.count(EntityKind.dependency) === 0) return -1;
   return findOwnEntity(s, tenantOf(namespace), EntityKind.dependency, buf, start, end);
 }
 
 /** Stores the key of an edge in `key`. */
-function edgeOf({ entities }: State, seq: number, head: number): number {
+export function edgeOf({ entities }: State, seq: number, head: number): number {
   keyNumbers[0] = seq;
   keyNumbers[1] = entities.serial(head);
   return entities.find(EntityKind.dependencyEdge, entities.namespace(head), key, 0, key.length);
@@ -178,9 +178,10 @@ export function release(s: State, seq: number, createdMs: number, namespace: num
     const waiting = entities.num(edge, EdgeNumber.seq);
     serial = entities.num(edge, EdgeNumber.next);
     entities.remove(edge);
-    if (waiting < 0) sayCompleted(s, -1 - waiting, namespace, createdMs, seq);
+    if (waiting < 0) tell(s, -1 - waiting, NoteKind.jobCompleted, namespace, { seq, createdMs });
     else if (keptJob(s, waiting) !== -1) waitsForLess(s, keptJob(s, waiting));
   }
+  watchedCompleted(s, head);
   entities.remove(head);
 }
 
@@ -196,8 +197,8 @@ function waitsForLess(s: State, row: number): void {
   s.events.add(EventType.promoted, jobs.seq(row), jobs.createdMs(row), queue, s.logTimeMs);
 }
 
-/** Removes the edges of a job that ends while it waits. `hasAsked`: other shards may watch its dependencies for this one. */
-export function removeDependencies(s: State, row: number, hasAsked = s.shards > 1): void {
+/** Removes the edges of a job that ends or leaves its shard while it waits. `open` gets the IDs of their jobs. */
+export function removeDependencies(s: State, row: number, open?: string[]): void {
   const { arena, jobs } = s;
   const address = jobs.request(row);
   const start = arena.start(address);
@@ -207,14 +208,14 @@ export function removeDependencies(s: State, row: number, hasAsked = s.shards > 
   for (let i = 0; i < r.dependsOnCount; i++) {
     const head = headOf(s, namespace, r.buf, r.dependsOnStart[i], r.dependsOnEnd[i]);
     const edge = head === -1 ? -1 : edgeOf(s, seq, head);
-    if (edge === -1 || !removeEdge(s, head, edge) || !hasAsked) continue;
-    if (foreignId.read(r.buf, r.dependsOnStart[i], r.dependsOnEnd[i]) && keptJob(s, foreignId.seq40) < 0)
-      ask(s, NoteKind.unwatchJob, namespace, foreignId);
+    if (edge === -1) continue;
+    open?.push(textOf(r.buf, r.dependsOnStart[i], r.dependsOnEnd[i]));
+    stopWatching(s, head);
+    removeEdge(s, head, edge);
   }
 }
 
-/** True: it was the last one of its head. */
-function removeEdge(s: State, head: number, edge: number): boolean {
+export function removeEdge(s: State, head: number, edge: number): void {
   const { entities } = s;
   const prev = entities.num(edge, EdgeNumber.prev);
   const next = entities.num(edge, EdgeNumber.next);
@@ -226,7 +227,6 @@ function removeEdge(s: State, head: number, edge: number): boolean {
   const count = entities.num(head, HeadNumber.count) - 1;
   if (count === 0) entities.remove(head);
   else entities.setNum(head, HeadNumber.count, count);
-  return count === 0;
 }
 
 /** Records that a job runs again on which others may depend. */
@@ -270,60 +270,4 @@ const foreignId = new JobIdReader();
 function isForeign(s: State, buf: Uint8Array, start: number, end: number): boolean {
   if (s.shards === 1 || !foreignId.read(buf, start, end) || foreignId.seq40 % s.shards === s.shard) return false;
   return findJob(s, buf, start, end) < 0;
-}
-
-/** Asks the other shards to watch a job, or to stop that: first the one that its ID names. */
-function ask(s: State, kind: number, namespace: number, { seq40: seq, createdMs }: JobIdReader): void {
-  const home = seq % s.shards;
-  const note = { kind, namespace: s.namespaceNames[namespace], seq, createdMs };
-  sendNote(s, home === s.shard ? (home + 1) % s.shards : home, note);
-}
-
-/** A job that is not here may have moved, so the next shard gets the question, until all were asked. */
-function askNext(s: State, kind: number, createdMs: number, seq: number, asker: number): void {
-  const next = (s.shard + 1) % s.shards;
-  const namespace = s.namespaceNames[s.tenant.namespace];
-  if (next !== seq % s.shards) sendNote(s, next, { kind, namespace, seq, createdMs, asker: asker + 1 });
-}
-
-function sayCompleted(s: State, shard: number, namespace: number, createdMs: number, seq: number): void {
-  const kind = NoteKind.jobCompleted;
-  sendNote(s, shard, { kind, namespace: s.namespaceNames[namespace], seq: seq % jobIdSequences, createdMs });
-}
-
-/** True if another shard asks about a finished job and the leader has not looked it up. */
-export function watchedStateUnknown(s: State, createdMs: number, seq40: number): boolean {
-  return findSeq40(s, s.tenant, createdMs, seq40) === notLive && stateOfFinished(s) < 0;
-}
-
-/** A job of another shard waits for this one, which may have ended without being completed. */
-export function waitFrom(s: State, namespace: number, other: Uint8Array, shard: number): void {
-  const { tenant } = s;
-  s.tenant = tenantOf(namespace);
-  addEdge(s, -1 - shard, other, 0, other.length);
-  const row = findJob(s, other, 0, other.length);
-  if (row >= 0) s.jobs.setFlags(row, s.jobs.flags(row) | JobFlag.awaited);
-  s.tenant = tenant;
-}
-
-/** Tells another shard when this job is completed, which may be now. */
-export function watchFor(s: State, createdMs: number, seq: number, asker: number): void {
-  const row = findSeq40(s, s.tenant, createdMs, seq);
-  const finished = row === notLive ? stateOfFinished(s) : 0;
-  if (finished === JobState.completed) return sayCompleted(s, asker, s.tenant.namespace, createdMs, seq);
-  if (row < 0 && finished === 0) return askNext(s, NoteKind.watchJob, createdMs, seq, asker);
-  putJobId(id, 0, createdMs, seq);
-  addEdge(s, -1 - asker, id.slice(), 0, id.length);
-  if (row < 0) return;
-  s.jobs.touch(row);
-  s.jobs.setFlags(row, s.jobs.flags(row) | JobFlag.awaited);
-}
-
-/** Without this, the edge of another shard would stay for ever if its job is never completed. */
-export function unwatchFor(s: State, createdMs: number, seq: number, asker: number): void {
-  putJobId(id, 0, createdMs, seq);
-  const head = headOf(s, s.tenant.namespace, id, 0, id.length);
-  const edge = head === -1 ? -1 : edgeOf(s, -1 - asker, head);
-  if (edge === -1) askNext(s, NoteKind.unwatchJob, createdMs, seq, asker);
-  else removeEdge(s, head, edge);
 }

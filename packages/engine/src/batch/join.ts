@@ -56,8 +56,10 @@ export function linkJob(s: State, row: number, r: EnqueueRequestReader): number 
     joinBatch(s, row, batch);
     const id = entities.keyOf(batch);
     putRange(w, EnqueueRequestTag.batchId, id, 0, id.length);
-  } else if (r.batchIdEnd > r.batchIdStart)
-    joinBatch(s, row, findEntityOf(s, s.tenant, EntityKind.batch, r.buf, r.batchIdStart, r.batchIdEnd));
+  } else if (r.batchIdEnd > r.batchIdStart) {
+    const batch = findEntityOf(s, s.tenant, EntityKind.batch, r.buf, r.batchIdStart, r.batchIdEnd);
+    if (batch !== -1) joinBatch(s, row, batch); // it can be gone when a job arrives from another shard
+  }
   const chain = r.hasChain ? joinChain(s, row, r) : undefined;
   if (chain !== undefined) {
     putRange(w, EnqueueRequestTag.chainId, chain, 0, chain.length);

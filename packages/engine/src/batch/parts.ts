@@ -3,7 +3,7 @@ import { parseEntityId, type Refusal } from "@corvo/protocol";
 import { NoteKind } from "../notes/kinds.js";
 import { sendNote } from "../notes/send.js";
 import { answerStatus, type Command, textOf } from "../state/command.js";
-import { findOwnEntity } from "../state/resolve.js";
+import { findEntityOf, findOwnEntity } from "../state/resolve.js";
 import type { State } from "../state/state.js";
 import { EntityKind } from "../tables/entities.js";
 import { BatchFlag, BatchInt, BatchNumber, completeWhenDone, joinRefusal } from "./batch.js";
@@ -23,7 +23,7 @@ export function batchPart(s: State, c: Command): Refusal | undefined {
   const r = reader.read(c.buf, c.start, c.end);
   const given = { buf: c.buf, batchIdStart: r.batchIdStart, batchIdEnd: r.batchIdEnd };
   if (r.shard !== s.shard) {
-    const batch = batchOf(s, given);
+    const batch = findEntityOf(s, s.tenant, EntityKind.batch, c.buf, r.batchIdStart, r.batchIdEnd);
     const refusal = joinRefusal(s, batch, c.buf, r.batchIdStart, r.batchIdEnd);
     if (refusal !== undefined) return refusal;
     s.entities.setInt4(batch, BatchInt.parts, s.entities.int4(batch, BatchInt.parts) | (1 << r.shard));

@@ -1,56 +1,60 @@
-import type { NoteReader } from "@corvo/gen/corvo/internal/v1/log_fast.js";
-import type { EnqueueRequestReader } from "@corvo/gen/corvo/v1/worker_fast.js";
+import type { NoteInit, NoteReader } from "@corvo/gen/corvo/internal/v1/log_fast.js";
 import { NoteKind } from "../notes/kinds.js";
 import { sendNote } from "../notes/send.js";
-import { shardOfName } from "../notes/shard-of.js";
-import { withQueue } from "../queue/overflow.js";
 import { textOf } from "../state/command.js";
 import type { State } from "../state/state.js";
-import { insert } from "../worker/enqueue.js";
 import { BatchFlag, BatchInt, BatchNumber, completeWhenDone, memberReplaced } from "./batch.js";
 import { addPart, batchOf, homeOf } from "./parts.js";
 
 /**
- * The next step of a chain replaces a member of a batch, also in another shard. It goes there through the shard of the batch,
- * which so learns of it before the part that it has left reports its end. The batch counts the steps that it has passed on, and
- * waits until parts have reported as many.
+ * A member of a batch can go to another shard: as the next step of its chain, by a move, or as a new job of a step. It goes there
+ * through the shard of the batch, which so learns of it before the part that it has left reports its end. The batch counts the
+ * members that it has passed on, and waits until parts have reported as many.
  */
 
-/** Sends the step that replaces a member of this batch or part. */
-export function stepLeaves(s: State, batch: number, r: EnqueueRequestReader): void {
-  passOn(s, textOf(s.entities.keyOf(batch)), batch, r);
+/** Sends a note with a job that replaces a member of this batch or part. `target`: the shard of its queue. */
+export function memberLeaves(s: State, batch: number, target: number, note: NoteInit): void {
+  sendMember(s, batch, target, note);
   memberReplaced(s, s.entities.serial(batch));
   completeWhenDone(s, batch);
 }
 
-/** The step of a note is added here, or is on its way through the shard of its batch. */
-export function stepArrives(s: State, n: NoteReader, r: EnqueueRequestReader): void {
+/** The same for a further member. */
+export function sendMember(s: State, batch: number, target: number, note: NoteInit): void {
+  passOn(s, batch, target, { ...note, batchId: textOf(s.entities.keyOf(batch)) });
+}
+
+/** Passes a note on, or calls `add` with the batch or part that its job joins. -1: that no longer exists. */
+export function memberArrives(s: State, n: NoteReader, target: number, add: (batch: number) => void): void {
   const batchId = textOf(n.buf, n.batchIdStart, n.batchIdEnd);
-  if (shardOfName(s, r.buf, r.queueStart, r.queueEnd) !== s.shard) return passOn(s, batchId, batchOf(s, n), r);
+  if (target !== s.shard) return passOn(s, batchOf(s, n), target, { ...jobOf(s, n), batchId });
   const batch = homeOf(s, batchId) === s.shard ? batchOf(s, n) : runningPart(s, n);
-  const job = withQueue(s, r);
-  s.intoBatch = batch === -1 ? 0 : s.entities.serial(batch);
-  if (job !== undefined) insert(s, job);
-  s.intoBatch = 0;
+  add(batch);
   if (batch !== -1) completeWhenDone(s, batch);
 }
 
-/** `batch` -1: it no longer exists, and the chain goes on without it. */
-function passOn(s: State, batchId: string, batch: number, r: EnqueueRequestReader): void {
+function jobOf(s: State, n: NoteReader): NoteInit {
+  const { buf, kind, seq, createdMs } = n;
+  const content =
+    kind === NoteKind.takeJob
+      ? { moved: buf.subarray(n.movedStart, n.movedEnd) }
+      : { request: buf.subarray(n.requestStart, n.requestEnd) };
+  return { kind, namespace: s.namespaceNames[s.tenant.namespace], seq, createdMs, ...content };
+}
+
+/** `batch` -1: it no longer exists, and the job goes on without it. */
+function passOn(s: State, batch: number, target: number, note: NoteInit & { batchId: string }): void {
   const { entities: e } = s;
-  const job = { namespace: s.namespaceNames[s.tenant.namespace], request: r.buf.slice(r.start, r.end) };
-  const note = { ...job, kind: NoteKind.addStep, batchId };
-  const home = homeOf(s, batchId);
+  const home = homeOf(s, note.batchId);
   if (home !== s.shard) return sendNote(s, home, note);
-  const target = shardOfName(s, r.buf, r.queueStart, r.queueEnd);
-  if (batch === -1) return sendNote(s, target, { ...job, kind: NoteKind.addJob });
+  if (batch === -1) return sendNote(s, target, { ...note, batchId: "" });
   const sealed = (e.flag(batch) & BatchFlag.sealed) !== 0;
   if (!sealed) e.setInt4(batch, BatchInt.parts, e.int4(batch, BatchInt.parts) | (1 << target));
   e.setInt4(batch, BatchInt.steps, e.int4(batch, BatchInt.steps) + 1);
   sendNote(s, target, { ...note, sealed });
 }
 
-/** The part that gets the step of a note. One that has reported its end begins again. */
+/** The part that gets the job of a note. One that has reported its end begins again. */
 function runningPart(s: State, n: NoteReader): number {
   const { entities: e } = s;
   const known = batchOf(s, n);

@@ -1,24 +1,34 @@
 import { Writer } from "@corvo/gen/corvo/fast/runtime.js";
 import { ArchivedJobReader } from "@corvo/gen/corvo/internal/v1/job_fast.js";
-import { type MovedJobInit, MovedJobReader, type NoteReader } from "@corvo/gen/corvo/internal/v1/log_fast.js";
+import {
+  encodeMovedJob,
+  type MovedJobInit,
+  MovedJobReader,
+  type NoteReader,
+} from "@corvo/gen/corvo/internal/v1/log_fast.js";
 import { EnqueueRequestReader } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { isRefusal, namespaceIn, type Refusal, refuse } from "@corvo/protocol";
 import { archiveIterations, reviveIterations } from "../agent/iterations.js";
+import { joinBatch } from "../batch/batch.js";
 import { hasDependents, release } from "../batch/dependencies.js";
-import { isLinked } from "../batch/ended.js";
+import { takeLinks, takeLinksOfRecord, tieLinks } from "../batch/moved-links.js";
+import { memberArrives, memberLeaves } from "../batch/steps-elsewhere.js";
 import { keepHold } from "../budget/holds.js";
 import { NoteKind } from "../notes/kinds.js";
+import { borrowKey, lendKey } from "../notes/lent-keys.js";
 import { sendNote } from "../notes/send.js";
 import { shardOfFullName } from "../notes/shard-of.js";
 import { isFinished, keepFence, putRecord, queueOfRecord, record, voidRecord } from "../state/archive-record.js";
-import type { Command } from "../state/command.js";
+import { type Command, textOf } from "../state/command.js";
 import { addToCount, countOf } from "../state/counts.js";
 import { countJobMemory } from "../state/job-memory.js";
 import { enter, leave } from "../state/lists.js";
-import { createQueue, keptJob } from "../state/resolve.js";
+import { createQueue, keptJob, tenantOfJob } from "../state/resolve.js";
 import type { State } from "../state/state.js";
+import { tenantOf } from "../state/tenant.js";
 import { MarkKind } from "../tables/archive-marks.js";
 import { TextKind } from "../tables/arena.js";
+import { EntityKind } from "../tables/entities.js";
 import { EventType } from "../tables/events.js";
 import { JobFlag, JobState } from "../tables/job-table.js";
 import { Hashed } from "../tables/rolling-hash.js";
@@ -35,7 +45,8 @@ const encoder = new TextEncoder();
  * not have it. `row` below 0: it is finished, and its record was read last. `queue`: the name in the whole server.
  */
 export function moveAway(s: State, c: Command, row: number, queue: string): Refusal | undefined {
-  const bound = row < 0 ? boundRecord(s) : boundJob(s, row);
+  const batch = row < 0 ? -1 : s.entities.bySerial(EntityKind.batch, s.jobs.batch(row));
+  const bound = row < 0 ? undefined : boundJob(s, row, batch);
   if (bound !== undefined)
     return refuse(
       "UNSUPPORTED",
@@ -43,36 +54,36 @@ export function moveAway(s: State, c: Command, row: number, queue: string): Refu
       { field: "queue" },
     );
   s.change();
+  const { tenant } = s;
+  s.tenant = row < 0 ? tenantOf(queueOfRecord(s).namespace) : tenantOfJob(s, row);
+  const namespace = namespaceIn(queue) || "default";
   const name = encoder.encode(queue);
-  const note = row < 0 ? takeRecord(s, c, name) : takeJob(s, row, name);
-  sendNote(s, shardOfFullName(s, queue), {
-    kind: NoteKind.takeJob,
-    namespace: namespaceIn(queue) || "default",
-    moved: note,
-  });
+  const taken =
+    row < 0 ? takeRecord(s, c, name, namespace === s.namespaceNames[s.tenant.namespace]) : takeJob(s, row, name);
+  w.reset();
+  encodeMovedJob(w, taken);
+  const note = { kind: NoteKind.takeJob, namespace, moved: w.copy() };
+  if (batch === -1) sendNote(s, shardOfFullName(s, queue), note);
+  else memberLeaves(s, batch, shardOfFullName(s, queue), note);
+  s.tenant = tenant;
   return undefined;
 }
 
-/** What binds a live job to this shard. */
-function boundJob(s: State, row: number): string | undefined {
+/** What binds a live job to this shard. On its way, no shard could answer its worker. */
+function boundJob(s: State, row: number, batch: number): string | undefined {
   if (s.jobs.state(row) === JobState.active) return "that a worker has";
-  if (isLinked(s, row)) return "that is linked to others";
-  return s.jobs.lock(row) === -1 ? undefined : "with a unique key";
+  const isOwn = batch === -1 || s.entities.namespace(batch) === tenantOfJob(s, row).namespace;
+  return isOwn ? undefined : "in a batch of another namespace";
 }
 
-function boundRecord(s: State): string | undefined {
-  return hasDependents(s, record.seq, record.createdMs, queueOfRecord(s).namespace)
-    ? "that is linked to others"
-    : undefined;
-}
-
-function takeRecord(s: State, c: Command, queue: Uint8Array): MovedJobInit {
+function takeRecord(s: State, c: Command, queue: Uint8Array, keepsNamespace: boolean): MovedJobInit {
+  const links = keepsNamespace ? takeLinksOfRecord(s, record) : {};
   w.reset();
   putRecord(w, queue);
   voidRecord(s, c);
   s.marks.set(record.seq, MarkKind.revived, c.segment, c.offset);
   s.feed?.deleted(record.seq);
-  return { record: w.copy() };
+  return { ...links, record: w.copy() };
 }
 
 function takeJob(s: State, row: number, queue: Uint8Array): MovedJobInit {
@@ -90,7 +101,8 @@ function takeJob(s: State, row: number, queue: Uint8Array): MovedJobInit {
     priority,
     maxRetries,
     fetched: jobs.expireMs(row) < 0,
-    flags,
+    keyShard: lendKey(s, row) + 1,
+    ...takeLinks(s, row),
   };
   removeMoved(s, row);
   return note;
@@ -106,10 +118,16 @@ export function removeMoved(s: State, row: number): void {
   forget(s, row);
 }
 
-/** The job of a note comes to this shard. */
+/** The job of a note comes to this shard, or is on its way through the shard of its batch. */
 export function takeMoved(s: State, n: NoteReader): void {
   const m = moved.read(n.buf, n.movedStart, n.movedEnd);
   const r = job.read(m.buf, m.recordStart, m.recordEnd);
+  if (n.batchIdEnd === n.batchIdStart) return addMoved(s, m, r, -1);
+  const target = shardOfFullName(s, textOf(r.buf, r.queueStart, r.queueEnd));
+  memberArrives(s, n, target, (batch) => addMoved(s, m, r, batch));
+}
+
+function addMoved(s: State, m: MovedJobReader, r: ArchivedJobReader, batch: number): void {
   if (keptJob(s, r.seq) >= 0) return; // a second copy, after the loss of a log: see `notes/agree.ts`
   const queue = createQueue(s, r.buf, r.queueStart, r.queueEnd, true);
   if (isRefusal(queue)) return;
@@ -121,10 +139,14 @@ export function takeMoved(s: State, n: NoteReader): void {
     s.marks.set(r.seq, MarkKind.moved, place.segment, place.offset);
     s.hash.mix(Hashed.recordMoved, r.seq, queue.serial);
     s.endedNow?.set(r.seq, { state: r.state, createdMs: r.createdMs });
+    tieLinks(s, -1, m, r);
     if (r.state === JobState.completed) release(s, r.seq, r.createdMs, queue.namespace);
   } else {
     const row = addRow(s, r, m);
     reviveIterations(s, r, queue.namespace);
+    if (m.keyShard !== 0) borrowKey(s, row, m.keyShard - 1);
+    if (batch !== -1) joinBatch(s, row, batch);
+    tieLinks(s, row, m, r);
     enter(s, row, queue, r.state);
     countJobMemory(s, row, 1);
     if ((m.flags & JobFlag.overBudget) !== 0) keepHold(s, row);
@@ -148,7 +170,7 @@ function addRow(s: State, r: ArchivedJobReader, m: MovedJobReader): number {
   jobs.setStartedMs(row, r.startedMs);
   jobs.setFailedMs(row, r.failedMs);
   keepFence(s, row, r.fence);
-  jobs.setFlags(row, m.flags & (JobFlag.agent | JobFlag.hasChildren | JobFlag.overruled));
+  jobs.setFlags(row, m.flags & ~(JobFlag.overBudget | JobFlag.unseen));
   jobs.setArrived(row);
   // It was here before.
   if (s.marks.find(r.seq) !== -1) jobs.setRevived(row);

@@ -25,13 +25,13 @@ export function move(s: State, c: Command): Refusal | undefined {
   if (isRefusal(job)) return job;
   const { row, state } = job;
   if (state === 0) return jobNotFound(job);
+  if (row >= 0 && isLinked(s, row) && tenantOfQueue(s, r.buf, r.queueStart, r.queueEnd) !== tenantOfJob(s, row))
+    return wrongState(`job "${job.id}" is linked to other jobs: it cannot leave its namespace`);
   if (shardOfName(s, r.buf, r.queueStart, r.queueEnd) !== s.shard) {
     const refusal = moveAway(s, c, row, fullNameFor(s, r.buf, r.queueStart, r.queueEnd));
     if (refusal === undefined && s.answering) answerStatus(s.out, "moved");
     return refusal;
   }
-  if (row >= 0 && isLinked(s, row) && tenantOfQueue(s, r.buf, r.queueStart, r.queueEnd) !== tenantOfJob(s, row))
-    return wrongState(`job "${job.id}" is linked to other jobs: it cannot leave its namespace`);
   const target = createQueue(s, c.buf, r.queueStart, r.queueEnd);
   if (isRefusal(target)) return target;
   if (row < 0) {

@@ -8,6 +8,7 @@ import { isVisible, keptJob } from "../state/resolve.js";
 import type { State } from "../state/state.js";
 import { EntityKind } from "../tables/entities.js";
 import { forgetNotes } from "./delivered.js";
+import { freeKeysOfLostJobs } from "./lent-keys.js";
 import { NoteNum, notesFrom, notesTo, oldestNote } from "./send.js";
 
 /** What the other shards must know about one. */
@@ -59,6 +60,13 @@ export function agreeWithShards(s: State, all: readonly ShardMarks[]): void {
     s.lastSeq += lostMax * s.shards;
     s.entities.lastSerial += lostMax * s.shards;
     addToCount(s, skipped, lostMax);
+  }
+  const hasLostNotes = all.some(({ notes }, source) =>
+    notes.some(({ delivered }, target) => all[target].notes[source].applied < delivered),
+  );
+  if (isBehind || hasLostNotes) {
+    const live = new Set(all.flatMap(({ arrived }) => arrived));
+    freeKeysOfLostJobs(s, (seq) => live.has(seq));
   }
   for (const other of all.keys()) {
     if (other === s.shard) continue;

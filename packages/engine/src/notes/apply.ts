@@ -2,22 +2,26 @@ import { NoteReader, NotesCommandReader } from "@corvo/gen/corvo/internal/v1/log
 import { EnqueueRequestReader } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { isRefusal, type Refusal, refuse } from "@corvo/protocol";
 import { callbackAdded } from "../batch/batch.js";
-import { release, unwatchFor, watchedStateUnknown, watchFor } from "../batch/dependencies.js";
+import { release } from "../batch/dependencies.js";
 import { batchOf, partEnded, partSealed } from "../batch/parts.js";
-import { stepArrives } from "../batch/steps-elsewhere.js";
+import { memberArrives } from "../batch/steps-elsewhere.js";
+import { unwatchFor, watchedNotThere, watchedStateUnknown, watchFor } from "../batch/watch.js";
 import { gotForeignJobs, takeMoved } from "../job/move-away.js";
 import { withQueue } from "../queue/overflow.js";
 import { takeSchedule } from "../schedule/put.js";
-import { type Command, staleLookup } from "../state/command.js";
+import { type Command, staleLookup, textOf } from "../state/command.js";
 import { addToCount, countOf } from "../state/counts.js";
 import { keptJob } from "../state/resolve.js";
 import type { State } from "../state/state.js";
 import { numberedNamespace, tenantOf, unknownNamespace } from "../state/tenant.js";
+import { dropKeptKey } from "../unique-key.js";
 import { callbackWebhook } from "../webhook/callbacks.js";
-import { insert } from "../worker/enqueue.js";
+import { type Inserted, insert, insertGiven } from "../worker/enqueue.js";
 import { budgetReached, budgetSpent, dropBudget, putBudget } from "./budgets.js";
 import { NoteKind } from "./kinds.js";
+import { keyReturned } from "./lent-keys.js";
 import { notesFrom, sendNote } from "./send.js";
+import { shardOfName } from "./shard-of.js";
 
 const reader = new NotesCommandReader();
 const note = new NoteReader();
@@ -44,7 +48,7 @@ export function applyNotes(s: State, c: Command): Refusal | undefined {
       // This shard has no number left for the namespace. The note is lost, also one with a job: see docs/security.md.
       return s.tenant.namespace === unknownNamespace || run(n);
     });
-  const isKnown = each((n) => n.kind !== NoteKind.watchJob || !watchedStateUnknown(s, n.createdMs, n.seq));
+  const isKnown = each((n) => n.kind !== NoteKind.watchJob || !watchedStateUnknown(s, n));
   s.endedNow = new Map(); // the leader could not look up the finished jobs that these notes bring
   if (isKnown)
     each((n) => {
@@ -63,16 +67,22 @@ function applyNote(s: State, n: NoteReader, source: number): void {
     case NoteKind.addJob:
       return addJob(s, n, source);
     case NoteKind.addStep:
-      return stepArrives(s, n, request.read(n.buf, n.requestStart, n.requestEnd));
+      return addMember(s, n);
     case NoteKind.callbackAdded: {
       const batch = batchOf(s, n);
       if (batch !== -1) callbackAdded(s, s.entities.serial(batch), n.seq, n.createdMs);
       return;
     }
     case NoteKind.watchJob:
-      return watchFor(s, n.createdMs, n.seq, n.asker === 0 ? source : n.asker - 1);
+      return watchFor(s, n, source);
     case NoteKind.unwatchJob:
-      return unwatchFor(s, n.createdMs, n.seq, n.asker === 0 ? source : n.asker - 1);
+      return unwatchFor(s, n, source);
+    case NoteKind.jobNotHere:
+      return watchedNotThere(s, n, source);
+    case NoteKind.returnKey:
+      return keyReturned(s, n);
+    case NoteKind.dropKey:
+      return dropKeptKey(s, n.seq, request.read(n.buf, n.requestStart, n.requestEnd));
     case NoteKind.jobCompleted:
       return release(s, n.seq, n.createdMs, namespace);
     case NoteKind.batchSealed:
@@ -101,15 +111,30 @@ function applyNote(s: State, n: NoteReader, source: number): void {
  * step, whose ID its worker knows already.
  */
 function addJob(s: State, n: NoteReader, source: number): void {
-  if (n.seq !== 0 && keptJob(s, n.seq) >= 0) return; // a second copy, after the loss of a log: see `agree.ts`
-  const r = withQueue(s, request.read(n.buf, n.requestStart, n.requestEnd));
-  if (r === undefined) return;
-  const { buf, batchIdStart, batchIdEnd } = n;
-  const batchId = new TextDecoder().decode(buf.subarray(batchIdStart, batchIdEnd));
+  const added = insertOf(s, n);
+  if (n.batchIdEnd === n.batchIdStart || added === undefined || isRefusal(added)) return;
+  const batchId = textOf(n.buf, n.batchIdStart, n.batchIdEnd);
   const namespace = s.namespaceNames[s.tenant.namespace];
-  const added = insert(s, r, n.seq === 0 ? undefined : n);
-  if (n.seq !== 0) gotForeignJobs(s);
-  if (batchId === "" || isRefusal(added)) return;
   const { seq, createdMs } = added;
   sendNote(s, source, { kind: NoteKind.callbackAdded, namespace, batchId, seq, createdMs });
+}
+
+/** The same for a member of a batch. */
+function addMember(s: State, n: NoteReader): void {
+  if (n.batchIdEnd === n.batchIdStart) return void insertOf(s, n);
+  const { buf, queueStart, queueEnd } = request.read(n.buf, n.requestStart, n.requestEnd);
+  memberArrives(s, n, shardOfName(s, buf, queueStart, queueEnd), (batch) => {
+    s.intoBatch = batch === -1 ? 0 : s.entities.serial(batch);
+    insertOf(s, n);
+    s.intoBatch = 0;
+  });
+}
+
+function insertOf(s: State, n: NoteReader): Inserted | Refusal | undefined {
+  if (n.seq !== 0 && keptJob(s, n.seq) >= 0) return undefined; // a second copy, after the loss of a log: see `agree.ts`
+  const r = withQueue(s, request.read(n.buf, n.requestStart, n.requestEnd));
+  if (r === undefined) return undefined;
+  if (n.seq === 0) return insert(s, r);
+  gotForeignJobs(s);
+  return insertGiven(s, r, n);
 }

@@ -15,4 +15,7 @@ export const NoteKind = {
   unwatchJob: 13,
   addCallbackWebhook: 14,
   addStep: 15,
+  jobNotHere: 16,
+  returnKey: 17,
+  dropKey: 18,
 } as const;

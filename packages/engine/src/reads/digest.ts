@@ -163,7 +163,8 @@ function digestJob(s: State, seed: number, row: number): number {
   const links = [jobs.batch(row), jobs.waits(row), jobs.flags(row) & ~JobFlag.unseen];
   if (links.some((n) => n !== 0)) h = numbers(h, links);
   const lock = jobs.lock(row);
-  h = hashMore(h, lock !== -1 && !s.locks.isFree(lock) && s.locks.seq(lock) === jobs.seq(row) ? 1 : 0);
+  if (lock < -1) h = hashMore(h, -lock);
+  h = hashMore(h, lock >= 0 && !s.locks.isFree(lock) && s.locks.seq(lock) === jobs.seq(row) ? 1 : 0);
   h = text(s, h, jobs.request(row));
   return jobs.document(row) === 0 ? h : text(s, h, jobs.document(row));
 }

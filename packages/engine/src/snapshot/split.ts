@@ -5,7 +5,8 @@ import { JobIdReader } from "@corvo/protocol";
 import { batchesRestored } from "../batch/batch.js";
 import { chainCursor } from "../batch/chain.js";
 import { chainJobs, removeChain } from "../batch/chain-jobs.js";
-import { EdgeNumber, HeadNumber, removeDependencies, waitFrom } from "../batch/dependencies.js";
+import { EdgeNumber, HeadNumber, removeDependencies } from "../batch/dependencies.js";
+import { countAsAsked, waitFrom } from "../batch/watch.js";
 import { budgetsChanged, namespaceOfBudget, Scope, targetOf } from "../budget/budget-keys.js";
 import { BudgetInt } from "../budget/budgets.js";
 import { nameEnd } from "../budget/ledger.js";
@@ -44,6 +45,7 @@ export function keepOwnPart(s: State, finished: FinishedLinks): void {
   s.awaited.clear();
   removeOthersJobs(s, owners);
   for (const { namespace, id, asker } of waits) waitFrom(s, namespace, id, asker);
+  countAsAsked(s);
   for (const row of others) {
     if (shard === 0 && entities.kind(row) === EntityKind.budget) budgetsChanged(s, namespaceOfBudget(s, row), -1);
     if (entities.kind(row) === EntityKind.chain) removeChain(s, row);
@@ -230,7 +232,7 @@ function waitsBetweenShards(s: State, owners: Owners): Wait[] {
 function removeOthersJobs(s: State, owners: Owners): void {
   for (const row of liveRows(s)) {
     if (owners.ofJob(row) === s.shard) continue;
-    if (s.jobs.waits(row) !== 0) removeDependencies(s, row, false);
+    if (s.jobs.waits(row) !== 0) removeDependencies(s, row);
     leave(s, row);
     forget(s, row);
   }

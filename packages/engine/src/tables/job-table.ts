@@ -271,7 +271,7 @@ export class JobTable extends Pages {
     this.i32[row >>> 10][(row & 1023) * integers + I.worker] = value;
   }
 
-  /** Its unique lock. -1: none. After the job was cleared, another job may own the lock; the lock says which. */
+  /** Its unique lock. -1: none. Lower: in another shard. After the job was cleared, another job may own the lock; the lock says which. */
   lock(row: number): number {
     return this.i32[row >>> 10][(row & 1023) * integers + I.lock];
   }

@@ -3,7 +3,7 @@ import { isRefusal } from "@corvo/protocol";
 import { announceBatch, callbackAdded, memberEnded, memberReplaced } from "../batch/batch.js";
 import { chainLeaves } from "../batch/chain.js";
 import { release } from "../batch/dependencies.js";
-import { stepLeaves } from "../batch/steps-elsewhere.js";
+import { memberLeaves } from "../batch/steps-elsewhere.js";
 import { NoteKind } from "../notes/kinds.js";
 import { sendNote } from "../notes/send.js";
 import { shardOfName } from "../notes/shard-of.js";
@@ -70,7 +70,8 @@ function goesElsewhere(s: State, r: EnqueueRequestReader, of: { batch: number; m
   chainLeaves(s, r);
   const memberOf = of.member === 0 ? -1 : s.entities.bySerial(EntityKind.batch, of.member);
   if (memberOf !== -1 && s.entities.namespace(memberOf) === namespace) {
-    stepLeaves(s, memberOf, r);
+    const request = r.buf.slice(r.start, r.end);
+    memberLeaves(s, memberOf, shard, { kind: NoteKind.addStep, namespace: s.namespaceNames[namespace], request });
     return true;
   }
   const batch = of.batch === 0 ? -1 : s.entities.bySerial(EntityKind.batch, of.batch);

@@ -3,6 +3,7 @@ import { AgentConfigReader, EnqueueRequestReader, EnqueueResponseTag } from "@co
 import { TimestampReader } from "@corvo/gen/google/protobuf/timestamp_fast.js";
 import { durationMs, limits, namespaceIn, type Refusal, rangeIs, refuse, Verb } from "@corvo/protocol";
 import { hasRelations, linkJob, relationsRefusal } from "../batch/join.js";
+import { sendMember } from "../batch/steps-elsewhere.js";
 import { heldIdempotencyKey, takeIdempotencyKey } from "../idempotency-key.js";
 import { NoteKind } from "../notes/kinds.js";
 import { sendNote } from "../notes/send.js";
@@ -12,11 +13,12 @@ import { type Command, putJobIdField } from "../state/command.js";
 import { countJobMemory } from "../state/job-memory.js";
 import { enter } from "../state/lists.js";
 import { memoryRefusal } from "../state/memory-share.js";
-import { createQueue, findQueue, queueRefusal, tenantOfQueue } from "../state/resolve.js";
+import { createQueue, findEntityOf, findQueue, queueRefusal, tenantOfQueue } from "../state/resolve.js";
 import type { State } from "../state/state.js";
 import { countEnqueued } from "../state/statistics.js";
-import { tenantOf, unknownNamespace } from "../state/tenant.js";
+import { numberedNamespace, tenantOf, unknownNamespace } from "../state/tenant.js";
 import { TextKind } from "../tables/arena.js";
+import { EntityKind } from "../tables/entities.js";
 import { EventType } from "../tables/events.js";
 import { JobFlag, JobState } from "../tables/job-table.js";
 import { heldLock, takeKey } from "../unique-key.js";
@@ -27,6 +29,7 @@ export const EnqueueOutcome = { pending: 1, scheduled: 2, duplicate: 3, refused:
 const statusOf = ["", "pending", "scheduled", "duplicate", "refused", "ended"];
 
 const reader = new EnqueueRequestReader();
+const encoder = new TextEncoder();
 const timestamp = new TimestampReader();
 const agent = new AgentConfigReader();
 
@@ -63,15 +66,20 @@ export function noMemoryFor(s: State, r: EnqueueRequestReader): Refusal | undefi
 /**
  * Adds one job, for the namespace of its queue. Refusals, in order: a queue that the tenant cannot have; others that it cannot join (see
  * `relationsRefusal`); too many queues. Then: a key that is held makes it a duplicate; with `scheduled_at` or `delay_ms` it waits for that
- * time; else it is pending. `given`: the ID that it has already, because another shard wanted it.
+ * time; else it is pending.
  */
-export function insert(s: State, r: EnqueueRequestReader, given?: JobNumbers): Inserted | Refusal {
-  return addForQueue(s, r, given, false);
+export function insert(s: State, r: EnqueueRequestReader): Inserted | Refusal {
+  return addForQueue(s, r, undefined, false);
 }
 
 /** The same for a job whose relations and queue quota were checked at the start of its command. */
 export function insertChecked(s: State, r: EnqueueRequestReader): Inserted | Refusal {
   return addForQueue(s, r, undefined, true);
+}
+
+/** The same for a job that a step in another shard has checked, and for which it has given out this ID. */
+export function insertGiven(s: State, r: EnqueueRequestReader, given: JobNumbers): Inserted | Refusal {
+  return addForQueue(s, r, given, true);
 }
 
 function addForQueue(s: State, r: EnqueueRequestReader, given: JobNumbers | undefined, isChecked: boolean) {
@@ -100,9 +108,8 @@ function add(s: State, r: EnqueueRequestReader, given: JobNumbers | undefined, i
   const joins = hasRelations(s, r);
   const no = joins && !isChecked ? relationsRefusal(s, r) : undefined;
   if (no !== undefined) return no;
-  const again = heldIdempotencyKey(s, r);
-  if (again !== -1)
-    return { outcome: EnqueueOutcome.duplicate, seq: s.locks.seq(again), createdMs: s.locks.createdMs(again) };
+  const again = given === undefined ? heldIdempotencyKey(s, r) : -1;
+  if (again !== -1) return holderOf(s, again);
   const queue = known ?? createQueue(s, buf, r.queueStart, r.queueEnd, isChecked);
   if ("refused" in queue) return queue;
   if (s.tenant.namespace === unknownNamespace) s.tenant = tenantOf(queue.namespace);
@@ -139,6 +146,10 @@ function add(s: State, r: EnqueueRequestReader, given: JobNumbers | undefined, i
   return { outcome: dueMs > 0 ? EnqueueOutcome.scheduled : EnqueueOutcome.pending, seq, createdMs };
 }
 
+function holderOf({ locks }: State, lock: number): Inserted {
+  return { outcome: EnqueueOutcome.duplicate, seq: locks.seq(lock), createdMs: locks.createdMs(lock) };
+}
+
 /** The server sends their jobs to the right shard. As notes, these would skip its checks. */
 const placedVerbs: ReadonlySet<Verb> = new Set([Verb.ENQUEUE, Verb.ENQUEUE_BATCH, Verb.LIFECYCLE]);
 const inOtherShard = refuse("UNSUPPORTED", "the queue belongs to another shard", { field: "queue" });
@@ -154,15 +165,26 @@ function isForElsewhere(s: State, r: EnqueueRequestReader): boolean {
   return s.shards > 1 && shardOfName(s, r.buf, r.queueStart, r.queueEnd) !== s.shard;
 }
 
-/** A step adds a job to a queue of another shard, which gets it as a note. Its ID is known now. */
+/**
+ * A step adds a job to a queue of another shard, which gets it as a note. Its ID is known now. The server has brought its
+ * idempotency key and a part of its batch here.
+ */
 function addElsewhere(s: State, r: EnqueueRequestReader, dueMs: number): Inserted {
+  const again = heldIdempotencyKey(s, r);
+  if (again !== -1) return holderOf(s, again);
   s.change();
   const seq = (s.lastSeq += s.shards);
   const createdMs = s.logTimeMs;
   const queue = fullNameFor(s, r.buf, r.queueStart, r.queueEnd);
-  const request = r.buf.slice(r.start, r.end);
-  const note = { kind: NoteKind.addJob, namespace: namespaceIn(queue) || "default", request, seq, createdMs };
-  sendNote(s, shardOfFullName(s, queue), note);
+  const namespace = namespaceIn(queue) || "default";
+  if (r.idempotencyKeyEnd > r.idempotencyKeyStart) {
+    const number = numberedNamespace(s, encoder.encode(namespace), 0, namespace.length);
+    if (number !== unknownNamespace) takeIdempotencyKey(s, { seq, createdMs }, number, r);
+  }
+  const note = { namespace, request: r.buf.slice(r.start, r.end), seq, createdMs };
+  const batch = findEntityOf(s, s.tenant, EntityKind.batch, r.buf, r.batchIdStart, r.batchIdEnd);
+  if (batch === -1) sendNote(s, shardOfFullName(s, queue), { ...note, kind: NoteKind.addJob });
+  else sendMember(s, batch, shardOfFullName(s, queue), { ...note, kind: NoteKind.addStep });
   return { outcome: dueMs > 0 ? EnqueueOutcome.scheduled : EnqueueOutcome.pending, seq, createdMs };
 }
 

@@ -3,6 +3,8 @@ interface Payload {
   step?: number;
   batch?: number;
   callback?: boolean;
+  /** Of two jobs, the second of which depends on the first. */
+  pair?: number;
 }
 
 /** What must happen in a run, and what has happened. Throws as soon as something is wrong. */
@@ -10,6 +12,8 @@ export class Effects {
   jobs = 0;
   private readonly chains: { queues: readonly string[]; done: number }[] = [];
   private readonly batches: { left: number; callbacks: number }[] = [];
+  /** How many jobs of each pair have run. */
+  private readonly pairs: number[] = [];
   /** Chains whose next step goes from a shard to a queue of another one, in that order. */
   private readonly onTheWay = new Map<string, number[]>();
 
@@ -26,10 +30,17 @@ export class Effects {
     return { callback: JSON.stringify({ batch, callback: true }), member: JSON.stringify({ batch }) };
   }
 
+  /** Returns the payloads of both jobs. */
+  pair(): string[] {
+    const pair = this.pairs.push(0) - 1;
+    return [0, 1].map((step) => JSON.stringify({ pair, step }));
+  }
+
   ran(queue: string, payload: string): void {
     this.jobs++;
-    const { chain, step = 0, batch = 0, callback } = JSON.parse(payload) as Payload;
+    const { chain, step = 0, batch = 0, callback, pair } = JSON.parse(payload) as Payload;
     if (chain !== undefined) this.ranStep(queue, chain, step);
+    else if (pair !== undefined) this.ranOfPair(pair, step);
     else if (callback) this.calledBack(batch);
     else this.batches[batch].left--;
   }
@@ -42,6 +53,11 @@ export class Effects {
     if (next !== undefined && next !== number) throw new Error(`chain ${number} overtook chain ${next} to ${queue}`);
     chain.done++;
     if (chain.done < chain.queues.length) this.way(queue, chain.queues[chain.done])?.push(number);
+  }
+
+  private ranOfPair(pair: number, step: number): void {
+    const done = this.pairs[pair]++;
+    if (step !== done) throw new Error(`job ${step} of pair ${pair} ran after ${done} jobs`);
   }
 
   private way(from: string, to: string): number[] | undefined {
@@ -62,6 +78,8 @@ export class Effects {
   assertComplete(): void {
     for (const [number, { queues, done }] of this.chains.entries())
       if (done !== queues.length) throw new Error(`chain ${number} stopped after ${done} of ${queues.length} steps`);
+    for (const [pair, done] of this.pairs.entries())
+      if (done !== 2) throw new Error(`pair ${pair} stopped after ${done} jobs`);
     for (const [number, { callbacks }] of this.batches.entries())
       if (callbacks !== 1) throw new Error(`batch ${number} never ended`);
   }

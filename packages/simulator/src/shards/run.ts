@@ -1,18 +1,22 @@
 import { Engine } from "@corvo/engine";
 import { Writer } from "@corvo/gen/corvo/fast/runtime.js";
+import { ArchivedJobReader } from "@corvo/gen/corvo/internal/v1/job_fast.js";
 import {
   encodeBatchPartCommand,
+  encodeFinishedJobCommand,
   encodeNotesCommand,
   encodeNotesDeliveredCommand,
 } from "@corvo/gen/corvo/internal/v1/log_fast.js";
 import { encodeCreateBatchRequest, encodeSealBatchRequest } from "@corvo/gen/corvo/v1/batch_fast.js";
+import { encodeMoveJobRequest } from "@corvo/gen/corvo/v1/job_fast.js";
 import {
+  EnqueueResponseReader,
   encodeAckRequest,
   encodeEnqueueRequest,
   encodeFetchRequest,
   FetchResponseReader,
 } from "@corvo/gen/corvo/v1/worker_fast.js";
-import { EntryWriter, shardOfQueue, Verb } from "@corvo/protocol";
+import { commandFlags, EntryWriter, shardOfQueue, Verb } from "@corvo/protocol";
 import { MemoryArchive } from "../memory-archive.js";
 import { Rng } from "../random.js";
 import { Effects } from "./effects.js";
@@ -32,12 +36,16 @@ function bytes<T>(encode: (w: Writer, init: T) => void, init: T): Uint8Array {
 }
 
 /**
- * Several shards with chains and batches between them, and a courier that loses, repeats and reorders what it carries.
+ * Several shards with chains, batches, dependencies and moves between them, and a courier that loses, repeats and reorders what it carries.
  * In the end everything must have happened once and in order. Throws what was wrong.
  */
 export class ShardRun {
   private readonly random: Rng;
   private readonly engines: Engine[];
+  private readonly archives: MemoryArchive[];
+  /** Jobs that may be moved. Not those of chains alone, whose order depends on their way. */
+  private readonly movable: string[] = [];
+  private readonly keys: { queue: string; uniqueKey: string; id: string }[] = [];
   private readonly indexes: number[];
   private readonly entry = new EntryWriter();
   private readonly effects: Effects;
@@ -54,24 +62,28 @@ export class ShardRun {
     this.random = new Rng(seed);
     this.effects = new Effects((queue) => this.shardOf(queue));
     const sizes = { archiveRecordOverheadBytes: 24, archiveSegmentBytesMax: 1024 * 1024 };
-    this.engines = Array.from(
-      { length: shards },
-      (_, shard) => new Engine({ ...sizes, archive: new MemoryArchive(), eventsKept: 0, shard, shards }),
+    this.archives = Array.from({ length: shards }, () => new MemoryArchive());
+    this.engines = this.archives.map(
+      (archive, shard) => new Engine({ ...sizes, archive, eventsKept: 0, shard, shards }),
     );
     this.indexes = this.engines.map(() => 0);
   }
 
   run(): { delivered: number; jobs: number } {
-    const weights = { chain: 4, batch: 1, work: 12, deliver: 2 };
+    const weights = { chain: 4, batch: 1, pair: 1, move: 3, work: 13, deliver: 3 };
     for (let left = steps; left > 0; left--) {
       this.nowMs += this.random.below(10);
       const action = this.random.weighted(weights);
       if (action === "chain") this.addChain();
       else if (action === "batch") this.addBatch();
+      else if (action === "pair") this.addPair();
+      else if (action === "move") this.move();
       else if (action === "work") this.work(this.random.pick(queues));
       else this.deliver(this.random.below(this.shards), true);
     }
     this.drain();
+    for (const { queue, uniqueKey, id } of this.keys)
+      if (this.enqueue(queue, { uniqueKey }) === id) throw new Error(`${id} has ended and still has its unique key`);
     for (const engine of this.engines) engine.checkInvariants();
     return { delivered: this.delivered, jobs: this.effects.jobs };
   }
@@ -95,9 +107,10 @@ export class ShardRun {
   }
 
   /** Returns the answer. Undefined: it was refused. */
-  private apply(shard: number, verb: Verb, body: Uint8Array): Uint8Array | undefined {
+  private apply(shard: number, verb: Verb, request: Uint8Array): Uint8Array | undefined {
     this.entry.start(this.nowMs);
-    this.entry.add({ verb, body, flags: 0, requestHash: undefined, namespace: "", queueScope: undefined });
+    const command = this.looked(shard, verb, request);
+    this.entry.add({ ...command, verb, requestHash: undefined, namespace: "", queueScope: undefined });
     let answer: Uint8Array | undefined;
     this.engines[shard].apply(this.entry.finish(undefined, 0, undefined), ++this.indexes[shard], 1, {
       answer: (_, given) => {
@@ -108,9 +121,44 @@ export class ShardRun {
     return answer;
   }
 
-  private enqueue(queue: string, more: Parameters<typeof encodeEnqueueRequest>[1]): void {
-    const body = bytes(encodeEnqueueRequest, { queue, ...more });
-    if (this.apply(this.shardOf(queue), Verb.ENQUEUE, body) === undefined) throw new Error("a new job was refused");
+  /** Adds what the archive knows about the dependencies of a command, as a leader does. */
+  private looked(shard: number, verb: Verb, request: Uint8Array): { body: Uint8Array; flags: number } {
+    const seqs = this.engines[shard].dependencies(verb, request);
+    if (seqs === undefined) return { body: request, flags: 0 };
+    const others = seqs.map((seq) => {
+      const found = this.archives[shard].find(seq);
+      if (found === undefined) return { seq };
+      const { state, createdMs, queueStart, queueEnd } = new ArchivedJobReader().read(found.bytes);
+      return { seq, state, createdMs, queue: found.bytes.slice(queueStart, queueEnd), ...found.place };
+    });
+    const flags = commandFlags.dependent | commandFlags.finishedJob;
+    return { body: bytes(encodeFinishedJobCommand, { request, others }), flags };
+  }
+
+  /** Returns the ID of the job. */
+  private enqueue(queue: string, more: Parameters<typeof encodeEnqueueRequest>[1]): string {
+    const answer = this.apply(this.shardOf(queue), Verb.ENQUEUE, bytes(encodeEnqueueRequest, { queue, ...more }));
+    if (answer === undefined) throw new Error("a new job was refused");
+    const { jobIdStart, jobIdEnd } = new EnqueueResponseReader().read(answer);
+    return Buffer.from(answer.subarray(jobIdStart, jobIdEnd)).toString();
+  }
+
+  /** A job with a unique key, which may be on its way to another shard when a second one begins to wait for it. */
+  private addPair(): void {
+    const [first, second] = this.effects.pair();
+    const queue = this.random.pick(queues);
+    const id = this.enqueue(queue, { payloadJson: first, uniqueKey: first });
+    this.keys.push({ queue, uniqueKey: first, id });
+    this.movable.push(id);
+    if (this.random.oneIn(2)) this.move(id);
+    if (this.enqueue(queue, { uniqueKey: first }) !== id) throw new Error(`${id} has lost its unique key`);
+    this.movable.push(this.enqueue(this.random.pick(queues), { payloadJson: second, dependsOn: [id] }));
+  }
+
+  /** Only the shard in which the job is live accepts it. */
+  private move(jobId = this.movable.at(-1 - this.random.below(12))): void {
+    const request = bytes(encodeMoveJobRequest, { jobId, queue: this.random.pick(queues) });
+    this.engines.some((_, shard) => this.apply(shard, Verb.MOVE, request));
   }
 
   private addChain(): void {
@@ -135,7 +183,8 @@ export class ShardRun {
       const shard = this.shardOf(queue);
       const part = bytes(encodeBatchPartCommand, { batchId, shard });
       if (shard !== home) for (const at of [home, shard]) this.apply(at, Verb.BATCH_PART, part);
-      this.enqueue(queue, { batchId, payloadJson: member, chain: steps.length > 1 ? { steps } : undefined });
+      const chain = steps.length > 1 ? { steps } : undefined;
+      this.movable.push(this.enqueue(queue, { batchId, payloadJson: member, chain }));
     }
     this.apply(home, Verb.SEAL_BATCH, bytes(encodeSealBatchRequest, { batchId }));
   }

@@ -1006,15 +1006,17 @@ export class NoteReader extends Reader {
   deleted = -0;
   deletedLo = -0;
   deletedHi = -0;
-  asker = -0;
+  everywhere = false;
   movedStart = 0;
   movedEnd = 0;
-  hasMoved = false;
   budgetStart = 0;
   budgetEnd = 0;
   hasBudget = false;
   sealed = false;
   steps = -0;
+  keepMs = -0;
+  keepMsLo = -0;
+  keepMsHi = -0;
 
   read(buf: Uint8Array, start = 0, end = buf.length): this {
     this.buf = buf;
@@ -1046,15 +1048,17 @@ export class NoteReader extends Reader {
     this.deleted = 0;
     this.deletedLo = 0;
     this.deletedHi = 0;
-    this.asker = 0;
+    this.everywhere = false;
     this.movedStart = 0;
     this.movedEnd = 0;
-    this.hasMoved = false;
     this.budgetStart = 0;
     this.budgetEnd = 0;
     this.hasBudget = false;
     this.sealed = false;
     this.steps = 0;
+    this.keepMs = 0;
+    this.keepMsLo = 0;
+    this.keepMsHi = 0;
     let seen = 0;
     let pos = start;
     while (pos < end) {
@@ -1070,6 +1074,7 @@ export class NoteReader extends Reader {
           pos = this.pos;
         }
       }
+      if (tag < 128) {
       switch (tag >>> 3) {
         case 1: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
@@ -1261,10 +1266,11 @@ export class NoteReader extends Reader {
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
-            this.asker = b;
+            this.everywhere = b !== 0;
           } else {
             this.pos = pos;
-            this.asker = this.varint32();
+            this.varint64();
+            this.everywhere = this.lo !== 0 || this.hi !== 0;
             pos = this.pos;
           }
           break;
@@ -1285,7 +1291,6 @@ export class NoteReader extends Reader {
           if (this.movedEnd !== 0) this.hasUnknown = true;
           this.movedStart = pos;
           this.movedEnd = pos += n;
-          this.hasMoved = true;
           break;
         }
         case 13: {
@@ -1341,6 +1346,31 @@ export class NoteReader extends Reader {
         default:
           pos = this.unknown(tag, pos);
       }
+      } else {
+      switch (tag >>> 3) {
+        case 16: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 1024) !== 0) this.hasUnknown = true;
+          seen |= 1024;
+          const short = shortVarint(buf, pos, end);
+          if (short >= 0) {
+            pos += (short & 3) + 1;
+            this.keepMs = this.keepMsLo = short >> 2;
+            this.keepMsHi = 0;
+          } else {
+            this.pos = pos;
+            this.varint64();
+            this.keepMs = this.hi * 4294967296 + this.lo;
+            this.keepMsLo = this.lo;
+            this.keepMsHi = this.hi;
+            pos = this.pos;
+          }
+          break;
+        }
+        default:
+          pos = this.unknown(tag, pos);
+      }
+      }
     }
     return this;
   }
@@ -1358,11 +1388,12 @@ export const NoteTag = {
   failed: 64,
   cancelled: 72,
   deleted: 80,
-  asker: 88,
+  everywhere: 88,
   moved: 98,
   budget: 106,
   sealed: 112,
   steps: 120,
+  keepMs: 128,
 } as const;
 
 /** What `encodeNote` writes. What is absent or zero is not written. */
@@ -1377,14 +1408,14 @@ export interface NoteInit {
   failed?: number | bigint;
   cancelled?: number | bigint;
   deleted?: number | bigint;
-  asker?: number;
-  moved?: MovedJobInit;
+  everywhere?: boolean;
+  moved?: string | Uint8Array;
   budget?: BudgetNewsInit;
   sealed?: boolean;
   steps?: number;
+  keepMs?: number | bigint;
 }
 
-let movedOfNote = 0;
 let budgetOfNote = 0;
 /** Writes the fields of corvo.internal.v1.Note, without a length before them. */
 export function encodeNote(w: Writer, init: NoteInit): void {
@@ -1398,12 +1429,8 @@ export function encodeNote(w: Writer, init: NoteInit): void {
   if (init.failed !== undefined && init.failed != 0) putInt64OrBigInt(w, 64, init.failed);
   if (init.cancelled !== undefined && init.cancelled != 0) putInt64OrBigInt(w, 72, init.cancelled);
   if (init.deleted !== undefined && init.deleted != 0) putInt64OrBigInt(w, 80, init.deleted);
-  if (init.asker !== undefined && init.asker !== 0) putUint32(w, 88, init.asker);
-  if (init.moved !== undefined) {
-    const at = beginMessage(w, 98, movedOfNote);
-    encodeMovedJob(w, init.moved);
-    movedOfNote = endMessage(w, at);
-  }
+  if (init.everywhere !== undefined && init.everywhere) putBool(w, 88, init.everywhere);
+  if (init.moved !== undefined && init.moved.length > 0) putStringOrBytes(w, 98, init.moved);
   if (init.budget !== undefined) {
     const at = beginMessage(w, 106, budgetOfNote);
     encodeBudgetNews(w, init.budget);
@@ -1411,6 +1438,7 @@ export function encodeNote(w: Writer, init: NoteInit): void {
   }
   if (init.sealed !== undefined && init.sealed) putBool(w, 112, init.sealed);
   if (init.steps !== undefined && init.steps !== 0) putUint32(w, 120, init.steps);
+  if (init.keepMs !== undefined && init.keepMs != 0) putInt64OrBigInt(w, 128, init.keepMs);
 }
 
 /** Reads corvo.internal.v1.BudgetNews. */
@@ -1648,6 +1676,11 @@ export class MovedJobReader extends Reader {
   maxRetries = -0;
   fetched = false;
   flags = -0;
+  dependsOnCount = 0;
+  dependsOnStart: Int32Array<ArrayBuffer> = new Int32Array(8);
+  dependsOnEnd: Int32Array<ArrayBuffer> = new Int32Array(8);
+  keyShard = -0;
+  chainFlag = -0;
 
   read(buf: Uint8Array, start = 0, end = buf.length): this {
     this.buf = buf;
@@ -1663,6 +1696,9 @@ export class MovedJobReader extends Reader {
     this.maxRetries = 0;
     this.fetched = false;
     this.flags = 0;
+    this.dependsOnCount = 0;
+    this.keyShard = 0;
+    this.chainFlag = 0;
     let seen = 0;
     let pos = start;
     while (pos < end) {
@@ -1777,6 +1813,58 @@ export class MovedJobReader extends Reader {
           }
           break;
         }
+        case 7: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          const i = this.dependsOnCount++;
+          if (i === this.dependsOnStart.length) {
+            this.dependsOnStart = grown(this.dependsOnStart);
+            this.dependsOnEnd = grown(this.dependsOnEnd);
+          }
+          this.dependsOnStart[i] = pos;
+          this.dependsOnEnd[i] = pos += n;
+          break;
+        }
+        case 8: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 32) !== 0) this.hasUnknown = true;
+          seen |= 32;
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.keyShard = b;
+          } else {
+            this.pos = pos;
+            this.keyShard = this.varint32();
+            pos = this.pos;
+          }
+          break;
+        }
+        case 9: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 64) !== 0) this.hasUnknown = true;
+          seen |= 64;
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.chainFlag = b;
+          } else {
+            this.pos = pos;
+            this.chainFlag = this.varint32();
+            pos = this.pos;
+          }
+          break;
+        }
         default:
           pos = this.unknown(tag, pos);
       }
@@ -1793,6 +1881,9 @@ export const MovedJobTag = {
   maxRetries: 32,
   fetched: 40,
   flags: 48,
+  dependsOn: 58,
+  keyShard: 64,
+  chainFlag: 72,
 } as const;
 
 /** What `encodeMovedJob` writes. What is absent or zero is not written. */
@@ -1803,6 +1894,9 @@ export interface MovedJobInit {
   maxRetries?: number;
   fetched?: boolean;
   flags?: number;
+  dependsOn?: readonly (string | Uint8Array)[];
+  keyShard?: number;
+  chainFlag?: number;
 }
 
 /** Writes the fields of corvo.internal.v1.MovedJob, without a length before them. */
@@ -1813,6 +1907,9 @@ export function encodeMovedJob(w: Writer, init: MovedJobInit): void {
   if (init.maxRetries !== undefined && init.maxRetries !== 0) putUint32(w, 32, init.maxRetries);
   if (init.fetched !== undefined && init.fetched) putBool(w, 40, init.fetched);
   if (init.flags !== undefined && init.flags !== 0) putUint32(w, 48, init.flags);
+  if (init.dependsOn !== undefined) for (const one of init.dependsOn) putStringOrBytes(w, 58, one);
+  if (init.keyShard !== undefined && init.keyShard !== 0) putUint32(w, 64, init.keyShard);
+  if (init.chainFlag !== undefined && init.chainFlag !== 0) putUint32(w, 72, init.chainFlag);
 }
 
 /** Reads corvo.internal.v1.BatchPartCommand. */
