@@ -8,7 +8,7 @@ import type { Rest } from "./rest.js";
 import { hour, searchable } from "./shard-rows.js";
 
 /** A queue for each of four shards, in their order. */
-function inEachShard(prefix: string): string[] {
+export function inEachShard(prefix: string): string[] {
   const names = Array.from({ length: 10 }, (_, n) => `${prefix}-${n}`);
   return [0, 1, 2, 3].map((shard) => names.find((name) => shardOfQueue(Buffer.from(name), 4) === shard)!);
 }
@@ -58,14 +58,16 @@ export function moreRows(pair: () => OneAndFour): void {
     });
   });
 
-  test("jobs that a shard adds later cannot have an idempotency key", async () => {
+  test("jobs that a shard adds later cannot have keys that it cannot check", async () => {
     const { rest, rpc } = pair().four;
     const [queue, other] = inEachShard("later");
     const job = { queue: other, idempotency_key: "later" };
     expect((await rest.post("schedules", { name: "later", cron: "@yearly", job })).json.reason).toBe("UNSUPPORTED");
     const jobId = await rest.add(queue);
-    const step = rpc.worker.step({ jobId, jobs: [{ queue: other, idempotencyKey: "later" }] });
-    await expect(step).rejects.toThrow("not supported with several shards");
+    for (const key of [{ uniqueKey: "later" }, { requestId: "later" }]) {
+      const step = rpc.worker.step({ jobId, jobs: [{ queue: other, ...key }] });
+      await expect(step).rejects.toThrow("not supported with several shards");
+    }
   });
 
   test("a batch waits for a chain that goes through all shards and comes back", async () => {

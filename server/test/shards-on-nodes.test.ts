@@ -2,6 +2,7 @@ import { beforeAll, expect, test } from "vitest";
 import { freePort } from "../../packages/bench/src/free-port.js";
 import { serve, type TestServer } from "./harness.js";
 import { type OneAndFour, oneAndFour } from "./one-and-four.js";
+import { linkRows } from "./shard-link-rows.js";
 import { moreRows } from "./shard-more-rows.js";
 import { everyRow, hour, queues } from "./shard-rows.js";
 
@@ -51,6 +52,7 @@ test("the nodes share the leadership, and each answers for all shards", { timeou
 
 everyRow(() => pair);
 moreRows(() => pair);
+linkRows(() => pair);
 
 test("two nodes go on with all shards when the third has stopped", async () => {
   const ids = await Promise.all(queues.map((queue) => nodes[0].rest.add(`kept-${queue}`, { idempotency_key: queue })));

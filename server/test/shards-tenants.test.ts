@@ -105,17 +105,38 @@ test("chains and moves do not go to a shard whose memory is full", async () => {
   expect(answers.map(({ json }) => json.reason)).toEqual(Array(4).fill("MEMORY_FULL"));
 });
 
-test("the ID of a batch with its namespace before it is refused in every shard", async () => {
+test("the ID of a batch can have its own namespace before it in every shard, and no other one", async () => {
   const key = as(await newKey({ name: "batches", role: "worker", namespace: "gamma" }));
+  const other = as(await newKey({ name: "no batches", role: "worker", namespace: "epsilon" }));
   const queues = inEachShard("q", "gamma::");
   for (const callback_queue of queues) {
-    const { batch_id } = (await call("POST", "/batch", { callback_queue }, key)).json;
+    const { batch_id: id } = (await call("POST", "/batch", { callback_queue }, key)).json;
+    const add = async (queue: string, batch_id: string, caller = key) =>
+      (await call("POST", "/enqueue", { queue, batch_id }, caller)).status;
     for (const queue of queues) {
-      const add = async (id: string) => (await call("POST", "/enqueue", { queue, batch_id: id }, key)).json;
-      expect(await add(`gamma::${batch_id}`)).toMatchObject({ reason: "UNSUPPORTED", field: "batch_id" });
-      expect(await add(batch_id)).toMatchObject({ status: "pending" });
+      const statuses = [await add(queue, `epsilon::${id}`), await add(queue, `gamma::${id}`), await add(queue, id)];
+      expect(statuses).toEqual([404, 201, 201]);
     }
+    for (const queue of inEachShard("q", "epsilon::")) expect(await add(queue, `gamma::${id}`, other)).toBe(404);
   }
+});
+
+test("a step meets the batches and idempotency keys of a key with a queue scope as an enqueue does", async () => {
+  const whole = as(await newKey({ name: "all steps", role: "worker", namespace: "steps" }));
+  const scoped = as(await newKey({ name: "some steps", role: "worker", namespace: "steps", queue_scope: "s*" }));
+  const [own, other] = inEachShard("s", "steps::");
+  await call("POST", "/enqueue", { queue: own }, scoped);
+  const { job_id } = (await call("POST", "/fetch", { queues: [own], worker_id: "w" }, scoped)).json;
+  const step = async (job: object, key: Record<string, string>) =>
+    (await call("POST", `/jobs/${job_id}/step`, { keep: true, jobs: [{ queue: other, ...job }] }, key)).json;
+  for (const callback_queue of inEachShard("hidden", "steps::")) {
+    const { batch_id } = (await call("POST", "/batch", { callback_queue }, whole)).json;
+    expect((await step({ batch_id }, whole)).job_ids).toHaveLength(1);
+    expect((await step({ batch_id }, scoped)).reason).toBe("NOT_FOUND");
+  }
+  const first = (await call("POST", "/enqueue", { queue: other, idempotency_key: "k" }, scoped)).json;
+  expect((await step({ idempotency_key: "k" }, whole)).job_ids).toEqual([first.job_id]);
+  expect((await step({ idempotency_key: "k" }, scoped)).reason).toBe("UNSUPPORTED");
 });
 
 test("the child of a step in another shard is acknowledged in a frame", async () => {

@@ -2,7 +2,7 @@ import { Verb } from "@corvo/protocol";
 import type { Replica, Reply } from "@corvo/replica";
 import type { Courier } from "./duties.js";
 
-/** What they change can go to another shard. */
+/** What they change can go to another shard, a member of a batch through a third one. */
 const movingVerbs: ReadonlySet<number> = new Set([Verb.MOVE, Verb.PUT_SCHEDULE, Verb.BULK_CHUNK]);
 /** They can report costs. */
 const spendingVerbs: ReadonlySet<number> = new Set([
@@ -22,12 +22,32 @@ export class AfterNotes {
 
   /** The reply for a command that these shards execute. */
   reply(verb: number, shards: readonly number[], reply: Reply): Reply {
-    if (movingVerbs.has(verb)) return this.after([shards], reply);
+    if (movingVerbs.has(verb)) return this.after([shards, this.all], reply);
     // A cost goes to the first shard, which tells all when a limit is reached.
-    if (spendingVerbs.has(verb)) return this.parts[0].engine.hasBudgets ? this.after([shards, [0]], reply) : reply;
+    if (spendingVerbs.has(verb) && this.parts[0].engine.hasBudgets) return this.after([shards, [0]], reply);
     // A new budget first asks all shards for their costs of today.
-    if (verb === Verb.SET_BUDGET) return this.after([[0], [...this.parts.keys()], [0]], reply);
-    return verb === Verb.DELETE_BUDGET ? this.after([[0]], reply) : reply;
+    if (verb === Verb.SET_BUDGET) return this.after([[0], this.all, [0]], reply);
+    if (verb === Verb.DELETE_BUDGET) return this.after([[0]], reply);
+    return this.mayFreeKey(verb) ? this.afterKeys(shards, reply) : reply;
+  }
+
+  /** The end of a job that has moved frees its unique key in another shard. */
+  private mayFreeKey(verb: number): boolean {
+    return verb === Verb.DELETE || this.parts.some(({ engine }) => engine.hasLentKeys);
+  }
+
+  /** Waits only if a key was freed meanwhile, so that other calls do not depend on other shards. */
+  private afterKeys(shards: readonly number[], reply: Reply): Reply {
+    const returned = (): number => shards.reduce((sum, shard) => sum + this.parts[shard].engine.keysReturned, 0);
+    const before = returned();
+    return {
+      refused: reply.refused,
+      answer: (bytes, granted) => (returned() === before ? reply : this.after([shards], reply)).answer(bytes, granted),
+    };
+  }
+
+  get all(): number[] {
+    return [...this.parts.keys()];
   }
 
   /** Answers when the notes of these shards are delivered, round by round. */

@@ -3,7 +3,7 @@ import { encodeSealBatchRequest } from "@corvo/gen/corvo/v1/batch_fast.js";
 import { isRefusal, type Refusal, refuse, Verb } from "@corvo/protocol";
 import type { Command, Reply } from "@corvo/replica";
 import type { ReplicaAccess } from "./interfaces.js";
-import { stringField, withItems, withoutField, withText } from "./wire.js";
+import { batchIdField, stringField, withItems, withoutField, withText } from "./wire.js";
 
 /** Field of EnqueueBatchRequest with the callback. Its fields have the same numbers in CreateBatchRequest. */
 export const callbackField = 100;
@@ -25,7 +25,10 @@ export async function addAsBatch(replica: ReplicaAccess, given: Command, reply: 
   });
   if (isRefusal(created)) return reply.refused(created);
   const batchId = stringField(created, 1);
-  const added = await replica.call({ ...given, body: withItems(rest, 1, (job) => withText(job, 121, batchId)) });
+  const added = await replica.call({
+    ...given,
+    body: withItems(rest, 1, (job) => withText(job, batchIdField, batchId)),
+  });
   if (isRefusal(added)) return reply.refused(added);
   const w = new Writer(64);
   encodeSealBatchRequest(w, { batchId });

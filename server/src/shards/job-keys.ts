@@ -1,4 +1,4 @@
-import { commandFlags, namespaceIn } from "@corvo/protocol";
+import { commandFlags, namespaceIn, Verb } from "@corvo/protocol";
 import type { Command } from "@corvo/replica";
 import { withOwnId } from "./fetch.js";
 import { divide, jobsIn, mayHaveField, messageField, type Part, stringField } from "./wire.js";
@@ -18,12 +18,26 @@ export function keyOf(command: Command, job: Uint8Array): JobKey | undefined {
   if (key.length === 0) return undefined;
   const reachesAll = (command.flags & commandFlags.allNamespaces) !== 0;
   const namespace = (reachesAll ? namespaceIn(stringField(job, 1)) : command.namespace) || "default";
-  const own = Buffer.from(key);
-  return { namespace, key: own, name: `${namespace} ${own.toString("latin1")}` };
+  return named(namespace, Buffer.from(key));
 }
 
 export function keysIn(command: Command): JobKey[] {
-  return mayHaveField(command.body, keyField) ? jobsIn(command).flatMap((job) => keyOf(command, job) ?? []) : [];
+  if (!mayHaveField(command.body, keyField)) return [];
+  return jobsIn(command).flatMap((job) => {
+    const key = keyOf(command, job);
+    if (key === undefined) return [];
+    return command.verb === Verb.STEP ? [key, inQueue(key, stringField(job, 1))] : [key];
+  });
+}
+
+/** The key as a caller with a queue scope takes it. Only the shard of the queue has it, which need not be that of a step. */
+function inQueue({ namespace, key }: JobKey, queue: string): JobKey {
+  const own = queue.startsWith(`${namespace}::`) ? queue.slice(namespace.length + 2) : queue;
+  return named(namespace, Buffer.concat([key, Buffer.of(0xff), Buffer.from(own)]));
+}
+
+function named(namespace: string, key: Buffer): JobKey {
+  return { namespace, key, name: `${namespace} ${key.toString("latin1")}` };
 }
 
 /**

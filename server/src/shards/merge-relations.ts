@@ -1,7 +1,18 @@
 import type { BatchRecord, ChainRecord, ChainStepRecord, WebhookRecord } from "@corvo/engine";
+import { parseEntityId } from "@corvo/protocol";
 import type { ReadAccess } from "./interfaces.js";
 
 const members = ["total", "pending", "succeeded", "failed", "cancelled", "deleted"] as const;
+
+/** The ID of a batch without the namespace that a caller may write before it. */
+export function bareBatchId(text: string): string {
+  return text.slice(text.lastIndexOf(":") + 1);
+}
+
+/** The shard of the batch itself. */
+export function homeOfBatch(text: string, shards: number): number {
+  return (parseEntityId("batch_", bareBatchId(text))?.serial ?? 0) % shards;
+}
 
 /** A batch with its members in all shards. `home`: the shard of the batch itself; those of parts that have ended count there. */
 export function mergedBatch(found: readonly (BatchRecord | undefined)[], home: number): BatchRecord | undefined {

@@ -7,7 +7,6 @@ import {
   commandFlags,
   commandRule,
   namespaceIn,
-  parseEntityId,
   parseJobId,
   type Refusal,
   shardOfQueue,
@@ -18,6 +17,7 @@ import { dividedBulk } from "./bulk.js";
 import { type Elsewhere, jobOfItem, requestOfItem } from "./elsewhere.js";
 import type { ShardedEngine } from "./engine.js";
 import { divideWithKeys, keyOf } from "./job-keys.js";
+import { homeOfBatch } from "./merge-relations.js";
 import { relationsFault } from "./relations.js";
 import { everybody, unsupported } from "./unsupported.js";
 import { divide, frameFields, itemsOf, messageField, numberField, type Part, stepJobs, stringField } from "./wire.js";
@@ -77,9 +77,8 @@ export class Places {
     return Array.from({ length: this.shards }, (_, shard) => ({ shard, body, places: new Map() }));
   }
 
-  /** The shard of an entity that the server has named. */
-  entity(prefix: string, text: string): number {
-    return (parseEntityId(prefix, text)?.serial ?? 0) % this.shards;
+  batch(text: string): number {
+    return homeOfBatch(text, this.shards);
   }
 }
 
@@ -131,16 +130,16 @@ function adding(place: Places, command: Command, jobs: number, others: Parameter
 
 const request = new EnqueueRequestReader();
 
-/** A job for another shard is added after the step was answered, so its outcome must be known before. */
-function stepFault(job: Uint8Array): Refusal | undefined {
+/** A job for another shard is added after the step was answered, so it cannot have a key that only its queue knows. */
+function stepFault({ queueScope }: Command, job: Uint8Array): Refusal | undefined {
   const r = request.read(job, 0, job.length);
   const needs =
-    r.uniqueKeyEnd > r.uniqueKeyStart || r.idempotencyKeyEnd > r.idempotencyKeyStart
-      ? "a unique key or an idempotency key"
+    r.uniqueKeyEnd > r.uniqueKeyStart
+      ? "a unique key"
       : r.requestIdEnd > r.requestIdStart
         ? "a request_id"
-        : r.batchIdEnd > r.batchIdStart || r.dependsOnCount > 0
-          ? "a batch or dependencies"
+        : queueScope && r.idempotencyKeyEnd > r.idempotencyKeyStart
+          ? "an idempotency key that holds only in its queue"
           : undefined;
   const queue = stringField(job, 1);
   return needs && unsupported(`a step that adds a job with ${needs} to queue "${queue}" of another shard`, "jobs");
@@ -173,7 +172,8 @@ export const rules: Partial<Record<Verb, Rule>> = {
     let fault: Refusal | undefined;
     for (const job of itemsOf(command.body, stepJobs)) {
       const shard = place.queue(command, stringField(job, 1));
-      fault ??= relationsFault(place, command, job, shard) ?? (shard === home ? undefined : stepFault(job));
+      fault ??=
+        relationsFault(place, command, job, shard, home) ?? (shard === home ? undefined : stepFault(command, job));
     }
     return fault ?? home;
   },
@@ -203,7 +203,7 @@ export const rules: Partial<Record<Verb, Rule>> = {
     const queue = stringField(command.body, 1);
     return queue === "" ? 0 : place.queue(command, queue);
   },
-  [Verb.SEAL_BATCH]: (place, { body }) => place.entity("batch_", stringField(body, 1)),
+  [Verb.SEAL_BATCH]: (place, { body }) => place.batch(stringField(body, 1)),
 
   [Verb.BULK_START]: (place, command) => {
     const isMove = stringField(command.body, 1) === "move";

@@ -1,9 +1,16 @@
 import type { ArchivePlace, EventLog, Reads, ScheduleRecord } from "@corvo/engine";
-import { parseEntityId, parseJobId } from "@corvo/protocol";
+import { parseJobId } from "@corvo/protocol";
 import { mergedTask } from "./bulk.js";
 import type { Measured, ReadAccess, UsageAccess } from "./interfaces.js";
 import { mergedCounts, mergedMeasured, mergedWorkers, sumOfFamilies, UsageOfAll } from "./merge.js";
-import { isSameWebhook, mergedBatch, mergedChain, mergedWebhooks, newestOfAll } from "./merge-relations.js";
+import {
+  homeOfBatch,
+  isSameWebhook,
+  mergedBatch,
+  mergedChain,
+  mergedWebhooks,
+  newestOfAll,
+} from "./merge-relations.js";
 import { stringField } from "./wire.js";
 
 type Id = { createdMs: number; seq40: number };
@@ -173,11 +180,8 @@ export class ShardedReads implements ReadAccess {
   batch(id: string) {
     return mergedBatch(
       this.parts.map((part) => part.batch(id)),
-      this.homeOfBatch(id),
+      homeOfBatch(id, this.parts.length),
     );
-  }
-  private homeOfBatch(id: string) {
-    return (parseEntityId("batch_", id)?.serial ?? 0) % this.parts.length;
   }
   batches(query: Given<"batches">[0], state: string) {
     return newestOfAll(
@@ -185,15 +189,9 @@ export class ShardedReads implements ReadAccess {
       this.parts.map((part, shard) => (one) => {
         const { found, next } = part.batches(one, state);
         // Shards with only a part of a batch do not list it.
-        const own = found.filter(({ id }) => this.homeOfBatch(id) === shard);
+        const own = found.filter(({ id }) => homeOfBatch(id, this.parts.length) === shard);
         return {
-          found: own.map(
-            (batch) =>
-              mergedBatch(
-                this.parts.map((of) => of.batch(batch.id)),
-                shard,
-              ) ?? batch,
-          ),
+          found: own.map((batch) => this.batch(batch.id) ?? batch),
           next,
         };
       }),

@@ -1,9 +1,10 @@
 import { ChainReader, ChainStepReader, EnqueueRequestReader } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { commandFlags, namespaceIn, parseEntityId, parseJobId, type Refusal, refuse, Verb } from "@corvo/protocol";
 import type { Command } from "@corvo/replica";
+import { bareBatchId } from "./merge-relations.js";
 import type { Places } from "./place.js";
 import { everybody, unsupported } from "./unsupported.js";
-import { divide, frameFields, mayHaveField, stringField } from "./wire.js";
+import { addsJobs, batchIdField, jobsIn, mayHaveField, stringField } from "./wire.js";
 
 const request = new EnqueueRequestReader();
 const chain = new ChainReader();
@@ -15,12 +16,17 @@ export function isPlain(r: EnqueueRequestReader): boolean {
   return !hasTexts && r.dependsOnCount === 0 && !r.hasChain;
 }
 
-/** Why a new job in this shard cannot have the relations that its request names. */
-export function relationsFault(place: Places, command: Command, job: Uint8Array, shard: number): Refusal | undefined {
+/** Why a new job in this shard cannot have the relations that its request names. `joinsIn`: the shard that checks its batch. */
+export function relationsFault(
+  place: Places,
+  command: Command,
+  job: Uint8Array,
+  shard: number,
+  joinsIn = shard,
+): Refusal | undefined {
   const r = request.read(job, 0, job.length);
   const batchId = textOf(job, r.batchIdStart, r.batchIdEnd);
-  if (batchId.includes("::")) return unsupported("a namespace before the ID of a batch", "batch_id");
-  if (isBeyondScope(place, command, batchId, shard))
+  if (isBeyondScope(place, command, batchId, joinsIn))
     return refuse("NOT_FOUND", `batch "${batchId}" not found`, { field: "batch_id" });
   if (!r.hasChain && r.dependsOnCount === 0) return undefined;
   for (let i = 0; i < r.dependsOnCount; i++) {
@@ -33,7 +39,7 @@ export function relationsFault(place: Places, command: Command, job: Uint8Array,
 /** The part of a batch in this shard does not know the callback, so the shard of the batch says who may join. */
 function isBeyondScope(place: Places, command: Command, batchId: string, shard: number): boolean {
   if (!command.queueScope || batchId === "") return false;
-  const home = place.entity("batch_", batchId);
+  const home = place.batch(batchId);
   return home !== shard && place.engine.inShard(home, command).batch(batchId) === undefined;
 }
 
@@ -69,38 +75,29 @@ function chainFault(place: Places, command: Command, r: EnqueueRequestReader, sh
 
 /** A batch that jobs of another shard want to join. */
 export interface WantedPart {
+  /** As the job names it. */
   batchId: string;
   namespace: string;
   shard: number;
 }
 
-/** Field of the jobs in a request. 0: the request is a job. */
-const jobsField: Readonly<Record<number, number>> = {
-  [Verb.ENQUEUE]: 0,
-  [Verb.ENQUEUE_BATCH]: 1,
-  [Verb.LIFECYCLE]: frameFields.enqueues,
-};
-
-/** The parts of batches that the jobs of this command need and that do not exist yet. */
+/** The parts of batches that the jobs of this command need and that do not exist yet. Those of a step join in its shard. */
 export function wantedParts(place: Places, command: Command): WantedPart[] {
-  const field = jobsField[command.verb];
-  if (field === undefined || !mayHaveField(command.body, 121)) return [];
+  if (!addsJobs(command.verb) || !mayHaveField(command.body, batchIdField)) return [];
+  const ofStep = command.verb === Verb.STEP ? place.job(stringField(command.body, 1)) : undefined;
   const wanted = new Map<string, WantedPart>();
-  const look = (job: Uint8Array): number => {
-    const batchId = stringField(job, 121);
+  for (const job of jobsIn(command)) {
+    const batchId = stringField(job, batchIdField);
     const queue = place.fullName(command, stringField(job, 1));
-    const shard = place.queue({ namespace: "" }, queue);
+    const shard = ofStep ?? place.queue({ namespace: "" }, queue);
     const namespace = namespaceIn(queue);
-    if (parseEntityId("batch_", batchId) === undefined || place.entity("batch_", batchId) === shard) return 0;
+    if (parseEntityId("batch_", bareBatchId(batchId)) === undefined || place.batch(batchId) === shard) continue;
     // Such a job is refused, and its caller must not learn whether the batch exists.
     const isForeign = namespace !== command.namespace && (command.flags & commandFlags.allNamespaces) === 0;
-    if (isForeign || isBeyondScope(place, command, batchId, shard)) return 0;
+    if (isForeign || isBeyondScope(place, command, batchId, shard)) continue;
     if (place.engine.inShard(shard, { flags: 0, namespace }).batch(batchId) === undefined)
       wanted.set(`${batchId} ${shard}`, { batchId, namespace, shard });
-    return 0;
-  };
-  if (field === 0) look(command.body);
-  else divide(command.body, { [field]: look });
+  }
   return [...wanted.values()];
 }
 

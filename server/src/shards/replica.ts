@@ -19,12 +19,14 @@ import { type FetchRun, fetchFromShards, withOwnId } from "./fetch.js";
 import { IdempotencyKeys } from "./idempotency-keys.js";
 import type { ArchiveAccess, ReplicaAccess } from "./interfaces.js";
 import { joined } from "./join.js";
+import { bareBatchId } from "./merge-relations.js";
 import { type Destination, Places } from "./place.js";
 import { type WantedPart, wantedParts } from "./relations.js";
 import { ScopedDependencies } from "./scoped-dependencies.js";
 import { SharedSettings } from "./shared-settings.js";
 import { shardOfWholeFrame } from "./whole-frame.js";
 import {
+  batchIdField,
   divide,
   frameFields,
   hasField,
@@ -34,6 +36,7 @@ import {
   stepJobs,
   stringField,
   withNumber,
+  withText,
 } from "./wire.js";
 
 type Given<Name extends keyof Replica> = Replica[Name] extends (...given: infer P) => unknown ? P : never;
@@ -133,12 +136,13 @@ export class ShardedReplica implements ReplicaAccess {
       ? undefined
       : ((await this.parts[home].dryRun(command)) ?? (await this.foreignRefusal(command, home)) ?? accessLost(command));
     if (refusal !== undefined) reply.refused(refusal);
-    else this.keys.submit(home, command, this.afterNotes.after([[home], [0]], reply));
+    else this.keys.submit(home, command, this.afterNotes.after([[home], this.afterNotes.all], reply));
   }
 
   private async foreignRefusal(command: Command, home: number): Promise<Refusal | undefined> {
     for (const { body, shard, at } of this.foreignJobs(command, home)) {
-      const one = { ...command, verb: Verb.ENQUEUE, requestHash: undefined, body };
+      // The shard of the step checks its batch.
+      const one = { ...command, verb: Verb.ENQUEUE, requestHash: undefined, body: withText(body, batchIdField, "") };
       const refusal = await this.parts[shard].dryRun(one);
       if (refusal !== undefined)
         return { ...refusal, message: `job ${at}: ${refusal.message}`, field: `jobs[${at}].${refusal.field ?? ""}` };
@@ -151,19 +155,22 @@ export class ShardedReplica implements ReplicaAccess {
     const command = { ...given, body: given.body.slice() };
     // Together, so that they need two log entries, however many batches there are.
     const refusals = await Promise.all(wanted.map((part) => this.openPart(part)));
-    const refusal = refusals.find((one) => one !== undefined);
+    // Without a part, the shard of the job says that it does not know the batch.
+    const refusal = refusals.find((one) => one !== undefined && one.reason !== "NOT_FOUND");
     // In a frame, each job has an outcome of its own.
     if (refusal !== undefined && command.verb !== Verb.LIFECYCLE) return reply.refused(refusal);
     this.submitTo(command, accessLost(command) ?? this.placeOf(command), reply);
   }
 
   private async openPart({ batchId, namespace, shard }: WantedPart): Promise<Refusal | undefined> {
-    const w = new Writer(64);
-    encodeBatchPartCommand(w, { batchId, shard });
-    const command = { ...internalCommand(Verb.BATCH_PART, w.copy()), namespace };
-    const registered = await this.parts[this.places.entity("batch_", batchId)].call(command);
+    const command = (id: string): Command => {
+      const w = new Writer(64);
+      encodeBatchPartCommand(w, { batchId: id, shard });
+      return { ...internalCommand(Verb.BATCH_PART, w.copy()), namespace };
+    };
+    const registered = await this.parts[this.places.batch(batchId)].call(command(batchId));
     if (isRefusal(registered)) return registered;
-    const opened = await this.parts[shard].call(command);
+    const opened = await this.parts[shard].call(command(bareBatchId(batchId)));
     return isRefusal(opened) ? opened : undefined;
   }
 

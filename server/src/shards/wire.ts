@@ -101,6 +101,9 @@ export function withNumber(message: Uint8Array, number: number, value: number): 
 /** Numbers of the lists in a LifecycleStreamRequest. */
 export const frameFields = { queues: 2, acks: 7, enqueues: 8 } as const;
 
+/** Field of the batch in an EnqueueRequest. */
+export const batchIdField = 121;
+
 /** Field of the jobs in a StepRequest. */
 export const stepJobs = 9;
 
@@ -109,6 +112,10 @@ const jobsField: Readonly<Record<number, number>> = {
   [Verb.LIFECYCLE]: frameFields.enqueues,
   [Verb.STEP]: stepJobs,
 };
+
+export function addsJobs(verb: number): boolean {
+  return verb === Verb.ENQUEUE || verb in jobsField;
+}
 
 /** The jobs that a command adds. */
 export function jobsIn({ verb, body }: { verb: number; body: Uint8Array }): Uint8Array[] {
