@@ -6,6 +6,7 @@ import {
 } from "@corvo/gen/corvo/internal/v1/log_fast.js";
 import { isRefusal, type Refusal, refuse, Verb } from "@corvo/protocol";
 import { accessLost, type Command, internalCommand, notLeader, type Replica, type Reply } from "@corvo/replica";
+import { Turn } from "@corvo/transport";
 import type { Answer } from "./answers.js";
 import { type JobKey, keysIn } from "./job-keys.js";
 
@@ -13,6 +14,8 @@ import { type JobKey, keysIn } from "./job-keys.js";
 const patienceMs = 10_000;
 /** How often a command is sent if new epochs overtake it. */
 const triesMax = 3;
+/** After so many keys, other work may run. A command with fewer is sent at once, so it keeps its place among the others. */
+const keysPerLook = 256;
 
 /**
  * An idempotency key belongs to its namespace, but is stored in the shard of its job. Three rules give it one job:
@@ -68,7 +71,13 @@ export class IdempotencyKeys {
   }
 
   private async run(shard: number, command: Command, keys: readonly JobKey[]): Promise<Answer> {
-    const copies = keys.flatMap((key) => this.copyFor(shard, key) ?? []);
+    const copies: KeyCopyInit[] = [];
+    const turn = new Turn(command);
+    for (const [at, key] of keys.entries()) {
+      if (at > 0 && at % keysPerLook === 0) await turn.end();
+      const copy = this.copyFor(shard, key);
+      if (copy !== undefined) copies.push(copy);
+    }
     const refusal = (copies.length > 0 ? await this.copy(shard, command, copies) : undefined) ?? accessLost(command);
     if (refusal !== undefined) return refusal;
     return new Promise((resolve) =>

@@ -1,9 +1,11 @@
-import { commandFlags, namespaceIn, Verb } from "@corvo/protocol";
+import { EnqueueRequestReader } from "@corvo/gen/corvo/v1/worker_fast.js";
+import { commandFlags, namespaceIn, textOf, Verb } from "@corvo/protocol";
 import type { Command } from "@corvo/replica";
 import { withOwnId } from "./fetch.js";
-import { divide, jobsIn, mayHaveField, messageField, type Part, stringField } from "./wire.js";
+import { divide, jobsIn, mayHaveField, type Part, stringField } from "./wire.js";
 
 const keyField = 131;
+const request = new EnqueueRequestReader();
 
 /** The idempotency key of a new job. */
 export interface JobKey {
@@ -14,10 +16,11 @@ export interface JobKey {
 }
 
 export function keyOf(command: Command, job: Uint8Array): JobKey | undefined {
-  const key = messageField(job, keyField);
+  const r = request.read(job, 0, job.length);
+  const key = job.subarray(r.idempotencyKeyStart, r.idempotencyKeyEnd);
   if (key.length === 0) return undefined;
   const reachesAll = (command.flags & commandFlags.allNamespaces) !== 0;
-  const namespace = (reachesAll ? namespaceIn(stringField(job, 1)) : command.namespace) || "default";
+  const namespace = (reachesAll ? namespaceIn(textOf(job, r.queueStart, r.queueEnd)) : command.namespace) || "default";
   return named(namespace, Buffer.from(key));
 }
 

@@ -10,6 +10,7 @@ import {
   type ReplicaCounters,
   type Reply,
 } from "@corvo/replica";
+import { Turn } from "@corvo/transport";
 import { AfterNotes } from "./after-notes.js";
 import { addAsBatch, callbackField, onlySome } from "./as-batch.js";
 import type { Courier } from "./duties.js";
@@ -183,7 +184,10 @@ export class ShardedReplica implements ReplicaAccess {
   async dryRun(command: Command): Promise<Refusal | undefined> {
     const unread = this.needsLook(command) ? await this.look(command) : undefined;
     if (unread !== undefined) return unread;
-    const to = this.placeOf(command);
+    return this.dryRunIn(command, this.placeOf(command));
+  }
+
+  private async dryRunIn(command: Command, to: Destination): Promise<Refusal | undefined> {
     if (typeof to === "number")
       return (
         (await this.parts[to].dryRun(command)) ??
@@ -207,7 +211,10 @@ export class ShardedReplica implements ReplicaAccess {
   /** All jobs or none, as far as shards can know: each one checks its part before the first one adds anything. */
   private async addAll(command: Command, parts: readonly Part[], reply: Reply): Promise<void> {
     const given = { ...command, body: command.body.slice() };
-    const refusal = (await this.dryRun(given)) ?? accessLost(given);
+    const turn = new Turn(given);
+    const found = await this.dryRunIn(given, parts);
+    await turn.end();
+    const refusal = found ?? accessLost(given);
     if (refusal !== undefined) reply.refused(refusal);
     else this.submitParts(given, parts, reply);
   }
