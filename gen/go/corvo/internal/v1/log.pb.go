@@ -428,8 +428,14 @@ const (
 	NoteKind_NOTE_KIND_UNWATCH_JOB NoteKind = 13
 	// To the first shard: add the webhook for the callbacks of the namespace, if it has none.
 	NoteKind_NOTE_KIND_ADD_CALLBACK_WEBHOOK NoteKind = 14
-	// Adds the job `request`, a step of a chain, to the batch `batch_id`. It goes through the shard of that batch.
+	// Adds the job `request`, the next one of a chain or one of a step, to the batch `batch_id`. It goes through the shard of that batch.
 	NoteKind_NOTE_KIND_ADD_STEP NoteKind = 15
+	// A job that the target watches is not in this shard.
+	NoteKind_NOTE_KIND_JOB_NOT_HERE NoteKind = 16
+	// A job has ended that has its unique key from a queue of the target.
+	NoteKind_NOTE_KIND_RETURN_KEY NoteKind = 17
+	// A completed job was deleted, for which the target may keep the unique key of `request`.
+	NoteKind_NOTE_KIND_DROP_KEY NoteKind = 18
 )
 
 // Enum value maps for NoteKind.
@@ -451,6 +457,9 @@ var (
 		13: "NOTE_KIND_UNWATCH_JOB",
 		14: "NOTE_KIND_ADD_CALLBACK_WEBHOOK",
 		15: "NOTE_KIND_ADD_STEP",
+		16: "NOTE_KIND_JOB_NOT_HERE",
+		17: "NOTE_KIND_RETURN_KEY",
+		18: "NOTE_KIND_DROP_KEY",
 	}
 	NoteKind_value = map[string]int32{
 		"NOTE_KIND_UNSPECIFIED":          0,
@@ -469,6 +478,9 @@ var (
 		"NOTE_KIND_UNWATCH_JOB":          13,
 		"NOTE_KIND_ADD_CALLBACK_WEBHOOK": 14,
 		"NOTE_KIND_ADD_STEP":             15,
+		"NOTE_KIND_JOB_NOT_HERE":         16,
+		"NOTE_KIND_RETURN_KEY":           17,
+		"NOTE_KIND_DROP_KEY":             18,
 	}
 )
 
@@ -1021,16 +1033,18 @@ type Note struct {
 	Cancelled uint64 `protobuf:"varint,9,opt,name=cancelled,proto3" json:"cancelled,omitempty"`
 	// Members that were deleted.
 	Deleted uint64 `protobuf:"varint,10,opt,name=deleted,proto3" json:"deleted,omitempty"`
-	// Number of the shard that wants an answer, plus one. 0: the one that writes this.
-	Asker uint32 `protobuf:"varint,11,opt,name=asker,proto3" json:"asker,omitempty"`
-	// A job that leaves its shard.
-	Moved *MovedJob `protobuf:"bytes,12,opt,name=moved,proto3" json:"moved,omitempty"`
+	// True: all shards are asked to watch the job.
+	Everywhere bool `protobuf:"varint,11,opt,name=everywhere,proto3" json:"everywhere,omitempty"`
+	// A MovedJob. If it is a member of the batch `batch_id`, it goes through the shard of that batch.
+	Moved []byte `protobuf:"bytes,12,opt,name=moved,proto3" json:"moved,omitempty"`
 	// A budget that concerns all shards.
 	Budget *BudgetNews `protobuf:"bytes,13,opt,name=budget,proto3" json:"budget,omitempty"`
 	// True: the batch of a step is sealed.
 	Sealed bool `protobuf:"varint,14,opt,name=sealed,proto3" json:"sealed,omitempty"`
-	// Steps of chains that a part of a batch has got from other shards since its last report.
-	Steps         uint32 `protobuf:"varint,15,opt,name=steps,proto3" json:"steps,omitempty"`
+	// Members that a part of a batch has got from other shards since its last report.
+	Steps uint32 `protobuf:"varint,15,opt,name=steps,proto3" json:"steps,omitempty"`
+	// How long a unique key is kept after the end of its job. 0: it is free now.
+	KeepMs        uint64 `protobuf:"varint,16,opt,name=keep_ms,json=keepMs,proto3" json:"keep_ms,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1135,14 +1149,14 @@ func (x *Note) GetDeleted() uint64 {
 	return 0
 }
 
-func (x *Note) GetAsker() uint32 {
+func (x *Note) GetEverywhere() bool {
 	if x != nil {
-		return x.Asker
+		return x.Everywhere
 	}
-	return 0
+	return false
 }
 
-func (x *Note) GetMoved() *MovedJob {
+func (x *Note) GetMoved() []byte {
 	if x != nil {
 		return x.Moved
 	}
@@ -1166,6 +1180,13 @@ func (x *Note) GetSealed() bool {
 func (x *Note) GetSteps() uint32 {
 	if x != nil {
 		return x.Steps
+	}
+	return 0
+}
+
+func (x *Note) GetKeepMs() uint64 {
+	if x != nil {
+		return x.KeepMs
 	}
 	return 0
 }
@@ -1302,7 +1323,13 @@ type MovedJob struct {
 	// True: it was fetched, so it does not expire any more.
 	Fetched bool `protobuf:"varint,5,opt,name=fetched,proto3" json:"fetched,omitempty"`
 	// Bits that the engine stores about it.
-	Flags         uint32 `protobuf:"varint,6,opt,name=flags,proto3" json:"flags,omitempty"`
+	Flags uint32 `protobuf:"varint,6,opt,name=flags,proto3" json:"flags,omitempty"`
+	// Its dependencies that are not completed.
+	DependsOn []string `protobuf:"bytes,7,rep,name=depends_on,json=dependsOn,proto3" json:"depends_on,omitempty"`
+	// Number of the shard that holds its unique key, plus one. 0: it has none.
+	KeyShard uint32 `protobuf:"varint,8,opt,name=key_shard,json=keyShard,proto3" json:"key_shard,omitempty"`
+	// The state of its chain, as the engine stores it. 0: it is not the newest step of one.
+	ChainFlag     uint32 `protobuf:"varint,9,opt,name=chain_flag,json=chainFlag,proto3" json:"chain_flag,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1375,6 +1402,27 @@ func (x *MovedJob) GetFetched() bool {
 func (x *MovedJob) GetFlags() uint32 {
 	if x != nil {
 		return x.Flags
+	}
+	return 0
+}
+
+func (x *MovedJob) GetDependsOn() []string {
+	if x != nil {
+		return x.DependsOn
+	}
+	return nil
+}
+
+func (x *MovedJob) GetKeyShard() uint32 {
+	if x != nil {
+		return x.KeyShard
+	}
+	return 0
+}
+
+func (x *MovedJob) GetChainFlag() uint32 {
+	if x != nil {
+		return x.ChainFlag
 	}
 	return 0
 }
@@ -2151,7 +2199,7 @@ const file_corvo_internal_v1_log_proto_rawDesc = "" +
 	"\x05notes\x18\x03 \x03(\fR\x05notes:\x06\x9a\xb5\x18\x02\b\x01\"Q\n" +
 	"\x15NotesDeliveredCommand\x12\x16\n" +
 	"\x06target\x18\x01 \x01(\rR\x06target\x12\x18\n" +
-	"\athrough\x18\x02 \x01(\x04R\athrough:\x06\x9a\xb5\x18\x02\b\x01\"\xe9\x03\n" +
+	"\athrough\x18\x02 \x01(\x04R\athrough:\x06\x9a\xb5\x18\x02\b\x01\"\xf9\x03\n" +
 	"\x04Note\x12/\n" +
 	"\x04kind\x18\x01 \x01(\x0e2\x1b.corvo.internal.v1.NoteKindR\x04kind\x12\x1c\n" +
 	"\tnamespace\x18\x02 \x01(\tR\tnamespace\x12\x10\n" +
@@ -2164,12 +2212,15 @@ const file_corvo_internal_v1_log_proto_rawDesc = "" +
 	"\x06failed\x18\b \x01(\x04R\x06failed\x12\x1c\n" +
 	"\tcancelled\x18\t \x01(\x04R\tcancelled\x12\x18\n" +
 	"\adeleted\x18\n" +
-	" \x01(\x04R\adeleted\x12\x14\n" +
-	"\x05asker\x18\v \x01(\rR\x05asker\x121\n" +
-	"\x05moved\x18\f \x01(\v2\x1b.corvo.internal.v1.MovedJobR\x05moved\x125\n" +
+	" \x01(\x04R\adeleted\x12\x1e\n" +
+	"\n" +
+	"everywhere\x18\v \x01(\bR\n" +
+	"everywhere\x12\x14\n" +
+	"\x05moved\x18\f \x01(\fR\x05moved\x125\n" +
 	"\x06budget\x18\r \x01(\v2\x1d.corvo.internal.v1.BudgetNewsR\x06budget\x12\x16\n" +
 	"\x06sealed\x18\x0e \x01(\bR\x06sealed\x12\x14\n" +
-	"\x05steps\x18\x0f \x01(\rR\x05steps:\x06\x9a\xb5\x18\x02\b\x01\"\x81\x02\n" +
+	"\x05steps\x18\x0f \x01(\rR\x05steps\x12!\n" +
+	"\akeep_ms\x18\x10 \x01(\x04B\b\x8a\xb5\x18\x042\x02msR\x06keepMs:\x06\x9a\xb5\x18\x02\b\x01\"\x81\x02\n" +
 	"\n" +
 	"BudgetNews\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\fR\x04name\x12\x16\n" +
@@ -2182,7 +2233,7 @@ const file_corvo_internal_v1_log_proto_rawDesc = "" +
 	"\rper_job_nanos\x18\x06 \x01(\x01R\vperJobNanos\x12\x1b\n" +
 	"\ton_exceed\x18\a \x01(\rR\bonExceed\x12\x14\n" +
 	"\x05scope\x18\b \x01(\rR\x05scope\x12\x14\n" +
-	"\x05queue\x18\t \x01(\tR\x05queue:\x06\x9a\xb5\x18\x02\b\x01\"\xb8\x01\n" +
+	"\x05queue\x18\t \x01(\tR\x05queue:\x06\x9a\xb5\x18\x02\b\x01\"\x93\x02\n" +
 	"\bMovedJob\x12\x16\n" +
 	"\x06record\x18\x01 \x01(\fR\x06record\x12\x1f\n" +
 	"\x06due_ms\x18\x02 \x01(\x04B\b\x8a\xb5\x18\x042\x02msR\x05dueMs\x12\x1a\n" +
@@ -2190,7 +2241,12 @@ const file_corvo_internal_v1_log_proto_rawDesc = "" +
 	"\vmax_retries\x18\x04 \x01(\rR\n" +
 	"maxRetries\x12\x18\n" +
 	"\afetched\x18\x05 \x01(\bR\afetched\x12\x14\n" +
-	"\x05flags\x18\x06 \x01(\rR\x05flags:\x06\x9a\xb5\x18\x02\b\x01\"K\n" +
+	"\x05flags\x18\x06 \x01(\rR\x05flags\x12\x1d\n" +
+	"\n" +
+	"depends_on\x18\a \x03(\tR\tdependsOn\x12\x1b\n" +
+	"\tkey_shard\x18\b \x01(\rR\bkeyShard\x12\x1d\n" +
+	"\n" +
+	"chain_flag\x18\t \x01(\rR\tchainFlag:\x06\x9a\xb5\x18\x02\b\x01\"K\n" +
 	"\x10BatchPartCommand\x12\x19\n" +
 	"\bbatch_id\x18\x01 \x01(\tR\abatchId\x12\x14\n" +
 	"\x05shard\x18\x02 \x01(\rR\x05shard:\x06\x9a\xb5\x18\x02\b\x01\"w\n" +
@@ -2329,7 +2385,7 @@ const file_corvo_internal_v1_log_proto_rawDesc = "" +
 	"\x14VERB_SHARED_SETTINGS\x10Y\x12\x15\n" +
 	"\x11VERB_PUT_DOCUMENT\x10Z\x12\x12\n" +
 	"\x0eVERB_KEY_EPOCH\x10[\x12\x12\n" +
-	"\x0eVERB_COPY_KEYS\x10\\*\xc1\x03\n" +
+	"\x0eVERB_COPY_KEYS\x10\\*\x8f\x04\n" +
 	"\bNoteKind\x12\x19\n" +
 	"\x15NOTE_KIND_UNSPECIFIED\x10\x00\x12\x15\n" +
 	"\x11NOTE_KIND_ADD_JOB\x10\x01\x12\x1c\n" +
@@ -2347,7 +2403,10 @@ const file_corvo_internal_v1_log_proto_rawDesc = "" +
 	"\x18NOTE_KIND_BUDGET_REACHED\x10\f\x12\x19\n" +
 	"\x15NOTE_KIND_UNWATCH_JOB\x10\r\x12\"\n" +
 	"\x1eNOTE_KIND_ADD_CALLBACK_WEBHOOK\x10\x0e\x12\x16\n" +
-	"\x12NOTE_KIND_ADD_STEP\x10\x0fB5Z3corvo.dev/corvo/gen/go/corvo/internal/v1;internalv1b\x06proto3"
+	"\x12NOTE_KIND_ADD_STEP\x10\x0f\x12\x1a\n" +
+	"\x16NOTE_KIND_JOB_NOT_HERE\x10\x10\x12\x18\n" +
+	"\x14NOTE_KIND_RETURN_KEY\x10\x11\x12\x16\n" +
+	"\x12NOTE_KIND_DROP_KEY\x10\x12B5Z3corvo.dev/corvo/gen/go/corvo/internal/v1;internalv1b\x06proto3"
 
 var (
 	file_corvo_internal_v1_log_proto_rawDescOnce sync.Once
@@ -2393,17 +2452,16 @@ var file_corvo_internal_v1_log_proto_depIdxs = []int32{
 	0,  // 1: corvo.internal.v1.Command.verb:type_name -> corvo.internal.v1.Verb
 	6,  // 2: corvo.internal.v1.CopyKeysCommand.keys:type_name -> corvo.internal.v1.KeyCopy
 	1,  // 3: corvo.internal.v1.Note.kind:type_name -> corvo.internal.v1.NoteKind
-	11, // 4: corvo.internal.v1.Note.moved:type_name -> corvo.internal.v1.MovedJob
-	10, // 5: corvo.internal.v1.Note.budget:type_name -> corvo.internal.v1.BudgetNews
-	14, // 6: corvo.internal.v1.SharedSettingsCommand.settings:type_name -> corvo.internal.v1.SharedSetting
-	20, // 7: corvo.internal.v1.ScheduleSlotsCommand.slots:type_name -> corvo.internal.v1.ScheduleSlots
-	19, // 8: corvo.internal.v1.ScheduleSlots.past:type_name -> corvo.internal.v1.ScheduleSlot
-	22, // 9: corvo.internal.v1.FinishedJobCommand.others:type_name -> corvo.internal.v1.FinishedJobFact
-	10, // [10:10] is the sub-list for method output_type
-	10, // [10:10] is the sub-list for method input_type
-	10, // [10:10] is the sub-list for extension type_name
-	10, // [10:10] is the sub-list for extension extendee
-	0,  // [0:10] is the sub-list for field type_name
+	10, // 4: corvo.internal.v1.Note.budget:type_name -> corvo.internal.v1.BudgetNews
+	14, // 5: corvo.internal.v1.SharedSettingsCommand.settings:type_name -> corvo.internal.v1.SharedSetting
+	20, // 6: corvo.internal.v1.ScheduleSlotsCommand.slots:type_name -> corvo.internal.v1.ScheduleSlots
+	19, // 7: corvo.internal.v1.ScheduleSlots.past:type_name -> corvo.internal.v1.ScheduleSlot
+	22, // 8: corvo.internal.v1.FinishedJobCommand.others:type_name -> corvo.internal.v1.FinishedJobFact
+	9,  // [9:9] is the sub-list for method output_type
+	9,  // [9:9] is the sub-list for method input_type
+	9,  // [9:9] is the sub-list for extension type_name
+	9,  // [9:9] is the sub-list for extension extendee
+	0,  // [0:9] is the sub-list for field type_name
 }
 
 func init() { file_corvo_internal_v1_log_proto_init() }

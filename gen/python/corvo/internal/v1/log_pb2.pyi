@@ -111,6 +111,9 @@ class NoteKind(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
     NOTE_KIND_UNWATCH_JOB: _ClassVar[NoteKind]
     NOTE_KIND_ADD_CALLBACK_WEBHOOK: _ClassVar[NoteKind]
     NOTE_KIND_ADD_STEP: _ClassVar[NoteKind]
+    NOTE_KIND_JOB_NOT_HERE: _ClassVar[NoteKind]
+    NOTE_KIND_RETURN_KEY: _ClassVar[NoteKind]
+    NOTE_KIND_DROP_KEY: _ClassVar[NoteKind]
 VERB_UNSPECIFIED: Verb
 VERB_ENQUEUE: Verb
 VERB_ENQUEUE_BATCH: Verb
@@ -209,6 +212,9 @@ NOTE_KIND_BUDGET_REACHED: NoteKind
 NOTE_KIND_UNWATCH_JOB: NoteKind
 NOTE_KIND_ADD_CALLBACK_WEBHOOK: NoteKind
 NOTE_KIND_ADD_STEP: NoteKind
+NOTE_KIND_JOB_NOT_HERE: NoteKind
+NOTE_KIND_RETURN_KEY: NoteKind
+NOTE_KIND_DROP_KEY: NoteKind
 
 class LogEntry(_message.Message):
     __slots__ = ()
@@ -302,11 +308,12 @@ class Note(_message.Message):
     FAILED_FIELD_NUMBER: _ClassVar[int]
     CANCELLED_FIELD_NUMBER: _ClassVar[int]
     DELETED_FIELD_NUMBER: _ClassVar[int]
-    ASKER_FIELD_NUMBER: _ClassVar[int]
+    EVERYWHERE_FIELD_NUMBER: _ClassVar[int]
     MOVED_FIELD_NUMBER: _ClassVar[int]
     BUDGET_FIELD_NUMBER: _ClassVar[int]
     SEALED_FIELD_NUMBER: _ClassVar[int]
     STEPS_FIELD_NUMBER: _ClassVar[int]
+    KEEP_MS_FIELD_NUMBER: _ClassVar[int]
     kind: NoteKind
     namespace: str
     seq: int
@@ -317,12 +324,13 @@ class Note(_message.Message):
     failed: int
     cancelled: int
     deleted: int
-    asker: int
-    moved: MovedJob
+    everywhere: bool
+    moved: bytes
     budget: BudgetNews
     sealed: bool
     steps: int
-    def __init__(self, kind: _Optional[_Union[NoteKind, str]] = ..., namespace: _Optional[str] = ..., seq: _Optional[int] = ..., created_ms: _Optional[int] = ..., request: _Optional[bytes] = ..., batch_id: _Optional[str] = ..., succeeded: _Optional[int] = ..., failed: _Optional[int] = ..., cancelled: _Optional[int] = ..., deleted: _Optional[int] = ..., asker: _Optional[int] = ..., moved: _Optional[_Union[MovedJob, _Mapping]] = ..., budget: _Optional[_Union[BudgetNews, _Mapping]] = ..., sealed: _Optional[bool] = ..., steps: _Optional[int] = ...) -> None: ...
+    keep_ms: int
+    def __init__(self, kind: _Optional[_Union[NoteKind, str]] = ..., namespace: _Optional[str] = ..., seq: _Optional[int] = ..., created_ms: _Optional[int] = ..., request: _Optional[bytes] = ..., batch_id: _Optional[str] = ..., succeeded: _Optional[int] = ..., failed: _Optional[int] = ..., cancelled: _Optional[int] = ..., deleted: _Optional[int] = ..., everywhere: _Optional[bool] = ..., moved: _Optional[bytes] = ..., budget: _Optional[_Union[BudgetNews, _Mapping]] = ..., sealed: _Optional[bool] = ..., steps: _Optional[int] = ..., keep_ms: _Optional[int] = ...) -> None: ...
 
 class BudgetNews(_message.Message):
     __slots__ = ()
@@ -354,13 +362,19 @@ class MovedJob(_message.Message):
     MAX_RETRIES_FIELD_NUMBER: _ClassVar[int]
     FETCHED_FIELD_NUMBER: _ClassVar[int]
     FLAGS_FIELD_NUMBER: _ClassVar[int]
+    DEPENDS_ON_FIELD_NUMBER: _ClassVar[int]
+    KEY_SHARD_FIELD_NUMBER: _ClassVar[int]
+    CHAIN_FLAG_FIELD_NUMBER: _ClassVar[int]
     record: bytes
     due_ms: int
     priority: int
     max_retries: int
     fetched: bool
     flags: int
-    def __init__(self, record: _Optional[bytes] = ..., due_ms: _Optional[int] = ..., priority: _Optional[int] = ..., max_retries: _Optional[int] = ..., fetched: _Optional[bool] = ..., flags: _Optional[int] = ...) -> None: ...
+    depends_on: _containers.RepeatedScalarFieldContainer[str]
+    key_shard: int
+    chain_flag: int
+    def __init__(self, record: _Optional[bytes] = ..., due_ms: _Optional[int] = ..., priority: _Optional[int] = ..., max_retries: _Optional[int] = ..., fetched: _Optional[bool] = ..., flags: _Optional[int] = ..., depends_on: _Optional[_Iterable[str]] = ..., key_shard: _Optional[int] = ..., chain_flag: _Optional[int] = ...) -> None: ...
 
 class BatchPartCommand(_message.Message):
     __slots__ = ()
