@@ -13,7 +13,7 @@ import { Turn } from "@corvo/transport";
 import type { ShardedEngine } from "./engine.js";
 import type { ArchiveAccess } from "./interfaces.js";
 import type { PlaceInShard } from "./reads.js";
-import { itemsOf, messageField, numberField, stringField } from "./wire.js";
+import { frameFields, itemsOf, messageField, numberField, stringField } from "./wire.js";
 
 type Id = { createdMs: number; seq40: number };
 
@@ -22,6 +22,8 @@ const keptMax = 100_000;
 /** Above it, a running bulk action can miss jobs that are not where their IDs say. */
 const keptWhileLookingMax = 4_000_000;
 const blocksField = BulkStartCommandSchema.field.blocks.number;
+/** The field with the acknowledgements, for verbs that have many. */
+const acksFields: Readonly<Record<number, number>> = { [Verb.ACK_BATCH]: 1, [Verb.LIFECYCLE]: frameFields.acks };
 
 /**
  * Finished jobs that are not in the shard that their IDs name, because they moved or were restored. Live ones are found
@@ -40,7 +42,10 @@ export class Elsewhere {
 
   /** True if `look` must be called before the shard of this command can be known. */
   concerns(command: Command): boolean {
-    const { verb } = command;
+    const { verb, namespace, body, requestHash } = command;
+    // A repeated request must be divided as the first one was, although its jobs have finished since.
+    if (verb in acksFields)
+      return requestHash !== undefined && this.engine.hadForeignJobs && this.engine.remembers(verb, namespace, body);
     return (mayNeedArchive(verb) || verb === Verb.BULK_CHUNK || verb === Verb.BULK_START) && this.engine.hadForeignJobs;
   }
 
@@ -94,7 +99,8 @@ function* idsIn({ verb, flags, body }: Command): Generator<Id[]> {
     return;
   }
   const request = (flags & commandFlags.finishedJob) === 0 ? body : messageField(body, 1);
-  const texts = verb === Verb.BULK_CHUNK ? itemsOf(body, 4).map(jobOfItem) : [stringField(request, 1)];
+  const requests = verb in acksFields ? itemsOf(body, acksFields[verb]) : [request];
+  const texts = verb === Verb.BULK_CHUNK ? itemsOf(body, 4).map(jobOfItem) : requests.map((one) => stringField(one, 1));
   yield texts.map(parseJobId).filter((id) => id !== undefined);
 }
 

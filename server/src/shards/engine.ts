@@ -23,4 +23,9 @@ export class ShardedEngine extends ShardedReads implements EngineAccess {
   remembers(...given: Parameters<EngineAccess["remembers"]>) {
     return this.engines.some((engine) => engine.remembers(...given));
   }
+
+  shardThatRemembers(...given: Parameters<EngineAccess["remembers"]>): number | undefined {
+    const shard = this.engines.findIndex((engine) => engine.remembers(...given));
+    return shard === -1 ? undefined : shard;
+  }
 }

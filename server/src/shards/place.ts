@@ -68,6 +68,12 @@ export class Places {
     return id === undefined ? 0 : this.shardOf(id);
   }
 
+  /** The shard that has executed this request before. Its job may have left that shard, or have ended where its ID does not say. */
+  ofRepeated({ verb, namespace, body, requestHash }: Command): number | undefined {
+    if (requestHash === undefined || !this.engine.hadForeignJobs) return undefined;
+    return this.engine.shardThatRemembers(verb, namespace, body, requestHash);
+  }
+
   shardOf(id: { createdMs: number; seq40: number }): number {
     return this.engine.shardOfLive(id) ?? this.elsewhere.shardOf(id) ?? id.seq40 % this.shards;
   }
@@ -84,9 +90,10 @@ export class Places {
 }
 
 const ofQueue: Rule = (place, command) => place.queue(command, stringField(command.body, 1));
-const ofJob: Rule = (place, { flags, body }) => {
+const ofJob: Rule = (place, command) => {
+  const { flags, body } = command;
   const request = (flags & commandFlags.finishedJob) === 0 ? body : messageField(body, 1);
-  return place.job(stringField(request, 1));
+  return place.ofRepeated(command) ?? place.job(stringField(request, 1));
 };
 const ofServer: Rule = () => 0;
 const ofSchedule: Rule = (place, command) => shardOfSchedule(place, command) ?? 0;
