@@ -56,6 +56,8 @@ export interface Group {
   applied(shard: number): void;
   /** Stops the delivery of notes between shards until the result is called. */
   holdNotes(): Promise<() => void>;
+  /** Events per second of each shard, over about the last 10 s. Empty: there is only one. */
+  shardLoads(): readonly number[];
   /** Sends events to their subscribers. */
   readonly events: EventHub;
   /** Decides which member serves a request. Undefined: this node cannot have any others. */
@@ -118,7 +120,7 @@ export async function openGroup(given: GroupOptions): Promise<Group> {
   try {
     for (const [shard, stores] of given.stores.entries())
       shards.push(await inShard(shard, openShard(given, stores, given.memberships?.[shard])));
-    const { replica, archive, view, cluster, applied, holdNotes, stop } = await asOne(shards, options);
+    const { replica, archive, view, cluster, applied, holdNotes, shardLoads, stop } = await asOne(shards, options, log);
     const clientNames = limitNames(options.trustedProxies);
     const workers = new WorkerRegistry(nodeClock.nowMs);
     const reports = membership?.reports ?? new NodeReports(options.dataDir);
@@ -140,6 +142,7 @@ export async function openGroup(given: GroupOptions): Promise<Group> {
         indexWaits.applied();
       },
       holdNotes,
+      shardLoads,
       events: new EventHub(replica.engine.events),
       cluster,
       membership,

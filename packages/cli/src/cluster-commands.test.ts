@@ -4,16 +4,22 @@ import { jobA, jobB } from "./testing/fake-server.js";
 
 const { server, corvo } = fakeCli();
 
-test("cluster status says which node leads which shard, and which shard has no leader", async () => {
+test("cluster status says which node leads which shard, its load, and which shard has no leader", async () => {
   const nodes = ["a", "b"].map((id) => ({ id, address: `${id}:9000`, voter: true }));
-  const groups = ["a", "b", "a", ""].map((leader_id, shard) => ({ shard, leader_id }));
+  const groups = ["a", "b", "a", ""].map((leader_id, shard) => ({
+    shard,
+    leader_id,
+    events_per_second: 40.2 * shard,
+    live_jobs: 7,
+  }));
   server.on("GET /api/v1/cluster/status", 200, { state: "Leader", leader_id: "a", nodes, groups });
   const { out } = await corvo("cluster status");
   expect(out).toContain("shard 3 has no leader\n");
   expect(out).toMatch(/^a +- +yes +yes +0, 2 /m);
   expect(out).toMatch(/^b +- +yes +yes +1 /m);
+  expect(out).toMatch(/^SHARD +LEADER +EVENTS\/S +LIVE JOBS\n0 +a +0 +7\n1 +b +40 +7\n2 +a +80 +7\n3 +- +121 +7$/m);
   server.on("GET /api/v1/cluster/status", 200, { state: "Leader", leader_id: "a", nodes });
-  expect((await corvo("cluster status")).out).not.toContain("SHARDS");
+  expect((await corvo("cluster status")).out).not.toContain("SHARD");
 });
 
 test("cluster status says how long the syncs of each node take", async () => {

@@ -2,7 +2,7 @@ import { once } from "node:events";
 import type { ServerHttp2Stream } from "node:http2";
 import { json } from "node:stream/consumers";
 import { setTimeout as delay } from "node:timers/promises";
-import { isRefusal, type Refusal } from "@corvo/protocol";
+import { isRefusal, type Refusal, refuse } from "@corvo/protocol";
 import { type MemberFacts, type Members, notLeader } from "@corvo/replica";
 import { addressOfShard } from "../shards/directory.js";
 import type { Membership } from "./membership.js";
@@ -12,8 +12,8 @@ const leaderMsMax = 10_000;
 const answerMsMax = 10_000;
 const pauseMs = 25;
 
-/** A node joins the group of a shard, or the node with this name leaves it. */
-type Change = { join: MemberFacts } | { remove: string };
+/** A node joins the group of a shard, or the node with this name leaves it, or becomes its leader. */
+type Change = { join: MemberFacts } | { remove: string } | { lead: string };
 type Outcome = { added: boolean } | Refusal;
 
 /** Adds a member to the groups of all shards, under one ID. `added` false: it was one before. */
@@ -37,6 +37,12 @@ export async function removeMember(membership: Membership, name: string): Promis
   return membership.members.remove(name);
 }
 
+/** Asks the leader of a shard once to hand it to the node with this name. `TRANSFER_FAILED`: that did not take it. */
+export async function moveLeader(ofShard: Membership, name: string): Promise<Refusal | undefined> {
+  const outcome = await ask(ofShard, { lead: name }, pauseMs).catch(notLeader);
+  return isRefusal(outcome) ? outcome : undefined;
+}
+
 /** Answers the nodes that lead other shards. */
 export function acceptChanges(http: Pick<Membership["http"], "on">, members: Members): void {
   const answer = async (stream: ServerHttp2Stream): Promise<void> => {
@@ -53,10 +59,18 @@ export function acceptChanges(http: Pick<Membership["http"], "on">, members: Mem
 
 async function change(members: Members, wanted: Change): Promise<Outcome> {
   if ("join" in wanted) return members.join(wanted.join);
-  return (await members.remove(wanted.remove)) ?? { added: false };
+  return (
+    (await ("lead" in wanted ? handOver(members, wanted.lead) : members.remove(wanted.remove))) ?? { added: false }
+  );
 }
 
-/** Both changes can be repeated, so the next leader gets what the last one has not answered. */
+/** Only the leader knows how much of the log each member has. Commands would wait while the next one catches up. */
+async function handOver(members: Members, name: string): Promise<Refusal | undefined> {
+  if (!members.all().every(({ id }) => members.isCurrent(id))) return refuse("UNAVAILABLE", "a member is behind");
+  return (await members.handOver(name)) ? undefined : refuse("TRANSFER_FAILED", `${name} did not take over`);
+}
+
+/** A join or a removal can be repeated, so the next leader gets what the last one has not answered. */
 async function atLeader(membership: Membership, wanted: Change): Promise<Outcome> {
   const untilMs = performance.now() + leaderMsMax;
   for (;;) {

@@ -54,6 +54,19 @@ test("a leader that others cannot connect with, but that reaches them, hands ove
   expect(handed).toEqual(["2: other nodes cannot connect with it"]);
 });
 
+test("a node that has resigned should get nothing to lead for 5 minutes, although its fault has ended", () => {
+  expect(health.mayLead).toBe(true);
+  state.called = [2];
+  seconds(4);
+  state.called = [2, 3];
+  seconds(299);
+  expect([health.hasResigned, health.mayLead]).toEqual([true, false]);
+  seconds(1);
+  expect([health.hasResigned, health.mayLead]).toEqual([false, true]);
+  health.heard(2, { ...healthy, resigned: true });
+  expect([2, 3, 4].map((id) => health.otherMayLead(id))).toEqual([false, true, false]);
+});
+
 test("nodes that are gone are no reason", () => {
   state.called = state.connected = [2];
   seconds(10);

@@ -11,6 +11,10 @@ const slowSyncMs = 1000;
 const reportMsMax = 3000;
 /** If the next leader is no better, leadership does not wander. */
 const pauseMs = 60_000;
+/** Some faults show only on a leader. So a node that has resigned gets no shard for their load for so long. */
+const resignedMs = 5 * 60_000;
+
+type Report = Pick<PeerReport, "diskFull" | "slowestSyncUs"> & Partial<Pick<PeerReport, "resigned">>;
 
 export interface LeaderHealthOptions {
   clock: Clock;
@@ -27,12 +31,13 @@ export interface LeaderHealthOptions {
  * calls that they hand on do not arrive.
  */
 export class LeaderHealth {
-  private readonly reports = new Map<number, { atMs: number; isFit: boolean }>();
+  private readonly reports = new Map<number, { atMs: number; isFit: boolean; resigned: boolean }>();
   private syncsSeen = 0;
   private slowSyncs = 0;
   /** What is wrong, and since when. */
   private fault: { why: string; sinceMs: number } | undefined;
   private pauseUntilMs = 0;
+  private resignedUntilMs = 0;
   private readonly cancel: () => void;
 
   constructor(private readonly options: LeaderHealthOptions) {
@@ -52,9 +57,24 @@ export class LeaderHealth {
   }
 
   /** A member has reported. */
-  heard(from: number, { diskFull, slowestSyncUs }: Pick<PeerReport, "diskFull" | "slowestSyncUs">): void {
+  heard(from: number, { diskFull, slowestSyncUs, resigned = false }: Report): void {
     const isFit = !diskFull && slowestSyncUs < slowSyncMs * 1000;
-    this.reports.set(from, { atMs: this.options.clock.monotonicMs(), isFit });
+    this.reports.set(from, { atMs: this.options.clock.monotonicMs(), isFit, resigned });
+  }
+
+  /** For the reports of this node: it has handed leadership over for its health a short time ago. */
+  get hasResigned(): boolean {
+    return this.options.clock.monotonicMs() < this.resignedUntilMs;
+  }
+
+  /** Whether this node should get more to lead. */
+  get mayLead(): boolean {
+    return !this.hasResigned && this.options.space.pressure === "none" && this.slowSyncUs === 0;
+  }
+
+  /** The same for another member, by its reports. */
+  otherMayLead(id: number): boolean {
+    return this.isFit(id, this.options.clock.monotonicMs()) && this.reports.get(id)?.resigned === false;
   }
 
   /** For the reports of this node: 0 unless it takes long now. */
@@ -81,6 +101,7 @@ export class LeaderHealth {
     const heir = others?.find((id) => this.isFit(id, nowMs));
     if (heir === undefined) return;
     this.pauseUntilMs = nowMs + pauseMs;
+    this.resignedUntilMs = nowMs + resignedMs;
     handOver(heir, this.fault.why);
   }
 

@@ -68,7 +68,8 @@ export class Membership implements Cluster {
   /** Undefined before `begin`. */
   copies: Copies | undefined;
   private watch: Watch | undefined;
-  private health: LeaderHealth | undefined;
+  /** Undefined before `begin`. */
+  health: LeaderHealth | undefined;
   private readonly lag = new Lag();
   private readonly elected = new SharedPoll(() => this.takesWrites || this.members.leader?.id);
   private readonly lease = new LeaderLease(nodeClock, (timeoutMs) => this.confirm(timeoutMs));
@@ -387,6 +388,8 @@ export class Membership implements Cluster {
       engineLevelMax: this.self.engineLevelMax,
       diskFull: this.stores.space.pressure !== "none",
       slowestSyncUs: this.health?.slowSyncUs,
+      resigned: this.health?.hasResigned,
+      behind: this.isBehind,
     };
   }
 }

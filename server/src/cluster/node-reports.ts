@@ -48,7 +48,7 @@ const nowUs = (): bigint => BigInt(Math.round(performance.now() * 1000));
 const timeOf = (ms: bigint | undefined) => (ms ? timestamp(Number(ms)) : undefined);
 
 /** How fast an index grows, over about the last 10 s. */
-class Pace {
+export class Pace {
   perSecond = 0;
   private last: { index: number; ms: number } | undefined;
 
@@ -120,6 +120,11 @@ export class NodeReports {
   /** When any node has made the last backup. */
   get lastBackupMs(): number {
     return Math.max(this.backupMs, ...[...this.nodes.values()].map(({ report }) => Number(report.backupAtMs)));
+  }
+
+  /** Whether another member has reported that its state is not recent. */
+  isBehind(id: number): boolean {
+    return this.nodes.get(id)?.report.behind === true;
   }
 
   /** Facts about another member. Empty: it has not reported. */

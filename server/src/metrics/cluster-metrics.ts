@@ -1,12 +1,13 @@
 import { Counter, Gauge, type Registry } from "prom-client";
 import type { Membership } from "../cluster/membership.js";
 import { isReachable, memberRows } from "../cluster/status.js";
+import type { Group } from "../group.js";
 
 /** Metrics of the cluster as this node sees it. Values are read when metrics are scraped. */
 export function clusterMetrics(
   registry: Registry,
   membership: Membership,
-  group: Parameters<typeof memberRows>[0],
+  group: Parameters<typeof memberRows>[0] & Pick<Group, "shardLoads">,
 ): void {
   const gauge = (name: string, help: string, read: () => number): void => {
     const collect = function (this: Gauge): void {
@@ -61,17 +62,7 @@ export function clusterMetrics(
     "Connections closed because of what came on them.",
     () => peers.counters.badFrames,
   );
-  if (group.shards.length > 1)
-    void new Gauge({
-      name: "corvo_shard_is_leader",
-      help: "1 if this node leads the shard.",
-      labelNames: ["shard"],
-      registers: [registry],
-      collect() {
-        for (const [shard, { raft }] of group.shards.entries())
-          this.set({ shard: String(shard) }, raft.role === "leader" ? 1 : 0);
-      },
-    });
+  if (group.shards.length > 1) shardMetrics(registry, group);
   void new Gauge({
     name: "corvo_peer_rtt_seconds",
     help: "Time that a message to a node and back takes. Absent: the node does not answer.",
@@ -99,4 +90,17 @@ export function clusterMetrics(
       for (const { id = "", self, lag = 0n } of rows()) if (!self) this.set({ node: id }, Number(lag));
     },
   });
+}
+
+function shardMetrics(registry: Registry, { shards, shardLoads }: Pick<Group, "shards" | "shardLoads">): void {
+  const gauge = (name: string, help: string, read: () => readonly number[]): void => {
+    const collect = function (this: Gauge): void {
+      for (const [shard, value] of read().entries()) this.set({ shard: String(shard) }, value);
+    };
+    void new Gauge({ name, help, labelNames: ["shard"], registers: [registry], collect });
+  };
+  gauge("corvo_shard_is_leader", "1 if this node leads the shard.", () =>
+    shards.map(({ raft }) => Number(raft.role === "leader")),
+  );
+  gauge("corvo_shard_events_per_second", "Load of the shard over about the last 10 s.", shardLoads);
 }

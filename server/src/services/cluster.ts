@@ -98,19 +98,18 @@ export function clusterStatus(group: Group, call: Call): MessageInitShape<typeof
     stateBytes: BigInt(engine.stateBytes),
     sqliteMirror: mirrorOf(engine.appliedIndex, view),
     shards: shards.length > 1 ? shards.length : 0,
-    groups:
-      shards.length > 1 && readsOf(group, call).seesAll ? shards.map((one) => shardStatus(one, options.nodeId)) : [],
+    groups: shards.length > 1 && readsOf(group, call).seesAll ? shards.map((one) => shardStatus(one, group)) : [],
   };
 }
 
 function shardStatus(
   { replica, raft, membership, stores }: Shard,
-  nodeId: string,
+  { options, shardLoads }: Group,
 ): MessageInitShape<typeof ShardStatusSchema> {
   const { engine, pending, counters } = replica;
   return {
     shard: stores.identity.shard,
-    leaderId: membership === undefined ? nodeId : (membership.leader?.name ?? ""),
+    leaderId: membership === undefined ? options.nodeId : (membership.leader?.name ?? ""),
     state: roleNames[raft.role],
     appliedIndex: String(engine.appliedIndex),
     commitIndex: String(raft.commitIndex),
@@ -119,6 +118,7 @@ function shardStatus(
     appliedTotal: BigInt(counters.appliedCommands),
     liveJobs: BigInt(engine.liveJobs),
     stateBytes: BigInt(engine.stateBytes),
+    eventsPerSecond: shardLoads()[stores.identity.shard],
   };
 }
 

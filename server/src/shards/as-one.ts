@@ -1,26 +1,29 @@
 import type { Reads } from "@corvo/engine";
 import type { ArchivePlace } from "@corvo/storage";
 import type { Group, Shard } from "../group.js";
+import type { Log } from "../log.js";
 import type { ServerOptions } from "../startup/options.js";
 import { ShardedCluster } from "./cluster.js";
 import { Courier, shareSettings } from "./duties.js";
 import { ShardedEngine } from "./engine.js";
 import { ShardedEvents } from "./events.js";
 import type { ArchiveAccess } from "./interfaces.js";
+import { ShardLoads } from "./loads.js";
 import type { PlaceInShard } from "./reads.js";
 import { ShardedReplica } from "./replica.js";
 import { spreadLeaders } from "./spread.js";
 import { ToLeader } from "./to-leader.js";
 import { ShardedView } from "./view.js";
 
-export interface AsOne extends Pick<Group, "replica" | "archive" | "view" | "cluster" | "applied" | "holdNotes"> {
+export interface AsOne
+  extends Pick<Group, "replica" | "archive" | "view" | "cluster" | "applied" | "holdNotes" | "shardLoads"> {
   stop(): void;
 }
 
 /** What services use of the data: that of the only shard itself, or all shards as one. */
-export async function asOne(shards: readonly Shard[], options: ServerOptions): Promise<AsOne> {
+export async function asOne(shards: readonly Shard[], options: ServerOptions, log: Log): Promise<AsOne> {
   const [{ replica, stores, view, membership }] = shards;
-  const nothing = { applied() {}, holdNotes: async () => () => {}, stop() {} };
+  const nothing = { applied() {}, holdNotes: async () => () => {}, shardLoads: () => [], stop() {} };
   if (shards.length === 1) return { replica, archive: stores.archive, view, cluster: membership, ...nothing };
   const engines = shards.map((shard) => shard.replica.engine);
   const events = new ShardedEvents(
@@ -42,9 +45,10 @@ export async function asOne(shards: readonly Shard[], options: ServerOptions): P
   for (const [shard, one] of memberships.entries())
     replicas[shard].router = new ToLeader(one, replicas[shard], options.pendingMax);
   const cluster = membership && new ShardedCluster(membership, memberships, begin);
-  const spread = memberships.length > 0 ? spreadLeaders(memberships) : undefined;
   if (cluster === undefined) await begin();
   else cluster.follow();
+  const loads = new ShardLoads(engines.map((one) => one.events));
+  const spread = cluster && spreadLeaders(memberships, loads, log);
   const views = shards.flatMap((shard) => shard.view ?? []);
   const archive = new ShardedArchive(
     shards.map((shard) => shard.stores.archive),
@@ -55,6 +59,7 @@ export async function asOne(shards: readonly Shard[], options: ServerOptions): P
     archive,
     cluster,
     view: views.length === 0 ? undefined : new ShardedView(views, engines),
+    shardLoads: () => loads.perSecond,
     applied(shard) {
       events.take(shard);
       cluster?.follow();
@@ -69,6 +74,7 @@ export async function asOne(shards: readonly Shard[], options: ServerOptions): P
     stop() {
       cluster?.stop();
       spread?.close();
+      loads.close();
       for (const courier of couriers) courier.stop();
     },
   };

@@ -20,6 +20,14 @@ interface Node {
   engine_level_max?: number;
 }
 
+interface Shard {
+  shard: number;
+  leader_id: string;
+  /** Undefined: the server is Corvo v0.3. */
+  events_per_second?: number;
+  live_jobs?: number;
+}
+
 interface ClusterStatus {
   status?: string;
   state: string;
@@ -28,7 +36,7 @@ interface ClusterStatus {
   nodes: Node[];
   engine_level?: number;
   /** Only with several shards. */
-  groups?: { shard: number; leader_id: string }[];
+  groups?: Shard[];
 }
 
 const path = "/api/v1/cluster/status";
@@ -47,7 +55,7 @@ const status: CommandSpec = {
     { flags: "--timeout <duration>", description: "with --wait: maximum time (ignores CORVO_TIMEOUT; default: 1m)" },
   ],
   notes: [
-    "A cluster works as long as more than half of its voters answer. LAG is the number of log entries that a node lacks, as the leader sees it. SYNC P99 is the time within which 99 of 100 syncs of its log ended in the last minute. With --raft-shards, each shard has a leader of its own. During an upgrade, the last line says which engine level each node knows. Exit code 6: the time of --wait is over.",
+    "A cluster works as long as more than half of its voters answer. LAG is the number of log entries that a node lacks, as the leader sees it. SYNC P99 is the time within which 99 of 100 syncs of its log ended in the last minute. With --raft-shards, each shard has a leader of its own, and busy shards move to different nodes: EVENTS/S is the load of about the last 10 s. During an upgrade, the last line says which engine level each node knows. Exit code 6: the time of --wait is over.",
   ],
   async run(session, _, flags) {
     const wait = flags.wait === true;
@@ -122,9 +130,21 @@ function print(session: Session, answer: string, cluster: ClusterStatus): void {
     session.line(
       "A new node votes when it has caught up and the number of voters stays odd: a fourth waits for a fifth.",
     );
+  if (groups.length > 0) printShards(session, groups);
   if (cluster.engine_level === undefined) return;
   session.line("");
   session.line(levelLine(cluster.engine_level, nodes));
+}
+
+function printShards(session: Session, shards: readonly Shard[]): void {
+  const columns = [
+    { title: "SHARD", value: ({ shard }: Shard) => String(shard) },
+    { title: "LEADER", value: ({ leader_id }: Shard) => leader_id || "-" },
+    { title: "EVENTS/S", value: ({ events_per_second: load = 0 }: Shard) => Math.round(load), right: true },
+    { title: "LIVE JOBS", value: ({ live_jobs: jobs = 0 }: Shard) => jobs, right: true },
+  ];
+  session.line("");
+  printTable(session, columns, shards);
 }
 
 function levelLine(level: number, nodes: readonly Node[]): string {

@@ -1,9 +1,14 @@
 import { expect, test } from "vitest";
-import { shardLeaders } from "./cluster.js";
+import { shardFacts } from "./cluster.js";
 
-test("which node leads which shards", () => {
+test("which node leads each shard, and its load", () => {
   const of = (...leaders: string[]) =>
-    shardLeaders({ groups: leaders.map((leaderId, shard) => ({ shard, leaderId })) as never });
-  expect(of()).toBeUndefined();
-  expect(of("b", "a", "", "b")).toBe("no leader: 2; a: 1; b: 0, 3");
+    shardFacts({
+      groups: leaders.map((leaderId, shard) => ({ shard, leaderId, eventsPerSecond: 840.2 * shard })) as never,
+    });
+  expect(of()).toEqual([]);
+  expect(of("b", "")).toEqual([
+    ["Shard 0", "b leads, 0 events/s"],
+    ["Shard 1", "no leader, 840 events/s"],
+  ]);
 });

@@ -1,13 +1,12 @@
 import type { GetClusterStatusResponse } from "@corvo/gen/corvo/v1/cluster_pb.js";
+import { rate } from "./numbers.js";
 
-/** `node-1: 0, 3`: the shards that each node leads. Undefined: there is only one. */
-export function shardLeaders({ groups }: Pick<GetClusterStatusResponse, "groups">): string | undefined {
-  const led = new Map<string, number[]>();
-  for (const { shard, leaderId } of groups) led.set(leaderId, [...(led.get(leaderId) ?? []), shard]);
-  const parts = [...led].sort(([a], [b]) => (a < b ? -1 : 1));
-  return parts.length === 0
-    ? undefined
-    : parts.map(([node, shards]) => `${node || "no leader"}: ${shards.join(", ")}`).join("; ");
+/** `Shard 1` and `node-2 leads, 840 events/s` for each shard. None if there is only one. */
+export function shardFacts({ groups }: Pick<GetClusterStatusResponse, "groups">): [string, string][] {
+  return groups.map(({ shard, leaderId, eventsPerSecond }) => [
+    `Shard ${shard}`,
+    `${leaderId === "" ? "no leader" : `${leaderId} leads`}, ${rate(eventsPerSecond)} events/s`,
+  ]);
 }
 
 /** Is the cluster fine, and can it lose a node? */

@@ -13,7 +13,7 @@ import { Stat } from "../../components/stat.js";
 import { type Column, DataTable } from "../../components/table.js";
 import { useWatched } from "../../live/client.js";
 import { useNow } from "../../live/pulse.js";
-import { clusterAnswer, shardLeaders } from "../../words/cluster.js";
+import { clusterAnswer, shardFacts } from "../../words/cluster.js";
 import { age, amount, bytes, duration, exact, rate } from "../../words/numbers.js";
 import { corvo } from "../../words/shell.js";
 import { clock, msOf } from "../../words/time.js";
@@ -213,9 +213,8 @@ function CommitChart() {
 function Facts({ cluster }: { cluster: GetClusterStatusResponse }) {
   const now = useNow();
   const { snapshot, leaderChanges, sqliteMirror: view } = cluster;
-  const leaders = shardLeaders(cluster);
   const rows = [
-    ...(leaders === undefined ? [] : [["Shards by leader", leaders]]),
+    ...shardFacts(cluster),
     ["Live jobs", amount(cluster.liveJobs)],
     ["Memory", bytes(cluster.stateBytes)],
     [
