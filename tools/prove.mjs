@@ -5,7 +5,7 @@ import { ensureBuilt, main, run, step, whole } from "./lib.mjs";
 const help = `Runs the proofs of \`npm test\` for longer: seeded random programs against a model, power cuts at every write of a simulated disk,
 clusters whose machines, disks, links and clocks fail, consensus under faults, requests made from the OpenAPI document, frames that
 no client sends, names of other namespaces in every field, a real server killed with -9, three real nodes whose processes, data and
-power fail, members with damaged files, the SDKs on such nodes, Connect's own conformance suite.
+power fail, also with effects between four shards, members with damaged files, the SDKs on such nodes, Connect's own conformance suite.
 
 Usage: npm run prove -- [sdks|faults|shards] [flags]
 
@@ -14,7 +14,7 @@ Examples:
   npm run prove -- --seed 4711                 the programs of another run again
   npm run prove -- sdks --seconds 3600         an hour of the SDKs alone
   npm run prove -- faults --faults 2000        2,000 faults and 300 power cuts of three real nodes, 1,000 damaged files of simulated ones
-  npm run prove -- shards --seconds 3600       an hour of effects between shards alone
+  npm run prove -- shards --seconds 3600       an hour of effects between shards: 9 minutes simulated, then three real nodes under faults
 
   --seconds N    how long each of the random proofs goes on (CORVO_PROVE_SECONDS; default: 600)
   --kills N      how often the server is killed at a random moment (CORVO_KILLS; default: 2000)
@@ -37,6 +37,8 @@ const faultKinds = [
 const faultsPerCluster = 50;
 /** A cluster mostly waits for its fault to end, so there is room for more clusters than processors. */
 const clustersAtOnce = Math.ceil(1.5 * availableParallelism());
+/** Of the time for shards. The simulator needs far less for an effect than real nodes. */
+const simulatedShare = 0.15;
 
 /** Calls `work` for each item, for `most` of them at once. After a failure no further one begins. */
 async function each(items, most, work) {
@@ -105,8 +107,19 @@ main(
       );
       await proof("damaged files of a simulated member", "conformance/test/cluster/damaged-files", one);
     };
+    const shardsOnNodes = (seconds) =>
+      proof("effects between shards on three nodes", "conformance/test/cluster/shard-faults", {
+        ...many,
+        CORVO_PROVE_SECONDS: String(Math.max(1, Math.round(seconds))),
+      });
+    const shards = async () => {
+      const startMs = performance.now();
+      const simulated = { ...many, CORVO_PROVE_SECONDS: String(Math.ceil(simulatedShare * seconds)) };
+      await proof("effects between simulated shards", "packages/simulator/src/shards", simulated);
+      await shardsOnNodes(seconds - (performance.now() - startMs) / 1000);
+    };
     if (parts.includes("faults")) await nodes();
-    if (parts.includes("shards")) await proof("effects between shards", "packages/simulator/src/shards", many);
+    if (parts.includes("shards")) await shards();
     if (parts.includes("sdks")) await sdks();
     if (parts.length > 0) return;
     await proof("model check, power cuts, clusters", "packages/simulator", many);
@@ -122,6 +135,7 @@ main(
     await proof("names of other namespaces", "server/test/foreign-names", one);
     await proof("kill -9", "conformance/test/kill", one);
     await nodes();
+    await shardsOnNodes(Number(seconds));
     await step("packages in an empty folder", () => run(process.execPath, ["tools/pack.mjs", "--try"]));
     await sdks();
     await step("connect conformance, all cases, both lanes", () =>

@@ -1,4 +1,3 @@
-import { setTimeout as sleep } from "node:timers/promises";
 import { type CorvoClient, connect } from "@corvo/sdk";
 import { beforeEach, expect, test } from "vitest";
 import { cleanUpFromHere } from "../../../server/test/clean-up.js";
@@ -7,8 +6,9 @@ import { examine, load, workSome } from "../kill/load.js";
 import { generator } from "../kill/random.js";
 import { type Fault, faultsOf, strike } from "./faults.js";
 import { canMakeMachines } from "./machines.js";
-import { type ClusterNode, documented, leaderOf, nodesOf, nodesOnMachines, settled, until, voting } from "./nodes.js";
+import { settled, until } from "./nodes.js";
 import { Pace } from "./pace.js";
+import { healed, healMsMax, inTime, planOf, strikeMsMax, threeNodes } from "./under-faults.js";
 
 beforeEach(cleanUpFromHere);
 
@@ -22,49 +22,6 @@ const perCluster = 50;
 const shardsGiven = Number(process.env.CORVO_SHARDS ?? 1);
 /** One in each of four shards. */
 const queues = ["kill.q", "kill.r", "kill.s", "kill.t"];
-/** Small, so that the log often starts new segments and snapshots. */
-const small = "--snapshot-threshold 60 --snapshot-log-min 0 --log-segment-size 64KiB --archive-reserve 2MiB";
-const healMsMax = 60_000;
-/** Between two questions whether the cluster has healed. */
-const askMs = 400;
-/** Some faults start nodes several times, which takes long on a busy machine. */
-const strikeMsMax = 3 * healMsMax;
-
-/** Rejects with the ends of all logs when it takes longer than a cluster may need to heal. */
-async function inTime<T>(what: string, nodes: readonly ClusterNode[], work: Promise<T>, msMax = healMsMax): Promise<T> {
-  const ends = new AbortController();
-  const late = sleep(msMax, undefined, { signal: ends.signal }).then(() => {
-    throw new Error(`not done after ${msMax} ms: ${what}`);
-  });
-  try {
-    return await Promise.race([work, late]);
-  } catch (cause) {
-    const logs = nodes.map(({ process }, i) => `--- node ${i + 1}\n${process.lines.slice(-12).join("\n")}`);
-    throw new Error(`${what}: ${(cause as Error).message}\n${logs.join("\n")}`, { cause });
-  } finally {
-    late.catch(() => {});
-    ends.abort();
-  }
-}
-
-/** All vote and have what the leader had. No operator helps them. */
-async function healed(nodes: readonly ClusterNode[]): Promise<void> {
-  const over = new AbortController();
-  const ended = until(async () => {
-    if (nodes.some(({ process }) => process.gone)) throw new Error("a node has ended by itself");
-    return over.signal.aborted;
-  });
-  const whole = voting(nodes, askMs).then(async () => {
-    const reached = Number((await (await leaderOf(nodes)).status())?.applied_index);
-    await until(async () => {
-      const all = await Promise.all(nodes.map((node) => node.status()));
-      return all.every((one) => Number(one?.applied_index) >= reached);
-    }, askMs);
-  });
-  await Promise.race([whole, ended]);
-  over.abort();
-  await ended;
-}
 
 /** Resolves when the cluster has acknowledged so many more jobs. */
 async function served(history: History, jobs: number): Promise<void> {
@@ -85,11 +42,7 @@ async function drained(client: CorvoClient, history: History): Promise<void> {
 /** Three nodes under load while these things happen. `before`: number of faults before these. Resolves with what the clients know, and what was wrong. */
 async function tormented(plan: readonly Fault[], from: number, before = 0, shards = shardsGiven): Promise<History> {
   const random = generator(from);
-  const make = hasMachines ? nodesOnMachines : nodesOf;
-  const nodes = await make(documented.map((command) => `${command} ${small} --raft-shards ${shards}`));
-  await nodes[0].start();
-  await Promise.all(nodes.slice(1).map((node) => node.start()));
-  await voting(nodes);
+  const nodes = await threeNodes(hasMachines, shards);
   const urls = nodes.map(({ url }) => url);
   const clients = urls.map((_, i) => connect({ url: [...urls.slice(i), ...urls.slice(0, i)] }));
   const history = new History(queues.slice(0, shards));
@@ -124,18 +77,6 @@ async function tormented(plan: readonly Fault[], from: number, before = 0, shard
   return history;
 }
 
-/** Each kind once in every round, in another order. */
-function planOf(length: number, from: number): Fault[] {
-  const random = generator(from ^ 0x5eed);
-  const rounds = Array.from({ length: Math.ceil(length / faults.length) }, () =>
-    faults
-      .map((fault) => ({ fault, rank: random() }))
-      .sort((a, b) => a.rank - b.rank)
-      .map(({ fault }) => fault),
-  );
-  return rounds.flat().slice(0, length);
-}
-
 test(
   `${count} faults of a minority and power cuts of three nodes: every acknowledged job is there once, states are equal, all work ends`,
   async () => {
@@ -147,7 +88,7 @@ test(
       const again = `${only}CORVO_SEED=${from} CORVO_FAULTS=${length} npx vitest run conformance/test/cluster/faults`;
       console.log(`again: ${again}`);
       const cleanUp = cleanUpFromHere(); // the disks of machines are memory
-      const history = await tormented(planOf(length, from), from, at);
+      const history = await tormented(planOf(faults, length, from), from, at);
       await cleanUp();
       expect(history.faults, `again: ${again}`).toEqual([]);
       jobs += history.jobs.size;

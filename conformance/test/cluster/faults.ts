@@ -13,7 +13,6 @@ import {
 import { basename, dirname, join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { clusterFileName, readClusterFile, writeClusterFile } from "../../../server/src/cluster/cluster-file.js";
-import type { History } from "../kill/history.js";
 import { type MachineFault, machineFaults, strikeMachine } from "./machine-faults.js";
 import { type ClusterNode, leaderOf, until } from "./nodes.js";
 import type { Pace } from "./pace.js";
@@ -34,6 +33,12 @@ export function faultsOf(hasMachines: boolean, wanted = Object.keys(groups).join
   return all.filter((fault) => hasMachines || !(machineFaults as readonly Fault[]).includes(fault));
 }
 
+/** What clients have added so far: jobs with the numbers of their requests, and the next number. */
+interface Added {
+  readonly jobs: ReadonlyMap<string, { n: number }>;
+  readonly next: number;
+}
+
 export const dataDirOf = (node: ClusterNode): string =>
   join(node.folder, String(/--data-dir (\S+)/.exec(node.command)?.[1]));
 
@@ -42,7 +47,7 @@ export async function strike(
   fault: Fault,
   nodes: readonly ClusterNode[],
   random: () => number,
-  history: History,
+  history: Added,
   pace: Pace,
 ): Promise<string> {
   const [byRole, which, first, second, third] = Array.from({ length: 5 }, random);
@@ -170,7 +175,7 @@ async function forgetRepairs(root: string): Promise<void> {
 }
 
 /** A node gets an old copy of its disk, without some jobs that it has acknowledged. */
-async function givenOldDisk(node: ClusterNode, history: History): Promise<void> {
+async function givenOldDisk(node: ClusterNode, history: Added): Promise<void> {
   const dir = dataDirOf(node);
   await node.kill();
   await forgetRepairs(dir);
@@ -184,7 +189,7 @@ async function givenOldDisk(node: ClusterNode, history: History): Promise<void> 
   await startedWithChangedFiles(node);
 }
 
-async function rolledBack(nodes: readonly ClusterNode[], history: History): Promise<void> {
+async function rolledBack(nodes: readonly ClusterNode[], history: Added): Promise<void> {
   const again = () => Promise.all(nodes.map((node) => node.start()));
   await Promise.all(nodes.map((node) => node.kill()));
   for (const node of nodes) cpSync(dataDirOf(node), `${dataDirOf(node)}.old`, { recursive: true });

@@ -1,0 +1,75 @@
+import { setTimeout as sleep } from "node:timers/promises";
+import { generator } from "../kill/random.js";
+import type { Fault } from "./faults.js";
+import { type ClusterNode, documented, leaderOf, nodesOf, nodesOnMachines, until, voting } from "./nodes.js";
+
+/** Small, so that the log often starts new segments and snapshots. */
+const small = "--snapshot-threshold 60 --snapshot-log-min 0 --log-segment-size 64KiB --archive-reserve 2MiB";
+export const healMsMax = 60_000;
+/** Between two questions whether the cluster has healed. */
+const askMs = 400;
+/** Some faults start nodes several times, which takes long on a busy machine. */
+export const strikeMsMax = 3 * healMsMax;
+
+/** Resolves when all vote. */
+export async function threeNodes(hasMachines: boolean, shards: number): Promise<ClusterNode[]> {
+  const make = hasMachines ? nodesOnMachines : nodesOf;
+  const nodes = await make(documented.map((command) => `${command} ${small} --raft-shards ${shards}`));
+  await nodes[0].start();
+  await Promise.all(nodes.slice(1).map((node) => node.start()));
+  await voting(nodes);
+  return nodes;
+}
+
+/** Rejects with the ends of all logs when it takes longer than a cluster may need to heal. */
+export async function inTime<T>(
+  what: string,
+  nodes: readonly ClusterNode[],
+  work: Promise<T>,
+  msMax = healMsMax,
+): Promise<T> {
+  const ends = new AbortController();
+  const late = sleep(msMax, undefined, { signal: ends.signal }).then(() => {
+    throw new Error(`not done after ${msMax} ms: ${what}`);
+  });
+  try {
+    return await Promise.race([work, late]);
+  } catch (cause) {
+    const logs = nodes.map(({ process }, i) => `--- node ${i + 1}\n${process.lines.slice(-12).join("\n")}`);
+    throw new Error(`${what}: ${(cause as Error).message}\n${logs.join("\n")}`, { cause });
+  } finally {
+    late.catch(() => {});
+    ends.abort();
+  }
+}
+
+/** All vote and have what the leader had. No operator helps them. */
+export async function healed(nodes: readonly ClusterNode[]): Promise<void> {
+  const over = new AbortController();
+  const ended = until(async () => {
+    if (nodes.some(({ process }) => process.gone)) throw new Error("a node has ended by itself");
+    return over.signal.aborted;
+  });
+  const whole = voting(nodes, askMs).then(async () => {
+    const reached = Number((await (await leaderOf(nodes)).status())?.applied_index);
+    await until(async () => {
+      const all = await Promise.all(nodes.map((node) => node.status()));
+      return all.every((one) => Number(one?.applied_index) >= reached);
+    }, askMs);
+  });
+  await Promise.race([whole, ended]);
+  over.abort();
+  await ended;
+}
+
+/** Each kind once in every round, in another order. */
+export function planOf(faults: readonly Fault[], length: number, from: number): Fault[] {
+  const random = generator(from ^ 0x5eed);
+  const rounds = Array.from({ length: Math.ceil(length / faults.length) }, () =>
+    faults
+      .map((fault) => ({ fault, rank: random() }))
+      .sort((a, b) => a.rank - b.rank)
+      .map(({ fault }) => fault),
+  );
+  return rounds.flat().slice(0, length);
+}
