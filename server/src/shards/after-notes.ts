@@ -1,9 +1,13 @@
-import { Verb } from "@corvo/protocol";
+import { type Refusal, refuse, Verb } from "@corvo/protocol";
 import type { Replica, Reply } from "@corvo/replica";
 import type { Courier } from "./duties.js";
 
+const stillMoving = refuse(
+  "OUTCOME_UNKNOWN",
+  "the job may still be on its way to the shard of its new queue; repeat the request with the same request_id",
+);
 /** What they change can go to another shard. */
-const movingVerbs: ReadonlySet<number> = new Set([Verb.MOVE, Verb.PUT_SCHEDULE, Verb.BULK_CHUNK]);
+const movingVerbs: ReadonlySet<number> = new Set([Verb.PUT_SCHEDULE, Verb.BULK_CHUNK]);
 /** They can report costs. */
 const spendingVerbs: ReadonlySet<number> = new Set([
   Verb.ACK,
@@ -22,6 +26,8 @@ export class AfterNotes {
 
   /** The reply for a command that these shards execute. */
   reply(verb: number, shards: readonly number[], reply: Reply): Reply {
+    // On its way, a job is not found. So the caller must not believe that it has arrived.
+    if (verb === Verb.MOVE) return this.after([shards], reply, stillMoving);
     if (movingVerbs.has(verb)) return this.after([shards], reply);
     // A cost goes to the first shard, which tells all when a limit is reached.
     if (spendingVerbs.has(verb)) return this.parts[0].engine.hasBudgets ? this.after([shards, [0]], reply) : reply;
@@ -30,20 +36,25 @@ export class AfterNotes {
     return verb === Verb.DELETE_BUDGET ? this.after([[0]], reply) : reply;
   }
 
-  /** Answers when the notes of these shards are delivered, round by round. */
-  after(rounds: readonly (readonly number[])[], reply: Reply): Reply {
+  /** Answers when the notes of these shards are delivered, round by round. `late`: the answer if they are not delivered in time. */
+  after(rounds: readonly (readonly number[])[], reply: Reply, late?: Refusal): Reply {
     const isSending = (shard: number): boolean => this.parts[shard].engine.noteSerials.newest !== 0;
     return {
       refused: reply.refused,
       answer: (bytes, granted) => {
         if (!rounds.some((shards) => shards.some(isSending))) return reply.answer(bytes, granted);
         const own = bytes.slice();
-        void this.delivered(rounds).then(() => reply.answer(own, granted));
+        void this.delivered(rounds).then((inTime) =>
+          inTime || late === undefined ? reply.answer(own, granted) : reply.refused(late),
+        );
       },
     };
   }
 
-  private async delivered(rounds: readonly (readonly number[])[]): Promise<void> {
-    for (const shards of rounds) await Promise.all(shards.map((shard) => this.couriers[shard].delivered()));
+  private async delivered(rounds: readonly (readonly number[])[]): Promise<boolean> {
+    const all: boolean[] = [];
+    for (const shards of rounds)
+      all.push(...(await Promise.all(shards.map((shard) => this.couriers[shard].delivered()))));
+    return !all.includes(false);
   }
 }

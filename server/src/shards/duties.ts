@@ -19,7 +19,7 @@ export class Courier {
   private timer: NodeJS.Timeout | undefined;
   private isStopped = false;
   /** Those who wait until this note is delivered. */
-  private waiting: { serial: number; resolve: () => void }[] = [];
+  private waiting: { serial: number; resolve: (isDelivered: boolean) => void }[] = [];
 
   constructor(
     private readonly shards: readonly Replica[],
@@ -29,7 +29,7 @@ export class Courier {
 
   /** The shard has applied an entry. */
   wake(): void {
-    if (!this.isHere()) this.tellWaiting();
+    this.tellWaiting();
     if (this.running !== undefined || this.isHeld || this.timer !== undefined) return;
     if (this.shards[this.source].engine.waitingNotes(1).length > 0) this.running = this.run();
   }
@@ -48,21 +48,24 @@ export class Courier {
     };
   }
 
-  /** Resolves when the other shards have applied every note that waits now, at the latest after 10 s. */
-  delivered(): Promise<void> {
+  /**
+   * Resolves when the other shards have applied every note that waits now, also if another node has delivered them. False: that has
+   * not happened within 10 s, or this node stops.
+   */
+  delivered(): Promise<boolean> {
     const { newest } = this.shards[this.source].engine.noteSerials;
-    if (newest === 0 || this.isStopped || !this.isHere()) return Promise.resolve();
+    if (newest === 0 || this.isStopped) return Promise.resolve(newest === 0);
     return new Promise((resolve) => {
       const one = {
         serial: newest,
-        resolve: () => {
+        resolve: (isDelivered: boolean) => {
           clearTimeout(timer);
-          resolve();
+          resolve(isDelivered);
         },
       };
       const timer = setTimeout(() => {
         this.waiting = this.waiting.filter((other) => other !== one);
-        resolve();
+        resolve(false);
       }, deliveredMsMax);
       this.waiting.push(one);
       this.wake();
@@ -72,11 +75,11 @@ export class Courier {
   private tellWaiting(): void {
     if (this.waiting.length === 0) return;
     const { oldest } = this.shards[this.source].engine.noteSerials;
-    const isOver = ({ serial }: { serial: number }): boolean =>
-      this.isStopped || !this.isHere() || oldest === 0 || oldest > serial;
+    const isDelivered = (serial: number): boolean => oldest === 0 || oldest > serial;
+    const isOver = ({ serial }: { serial: number }): boolean => this.isStopped || isDelivered(serial);
     const over = this.waiting.filter(isOver);
     this.waiting = this.waiting.filter((one) => !isOver(one));
-    for (const { resolve } of over) resolve();
+    for (const { serial, resolve } of over) resolve(isDelivered(serial));
   }
 
   stop(): void {
