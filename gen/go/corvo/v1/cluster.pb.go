@@ -413,9 +413,12 @@ type ShardStatus struct {
 	// Memory of tables and documents in bytes.
 	StateBytes int64 `protobuf:"varint,9,opt,name=state_bytes,json=stateBytes,proto3" json:"state_bytes,omitempty"`
 	// Name of the node that leads it. Empty: none is known.
-	LeaderId      string `protobuf:"bytes,10,opt,name=leader_id,json=leaderId,proto3" json:"leader_id,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	LeaderId string `protobuf:"bytes,10,opt,name=leader_id,json=leaderId,proto3" json:"leader_id,omitempty"`
+	// Its load: events per second, such as an enqueue, the start of a job or its end, over about the last 10 s. The leaders of
+	// busy shards move to different nodes.
+	EventsPerSecond float64 `protobuf:"fixed64,11,opt,name=events_per_second,json=eventsPerSecond,proto3" json:"events_per_second,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *ShardStatus) Reset() {
@@ -516,6 +519,13 @@ func (x *ShardStatus) GetLeaderId() string {
 		return x.LeaderId
 	}
 	return ""
+}
+
+func (x *ShardStatus) GetEventsPerSecond() float64 {
+	if x != nil {
+		return x.EventsPerSecond
+	}
+	return 0
 }
 
 // Another node became the leader.
@@ -2031,7 +2041,7 @@ const file_corvo_v1_cluster_proto_rawDesc = "" +
 	"\rcommit_p99_us\x18\x1c \x01(\x03B\b\x8a\xb5\x18\x042\x02usR\vcommitP99Us\x127\n" +
 	"\tbackup_at\x18\x1d \x01(\v2\x1a.google.protobuf.TimestampR\bbackupAt\x12!\n" +
 	"\fengine_level\x18\x1e \x01(\rR\vengineLevel\x12$\n" +
-	"\tlog_index\x18\xc0\x01 \x01(\x04B\x06\x8a\xb5\x18\x02 \x01R\blogIndex\"\x91\x03\n" +
+	"\tlog_index\x18\xc0\x01 \x01(\x04B\x06\x8a\xb5\x18\x02 \x01R\blogIndex\"\xc5\x03\n" +
 	"\vShardStatus\x12\x1c\n" +
 	"\x05shard\x18\x01 \x01(\x05B\x06\x8a\xb5\x18\x02\x18\x01R\x05shard\x12\x1c\n" +
 	"\x05state\x18\x02 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x05state\x12+\n" +
@@ -2044,7 +2054,8 @@ const file_corvo_v1_cluster_proto_rawDesc = "" +
 	"\vstate_bytes\x18\t \x01(\x03B\x06\x8a\xb5\x18\x02\x18\x01R\n" +
 	"stateBytes\x12#\n" +
 	"\tleader_id\x18\n" +
-	" \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\bleaderId\"\x8a\x01\n" +
+	" \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\bleaderId\x122\n" +
+	"\x11events_per_second\x18\v \x01(\x01B\x06\x8a\xb5\x18\x02\x18\x01R\x0feventsPerSecond\"\x8a\x01\n" +
 	"\fLeaderChange\x12#\n" +
 	"\tleader_id\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\bleaderId\x122\n" +
 	"\x02at\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampB\x06\x8a\xb5\x18\x02\x18\x01R\x02at\x12!\n" +

@@ -536,7 +536,11 @@ type PeerReport struct {
 	// When the last backup was made, in unix milliseconds. 0: none since the start.
 	BackupAtMs uint64 `protobuf:"varint,15,opt,name=backup_at_ms,json=backupAtMs,proto3" json:"backup_at_ms,omitempty"`
 	// See ClusterNode.sync_p99_us.
-	SyncP99Us     uint32 `protobuf:"varint,16,opt,name=sync_p99_us,json=syncP99Us,proto3" json:"sync_p99_us,omitempty"`
+	SyncP99Us uint32 `protobuf:"varint,16,opt,name=sync_p99_us,json=syncP99Us,proto3" json:"sync_p99_us,omitempty"`
+	// True: it has given leadership up for its health within the last 5 minutes.
+	Resigned bool `protobuf:"varint,17,opt,name=resigned,proto3" json:"resigned,omitempty"`
+	// True: it lacks what the leader had 5 s ago, or has not caught up since its start.
+	Behind        bool `protobuf:"varint,18,opt,name=behind,proto3" json:"behind,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -674,6 +678,20 @@ func (x *PeerReport) GetSyncP99Us() uint32 {
 		return x.SyncP99Us
 	}
 	return 0
+}
+
+func (x *PeerReport) GetResigned() bool {
+	if x != nil {
+		return x.Resigned
+	}
+	return false
+}
+
+func (x *PeerReport) GetBehind() bool {
+	if x != nil {
+		return x.Behind
+	}
+	return false
 }
 
 // A report that has arrived.
@@ -835,7 +853,7 @@ const file_corvo_internal_v1_peer_proto_rawDesc = "" +
 	"\x0eREASON_REMOVED\x10\x04\x12\x14\n" +
 	"\x10REASON_DUPLICATE\x10\x05\x12\x12\n" +
 	"\x0eREASON_TOO_OLD\x10\x06\x12\x13\n" +
-	"\x0fREASON_STOPPING\x10\a\"\xac\x05\n" +
+	"\x0fREASON_STOPPING\x10\a\"\xe0\x05\n" +
 	"\n" +
 	"PeerReport\x12*\n" +
 	"\fwall_time_ms\x18\x01 \x01(\x04B\b\x8a\xb5\x18\x042\x02msR\n" +
@@ -856,7 +874,9 @@ const file_corvo_internal_v1_peer_proto_rawDesc = "" +
 	"\x0esnapshot_at_ms\x18\x0e \x01(\x04B\b\x8a\xb5\x18\x042\x02msR\fsnapshotAtMs\x12*\n" +
 	"\fbackup_at_ms\x18\x0f \x01(\x04B\b\x8a\xb5\x18\x042\x02msR\n" +
 	"backupAtMs\x12(\n" +
-	"\vsync_p99_us\x18\x10 \x01(\rB\b\x8a\xb5\x18\x042\x02usR\tsyncP99Us\"h\n" +
+	"\vsync_p99_us\x18\x10 \x01(\rB\b\x8a\xb5\x18\x042\x02usR\tsyncP99Us\x12\x1a\n" +
+	"\bresigned\x18\x11 \x01(\bR\bresigned\x12\x16\n" +
+	"\x06behind\x18\x12 \x01(\bR\x06behind\"h\n" +
 	"\bPeerEcho\x12\x16\n" +
 	"\x06member\x18\x01 \x01(\x04R\x06member\x12!\n" +
 	"\asent_us\x18\x02 \x01(\x04B\b\x8a\xb5\x18\x042\x02usR\x06sentUs\x12!\n" +

@@ -117,6 +117,8 @@ class PeerReport(_message.Message):
     SNAPSHOT_AT_MS_FIELD_NUMBER: _ClassVar[int]
     BACKUP_AT_MS_FIELD_NUMBER: _ClassVar[int]
     SYNC_P99_US_FIELD_NUMBER: _ClassVar[int]
+    RESIGNED_FIELD_NUMBER: _ClassVar[int]
+    BEHIND_FIELD_NUMBER: _ClassVar[int]
     wall_time_ms: int
     applied_index: int
     state_hashes: _containers.RepeatedCompositeFieldContainer[PeerStateHash]
@@ -132,7 +134,9 @@ class PeerReport(_message.Message):
     snapshot_at_ms: int
     backup_at_ms: int
     sync_p99_us: int
-    def __init__(self, wall_time_ms: _Optional[int] = ..., applied_index: _Optional[int] = ..., state_hashes: _Optional[_Iterable[_Union[PeerStateHash, _Mapping]]] = ..., engine_level: _Optional[int] = ..., engine_level_max: _Optional[int] = ..., disk_full: _Optional[bool] = ..., slowest_sync_us: _Optional[int] = ..., acknowledged: _Optional[_Iterable[_Union[PeerAcknowledged, _Mapping]]] = ..., disk_free_bytes: _Optional[int] = ..., disk_bytes: _Optional[int] = ..., sent_us: _Optional[int] = ..., echoes: _Optional[_Iterable[_Union[PeerEcho, _Mapping]]] = ..., snapshot_at_ms: _Optional[int] = ..., backup_at_ms: _Optional[int] = ..., sync_p99_us: _Optional[int] = ...) -> None: ...
+    resigned: bool
+    behind: bool
+    def __init__(self, wall_time_ms: _Optional[int] = ..., applied_index: _Optional[int] = ..., state_hashes: _Optional[_Iterable[_Union[PeerStateHash, _Mapping]]] = ..., engine_level: _Optional[int] = ..., engine_level_max: _Optional[int] = ..., disk_full: _Optional[bool] = ..., slowest_sync_us: _Optional[int] = ..., acknowledged: _Optional[_Iterable[_Union[PeerAcknowledged, _Mapping]]] = ..., disk_free_bytes: _Optional[int] = ..., disk_bytes: _Optional[int] = ..., sent_us: _Optional[int] = ..., echoes: _Optional[_Iterable[_Union[PeerEcho, _Mapping]]] = ..., snapshot_at_ms: _Optional[int] = ..., backup_at_ms: _Optional[int] = ..., sync_p99_us: _Optional[int] = ..., resigned: _Optional[bool] = ..., behind: _Optional[bool] = ...) -> None: ...
 
 class PeerEcho(_message.Message):
     __slots__ = ()
