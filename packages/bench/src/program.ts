@@ -34,6 +34,17 @@ export async function idleMemory(program: Program, env: Environment): Promise<nu
   return Math.round(megabytes);
 }
 
+/** The next message of a forked process. Rejects if it ends without one. */
+export function answerOf(child: ChildProcess): Promise<unknown> {
+  return new Promise((resolve, reject) => {
+    const ended = (code: number | null) => reject(new Error(`${child.spawnargs.join(" ")} ended with code ${code}`));
+    child.once("exit", ended).once("message", (message) => {
+      child.off("exit", ended);
+      resolve(message);
+    });
+  });
+}
+
 function started({ command, args = [], env }: Program, more: readonly string[], own: Environment): ChildProcess {
   const all = { ...process.env, ...env, ...own };
   return spawn(command, [...args, ...more], { stdio: ["pipe", "pipe", "inherit"], env: all });

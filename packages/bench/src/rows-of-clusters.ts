@@ -1,17 +1,24 @@
 import { randomUUID } from "node:crypto";
 import { rmSync } from "node:fs";
 import { join } from "node:path";
+import { medianInterval } from "./compare-rates.js";
 import { freePort } from "./free-port.js";
 import { Latencies } from "./histogram.js";
+import type { Measured } from "./loads.js";
 import { Probe } from "./probe.js";
 import { fetchText, ServerProcess } from "./server-process.js";
-import { type Group, median, type Result, round, type TestBed, wait } from "./test-bed.js";
+import { type Group, median, type Result, rate, round, type TestBed, wait } from "./test-bed.js";
 
 const jobsMax = 1_000_000;
 const kills = 30;
 /** A node that is too slow for this has failed. */
 const patienceMs = 120_000;
 const turns = 3;
+const cyclePairs = 7;
+/** Both sides get as many jobs to compile their code. */
+const warmJobs = 1_000_000;
+/** Load while a member joins: 5,000 full cycles a second. */
+const joinFramesPerSecond = 80;
 const warmCalls = 10_000;
 /** The speed of a shared machine changes from second to second, so both halves of a pair fit into one. */
 const enqueueTurnMs = 200;
@@ -36,33 +43,50 @@ interface Status {
   nodes: { id: string; voter: boolean; reachable: boolean }[];
 }
 
-/** Three nodes on this machine, beside one node in the same run. */
-export async function clusterGroup(bed: TestBed): Promise<Group<Nodes>> {
-  const flags = await flagsOf("node-1");
+/** Three nodes on this machine, beside one node in the same run. `common`: flags of all four. */
+async function threeAndOne(bed: TestBed, common: readonly string[]): Promise<Omit<Group<Nodes>, "rows">> {
+  const flags = [...(await flagsOf("node-1")), ...common];
   return {
     flags,
     prepare: async (first, home) => {
       const members: Node[] = [{ home: join(home, "data"), flags, process: first }];
       for (const name of ["node-2", "node-3"])
-        members.push(await joined(bed, first.url, await flagsOf(name), join(home, name)));
+        members.push(await joined(bed, first.url, [...(await flagsOf(name)), ...common], join(home, name)));
       await voting(members);
-      const alone = await ServerProcess.start(bed.options.corvo, join(home, "alone"));
-      await bed.warm(alone);
-      await bed.warm(first);
+      const alone = await ServerProcess.start(bed.options.corvo, join(home, "alone"), common);
+      for (const server of [alone, first]) await bed.stream(server, { jobs: warmJobs, ms: patienceMs });
       return { alone, members };
     },
-    end: async ({ alone, members }) => {
-      await Promise.all([alone, ...members.map(({ process }) => process)].map((one) => one.stop()));
+    end: async (nodes) => {
+      await Promise.all(processesOf(nodes).map((one) => one.stop()));
     },
+  };
+}
+
+const processesOf = ({ alone, members }: Nodes): ServerProcess[] => [alone, ...members.map(({ process }) => process)];
+
+const share = { unit: "%", more: true, must: 40, aim: 60, once: true };
+
+/** The load of the first row of the main table, which has no read view. */
+export async function clusterCycleGroup(bed: TestBed): Promise<Group<Nodes>> {
+  const name = "three nodes, full cycle, streams, 64 a frame, against one node";
+  return {
+    ...(await threeAndOne(bed, ["--read-view=false"])),
+    rows: [{ ...share, name, run: (nodes) => cycleShare(bed, nodes, async () => {}) }],
+  };
+}
+
+/** With the default settings. */
+export async function clusterGroup(bed: TestBed): Promise<Group<Nodes>> {
+  // After a load, read views index words for seconds. That must not happen during the turn of the other side.
+  const idle = (nodes: Nodes) => Promise.all(processesOf(nodes).map((one) => one.idle()));
+  return {
+    ...(await threeAndOne(bed, [])),
     rows: [
       {
-        name: "three nodes, full cycle, streams, 64 a frame, against one node",
-        unit: "%",
-        more: true,
-        must: 40,
-        aim: 60,
-        once: true,
-        run: (nodes) => cycleShare(bed, nodes),
+        ...share,
+        name: "three nodes, the same with read views",
+        run: (nodes) => cycleShare(bed, nodes, () => idle(nodes)),
       },
       {
         name: "three nodes, one enqueue at a time, p50 against one node",
@@ -71,7 +95,7 @@ export async function clusterGroup(bed: TestBed): Promise<Group<Nodes>> {
         must: 2.5,
         aim: 1.6,
         once: true,
-        run: (nodes) => enqueueRatio(bed, nodes),
+        run: (nodes) => idle(nodes).then(() => enqueueRatio(bed, nodes)),
       },
       {
         name: `leader killed with -9, next acknowledged write, p99 of ${kills}`,
@@ -83,7 +107,7 @@ export async function clusterGroup(bed: TestBed): Promise<Group<Nodes>> {
         run: (nodes) => failovers(bed, nodes),
       },
       {
-        name: "a member whose data was deleted votes again, with 1,000,000 jobs",
+        name: "a member whose data was deleted votes again, with 1,000,000 jobs, under load",
         unit: "s",
         more: false,
         must: 60,
@@ -95,19 +119,22 @@ export async function clusterGroup(bed: TestBed): Promise<Group<Nodes>> {
   };
 }
 
-async function cycleShare(bed: TestBed, { alone, members }: Nodes): Promise<Result> {
+/** `settle` is called before each turn. */
+async function cycleShare(bed: TestBed, { alone, members }: Nodes, settle: () => Promise<unknown>): Promise<Result> {
   const leader = await leaderOf(members);
   const one: number[] = [];
   const three: number[] = [];
   let errors = 0;
-  for (let turn = 0; turn < turns; turn++)
+  for (let pair = 0; pair < Math.max(cyclePairs, bed.options.runs); pair++)
     for (const [server, rates] of [[alone, one] as const, [leader.process, three] as const]) {
-      const measured = await bed.stream(server, {});
+      await settle();
+      const measured = rate(await bed.stream(server, {}));
       errors += measured.errors;
-      rates.push((measured.completed * 1000) / measured.elapsedMs);
+      rates.push(measured.value);
     }
-  const note = `${Math.round(median(three))} against ${Math.round(median(one))} jobs/s; all nodes and the client share the cores`;
-  return { value: round((100 * median(three)) / median(one)), errors, note };
+  const shares = three.map((jobs, pair) => round((100 * jobs) / one[pair]));
+  const spread = `${shares.length} pairs, 95 % interval ${medianInterval(shares).join(" to ")} %`;
+  return { value: median(shares), errors, note: `${median(three)} against ${median(one)} jobs/s; ${spread}` };
 }
 
 async function enqueueRatio(bed: TestBed, { alone, members }: Nodes): Promise<Result> {
@@ -124,8 +151,9 @@ async function enqueueRatio(bed: TestBed, { alone, members }: Nodes): Promise<Re
       errors += measured.errors;
       times.push(measured.latencies.percentileUs(50) / 1000);
     }
-  const note = `${round(median(three))} against ${round(median(one))} ms; median of ${one.length} pairs of turns`;
-  return { value: round(median(three.map((ms, turn) => ms / one[turn]))), errors, note };
+  const ratios = three.map((ms, turn) => round(ms / one[turn]));
+  const spread = `${ratios.length} pairs, 95 % interval ${medianInterval(ratios).join(" to ")}`;
+  return { value: median(ratios), errors, note: `${round(median(three))} against ${round(median(one))} ms; ${spread}` };
 }
 
 /** A client of a follower adds a job while the leader is killed, and repeats the call until it is answered. */
@@ -164,10 +192,27 @@ async function joinAgain(bed: TestBed, { members }: Nodes): Promise<Result> {
   const lost = members.find((node) => node !== leader) as Node;
   await lost.process.stop("SIGKILL");
   rmSync(lost.home, { recursive: true, force: true });
+  const load = () => bed.stream(leader.process, { streams: 4, framesPerSecond: joinFramesPerSecond, ms: 1000 });
+  const loads: Measured[] = [];
   const startMs = performance.now();
-  Object.assign(lost, await joined(bed, leader.process.url, lost.flags, lost.home));
-  await voting(members);
-  return { value: round((performance.now() - startMs) / 1000), errors };
+  let tookMs: number | undefined;
+  const joining = (async () => {
+    Object.assign(lost, await joined(bed, leader.process.url, lost.flags, lost.home));
+    await voting(members);
+  })().finally(() => {
+    tookMs = performance.now() - startMs;
+  });
+  const loading = (async () => {
+    while (tookMs === undefined) loads.push(await load());
+  })();
+  await Promise.all([joining, loading]);
+  const rates = loads.map(rate);
+  const slowestMs = round(Math.max(...loads.map(({ latencies }) => latencies.percentileUs(99) / 1000)));
+  return {
+    value: round((tookMs ?? 0) / 1000),
+    errors: rates.reduce((sum, one) => sum + one.errors, errors),
+    note: `meanwhile ${median(rates.map(({ value }) => value))} jobs/s, p99 ${slowestMs} ms in the worst second`,
+  };
 }
 
 async function joined(bed: TestBed, url: string, flags: readonly string[], home: string): Promise<Node> {

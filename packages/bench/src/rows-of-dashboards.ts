@@ -1,7 +1,8 @@
-import { type ChildProcess, fork } from "node:child_process";
+import { fork } from "node:child_process";
 import { fileURLToPath } from "node:url";
 import { costOf, halfMs } from "./compare-rates.js";
 import type { Shown } from "./dashboards-process.js";
+import { answerOf } from "./program.js";
 import type { ServerProcess } from "./server-process.js";
 import type { Group, Result, TestBed } from "./test-bed.js";
 
@@ -51,12 +52,4 @@ async function cost(bed: TestBed, server: ServerProcess): Promise<Result> {
   });
   const errors = result.errors + sum.errors + (sum.bytes > 0 ? 0 : 1);
   return { ...result, errors, note: `${result.note}; ${Math.round(sum.bytes / 1000)} KB shown` };
-}
-
-/** The next message of a process. Rejects if it ends without one. */
-function answerOf(child: ChildProcess): Promise<unknown> {
-  return new Promise((resolve, reject) => {
-    child.once("message", resolve);
-    child.once("exit", (code) => reject(new Error(`the dashboards ended with code ${code}`)));
-  });
 }

@@ -1,15 +1,21 @@
+import { fork } from "node:child_process";
 import { join } from "node:path";
+import { fileURLToPath } from "node:url";
 import { cpuMs } from "./compare-cpu.js";
 import { halfMs } from "./compare-rates.js";
+import type { Flood } from "./flood-process.js";
 import type { Measured } from "./loads.js";
+import { answerOf } from "./program.js";
 import { ServerProcess } from "./server-process.js";
-import { type Group, median, type Result, round, type TestBed } from "./test-bed.js";
+import { type Group, median, type Result, round, type TestBed, wait } from "./test-bed.js";
 
 /** One in each of four shards. */
 const queues = ["bench.a", "bench.b", "bench.c", "bench.d"];
 const flags = ["--read-view=false"];
 const pairs = 5;
 const warmMs = 3000;
+/** A flood begins so long before the other load, and ends so long after it. */
+const floodLeadMs = 100;
 
 /** Of the full cycle. */
 interface Costs {
@@ -96,21 +102,34 @@ function ratio(found: readonly [Costs, Costs][], figure: (costs: Costs) => numbe
   };
 }
 
-/** One enqueue at a time, alone and beside the full cycle of another queue. The note has the same with one shard. */
+/**
+ * One enqueue at a time, alone and beside the full cycle of another queue. The note has the ceiling: the same while the flood goes to
+ * another process, which shares only processors and disk.
+ */
 async function besideFlood(bed: TestBed, { one, four }: Servers): Promise<Result> {
-  const loads: Measured[] = [];
-  const p99Ms = async (server: ServerProcess): Promise<number[]> => {
-    const probe = () => bed.unary(server, { concurrency: 1, protocol: "connect", what: "enqueue", queue: queues[1] });
-    await bed.unary(server, { concurrency: 100, protocol: "connect", what: "cycle", ms: warmMs / 2 });
-    const calm = await probe();
-    const [beside, flood] = await Promise.all([probe(), bed.stream(server, { queue: queues[0] })]);
-    loads.push(calm, beside, flood);
-    return [calm, beside].map(({ latencies }) => round(latencies.percentileUs(99) / 1000));
+  const child = fork(fileURLToPath(new URL("flood-process.js", import.meta.url)), { serialization: "advanced" });
+  const ms = halfMs(bed);
+  let errors = 0;
+  const p99Ms = async (flooded?: ServerProcess): Promise<number> => {
+    const load = bed.streamLoadOf({ queue: queues[0], ms: ms + 2 * floodLeadMs });
+    const flood = flooded && answerOf(child);
+    if (flooded) child.send({ url: flooded.url, load } satisfies Flood);
+    await wait(floodLeadMs);
+    const probe = await bed.unary(four, { concurrency: 1, protocol: "connect", what: "enqueue", queue: queues[1], ms });
+    errors += errorsOf([probe]) + Number((await flood) ?? 0);
+    return probe.latencies.percentileUs(99) / 1000;
   };
-  const [calm, beside] = await p99Ms(four);
-  const single = await p99Ms(one);
-  const note = `from ${calm} to ${beside} ms; with one shard from ${single.join(" to ")} ms`;
-  return { value: round(beside / calm), errors: errorsOf(loads), note };
+  try {
+    await answerOf(child);
+    const turns: number[][] = [];
+    for (let i = 0; i <= pairs; i++) turns.push([await p99Ms(), await p99Ms(four), await p99Ms(one)]);
+    const of = (figure: (turn: number[]) => number): number => round(median(turns.slice(1).map(figure)));
+    const ceiling = `with the flood at another process ${of((turn) => turn[2])} ms, ${of((turn) => turn[2] / turn[0])} x`;
+    const note = `from ${of((turn) => turn[0])} to ${of((turn) => turn[1])} ms; ${ceiling}`;
+    return { value: of((turn) => turn[1] / turn[0]), errors, note };
+  } finally {
+    child.kill("SIGKILL");
+  }
 }
 
 function errorsOf(loads: readonly Measured[]): number {

@@ -5,7 +5,7 @@ import { type Ceilings, machine, measureCeilings } from "./ceilings.js";
 import type { Program } from "./program.js";
 import { millionGroup } from "./rows-at-a-million.js";
 import { scrapeGroup, tracingRows } from "./rows-observed.js";
-import { clusterGroup } from "./rows-of-clusters.js";
+import { clusterCycleGroup, clusterGroup } from "./rows-of-clusters.js";
 import { codeqGroup } from "./rows-of-codeq.js";
 import { dashboardGroup } from "./rows-of-dashboards.js";
 import { rateRows } from "./rows-of-rates.js";
@@ -63,6 +63,7 @@ export async function groups(bed: TestBed): Promise<Group<unknown>[]> {
     scrapeGroup(bed),
     codeqGroup(bed),
     shardGroup(bed),
+    await clusterCycleGroup(bed),
     await clusterGroup(bed),
   ] as Group<unknown>[];
 }

@@ -74,7 +74,12 @@ export class TestBed {
   }
 
   stream(server: ServerProcess, load: Partial<StreamLoad>): Promise<Measured> {
-    const all: StreamLoad = {
+    return streamLoad({ headers, url: server.url }, this.streamLoadOf(load));
+  }
+
+  /** The full cycle, unless `load` says otherwise. */
+  streamLoadOf(load: Partial<StreamLoad>): StreamLoad {
+    return {
       jobs: Number.POSITIVE_INFINITY,
       ms: this.ms,
       streams: 16,
@@ -89,7 +94,6 @@ export class TestBed {
       workDurationMs: 0,
       ...load,
     };
-    return streamLoad({ headers, url: server.url }, all);
   }
 
   /**
