@@ -33,7 +33,7 @@ export class LastQuorum {
     return ids;
   }
 
-  /** The leader has changed. */
+  /** The leader or the members have changed. */
   reset(): void {
     this.#acknowledged.clear();
     this.#spare.clear();

@@ -1,18 +1,18 @@
 import { beforeAll, expect, onTestFinished, test, vi } from "vitest";
 import { bytes, Cluster, type Machine } from "../test/support/cluster.js";
 import { coreModule } from "../test/support/core.js";
-import { MessageType } from "./contract.js";
+import { ConfChangeType, MessageType } from "./contract.js";
 import { WasmRaftCore } from "./core.js";
-import type { RaftNode } from "./index.js";
-import { acknowledgementOf, appendOf, decodeFrame, encodeFrame } from "./message.js";
+import type { RaftNode, RaftNodeOptions } from "./index.js";
+import { acknowledgementOf, decodeFrame } from "./message.js";
 
 beforeAll(async () => {
   await coreModule();
 }, 120_000);
 
 /** Three members that have applied one entry, right after a heartbeat. `needed`: the follower that gets the next entry at once. */
-async function steady() {
-  const cluster = await Cluster.started([1, 2, 3]);
+async function steady(options: Partial<RaftNodeOptions> = {}) {
+  const cluster = await Cluster.started([1, 2, 3], options);
   const leader = await cluster.leader();
   leader.node?.propose(bytes("a"));
   await cluster.clock.until(() => cluster.machines.every(({ state }) => state.length === 1));
@@ -78,57 +78,6 @@ test("a follower with a slow disk acknowledges only what is durable", async () =
   await cluster.clock.until(() => leader.state.length === 2);
 });
 
-/** A follower whose messages the test makes, with an entry that it has acknowledged and its core does not know. */
-async function withGroup() {
-  const cluster = new Cluster([1, 2, 3]);
-  const machine = cluster.machine(1);
-  const sent: ReturnType<typeof decodeFrame>[] = [];
-  let deliver: ((from: number, frame: Uint8Array) => boolean) | undefined;
-  const node = await machine.start({
-    network: { send: (_to, frame) => void sent.push(decodeFrame(frame)), onMessage: (receive) => (deliver = receive) },
-  });
-  const append = (term: number, after: { index: number; term: number }) => {
-    const entry = { index: after.index + 1, term, type: 0, data: bytes("x") };
-    deliver?.(2, encodeFrame(appendOf(2, 1, after, entry, 1).bytes, [entry.data]));
-  };
-  append(2, { index: 1, term: 1 });
-  await cluster.clock.advance(1);
-  const steps = watch("step");
-  append(2, { index: 2, term: 2 });
-  expect([steps.mock.calls.length, sent.length, node.lastIndex]).toEqual([0, 2, 3]);
-  sent.length = 0;
-  return { machine, node, sent, append, deliver: (from: number, frame: Uint8Array) => deliver?.(from, frame) };
-}
-
-const rejects = ({ message }: ReturnType<typeof decodeFrame>): boolean => (message[4] & 1) !== 0;
-
-test("a candidate without an acknowledged entry gets no vote, although the core did not know it yet", async () => {
-  const { sent, deliver } = await withGroup();
-  // A vote request for a log that ends at entry 2. Its context is that of a transfer, so a known leader is no reason to ignore it.
-  const context = bytes("CampaignTransfer");
-  const head = appendOf(3, 1, { index: 2, term: 2 }, { index: 0, term: 3, type: 0, data: context }, 0).bytes;
-  const request = Uint8Array.of(...head.subarray(0, 72), context.length, 0, 0, 0, ...context, 0, 0, 0, 0);
-  request.set([MessageType.Vote, 0, 0, 0, 2]);
-  deliver(3, encodeFrame(request));
-  expect(sent.map((frame) => [frame.type, rejects(frame)])).toEqual([[MessageType.VoteResponse, true]]);
-});
-
-test.each([
-  ["a gap before it", 2, { index: 4, term: 2 }],
-  ["another term before it", 2, { index: 3, term: 1 }],
-  ["an older term", 1, { index: 3, term: 2 }],
-])("an entry with %s is not written", async (_, term, after) => {
-  const { machine, node, append } = await withGroup();
-  append(term, after);
-  expect([node.lastIndex, machine.disk.entries.at(-1)?.index, machine.fatal]).toEqual([3, 3, undefined]);
-});
-
-test("the entry of a later term is written with that term", async () => {
-  const { machine, append } = await withGroup();
-  append(3, { index: 3, term: 2 });
-  expect([machine.disk.hardState?.term, machine.disk.entries.at(-1)?.index, machine.fatal]).toEqual([3, 4, undefined]);
-});
-
 test("during a transfer of leadership, a proposal is dropped and nothing is sent", async () => {
   const { cluster, leader, spare, frames } = await steady();
   cluster.network.cut(leader.id, spare.id);
@@ -137,9 +86,38 @@ test("during a transfer of leadership, a proposal is dropped and nothing is sent
   expect([leader.fatal, frames.flatMap(({ payloads }) => payloads)]).toEqual([undefined, []]);
 });
 
-test("a member stops if its core does not append what was sent; the outcome is then not known", async () => {
-  const { leader } = await steady();
-  watch("proposeSizes").mockImplementation(() => {});
-  expect(nodeOf(leader).propose(bytes("b"))).toBeDefined();
-  expect(leader.fatal?.message).toMatch(/the core has not appended entry \d+, which is already in the log/);
+test("above the quota of uncommitted bytes, a proposal is dropped and not sent", async () => {
+  const { leader } = await steady({ uncommittedBytesMax: 10 });
+  expect(nodeOf(leader).propose(bytes("eight..."))).toBeDefined();
+  expect([nodeOf(leader).propose(bytes("too much")), leader.fatal]).toEqual([undefined, undefined]);
 });
+
+test("a removed member gets no later entries", async () => {
+  const { cluster, leader, needed } = await steady();
+  nodeOf(leader).changeMembers([{ type: ConfChangeType.Remove, id: needed.id }]);
+  await cluster.clock.until(() => nodeOf(leader).members.voters.length === 2);
+  for (const value of ["b", "c", "d"]) {
+    await cluster.clock.advance(30);
+    nodeOf(leader).propose(bytes(value));
+  }
+  await cluster.clock.until(() => leader.state.length === 4);
+  expect(needed.disk.entries.filter(({ type, data }) => type === 0 && data.length > 0)).toHaveLength(1);
+});
+
+const { proposeSizes } = WasmRaftCore.prototype;
+
+test.each([
+  ["nothing", []],
+  ["another entry", [2]],
+  ["one more", [1, 1]],
+])(
+  "a member stops if its core appends %s instead of what was sent; the outcome is then not known",
+  async (_, sizes) => {
+    const { leader } = await steady();
+    watch("proposeSizes").mockImplementation(function (this: WasmRaftCore) {
+      if (sizes.length > 0) proposeSizes.call(this, sizes);
+    });
+    expect(nodeOf(leader).propose(bytes("b"))).toBeDefined();
+    expect(leader.fatal?.message).toMatch(/the core has not appended entry \d+, which is already in the log/);
+  },
+);

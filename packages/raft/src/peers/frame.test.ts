@@ -27,6 +27,7 @@ describe("frames", () => {
     const [{ body }] = readAll(onLane(PeerLane.LOG), [part]);
     part.fill(0);
     expect(Buffer.from(body).toString()).toBe("abc");
+    expect(body.buffer.byteLength, "a payload that is kept holds no other bytes").toBe(3);
   });
 
   test.each([

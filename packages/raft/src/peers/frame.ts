@@ -1,5 +1,5 @@
 import { PeerFrame, PeerLane } from "@corvo/gen/corvo/internal/v1/peer_pb.js";
-import { putU32, shortLivedBytes, u32At } from "../layout.js";
+import { putU32, u32At } from "../layout.js";
 
 /** Length of the body (u32, little-endian) and kind (u8). */
 export const frameHeadBytes = 5;
@@ -76,6 +76,6 @@ export class FrameReader {
     const kind = this.#head[4];
     const max = this.limit(kind);
     if (length > max) throw new BadFrame(`a frame ${PeerFrame[kind]} of ${length} bytes, at most ${max} are allowed`);
-    return shortLivedBytes(length);
+    return new Uint8Array(length); // of its own, because a follower keeps payloads for long
   }
 }

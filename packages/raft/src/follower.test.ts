@@ -1,0 +1,175 @@
+import { beforeAll, expect, test } from "vitest";
+import { bytes, Cluster } from "../test/support/cluster.js";
+import { coreModule } from "../test/support/core.js";
+import { message } from "../test/support/message.js";
+import { confOf, MessageType } from "./contract.js";
+import type { RaftNodeOptions } from "./index.js";
+import { putU64, u64At } from "./layout.js";
+import { decodeFrame, encodeFrame, type Frame, withSnapshot } from "./message.js";
+
+// A follower whose messages the tests make, to reach moments in which its core does not know its newest entries.
+
+beforeAll(async () => {
+  await coreModule();
+}, 120_000);
+
+/** Default: an append message of member 2 in term 2. `after`, `afterTerm`: the entry before its first, or the last one of a candidate. */
+interface Sent {
+  type?: MessageType;
+  from?: number;
+  term?: number;
+  after: number;
+  afterTerm?: number;
+  commit?: number;
+  entries?: { term?: number; type?: number; data: Uint8Array }[];
+  context?: string;
+}
+
+const command = { data: bytes("x") };
+/** ConfChangeV2 with these changes, each a type and a member. */
+const change = (...changes: [number, number][]) => ({
+  type: 2,
+  data: Uint8Array.from(changes.flatMap(([type, id]) => [0x12, 4, 0x08, type, 0x10, id])),
+});
+
+function frameOf({ type = MessageType.Append, from = 2, term = 2, after, entries = [command], ...more }: Sent) {
+  const parts = entries.map((entry, i) => ({ index: after + 1 + i, term, type: 0, ...entry }));
+  const head = message(type, from, 1, parts, new Uint8Array(bytes(more.context ?? "")));
+  for (const [i, value] of [term, more.afterTerm ?? 2, after, more.commit ?? 1].entries())
+    putU64(head, 24 + 8 * i, value);
+  return encodeFrame(
+    head,
+    parts.filter((part) => part.type === 0).map(({ data }) => data),
+  );
+}
+
+/** It has entry 2 in term 2, and its core knows that. */
+async function follower(options: Partial<RaftNodeOptions> = {}) {
+  const cluster = new Cluster([1, 2, 3]);
+  const machine = cluster.machine(1);
+  const answers: Frame[] = [];
+  let receive: ((from: number, frame: Uint8Array) => boolean) | undefined;
+  const node = await machine.start({
+    network: { send: (_to, frame) => void answers.push(decodeFrame(frame)), onMessage: (given) => (receive = given) },
+    ...options,
+  });
+  const deliver = (sent: Sent) => receive?.(sent.from ?? 2, frameOf(sent));
+  deliver({ after: 1, afterTerm: 1 });
+  await cluster.clock.advance(1);
+  answers.length = 0;
+  const slowDisk = () => {
+    cluster.latency = (done) => void cluster.clock.after(5, done);
+  };
+  return { clock: cluster.clock, machine, node, answers, deliver, slowDisk };
+}
+
+/** It has also acknowledged entry 3, and its core knows neither that entry nor that entry 2 is committed. */
+async function withGroup(options: Partial<RaftNodeOptions> = {}) {
+  const one = await follower(options);
+  one.deliver({ after: 2, commit: 2 });
+  expect([one.answers.splice(0).length, one.node.lastIndex, one.node.commitIndex]).toEqual([1, 3, 1]);
+  return one;
+}
+
+const rejects = (frame: Frame): boolean => (frame.message[4] & 1) !== 0;
+const indexOf = (frame: Frame): number => u64At(frame.message, 40);
+
+test("a candidate without an acknowledged entry gets no vote", async () => {
+  const { answers, deliver } = await withGroup();
+  // With this context, a known leader is no reason to ignore the request.
+  deliver({ type: MessageType.Vote, from: 3, term: 3, after: 2, entries: [], context: "CampaignTransfer" });
+  expect(answers.map((frame) => [frame.type, rejects(frame)])).toEqual([[MessageType.VoteResponse, true]]);
+});
+
+test("when its leader is lost, it campaigns with the whole log", async () => {
+  const { clock, machine, node, answers } = await withGroup();
+  node.leaderLost(0);
+  await clock.until(() => answers.length > 0);
+  expect([answers[0].type, indexOf(answers[0]), machine.fatal]).toEqual([MessageType.PreVote, 3, undefined]);
+});
+
+test("so it does when its election timeout ends", async () => {
+  const { clock, machine, answers } = await withGroup({ tickMs: 1, electionTicks: 4 });
+  await clock.until(() => answers.length > 0);
+  expect([answers[0].type, indexOf(answers[0]), machine.fatal]).toEqual([MessageType.PreVote, 3, undefined]);
+});
+
+test("without another message, it applies what is committed after 10 ms", async () => {
+  const { clock, node } = await withGroup();
+  await clock.advance(10);
+  expect(node.appliedIndex).toBe(2);
+});
+
+test.each<[string, Sent]>([
+  ["32 KiB wait", { after: 3, commit: 3, entries: [{ data: new Uint8Array(32 * 1024) }] }],
+  ["the new entry is committed already", { after: 3, commit: 4 }],
+])("it applies at once if %s", async (_, sent) => {
+  const { node, deliver } = await withGroup();
+  deliver(sent);
+  expect(node.appliedIndex).toBe(sent.commit);
+});
+
+test("after a slow write, it acknowledges as soon as the entry is durable", async () => {
+  const { clock, answers, deliver, slowDisk } = await withGroup();
+  slowDisk();
+  deliver({ after: 3 });
+  await clock.advance(4);
+  expect(answers).toEqual([]);
+  await clock.advance(1);
+  expect(answers.map(indexOf)).toEqual([4]);
+});
+
+test.each<[string, Sent]>([
+  ["a gap before it", { after: 4 }],
+  ["another term before it", { after: 3, afterTerm: 1 }],
+  ["an older term", { after: 3, term: 1 }],
+])("an entry with %s is not written", async (_, sent) => {
+  const { machine, node, deliver } = await withGroup();
+  deliver(sent);
+  expect([node.lastIndex, machine.disk.entries.at(-1)?.index, machine.fatal]).toEqual([3, 3, undefined]);
+});
+
+test.each<[string, Sent, number]>([
+  ["the entry of a later term, with that term", { after: 3, term: 3 }, 4],
+  ["a command with a change of members behind it", { after: 3, entries: [command, change([3, 4])] }, 5],
+])("it writes %s", async (_, sent, last) => {
+  const { clock, machine, deliver } = await withGroup();
+  deliver(sent);
+  await clock.advance(20);
+  const { disk, fatal } = machine;
+  expect([disk.hardState?.term, disk.entries.at(-1)?.index, fatal]).toEqual([sent.term ?? 2, last, undefined]);
+});
+
+test("it acknowledges an entry of an earlier term in the current one", async () => {
+  const { clock, machine, answers, deliver } = await withGroup();
+  deliver({ type: MessageType.Heartbeat, term: 3, after: 0, entries: [] });
+  deliver({ after: 3, term: 3, entries: [{ ...command, term: 2 }] });
+  await clock.advance(20);
+  const acknowledgements = answers.filter(({ type }) => type === MessageType.AppendResponse);
+  expect([acknowledgements.map(({ term }) => term), machine.fatal]).toEqual([[3], undefined]);
+});
+
+test("a leader that it had forgotten is its leader again", async () => {
+  const { clock, machine, node, deliver } = await withGroup();
+  node.leaderLost(0);
+  deliver({ after: 3 });
+  await clock.advance(20);
+  expect([node.leaderId, node.lastIndex, machine.fatal]).toEqual([2, 4, undefined]);
+});
+
+test.each([
+  ["a new learner", [change([3, 4])], false],
+  ["a new learner, on a slow disk", [change([3, 4])], true],
+  ["the end of a joint change", [change([0, 4], [0, 5]), change()], false],
+])("a change of members is not applied after a later snapshot: %s", async (_, changes, isSlow) => {
+  const { clock, machine, node, deliver, slowDisk } = await follower();
+  for (const [i, entry] of changes.entries()) deliver({ after: 2 + i, commit: 2 + i, entries: [entry] });
+  await clock.advance(1);
+  if (isSlow) slowDisk();
+  deliver({ after: 2 + changes.length, commit: 2 + changes.length });
+  const offer = decodeFrame(frameOf({ type: MessageType.Snapshot, after: 0, entries: [] })).message;
+  const conf = confOf(1, 2, 3, 4, 5);
+  const installed = node.installSnapshot(encodeFrame(withSnapshot(offer, { index: 50, term: 2, conf })));
+  await clock.advance(100);
+  expect([await installed, machine.fatal, node.members, node.status().conf]).toEqual([true, undefined, conf, conf]);
+});
