@@ -72,9 +72,10 @@ export class AfterNotes {
   }
 
   private async delivered(rounds: readonly (readonly number[])[]): Promise<boolean> {
-    const all: boolean[] = [];
-    for (const shards of rounds)
-      all.push(...(await Promise.all(shards.map((shard) => this.couriers[shard].delivered()))));
-    return !all.includes(false);
+    for (const shards of rounds) {
+      const inTime = await Promise.all(shards.map((shard) => this.couriers[shard].delivered()));
+      if (inTime.includes(false)) return false;
+    }
+    return true;
   }
 }
