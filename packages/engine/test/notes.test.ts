@@ -368,3 +368,16 @@ test("the unique key of a job that was lost on its way to another shard is free"
   expect(add()).not.toBe(jobId);
   pair.deliver();
 });
+
+test.each([here, there])("a job in %s can depend on a job of a step that is still on its way", (queue) => {
+  const pair = new Pair();
+  pair.enqueue({ queue: here });
+  const { jobId, fence } = pair.fetch(here)!;
+  const step = body(encodeStepRequest, { jobId, fence, jobs: [{ queue: there, payloadJson: "1" }] });
+  const [child] = /job_\w{26}/.exec(Buffer.from(pair.run(here, Verb.STEP, step).bytes!).toString("latin1"))!;
+  pair.enqueue({ queue, dependsOn: [child], payloadJson: "2" });
+  pair.deliver();
+  const first = pair.work(there);
+  pair.deliver();
+  expect([first, pair.work(queue)]).toEqual(["1", "2"]);
+});

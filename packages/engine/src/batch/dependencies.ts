@@ -229,7 +229,7 @@ export function removeEdge(s: State, head: number, edge: number): void {
   else entities.setNum(head, HeadNumber.count, count);
 }
 
-/** Records that a job runs again on which others may depend. */
+/** Records that a job runs again or arrives on which others may depend. */
 export function awaitedAgain(s: State, row: number): void {
   putJobId(id, 0, s.jobs.createdMs(row), s.jobs.seq(row));
   if (headOf(s, s.tenant.namespace, id, 0, id.length) !== -1) s.jobs.setFlags(row, s.jobs.flags(row) | JobFlag.awaited);

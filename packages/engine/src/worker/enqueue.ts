@@ -2,6 +2,7 @@ import { putInt32, putText, putUint64, WireError } from "@corvo/gen/corvo/fast/r
 import { AgentConfigReader, EnqueueRequestReader, EnqueueResponseTag } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { TimestampReader } from "@corvo/gen/google/protobuf/timestamp_fast.js";
 import { durationMs, limits, namespaceIn, type Refusal, rangeIs, refuse, Verb } from "@corvo/protocol";
+import { awaitedAgain } from "../batch/dependencies.js";
 import { hasRelations, linkJob, relationsRefusal } from "../batch/join.js";
 import { sendMember } from "../batch/steps-elsewhere.js";
 import { heldIdempotencyKey, takeIdempotencyKey } from "../idempotency-key.js";
@@ -133,6 +134,7 @@ function add(s: State, r: EnqueueRequestReader, given: JobNumbers | undefined, i
   s.sequences.set(seq, row);
   if (r.hasAgent) jobs.setFlags(row, jobs.flags(row) | JobFlag.agent);
   if (r.callbackUrlEnd > r.callbackUrlStart && !r.hasEnding) jobs.setHasCallback(row);
+  if (given !== undefined) awaitedAgain(s, row); // its ID was known before it arrived
   if (unique) takeKey(s, row, queue, r);
   takeIdempotencyKey(s, { seq, createdMs }, queue.namespace, r);
   enter(s, row, queue, dueMs > 0 ? JobState.scheduled : JobState.pending);
