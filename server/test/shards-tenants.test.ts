@@ -194,3 +194,17 @@ test("a key with a queue scope waits for the jobs of all shards that it can see,
     }
   }
 });
+
+test("a repeated step of a job that has moved gets its first response after its batch was sealed", async () => {
+  const { rest, rpc } = await serve({ "raft-shards": "2" });
+  const [first, second] = inEachShard("q");
+  const batchId = (await rest.post("batch", { callback_queue: second })).json.batch_id;
+  const jobId = await rest.add(first);
+  await rest.post(`jobs/${jobId}/move`, { queue: second });
+  await rest.take(second);
+  const step = async () =>
+    (await rpc.worker.step({ jobId, requestId: "r", jobs: [{ queue: second, batchId }] })).jobIds;
+  const ids = await step();
+  await rest.post(`batch/${batchId}/seal`);
+  expect(await step()).toEqual(ids);
+});

@@ -84,7 +84,8 @@ export interface WantedPart {
 /** The parts of batches that the jobs of this command need and that do not exist yet. Those of a step join in its shard. */
 export function wantedParts(place: Places, command: Command): WantedPart[] {
   if (!addsJobs(command.verb) || !mayHaveField(command.body, batchIdField)) return [];
-  const ofStep = command.verb === Verb.STEP ? place.job(stringField(command.body, 1)) : undefined;
+  const ofStep =
+    command.verb === Verb.STEP ? (place.ofRepeated(command) ?? place.job(stringField(command.body, 1))) : undefined;
   const wanted = new Map<string, WantedPart>();
   for (const job of jobsIn(command)) {
     const batchId = stringField(job, batchIdField);
