@@ -208,3 +208,16 @@ test("a repeated step of a job that has moved gets its first response after its 
   await rest.post(`batch/${batchId}/seal`);
   expect(await step()).toEqual(ids);
 });
+
+test("the request ID of a step in another shard does not let a step skip the checks of its jobs", async () => {
+  const { rest, rpc } = await serve({ "raft-shards": "2", "max-memory": "64MiB" });
+  const [from, to] = inEachShard("skips-");
+  const step = async (queue: string, jobs: object[]) => {
+    await rest.add(queue);
+    return rpc.worker.step({ jobId: String((await rest.take(queue)).job_id), requestId: "same", jobs });
+  };
+  await step(to, []);
+  const payload = "x".repeat(250_000);
+  while ((await rest.post("enqueue", { queue: to, payload })).status === 201);
+  await expect(step(from, [{ queue: to, payloadJson: JSON.stringify(payload) }])).rejects.toThrow("memory");
+});

@@ -133,7 +133,7 @@ export class ShardedReplica implements ReplicaAccess {
   /** A step that adds jobs to other shards. They are checked there first, because the worker would not learn of a refusal. */
   private async submitStep(given: Command, home: number, reply: Reply): Promise<void> {
     const command = { ...given, body: given.body.slice() };
-    const refusal = this.engine.remembers(command.verb, command.namespace, command.body)
+    const refusal = this.parts[home].engine.remembers(command.verb, command.namespace, command.body)
       ? undefined
       : ((await this.parts[home].dryRun(command)) ?? (await this.foreignRefusal(command, home)) ?? accessLost(command));
     if (refusal !== undefined) reply.refused(refusal);
