@@ -221,3 +221,19 @@ test("the request ID of a step in another shard does not let a step skip the che
   while ((await rest.post("enqueue", { queue: to, payload })).status === 201);
   await expect(step(from, [{ queue: to, payloadJson: JSON.stringify(payload) }])).rejects.toThrow("memory");
 });
+
+test("a move gives a namespace no more queues in another shard than it may have", async () => {
+  const { rest, rpc } = await serve({ "raft-shards": "2" });
+  const names = Array.from({ length: 21_000 }, (_, i) => `many::q${i}`);
+  const [[from], full] = [0, 1].map((shard) => names.filter((name) => shardOfQueue(Buffer.from(name), 2) === shard));
+  await rpc.worker.enqueueBatch({ jobs: full.slice(0, 10_000).map((queue) => ({ queue })) });
+  const id = await rest.add(from);
+  const queue = full[10_000];
+  const answers = [
+    await rest.post(`jobs/${id}/move`, { queue }),
+    await rest.post("jobs/bulk", { action: "move", job_ids: [id], move_to_queue: queue }),
+    await rest.post("jobs/bulk", { action: "move", job_ids: [id], move_to_queue: queue, async: true }),
+  ];
+  expect(answers.map(({ json }) => json.reason)).toEqual(Array(3).fill("QUOTA_EXCEEDED"));
+  expect((await rest.post(`jobs/${id}/move`, { queue: full[0] })).status).toBe(200);
+});

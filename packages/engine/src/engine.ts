@@ -18,7 +18,7 @@ import { adoptRecord, keepOwnPart } from "./snapshot/split.js";
 import { FinishedLinks } from "./snapshot/split-finished.js";
 import { type Command, textOf } from "./state/command.js";
 import { workOfCommand } from "./state/command-work.js";
-import { tooManyNamespaces } from "./state/resolve.js";
+import { quotaOfNewQueue, tooManyNamespaces } from "./state/resolve.js";
 import { fenceAfter } from "./state/restored-fences.js";
 import { type EngineOptions, State } from "./state/state.js";
 import {
@@ -286,6 +286,15 @@ export class Engine extends Reads {
   /** The last use of an idempotency key that this shard knows. It may have ended. */
   useOfKey(namespace: string, key: Uint8Array): KeyUse | undefined {
     return useOfKey(this.state, tenantNamed(this.state, 0, namespace).namespace, key);
+  }
+
+  /** Why the namespace can have no further queue in this shard. Undefined also if the queue exists or the caller may not name it. */
+  quotaOfNewQueue(caller: Pick<CommandToTry, "flags" | "namespace" | "queueScope">, name: string): Refusal | undefined {
+    const s = this.state;
+    s.tenant = tenantNamed(s, caller.flags, caller.namespace, caller.queueScope);
+    const refusal = quotaOfNewQueue(s, encoder.encode(name));
+    s.tenant = everyTenant;
+    return refusal;
   }
 
   /** True while jobs of other shards hold unique keys of this one. */

@@ -35,7 +35,7 @@ export class Places {
 
   constructor(
     readonly engine: ShardedEngine,
-    private readonly replicas: readonly Pick<Replica, "refusesNewWork">[],
+    private readonly replicas: readonly Pick<Replica, "refusesNewWork" | "engine">[],
     private readonly elsewhere: Pick<Elsewhere, "shardOf">,
   ) {
     this.shards = replicas.length;
@@ -45,6 +45,13 @@ export class Places {
   noRoomIn(command: Pick<Command, "namespace">, queue: string, from?: number): Refusal | undefined {
     const shard = this.queue(command, queue);
     return shard === from ? undefined : this.replicas[shard].refusesNewWork(namespaceIn(this.fullName(command, queue)));
+  }
+
+  /** The same for a move, which also needs room for the queue if that is new. */
+  noMoveTo(command: Command, queue: string, from?: number): Refusal | undefined {
+    const shard = this.queue(command, queue);
+    if (shard === from) return undefined;
+    return this.noRoomIn(command, queue) ?? this.replicas[shard].engine.quotaOfNewQueue(command, queue);
   }
 
   of(command: Command): Destination {
@@ -164,7 +171,7 @@ export const rules: Partial<Record<Verb, Rule>> = {
 
   [Verb.MOVE]: (place, command) => {
     const shard = ofJob(place, command) as number;
-    return place.noRoomIn(command, stringField(command.body, 2), shard) ?? shard;
+    return place.noMoveTo(command, stringField(command.body, 2), shard) ?? shard;
   },
   [Verb.FETCH]: ofQueue,
   [Verb.FETCH_BATCH]: ofQueue,
@@ -214,7 +221,7 @@ export const rules: Partial<Record<Verb, Rule>> = {
 
   [Verb.BULK_START]: (place, command) => {
     const isMove = stringField(command.body, 1) === "move";
-    return (isMove && place.noRoomIn(command, stringField(command.body, 2))) || dividedBulk(place, command);
+    return (isMove && place.noMoveTo(command, stringField(command.body, 2))) || dividedBulk(place, command);
   },
   [Verb.BULK_CANCEL]: (place, { body }) => {
     const id = stringField(body, 1);
@@ -223,7 +230,7 @@ export const rules: Partial<Record<Verb, Rule>> = {
   },
   [Verb.BULK_CHUNK]: (place, command) => {
     const isMove = numberField(command.body, 3) === Verb.MOVE;
-    const full = isMove && place.noRoomIn(command, stringField(requestOfItem(messageField(command.body, 4)), 2));
+    const full = isMove && place.noMoveTo(command, stringField(requestOfItem(messageField(command.body, 4)), 2));
     return full || parts(command, { 4: (item) => place.job(jobOfItem(item)) });
   },
   [Verb.SET_ERROR_GROUP]: (place, command) => {

@@ -222,6 +222,12 @@ export function queueQuota(
   return shareExceeded({ what: "queues", field: "queue", max: queuesMax, namespace, own, ofOthers }, more, others);
 }
 
+/** The same for a queue that the tenant would create. Of a name that it may not use, it learns nothing. */
+export function quotaOfNewQueue(s: State, buf: Uint8Array): Refusal | undefined {
+  const isNew = findQueue(s, buf, 0, buf.length) === undefined && queueRefusal(s, buf, 0, buf.length) === undefined;
+  return isNew ? queueQuota(s, tenantOfQueue(s, buf, 0, buf.length).namespace) : undefined;
+}
+
 export function tooManyNamespaces(): Refusal {
   return refuse("QUOTA_EXCEEDED", "there are too many namespaces");
 }
