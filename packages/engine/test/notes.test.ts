@@ -381,3 +381,18 @@ test.each([here, there])("a job in %s can depend on a job of a step that is stil
   pair.deliver();
   expect([first, pair.work(queue)]).toEqual(["1", "2"]);
 });
+
+test("a question that comes with a finished job of another namespace does not learn that it is completed", () => {
+  const pair = new Pair();
+  const jobId = pair.enqueue({ queue: there });
+  pair.run(there, Verb.MOVE, body(encodeMoveJobRequest, { jobId, queue: here }));
+  pair.deliver();
+  pair.work(here);
+  pair.run(here, Verb.MOVE, body(encodeMoveJobRequest, { jobId, queue: there }));
+  const queue = ["a", "b", "c", "d"].find((name) => shardOf(`other::${name}`) === 0)!;
+  const asOther = (verb: Verb, bytes: Uint8Array) => pair.shards[0].apply({ verb, namespace: "other", body: bytes });
+  expect(asOther(Verb.ENQUEUE, body(encodeEnqueueRequest, { queue, dependsOn: [jobId] })).refusal).toBeUndefined();
+  pair.deliver();
+  const { bytes } = asOther(Verb.FETCH, body(encodeFetchRequest, { queues: [queue], workerId: "w", hostname: "h" }));
+  expect(new FetchResponseReader().read(bytes!, 0, bytes!.length).found).toBeFalsy();
+});

@@ -102,7 +102,10 @@ export function dependenciesToLookUp(s: State, r: EnqueueRequestReader, into: Se
 /** State of the job that `State.find` did not find live. 0: it does not exist. Below 0: unknown. */
 export function stateOfFinished(s: State): number {
   const now = s.endedNow?.get(s.foundSeq);
-  if (now !== undefined) return now.createdMs === s.foundCreatedMs ? now.state : 0;
+  if (now !== undefined) {
+    const isSeen = s.tenant.allNamespaces || now.namespace === s.tenant.namespace;
+    return isSeen && now.createdMs === s.foundCreatedMs ? now.state : 0;
+  }
   const fact = s.command.fact(s.foundSeq);
   if (fact === undefined) return -1;
   return fact.state === 0 || fact.createdMs !== s.foundCreatedMs

@@ -27,7 +27,7 @@ export function onJobEnded(s: State, row: number, state: FinishedState | 0, chan
   const { jobs } = s;
   const flags = jobs.flags(row);
   const batch = jobs.batch(row);
-  if (s.endedNow !== undefined) s.endedNow.set(jobs.seq(row), { state, createdMs: jobs.createdMs(row) });
+  s.endedNow?.set(jobs.seq(row), { state, createdMs: jobs.createdMs(row), namespace: tenantOfJob(s, row).namespace });
   if (!isLinked(s, row)) return false;
   const continues = (flags & JobFlag.chained) !== 0 && stepEnded(s, row, state, change);
   if (batch !== 0 && !continues) memberEnded(s, batch, state);

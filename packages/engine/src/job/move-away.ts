@@ -138,7 +138,7 @@ function addMoved(s: State, m: MovedJobReader, r: ArchivedJobReader, batch: numb
     queue.countFinished(r.state, 1);
     s.marks.set(r.seq, MarkKind.moved, place.segment, place.offset);
     s.hash.mix(Hashed.recordMoved, r.seq, queue.serial);
-    s.endedNow?.set(r.seq, { state: r.state, createdMs: r.createdMs });
+    s.endedNow?.set(r.seq, { state: r.state, createdMs: r.createdMs, namespace: queue.namespace });
     tieLinks(s, -1, m, r);
     if (r.state === JobState.completed) release(s, r.seq, r.createdMs, queue.namespace);
   } else {

@@ -162,7 +162,7 @@ export class State implements TextOwners {
    * State of the jobs that ended in this command, by sequence. Only set if later parts of the command may depend on
    * them.
    */
-  endedNow: Map<number, { state: number; createdMs: number }> | undefined;
+  endedNow: Map<number, { state: number; createdMs: number; namespace: number }> | undefined;
   /** Serial of the batch that new jobs join, whatever their requests say. 0: none. */
   intoBatch = 0;
 
