@@ -23,7 +23,7 @@ import { RecentTimes } from "./metrics/recent-times.js";
 import type { StreamCounters } from "./native/lifecycle.js";
 import { type OpenLimits, openLimits } from "./open-limits.js";
 import { ReadTurns } from "./read-turns.js";
-import { asOne } from "./shards/as-one.js";
+import { type AsOne, asOne } from "./shards/as-one.js";
 import { inShard, optionsOfShard } from "./shards/directory.js";
 import type { ArchiveAccess, ReplicaAccess, ViewAccess } from "./shards/interfaces.js";
 import { nodeClock } from "./startup/node-platform.js";
@@ -120,14 +120,15 @@ export async function openGroup(given: GroupOptions): Promise<Group> {
   try {
     for (const [shard, stores] of given.stores.entries())
       shards.push(await inShard(shard, openShard(given, stores, given.memberships?.[shard])));
-    const { replica, archive, view, cluster, applied, holdNotes, shardLoads, stop } = await asOne(shards, options, log);
+    const all = await asOne(shards, options, log);
+    const { replica, archive, view, cluster, applied, holdNotes, shardLoads, stop } = all;
     const clientNames = limitNames(options.trustedProxies);
     const workers = new WorkerRegistry(nodeClock.nowMs);
     const reports = membership?.reports ?? new NodeReports(options.dataDir);
     reports.snapshotMs = () => Math.max(...shards.map(({ snapshotter }) => snapshotter.latestMs));
     const ssoSinceMs = await flagsSinceMs(options.dataDir, options.sso, nowOf(options)(), log);
     const signingKeys = await signingKeysOf(clusterKeys(options.cluster.keys, membership?.file), options.dataDir, log);
-    const guard = createGuard(replica, options, log, { ssoSinceMs, signingKeys });
+    const guard = createGuard(all, options, log, { ssoSinceMs, signingKeys });
     const indexWaits = new IndexWaits(replica.engine);
     const codeqMetrics = new CodeqMetrics(replica);
     return {
@@ -212,13 +213,17 @@ function nowOf({ virtualClock }: ServerOptions): () => number {
 }
 
 function createGuard(
-  replica: ReplicaAccess,
+  { replica, atLeader, cluster }: AsOne,
   options: ServerOptions,
   log: Log,
   sessions: Pick<GuardOptions, "ssoSinceMs" | "signingKeys">,
 ): Guard {
   return new Guard({
     replica,
+    auditTo: {
+      submit: (...given) => atLeader.submit(...given),
+      hasLeader: () => !cluster?.hasPeers || cluster.leader !== undefined,
+    },
     adminPassword: options.adminPassword,
     sso: options.sso,
     ...sessions,

@@ -51,3 +51,12 @@ test("a bulk operation goes on at a node that has led before, when the one that 
   await until(async () => (await task()).status === "completed");
   expect((await task()).affected).toBe(20);
 }, 120_000);
+
+test("the audit log has a transfer, although the node that served it does not lead afterwards", async () => {
+  const leader = await leaderOf(await threeVoters());
+  expect((await leader.rest.post("cluster/transfer")).status).toBe(200);
+  await expect
+    .poll(async () => JSON.stringify((await leader.rest.get("audit-logs")).json))
+    .toContain("cluster/transfer");
+  expect(leader.process.lines.filter((line) => line.includes("level=ERROR"))).toEqual([]);
+});

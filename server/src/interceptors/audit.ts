@@ -94,15 +94,21 @@ function successStatusOf(method: DescMethod): number {
   return restBindings(method, restExtensions)[0]?.rules.successStatus || 200;
 }
 
+/** Takes records also on a node that does not lead: the call itself may have handed leadership over. */
+export interface AuditTarget extends Pick<ReplicaAccess, "submit"> {
+  hasLeader(): boolean;
+}
+
 /** Adds records to the audit log. Records of one turn of the event loop share a log entry. */
 export class AuditLog {
   constructor(
-    private readonly replica: ReplicaAccess,
+    private readonly target: AuditTarget,
     private readonly onError: (cause: unknown, where: string) => void,
   ) {}
 
   /**
-   * Resolves when the record is on disk, or cannot be written: a change is not undone because its record is missing.
+   * Resolves when the record is on disk, or cannot be written: a change is not undone because its record is missing. Without a
+   * leader it resolves at once, and the record waits for one.
    */
   add(
     principal: Principal,
@@ -128,8 +134,8 @@ export class AuditLog {
       subject: subject.slice(0, textMax),
       note: note.slice(0, textMax),
     });
-    return new Promise((resolve) =>
-      this.replica.submit(
+    const written = new Promise<void>((resolve) =>
+      this.target.submit(
         {
           verb: Verb.AUDIT,
           flags: 0,
@@ -148,5 +154,6 @@ export class AuditLog {
         },
       ),
     );
+    return this.target.hasLeader() ? written : Promise.resolve();
   }
 }

@@ -31,11 +31,12 @@ import type { SignedIn } from "../auth/sso/token-people.js";
 import { RateLimiter } from "../auth/token-buckets.js";
 import { blocked, WrongCredentials } from "../auth/wrong-credentials.js";
 import type { ReplicaAccess } from "../shards/interfaces.js";
-import { AuditLog } from "./audit.js";
+import { AuditLog, type AuditTarget } from "./audit.js";
 import { authorizeMessages } from "./authorize-messages.js";
 
 export interface GuardOptions extends CallLimitOptions {
   replica: ReplicaAccess;
+  auditTo: AuditTarget;
   adminPassword: string;
   sso: SsoSettings;
   /** When these flags were last changed, in Unix milliseconds. */
@@ -98,7 +99,7 @@ export class Guard {
     this.sso = new SingleSignOn({ engine, flags, trustedProxies, nowMs, waits: this.providerWaits });
     this.signing = new SigningKeys(this.directory, options.signingKeys);
     this.sessions = new Sessions(engine, this.directory, this.sso, nowMs, options.ssoSinceMs, this.signing);
-    this.audit = new AuditLog(options.replica, options.onError);
+    this.audit = new AuditLog(options.auditTo, options.onError);
     this.granting = new Granting(this.directory, this.sso, () => this.accesses());
     this.limits = new CallLimits(this.directory, options);
     this.wrongCredentials = new WrongCredentials(

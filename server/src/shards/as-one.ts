@@ -1,5 +1,6 @@
 import type { Reads } from "@corvo/engine";
 import type { ArchivePlace } from "@corvo/storage";
+import type { Membership } from "../cluster/membership.js";
 import type { Group, Shard } from "../group.js";
 import type { Log } from "../log.js";
 import type { ServerOptions } from "../startup/options.js";
@@ -7,7 +8,7 @@ import { ShardedCluster } from "./cluster.js";
 import { Courier, shareSettings } from "./duties.js";
 import { ShardedEngine } from "./engine.js";
 import { ShardedEvents } from "./events.js";
-import type { ArchiveAccess } from "./interfaces.js";
+import type { ArchiveAccess, ReplicaAccess } from "./interfaces.js";
 import { ShardLoads } from "./loads.js";
 import type { PlaceInShard } from "./reads.js";
 import { ShardedReplica } from "./replica.js";
@@ -17,14 +18,15 @@ import { ShardedView } from "./view.js";
 
 export interface AsOne
   extends Pick<Group, "replica" | "archive" | "view" | "cluster" | "applied" | "holdNotes" | "shardLoads"> {
+  /** Executes commands also when another node leads. */
+  readonly atLeader: Pick<ReplicaAccess, "submit">;
   stop(): void;
 }
 
 /** What services use of the data: that of the only shard itself, or all shards as one. */
 export async function asOne(shards: readonly Shard[], options: ServerOptions, log: Log): Promise<AsOne> {
-  const [{ replica, stores, view, membership }] = shards;
-  const nothing = { applied() {}, holdNotes: async () => () => {}, shardLoads: () => [], stop() {} };
-  if (shards.length === 1) return { replica, archive: stores.archive, view, cluster: membership, ...nothing };
+  if (shards.length === 1) return onlyOne(shards[0], options);
+  const [{ membership }] = shards;
   const engines = shards.map((shard) => shard.replica.engine);
   const events = new ShardedEvents(
     engines.map((one) => one.events),
@@ -42,10 +44,7 @@ export async function asOne(shards: readonly Shard[], options: ServerOptions, lo
     setImmediate(() => couriers.forEach((courier) => void courier.wake()));
   };
   const memberships = shards.flatMap((shard) => shard.membership ?? []);
-  for (const [shard, one] of memberships.entries())
-    replicas[shard].router = new ToLeader(one, replicas[shard], options.pendingMax, () =>
-      shards[shard].raft.announceCommit(),
-    );
+  for (const [shard, one] of memberships.entries()) replicas[shard].router = toLeaderOf(shards[shard], one, options);
   const cluster = membership && new ShardedCluster(membership, memberships, begin);
   if (cluster === undefined) await begin();
   else cluster.follow();
@@ -56,8 +55,10 @@ export async function asOne(shards: readonly Shard[], options: ServerOptions, lo
     shards.map((shard) => shard.stores.archive),
     engines,
   );
+  const replica = new ShardedReplica(replicas, engine, archive, couriers);
   return {
-    replica: new ShardedReplica(replicas, engine, archive, couriers),
+    replica,
+    atLeader: replica,
     archive,
     cluster,
     view: views.length === 0 ? undefined : new ShardedView(views, engines),
@@ -80,6 +81,26 @@ export async function asOne(shards: readonly Shard[], options: ServerOptions, lo
       for (const courier of couriers) courier.stop();
     },
   };
+}
+
+function onlyOne(shard: Shard, options: ServerOptions): AsOne {
+  const { replica, stores, view, membership } = shard;
+  const toLeader = membership && toLeaderOf(shard, membership, options);
+  return {
+    replica,
+    atLeader: { submit: (...given) => (toLeader && membership.hasPeers ? toLeader : replica).submit(...given) },
+    archive: stores.archive,
+    view,
+    cluster: membership,
+    applied: () => toLeader?.applied(),
+    holdNotes: async () => () => {},
+    shardLoads: () => [],
+    stop() {},
+  };
+}
+
+function toLeaderOf({ replica, raft }: Shard, membership: Membership, { pendingMax }: ServerOptions): ToLeader {
+  return new ToLeader(membership, replica, pendingMax, () => raft.announceCommit());
 }
 
 type Found = { seq: number; place: ArchivePlace & PlaceInShard; bytes: Uint8Array };
