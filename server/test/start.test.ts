@@ -218,9 +218,9 @@ test("a port of a shard that is in use is one of --raft-bind", () => {
   const hintFor = (port: number) =>
     startFailure(system("EADDRINUSE", { syscall: "listen", address: "::", port }), { dataDir: "d", cluster, shards: 4 })
       .hint;
-  expect([9000, 9003, 9004].map((port) => /--\S+$/.exec(hintFor(port))?.[0])).toEqual([
-    "--raft-bind",
-    "--raft-bind",
+  expect([9000, 9003, 9004].map((port) => /--.+$/.exec(hintFor(port))?.[0])).toEqual([
+    "--raft-bind; 4 shards need 4 ports from there on",
+    "--raft-bind; 4 shards need 4 ports from there on",
     "--bind",
   ]);
 });

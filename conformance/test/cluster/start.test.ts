@@ -73,7 +73,11 @@ test("a node that waits to join is alive and not ready, and refuses calls with t
   const json = { method: "POST", headers: { "content-type": "application/json" }, body: '{"queue":"q"}' };
   const rest = await call("/api/v1/enqueue", json);
   expect(rest.status).toBe(503);
-  expect(JSON.parse(rest.body)).toMatchObject({ code: "UNAVAILABLE", error: expect.stringContaining(reason) });
+  expect(JSON.parse(rest.body)).toMatchObject({
+    code: "UNAVAILABLE",
+    reason: "UNAVAILABLE",
+    error: expect.stringContaining(reason),
+  });
   const rpc = await call("/corvo.v1.WorkerService/Enqueue", json);
   expect(rpc.status).toBe(503);
   expect(JSON.parse(rpc.body)).toMatchObject({ code: "unavailable", message: expect.stringContaining(reason) });

@@ -8,7 +8,7 @@ import { serverUrl } from "./urls.js";
 export interface ClientOptions {
   /**
    * From flag, environment or context, for example `http://localhost:8080`. The next one is tried if one is not
-   * reachable.
+   * reachable, starts or stops.
    */
   servers: readonly string[];
   /** Empty: `token` is asked. */
@@ -201,7 +201,7 @@ export class Client {
       try {
         return await this.exchangeOnce(method, path, options, abortAfterMs);
       } catch (error) {
-        if (left <= 1 || !(error instanceof NotReached)) throw error;
+        if (left <= 1 || !isForNextServer(error)) throw error;
         const failed = this.server;
         this.current = (this.current + 1) % this.bases.length;
         this.agent?.destroy();
@@ -343,6 +343,13 @@ export class Client {
       );
     });
   }
+}
+
+/** True: nothing was executed, and another node may serve the call. */
+function isForNextServer(error: unknown): boolean {
+  return error instanceof ServerRefusal
+    ? ["UNAVAILABLE", "SHUTTING_DOWN"].includes(error.reason)
+    : error instanceof NotReached;
 }
 
 /** The same call with `validate_only`, in the body if there is one, otherwise in the query. */

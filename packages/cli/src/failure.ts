@@ -172,6 +172,6 @@ function hintOf(answer: RefusalAnswer, exitCode: number): string | undefined {
   if (status === 404 && code === "")
     return "this server does not have this call: compare corvo version with the server's, and check --server";
   if (exitCode === exitCodes.notFound) return notFoundHint(answer);
-  if (status >= 500) return "the server's log says more";
+  if (status >= 500 && answer.reason !== "UNSUPPORTED") return "the server's log says more";
   return undefined;
 }

@@ -14,7 +14,7 @@ export class CoreLog {
   constructor(
     private readonly core: Pick<RaftCore, "applied" | "compact">,
     private readonly options: Pick<ResolvedOptions, "coreEntriesKept" | "entriesHeldMax">,
-    /** Last index that the core knows as applied. Invariant: floor ≤ applied ≤ what the host has applied. */
+    /** Last index that the core knows as applied. The host may have applied more. */
     public applied: number,
     /** The core has removed the entries up to this index. Invariant: the log contains everything after it. */
     public floor: number,

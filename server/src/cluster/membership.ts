@@ -86,7 +86,7 @@ export class Membership implements Cluster {
     private readonly stores: Pick<Storage, "log" | "space" | "identity">,
     private readonly log: Log,
     /** Ends the process. */
-    private readonly onFatal: (cause: Error, message?: string) => void,
+    private readonly onFatal: (cause: Error | string, message?: string) => void,
     /** URL at which clients reach this node. */
     clientUrl: string,
   ) {
@@ -372,7 +372,7 @@ export class Membership implements Cluster {
     // It leaves the groups of all shards, that of the first one last.
     if (this.self.shard > 0) return this.log.warn("this node was removed from a shard", { shard: this.self.shard });
     this.onFatal(
-      new Error("to join again, start this node with an empty data directory and --join"),
+      "to join again, start this node with an empty data directory and --join",
       "this node was removed from its cluster; exiting",
     );
   }

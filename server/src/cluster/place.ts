@@ -129,7 +129,7 @@ export async function openMembership(
   options: ServerOptions,
   port: number,
   log: Log,
-  onFatal: (cause: Error, message?: string) => void,
+  onFatal: (cause: Error | string, message?: string) => void,
   /** Of the cluster, if another shard of this founder has made it. */
   key?: string,
 ): Promise<Membership> {

@@ -11,11 +11,10 @@ import { programOf } from "./new-member.js";
 /** Members report every second. */
 const reachableMs = 2000;
 
-/** Whether this node heard a member within the last 2 s. */
+/** Whether this node is connected with a member and heard it within the last 2 s. A process that has ended does not count for a moment longer. */
 export function isReachable({ self, peers }: Pick<Membership, "self" | "peers">, id: number): boolean {
   if (id === self.id) return true;
-  const heardMs = peers.heardMs(id);
-  return heardMs > 0 && nodeClock.monotonicMs() - heardMs < reachableMs;
+  return peers.isConnected(id) && nodeClock.monotonicMs() - peers.heardMs(id) < reachableMs;
 }
 
 /** Whether something is true of the member with this name in the groups of all shards. */

@@ -66,7 +66,7 @@ export async function openMemberships(
   options: ServerOptions,
   port: number,
   log: Log,
-  onFatal: (cause: Error, message?: string) => void,
+  onFatal: (cause: Error | string, message?: string) => void,
 ): Promise<Membership[]> {
   const opened: Membership[] = [];
   try {

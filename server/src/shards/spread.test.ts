@@ -17,7 +17,7 @@ function shardOf(shard: number, asked: string[]) {
     self,
     leader: self,
     whenLeader: async () => self,
-    peers: { heardMs: (id: number) => (id !== 3 || c.answers ? nodeClock.monotonicMs() : 0) },
+    peers: { heardMs: () => nodeClock.monotonicMs(), isConnected: (id: number) => id !== 3 || c.answers },
     reports: { isBehind: (id: number) => id === 3 && c.behind },
     health: { mayLead: true, otherMayLead: (id: number) => id !== 3 || c.mayLead },
     members: {

@@ -57,11 +57,12 @@ function ofAddress(
     };
   if (syscall !== "listen") return undefined;
   const where = `${address?.includes(":") ? `[${address}]` : address}:${port}`;
+  const ports = isPeerPort && shards > 1 ? `; ${shards} shards need ${shards} ports from there on` : "";
   switch (code) {
     case "EADDRINUSE":
       return {
         message: `${where} is in use (${code})`,
-        hint: `stop the program that uses it, or use another address with ${flag}`,
+        hint: `stop the program that uses it, or use another address with ${flag}${ports}`,
       };
     case "EADDRNOTAVAIL":
       return {

@@ -101,6 +101,7 @@ function print(session: Session, answer: string, cluster: ClusterStatus): void {
   session.line(
     `${leader === "" ? session.colors.red("no leader") : `${leader} leads`}, ${answering} of ${voters.length} voters answer; ${spare > 0 ? `${spare} more can fail` : "none can fail"}`,
   );
+  if (spare < 0) session.line("Start the other nodes. If most of them are lost for good: corvo cluster recover --help");
   for (const { shard } of groups.filter(({ leader_id }) => leader_id === ""))
     session.line(session.colors.red(`shard ${shard} has no leader`));
   session.line("");

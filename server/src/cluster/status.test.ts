@@ -1,0 +1,13 @@
+import { expect, test } from "vitest";
+import { nodeClock } from "../startup/node-platform.js";
+import { isReachable } from "./status.js";
+
+test.each([
+  ["was just heard", 0, true, true],
+  ["was just heard, and its process has ended since", 0, false, false],
+  ["is silent on open connections", 2000, true, false],
+])("a member that %s", (_, agoMs, isConnected, reachable) => {
+  const heardMs = nodeClock.monotonicMs() - agoMs;
+  const peers = { heardMs: () => heardMs, isConnected: () => isConnected };
+  expect(isReachable({ self: { id: 1 }, peers } as never, 2)).toBe(reachable);
+});
