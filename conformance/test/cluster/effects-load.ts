@@ -7,7 +7,7 @@ export const shardCount = 4;
 const [working, chained, parked] = ["effects", "chained", "parked"].map(inEachShard);
 /** Leases end during faults. Jobs must neither die of that nor wait long. */
 const patient = { max_retries: 1_000_000, retry_backoff: "none" };
-/** Later steps of chains have only three attempts, so their leases outlast the faults. A fetch waits as long as its lease. */
+/** Later steps of chains and callbacks have only three attempts, so their leases outlast the faults. A fetch waits as long as its lease. */
 export const workers = [
   ...working.map((_, i) => ({
     queues: [...working.slice(i), ...working.slice(0, i)],
@@ -146,7 +146,8 @@ export class Workflow {
 
   /** A new job that must run once. */
   private job(cause: Cause, after: readonly Job[] = []): Job {
-    const [label, queue] = [`${this.n}/${++this.jobs}`, this.nextOf(cause === "chain" ? chained : working)];
+    const hasFewAttempts = cause === "chain" || cause === "callback";
+    const [label, queue] = [`${this.n}/${++this.jobs}`, this.nextOf(hasFewAttempts ? chained : working)];
     this.effects.expect({ label, cause, queues: [queue], after: labelsOf(after) });
     return { queue, payload: { label } };
   }
@@ -194,9 +195,10 @@ async function completeAll(caller: Caller, jobs: readonly Fetched[]): Promise<Fe
 
 export async function queueCounts(caller: Caller): Promise<QueueCounts[]> {
   const queues: (Record<string, number> & { name: string })[] = (await caller.call("GET", "queues")).json;
-  return queues.map(({ name, pending, active, held, scheduled, retrying, completed }) => ({
+  return queues.map(({ name, pending, active, held, scheduled, retrying, completed, dead }) => ({
     name,
     live: pending + active + held + scheduled + retrying,
     completed,
+    dead,
   }));
 }

@@ -38,3 +38,9 @@ test("the checker finds two jobs for one idempotency key", () => {
   for (const id of ["A", "A", "B"]) effects.named("1/a", id);
   expect(effects.faults).toEqual(["doubled: 1/a (key, A) is also B"]);
 });
+
+test("the checker tells a job that has used its attempts from one that is gone", () => {
+  const effects = new Effects();
+  effects.finish([{ name: "q", live: 0, completed: 0, dead: 1 }]);
+  expect(effects.faults).toEqual(["dead: 1 jobs of q have used all attempts"]);
+});

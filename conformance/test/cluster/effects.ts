@@ -17,6 +17,8 @@ export interface QueueCounts {
   name: string;
   live: number;
   completed: number;
+  /** Default: 0. */
+  dead?: number;
 }
 
 interface Known extends Expected {
@@ -72,6 +74,8 @@ export class Effects {
     for (const job of this.known.values())
       if (this.open.has(job.label)) this.faults.push(`lost: ${describe(job)} was never completed`);
     for (const { name, live } of queues) if (live > 0) this.faults.push(`left over: ${name} has ${live} live jobs`);
+    for (const { name, dead } of queues)
+      if (dead) this.faults.push(`dead: ${dead} jobs of ${name} have used all attempts`);
     const counted = queues.reduce((sum, { completed }) => sum + completed, 0);
     const completed = this.known.size - this.open.size;
     if (counted !== completed) this.faults.push(`miscounted: ${counted} completed jobs instead of ${completed}`);
