@@ -1,7 +1,4 @@
-import type { OpenedReplica } from "@corvo/replica";
-import type { Storage } from "@corvo/storage";
 import type { ClientNames } from "@corvo/transport";
-import type { View } from "@corvo/view";
 import { AdminShared } from "./admin/shared.js";
 import { limitNames } from "./auth/principal.js";
 import { ProtectedMode } from "./auth/protected-mode.js";
@@ -24,30 +21,18 @@ import type { StreamCounters } from "./native/lifecycle.js";
 import { type OpenLimits, openLimits } from "./open-limits.js";
 import { ReadTurns } from "./read-turns.js";
 import { type AsOne, asOne } from "./shards/as-one.js";
-import { inShard, optionsOfShard } from "./shards/directory.js";
 import type { ArchiveAccess, ReplicaAccess, ViewAccess } from "./shards/interfaces.js";
+import type { Shards } from "./shards/open.js";
 import { nodeClock } from "./startup/node-platform.js";
 import type { ServerOptions } from "./startup/options.js";
-import { startReplica } from "./startup/replica.js";
-import { openView } from "./startup/view.js";
 import { WorkerOrders } from "./workers/worker-orders.js";
 import { WorkerRegistry } from "./workers/worker-registry.js";
-
-/** One log with its data. Most servers have one shard, which contains everything. */
-export interface Shard extends Pick<OpenedReplica, "replica" | "raft" | "snapshotter"> {
-  readonly stores: Storage;
-  /** Undefined: the server runs without a read view. */
-  readonly view: View | undefined;
-  /** This node in the cluster's group of this shard. Undefined: it cannot have any others. */
-  readonly membership: Membership | undefined;
-  close(): Promise<void>;
-}
 
 /** The data of this server, with everything that its services share. */
 export interface Group {
   readonly options: ServerOptions;
   readonly log: Log;
-  readonly shards: readonly Shard[];
+  readonly shards: Shards;
   /** Those of the only shard, or of all as one. */
   readonly archive: ArchiveAccess;
   readonly replica: ReplicaAccess;
@@ -95,32 +80,20 @@ export interface Group {
    * resolves.
    */
   restored(): Promise<void>;
-  close(): Promise<void>;
+  close(): void;
 }
 
 export interface GroupOptions {
-  /** Of each shard. */
-  stores: readonly Storage[];
-  core: WebAssembly.Module;
+  shards: Shards;
   options: ServerOptions;
   log: Log;
-  /** Of each shard. None: this node cannot have any other members. */
-  memberships?: readonly Membership[];
-  onFatal: (cause: unknown, shard: number) => void;
   restored: () => Promise<void>;
 }
 
-export async function openGroup(given: GroupOptions): Promise<Group> {
-  const { options, log, restored } = given;
-  const [membership] = given.memberships ?? [];
-  const shards: Shard[] = [];
-  const close = async (): Promise<void> => {
-    await Promise.all(shards.map((shard) => shard.close()));
-  };
+export async function openGroup({ shards, options, log, restored }: GroupOptions): Promise<Group> {
+  const [{ membership }] = shards;
+  const all = await asOne(shards, options, log);
   try {
-    for (const [shard, stores] of given.stores.entries())
-      shards.push(await inShard(shard, openShard(given, stores, given.memberships?.[shard])));
-    const all = await asOne(shards, options, log);
     const { replica, archive, view, cluster, applied, holdNotes, shardLoads, stop } = all;
     const clientNames = limitNames(options.trustedProxies);
     const workers = new WorkerRegistry(nodeClock.nowMs);
@@ -168,42 +141,10 @@ export async function openGroup(given: GroupOptions): Promise<Group> {
       streams: { open: 0, opened: 0, framesInFlight: 0, frames: 0, idleFetches: 0, overloaded: 0 },
       nowMs: nowOf(options),
       restored,
-      async close() {
-        stop();
-        await close();
-      },
+      close: stop,
     };
   } catch (cause) {
-    await close();
-    throw cause;
-  }
-}
-
-async function openShard(
-  { core, options, log, onFatal }: GroupOptions,
-  stores: Storage,
-  membership: Membership | undefined,
-): Promise<Shard> {
-  const { shard } = stores.identity;
-  const own = optionsOfShard(options, shard);
-  const opened = await startReplica(stores, core, own, log, (cause) => onFatal(cause, shard), membership);
-  const { replica, raft, snapshotter } = opened;
-  try {
-    const view = await openView(own, log, stores, opened);
-    return {
-      stores,
-      replica,
-      raft,
-      snapshotter,
-      view,
-      membership,
-      async close() {
-        await opened.stop();
-        await view?.stop();
-      },
-    };
-  } catch (cause) {
-    await opened.stop();
+    all.stop();
     throw cause;
   }
 }

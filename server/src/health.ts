@@ -1,4 +1,3 @@
-import { isReachable } from "./cluster/status.js";
 import type { Group } from "./group.js";
 import { freeBytesOf } from "./startup/free-space.js";
 
@@ -12,13 +11,13 @@ export type Observed = Pick<Group, "replica" | "membership" | "options">;
 export type NodeStatus = "starting" | "no_leader" | "copying" | "read_only" | "degraded" | "healthy";
 
 export function nodeStatus({ replica, membership }: Pick<Group, "replica" | "membership">): NodeStatus {
-  const groups = membership?.inAllShards ?? [];
+  const groups = membership?.inAllShards.map((one) => one.facts()) ?? [];
   if (groups.some(({ receivesCopy }) => receivesCopy)) return "copying";
   if (!replica.serving && !membership?.hasPeers) return "starting";
   if (!replica.serving && membership?.leader === undefined) return "no_leader";
   if (replica.refusesNewWork()) return "read_only";
   const isWhole = groups.every(
-    (one) => !(one.hasPeers && one.leader === undefined) && one.members.all().every(({ id }) => isReachable(one, id)),
+    (one) => !(one.hasPeers && one.leader === undefined) && one.members.every(({ isReachable }) => isReachable),
   );
   return isWhole ? "healthy" : "degraded";
 }
@@ -34,13 +33,13 @@ export function whyNotReady(group: Pick<Group, "replica" | "membership">): strin
       return noRoom(group) ?? "the node is getting its data from the leader";
   }
   if (group.membership?.isForming) return "the cluster waits for the nodes of --expect";
-  if (group.membership?.inAllShards.some(({ isBehind }) => isBehind)) return "the node is behind the leader";
+  if (group.membership?.inAllShards.some((one) => one.facts().isBehind)) return "the node is behind the leader";
   return undefined;
 }
 
 /** Why this node cannot take a copy of the leader's data. */
 const noRoom = ({ membership }: Pick<Group, "membership">): string | undefined =>
-  membership?.inAllShards.map(({ copies }) => copies?.noRoom).find((why) => why !== undefined);
+  membership?.inAllShards.map((one) => one.facts().noRoom).find((why) => why !== undefined);
 
 /**
  * Response of `/healthz`, always with status 200. `status` is only `ok` while storage accepts writes. `disk_full`

@@ -2,13 +2,14 @@ import type { AddressInfo } from "node:net";
 import { constants } from "node:os";
 import { lockDirectory } from "@corvo/storage";
 import type { Port } from "@corvo/transport";
-import { type Membership, MustReopen } from "./cluster/membership.js";
+import { MustReopen } from "./cluster/membership.js";
 import { mayHavePeers, mendAtStart } from "./cluster/place.js";
 import { startArtifactSweeps } from "./codeq/artifact-sweeps.js";
 import { openGroup } from "./group.js";
 import { type Log, openLog } from "./log.js";
 import { optionsOfShard, shardOfFailure } from "./shards/directory.js";
-import { findClusters, openMemberships, whenMustReopen, whenReady } from "./shards/memberships.js";
+import { findClusters, whenMustReopen, whenReady } from "./shards/memberships.js";
+import { openShards } from "./shards/open.js";
 import { assertAddressFree } from "./startup/address-free.js";
 import { announceReady, announceStart, urlOf } from "./startup/announce.js";
 import { answerEarly } from "./startup/answer-early.js";
@@ -23,7 +24,7 @@ import { type GivenFlags, OptionError, resolveServerOptions, type ServerOptions 
 import { compileCore } from "./startup/replica.js";
 import { Restart } from "./startup/restart.js";
 import { startFailure } from "./startup/start-failure.js";
-import { activateRestored, closeStores, openStores } from "./startup/stores.js";
+import { activateRestored } from "./startup/stores.js";
 import { startTimers } from "./startup/timers.js";
 import { tuneV8, tuneV8ForServing } from "./startup/tune-v8.js";
 import { withVirtualClock } from "./startup/virtual-clock.js";
@@ -125,30 +126,19 @@ export async function startServer(
   const failure = new FatalFailure(log);
   const restart = new Restart();
   let port = given;
-  let memberships: readonly Membership[] = []; // by shard; none: this node cannot have other members
-  const onFatal = (cause: unknown, shard: number): void => {
-    if (!memberships[shard]?.mender.mend(cause)) failure.report(cause);
-  };
   try {
     // Before anything else, because another server may be restoring a backup in this directory.
     closers.add({ close: await lockDirectory(options.dataDir) });
-    const compiled = compileCore();
+    const core = compileCore();
     await activateRestored(options, log);
     const isMember = await mayHavePeers(options);
     if (isMember) port ??= await openPort(options, log);
     const early = port && isMember ? closers.add(answerEarly(port, options, log)) : undefined;
     const found = port && early && (await findClusters(options, port.address.port, log, signal, early, damaged));
-    const stores = await openStores(options, log, failure.report, found, (shard, cause) =>
-      memberships[shard]?.mender.archiveDamaged(cause),
-    );
-    closers.add({ close: () => closeStores(stores) });
-    if (port && found)
-      memberships = await openMemberships(found, stores, options, port.address.port, log, failure.report);
-    for (const one of memberships) closers.add(one);
-    const core = await compiled;
-    const group = closers.add(
-      await openGroup({ stores, core, options, log, memberships, onFatal, restored: restart.request }),
-    );
+    const member = port && found && { port: port.address.port, found };
+    const { shards } = closers.add(await openShards({ options, log, core, onFatal: failure.report, member }));
+    const memberships = shards.flatMap(({ inGroup }) => inGroup ?? []);
+    const group = closers.add(await openGroup({ shards, options, log, restored: restart.request }));
     await whenReady(memberships);
     const observers = closers.add(await observe(group));
     closers.add(startTimers(group));
@@ -160,9 +150,7 @@ export async function startServer(
     const { requested } = restart;
     const stop = async (): Promise<void> => {
       await Promise.all(memberships.map((one) => one.leave()));
-      await closers.close().catch((cause) => {
-        if (!memberships.some(({ mender }) => mender.hasStopped)) throw cause;
-      });
+      await closers.close();
     };
     return { address, failed: failure.happened, restart: requested, connectionFailed, stop };
   } catch (cause) {

@@ -41,6 +41,7 @@ export {
   type EventLog,
   type EventQueue,
   type EventRecord,
+  Events,
   EventType,
   type EventWorker,
   eventTypes,

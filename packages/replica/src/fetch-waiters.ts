@@ -31,7 +31,11 @@ interface Line {
 export class FetchWaiters {
   private readonly lines = new Map<string, Line>();
   private waiting = 0;
-  constructor(private readonly clock: Clock) {}
+  constructor(
+    private readonly clock: Clock,
+    /** Called when no fetch waits for this queue any more. */
+    private readonly onUnwanted?: (queue: string) => void,
+  ) {}
 
   get size(): number {
     return this.waiting;
@@ -103,8 +107,10 @@ export class FetchWaiters {
     entry.cancelTimer();
     for (const line of entry.lines) {
       line.live--;
-      if (line.live === 0) this.lines.delete(line.queue);
-      else if (line.live * 2 < line.entries.length) line.entries = line.entries.filter((e) => !e.done);
+      if (line.live === 0) {
+        this.lines.delete(line.queue);
+        this.onUnwanted?.(line.queue);
+      } else if (line.live * 2 < line.entries.length) line.entries = line.entries.filter((e) => !e.done);
     }
     return true;
   }

@@ -2,10 +2,15 @@ import type { Engine } from "@corvo/engine";
 import type { FetchWaiters } from "./fetch-waiters.js";
 import type { LogClock } from "./log-clock.js";
 
+/** If a queue seems to have jobs that no fetch gets, its waiters try again at most so often. */
+const soonMs = 1;
+
 /** Wakes waiting fetches when jobs become available, also when the throttle of a queue ends. */
 export class FetchWaker {
   /** Throttled queues with waiting fetches, and when their throttle ends. */
   private readonly throttled = new Map<string, { untilMs: number; cancel: () => void }>();
+  /** Queues of `wakeSoon`. */
+  private readonly doubtful = new Set<string>();
 
   constructor(
     private readonly engine: Engine,
@@ -17,6 +22,18 @@ export class FetchWaker {
   wakeReady(): void {
     if (this.waiters.size === 0) return void this.engine.takeReady();
     for (const queue of this.engine.takeReady()) this.wake(queue);
+  }
+
+  /** Wakes fetches of these queues in a moment, if they have jobs then. */
+  wakeSoon(queues: readonly string[]): void {
+    const isPlanned = this.doubtful.size > 0;
+    for (const queue of queues) this.doubtful.add(queue);
+    if (isPlanned) return;
+    this.clock.after(soonMs, () => {
+      const all = [...this.doubtful];
+      this.doubtful.clear();
+      for (const queue of all) this.wake(queue);
+    });
   }
 
   /** Wakes fetches of these queues when their throttle ends. One timer per queue. */

@@ -1,10 +1,10 @@
 import { randomUUID } from "node:crypto";
 import { failpoint } from "@corvo/protocol";
-import { Snapshotter, writeBackup } from "@corvo/replica";
+import { Snapshotter } from "@corvo/replica";
 import { endOfParts } from "@corvo/storage";
 import { refused } from "@corvo/transport";
-import type { Group, Shard } from "../group.js";
-import { nodeRandom } from "../startup/node-platform.js";
+import type { Group } from "../group.js";
+import type { Backup, Shard } from "../shards/shard.js";
 import { serverVersion } from "../version.js";
 import { type Caller, callerFacts, hasChosenTenant } from "./caller.js";
 
@@ -23,21 +23,22 @@ export async function* backupArchive(context: Group, caller: Caller): AsyncGener
   log.info("backup started", callerFacts(caller));
   const startMs = performance.now();
   const backupId = randomUUID();
-  const parts = shards.map((one, shard) => {
-    const place = shards.length === 1 ? undefined : { shard, shards: shards.length, backupId };
-    return writeBackup(sourceOf(one), { nowMs: Date.now(), serverVersion, place });
-  });
+  const parts: Backup[] = [];
   const sizes: number[] = [];
+  const begin = (one: Shard, shard: number): Promise<Uint8Array | undefined> => {
+    const place = shards.length === 1 ? undefined : { shard, shards: shards.length, backupId };
+    parts.push(one.beginBackup({ nowMs: Date.now(), serverVersion, place }));
+    return parts[shard].next();
+  };
   try {
-    const begun = await cutTogether(context, parts);
+    const begun = await cutTogether(context, () => Promise.all(shards.map(begin)));
     for (const [i, part] of parts.entries()) {
       sizes.push(0);
-      for (let next = begun[i]; !next.done; next = await part.next()) {
-        const { value } = next;
-        sizes[i] += value.length;
-        for (let at = 0; at < value.length; at += pieceBytesMax) {
+      for (let bytes = begun[i]; bytes !== undefined; bytes = await part.next()) {
+        sizes[i] += bytes.length;
+        for (let at = 0; at < bytes.length; at += pieceBytesMax) {
           failpoint("backup-piece");
-          yield value.subarray(at, at + pieceBytesMax);
+          yield bytes.subarray(at, at + pieceBytesMax);
         }
       }
     }
@@ -49,28 +50,20 @@ export async function* backupArchive(context: Group, caller: Caller): AsyncGener
     if ((cause as Error).name !== "BackupImpossible") throw cause;
     throw refused("DISK_FULL", (cause as Error).message);
   } finally {
-    await Promise.all(parts.map((part) => part.return(undefined)));
+    await Promise.all(parts.map((part) => part.close()));
     leave();
   }
-}
-
-function sourceOf({ replica, snapshotter, stores }: Shard): Parameters<typeof writeBackup>[0] {
-  const { snapshots, archive, identity } = stores;
-  return { engine: replica.engine, snapshotter, snapshots, archive, clusterId: identity.clusterId, random: nodeRandom };
 }
 
 /**
  * Takes the snapshots of all shards at one moment. No notes are delivered meanwhile: otherwise one could be in the snapshot of neither
  * shard, or of the target alone.
  */
-async function cutTogether(
-  { holdNotes, shards }: Group,
-  parts: readonly AsyncGenerator<Uint8Array>[],
-): Promise<IteratorResult<Uint8Array>[]> {
+async function cutTogether<T>({ holdNotes, shards }: Group, cutAll: () => Promise<T>): Promise<T> {
   const release = await holdNotes();
   try {
     const snapshotters = shards.map(({ snapshotter }) => snapshotter);
-    return await Snapshotter.whenAllSettled(snapshotters, () => Promise.all(parts.map((part) => part.next())));
+    return await Snapshotter.whenAllSettled(snapshotters, cutAll);
   } finally {
     release();
   }

@@ -6,9 +6,10 @@ import { AdminService } from "@corvo/gen/corvo/v1/admin_pb.js";
 import { decodeUtf8, formatJobId, jobIdSequences } from "@corvo/protocol";
 import { defaultNamespace, Principal } from "../auth/principal.js";
 import { forbidden } from "../auth/refusals.js";
-import type { Group, Shard } from "../group.js";
+import type { Group } from "../group.js";
 import { timeMsMax } from "../rpc/messages.js";
 import type { ReadAccess } from "../shards/interfaces.js";
+import type { Shard } from "../shards/shard.js";
 import { assertCaller, type Caller, callerFacts, chosenNamespace } from "./caller.js";
 import { SequenceSet } from "./sequence-set.js";
 
@@ -69,7 +70,7 @@ export async function* exportJobs(context: Group, asked: string, caller: Caller)
       const ends = context.shards.map(({ replica }) => replica.engine.archiveEnd);
       const hadArrived = await haveArrived(context.shards, pause);
       let mayLackSuccessors = false;
-      for (const [shard, { replica, stores }] of context.shards.entries()) {
+      for (const [shard, { replica, archive }] of context.shards.entries()) {
         const reads = replica.engine.reads(owner);
         for (let row: number | undefined = 0; row !== undefined; ) {
           const slice = reads.liveFrom(row, sliceJobs);
@@ -80,7 +81,7 @@ export async function* exportJobs(context: Group, asked: string, caller: Caller)
         }
         const from = unread[shard];
         unread[shard] = reads.archiveEnd;
-        for await (const { job, place } of archivedJobs(stores, from, reads, all, seen, pause)) {
+        for await (const { job, place } of archivedJobs(archive, from, reads, all, seen, pause)) {
           add(job);
           // After the first round, a job without relations was enqueued during the export: nothing is owed for it.
           if (!isBefore(place, ends[shard]) && (round === 0 || hasRelations(job))) mayLackSuccessors = true;
@@ -129,7 +130,7 @@ async function haveArrived(shards: readonly Shard[], pause: () => unknown): Prom
  * its job was retried or moved since the export began: it is then live, or has a later record, which a further round looks for.
  */
 async function* archivedJobs(
-  { archive }: Shard["stores"],
+  archive: Shard["archive"],
   start: ArchivePlace,
   shard: Pick<Reads, "archiveEnd" | "readArchived">,
   all: Pick<ReadAccess, "findLive">,

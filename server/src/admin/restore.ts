@@ -157,7 +157,7 @@ export class IncomingBackup {
 }
 
 function assertAlone({ shards }: Group): void {
-  if (shards.some(({ membership }) => membership?.hasPeers))
+  if (shards.some(({ inGroup }) => inGroup?.facts().hasPeers))
     throw refused(
       "WRONG_STATE",
       "a cluster of several nodes cannot be replaced by a backup. Stop all nodes, run corvo restore FILE --data-dir DIR for one of them, and let the others join it with empty data directories",
@@ -173,7 +173,7 @@ async function assertRoom({ options, shards }: Group, bytes: number): Promise<vo
   const { bavail, bsize } = await statfs(resolve(options.dataDir));
   // Each restored shard needs its open segment, the spare ones and a reserve, while the former data keep theirs.
   const needed = bytes + shards.length * (4 * options.logSegmentBytes + options.archiveReserveBytes);
-  if (shards.some(({ stores }) => stores.space.pressure !== "none") || bavail * bsize < needed)
+  if (shards.some(({ isDiskFull }) => isDiskFull) || bavail * bsize < needed)
     throw noRoom(`: ${mebibytes(bavail * bsize)} are free, and ${mebibytes(needed)} are needed`);
 }
 

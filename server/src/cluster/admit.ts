@@ -120,7 +120,7 @@ async function assertReachable(membership: Membership, { nodeId, addr }: JoinClu
     !isLoopback(host) &&
     (await membership.moveTo(host))
   ) {
-    for (const one of membership.inOtherShards) await one.moveTo(host);
+    for (const one of membership.inAllShards.slice(1)) await one.moveTo(host);
     return;
   }
   const local = isLoopback(addr)

@@ -13,16 +13,16 @@ const answerMsMax = 10_000;
 const pauseMs = 25;
 
 /** A node joins the group of a shard, or the node with this name leaves it, or becomes its leader. */
-type Change = { join: MemberFacts } | { remove: string } | { lead: string };
-type Outcome = { added: boolean } | Refusal;
+export type Change = { join: MemberFacts } | { remove: string } | { lead: string };
+export type Outcome = { added: boolean } | Refusal;
 
 /** Adds a member to the groups of all shards, under one ID. `added` false: it was one before. */
 export async function addMember(membership: Membership, member: MemberFacts): Promise<Outcome> {
   const joined = await membership.members.join(member);
   if (isRefusal(joined)) return joined;
-  for (const one of membership.inOtherShards) {
-    const peerAddress = addressOfShard(member.peerAddress, one.self.shard);
-    const there = await atLeader(one, { join: { ...member, peerAddress } });
+  for (const [i, one] of membership.inAllShards.slice(1).entries()) {
+    const peerAddress = addressOfShard(member.peerAddress, i + 1);
+    const there = await one.change({ join: { ...member, peerAddress } });
     if (isRefusal(there)) return there;
   }
   return joined;
@@ -30,8 +30,8 @@ export async function addMember(membership: Membership, member: MemberFacts): Pr
 
 /** Removes a member from the groups of all shards. The first one comes last, so a repeated call finishes the work. */
 export async function removeMember(membership: Membership, name: string): Promise<Refusal | undefined> {
-  for (const one of membership.inOtherShards) {
-    const there = await atLeader(one, { remove: name });
+  for (const one of membership.inAllShards.slice(1)) {
+    const there = await one.change({ remove: name });
     if (isRefusal(there) && there.reason !== "NOT_FOUND") return there;
   }
   return membership.members.remove(name);
@@ -71,7 +71,7 @@ async function handOver(members: Members, name: string): Promise<Refusal | undef
 }
 
 /** A join or a removal can be repeated, so the next leader gets what the last one has not answered. */
-async function atLeader(membership: Membership, wanted: Change): Promise<Outcome> {
+export async function atLeader(membership: Membership, wanted: Change): Promise<Outcome> {
   const untilMs = performance.now() + leaderMsMax;
   for (;;) {
     const outcome = await ask(membership, wanted, untilMs - performance.now()).catch(notLeader);

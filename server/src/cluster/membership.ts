@@ -23,6 +23,7 @@ import { Copies } from "./copies.js";
 import { answerAsMember } from "./discover.js";
 import { Elections } from "./elections.js";
 import { acceptChanges } from "./in-all-shards.js";
+import type { InGroup } from "./in-group.js";
 import { Lag } from "./lag.js";
 import { LeaderHealth } from "./leader-health.js";
 import { LeaderLease } from "./leader-lease.js";
@@ -74,11 +75,10 @@ export class Membership implements Cluster {
   private readonly elected = new SharedPoll(() => this.takesWrites || this.members.leader?.id);
   private readonly lease = new LeaderLease(nodeClock, (timeoutMs) => this.confirm(timeoutMs));
   readonly addresses: Addresses;
-  /** Those of this node in the groups of the other shards. */
-  inOtherShards: readonly Membership[] = [];
-  get inAllShards(): readonly Membership[] {
-    return [this, ...this.inOtherShards];
-  }
+  /** This node in the groups of all shards. Only that of the first shard has them, when all have started. */
+  inAllShards: readonly InGroup[] = [];
+  /** Engine level of the first shard. Undefined: this is that one. */
+  followsLevel: (() => number) | undefined;
 
   constructor(
     file: ClusterFile,
@@ -203,10 +203,8 @@ export class Membership implements Cluster {
     }, this.reopen);
     this.agreement = new Agreement({ replica, raft });
     this.acknowledgements = new Acknowledgements(raft);
-    const first = this.inOtherShards.find(({ self }) => self.shard === 0)?.self;
-    const followsLevel = first && (() => first.engineLevel);
     const heardMs = (id: number): number => this.peers.heardMs(id);
-    this.known = new Members({ replica, raft, clock: nodeClock, heardMs, followsLevel });
+    this.known = new Members({ replica, raft, clock: nodeClock, heardMs, followsLevel: this.followsLevel });
     this.known.onChanged = () => this.follow();
     this.known.announce(factsOf(this.self));
     readmit(this.http, this.self.clusterId, this.known, ({ name }) =>

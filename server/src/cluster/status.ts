@@ -1,10 +1,10 @@
 import type { MessageInitShape } from "@bufbuild/protobuf";
 import type { Timestamp } from "@bufbuild/protobuf/wkt";
 import type { ClusterNodeSchema, LeaderChangeSchema } from "@corvo/gen/corvo/v1/cluster_pb.js";
-import type { Member } from "@corvo/replica";
 import type { Group } from "../group.js";
 import { timestamp } from "../rpc/messages.js";
 import { nodeClock } from "../startup/node-platform.js";
+import type { GroupFacts, MemberInGroup } from "./in-group.js";
 import type { Membership } from "./membership.js";
 import { programOf } from "./new-member.js";
 
@@ -18,29 +18,11 @@ export function isReachable({ self, peers }: Pick<Membership, "self" | "peers">,
 }
 
 /** Whether something is true of the member with this name in the groups of all shards. */
-function isEverywhere(
-  { inAllShards }: Membership,
-  name: string,
-  holds: (group: Membership, member: Member) => boolean,
-): boolean {
-  return inAllShards.every((one) => {
-    const member = one.members.all().find((other) => other.name === name);
-    return member !== undefined && holds(one, member);
+function isEverywhere(groups: readonly GroupFacts[], name: string, holds: (member: MemberInGroup) => boolean): boolean {
+  return groups.every(({ members }) => {
+    const member = members.find((other) => other.name === name);
+    return member !== undefined && holds(member);
   });
-}
-
-/** Log entries that each member lacks, in the shards that this node leads. */
-function lags(shards: Group["shards"]): ReadonlyMap<string, number> {
-  const found = new Map<string, number>();
-  for (const { raft, membership } of shards) {
-    if (raft.role !== "leader" || membership === undefined) continue;
-    const names = new Map(membership.members.all().map(({ id, name }) => [id, name]));
-    for (const { id, match } of raft.status().progress) {
-      const name = id === raft.id ? undefined : names.get(id);
-      if (name !== undefined) found.set(name, (found.get(name) ?? 0) + Math.max(0, raft.lastIndex - match));
-    }
-  }
-  return found;
 }
 
 /** The members, for the status: what they are in all shards. `state`: of this node. */
@@ -57,16 +39,17 @@ export function memberRows(
     const [voter, { engineLevelMax }] = [membership?.hasPeers !== true, programOf(options)];
     return [{ id: options.nodeId, voter, role: state, self: true, reachable: true, engineLevelMax, ...own }];
   }
-  const behind = lags(group.shards);
+  const groups = membership.inAllShards.map((one) => one.facts());
+  const lags = membership.inAllShards.map((one) => one.lags());
   return members.map((member) => {
     const { id, name, clientUrl, version, engineLevelMax } = member;
     const self = id === membership.self.id;
-    const voter = isEverywhere(membership, name, (_, { voter }) => voter);
-    const rejoining = !isEverywhere(membership, name, (_, { rejoining }) => !rejoining);
-    const reachable = isEverywhere(membership, name, (one, { id }) => isReachable(one, id));
+    const voter = isEverywhere(groups, name, ({ voter }) => voter);
+    const rejoining = !isEverywhere(groups, name, ({ rejoining }) => !rejoining);
+    const reachable = isEverywhere(groups, name, ({ isReachable }) => isReachable);
     const others = !reachable ? "" : id === raft.leaderId ? "Leader" : "Follower";
     const role = rejoining ? "Rejoining" : self ? state : others;
-    const lag = BigInt(behind.get(name) ?? 0);
+    const lag = BigInt(lags.reduce((sum, one) => sum + (one.get(name) ?? 0), 0));
     const address = self ? membership.self.peerAddress : membership.addresses.of(member);
     const facts = self ? own : reports.of(id);
     return { id: name, address, voter, role, self, clientUrl, version, engineLevelMax, reachable, lag, ...facts };

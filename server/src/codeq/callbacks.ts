@@ -1,6 +1,7 @@
 import type { JobRecord, WebhookDeliveryRecord } from "@corvo/engine";
 import { namespaceIn, parseJobId } from "@corvo/protocol";
-import type { Group, Shard } from "../group.js";
+import type { Group } from "../group.js";
+import type { Shard } from "../shards/shard.js";
 import { isTraceparent } from "../tracing/context.js";
 import type { Message } from "../webhooks/deliverer.js";
 import { plainQueue } from "../webhooks/sign.js";
@@ -17,7 +18,7 @@ export async function taskCallback(
   event: WebhookDeliveryRecord,
 ): Promise<Message | number | undefined> {
   const job = event.place
-    ? shard.replica.engine.readEnded(await shard.stores.archive.read(event.place))
+    ? shard.replica.engine.readEnded(await shard.archive.read(event.place))
     : await endedJob(group, event.jobId);
   const result = job && tagsOf(job)[commandTag] !== undefined ? resultOf(job) : undefined;
   if (job === undefined || result === undefined) return undefined;

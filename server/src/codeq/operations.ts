@@ -99,11 +99,11 @@ export const operationService = (group: Group): ServiceImpl<typeof OperationServ
     },
     getRaftStatus() {
       const { shards } = group;
-      const groups = shards.map(({ raft, membership }, shardIdx) => {
-        const isLeader = raft.role === "leader";
+      const groups = shards.map((shard, shardIdx) => {
+        const isLeader = shard.facts().role === "leader";
         const rows = memberRows(group, isLeader ? "Leader" : "Follower");
         const self = rows.find((row) => row.self);
-        const leader = isLeader ? self : rows.find(({ id }) => id === membership?.leader?.name);
+        const leader = isLeader ? self : rows.find(({ id }) => id === shard.inGroup?.facts().leader);
         const { id: leaderId, address: leaderAddr, clientUrl: leaderHttpAddr } = leader ?? {};
         const own = { shardIdx, isLeader, selfId: self?.id, selfAddr: self?.address };
         return { ...own, leaderId, leaderAddr, leaderHttpAddr, hasLeader: leader !== undefined };

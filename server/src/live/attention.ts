@@ -3,7 +3,7 @@ import { ReasonCode } from "@corvo/engine";
 import type { AttentionSchema } from "@corvo/gen/corvo/v1/live_pb.js";
 import { parseJobId } from "@corvo/protocol";
 import type { Call } from "@corvo/transport";
-import { mayKnowQueue, ownName } from "../auth/names.js";
+import { knownQueues, ownName } from "../auth/names.js";
 import { principalOf } from "../auth/principal.js";
 import { isReachable } from "../cluster/status.js";
 import type { Group } from "../group.js";
@@ -75,7 +75,7 @@ function dying(group: Group, call: Call, queues: readonly QueueRow[], nowMs: num
   const who = principalOf(call);
   const reads = readsOf(group, call);
   const found = new Map<string, Item>();
-  for (const one of group.replica.engine.errorGroups(groupsSearched, (queue) => mayKnowQueue(who, queue))) {
+  for (const one of group.replica.engine.errorGroups(groupsSearched, knownQueues(who))) {
     if (one.lastMs < nowMs - hourMs) break;
     const name = ownName(who, one.queue);
     const left = deadNow.get(name);

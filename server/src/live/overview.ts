@@ -3,7 +3,7 @@ import { histogramBoundsMs } from "@corvo/engine";
 import type { LiveTotalsSchema } from "@corvo/gen/corvo/v1/live_pb.js";
 import { StatsService } from "@corvo/gen/corvo/v1/stats_pb.js";
 import type { Call } from "@corvo/transport";
-import { mayKnowQueue } from "../auth/names.js";
+import { knownQueues } from "../auth/names.js";
 import { principalOf } from "../auth/principal.js";
 import type { Group } from "../group.js";
 import { readsOf } from "../rpc/context.js";
@@ -43,10 +43,7 @@ export function overviewTopic(group: Group): Topic<Part> {
 }
 
 function spentToday({ replica }: Group, call: Call): number {
-  const who = principalOf(call);
-  return replica.engine.spentTodayUsd(
-    who === undefined || who.seesAll ? undefined : (queue) => mayKnowQueue(who, queue),
-  );
+  return replica.engine.spentTodayUsd(knownQueues(principalOf(call)));
 }
 
 function totalsOf(queues: readonly QueueRow[]): MessageInitShape<typeof LiveTotalsSchema> {

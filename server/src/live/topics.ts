@@ -6,7 +6,7 @@ import { SearchService } from "@corvo/gen/corvo/v1/search_pb.js";
 import { StatsService } from "@corvo/gen/corvo/v1/stats_pb.js";
 import { parseJobId } from "@corvo/protocol";
 import type { Call } from "@corvo/transport";
-import { mayKnowQueue } from "../auth/names.js";
+import { knownQueues } from "../auth/names.js";
 import { principalOf } from "../auth/principal.js";
 import type { Group } from "../group.js";
 import { readsOf } from "../rpc/context.js";
@@ -98,9 +98,7 @@ function errors({ replica }: Group): Topic<ErrorGroupRecord> {
     method: StatsService.method.listErrorGroups,
     rows(call: Call) {
       const who = principalOf(call);
-      return replica.engine
-        .errorGroups(errorGroupsMax, (queue) => mayKnowQueue(who, queue))
-        .map((one) => [one.id, one] as const);
+      return replica.engine.errorGroups(errorGroupsMax, knownQueues(who)).map((one) => [one.id, one] as const);
     },
     changed: (row, call) => ({ errors: [errorGroupMessage(principalOf(call), row)] }),
     gone: (goneErrorIds) => ({ goneErrorIds }),

@@ -1,4 +1,5 @@
 import { Counter, Gauge, type Registry } from "prom-client";
+import type { GroupFacts } from "../cluster/in-group.js";
 import type { Membership } from "../cluster/membership.js";
 import { isReachable, memberRows } from "../cluster/status.js";
 import type { Group } from "../group.js";
@@ -24,8 +25,8 @@ export function clusterMetrics(
   };
   const { elections, peers, clock } = membership;
   const rows = () => memberRows(group, "");
-  const sumOf = (read: (ofShard: Membership) => number) =>
-    membership.inAllShards.reduce((sum, one) => sum + read(one), 0);
+  const sumOf = (read: (ofShard: GroupFacts) => number) =>
+    membership.inAllShards.reduce((sum, one) => sum + read(one.facts()), 0);
   gauge("corvo_cluster_voters", "Nodes that vote.", () => rows().filter(({ voter }) => voter).length);
   gauge(
     "corvo_cluster_reachable",
@@ -44,12 +45,12 @@ export function clusterMetrics(
     () => clock.offsetMs / 1000,
   );
   counter("corvo_cluster_copies_total", "Copies of the state that other nodes took.", () =>
-    sumOf(({ copies }) => copies?.sent ?? 0),
+    sumOf(({ copiesSent }) => copiesSent),
   );
   counter(
     "corvo_cluster_repairs_total",
     "Times that this node joined its cluster again because its data were damaged.",
-    () => sumOf(({ file }) => file.rejoinedMs?.length ?? 0),
+    () => sumOf(({ repairs }) => repairs),
   );
   counter("corvo_peer_sent_bytes_total", "Size of Raft messages sent.", () => peers.counters.sentBytes);
   counter(
@@ -86,7 +87,7 @@ export function clusterMetrics(
     registers: [registry],
     collect() {
       this.reset();
-      if (group.shards.every(({ raft }) => raft.role !== "leader")) return;
+      if (group.shards.every((shard) => shard.facts().role !== "leader")) return;
       for (const { id = "", self, lag = 0n } of rows()) if (!self) this.set({ node: id }, Number(lag));
     },
   });
@@ -100,7 +101,7 @@ function shardMetrics(registry: Registry, { shards, shardLoads }: Pick<Group, "s
     void new Gauge({ name, help, labelNames: ["shard"], registers: [registry], collect });
   };
   gauge("corvo_shard_is_leader", "1 if this node leads the shard.", () =>
-    shards.map(({ raft }) => Number(raft.role === "leader")),
+    shards.map((shard) => Number(shard.facts().role === "leader")),
   );
   gauge("corvo_shard_events_per_second", "Load of the shard over about the last 10 s.", shardLoads);
 }

@@ -1,9 +1,10 @@
 import { type Durations, jobSecondsBuckets } from "@corvo/engine";
 import { syncMsBuckets } from "@corvo/storage";
 import { Counter, Gauge, Registry } from "prom-client";
-import type { Group, Shard } from "../group.js";
+import type { Group } from "../group.js";
 import { NodeMetrics } from "../node-metrics.js";
 import type { OpenLimits } from "../open-limits.js";
+import type { ShardFacts } from "../shards/shard.js";
 import { Distribution, register } from "./distribution.js";
 import { queueLabelsMax, queueMetrics, workerMetrics } from "./queue-metrics.js";
 
@@ -230,7 +231,8 @@ export class Metrics {
   }
 
   private raftSeries({ replica, shards, options }: MetricsSource, gauge: ReadSeries, counter: ReadSeries): void {
-    const sumOf = (read: (shard: Shard) => number): number => shards.reduce((sum, shard) => sum + read(shard), 0);
+    const sumOf = (read: (facts: ShardFacts) => number): number =>
+      shards.reduce((sum, one) => sum + read(one.facts()), 0);
     gauge("corvo_cluster_is_leader", "1 if this node is the leader.", () => (replica.serving ? 1 : 0));
     gauge("corvo_raft_apply_pending", "Commands waiting to be applied.", () => replica.pending);
     gauge(
@@ -250,12 +252,12 @@ export class Metrics {
     );
     counter("corvo_raft_applied_total", "Commands applied.", () => replica.counters.appliedCommands);
     gauge("corvo_raft_state", "0 follower, 1 candidate, 2 leader, 3 shutdown.", () =>
-      Math.min(...shards.map(({ raft }) => stateNumbers[raft.role])),
+      Math.min(...shards.map((shard) => stateNumbers[shard.facts().role])),
     );
     gauge("corvo_raft_applied_index", "Last applied log index.", () => replica.engine.appliedIndex);
-    gauge("corvo_raft_commit_index", "Last committed log index.", () => sumOf(({ raft }) => raft.commitIndex));
+    gauge("corvo_raft_commit_index", "Last committed log index.", () => sumOf(({ commitIndex }) => commitIndex));
     gauge("corvo_raft_snapshot_latest_index", "Index of the latest snapshot. 0: none.", () =>
-      sumOf(({ snapshotter }) => snapshotter.latest?.index ?? 0),
+      sumOf(({ snapshotIndex }) => snapshotIndex),
     );
     register(
       this.registry,
@@ -270,18 +272,17 @@ export class Metrics {
 
   /** Log, archive and read view, from existing counters. */
   private storageSeries({ shards, archive, view }: MetricsSource, gauge: ReadSeries, counter: ReadSeries): void {
-    const logs = shards.map(({ stores }) => stores.log);
-    const sumOf = (read: (log: (typeof logs)[number]) => number): number =>
-      logs.reduce((sum, log) => sum + read(log), 0);
+    const sumOf = (read: (facts: ShardFacts) => number): number =>
+      shards.reduce((sum, one) => sum + read(one.facts()), 0);
     register(this.registry, "corvo_log_sync_seconds", "Syncs of the log. Each covers a group of entries.", () => {
-      const all = logs.map(({ counters }) => counters);
+      const all = shards.map((shard) => shard.facts().log);
       const counts = Array.from(all[0].syncMsCounts, (_, i) => all.reduce((sum, one) => sum + one.syncMsCounts[i], 0));
       const sum = all.reduce((sum, { syncMsSum }) => sum + syncMsSum, 0) / 1000;
       return [{ labels: {}, bounds: syncMsBuckets.map((ms) => ms / 1000), counts, sum }];
     });
-    counter("corvo_log_entries_total", "Entries written to the log.", () => sumOf((log) => log.counters.entries));
-    counter("corvo_log_written_bytes_total", "Bytes written to the log.", () => sumOf((log) => log.counters.bytes));
-    gauge("corvo_log_bytes", "Size of the log in bytes.", () => sumOf((log) => log.bytes));
+    counter("corvo_log_entries_total", "Entries written to the log.", () => sumOf(({ log }) => log.entries));
+    counter("corvo_log_written_bytes_total", "Bytes written to the log.", () => sumOf(({ log }) => log.bytes));
+    gauge("corvo_log_bytes", "Size of the log in bytes.", () => sumOf(({ logBytes }) => logBytes));
     gauge("corvo_archive_bytes", "Size of the archive of finished jobs in bytes.", () => archive.bytes);
     gauge("corvo_sqlite_mirror_lag_updates", "Changes waiting for the read view.", () => Math.ceil(view?.backlog ?? 0));
     counter("corvo_sqlite_mirror_dropped_total", "Changes lost by the read view. Always 0.", () => 0);

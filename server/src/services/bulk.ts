@@ -36,7 +36,6 @@ import {
 import { Outcome, runChunk } from "../bulk/chunks.js";
 import { Previews, previewMs } from "../bulk/previews.js";
 import { progressOf, taskMessage } from "../bulk/progress.js";
-import { BulkRunner } from "../bulk/runner.js";
 import type { Group } from "../group.js";
 import { setLogIndex } from "../interceptors/log-index.js";
 import { callOf } from "../rpc/call-context.js";
@@ -55,10 +54,9 @@ const lookMax = 100_000;
 type BulkResponse = MessageInitShape<typeof pb.BulkResponseSchema>;
 
 export function bulkService(given: Group): ServiceImpl<typeof pb.BulkService> {
-  const runners = given.shards.map(({ replica, stores }) => new BulkRunner(replica, stores.archive, given.log));
   const runner = {
     wake: () => {
-      for (const one of runners) one.wake();
+      for (const shard of given.shards) shard.wakeBulk();
     },
   };
   const group: BulkContext = { ...given, runner, previews: new Previews() };

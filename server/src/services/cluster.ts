@@ -13,7 +13,7 @@ import type { Call } from "@corvo/transport";
 import { admit } from "../cluster/admit.js";
 import { removeNode, transferLeadership } from "../cluster/changes.js";
 import { leaderChanges, leaderSince, memberRows } from "../cluster/status.js";
-import type { Group, Shard } from "../group.js";
+import type { Group } from "../group.js";
 import { nodeStatus } from "../health.js";
 import { longRead } from "../interceptors/read-turns.js";
 import { callOf } from "../rpc/call-context.js";
@@ -71,7 +71,7 @@ export function clusterStatus(group: Group, call: Call): MessageInitShape<typeof
     leaderAddr: leader?.peerAddress ?? "",
     nodeId: options.nodeId,
     appliedIndex: String(engine.appliedIndex),
-    commitIndex: String(shards.reduce((sum, shard) => sum + shard.raft.commitIndex, 0)),
+    commitIndex: String(shards.reduce((sum, shard) => sum + shard.facts().commitIndex, 0)),
     term: BigInt(raft.term),
     raftNosync: !options.durable,
     raftStore: options.logBackend,
@@ -98,27 +98,30 @@ export function clusterStatus(group: Group, call: Call): MessageInitShape<typeof
     stateBytes: BigInt(engine.stateBytes),
     sqliteMirror: mirrorOf(engine.appliedIndex, view),
     shards: shards.length > 1 ? shards.length : 0,
-    groups: shards.length > 1 && readsOf(group, call).seesAll ? shards.map((one) => shardStatus(one, group)) : [],
+    groups:
+      shards.length > 1 && readsOf(group, call).seesAll ? shards.map((_, shard) => shardStatus(shard, group)) : [],
   };
 }
 
 function shardStatus(
-  { replica, raft, membership, stores }: Shard,
-  { options, shardLoads }: Group,
+  shard: number,
+  { options, shards, shardLoads }: Group,
 ): MessageInitShape<typeof ShardStatusSchema> {
+  const { replica, inGroup } = shards[shard];
+  const { role, commitIndex, term } = shards[shard].facts();
   const { engine, pending, counters } = replica;
   return {
-    shard: stores.identity.shard,
-    leaderId: membership === undefined ? options.nodeId : (membership.leader?.name ?? ""),
-    state: roleNames[raft.role],
+    shard,
+    leaderId: inGroup === undefined ? options.nodeId : (inGroup.facts().leader ?? ""),
+    state: roleNames[role],
     appliedIndex: String(engine.appliedIndex),
-    commitIndex: String(raft.commitIndex),
-    term: BigInt(raft.term),
+    commitIndex: String(commitIndex),
+    term: BigInt(term),
     applyPendingNow: pending,
     appliedTotal: BigInt(counters.appliedCommands),
     liveJobs: BigInt(engine.liveJobs),
     stateBytes: BigInt(engine.stateBytes),
-    eventsPerSecond: shardLoads()[stores.identity.shard],
+    eventsPerSecond: shardLoads()[shard],
   };
 }
 

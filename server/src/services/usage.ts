@@ -8,7 +8,7 @@ import type {
 } from "@corvo/gen/corvo/v1/budget_pb.js";
 import { parseDuration, quoted } from "@corvo/protocol";
 import { type Call, refused } from "@corvo/transport";
-import { mayKnowQueue, ownName } from "../auth/names.js";
+import { knownQueues, ownName } from "../auth/names.js";
 import { principalOf } from "../auth/principal.js";
 import type { Group } from "../group.js";
 import { longRead } from "../interceptors/read-turns.js";
@@ -53,12 +53,7 @@ async function summed(
   fromMs: number,
   by: UsageGrouping | undefined,
 ): Promise<UsageAccess> {
-  const who = principalOf(call);
-  const walk = replica.engine.usageWalk(
-    fromMs,
-    by,
-    who === undefined || who.seesAll ? undefined : (queue) => mayKnowQueue(who, queue),
-  );
+  const walk = replica.engine.usageWalk(fromMs, by, knownQueues(principalOf(call)));
   while (!walk.step(rowsPerTurn)) {
     if (walk.restarts > restartsMax)
       throw refused("UNAVAILABLE", "the usage data changed too often during the request; try again", {

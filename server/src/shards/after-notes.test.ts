@@ -10,7 +10,7 @@ afterEach(() => void vi.useRealTimers());
 /** A command has left a note, and this node has just stopped answering calls. */
 function executed(verb: number) {
   const noteSerials = { oldest: 1, newest: 1 };
-  const parts = [{ engine: { noteSerials } }] as Replica[];
+  const parts = [{ engine: { noteSerials } }] as unknown as Replica[];
   const courier = new Courier(parts, 0, () => false);
   const answers: string[] = [];
   new AfterNotes(parts, [courier])

@@ -1,6 +1,7 @@
 import { type Refusal, refuse, Verb } from "@corvo/protocol";
-import type { Replica, Reply } from "@corvo/replica";
+import type { Reply } from "@corvo/replica";
 import type { Courier } from "./duties.js";
+import type { ShardReplica } from "./shard.js";
 
 const stillMoving = refuse(
   "OUTCOME_UNKNOWN",
@@ -20,7 +21,7 @@ const spendingVerbs: ReadonlySet<number> = new Set([
 /** Holds back answers until other shards have the effects of their commands, so that the caller's next one meets them. */
 export class AfterNotes {
   constructor(
-    private readonly parts: readonly Replica[],
+    private readonly parts: readonly ShardReplica[],
     private readonly couriers: readonly Pick<Courier, "delivered">[],
   ) {}
 

@@ -1,7 +1,6 @@
 import type { Reads } from "@corvo/engine";
 import type { ArchivePlace } from "@corvo/storage";
-import type { Membership } from "../cluster/membership.js";
-import type { Group, Shard } from "../group.js";
+import type { Group } from "../group.js";
 import type { Log } from "../log.js";
 import type { ServerOptions } from "../startup/options.js";
 import { ShardedCluster } from "./cluster.js";
@@ -10,10 +9,11 @@ import { ShardedEngine } from "./engine.js";
 import { ShardedEvents } from "./events.js";
 import type { ArchiveAccess, ReplicaAccess } from "./interfaces.js";
 import { ShardLoads } from "./loads.js";
+import type { LocalShard } from "./local-shard.js";
+import type { Shards } from "./open.js";
 import type { PlaceInShard } from "./reads.js";
 import { ShardedReplica } from "./replica.js";
 import { spreadLeaders } from "./spread.js";
-import { ToLeader } from "./to-leader.js";
 import { ShardedView } from "./view.js";
 
 export interface AsOne
@@ -24,8 +24,8 @@ export interface AsOne
 }
 
 /** What services use of the data: that of the only shard itself, or all shards as one. */
-export async function asOne(shards: readonly Shard[], options: ServerOptions, log: Log): Promise<AsOne> {
-  if (shards.length === 1) return onlyOne(shards[0], options);
+export async function asOne(shards: Shards, options: ServerOptions, log: Log): Promise<AsOne> {
+  if (shards.length === 1) return onlyOne(shards[0]);
   const [{ membership }] = shards;
   const engines = shards.map((shard) => shard.replica.engine);
   const events = new ShardedEvents(
@@ -38,13 +38,12 @@ export async function asOne(shards: readonly Shard[], options: ServerOptions, lo
   const couriers = replicas.map((_, source) => new Courier(replicas, source, () => cluster?.leads !== false));
   const begin = async (): Promise<void> => {
     // A stop may have come between a change of the settings and the last copy.
-    const refusal = await shareSettings(replicas);
+    const refusal = await shareSettings(shards[0].replica.engine, replicas);
     if (refusal !== undefined) throw new Error(`the settings cannot be copied to all shards: ${refusal.message}`);
     events.takeOver();
     setImmediate(() => couriers.forEach((courier) => void courier.wake()));
   };
-  const memberships = shards.flatMap((shard) => shard.membership ?? []);
-  for (const [shard, one] of memberships.entries()) replicas[shard].router = toLeaderOf(shards[shard], one, options);
+  const memberships = shards.flatMap((shard) => shard.inGroup ?? []);
   const cluster = membership && new ShardedCluster(membership, memberships, begin);
   if (cluster === undefined) await begin();
   else cluster.follow();
@@ -52,10 +51,10 @@ export async function asOne(shards: readonly Shard[], options: ServerOptions, lo
   const spread = cluster && spreadLeaders(memberships, loads, log);
   const views = shards.flatMap((shard) => shard.view ?? []);
   const archive = new ShardedArchive(
-    shards.map((shard) => shard.stores.archive),
+    shards.map((shard) => shard.archive),
     engines,
   );
-  const replica = new ShardedReplica(replicas, engine, archive, couriers);
+  const replica = new ShardedReplica(shards, engine, archive, couriers);
   return {
     replica,
     atLeader: replica,
@@ -83,13 +82,11 @@ export async function asOne(shards: readonly Shard[], options: ServerOptions, lo
   };
 }
 
-function onlyOne(shard: Shard, options: ServerOptions): AsOne {
-  const { replica, stores, view, membership } = shard;
-  const toLeader = membership && toLeaderOf(shard, membership, options);
+function onlyOne({ replica, archive, view, membership, toLeader }: LocalShard): AsOne {
   return {
     replica,
-    atLeader: { submit: (...given) => (toLeader && membership.hasPeers ? toLeader : replica).submit(...given) },
-    archive: stores.archive,
+    atLeader: { submit: (...given) => (toLeader && membership?.hasPeers ? toLeader : replica).submit(...given) },
+    archive,
     view,
     cluster: membership,
     applied: () => toLeader?.applied(),
@@ -97,10 +94,6 @@ function onlyOne(shard: Shard, options: ServerOptions): AsOne {
     shardLoads: () => [],
     stop() {},
   };
-}
-
-function toLeaderOf({ replica, raft }: Shard, membership: Membership, { pendingMax }: ServerOptions): ToLeader {
-  return new ToLeader(membership, replica, pendingMax, () => raft.announceCommit());
 }
 
 type Found = { seq: number; place: ArchivePlace & PlaceInShard; bytes: Uint8Array };

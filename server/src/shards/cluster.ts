@@ -1,5 +1,6 @@
 import { setTimeout as delay } from "node:timers/promises";
 import type { Cluster, Leader } from "../cluster/cluster.js";
+import type { InGroup } from "../cluster/in-group.js";
 import type { Membership } from "../cluster/membership.js";
 
 const confirmMs = 500;
@@ -18,7 +19,7 @@ export class ShardedCluster implements Cluster {
   /** `begin`: called each time when this node begins to answer calls. Rejects if it cannot yet. */
   constructor(
     private readonly first: Membership,
-    private readonly all: readonly Membership[],
+    private readonly all: readonly InGroup[],
     private readonly begin: () => Promise<void>,
   ) {}
 

@@ -1,7 +1,9 @@
+import type { Engine } from "@corvo/engine";
 import { Writer } from "@corvo/gen/corvo/fast/runtime.js";
 import { encodeNotesCommand, encodeNotesDeliveredCommand } from "@corvo/gen/corvo/internal/v1/log_fast.js";
 import { isRefusal, type Refusal, Verb } from "@corvo/protocol";
-import { internalCommand, type Replica } from "@corvo/replica";
+import { internalCommand } from "@corvo/replica";
+import type { ShardReplica } from "./shard.js";
 
 /** Notes that are sent at a time, to all shards together. */
 const notesMax = 1000;
@@ -22,7 +24,7 @@ export class Courier {
   private waiting: { serial: number; resolve: (isDelivered: boolean) => void }[] = [];
 
   constructor(
-    private readonly shards: readonly Replica[],
+    private readonly shards: readonly ShardReplica[],
     private readonly source: number,
     private readonly isHere: () => boolean,
   ) {}
@@ -31,7 +33,7 @@ export class Courier {
   wake(): void {
     this.tellWaiting();
     if (this.running !== undefined || this.isHeld || this.timer !== undefined) return;
-    if (this.shards[this.source].engine.waitingNotes(1).length > 0) this.running = this.run();
+    if (this.shards[this.source].engine.noteSerials.newest !== 0) this.running = this.run();
   }
 
   private get isHeld(): boolean {
@@ -91,8 +93,8 @@ export class Courier {
   private async run(): Promise<void> {
     const { engine } = this.shards[this.source];
     let refusal: Refusal | undefined;
-    for (let some = engine.waitingNotes(notesMax); some.length > 0; some = engine.waitingNotes(notesMax)) {
-      const answers = await Promise.all(some.map((one) => this.deliver(one)));
+    while (engine.noteSerials.newest !== 0) {
+      const answers = await Promise.all(engine.waitingNotes(notesMax).map((one) => this.deliver(one)));
       this.tellWaiting();
       refusal = answers.find((answer) => answer !== undefined);
       if (refusal !== undefined || this.isHeld) break;
@@ -119,8 +121,11 @@ export class Courier {
 }
 
 /** Copies the settings that all shards need from the first one. Returns why a shard could not take them. */
-export async function shareSettings([first, ...others]: readonly Replica[]): Promise<Refusal | undefined> {
-  const command = internalCommand(Verb.SHARED_SETTINGS, first.engine.sharedSettings());
+export async function shareSettings(
+  first: Pick<Engine, "sharedSettings">,
+  [, ...others]: readonly ShardReplica[],
+): Promise<Refusal | undefined> {
+  const command = internalCommand(Verb.SHARED_SETTINGS, first.sharedSettings());
   const answers = await Promise.all(others.map((replica) => replica.call(command)));
   return answers.find(isRefusal);
 }

@@ -1,23 +1,20 @@
 import type { EventLog } from "@corvo/engine";
-import type { EngineAccess, ReadAccess } from "./interfaces.js";
+import type { EngineAccess } from "./interfaces.js";
 import { ShardedReads } from "./reads.js";
+import type { ShardEngine, ShardReads } from "./shard.js";
 
 /** The engines of several shards, used as one. */
 export class ShardedEngine extends ShardedReads implements EngineAccess {
   constructor(
-    private readonly engines: readonly EngineAccess[],
+    private readonly engines: readonly ShardEngine[],
     events: EventLog,
   ) {
     super(engines, events);
   }
 
   /** What a caller sees of one shard. */
-  inShard(shard: number, caller: Parameters<EngineAccess["reads"]>[0]): ReadAccess {
+  inShard(shard: number, caller: Parameters<EngineAccess["reads"]>[0]): ShardReads {
     return this.engines[shard].reads(caller);
-  }
-
-  get hadForeignJobs() {
-    return this.engines.some((engine) => engine.hadForeignJobs);
   }
 
   remembers(...given: Parameters<EngineAccess["remembers"]>) {

@@ -1,31 +1,26 @@
 import { hash } from "node:crypto";
-import { nodeRequestIdPrefix, type Refusal } from "@corvo/protocol";
-import type { Command, FetchReply, Replica, WaitingFetch } from "@corvo/replica";
-import { stringField, withText } from "./wire.js";
+import { nodeRequestIdPrefix } from "@corvo/protocol";
+import { accessLost, type Command, type FetchReply, type WaitingFetch } from "@corvo/replica";
+import { requestOf } from "./glance.js";
+import type { Shard } from "./shard.js";
+import { requestIdField, stringField, withText } from "./wire.js";
 
 /** Queues that follow each other in a fetch and are in the same shard. */
 export interface FetchRun {
-  replica: Replica;
+  shard: Pick<Shard, "glance" | "replica">;
   /** The names in the whole server. */
   queues: readonly string[];
   /** The command for at most `count` jobs of these queues. */
   command(count: number): Command;
 }
 
-/** `request_id`, or `retry_id` of a frame. */
-const idField = 110;
-
 /** A further part of a request for one shard. With the ID of the first one, it would get the answer of that one again. */
 export function withOwnId(body: Uint8Array, run: number): Uint8Array {
-  const id = stringField(body, idField);
+  const id = stringField(body, requestIdField);
   if (id === "") return body;
   const prefix = id.startsWith(nodeRequestIdPrefix) ? nodeRequestIdPrefix : "";
-  return withText(body, idField, `${prefix}run-${run}-${hash("sha256", id, "base64url")}`);
+  return withText(body, requestIdField, `${prefix}run-${run}-${hash("sha256", id, "base64url")}`);
 }
-
-/** Rounds without a job that follow each other at once; then there is a pause. */
-const roundsMax = 3;
-const pauseMs = 100;
 
 /**
  * A fetch from queues of several shards: takes jobs in the order of the queues until there are `count`, or waits until
@@ -41,16 +36,15 @@ export function fetchFromShards(
   counted: { twice: number },
 ): void {
   const untilMs = performance.now() + waitMs;
-  let rounds = 0;
 
-  const attempt = (last: boolean): void => {
-    const refusal = firstRefusal(runs);
+  const attempt = async (last: boolean): Promise<void> => {
+    const glances = await Promise.all(
+      runs.map(({ shard, queues, command }) => shard.glance({ queues, request: requestOf(command(count)) })),
+    );
+    const refusal = glances.find((one) => one.refusal)?.refusal ?? accessLost(runs[0].command(count));
     if (refusal !== undefined) return reply.refused(refusal);
-    const known = runs.filter(({ replica, command }) => {
-      const { requestHash, verb, namespace, body } = command(count);
-      return requestHash !== undefined && replica.engine.remembers(verb, namespace, body);
-    });
-    takeFrom(known.length > 0 ? known : runs.filter(hasJobs), 0, [], 0, last);
+    const known = runs.filter((_, i) => glances[i].remembered);
+    takeFrom(known.length > 0 ? known : runs.filter((_, i) => glances[i].available > 0), 0, [], 0, last);
   };
 
   const takeFrom = (
@@ -66,7 +60,7 @@ export function fetchFromShards(
     if (isOver && granted > 0) return reply.answer(Buffer.concat(taken), granted);
     if (isOver) return sleep(last);
     const next = (): void => takeFrom(left, at + 1, taken, granted, last);
-    run.replica.fetch(
+    run.shard.replica.fetch(
       run.command(count - granted),
       run.queues,
       0,
@@ -82,10 +76,6 @@ export function fetchFromShards(
   const sleep = (last: boolean): void => {
     const leftMs = untilMs - performance.now();
     if (last || leftMs <= 0) return reply.none();
-    // While one shard was asked, another one may have got a job.
-    if (runs.some(hasJobs) && rounds++ < roundsMax) return attempt(false);
-    const isBusy = rounds > roundsMax;
-    rounds = 0;
     const waits: WaitingFetch[] = [];
     let isOver = false;
     const stop = (): boolean => {
@@ -96,26 +86,13 @@ export function fetchFromShards(
       return true;
     };
     counted.twice += runs.length - 1;
-    const sleepMs = isBusy ? Math.min(leftMs, pauseMs) : leftMs;
     const woken = (byDeadline: boolean): void => {
-      if (stop()) attempt(byDeadline && sleepMs === leftMs);
+      if (stop()) void attempt(byDeadline);
     };
-    for (const { replica, queues } of runs)
-      waits.push(replica.longPolls.wait(queues, sleepMs, woken, reply.beforeWake));
+    for (const { shard, queues } of runs)
+      waits.push(shard.replica.longPolls.wait(queues, leftMs, woken, reply.beforeWake));
     onSleep({ cancel: stop });
   };
 
-  attempt(waitMs <= 0);
-}
-
-function hasJobs({ replica, queues }: FetchRun): boolean {
-  return replica.longPolls.available(queues) > 0;
-}
-
-function firstRefusal(runs: readonly FetchRun[]): Refusal | undefined {
-  for (const { replica, queues } of runs) {
-    const refusal = replica.longPolls.refusal(queues);
-    if (refusal !== undefined) return refusal;
-  }
-  return undefined;
+  void attempt(waitMs <= 0);
 }

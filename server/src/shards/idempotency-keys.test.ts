@@ -5,6 +5,7 @@ import { encodeEnqueueRequest } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { EntryWriter, shardOfQueue, Verb } from "@corvo/protocol";
 import { type Command, internalCommand, outcomeUnknown, Replica, type Reply } from "@corvo/replica";
 import { expect, test } from "vitest";
+import { glanceAt, type Question } from "./glance.js";
 import { IdempotencyKeys } from "./idempotency-keys.js";
 import { stringField } from "./wire.js";
 
@@ -21,6 +22,10 @@ class Shard {
 
   constructor(shard: number) {
     this.engine = new Engine({ ...withoutArchive, shard, shards: 2 });
+  }
+
+  async glance(question: Question) {
+    return glanceAt(this as never, question);
   }
 
   holdNext(): Promise<[Command, Reply]> {
@@ -60,7 +65,7 @@ function add(node: IdempotencyKeys, shard: number, idempotencyKey = "k"): Promis
 /** The first enqueue of a node is on its way to shard 0. */
 async function onItsWay() {
   const shards = [new Shard(0), new Shard(1)];
-  const node = new IdempotencyKeys(shards);
+  const node = new IdempotencyKeys(shards, shards);
   const holding = shards[0].holdNext();
   const first = add(node, 0);
   const [command, reply] = await holding;
@@ -89,7 +94,7 @@ test.each([true, false])("a key has one job after an unknown outcome; the comman
 
 test.each([true, false])("a late command of a former leader adds no job; it knows of the next: %s", async (knows) => {
   const { shards, first, command, reply, jobs } = await onItsWay();
-  const id = await add(new IdempotencyKeys(shards), 1);
+  const id = await add(new IdempotencyKeys(shards, shards), 1);
   shards[0].serving = !knows;
   shards[0].submit(command, reply);
   expect(await first).toBe(knows ? "NOT_LEADER" : id);
@@ -98,7 +103,7 @@ test.each([true, false])("a late command of a former leader adds no job; it know
 
 test("a copy ends with its key, and the next job replaces the first one in all shards", async () => {
   const shards = [new Shard(0), new Shard(1)];
-  const node = new IdempotencyKeys(shards);
+  const node = new IdempotencyKeys(shards, shards);
   const first = await add(node, 0);
   shards[1].nowMs += dayMs - 1;
   expect(await add(node, 1)).toBe(first);

@@ -5,16 +5,17 @@ import {
   type KeyCopyInit,
 } from "@corvo/gen/corvo/internal/v1/log_fast.js";
 import { isRefusal, type Refusal, refuse, Verb } from "@corvo/protocol";
-import { accessLost, type Command, internalCommand, notLeader, type Replica, type Reply } from "@corvo/replica";
+import { accessLost, type Command, internalCommand, notLeader, type Reply } from "@corvo/replica";
 import { Turn } from "@corvo/transport";
 import type { Answer } from "./answers.js";
 import { type JobKey, keysIn } from "./job-keys.js";
+import type { Shard, ShardReplica } from "./shard.js";
 
 /** A command that has waited longer for others with its keys is refused, so that their timeouts do not add up. */
 const patienceMs = 10_000;
 /** How often a command is sent if new epochs overtake it. */
 const triesMax = 3;
-/** After so many keys, other work may run. A command with fewer is sent at once, so it keeps its place among the others. */
+/** After so many keys, other work may run. */
 const keysPerLook = 256;
 
 /**
@@ -32,7 +33,10 @@ export class IdempotencyKeys {
   private epoch: number | undefined;
   private beginning: Promise<Refusal | undefined> | undefined;
 
-  constructor(private readonly parts: readonly Pick<Replica, "engine" | "serving" | "submit" | "call">[]) {}
+  constructor(
+    private readonly parts: readonly Pick<ShardReplica, "engine" | "serving" | "submit" | "call">[],
+    private readonly shards: readonly Pick<Shard, "glance">[],
+  ) {}
 
   /** Executes a command in a shard, at once if it has no keys. */
   submit(shard: number, command: Command, reply: Reply): void {
@@ -73,10 +77,9 @@ export class IdempotencyKeys {
   private async run(shard: number, command: Command, keys: readonly JobKey[]): Promise<Answer> {
     const copies: KeyCopyInit[] = [];
     const turn = new Turn(command);
-    for (const [at, key] of keys.entries()) {
-      if (at > 0 && at % keysPerLook === 0) await turn.end();
-      const copy = this.copyFor(shard, key);
-      if (copy !== undefined) copies.push(copy);
+    for (let at = 0; at < keys.length; at += keysPerLook) {
+      if (at > 0) await turn.end();
+      copies.push(...(await this.copiesFor(shard, keys.slice(at, at + keysPerLook))));
     }
     const refusal = (copies.length > 0 ? await this.copy(shard, command, copies) : undefined) ?? accessLost(command);
     if (refusal !== undefined) return refusal;
@@ -88,11 +91,15 @@ export class IdempotencyKeys {
     );
   }
 
-  /** The newest use of a key, unless this shard knows it. The shard decides by its own clock whether that has ended. */
-  private copyFor(shard: number, { namespace, key }: JobKey): KeyCopyInit | undefined {
-    const uses = this.parts.map(({ engine }) => engine.useOfKey(namespace, key));
-    const newest = uses.reduce((a, b) => ((b?.untilMs ?? 0) > (a?.untilMs ?? 0) ? b : a), uses[shard]);
-    return newest === uses[shard] ? undefined : { namespace, name: key, ...newest };
+  /** The newest use of each key, unless this shard knows it. The shard decides by its own clock whether that has ended. */
+  private async copiesFor(shard: number, given: readonly JobKey[]): Promise<KeyCopyInit[]> {
+    const keys = given.map(({ namespace, key }) => ({ namespace, key }));
+    const glances = await Promise.all(this.shards.map((one) => one.glance({ keys })));
+    return keys.flatMap(({ namespace, key }, at) => {
+      const uses = glances.map((glance) => glance.uses[at]);
+      const newest = uses.reduce((a, b) => ((b?.untilMs ?? 0) > (a?.untilMs ?? 0) ? b : a), uses[shard]);
+      return newest === uses[shard] ? [] : { namespace, name: key, ...newest };
+    });
   }
 
   private async copy(shard: number, { client }: Command, keys: KeyCopyInit[]): Promise<Refusal | undefined> {

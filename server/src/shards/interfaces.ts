@@ -1,7 +1,8 @@
-import type { Durations, Engine, Reads, UsageWalk } from "@corvo/engine";
-import type { Replica, ReplicaCounters, Snapshotter } from "@corvo/replica";
-import type { ArchiveStore, LogCounters } from "@corvo/storage";
+import type { Durations, Engine, Reads, UsageGrouping, UsageWalk } from "@corvo/engine";
+import type { Replica, ReplicaCounters } from "@corvo/replica";
+import type { ArchiveStore } from "@corvo/storage";
 import type { View } from "@corvo/view";
+import type { QueueFilter } from "./queue-filter.js";
 
 /**
  * What services use of the data. One shard offers it, and so do several together: only this folder knows how many there
@@ -40,7 +41,6 @@ export interface ReadAccess
     | "entitiesOf"
     | "entity"
     | "errorGroup"
-    | "errorGroups"
     | "events"
     | "eventsOf"
     | "explain"
@@ -75,7 +75,6 @@ export interface ReadAccess
     | "schedules"
     | "seesAll"
     | "seqOf"
-    | "spentTodayUsd"
     | "stateBytes"
     | "stateHash"
     | "stateOfLive"
@@ -90,7 +89,9 @@ export interface ReadAccess
     | "writtenName"
   > {
   reads(caller: Parameters<Reads["reads"]>[0]): ReadAccess;
-  usageWalk(...given: Parameters<Reads["usageWalk"]>): UsageAccess;
+  errorGroups(max?: number, isWanted?: QueueFilter): ReturnType<Reads["errorGroups"]>;
+  spentTodayUsd(ofQueue?: QueueFilter): number;
+  usageWalk(fromMs: number, by: UsageGrouping | undefined, ofQueue?: QueueFilter): UsageAccess;
   readonly measured: Measured;
 }
 
@@ -146,10 +147,3 @@ export type ViewAccess = Pick<
 >;
 
 export type ArchiveAccess = Pick<ArchiveStore, "find" | "findEach" | "bytes">;
-
-/** For status and metrics. */
-export interface LogAccess {
-  readonly counters: Pick<LogCounters, "syncMsCounts" | "syncMsSum" | "entries" | "bytes">;
-  readonly bytes: number;
-}
-export type SnapshotAccess = Pick<Snapshotter, "kept" | "latest">;

@@ -1,10 +1,10 @@
 import { existsSync } from "node:fs";
 import { mkdir } from "node:fs/promises";
 import { join } from "node:path";
-import type { Storage } from "@corvo/storage";
 import { type ClusterFile, readClusterFile, writeClusterFile } from "../cluster/cluster-file.js";
-import { type Membership, MustReopen } from "../cluster/membership.js";
-import { findCluster, openMembership } from "../cluster/place.js";
+import type { InGroup } from "../cluster/in-group.js";
+import { MustReopen } from "../cluster/membership.js";
+import { findCluster } from "../cluster/place.js";
 import type { Log } from "../log.js";
 import type { EarlyAnswers } from "../startup/answer-early.js";
 import type { ServerOptions } from "../startup/options.js";
@@ -59,31 +59,8 @@ async function supplement(options: ServerOptions, shard: number): Promise<void> 
   }
 }
 
-/** Opens this node's membership in the group of each shard. */
-export async function openMemberships(
-  found: Found,
-  stores: readonly Storage[],
-  options: ServerOptions,
-  port: number,
-  log: Log,
-  onFatal: (cause: Error | string, message?: string) => void,
-): Promise<Membership[]> {
-  const opened: Membership[] = [];
-  try {
-    for (const [shard, store] of stores.entries()) {
-      const key = opened[0]?.file.key;
-      opened.push(await openMembership(found[shard], store, optionsOfShard(options, shard), port, log, onFatal, key));
-    }
-  } catch (cause) {
-    await Promise.allSettled(opened.map((one) => one.close()));
-    throw cause;
-  }
-  for (const one of opened) one.inOtherShards = opened.filter((other) => other !== one);
-  return opened;
-}
-
 /** Resolves when all shards are ready for clients. Rejects with MustReopen if this node must start again first. */
-export async function whenReady(memberships: readonly Membership[]): Promise<void> {
+export async function whenReady(memberships: readonly InGroup[]): Promise<void> {
   const reopened = whenMustReopen(memberships).then(() => {
     throw new MustReopen();
   });
@@ -94,10 +71,10 @@ export async function whenReady(memberships: readonly Membership[]): Promise<voi
  * Resolves when this node must start again, because a shard has got a copy of its state or must join again. Copies that
  * are arriving are not interrupted.
  */
-export async function whenMustReopen(memberships: readonly Membership[]): Promise<void> {
+export async function whenMustReopen(memberships: readonly InGroup[]): Promise<void> {
   if (memberships.length === 0) return new Promise(() => {});
-  const ended = new Set<Membership>();
-  await Promise.race(memberships.map((one) => one.mustReopen.then(() => ended.add(one))));
-  const busy = memberships.filter((one) => !ended.has(one) && one.copies?.receiving);
-  await Promise.all(busy.map((one) => one.mustReopen));
+  const ended = new Set<InGroup>();
+  await Promise.race(memberships.map((one) => one.whenMustReopen().then(() => ended.add(one))));
+  const busy = memberships.filter((one) => !ended.has(one) && one.facts().isCopyArriving);
+  await Promise.all(busy.map((one) => one.whenMustReopen()));
 }

@@ -12,13 +12,14 @@ import {
   shardOfQueue,
   Verb,
 } from "@corvo/protocol";
-import type { Command, Replica } from "@corvo/replica";
+import type { Command } from "@corvo/replica";
 import { dividedBulk } from "./bulk.js";
 import { type Elsewhere, jobOfItem, requestOfItem } from "./elsewhere.js";
 import type { ShardedEngine } from "./engine.js";
 import { divideWithKeys, keyOf } from "./job-keys.js";
 import { homeOfBatch } from "./merge-relations.js";
 import { relationsFault } from "./relations.js";
+import type { ShardReplica } from "./shard.js";
 import { everybody, unsupported } from "./unsupported.js";
 import { divide, frameFields, itemsOf, messageField, numberField, type Part, stepJobs, stringField } from "./wire.js";
 
@@ -35,10 +36,16 @@ export class Places {
 
   constructor(
     readonly engine: ShardedEngine,
-    private readonly replicas: readonly Pick<Replica, "refusesNewWork" | "engine">[],
+    private readonly replicas: readonly Pick<ShardReplica, "refusesNewWork" | "engine">[],
     private readonly elsewhere: Pick<Elsewhere, "shardOf">,
+    private readonly sighted?: ReadonlyMap<number, number>,
   ) {
     this.shards = replicas.length;
+  }
+
+  /** For a request that no shard remembers, and whose jobs were just seen: their shards by the sequences in their IDs. */
+  knowing(sighted: ReadonlyMap<number, number>): Places {
+    return new Places(this.engine, this.replicas, this.elsewhere, sighted);
   }
 
   /** Why no more jobs may go to this queue from another shard than `from`. Its own shard cannot refuse them when they arrive. */
@@ -77,12 +84,14 @@ export class Places {
 
   /** The shard that has executed this request before. Its job may have left that shard, or have ended where its ID does not say. */
   ofRepeated({ verb, namespace, body, requestHash }: Command): number | undefined {
-    if (requestHash === undefined || !this.engine.hadForeignJobs) return undefined;
+    if (requestHash === undefined || this.sighted || !this.engine.hadForeignJobs) return undefined;
     return this.engine.shardThatRemembers(verb, namespace, body, requestHash);
   }
 
   shardOf(id: { createdMs: number; seq40: number }): number {
-    return this.engine.shardOfLive(id) ?? this.elsewhere.shardOf(id) ?? id.seq40 % this.shards;
+    const home = id.seq40 % this.shards;
+    if (!this.engine.hadForeignJobs) return home;
+    return this.sighted?.get(id.seq40) ?? this.engine.shardOfLive(id) ?? this.elsewhere.shardOf(id) ?? home;
   }
 
   /** The same request for every shard. */

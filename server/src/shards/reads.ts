@@ -1,4 +1,4 @@
-import type { ArchivePlace, EventLog, Reads, ScheduleRecord } from "@corvo/engine";
+import { type ArchivePlace, EntityKind, type EventLog, type Reads, type ScheduleRecord } from "@corvo/engine";
 import { parseJobId } from "@corvo/protocol";
 import { mergedTask } from "./bulk.js";
 import type { Measured, ReadAccess, UsageAccess } from "./interfaces.js";
@@ -11,6 +11,8 @@ import {
   mergedWebhooks,
   newestOfAll,
 } from "./merge-relations.js";
+import type { QueueFilter } from "./queue-filter.js";
+import type { ShardReads } from "./shard.js";
 import { stringField } from "./wire.js";
 
 type Id = { createdMs: number; seq40: number };
@@ -28,7 +30,7 @@ export interface PlaceInShard extends ArchivePlace {
  */
 export class ShardedReads implements ReadAccess {
   constructor(
-    private readonly parts: readonly ReadAccess[],
+    private readonly parts: readonly ShardReads[],
     readonly events: EventLog,
   ) {}
 
@@ -44,11 +46,11 @@ export class ShardedReads implements ReadAccess {
     const other = this.parts.findIndex((part, i) => i !== home && part.stateOfLive(id) !== undefined);
     return other === -1 ? undefined : other;
   }
-  private shardOf(id: Id): number {
-    return this.shardOfLive(id) ?? id.seq40 % this.parts.length;
+  get hadForeignJobs(): boolean {
+    return this.parts.some((part) => part.hadForeignJobs);
   }
   private of(id: Id): ReadAccess {
-    return this.parts[this.shardOf(id)];
+    return this.parts[(this.hadForeignJobs ? this.shardOfLive(id) : undefined) ?? id.seq40 % this.parts.length];
   }
   private get first(): ReadAccess {
     return this.parts[0];
@@ -100,7 +102,7 @@ export class ShardedReads implements ReadAccess {
     return this.of(id).finishedSeq(id);
   }
   seqOf(id: Id) {
-    return this.of(id).seqOf(id);
+    return this.first.seqOf(id);
   }
   explain(...given: Given<"explain">) {
     return this.of(given[0]).explain(...given);
@@ -164,7 +166,7 @@ export class ShardedReads implements ReadAccess {
   counts(...given: Given<"counts">) {
     return mergedCounts(this.parts.map((part) => part.counts(...given)));
   }
-  errorGroups(max?: number, isWanted?: Given<"errorGroups">[1]) {
+  errorGroups(max?: number, isWanted?: QueueFilter) {
     const all = this.all((part) => part.errorGroups(max, isWanted));
     return all.sort((a, b) => b.lastMs - a.lastMs).slice(0, max);
   }
@@ -288,10 +290,10 @@ export class ShardedReads implements ReadAccess {
     }
     return found;
   }
-  spentTodayUsd(ofQueue?: Given<"spentTodayUsd">[0]) {
+  spentTodayUsd(ofQueue?: QueueFilter) {
     return this.sum((part) => part.spentTodayUsd(ofQueue));
   }
-  usageWalk(...given: Given<"usageWalk">): UsageAccess {
+  usageWalk(...given: Parameters<ReadAccess["usageWalk"]>): UsageAccess {
     return new UsageOfAll(this.parts.map((part) => part.usageWalk(...given)));
   }
 
@@ -340,6 +342,8 @@ export class ShardedReads implements ReadAccess {
     return this.first.entitiesOf(kind, key);
   }
   entity(kind: number, key: string) {
+    // A namespace gets a number in each shard that it uses.
+    if (kind !== EntityKind.namespaceNumber) return this.first.entity(kind, key);
     return this.known((part) => part.entity(kind, key));
   }
   auditRecords(query: Given<"auditRecords">[0]): Found<"auditRecords"> {

@@ -87,6 +87,7 @@ export function wantedParts(place: Places, command: Command): WantedPart[] {
   const ofStep =
     command.verb === Verb.STEP ? (place.ofRepeated(command) ?? place.job(stringField(command.body, 1))) : undefined;
   const wanted = new Map<string, WantedPart>();
+  const seen = new Set<string>();
   for (const job of jobsIn(command)) {
     const batchId = stringField(job, batchIdField);
     const queue = place.fullName(command, stringField(job, 1));
@@ -95,7 +96,10 @@ export function wantedParts(place: Places, command: Command): WantedPart[] {
     if (parseEntityId("batch_", bareBatchId(batchId)) === undefined || place.batch(batchId) === shard) continue;
     // Such a job is refused, and its caller must not learn whether the batch exists.
     const isForeign = namespace !== command.namespace && (command.flags & commandFlags.allNamespaces) === 0;
-    if (isForeign || isBeyondScope(place, command, batchId, shard)) continue;
+    const name = `${batchId} ${shard} ${namespace}`;
+    if (isForeign || seen.has(name)) continue;
+    seen.add(name);
+    if (isBeyondScope(place, command, batchId, shard)) continue;
     if (place.engine.inShard(shard, { flags: 0, namespace }).batch(batchId) === undefined)
       wanted.set(`${batchId} ${shard}`, { batchId, namespace, shard });
   }

@@ -17,7 +17,7 @@ test.each([
       refusal === undefined ? reply.answer(new Uint8Array(0), 0) : reply.refused(refusal),
   }));
   const engine = { hadForeignJobs: false, shardOfLive: () => undefined };
-  const replica = new ShardedReplica(parts as never, engine as never, {} as never, []);
+  const replica = new ShardedReplica(parts.map((replica) => ({ replica })) as never, engine as never, {} as never, []);
   const w = new Writer(256);
   encodeAckBatchRequest(w, { items: [0, 1].map((seq) => ({ jobId: `job_18ea0fd52f904a40000000000${seq}` })) });
   expect(await replica.call(internalCommand(Verb.ACK_BATCH, w.copy()))).toMatchObject({ reason });

@@ -1,6 +1,5 @@
 import { Writer } from "@corvo/gen/corvo/fast/runtime.js";
 import { encodeBatchPartCommand } from "@corvo/gen/corvo/internal/v1/log_fast.js";
-import { LifecycleStreamRequestReader } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { isRefusal, limits, type Refusal, Verb } from "@corvo/protocol";
 import {
   accessLost,
@@ -17,14 +16,18 @@ import type { Courier } from "./duties.js";
 import { Elsewhere } from "./elsewhere.js";
 import type { ShardedEngine } from "./engine.js";
 import { type FetchRun, fetchFromShards, withOwnId } from "./fetch.js";
+import { withShares } from "./frame-shares.js";
 import { IdempotencyKeys } from "./idempotency-keys.js";
 import type { ArchiveAccess, ReplicaAccess } from "./interfaces.js";
 import { joined } from "./join.js";
 import { bareBatchId } from "./merge-relations.js";
+import type { Shards } from "./open.js";
 import { type Destination, Places } from "./place.js";
 import { type WantedPart, wantedParts } from "./relations.js";
 import { ScopedDependencies } from "./scoped-dependencies.js";
+import type { ShardReplica } from "./shard.js";
 import { SharedSettings } from "./shared-settings.js";
+import { jobsOfWorker, sight } from "./sightings.js";
 import { shardOfWholeFrame } from "./whole-frame.js";
 import {
   batchIdField,
@@ -46,13 +49,14 @@ type Given<Name extends keyof Replica> = Replica[Name] extends (...given: infer 
 const fetchFields: Readonly<Record<number, { queues: number; count: number }>> = {
   [Verb.FETCH]: { queues: 1, count: 0 },
   [Verb.FETCH_BATCH]: { queues: 1, count: 5 },
-  [Verb.LIFECYCLE]: { queues: frameFields.queues, count: 6 },
+  [Verb.LIFECYCLE]: { queues: frameFields.queues, count: frameFields.count },
 };
 
 /** The replicas of several shards, used as one. A command goes to the shard that it concerns, or is divided. */
 export class ShardedReplica implements ReplicaAccess {
   readonly waiters: ReplicaAccess["waiters"];
   readonly counters: ReplicaCounters;
+  private readonly parts: readonly ShardReplica[];
   private readonly places: Places;
   private readonly counted = { twice: 0 };
   private readonly elsewhere: Elsewhere;
@@ -62,25 +66,42 @@ export class ShardedReplica implements ReplicaAccess {
   private readonly scoped: ScopedDependencies;
 
   constructor(
-    private readonly parts: readonly Replica[],
+    private readonly shards: Shards,
     readonly engine: ShardedEngine,
     archive: ArchiveAccess,
     /** Deliver the notes of each shard. */
     couriers: readonly Pick<Courier, "delivered">[],
   ) {
+    const parts = shards.map(({ replica }) => replica);
+    this.parts = parts;
     this.elsewhere = new Elsewhere(engine, archive);
     this.afterNotes = new AfterNotes(parts, couriers);
     this.places = new Places(engine, parts, this.elsewhere);
-    this.settings = new SharedSettings(parts);
-    this.keys = new IdempotencyKeys(parts);
+    this.settings = new SharedSettings(shards[0].replica, parts);
+    this.keys = new IdempotencyKeys(parts, shards);
     this.scoped = new ScopedDependencies(this.places, parts, archive);
     this.waiters = waitersOf(parts, this.counted);
     this.counters = countersOf(parts);
   }
 
   submit(command: Command, reply: Reply): void {
-    if (this.needsLook(command)) return void this.submitFound(command, reply);
-    this.submitPlaced(command, reply);
+    const ids = this.engine.hadForeignJobs ? jobsOfWorker(command) : [];
+    if (ids.length > 0 && !this.scoped.concerns(command)) void this.submitSighted(command, ids, reply);
+    else this.submitLooking(command, reply);
+  }
+
+  private async submitSighted(given: Command, ids: Parameters<typeof sight>[2], reply: Reply): Promise<void> {
+    const command = { ...given, body: new Uint8Array(given.body) };
+    const sighted = await sight(this.shards, command, ids);
+    const refusal = accessLost(command);
+    if (refusal !== undefined) reply.refused(refusal);
+    else if (sighted === undefined) this.submitLooking(command, reply);
+    else this.submitPlaced(command, reply, this.places.knowing(sighted));
+  }
+
+  private submitLooking(command: Command, reply: Reply): void {
+    if (this.needsLook(command)) void this.submitFound(command, reply);
+    else this.submitPlaced(command, reply);
   }
 
   /** The same after the jobs that it names were looked for in all shards. */
@@ -100,17 +121,18 @@ export class ShardedReplica implements ReplicaAccess {
     return this.scoped.concerns(command) ? this.scoped.refusal(command) : this.elsewhere.look(command);
   }
 
-  private submitPlaced(command: Command, reply: Reply): void {
-    const whole = command.verb === Verb.LIFECYCLE ? shardOfWholeFrame(this.places, command) : undefined;
+  private submitPlaced(command: Command, reply: Reply, places = this.places): void {
+    const whole = command.verb === Verb.LIFECYCLE ? shardOfWholeFrame(places, command) : undefined;
     if (whole !== undefined) return this.submitToOne(command, whole, reply);
-    const wanted = wantedParts(this.places, command);
+    const wanted = wantedParts(places, command);
     if (wanted.length > 0) return void this.submitJoining(command, wanted, reply);
-    this.submitTo(command, this.placeOf(command), reply);
+    this.submitTo(command, places.of(command), reply);
   }
 
   private submitTo(command: Command, to: Destination, reply: Reply): void {
     if (typeof to === "number") this.submitToOne(command, to, reply);
     else if (isRefusal(to)) reply.refused(to);
+    else if (command.verb === Verb.LIFECYCLE) void this.submitFrame(command, to, reply);
     else if (command.verb !== Verb.ENQUEUE_BATCH) this.submitParts(command, to, reply);
     else if (hasField(command.body, callbackField)) void addAsBatch(this, command, reply);
     else void this.addAll(command, to, reply);
@@ -160,7 +182,7 @@ export class ShardedReplica implements ReplicaAccess {
     const refusal = refusals.find((one) => one !== undefined && one.reason !== "NOT_FOUND");
     // In a frame, each job has an outcome of its own.
     if (refusal !== undefined && command.verb !== Verb.LIFECYCLE) return reply.refused(refusal);
-    this.submitTo(command, accessLost(command) ?? this.placeOf(command), reply);
+    this.submitTo(command, accessLost(command) ?? this.places.of(command), reply);
   }
 
   private async openPart({ batchId, namespace, shard }: WantedPart): Promise<Refusal | undefined> {
@@ -184,7 +206,7 @@ export class ShardedReplica implements ReplicaAccess {
   async dryRun(command: Command): Promise<Refusal | undefined> {
     const unread = this.needsLook(command) ? await this.look(command) : undefined;
     if (unread !== undefined) return unread;
-    return this.dryRunIn(command, this.placeOf(command));
+    return this.dryRunIn(command, this.places.of(command));
   }
 
   private async dryRunIn(command: Command, to: Destination): Promise<Refusal | undefined> {
@@ -201,11 +223,11 @@ export class ShardedReplica implements ReplicaAccess {
     return inWhole(refusals[at]!, to[at]);
   }
 
-  private placeOf(command: Command): Destination {
-    const to = this.places.of(command);
-    return command.verb === Verb.LIFECYCLE && typeof to === "object" && !isRefusal(to)
-      ? this.withShares(command, to)
-      : to;
+  private async submitFrame(command: Command, given: readonly Part[], reply: Reply): Promise<void> {
+    const parts = await withShares(this.shards, this.places, command, given);
+    const refusal = isRefusal(parts) ? parts : accessLost(command);
+    if (refusal !== undefined) reply.refused(refusal);
+    else this.submitParts(command, parts as readonly Part[], reply);
   }
 
   /** All jobs or none, as far as shards can know: each one checks its part before the first one adds anything. */
@@ -252,41 +274,6 @@ export class ShardedReplica implements ReplicaAccess {
       );
   }
 
-  /**
-   * The parts of a frame, with the number of jobs that each shard may lease: as many as it has, in the order of the
-   * queues. Parts without any work are left out.
-   */
-  private withShares(command: Command, parts: readonly Part[]): readonly Part[] {
-    const count = numberField(command.body, fetchFields[Verb.LIFECYCLE].count);
-    const known = parts.map((part) => this.remembers(command, part));
-    // A repeated frame gets the jobs that it got before, from the shards that gave them. A part with acks may have
-    // stopped before its fetch. It then gets none, because the others may have leased all that the frame asks for.
-    if (known.includes(true))
-      return withCounts(parts, (i) => (known[i] && !parts[i].places.has(frameFields.acks) ? count : 0));
-    let left = count;
-    const shares = parts.map(({ shard, body }) => {
-      if (left === 0) return 0;
-      const share = Math.min(left, this.parts[shard].longPolls.available(this.queuesOf(command, body)));
-      left -= share;
-      return share;
-    });
-    // Without any job, one shard still checks the fetch.
-    const first = parts.findIndex(({ places }) => places.has(fetchFields[Verb.LIFECYCLE].queues));
-    if (left === count && first !== -1) shares[first] = count;
-    return withCounts(parts, (i) => shares[i]);
-  }
-
-  private remembers({ verb, namespace, requestHash }: Command, { shard, body }: Part): boolean {
-    return requestHash !== undefined && this.parts[shard].engine.remembers(verb, namespace, body);
-  }
-
-  private queuesOf(command: Command, body: Uint8Array): string[] {
-    const { queuesCount, queuesStart, queuesEnd } = frame.read(body, 0, body.length);
-    return Array.from({ length: queuesCount }, (_, i) =>
-      this.places.fullName(command, Buffer.from(body.subarray(queuesStart[i], queuesEnd[i])).toString()),
-    );
-  }
-
   fetch(...[command, queues, waitMs, reply, onSleep]: Given<"fetch">): void {
     const shards = queues.map((queue) => this.places.queue({ namespace: "" }, queue));
     if (shards.every((shard) => shard === shards[0]))
@@ -312,7 +299,7 @@ export class ShardedReplica implements ReplicaAccess {
       const first = runs.indexOf(run);
       const body = shards.indexOf(shards[first]) === first ? given : withOwnId(given, run);
       return {
-        replica: this.parts[shards[first]],
+        shard: this.shards[shards[first]],
         queues: queues.filter((_, i) => runs[i] === run),
         command: (count) => ({ ...command, body: fields.count === 0 ? body : withNumber(body, fields.count, count) }),
       };
@@ -343,9 +330,10 @@ export class ShardedReplica implements ReplicaAccess {
 
   /** They share a disk, but not the memory for jobs: while one has room, its shard decides. */
   refusesNewWork(namespace?: string): Refusal | undefined {
-    const refusals = this.parts.map((part) => part.refusesNewWork(namespace));
-    const ofDisk = refusals.find((refusal) => refusal?.reason === "DISK_FULL");
-    return ofDisk ?? (refusals.includes(undefined) ? undefined : refusals[0]);
+    const ofDisk = this.shards.find(({ isDiskFull }) => isDiskFull)?.replica.refusesNewWork(namespace);
+    if (ofDisk?.reason === "DISK_FULL") return ofDisk;
+    const isFull = this.parts.every((part) => part.refusesNewWork(namespace) !== undefined);
+    return isFull ? this.parts[0].refusesNewWork(namespace) : undefined;
   }
 
   purge(endedBeforeMs: number): void {
@@ -359,16 +347,7 @@ export class ShardedReplica implements ReplicaAccess {
   }
 }
 
-const frame = new LifecycleStreamRequestReader();
-
-/** The parts of a frame, each with its number of jobs to lease. Those that would do nothing are left out. */
-function withCounts(parts: readonly Part[], countOf: (i: number) => number): readonly Part[] {
-  return parts
-    .map((part, i) => ({ ...part, body: withNumber(part.body, fetchFields[Verb.LIFECYCLE].count, countOf(i)) }))
-    .filter(({ places }, i) => countOf(i) > 0 || places.has(frameFields.acks) || places.has(frameFields.enqueues));
-}
-
-function waitersOf(parts: readonly Replica[], counted: { twice: number }): ReplicaAccess["waiters"] {
+function waitersOf(parts: readonly ShardReplica[], counted: { twice: number }): ReplicaAccess["waiters"] {
   return {
     has: (queue) => parts.some(({ waiters }) => waiters.has(queue)),
     get size() {
@@ -378,7 +357,7 @@ function waitersOf(parts: readonly Replica[], counted: { twice: number }): Repli
 }
 
 /** Sums of the numbers, and the earliest of the times. */
-function countersOf(parts: readonly Replica[]): ReplicaCounters {
+function countersOf(parts: readonly ShardReplica[]): ReplicaCounters {
   const all = (name: keyof ReplicaCounters): number[] => parts.map(({ counters }) => counters[name]);
   return new Proxy(parts[0].counters, {
     get: (_, name: keyof ReplicaCounters) =>

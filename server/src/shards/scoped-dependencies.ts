@@ -1,9 +1,10 @@
 import { decodeUtf8, parseJobId, type Refusal, refuse, Verb } from "@corvo/protocol";
-import { accessLost, type Command, type Replica, unreadableJob } from "@corvo/replica";
+import { accessLost, type Command, unreadableJob } from "@corvo/replica";
 import { FewAtATime } from "@corvo/storage";
 import { Turn } from "@corvo/transport";
 import type { ArchiveAccess } from "./interfaces.js";
 import type { Places } from "./place.js";
+import type { ShardReplica } from "./shard.js";
 import { itemsOf, jobsIn, mayHaveField, stringField } from "./wire.js";
 
 const dependsOnField = 120;
@@ -26,7 +27,7 @@ export class ScopedDependencies {
 
   constructor(
     private readonly places: Places,
-    private readonly parts: readonly Pick<Replica, "engine">[],
+    private readonly parts: readonly Pick<ShardReplica, "engine">[],
     private readonly archive: ArchiveAccess,
   ) {}
 

@@ -4,6 +4,7 @@ import { accessLost, type Command, type Replica, type Reply } from "@corvo/repli
 import { FewAtATime } from "@corvo/storage";
 import { onlySome } from "./as-batch.js";
 import { shareSettings } from "./duties.js";
+import type { ShardReplica } from "./shard.js";
 
 const adding: ReadonlySet<number> = new Set([Verb.SET_POLICY, Verb.SET_WEBHOOK]);
 const removing: ReadonlySet<number> = new Set([Verb.DELETE_POLICY, Verb.DELETE_WEBHOOK]);
@@ -17,7 +18,10 @@ export class SharedSettings {
   private readonly ofNamespace = new FewAtATime(1);
   private readonly ofServer = new FewAtATime(1);
 
-  constructor(private readonly shards: readonly Replica[]) {}
+  constructor(
+    private readonly first: Replica,
+    private readonly shards: readonly ShardReplica[],
+  ) {}
 
   concerns({ verb }: Command): boolean {
     return adding.has(verb) || removing.has(verb);
@@ -32,11 +36,11 @@ export class SharedSettings {
   }
 
   private async change(command: Command): Promise<Uint8Array | Refusal> {
-    const [first] = this.shards;
+    const { first } = this;
     const early = accessLost(command) ?? (adding.has(command.verb) ? noRoom(first, command) : undefined);
     const answer = early ?? (await first.call(command));
     if (isRefusal(answer)) return answer;
-    const refusal = (await shareSettings(this.shards)) ?? (await this.deleteInOthers(command));
+    const refusal = (await shareSettings(first.engine, this.shards)) ?? (await this.deleteInOthers(command));
     return refusal === undefined ? answer : onlySome(refusal);
   }
 

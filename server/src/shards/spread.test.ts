@@ -1,4 +1,5 @@
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
+import { inGroupOf } from "../cluster/in-group.js";
 import type { Membership } from "../cluster/membership.js";
 import type { Log } from "../log.js";
 import { nodeClock } from "../startup/node-platform.js";
@@ -14,6 +15,8 @@ function shardOf(shard: number, asked: string[]) {
   const self = { id: 1, name: "a" };
   const membership = {
     takesWrites: true,
+    file: {},
+    mender: {},
     self,
     leader: self,
     whenLeader: async () => self,
@@ -37,7 +40,7 @@ function shardOf(shard: number, asked: string[]) {
 function cluster(count = 4) {
   const asked: string[] = [];
   const shards = Array.from({ length: count }, (_, shard) => shardOf(shard, asked));
-  const memberships = shards.map(({ membership }) => membership as unknown as Membership);
+  const memberships = shards.map(({ membership }) => inGroupOf(membership as unknown as Membership, {} as never));
   spreadLeaders(memberships, { perSecond: shards.map(() => 0) }, { info() {}, debug() {} } as unknown as Log);
   const askedWithin = async (seconds: number): Promise<string[]> => {
     await vi.advanceTimersByTimeAsync(seconds * 1000);

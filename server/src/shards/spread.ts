@@ -1,6 +1,4 @@
-import { moveLeader } from "../cluster/in-all-shards.js";
-import type { Membership } from "../cluster/membership.js";
-import { isReachable } from "../cluster/status.js";
+import type { GroupFacts, InGroup } from "../cluster/in-group.js";
 import type { Log } from "../log.js";
 import type { Closable } from "../startup/closers.js";
 import type { ShardLoads } from "./loads.js";
@@ -13,7 +11,7 @@ const checkMs = 1000;
  * move at a time.
  */
 export function spreadLeaders(
-  memberships: readonly Membership[],
+  memberships: readonly InGroup[],
   loads: Pick<ShardLoads, "perSecond">,
   log: Log,
 ): Closable {
@@ -21,7 +19,7 @@ export function spreadLeaders(
   let isMoving = false;
   const carryOut = async ({ shard, to }: Move, { shards }: Layout): Promise<void> => {
     isMoving = true;
-    const refusal = await moveLeader(memberships[shard], to);
+    const refusal = await memberships[shard].moveLeader(to);
     isMoving = false;
     if (refusal?.reason !== "UNAVAILABLE") plan.tried(shard, performance.now());
     const facts = { shard, from: shards[shard].leader, to, events_per_second: shards[shard].load };
@@ -37,29 +35,23 @@ export function spreadLeaders(
 }
 
 /** Undefined: another node decides, or leaders must stay where they are. */
-function layoutOf(memberships: readonly Membership[], loads: readonly number[]): Layout | undefined {
-  const [first] = memberships;
-  if (!first.takesWrites) return undefined;
-  const names = first.members.all().map(({ name }) => name);
-  if (!memberships.every((one) => isWhole(one, names))) return undefined;
+function layoutOf(memberships: readonly InGroup[], loads: readonly number[]): Layout | undefined {
+  if (!memberships[0].facts().takesWrites) return undefined;
+  const groups = memberships.map((one) => one.facts());
+  const names = groups[0].members.map(({ name }) => name);
+  if (!groups.every((one) => isWhole(one, names))) return undefined;
+  const mayLead = (name: string): boolean =>
+    groups.every(({ members }) => members.some((one) => one.name === name && one.mayLead));
   return {
-    shards: memberships.map(({ leader }, shard) => ({ leader: leader?.name ?? "", load: loads[shard] })),
-    takers: names.filter((name) => memberships.every((one) => mayLead(one, name))),
+    shards: groups.map(({ leader = "" }, shard) => ({ leader, load: loads[shard] })),
+    takers: names.filter(mayLead),
   };
 }
 
 /** The shard has a leader and exactly these members. All vote, answer and have a recent state. */
-function isWhole(membership: Membership, names: readonly string[]): boolean {
-  const { leader, isBehind, reports } = membership;
-  const members = membership.members.all();
+function isWhole({ leader, isBehind, members }: GroupFacts, names: readonly string[]): boolean {
   if (leader === undefined || isBehind || members.length !== names.length) return false;
   return members.every(
-    ({ id, name, voter, rejoining }) =>
-      names.includes(name) && voter && !rejoining && isReachable(membership, id) && !reports.isBehind(id),
+    (one) => names.includes(one.name) && one.voter && !one.rejoining && one.isReachable && !one.isBehind,
   );
-}
-
-function mayLead({ self, members, health }: Membership, name: string): boolean {
-  if (name === self.name) return health?.mayLead === true;
-  return members.all().some((member) => member.name === name && health?.otherMayLead(member.id));
 }

@@ -20,8 +20,8 @@ const encoder = new TextEncoder();
 /** The read views of several shards, searched as one. Its log index is the sum of theirs. */
 export class ShardedView implements ViewAccess {
   constructor(
-    private readonly parts: readonly View[],
-    private readonly engines: readonly Pick<Reads, "seqOf">[],
+    private readonly parts: readonly ViewAccess[],
+    private readonly engines: readonly Pick<Reads, "appliedIndex" | "seqOf">[],
   ) {}
 
   private sum(name: "index" | "lag" | "backlog" | "overflows"): number {
@@ -49,7 +49,7 @@ export class ShardedView implements ViewAccess {
 
   /** Each view waits for what its shard has applied now. A higher sum belongs to the future. */
   async whenSeen(index: number, waitMs: number): Promise<boolean> {
-    const seen = await Promise.all(this.parts.map((part) => part.whenSeen(part.index + part.lag, waitMs)));
+    const seen = await Promise.all(this.parts.map((part, i) => part.whenSeen(this.engines[i].appliedIndex, waitMs)));
     return seen.every((one) => one) && this.index >= index;
   }
 
@@ -77,7 +77,7 @@ export class ShardedView implements ViewAccess {
       if (taken[i] === 0) return starts[i];
       if (taken[i] === jobs.length) return cursor === "" ? undefined : cursor;
       const last = jobs[taken[i] - 1];
-      return cursorAfter(query, this.engines[i].seqOf(parseJobId(last.id)!), key(last));
+      return cursorAfter(query, this.engines[0].seqOf(parseJobId(last.id)!), key(last));
     });
     const hasMore = pages.some(({ jobs, hasMore }, i) => hasMore || taken[i] < jobs.length);
     return toBinary(

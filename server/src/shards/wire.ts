@@ -98,8 +98,21 @@ export function withNumber(message: Uint8Array, number: number, value: number): 
   return Buffer.concat([message, new BinaryWriter().tag(number, WireType.Varint).uint32(value).finish()]);
 }
 
-/** Numbers of the lists in a LifecycleStreamRequest. */
-export const frameFields = { queues: 2, acks: 7, enqueues: 8 } as const;
+/** `request_id`, or `retry_id` of a frame. */
+export const requestIdField = 110;
+
+/** The request without its other fields. Empty: it has no ID, or is no valid message. */
+export function requestIdOnly(request: Uint8Array): Uint8Array {
+  try {
+    const id = messageField(request, requestIdField);
+    return id.length === 0 ? id : delimited(requestIdField, id);
+  } catch {
+    return new Uint8Array(0);
+  }
+}
+
+/** Numbers of fields of a LifecycleStreamRequest. */
+export const frameFields = { queues: 2, count: 6, acks: 7, enqueues: 8 } as const;
 
 /** Field of the batch in an EnqueueRequest. */
 export const batchIdField = 121;

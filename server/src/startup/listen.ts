@@ -121,7 +121,7 @@ export async function listen(
       // Long polls and event streams must end before the port closes.
       group.replica.endLongPolls();
       group.events.close();
-      const graceMs = group.membership?.inAllShards.some(({ mender }) => mender.hasStopped)
+      const graceMs = group.membership?.inAllShards.some((one) => one.facts().hasStopped)
         ? 0
         : options.shutdownTimeoutMs;
       await listener.close({ graceMs });

@@ -1,16 +1,17 @@
 import { Verb } from "@corvo/protocol";
 import { taskCallback } from "../codeq/callbacks.js";
 import { eventMetrics } from "../events/metrics.js";
-import type { Group, Shard } from "../group.js";
+import type { Group } from "../group.js";
 import { clusterMetrics } from "../metrics/cluster-metrics.js";
 import { Metrics } from "../metrics/metrics.js";
 import { moneyMetrics } from "../metrics/usage-metrics.js";
+import type { Shard } from "../shards/shard.js";
 import { ReadyNotifier } from "../subscriptions/notifier.js";
 import { Tracing } from "../tracing/spans.js";
 import { WebhookDeliverer } from "../webhooks/deliverer.js";
 import { WebhookSender } from "../webhooks/sender.js";
 
-/** Components that follow the applied log entries: metrics, events, webhooks, traces, the read view. */
+/** Components that follow the applied log entries: metrics, events, webhooks, traces. */
 export interface Observers {
   readonly metrics: Metrics;
   readonly traces: Tracing | undefined;
@@ -36,18 +37,21 @@ export async function observe(group: Group): Promise<Observers> {
   const { otelEndpoint: endpoint } = options;
   const defaults = options.codeq.tracingVariables;
   const traces = endpoint === undefined ? undefined : await Tracing.start({ endpoint, defaults }, log);
-  for (const { stores } of group.shards)
-    stores.log.counters.onSynced = (ms) => group.reports.syncTimes.add(ms, performance.now());
+  let { authVersion } = replica.engine;
   for (const [number, shard] of group.shards.entries())
-    shard.replica.onApplied = (index, commands, waitedMs, applyMs) => {
-      metrics.entryApplied(waitedMs, applyMs);
-      if (commands > 0) group.commitTimes.add(waitedMs, performance.now());
-      group.applied(number);
-      events.notify();
-      guard.directory.refresh();
-      shard.view?.changed();
-      if (commands > 0) traces?.applied(index, commands, waitedMs);
-    };
+    shard.observe({
+      synced: (ms) => group.reports.syncTimes.add(ms, performance.now()),
+      applied(index, commands, waitedMs, applyMs) {
+        metrics.entryApplied(waitedMs, applyMs);
+        if (commands > 0) group.commitTimes.add(waitedMs, performance.now());
+        group.applied(number);
+        events.notify();
+        guard.directory.refresh();
+        if (authVersion !== replica.engine.authVersion) for (const one of group.shards) one.accessChanged();
+        ({ authVersion } = replica.engine);
+        if (commands > 0) traces?.applied(index, commands, waitedMs);
+      },
+    });
   return {
     metrics,
     traces,

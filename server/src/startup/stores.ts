@@ -5,7 +5,6 @@ import { restoreCopiedSnapshots } from "../admin/copied-snapshots.js";
 import { applyPendingRestore } from "../admin/restore.js";
 import type { ClusterFile } from "../cluster/cluster-file.js";
 import type { Log } from "../log.js";
-import { inShard, optionsOfShard, settleShards } from "../shards/directory.js";
 import { atStorageFailpoint } from "./failpoints.js";
 import { assertAlone, assertLogReachesSnapshot, assertSynced, machineStart } from "./log-end.js";
 import { nodeRandom } from "./node-platform.js";
@@ -16,33 +15,7 @@ export function activateRestored({ dataDir }: ServerOptions, log: Log): Promise<
   return applyPendingRestore(dataDir, log, () => failpoint("restore-step"));
 }
 
-/** Opens the data directory, which must be locked: the files of each shard. */
-export async function openStores(
-  options: ServerOptions,
-  log: Log,
-  onFailure: (cause: Error) => void,
-  /** What the cluster has told this node, by shard. */
-  members?: readonly (ClusterFile | undefined)[],
-  onArchiveDamaged?: (shard: number, cause: Error) => void,
-): Promise<Storage[]> {
-  await settleShards(options);
-  const opened: Storage[] = [];
-  try {
-    for (let shard = 0; shard < options.shards; shard++) {
-      const clusterId = opened[0]?.identity.clusterId;
-      const own = optionsOfShard(options, shard);
-      const damaged = (cause: Error): void => onArchiveDamaged?.(shard, cause);
-      const opening = openStoresOfShard(own, { shard, clusterId }, log, onFailure, members?.[shard], damaged);
-      opened.push(await inShard(shard, opening));
-    }
-    return opened;
-  } catch (cause) {
-    await closeStores(opened);
-    throw cause;
-  }
-}
-
-/** The same for one shard. `options`: its own. */
+/** Opens the files of one shard. The data directory must be locked. `options`: its own. */
 export async function openStoresOfShard(
   options: ServerOptions,
   identity: { shard: number; clusterId?: string },
@@ -65,9 +38,9 @@ export async function openStoresOfShard(
 }
 
 /** Seals the log and closes all files. */
-export async function closeStores(stores: readonly Storage[]): Promise<void> {
+export async function closeStores(stores: Storage): Promise<void> {
   failpoint("stop-before-seal");
-  await Promise.all(stores.map((one) => one.close()));
+  await stores.close();
   failpoint("stop-after-seal");
 }
 

@@ -20,7 +20,7 @@ export interface Message {
 }
 
 export interface DelivererOptions {
-  engine: Engine;
+  engine: Pick<Engine, "lastDeliverySerial" | "webhookDelivery" | "webhookPending" | "webhooks" | "webhooksVersion">;
   /** True: this node is the leader. Only the leader delivers. */
   serving: () => boolean;
   /** Proposes the outcomes of deliveries. */
@@ -150,7 +150,9 @@ export class WebhookDeliverer {
     if (this.hooks.size === 0) return;
     const { engine } = this.o;
     if (engine.lastDeliverySerial > this.seenSerial) {
-      for (const { serial, webhook, jobSeq, attempts } of engine.webhookPending(this.seenSerial)) {
+      const pending = engine.webhookPending(this.seenSerial);
+      this.readHooks(); // a shard in another thread may have got one since it told its version
+      for (const { serial, webhook, jobSeq, attempts } of pending) {
         this.seenSerial = serial;
         const hook = this.hooks.get(webhook);
         if (hook !== undefined) this.putInLine(this.receiverOf(hook, serial), jobSeq, serial, attempts);

@@ -1,0 +1,43 @@
+import { parseJobId, Verb } from "@corvo/protocol";
+import type { Command } from "@corvo/replica";
+import { requestOf } from "./glance.js";
+import type { Shard } from "./shard.js";
+import { frameFields, itemsOf, stringField } from "./wire.js";
+
+/** Commands of workers, with the field of their list of jobs. 0: they name one job. */
+const listFields: Readonly<Record<number, number>> = {
+  [Verb.ACK]: 0,
+  [Verb.FAIL]: 0,
+  [Verb.STEP]: 0,
+  [Verb.ACK_BATCH]: 1,
+  [Verb.HEARTBEAT]: 1,
+  [Verb.LIFECYCLE]: frameFields.acks,
+};
+
+/** IDs of the jobs in a command of a worker. Empty for other commands. */
+export function jobsOfWorker({ verb, body }: Command): { createdMs: number; seq40: number }[] {
+  const field = listFields[verb];
+  if (field === undefined) return [];
+  return (field === 0 ? [body] : itemsOf(body, field)).flatMap((one) => parseJobId(stringField(one, 1)) ?? []);
+}
+
+/**
+ * Once jobs have left the shards that their IDs name, each one must be looked for. For the commands of workers, this asks all shards
+ * at once, so that the main thread waits for none. Returns the shards by sequence. Undefined: the request is repeated, or a job
+ * is not live, so the command needs a closer look.
+ */
+export async function sight(
+  shards: readonly Pick<Shard, "glance">[],
+  command: Command,
+  ids: ReturnType<typeof jobsOfWorker>,
+): Promise<Map<number, number> | undefined> {
+  const jobs = Float64Array.from(ids.flatMap(({ createdMs, seq40 }) => [createdMs, seq40]));
+  const question = { jobs, request: requestOf(command) };
+  const glances = await Promise.all(shards.map((shard) => shard.glance(question)));
+  if (glances.some(({ remembered }) => remembered !== undefined)) return undefined;
+  const found = new Map<number, number>();
+  for (const [shard, { live }] of glances.entries()) for (const at of live) found.set(ids[at].seq40, shard);
+  const sightings = glances.reduce((sum, { live }) => sum + live.length, 0);
+  // A job that was seen twice is moving.
+  return sightings === ids.length && ids.every(({ seq40 }) => found.has(seq40)) ? found : undefined;
+}
