@@ -11,7 +11,7 @@ import { forgetMembers } from "./members/remove-member.js";
 import { agreeWithShards, type ShardMarks, shardMarks } from "./notes/agree.js";
 import { keyEpoch, otherKeyEpoch } from "./notes/key-epoch.js";
 import { hasLentKeys, keysReturned } from "./notes/lent-keys.js";
-import { Reads } from "./reads/reads.js";
+import { ReadsForOtherShards } from "./reads/for-other-shards.js";
 import { cutState, type SnapshotCut } from "./snapshot/cut.js";
 import { restoreState } from "./snapshot/restore.js";
 import { adoptRecord, keepOwnPart } from "./snapshot/split.js";
@@ -77,7 +77,7 @@ interface CommandToTry {
  * Decides what happens to every job: a function of the state and the next log entry, without clock, randomness,
  * promises or I/O. Two replicas that apply the same entries in the same order have exactly the same state.
  */
-export class Engine extends Reads {
+export class Engine extends ReadsForOtherShards {
   private readonly reader = new EntryReader();
   private readonly repeated = new RepeatedFetches();
   private readonly memory = new RequestKeys();

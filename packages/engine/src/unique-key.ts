@@ -17,12 +17,21 @@ import { Hashed } from "./tables/rolling-hash.js";
  */
 
 const request = new EnqueueRequestReader();
+const encoder = new TextEncoder();
 
 /** The lock that holds the key of the request. -1: it has no key, or the key is free. */
 export function heldLock(s: State, queue: Queue, r: EnqueueRequestReader): number {
   if (r.uniqueKeyEnd === r.uniqueKeyStart) return -1;
   const lock = s.locks.find(queue.serial, r.buf, r.uniqueKeyStart, r.uniqueKeyEnd);
   return lock !== -1 && isHeld(s, lock) ? lock : -1;
+}
+
+/** ID of the job that holds a key of the queue that a namespace calls so. Undefined: the key is free. */
+export function holderOfKey(s: State, namespace: number, queueName: string, uniqueKey: string): string | undefined {
+  const [name, key] = [encoder.encode(queueName), encoder.encode(uniqueKey)];
+  const queue = findQueueOf(s, tenantOf(namespace), name, 0, name.length);
+  const lock = queue === undefined ? -1 : s.locks.find(queue.serial, key, 0, key.length);
+  return lock !== -1 && isHeld(s, lock) ? formatJobId(s.locks.createdMs(lock), s.locks.seq(lock)) : undefined;
 }
 
 function isHeld(s: State, lock: number): boolean {

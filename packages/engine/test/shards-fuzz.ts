@@ -236,7 +236,12 @@ export class RandomShards {
     else if (n < 8) this.call(shard, Verb.RELEASE, body(worker.encodeReleaseRequest, lease));
     else {
       const linked = { ...this.request(), ...this.links(shard), idempotencyKey: this.rarely(20, () => "step") };
-      const step = { ...ack, keep: dice.chance(20), jobs: [this.request(), linked] };
+      const keyed = {
+        ...this.request(),
+        uniqueKey: this.rarely(30, () => "k1"),
+        requestId: this.rarely(10, () => "r"),
+      };
+      const step = { ...ack, keep: dice.chance(20), jobs: [keyed, linked] };
       this.call(shard, Verb.STEP, body(worker.encodeStepRequest, step));
     }
   }

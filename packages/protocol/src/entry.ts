@@ -35,6 +35,8 @@ export const commandFlags = {
   mayWait: 16,
   /** In the response of FetchBatch, a job without a queue is like the one before it, except for ID, payload and fence. */
   runs: 32,
+  /** The server has checked in all shards that the caller can see the jobs that it depends on. */
+  dependenciesSeen: 64,
 } as const;
 
 /** Names of the verbs in metrics, logs and tests, for example `enqueue` or `pause_queue`, by number of the verb. */

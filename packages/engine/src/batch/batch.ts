@@ -27,6 +27,7 @@ import { EventType } from "../tables/events.js";
 import { JobState } from "../tables/job-table.js";
 import { runContinuations } from "../transitions/run-continuations.js";
 import { reportPart, sealParts } from "./parts.js";
+import { reviveInPart } from "./recount.js";
 
 /**
  * Numbers of a batch. Invariant: total = pending + succeeded + failed + cancelled + deleted, and pending is the number
@@ -218,7 +219,10 @@ export function memberReplaced(s: State, serial: number): void {
 /** Records that a member runs again that had ended in this state. Its batch may no longer exist. */
 export function memberRevived(s: State, row: number, buf: Uint8Array, start: number, end: number, state: number): void {
   const batch = findEntityOf(s, s.tenant, EntityKind.batch, buf, start, end);
-  if (batch === -1 || s.entities.num(batch, numberOf(state)) === 0) return;
+  if (batch === -1 || s.entities.num(batch, numberOf(state)) === 0) {
+    if (s.shards > 1) reviveInPart(s, row, buf, start, end, state);
+    return;
+  }
   s.jobs.setBatch(row, s.entities.serial(batch));
   count(s, batch, numberOf(state), -1);
   count(s, batch, BatchNumber.pending, 1);
@@ -297,6 +301,7 @@ export function batchIsOver(s: State, batch: number, endedBeforeMs: number): boo
   return (
     (entities.flag(batch) & BatchFlag.completed) !== 0 &&
     entities.num(batch, BatchNumber.pending) === 0 &&
+    entities.int4(batch, BatchInt.parts) === 0 &&
     entities.num(batch, BatchNumber.completedMs) < endedBeforeMs
   );
 }

@@ -1,5 +1,5 @@
 import { EnqueueRequestReader } from "@corvo/gen/corvo/v1/worker_fast.js";
-import { JobIdReader, jobIdBytes, limits, putJobId, type Refusal, refuse } from "@corvo/protocol";
+import { commandFlags, JobIdReader, jobIdBytes, limits, putJobId, type Refusal, refuse } from "@corvo/protocol";
 import { NoteKind } from "../notes/kinds.js";
 import { visibleRecord } from "../state/archive-record.js";
 import { staleLookup, textOf } from "../state/command.js";
@@ -65,7 +65,8 @@ export function dependencyRefusal(s: State, r: EnqueueRequestReader): Refusal | 
       const text = `job "${textOf(r.buf, start, end)}" does not exist yet; a job can only depend on earlier ones`;
       return refuse("DEPENDENCY_CYCLE", text, field);
     }
-    if (s.tenant.inScope !== undefined && isMissing(s, r.buf, start, end))
+    const isSeen = s.tenant.inScope === undefined || (s.command.flags & commandFlags.dependenciesSeen) !== 0;
+    if (!isSeen && isMissing(s, r.buf, start, end))
       return refuse("NOT_FOUND", `job "${textOf(r.buf, start, end)}" not found`, field);
   }
   return dependenciesUnknown(s, r) ? staleLookup : undefined;

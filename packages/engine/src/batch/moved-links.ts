@@ -6,6 +6,7 @@ import { JobFlag } from "../tables/job-table.js";
 import { stepMovedHere, stepMovesAway } from "./chain.js";
 import { childMoved } from "./children.js";
 import { addDependencies, removeDependencies } from "./dependencies.js";
+import { finishedMemberLeaves } from "./recount.js";
 import { watchedLeaves } from "./watch.js";
 
 /**
@@ -33,6 +34,8 @@ export function takeLinks(s: State, row: number): Links {
 export function takeLinksOfRecord(s: State, job: ArchivedJobReader): Links {
   watchedLeaves(s, s.tenant.namespace, job);
   const r = request.read(job.buf, job.requestStart, job.requestEnd);
+  if (r.batchIdEnd > r.batchIdStart && !job.replacedInBatch)
+    finishedMemberLeaves(s, r.buf, r.batchIdStart, r.batchIdEnd, job.state);
   const isChild = r.parentIdEnd > r.parentIdStart && childMoved(s, parentOf(r), job.state, -1);
   return { flags: isChild ? JobFlag.hasParent : 0, chainFlag: r.hasChain ? stepMovesAway(s, r) : 0 };
 }

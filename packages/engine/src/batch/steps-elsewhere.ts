@@ -34,12 +34,12 @@ export function memberArrives(s: State, n: NoteReader, target: number, add: (bat
 }
 
 function jobOf(s: State, n: NoteReader): NoteInit {
-  const { buf, kind, seq, createdMs } = n;
+  const { buf, kind, seq, createdMs, scoped } = n;
   const content =
     kind === NoteKind.takeJob
       ? { moved: buf.subarray(n.movedStart, n.movedEnd) }
       : { request: buf.subarray(n.requestStart, n.requestEnd) };
-  return { kind, namespace: s.namespaceNames[s.tenant.namespace], seq, createdMs, ...content };
+  return { kind, namespace: s.namespaceNames[s.tenant.namespace], seq, createdMs, scoped, ...content };
 }
 
 /** `batch` -1: it no longer exists, and the job goes on without it. */

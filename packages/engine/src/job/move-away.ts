@@ -4,10 +4,10 @@ import {
   encodeMovedJob,
   type MovedJobInit,
   MovedJobReader,
-  type NoteReader,
+  NoteReader,
 } from "@corvo/gen/corvo/internal/v1/log_fast.js";
 import { EnqueueRequestReader } from "@corvo/gen/corvo/v1/worker_fast.js";
-import { isRefusal, namespaceIn, type Refusal, refuse } from "@corvo/protocol";
+import { isRefusal, jobIdSequences, namespaceIn, type Refusal, refuse } from "@corvo/protocol";
 import { archiveIterations, reviveIterations } from "../agent/iterations.js";
 import { joinBatch } from "../batch/batch.js";
 import { hasDependents, release } from "../batch/dependencies.js";
@@ -16,7 +16,7 @@ import { memberArrives, memberLeaves } from "../batch/steps-elsewhere.js";
 import { keepHold } from "../budget/holds.js";
 import { NoteKind } from "../notes/kinds.js";
 import { borrowKey, lendKey } from "../notes/lent-keys.js";
-import { sendNote } from "../notes/send.js";
+import { NoteNum, sendNote } from "../notes/send.js";
 import { shardOfFullName } from "../notes/shard-of.js";
 import { isFinished, keepFence, putRecord, queueOfRecord, record, voidRecord } from "../state/archive-record.js";
 import { type Command, textOf } from "../state/command.js";
@@ -25,7 +25,7 @@ import { countJobMemory } from "../state/job-memory.js";
 import { enter, leave } from "../state/lists.js";
 import { createQueue, keptJob, tenantOfJob } from "../state/resolve.js";
 import type { State } from "../state/state.js";
-import { tenantOf } from "../state/tenant.js";
+import { type Tenant, tenantName, tenantOf } from "../state/tenant.js";
 import { MarkKind } from "../tables/archive-marks.js";
 import { TextKind } from "../tables/arena.js";
 import { EntityKind } from "../tables/entities.js";
@@ -35,6 +35,7 @@ import { Hashed } from "../tables/rolling-hash.js";
 import { countedAs, forget, putJob } from "../transitions/finish.js";
 
 const w = new Writer(4096);
+const sent = new NoteReader();
 const moved = new MovedJobReader();
 const job = new ArchivedJobReader();
 const request = new EnqueueRequestReader();
@@ -58,11 +59,12 @@ export function moveAway(s: State, c: Command, row: number, queue: string): Refu
   s.tenant = row < 0 ? tenantOf(queueOfRecord(s).namespace) : tenantOfJob(s, row);
   const namespace = namespaceIn(queue) || "default";
   const name = encoder.encode(queue);
+  const seq = (row < 0 ? record.seq : s.jobs.seq(row)) % jobIdSequences;
   const taken =
     row < 0 ? takeRecord(s, c, name, namespace === s.namespaceNames[s.tenant.namespace]) : takeJob(s, row, name);
   w.reset();
   encodeMovedJob(w, taken);
-  const note = { kind: NoteKind.takeJob, namespace, moved: w.copy() };
+  const note = { kind: NoteKind.takeJob, namespace, seq, moved: w.copy() };
   if (batch === -1) sendNote(s, shardOfFullName(s, queue), note);
   else memberLeaves(s, batch, shardOfFullName(s, queue), note);
   s.tenant = tenant;
@@ -116,6 +118,23 @@ export function removeMoved(s: State, row: number): void {
   s.feed?.deleted(seq);
   s.hash.mix(Hashed.movedAway, seq, state);
   forget(s, row);
+}
+
+/** True if a note that waits in this shard has the job, for a queue that the tenant may see. */
+export function isOnItsWay(s: State, tenant: Tenant, id: { createdMs: number; seq40: number }): boolean {
+  const { entities: e } = s;
+  let row = id.seq40 === 0 ? -1 : e.first(EntityKind.note);
+  while (row !== -1 && e.num(row, NoteNum.movedSeq) !== id.seq40) row = e.following(row);
+  if (row === -1) return false;
+  const n = sent.read(e.textMemory(row), e.textStart(row), e.textEnd(row));
+  const m = moved.read(n.buf, n.movedStart, n.movedEnd);
+  const r = job.read(m.buf, m.recordStart, m.recordEnd);
+  if (r.createdMs !== id.createdMs) return false;
+  if (tenant.allNamespaces) return true;
+  const queue = textOf(r.buf, r.queueStart, r.queueEnd);
+  const namespace = namespaceIn(queue);
+  if ((namespace || "default") !== tenantName(s, tenant)) return false;
+  return tenant.inScope?.(namespace === "" ? queue : queue.slice(namespace.length + 2)) ?? true;
 }
 
 /** The job of a note comes to this shard, or is on its way through the shard of its batch. */

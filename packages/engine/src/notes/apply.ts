@@ -4,24 +4,26 @@ import { isRefusal, type Refusal, refuse } from "@corvo/protocol";
 import { callbackAdded } from "../batch/batch.js";
 import { release } from "../batch/dependencies.js";
 import { batchOf, partEnded, partSealed } from "../batch/parts.js";
+import { countMember, revivedInPart } from "../batch/recount.js";
 import { memberArrives } from "../batch/steps-elsewhere.js";
 import { unwatchFor, watchedNotThere, watchedStateUnknown, watchFor } from "../batch/watch.js";
-import { gotForeignJobs, takeMoved } from "../job/move-away.js";
+import { takeMoved } from "../job/move-away.js";
 import { withQueue } from "../queue/overflow.js";
 import { takeSchedule } from "../schedule/put.js";
 import { type Command, staleLookup, textOf } from "../state/command.js";
 import { addToCount, countOf } from "../state/counts.js";
-import { keptJob } from "../state/resolve.js";
 import type { State } from "../state/state.js";
 import { numberedNamespace, tenantOf, unknownNamespace } from "../state/tenant.js";
 import { dropKeptKey } from "../unique-key.js";
 import { callbackWebhook } from "../webhook/callbacks.js";
-import { type Inserted, insert, insertGiven } from "../worker/enqueue.js";
+import { type Inserted, insert } from "../worker/enqueue.js";
 import { budgetReached, budgetSpent, dropBudget, putBudget } from "./budgets.js";
+import { keyClaimed, keyLent } from "./claimed-keys.js";
 import { NoteKind } from "./kinds.js";
 import { keyReturned } from "./lent-keys.js";
 import { notesFrom, sendNote } from "./send.js";
 import { shardOfName } from "./shard-of.js";
+import { addJobOfStep } from "./step-jobs.js";
 
 const reader = new NotesCommandReader();
 const note = new NoteReader();
@@ -83,6 +85,14 @@ function applyNote(s: State, n: NoteReader, source: number): void {
       return keyReturned(s, n);
     case NoteKind.dropKey:
       return dropKeptKey(s, n.seq, request.read(n.buf, n.requestStart, n.requestEnd));
+    case NoteKind.claimKey:
+      return keyClaimed(s, n, request.read(n.buf, n.requestStart, n.requestEnd), source);
+    case NoteKind.keyLent:
+      return keyLent(s, n, source);
+    case NoteKind.countMember:
+      return countMember(s, n);
+    case NoteKind.memberRevived:
+      return revivedInPart(s, n, source);
     case NoteKind.jobCompleted:
       return release(s, n.seq, n.createdMs, namespace);
     case NoteKind.batchSealed:
@@ -131,10 +141,8 @@ function addMember(s: State, n: NoteReader): void {
 }
 
 function insertOf(s: State, n: NoteReader): Inserted | Refusal | undefined {
-  if (n.seq !== 0 && keptJob(s, n.seq) >= 0) return undefined; // a second copy, after the loss of a log: see `agree.ts`
-  const r = withQueue(s, request.read(n.buf, n.requestStart, n.requestEnd));
-  if (r === undefined) return undefined;
-  if (n.seq === 0) return insert(s, r);
-  gotForeignJobs(s);
-  return insertGiven(s, r, n);
+  const given = request.read(n.buf, n.requestStart, n.requestEnd);
+  if (n.seq !== 0) return void addJobOfStep(s, n, given);
+  const r = withQueue(s, given);
+  return r && insert(s, r);
 }

@@ -18,4 +18,8 @@ export const NoteKind = {
   jobNotHere: 16,
   returnKey: 17,
   dropKey: 18,
+  claimKey: 19,
+  keyLent: 20,
+  countMember: 21,
+  memberRevived: 22,
 } as const;

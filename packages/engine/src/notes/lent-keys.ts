@@ -18,13 +18,20 @@ const firstLender = -2;
 
 /** The live job leaves this shard. Returns the shard that holds its unique key. -1: it has none. */
 export function lendKey(s: State, row: number): number {
-  const { entities: e, jobs, locks } = s;
+  const { jobs } = s;
   const lock = jobs.lock(row);
   if (lock === -1) return -1;
   jobs.touch(row);
   jobs.setLock(row, -1);
   if (lock <= firstLender) return firstLender - lock;
-  const seq = jobs.seq(row);
+  lend(s, lock);
+  return s.shard;
+}
+
+/** The job of this lock is live in another shard from now on. */
+export function lend(s: State, lock: number): void {
+  const { entities: e, locks } = s;
+  const seq = locks.seq(lock);
   const former = lentKeyOf(s, seq);
   if (former !== -1) e.remove(former);
   const key = s.arena.view(locks.key(lock)).slice();
@@ -32,7 +39,10 @@ export function lendKey(s: State, row: number): number {
   e.setNum(lent, LentNumber.seq, seq);
   e.setNum(lent, LentNumber.queueSerial, locks.queueSerial(lock));
   locks.keepUntil(lock, neverMs);
-  return s.shard;
+}
+
+export function isLent(s: State, seq: number): boolean {
+  return lentKeyOf(s, seq) !== -1;
 }
 
 /** A live job has arrived whose unique key is held by this shard or by another one. */

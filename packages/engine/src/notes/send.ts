@@ -3,12 +3,13 @@ import { encodeNote, type NoteInit } from "@corvo/gen/corvo/internal/v1/log_fast
 import { addToCount, countOf } from "../state/counts.js";
 import type { State } from "../state/state.js";
 import { EntityKind, noNamespace } from "../tables/entities.js";
+import { NoteKind } from "./kinds.js";
 
 /**
  * A note is an effect on another shard. It is written by the command that causes it, and waits in an entity until the
  * other shard has applied it. Notes between two shards are numbered, and applied once and in order.
  */
-export const NoteNum = { target: 0, number: 1 } as const;
+export const NoteNum = { target: 0, number: 1, movedSeq: 2 } as const;
 
 /** Numbers of the state: how many notes this shard has sent to another one, and has applied of another one. */
 export const notesTo = (target: number): string => `notes to ${target}`;
@@ -26,6 +27,7 @@ export function sendNote(s: State, target: number, note: NoteInit): void {
   const row = entities.add(EntityKind.note, noNamespace, nothing, 0, 0, w.buf, 0, w.pos);
   entities.setNum(row, NoteNum.target, target);
   entities.setNum(row, NoteNum.number, countOf(s, sent));
+  if (note.kind === NoteKind.takeJob) entities.setNum(row, NoteNum.movedSeq, Number(note.seq ?? 0));
 }
 
 /** Row of the oldest note that waits for a shard. -1: there is none. */

@@ -44,7 +44,8 @@ export function putSchedule(s: State, c: Command): Refusal | undefined {
     });
   const { namespace } = tenantOfQueue(s, r.buf, r.nameStart, r.nameEnd);
   const grows = !replaced || r.end - r.start > e.textEnd(row) - e.textStart(row);
-  const full = (replaced ? undefined : quotaOf(s, namespace)) ?? (grows ? memoryRefusal(s, namespace) : undefined);
+  const full =
+    (replaced ? undefined : quotaOfSchedules(s, namespace)) ?? (grows ? memoryRefusal(s, namespace) : undefined);
   if (full !== undefined) return full;
   const id = replaced ? scheduleId(s, row) : "";
   const added = replaced ? row : add(s, r, s.logTimeMs);
@@ -109,14 +110,13 @@ export function dropCopyOfSchedule(s: State, serial: number): void {
   s.entities.remove(row);
 }
 
-function quotaOf({ entities, schedulesMax: max }: State, namespace: number): Refusal | undefined {
-  return shareExceeded({
-    what: "schedules",
-    field: "name",
-    max,
-    namespace,
-    ...entities.counts.share(EntityKind.schedule, namespace),
-  });
+/** Why a namespace can have no further schedule. */
+export function quotaOfSchedules(
+  s: State,
+  namespace: number,
+  share = s.entities.counts.share(EntityKind.schedule, namespace),
+): Refusal | undefined {
+  return shareExceeded({ what: "schedules", field: "name", max: s.schedulesMax, namespace, ...share });
 }
 
 function replace(s: State, row: number, r: PutScheduleRequestReader): void {

@@ -5,6 +5,7 @@ import { limits } from "@corvo/protocol";
 import { reviveIterations } from "../agent/iterations.js";
 import { dependenciesUnknown } from "../batch/dependencies.js";
 import { relinkJob } from "../batch/join.js";
+import { claimKey } from "../notes/claimed-keys.js";
 import { MarkKind } from "../tables/archive-marks.js";
 import { TextKind } from "../tables/arena.js";
 import { type FinishedState, JobFlag, JobState } from "../tables/job-table.js";
@@ -119,6 +120,7 @@ export function revive(s: State, c: Command): Queue {
   const home = tenantOf(queue.namespace);
   const owner = q.uniqueKeyEnd > q.uniqueKeyStart ? findQueueOf(s, home, r.buf, q.queueStart, q.queueEnd) : undefined;
   if (owner !== undefined) takeKey(s, row, owner, q);
+  else if (s.shards > 1 && q.uniqueKeyEnd > q.uniqueKeyStart) claimKey(s, row, queue.namespace, q);
   s.sequences.set(r.seq, row);
   if (q.hasAgent) jobs.setFlags(row, jobs.flags(row) | JobFlag.agent);
   reviveIterations(s, r, queue.namespace);

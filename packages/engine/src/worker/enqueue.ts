@@ -148,7 +148,7 @@ function add(s: State, r: EnqueueRequestReader, given: JobNumbers | undefined, i
   return { outcome: dueMs > 0 ? EnqueueOutcome.scheduled : EnqueueOutcome.pending, seq, createdMs };
 }
 
-function holderOf({ locks }: State, lock: number): Inserted {
+export function holderOf({ locks }: State, lock: number): Inserted {
   return { outcome: EnqueueOutcome.duplicate, seq: locks.seq(lock), createdMs: locks.createdMs(lock) };
 }
 
@@ -169,7 +169,7 @@ function isForElsewhere(s: State, r: EnqueueRequestReader): boolean {
 
 /**
  * A step adds a job to a queue of another shard, which gets it as a note. Its ID is known now. The server has brought its
- * idempotency key and a part of its batch here.
+ * idempotency key and a part of its batch here. For keys that belong to the queue, see `notes/step-jobs.ts`.
  */
 function addElsewhere(s: State, r: EnqueueRequestReader, dueMs: number): Inserted {
   const again = heldIdempotencyKey(s, r);
@@ -179,11 +179,12 @@ function addElsewhere(s: State, r: EnqueueRequestReader, dueMs: number): Inserte
   const createdMs = s.logTimeMs;
   const queue = fullNameFor(s, r.buf, r.queueStart, r.queueEnd);
   const namespace = namespaceIn(queue) || "default";
-  if (r.idempotencyKeyEnd > r.idempotencyKeyStart) {
+  const scoped = s.tenant.inScope !== undefined;
+  if (r.idempotencyKeyEnd > r.idempotencyKeyStart && !scoped) {
     const number = numberedNamespace(s, encoder.encode(namespace), 0, namespace.length);
     if (number !== unknownNamespace) takeIdempotencyKey(s, { seq, createdMs }, number, r);
   }
-  const note = { namespace, request: r.buf.slice(r.start, r.end), seq, createdMs };
+  const note = { namespace, request: r.buf.slice(r.start, r.end), seq, createdMs, scoped };
   const batch = findEntityOf(s, s.tenant, EntityKind.batch, r.buf, r.batchIdStart, r.batchIdEnd);
   if (batch === -1) sendNote(s, shardOfFullName(s, queue), { ...note, kind: NoteKind.addJob });
   else sendMember(s, batch, shardOfFullName(s, queue), { ...note, kind: NoteKind.addStep });

@@ -436,6 +436,14 @@ const (
 	NoteKind_NOTE_KIND_RETURN_KEY NoteKind = 17
 	// A completed job was deleted, for which the target may keep the unique key of `request`.
 	NoteKind_NOTE_KIND_DROP_KEY NoteKind = 18
+	// A finished job runs again, and asks for the unique key of `request`, whose queue is in the target.
+	NoteKind_NOTE_KIND_CLAIM_KEY NoteKind = 19
+	// The job has got that key.
+	NoteKind_NOTE_KIND_KEY_LENT NoteKind = 20
+	// A finished member of the batch `batch_id` has left its part. The batch counts its outcome from now on.
+	NoteKind_NOTE_KIND_COUNT_MEMBER NoteKind = 21
+	// A member whose outcome the batch `batch_id` counts runs again, in the part of the shard that writes this.
+	NoteKind_NOTE_KIND_MEMBER_REVIVED NoteKind = 22
 )
 
 // Enum value maps for NoteKind.
@@ -460,6 +468,10 @@ var (
 		16: "NOTE_KIND_JOB_NOT_HERE",
 		17: "NOTE_KIND_RETURN_KEY",
 		18: "NOTE_KIND_DROP_KEY",
+		19: "NOTE_KIND_CLAIM_KEY",
+		20: "NOTE_KIND_KEY_LENT",
+		21: "NOTE_KIND_COUNT_MEMBER",
+		22: "NOTE_KIND_MEMBER_REVIVED",
 	}
 	NoteKind_value = map[string]int32{
 		"NOTE_KIND_UNSPECIFIED":          0,
@@ -481,6 +493,10 @@ var (
 		"NOTE_KIND_JOB_NOT_HERE":         16,
 		"NOTE_KIND_RETURN_KEY":           17,
 		"NOTE_KIND_DROP_KEY":             18,
+		"NOTE_KIND_CLAIM_KEY":            19,
+		"NOTE_KIND_KEY_LENT":             20,
+		"NOTE_KIND_COUNT_MEMBER":         21,
+		"NOTE_KIND_MEMBER_REVIVED":       22,
 	}
 )
 
@@ -612,7 +628,8 @@ type Command struct {
 	Verb Verb `protobuf:"varint,1,opt,name=verb,proto3,enum=corvo.internal.v1.Verb" json:"verb,omitempty"`
 	// Bits: 1 = an absent result of an ack stays absent (REST); 2 = the body is a FinishedJobCommand; 4 = some job in it
 	// has dependencies; 8 = the caller reaches all namespaces; 16 = it is left out if its entry has done too much work;
-	// 32 = the response of a fetch leaves out what a job has in common with the one before it.
+	// 32 = the response of a fetch leaves out what a job has in common with the one before it; 64 = the
+	// server has checked in all shards that the caller can see the jobs that it depends on.
 	Flags uint32 `protobuf:"varint,2,opt,name=flags,proto3" json:"flags,omitempty"`
 	// Namespace; empty: `default`.
 	Namespace string `protobuf:"bytes,3,opt,name=namespace,proto3" json:"namespace,omitempty"`
@@ -1039,12 +1056,14 @@ type Note struct {
 	Moved []byte `protobuf:"bytes,12,opt,name=moved,proto3" json:"moved,omitempty"`
 	// A budget that concerns all shards.
 	Budget *BudgetNews `protobuf:"bytes,13,opt,name=budget,proto3" json:"budget,omitempty"`
-	// True: the batch of a step is sealed.
+	// True: the shard that writes this knows that the batch is sealed.
 	Sealed bool `protobuf:"varint,14,opt,name=sealed,proto3" json:"sealed,omitempty"`
 	// Members that a part of a batch has got from other shards since its last report.
 	Steps uint32 `protobuf:"varint,15,opt,name=steps,proto3" json:"steps,omitempty"`
 	// How long a unique key is kept after the end of its job. 0: it is free now.
-	KeepMs        uint64 `protobuf:"varint,16,opt,name=keep_ms,json=keepMs,proto3" json:"keep_ms,omitempty"`
+	KeepMs uint64 `protobuf:"varint,16,opt,name=keep_ms,json=keepMs,proto3" json:"keep_ms,omitempty"`
+	// True: the caller of a step has a queue scope, so the job takes its idempotency key only for its queue.
+	Scoped        bool `protobuf:"varint,17,opt,name=scoped,proto3" json:"scoped,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1189,6 +1208,13 @@ func (x *Note) GetKeepMs() uint64 {
 		return x.KeepMs
 	}
 	return 0
+}
+
+func (x *Note) GetScoped() bool {
+	if x != nil {
+		return x.Scoped
+	}
+	return false
 }
 
 // A budget of a tag or of all queues, as one shard tells another. Amounts are whole billionths of a US dollar.
@@ -2199,7 +2225,7 @@ const file_corvo_internal_v1_log_proto_rawDesc = "" +
 	"\x05notes\x18\x03 \x03(\fR\x05notes:\x06\x9a\xb5\x18\x02\b\x01\"Q\n" +
 	"\x15NotesDeliveredCommand\x12\x16\n" +
 	"\x06target\x18\x01 \x01(\rR\x06target\x12\x18\n" +
-	"\athrough\x18\x02 \x01(\x04R\athrough:\x06\x9a\xb5\x18\x02\b\x01\"\xf9\x03\n" +
+	"\athrough\x18\x02 \x01(\x04R\athrough:\x06\x9a\xb5\x18\x02\b\x01\"\x91\x04\n" +
 	"\x04Note\x12/\n" +
 	"\x04kind\x18\x01 \x01(\x0e2\x1b.corvo.internal.v1.NoteKindR\x04kind\x12\x1c\n" +
 	"\tnamespace\x18\x02 \x01(\tR\tnamespace\x12\x10\n" +
@@ -2220,7 +2246,8 @@ const file_corvo_internal_v1_log_proto_rawDesc = "" +
 	"\x06budget\x18\r \x01(\v2\x1d.corvo.internal.v1.BudgetNewsR\x06budget\x12\x16\n" +
 	"\x06sealed\x18\x0e \x01(\bR\x06sealed\x12\x14\n" +
 	"\x05steps\x18\x0f \x01(\rR\x05steps\x12!\n" +
-	"\akeep_ms\x18\x10 \x01(\x04B\b\x8a\xb5\x18\x042\x02msR\x06keepMs:\x06\x9a\xb5\x18\x02\b\x01\"\x81\x02\n" +
+	"\akeep_ms\x18\x10 \x01(\x04B\b\x8a\xb5\x18\x042\x02msR\x06keepMs\x12\x16\n" +
+	"\x06scoped\x18\x11 \x01(\bR\x06scoped:\x06\x9a\xb5\x18\x02\b\x01\"\x81\x02\n" +
 	"\n" +
 	"BudgetNews\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\fR\x04name\x12\x16\n" +
@@ -2385,7 +2412,7 @@ const file_corvo_internal_v1_log_proto_rawDesc = "" +
 	"\x14VERB_SHARED_SETTINGS\x10Y\x12\x15\n" +
 	"\x11VERB_PUT_DOCUMENT\x10Z\x12\x12\n" +
 	"\x0eVERB_KEY_EPOCH\x10[\x12\x12\n" +
-	"\x0eVERB_COPY_KEYS\x10\\*\x8f\x04\n" +
+	"\x0eVERB_COPY_KEYS\x10\\*\xfa\x04\n" +
 	"\bNoteKind\x12\x19\n" +
 	"\x15NOTE_KIND_UNSPECIFIED\x10\x00\x12\x15\n" +
 	"\x11NOTE_KIND_ADD_JOB\x10\x01\x12\x1c\n" +
@@ -2406,7 +2433,11 @@ const file_corvo_internal_v1_log_proto_rawDesc = "" +
 	"\x12NOTE_KIND_ADD_STEP\x10\x0f\x12\x1a\n" +
 	"\x16NOTE_KIND_JOB_NOT_HERE\x10\x10\x12\x18\n" +
 	"\x14NOTE_KIND_RETURN_KEY\x10\x11\x12\x16\n" +
-	"\x12NOTE_KIND_DROP_KEY\x10\x12B5Z3corvo.dev/corvo/gen/go/corvo/internal/v1;internalv1b\x06proto3"
+	"\x12NOTE_KIND_DROP_KEY\x10\x12\x12\x17\n" +
+	"\x13NOTE_KIND_CLAIM_KEY\x10\x13\x12\x16\n" +
+	"\x12NOTE_KIND_KEY_LENT\x10\x14\x12\x1a\n" +
+	"\x16NOTE_KIND_COUNT_MEMBER\x10\x15\x12\x1c\n" +
+	"\x18NOTE_KIND_MEMBER_REVIVED\x10\x16B5Z3corvo.dev/corvo/gen/go/corvo/internal/v1;internalv1b\x06proto3"
 
 var (
 	file_corvo_internal_v1_log_proto_rawDescOnce sync.Once

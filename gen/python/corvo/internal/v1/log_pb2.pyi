@@ -114,6 +114,10 @@ class NoteKind(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
     NOTE_KIND_JOB_NOT_HERE: _ClassVar[NoteKind]
     NOTE_KIND_RETURN_KEY: _ClassVar[NoteKind]
     NOTE_KIND_DROP_KEY: _ClassVar[NoteKind]
+    NOTE_KIND_CLAIM_KEY: _ClassVar[NoteKind]
+    NOTE_KIND_KEY_LENT: _ClassVar[NoteKind]
+    NOTE_KIND_COUNT_MEMBER: _ClassVar[NoteKind]
+    NOTE_KIND_MEMBER_REVIVED: _ClassVar[NoteKind]
 VERB_UNSPECIFIED: Verb
 VERB_ENQUEUE: Verb
 VERB_ENQUEUE_BATCH: Verb
@@ -215,6 +219,10 @@ NOTE_KIND_ADD_STEP: NoteKind
 NOTE_KIND_JOB_NOT_HERE: NoteKind
 NOTE_KIND_RETURN_KEY: NoteKind
 NOTE_KIND_DROP_KEY: NoteKind
+NOTE_KIND_CLAIM_KEY: NoteKind
+NOTE_KIND_KEY_LENT: NoteKind
+NOTE_KIND_COUNT_MEMBER: NoteKind
+NOTE_KIND_MEMBER_REVIVED: NoteKind
 
 class LogEntry(_message.Message):
     __slots__ = ()
@@ -314,6 +322,7 @@ class Note(_message.Message):
     SEALED_FIELD_NUMBER: _ClassVar[int]
     STEPS_FIELD_NUMBER: _ClassVar[int]
     KEEP_MS_FIELD_NUMBER: _ClassVar[int]
+    SCOPED_FIELD_NUMBER: _ClassVar[int]
     kind: NoteKind
     namespace: str
     seq: int
@@ -330,7 +339,8 @@ class Note(_message.Message):
     sealed: bool
     steps: int
     keep_ms: int
-    def __init__(self, kind: _Optional[_Union[NoteKind, str]] = ..., namespace: _Optional[str] = ..., seq: _Optional[int] = ..., created_ms: _Optional[int] = ..., request: _Optional[bytes] = ..., batch_id: _Optional[str] = ..., succeeded: _Optional[int] = ..., failed: _Optional[int] = ..., cancelled: _Optional[int] = ..., deleted: _Optional[int] = ..., everywhere: _Optional[bool] = ..., moved: _Optional[bytes] = ..., budget: _Optional[_Union[BudgetNews, _Mapping]] = ..., sealed: _Optional[bool] = ..., steps: _Optional[int] = ..., keep_ms: _Optional[int] = ...) -> None: ...
+    scoped: bool
+    def __init__(self, kind: _Optional[_Union[NoteKind, str]] = ..., namespace: _Optional[str] = ..., seq: _Optional[int] = ..., created_ms: _Optional[int] = ..., request: _Optional[bytes] = ..., batch_id: _Optional[str] = ..., succeeded: _Optional[int] = ..., failed: _Optional[int] = ..., cancelled: _Optional[int] = ..., deleted: _Optional[int] = ..., everywhere: _Optional[bool] = ..., moved: _Optional[bytes] = ..., budget: _Optional[_Union[BudgetNews, _Mapping]] = ..., sealed: _Optional[bool] = ..., steps: _Optional[int] = ..., keep_ms: _Optional[int] = ..., scoped: _Optional[bool] = ...) -> None: ...
 
 class BudgetNews(_message.Message):
     __slots__ = ()

@@ -1017,6 +1017,7 @@ export class NoteReader extends Reader {
   keepMs = -0;
   keepMsLo = -0;
   keepMsHi = -0;
+  scoped = false;
 
   read(buf: Uint8Array, start = 0, end = buf.length): this {
     this.buf = buf;
@@ -1059,6 +1060,7 @@ export class NoteReader extends Reader {
     this.keepMs = 0;
     this.keepMsLo = 0;
     this.keepMsHi = 0;
+    this.scoped = false;
     let seen = 0;
     let pos = start;
     while (pos < end) {
@@ -1367,6 +1369,22 @@ export class NoteReader extends Reader {
           }
           break;
         }
+        case 17: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 2048) !== 0) this.hasUnknown = true;
+          seen |= 2048;
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.scoped = b !== 0;
+          } else {
+            this.pos = pos;
+            this.varint64();
+            this.scoped = this.lo !== 0 || this.hi !== 0;
+            pos = this.pos;
+          }
+          break;
+        }
         default:
           pos = this.unknown(tag, pos);
       }
@@ -1394,6 +1412,7 @@ export const NoteTag = {
   sealed: 112,
   steps: 120,
   keepMs: 128,
+  scoped: 136,
 } as const;
 
 /** What `encodeNote` writes. What is absent or zero is not written. */
@@ -1414,6 +1433,7 @@ export interface NoteInit {
   sealed?: boolean;
   steps?: number;
   keepMs?: number | bigint;
+  scoped?: boolean;
 }
 
 let budgetOfNote = 0;
@@ -1439,6 +1459,7 @@ export function encodeNote(w: Writer, init: NoteInit): void {
   if (init.sealed !== undefined && init.sealed) putBool(w, 112, init.sealed);
   if (init.steps !== undefined && init.steps !== 0) putUint32(w, 120, init.steps);
   if (init.keepMs !== undefined && init.keepMs != 0) putInt64OrBigInt(w, 128, init.keepMs);
+  if (init.scoped !== undefined && init.scoped) putBool(w, 136, init.scoped);
 }
 
 /** Reads corvo.internal.v1.BudgetNews. */

@@ -1,0 +1,58 @@
+import { formatJobId, type Refusal } from "@corvo/protocol";
+import { isOnItsWay } from "../job/move-away.js";
+import { quotaOfSchedules } from "../schedule/put.js";
+import { tenantNamed } from "../state/tenant.js";
+import { EntityKind } from "../tables/entities.js";
+import { holderOfKey } from "../unique-key.js";
+import { StepResults } from "../worker/request-ids.js";
+import { Reads } from "./reads.js";
+
+type Share = { own: number; ofOthers: number };
+
+/** What the server asks one shard on behalf of a request to another. Arguments and results are plain data. */
+export class ReadsForOtherShards extends Reads {
+  /** For each ID that a step has given to a job for this shard: the job that answers instead. Undefined: none does. */
+  jobsInsteadOf(
+    given: readonly { namespace: string; jobId: string }[],
+  ): ({ jobId: string; outcome: number } | undefined)[] {
+    return given.map(({ namespace, jobId }) => {
+      const other = StepResults.find(this.state, this.numberOf(namespace), jobId);
+      return other && { jobId: formatJobId(other.createdMs, other.seq), outcome: other.outcome };
+    });
+  }
+
+  /** ID of the job that holds a unique key of a queue. Undefined: it is free. */
+  holderOfUniqueKey(namespace: string, queue: string, key: string): string | undefined {
+    return holderOfKey(this.state, this.numberOf(namespace), queue, key);
+  }
+
+  /** True if a note that waits here has this job, for a queue that the caller may see. */
+  sendsJob(
+    { flags, namespace, queueScope }: { flags: number; namespace: string; queueScope?: string },
+    id: { createdMs: number; seq40: number },
+  ): boolean {
+    return isOnItsWay(this.state, tenantNamed(this.state, flags, namespace, queueScope), id);
+  }
+
+  /** Schedules of a namespace in this shard, and those of all namespaces except `default`. */
+  shareOfSchedules(namespace: string): Share {
+    const number = this.numberOf(namespace);
+    const share = this.state.entities.counts.share(EntityKind.schedule, Math.max(0, number));
+    return number < 0 ? { ...share, own: 0 } : share;
+  }
+
+  /** Why a namespace with these shares of all shards can have no further schedule. */
+  quotaOfSchedules(namespace: string, shares: readonly Share[]): Refusal | undefined {
+    const sum = (name: keyof Share): number => shares.reduce((all, share) => all + share[name], 0);
+    return quotaOfSchedules(this.state, this.numberOf(namespace), { own: sum("own"), ofOthers: sum("ofOthers") });
+  }
+
+  /** True while jobs of cleared or destroyed queues wait to be freed. */
+  get isSweeping(): boolean {
+    return this.state.garbage.rows > 0;
+  }
+
+  private numberOf(namespace: string): number {
+    return tenantNamed(this.state, 0, namespace).namespace;
+  }
+}

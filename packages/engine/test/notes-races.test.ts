@@ -1,0 +1,64 @@
+import { encodeMoveJobRequest, encodeRetryJobRequest } from "@corvo/gen/corvo/v1/job_fast.js";
+import { encodePutScheduleRequest } from "@corvo/gen/corvo/v1/schedule_fast.js";
+import { encodeStepRequest } from "@corvo/gen/corvo/v1/worker_fast.js";
+import { parseJobId, Verb } from "@corvo/protocol";
+import { expect, test } from "vitest";
+import { Bench } from "./kit.js";
+import { body, here, Pair, there } from "./shard-pair.js";
+
+/** What happens in one shard while a note of the other one is on its way. */
+
+test("a job that takes a unique key before the job of a step arrives answers in its place", () => {
+  const pair = new Pair();
+  pair.enqueue({ queue: here });
+  const { jobId, fence } = pair.fetch(here)!;
+  const step = body(encodeStepRequest, { jobId, fence, jobs: [{ queue: there, uniqueKey: "k", payloadJson: "1" }] });
+  const [given] = /job_\w{26}/.exec(Buffer.from(pair.run(here, Verb.STEP, step).bytes!).toString("latin1"))!;
+  const holder = pair.enqueue({ queue: there, uniqueKey: "k", payloadJson: "2" });
+  pair.deliver();
+  const asked = ["", "other"].map((namespace) => ({ namespace, jobId: given }));
+  expect(pair.shards[1].engine.jobsInsteadOf(asked)).toEqual([{ jobId: holder, outcome: 3 }, undefined]);
+  expect([pair.work(there), pair.work(there)]).toEqual(["2", undefined]);
+});
+
+test.each([
+  ["ends", (pair: Pair) => void pair.work(there)],
+  ["loses the key to another one", (pair: Pair) => void pair.enqueue({ queue: here, uniqueKey: "k" })],
+])("no key stays lent if a retried job %s before its question arrives", (_, meanwhile) => {
+  const pair = new Pair();
+  const jobId = pair.enqueue({ queue: here, uniqueKey: "k" });
+  pair.work(here);
+  pair.run(here, Verb.MOVE, body(encodeMoveJobRequest, { jobId, queue: there }));
+  pair.deliver();
+  expect(pair.run(there, Verb.RETRY, body(encodeRetryJobRequest, { jobId })).refusal).toBeUndefined();
+  meanwhile(pair);
+  pair.deliver();
+  expect(pair.shards[0].engine.hasLentKeys).toBe(false);
+  expect(pair.enqueue({ queue: here, uniqueKey: "k" })).not.toBe(jobId);
+});
+
+test("only callers that may see its new queue learn that a job is on its way", () => {
+  const pair = new Pair();
+  const jobId = pair.enqueue({ queue: here });
+  pair.run(here, Verb.MOVE, body(encodeMoveJobRequest, { jobId, queue: there }));
+  const sends = (namespace: string, queueScope = "", id = parseJobId(jobId)!): boolean =>
+    pair.shards[0].engine.sendsJob({ flags: 0, namespace, queueScope }, id);
+  expect([sends(""), sends("", there), sends("", here), sends("other")]).toEqual([true, true, false, false]);
+  expect(sends("", "", { ...parseJobId(jobId)!, createdMs: 1 })).toBe(false);
+  pair.deliver();
+  expect(sends("")).toBe(false);
+});
+
+test("the quota of schedules counts those of all shards", () => {
+  const shards = [0, 1].map((shard) => new Bench({ shard, shards: 2, schedulesMax: 2 }));
+  const refusals = [here, there].map((queue, shard) => {
+    const put = body(encodePutScheduleRequest, { name: queue, cron: "@every 1h", job: { queue } });
+    shards[shard].apply({ verb: Verb.PUT_SCHEDULE, namespace: "", body: put });
+    const shares = (namespace: string) => shards.map(({ engine }) => engine.shareOfSchedules(namespace));
+    return ["", "other"].map((name) => shards[0].engine.quotaOfSchedules(name, shares(name))?.reason);
+  });
+  expect(refusals).toEqual([
+    [undefined, undefined],
+    ["QUOTA_EXCEEDED", undefined],
+  ]);
+});
