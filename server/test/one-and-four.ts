@@ -5,9 +5,11 @@ import { serve, type TestServer } from "./harness.js";
 const volatile =
   /(_at|_ms|_ns|_seconds|_per_second|Ms|At)$|^(fence|log_index|logIndex|index|cursor|seq|next_after_seq|last_seq|duration|at|lease_expires_at|last_heartbeat|key_hash|memory_bytes|wait|run)$/;
 
-/** Numbers of rows, and the queues of a worker's last fetch, which shards know only in part. */
+/** Numbers of rows and of shards, and the queues of a worker's last fetch, which shards know only in part. */
 function isOwn(key: string, value: unknown): boolean {
-  return (key === "id" && typeof value === "number") || (key === "queues" && typeof value === "string");
+  return (
+    ((key === "id" || key === "shard") && typeof value === "number") || (key === "queues" && typeof value === "string")
+  );
 }
 
 /** The answer with IDs in the order in which they occur, and without what depends on the time. */

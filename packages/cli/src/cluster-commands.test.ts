@@ -22,6 +22,13 @@ test("cluster status says which node leads which shard, its load, and which shar
   expect((await corvo("cluster status")).out).not.toContain("SHARD");
 });
 
+test("queues says which shard has each queue, if there are several", async () => {
+  const { out } = await corvo("queues -o json");
+  expect((await corvo("queues")).out).not.toContain("SHARD");
+  server.on("GET /api/v1/queues", 200, [{ ...JSON.parse(out)[0], shard: 0 }]);
+  expect((await corvo("queues")).out).toMatch(/ SHARD\n.* 0\n$/);
+});
+
 test("cluster status says how long the syncs of each node take", async () => {
   const nodes = [{ id: "a", sync_p99_us: 1840 }, { id: "b" }].map((node) => ({ ...node, address: "x", voter: true }));
   server.on("GET /api/v1/cluster/status", 200, { state: "Leader", leader_id: "a", nodes });

@@ -143,7 +143,8 @@ export class ShardedReads implements ReadAccess {
     return this.all((part) => part.queueNames());
   }
   *queueActivity(...given: Given<"queueActivity">) {
-    for (const part of this.parts) yield* part.queueActivity(...given);
+    for (const [shard, part] of this.parts.entries())
+      for (const queue of part.queueActivity(...given)) yield { ...queue, shard };
   }
   fullQueueNames(): string[] | undefined {
     const names = this.parts.map((part) => part.fullQueueNames());

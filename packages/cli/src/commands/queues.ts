@@ -41,6 +41,8 @@ export const queues: CommandSpec = {
   notes: ["LIMITS shows the limits on active jobs and on fetches. OLDEST is the age of the next pending job."],
   async run(session) {
     const answer = await session.client.call("GET", "/api/v1/queues");
+    const found: Queue[] = JSON.parse(answer.text);
+    const shard: Column<Queue> = { title: "SHARD", value: (queue) => queue.shard ?? "", right: true };
     printList<Queue>(session, answer, {
       name: (queue) => queue.name,
       empty: "",
@@ -53,9 +55,10 @@ export const queues: CommandSpec = {
         { title: "CREATED", value: (queue) => session.time(queue.created_at), wide: true },
         { title: "LIMITS", value: limitsOf, spare: true },
         { title: "OLDEST", value: (queue) => session.time(queue.oldest_pending_at), spare: true },
+        ...(found.some((queue) => queue.shard !== undefined) ? [shard] : []),
       ],
     });
-    if (session.output === "table" && !session.outputJson && JSON.parse(answer.text).length === 0)
+    if (session.output === "table" && !session.outputJson && found.length === 0)
       session.hint("there are no queues yet; the first job creates one: corvo enqueue hello '{}'");
   },
 };
