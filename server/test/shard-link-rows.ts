@@ -4,12 +4,12 @@ import type { Rest } from "./rest.js";
 import { inEachShard } from "./shard-more-rows.js";
 import { hour } from "./shard-rows.js";
 
-async function move(rest: Rest, id: string, queue: string): Promise<void> {
+export async function move(rest: Rest, id: string, queue: string): Promise<void> {
   expect((await rest.post(`jobs/${id}/move`, { queue })).json).toMatchObject({ status: "moved" });
 }
 
 /** Ends the next job of a queue. Returns its ID. */
-async function work(rest: Rest, queue: string, how: "ack" | "fail" = "ack"): Promise<string> {
+export async function work(rest: Rest, queue: string, how: "ack" | "fail" = "ack"): Promise<string> {
   const { job_id } = await rest.take(queue, hour);
   expect((await rest.post(`${how}/${job_id}`, how === "fail" ? { error: "no" } : {})).status).toBe(200);
   return job_id;

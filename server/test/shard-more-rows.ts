@@ -64,10 +64,8 @@ export function moreRows(pair: () => OneAndFour): void {
     const job = { queue: other, idempotency_key: "later" };
     expect((await rest.post("schedules", { name: "later", cron: "@yearly", job })).json.reason).toBe("UNSUPPORTED");
     const jobId = await rest.add(queue);
-    for (const key of [{ uniqueKey: "later" }, { requestId: "later" }]) {
-      const step = rpc.worker.step({ jobId, jobs: [{ queue: other, ...key }] });
-      await expect(step).rejects.toThrow("not supported with several shards");
-    }
+    const step = rpc.worker.step({ jobId, jobs: [{ queue: other, uniqueKey: "later", idempotencyKey: "later" }] });
+    await expect(step).rejects.toThrow("not supported with several shards");
   });
 
   test("a batch waits for a chain that goes through all shards and comes back", async () => {

@@ -4,9 +4,11 @@ import { shardOfQueue } from "@corvo/protocol";
 import { beforeAll, expect, test } from "vitest";
 import { freePort } from "../../packages/bench/src/free-port.js";
 import { restoreDirectory } from "../src/index.js";
+import { Reader } from "./event-reader.js";
 import { serve, type TestServer, temporaryDirectory } from "./harness.js";
 import { Stream } from "./lifecycle-stream.js";
 import { type OneAndFour, oneAndFour } from "./one-and-four.js";
+import { keyRows } from "./shard-key-rows.js";
 import { linkRows } from "./shard-link-rows.js";
 import { moreRows } from "./shard-more-rows.js";
 import { everyRow, hour, queues } from "./shard-rows.js";
@@ -67,6 +69,7 @@ test("the nodes share the leadership, and each answers for all shards", { timeou
 everyRow(() => pair);
 moreRows(() => pair);
 linkRows(() => pair);
+keyRows(() => pair);
 
 test("requests that are repeated after their jobs have moved get their first responses", async () => {
   await pair.same(async ({ rest, rpc }) => {
@@ -173,7 +176,14 @@ test("two busy shards of one node get different leaders, and no call fails meanw
   }
 });
 
-test("two nodes go on with all shards when the third has stopped", async () => {
+test("two nodes go on with all shards and with a reader of events when the third has stopped", async () => {
+  const reader = await new Reader(`${nodes[0].url}/api/v1/events?from=now&types=enqueued`).open();
+  // At once, so that the nodes can apply them in different orders.
+  const watched = [1, 2, 3, 4].flatMap(() => inEachShard("resumed").map((queue) => nodes[0].rest.add(queue)));
+  const unread = new Set(await Promise.all(watched));
+  const read = (await reader.until((events) => events.length >= unread.size)).slice(0, 6);
+  reader.close();
+  for (const { data } of read) unread.delete(data.job_id);
   const ids = await Promise.all(queues.map((queue) => nodes[0].rest.add(`kept-${queue}`, { idempotency_key: queue })));
   await nodes[0].stop();
   const left = nodes.slice(1);
@@ -182,6 +192,14 @@ test("two nodes go on with all shards when the third has stopped", async () => {
     expect((await left[n % 2].rest.take(`kept-${queue}`, hour)).job_id).toBe(ids[n]);
   for (const [n, idempotency_key] of queues.entries())
     expect((await left[n % 2].rest.post("enqueue", { queue: "again", idempotency_key })).json.job_id).toBe(ids[n]);
+  for (const { url, rest } of left) {
+    const next = await new Reader(`${url}/api/v1/events?types=enqueued`, { "last-event-id": read[5].id }).open();
+    const later = await rest.add("resumed");
+    const events = await next.until((all) => all.some(({ data }) => data.job_id === later));
+    next.close();
+    expect(events.map(({ data }) => data.job_id)).toEqual(expect.arrayContaining([...unread]));
+    expect(events.every(({ id }, i) => i === 0 || Number(id) > Number(events[i - 1].id))).toBe(true);
+  }
   const removed = await left[0].rest.call("DELETE", "cluster/nodes/a");
   expect(removed.status).toBe(200);
   const names = async () => (await left[0].rest.get("cluster/status")).json.nodes.map(({ id }: { id: string }) => id);

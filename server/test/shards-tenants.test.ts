@@ -136,7 +136,15 @@ test("a step meets the batches and idempotency keys of a key with a queue scope 
   }
   const first = (await call("POST", "/enqueue", { queue: other, idempotency_key: "k" }, scoped)).json;
   expect((await step({ idempotency_key: "k" }, whole)).job_ids).toEqual([first.job_id]);
-  expect((await step({ idempotency_key: "k" }, scoped)).reason).toBe("UNSUPPORTED");
+  expect((await step({ idempotency_key: "k" }, scoped)).job_ids).toEqual([first.job_id]);
+  const add = async (queue: string, idempotency_key: string, key: Record<string, string>) =>
+    (await call("POST", "/enqueue", { queue, idempotency_key }, key)).json.job_id;
+  const [added] = (await step({ idempotency_key: "new" }, scoped)).job_ids;
+  expect(await add(other, "new", scoped)).toBe(added);
+  expect(await add(own, "new", whole)).not.toBe(added);
+  const holder = (await call("POST", "/enqueue", { queue: other, unique_key: "u" }, scoped)).json.job_id;
+  expect((await step({ idempotency_key: "both", unique_key: "u" }, scoped)).job_ids).toEqual([holder]);
+  expect(await add(other, "both", scoped)).toBe(holder);
 });
 
 test("the child of a step in another shard is acknowledged in a frame", async () => {
@@ -191,6 +199,26 @@ test("a key with a queue scope waits for the jobs of all shards that it can see,
     for (const { json, status } of [whileLive, await wait()]) {
       expect([status, json.error]).toEqual(queue.startsWith("w-") ? [201, undefined] : [404, `job "${id}" not found`]);
       if (status === 201) await complete("w-after");
+    }
+  }
+});
+
+test("a key with a queue scope waits for a job that has left its shard, if it can see the new queue", async () => {
+  const scoped = as(await newKey({ name: "follows", role: "worker", queue_scope: "f-*" }));
+  const [own, seen] = inEachShard("f-");
+  const complete = async (queue: string) => {
+    const { json } = await call("POST", "/fetch", { queues: [queue], worker_id: "w", timeout: 3600 }, admin);
+    expect((await call("POST", `/ack/${json.job_id}`, {}, admin)).status).toBe(200);
+  };
+  for (const queue of [seen, inEachShard("unseen")[1]]) {
+    const id = (await call("POST", "/enqueue", { queue: own }, admin)).json.job_id;
+    await call("POST", `/jobs/${id}/move`, { queue }, admin);
+    const wait = () => call("POST", "/enqueue", { queue: own, depends_on: [id] }, scoped);
+    const whileLive = await wait();
+    await complete(queue);
+    for (const { json, status } of [whileLive, await wait()]) {
+      expect([status, json.error]).toEqual(queue === seen ? [201, undefined] : [404, `job "${id}" not found`]);
+      if (status === 201) await complete(own);
     }
   }
 });

@@ -6,6 +6,7 @@ import { examineBackupFile, recoverCluster, restoreDirectory } from "../src/inde
 import { AdminRest, fillEverything, readEverything } from "./everything.js";
 import { serve, type TestServer, temporaryDirectory } from "./harness.js";
 import { type OneAndFour, oneAndFour, steady } from "./one-and-four.js";
+import { keyRows } from "./shard-key-rows.js";
 import { linkRows } from "./shard-link-rows.js";
 import { moreRows } from "./shard-more-rows.js";
 import { everyRow, hour, queues, searchable } from "./shard-rows.js";
@@ -20,6 +21,7 @@ beforeAll(async () => {
 everyRow(() => pair);
 moreRows(() => pair);
 linkRows(() => pair);
+keyRows(() => pair);
 
 test("a bulk operation skips a job that has died again since its preview", async () => {
   await pair.same(async ({ rest }) => {

@@ -1,13 +1,15 @@
-import { type Refusal, refuse, Verb } from "@corvo/protocol";
-import type { Replica, Reply } from "@corvo/replica";
+import { isRefusal, type Refusal, refuse, Verb } from "@corvo/protocol";
+import { internalCommand, type Replica, type Reply } from "@corvo/replica";
 import type { Courier } from "./duties.js";
 
 const stillMoving = refuse(
   "OUTCOME_UNKNOWN",
   "the job may still be on its way to the shard of its new queue; repeat the request with the same request_id",
 );
-/** What they change can go to another shard, a member of a batch through a third one. */
-const movingVerbs: ReadonlySet<number> = new Set([Verb.PUT_SCHEDULE, Verb.BULK_CHUNK]);
+/** What they change can go to another shard, a member of a batch through a third one. A job that runs again asks for its key. */
+const movingVerbs: ReadonlySet<number> = new Set([Verb.PUT_SCHEDULE, Verb.BULK_CHUNK, Verb.RETRY, Verb.REQUEUE]);
+/** A call waits so long until the jobs of a cleared queue are freed. */
+const sweepMsMax = 10_000;
 /** They can report costs. */
 const spendingVerbs: ReadonlySet<number> = new Set([
   Verb.ACK,
@@ -26,7 +28,7 @@ export class AfterNotes {
 
   /** The reply for a command that these shards execute. */
   reply(verb: number, shards: readonly number[], reply: Reply): Reply {
-    // On its way, a job is not found. So the caller must not believe that it has arrived.
+    // On its way, a job is in no queue. So the caller must not believe that it has arrived.
     if (verb === Verb.MOVE) return this.after([shards, this.all], reply, stillMoving);
     if (movingVerbs.has(verb)) return this.after([shards, this.all], reply);
     // A cost goes to the first shard, which tells all when a limit is reached.
@@ -34,7 +36,22 @@ export class AfterNotes {
     // A new budget first asks all shards for their costs of today.
     if (verb === Verb.SET_BUDGET) return this.after([[0], this.all, [0]], reply);
     if (verb === Verb.DELETE_BUDGET) return this.after([[0]], reply);
-    return this.mayFreeKey(verb) ? this.afterKeys(shards, reply) : reply;
+    if (!this.mayFreeKey(verb)) return reply;
+    const sweeps = verb === Verb.CLEAR_QUEUE || verb === Verb.DESTROY_QUEUE;
+    return sweeps ? this.afterSweep(shards[0], this.afterKeys(shards, reply)) : this.afterKeys(shards, reply);
+  }
+
+  /** The jobs of a cleared queue return their keys when they are freed, some with each entry. */
+  private afterSweep(shard: number, reply: Reply): Reply {
+    const part = this.parts[shard];
+    const answer = async (bytes: Uint8Array, granted: number): Promise<void> => {
+      const untilMs = performance.now() + sweepMsMax;
+      await undefined; // the entry of the command frees the first ones after its answer
+      while (part.engine.isSweeping && performance.now() < untilMs)
+        if (isRefusal(await part.call(internalCommand(Verb.TICK)))) break;
+      reply.answer(bytes, granted);
+    };
+    return { refused: reply.refused, answer: (bytes, granted) => void answer(bytes.slice(), granted) };
   }
 
   /** The end of a job that has moved frees its unique key in another shard. */

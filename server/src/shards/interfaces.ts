@@ -1,4 +1,5 @@
 import type { Durations, Engine, Reads, UsageWalk } from "@corvo/engine";
+import type { Refusal } from "@corvo/protocol";
 import type { Replica, ReplicaCounters, Snapshotter } from "@corvo/replica";
 import type { ArchiveStore, LogCounters } from "@corvo/storage";
 import type { View } from "@corvo/view";
@@ -106,6 +107,12 @@ export interface Measured {
 
 export interface EngineAccess extends ReadAccess, Pick<Engine, "hadForeignJobs" | "remembers"> {}
 
+/** What this folder asks a single shard on behalf of a request to another. Arguments and results are plain data. */
+export type ShardReads = Pick<
+  Engine,
+  "holderOfUniqueKey" | "isSweeping" | "jobsInsteadOf" | "quotaOfSchedules" | "sendsJob" | "shareOfSchedules"
+>;
+
 export interface ReplicaAccess
   extends Pick<
     Replica,
@@ -126,6 +133,8 @@ export interface ReplicaAccess
   readonly engine: EngineAccess;
   readonly counters: Readonly<ReplicaCounters>;
   readonly waiters: Pick<Replica["waiters"], "has" | "size">;
+  /** Only with several shards: see `MovingJobs.arrival`. */
+  arrival?(...given: Parameters<Engine["sendsJob"]>): Promise<boolean | Refusal>;
 }
 
 export type ViewAccess = Pick<

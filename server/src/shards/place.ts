@@ -54,6 +54,12 @@ export class Places {
     return this.noRoomIn(command, queue) ?? this.replicas[shard].engine.quotaOfNewQueue(command, queue);
   }
 
+  /** Schedules can move, so their quota counts those of all shards. */
+  noNewSchedule(namespace: string): Refusal | undefined {
+    const shares = this.replicas.map(({ engine }) => engine.shareOfSchedules(namespace));
+    return this.replicas[0].engine.quotaOfSchedules(namespace, shares);
+  }
+
   of(command: Command): Destination {
     const rule = rules[command.verb as Verb];
     return rule === undefined ? unsupported(`verb ${command.verb}`) : rule(this, command);
@@ -144,19 +150,13 @@ function adding(place: Places, command: Command, jobs: number, others: Parameter
 
 const request = new EnqueueRequestReader();
 
-/** A job for another shard is added after the step was answered, so it cannot have a key that only its queue knows. */
+/** The shard of the step takes the idempotency key of the namespace for a job before it can know who holds the unique key. */
 function stepFault({ queueScope }: Command, job: Uint8Array): Refusal | undefined {
   const r = request.read(job, 0, job.length);
-  const needs =
-    r.uniqueKeyEnd > r.uniqueKeyStart
-      ? "a unique key"
-      : r.requestIdEnd > r.requestIdStart
-        ? "a request_id"
-        : queueScope && r.idempotencyKeyEnd > r.idempotencyKeyStart
-          ? "an idempotency key that holds only in its queue"
-          : undefined;
-  const queue = stringField(job, 1);
-  return needs && unsupported(`a step that adds a job with ${needs} to queue "${queue}" of another shard`, "jobs");
+  if (queueScope || r.uniqueKeyEnd === r.uniqueKeyStart || r.idempotencyKeyEnd === r.idempotencyKeyStart)
+    return undefined;
+  const what = "a step that adds a job with both a unique key and an idempotency key";
+  return unsupported(`${what} to queue "${stringField(job, 1)}" of another shard`, "jobs");
 }
 
 /** A request that begins with a job or a queue goes to its shard. */
@@ -206,7 +206,9 @@ export const rules: Partial<Record<Verb, Rule>> = {
     const namespace = namespaceIn(place.fullName(command, stringField(command.body, 1)));
     const to = place.queue({ namespace }, stringField(job, 1));
     // A schedule that exists moves from its shard to that of its new queue.
-    return relationsFault(place, command, job, to) ?? shardOfSchedule(place, command) ?? to;
+    return (
+      relationsFault(place, command, job, to) ?? shardOfSchedule(place, command) ?? place.noNewSchedule(namespace) ?? to
+    );
   },
   [Verb.DELETE_SCHEDULE]: ofSchedule,
   [Verb.PAUSE_SCHEDULE]: ofSchedule,

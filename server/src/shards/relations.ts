@@ -3,7 +3,7 @@ import { commandFlags, namespaceIn, parseEntityId, parseJobId, type Refusal, ref
 import type { Command } from "@corvo/replica";
 import { bareBatchId } from "./merge-relations.js";
 import type { Places } from "./place.js";
-import { everybody, unsupported } from "./unsupported.js";
+import { everybody } from "./unsupported.js";
 import { addsJobs, batchIdField, jobsIn, mayHaveField, stringField } from "./wire.js";
 
 const request = new EnqueueRequestReader();
@@ -30,7 +30,7 @@ export function relationsFault(
     return refuse("NOT_FOUND", `batch "${batchId}" not found`, { field: "batch_id" });
   if (!r.hasChain && r.dependsOnCount === 0) return undefined;
   for (let i = 0; i < r.dependsOnCount; i++) {
-    const fault = dependencyFault(place, command, textOf(job, r.dependsOnStart[i], r.dependsOnEnd[i]), shard);
+    const fault = dependencyFault(place, textOf(job, r.dependsOnStart[i], r.dependsOnEnd[i]), shard);
     if (fault !== undefined) return { ...fault, field: `depends_on[${i}]` };
   }
   return r.hasChain ? chainFault(place, command, r, shard) : undefined;
@@ -44,13 +44,10 @@ function isBeyondScope(place: Places, command: Command, batchId: string, shard: 
 }
 
 /** A job of another shard: that shard says when it is completed. */
-function dependencyFault(place: Places, command: Command, text: string, shard: number): Refusal | undefined {
+function dependencyFault(place: Places, text: string, shard: number): Refusal | undefined {
   const id = parseJobId(text);
   const other = place.job(text);
   if (id === undefined || other === shard) return undefined;
-  // The shard that the ID names would say that the job does not exist. `ScopedDependencies` checks the other IDs.
-  if (command.queueScope && id.seq40 % place.shards === shard && place.engine.reads(command).stateOfLive(id))
-    return unsupported("depending on a job that has left this shard with a key that has a queue scope");
   const reads = place.engine.inShard(other, everybody);
   const isUnknown = reads.stateOfLive(id) === undefined && reads.finishedSeq(id) === undefined;
   return isUnknown && id.createdMs >= reads.logTimeMs

@@ -1,18 +1,10 @@
-import { Writer } from "@corvo/gen/corvo/fast/runtime.js";
-import { encodeBatchPartCommand } from "@corvo/gen/corvo/internal/v1/log_fast.js";
 import { LifecycleStreamRequestReader } from "@corvo/gen/corvo/v1/worker_fast.js";
-import { isRefusal, limits, type Refusal, Verb } from "@corvo/protocol";
-import {
-  accessLost,
-  type Command,
-  internalCommand,
-  type Replica,
-  type ReplicaCounters,
-  type Reply,
-} from "@corvo/replica";
+import { isRefusal, limits, mayNeedArchive, type Refusal, Verb } from "@corvo/protocol";
+import { accessLost, type Command, type Replica, type ReplicaCounters, type Reply } from "@corvo/replica";
 import { Turn } from "@corvo/transport";
 import { AfterNotes } from "./after-notes.js";
 import { addAsBatch, callbackField, onlySome } from "./as-batch.js";
+import { openPart, withoutOpenBatches } from "./batch-parts.js";
 import type { Courier } from "./duties.js";
 import { Elsewhere } from "./elsewhere.js";
 import type { ShardedEngine } from "./engine.js";
@@ -20,11 +12,13 @@ import { type FetchRun, fetchFromShards, withOwnId } from "./fetch.js";
 import { IdempotencyKeys } from "./idempotency-keys.js";
 import type { ArchiveAccess, ReplicaAccess } from "./interfaces.js";
 import { joined } from "./join.js";
-import { bareBatchId } from "./merge-relations.js";
+import { MovingJobs } from "./moving-jobs.js";
 import { type Destination, Places } from "./place.js";
 import { type WantedPart, wantedParts } from "./relations.js";
+import { keyHeldElsewhere } from "./retried-keys.js";
 import { ScopedDependencies } from "./scoped-dependencies.js";
 import { SharedSettings } from "./shared-settings.js";
+import { type ForeignJob, StepKeys } from "./step-keys.js";
 import { shardOfWholeFrame } from "./whole-frame.js";
 import {
   batchIdField,
@@ -60,11 +54,14 @@ export class ShardedReplica implements ReplicaAccess {
   private readonly settings: SharedSettings;
   private readonly keys: IdempotencyKeys;
   private readonly scoped: ScopedDependencies;
+  private readonly stepKeys: StepKeys;
+  private readonly moving: MovingJobs;
+  readonly arrival: MovingJobs["arrival"] = (caller, id) => this.moving.arrival(caller, id);
 
   constructor(
     private readonly parts: readonly Replica[],
     readonly engine: ShardedEngine,
-    archive: ArchiveAccess,
+    private readonly archive: ArchiveAccess,
     /** Deliver the notes of each shard. */
     couriers: readonly Pick<Courier, "delivered">[],
   ) {
@@ -74,20 +71,27 @@ export class ShardedReplica implements ReplicaAccess {
     this.settings = new SharedSettings(parts);
     this.keys = new IdempotencyKeys(parts);
     this.scoped = new ScopedDependencies(this.places, parts, archive);
+    this.stepKeys = new StepKeys(this.places, parts, this.afterNotes);
+    this.moving = new MovingJobs(parts, couriers, engine);
     this.waiters = waitersOf(parts, this.counted);
     this.counters = countersOf(parts);
   }
 
   submit(command: Command, reply: Reply): void {
+    if (mayNeedArchive(command.verb)) this.moving.follow(command, reply, (...given) => this.submitOnce(...given));
+    else this.submitOnce(command, reply);
+  }
+
+  private submitOnce(command: Command, reply: Reply): void {
     if (this.needsLook(command)) return void this.submitFound(command, reply);
     this.submitPlaced(command, reply);
   }
 
   /** The same after the jobs that it names were looked for in all shards. */
   private async submitFound(given: Command, reply: Reply): Promise<void> {
-    const command = { ...given, body: given.body.slice() };
-    const refusal = (await this.look(command)) ?? accessLost(command);
-    if (refusal !== undefined) reply.refused(refusal);
+    const found = await this.look({ ...given, body: given.body.slice() });
+    const command = isRefusal(found) ? found : (accessLost(found) ?? found);
+    if (isRefusal(command)) reply.refused(command);
     else this.submitPlaced(command, reply);
   }
 
@@ -96,8 +100,10 @@ export class ShardedReplica implements ReplicaAccess {
   }
 
   /** No verb needs both. */
-  private look(command: Command): Promise<Refusal | undefined> {
-    return this.scoped.concerns(command) ? this.scoped.refusal(command) : this.elsewhere.look(command);
+  private async look(command: Command): Promise<Command | Refusal> {
+    if (this.scoped.concerns(command)) return this.scoped.checked(command);
+    const unread = await this.elsewhere.look(command);
+    return unread ?? (await keyHeldElsewhere(this.places, this.parts, this.archive, command)) ?? command;
   }
 
   private submitPlaced(command: Command, reply: Reply): void {
@@ -124,7 +130,7 @@ export class ShardedReplica implements ReplicaAccess {
   }
 
   /** The jobs of a step that go to other shards, with their shards. */
-  private foreignJobs(command: Command, home: number): { body: Uint8Array; shard: number; at: number }[] {
+  private foreignJobs(command: Command, home: number): ForeignJob[] {
     return itemsOf(command.body, stepJobs)
       .map((body, at) => ({ body, shard: this.places.queue(command, stringField(body, 1)), at }))
       .filter(({ shard }) => shard !== home);
@@ -137,7 +143,7 @@ export class ShardedReplica implements ReplicaAccess {
       ? undefined
       : ((await this.parts[home].dryRun(command)) ?? (await this.foreignRefusal(command, home)) ?? accessLost(command));
     if (refusal !== undefined) reply.refused(refusal);
-    else this.keys.submit(home, command, this.afterNotes.after([[home], this.afterNotes.all], reply));
+    else this.keys.submit(home, command, this.stepKeys.reply(command, home, this.foreignJobs(command, home), reply));
   }
 
   private async foreignRefusal(command: Command, home: number): Promise<Refusal | undefined> {
@@ -155,24 +161,12 @@ export class ShardedReplica implements ReplicaAccess {
   private async submitJoining(given: Command, wanted: readonly WantedPart[], reply: Reply): Promise<void> {
     const command = { ...given, body: given.body.slice() };
     // Together, so that they need two log entries, however many batches there are.
-    const refusals = await Promise.all(wanted.map((part) => this.openPart(part)));
+    const refusals = await Promise.all(wanted.map((part) => openPart(this.places, this.parts, part)));
     // Without a part, the shard of the job says that it does not know the batch.
     const refusal = refusals.find((one) => one !== undefined && one.reason !== "NOT_FOUND");
     // In a frame, each job has an outcome of its own.
     if (refusal !== undefined && command.verb !== Verb.LIFECYCLE) return reply.refused(refusal);
     this.submitTo(command, accessLost(command) ?? this.placeOf(command), reply);
-  }
-
-  private async openPart({ batchId, namespace, shard }: WantedPart): Promise<Refusal | undefined> {
-    const command = (id: string): Command => {
-      const w = new Writer(64);
-      encodeBatchPartCommand(w, { batchId: id, shard });
-      return { ...internalCommand(Verb.BATCH_PART, w.copy()), namespace };
-    };
-    const registered = await this.parts[this.places.batch(batchId)].call(command(batchId));
-    if (isRefusal(registered)) return registered;
-    const opened = await this.parts[shard].call(command(bareBatchId(batchId)));
-    return isRefusal(opened) ? opened : undefined;
   }
 
   call(command: Command): Promise<Uint8Array | Refusal> {
@@ -181,10 +175,10 @@ export class ShardedReplica implements ReplicaAccess {
     );
   }
 
-  async dryRun(command: Command): Promise<Refusal | undefined> {
-    const unread = this.needsLook(command) ? await this.look(command) : undefined;
-    if (unread !== undefined) return unread;
-    return this.dryRunIn(command, this.placeOf(command));
+  async dryRun(given: Command): Promise<Refusal | undefined> {
+    const found = this.needsLook(given) ? await this.look(given) : given;
+    const command = isRefusal(found) ? found : await withoutOpenBatches(this.places, this.parts, found);
+    return isRefusal(command) ? command : this.dryRunIn(command, this.placeOf(command));
   }
 
   private async dryRunIn(command: Command, to: Destination): Promise<Refusal | undefined> {

@@ -1,4 +1,4 @@
-import { decodeUtf8, parseJobId, type Refusal, refuse, Verb } from "@corvo/protocol";
+import { commandFlags, decodeUtf8, parseJobId, type Refusal, refuse, Verb } from "@corvo/protocol";
 import { accessLost, type Command, type Replica, unreadableJob } from "@corvo/replica";
 import { FewAtATime } from "@corvo/storage";
 import { Turn } from "@corvo/transport";
@@ -15,11 +15,14 @@ interface Dependency {
   /** Positions of the new job in the request, and of this in its list. */
   job: number;
   at: number;
+  /** Its ID names the shard of the new job. */
+  isOwn: boolean;
 }
 
 /**
  * A key with a queue scope may only wait for jobs that it can see: the end of another one would tell that it existed. A shard
- * checks that for its own IDs, and this does it for those of other shards.
+ * checks that for its own IDs, and this does it for those of other shards. Once jobs have left their shards, it checks all IDs, and
+ * tells the shards if nothing is left to refuse.
  */
 export class ScopedDependencies {
   private readonly lookups = new FewAtATime(lookupsMax, setImmediate);
@@ -35,15 +38,17 @@ export class ScopedDependencies {
     return jobsIn(command).some((job) => itemsOf(job, dependsOnField).length > 0);
   }
 
-  refusal(command: Command): Promise<Refusal | undefined> {
+  /** The command to execute, or why not. */
+  checked(command: Command): Promise<Command | Refusal> {
     return this.lookups.run(async () => accessLost(command) ?? this.look(command), command.namespace);
   }
 
-  private async look(command: Command): Promise<Refusal | undefined> {
+  private async look(command: Command): Promise<Command | Refusal> {
     const { verb, namespace, body, requestHash } = command;
     // These give their first answer again, whatever has become of the dependencies.
     const repeats = this.parts.map(({ engine }) => requestHash && engine.remembers(verb, namespace, body, requestHash));
     const reads = this.places.engine.reads(command);
+    const checksOwn = this.places.engine.hadForeignJobs;
     const unseen = new Map<string, Dependency>();
     const seqs = new Set<number>();
     const turn = new Turn();
@@ -52,10 +57,10 @@ export class ScopedDependencies {
       if (repeats[shard]) continue;
       for (const [at, text] of itemsOf(request, dependsOnField).map(decodeUtf8).entries()) {
         const id = parseJobId(text);
-        if (id === undefined || id.seq40 % this.places.shards === shard) continue;
-        if (unseen.has(text) || reads.stateOfLive(id) !== undefined) continue;
-        unseen.set(text, { text, job, at });
-        seqs.add(reads.seqOf(id));
+        const isOwn = id === undefined || id.seq40 % this.places.shards === shard;
+        if ((isOwn && !checksOwn) || (id && reads.stateOfLive(id)) !== undefined) continue;
+        if (unseen.get(text)?.isOwn !== false) unseen.set(text, { text, job, at, isOwn });
+        if (id !== undefined) seqs.add(reads.seqOf(id));
       }
       await turn.end();
     }
@@ -68,8 +73,13 @@ export class ScopedDependencies {
       return unreadableJob();
     }
     // A finished job may have been retried in the meantime.
-    const missing = [...unseen.values()].find(({ text }) => reads.stateOfLive(parseJobId(text)!) === undefined);
-    return accessLost(command) ?? (missing && notFound(verb, missing));
+    const missing = [...unseen.values()].filter(({ text }) => {
+      const id = parseJobId(text);
+      return id === undefined || reads.stateOfLive(id) === undefined;
+    });
+    const foreign = missing.find(({ isOwn }) => !isOwn);
+    const seen = checksOwn && missing.length === 0 && !repeats.includes(true) ? commandFlags.dependenciesSeen : 0;
+    return accessLost(command) ?? (foreign ? notFound(verb, foreign) : { ...command, flags: command.flags | seen });
   }
 }
 

@@ -123,6 +123,14 @@ export function jobsIn({ verb, body }: { verb: number; body: Uint8Array }): Uint
   return verb in jobsField ? itemsOf(body, jobsField[verb]) : [];
 }
 
+/** The body of such a command with each job changed. */
+export function withJobs(
+  { verb, body }: { verb: number; body: Uint8Array },
+  change: (job: Uint8Array) => Uint8Array,
+): Uint8Array {
+  return verb === Verb.ENQUEUE ? change(body) : withItems(body, jobsField[verb], change);
+}
+
 /** One part of a request that concerns several shards. */
 export interface Part {
   shard: number;
