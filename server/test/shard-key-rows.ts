@@ -64,6 +64,10 @@ export function keyRows(pair: () => OneAndFour): void {
           expect(json.reason).toBe("ALREADY_EXISTS");
           seen.push(json.error);
         }
+        const bulk = { action: verb, job_ids: [id] };
+        expect((await rest.post("jobs/bulk", bulk)).json.affected).toBe(0);
+        const task = `bulk/${(await rest.post("jobs/bulk", { ...bulk, async: true })).json.bulk_operation_id}`;
+        await expect.poll(async () => (await rest.get(task)).json).toMatchObject({ status: "completed", affected: 0 });
         await rest.post(`jobs/${other}/cancel`);
         expect((await rest.post(`jobs/${id}/${verb}`)).status).toBe(200);
         expect(await add()).toBe(id);

@@ -1,6 +1,6 @@
 import { Writer } from "@corvo/gen/corvo/fast/runtime.js";
 import { EnqueueRequestReader, encodeEnqueueRequest } from "@corvo/gen/corvo/v1/worker_fast.js";
-import { formatJobId, type Refusal, refuse } from "@corvo/protocol";
+import { commandFlags, formatJobId, type Refusal, refuse } from "@corvo/protocol";
 import { NoteKind } from "./notes/kinds.js";
 import { returnKey, sendKeyNote } from "./notes/lent-keys.js";
 import { shardOfFullName } from "./notes/shard-of.js";
@@ -92,6 +92,8 @@ function firstQueue(s: State, job: FinishedJob, r: EnqueueRequestReader): Queue 
 
 /** Why a finished job cannot run again: another job holds its key. */
 export function keyRefusal(s: State, job: FinishedJob, id: string, done: string): Refusal | undefined {
+  if ((s.command.flags & commandFlags.keyHeld) !== 0)
+    return refuse("ALREADY_EXISTS", `job "${id}" cannot be ${done}: another job has its unique key`);
   const r = request.read(job.buf, job.requestStart, job.requestEnd);
   const queue = firstQueue(s, job, r);
   const lock = queue === undefined ? -1 : heldLock(s, queue, r);

@@ -36,6 +36,7 @@ test.each(seeds)("a restore accepts every state, and restarts and dry runs chang
   }
   expect(run.lostDependencies()).toEqual([]);
   expect(run.lostKeys()).toEqual([]);
+  expect(stuckBatches(run.shards.map(({ engine }) => engine))).toEqual([]);
   for (const shard of run.shards) expect(summary(shard.engine)).toEqual(summary(shard.replayed()));
   const missing = needed.filter((verb) => !run.done.has(verb));
   expect(missing).toEqual(run.shards.length === 1 ? onlyBetweenShards : []);
@@ -50,6 +51,13 @@ test.each(seeds)("shards that have lost the ends of their logs go on, and stay c
       for (const { engine } of run.shards) engine.examine((what) => expect.fail(`step ${step}: ${what}`));
   }
 });
+
+/** Sealed batches and parts that have not ended, although no shard has a live member. No notes may wait. */
+function stuckBatches(engines: readonly Engine[]): string[] {
+  const all = engines.flatMap((engine) => engine.batches({ after: "", max: 1000 }, "").found);
+  const waiting = new Set(all.filter(({ pending }) => pending > 0).map(({ id }) => id));
+  return all.filter(({ id, state }) => state === "running" && !waiting.has(id)).map(({ id }) => id);
+}
 
 function summary(engine: Engine) {
   return { hash: engine.stateHash, events: engine.lastEventSeq, content: engine.contentDigest() };

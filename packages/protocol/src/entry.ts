@@ -37,6 +37,8 @@ export const commandFlags = {
   runs: 32,
   /** The server has checked in all shards that the caller can see the jobs that it depends on. */
   dependenciesSeen: 64,
+  /** Of an item of a bulk operation: another job holds the unique key of its job, in another shard. */
+  keyHeld: 128,
 } as const;
 
 /** Names of the verbs in metrics, logs and tests, for example `enqueue` or `pause_queue`, by number of the verb. */

@@ -22,7 +22,7 @@ const triesMax = 8;
 /** Results of the engine for a job. */
 export const Outcome = { waiting: 0, done: 1, notFound: 2, wrongState: 3, refused: 4, again: 5 } as const;
 
-type ChunkLog = Pick<ReplicaAccess, "engine" | "call">;
+export type ChunkLog = Pick<ReplicaAccess, "engine" | "call">;
 
 export interface BulkWork {
   verb: Verb;

@@ -1,8 +1,8 @@
 import { BulkState, type BulkTaskRecord } from "@corvo/engine";
 import { bulkActions, commandFlags, failpoint, readBulkBlock } from "@corvo/protocol";
 import type { Log } from "../log.js";
-import type { ArchiveAccess, ReplicaAccess } from "../shards/interfaces.js";
-import { type BulkWork, type Item, itemsOf, runChunk } from "./chunks.js";
+import type { ArchiveAccess } from "../shards/interfaces.js";
+import { type BulkWork, type ChunkLog, type Item, itemsOf, runChunk } from "./chunks.js";
 
 /** Delay after a step that failed or changed nothing. */
 const againMs = 500;
@@ -24,7 +24,7 @@ export class BulkRunner {
   private stopped = false;
 
   constructor(
-    private readonly replica: ReplicaAccess,
+    private readonly replica: ChunkLog,
     private readonly archive: ArchiveAccess,
     private readonly log: Log,
   ) {}

@@ -55,7 +55,10 @@ const lookMax = 100_000;
 type BulkResponse = MessageInitShape<typeof pb.BulkResponseSchema>;
 
 export function bulkService(given: Group): ServiceImpl<typeof pb.BulkService> {
-  const runners = given.shards.map(({ replica, stores }) => new BulkRunner(replica, stores.archive, given.log));
+  const runners = given.shards.map(({ replica, stores }) => {
+    const call: typeof replica.call = (command) => replica.call(given.replica.withHeldKeys?.(command) ?? command);
+    return new BulkRunner({ engine: replica.engine, call }, stores.archive, given.log);
+  });
   const runner = {
     wake: () => {
       for (const one of runners) one.wake();

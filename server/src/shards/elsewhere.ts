@@ -107,7 +107,7 @@ function* idsIn({ verb, flags, body }: Command): Generator<Id[]> {
 /** The request in a BulkItem, whose body may contain the record of a finished job. */
 export function requestOfItem(item: Uint8Array): Uint8Array {
   const body = messageField(item, 3);
-  return numberField(item, 2) === commandFlags.finishedJob ? messageField(body, 1) : body;
+  return (numberField(item, 2) & commandFlags.finishedJob) !== 0 ? messageField(body, 1) : body;
 }
 
 export function jobOfItem(item: Uint8Array): string {

@@ -1,6 +1,6 @@
 import type { Durations, Engine, Reads, UsageWalk } from "@corvo/engine";
 import type { Refusal } from "@corvo/protocol";
-import type { Replica, ReplicaCounters, Snapshotter } from "@corvo/replica";
+import type { Command, Replica, ReplicaCounters, Snapshotter } from "@corvo/replica";
 import type { ArchiveStore, LogCounters } from "@corvo/storage";
 import type { View } from "@corvo/view";
 
@@ -135,6 +135,8 @@ export interface ReplicaAccess
   readonly waiters: Pick<Replica["waiters"], "has" | "size">;
   /** Only with several shards: see `MovingJobs.arrival`. */
   arrival?(...given: Parameters<Engine["sendsJob"]>): Promise<boolean | Refusal>;
+  /** The same: for a bulk command that goes to one of them directly. See `RetriedKeys`. */
+  withHeldKeys?(command: Command): Command;
 }
 
 export type ViewAccess = Pick<

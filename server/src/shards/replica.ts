@@ -15,7 +15,7 @@ import { joined } from "./join.js";
 import { MovingJobs } from "./moving-jobs.js";
 import { type Destination, Places } from "./place.js";
 import { type WantedPart, wantedParts } from "./relations.js";
-import { keyHeldElsewhere } from "./retried-keys.js";
+import { RetriedKeys } from "./retried-keys.js";
 import { ScopedDependencies } from "./scoped-dependencies.js";
 import { SharedSettings } from "./shared-settings.js";
 import { type ForeignJob, StepKeys } from "./step-keys.js";
@@ -55,13 +55,15 @@ export class ShardedReplica implements ReplicaAccess {
   private readonly keys: IdempotencyKeys;
   private readonly scoped: ScopedDependencies;
   private readonly stepKeys: StepKeys;
+  private readonly retriedKeys: RetriedKeys;
   private readonly moving: MovingJobs;
   readonly arrival: MovingJobs["arrival"] = (caller, id) => this.moving.arrival(caller, id);
+  readonly withHeldKeys = (command: Command): Command => this.retriedKeys.withHeldKeys(command);
 
   constructor(
     private readonly parts: readonly Replica[],
     readonly engine: ShardedEngine,
-    private readonly archive: ArchiveAccess,
+    archive: ArchiveAccess,
     /** Deliver the notes of each shard. */
     couriers: readonly Pick<Courier, "delivered">[],
   ) {
@@ -72,6 +74,7 @@ export class ShardedReplica implements ReplicaAccess {
     this.keys = new IdempotencyKeys(parts);
     this.scoped = new ScopedDependencies(this.places, parts, archive);
     this.stepKeys = new StepKeys(this.places, parts, this.afterNotes);
+    this.retriedKeys = new RetriedKeys(this.places, parts, archive);
     this.moving = new MovingJobs(parts, couriers, engine);
     this.waiters = waitersOf(parts, this.counted);
     this.counters = countersOf(parts);
@@ -102,8 +105,7 @@ export class ShardedReplica implements ReplicaAccess {
   /** No verb needs both. */
   private async look(command: Command): Promise<Command | Refusal> {
     if (this.scoped.concerns(command)) return this.scoped.checked(command);
-    const unread = await this.elsewhere.look(command);
-    return unread ?? (await keyHeldElsewhere(this.places, this.parts, this.archive, command)) ?? command;
+    return (await this.elsewhere.look(command)) ?? this.retriedKeys.checked(command);
   }
 
   private submitPlaced(command: Command, reply: Reply): void {
