@@ -56,7 +56,7 @@ type BulkResponse = MessageInitShape<typeof pb.BulkResponseSchema>;
 export function bulkService(given: Group): ServiceImpl<typeof pb.BulkService> {
   const runner = {
     wake: () => {
-      for (const shard of given.shards) shard.wakeBulk();
+      for (const shard of given.shards) shard.wakeBulk((command) => given.replica.withHeldKeys?.(command) ?? command);
     },
   };
   const group: BulkContext = { ...given, runner, previews: new Previews() };

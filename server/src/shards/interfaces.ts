@@ -1,5 +1,6 @@
 import type { Durations, Engine, Reads, UsageGrouping, UsageWalk } from "@corvo/engine";
-import type { Replica, ReplicaCounters } from "@corvo/replica";
+import type { Refusal } from "@corvo/protocol";
+import type { Command, Replica, ReplicaCounters } from "@corvo/replica";
 import type { ArchiveStore } from "@corvo/storage";
 import type { View } from "@corvo/view";
 import type { QueueFilter } from "./queue-filter.js";
@@ -127,6 +128,10 @@ export interface ReplicaAccess
   readonly engine: EngineAccess;
   readonly counters: Readonly<ReplicaCounters>;
   readonly waiters: Pick<Replica["waiters"], "has" | "size">;
+  /** Only with several shards: see `MovingJobs.arrival`. */
+  arrival?(...given: Parameters<Engine["sendsJob"]>): Promise<boolean | Refusal>;
+  /** The same: for a bulk command that goes to one of them directly. See `RetriedKeys`. */
+  withHeldKeys?(command: Command): Command;
 }
 
 export type ViewAccess = Pick<

@@ -1,90 +1,18 @@
-import { type OpenedReplica, writeBackup } from "@corvo/replica";
+import { type Command, type OpenedReplica, writeBackup } from "@corvo/replica";
 import type { Storage } from "@corvo/storage";
 import type { View } from "@corvo/view";
 import { BulkRunner } from "../bulk/runner.js";
-import type { ClusterFile } from "../cluster/cluster-file.js";
 import { type InGroup, inGroupOf } from "../cluster/in-group.js";
 import type { Membership } from "../cluster/membership.js";
-import { openMembership } from "../cluster/place.js";
 import type { Log } from "../log.js";
-import { Closers } from "../startup/closers.js";
 import { diskCheck } from "../startup/disk-check.js";
 import { nodeRandom } from "../startup/node-platform.js";
 import type { ServerOptions } from "../startup/options.js";
-import { startReplica } from "../startup/replica.js";
-import { closeStores, openStoresOfShard } from "../startup/stores.js";
-import { openView } from "../startup/view.js";
 import { type Glance, glanceAt, type Question } from "./glance.js";
-import type { Backup, Shard, ShardFacts, ShardObserver } from "./shard.js";
+import type { Backup, BulkCheck, Shard, ShardFacts, ShardObserver } from "./shard.js";
 import { ToLeader } from "./to-leader.js";
 
 const diskCheckMs = 1000;
-
-/** What a shard needs of its thread. */
-export interface Surroundings {
-  shard: number;
-  /** Its own. */
-  options: ServerOptions;
-  log: Log;
-  /** Ends the process. */
-  onFatal: (cause: unknown, message?: string) => void;
-}
-
-/** Where a shard belongs. */
-export interface Belonging {
-  /** HTTP port of this node, and what the cluster has told it. Undefined: it cannot have other members. */
-  member?: { port: number; known: ClusterFile | undefined };
-  /** Those of the first shard, which the others take when they are new. */
-  clusterId?: string;
-  key?: string;
-}
-
-/** A shard whose files are open. No shard starts before those of all are. */
-export interface ShardFiles<Started extends Shard> {
-  /** Replays the log. Resolves when the shard serves or, with other members, when it is connected. */
-  start(): Promise<Started>;
-  /** Responds to pending commands, seals the log and closes all files. */
-  close(): Promise<void>;
-}
-
-export interface LocalFiles extends ShardFiles<LocalShard> {
-  readonly stores: Storage;
-  readonly membership: Membership | undefined;
-}
-
-export async function openLocalShard(
-  { shard, options, log, onFatal }: Surroundings,
-  { member, clusterId, key }: Belonging,
-  core: Promise<WebAssembly.Module>,
-): Promise<LocalFiles> {
-  const closers = new Closers();
-  let membership: Membership | undefined;
-  const damaged = (cause: Error): void => membership?.mender.archiveDamaged(cause);
-  const stores = await openStoresOfShard(options, { shard, clusterId }, log, onFatal, member?.known, damaged);
-  closers.add({ close: () => closeStores(stores) });
-  try {
-    membership =
-      member && closers.add(await openMembership(member.known, stores, options, member.port, log, onFatal, key));
-  } catch (cause) {
-    await closers.close();
-    throw cause;
-  }
-  const stopped = (cause: unknown): void => {
-    if (!membership?.mender.mend(cause)) onFatal(cause);
-  };
-  const start = async (): Promise<LocalShard> => {
-    const opened = await startReplica(stores, await core, options, log, stopped, membership);
-    let view: View | undefined;
-    closers.add({ close: () => opened.stop().then(() => view?.stop()) });
-    view = await openView(options, log, stores, opened);
-    return closers.add(new LocalShard(stores, opened, view, membership, { options, log }));
-  };
-  const close = (): Promise<void> =>
-    closers.close().catch((cause) => {
-      if (!membership?.mender.hasStopped) throw cause;
-    });
-  return { stores, membership, start, close };
-}
 
 /** A shard in the thread that uses it. */
 export class LocalShard implements Shard {
@@ -95,7 +23,8 @@ export class LocalShard implements Shard {
   readonly inGroup: InGroup | undefined;
   /** Executes commands also when another node leads. */
   readonly toLeader: ToLeader | undefined;
-  private readonly bulk: BulkRunner;
+  private readonly log: Log;
+  private bulk: BulkRunner | undefined;
   private readonly timer: NodeJS.Timeout;
 
   constructor(
@@ -103,7 +32,7 @@ export class LocalShard implements Shard {
     { replica, raft, snapshotter }: OpenedReplica,
     readonly view: View | undefined,
     readonly membership: Membership | undefined,
-    { options, log }: Pick<Surroundings, "options" | "log">,
+    { options, log }: { options: ServerOptions; log: Log },
   ) {
     this.replica = replica;
     this.raft = raft;
@@ -112,7 +41,7 @@ export class LocalShard implements Shard {
     this.inGroup = membership && inGroupOf(membership, raft);
     this.toLeader = membership && new ToLeader(membership, replica, options.pendingMax, () => raft.announceCommit());
     if (options.shards > 1) replica.router = this.toLeader;
-    this.bulk = new BulkRunner(replica, stores.archive, log);
+    this.log = log;
     this.timer = setInterval(diskCheck(stores, log), diskCheckMs);
   }
 
@@ -147,7 +76,10 @@ export class LocalShard implements Shard {
   /** Its commands ask their callers themselves. */
   accessChanged(): void {}
 
-  wakeBulk(): void {
+  wakeBulk(checked: BulkCheck): void {
+    const { replica } = this;
+    const call = async (command: Command) => replica.call(await checked(command));
+    this.bulk ??= new BulkRunner({ engine: replica.engine, call }, this.archive, this.log);
     this.bulk.wake();
   }
 
@@ -169,7 +101,7 @@ export class LocalShard implements Shard {
   }
 
   close(): void {
-    this.bulk.stop();
+    this.bulk?.stop();
     clearInterval(this.timer);
   }
 }

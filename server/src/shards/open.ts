@@ -2,7 +2,8 @@ import type { ClusterFile } from "../cluster/cluster-file.js";
 import type { Log } from "../log.js";
 import type { ServerOptions } from "../startup/options.js";
 import { inShard, optionsOfShard, settleShards } from "./directory.js";
-import { type LocalShard, openLocalShard, type ShardFiles, type Surroundings } from "./local-shard.js";
+import type { LocalShard } from "./local-shard.js";
+import { LocalOpener, type Opener, type Surroundings } from "./opener.js";
 import type { Shard } from "./shard.js";
 import { ShardThread } from "./thread/shard.js";
 
@@ -24,20 +25,21 @@ export async function openShards(given: ShardsToOpen): Promise<{ shards: Shards;
   await settleShards(options);
   const around = (shard: number): Surroundings => ({ shard, options: optionsOfShard(options, shard), log, onFatal });
   const memberIn = (shard: number) => member && { port: member.port, known: member.found[shard] };
-  const opened: Pick<ShardFiles<Shard>, "close">[] = [];
+  const first = new LocalOpener(around(0), core);
+  const opened: Opener[] = [first];
   const close = async (): Promise<void> => void (await all(opened.map((one) => one.close())));
   try {
-    const threads: ShardThread[] = [];
-    for (let shard = 1; shard < options.shards; shard++) threads.push(new ShardThread(around(shard), await core));
-    opened.push(...threads);
-    const files = await inShard(0, openLocalShard(around(0), { member: memberIn(0) }, core));
-    opened.push(files);
-    const shared = { clusterId: files.stores.identity.clusterId, key: files.membership?.file.key };
-    await all(threads.map((one, i) => inShard(i + 1, one.open({ member: memberIn(i + 1), ...shared }))));
-    const started = await all([files, ...threads].map((one, shard) => inShard<Shard>(shard, one.start())));
-    const shards = started as unknown as Shards;
-    for (const one of threads) one.follow(() => shards[0].replica.engine.level);
-    if (files.membership) files.membership.inAllShards = shards.flatMap(({ inGroup }) => inGroup ?? []);
+    for (let shard = 1; shard < options.shards; shard++)
+      opened.push(
+        options.shardThreads ? new ShardThread(around(shard), await core) : new LocalOpener(around(shard), core),
+      );
+    const [, ...others] = opened;
+    await inShard(0, first.open({ member: memberIn(0) }));
+    await all(others.map((one, i) => inShard(i + 1, one.open({ ...first.belonging, member: memberIn(i + 1) }))));
+    const shards = (await all(opened.map((one, shard) => inShard(shard, one.start())))) as unknown as Shards;
+    const [{ replica, membership }] = shards;
+    for (const one of others) one.follow(() => replica.engine.level);
+    if (membership) membership.inAllShards = shards.flatMap(({ inGroup }) => inGroup ?? []);
     return { shards, close };
   } catch (cause) {
     await close().catch(() => {}); // the first error is thrown

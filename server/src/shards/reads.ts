@@ -145,7 +145,8 @@ export class ShardedReads implements ReadAccess {
     return this.all((part) => part.queueNames());
   }
   *queueActivity(...given: Given<"queueActivity">) {
-    for (const part of this.parts) yield* part.queueActivity(...given);
+    for (const [shard, part] of this.parts.entries())
+      for (const queue of part.queueActivity(...given)) yield { ...queue, shard };
   }
   fullQueueNames(): string[] | undefined {
     const names = this.parts.map((part) => part.fullQueueNames());
@@ -192,10 +193,7 @@ export class ShardedReads implements ReadAccess {
         const { found, next } = part.batches(one, state);
         // Shards with only a part of a batch do not list it.
         const own = found.filter(({ id }) => homeOfBatch(id, this.parts.length) === shard);
-        return {
-          found: own.map((batch) => this.batch(batch.id) ?? batch),
-          next,
-        };
+        return { found: own.map((batch) => this.batch(batch.id) ?? batch), next };
       }),
     );
   }

@@ -1,6 +1,6 @@
 import type { Engine, Reads } from "@corvo/engine";
 import type { RaftNode } from "@corvo/raft";
-import type { Replica, SnapshotHolds, writeBackup } from "@corvo/replica";
+import type { Command, Replica, SnapshotHolds, writeBackup } from "@corvo/replica";
 import type { ArchiveStore, LogCounters } from "@corvo/storage";
 import type { InGroup } from "../cluster/in-group.js";
 import type { Glance, Question } from "./glance.js";
@@ -25,11 +25,13 @@ export interface Shard {
   observe(observer: ShardObserver): void;
   /** Callers of commands that wait may have lost their access. */
   accessChanged(): void;
-  /** There may be bulk tasks that this node must run. */
-  wakeBulk(): void;
+  /** There may be bulk tasks that this node must run. `checked` gets each of their commands, and returns the one to execute. */
+  wakeBulk(checked: BulkCheck): void;
   /** Its part of a backup. Unless a snapshot is being written, that has the state of this moment. */
   beginBackup(made: Parameters<typeof writeBackup>[1]): Backup;
 }
+
+export type BulkCheck = (command: Command) => Command | Promise<Command>;
 
 export interface Backup {
   /** Undefined: the end. */
@@ -71,6 +73,9 @@ export interface ShardEngine
       Engine,
       | "hasBudgets"
       | "hasLentKeys"
+      | "holderOfUniqueKey"
+      | "isSweeping"
+      | "jobsInsteadOf"
       | "keyEpoch"
       | "keysReturned"
       | "lastDeliverySerial"
@@ -78,8 +83,11 @@ export interface ShardEngine
       | "level"
       | "noteSerials"
       | "quotaOfNewQueue"
+      | "quotaOfSchedules"
       | "readEnded"
       | "remembers"
+      | "sendsJob"
+      | "shareOfSchedules"
       | "takeRefilled"
       | "waitingNotes"
       | "webhookDelivery"

@@ -14,6 +14,7 @@ export function announceStart(options: ServerOptions, log: Log): void {
     data_dir: options.dataDir,
     raft_store: options.logBackend,
     durable: options.durable,
+    ...(options.shards > 1 && { shards: options.shards, shard_threads: options.shardThreads }),
   });
   const { node } = process.versions;
   const needed = saferNode(node);

@@ -5,7 +5,8 @@ import type { Log } from "../../log.js";
 import { killAtFailpoint } from "../../startup/failpoints.js";
 import { nodeClock } from "../../startup/node-platform.js";
 import { isConnectionError } from "../../uncaught.js";
-import { type LocalFiles, type LocalShard, openLocalShard } from "../local-shard.js";
+import type { LocalShard } from "../local-shard.js";
+import { LocalOpener } from "../opener.js";
 import { packed } from "./errors.js";
 import { writeEvents } from "./events.js";
 import { type Life, methodsOf, type ThreadData } from "./host.js";
@@ -13,7 +14,6 @@ import { type Outbox, ToShard } from "./mail.js";
 import { Port } from "./port.js";
 import { Signals } from "./signals.js";
 import { statusOf } from "./status.js";
-import { WatchedQueues } from "./watched-queues.js";
 
 /** The status can change without an entry, for example when the disk has room again. */
 const statusCheckMs = 250;
@@ -21,9 +21,7 @@ const statusCheckMs = 250;
 const data = workerData as ThreadData;
 const signals = new Signals(data.signals);
 const current = { isGone: () => false };
-let files: LocalFiles | undefined;
 let shard: LocalShard | undefined;
-let firstLevel = 1;
 /** What the main thread has got: the serial of the last status, and the number of the last event. */
 const sent = { status: 0, event: 0 };
 /** What it has not got yet: four numbers for each applied entry, and the durations of syncs. */
@@ -51,17 +49,15 @@ function onFatal(cause: unknown, message?: string): void {
   port.send();
 }
 
+const virtualClock = data.hasVirtualClock ? new VirtualClock(nodeClock) : undefined;
+const options = { ...data.options, levels: { ...data.levels, neededBy: () => 1 }, virtualClock };
+const opener = new LocalOpener({ shard: data.shard, options, log, onFatal }, Promise.resolve(data.core));
+
 const life: Life = {
-  async open(belonging) {
-    const virtualClock = data.hasVirtualClock ? new VirtualClock(nodeClock) : undefined;
-    const options = { ...data.options, levels: { ...data.levels, neededBy: () => 1 }, virtualClock };
-    files = await openLocalShard({ shard: data.shard, options, log, onFatal }, belonging, Promise.resolve(data.core));
-    if (files.membership) files.membership.followsLevel = () => firstLevel;
-  },
+  open: (belonging) => opener.open(belonging),
   async start() {
-    const started = await files!.start();
-    const watched = new WatchedQueues(started.replica, (queue, fetches) => port.notice("ready", queue, fetches));
-    Object.assign(methods, methodsOf(started, watched, current));
+    const started = await opener.start();
+    Object.assign(methods, methodsOf(started, port, current));
     started.observe({
       applied(...entry) {
         applied.push(...entry);
@@ -72,10 +68,8 @@ const life: Life = {
     shard = started;
     sendChanges(started);
   },
-  follow(level) {
-    firstLevel = level;
-  },
-  close: async () => await files?.close(),
+  follow: (level) => opener.follow(() => level),
+  close: () => opener.close(),
 };
 const methods = { ...life } as unknown as Record<string, (...given: unknown[]) => unknown>;
 

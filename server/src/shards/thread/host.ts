@@ -1,14 +1,16 @@
 import type { MessagePort } from "node:worker_threads";
 import type { ArchivePlace, Reads, UsageGrouping, UsageWalk } from "@corvo/engine";
-import type { Levels } from "@corvo/replica";
+import type { Command, Levels } from "@corvo/replica";
 import type { ArchivedRecord } from "@corvo/storage";
 import type { Log } from "../../log.js";
 import type { ServerOptions } from "../../startup/options.js";
-import type { Belonging, LocalShard } from "../local-shard.js";
+import type { LocalShard } from "../local-shard.js";
+import type { Belonging } from "../opener.js";
 import { type QueueRule, queueFilter } from "../queue-filter.js";
 import type { Backup } from "../shard.js";
 import type { Thrown } from "./errors.js";
-import type { WatchedQueues } from "./watched-queues.js";
+import type { Port } from "./port.js";
+import { WatchedQueues } from "./watched-queues.js";
 
 /** What the thread of a shard starts with. */
 export interface ThreadData {
@@ -30,6 +32,8 @@ export interface Notices {
   fatal(thrown: Thrown, message: string | undefined): void;
   /** So many fetches of this queue should try again. */
   ready(queue: string, fetches: number): void;
+  /** See `Shard.wakeBulk`. The answer is `bulkChecked`. */
+  checkBulk(number: number, command: Command): void;
 }
 
 /** What the main thread can call in that of a shard. Parameters and results are copied, so they must be plain data. */
@@ -59,7 +63,8 @@ const itemsMax = 256;
 const bytesMax = 1024 * 1024;
 
 /** The methods for a shard that has started. `isGone` says whether the caller of the current one has left. */
-export function methodsOf(shard: LocalShard, watched: WatchedQueues, current: { isGone: () => boolean }) {
+export function methodsOf(shard: LocalShard, port: Pick<Port, "notice">, current: { isGone: () => boolean }) {
+  const watched = new WatchedQueues(shard.replica, (queue, fetches) => port.notice("ready", queue, fetches));
   const { engine, waiters } = shard.replica;
   const readsOf = (caller: Caller): Reads => (caller === undefined ? engine : engine.reads(caller));
   const filter = (rule: QueueRule | undefined) => rule && queueFilter(rule);
@@ -103,6 +108,10 @@ export function methodsOf(shard: LocalShard, watched: WatchedQueues, current: { 
     async endRecords(records: number): Promise<void> {
       await kept.take<AsyncIterator<unknown>>(records).return?.();
     },
+
+    wakeBulk: () =>
+      shard.wakeBulk((command) => new Promise((resolve) => port.notice("checkBulk", kept.add(resolve), command))),
+    bulkChecked: (number: number, command: Command) => kept.take<(checked: Command) => void>(number)(command),
 
     beginBackup: (made: Parameters<LocalShard["beginBackup"]>[0]) => kept.add(shard.beginBackup(made)),
     moreBackup: (backup: number) => kept.get<Backup>(backup).next(),

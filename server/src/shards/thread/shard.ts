@@ -1,6 +1,6 @@
 import { programLevels } from "@corvo/replica";
-import type { Belonging, ShardFiles, Surroundings } from "../local-shard.js";
-import type { Shard, ShardObserver } from "../shard.js";
+import type { Belonging, Opener, Surroundings } from "../opener.js";
+import type { BulkCheck, Shard, ShardObserver } from "../shard.js";
 import { unpacked } from "./errors.js";
 import { EventsCopy } from "./events.js";
 import type { Notices } from "./host.js";
@@ -14,12 +14,13 @@ import { ThreadReplica } from "./replica.js";
 const levelCheckMs = 100;
 
 /** Starts a thread for a shard, and stands for that shard in the main thread. */
-export class ShardThread implements ShardFiles<Shard> {
+export class ShardThread implements Opener {
   private readonly link: Link;
   private readonly replica: ThreadReplica;
   private readonly events: EventsCopy;
   private readonly refilled = new Set<string>();
   private observer: ShardObserver | undefined;
+  private checkedBulk: BulkCheck | undefined;
   private isMember = false;
   private timer: NodeJS.Timeout | undefined;
 
@@ -32,6 +33,7 @@ export class ShardThread implements ShardFiles<Shard> {
     const notices: Notices = {
       log: (level, message, facts) => log[level](message, { ...facts, shard }),
       fatal: (thrown, message) => onFatal(unpacked(thrown), message),
+      checkBulk: async (number, command) => this.link.tell("bulkChecked", number, await this.checkedBulk!(command)),
       ready: (queue, fetches) => this.replica.waiters.wake(queue, fetches),
     };
     const { max, waitMs } = levels;
@@ -66,7 +68,10 @@ export class ShardThread implements ShardFiles<Shard> {
         this.observer = observer;
       },
       accessChanged: () => link.checkCallers(),
-      wakeBulk: () => link.tell("use", undefined, "wakeBulk", []),
+      wakeBulk: (checked) => {
+        this.checkedBulk = checked;
+        link.tell("wakeBulk");
+      },
       beginBackup(made) {
         const backup = link.call("beginBackup", made);
         return { next: () => link.ask("moreBackup", backup), close: () => link.ask("endBackup", backup) };
@@ -74,7 +79,6 @@ export class ShardThread implements ShardFiles<Shard> {
     };
   }
 
-  /** Lets the shard follow the engine level of the first one. */
   follow(level: () => number): void {
     let told = 1;
     this.timer = setInterval(() => {
