@@ -51,7 +51,7 @@ const slow = [
   "sdks/{go,python}/*.test.ts",
   "server/src/{calendar,cluster/discover,cluster/forward-call}.test.ts",
   "server/test/{backup,disk-error,events,floods,grants,hostile,names-in-json,one-server,process,restore,start,tracing}.test.ts",
-  "server/test/{foreign-names,forward,forward-failures,rolling-upgrade,shards,shards-damaged,shards-on-nodes}.test.ts",
+  "server/test/{foreign-names,forward,forward-failures,rolling-upgrade,shard-threads,shards,shards-damaged,shards-on-nodes}.test.ts",
   "server/test/{budget-namespaces,canary,codeq-guarantees,codeq-streams,copied-snapshots,directory,disk-full}.test.ts",
   "server/test/{event-hub,export-import,fetch-permits,import-jobs,live,long-values-walk,memory-share,profiles}.test.ts",
   "server/test/{restore-again,search,single-sign-on,webhooks,workers}.test.ts",

@@ -16,7 +16,7 @@ import type { Levels } from "@corvo/replica";
 import { type Log, type RunningServer, resolveServerOptions, startServer } from "../src/index.js";
 import { cleanUps } from "./clean-up.js";
 import { Rest } from "./rest.js";
-import { smallFiles } from "./small-files.js";
+import { smallFiles, withThreads } from "./small-files.js";
 
 /** A real server in this process, with a real disk and port. */
 export interface TestServer {
@@ -63,7 +63,14 @@ export async function serve(
       lines.push(`${level} ${message}${more.join("")}`);
     };
   const log: Log = { debug: say("debug"), info: say("info"), warn: say("warn"), error: say("error") };
-  const given = { bind: "127.0.0.1:0", "data-dir": dir, ...smallFiles, "shutdown-timeout": "2s", ...flags };
+  const given = {
+    bind: "127.0.0.1:0",
+    "data-dir": dir,
+    ...smallFiles,
+    ...withThreads,
+    "shutdown-timeout": "2s",
+    ...flags,
+  };
   const options = { ...resolveServerOptions(given, {}), levels };
   let running: Promise<RunningServer> = startServer(options, log);
   let stopped: Promise<void> | undefined;

@@ -42,6 +42,8 @@ export interface Listener {
 export class Link {
   /** From the last mail or call. Not older than any answer that has arrived. Undefined before the shard has started. */
   status: Status | undefined;
+  /** Resolves when the thread has ended, for any reason. */
+  readonly exited: Promise<void>;
   private readonly worker: Worker;
   private readonly results: MessagePort;
   private readonly signals = new Signals();
@@ -63,7 +65,8 @@ export class Link {
     this.worker = new Worker(threadUrl, { workerData, transferList: [port2], name: `shard ${data.shard}` });
     this.worker.on("message", (mails: Mail[]) => mails.forEach((mail) => void this.read(new Inbox(mail))));
     this.worker.on("error", (cause) => this.failed(cause));
-    this.worker.on("exit", () => this.failed(new Error(`the thread of shard ${data.shard} has ended`)));
+    this.exited = new Promise((resolve) => this.worker.on("exit", () => resolve()));
+    void this.exited.then(() => this.failed(new Error(`the thread of shard ${data.shard} has ended`)));
   }
 
   /** Commands and questions without an answer. */
@@ -144,6 +147,7 @@ export class Link {
   }
 
   private failed(cause: unknown): void {
+    this.signals.end();
     if (!this.isClosed) this.listener.failed(cause);
   }
 

@@ -1,7 +1,7 @@
 import { programLevels } from "@corvo/replica";
 import type { Belonging, Opener, Surroundings } from "../opener.js";
 import type { BulkCheck, Shard, ShardObserver } from "../shard.js";
-import { unpacked } from "./errors.js";
+import { ShardStopped, unpacked } from "./errors.js";
 import { EventsCopy } from "./events.js";
 import type { Notices } from "./host.js";
 import { Link } from "./link.js";
@@ -46,12 +46,12 @@ export class ShardThread implements Opener {
 
   open(belonging: Belonging): Promise<void> {
     this.isMember = belonging.member !== undefined;
-    return this.link.ask("open", belonging);
+    return this.unlessEnded(this.link.ask("open", belonging));
   }
 
   async start(): Promise<Shard> {
     const { link, replica } = this;
-    await link.ask("start");
+    await this.unlessEnded(link.ask("start"));
     const { now, later } = membersOf<Shard>(link, undefined);
     return {
       replica,
@@ -90,10 +90,17 @@ export class ShardThread implements Opener {
     clearInterval(this.timer);
     this.replica.endLongPolls();
     try {
-      await this.link.ask("close");
+      await this.unlessEnded(this.link.ask("close"));
+    } catch (cause) {
+      if (!(cause instanceof ShardStopped)) throw cause; // that was reported as fatal
     } finally {
       await this.link.close();
     }
+  }
+
+  private async unlessEnded(step: Promise<void>): Promise<void> {
+    const hasEnded = await Promise.race([step.then(() => false), this.link.exited.then(() => true)]);
+    if (hasEnded) throw new ShardStopped(`the thread of shard ${this.around.shard} has ended`);
   }
 
   /** `news` in `entry.ts` writes them. */
