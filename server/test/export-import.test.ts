@@ -10,7 +10,7 @@ import { clients, serve } from "./harness.js";
 import type { Rest } from "./rest.js";
 
 const unfinished = "?state=pending,active,retrying,scheduled";
-const allReads = Object.getPrototypeOf(Engine.prototype) as Reads;
+const allReads = Object.getPrototypeOf(Object.getPrototypeOf(Engine.prototype)) as Reads;
 const exported = async (rest: Rest) => await rest.get("admin/backup?format=json");
 const nested = (levels: number): unknown => JSON.parse("[".repeat(levels) + "]".repeat(levels));
 

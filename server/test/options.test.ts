@@ -37,6 +37,7 @@ describe("settings", () => {
       dataDir: "data",
       nodeId: "node-1",
       shards: 1,
+      shardThreads: hasCoresForThreads(),
       cluster: {
         founds: true,
         expect: 0,

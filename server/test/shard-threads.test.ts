@@ -161,7 +161,9 @@ test("the main thread waits for no other one on the path of jobs, also after a j
       expect(last.acked).toBeGreaterThanOrEqual(names.length);
     }
   };
+  await work("first"); // the deliverers of webhooks read theirs once
   const calls = vi.spyOn(Link.prototype, "call");
+  // Timers use other parts than the engine once a second.
   const reads = (): unknown[] => calls.mock.calls.filter(([name]) => name !== "use");
   await work("before");
   expect(reads()).toEqual([]);

@@ -13,7 +13,8 @@ import { type Group, median, type Result, round, type TestBed, wait } from "./te
 const queues = ["bench.a", "bench.b", "bench.c", "bench.d"];
 const flags = ["--read-view=false"];
 const pairs = 5;
-const warmMs = 3000;
+/** Each thread compiles the engine for itself, which takes four of them about 10 s on two cores. */
+const warmTurns = 6;
 /** A flood begins so long before the other load, and ends so long after it. */
 const floodLeadMs = 100;
 
@@ -26,47 +27,61 @@ interface Costs {
   errors: number;
 }
 
-interface Servers {
-  one: ServerProcess;
-  four: ServerProcess;
+/** A server with four shards. */
+interface Four {
+  server: ServerProcess;
   /** Pairs of one and four shards. Two rows use them. */
   cycles?: Promise<[Costs, Costs][]>;
 }
 
-/** Four shards against one, on two servers that get the same load in turns. Only on Linux. */
+interface Servers {
+  one: ServerProcess;
+  /** By the value of `--shard-threads`. */
+  off: Four;
+  on: Four;
+}
+
+/** Four shards against one, on servers that get the same load in turns. Only on Linux. */
 export function shardGroup(bed: TestBed): Group<Servers> {
-  const compared = (figure: (costs: Costs) => number) => async (servers: Servers) =>
-    ratio(await (servers.cycles ??= cycles(bed, servers)), figure);
-  const percent = { unit: "%", once: true };
+  const start = async (home: string, threads: string): Promise<Four> => {
+    const own = [...flags, "--raft-shards", "4", "--shard-threads", threads];
+    return { server: await ServerProcess.start(bed.options.corvo, join(home, threads), own) };
+  };
   return {
     flags,
-    prepare: async (one, home) => ({
-      one,
-      four: await ServerProcess.start(bed.options.corvo, join(home, "four"), [...flags, "--raft-shards", "4"]),
-    }),
-    end: ({ four }) => four.stop(),
-    rows: [
-      {
-        ...{ ...percent, more: false, must: 115, aim: 105 },
-        name: "four shards, processor time of a job against one shard",
-        run: compared(({ us }) => us),
-      },
-      {
-        ...{ ...percent, more: true, must: 85, aim: 100 },
-        name: "four shards, rate of the full cycle against one shard",
-        run: compared(({ jobsPerSecond }) => jobsPerSecond),
-      },
-      {
-        ...{ unit: "x", once: true, more: false, must: 2, aim: 1.2 },
-        name: "four shards, p99 of an enqueue while another shard is flooded, against calm",
-        run: (servers) => besideFlood(bed, servers),
-      },
-    ],
+    prepare: async (one, home) => ({ one, off: await start(home, "off"), on: await start(home, "on") }),
+    end: async ({ off, on }) => void (await Promise.all([off.server.stop(), on.server.stop()])),
+    rows: [...rowsOf(bed, "four shards in one thread", "off"), ...rowsOf(bed, "four shards in threads", "on")],
   };
 }
 
-async function cycles(bed: TestBed, { one, four }: Servers): Promise<[Costs, Costs][]> {
-  for (const server of [one, four]) await cycle(bed, server, warmMs);
+function rowsOf(bed: TestBed, what: string, threads: "off" | "on"): Group<Servers>["rows"] {
+  const compared =
+    (figure: (costs: Costs) => number) =>
+    async ({ one, [threads]: four }: Servers) =>
+      ratio(await (four.cycles ??= cycles(bed, one, four.server)), figure);
+  const percent = { unit: "%", once: true };
+  return [
+    {
+      ...{ ...percent, more: false, must: 115, aim: 105 },
+      name: `${what}, processor time of a job against one shard`,
+      run: compared(({ us }) => us),
+    },
+    {
+      ...{ ...percent, more: true, must: 85, aim: 100 },
+      name: `${what}, rate of the full cycle against one shard`,
+      run: compared(({ jobsPerSecond }) => jobsPerSecond),
+    },
+    {
+      ...{ unit: "x", once: true, more: false, must: 2, aim: 1.2 },
+      name: `${what}, p99 of an enqueue while another shard is flooded, against calm`,
+      run: (servers) => besideFlood(bed, servers.one, servers[threads].server),
+    },
+  ];
+}
+
+async function cycles(bed: TestBed, one: ServerProcess, four: ServerProcess): Promise<[Costs, Costs][]> {
+  for (const server of [one, four]) await cycle(bed, server, warmTurns * halfMs(bed));
   const found: [Costs, Costs][] = [];
   for (let i = 0; i < pairs; i++) {
     const [a, b] = i % 2 === 0 ? [one, four] : [four, one];
@@ -103,19 +118,19 @@ function ratio(found: readonly [Costs, Costs][], figure: (costs: Costs) => numbe
 }
 
 /**
- * One enqueue at a time, alone and beside the full cycle of another queue. The note has the ceiling: the same while the flood goes to
+ * One enqueue at a time, alone and beside the full cycle of another queue. Neither is in the first shard. The note has the ceiling: the same while the flood goes to
  * another process, which shares only processors and disk.
  */
-async function besideFlood(bed: TestBed, { one, four }: Servers): Promise<Result> {
+async function besideFlood(bed: TestBed, one: ServerProcess, four: ServerProcess): Promise<Result> {
   const child = fork(fileURLToPath(new URL("flood-process.js", import.meta.url)), { serialization: "advanced" });
   const ms = halfMs(bed);
   let errors = 0;
   const p99Ms = async (flooded?: ServerProcess): Promise<number> => {
-    const load = bed.streamLoadOf({ queue: queues[0], ms: ms + 2 * floodLeadMs });
+    const load = bed.streamLoadOf({ queue: queues[1], ms: ms + 2 * floodLeadMs });
     const flood = flooded && answerOf(child);
     if (flooded) child.send({ url: flooded.url, load } satisfies Flood);
     await wait(floodLeadMs);
-    const probe = await bed.unary(four, { concurrency: 1, protocol: "connect", what: "enqueue", queue: queues[1], ms });
+    const probe = await bed.unary(four, { concurrency: 1, protocol: "connect", what: "enqueue", queue: queues[2], ms });
     errors += errorsOf([probe]) + Number((await flood) ?? 0);
     return probe.latencies.percentileUs(99) / 1000;
   };
