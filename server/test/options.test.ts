@@ -4,6 +4,7 @@ import { join } from "node:path";
 import { beforeAll, describe, expect, it } from "vitest";
 import { codeqDefaults } from "../src/codeq/settings.js";
 import { type GivenFlags, OptionError, resolveServerOptions, serverFlags } from "../src/index.js";
+import { hasCoresForThreads } from "../src/startup/cores.js";
 import { environmentName } from "../src/startup/flag.js";
 import { temporaryDirectory } from "./harness.js";
 

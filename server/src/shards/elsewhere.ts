@@ -13,7 +13,7 @@ import { Turn } from "@corvo/transport";
 import type { ShardedEngine } from "./engine.js";
 import type { ArchiveAccess } from "./interfaces.js";
 import type { PlaceInShard } from "./reads.js";
-import { frameFields, itemsOf, messageField, numberField, stringField } from "./wire.js";
+import { frameFields, hasField, itemsOf, messageField, numberField, stringField } from "./wire.js";
 
 type Id = { createdMs: number; seq40: number };
 
@@ -45,7 +45,12 @@ export class Elsewhere {
     const { verb, namespace, body, requestHash } = command;
     // A repeated request must be divided as the first one was, although its jobs have finished since.
     if (verb in acksFields)
-      return requestHash !== undefined && this.engine.hadForeignJobs && this.engine.remembers(verb, namespace, body);
+      return (
+        requestHash !== undefined &&
+        this.engine.hadForeignJobs &&
+        hasField(body, acksFields[verb]) &&
+        this.engine.remembers(verb, namespace, body)
+      );
     return (mayNeedArchive(verb) || verb === Verb.BULK_CHUNK || verb === Verb.BULK_START) && this.engine.hadForeignJobs;
   }
 
