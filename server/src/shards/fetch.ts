@@ -1,13 +1,13 @@
 import { hash } from "node:crypto";
 import { nodeRequestIdPrefix } from "@corvo/protocol";
 import { accessLost, type Command, type FetchReply, type WaitingFetch } from "@corvo/replica";
-import { requestOf } from "./glance.js";
+import { requestOf } from "./query.js";
 import type { Shard } from "./shard.js";
 import { requestIdField, stringField, withText } from "./wire.js";
 
 /** Queues that follow each other in a fetch and are in the same shard. */
 export interface FetchRun {
-  shard: Pick<Shard, "glance" | "replica">;
+  shard: Pick<Shard, "query" | "replica">;
   /** The names in the whole server. */
   queues: readonly string[];
   /** The command for at most `count` jobs of these queues. */
@@ -38,13 +38,13 @@ export function fetchFromShards(
   const untilMs = performance.now() + waitMs;
 
   const attempt = async (last: boolean): Promise<void> => {
-    const glances = await Promise.all(
-      runs.map(({ shard, queues, command }) => shard.glance({ queues, request: requestOf(command(count)) })),
+    const results = await Promise.all(
+      runs.map(({ shard, queues, command }) => shard.query({ queues, request: requestOf(command(count)) })),
     );
-    const refusal = glances.find((one) => one.refusal)?.refusal ?? accessLost(runs[0].command(count));
+    const refusal = results.find((one) => one.refusal)?.refusal ?? accessLost(runs[0].command(count));
     if (refusal !== undefined) return reply.refused(refusal);
-    const known = runs.filter((_, i) => glances[i].remembered);
-    takeFrom(known.length > 0 ? known : runs.filter((_, i) => glances[i].available > 0), 0, [], 0, last);
+    const known = runs.filter((_, i) => results[i].remembered);
+    takeFrom(known.length > 0 ? known : runs.filter((_, i) => results[i].available > 0), 0, [], 0, last);
   };
 
   const takeFrom = (

@@ -1,7 +1,7 @@
 import { decodeUtf8, type Refusal, refuse } from "@corvo/protocol";
 import type { Command } from "@corvo/replica";
-import { requestOf } from "./glance.js";
 import type { Places } from "./place.js";
+import { requestOf } from "./query.js";
 import type { Shard } from "./shard.js";
 import { frameFields, itemsOf, numberField, type Part, withNumber } from "./wire.js";
 
@@ -12,26 +12,26 @@ const reused = refuse("REQUEST_ID_REUSED", "this retry_id was used for a differe
  * queues. Parts without any work are left out.
  */
 export async function withShares(
-  shards: readonly Pick<Shard, "glance">[],
+  shards: readonly Pick<Shard, "query">[],
   place: Places,
   command: Command,
   parts: readonly Part[],
 ): Promise<readonly Part[] | Refusal> {
   const count = numberField(parts[0].body, frameFields.count);
-  const glances = await Promise.all(
+  const results = await Promise.all(
     parts.map(({ shard, body }) => {
       const wanted = count === 0 ? [] : itemsOf(body, frameFields.queues);
       const queues = wanted.map((name) => place.fullName(command, decodeUtf8(name)));
-      return shards[shard].glance({ queues, request: requestOf({ ...command, body }) });
+      return shards[shard].query({ queues, request: requestOf({ ...command, body }) });
     }),
   );
-  if (glances.some(({ remembered }) => remembered === "other")) return reused;
+  if (results.some(({ remembered }) => remembered === "other")) return reused;
   // A repeated frame gets the jobs that it got before, from the shards that gave them. A part with acks may have
   // stopped before its fetch. It then gets none, because the others may have leased all that the frame asks for.
-  if (glances.some(({ remembered }) => remembered))
-    return withCounts(parts, (i) => (glances[i].remembered && !parts[i].places.has(frameFields.acks) ? count : 0));
+  if (results.some(({ remembered }) => remembered))
+    return withCounts(parts, (i) => (results[i].remembered && !parts[i].places.has(frameFields.acks) ? count : 0));
   let left = count;
-  const shares = glances.map(({ available }) => {
+  const shares = results.map(({ available }) => {
     const share = Math.min(left, available);
     left -= share;
     return share;

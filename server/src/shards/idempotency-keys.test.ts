@@ -5,8 +5,8 @@ import { encodeEnqueueRequest } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { EntryWriter, shardOfQueue, Verb } from "@corvo/protocol";
 import { type Command, internalCommand, outcomeUnknown, Replica, type Reply } from "@corvo/replica";
 import { expect, test } from "vitest";
-import { glanceAt, type Question } from "./glance.js";
 import { IdempotencyKeys } from "./idempotency-keys.js";
+import { answerQuery, type Query } from "./query.js";
 import { stringField } from "./wire.js";
 
 const dayMs = 86_400_000;
@@ -24,8 +24,8 @@ class Shard {
     this.engine = new Engine({ ...withoutArchive, shard, shards: 2 });
   }
 
-  async glance(question: Question) {
-    return glanceAt(this as never, question);
+  async query(asked: Query) {
+    return answerQuery(this as never, asked);
   }
 
   holdNext(): Promise<[Command, Reply]> {

@@ -35,7 +35,7 @@ export class IdempotencyKeys {
 
   constructor(
     private readonly parts: readonly Pick<ShardReplica, "engine" | "serving" | "submit" | "call">[],
-    private readonly shards: readonly Pick<Shard, "glance">[],
+    private readonly shards: readonly Pick<Shard, "query">[],
   ) {}
 
   /** Executes a command in a shard, at once if it has no keys. */
@@ -94,9 +94,9 @@ export class IdempotencyKeys {
   /** The newest use of each key, unless this shard knows it. The shard decides by its own clock whether that has ended. */
   private async copiesFor(shard: number, given: readonly JobKey[]): Promise<KeyCopyInit[]> {
     const keys = given.map(({ namespace, key }) => ({ namespace, key }));
-    const glances = await Promise.all(this.shards.map((one) => one.glance({ keys })));
+    const results = await Promise.all(this.shards.map((one) => one.query({ keys })));
     return keys.flatMap(({ namespace, key }, at) => {
-      const uses = glances.map((glance) => glance.uses[at]);
+      const uses = results.map((result) => result.uses[at]);
       const newest = uses.reduce((a, b) => ((b?.untilMs ?? 0) > (a?.untilMs ?? 0) ? b : a), uses[shard]);
       return newest === uses[shard] ? [] : { namespace, name: key, ...newest };
     });

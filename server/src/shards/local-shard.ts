@@ -8,7 +8,7 @@ import type { Log } from "../log.js";
 import { diskCheck } from "../startup/disk-check.js";
 import { nodeRandom } from "../startup/node-platform.js";
 import type { ServerOptions } from "../startup/options.js";
-import { type Glance, glanceAt, type Question } from "./glance.js";
+import { answerQuery, type Query, type QueryResult } from "./query.js";
 import type { Backup, BulkCheck, Shard, ShardFacts, ShardObserver } from "./shard.js";
 import { ToLeader } from "./to-leader.js";
 
@@ -61,8 +61,8 @@ export class LocalShard implements Shard {
     };
   }
 
-  async glance(question: Question): Promise<Glance> {
-    return glanceAt(this.replica, question);
+  async query(asked: Query): Promise<QueryResult> {
+    return answerQuery(this.replica, asked);
   }
 
   observe(observer: ShardObserver): void {

@@ -38,14 +38,14 @@ export class Places {
     readonly engine: ShardedEngine,
     private readonly replicas: readonly Pick<ShardReplica, "refusesNewWork" | "engine">[],
     private readonly elsewhere: Pick<Elsewhere, "shardOf">,
-    private readonly sighted?: ReadonlyMap<number, number>,
+    private readonly located?: ReadonlyMap<number, number>,
   ) {
     this.shards = replicas.length;
   }
 
   /** For a request that no shard remembers, and whose jobs were just seen: their shards by the sequences in their IDs. */
-  knowing(sighted: ReadonlyMap<number, number>): Places {
-    return new Places(this.engine, this.replicas, this.elsewhere, sighted);
+  knowing(located: ReadonlyMap<number, number>): Places {
+    return new Places(this.engine, this.replicas, this.elsewhere, located);
   }
 
   /** Why no more jobs may go to this queue from another shard than `from`. Its own shard cannot refuse them when they arrive. */
@@ -90,14 +90,14 @@ export class Places {
 
   /** The shard that has executed this request before. Its job may have left that shard, or have ended where its ID does not say. */
   ofRepeated({ verb, namespace, body, requestHash }: Command): number | undefined {
-    if (requestHash === undefined || this.sighted || !this.engine.hadForeignJobs) return undefined;
+    if (requestHash === undefined || this.located || !this.engine.hadForeignJobs) return undefined;
     return this.engine.shardThatRemembers(verb, namespace, body, requestHash);
   }
 
   shardOf(id: { createdMs: number; seq40: number }): number {
     const home = id.seq40 % this.shards;
     if (!this.engine.hadForeignJobs) return home;
-    return this.sighted?.get(id.seq40) ?? this.engine.shardOfLive(id) ?? this.elsewhere.shardOf(id) ?? home;
+    return this.located?.get(id.seq40) ?? this.engine.shardOfLive(id) ?? this.elsewhere.shardOf(id) ?? home;
   }
 
   /** The same request for every shard. */

@@ -12,6 +12,7 @@ import { withShares } from "./frame-shares.js";
 import { IdempotencyKeys } from "./idempotency-keys.js";
 import type { ArchiveAccess, ReplicaAccess } from "./interfaces.js";
 import { joined } from "./join.js";
+import { jobsOfWorker, locate } from "./locate.js";
 import { MovingJobs } from "./moving-jobs.js";
 import type { Shards } from "./open.js";
 import { type Destination, Places } from "./place.js";
@@ -20,7 +21,6 @@ import { RetriedKeys } from "./retried-keys.js";
 import { ScopedDependencies } from "./scoped-dependencies.js";
 import type { ShardReplica } from "./shard.js";
 import { SharedSettings } from "./shared-settings.js";
-import { jobsOfWorker, sight } from "./sightings.js";
 import { type ForeignJob, StepKeys } from "./step-keys.js";
 import { shardOfWholeFrame } from "./whole-frame.js";
 import {
@@ -93,17 +93,17 @@ export class ShardedReplica implements ReplicaAccess {
 
   private submitOnce(command: Command, reply: Reply): void {
     const ids = this.engine.hadForeignJobs ? jobsOfWorker(command) : [];
-    if (ids.length > 0 && !this.scoped.concerns(command)) void this.submitSighted(command, ids, reply);
+    if (ids.length > 0 && !this.scoped.concerns(command)) void this.submitLocated(command, ids, reply);
     else this.submitLooking(command, reply);
   }
 
-  private async submitSighted(given: Command, ids: Parameters<typeof sight>[2], reply: Reply): Promise<void> {
+  private async submitLocated(given: Command, ids: Parameters<typeof locate>[2], reply: Reply): Promise<void> {
     const command = { ...given, body: new Uint8Array(given.body) };
-    const sighted = await sight(this.shards, command, ids);
+    const located = await locate(this.shards, command, ids);
     const refusal = accessLost(command);
     if (refusal !== undefined) reply.refused(refusal);
-    else if (sighted === undefined) this.submitLooking(command, reply);
-    else this.submitPlaced(command, reply, this.places.knowing(sighted));
+    else if (located === undefined) this.submitLooking(command, reply);
+    else this.submitPlaced(command, reply, this.places.knowing(located));
   }
 
   private submitLooking(command: Command, reply: Reply): void {

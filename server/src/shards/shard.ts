@@ -3,8 +3,8 @@ import type { RaftNode } from "@corvo/raft";
 import type { Command, Replica, SnapshotHolds, writeBackup } from "@corvo/replica";
 import type { ArchiveStore, LogCounters } from "@corvo/storage";
 import type { InGroup } from "../cluster/in-group.js";
-import type { Glance, Question } from "./glance.js";
 import type { ReadAccess, ReplicaAccess, ViewAccess } from "./interfaces.js";
+import type { Query, QueryResult } from "./query.js";
 
 /**
  * One log with its data, as the main thread uses it. The first shard runs in that thread (`local-shard.ts`), each other one in a
@@ -21,7 +21,7 @@ export interface Shard {
   readonly isDiskFull: boolean;
   readonly snapshotter: SnapshotHolds & { readonly latestMs: number };
   facts(): ShardFacts;
-  glance(question: Question): Promise<Glance>;
+  query(asked: Query): Promise<QueryResult>;
   observe(observer: ShardObserver): void;
   /** Callers of commands that wait may have lost their access. */
   accessChanged(): void;

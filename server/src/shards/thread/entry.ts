@@ -10,7 +10,7 @@ import { LocalOpener } from "../opener.js";
 import { packed } from "./errors.js";
 import { writeEvents } from "./events.js";
 import { type Life, methodsOf, type ThreadData } from "./host.js";
-import { type Outbox, ToShard } from "./mail.js";
+import { type Outbox, ToShard } from "./messages.js";
 import { Port } from "./port.js";
 import { Signals } from "./signals.js";
 import { statusOf } from "./status.js";
@@ -35,7 +35,7 @@ const port: Port = new Port(parentPort!, data.results, signals, {
   },
   command,
   status: () => shard && statusOf(shard, ++sent.status),
-  news,
+  changes,
 });
 
 const level =
@@ -80,8 +80,8 @@ function command(way: number, given: Command, reply: Reply, queues: string[], ma
   void replica.dryRun(given).then((refusal) => (refusal ? reply.refused(refusal) : reply.answer(new Uint8Array(0), 0)));
 }
 
-/** `ThreadShard.news` reads it. */
-function news(outbox: Outbox): void {
+/** `ThreadShard.changes` reads it. */
+function changes(outbox: Outbox): void {
   const { engine } = shard!.replica;
   writeEvents(outbox, engine.events, sent.event);
   sent.event = engine.events.lastSeq;

@@ -1,7 +1,7 @@
 import { Events, EventType } from "@corvo/engine";
 import { expect, test } from "vitest";
 import { EventsCopy, writeEvents } from "./events.js";
-import { Inbox, Outbox } from "./mail.js";
+import { Inbox, Outbox } from "./messages.js";
 
 const bytes = (text: string) => new TextEncoder().encode(text);
 

@@ -1,5 +1,5 @@
 import { type EventLog, type EventQueue, Events, type EventWorker } from "@corvo/engine";
-import type { Inbox, Outbox } from "./mail.js";
+import type { Inbox, Outbox } from "./messages.js";
 
 /** Of each event: type, job, its creation, time, attempt, and the places of queue, worker and actor in their lists. */
 const columns = 8;

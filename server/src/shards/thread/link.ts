@@ -4,7 +4,7 @@ import type { Refusal } from "@corvo/protocol";
 import { type Command, type Reply, shuttingDown } from "@corvo/replica";
 import { ShardStopped, type Thrown, unpacked } from "./errors.js";
 import type { Host, Notices, ThreadData } from "./host.js";
-import { afterTask, Inbox, type Mail, Outbox, post, ToMain, ToShard } from "./mail.js";
+import { afterTask, Inbox, type Message, Outbox, post, ToMain, ToShard } from "./messages.js";
 import { Signals } from "./signals.js";
 import type { Status } from "./status.js";
 
@@ -29,8 +29,8 @@ interface Waiting {
 
 export interface Listener {
   notices: Notices;
-  /** Reads the news of a mail. They come before its answers. */
-  news(inbox: Inbox): void;
+  /** Reads the changes of a message. They come before its answers. */
+  changes(inbox: Inbox): void;
   /** The thread has ended or hung. */
   failed(cause: unknown): void;
 }
@@ -40,7 +40,7 @@ export interface Listener {
  * which it was sent. When the thread has ended, no promise of it settles any more.
  */
 export class Link {
-  /** From the last mail or call. Not older than any answer that has arrived. Undefined before the shard has started. */
+  /** From the last message or call. Not older than any answer that has arrived. Undefined before the shard has started. */
   status: Status | undefined;
   /** Resolves when the thread has ended, for any reason. */
   readonly exited: Promise<void>;
@@ -63,7 +63,9 @@ export class Link {
     this.results = port1;
     const workerData: ThreadData = { ...data, signals: this.signals.memory, results: port2 };
     this.worker = new Worker(threadUrl, { workerData, transferList: [port2], name: `shard ${data.shard}` });
-    this.worker.on("message", (mails: Mail[]) => mails.forEach((mail) => void this.read(new Inbox(mail))));
+    this.worker.on("message", (messages: Message[]) =>
+      messages.forEach((message) => void this.read(new Inbox(message))),
+    );
     this.worker.on("error", (cause) => this.failed(cause));
     this.exited = new Promise((resolve) => this.worker.on("exit", () => resolve()));
     void this.exited.then(() => this.failed(new Error(`the thread of shard ${data.shard} has ended`)));
@@ -186,9 +188,9 @@ export class Link {
   private read(inbox: Inbox): void {
     while (inbox.hasMore && !this.isClosed) {
       const kind = inbox.next<number>();
-      if (kind === ToMain.news) {
+      if (kind === ToMain.changes) {
         this.takeStatus(inbox.next());
-        this.listener.news(inbox);
+        this.listener.changes(inbox);
       } else if (kind === ToMain.notice) {
         const [name, given] = inbox.value<[keyof Notices, never[]]>();
         (this.listener.notices[name] as (...given: never[]) => void)(...given);

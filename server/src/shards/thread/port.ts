@@ -4,7 +4,7 @@ import type { Command, Reply } from "@corvo/replica";
 import { packed } from "./errors.js";
 import type { Notices } from "./host.js";
 import type { Result } from "./link.js";
-import { afterTask, Inbox, type Mail, Outbox, post, ToMain, ToShard } from "./mail.js";
+import { afterTask, Inbox, type Message, Outbox, post, ToMain, ToShard } from "./messages.js";
 import type { Signals } from "./signals.js";
 import type { Status } from "./status.js";
 
@@ -15,7 +15,7 @@ export interface Served {
   /** Undefined before the shard has started. */
   status(): Status | undefined;
   /** Writes what has happened since the last call. */
-  news(outbox: Outbox): void;
+  changes(outbox: Outbox): void;
 }
 
 /** The end of the connection with the main thread in the thread of a shard. See `link.ts`. */
@@ -24,8 +24,8 @@ export class Port {
   private readonly head = new Outbox();
   /** Commands and questions without an answer. False: the caller has left or lost its access. */
   private readonly open = new Map<number, boolean>();
-  /** Mail that has arrived and was not read. */
-  private readonly unread: Mail[] = [];
+  /** Messages that have arrived and were not read. */
+  private readonly unread: Message[] = [];
   /** The task of the main thread that has called last. */
   private hold = 0;
   /** True from the end of a hold until the event loop has had a turn, so that calls cannot keep Raft from its timers and sockets. */
@@ -38,8 +38,8 @@ export class Port {
     private readonly signals: Signals,
     private readonly served: Served,
   ) {
-    port.on("message", (mails: Mail[]) => {
-      this.unread.push(...mails);
+    port.on("message", (messages: Message[]) => {
+      this.unread.push(...messages);
       if (!this.isCatchingUp) this.readAll();
     });
   }
@@ -48,7 +48,7 @@ export class Port {
     this.planned().addValue([ToMain.notice], [name, given]);
   }
 
-  /** Sends mail when the current task is over. Returns where to add to it. */
+  /** Sends a message when the current task is over. Returns where to add to it. */
   planned(): Outbox {
     if (!this.isPlanned) afterTask(this.send);
     this.isPlanned = true;
@@ -58,12 +58,12 @@ export class Port {
   readonly send = (): void => {
     this.isPlanned = false;
     const status = this.served.status();
-    if (status !== undefined) this.served.news(this.head.add(ToMain.news, status));
+    if (status !== undefined) this.served.changes(this.head.add(ToMain.changes, status));
     post(this.port, this.head.take(), this.outbox.take());
   };
 
   private readAll(): void {
-    for (let mail = this.next(); mail !== undefined; mail = this.next()) this.read(new Inbox(mail));
+    for (let message = this.next(); message !== undefined; message = this.next()) this.read(new Inbox(message));
     if (this.hold === 0) return;
     this.hold = 0;
     this.isCatchingUp = true;
@@ -73,12 +73,13 @@ export class Port {
     });
   }
 
-  /** During a hold, it blocks until mail arrives. Undefined: there is none, or the hold is over. */
-  private next(): Mail | undefined {
+  /** During a hold, it blocks until a message arrives. Undefined: there is none, or the hold is over. */
+  private next(): Message | undefined {
     if (this.hold === 0) return this.unread.shift();
-    const look = (): Mail | false | undefined => {
+    const look = (): Message | false | undefined => {
       if (this.signals.hold !== this.hold) return false;
-      if (this.unread.length === 0) this.unread.push(...((receiveMessageOnPort(this.port)?.message as Mail[]) ?? []));
+      if (this.unread.length === 0)
+        this.unread.push(...((receiveMessageOnPort(this.port)?.message as Message[]) ?? []));
       return this.unread.shift();
     };
     return this.signals.waitIn("shard", look) || undefined;
@@ -106,7 +107,7 @@ export class Port {
     this.signals.wake("main");
   }
 
-  /** `id` 0: nobody waits for the result. */
+  /** `id` 0: the main thread does not wait for the result. */
   private ask(id: number, name: string, given: unknown[]): void {
     const run = (): unknown => this.served.invoke(name, given, () => this.open.get(id) === false);
     if (id === 0) return void run();

@@ -12,7 +12,7 @@ import {
 import { nodeClock } from "../../startup/node-platform.js";
 import type { ShardEngine, ShardReplica } from "../shard.js";
 import type { Link } from "./link.js";
-import { ToShard } from "./mail.js";
+import { ToShard } from "./messages.js";
 
 /** The replica of a shard in another thread. Fetches wait in this one. */
 export class ThreadReplica implements ShardReplica {
@@ -60,7 +60,7 @@ export class ThreadReplica implements ShardReplica {
   private send(...given: Parameters<Link["command"]>): void {
     const [, command, reply] = given;
     const { pending } = this.link;
-    // The replica has a limit of its own. This one counts while its thread reads no mail.
+    // The replica has a limit of its own. This one counts while its thread reads no messages.
     const isFull = pending >= 2 * this.pendingMax + questionsMax;
     const refusal = isFull
       ? overloaded(pending, this.pendingMax)

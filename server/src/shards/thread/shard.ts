@@ -5,7 +5,7 @@ import { ShardStopped, unpacked } from "./errors.js";
 import { EventsCopy } from "./events.js";
 import type { Notices } from "./host.js";
 import { Link } from "./link.js";
-import type { Inbox } from "./mail.js";
+import type { Inbox } from "./messages.js";
 import { membersOf, threadArchive, threadGroup, threadSnapshotter, threadView } from "./parts.js";
 import { threadReads } from "./reads.js";
 import { ThreadReplica } from "./replica.js";
@@ -38,7 +38,7 @@ export class ShardThread implements Opener {
     };
     const { max, waitMs } = levels;
     const data = { shard, options, levels: { max, waitMs }, hasVirtualClock: virtualClock !== undefined, core };
-    this.link = new Link(data, { notices, news: (inbox) => this.news(inbox), failed: onFatal });
+    this.link = new Link(data, { notices, changes: (inbox) => this.changes(inbox), failed: onFatal });
     this.events = new EventsCopy(options.eventsKept);
     const engine = threadReads({ link: this.link, events: this.events.log, refilled: this.refilled }, undefined);
     this.replica = new ThreadReplica(this.link, engine, levels, options.pendingMax);
@@ -63,7 +63,7 @@ export class ShardThread implements Opener {
         return link.status!.isDiskFull;
       },
       facts: () => now("facts"),
-      glance: later("glance"),
+      query: later("query"),
       observe: (observer) => {
         this.observer = observer;
       },
@@ -103,8 +103,8 @@ export class ShardThread implements Opener {
     if (hasEnded) throw new ShardStopped(`the thread of shard ${this.around.shard} has ended`);
   }
 
-  /** `news` in `entry.ts` writes them. */
-  private news(inbox: Inbox): void {
+  /** `changes` in `entry.ts` writes them. */
+  private changes(inbox: Inbox): void {
     this.events.read(inbox);
     for (const queue of inbox.next<string[]>()) this.refilled.add(queue);
     const [syncs, entries] = [inbox.next<number[]>(), inbox.next<number[]>()];

@@ -14,7 +14,7 @@ export const engineStatus = [
   "webhooksVersion",
 ] as const;
 
-/** What the main thread knows of a shard without asking. It comes with each mail, so the shard may have gone on since. */
+/** What the main thread knows of a shard without asking. It comes with each message, so the shard may have gone on since. */
 export interface Status extends Pick<LocalShard["replica"]["engine"], (typeof engineStatus)[number]> {
   /** Higher for each later one. */
   serial: number;

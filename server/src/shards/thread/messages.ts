@@ -5,14 +5,14 @@ import type { Command } from "@corvo/replica";
 
 /**
  * Everything that one thread tells the other in one turn of its event loop: a list of plain values, and the bytes that they refer to
- * by their sizes. A message for each command would cost more than the command.
+ * by their sizes. One for each command would cost more than the command.
  */
-export type Mail = [items: unknown[], bytes: Uint8Array];
+export type Message = [items: unknown[], bytes: Uint8Array];
 
 /** What an item from the main thread begins with. `call`: that thread waits for the result. `gone`: a caller has left. */
 export const ToShard = { submit: 0, attempt: 1, check: 2, ask: 3, call: 4, gone: 5 } as const;
 /** What an item from the thread of a shard begins with. */
-export const ToMain = { news: 0, answer: 1, refused: 2, result: 3, notice: 4 } as const;
+export const ToMain = { changes: 0, answer: 1, refused: 2, result: 3, notice: 4 } as const;
 
 const firstBytes = 64 * 1024;
 const keptBytesMax = 4 * 1024 * 1024;
@@ -54,41 +54,41 @@ export class Outbox {
   }
 
   /** Returns the content, and begins anew. */
-  take(): Mail {
-    const mail: Mail = [this.items, this.w.copy()];
+  take(): Message {
+    const message: Message = [this.items, this.w.copy()];
     this.items = [];
     this.w = this.w.buf.length > keptBytesMax ? new Writer(firstBytes) : this.w.reset();
-    return mail;
+    return message;
   }
 }
 
-export function post(port: Pick<MessagePort, "postMessage">, ...mails: Mail[]): void {
+export function post(port: Pick<MessagePort, "postMessage">, ...messages: Message[]): void {
   port.postMessage(
-    mails,
-    mails.map(([, bytes]) => bytes.buffer as ArrayBuffer),
+    messages,
+    messages.map(([, bytes]) => bytes.buffer as ArrayBuffer),
   );
 }
 
-/** Reads a mail in the order in which it was written. */
+/** Reads a message in the order in which it was written. */
 export class Inbox {
   private at = 0;
   private pos = 0;
 
-  constructor(private readonly mail: Mail) {}
+  constructor(private readonly message: Message) {}
 
   get hasMore(): boolean {
-    return this.at < this.mail[0].length;
+    return this.at < this.message[0].length;
   }
 
   next<T>(): T {
-    return this.mail[0][this.at++] as T;
+    return this.message[0][this.at++] as T;
   }
 
-  /** A part of the mail, which stays in memory as long as they do. */
+  /** A part of the message, which stays in memory as long as they do. */
   bytes(): Uint8Array {
     const start = this.pos;
     this.pos += this.next<number>();
-    return this.mail[1].subarray(start, this.pos);
+    return this.message[1].subarray(start, this.pos);
   }
 
   value<T>(): T {
@@ -105,7 +105,7 @@ export class Inbox {
       keyEpoch: this.next(),
       dependsOn: this.next(),
       client: this.next(),
-      requestHash: this.mail[0][this.at] === undefined ? this.next<undefined>() : this.bytes().slice(),
+      requestHash: this.message[0][this.at] === undefined ? this.next<undefined>() : this.bytes().slice(),
       body: this.bytes(),
       mayGoOn,
     };

@@ -1,6 +1,6 @@
 import { parseJobId, Verb } from "@corvo/protocol";
 import type { Command } from "@corvo/replica";
-import { requestOf } from "./glance.js";
+import { requestOf } from "./query.js";
 import type { Shard } from "./shard.js";
 import { frameFields, itemsOf, stringField } from "./wire.js";
 
@@ -26,18 +26,18 @@ export function jobsOfWorker({ verb, body }: Command): { createdMs: number; seq4
  * at once, so that the main thread waits for none. Returns the shards by sequence. Undefined: the request is repeated, or a job
  * is not live, so the command needs a closer look.
  */
-export async function sight(
-  shards: readonly Pick<Shard, "glance">[],
+export async function locate(
+  shards: readonly Pick<Shard, "query">[],
   command: Command,
   ids: ReturnType<typeof jobsOfWorker>,
 ): Promise<Map<number, number> | undefined> {
   const jobs = Float64Array.from(ids.flatMap(({ createdMs, seq40 }) => [createdMs, seq40]));
-  const question = { jobs, request: requestOf(command) };
-  const glances = await Promise.all(shards.map((shard) => shard.glance(question)));
-  if (glances.some(({ remembered }) => remembered !== undefined)) return undefined;
+  const asked = { jobs, request: requestOf(command) };
+  const results = await Promise.all(shards.map((shard) => shard.query(asked)));
+  if (results.some(({ remembered }) => remembered !== undefined)) return undefined;
   const found = new Map<number, number>();
-  for (const [shard, { live }] of glances.entries()) for (const at of live) found.set(ids[at].seq40, shard);
-  const sightings = glances.reduce((sum, { live }) => sum + live.length, 0);
+  for (const [shard, { live }] of results.entries()) for (const at of live) found.set(ids[at].seq40, shard);
+  const matches = results.reduce((sum, { live }) => sum + live.length, 0);
   // A job that was seen twice is moving.
-  return sightings === ids.length && ids.every(({ seq40 }) => found.has(seq40)) ? found : undefined;
+  return matches === ids.length && ids.every(({ seq40 }) => found.has(seq40)) ? found : undefined;
 }
