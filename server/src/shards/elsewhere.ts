@@ -13,7 +13,7 @@ import { Turn } from "@corvo/transport";
 import type { ShardedEngine } from "./engine.js";
 import type { ArchiveAccess } from "./interfaces.js";
 import type { PlaceInShard } from "./reads.js";
-import { frameFields, itemsOf, messageField, numberField, stringField } from "./wire.js";
+import { frameFields, hasField, itemsOf, messageField, numberField, stringField } from "./wire.js";
 
 type Id = { createdMs: number; seq40: number };
 
@@ -45,7 +45,12 @@ export class Elsewhere {
     const { verb, namespace, body, requestHash } = command;
     // A repeated request must be divided as the first one was, although its jobs have finished since.
     if (verb in acksFields)
-      return requestHash !== undefined && this.engine.hadForeignJobs && this.engine.remembers(verb, namespace, body);
+      return (
+        requestHash !== undefined &&
+        this.engine.hadForeignJobs &&
+        hasField(body, acksFields[verb]) &&
+        this.engine.remembers(verb, namespace, body)
+      );
     return (mayNeedArchive(verb) || verb === Verb.BULK_CHUNK || verb === Verb.BULK_START) && this.engine.hadForeignJobs;
   }
 
@@ -107,7 +112,7 @@ function* idsIn({ verb, flags, body }: Command): Generator<Id[]> {
 /** The request in a BulkItem, whose body may contain the record of a finished job. */
 export function requestOfItem(item: Uint8Array): Uint8Array {
   const body = messageField(item, 3);
-  return numberField(item, 2) === commandFlags.finishedJob ? messageField(body, 1) : body;
+  return (numberField(item, 2) & commandFlags.finishedJob) !== 0 ? messageField(body, 1) : body;
 }
 
 export function jobOfItem(item: Uint8Array): string {

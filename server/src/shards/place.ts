@@ -12,13 +12,14 @@ import {
   shardOfQueue,
   Verb,
 } from "@corvo/protocol";
-import type { Command, Replica } from "@corvo/replica";
+import type { Command } from "@corvo/replica";
 import { dividedBulk } from "./bulk.js";
 import { type Elsewhere, jobOfItem, requestOfItem } from "./elsewhere.js";
 import type { ShardedEngine } from "./engine.js";
 import { divideWithKeys, keyOf } from "./job-keys.js";
 import { homeOfBatch } from "./merge-relations.js";
 import { relationsFault } from "./relations.js";
+import type { ShardReplica } from "./shard.js";
 import { everybody, unsupported } from "./unsupported.js";
 import { divide, frameFields, itemsOf, messageField, numberField, type Part, stepJobs, stringField } from "./wire.js";
 
@@ -35,10 +36,16 @@ export class Places {
 
   constructor(
     readonly engine: ShardedEngine,
-    private readonly replicas: readonly Pick<Replica, "refusesNewWork" | "engine">[],
+    private readonly replicas: readonly Pick<ShardReplica, "refusesNewWork" | "engine">[],
     private readonly elsewhere: Pick<Elsewhere, "shardOf">,
+    private readonly located?: ReadonlyMap<number, number>,
   ) {
     this.shards = replicas.length;
+  }
+
+  /** For a request that no shard remembers, and whose jobs were just seen: their shards by the sequences in their IDs. */
+  knowing(located: ReadonlyMap<number, number>): Places {
+    return new Places(this.engine, this.replicas, this.elsewhere, located);
   }
 
   /** Why no more jobs may go to this queue from another shard than `from`. Its own shard cannot refuse them when they arrive. */
@@ -52,6 +59,12 @@ export class Places {
     const shard = this.queue(command, queue);
     if (shard === from) return undefined;
     return this.noRoomIn(command, queue) ?? this.replicas[shard].engine.quotaOfNewQueue(command, queue);
+  }
+
+  /** Schedules can move, so their quota counts those of all shards. */
+  noNewSchedule(namespace: string): Refusal | undefined {
+    const shares = this.replicas.map(({ engine }) => engine.shareOfSchedules(namespace));
+    return this.replicas[0].engine.quotaOfSchedules(namespace, shares);
   }
 
   of(command: Command): Destination {
@@ -77,12 +90,14 @@ export class Places {
 
   /** The shard that has executed this request before. Its job may have left that shard, or have ended where its ID does not say. */
   ofRepeated({ verb, namespace, body, requestHash }: Command): number | undefined {
-    if (requestHash === undefined || !this.engine.hadForeignJobs) return undefined;
+    if (requestHash === undefined || this.located || !this.engine.hadForeignJobs) return undefined;
     return this.engine.shardThatRemembers(verb, namespace, body, requestHash);
   }
 
   shardOf(id: { createdMs: number; seq40: number }): number {
-    return this.engine.shardOfLive(id) ?? this.elsewhere.shardOf(id) ?? id.seq40 % this.shards;
+    const home = id.seq40 % this.shards;
+    if (!this.engine.hadForeignJobs) return home;
+    return this.located?.get(id.seq40) ?? this.engine.shardOfLive(id) ?? this.elsewhere.shardOf(id) ?? home;
   }
 
   /** The same request for every shard. */
@@ -144,19 +159,13 @@ function adding(place: Places, command: Command, jobs: number, others: Parameter
 
 const request = new EnqueueRequestReader();
 
-/** A job for another shard is added after the step was answered, so it cannot have a key that only its queue knows. */
+/** The shard of the step takes the idempotency key of the namespace for a job before it can know who holds the unique key. */
 function stepFault({ queueScope }: Command, job: Uint8Array): Refusal | undefined {
   const r = request.read(job, 0, job.length);
-  const needs =
-    r.uniqueKeyEnd > r.uniqueKeyStart
-      ? "a unique key"
-      : r.requestIdEnd > r.requestIdStart
-        ? "a request_id"
-        : queueScope && r.idempotencyKeyEnd > r.idempotencyKeyStart
-          ? "an idempotency key that holds only in its queue"
-          : undefined;
-  const queue = stringField(job, 1);
-  return needs && unsupported(`a step that adds a job with ${needs} to queue "${queue}" of another shard`, "jobs");
+  if (queueScope || r.uniqueKeyEnd === r.uniqueKeyStart || r.idempotencyKeyEnd === r.idempotencyKeyStart)
+    return undefined;
+  const what = "a step that adds a job with both a unique key and an idempotency key";
+  return unsupported(`${what} to queue "${stringField(job, 1)}" of another shard`, "jobs");
 }
 
 /** A request that begins with a job or a queue goes to its shard. */
@@ -206,7 +215,9 @@ export const rules: Partial<Record<Verb, Rule>> = {
     const namespace = namespaceIn(place.fullName(command, stringField(command.body, 1)));
     const to = place.queue({ namespace }, stringField(job, 1));
     // A schedule that exists moves from its shard to that of its new queue.
-    return relationsFault(place, command, job, to) ?? shardOfSchedule(place, command) ?? to;
+    return (
+      relationsFault(place, command, job, to) ?? shardOfSchedule(place, command) ?? place.noNewSchedule(namespace) ?? to
+    );
   },
   [Verb.DELETE_SCHEDULE]: ofSchedule,
   [Verb.PAUSE_SCHEDULE]: ofSchedule,

@@ -1,30 +1,27 @@
-import { Writer } from "@corvo/gen/corvo/fast/runtime.js";
-import { encodeBatchPartCommand } from "@corvo/gen/corvo/internal/v1/log_fast.js";
-import { LifecycleStreamRequestReader } from "@corvo/gen/corvo/v1/worker_fast.js";
-import { isRefusal, limits, type Refusal, Verb } from "@corvo/protocol";
-import {
-  accessLost,
-  type Command,
-  internalCommand,
-  type Replica,
-  type ReplicaCounters,
-  type Reply,
-} from "@corvo/replica";
+import { isRefusal, limits, mayNeedArchive, type Refusal, Verb } from "@corvo/protocol";
+import { accessLost, type Command, type Replica, type ReplicaCounters, type Reply } from "@corvo/replica";
 import { Turn } from "@corvo/transport";
 import { AfterNotes } from "./after-notes.js";
 import { addAsBatch, callbackField, onlySome } from "./as-batch.js";
+import { openPart, withoutOpenBatches } from "./batch-parts.js";
 import type { Courier } from "./duties.js";
 import { Elsewhere } from "./elsewhere.js";
 import type { ShardedEngine } from "./engine.js";
 import { type FetchRun, fetchFromShards, withOwnId } from "./fetch.js";
+import { withShares } from "./frame-shares.js";
 import { IdempotencyKeys } from "./idempotency-keys.js";
 import type { ArchiveAccess, ReplicaAccess } from "./interfaces.js";
 import { joined } from "./join.js";
-import { bareBatchId } from "./merge-relations.js";
+import { jobsOfWorker, locate } from "./locate.js";
+import { MovingJobs } from "./moving-jobs.js";
+import type { Shards } from "./open.js";
 import { type Destination, Places } from "./place.js";
 import { type WantedPart, wantedParts } from "./relations.js";
+import { RetriedKeys } from "./retried-keys.js";
 import { ScopedDependencies } from "./scoped-dependencies.js";
+import type { ShardReplica } from "./shard.js";
 import { SharedSettings } from "./shared-settings.js";
+import { type ForeignJob, StepKeys } from "./step-keys.js";
 import { shardOfWholeFrame } from "./whole-frame.js";
 import {
   batchIdField,
@@ -46,13 +43,14 @@ type Given<Name extends keyof Replica> = Replica[Name] extends (...given: infer 
 const fetchFields: Readonly<Record<number, { queues: number; count: number }>> = {
   [Verb.FETCH]: { queues: 1, count: 0 },
   [Verb.FETCH_BATCH]: { queues: 1, count: 5 },
-  [Verb.LIFECYCLE]: { queues: frameFields.queues, count: 6 },
+  [Verb.LIFECYCLE]: { queues: frameFields.queues, count: frameFields.count },
 };
 
 /** The replicas of several shards, used as one. A command goes to the shard that it concerns, or is divided. */
 export class ShardedReplica implements ReplicaAccess {
   readonly waiters: ReplicaAccess["waiters"];
   readonly counters: ReplicaCounters;
+  private readonly parts: readonly ShardReplica[];
   private readonly places: Places;
   private readonly counted = { twice: 0 };
   private readonly elsewhere: Elsewhere;
@@ -60,34 +58,64 @@ export class ShardedReplica implements ReplicaAccess {
   private readonly settings: SharedSettings;
   private readonly keys: IdempotencyKeys;
   private readonly scoped: ScopedDependencies;
+  private readonly stepKeys: StepKeys;
+  private readonly retriedKeys: RetriedKeys;
+  private readonly moving: MovingJobs;
+  readonly arrival: MovingJobs["arrival"] = (caller, id) => this.moving.arrival(caller, id);
+  readonly withHeldKeys = (command: Command): Command => this.retriedKeys.withHeldKeys(command);
 
   constructor(
-    private readonly parts: readonly Replica[],
+    private readonly shards: Shards,
     readonly engine: ShardedEngine,
     archive: ArchiveAccess,
     /** Deliver the notes of each shard. */
     couriers: readonly Pick<Courier, "delivered">[],
   ) {
+    const parts = shards.map(({ replica }) => replica);
+    this.parts = parts;
     this.elsewhere = new Elsewhere(engine, archive);
     this.afterNotes = new AfterNotes(parts, couriers);
     this.places = new Places(engine, parts, this.elsewhere);
-    this.settings = new SharedSettings(parts);
-    this.keys = new IdempotencyKeys(parts);
+    this.settings = new SharedSettings(shards[0].replica, parts);
+    this.keys = new IdempotencyKeys(parts, shards);
     this.scoped = new ScopedDependencies(this.places, parts, archive);
+    this.stepKeys = new StepKeys(this.places, parts, this.afterNotes);
+    this.retriedKeys = new RetriedKeys(this.places, parts, archive);
+    this.moving = new MovingJobs(parts, couriers, engine);
     this.waiters = waitersOf(parts, this.counted);
     this.counters = countersOf(parts);
   }
 
   submit(command: Command, reply: Reply): void {
-    if (this.needsLook(command)) return void this.submitFound(command, reply);
-    this.submitPlaced(command, reply);
+    if (mayNeedArchive(command.verb)) this.moving.follow(command, reply, (...given) => this.submitOnce(...given));
+    else this.submitOnce(command, reply);
+  }
+
+  private submitOnce(command: Command, reply: Reply): void {
+    const ids = this.engine.hadForeignJobs ? jobsOfWorker(command) : [];
+    if (ids.length > 0 && !this.scoped.concerns(command)) void this.submitLocated(command, ids, reply);
+    else this.submitLooking(command, reply);
+  }
+
+  private async submitLocated(given: Command, ids: Parameters<typeof locate>[2], reply: Reply): Promise<void> {
+    const command = { ...given, body: new Uint8Array(given.body) };
+    const located = await locate(this.shards, command, ids);
+    const refusal = accessLost(command);
+    if (refusal !== undefined) reply.refused(refusal);
+    else if (located === undefined) this.submitLooking(command, reply);
+    else this.submitPlaced(command, reply, this.places.knowing(located));
+  }
+
+  private submitLooking(command: Command, reply: Reply): void {
+    if (this.needsLook(command)) void this.submitFound(command, reply);
+    else this.submitPlaced(command, reply);
   }
 
   /** The same after the jobs that it names were looked for in all shards. */
   private async submitFound(given: Command, reply: Reply): Promise<void> {
-    const command = { ...given, body: given.body.slice() };
-    const refusal = (await this.look(command)) ?? accessLost(command);
-    if (refusal !== undefined) reply.refused(refusal);
+    const found = await this.look({ ...given, body: given.body.slice() });
+    const command = isRefusal(found) ? found : (accessLost(found) ?? found);
+    if (isRefusal(command)) reply.refused(command);
     else this.submitPlaced(command, reply);
   }
 
@@ -96,21 +124,23 @@ export class ShardedReplica implements ReplicaAccess {
   }
 
   /** No verb needs both. */
-  private look(command: Command): Promise<Refusal | undefined> {
-    return this.scoped.concerns(command) ? this.scoped.refusal(command) : this.elsewhere.look(command);
+  private async look(command: Command): Promise<Command | Refusal> {
+    if (this.scoped.concerns(command)) return this.scoped.checked(command);
+    return (await this.elsewhere.look(command)) ?? this.retriedKeys.checked(command);
   }
 
-  private submitPlaced(command: Command, reply: Reply): void {
-    const whole = command.verb === Verb.LIFECYCLE ? shardOfWholeFrame(this.places, command) : undefined;
+  private submitPlaced(command: Command, reply: Reply, places = this.places): void {
+    const whole = command.verb === Verb.LIFECYCLE ? shardOfWholeFrame(places, command) : undefined;
     if (whole !== undefined) return this.submitToOne(command, whole, reply);
-    const wanted = wantedParts(this.places, command);
+    const wanted = wantedParts(places, command);
     if (wanted.length > 0) return void this.submitJoining(command, wanted, reply);
-    this.submitTo(command, this.placeOf(command), reply);
+    this.submitTo(command, places.of(command), reply);
   }
 
   private submitTo(command: Command, to: Destination, reply: Reply): void {
     if (typeof to === "number") this.submitToOne(command, to, reply);
     else if (isRefusal(to)) reply.refused(to);
+    else if (command.verb === Verb.LIFECYCLE) void this.submitFrame(command, to, reply);
     else if (command.verb !== Verb.ENQUEUE_BATCH) this.submitParts(command, to, reply);
     else if (hasField(command.body, callbackField)) void addAsBatch(this, command, reply);
     else void this.addAll(command, to, reply);
@@ -124,7 +154,7 @@ export class ShardedReplica implements ReplicaAccess {
   }
 
   /** The jobs of a step that go to other shards, with their shards. */
-  private foreignJobs(command: Command, home: number): { body: Uint8Array; shard: number; at: number }[] {
+  private foreignJobs(command: Command, home: number): ForeignJob[] {
     return itemsOf(command.body, stepJobs)
       .map((body, at) => ({ body, shard: this.places.queue(command, stringField(body, 1)), at }))
       .filter(({ shard }) => shard !== home);
@@ -137,7 +167,7 @@ export class ShardedReplica implements ReplicaAccess {
       ? undefined
       : ((await this.parts[home].dryRun(command)) ?? (await this.foreignRefusal(command, home)) ?? accessLost(command));
     if (refusal !== undefined) reply.refused(refusal);
-    else this.keys.submit(home, command, this.afterNotes.after([[home], this.afterNotes.all], reply));
+    else this.keys.submit(home, command, this.stepKeys.reply(command, home, this.foreignJobs(command, home), reply));
   }
 
   private async foreignRefusal(command: Command, home: number): Promise<Refusal | undefined> {
@@ -155,24 +185,12 @@ export class ShardedReplica implements ReplicaAccess {
   private async submitJoining(given: Command, wanted: readonly WantedPart[], reply: Reply): Promise<void> {
     const command = { ...given, body: given.body.slice() };
     // Together, so that they need two log entries, however many batches there are.
-    const refusals = await Promise.all(wanted.map((part) => this.openPart(part)));
+    const refusals = await Promise.all(wanted.map((part) => openPart(this.places, this.parts, part)));
     // Without a part, the shard of the job says that it does not know the batch.
     const refusal = refusals.find((one) => one !== undefined && one.reason !== "NOT_FOUND");
     // In a frame, each job has an outcome of its own.
     if (refusal !== undefined && command.verb !== Verb.LIFECYCLE) return reply.refused(refusal);
-    this.submitTo(command, accessLost(command) ?? this.placeOf(command), reply);
-  }
-
-  private async openPart({ batchId, namespace, shard }: WantedPart): Promise<Refusal | undefined> {
-    const command = (id: string): Command => {
-      const w = new Writer(64);
-      encodeBatchPartCommand(w, { batchId: id, shard });
-      return { ...internalCommand(Verb.BATCH_PART, w.copy()), namespace };
-    };
-    const registered = await this.parts[this.places.batch(batchId)].call(command(batchId));
-    if (isRefusal(registered)) return registered;
-    const opened = await this.parts[shard].call(command(bareBatchId(batchId)));
-    return isRefusal(opened) ? opened : undefined;
+    this.submitTo(command, accessLost(command) ?? this.places.of(command), reply);
   }
 
   call(command: Command): Promise<Uint8Array | Refusal> {
@@ -181,10 +199,10 @@ export class ShardedReplica implements ReplicaAccess {
     );
   }
 
-  async dryRun(command: Command): Promise<Refusal | undefined> {
-    const unread = this.needsLook(command) ? await this.look(command) : undefined;
-    if (unread !== undefined) return unread;
-    return this.dryRunIn(command, this.placeOf(command));
+  async dryRun(given: Command): Promise<Refusal | undefined> {
+    const found = this.needsLook(given) ? await this.look(given) : given;
+    const command = isRefusal(found) ? found : await withoutOpenBatches(this.places, this.parts, found);
+    return isRefusal(command) ? command : this.dryRunIn(command, this.places.of(command));
   }
 
   private async dryRunIn(command: Command, to: Destination): Promise<Refusal | undefined> {
@@ -201,11 +219,11 @@ export class ShardedReplica implements ReplicaAccess {
     return inWhole(refusals[at]!, to[at]);
   }
 
-  private placeOf(command: Command): Destination {
-    const to = this.places.of(command);
-    return command.verb === Verb.LIFECYCLE && typeof to === "object" && !isRefusal(to)
-      ? this.withShares(command, to)
-      : to;
+  private async submitFrame(command: Command, given: readonly Part[], reply: Reply): Promise<void> {
+    const parts = await withShares(this.shards, this.places, command, given);
+    const refusal = isRefusal(parts) ? parts : accessLost(command);
+    if (refusal !== undefined) reply.refused(refusal);
+    else this.submitParts(command, parts as readonly Part[], reply);
   }
 
   /** All jobs or none, as far as shards can know: each one checks its part before the first one adds anything. */
@@ -252,41 +270,6 @@ export class ShardedReplica implements ReplicaAccess {
       );
   }
 
-  /**
-   * The parts of a frame, with the number of jobs that each shard may lease: as many as it has, in the order of the
-   * queues. Parts without any work are left out.
-   */
-  private withShares(command: Command, parts: readonly Part[]): readonly Part[] {
-    const count = numberField(command.body, fetchFields[Verb.LIFECYCLE].count);
-    const known = parts.map((part) => this.remembers(command, part));
-    // A repeated frame gets the jobs that it got before, from the shards that gave them. A part with acks may have
-    // stopped before its fetch. It then gets none, because the others may have leased all that the frame asks for.
-    if (known.includes(true))
-      return withCounts(parts, (i) => (known[i] && !parts[i].places.has(frameFields.acks) ? count : 0));
-    let left = count;
-    const shares = parts.map(({ shard, body }) => {
-      if (left === 0) return 0;
-      const share = Math.min(left, this.parts[shard].longPolls.available(this.queuesOf(command, body)));
-      left -= share;
-      return share;
-    });
-    // Without any job, one shard still checks the fetch.
-    const first = parts.findIndex(({ places }) => places.has(fetchFields[Verb.LIFECYCLE].queues));
-    if (left === count && first !== -1) shares[first] = count;
-    return withCounts(parts, (i) => shares[i]);
-  }
-
-  private remembers({ verb, namespace, requestHash }: Command, { shard, body }: Part): boolean {
-    return requestHash !== undefined && this.parts[shard].engine.remembers(verb, namespace, body);
-  }
-
-  private queuesOf(command: Command, body: Uint8Array): string[] {
-    const { queuesCount, queuesStart, queuesEnd } = frame.read(body, 0, body.length);
-    return Array.from({ length: queuesCount }, (_, i) =>
-      this.places.fullName(command, Buffer.from(body.subarray(queuesStart[i], queuesEnd[i])).toString()),
-    );
-  }
-
   fetch(...[command, queues, waitMs, reply, onSleep]: Given<"fetch">): void {
     const shards = queues.map((queue) => this.places.queue({ namespace: "" }, queue));
     if (shards.every((shard) => shard === shards[0]))
@@ -312,7 +295,7 @@ export class ShardedReplica implements ReplicaAccess {
       const first = runs.indexOf(run);
       const body = shards.indexOf(shards[first]) === first ? given : withOwnId(given, run);
       return {
-        replica: this.parts[shards[first]],
+        shard: this.shards[shards[first]],
         queues: queues.filter((_, i) => runs[i] === run),
         command: (count) => ({ ...command, body: fields.count === 0 ? body : withNumber(body, fields.count, count) }),
       };
@@ -343,9 +326,10 @@ export class ShardedReplica implements ReplicaAccess {
 
   /** They share a disk, but not the memory for jobs: while one has room, its shard decides. */
   refusesNewWork(namespace?: string): Refusal | undefined {
-    const refusals = this.parts.map((part) => part.refusesNewWork(namespace));
-    const ofDisk = refusals.find((refusal) => refusal?.reason === "DISK_FULL");
-    return ofDisk ?? (refusals.includes(undefined) ? undefined : refusals[0]);
+    const ofDisk = this.shards.find(({ isDiskFull }) => isDiskFull)?.replica.refusesNewWork(namespace);
+    if (ofDisk?.reason === "DISK_FULL") return ofDisk;
+    const isFull = this.parts.every((part) => part.refusesNewWork(namespace) !== undefined);
+    return isFull ? this.parts[0].refusesNewWork(namespace) : undefined;
   }
 
   purge(endedBeforeMs: number): void {
@@ -359,16 +343,7 @@ export class ShardedReplica implements ReplicaAccess {
   }
 }
 
-const frame = new LifecycleStreamRequestReader();
-
-/** The parts of a frame, each with its number of jobs to lease. Those that would do nothing are left out. */
-function withCounts(parts: readonly Part[], countOf: (i: number) => number): readonly Part[] {
-  return parts
-    .map((part, i) => ({ ...part, body: withNumber(part.body, fetchFields[Verb.LIFECYCLE].count, countOf(i)) }))
-    .filter(({ places }, i) => countOf(i) > 0 || places.has(frameFields.acks) || places.has(frameFields.enqueues));
-}
-
-function waitersOf(parts: readonly Replica[], counted: { twice: number }): ReplicaAccess["waiters"] {
+function waitersOf(parts: readonly ShardReplica[], counted: { twice: number }): ReplicaAccess["waiters"] {
   return {
     has: (queue) => parts.some(({ waiters }) => waiters.has(queue)),
     get size() {
@@ -378,7 +353,7 @@ function waitersOf(parts: readonly Replica[], counted: { twice: number }): Repli
 }
 
 /** Sums of the numbers, and the earliest of the times. */
-function countersOf(parts: readonly Replica[]): ReplicaCounters {
+function countersOf(parts: readonly ShardReplica[]): ReplicaCounters {
   const all = (name: keyof ReplicaCounters): number[] => parts.map(({ counters }) => counters[name]);
   return new Proxy(parts[0].counters, {
     get: (_, name: keyof ReplicaCounters) =>

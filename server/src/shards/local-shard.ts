@@ -1,0 +1,107 @@
+import { type Command, type OpenedReplica, writeBackup } from "@corvo/replica";
+import type { Storage } from "@corvo/storage";
+import type { View } from "@corvo/view";
+import { BulkRunner } from "../bulk/runner.js";
+import { type InGroup, inGroupOf } from "../cluster/in-group.js";
+import type { Membership } from "../cluster/membership.js";
+import type { Log } from "../log.js";
+import { diskCheck } from "../startup/disk-check.js";
+import { nodeRandom } from "../startup/node-platform.js";
+import type { ServerOptions } from "../startup/options.js";
+import { answerQuery, type Query, type QueryResult } from "./query.js";
+import type { Backup, BulkCheck, Shard, ShardFacts, ShardObserver } from "./shard.js";
+import { ToLeader } from "./to-leader.js";
+
+const diskCheckMs = 1000;
+
+/** A shard in the thread that uses it. */
+export class LocalShard implements Shard {
+  readonly replica: OpenedReplica["replica"];
+  readonly raft: OpenedReplica["raft"];
+  readonly snapshotter: OpenedReplica["snapshotter"];
+  readonly archive: Storage["archive"];
+  readonly inGroup: InGroup | undefined;
+  /** Executes commands also when another node leads. */
+  readonly toLeader: ToLeader | undefined;
+  private readonly log: Log;
+  private bulk: BulkRunner | undefined;
+  private readonly timer: NodeJS.Timeout;
+
+  constructor(
+    readonly stores: Storage,
+    { replica, raft, snapshotter }: OpenedReplica,
+    readonly view: View | undefined,
+    readonly membership: Membership | undefined,
+    { options, log }: { options: ServerOptions; log: Log },
+  ) {
+    this.replica = replica;
+    this.raft = raft;
+    this.snapshotter = snapshotter;
+    this.archive = stores.archive;
+    this.inGroup = membership && inGroupOf(membership, raft);
+    this.toLeader = membership && new ToLeader(membership, replica, options.pendingMax, () => raft.announceCommit());
+    if (options.shards > 1) replica.router = this.toLeader;
+    this.log = log;
+    this.timer = setInterval(diskCheck(stores, log), diskCheckMs);
+  }
+
+  get isDiskFull(): boolean {
+    return this.stores.space.pressure !== "none";
+  }
+
+  facts(): ShardFacts {
+    const { role, term, commitIndex } = this.raft;
+    const { log } = this.stores;
+    const { syncMsCounts, syncMsSum, entries, bytes } = log.counters;
+    return {
+      ...{ role, term, commitIndex },
+      snapshotIndex: this.snapshotter.latest?.index ?? 0,
+      logBytes: log.bytes,
+      log: { syncMsCounts, syncMsSum, entries, bytes },
+    };
+  }
+
+  async query(asked: Query): Promise<QueryResult> {
+    return answerQuery(this.replica, asked);
+  }
+
+  observe(observer: ShardObserver): void {
+    this.stores.log.counters.onSynced = observer.synced;
+    this.replica.onApplied = (index, commands, waitedMs, applyMs) => {
+      observer.applied(index, commands, waitedMs, applyMs);
+      this.view?.changed();
+    };
+  }
+
+  /** Its commands ask their callers themselves. */
+  accessChanged(): void {}
+
+  wakeBulk(checked: BulkCheck): void {
+    const { replica } = this;
+    const call = async (command: Command) => replica.call(await checked(command));
+    this.bulk ??= new BulkRunner({ engine: replica.engine, call }, this.archive, this.log);
+    this.bulk.wake();
+  }
+
+  beginBackup(made: Parameters<typeof writeBackup>[1]): Backup {
+    const { snapshots, archive, identity } = this.stores;
+    const { replica, snapshotter } = this;
+    const source = { engine: replica.engine, snapshotter, snapshots, archive, clusterId: identity.clusterId };
+    const pieces = writeBackup({ ...source, random: nodeRandom }, made);
+    let first: ReturnType<typeof pieces.next> | undefined = pieces.next();
+    first.catch(() => {}); // `next` reports it
+    return {
+      async next() {
+        const piece = first ?? pieces.next();
+        first = undefined;
+        return (await piece).value;
+      },
+      close: async () => void (await pieces.return(undefined)),
+    };
+  }
+
+  close(): void {
+    this.bulk?.stop();
+    clearInterval(this.timer);
+  }
+}

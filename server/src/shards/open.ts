@@ -1,0 +1,54 @@
+import type { ClusterFile } from "../cluster/cluster-file.js";
+import type { Log } from "../log.js";
+import type { ServerOptions } from "../startup/options.js";
+import { inShard, optionsOfShard, settleShards } from "./directory.js";
+import type { LocalShard } from "./local-shard.js";
+import { LocalOpener, type Opener, type Surroundings } from "./opener.js";
+import type { Shard } from "./shard.js";
+import { ShardThread } from "./thread/shard.js";
+
+/** The first one runs in the main thread. Most servers have no other. */
+export type Shards = readonly [LocalShard, ...Shard[]];
+
+export interface ShardsToOpen {
+  options: ServerOptions;
+  log: Log;
+  core: Promise<WebAssembly.Module>;
+  onFatal: Surroundings["onFatal"];
+  /** HTTP port of this node, and what the cluster has told it, by shard. Undefined: it cannot have other members. */
+  member?: { port: number; found: readonly (ClusterFile | undefined)[] };
+}
+
+/** Opens the data directory, which must be locked, and starts all shards at the same time. */
+export async function openShards(given: ShardsToOpen): Promise<{ shards: Shards; close(): Promise<void> }> {
+  const { options, log, core, onFatal, member } = given;
+  await settleShards(options);
+  const around = (shard: number): Surroundings => ({ shard, options: optionsOfShard(options, shard), log, onFatal });
+  const memberIn = (shard: number) => member && { port: member.port, known: member.found[shard] };
+  const first = new LocalOpener(around(0), core);
+  const opened: Opener[] = [first];
+  const close = async (): Promise<void> => void (await all(opened.map((one) => one.close())));
+  try {
+    for (let shard = 1; shard < options.shards; shard++)
+      opened.push(
+        options.shardThreads ? new ShardThread(around(shard), await core) : new LocalOpener(around(shard), core),
+      );
+    const [, ...others] = opened;
+    await inShard(0, first.open({ member: memberIn(0) }));
+    await all(others.map((one, i) => inShard(i + 1, one.open({ ...first.belonging, member: memberIn(i + 1) }))));
+    const shards = (await all(opened.map((one, shard) => inShard(shard, one.start())))) as unknown as Shards;
+    const [{ replica, membership }] = shards;
+    for (const one of others) one.follow(() => replica.engine.level);
+    if (membership) membership.inAllShards = shards.flatMap(({ inGroup }) => inGroup ?? []);
+    return { shards, close };
+  } catch (cause) {
+    await close().catch(() => {}); // the first error is thrown
+    throw cause;
+  }
+}
+
+/** Like `Promise.all`, but rejects only when all have ended, with the error of the first. */
+async function all<T>(work: readonly Promise<T>[]): Promise<T[]> {
+  await Promise.allSettled(work);
+  return Promise.all(work);
+}
