@@ -44,6 +44,9 @@ export interface CallOptions {
   signal?: AbortSignal;
 }
 
+/** The way to one server. */
+type Lane = Pick<typeof http, "request"> & { base: URL; agent: http.Agent };
+
 export interface Answer {
   status: number;
   /** The unchanged bytes of the body. */
@@ -58,7 +61,8 @@ export interface Answer {
 export class Client {
   private readonly bases: readonly URL[];
   private current = 0;
-  private agent: http.Agent | undefined;
+  /** By protocol. */
+  private readonly agents = new Map<string, http.Agent>();
   /** Whether this server supports dry runs. */
   private knowsDryRun: Promise<void> | undefined;
 
@@ -114,11 +118,12 @@ export class Client {
 
   /** The body of a response, as it arrives. The timeout applies to the first byte only. */
   async stream(method: string, path: string, options: CallOptions = {}): Promise<IncomingMessage> {
-    const lane = await this.lane();
-    const response = await this.request(lane, method, path, options, options.signal);
-    if ((response.statusCode ?? 0) < 400) return response;
-    const bytes = await collect(response);
-    throw refusalOf({ status: response.statusCode ?? 0, bytes, text: bytes.toString("utf8") }, this.server, path);
+    return await this.withAny(async () => {
+      const response = await this.request(await this.lane(), method, path, options, options.signal);
+      if ((response.statusCode ?? 0) < 400) return response;
+      const bytes = await collect(response);
+      throw refusalOf({ status: response.statusCode ?? 0, bytes, text: bytes.toString("utf8") }, this.server, path);
+    });
   }
 
   /**
@@ -151,19 +156,19 @@ export class Client {
   }
 
   close(): void {
-    this.agent?.destroy();
+    for (const agent of this.agents.values()) agent.destroy();
   }
 
   /** TLS is loaded on demand, because it costs 10 ms at the start. */
-  private async lane(): Promise<Pick<typeof http, "request" | "Agent">> {
-    const isSecure = this.base.protocol === "https:";
-    const lane = isSecure ? await import("node:https") : http;
-    this.agent ??= new lane.Agent({
-      keepAlive: true,
-      maxSockets: 16,
-      ...(isSecure && readCertificates(this.options.tls)),
-    });
-    return lane;
+  private async lane(): Promise<Lane> {
+    const { base } = this;
+    const isSecure = base.protocol === "https:";
+    const { request, Agent } = isSecure ? await import("node:https") : http;
+    const agent =
+      this.agents.get(base.protocol) ??
+      new Agent({ keepAlive: true, maxSockets: 16, ...(isSecure && readCertificates(this.options.tls)) });
+    this.agents.set(base.protocol, agent);
+    return { base, request, agent };
   }
 
   private async exchange(
@@ -197,16 +202,20 @@ export class Client {
     options: CallOptions,
     abortAfterMs: number | undefined,
   ): Promise<Answer | undefined> {
+    return await this.withAny(() => this.exchangeOnce(method, path, options, abortAfterMs));
+  }
+
+  /** Goes on with the next server while one executes nothing. Of calls that run at the same time, the first one switches for all. */
+  private async withAny<T>(call: () => Promise<T>): Promise<T> {
     for (let left = this.bases.length; ; left--) {
+      const { current, server } = this;
       try {
-        return await this.exchangeOnce(method, path, options, abortAfterMs);
+        return await call();
       } catch (error) {
         if (left <= 1 || !isForNextServer(error)) throw error;
-        const failed = this.server;
-        this.current = (this.current + 1) % this.bases.length;
-        this.agent?.destroy();
-        this.agent = undefined;
-        this.options.log?.(`${failed} is not reachable, trying ${this.server}`);
+        if (current !== this.current) continue;
+        this.current = (current + 1) % this.bases.length;
+        this.options.log?.(`${server} is not reachable, trying ${this.server}`);
       }
     }
   }
@@ -246,7 +255,7 @@ export class Client {
 
   /** Sends a request and resolves with the head of the response. */
   private async request(
-    lane: Pick<typeof http, "request">,
+    lane: Lane,
     method: string,
     path: string,
     options: CallOptions,
@@ -254,7 +263,7 @@ export class Client {
     opened?: (request: ClientRequest) => void,
     endless = false,
   ): Promise<IncomingMessage> {
-    const { base } = this;
+    const { base, agent } = lane;
     const timeoutMs = this.options.timeoutMs + (options.serverWaitMs ?? 0);
     const headers = await this.headers(options);
     return await new Promise((resolve, reject) => {
@@ -262,7 +271,7 @@ export class Client {
       const request = lane.request(
         {
           method,
-          agent: this.agent,
+          agent,
           hostname: base.hostname.replace(/^\[|\]$/g, ""),
           port: base.port || (base.protocol === "https:" ? 443 : 80),
           path: base.pathname.replace(/\/+$/, "") + path,
@@ -300,7 +309,7 @@ export class Client {
   }
 
   private send(
-    lane: Pick<typeof http, "request">,
+    lane: Lane,
     method: string,
     path: string,
     options: CallOptions,

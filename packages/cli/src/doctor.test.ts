@@ -37,6 +37,20 @@ ok    room      50.0 GiB of 100.0 GiB are free at /data
   expect({ code, err }).toEqual({ code: 0, err: "" });
 });
 
+test("doctor and status go on with the next server, and name the node that is gone", async () => {
+  const env = { CORVO_SERVER: `http://127.0.0.1:1,${server.url}` };
+  expect(await corvo("status", { env })).toMatchObject({ code: 0, err: "" });
+  const nodes = [
+    { id: "node-1", reachable: false },
+    { id: "node-2", reachable: true },
+  ];
+  server.on("GET /api/v1/cluster/status", 200, { status: "degraded", leader_id: "node-2", nodes });
+  const { code, out } = await corvo("doctor", { env, files: { "/data/shards.json": "" } });
+  expect(out).toContain("no answer from node-1\n");
+  expect(out).toContain("check its files: corvo verify /data");
+  expect(code).toBe(0);
+});
+
 test("a data directory that a server has locked", async () => {
   const { out } = await corvo("doctor", {
     machine: { room: async () => room, userOf: async () => "process 12" },

@@ -7,6 +7,7 @@ import { checkArchive } from "./verify-archive.js";
 import { checkLevel, checkLog } from "./verify-log.js";
 import { Repairer } from "./verify-repair.js";
 import { fromBackup, type VerifyProblem, type VerifyReport, withRepair } from "./verify-report.js";
+import { reportOfShards, shardDirectories } from "./verify-shards.js";
 import { checkSnapshots, inspectSnapshots } from "./verify-snapshots.js";
 
 export interface VerifyOptions {
@@ -22,7 +23,7 @@ export interface VerifyOptions {
 }
 
 /**
- * Checks every file of a stopped node, record by record. Locks a directory that is given as a path. Throws
+ * Checks every file of a stopped node, record by record, in all its shards. Locks a directory that is given as a path. Throws
  * `DataDirectoryError` if a server is running on it.
  */
 export async function verifyDataDirectory(
@@ -34,7 +35,12 @@ export async function verifyDataDirectory(
   const disk = nodeDisk(directory);
   const unlock = (await disk.exists("")) ? await lockDirectory(directory, repair ? "exclusive" : "shared") : () => {};
   try {
-    return await verify(disk, options.levelPath ?? `${directory}/log-level`, repair);
+    const shards = await shardDirectories(directory);
+    if (shards.length === 0) return await verify(disk, options.levelPath ?? `${directory}/log-level`, repair);
+    const reports: VerifyReport[] = [];
+    for (const name of shards)
+      reports.push(await verify(nodeDisk(`${directory}/${name}`), `${directory}/${name}/log-level`, repair));
+    return reportOfShards(shards, reports);
   } finally {
     unlock();
   }

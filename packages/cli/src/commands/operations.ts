@@ -5,6 +5,9 @@ import type { Session } from "../session.js";
 import { jobStates, knownWord } from "../words.js";
 import { cluster } from "./cluster.js";
 
+const dividing =
+  "a server keeps its number of shards for good; docs/operations.md lists what changes when one shard is divided";
+
 const backup: CommandSpec = {
   name: "backup",
   args: "<file>",
@@ -190,6 +193,7 @@ async function restoreOffline(
       ? await examineBackupFile(path, asked)
       : await restoreDirectory(path, directory, asked);
     for (const warning of asked.warnings.sentences()) session.note(warning);
+    if (request.shards !== undefined && request.shards > 1) session.note(dividing);
     const restored = {
       content_digest: found.contentDigest,
       live_jobs: found.liveJobs,

@@ -73,7 +73,7 @@ async function dataDirectory(session: Session, path: string, named: boolean): Pr
     ];
   }
   const findings: Finding[] = [];
-  if (!(await io.isFile(`${path}/identity`)))
+  if (!(await io.isFile(`${path}/identity`)) && !(await io.isFile(`${path}/shards.json`)))
     findings.push(warn("data", `${path} holds no files of a server`, "give the server's --data-dir"));
   else findings.push(await usage(session, path));
   if (!room.writable)

@@ -109,12 +109,14 @@ interface ClusterStatus {
   leader_id?: string;
   raft_nosync?: boolean;
   live_jobs?: number;
+  nodes?: { id: string; reachable?: boolean }[];
 }
 
 async function cluster(session: Session): Promise<Finding[]> {
   const status = await asked<ClusterStatus>(session, "/api/v1/cluster/status");
   if ("finding" in status) return [status.finding("cluster")];
   const { status: health, leader_id: leader, raft_nosync: unsafe, live_jobs: live = 0 } = status.value;
+  const silent = (status.value.nodes ?? []).filter(({ reachable }) => reachable === false).map(({ id }) => id);
   const findings: Finding[] = [];
   if (!leader)
     findings.push(
@@ -131,6 +133,10 @@ async function cluster(session: Session): Promise<Finding[]> {
         "the server's disk is full: new jobs are refused",
         "free space; fetch, ack, cancel and delete still work",
       ),
+    );
+  else if (silent.length > 0)
+    findings.push(
+      warn("cluster", `no answer from ${silent.join(", ")}`, "corvo cluster status; start what has stopped"),
     );
   else if (health !== undefined && health !== "healthy")
     findings.push(warn("cluster", `the server is ${health}`, "try again in a moment"));
