@@ -61,7 +61,12 @@ export const usageBench: readonly GuideSection[] = [
       line(
         `STORES=badger SHARDS="1 4" ./scripts/bench-modes.sh`,
         "measures the named stores and numbers of shards",
-        measures(/modes-badger-s1\.json$/),
+        async (reader, text) => {
+          const said = await reader.type(text, {}, { JOBS: "2000" });
+          expect(said).toMatch(/from 1 to 4 shards.*^enqueue +\| ops\/sec +\|[^\n]* %$/ms);
+          const report = reports(reader).find((name) => name.endsWith("modes-badger-s4.json"));
+          expect(readFileSync(join(reader.folder, "bench-results", report!), "utf8")).toMatch(/"worker_queues": ?true/);
+        },
       ),
       line(
         `STORES=badger SHARDS="4" ./scripts/bench-modes.sh`,
