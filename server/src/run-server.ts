@@ -7,7 +7,7 @@ import { mayHavePeers, mendAtStart } from "./cluster/place.js";
 import { startArtifactSweeps } from "./codeq/artifact-sweeps.js";
 import { openGroup } from "./group.js";
 import { type Log, openLog } from "./log.js";
-import { optionsOfShard, shardOfFailure } from "./shards/directory.js";
+import { optionsOfShard, shardOfFailure, withShard } from "./shards/directory.js";
 import { findClusters, whenMustReopen, whenReady } from "./shards/memberships.js";
 import { openShards } from "./shards/open.js";
 import { assertAddressFree } from "./startup/address-free.js";
@@ -88,9 +88,9 @@ export async function runServer(
       server = await startServer(options, log, port, stop.signal);
     } catch (cause) {
       if (stop.signal.aborted) return 0;
-      log.error("corvo server could not start", { error: (cause as Error).message });
+      log.error("corvo server could not start", { error: withShard((cause as Error).message, cause, options) });
       const { message, hint } = startFailure(cause as Error, options);
-      process.stderr.write(`error: ${message}\nhint:  ${hint}\n`);
+      process.stderr.write(`error: ${withShard(message, cause, options)}\nhint:  ${hint}\n`);
       return 1;
     }
     tuneV8ForServing();

@@ -183,7 +183,7 @@ export const runbookDiagnosis: readonly GuideSection[] = [
         "--idle-fetch-sleep 10ms --fetch-poll-interval 10ms --stream-max-fps 0 --apply-multi-mode indexed",
         "--snapshot-threshold 1000000",
       ].map((flags) => line(flags, "what the runbook says to change", accepted)),
-      line("--raft-shards 2", "spreads writes; existing data move to another number of shards by a backup", accepted),
+      line("--raft-shards 2", "spreads writes; the data of one shard are divided by a backup", accepted),
       line("SHARD_COUNT_MISMATCH", "refuses a node with another number of shards", async (reader) => {
         const { rest, process } = await firstNode(reader);
         const { status, json } = await rest.post("cluster/join", { ...nobody, shard_count: 9 });

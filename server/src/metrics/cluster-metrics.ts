@@ -8,7 +8,7 @@ import type { Group } from "../group.js";
 export function clusterMetrics(
   registry: Registry,
   membership: Membership,
-  group: Parameters<typeof memberRows>[0] & Pick<Group, "shardLoads">,
+  group: Parameters<typeof memberRows>[0],
 ): void {
   const gauge = (name: string, help: string, read: () => number): void => {
     const collect = function (this: Gauge): void {
@@ -63,7 +63,6 @@ export function clusterMetrics(
     "Connections closed because of what came on them.",
     () => peers.counters.badFrames,
   );
-  if (group.shards.length > 1) shardMetrics(registry, group);
   void new Gauge({
     name: "corvo_peer_rtt_seconds",
     help: "Time that a message to a node and back takes. Absent: the node does not answer.",
@@ -93,7 +92,11 @@ export function clusterMetrics(
   });
 }
 
-function shardMetrics(registry: Registry, { shards, shardLoads }: Pick<Group, "shards" | "shardLoads">): void {
+/** For a server with several shards, also without other nodes. */
+export function shardMetrics(
+  registry: Registry,
+  { shards, shardLoads, options }: Pick<Group, "shards" | "shardLoads" | "options">,
+): void {
   const gauge = (name: string, help: string, read: () => readonly number[]): void => {
     const collect = function (this: Gauge): void {
       for (const [shard, value] of read().entries()) this.set({ shard: String(shard) }, value);
@@ -102,6 +105,9 @@ function shardMetrics(registry: Registry, { shards, shardLoads }: Pick<Group, "s
   };
   gauge("corvo_shard_is_leader", "1 if this node leads the shard.", () =>
     shards.map((shard) => Number(shard.facts().role === "leader")),
+  );
+  gauge("corvo_shard_has_thread", "1 if the shard runs in another thread than the main one.", () =>
+    shards.map((_, shard) => Number(shard > 0 && options.shardThreads)),
   );
   gauge("corvo_shard_events_per_second", "Load of the shard over about the last 10 s.", shardLoads);
 }

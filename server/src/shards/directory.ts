@@ -45,6 +45,12 @@ export async function inShard<T>(shard: number, work: Promise<T>): Promise<T> {
 /** The shard whose data caused an error. */
 export const shardOfFailure = (cause: unknown): number => failures.get(cause as Error) ?? 0;
 
+/** The message of an error at the start, with the shard in which it arose. */
+export function withShard(message: string, cause: unknown, { shards }: Pick<ServerOptions, "shards">): string {
+  const shard = shards === 1 ? undefined : failures.get(cause as Error);
+  return shard === undefined ? message : `${directoryOfShard("", shard)}: ${message}`;
+}
+
 /** Where a member has the peer port of a shard. `first`: that of the first shard. */
 export function addressOfShard(first: string, shard: number): string {
   const { host, port } = parseBind(first);

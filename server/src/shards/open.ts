@@ -23,7 +23,12 @@ export interface ShardsToOpen {
 export async function openShards(given: ShardsToOpen): Promise<{ shards: Shards; close(): Promise<void> }> {
   const { options, log, core, onFatal, member } = given;
   await settleShards(options);
-  const around = (shard: number): Surroundings => ({ shard, options: optionsOfShard(options, shard), log, onFatal });
+  const around = (shard: number): Surroundings => ({
+    shard,
+    options: optionsOfShard(options, shard),
+    log: options.shards === 1 ? log : logOfShard(log, shard),
+    onFatal,
+  });
   const memberIn = (shard: number) => member && { port: member.port, known: member.found[shard] };
   const first = new LocalOpener(around(0), core);
   const opened: Opener[] = [first];
@@ -45,6 +50,14 @@ export async function openShards(given: ShardsToOpen): Promise<{ shards: Shards;
     await close().catch(() => {}); // the first error is thrown
     throw cause;
   }
+}
+
+function logOfShard(log: Log, shard: number): Log {
+  const level =
+    (name: keyof Log): Log["info"] =>
+    (message, facts) =>
+      log[name](message, { ...facts, shard });
+  return { debug: level("debug"), info: level("info"), warn: level("warn"), error: level("error") };
 }
 
 /** Like `Promise.all`, but rejects only when all have ended, with the error of the first. */

@@ -165,7 +165,7 @@ function stepFault({ queueScope }: Command, job: Uint8Array): Refusal | undefine
   if (queueScope || r.uniqueKeyEnd === r.uniqueKeyStart || r.idempotencyKeyEnd === r.idempotencyKeyStart)
     return undefined;
   const what = "a step that adds a job with both a unique key and an idempotency key";
-  return unsupported(`${what} to queue "${stringField(job, 1)}" of another shard`, "jobs");
+  return unsupported(`${what} to queue "${stringField(job, 1)}" of another shard`, "jobs", "leave out one of the keys");
 }
 
 /** A request that begins with a job or a queue goes to its shard. */
@@ -210,7 +210,12 @@ export const rules: Partial<Record<Verb, Rule>> = {
   [Verb.PUT_SCHEDULE]: (place, command) => {
     const job = messageField(command.body, 4);
     // Its shard adds the jobs by itself, and does not know the keys of the others.
-    if (keyOf(command, job)) return unsupported("a schedule whose job has an idempotency key", "job.idempotency_key");
+    if (keyOf(command, job))
+      return unsupported(
+        "a schedule whose job has an idempotency key",
+        "job.idempotency_key",
+        "leave it out: a schedule adds one job for each of its times anyway",
+      );
     // Its jobs belong to the namespace of its name.
     const namespace = namespaceIn(place.fullName(command, stringField(command.body, 1)));
     const to = place.queue({ namespace }, stringField(job, 1));

@@ -9,8 +9,9 @@ export function onlyShard({ shards }: Pick<Group, "shards">, what: string): Loca
   return shards[0];
 }
 
-export function unsupported(what: string, field?: string): Refusal {
-  return refuse("UNSUPPORTED", notYet(what), { field });
+/** `instead`: what the caller can do. */
+export function unsupported(what: string, field?: string, instead?: string): Refusal {
+  return refuse("UNSUPPORTED", instead === undefined ? notYet(what) : `${notYet(what)}; ${instead}`, { field });
 }
 
 const notYet = (what: string): string => `${what}: not supported with several shards yet`;

@@ -1,6 +1,7 @@
 import type { AddressInfo } from "node:net";
 import type { Log } from "../log.js";
 import { serverVersion } from "../version.js";
+import { cores } from "./cores.js";
 import { saferNode } from "./node-version.js";
 import type { ServerOptions } from "./options.js";
 
@@ -14,7 +15,11 @@ export function announceStart(options: ServerOptions, log: Log): void {
     data_dir: options.dataDir,
     raft_store: options.logBackend,
     durable: options.durable,
-    ...(options.shards > 1 && { shards: options.shards, shard_threads: options.shardThreads }),
+    ...(options.shards > 1 && {
+      shards: options.shards,
+      shard_threads: options.shardThreads ? "on" : "off",
+      cores: cores(),
+    }),
   });
   const { node } = process.versions;
   const needed = saferNode(node);

@@ -2,7 +2,7 @@ import { Verb } from "@corvo/protocol";
 import { taskCallback } from "../codeq/callbacks.js";
 import { eventMetrics } from "../events/metrics.js";
 import type { Group } from "../group.js";
-import { clusterMetrics } from "../metrics/cluster-metrics.js";
+import { clusterMetrics, shardMetrics } from "../metrics/cluster-metrics.js";
 import { Metrics } from "../metrics/metrics.js";
 import { moneyMetrics } from "../metrics/usage-metrics.js";
 import type { Shard } from "../shards/shard.js";
@@ -34,6 +34,7 @@ export async function observe(group: Group): Promise<Observers> {
   });
   moneyMetrics(metrics.registry, replica);
   if (group.membership) clusterMetrics(metrics.registry, group.membership, group);
+  if (group.shards.length > 1) shardMetrics(metrics.registry, group);
   const { otelEndpoint: endpoint } = options;
   const defaults = options.codeq.tracingVariables;
   const traces = endpoint === undefined ? undefined : await Tracing.start({ endpoint, defaults }, log);

@@ -116,6 +116,11 @@ function ofContent({ name, message }: Error, dataDir: string): StartFailure | un
   if (/ is in use by /.test(message)) return { message, hint: `stop that server, or ${anotherPlace}` };
   if (/its format is \d+|version \d+ of the header is unknown|is not one of a snapshot of this version/.test(message))
     return { message, hint: "it was written by a newer version of Corvo; start that version, or restore a backup" };
+  if (/the data have one shard/.test(message))
+    return {
+      message,
+      hint: "to divide them: corvo backup FILE, then corvo restore FILE --data-dir NEW --raft-shards N",
+    };
   if (/--raft-shards/.test(message)) return { message, hint: `the number of shards never changes; or ${anotherPlace}` };
   if (/--durable=false/.test(message))
     return { message, hint: "restore a backup, or continue without the lost data: corvo server --durable=false, once" };

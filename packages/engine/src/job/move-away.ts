@@ -49,11 +49,9 @@ export function moveAway(s: State, c: Command, row: number, queue: string): Refu
   const batch = row < 0 ? -1 : s.entities.bySerial(EntityKind.batch, s.jobs.batch(row));
   const bound = row < 0 ? undefined : boundJob(s, row, batch);
   if (bound !== undefined)
-    return refuse(
-      "UNSUPPORTED",
-      `moving a job ${bound} to queue "${queue}" of another shard: not supported with several shards yet`,
-      { field: "queue" },
-    );
+    return refuse("UNSUPPORTED", `queue "${queue}" is in another shard, to which a job cannot move ${bound}`, {
+      field: "queue",
+    });
   s.change();
   const { tenant } = s;
   s.tenant = row < 0 ? tenantOf(queueOfRecord(s).namespace) : tenantOfJob(s, row);
@@ -73,9 +71,9 @@ export function moveAway(s: State, c: Command, row: number, queue: string): Refu
 
 /** What binds a live job to this shard. On its way, no shard could answer its worker. */
 function boundJob(s: State, row: number, batch: number): string | undefined {
-  if (s.jobs.state(row) === JobState.active) return "that a worker has";
+  if (s.jobs.state(row) === JobState.active) return "while it is active; wait until its attempt has ended";
   const isOwn = batch === -1 || s.entities.namespace(batch) === tenantOfJob(s, row).namespace;
-  return isOwn ? undefined : "in a batch of another namespace";
+  return isOwn ? undefined : "while it is in a batch of another namespace";
 }
 
 function takeRecord(s: State, c: Command, queue: Uint8Array, keepsNamespace: boolean): MovedJobInit {

@@ -31,7 +31,7 @@ export class ShardThread implements Opener {
     const { shard, log, onFatal } = around;
     const { levels = programLevels, virtualClock, ...options } = around.options;
     const notices: Notices = {
-      log: (level, message, facts) => log[level](message, { ...facts, shard }),
+      log: (level, message, facts) => log[level](message, facts),
       fatal: (thrown, message) => onFatal(unpacked(thrown), message),
       checkBulk: async (number, command) => this.link.tell("bulkChecked", number, await this.checkedBulk!(command)),
       ready: (queue, fetches) => this.replica.waiters.wake(queue, fetches),
