@@ -2,7 +2,7 @@ import { setImmediate as nextTask } from "node:timers/promises";
 import { Worker } from "node:worker_threads";
 import { Writer } from "@corvo/gen/corvo/fast/runtime.js";
 import { encodeEnqueueRequest, encodeFetchRequest } from "@corvo/gen/corvo/v1/worker_fast.js";
-import { isRefusal, shardOfQueue, Verb } from "@corvo/protocol";
+import { formatJobId, isRefusal, shardOfQueue, Verb } from "@corvo/protocol";
 import { type Command, internalCommand, type WaitingFetch } from "@corvo/replica";
 import { ArchiveDamaged } from "@corvo/storage";
 import { afterEach, beforeAll, describe, expect, test, vi } from "vitest";
@@ -13,7 +13,7 @@ import { ShardStopped } from "../src/shards/thread/errors.js";
 import { Link } from "../src/shards/thread/link.js";
 import { compileCore } from "../src/startup/replica.js";
 import { cleanUps } from "./clean-up.js";
-import { serve, temporaryDirectory } from "./harness.js";
+import { serve, type TestServer, temporaryDirectory } from "./harness.js";
 import { Stream } from "./lifecycle-stream.js";
 import { smallFiles, withThreads } from "./small-files.js";
 
@@ -175,4 +175,48 @@ test("the main thread waits for no other one on the path of jobs, also after a j
   expect(reads()).toEqual([]);
   expect((await rest.job(moved)).state).toBe("completed");
   stream.end();
+});
+
+describe("the number of waits for other threads does not grow with", () => {
+  const [first, second] = [1, 2].map((shard) => queuesIn(shard, 3, "items")[0]);
+  /** Their IDs name the shard of the first queue. */
+  const unknown = Array.from({ length: 500 }, (_, i) => formatJobId(1.7e12, 3 * (1000 + i) + 1));
+  let server: TestServer;
+  beforeAll(async () => {
+    server = await serve({ "raft-shards": "3", "read-view": "false" });
+    const moved = await server.rest.add(second);
+    await server.rest.post(`jobs/${moved}/move`, { queue: first });
+  });
+
+  async function waitsOf(request: () => Promise<unknown>): Promise<number> {
+    const calls = vi.spyOn(Link.prototype, "call");
+    await request();
+    return calls.mock.calls.filter(([name]) => name !== "use").length;
+  }
+
+  test("dependencies", async () => {
+    const jobs = unknown.map((id) => ({ queue: second, dependsOn: [id] }));
+    expect(await waitsOf(() => server.rpc.worker.enqueueBatch({ jobs }))).toBeLessThan(50);
+  });
+
+  test("acknowledgements and heartbeats of jobs that are not live", async () => {
+    const { worker } = server.rpc;
+    const acks = unknown.map((jobId) => ({ jobId }));
+    const stream = new Stream(worker);
+    const waits = await waitsOf(async () => {
+      await worker.ackBatch({ items: acks });
+      await worker.heartbeat({ jobs: Object.fromEntries(unknown.map((id) => [id, {}])) });
+      await stream.ask({ acks });
+    });
+    stream.end();
+    expect(waits).toBeLessThan(50);
+  });
+
+  test("the jobs of a bulk operation in the background", async () => {
+    const start = async (): Promise<void> => {
+      const { status } = await server.rest.post("jobs/bulk", { action: "cancel", job_ids: unknown, async: true });
+      expect(status).toBe(202);
+    };
+    expect(await waitsOf(start)).toBeLessThan(50);
+  });
 });

@@ -20,6 +20,7 @@ export { type MemberRecord, Standing } from "./members/records.js";
 export type { WaitingNotes } from "./notes/send.js";
 export type { HolderRecord, JobBrief } from "./reads/brief.js";
 export type { EntityRecord } from "./reads/entity-records.js";
+export { Presence } from "./reads/for-other-shards.js";
 export type { Reads } from "./reads/reads.js";
 export type { FailureRecord, JobRecord, QueueRecord } from "./reads/records.js";
 export type { ErrorGroupRecord } from "./reads/stats.js";

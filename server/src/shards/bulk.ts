@@ -34,11 +34,11 @@ export function dividedBulk(place: Places, { body }: Command): Destination {
   const shards = new Map<number, Jobs>();
   for (const block of blocks) {
     const { seqs, times, states } = readBulkBlock(block);
-    for (const [i, seq] of seqs.entries()) {
-      const shard = place.shardOf({ createdMs: times[i], seq40: seq % jobIdSequences });
+    const ids = Array.from(seqs, (seq, i) => ({ createdMs: times[i], seq40: seq % jobIdSequences }));
+    for (const [i, shard] of place.shardsOf(ids).entries()) {
       let jobs = shards.get(shard);
       if (jobs === undefined) shards.set(shard, (jobs = { seqs: [], times: [], states: [] }));
-      jobs.seqs.push(seq);
+      jobs.seqs.push(seqs[i]);
       jobs.times.push(times[i]);
       if (states.length > 0) jobs.states.push(states[i]);
     }

@@ -10,12 +10,10 @@ import {
 } from "@corvo/protocol";
 import { type Command, unreadableJob } from "@corvo/replica";
 import { Turn } from "@corvo/transport";
-import type { ShardedEngine } from "./engine.js";
+import type { Id, ShardedEngine } from "./engine.js";
 import type { ArchiveAccess } from "./interfaces.js";
 import type { PlaceInShard } from "./reads.js";
 import { frameFields, hasField, itemsOf, messageField, numberField, stringField } from "./wire.js";
-
-type Id = { createdMs: number; seq40: number };
 
 /** Jobs that are remembered between commands. */
 const keptMax = 100_000;
@@ -81,8 +79,8 @@ export class Elsewhere {
 
   private async lookAt(ids: readonly Id[]): Promise<void> {
     const finished = new Map<number, number>();
-    for (const id of ids) {
-      const shard = this.engine.shardOfLive(id);
+    for (const [i, shard] of this.engine.shardsOfLive(ids).entries()) {
+      const id = ids[i];
       if (shard === undefined) finished.set(this.engine.seqOf(id), id.seq40);
       else this.found.set(id.seq40, shard);
     }
@@ -113,6 +111,11 @@ function* idsIn({ verb, flags, body }: Command): Generator<Id[]> {
 export function requestOfItem(item: Uint8Array): Uint8Array {
   const body = messageField(item, 3);
   return (numberField(item, 2) & commandFlags.finishedJob) !== 0 ? messageField(body, 1) : body;
+}
+
+/** The jobs of a BulkChunkCommand. Empty for other commands. */
+export function jobsOfChunk({ verb, body }: Command): string[] {
+  return verb === Verb.BULK_CHUNK ? itemsOf(body, 4).map(jobOfItem) : [];
 }
 
 export function jobOfItem(item: Uint8Array): string {

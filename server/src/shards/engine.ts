@@ -1,7 +1,9 @@
-import type { EventLog } from "@corvo/engine";
+import { type EventLog, Presence } from "@corvo/engine";
 import type { EngineAccess } from "./interfaces.js";
 import { ShardedReads } from "./reads.js";
 import type { ShardEngine, ShardReads } from "./shard.js";
+
+export type Id = { createdMs: number; seq40: number };
 
 /** The engines of several shards, used as one. */
 export class ShardedEngine extends ShardedReads implements EngineAccess {
@@ -15,6 +17,24 @@ export class ShardedEngine extends ShardedReads implements EngineAccess {
   /** What a caller sees of one shard. */
   inShard(shard: number, caller: Parameters<EngineAccess["reads"]>[0]): ShardReads {
     return this.engines[shard].reads(caller);
+  }
+
+  /** The `Presence` of many jobs in one shard, with one read. */
+  presenceIn(shard: number, ids: readonly Id[]): Uint8Array {
+    const jobs = new Float64Array(2 * ids.length);
+    for (const [i, { createdMs, seq40 }] of ids.entries()) [jobs[2 * i], jobs[2 * i + 1]] = [createdMs, seq40];
+    return this.engines[shard].presenceOf(jobs);
+  }
+
+  /** `shardOfLive` for many jobs, with one read of each shard. */
+  shardsOfLive(ids: readonly Id[]): (number | undefined)[] {
+    const found = ids.map((): number | undefined => undefined);
+    const { length } = this.engines;
+    for (let shard = 0; shard < length; shard++)
+      this.presenceIn(shard, ids).forEach((presence, i) => {
+        if (presence === Presence.live && (found[i] === undefined || ids[i].seq40 % length === shard)) found[i] = shard;
+      });
+    return found;
   }
 
   remembers(...given: Parameters<EngineAccess["remembers"]>) {

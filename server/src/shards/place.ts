@@ -1,4 +1,5 @@
 import { getOption } from "@bufbuild/protobuf";
+import { Presence } from "@corvo/engine";
 import { field as fieldRules, Names } from "@corvo/gen/corvo/options/v1/options_pb.js";
 import { EnqueueRequestReader } from "@corvo/gen/corvo/v1/worker_fast.js";
 import {
@@ -14,8 +15,9 @@ import {
 } from "@corvo/protocol";
 import type { Command } from "@corvo/replica";
 import { dividedBulk } from "./bulk.js";
+import { CommandReads } from "./command-reads.js";
 import { type Elsewhere, jobOfItem, requestOfItem } from "./elsewhere.js";
-import type { ShardedEngine } from "./engine.js";
+import type { Id, ShardedEngine } from "./engine.js";
 import { divideWithKeys, keyOf } from "./job-keys.js";
 import { homeOfBatch } from "./merge-relations.js";
 import { relationsFault } from "./relations.js";
@@ -39,6 +41,7 @@ export class Places {
     private readonly replicas: readonly Pick<ShardReplica, "refusesNewWork" | "engine">[],
     private readonly elsewhere: Pick<Elsewhere, "shardOf">,
     private readonly located?: ReadonlyMap<number, number>,
+    private readonly reads?: CommandReads,
   ) {
     this.shards = replicas.length;
   }
@@ -48,10 +51,27 @@ export class Places {
     return new Places(this.engine, this.replicas, this.elsewhere, located);
   }
 
+  /** For the current task, and the jobs that this command names. See `CommandReads`. */
+  reading(command: Command): Places {
+    return new Places(this.engine, this.replicas, this.elsewhere, this.located, new CommandReads(this.engine, command));
+  }
+
+  /** For a read that all items of a command may need. */
+  once<T>(question: string, read: () => T): T {
+    return this.reads === undefined ? read() : this.reads.once(question, read);
+  }
+
+  /** The `Presence` of a job in a shard. */
+  presence(shard: number, id: Id): number {
+    return this.reads?.presence(shard, id) ?? this.engine.presenceIn(shard, [id])[0];
+  }
+
   /** Why no more jobs may go to this queue from another shard than `from`. Its own shard cannot refuse them when they arrive. */
   noRoomIn(command: Pick<Command, "namespace">, queue: string, from?: number): Refusal | undefined {
     const shard = this.queue(command, queue);
-    return shard === from ? undefined : this.replicas[shard].refusesNewWork(namespaceIn(this.fullName(command, queue)));
+    if (shard === from) return undefined;
+    const namespace = namespaceIn(this.fullName(command, queue));
+    return this.once(`room ${shard} ${namespace}`, () => this.replicas[shard].refusesNewWork(namespace));
   }
 
   /** The same for a move, which also needs room for the queue if that is new. */
@@ -69,7 +89,7 @@ export class Places {
 
   of(command: Command): Destination {
     const rule = rules[command.verb as Verb];
-    return rule === undefined ? unsupported(`verb ${command.verb}`) : rule(this, command);
+    return rule === undefined ? unsupported(`verb ${command.verb}`) : rule(this.reading(command), command);
   }
 
   /** The name in the whole server of what the caller of a command calls so. It may write its own namespace before it. */
@@ -94,10 +114,22 @@ export class Places {
     return this.engine.shardThatRemembers(verb, namespace, body, requestHash);
   }
 
-  shardOf(id: { createdMs: number; seq40: number }): number {
+  shardOf(id: Id): number {
     const home = id.seq40 % this.shards;
     if (!this.engine.hadForeignJobs) return home;
-    return this.located?.get(id.seq40) ?? this.engine.shardOfLive(id) ?? this.elsewhere.shardOf(id) ?? home;
+    return this.located?.get(id.seq40) ?? this.shardOfLive(id, home) ?? this.elsewhere.shardOf(id) ?? home;
+  }
+
+  private shardOfLive(id: Id, home: number): number | undefined {
+    for (let i = 0; i < this.shards; i++)
+      if (this.presence((home + i) % this.shards, id) === Presence.live) return (home + i) % this.shards;
+    return undefined;
+  }
+
+  /** `shardOf` for a block of a bulk operation. */
+  shardsOf(ids: readonly Id[]): number[] {
+    const live = this.engine.hadForeignJobs ? this.engine.shardsOfLive(ids) : undefined;
+    return ids.map((id, i) => (live && (live[i] ?? this.elsewhere.shardOf(id))) ?? id.seq40 % this.shards);
   }
 
   /** The same request for every shard. */

@@ -1,9 +1,9 @@
+import { Presence } from "@corvo/engine";
 import { ChainReader, ChainStepReader, EnqueueRequestReader } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { commandFlags, namespaceIn, parseEntityId, parseJobId, type Refusal, refuse, Verb } from "@corvo/protocol";
 import type { Command } from "@corvo/replica";
 import { bareBatchId } from "./merge-relations.js";
 import type { Places } from "./place.js";
-import { everybody } from "./unsupported.js";
 import { addsJobs, batchIdField, jobsIn, mayHaveField, stringField } from "./wire.js";
 
 const request = new EnqueueRequestReader();
@@ -40,7 +40,8 @@ export function relationsFault(
 function isBeyondScope(place: Places, command: Command, batchId: string, shard: number): boolean {
   if (!command.queueScope || batchId === "") return false;
   const home = place.batch(batchId);
-  return home !== shard && place.engine.inShard(home, command).batch(batchId) === undefined;
+  const isHidden = (): boolean => place.engine.inShard(home, command).batch(batchId) === undefined;
+  return home !== shard && place.once(`batch ${batchId}`, isHidden);
 }
 
 /** A job of another shard: that shard says when it is completed. */
@@ -48,9 +49,7 @@ function dependencyFault(place: Places, text: string, shard: number): Refusal | 
   const id = parseJobId(text);
   const other = place.job(text);
   if (id === undefined || other === shard) return undefined;
-  const reads = place.engine.inShard(other, everybody);
-  const isUnknown = reads.stateOfLive(id) === undefined && reads.finishedSeq(id) === undefined;
-  return isUnknown && id.createdMs >= reads.logTimeMs
+  return place.presence(other, id) === Presence.future
     ? refuse("DEPENDENCY_CYCLE", `job "${text}" does not exist yet; a job can only depend on earlier ones`)
     : undefined;
 }

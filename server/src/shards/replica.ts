@@ -130,7 +130,7 @@ export class ShardedReplica implements ReplicaAccess {
   }
 
   private submitPlaced(command: Command, reply: Reply, places = this.places): void {
-    const whole = command.verb === Verb.LIFECYCLE ? shardOfWholeFrame(places, command) : undefined;
+    const whole = command.verb === Verb.LIFECYCLE ? shardOfWholeFrame(places.reading(command), command) : undefined;
     if (whole !== undefined) return this.submitToOne(command, whole, reply);
     const wanted = wantedParts(places, command);
     if (wanted.length > 0) return void this.submitJoining(command, wanted, reply);

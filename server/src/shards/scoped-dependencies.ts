@@ -5,9 +5,8 @@ import { Turn } from "@corvo/transport";
 import type { ArchiveAccess } from "./interfaces.js";
 import type { Places } from "./place.js";
 import type { ShardReplica } from "./shard.js";
-import { itemsOf, jobsIn, mayHaveField, stringField } from "./wire.js";
+import { dependsOnField, itemsOf, jobsIn, mayHaveField, stringField } from "./wire.js";
 
-const dependsOnField = 120;
 /** Of one namespace, because a lookup can read gigabytes. */
 const lookupsMax = 3;
 

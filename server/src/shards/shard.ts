@@ -82,6 +82,7 @@ export interface ShardEngine
       | "lastFence"
       | "level"
       | "noteSerials"
+      | "presenceOf"
       | "quotaOfNewQueue"
       | "quotaOfSchedules"
       | "readEnded"

@@ -117,6 +117,9 @@ export const frameFields = { queues: 2, count: 6, acks: 7, enqueues: 8 } as cons
 /** Field of the batch in an EnqueueRequest. */
 export const batchIdField = 121;
 
+/** Field of the dependencies in an EnqueueRequest. */
+export const dependsOnField = 120;
+
 /** Field of the jobs in a StepRequest. */
 export const stepJobs = 9;
 

@@ -1,11 +1,15 @@
 import { formatJobId, type Refusal } from "@corvo/protocol";
 import { isOnItsWay } from "../job/move-away.js";
 import { quotaOfSchedules } from "../schedule/put.js";
+import { findSeq40, notLive } from "../state/resolve.js";
 import { tenantNamed } from "../state/tenant.js";
 import { EntityKind } from "../tables/entities.js";
 import { holderOfKey } from "../unique-key.js";
 import { StepResults } from "../worker/request-ids.js";
 import { Reads } from "./reads.js";
+
+/** What a shard knows of an ID. `future`: no job has it, but one to come could. */
+export const Presence = { other: 0, live: 1, future: 2 } as const;
 
 type Share = { own: number; ofOthers: number };
 
@@ -18,6 +22,16 @@ export class ReadsForOtherShards extends Reads {
     return given.map(({ namespace, jobId }) => {
       const other = StepResults.find(this.state, this.numberOf(namespace), jobId);
       return other && { jobId: formatJobId(other.createdMs, other.seq), outcome: other.outcome };
+    });
+  }
+
+  /** The `Presence` of each job. `jobs`: the time and the sequence in each ID. */
+  presenceOf(jobs: Float64Array): Uint8Array {
+    return Uint8Array.from({ length: jobs.length / 2 }, (_, i) => {
+      const [createdMs, seq40] = [jobs[2 * i], jobs[2 * i + 1]];
+      const row = findSeq40(this.state, this.tenant, createdMs, seq40);
+      if (row >= 0) return Presence.live;
+      return row !== notLive && createdMs >= this.logTimeMs ? Presence.future : Presence.other;
     });
   }
 

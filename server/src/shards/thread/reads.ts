@@ -160,6 +160,7 @@ const plain: Record<Plain, "method" | "value" | "list"> = {
   pendingByPriority: "method",
   pendingTrend: "method",
   policies: "method",
+  presenceOf: "method",
   queueNames: "list",
   queueOfLive: "method",
   quotaOfSchedules: "method",
