@@ -90,6 +90,17 @@ describe("a shard in another thread", () => {
     expect(listed.filter((name) => name.startsWith("many"))).toEqual(queues);
   });
 
+  test("forgets a walk through the usage when it ends, and a list when its reader leaves", async () => {
+    const { engine } = shard.replica;
+    await Promise.all(queuesIn(1, 2, "unread", 300).map((queue) => shard.replica.call(enqueue(queue))));
+    const told = vi.spyOn(Link.prototype, "tell");
+    const walk = engine.usageWalk(0, "queue");
+    expect(walk.step(1000)).toBe(true);
+    for (const _ of engine.eachQueue()) break;
+    expect(told.mock.calls.map(([name]) => name)).toEqual(["forget", "forget"]);
+    expect([walk.groups.size, walk.totals.count, walk.restarts]).toEqual([0, 0, 0]);
+  });
+
   test("throws errors of the same class", async () => {
     const cause = await shard.archive.read({ segment: 77, offset: 0 }).catch((error) => error);
     expect(cause).toBeInstanceOf(ArchiveDamaged);

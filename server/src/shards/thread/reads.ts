@@ -1,4 +1,4 @@
-import type { EventLog, UsageWalk } from "@corvo/engine";
+import type { EventLog } from "@corvo/engine";
 import type { UsageAccess } from "../interfaces.js";
 import type { ShardEngine } from "../shard.js";
 import { requestIdOnly } from "../wire.js";
@@ -17,7 +17,7 @@ export interface Copied {
   readonly refilled: Set<string>;
 }
 
-/** Lists and walks that their readers have left before the end. */
+/** Lists and walks that their readers have left without a word. It acts only after a full collection of this thread. */
 const left = new FinalizationRegistry<{ link: Link; number: number }>(({ link, number }) =>
   link.tell("forget", number),
 );
@@ -76,9 +76,17 @@ class SpecialReads {
   usageWalk(...[fromMs, by, ofQueue]: Given<"usageWalk">): UsageAccess {
     const { link } = this.copied;
     const number = link.call("beginUsage", fromMs, by, ofQueue?.rule);
-    const use = (name: keyof UsageWalk, ...given: unknown[]) => link.call("ofUsage", number, name, given) as never;
+    let ended: Omit<UsageAccess, "step"> | undefined;
+    const use = (name: keyof Omit<UsageAccess, "step">) =>
+      (ended?.[name] ?? link.call("ofUsage", number, name, [])) as never;
     const walk = {
-      step: (rows: number) => use("step", rows),
+      step(rows: number): boolean {
+        if (ended === undefined && link.call("ofUsage", number, "step", [rows])) {
+          ended = { restarts: use("restarts"), totals: use("totals"), groups: use("groups") };
+          link.tell("forget", number);
+        }
+        return ended !== undefined;
+      },
       get restarts() {
         return use("restarts");
       },
@@ -98,7 +106,11 @@ function* listOf(link: Link, first: () => Some<unknown>): Generator<unknown> {
   let { items, rest } = first();
   const list = { number: rest };
   if (rest !== undefined) left.register(list, { link, number: rest });
-  for (yield* items; rest !== undefined; yield* items) ({ items, rest } = link.call("more", list.number!));
+  try {
+    for (yield* items; rest !== undefined; yield* items) ({ items, rest } = link.call("more", list.number!));
+  } finally {
+    if (rest !== undefined) link.tell("forget", rest);
+  }
 }
 
 type Plain = Exclude<keyof ShardEngine, keyof SpecialReads | (typeof engineStatus)[number]>;
