@@ -76,9 +76,10 @@ export function workerMetrics(registry: Registry, engine: Pick<ReadAccess, "each
   const collect = oncePerPage(async (turn) => {
     let known = 0;
     let heard = 0;
+    const sinceMs = engine.logTimeMs - activeMs;
     for (const { lastHeartbeatMs } of engine.eachWorker()) {
       known++;
-      if (lastHeartbeatMs >= engine.logTimeMs - activeMs) heard++;
+      if (lastHeartbeatMs >= sinceMs) heard++;
       await turn.end();
     }
     registered.set(known);
