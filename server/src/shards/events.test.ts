@@ -1,4 +1,4 @@
-import type { EventLog } from "@corvo/engine";
+import { type EventLog, Events } from "@corvo/engine";
 import { expect, test } from "vitest";
 import { ShardedEvents } from "./events.js";
 
@@ -25,4 +25,17 @@ test("a reader that goes on at another node, which got the events in another ord
   events.takeOver();
   expect(events.resumeAfter(1)).toBe(0);
   expect(events.resumeAfter(2)).toBe(2);
+});
+
+test("events that a busy shard has dropped are gone, also behind an old one of a quiet shard", () => {
+  const logs = [new Events(4), new Events(4), new Events(4)];
+  const events = new ShardedEvents(logs, 4, () => 0);
+  for (let job = 1; job <= 11; job++) {
+    const shard = job === 1 ? 0 : 1;
+    logs[shard].add(0, job, 0, undefined, 0);
+    events.take(shard);
+  }
+  const jobs: number[] = [];
+  for (let seq = events.firstSeq; seq <= events.lastSeq; seq++) jobs.push(events.record(seq).jobSeq);
+  expect(jobs).toEqual([8, 9, 10, 11]);
 });

@@ -18,6 +18,8 @@ export class ShardedEvents implements EventLog {
   private readonly indexes: Float64Array;
   /** Number of the last event that was taken from each shard. */
   private readonly seen: number[];
+  /** For each shard: no event of it before this number is still here. */
+  private readonly oldest: number[];
   /** Number of the last event that readers may have got in another order: before the start, or from another node. */
   private lastStored: number;
 
@@ -32,6 +34,7 @@ export class ShardedEvents implements EventLog {
     this.seqs = new Float64Array(this.kept);
     this.indexes = new Float64Array(this.kept);
     this.seen = logs.map(({ firstSeq }) => firstSeq - 1);
+    this.oldest = logs.map(() => 0);
     this.lastSeq = this.seen.reduce((sum, seq) => sum + seq, 0);
     this.firstSeq = this.lastSeq + 1;
     this.takeStored();
@@ -61,7 +64,7 @@ export class ShardedEvents implements EventLog {
     const times = logs.map((_, shard) => next(shard));
     for (;;) {
       const earliest = Math.min(...times);
-      if (earliest === Number.POSITIVE_INFINITY) return this.forget();
+      if (earliest === Number.POSITIVE_INFINITY) return;
       const shard = times.indexOf(earliest);
       this.add(shard, ++seen[shard], this.appliedIndex());
       times[shard] = next(shard);
@@ -81,7 +84,7 @@ export class ShardedEvents implements EventLog {
     }
     const index = this.appliedIndex();
     while (this.seen[shard] < lastSeq) this.add(shard, ++this.seen[shard], index);
-    this.forget();
+    this.forget(shard);
   }
 
   private add(shard: number, seq: number, index: number): void {
@@ -92,12 +95,16 @@ export class ShardedEvents implements EventLog {
     this.indexes[at] = index;
   }
 
-  /** Events that their shard has dropped cannot be read any more. */
-  private forget(): void {
-    for (; this.firstSeq <= this.lastSeq; this.firstSeq++) {
-      const at = this.firstSeq % this.kept;
-      if (this.seqs[at] >= this.logs[this.shards[at]].firstSeq) return;
+  /** Events that their shard has dropped cannot be read any more. Numbers have no holes, so all before them go, too. */
+  private forget(shard: number): void {
+    let seq = Math.max(this.oldest[shard], this.firstSeq);
+    for (; seq <= this.lastSeq; seq++) {
+      const at = seq % this.kept;
+      if (this.shards[at] !== shard) continue;
+      if (this.seqs[at] >= this.logs[shard].firstSeq) break;
+      this.firstSeq = seq + 1;
     }
+    this.oldest[shard] = seq;
   }
 
   slot(seq: number): number {
