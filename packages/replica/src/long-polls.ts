@@ -74,6 +74,11 @@ export class LongPolls {
     return this.polls.wait(...given);
   }
 
+  /** See `Polls.passOn`. */
+  passOn(queues: readonly string[]): void {
+    this.polls.passOn(queues);
+  }
+
   /** For waiters that have looked at these queues some time ago: wakes them in a moment if jobs have come since. */
   lookAgain(queues: readonly string[]): void {
     this.waker.wakeSoon(queues);

@@ -16,6 +16,8 @@ export interface JobSource {
   attempt(command: Command, queues: readonly string[], mayBeRepeated: boolean, reply: Reply): void;
   /** A fetch is about to wait for these queues. */
   watch(queues: readonly string[]): void;
+  /** Fetches wait for these queues. Wakes them in a moment if there are jobs. */
+  lookAgain(queues: readonly string[]): void;
 }
 
 /** Lets fetches wait until their source has jobs. */
@@ -48,6 +50,7 @@ export class Polls {
         if (granted === 0) return sleep(last);
         reply.answer(bytes, granted);
         this.wakeCopies(own);
+        if (!mayBeRepeated && queues.length > 1) this.passOn(queues); // it was woken
       };
       this.source.attempt(own, queues, mayBeRepeated, { answer, refused: reply.refused });
     };
@@ -69,6 +72,12 @@ export class Polls {
   ): WaitingFetch {
     this.source.watch(queues);
     return this.waiters.sleep(queues, this.ended ? 0 : waitMs, wake, beforeWake);
+  }
+
+  /** A fetch that was woken for one of its queues may have taken the job of another. Then the first job is for the next fetch. */
+  passOn(queues: readonly string[]): void {
+    const wanted = queues.filter((queue) => this.waiters.has(queue));
+    if (wanted.length > 0) this.source.lookAgain(wanted);
   }
 
   /** Ends all waiting fetches without a job. Later ones do not wait. */

@@ -36,6 +36,7 @@ export function fetchFromShards(
   counted: { twice: number },
 ): void {
   const untilMs = performance.now() + waitMs;
+  let wasWoken = false;
 
   const attempt = async (last: boolean): Promise<void> => {
     const results = await Promise.all(
@@ -56,8 +57,10 @@ export function fetchFromShards(
   ): void => {
     const run = left[at];
     const isOver = run === undefined || granted >= count;
-    // Protobuf merges lists that follow each other.
-    if (isOver && granted > 0) return reply.answer(Buffer.concat(taken), granted);
+    if (isOver && granted > 0) {
+      if (wasWoken) for (const { shard, queues } of runs) shard.replica.longPolls.passOn(queues);
+      return reply.answer(Buffer.concat(taken), granted); // protobuf merges lists that follow each other
+    }
     if (isOver) return sleep(last);
     const next = (): void => takeFrom(left, at + 1, taken, granted, last);
     run.shard.replica.fetch(
@@ -87,6 +90,7 @@ export function fetchFromShards(
     };
     counted.twice += runs.length - 1;
     const woken = (byDeadline: boolean): void => {
+      wasWoken = true;
       if (stop()) void attempt(byDeadline);
     };
     for (const { shard, queues } of runs)

@@ -59,7 +59,7 @@ export interface ShardFacts {
 
 export interface ShardReplica extends Omit<ReplicaAccess, "engine">, Pick<Replica, "submitInternal"> {
   readonly engine: ShardEngine;
-  readonly longPolls: Pick<Replica["longPolls"], "wait">;
+  readonly longPolls: Pick<Replica["longPolls"], "passOn" | "wait">;
 }
 
 /** What a caller may see of one shard. */

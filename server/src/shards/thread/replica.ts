@@ -27,7 +27,8 @@ export class ThreadReplica implements ShardReplica {
   ) {
     const attempt = (command: Command, queues: readonly string[], mayBeRepeated: boolean, reply: Reply): void =>
       this.send(ToShard.attempt, command, reply, queues, mayBeRepeated);
-    this.longPolls = new Polls({ attempt, watch: (queues) => link.tell("watch", queues) }, this.waiters, nodeClock);
+    const watch = (queues: readonly string[]): void => link.tell("watch", queues);
+    this.longPolls = new Polls({ attempt, watch, lookAgain: watch }, this.waiters, nodeClock);
   }
 
   submit(command: Command, reply: Reply): void {
