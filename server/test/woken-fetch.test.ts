@@ -30,3 +30,19 @@ test.each([
   },
   30_000,
 );
+
+test.each(["1", "2"])(
+  "each end of a throttle wakes a fetch, also if no other one begins to wait meanwhile: %s shards",
+  async (shards) => {
+    const [queue] = queuesIn(1);
+    const { rpc, rest, stop } = await serve({ "raft-shards": shards, "read-view": "false" });
+    await rest.post(`queues/${queue}/throttle`, { rate: 1, window_ms: 300 });
+    const fetches = [..."abc"].map((workerId) => rpc.worker.fetch({ queues: [queue], workerId, leaseDuration: 20 }));
+    await expect.poll(async () => (await rest.get("metrics")).text).toContain("\ncorvo_fetch_waiters 3\n");
+    await rpc.worker.enqueueBatch({ jobs: fetches.map(() => ({ queue })) });
+    const jobs = await Promise.all(fetches);
+    await stop();
+    expect(jobs.map((job) => job.queue)).toEqual([queue, queue, queue]);
+  },
+  15_000,
+);

@@ -50,7 +50,7 @@ export class Polls {
         if (granted === 0) return sleep(last);
         reply.answer(bytes, granted);
         this.wakeCopies(own);
-        if (!mayBeRepeated && queues.length > 1) this.passOn(queues); // it was woken
+        if (!mayBeRepeated) this.passOn(queues); // it was woken
       };
       this.source.attempt(own, queues, mayBeRepeated, { answer, refused: reply.refused });
     };
@@ -74,7 +74,10 @@ export class Polls {
     return this.waiters.sleep(queues, this.ended ? 0 : waitMs, wake, beforeWake);
   }
 
-  /** A fetch that was woken for one of its queues may have taken the job of another. Then the first job is for the next fetch. */
+  /**
+   * Call it when a fetch that was woken has got jobs. It may have taken those of another of its queues, which leaves the first ones
+   * for the next fetch. Or it has begun a throttle, at whose end the next one must be woken.
+   */
   passOn(queues: readonly string[]): void {
     const wanted = queues.filter((queue) => this.waiters.has(queue));
     if (wanted.length > 0) this.source.lookAgain(wanted);
