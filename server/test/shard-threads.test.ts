@@ -210,6 +210,11 @@ describe("the number of waits for other threads does not grow with", () => {
     expect(await waitsOf(() => server.rpc.worker.enqueueBatch({ jobs }))).toBeLessThan(50);
   });
 
+  test("batches", async () => {
+    const jobs = unknown.map((id) => ({ queue: second, batchId: id.replace("job_", "batch_").replace(/.$/, "0") }));
+    expect(await waitsOf(() => server.rpc.worker.enqueueBatch({ jobs }).catch(() => {}))).toBeLessThan(50);
+  });
+
   test("acknowledgements and heartbeats of jobs that are not live", async () => {
     const { worker } = server.rpc;
     const acks = unknown.map((jobId) => ({ jobId }));

@@ -58,6 +58,7 @@ export function clusterStatus(group: Group, call: Call): MessageInitShape<typeof
   const [{ raft, snapshotter }] = shards;
   const { engine, counters } = replica;
   const role = roleNames[raft.role];
+  const nodes = memberRows(group, role); // first, so that the health is as recent
   const snapshot = snapshotter.latest;
   const leads = role === "Leader";
   const leader = membership ? membership.leader : { name: leads ? options.nodeId : "", peerAddress: "" };
@@ -88,7 +89,7 @@ export function clusterStatus(group: Group, call: Call): MessageInitShape<typeof
       latestTerm: BigInt(snapshot?.term ?? 0),
       latestSize: BigInt(snapshot?.bytes ?? 0),
     },
-    nodes: memberRows(group, role),
+    nodes,
     engineLevel: Math.min(...shards.map((shard) => shard.replica.engine.level)),
     leaderChanges: leaderChanges(group),
     leaderSince: leaderSince(group),

@@ -3,7 +3,7 @@ import type { Command } from "@corvo/replica";
 import { jobsOfChunk } from "./elsewhere.js";
 import type { Id, ShardedEngine } from "./engine.js";
 import { jobsOfWorker } from "./locate.js";
-import { dependsOnField, itemsOf, jobsIn } from "./wire.js";
+import { batchIdField, dependsOnField, itemsOf, jobsIn, stringField } from "./wire.js";
 
 /**
  * What placing one command reads from the shards. A read waits for the thread of its shard, and a command can have 20,000 items.
@@ -32,7 +32,25 @@ export class CommandReads {
     if (at === undefined) return this.engine.presenceIn(shard, [id])[0];
     return this.once(`jobs ${shard}`, () => this.engine.presenceIn(shard, ids))[at];
   }
+
+  /** Those that the jobs of the command want to join. */
+  private get batches(): Set<string> {
+    return this.once("batches", () => new Set(jobsIn(this.command).map((job) => stringField(job, batchIdField))));
+  }
+
+  namesBatch(id: string): boolean {
+    return this.batches.has(id);
+  }
+
+  /** Whether a caller sees one of them in a shard. */
+  hasBatch(shard: number, { flags, namespace, queueScope }: Caller, id: string): boolean {
+    const read = () =>
+      new Set(this.engine.inShard(shard, { flags, namespace, queueScope }).knownBatches([...this.batches]));
+    return this.once(`batches ${shard} ${flags} ${namespace} ${queueScope}`, read).has(id);
+  }
 }
+
+export type Caller = Pick<Command, "flags" | "namespace" | "queueScope">;
 
 const keyOf = ({ createdMs, seq40 }: Id): string => `${createdMs} ${seq40}`;
 

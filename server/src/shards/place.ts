@@ -15,7 +15,7 @@ import {
 } from "@corvo/protocol";
 import type { Command } from "@corvo/replica";
 import { dividedBulk } from "./bulk.js";
-import { CommandReads } from "./command-reads.js";
+import { type Caller, CommandReads } from "./command-reads.js";
 import { type Elsewhere, jobOfItem, requestOfItem } from "./elsewhere.js";
 import type { Id, ShardedEngine } from "./engine.js";
 import { divideWithKeys, keyOf } from "./job-keys.js";
@@ -59,6 +59,12 @@ export class Places {
   /** For a read that all items of a command may need. */
   once<T>(question: string, read: () => T): T {
     return this.reads === undefined ? read() : this.reads.once(question, read);
+  }
+
+  /** Whether a caller sees a batch in a shard. */
+  hasBatch(shard: number, caller: Caller, id: string): boolean {
+    if (this.reads?.namesBatch(id)) return this.reads.hasBatch(shard, caller, id);
+    return this.engine.inShard(shard, caller).batch(id) !== undefined;
   }
 
   /** The `Presence` of a job in a shard. */

@@ -40,8 +40,7 @@ export function relationsFault(
 function isBeyondScope(place: Places, command: Command, batchId: string, shard: number): boolean {
   if (!command.queueScope || batchId === "") return false;
   const home = place.batch(batchId);
-  const isHidden = (): boolean => place.engine.inShard(home, command).batch(batchId) === undefined;
-  return home !== shard && place.once(`batch ${batchId}`, isHidden);
+  return home !== shard && !place.hasBatch(home, command, batchId);
 }
 
 /** A job of another shard: that shard says when it is completed. */
@@ -78,12 +77,12 @@ export interface WantedPart {
 }
 
 /** The parts of batches that the jobs of this command need and that do not exist yet. Those of a step join in its shard. */
-export function wantedParts(place: Places, command: Command): WantedPart[] {
+export function wantedParts(places: Places, command: Command): WantedPart[] {
   if (!addsJobs(command.verb) || !mayHaveField(command.body, batchIdField)) return [];
+  const place = places.reading(command);
   const ofStep =
     command.verb === Verb.STEP ? (place.ofRepeated(command) ?? place.job(stringField(command.body, 1))) : undefined;
   const wanted = new Map<string, WantedPart>();
-  const seen = new Set<string>();
   for (const job of jobsIn(command)) {
     const batchId = stringField(job, batchIdField);
     const queue = place.fullName(command, stringField(job, 1));
@@ -92,11 +91,8 @@ export function wantedParts(place: Places, command: Command): WantedPart[] {
     if (parseEntityId("batch_", bareBatchId(batchId)) === undefined || place.batch(batchId) === shard) continue;
     // Such a job is refused, and its caller must not learn whether the batch exists.
     const isForeign = namespace !== command.namespace && (command.flags & commandFlags.allNamespaces) === 0;
-    const name = `${batchId} ${shard} ${namespace}`;
-    if (isForeign || seen.has(name)) continue;
-    seen.add(name);
-    if (isBeyondScope(place, command, batchId, shard)) continue;
-    if (place.engine.inShard(shard, { flags: 0, namespace }).batch(batchId) === undefined)
+    if (isForeign || isBeyondScope(place, command, batchId, shard)) continue;
+    if (!place.hasBatch(shard, { flags: 0, namespace }, batchId))
       wanted.set(`${batchId} ${shard}`, { batchId, namespace, shard });
   }
   return [...wanted.values()];

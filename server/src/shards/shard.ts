@@ -63,7 +63,9 @@ export interface ShardReplica extends Omit<ReplicaAccess, "engine">, Pick<Replic
 }
 
 /** What a caller may see of one shard. */
-export interface ShardReads extends ReadAccess, Pick<Reads, "archiveEnd" | "hadForeignJobs" | "liveFrom"> {
+export interface ShardReads
+  extends ReadAccess,
+    Pick<Reads, "archiveEnd" | "hadForeignJobs" | "knownBatches" | "liveFrom"> {
   reads(caller: Parameters<Reads["reads"]>[0]): ShardReads;
 }
 

@@ -1,11 +1,13 @@
 import type { Asker } from "@corvo/view";
-import type { InGroup } from "../../cluster/in-group.js";
+import type { GroupFacts, InGroup } from "../../cluster/in-group.js";
 import type { ViewAccess } from "../interfaces.js";
 import type { Shard, ShardArchive } from "../shard.js";
 import type { Host } from "./host.js";
 import type { Link } from "./link.js";
 
 /** Archive, read view, Raft group and snapshots of a shard in another thread. */
+
+const recentMs = 100;
 
 type Owner = Parameters<Host["use"]>[0];
 
@@ -87,8 +89,11 @@ export function threadView(link: Link): ViewAccess {
 
 export function threadGroup(link: Link): InGroup {
   const { now, later } = membersOf<InGroup>(link, "inGroup");
+  let last: { facts: GroupFacts; atMs: number } | undefined;
+  const facts = (): GroupFacts => (last = { facts: now("facts"), atMs: performance.now() }).facts;
   return {
-    facts: () => now("facts"),
+    facts,
+    recentFacts: () => (last && performance.now() - last.atMs < recentMs ? last.facts : facts()),
     lags: () => now("lags"),
     change: later("change"),
     confirm: later("confirm"),

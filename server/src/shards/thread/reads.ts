@@ -157,6 +157,7 @@ const plain: Record<Plain, "method" | "value" | "list"> = {
   jobWithIdempotencyKey: "method",
   jobsAdded: "value",
   jobsInsteadOf: "method",
+  knownBatches: "method",
   lastFence: "value",
   leaseOfLive: "method",
   liveFrom: "method",
