@@ -1,7 +1,10 @@
+import { existsSync } from "node:fs";
+import { join } from "node:path";
+import { DataDirectoryError } from "@corvo/storage";
 import type { ClusterFile } from "../cluster/cluster-file.js";
 import type { Log } from "../log.js";
 import type { ServerOptions } from "../startup/options.js";
-import { inShard, optionsOfShard, settleShards } from "./directory.js";
+import { directoryOfShard, inShard, optionsOfShard, settleShards } from "./directory.js";
 import type { LocalShard } from "./local-shard.js";
 import { LocalOpener, type Opener, type Surroundings } from "./opener.js";
 import type { Shard } from "./shard.js";
@@ -39,7 +42,11 @@ export async function openShards(given: ShardsToOpen): Promise<{ shards: Shards;
         options.shardThreads ? new ShardThread(around(shard), await core) : new LocalOpener(around(shard), core),
       );
     const [, ...others] = opened;
+    // The first shard is created before the others, and none writes an entry before all exist.
+    const isEmpty = opened.map((_, shard) => hasNothing(given, shard));
+    if (isEmpty[0] && isEmpty.includes(false)) throw lost(0);
     await inShard(0, first.open({ member: memberIn(0) }));
+    if (first.hasEntries && isEmpty.includes(true)) throw lost(isEmpty.indexOf(true));
     await all(others.map((one, i) => inShard(i + 1, one.open({ ...first.belonging, member: memberIn(i + 1) }))));
     const shards = (await all(opened.map((one, shard) => inShard(shard, one.start())))) as unknown as Shards;
     const [{ replica, membership }] = shards;
@@ -59,6 +66,20 @@ function logOfShard(log: Log, shard: number): Log {
       log[name](message, { ...facts, shard });
   return { debug: level("debug"), info: level("info"), warn: level("warn"), error: level("error") };
 }
+
+/** True: the shard would be created, and would not get its data from other members. */
+function hasNothing({ options, member }: ShardsToOpen, shard: number): boolean {
+  const { dataDir } = optionsOfShard(options, shard);
+  return (
+    member?.found[shard] === undefined && !["identity", "snapshots"].some((name) => existsSync(join(dataDir, name)))
+  );
+}
+
+const lost = (shard: number): Error =>
+  new DataDirectoryError(
+    directoryOfShard("", shard),
+    "the directory is missing or empty, but other shards have data; put it back, or restore a backup",
+  );
 
 /** Like `Promise.all`, but rejects only when all have ended, with the error of the first. */
 async function all<T>(work: readonly Promise<T>[]): Promise<T[]> {

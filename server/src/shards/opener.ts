@@ -59,6 +59,11 @@ export class LocalOpener implements Opener {
     return { clusterId: this.stores?.identity.clusterId, key: this.membership?.file.key };
   }
 
+  /** True: it has started before. Call it after `open`. */
+  get hasEntries(): boolean {
+    return this.stores!.log.lastIndex > 0;
+  }
+
   async open({ member, clusterId, key }: Belonging): Promise<void> {
     const { shard, options, log, onFatal } = this.around;
     const damaged = (cause: Error): void => this.membership?.mender.archiveDamaged(cause);
