@@ -320,7 +320,11 @@ export async function openDatabase(options: { levelPath?: string }, createIfMiss
     await database.open({ createIfMissing });
   } catch (error) {
     const { cause } = error as { cause?: unknown };
-    throw new LogDamaged(name, 0, `LevelDB cannot open the log: ${cause instanceof Error ? cause.message : error}`);
+    const why = `LevelDB cannot open the log: ${cause instanceof Error ? cause.message : error}`;
+    // It writes when it opens. A member must not give up its data for a full disk.
+    if (/No space left|quota exceeded/i.test(why))
+      throw Object.assign(new Error(why), { code: "ENOSPC", syscall: "write" });
+    throw new LogDamaged(name, 0, why);
   }
   return database;
 }

@@ -1,5 +1,15 @@
+import { existsSync } from "node:fs";
 import { readdir, readFile } from "node:fs/promises";
+import { basename, dirname, join, resolve } from "node:path";
 import type { VerifyReport } from "./verify-report.js";
+
+/** The data directory that a server locks, also if `directory` is that of one of its shards. */
+export function rootOf(directory: string): string {
+  const path = resolve(directory);
+  return /^shard-\d\d$/.test(basename(path)) && existsSync(join(dirname(path), "shards.json"))
+    ? dirname(path)
+    : directory;
+}
 
 /** The directories that the shards of a server must have, also those that are missing. Empty: it has one shard. */
 export async function shardDirectories(root: string): Promise<string[]> {

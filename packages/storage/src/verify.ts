@@ -7,7 +7,7 @@ import { checkArchive } from "./verify-archive.js";
 import { checkLevel, checkLog } from "./verify-log.js";
 import { Repairer } from "./verify-repair.js";
 import { fromBackup, type VerifyProblem, type VerifyReport, withRepair } from "./verify-report.js";
-import { reportOfShards, shardDirectories } from "./verify-shards.js";
+import { reportOfShards, rootOf, shardDirectories } from "./verify-shards.js";
 import { checkSnapshots, inspectSnapshots } from "./verify-snapshots.js";
 
 export interface VerifyOptions {
@@ -33,7 +33,9 @@ export async function verifyDataDirectory(
   const repair = options.repair === true;
   if (typeof directory !== "string") return verify(directory, options.levelPath, repair);
   const disk = nodeDisk(directory);
-  const unlock = (await disk.exists("")) ? await lockDirectory(directory, repair ? "exclusive" : "shared") : () => {};
+  const unlock = (await disk.exists(""))
+    ? await lockDirectory(rootOf(directory), repair ? "exclusive" : "shared")
+    : () => {};
   try {
     const shards = await shardDirectories(directory);
     if (shards.length === 0) return await verify(disk, options.levelPath ?? `${directory}/log-level`, repair);
