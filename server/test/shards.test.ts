@@ -7,6 +7,7 @@ import { AdminRest, fillEverything, readEverything } from "./everything.js";
 import { serve, type TestServer, temporaryDirectory } from "./harness.js";
 import { type OneAndFour, oneAndFour, steady } from "./one-and-four.js";
 import { keyRows } from "./shard-key-rows.js";
+import { leaseRows } from "./shard-lease-rows.js";
 import { linkRows } from "./shard-link-rows.js";
 import { moreRows } from "./shard-more-rows.js";
 import { everyRow, hour, queues, searchable } from "./shard-rows.js";
@@ -22,6 +23,7 @@ everyRow(() => pair);
 moreRows(() => pair);
 linkRows(() => pair);
 keyRows(() => pair);
+leaseRows(() => pair);
 
 test("a bulk operation skips a job that has died again since its preview", async () => {
   await pair.same(async ({ rest }) => {

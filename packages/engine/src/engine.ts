@@ -141,7 +141,7 @@ export class Engine extends ReadsForOtherShards {
 
   /**
    * True if the response to this request is remembered: apply would return it again, or refuse the request because its
-   * ID was used for different content. With `requestHash`, only the first counts.
+   * ID was used for different content. With `requestHash`, or the start of it, only the first counts.
    */
   remembers(verb: number, namespace: string, body: Uint8Array, requestHash?: Uint8Array): boolean {
     const { memory, state: s } = this;
@@ -149,7 +149,9 @@ export class Engine extends ReadsForOtherShards {
     s.tenant = tenantOf(namespaceNumber(s, bytes, 0, bytes.length));
     const known = memory.begin(s, verb, body, 0, body.length) ? memory.find(s) : -1;
     s.tenant = everyTenant;
-    return known !== -1 && (requestHash === undefined || s.remembered.sameHash(known, requestHash, 0));
+    return (
+      known !== -1 && (requestHash === undefined || s.remembered.sameHash(known, requestHash, 0, requestHash.length))
+    );
   }
 
   /**

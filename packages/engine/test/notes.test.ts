@@ -106,7 +106,6 @@ test("a job moves to another shard and back with its ID, while it waits and afte
   pair.run(here, Verb.RETRY, body(encodeRetryJobRequest, { jobId }));
   expect(move(here, there)).toBeUndefined();
   expect(pair.fetch(there)).toMatchObject({ jobId, payload: "1" });
-  expect(move(there, here)).toContain("to which a job cannot move while it is active");
 });
 
 test("a step adds jobs to another shard, and knows their IDs at once", () => {

@@ -248,7 +248,7 @@ export class RandomShards {
 
   private changeJob(): void {
     const { dice } = this;
-    const jobId = this.job();
+    const jobId = this.rarely(10, () => this.leased.at(-1)?.jobId) ?? this.job();
     const shard = this.shardOfJob(jobId);
     const n = dice.below(20);
     if (n === 0) return void this.call(shard, Verb.REPLAY, body(encodeReplayJobRequest, { jobId, from: 1 }));

@@ -1,5 +1,6 @@
 import type { EventLog } from "@corvo/engine";
 import type { EngineAccess } from "./interfaces.js";
+import { commonHash } from "./part-hash.js";
 import { ShardedReads } from "./reads.js";
 import type { ShardEngine, ShardReads } from "./shard.js";
 
@@ -17,8 +18,8 @@ export class ShardedEngine extends ShardedReads implements EngineAccess {
     return this.engines[shard].reads(caller);
   }
 
-  remembers(...given: Parameters<EngineAccess["remembers"]>) {
-    return this.engines.some((engine) => engine.remembers(...given));
+  remembers(...[verb, namespace, body, hash]: Parameters<EngineAccess["remembers"]>) {
+    return this.engines.some((engine) => engine.remembers(verb, namespace, body, commonHash(hash)));
   }
 
   shardThatRemembers(...given: Parameters<EngineAccess["remembers"]>): number | undefined {

@@ -1,11 +1,16 @@
 import { decodeUtf8, type Refusal, refuse } from "@corvo/protocol";
 import type { Command } from "@corvo/replica";
+import { commandOfPart } from "./part-hash.js";
 import type { Places } from "./place.js";
 import { requestOf } from "./query.js";
 import type { Shard } from "./shard.js";
 import { frameFields, itemsOf, numberField, type Part, withNumber } from "./wire.js";
 
-const reused = refuse("REQUEST_ID_REUSED", "this retry_id was used for a different frame", { field: "retry_id" });
+const reused = refuse(
+  "REQUEST_ID_REUSED",
+  "this retry_id was used for a different frame, or for this one before one of its jobs was moved",
+  { field: "retry_id" },
+);
 
 /**
  * The parts of a frame, with the number of jobs that each shard may lease: as many as it has, in the order of the
@@ -19,10 +24,11 @@ export async function withShares(
 ): Promise<readonly Part[] | Refusal> {
   const count = numberField(parts[0].body, frameFields.count);
   const results = await Promise.all(
-    parts.map(({ shard, body }) => {
+    parts.map((part) => {
+      const { shard, body } = part;
       const wanted = count === 0 ? [] : itemsOf(body, frameFields.queues);
       const queues = wanted.map((name) => place.fullName(command, decodeUtf8(name)));
-      return shards[shard].query({ queues, request: requestOf({ ...command, body }) });
+      return shards[shard].query({ queues, request: requestOf(commandOfPart(command, part, parts)) });
     }),
   );
   if (results.some(({ remembered }) => remembered === "other")) return reused;

@@ -1,4 +1,4 @@
-import { EnqueueOutcome } from "@corvo/engine";
+import { EnqueueOutcome, joinedAnswers } from "@corvo/engine";
 import {
   putInt32,
   putPackedInt32,
@@ -30,6 +30,8 @@ export function joined(verb: number, parts: readonly Part[], answers: readonly U
       return joinedAcks(parts, answers);
     case Verb.LIFECYCLE:
       return joinedFrames(parts, answers);
+    case Verb.HEARTBEAT:
+      return joinedAnswers(verb, answers);
     case Verb.BULK_CHUNK:
       return joinedOutcomes(parts, answers);
     case Verb.REDELIVER_WEBHOOK: {

@@ -14,7 +14,9 @@ import type { ArchiveAccess, ReplicaAccess } from "./interfaces.js";
 import { joined } from "./join.js";
 import { jobsOfWorker, locate } from "./locate.js";
 import { MovingJobs } from "./moving-jobs.js";
+import { claimsLeases, MovingLeases } from "./moving-leases.js";
 import type { Shards } from "./open.js";
+import { commandOfPart } from "./part-hash.js";
 import { type Destination, Places } from "./place.js";
 import { type WantedPart, wantedParts } from "./relations.js";
 import { RetriedKeys } from "./retried-keys.js";
@@ -61,6 +63,7 @@ export class ShardedReplica implements ReplicaAccess {
   private readonly stepKeys: StepKeys;
   private readonly retriedKeys: RetriedKeys;
   private readonly moving: MovingJobs;
+  private readonly leases: MovingLeases;
   readonly arrival: MovingJobs["arrival"] = (caller, id) => this.moving.arrival(caller, id);
   readonly withHeldKeys = (command: Command): Command => this.retriedKeys.withHeldKeys(command);
 
@@ -82,12 +85,14 @@ export class ShardedReplica implements ReplicaAccess {
     this.stepKeys = new StepKeys(this.places, parts, this.afterNotes);
     this.retriedKeys = new RetriedKeys(this.places, parts, archive);
     this.moving = new MovingJobs(parts, couriers, engine);
+    this.leases = new MovingLeases(this.moving, engine, (command, reply) => this.submitOnce(command, reply));
     this.waiters = waitersOf(parts, this.counted);
     this.counters = countersOf(parts);
   }
 
   submit(command: Command, reply: Reply): void {
-    if (mayNeedArchive(command.verb)) this.moving.follow(command, reply, (...given) => this.submitOnce(...given));
+    if (claimsLeases(command)) this.leases.follow(command, reply);
+    else if (mayNeedArchive(command.verb)) this.moving.follow(command, reply, (...given) => this.submitOnce(...given));
     else this.submitOnce(command, reply);
   }
 
@@ -251,23 +256,19 @@ export class ShardedReplica implements ReplicaAccess {
       else reply.refused(answered === 0 ? refusal : onlySome(refusal));
     };
     for (const [i, part] of parts.entries())
-      this.keys.submit(
-        part.shard,
-        { ...command, body: part.body },
-        {
-          answer: (bytes, more) => {
-            answers[i] = bytes.slice();
-            answered++;
-            granted += more;
-            ended();
-          },
-          refused: (why) => {
-            // If one shard may have executed its part, the caller must not believe that none has.
-            if (refusal === undefined || why.reason === "OUTCOME_UNKNOWN") refusal = inWhole(why, part);
-            ended();
-          },
+      this.keys.submit(part.shard, commandOfPart(command, part, parts), {
+        answer: (bytes, more) => {
+          answers[i] = bytes.slice();
+          answered++;
+          granted += more;
+          ended();
         },
-      );
+        refused: (why) => {
+          // If one shard may have executed its part, the caller must not believe that none has.
+          if (refusal === undefined || why.reason === "OUTCOME_UNKNOWN") refusal = inWhole(why, part);
+          ended();
+        },
+      });
   }
 
   fetch(...[command, queues, waitMs, reply, onSleep]: Given<"fetch">): void {

@@ -3,6 +3,7 @@ import { accessLost, type Command, unreadableJob } from "@corvo/replica";
 import { FewAtATime } from "@corvo/storage";
 import { Turn } from "@corvo/transport";
 import type { ArchiveAccess } from "./interfaces.js";
+import { commonHash } from "./part-hash.js";
 import type { Places } from "./place.js";
 import type { ShardReplica } from "./shard.js";
 import { itemsOf, jobsIn, mayHaveField, stringField } from "./wire.js";
@@ -45,7 +46,8 @@ export class ScopedDependencies {
   }
 
   private async look(command: Command): Promise<Command | Refusal> {
-    const { verb, namespace, body, requestHash } = command;
+    const { verb, namespace, body } = command;
+    const requestHash = commonHash(command.requestHash);
     // These give their first answer again, whatever has become of the dependencies.
     const repeats = this.parts.map(({ engine }) => requestHash && engine.remembers(verb, namespace, body, requestHash));
     const reads = this.places.engine.reads(command);

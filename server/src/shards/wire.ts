@@ -72,6 +72,19 @@ export function withItems(message: Uint8Array, number: number, change: (item: Ui
   return Buffer.concat(all);
 }
 
+/** The message without the other items of a repeated field. */
+export function keepingItems(
+  message: Uint8Array,
+  number: number,
+  keeps: (item: Uint8Array, at: number) => boolean,
+): Uint8Array {
+  let at = 0;
+  const kept = [...fieldsOf(message)].filter(
+    (one) => one.number !== number || !one.content || keeps(one.content, at++),
+  );
+  return Buffer.concat(kept.map(({ bytes }) => bytes));
+}
+
 /** The message with another text in a field. */
 export function withText(message: Uint8Array, number: number, text: string): Uint8Array {
   return Buffer.concat([message, delimited(number, Buffer.from(text))]);

@@ -8,6 +8,7 @@ import {
 } from "@corvo/gen/corvo/internal/v1/log_fast.js";
 import { EnqueueRequestReader } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { isRefusal, jobIdSequences, namespaceIn, type Refusal, refuse } from "@corvo/protocol";
+import { shiftIteration } from "../agent/iteration-timeout.js";
 import { archiveIterations, reviveIterations } from "../agent/iterations.js";
 import { joinBatch } from "../batch/batch.js";
 import { hasDependents, release } from "../batch/dependencies.js";
@@ -33,6 +34,7 @@ import { EventType } from "../tables/events.js";
 import { JobFlag, JobState } from "../tables/job-table.js";
 import { Hashed } from "../tables/rolling-hash.js";
 import { countedAs, forget, putJob } from "../transitions/finish.js";
+import { continueLease, leaseOf } from "./moved-lease.js";
 
 const w = new Writer(4096);
 const sent = new NoteReader();
@@ -69,9 +71,8 @@ export function moveAway(s: State, c: Command, row: number, queue: string): Refu
   return undefined;
 }
 
-/** What binds a live job to this shard. On its way, no shard could answer its worker. */
+/** What binds a live job to this shard. */
 function boundJob(s: State, row: number, batch: number): string | undefined {
-  if (s.jobs.state(row) === JobState.active) return "while it is active; wait until its attempt has ended";
   const isOwn = batch === -1 || s.entities.namespace(batch) === tenantOfJob(s, row).namespace;
   return isOwn ? undefined : "while it is in a batch of another namespace";
 }
@@ -101,10 +102,12 @@ function takeJob(s: State, row: number, queue: Uint8Array): MovedJobInit {
     priority,
     maxRetries,
     fetched: jobs.expireMs(row) < 0,
+    lease: state === JobState.active ? leaseOf(s, row) : undefined,
     keyShard: lendKey(s, row) + 1,
     ...takeLinks(s, row),
   };
   removeMoved(s, row);
+  if (state === JobState.active) gotForeignJobs(s); // commands of its worker must look for it before it has arrived
   return note;
 }
 
@@ -164,8 +167,10 @@ function addMoved(s: State, m: MovedJobReader, r: ArchivedJobReader, batch: numb
     if (m.keyShard !== 0) borrowKey(s, row, m.keyShard - 1);
     if (batch !== -1) joinBatch(s, row, batch);
     tieLinks(s, row, m, r);
+    const aheadMs = r.state === JobState.active ? continueLease(s, row, m) : 0;
     enter(s, row, queue, r.state);
     countJobMemory(s, row, 1);
+    if (aheadMs !== 0) shiftIteration(s, row, aheadMs);
     if ((m.flags & JobFlag.overBudget) !== 0) keepHold(s, row);
     // Jobs here may have begun to wait for it while it was on its way.
     if (hasDependents(s, r.seq, r.createdMs, queue.namespace))
@@ -202,7 +207,7 @@ function addRow(s: State, r: ArchivedJobReader, m: MovedJobReader): number {
 
 const foreignJobs = "jobs of other shards";
 
-/** Call it when this shard gets jobs whose IDs name other shards. */
+/** Call it when this shard gets jobs whose IDs name other shards, or sends an active one away. */
 export function gotForeignJobs(s: State): void {
   addToCount(s, foreignJobs, 1);
 }

@@ -74,10 +74,10 @@ export class IdempotencyTable extends Pages {
   }
 
   /** True if it was the same request. */
-  sameHash(entry: number, hash: Uint8Array, start: number): boolean {
+  sameHash(entry: number, hash: Uint8Array, start: number, bytes = requestHashBytes): boolean {
     const text = this.text(entry);
     const at = this.arena.start(text) + this.keyBytes(entry);
-    return sameBytes(this.arena.memory(text), at, at + requestHashBytes, hash, start, start + requestHashBytes);
+    return sameBytes(this.arena.memory(text), at, at + bytes, hash, start, start + bytes);
   }
 
   /** The remembered response. Valid until the next change. */

@@ -1018,6 +1018,8 @@ export class NoteReader extends Reader {
   keepMsLo = -0;
   keepMsHi = -0;
   scoped = false;
+  batchNamespaceStart = 0;
+  batchNamespaceEnd = 0;
 
   read(buf: Uint8Array, start = 0, end = buf.length): this {
     this.buf = buf;
@@ -1061,6 +1063,8 @@ export class NoteReader extends Reader {
     this.keepMsLo = 0;
     this.keepMsHi = 0;
     this.scoped = false;
+    this.batchNamespaceStart = 0;
+    this.batchNamespaceEnd = 0;
     let seen = 0;
     let pos = start;
     while (pos < end) {
@@ -1385,6 +1389,24 @@ export class NoteReader extends Reader {
           }
           break;
         }
+        case 18: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.batchNamespaceEnd !== 0) this.hasUnknown = true;
+          this.batchNamespaceStart = pos;
+          this.batchNamespaceEnd = pos += n;
+          break;
+        }
         default:
           pos = this.unknown(tag, pos);
       }
@@ -1413,6 +1435,7 @@ export const NoteTag = {
   steps: 120,
   keepMs: 128,
   scoped: 136,
+  batchNamespace: 146,
 } as const;
 
 /** What `encodeNote` writes. What is absent or zero is not written. */
@@ -1434,6 +1457,7 @@ export interface NoteInit {
   steps?: number;
   keepMs?: number | bigint;
   scoped?: boolean;
+  batchNamespace?: string | Uint8Array;
 }
 
 let budgetOfNote = 0;
@@ -1460,6 +1484,7 @@ export function encodeNote(w: Writer, init: NoteInit): void {
   if (init.steps !== undefined && init.steps !== 0) putUint32(w, 120, init.steps);
   if (init.keepMs !== undefined && init.keepMs != 0) putInt64OrBigInt(w, 128, init.keepMs);
   if (init.scoped !== undefined && init.scoped) putBool(w, 136, init.scoped);
+  if (init.batchNamespace !== undefined && init.batchNamespace.length > 0) putStringOrBytes(w, 146, init.batchNamespace);
 }
 
 /** Reads corvo.internal.v1.BudgetNews. */
@@ -1702,6 +1727,8 @@ export class MovedJobReader extends Reader {
   dependsOnEnd: Int32Array<ArrayBuffer> = new Int32Array(8);
   keyShard = -0;
   chainFlag = -0;
+  leaseStart = 0;
+  leaseEnd = 0;
 
   read(buf: Uint8Array, start = 0, end = buf.length): this {
     this.buf = buf;
@@ -1720,6 +1747,8 @@ export class MovedJobReader extends Reader {
     this.dependsOnCount = 0;
     this.keyShard = 0;
     this.chainFlag = 0;
+    this.leaseStart = 0;
+    this.leaseEnd = 0;
     let seen = 0;
     let pos = start;
     while (pos < end) {
@@ -1886,6 +1915,24 @@ export class MovedJobReader extends Reader {
           }
           break;
         }
+        case 10: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.leaseEnd !== 0) this.hasUnknown = true;
+          this.leaseStart = pos;
+          this.leaseEnd = pos += n;
+          break;
+        }
         default:
           pos = this.unknown(tag, pos);
       }
@@ -1905,6 +1952,7 @@ export const MovedJobTag = {
   dependsOn: 58,
   keyShard: 64,
   chainFlag: 72,
+  lease: 82,
 } as const;
 
 /** What `encodeMovedJob` writes. What is absent or zero is not written. */
@@ -1918,6 +1966,7 @@ export interface MovedJobInit {
   dependsOn?: readonly (string | Uint8Array)[];
   keyShard?: number;
   chainFlag?: number;
+  lease?: string | Uint8Array;
 }
 
 /** Writes the fields of corvo.internal.v1.MovedJob, without a length before them. */
@@ -1931,6 +1980,227 @@ export function encodeMovedJob(w: Writer, init: MovedJobInit): void {
   if (init.dependsOn !== undefined) for (const one of init.dependsOn) putStringOrBytes(w, 58, one);
   if (init.keyShard !== undefined && init.keyShard !== 0) putUint32(w, 64, init.keyShard);
   if (init.chainFlag !== undefined && init.chainFlag !== 0) putUint32(w, 72, init.chainFlag);
+  if (init.lease !== undefined && init.lease.length > 0) putStringOrBytes(w, 82, init.lease);
+}
+
+/** Reads corvo.internal.v1.MovedLease. */
+export class MovedLeaseReader extends Reader {
+  servingMs = -0;
+  servingMsLo = -0;
+  servingMsHi = -0;
+  leaseMs = -0;
+  workerNamespaceStart = 0;
+  workerNamespaceEnd = 0;
+  workerIdStart = 0;
+  workerIdEnd = 0;
+  hostnameStart = 0;
+  hostnameEnd = 0;
+  versionStart = 0;
+  versionEnd = 0;
+  heardMs = -0;
+  heardMsLo = -0;
+  heardMsHi = -0;
+
+  read(buf: Uint8Array, start = 0, end = buf.length): this {
+    this.buf = buf;
+    this.start = start;
+    this.end = end;
+    this.hasUnknown = false;
+    this.servingMs = 0;
+    this.servingMsLo = 0;
+    this.servingMsHi = 0;
+    this.leaseMs = 0;
+    this.workerNamespaceStart = 0;
+    this.workerNamespaceEnd = 0;
+    this.workerIdStart = 0;
+    this.workerIdEnd = 0;
+    this.hostnameStart = 0;
+    this.hostnameEnd = 0;
+    this.versionStart = 0;
+    this.versionEnd = 0;
+    this.heardMs = 0;
+    this.heardMsLo = 0;
+    this.heardMsHi = 0;
+    let seen = 0;
+    let pos = start;
+    while (pos < end) {
+      let tag = buf[pos++];
+      if (tag > 127) {
+        const b = pos < end ? buf[pos] : 128;
+        if (b < 128) {
+          tag = (tag & 127) | (b << 7);
+          pos++;
+        } else {
+          this.pos = pos - 1;
+          tag = this.tag();
+          pos = this.pos;
+        }
+      }
+      switch (tag >>> 3) {
+        case 1: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 1) !== 0) this.hasUnknown = true;
+          seen |= 1;
+          const short = shortVarint(buf, pos, end);
+          if (short >= 0) {
+            pos += (short & 3) + 1;
+            this.servingMs = this.servingMsLo = short >> 2;
+            this.servingMsHi = 0;
+          } else {
+            this.pos = pos;
+            this.varint64();
+            this.servingMs = this.hi * 4294967296 + this.lo;
+            this.servingMsLo = this.lo;
+            this.servingMsHi = this.hi;
+            pos = this.pos;
+          }
+          break;
+        }
+        case 2: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 2) !== 0) this.hasUnknown = true;
+          seen |= 2;
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.leaseMs = b;
+          } else {
+            this.pos = pos;
+            this.leaseMs = this.varint32();
+            pos = this.pos;
+          }
+          break;
+        }
+        case 3: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.workerNamespaceEnd !== 0) this.hasUnknown = true;
+          this.workerNamespaceStart = pos;
+          this.workerNamespaceEnd = pos += n;
+          break;
+        }
+        case 4: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.workerIdEnd !== 0) this.hasUnknown = true;
+          this.workerIdStart = pos;
+          this.workerIdEnd = pos += n;
+          break;
+        }
+        case 5: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.hostnameEnd !== 0) this.hasUnknown = true;
+          this.hostnameStart = pos;
+          this.hostnameEnd = pos += n;
+          break;
+        }
+        case 6: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.versionEnd !== 0) this.hasUnknown = true;
+          this.versionStart = pos;
+          this.versionEnd = pos += n;
+          break;
+        }
+        case 7: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 4) !== 0) this.hasUnknown = true;
+          seen |= 4;
+          const short = shortVarint(buf, pos, end);
+          if (short >= 0) {
+            pos += (short & 3) + 1;
+            this.heardMs = this.heardMsLo = short >> 2;
+            this.heardMsHi = 0;
+          } else {
+            this.pos = pos;
+            this.varint64();
+            this.heardMs = this.hi * 4294967296 + this.lo;
+            this.heardMsLo = this.lo;
+            this.heardMsHi = this.hi;
+            pos = this.pos;
+          }
+          break;
+        }
+        default:
+          pos = this.unknown(tag, pos);
+      }
+    }
+    return this;
+  }
+}
+
+/** Tags of corvo.internal.v1.MovedLease for the put functions. */
+export const MovedLeaseTag = {
+  servingMs: 8,
+  leaseMs: 16,
+  workerNamespace: 26,
+  workerId: 34,
+  hostname: 42,
+  version: 50,
+  heardMs: 56,
+} as const;
+
+/** What `encodeMovedLease` writes. What is absent or zero is not written. */
+export interface MovedLeaseInit {
+  servingMs?: number | bigint;
+  leaseMs?: number;
+  workerNamespace?: string | Uint8Array;
+  workerId?: string | Uint8Array;
+  hostname?: string | Uint8Array;
+  version?: string | Uint8Array;
+  heardMs?: number | bigint;
+}
+
+/** Writes the fields of corvo.internal.v1.MovedLease, without a length before them. */
+export function encodeMovedLease(w: Writer, init: MovedLeaseInit): void {
+  if (init.servingMs !== undefined && init.servingMs != 0) putInt64OrBigInt(w, 8, init.servingMs);
+  if (init.leaseMs !== undefined && init.leaseMs !== 0) putUint32(w, 16, init.leaseMs);
+  if (init.workerNamespace !== undefined && init.workerNamespace.length > 0) putStringOrBytes(w, 26, init.workerNamespace);
+  if (init.workerId !== undefined && init.workerId.length > 0) putStringOrBytes(w, 34, init.workerId);
+  if (init.hostname !== undefined && init.hostname.length > 0) putStringOrBytes(w, 42, init.hostname);
+  if (init.version !== undefined && init.version.length > 0) putStringOrBytes(w, 50, init.version);
+  if (init.heardMs !== undefined && init.heardMs != 0) putInt64OrBigInt(w, 56, init.heardMs);
 }
 
 /** Reads corvo.internal.v1.BatchPartCommand. */

@@ -1,0 +1,90 @@
+import { expect, test } from "vitest";
+import type { TestServer } from "./harness.js";
+import { Stream } from "./lifecycle-stream.js";
+import type { OneAndFour } from "./one-and-four.js";
+import { move } from "./shard-link-rows.js";
+import { inEachShard } from "./shard-more-rows.js";
+import { hour } from "./shard-rows.js";
+
+async function leased({ rest, rpc }: TestServer, queue: string): Promise<{ jobId: string; fence: bigint }> {
+  await rest.add(queue, { max_retries: 1 });
+  const { jobId, fence } = await rpc.worker.fetch({ queues: [queue], workerId: "mover", leaseDuration: hour });
+  return { jobId, fence };
+}
+
+async function pendingIn({ rest }: TestServer, queue: string): Promise<number> {
+  return (await rest.get("queues")).json.find(({ name }: { name: string }) => name === queue).pending;
+}
+
+/** Like `everyRow`: jobs that are moved while a worker has them. */
+export function leaseRows(pair: () => OneAndFour): void {
+  test("an active job keeps its lease and its worker while it moves from shard to shard", async () => {
+    await pair().same(async (server) => {
+      const { rest, rpc } = server;
+      const names = inEachShard("leased");
+      const [{ jobId, fence }, other] = [await leased(server, names[0]), await leased(server, names[1])];
+      const seen: unknown[] = [];
+      for (const shard of [1, 2, 3, 0, 2]) {
+        let hasMoved = false;
+        const beat = async (): Promise<void> => {
+          while (!hasMoved) {
+            const { jobs } = await rpc.worker.heartbeat({ jobs: { [jobId]: { fence }, [other.jobId]: {} } });
+            expect([jobs[jobId].status, jobs[other.jobId].status]).toEqual(["ok", "ok"]);
+          }
+        };
+        await Promise.all([move(rest, jobId, names[shard]).finally(() => (hasMoved = true)), beat()]);
+        seen.push(await rest.job(jobId));
+      }
+      await expect(rpc.worker.ack({ jobId, fence: fence + 1n })).rejects.toThrow("another fence");
+      await rpc.worker.ackBatch({ items: [{ jobId, fence }, other] });
+      return [seen, await rest.job(jobId)];
+    });
+  });
+
+  test("what a worker says about a job that is between two shards takes effect", async () => {
+    await pair().same(async (server) => {
+      const { rest, rpc } = server;
+      const names = inEachShard("between");
+      const stream = new Stream(rpc.worker);
+      type Lease = Awaited<ReturnType<typeof leased>>;
+      const calls: ((lease: Lease, other: Lease) => Promise<unknown>)[] = [
+        (lease) => rpc.worker.ack(lease),
+        (lease) => rpc.worker.fail({ ...lease, error: "no" }),
+        (lease) => rpc.worker.release({ ...lease, cancel: true }),
+        (lease) => rpc.worker.step({ ...lease, jobs: [{ queue: "between-child" }] }),
+        (lease, other) => rpc.worker.ackBatch({ items: [other, lease, lease], requestId: lease.jobId }),
+        (lease, other) =>
+          stream.ask({ acks: [lease, other], enqueues: [{ queue: "between-child" }], retryId: lease.jobId }),
+      ];
+      const seen: unknown[] = [];
+      for (const call of calls) {
+        const [lease, other] = [await leased(server, names[1]), await leased(server, names[3])];
+        // Sent together, so the move is mostly first, and its note is not delivered yet.
+        const [, answer] = await Promise.all([
+          rpc.job.moveJob({ jobId: lease.jobId, queue: names[2] }),
+          call(lease, other),
+        ]);
+        const { state, queue } = await rest.job(lease.jobId);
+        expect([state === "active", queue]).toEqual([false, names[2]]);
+        seen.push(answer, state);
+      }
+      stream.end();
+      return [seen, await pendingIn(server, "between-child")];
+    });
+  });
+
+  test("repeated acks do not get the outcomes of other jobs after one has moved", async () => {
+    const { four } = pair();
+    const names = inEachShard("shifted");
+    const acks = [await leased(four, names[0]), await leased(four, names[0]), await leased(four, names[1])];
+    acks[0].fence += 100n;
+    const stream = new Stream(four.rpc.worker);
+    const frame = { acks, enqueues: [{ queue: names[1] }], retryId: "shifted" };
+    const first = await stream.ask(frame);
+    expect((await stream.ask(frame)).outcomes).toEqual(first.outcomes);
+    await move(four.rest, acks[0].jobId, names[1]);
+    expect((await stream.ask(frame)).error).toContain("before one of its jobs was moved");
+    expect(await pendingIn(four, names[1])).toBe(1);
+    stream.end();
+  });
+}
