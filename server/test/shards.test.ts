@@ -81,6 +81,28 @@ test("a directory keeps its number of shards, its jobs and their IDs", async () 
   await expect(serve({ "raft-shards": "2" }, single)).rejects.toThrow("the data have one shard, not 2");
 });
 
+test.each(["1", "4"])("pages of events miss none after a restart, and come to an end (%s shards)", async (shards) => {
+  const [flags, dir] = [{ "raft-shards": shards }, temporaryDirectory()];
+  const seen = new Set<string>();
+  let after = 0;
+  const page = async ({ rest }: TestServer, limit: number): Promise<boolean> => {
+    const { json } = await rest.get(`cluster/events?types=enqueued&after_seq=${after}&limit=${limit}`);
+    for (const { job_id } of json.events) seen.add(job_id);
+    after = json.next_after_seq;
+    return after < json.last_seq;
+  };
+  const first = await serve(flags, dir);
+  // Shards apply these in the order of the request. After a start, those of one millisecond are in the order of the shards.
+  const jobs = [...queues, ...queues].reverse().map((queue) => ({ queue }));
+  const { jobIds } = await first.rpc.worker.enqueueBatch({ jobs });
+  await page(first, 5);
+  await first.stop();
+  const second = await serve(flags, dir);
+  for (let pages = 0; await page(second, 2); ) expect(++pages).toBeLessThanOrEqual(jobs.length);
+  expect([...seen].sort()).toEqual([...jobIds].sort());
+  await second.stop();
+});
+
 test("the data of a stopped node with several shards become a cluster of their own", async () => {
   const dir = temporaryDirectory();
   const flags = { "raft-shards": "4" };

@@ -30,14 +30,17 @@ function listEvents(
   call: Call,
   request: ListEventsRequest,
 ): MessageInitShape<typeof ListEventsResponseSchema> {
-  const view = eventViewOf(principalOf(call));
-  const filter = new EventFilter(splitQuery(request), view);
+  const principal = principalOf(call);
+  const view = eventViewOf(principal);
+  const query = splitQuery(request);
+  const filter = new EventFilter(query, view);
+  const reader = JSON.stringify([principal?.namespace, principal?.identity.keyHash, query]);
   const log = replica.engine.events;
   const limit = request.limit >= 1 && request.limit <= limitMax ? request.limit : limitDefault;
   const events: EventMessage[] = [];
   let after = Math.min(Number(request.afterSeq), log.lastSeq);
   if (after > 0 && after + 1 < log.firstSeq) events.push(gap(after + 1, log.firstSeq - 1));
-  after = Math.max(after, log.firstSeq - 1);
+  after = Math.max(log.resumeAfter?.(after, reader) ?? after, log.firstSeq - 1);
   const last = Math.min(log.lastSeq, after + lookMax);
   for (; after < last && events.length < limit; after++) {
     const at = log.slot(after + 1);
@@ -46,6 +49,9 @@ function listEvents(
     if (!filter.passes(type, log.jobSeqAt(at), queue)) continue;
     events.push(eventMessage(log.record(after + 1), eventTypes[type], view));
   }
+  log.pageEnded?.(after, reader);
+  // Some callers go on from the last event that they have got.
+  if (events.length > 0) log.pageEnded?.(Number(events[events.length - 1].seq), reader);
   return { events, nextAfterSeq: BigInt(after), firstSeq: BigInt(log.firstSeq), lastSeq: BigInt(log.lastSeq) };
 }
 

@@ -26,3 +26,19 @@ test("a reader that goes on at another node, which got the events in another ord
   expect(events.resumeAfter(1)).toBe(0);
   expect(events.resumeAfter(2)).toBe(2);
 });
+
+test("a reader of pages goes back once at each node, and not because of another reader", () => {
+  const events = new ShardedEvents(
+    [
+      [1, 3],
+      [2, 4],
+    ].map(logOf),
+    100,
+    () => 0,
+  );
+  expect(events.resumeAfter(2, "a")).toBe(0);
+  events.pageEnded(2, "a");
+  expect(["a", "b", undefined].map((reader) => events.resumeAfter(2, reader))).toEqual([2, 0, 0]);
+  events.takeOver();
+  expect(events.resumeAfter(2, "a")).toBe(0);
+});

@@ -1,7 +1,10 @@
+import { hash } from "node:crypto";
 import type { EventLog } from "@corvo/engine";
 
 /** No command waits longer for its log, so no event was numbered later than this after its time. */
 const lateMsMax = 10_000;
+/** Ends of pages that are kept. A reader whose one is forgotten gets some events again. */
+const pageEndsMax = 10_000;
 
 /**
  * The events of all shards as one log, in the order in which this node applied them. An event has the sum of the events
@@ -20,6 +23,8 @@ export class ShardedEvents implements EventLog {
   private readonly seen: number[];
   /** Number of the last event that readers may have got in another order: before the start, or from another node. */
   private lastStored: number;
+  /** Where pages of this node have ended below `lastStored`, each with its reader. The oldest is first. */
+  private readonly pageEnds = new Set<string>();
 
   constructor(
     private readonly logs: readonly EventLog[],
@@ -41,10 +46,22 @@ export class ShardedEvents implements EventLog {
   /** From now on, this node answers those who read the events of another one. All of those are here. */
   takeOver(): void {
     this.lastStored = this.lastSeq;
+    this.pageEnds.clear();
   }
 
-  resumeAfter(seq: number): number {
+  /** A number does not say which node gave it. So a reader of pages goes back unless it has its number from this one. */
+  pageEnded(seq: number, reader: string): void {
+    if (seq >= this.lastStored) return;
+    const { pageEnds } = this;
+    const end = pageEnd(seq, reader);
+    pageEnds.delete(end);
+    pageEnds.add(end);
+    if (pageEnds.size > pageEndsMax) pageEnds.delete(pageEnds.values().next().value!);
+  }
+
+  resumeAfter(seq: number, reader?: string): number {
     if (seq >= this.lastStored || seq < this.firstSeq) return seq;
+    if (reader !== undefined && this.pageEnds.has(pageEnd(seq, reader))) return seq;
     const fromMs = this.atMsAt(this.slot(seq)) - lateMsMax;
     let after = seq;
     while (after >= this.firstSeq && this.atMsAt(this.slot(after)) >= fromMs) after--;
@@ -143,4 +160,9 @@ export class ShardedEvents implements EventLog {
     const slot = this.slot(seq);
     return { ...this.logAt(slot).record(this.seqs[slot]), seq, index: this.indexes[slot] };
   }
+}
+
+/** Short, because a reader's filter can be long. */
+function pageEnd(seq: number, reader: string): string {
+  return hash("sha256", `${seq} ${reader}`, "base64");
 }

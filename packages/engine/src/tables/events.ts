@@ -80,8 +80,10 @@ export type EventLog = Pick<
   | "extraAt"
   | "record"
 > & {
-  /** Where a reader continues that has everything up to this number. Undefined: there. */
-  resumeAfter?(seq: number): number;
+  /** Where a reader continues that has everything up to this number. Undefined: there. `reader`: as in `pageEnded`. */
+  resumeAfter?(seq: number, reader?: string): number;
+  /** A page has ended here. `reader`: a text that is the same for all pages of one reader. */
+  pageEnded?(seq: number, reader: string): void;
 };
 
 const nothing = new Uint8Array(0);
