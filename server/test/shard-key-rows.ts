@@ -32,6 +32,26 @@ export function keyRows(pair: () => OneAndFour): void {
     });
   });
 
+  test("the job of a schedule meets the idempotency keys of all shards", async () => {
+    await pair().same(async ({ rest }) => {
+      const names = inEachShard("slot");
+      const put = async (name: string, cron: string, queue: string, idempotency_key: string) =>
+        expect((await rest.put(`schedules/${name}`, { cron, job: { queue, idempotency_key } })).status).toBe(201);
+      const holders = await Promise.all(["hand", "slot"].map((key) => rest.add(names[0], { idempotency_key: key })));
+      await put("key-hand", "@yearly", names[1], "hand");
+      expect((await rest.post("schedules/key-hand/run")).json).toMatchObject({ job_id: holders[0], duplicate: true });
+      const timed = ["slot", "twin", "twin"];
+      await Promise.all(timed.map((key, i) => put(`key-${i}`, "@every 1s", names[i + 1], key)));
+      const all = () => Promise.all(timed.map(async (_, i) => (await rest.get(`schedules/key-${i}`)).json));
+      const hadSlot = async () => (await all()).every(({ runs, skipped }) => (runs ?? 0) + (skipped ?? 0) > 0);
+      await expect.poll(hadSlot, { timeout: 20_000 }).toBe(true);
+      const [taken, ...twins] = await all();
+      for (const name of ["hand", ...timed.keys()]) await rest.delete(`schedules/key-${name}`);
+      const ids = twins.flatMap(({ last_job_id }) => last_job_id || []);
+      expect([taken.runs ?? 0, ids]).toEqual([0, [await rest.add(names[0], { idempotency_key: "twin" })]]);
+    });
+  });
+
   test("a job with a request ID is added once by steps of all shards and by a batch", async () => {
     await pair().same(async ({ rest, rpc }) => {
       const parentId = await rest.add("step-once");

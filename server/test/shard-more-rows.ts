@@ -58,16 +58,6 @@ export function moreRows(pair: () => OneAndFour): void {
     });
   });
 
-  test("jobs that a shard adds later cannot have keys that it cannot check", async () => {
-    const { rest, rpc } = pair().four;
-    const [queue, other] = inEachShard("later");
-    const job = { queue: other, idempotency_key: "later" };
-    expect((await rest.post("schedules", { name: "later", cron: "@yearly", job })).json.reason).toBe("UNSUPPORTED");
-    const jobId = await rest.add(queue);
-    const step = rpc.worker.step({ jobId, jobs: [{ queue: other, uniqueKey: "later", idempotencyKey: "later" }] });
-    await expect(step).rejects.toThrow("not supported with several shards");
-  });
-
   test("a batch waits for a chain that goes through all shards and comes back", async () => {
     await pair().same(async ({ rest }) => {
       const names = inEachShard("way");

@@ -17,6 +17,7 @@ export { type Explanation, type Reason, ReasonCode } from "./explain/index.js";
 export { InvariantBroken } from "./invariant.js";
 export { ProgramTooOld } from "./level.js";
 export { type MemberRecord, Standing } from "./members/records.js";
+export { NoteKind } from "./notes/kinds.js";
 export type { WaitingNotes } from "./notes/send.js";
 export type { HolderRecord, JobBrief } from "./reads/brief.js";
 export type { EntityRecord } from "./reads/entity-records.js";

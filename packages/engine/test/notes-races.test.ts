@@ -62,3 +62,30 @@ test("the quota of schedules counts those of all shards", () => {
     ["QUOTA_EXCEEDED", undefined],
   ]);
 });
+
+test("a slot whose job has an idempotency key runs when the server brings it with the present key", () => {
+  const pair = new Pair();
+  const [shard] = pair.shards;
+  const put = (idempotencyKey: string, paused = false) => {
+    const job = { queue: here, idempotencyKey, payloadJson: `"${idempotencyKey}"` };
+    pair.run(here, Verb.PUT_SCHEDULE, body(encodePutScheduleRequest, { name: "s", cron: "@every 9s", job, paused }));
+  };
+  const slot = () => {
+    shard.nowMs += 9000;
+    pair.run(here, Verb.TICK, new Uint8Array(0));
+  };
+  put("old");
+  slot();
+  put("new");
+  const [{ target, first, notes }] = shard.engine.waitingNotes(9);
+  expect([pair.send(0, target, first, notes), pair.work(here)]).toEqual([undefined, undefined]);
+  pair.deliver();
+  expect(pair.work(here)).toBe('"new"');
+  slot();
+  pair.deliver();
+  put("paused");
+  slot();
+  put("paused", true);
+  pair.deliver();
+  expect([pair.work(here), shard.engine.schedule("s")]).toMatchObject([undefined, { runs: 1, skipped: 2 }]);
+});

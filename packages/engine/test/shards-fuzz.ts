@@ -273,7 +273,7 @@ export class RandomShards {
     const caller = { flags: 0, namespace: this.namespace };
     const found = this.shards.findIndex(({ engine }) => engine.reads(caller).schedule(name) !== undefined);
     if (found === -1 || dice.chance(55)) {
-      const job = { ...this.request(), delayMs: 0 };
+      const job = { ...this.request(), delayMs: 0, idempotencyKey: this.rarely(25, () => `i${dice.below(20)}`) };
       const put = body(encodePutScheduleRequest, { name, cron: "@every 20s", job, overlap: dice.below(5) });
       return void this.call(found === -1 ? this.shardOfQueue(job.queue) : found, Verb.PUT_SCHEDULE, put);
     }

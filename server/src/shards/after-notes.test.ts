@@ -3,6 +3,7 @@ import type { Replica } from "@corvo/replica";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { AfterNotes } from "./after-notes.js";
 import { Courier } from "./duties.js";
+import { IdempotencyKeys } from "./idempotency-keys.js";
 
 beforeEach(() => void vi.useFakeTimers());
 afterEach(() => void vi.useRealTimers());
@@ -11,7 +12,7 @@ afterEach(() => void vi.useRealTimers());
 function executed(verb: number) {
   const noteSerials = { oldest: 1, newest: 1 };
   const parts = [{ engine: { noteSerials } }] as unknown as Replica[];
-  const courier = new Courier(parts, 0, () => false);
+  const courier = new Courier(parts, 0, () => false, new IdempotencyKeys(parts, []));
   const answers: string[] = [];
   new AfterNotes(parts, [courier])
     .reply(verb, [0], { answer: () => answers.push("done"), refused: ({ reason }) => answers.push(reason) })

@@ -7,6 +7,7 @@ import { ShardedCluster } from "./cluster.js";
 import { Courier, shareSettings } from "./duties.js";
 import { ShardedEngine } from "./engine.js";
 import { ShardedEvents } from "./events.js";
+import { IdempotencyKeys } from "./idempotency-keys.js";
 import type { ArchiveAccess, ReplicaAccess } from "./interfaces.js";
 import { ShardLoads } from "./loads.js";
 import type { LocalShard } from "./local-shard.js";
@@ -35,7 +36,8 @@ export async function asOne(shards: Shards, options: ServerOptions, log: Log): P
   );
   const engine = new ShardedEngine(engines, events);
   const replicas = shards.map((shard) => shard.replica);
-  const couriers = replicas.map((_, source) => new Courier(replicas, source, () => cluster?.leads !== false));
+  const keys = new IdempotencyKeys(replicas, shards);
+  const couriers = replicas.map((_, source) => new Courier(replicas, source, () => cluster?.leads !== false, keys));
   const begin = async (): Promise<void> => {
     // A stop may have come between a change of the settings and the last copy.
     const refusal = await shareSettings(shards[0].replica.engine, replicas);
@@ -54,7 +56,7 @@ export async function asOne(shards: Shards, options: ServerOptions, log: Log): P
     shards.map((shard) => shard.archive),
     engines,
   );
-  const replica = new ShardedReplica(shards, engine, archive, couriers);
+  const replica = new ShardedReplica(shards, engine, archive, couriers, keys);
   return {
     replica,
     atLeader: replica,

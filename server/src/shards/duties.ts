@@ -3,6 +3,7 @@ import { Writer } from "@corvo/gen/corvo/fast/runtime.js";
 import { encodeNotesCommand, encodeNotesDeliveredCommand } from "@corvo/gen/corvo/internal/v1/log_fast.js";
 import { isRefusal, type Refusal, Verb } from "@corvo/protocol";
 import { internalCommand } from "@corvo/replica";
+import type { IdempotencyKeys } from "./idempotency-keys.js";
 import type { ShardReplica } from "./shard.js";
 
 /** Notes that are sent at a time, to all shards together. */
@@ -27,6 +28,7 @@ export class Courier {
     private readonly shards: readonly ShardReplica[],
     private readonly source: number,
     private readonly isHere: () => boolean,
+    private readonly keys: Pick<IdempotencyKeys, "bring">,
   ) {}
 
   /** The shard has applied an entry. */
@@ -111,7 +113,7 @@ export class Courier {
     const { target, first, notes } = waiting;
     const w = new Writer(4096);
     encodeNotesCommand(w, { source: this.source, first, notes });
-    const applied = await this.shards[target].call(internalCommand(Verb.NOTES, w.copy()));
+    const applied = await this.keys.bring(target, internalCommand(Verb.NOTES, w.copy()), notes);
     if (isRefusal(applied)) return applied;
     w.reset();
     encodeNotesDeliveredCommand(w, { target, through: first + notes.length - 1 });

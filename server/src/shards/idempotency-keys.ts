@@ -8,7 +8,7 @@ import { isRefusal, type Refusal, refuse, Verb } from "@corvo/protocol";
 import { accessLost, type Command, internalCommand, notLeader, type Reply } from "@corvo/replica";
 import { Turn } from "@corvo/transport";
 import type { Answer } from "./answers.js";
-import { type JobKey, keysIn } from "./job-keys.js";
+import { type JobKey, keysIn, keysInNotes } from "./job-keys.js";
 import type { Shard, ShardReplica } from "./shard.js";
 
 /** A command that has waited longer for others with its keys is refused, so that their timeouts do not add up. */
@@ -39,8 +39,7 @@ export class IdempotencyKeys {
   ) {}
 
   /** Executes a command in a shard, at once if it has no keys. */
-  submit(shard: number, command: Command, reply: Reply): void {
-    const keys = keysIn(command);
+  submit(shard: number, command: Command, reply: Reply, keys = keysIn(command)): void {
     if (keys.length === 0) return this.parts[shard].submit(command, reply);
     const before = new Set(keys.flatMap(({ name }) => this.last.get(name) ?? []));
     const ended = this.runAfter(before, shard, { ...command, body: new Uint8Array(command.body) }, keys);
@@ -50,6 +49,13 @@ export class IdempotencyKeys {
       if (isRefusal(answer)) reply.refused(answer);
       else reply.answer(answer.bytes, answer.granted);
     });
+  }
+
+  /** The same for a command with notes. */
+  bring(shard: number, command: Command, notes: readonly Uint8Array[]): Promise<Uint8Array | Refusal> {
+    const keys = keysInNotes(notes);
+    if (keys.length === 0) return this.parts[shard].call(command);
+    return new Promise((resolve) => this.submit(shard, command, { answer: resolve, refused: resolve }, keys));
   }
 
   private async runAfter(

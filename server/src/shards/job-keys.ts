@@ -1,3 +1,5 @@
+import { NoteKind } from "@corvo/engine";
+import { NoteReader } from "@corvo/gen/corvo/internal/v1/log_fast.js";
 import { EnqueueRequestReader } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { commandFlags, namespaceIn, textOf, Verb } from "@corvo/protocol";
 import type { Command } from "@corvo/replica";
@@ -5,6 +7,7 @@ import { withOwnId } from "./fetch.js";
 import { divide, jobsIn, mayHaveField, type Part, stringField } from "./wire.js";
 
 const keyField = 131;
+const note = new NoteReader();
 const request = new EnqueueRequestReader();
 
 /** The idempotency key of a new job. */
@@ -30,6 +33,22 @@ export function keysIn(command: Command): JobKey[] {
     const key = keyOf(command, job);
     if (key === undefined) return [];
     return command.verb === Verb.STEP ? [key, inQueue(key, stringField(job, 1))] : [key];
+  });
+}
+
+/** The key of a job that belongs to this namespace, if it has one. Empty: `default`. */
+export function keysOfJob(namespace: string, job: Uint8Array): JobKey[] {
+  const r = request.read(job, 0, job.length);
+  const key = job.subarray(r.idempotencyKeyStart, r.idempotencyKeyEnd);
+  return key.length === 0 ? [] : [named(namespace || "default", Buffer.from(key))];
+}
+
+/** The keys that a shard can take when it applies these notes. */
+export function keysInNotes(notes: readonly Uint8Array[]): JobKey[] {
+  return notes.flatMap((bytes) => {
+    const n = note.read(bytes, 0, bytes.length);
+    const job = bytes.subarray(n.requestStart, n.requestEnd);
+    return n.kind === NoteKind.runSlot ? keysOfJob(textOf(bytes, n.namespaceStart, n.namespaceEnd), job) : [];
   });
 }
 

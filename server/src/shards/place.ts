@@ -16,7 +16,7 @@ import type { Command } from "@corvo/replica";
 import { dividedBulk } from "./bulk.js";
 import { type Elsewhere, jobOfItem, requestOfItem } from "./elsewhere.js";
 import type { ShardedEngine } from "./engine.js";
-import { divideWithKeys, keyOf } from "./job-keys.js";
+import { divideWithKeys, type JobKey, keysOfJob } from "./job-keys.js";
 import { homeOfBatch } from "./merge-relations.js";
 import { relationsFault } from "./relations.js";
 import type { ShardReplica } from "./shard.js";
@@ -65,6 +65,13 @@ export class Places {
   noNewSchedule(namespace: string): Refusal | undefined {
     const shares = this.replicas.map(({ engine }) => engine.shareOfSchedules(namespace));
     return this.replicas[0].engine.quotaOfSchedules(namespace, shares);
+  }
+
+  /** The idempotency key of the job of the schedule that a command names, if it has one. */
+  keysOfSchedule(command: Command, shard: number): JobKey[] {
+    const name = stringField(command.body, 1);
+    const content = this.engine.inShard(shard, command).schedule(name)?.content;
+    return content === undefined ? [] : keysOfJob(namespaceIn(this.fullName(command, name)), messageField(content, 4));
   }
 
   of(command: Command): Destination {
@@ -209,13 +216,6 @@ export const rules: Partial<Record<Verb, Rule>> = {
 
   [Verb.PUT_SCHEDULE]: (place, command) => {
     const job = messageField(command.body, 4);
-    // Its shard adds the jobs by itself, and does not know the keys of the others.
-    if (keyOf(command, job))
-      return unsupported(
-        "a schedule whose job has an idempotency key",
-        "job.idempotency_key",
-        "leave it out: a schedule adds one job for each of its times anyway",
-      );
     // Its jobs belong to the namespace of its name.
     const namespace = namespaceIn(place.fullName(command, stringField(command.body, 1)));
     const to = place.queue({ namespace }, stringField(job, 1));

@@ -9,7 +9,7 @@ import { Elsewhere } from "./elsewhere.js";
 import type { ShardedEngine } from "./engine.js";
 import { type FetchRun, fetchFromShards, withOwnId } from "./fetch.js";
 import { withShares } from "./frame-shares.js";
-import { IdempotencyKeys } from "./idempotency-keys.js";
+import type { IdempotencyKeys } from "./idempotency-keys.js";
 import type { ArchiveAccess, ReplicaAccess } from "./interfaces.js";
 import { joined } from "./join.js";
 import { jobsOfWorker, locate } from "./locate.js";
@@ -58,7 +58,6 @@ export class ShardedReplica implements ReplicaAccess {
   private readonly elsewhere: Elsewhere;
   private readonly afterNotes: AfterNotes;
   private readonly settings: SharedSettings;
-  private readonly keys: IdempotencyKeys;
   private readonly scoped: ScopedDependencies;
   private readonly stepKeys: StepKeys;
   private readonly retriedKeys: RetriedKeys;
@@ -73,6 +72,7 @@ export class ShardedReplica implements ReplicaAccess {
     archive: ArchiveAccess,
     /** Deliver the notes of each shard. */
     couriers: readonly Pick<Courier, "delivered">[],
+    private readonly keys: IdempotencyKeys,
   ) {
     const parts = shards.map(({ replica }) => replica);
     this.parts = parts;
@@ -80,7 +80,6 @@ export class ShardedReplica implements ReplicaAccess {
     this.afterNotes = new AfterNotes(parts, couriers);
     this.places = new Places(engine, parts, this.elsewhere);
     this.settings = new SharedSettings(shards[0].replica, parts);
-    this.keys = new IdempotencyKeys(parts, shards);
     this.scoped = new ScopedDependencies(this.places, parts, archive);
     this.stepKeys = new StepKeys(this.places, parts, this.afterNotes);
     this.retriedKeys = new RetriedKeys(this.places, parts, archive);
@@ -154,8 +153,9 @@ export class ShardedReplica implements ReplicaAccess {
   private submitToOne(command: Command, shard: number, reply: Reply): void {
     if (command.verb === Verb.STEP && this.foreignJobs(command, shard).length > 0)
       return void this.submitStep(command, shard, reply);
-    if (this.settings.concerns(command)) void this.settings.submit(command, reply);
-    else this.keys.submit(shard, command, this.afterNotes.reply(command.verb, [shard], reply));
+    if (this.settings.concerns(command)) return void this.settings.submit(command, reply);
+    const keys = command.verb === Verb.RUN_SCHEDULE ? this.places.keysOfSchedule(command, shard) : undefined;
+    this.keys.submit(shard, command, this.afterNotes.reply(command.verb, [shard], reply), keys);
   }
 
   /** The jobs of a step that go to other shards, with their shards. */

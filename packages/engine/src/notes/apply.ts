@@ -10,6 +10,7 @@ import { unwatchFor, watchedNotThere, watchedStateUnknown, watchFor } from "../b
 import { takeMoved } from "../job/move-away.js";
 import { withQueue } from "../queue/overflow.js";
 import { takeSchedule } from "../schedule/put.js";
+import { keyedSlotArrived } from "../schedule/schedule.js";
 import { type Command, staleLookup, textOf } from "../state/command.js";
 import { addToCount, countOf } from "../state/counts.js";
 import type { State } from "../state/state.js";
@@ -103,6 +104,8 @@ function applyNote(s: State, n: NoteReader, source: number): void {
       return takeMoved(s, n);
     case NoteKind.takeSchedule:
       return takeSchedule(s, n);
+    case NoteKind.runSlot:
+      return keyedSlotArrived(s, n);
     case NoteKind.putBudget:
       return putBudget(s, n);
     case NoteKind.dropBudget:

@@ -22,4 +22,5 @@ export const NoteKind = {
   keyLent: 20,
   countMember: 21,
   memberRevived: 22,
+  runSlot: 23,
 } as const;

@@ -1,4 +1,5 @@
 import { putRange, putUint64, Writer } from "@corvo/gen/corvo/fast/runtime.js";
+import type { NoteReader } from "@corvo/gen/corvo/internal/v1/log_fast.js";
 import { PutScheduleRequestReader } from "@corvo/gen/corvo/v1/schedule_fast.js";
 import { EnqueueRequestReader, EnqueueRequestTag } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { durationMs, entityId, everyMs, isRefusal, type Refusal } from "@corvo/protocol";
@@ -12,6 +13,7 @@ import { hashNumber } from "../tables/hash-index.js";
 import { JobState } from "../tables/job-table.js";
 import { cancelJob } from "../transitions/finish.js";
 import { EnqueueOutcome, type Inserted, insert, noMemoryFor } from "../worker/enqueue.js";
+import { waitsForKey } from "./keyed-slots.js";
 import { scopeRefusal } from "./scope.js";
 
 /** Numbers of a schedule's entity. Its key is its name; its text is the PutScheduleRequest. */
@@ -192,9 +194,24 @@ export function catchUp(
   for (let i = kept - runs; i < kept; i++) applyOverlapPolicy(s, row, r, slotOf(i));
 }
 
-/** Handles one slot according to the overlap policy. */
-function applyOverlapPolicy(s: State, row: number, r: PutScheduleRequestReader, slotMs: number): void {
+/** The slot of a note, whose idempotency key the server has compared with all shards. */
+export function keyedSlotArrived(s: State, n: NoteReader): void {
+  const row = s.entities.bySerial(EntityKind.schedule, n.seq);
+  if (row === -1) return;
+  if ((s.entities.flag(row) & Flag.paused) !== 0) return skipped(s, row);
+  applyOverlapPolicy(s, row, contentOf(s, row), n.createdMs, n);
+}
+
+/** Handles one slot according to the overlap policy. `note`: in which it has come. */
+function applyOverlapPolicy(
+  s: State,
+  row: number,
+  r: PutScheduleRequestReader,
+  slotMs: number,
+  note?: NoteReader,
+): void {
   const { entities: e } = s;
+  if (s.shards > 1 && waitsForKey(s, row, r, slotMs, note)) return;
   if (r.overlap !== OverlapPolicy.allow && hasLiveJob(s, row)) {
     if (r.overlap === OverlapPolicy.cancelPrevious) cancelPrevious(s, row, r);
     else {
