@@ -32,6 +32,42 @@ export function keyRows(pair: () => OneAndFour): void {
     });
   });
 
+  test("a step's job with both keys gives its idempotency key to the job that answers", async () => {
+    await pair().same(async ({ rest, rpc }) => {
+      const names = inEachShard("both");
+      const jobId = await rest.add(names[0]);
+      await rest.take(names[0], hour);
+      const unique = await rest.add(names[1], { unique_key: "held" });
+      const keyed = await rest.add(names[3], { idempotency_key: "both-taken" });
+      const jobs = [
+        { queue: names[1], uniqueKey: "held", idempotencyKey: "both-held" },
+        { queue: names[2], uniqueKey: "free", idempotencyKey: "both-free" },
+        { queue: names[2], uniqueKey: "other", idempotencyKey: "both-taken" },
+      ];
+      const step = () => rpc.worker.step({ jobId, jobs, keep: true, requestId: "both" });
+      const first = await step();
+      expect([first.jobIds[0], first.jobIds[2], await step()]).toEqual([unique, keyed, first]);
+      for (const queue of names)
+        for (const [i, { idempotencyKey }] of jobs.entries())
+          expect(await rest.add(queue, { idempotency_key: idempotencyKey })).toBe(first.jobIds[i]);
+      const raced = { uniqueKey: "raced", idempotencyKey: "both-raced" };
+      const [{ jobIds }, other] = await Promise.all([
+        rpc.worker.step({ jobId, jobs: [{ queue: names[1], ...raced }] }),
+        rpc.worker.enqueue({ queue: names[2], ...raced }),
+      ]);
+      expect(jobIds).toEqual([other.jobId]);
+      return first;
+    });
+  });
+
+  test("a step cannot repeat an idempotency key that another shard has yet to give", async () => {
+    const { rest, rpc } = pair().four;
+    const [queue, other] = inEachShard("later");
+    const jobs = [other, queue].map((queue) => ({ queue, uniqueKey: "later", idempotencyKey: "later" }));
+    const step = rpc.worker.step({ jobId: await rest.add(queue), jobs });
+    await expect(step).rejects.toThrow("not supported with several shards");
+  });
+
   test("the job of a schedule meets the idempotency keys of all shards", async () => {
     await pair().same(async ({ rest }) => {
       const names = inEachShard("slot");

@@ -89,3 +89,19 @@ test("a slot whose job has an idempotency key runs when the server brings it wit
   pair.deliver();
   expect([pair.work(here), shard.engine.schedule("s")]).toMatchObject([undefined, { runs: 1, skipped: 2 }]);
 });
+
+test.each([
+  ["the holder of its unique key", { uniqueKey: "k" }],
+  ["a job that has taken it meanwhile", { idempotencyKey: "i" }],
+])("the idempotency key of a step's job with a unique key belongs to %s", (_, keys) => {
+  const pair = new Pair();
+  pair.enqueue({ queue: here });
+  const { jobId, fence } = pair.fetch(here)!;
+  const jobs = [{ queue: there, uniqueKey: "k", idempotencyKey: "i" }];
+  pair.run(here, Verb.STEP, body(encodeStepRequest, { jobId, fence, jobs }));
+  const holder = pair.enqueue({ queue: there, payloadJson: "2", ...keys });
+  pair.deliver();
+  expect(pair.shards[0].engine.useOfKey("default", Buffer.from("i"))).toBeUndefined();
+  expect(pair.enqueue({ queue: there, idempotencyKey: "i" })).toBe(holder);
+  expect([pair.work(there), pair.work(there)]).toEqual(["2", undefined]);
+});

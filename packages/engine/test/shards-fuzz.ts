@@ -240,6 +240,7 @@ export class RandomShards {
         ...this.request(),
         uniqueKey: this.rarely(30, () => "k1"),
         requestId: this.rarely(10, () => "r"),
+        idempotencyKey: this.rarely(20, () => `i${dice.below(20)}`),
       };
       const step = { ...ack, keep: dice.chance(20), jobs: [keyed, linked] };
       this.call(shard, Verb.STEP, body(worker.encodeStepRequest, step));

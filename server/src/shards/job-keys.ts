@@ -48,8 +48,15 @@ export function keysInNotes(notes: readonly Uint8Array[]): JobKey[] {
   return notes.flatMap((bytes) => {
     const n = note.read(bytes, 0, bytes.length);
     const job = bytes.subarray(n.requestStart, n.requestEnd);
-    return n.kind === NoteKind.runSlot ? keysOfJob(textOf(bytes, n.namespaceStart, n.namespaceEnd), job) : [];
+    const isOfStep = (n.kind === NoteKind.addJob || n.kind === NoteKind.addStep) && n.seq !== 0;
+    const takesKey = n.kind === NoteKind.runSlot || (isOfStep && !n.scoped && hasUniqueKey(job));
+    return takesKey ? keysOfJob(textOf(bytes, n.namespaceStart, n.namespaceEnd), job) : [];
   });
+}
+
+export function hasUniqueKey(job: Uint8Array): boolean {
+  const r = request.read(job, 0, job.length);
+  return r.uniqueKeyEnd > r.uniqueKeyStart;
 }
 
 /** The key as a caller with a queue scope takes it. Only the shard of the queue has it, which need not be that of a step. */

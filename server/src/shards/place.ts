@@ -1,6 +1,5 @@
 import { getOption } from "@bufbuild/protobuf";
 import { field as fieldRules, Names } from "@corvo/gen/corvo/options/v1/options_pb.js";
-import { EnqueueRequestReader } from "@corvo/gen/corvo/v1/worker_fast.js";
 import {
   type ClientVerb,
   clientVerbs,
@@ -16,7 +15,7 @@ import type { Command } from "@corvo/replica";
 import { dividedBulk } from "./bulk.js";
 import { type Elsewhere, jobOfItem, requestOfItem } from "./elsewhere.js";
 import type { ShardedEngine } from "./engine.js";
-import { divideWithKeys, type JobKey, keysOfJob } from "./job-keys.js";
+import { divideWithKeys, hasUniqueKey, type JobKey, keyOf, keysOfJob } from "./job-keys.js";
 import { homeOfBatch } from "./merge-relations.js";
 import { relationsFault } from "./relations.js";
 import type { ShardReplica } from "./shard.js";
@@ -164,15 +163,24 @@ function adding(place: Places, command: Command, jobs: number, others: Parameter
   return fault ?? wholeOr(found);
 }
 
-const request = new EnqueueRequestReader();
-
-/** The shard of the step takes the idempotency key of the namespace for a job before it can know who holds the unique key. */
-function stepFault({ queueScope }: Command, job: Uint8Array): Refusal | undefined {
-  const r = request.read(job, 0, job.length);
-  if (queueScope || r.uniqueKeyEnd === r.uniqueKeyStart || r.idempotencyKeyEnd === r.idempotencyKeyStart)
-    return undefined;
-  const what = "a step that adds a job with both a unique key and an idempotency key";
-  return unsupported(`${what} to queue "${stringField(job, 1)}" of another shard`, "jobs", "leave out one of the keys");
+/**
+ * A job for another shard with a unique key takes its idempotency key on arrival. A later job of the step with that key would get it
+ * first.
+ */
+function stepFault(place: Places, command: Command, home: number): Refusal | undefined {
+  if (command.queueScope) return undefined;
+  const isTakenLater = new Map<string, boolean>();
+  for (const [at, job] of itemsOf(command.body, stepJobs).entries()) {
+    const name = keyOf(command, job)?.name;
+    if (name === undefined) continue;
+    if (isTakenLater.get(name)) {
+      const what = "a step that repeats the idempotency key of a job with a unique key for a queue of another shard";
+      return unsupported(what, `jobs[${at}].idempotency_key`, "leave out this job: it would be a duplicate");
+    }
+    if (!isTakenLater.has(name))
+      isTakenLater.set(name, hasUniqueKey(job) && place.queue(command, stringField(job, 1)) !== home);
+  }
+  return undefined;
 }
 
 /** A request that begins with a job or a queue goes to its shard. */
@@ -202,10 +210,9 @@ export const rules: Partial<Record<Verb, Rule>> = {
     let fault: Refusal | undefined;
     for (const job of itemsOf(command.body, stepJobs)) {
       const shard = place.queue(command, stringField(job, 1));
-      fault ??=
-        relationsFault(place, command, job, shard, home) ?? (shard === home ? undefined : stepFault(command, job));
+      fault ??= relationsFault(place, command, job, shard, home);
     }
-    return fault ?? home;
+    return fault ?? stepFault(place, command, home) ?? home;
   },
   [Verb.HEARTBEAT]: (place, command) => parts(command, { 1: (entry) => place.job(stringField(entry, 1)) }),
   [Verb.LIFECYCLE]: (place, command) =>

@@ -23,7 +23,8 @@ export function addJobOfStep(s: State, n: NoteReader, r: EnqueueRequestReader): 
 }
 
 function add(s: State, n: NoteReader, given: EnqueueRequestReader): Inserted | undefined {
-  const lock = n.scoped ? heldIdempotencyKey(s, given) : -1;
+  const isKeyOpen = n.scoped || given.uniqueKeyEnd > given.uniqueKeyStart; // the step has not taken it
+  const lock = isKeyOpen ? heldIdempotencyKey(s, given) : -1;
   if (lock !== -1) return holderOf(s, lock);
   const r = withQueue(s, given);
   if (r === undefined) return undefined;

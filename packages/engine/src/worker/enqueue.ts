@@ -180,7 +180,8 @@ function addElsewhere(s: State, r: EnqueueRequestReader, dueMs: number): Inserte
   const queue = fullNameFor(s, r.buf, r.queueStart, r.queueEnd);
   const namespace = namespaceIn(queue) || "default";
   const scoped = s.tenant.inScope !== undefined;
-  if (r.idempotencyKeyEnd > r.idempotencyKeyStart && !scoped) {
+  // With a unique key, only the other shard knows which job gets the idempotency key.
+  if (r.idempotencyKeyEnd > r.idempotencyKeyStart && !scoped && r.uniqueKeyEnd === r.uniqueKeyStart) {
     const number = numberedNamespace(s, encoder.encode(namespace), 0, namespace.length);
     if (number !== unknownNamespace) takeIdempotencyKey(s, { seq, createdMs }, number, r);
   }
