@@ -1,10 +1,10 @@
 import { encodeMoveJobRequest, encodeRetryJobRequest } from "@corvo/gen/corvo/v1/job_fast.js";
 import { encodePutScheduleRequest } from "@corvo/gen/corvo/v1/schedule_fast.js";
-import { encodeStepRequest } from "@corvo/gen/corvo/v1/worker_fast.js";
+import { encodeEnqueueBatchRequest, encodeStepRequest } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { parseJobId, Verb } from "@corvo/protocol";
 import { expect, test } from "vitest";
 import { Bench } from "./kit.js";
-import { body, here, Pair, there } from "./shard-pair.js";
+import { body, here, Pair, shardOf, there } from "./shard-pair.js";
 
 /** What happens in one shard while a note of the other one is on its way. */
 
@@ -104,4 +104,19 @@ test.each([
   expect(pair.shards[0].engine.useOfKey("default", Buffer.from("i"))).toBeUndefined();
   expect(pair.enqueue({ queue: there, idempotencyKey: "i" })).toBe(holder);
   expect([pair.work(there), pair.work(there)]).toEqual(["2", undefined]);
+});
+
+test("a batch waits for a member that takes another namespace to another shard", () => {
+  const pair = new Pair();
+  const callbackQueue = ["acme::a", "acme::b"].find((queue) => shardOf(queue) === 0)!;
+  const request = body(encodeEnqueueBatchRequest, { jobs: [{ queue: here }], batch: { callbackQueue } });
+  const { bytes } = pair.shards[0].apply({ verb: Verb.ENQUEUE_BATCH, body: request });
+  const [jobId] = /job_\w{26}/.exec(Buffer.from(bytes!).toString("latin1"))!;
+  const batches = () => pair.shards[0].engine.batches({ after: "", max: 9 }, "").found;
+  expect(pair.run(here, Verb.MOVE, body(encodeMoveJobRequest, { jobId, queue: there })).refusal).toBeUndefined();
+  pair.deliver();
+  expect(batches()).toMatchObject([{ state: "running" }]);
+  pair.work(there);
+  pair.deliver();
+  expect(batches()).toMatchObject([{ state: "completed", total: 1, succeeded: 1 }]);
 });

@@ -155,13 +155,12 @@ export class RandomShards {
     const shard = this.shardOfQueue(queue);
     const jobs = Array.from({ length: 1 + dice.below(4) }, () => this.item(queue));
     if (dice.chance(50)) {
-      const batch = this.rarely(50, () => ({ callbackQueue: dice.one([queue, ""]) }));
+      // The server's callback queue gives the batch another namespace than its members have.
+      const isMixed = this.namespace === "" && dice.chance(25);
+      const batch = this.rarely(50, () => ({ callbackQueue: isMixed ? `acme::${queue}` : dice.one([queue, ""]) }));
       const members = batch === undefined ? jobs : jobs.filter(({ ending }) => ending === undefined);
-      return void this.call(
-        shard,
-        Verb.ENQUEUE_BATCH,
-        body(worker.encodeEnqueueBatchRequest, { jobs: members, batch }),
-      );
+      const request = body(worker.encodeEnqueueBatchRequest, { jobs: members, batch });
+      return void this[isMixed ? "asServer" : "call"](shard, Verb.ENQUEUE_BATCH, request);
     }
     const acks = this.leased.slice(-3).map((lease) => this.ack(lease));
     const fetch = { queues: [queue], workerId: "w1", fetchCount: dice.below(3), leaseDuration: 3 };

@@ -3,6 +3,7 @@ import { NoteKind } from "../notes/kinds.js";
 import { sendNote } from "../notes/send.js";
 import { textOf } from "../state/command.js";
 import type { State } from "../state/state.js";
+import { numberedNamespace, tenantOf, unknownNamespace } from "../state/tenant.js";
 import { BatchFlag, BatchInt, BatchNumber, completeWhenDone, memberReplaced } from "./batch.js";
 import { addPart, batchOf, homeOf } from "./parts.js";
 
@@ -21,16 +22,28 @@ export function memberLeaves(s: State, batch: number, target: number, note: Note
 
 /** The same for a further member. */
 export function sendMember(s: State, batch: number, target: number, note: NoteInit): void {
-  passOn(s, batch, target, { ...note, batchId: textOf(s.entities.keyOf(batch)) });
+  const namespace = s.namespaceNames[s.entities.namespace(batch)];
+  const batchNamespace = namespace === note.namespace ? undefined : namespace;
+  passOn(s, batch, target, { ...note, batchId: textOf(s.entities.keyOf(batch)), batchNamespace });
 }
 
 /** Passes a note on, or calls `add` with the batch or part that its job joins. -1: that no longer exists. */
 export function memberArrives(s: State, n: NoteReader, target: number, add: (batch: number) => void): void {
   const batchId = textOf(n.buf, n.batchIdStart, n.batchIdEnd);
-  if (target !== s.shard) return passOn(s, batchOf(s, n), target, { ...jobOf(s, n), batchId });
-  const batch = homeOf(s, batchId) === s.shard ? batchOf(s, n) : runningPart(s, n);
+  const batch = batchFor(s, n, target === s.shard && homeOf(s, batchId) !== s.shard ? runningPart : batchOf);
+  if (target !== s.shard) return passOn(s, batch, target, { ...jobOf(s, n), batchId });
   add(batch);
   if (batch !== -1) completeWhenDone(s, batch);
+}
+
+/** Calls `find` in the namespace of the batch. A caller that reaches all namespaces can put jobs of others into it. */
+function batchFor(s: State, n: NoteReader, find: (s: State, n: NoteReader) => number): number {
+  if (n.batchNamespaceEnd === n.batchNamespaceStart) return find(s, n);
+  const { tenant } = s;
+  s.tenant = tenantOf(numberedNamespace(s, n.buf, n.batchNamespaceStart, n.batchNamespaceEnd));
+  const batch = s.tenant.namespace === unknownNamespace ? -1 : find(s, n);
+  s.tenant = tenant;
+  return batch;
 }
 
 function jobOf(s: State, n: NoteReader): NoteInit {
@@ -39,7 +52,8 @@ function jobOf(s: State, n: NoteReader): NoteInit {
     kind === NoteKind.takeJob
       ? { moved: buf.subarray(n.movedStart, n.movedEnd) }
       : { request: buf.subarray(n.requestStart, n.requestEnd) };
-  return { kind, namespace: s.namespaceNames[s.tenant.namespace], seq, createdMs, scoped, ...content };
+  const batchNamespace = textOf(buf, n.batchNamespaceStart, n.batchNamespaceEnd);
+  return { kind, namespace: s.namespaceNames[s.tenant.namespace], batchNamespace, seq, createdMs, scoped, ...content };
 }
 
 /** `batch` -1: it no longer exists, and the job goes on without it. */

@@ -7,7 +7,7 @@ import {
   NoteReader,
 } from "@corvo/gen/corvo/internal/v1/log_fast.js";
 import { EnqueueRequestReader } from "@corvo/gen/corvo/v1/worker_fast.js";
-import { isRefusal, jobIdSequences, namespaceIn, type Refusal, refuse } from "@corvo/protocol";
+import { isRefusal, jobIdSequences, namespaceIn } from "@corvo/protocol";
 import { shiftIteration } from "../agent/iteration-timeout.js";
 import { archiveIterations, reviveIterations } from "../agent/iterations.js";
 import { joinBatch } from "../batch/batch.js";
@@ -47,13 +47,8 @@ const encoder = new TextEncoder();
  * Moves the job of a command to a queue of another shard. It keeps its ID, so from then on the shard that its ID names does
  * not have it. `row` below 0: it is finished, and its record was read last. `queue`: the name in the whole server.
  */
-export function moveAway(s: State, c: Command, row: number, queue: string): Refusal | undefined {
+export function moveAway(s: State, c: Command, row: number, queue: string): void {
   const batch = row < 0 ? -1 : s.entities.bySerial(EntityKind.batch, s.jobs.batch(row));
-  const bound = row < 0 ? undefined : boundJob(s, row, batch);
-  if (bound !== undefined)
-    return refuse("UNSUPPORTED", `queue "${queue}" is in another shard, to which a job cannot move ${bound}`, {
-      field: "queue",
-    });
   s.change();
   const { tenant } = s;
   s.tenant = row < 0 ? tenantOf(queueOfRecord(s).namespace) : tenantOfJob(s, row);
@@ -68,13 +63,6 @@ export function moveAway(s: State, c: Command, row: number, queue: string): Refu
   if (batch === -1) sendNote(s, shardOfFullName(s, queue), note);
   else memberLeaves(s, batch, shardOfFullName(s, queue), note);
   s.tenant = tenant;
-  return undefined;
-}
-
-/** What binds a live job to this shard. */
-function boundJob(s: State, row: number, batch: number): string | undefined {
-  const isOwn = batch === -1 || s.entities.namespace(batch) === tenantOfJob(s, row).namespace;
-  return isOwn ? undefined : "while it is in a batch of another namespace";
 }
 
 function takeRecord(s: State, c: Command, queue: Uint8Array, keepsNamespace: boolean): MovedJobInit {

@@ -28,9 +28,9 @@ export function move(s: State, c: Command): Refusal | undefined {
   if (row >= 0 && isLinked(s, row) && tenantOfQueue(s, r.buf, r.queueStart, r.queueEnd) !== tenantOfJob(s, row))
     return wrongState(`job "${job.id}" is linked to other jobs: it cannot leave its namespace`);
   if (shardOfName(s, r.buf, r.queueStart, r.queueEnd) !== s.shard) {
-    const refusal = moveAway(s, c, row, fullNameFor(s, r.buf, r.queueStart, r.queueEnd));
-    if (refusal === undefined && s.answering) answerStatus(s.out, "moved");
-    return refusal;
+    moveAway(s, c, row, fullNameFor(s, r.buf, r.queueStart, r.queueEnd));
+    if (s.answering) answerStatus(s.out, "moved");
+    return undefined;
   }
   const target = createQueue(s, c.buf, r.queueStart, r.queueEnd);
   if (isRefusal(target)) return target;

@@ -1,6 +1,6 @@
 import { EnqueueRequestReader } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { isRefusal } from "@corvo/protocol";
-import { announceBatch, callbackAdded, memberEnded, memberReplaced } from "../batch/batch.js";
+import { announceBatch, callbackAdded, memberReplaced } from "../batch/batch.js";
 import { chainLeaves } from "../batch/chain.js";
 import { release } from "../batch/dependencies.js";
 import { memberLeaves } from "../batch/steps-elsewhere.js";
@@ -12,7 +12,6 @@ import { textOf } from "../state/command.js";
 import type { State } from "../state/state.js";
 import { tenantOf } from "../state/tenant.js";
 import { EntityKind } from "../tables/entities.js";
-import { JobState } from "../tables/job-table.js";
 import { insert } from "../worker/enqueue.js";
 
 const reader = new EnqueueRequestReader();
@@ -69,7 +68,7 @@ function goesElsewhere(s: State, r: EnqueueRequestReader, of: { batch: number; m
   if (shard === s.shard) return false;
   chainLeaves(s, r);
   const memberOf = of.member === 0 ? -1 : s.entities.bySerial(EntityKind.batch, of.member);
-  if (memberOf !== -1 && s.entities.namespace(memberOf) === namespace) {
+  if (memberOf !== -1) {
     const request = r.buf.slice(r.start, r.end);
     memberLeaves(s, memberOf, shard, { kind: NoteKind.addStep, namespace: s.namespaceNames[namespace], request });
     return true;
@@ -81,7 +80,5 @@ function goesElsewhere(s: State, r: EnqueueRequestReader, of: { batch: number; m
     request: r.buf.slice(r.start, r.end),
     batchId: batch === -1 ? "" : textOf(s.entities.keyOf(batch)),
   });
-  // A batch of another namespace counts a chain up to the step that leaves its shard.
-  if (of.member !== 0) memberEnded(s, of.member, JobState.completed);
   return true;
 }
