@@ -444,6 +444,9 @@ const (
 	NoteKind_NOTE_KIND_COUNT_MEMBER NoteKind = 21
 	// A member whose outcome the batch `batch_id` counts runs again, in the part of the shard that writes this.
 	NoteKind_NOTE_KIND_MEMBER_REVIVED NoteKind = 22
+	// To the shard itself: the slot `created_ms` of the schedule with the serial `seq` has come. Its job `request` has an
+	// idempotency key, which the server compares with all shards when it brings the note.
+	NoteKind_NOTE_KIND_RUN_SLOT NoteKind = 23
 )
 
 // Enum value maps for NoteKind.
@@ -472,6 +475,7 @@ var (
 		20: "NOTE_KIND_KEY_LENT",
 		21: "NOTE_KIND_COUNT_MEMBER",
 		22: "NOTE_KIND_MEMBER_REVIVED",
+		23: "NOTE_KIND_RUN_SLOT",
 	}
 	NoteKind_value = map[string]int32{
 		"NOTE_KIND_UNSPECIFIED":          0,
@@ -497,6 +501,7 @@ var (
 		"NOTE_KIND_KEY_LENT":             20,
 		"NOTE_KIND_COUNT_MEMBER":         21,
 		"NOTE_KIND_MEMBER_REVIVED":       22,
+		"NOTE_KIND_RUN_SLOT":             23,
 	}
 )
 
@@ -1064,9 +1069,11 @@ type Note struct {
 	// How long a unique key is kept after the end of its job. 0: it is free now.
 	KeepMs uint64 `protobuf:"varint,16,opt,name=keep_ms,json=keepMs,proto3" json:"keep_ms,omitempty"`
 	// True: the caller of a step has a queue scope, so the job takes its idempotency key only for its queue.
-	Scoped        bool `protobuf:"varint,17,opt,name=scoped,proto3" json:"scoped,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Scoped bool `protobuf:"varint,17,opt,name=scoped,proto3" json:"scoped,omitempty"`
+	// Namespace of the batch whose member the job is. Empty: that of the note.
+	BatchNamespace string `protobuf:"bytes,18,opt,name=batch_namespace,json=batchNamespace,proto3" json:"batch_namespace,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *Note) Reset() {
@@ -1218,6 +1225,13 @@ func (x *Note) GetScoped() bool {
 	return false
 }
 
+func (x *Note) GetBatchNamespace() string {
+	if x != nil {
+		return x.BatchNamespace
+	}
+	return ""
+}
+
 // A budget of a tag or of all queues, as one shard tells another. Amounts are whole billionths of a US dollar.
 type BudgetNews struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1356,7 +1370,9 @@ type MovedJob struct {
 	// Number of the shard that holds its unique key, plus one. 0: it has none.
 	KeyShard uint32 `protobuf:"varint,8,opt,name=key_shard,json=keyShard,proto3" json:"key_shard,omitempty"`
 	// The state of its chain, as the engine stores it. 0: it is not the newest step of one.
-	ChainFlag     uint32 `protobuf:"varint,9,opt,name=chain_flag,json=chainFlag,proto3" json:"chain_flag,omitempty"`
+	ChainFlag uint32 `protobuf:"varint,9,opt,name=chain_flag,json=chainFlag,proto3" json:"chain_flag,omitempty"`
+	// Active jobs: a MovedLease.
+	Lease         []byte `protobuf:"bytes,10,opt,name=lease,proto3" json:"lease,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1454,6 +1470,113 @@ func (x *MovedJob) GetChainFlag() uint32 {
 	return 0
 }
 
+func (x *MovedJob) GetLease() []byte {
+	if x != nil {
+		return x.Lease
+	}
+	return nil
+}
+
+// The lease of an active job that goes to another shard. Its fence is in the record, its end in `due_ms`.
+type MovedLease struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Serving time of the shard that the job has left. Each shard has its own.
+	ServingMs uint64 `protobuf:"varint,1,opt,name=serving_ms,json=servingMs,proto3" json:"serving_ms,omitempty"`
+	// Duration that the fetch has asked for.
+	LeaseMs uint32 `protobuf:"varint,2,opt,name=lease_ms,json=leaseMs,proto3" json:"lease_ms,omitempty"`
+	// Namespace of the worker. Empty: the job has no worker.
+	WorkerNamespace string `protobuf:"bytes,3,opt,name=worker_namespace,json=workerNamespace,proto3" json:"worker_namespace,omitempty"`
+	// ID of the worker.
+	WorkerId []byte `protobuf:"bytes,4,opt,name=worker_id,json=workerId,proto3" json:"worker_id,omitempty"`
+	// Host of the worker.
+	Hostname []byte `protobuf:"bytes,5,opt,name=hostname,proto3" json:"hostname,omitempty"`
+	// Version of its program.
+	Version []byte `protobuf:"bytes,6,opt,name=version,proto3" json:"version,omitempty"`
+	// Its last request, Unix milliseconds.
+	HeardMs       uint64 `protobuf:"varint,7,opt,name=heard_ms,json=heardMs,proto3" json:"heard_ms,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *MovedLease) Reset() {
+	*x = MovedLease{}
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[10]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *MovedLease) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*MovedLease) ProtoMessage() {}
+
+func (x *MovedLease) ProtoReflect() protoreflect.Message {
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[10]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use MovedLease.ProtoReflect.Descriptor instead.
+func (*MovedLease) Descriptor() ([]byte, []int) {
+	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{10}
+}
+
+func (x *MovedLease) GetServingMs() uint64 {
+	if x != nil {
+		return x.ServingMs
+	}
+	return 0
+}
+
+func (x *MovedLease) GetLeaseMs() uint32 {
+	if x != nil {
+		return x.LeaseMs
+	}
+	return 0
+}
+
+func (x *MovedLease) GetWorkerNamespace() string {
+	if x != nil {
+		return x.WorkerNamespace
+	}
+	return ""
+}
+
+func (x *MovedLease) GetWorkerId() []byte {
+	if x != nil {
+		return x.WorkerId
+	}
+	return nil
+}
+
+func (x *MovedLease) GetHostname() []byte {
+	if x != nil {
+		return x.Hostname
+	}
+	return nil
+}
+
+func (x *MovedLease) GetVersion() []byte {
+	if x != nil {
+		return x.Version
+	}
+	return nil
+}
+
+func (x *MovedLease) GetHeardMs() uint64 {
+	if x != nil {
+		return x.HeardMs
+	}
+	return 0
+}
+
 // Lets jobs of another shard join a batch. First the shard of the batch executes it, then the other one.
 type BatchPartCommand struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1467,7 +1590,7 @@ type BatchPartCommand struct {
 
 func (x *BatchPartCommand) Reset() {
 	*x = BatchPartCommand{}
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[10]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1479,7 +1602,7 @@ func (x *BatchPartCommand) String() string {
 func (*BatchPartCommand) ProtoMessage() {}
 
 func (x *BatchPartCommand) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[10]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1492,7 +1615,7 @@ func (x *BatchPartCommand) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BatchPartCommand.ProtoReflect.Descriptor instead.
 func (*BatchPartCommand) Descriptor() ([]byte, []int) {
-	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{10}
+	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *BatchPartCommand) GetBatchId() string {
@@ -1522,7 +1645,7 @@ type SharedSettingsCommand struct {
 
 func (x *SharedSettingsCommand) Reset() {
 	*x = SharedSettingsCommand{}
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[11]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1534,7 +1657,7 @@ func (x *SharedSettingsCommand) String() string {
 func (*SharedSettingsCommand) ProtoMessage() {}
 
 func (x *SharedSettingsCommand) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[11]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1547,7 +1670,7 @@ func (x *SharedSettingsCommand) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SharedSettingsCommand.ProtoReflect.Descriptor instead.
 func (*SharedSettingsCommand) Descriptor() ([]byte, []int) {
-	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{11}
+	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *SharedSettingsCommand) GetSettings() []*SharedSetting {
@@ -1587,7 +1710,7 @@ type SharedSetting struct {
 
 func (x *SharedSetting) Reset() {
 	*x = SharedSetting{}
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[12]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1599,7 +1722,7 @@ func (x *SharedSetting) String() string {
 func (*SharedSetting) ProtoMessage() {}
 
 func (x *SharedSetting) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[12]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1612,7 +1735,7 @@ func (x *SharedSetting) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SharedSetting.ProtoReflect.Descriptor instead.
 func (*SharedSetting) Descriptor() ([]byte, []int) {
-	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{12}
+	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *SharedSetting) GetKind() uint32 {
@@ -1675,7 +1798,7 @@ type LeadershipCommand struct {
 
 func (x *LeadershipCommand) Reset() {
 	*x = LeadershipCommand{}
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[13]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1687,7 +1810,7 @@ func (x *LeadershipCommand) String() string {
 func (*LeadershipCommand) ProtoMessage() {}
 
 func (x *LeadershipCommand) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[13]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1700,7 +1823,7 @@ func (x *LeadershipCommand) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LeadershipCommand.ProtoReflect.Descriptor instead.
 func (*LeadershipCommand) Descriptor() ([]byte, []int) {
-	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{13}
+	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *LeadershipCommand) GetPauseMs() uint64 {
@@ -1725,7 +1848,7 @@ type StateHashCommand struct {
 
 func (x *StateHashCommand) Reset() {
 	*x = StateHashCommand{}
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[14]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1737,7 +1860,7 @@ func (x *StateHashCommand) String() string {
 func (*StateHashCommand) ProtoMessage() {}
 
 func (x *StateHashCommand) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[14]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1750,7 +1873,7 @@ func (x *StateHashCommand) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StateHashCommand.ProtoReflect.Descriptor instead.
 func (*StateHashCommand) Descriptor() ([]byte, []int) {
-	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{14}
+	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *StateHashCommand) GetIndex() uint64 {
@@ -1785,7 +1908,7 @@ type PurgeCommand struct {
 
 func (x *PurgeCommand) Reset() {
 	*x = PurgeCommand{}
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[15]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1797,7 +1920,7 @@ func (x *PurgeCommand) String() string {
 func (*PurgeCommand) ProtoMessage() {}
 
 func (x *PurgeCommand) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[15]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1810,7 +1933,7 @@ func (x *PurgeCommand) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PurgeCommand.ProtoReflect.Descriptor instead.
 func (*PurgeCommand) Descriptor() ([]byte, []int) {
-	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{15}
+	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *PurgeCommand) GetEndedBeforeMs() uint64 {
@@ -1831,7 +1954,7 @@ type ScheduleSlotsCommand struct {
 
 func (x *ScheduleSlotsCommand) Reset() {
 	*x = ScheduleSlotsCommand{}
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[16]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1843,7 +1966,7 @@ func (x *ScheduleSlotsCommand) String() string {
 func (*ScheduleSlotsCommand) ProtoMessage() {}
 
 func (x *ScheduleSlotsCommand) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[16]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1856,7 +1979,7 @@ func (x *ScheduleSlotsCommand) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScheduleSlotsCommand.ProtoReflect.Descriptor instead.
 func (*ScheduleSlotsCommand) Descriptor() ([]byte, []int) {
-	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{16}
+	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *ScheduleSlotsCommand) GetSlots() []*ScheduleSlots {
@@ -1877,7 +2000,7 @@ type ScheduleSlot struct {
 
 func (x *ScheduleSlot) Reset() {
 	*x = ScheduleSlot{}
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[17]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1889,7 +2012,7 @@ func (x *ScheduleSlot) String() string {
 func (*ScheduleSlot) ProtoMessage() {}
 
 func (x *ScheduleSlot) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[17]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1902,7 +2025,7 @@ func (x *ScheduleSlot) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScheduleSlot.ProtoReflect.Descriptor instead.
 func (*ScheduleSlot) Descriptor() ([]byte, []int) {
-	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{17}
+	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *ScheduleSlot) GetAtMs() uint64 {
@@ -1935,7 +2058,7 @@ type ScheduleSlots struct {
 
 func (x *ScheduleSlots) Reset() {
 	*x = ScheduleSlots{}
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[18]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1947,7 +2070,7 @@ func (x *ScheduleSlots) String() string {
 func (*ScheduleSlots) ProtoMessage() {}
 
 func (x *ScheduleSlots) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[18]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1960,7 +2083,7 @@ func (x *ScheduleSlots) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScheduleSlots.ProtoReflect.Descriptor instead.
 func (*ScheduleSlots) Descriptor() ([]byte, []int) {
-	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{18}
+	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *ScheduleSlots) GetSerial() uint64 {
@@ -2032,7 +2155,7 @@ type FinishedJobCommand struct {
 
 func (x *FinishedJobCommand) Reset() {
 	*x = FinishedJobCommand{}
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[19]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2044,7 +2167,7 @@ func (x *FinishedJobCommand) String() string {
 func (*FinishedJobCommand) ProtoMessage() {}
 
 func (x *FinishedJobCommand) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[19]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2057,7 +2180,7 @@ func (x *FinishedJobCommand) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FinishedJobCommand.ProtoReflect.Descriptor instead.
 func (*FinishedJobCommand) Descriptor() ([]byte, []int) {
-	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{19}
+	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *FinishedJobCommand) GetRequest() []byte {
@@ -2116,7 +2239,7 @@ type FinishedJobFact struct {
 
 func (x *FinishedJobFact) Reset() {
 	*x = FinishedJobFact{}
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[20]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2128,7 +2251,7 @@ func (x *FinishedJobFact) String() string {
 func (*FinishedJobFact) ProtoMessage() {}
 
 func (x *FinishedJobFact) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_internal_v1_log_proto_msgTypes[20]
+	mi := &file_corvo_internal_v1_log_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2141,7 +2264,7 @@ func (x *FinishedJobFact) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FinishedJobFact.ProtoReflect.Descriptor instead.
 func (*FinishedJobFact) Descriptor() ([]byte, []int) {
-	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{20}
+	return file_corvo_internal_v1_log_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *FinishedJobFact) GetSeq() uint64 {
@@ -2226,7 +2349,7 @@ const file_corvo_internal_v1_log_proto_rawDesc = "" +
 	"\x05notes\x18\x03 \x03(\fR\x05notes:\x06\x9a\xb5\x18\x02\b\x01\"Q\n" +
 	"\x15NotesDeliveredCommand\x12\x16\n" +
 	"\x06target\x18\x01 \x01(\rR\x06target\x12\x18\n" +
-	"\athrough\x18\x02 \x01(\x04R\athrough:\x06\x9a\xb5\x18\x02\b\x01\"\x91\x04\n" +
+	"\athrough\x18\x02 \x01(\x04R\athrough:\x06\x9a\xb5\x18\x02\b\x01\"\xba\x04\n" +
 	"\x04Note\x12/\n" +
 	"\x04kind\x18\x01 \x01(\x0e2\x1b.corvo.internal.v1.NoteKindR\x04kind\x12\x1c\n" +
 	"\tnamespace\x18\x02 \x01(\tR\tnamespace\x12\x10\n" +
@@ -2248,7 +2371,8 @@ const file_corvo_internal_v1_log_proto_rawDesc = "" +
 	"\x06sealed\x18\x0e \x01(\bR\x06sealed\x12\x14\n" +
 	"\x05steps\x18\x0f \x01(\rR\x05steps\x12!\n" +
 	"\akeep_ms\x18\x10 \x01(\x04B\b\x8a\xb5\x18\x042\x02msR\x06keepMs\x12\x16\n" +
-	"\x06scoped\x18\x11 \x01(\bR\x06scoped:\x06\x9a\xb5\x18\x02\b\x01\"\x81\x02\n" +
+	"\x06scoped\x18\x11 \x01(\bR\x06scoped\x12'\n" +
+	"\x0fbatch_namespace\x18\x12 \x01(\tR\x0ebatchNamespace:\x06\x9a\xb5\x18\x02\b\x01\"\x81\x02\n" +
 	"\n" +
 	"BudgetNews\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\fR\x04name\x12\x16\n" +
@@ -2261,7 +2385,7 @@ const file_corvo_internal_v1_log_proto_rawDesc = "" +
 	"\rper_job_nanos\x18\x06 \x01(\x01R\vperJobNanos\x12\x1b\n" +
 	"\ton_exceed\x18\a \x01(\rR\bonExceed\x12\x14\n" +
 	"\x05scope\x18\b \x01(\rR\x05scope\x12\x14\n" +
-	"\x05queue\x18\t \x01(\tR\x05queue:\x06\x9a\xb5\x18\x02\b\x01\"\x93\x02\n" +
+	"\x05queue\x18\t \x01(\tR\x05queue:\x06\x9a\xb5\x18\x02\b\x01\"\xa9\x02\n" +
 	"\bMovedJob\x12\x16\n" +
 	"\x06record\x18\x01 \x01(\fR\x06record\x12\x1f\n" +
 	"\x06due_ms\x18\x02 \x01(\x04B\b\x8a\xb5\x18\x042\x02msR\x05dueMs\x12\x1a\n" +
@@ -2274,7 +2398,19 @@ const file_corvo_internal_v1_log_proto_rawDesc = "" +
 	"depends_on\x18\a \x03(\tR\tdependsOn\x12\x1b\n" +
 	"\tkey_shard\x18\b \x01(\rR\bkeyShard\x12\x1d\n" +
 	"\n" +
-	"chain_flag\x18\t \x01(\rR\tchainFlag:\x06\x9a\xb5\x18\x02\b\x01\"K\n" +
+	"chain_flag\x18\t \x01(\rR\tchainFlag\x12\x14\n" +
+	"\x05lease\x18\n" +
+	" \x01(\fR\x05lease:\x06\x9a\xb5\x18\x02\b\x01\"\x85\x02\n" +
+	"\n" +
+	"MovedLease\x12'\n" +
+	"\n" +
+	"serving_ms\x18\x01 \x01(\x04B\b\x8a\xb5\x18\x042\x02msR\tservingMs\x12#\n" +
+	"\blease_ms\x18\x02 \x01(\rB\b\x8a\xb5\x18\x042\x02msR\aleaseMs\x12)\n" +
+	"\x10worker_namespace\x18\x03 \x01(\tR\x0fworkerNamespace\x12\x1b\n" +
+	"\tworker_id\x18\x04 \x01(\fR\bworkerId\x12\x1a\n" +
+	"\bhostname\x18\x05 \x01(\fR\bhostname\x12\x18\n" +
+	"\aversion\x18\x06 \x01(\fR\aversion\x12#\n" +
+	"\bheard_ms\x18\a \x01(\x04B\b\x8a\xb5\x18\x042\x02msR\aheardMs:\x06\x9a\xb5\x18\x02\b\x01\"K\n" +
 	"\x10BatchPartCommand\x12\x19\n" +
 	"\bbatch_id\x18\x01 \x01(\tR\abatchId\x12\x14\n" +
 	"\x05shard\x18\x02 \x01(\rR\x05shard:\x06\x9a\xb5\x18\x02\b\x01\"w\n" +
@@ -2413,7 +2549,7 @@ const file_corvo_internal_v1_log_proto_rawDesc = "" +
 	"\x14VERB_SHARED_SETTINGS\x10Y\x12\x15\n" +
 	"\x11VERB_PUT_DOCUMENT\x10Z\x12\x12\n" +
 	"\x0eVERB_KEY_EPOCH\x10[\x12\x12\n" +
-	"\x0eVERB_COPY_KEYS\x10\\*\xfa\x04\n" +
+	"\x0eVERB_COPY_KEYS\x10\\*\x92\x05\n" +
 	"\bNoteKind\x12\x19\n" +
 	"\x15NOTE_KIND_UNSPECIFIED\x10\x00\x12\x15\n" +
 	"\x11NOTE_KIND_ADD_JOB\x10\x01\x12\x1c\n" +
@@ -2438,7 +2574,8 @@ const file_corvo_internal_v1_log_proto_rawDesc = "" +
 	"\x13NOTE_KIND_CLAIM_KEY\x10\x13\x12\x16\n" +
 	"\x12NOTE_KIND_KEY_LENT\x10\x14\x12\x1a\n" +
 	"\x16NOTE_KIND_COUNT_MEMBER\x10\x15\x12\x1c\n" +
-	"\x18NOTE_KIND_MEMBER_REVIVED\x10\x16B5Z3corvo.dev/corvo/gen/go/corvo/internal/v1;internalv1b\x06proto3"
+	"\x18NOTE_KIND_MEMBER_REVIVED\x10\x16\x12\x16\n" +
+	"\x12NOTE_KIND_RUN_SLOT\x10\x17B5Z3corvo.dev/corvo/gen/go/corvo/internal/v1;internalv1b\x06proto3"
 
 var (
 	file_corvo_internal_v1_log_proto_rawDescOnce sync.Once
@@ -2453,7 +2590,7 @@ func file_corvo_internal_v1_log_proto_rawDescGZIP() []byte {
 }
 
 var file_corvo_internal_v1_log_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_corvo_internal_v1_log_proto_msgTypes = make([]protoimpl.MessageInfo, 21)
+var file_corvo_internal_v1_log_proto_msgTypes = make([]protoimpl.MessageInfo, 22)
 var file_corvo_internal_v1_log_proto_goTypes = []any{
 	(Verb)(0),                     // 0: corvo.internal.v1.Verb
 	(NoteKind)(0),                 // 1: corvo.internal.v1.NoteKind
@@ -2467,17 +2604,18 @@ var file_corvo_internal_v1_log_proto_goTypes = []any{
 	(*Note)(nil),                  // 9: corvo.internal.v1.Note
 	(*BudgetNews)(nil),            // 10: corvo.internal.v1.BudgetNews
 	(*MovedJob)(nil),              // 11: corvo.internal.v1.MovedJob
-	(*BatchPartCommand)(nil),      // 12: corvo.internal.v1.BatchPartCommand
-	(*SharedSettingsCommand)(nil), // 13: corvo.internal.v1.SharedSettingsCommand
-	(*SharedSetting)(nil),         // 14: corvo.internal.v1.SharedSetting
-	(*LeadershipCommand)(nil),     // 15: corvo.internal.v1.LeadershipCommand
-	(*StateHashCommand)(nil),      // 16: corvo.internal.v1.StateHashCommand
-	(*PurgeCommand)(nil),          // 17: corvo.internal.v1.PurgeCommand
-	(*ScheduleSlotsCommand)(nil),  // 18: corvo.internal.v1.ScheduleSlotsCommand
-	(*ScheduleSlot)(nil),          // 19: corvo.internal.v1.ScheduleSlot
-	(*ScheduleSlots)(nil),         // 20: corvo.internal.v1.ScheduleSlots
-	(*FinishedJobCommand)(nil),    // 21: corvo.internal.v1.FinishedJobCommand
-	(*FinishedJobFact)(nil),       // 22: corvo.internal.v1.FinishedJobFact
+	(*MovedLease)(nil),            // 12: corvo.internal.v1.MovedLease
+	(*BatchPartCommand)(nil),      // 13: corvo.internal.v1.BatchPartCommand
+	(*SharedSettingsCommand)(nil), // 14: corvo.internal.v1.SharedSettingsCommand
+	(*SharedSetting)(nil),         // 15: corvo.internal.v1.SharedSetting
+	(*LeadershipCommand)(nil),     // 16: corvo.internal.v1.LeadershipCommand
+	(*StateHashCommand)(nil),      // 17: corvo.internal.v1.StateHashCommand
+	(*PurgeCommand)(nil),          // 18: corvo.internal.v1.PurgeCommand
+	(*ScheduleSlotsCommand)(nil),  // 19: corvo.internal.v1.ScheduleSlotsCommand
+	(*ScheduleSlot)(nil),          // 20: corvo.internal.v1.ScheduleSlot
+	(*ScheduleSlots)(nil),         // 21: corvo.internal.v1.ScheduleSlots
+	(*FinishedJobCommand)(nil),    // 22: corvo.internal.v1.FinishedJobCommand
+	(*FinishedJobFact)(nil),       // 23: corvo.internal.v1.FinishedJobFact
 }
 var file_corvo_internal_v1_log_proto_depIdxs = []int32{
 	3,  // 0: corvo.internal.v1.LogEntry.commands:type_name -> corvo.internal.v1.Command
@@ -2485,10 +2623,10 @@ var file_corvo_internal_v1_log_proto_depIdxs = []int32{
 	6,  // 2: corvo.internal.v1.CopyKeysCommand.keys:type_name -> corvo.internal.v1.KeyCopy
 	1,  // 3: corvo.internal.v1.Note.kind:type_name -> corvo.internal.v1.NoteKind
 	10, // 4: corvo.internal.v1.Note.budget:type_name -> corvo.internal.v1.BudgetNews
-	14, // 5: corvo.internal.v1.SharedSettingsCommand.settings:type_name -> corvo.internal.v1.SharedSetting
-	20, // 6: corvo.internal.v1.ScheduleSlotsCommand.slots:type_name -> corvo.internal.v1.ScheduleSlots
-	19, // 7: corvo.internal.v1.ScheduleSlots.past:type_name -> corvo.internal.v1.ScheduleSlot
-	22, // 8: corvo.internal.v1.FinishedJobCommand.others:type_name -> corvo.internal.v1.FinishedJobFact
+	15, // 5: corvo.internal.v1.SharedSettingsCommand.settings:type_name -> corvo.internal.v1.SharedSetting
+	21, // 6: corvo.internal.v1.ScheduleSlotsCommand.slots:type_name -> corvo.internal.v1.ScheduleSlots
+	20, // 7: corvo.internal.v1.ScheduleSlots.past:type_name -> corvo.internal.v1.ScheduleSlot
+	23, // 8: corvo.internal.v1.FinishedJobCommand.others:type_name -> corvo.internal.v1.FinishedJobFact
 	9,  // [9:9] is the sub-list for method output_type
 	9,  // [9:9] is the sub-list for method input_type
 	9,  // [9:9] is the sub-list for extension type_name
@@ -2508,7 +2646,7 @@ func file_corvo_internal_v1_log_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_corvo_internal_v1_log_proto_rawDesc), len(file_corvo_internal_v1_log_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   21,
+			NumMessages:   22,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

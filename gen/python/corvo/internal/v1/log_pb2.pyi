@@ -118,6 +118,7 @@ class NoteKind(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
     NOTE_KIND_KEY_LENT: _ClassVar[NoteKind]
     NOTE_KIND_COUNT_MEMBER: _ClassVar[NoteKind]
     NOTE_KIND_MEMBER_REVIVED: _ClassVar[NoteKind]
+    NOTE_KIND_RUN_SLOT: _ClassVar[NoteKind]
 VERB_UNSPECIFIED: Verb
 VERB_ENQUEUE: Verb
 VERB_ENQUEUE_BATCH: Verb
@@ -223,6 +224,7 @@ NOTE_KIND_CLAIM_KEY: NoteKind
 NOTE_KIND_KEY_LENT: NoteKind
 NOTE_KIND_COUNT_MEMBER: NoteKind
 NOTE_KIND_MEMBER_REVIVED: NoteKind
+NOTE_KIND_RUN_SLOT: NoteKind
 
 class LogEntry(_message.Message):
     __slots__ = ()
@@ -323,6 +325,7 @@ class Note(_message.Message):
     STEPS_FIELD_NUMBER: _ClassVar[int]
     KEEP_MS_FIELD_NUMBER: _ClassVar[int]
     SCOPED_FIELD_NUMBER: _ClassVar[int]
+    BATCH_NAMESPACE_FIELD_NUMBER: _ClassVar[int]
     kind: NoteKind
     namespace: str
     seq: int
@@ -340,7 +343,8 @@ class Note(_message.Message):
     steps: int
     keep_ms: int
     scoped: bool
-    def __init__(self, kind: _Optional[_Union[NoteKind, str]] = ..., namespace: _Optional[str] = ..., seq: _Optional[int] = ..., created_ms: _Optional[int] = ..., request: _Optional[bytes] = ..., batch_id: _Optional[str] = ..., succeeded: _Optional[int] = ..., failed: _Optional[int] = ..., cancelled: _Optional[int] = ..., deleted: _Optional[int] = ..., everywhere: _Optional[bool] = ..., moved: _Optional[bytes] = ..., budget: _Optional[_Union[BudgetNews, _Mapping]] = ..., sealed: _Optional[bool] = ..., steps: _Optional[int] = ..., keep_ms: _Optional[int] = ..., scoped: _Optional[bool] = ...) -> None: ...
+    batch_namespace: str
+    def __init__(self, kind: _Optional[_Union[NoteKind, str]] = ..., namespace: _Optional[str] = ..., seq: _Optional[int] = ..., created_ms: _Optional[int] = ..., request: _Optional[bytes] = ..., batch_id: _Optional[str] = ..., succeeded: _Optional[int] = ..., failed: _Optional[int] = ..., cancelled: _Optional[int] = ..., deleted: _Optional[int] = ..., everywhere: _Optional[bool] = ..., moved: _Optional[bytes] = ..., budget: _Optional[_Union[BudgetNews, _Mapping]] = ..., sealed: _Optional[bool] = ..., steps: _Optional[int] = ..., keep_ms: _Optional[int] = ..., scoped: _Optional[bool] = ..., batch_namespace: _Optional[str] = ...) -> None: ...
 
 class BudgetNews(_message.Message):
     __slots__ = ()
@@ -375,6 +379,7 @@ class MovedJob(_message.Message):
     DEPENDS_ON_FIELD_NUMBER: _ClassVar[int]
     KEY_SHARD_FIELD_NUMBER: _ClassVar[int]
     CHAIN_FLAG_FIELD_NUMBER: _ClassVar[int]
+    LEASE_FIELD_NUMBER: _ClassVar[int]
     record: bytes
     due_ms: int
     priority: int
@@ -384,7 +389,26 @@ class MovedJob(_message.Message):
     depends_on: _containers.RepeatedScalarFieldContainer[str]
     key_shard: int
     chain_flag: int
-    def __init__(self, record: _Optional[bytes] = ..., due_ms: _Optional[int] = ..., priority: _Optional[int] = ..., max_retries: _Optional[int] = ..., fetched: _Optional[bool] = ..., flags: _Optional[int] = ..., depends_on: _Optional[_Iterable[str]] = ..., key_shard: _Optional[int] = ..., chain_flag: _Optional[int] = ...) -> None: ...
+    lease: bytes
+    def __init__(self, record: _Optional[bytes] = ..., due_ms: _Optional[int] = ..., priority: _Optional[int] = ..., max_retries: _Optional[int] = ..., fetched: _Optional[bool] = ..., flags: _Optional[int] = ..., depends_on: _Optional[_Iterable[str]] = ..., key_shard: _Optional[int] = ..., chain_flag: _Optional[int] = ..., lease: _Optional[bytes] = ...) -> None: ...
+
+class MovedLease(_message.Message):
+    __slots__ = ()
+    SERVING_MS_FIELD_NUMBER: _ClassVar[int]
+    LEASE_MS_FIELD_NUMBER: _ClassVar[int]
+    WORKER_NAMESPACE_FIELD_NUMBER: _ClassVar[int]
+    WORKER_ID_FIELD_NUMBER: _ClassVar[int]
+    HOSTNAME_FIELD_NUMBER: _ClassVar[int]
+    VERSION_FIELD_NUMBER: _ClassVar[int]
+    HEARD_MS_FIELD_NUMBER: _ClassVar[int]
+    serving_ms: int
+    lease_ms: int
+    worker_namespace: str
+    worker_id: bytes
+    hostname: bytes
+    version: bytes
+    heard_ms: int
+    def __init__(self, serving_ms: _Optional[int] = ..., lease_ms: _Optional[int] = ..., worker_namespace: _Optional[str] = ..., worker_id: _Optional[bytes] = ..., hostname: _Optional[bytes] = ..., version: _Optional[bytes] = ..., heard_ms: _Optional[int] = ...) -> None: ...
 
 class BatchPartCommand(_message.Message):
     __slots__ = ()
