@@ -49,7 +49,7 @@ export function keyRows(pair: () => OneAndFour): void {
       expect([first.jobIds[0], first.jobIds[2], await step()]).toEqual([unique, keyed, first]);
       for (const queue of names)
         for (const [i, { idempotencyKey }] of jobs.entries())
-          expect(await rest.add(queue, { idempotency_key: idempotencyKey })).toBe(first.jobIds[i]);
+          expect((await rpc.worker.enqueue({ queue, idempotencyKey })).jobId).toBe(first.jobIds[i]);
       const raced = { uniqueKey: "raced", idempotencyKey: "both-raced" };
       const [{ jobIds }, other] = await Promise.all([
         rpc.worker.step({ jobId, jobs: [{ queue: names[1], ...raced }] }),
@@ -72,7 +72,7 @@ export function keyRows(pair: () => OneAndFour): void {
     await pair().same(async ({ rest }) => {
       const names = inEachShard("slot");
       const put = async (name: string, cron: string, queue: string, idempotency_key: string) =>
-        expect((await rest.put(`schedules/${name}`, { cron, job: { queue, idempotency_key } })).status).toBe(201);
+        expect((await rest.post("schedules", { name, cron, job: { queue, idempotency_key } })).status).toBe(201);
       const holders = await Promise.all(["hand", "slot"].map((key) => rest.add(names[0], { idempotency_key: key })));
       await put("key-hand", "@yearly", names[1], "hand");
       expect((await rest.post("schedules/key-hand/run")).json).toMatchObject({ job_id: holders[0], duplicate: true });
@@ -84,7 +84,8 @@ export function keyRows(pair: () => OneAndFour): void {
       const [taken, ...twins] = await all();
       for (const name of ["hand", ...timed.keys()]) await rest.delete(`schedules/key-${name}`);
       const ids = twins.flatMap(({ last_job_id }) => last_job_id || []);
-      expect([taken.runs ?? 0, ids]).toEqual([0, [await rest.add(names[0], { idempotency_key: "twin" })]]);
+      const { job_id } = (await rest.post("enqueue", { queue: names[0], idempotency_key: "twin" })).json;
+      expect([taken.runs ?? 0, ids]).toEqual([0, [job_id]]);
     });
   });
 

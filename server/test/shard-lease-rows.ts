@@ -1,4 +1,6 @@
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
+import { IdempotencyKeys } from "../src/shards/idempotency-keys.js";
+import { MovingJobs } from "../src/shards/moving-jobs.js";
 import type { TestServer } from "./harness.js";
 import { Stream } from "./lifecycle-stream.js";
 import type { OneAndFour } from "./one-and-four.js";
@@ -14,6 +16,26 @@ async function leased({ rest, rpc }: TestServer, queue: string): Promise<{ jobId
 
 async function pendingIn({ rest }: TestServer, queue: string): Promise<number> {
   return (await rest.get("queues")).json.find(({ name }: { name: string }) => name === queue).pending;
+}
+
+/** Makes a call while the note of a move is held back. It goes on when the call has missed the job and waits for it. */
+async function whileOnItsWay(moved: () => Promise<void>, call: () => Promise<unknown>): Promise<unknown> {
+  const { bring } = IdempotencyKeys.prototype;
+  const waits = vi.spyOn(MovingJobs.prototype, "arrival");
+  const brings = vi.spyOn(IdempotencyKeys.prototype, "bring");
+  let answer: Promise<unknown> | undefined;
+  brings.mockImplementationOnce(async function (this: IdempotencyKeys, ...given) {
+    answer = call();
+    await vi.waitUntil(() => waits.mock.calls.length > 0, { timeout: 5000, interval: 5 });
+    return bring.apply(this, given);
+  });
+  try {
+    await moved();
+    return await answer;
+  } finally {
+    waits.mockRestore();
+    brings.mockRestore();
+  }
 }
 
 /** Like `everyRow`: jobs that are moved while a worker has them. */
@@ -49,6 +71,10 @@ export function leaseRows(pair: () => OneAndFour): void {
       type Lease = Awaited<ReturnType<typeof leased>>;
       const calls: ((lease: Lease, other: Lease) => Promise<unknown>)[] = [
         (lease) => rpc.worker.ack(lease),
+        async (lease, other) => {
+          const { jobs } = await rpc.worker.heartbeat({ jobs: { [lease.jobId]: {}, [other.jobId]: {} } });
+          return [jobs[lease.jobId].status, jobs[other.jobId].status, await rpc.worker.ack(lease)];
+        },
         (lease) => rpc.worker.fail({ ...lease, error: "no" }),
         (lease) => rpc.worker.release({ ...lease, cancel: true }),
         (lease) => rpc.worker.step({ ...lease, jobs: [{ queue: "between-child" }] }),
@@ -59,11 +85,9 @@ export function leaseRows(pair: () => OneAndFour): void {
       const seen: unknown[] = [];
       for (const call of calls) {
         const [lease, other] = [await leased(server, names[1]), await leased(server, names[3])];
-        // Sent together, so the move is mostly first, and its note is not delivered yet.
-        const [, answer] = await Promise.all([
-          rpc.job.moveJob({ jobId: lease.jobId, queue: names[2] }),
-          call(lease, other),
-        ]);
+        const moved = () => move(rest, lease.jobId, names[2]);
+        const tell = () => call(lease, other);
+        const answer = await (server === pair().four ? whileOnItsWay(moved, tell) : moved().then(tell));
         const { state, queue } = await rest.job(lease.jobId);
         expect([state === "active", queue]).toEqual([false, names[2]]);
         seen.push(answer, state);

@@ -3,6 +3,7 @@ import { encodeAckBatchRequest } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { type Refusal, Verb } from "@corvo/protocol";
 import { internalCommand, notLeader, outcomeUnknown, type Reply } from "@corvo/replica";
 import { expect, test } from "vitest";
+import { IdempotencyKeys } from "./idempotency-keys.js";
 import { ShardedReplica } from "./replica.js";
 
 test.each([
@@ -17,7 +18,14 @@ test.each([
       refusal === undefined ? reply.answer(new Uint8Array(0), 0) : reply.refused(refusal),
   }));
   const engine = { hadForeignJobs: false, shardOfLive: () => undefined };
-  const replica = new ShardedReplica(parts.map((replica) => ({ replica })) as never, engine as never, {} as never, []);
+  const keys = new IdempotencyKeys(parts as never, []);
+  const replica = new ShardedReplica(
+    parts.map((replica) => ({ replica })) as never,
+    engine as never,
+    {} as never,
+    [],
+    keys,
+  );
   const w = new Writer(256);
   encodeAckBatchRequest(w, { items: [0, 1].map((seq) => ({ jobId: `job_18ea0fd52f904a40000000000${seq}` })) });
   expect(await replica.call(internalCommand(Verb.ACK_BATCH, w.copy()))).toMatchObject({ reason });
