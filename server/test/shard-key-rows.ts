@@ -32,6 +32,63 @@ export function keyRows(pair: () => OneAndFour): void {
     });
   });
 
+  test("a step's job with both keys gives its idempotency key to the job that answers", async () => {
+    await pair().same(async ({ rest, rpc }) => {
+      const names = inEachShard("both");
+      const jobId = await rest.add(names[0]);
+      await rest.take(names[0], hour);
+      const unique = await rest.add(names[1], { unique_key: "held" });
+      const keyed = await rest.add(names[3], { idempotency_key: "both-taken" });
+      const jobs = [
+        { queue: names[1], uniqueKey: "held", idempotencyKey: "both-held" },
+        { queue: names[2], uniqueKey: "free", idempotencyKey: "both-free" },
+        { queue: names[2], uniqueKey: "other", idempotencyKey: "both-taken" },
+      ];
+      const step = () => rpc.worker.step({ jobId, jobs, keep: true, requestId: "both" });
+      const first = await step();
+      expect([first.jobIds[0], first.jobIds[2], await step()]).toEqual([unique, keyed, first]);
+      for (const queue of names)
+        for (const [i, { idempotencyKey }] of jobs.entries())
+          expect((await rpc.worker.enqueue({ queue, idempotencyKey })).jobId).toBe(first.jobIds[i]);
+      const raced = { uniqueKey: "raced", idempotencyKey: "both-raced" };
+      const [{ jobIds }, other] = await Promise.all([
+        rpc.worker.step({ jobId, jobs: [{ queue: names[1], ...raced }] }),
+        rpc.worker.enqueue({ queue: names[2], ...raced }),
+      ]);
+      expect(jobIds).toEqual([other.jobId]);
+      return first;
+    });
+  });
+
+  test("a step cannot repeat an idempotency key that another shard has yet to give", async () => {
+    const { rest, rpc } = pair().four;
+    const [queue, other] = inEachShard("later");
+    const jobs = [other, queue].map((queue) => ({ queue, uniqueKey: "later", idempotencyKey: "later" }));
+    const step = rpc.worker.step({ jobId: await rest.add(queue), jobs });
+    await expect(step).rejects.toThrow("not supported with several shards");
+  });
+
+  test("the job of a schedule meets the idempotency keys of all shards", async () => {
+    await pair().same(async ({ rest }) => {
+      const names = inEachShard("slot");
+      const put = async (name: string, cron: string, queue: string, idempotency_key: string) =>
+        expect((await rest.post("schedules", { name, cron, job: { queue, idempotency_key } })).status).toBe(201);
+      const holders = await Promise.all(["hand", "slot"].map((key) => rest.add(names[0], { idempotency_key: key })));
+      await put("key-hand", "@yearly", names[1], "hand");
+      expect((await rest.post("schedules/key-hand/run")).json).toMatchObject({ job_id: holders[0], duplicate: true });
+      const timed = ["slot", "twin", "twin"];
+      await Promise.all(timed.map((key, i) => put(`key-${i}`, "@every 1s", names[i + 1], key)));
+      const all = () => Promise.all(timed.map(async (_, i) => (await rest.get(`schedules/key-${i}`)).json));
+      const hadSlot = async () => (await all()).every(({ runs, skipped }) => (runs ?? 0) + (skipped ?? 0) > 0);
+      await expect.poll(hadSlot, { timeout: 20_000 }).toBe(true);
+      const [taken, ...twins] = await all();
+      for (const name of ["hand", ...timed.keys()]) await rest.delete(`schedules/key-${name}`);
+      const ids = twins.flatMap(({ last_job_id }) => last_job_id || []);
+      const { job_id } = (await rest.post("enqueue", { queue: names[0], idempotency_key: "twin" })).json;
+      expect([taken.runs ?? 0, ids]).toEqual([0, [job_id]]);
+    });
+  });
+
   test("a job with a request ID is added once by steps of all shards and by a batch", async () => {
     await pair().same(async ({ rest, rpc }) => {
       const parentId = await rest.add("step-once");

@@ -7,8 +7,9 @@ import { AdminRest, fillEverything, readEverything } from "./everything.js";
 import { serve, type TestServer, temporaryDirectory } from "./harness.js";
 import { type OneAndFour, oneAndFour, steady } from "./one-and-four.js";
 import { keyRows } from "./shard-key-rows.js";
-import { linkRows } from "./shard-link-rows.js";
-import { moreRows } from "./shard-more-rows.js";
+import { leaseRows } from "./shard-lease-rows.js";
+import { linkRows, move, work } from "./shard-link-rows.js";
+import { inEachShard, moreRows } from "./shard-more-rows.js";
 import { everyRow, hour, queues, searchable } from "./shard-rows.js";
 
 /** The same calls on servers with one and with four shards. */
@@ -22,6 +23,7 @@ everyRow(() => pair);
 moreRows(() => pair);
 linkRows(() => pair);
 keyRows(() => pair);
+leaseRows(() => pair);
 
 test("a bulk operation skips a job that has died again since its preview", async () => {
   await pair.same(async ({ rest }) => {
@@ -64,6 +66,31 @@ test("everything that a server has, and every list of it", async () => {
   });
 });
 
+test("a batch waits for a member of another namespace that is moved and goes on as a chain", async () => {
+  const guarded = await oneAndFour({ "admin-password": "secret" });
+  await guarded.same(async ({ port }) => {
+    const rest = new AdminRest(port, "secret");
+    const names = inEachShard("acme::mixed");
+    const callback_queue = inEachShard("mixed-done")[1];
+    const jobs = [{ queue: names[1], chain: { steps: [{ queue: names[1] }, { queue: names[0] }] } }];
+    const { batch_id, job_ids } = (await rest.post("enqueue/batch", { jobs, batch: { callback_queue } })).json;
+    const batch = async () => (await rest.get(`batches/${batch_id}`)).json;
+    for (const shard of [2, 3, 1, 3]) {
+      await move(rest, job_ids[0], names[shard]);
+      expect(await batch()).toMatchObject({ state: "running", total: 1, pending: 1 });
+    }
+    await work(rest, names[3]);
+    const { job_id } = await rest.take(names[0], hour);
+    expect(await batch()).toMatchObject({ state: "running" });
+    await rest.post(`ack/${job_id}`);
+    await work(rest, callback_queue);
+    const ended = await batch();
+    expect(ended).toMatchObject({ state: "completed", total: 1, succeeded: 1 });
+    rest.close();
+    return ended;
+  });
+});
+
 test("a directory keeps its number of shards, its jobs and their IDs", async () => {
   const dir = temporaryDirectory();
   const first = await serve({ "raft-shards": "3" }, dir);
@@ -77,6 +104,28 @@ test("a directory keeps its number of shards, its jobs and their IDs", async () 
   const single = temporaryDirectory();
   await (await serve({}, single)).stop();
   await expect(serve({ "raft-shards": "2" }, single)).rejects.toThrow("the data have one shard, not 2");
+});
+
+test.each(["1", "4"])("pages of events miss none after a restart, and come to an end (%s shards)", async (shards) => {
+  const [flags, dir] = [{ "raft-shards": shards }, temporaryDirectory()];
+  const seen = new Set<string>();
+  let after = 0;
+  const page = async ({ rest }: TestServer, limit: number): Promise<boolean> => {
+    const { json } = await rest.get(`cluster/events?types=enqueued&after_seq=${after}&limit=${limit}`);
+    for (const { job_id } of json.events) seen.add(job_id);
+    after = json.next_after_seq;
+    return after < json.last_seq;
+  };
+  const first = await serve(flags, dir);
+  // Shards apply these in the order of the request. After a start, those of one millisecond are in the order of the shards.
+  const jobs = [...queues, ...queues].reverse().map((queue) => ({ queue }));
+  const { jobIds } = await first.rpc.worker.enqueueBatch({ jobs });
+  await page(first, 5);
+  await first.stop();
+  const second = await serve(flags, dir);
+  for (let pages = 0; await page(second, 2); ) expect(++pages).toBeLessThanOrEqual(jobs.length);
+  expect([...seen].sort()).toEqual([...jobIds].sort());
+  await second.stop();
 });
 
 test("the data of a stopped node with several shards become a cluster of their own", async () => {

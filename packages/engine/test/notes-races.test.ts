@@ -1,10 +1,10 @@
 import { encodeMoveJobRequest, encodeRetryJobRequest } from "@corvo/gen/corvo/v1/job_fast.js";
 import { encodePutScheduleRequest } from "@corvo/gen/corvo/v1/schedule_fast.js";
-import { encodeStepRequest } from "@corvo/gen/corvo/v1/worker_fast.js";
+import { encodeEnqueueBatchRequest, encodeStepRequest } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { parseJobId, Verb } from "@corvo/protocol";
 import { expect, test } from "vitest";
 import { Bench } from "./kit.js";
-import { body, here, Pair, there } from "./shard-pair.js";
+import { body, here, Pair, shardOf, there } from "./shard-pair.js";
 
 /** What happens in one shard while a note of the other one is on its way. */
 
@@ -42,7 +42,7 @@ test("only callers that may see its new queue learn that a job is on its way", (
   const jobId = pair.enqueue({ queue: here });
   pair.run(here, Verb.MOVE, body(encodeMoveJobRequest, { jobId, queue: there }));
   const sends = (namespace: string, queueScope = "", id = parseJobId(jobId)!): boolean =>
-    pair.shards[0].engine.sendsJob({ flags: 0, namespace, queueScope }, id);
+    pair.shards[0].engine.sendsJobs({ flags: 0, namespace, queueScope }, [id])[0];
   expect([sends(""), sends("", there), sends("", here), sends("other")]).toEqual([true, true, false, false]);
   expect(sends("", "", { ...parseJobId(jobId)!, createdMs: 1 })).toBe(false);
   pair.deliver();
@@ -61,4 +61,62 @@ test("the quota of schedules counts those of all shards", () => {
     [undefined, undefined],
     ["QUOTA_EXCEEDED", undefined],
   ]);
+});
+
+test("a slot whose job has an idempotency key runs when the server brings it with the present key", () => {
+  const pair = new Pair();
+  const [shard] = pair.shards;
+  const put = (idempotencyKey: string, paused = false) => {
+    const job = { queue: here, idempotencyKey, payloadJson: `"${idempotencyKey}"` };
+    pair.run(here, Verb.PUT_SCHEDULE, body(encodePutScheduleRequest, { name: "s", cron: "@every 9s", job, paused }));
+  };
+  const slot = () => {
+    shard.nowMs += 9000;
+    pair.run(here, Verb.TICK, new Uint8Array(0));
+  };
+  put("old");
+  slot();
+  put("new");
+  const [{ target, first, notes }] = shard.engine.waitingNotes(9);
+  expect([pair.send(0, target, first, notes), pair.work(here)]).toEqual([undefined, undefined]);
+  pair.deliver();
+  expect(pair.work(here)).toBe('"new"');
+  slot();
+  pair.deliver();
+  put("paused");
+  slot();
+  put("paused", true);
+  pair.deliver();
+  expect([pair.work(here), shard.engine.schedule("s")]).toMatchObject([undefined, { runs: 1, skipped: 2 }]);
+});
+
+test.each([
+  ["the holder of its unique key", { uniqueKey: "k" }],
+  ["a job that has taken it meanwhile", { idempotencyKey: "i" }],
+])("the idempotency key of a step's job with a unique key belongs to %s", (_, keys) => {
+  const pair = new Pair();
+  pair.enqueue({ queue: here });
+  const { jobId, fence } = pair.fetch(here)!;
+  const jobs = [{ queue: there, uniqueKey: "k", idempotencyKey: "i" }];
+  pair.run(here, Verb.STEP, body(encodeStepRequest, { jobId, fence, jobs }));
+  const holder = pair.enqueue({ queue: there, payloadJson: "2", ...keys });
+  pair.deliver();
+  expect(pair.shards[0].engine.useOfKey("default", Buffer.from("i"))).toBeUndefined();
+  expect(pair.enqueue({ queue: there, idempotencyKey: "i" })).toBe(holder);
+  expect([pair.work(there), pair.work(there)]).toEqual(["2", undefined]);
+});
+
+test("a batch waits for a member that takes another namespace to another shard", () => {
+  const pair = new Pair();
+  const callbackQueue = ["acme::a", "acme::b"].find((queue) => shardOf(queue) === 0)!;
+  const request = body(encodeEnqueueBatchRequest, { jobs: [{ queue: here }], batch: { callbackQueue } });
+  const { bytes } = pair.shards[0].apply({ verb: Verb.ENQUEUE_BATCH, body: request });
+  const [jobId] = /job_\w{26}/.exec(Buffer.from(bytes!).toString("latin1"))!;
+  const batches = () => pair.shards[0].engine.batches({ after: "", max: 9 }, "").found;
+  expect(pair.run(here, Verb.MOVE, body(encodeMoveJobRequest, { jobId, queue: there })).refusal).toBeUndefined();
+  pair.deliver();
+  expect(batches()).toMatchObject([{ state: "running" }]);
+  pair.work(there);
+  pair.deliver();
+  expect(batches()).toMatchObject([{ state: "completed", total: 1, succeeded: 1 }]);
 });

@@ -155,13 +155,12 @@ export class RandomShards {
     const shard = this.shardOfQueue(queue);
     const jobs = Array.from({ length: 1 + dice.below(4) }, () => this.item(queue));
     if (dice.chance(50)) {
-      const batch = this.rarely(50, () => ({ callbackQueue: dice.one([queue, ""]) }));
+      // The server's callback queue gives the batch another namespace than its members have.
+      const isMixed = this.namespace === "" && dice.chance(25);
+      const batch = this.rarely(50, () => ({ callbackQueue: isMixed ? `acme::${queue}` : dice.one([queue, ""]) }));
       const members = batch === undefined ? jobs : jobs.filter(({ ending }) => ending === undefined);
-      return void this.call(
-        shard,
-        Verb.ENQUEUE_BATCH,
-        body(worker.encodeEnqueueBatchRequest, { jobs: members, batch }),
-      );
+      const request = body(worker.encodeEnqueueBatchRequest, { jobs: members, batch });
+      return void this[isMixed ? "asServer" : "call"](shard, Verb.ENQUEUE_BATCH, request);
     }
     const acks = this.leased.slice(-3).map((lease) => this.ack(lease));
     const fetch = { queues: [queue], workerId: "w1", fetchCount: dice.below(3), leaseDuration: 3 };
@@ -240,6 +239,7 @@ export class RandomShards {
         ...this.request(),
         uniqueKey: this.rarely(30, () => "k1"),
         requestId: this.rarely(10, () => "r"),
+        idempotencyKey: this.rarely(20, () => `i${dice.below(20)}`),
       };
       const step = { ...ack, keep: dice.chance(20), jobs: [keyed, linked] };
       this.call(shard, Verb.STEP, body(worker.encodeStepRequest, step));
@@ -248,7 +248,7 @@ export class RandomShards {
 
   private changeJob(): void {
     const { dice } = this;
-    const jobId = this.job();
+    const jobId = this.rarely(10, () => this.leased.at(-1)?.jobId) ?? this.job();
     const shard = this.shardOfJob(jobId);
     const n = dice.below(20);
     if (n === 0) return void this.call(shard, Verb.REPLAY, body(encodeReplayJobRequest, { jobId, from: 1 }));
@@ -273,7 +273,7 @@ export class RandomShards {
     const caller = { flags: 0, namespace: this.namespace };
     const found = this.shards.findIndex(({ engine }) => engine.reads(caller).schedule(name) !== undefined);
     if (found === -1 || dice.chance(55)) {
-      const job = { ...this.request(), delayMs: 0 };
+      const job = { ...this.request(), delayMs: 0, idempotencyKey: this.rarely(25, () => `i${dice.below(20)}`) };
       const put = body(encodePutScheduleRequest, { name, cron: "@every 20s", job, overlap: dice.below(5) });
       return void this.call(found === -1 ? this.shardOfQueue(job.queue) : found, Verb.PUT_SCHEDULE, put);
     }

@@ -1,22 +1,22 @@
-import { existsSync } from "node:fs";
-import { readdir, readFile } from "node:fs/promises";
-import { basename, dirname, join, resolve } from "node:path";
+import { basename, dirname, resolve } from "node:path";
+import { type Disk, readWholeFile } from "./disk.js";
+import { nodeDisk } from "./node-disk.js";
 import type { VerifyReport } from "./verify-report.js";
 
+const shardName = /^shard-(\d\d)$/;
+
 /** The data directory that a server locks, also if `directory` is that of one of its shards. */
-export function rootOf(directory: string): string {
+export async function rootOf(directory: string): Promise<string> {
   const path = resolve(directory);
-  return /^shard-\d\d$/.test(basename(path)) && existsSync(join(dirname(path), "shards.json"))
-    ? dirname(path)
-    : directory;
+  const isShard = shardName.test(basename(path)) && (await nodeDisk(dirname(path)).exists("shards.json"));
+  return isShard ? dirname(path) : directory;
 }
 
 /** The directories that the shards of a server must have, also those that are missing. Empty: it has one shard. */
-export async function shardDirectories(root: string): Promise<string[]> {
-  const names = await readdir(root).catch(() => []);
-  const noted = /"shards":(\d{1,2})\}/.exec(await readFile(`${root}/shards.json`, "utf8").catch(() => ""))?.[1];
-  const found = names.flatMap((name) => /^shard-(\d\d)$/.exec(name)?.[1] ?? []).map((number) => Number(number) + 1);
-  const length = Math.max(Number(noted ?? 0), ...found);
+export async function shardDirectories(disk: Disk): Promise<string[]> {
+  const file = Buffer.from((await readWholeFile(disk, "shards.json")) ?? []).toString();
+  const found = (await disk.list("")).map((name) => Number(shardName.exec(name)?.[1] ?? -1) + 1);
+  const length = Math.max(Number(/"shards":(\d{1,2})\}/.exec(file)?.[1] ?? 0), ...found);
   return Array.from({ length }, (_, shard) => `shard-${String(shard).padStart(2, "0")}`);
 }
 

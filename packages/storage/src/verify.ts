@@ -34,10 +34,10 @@ export async function verifyDataDirectory(
   if (typeof directory !== "string") return verify(directory, options.levelPath, repair);
   const disk = nodeDisk(directory);
   const unlock = (await disk.exists(""))
-    ? await lockDirectory(rootOf(directory), repair ? "exclusive" : "shared")
+    ? await lockDirectory(await rootOf(directory), repair ? "exclusive" : "shared")
     : () => {};
   try {
-    const shards = await shardDirectories(directory);
+    const shards = await shardDirectories(disk);
     if (shards.length === 0) return await verify(disk, options.levelPath ?? `${directory}/log-level`, repair);
     const reports: VerifyReport[] = [];
     for (const name of shards)

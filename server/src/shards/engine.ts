@@ -1,5 +1,6 @@
 import { type EventLog, Presence } from "@corvo/engine";
 import type { EngineAccess } from "./interfaces.js";
+import { commonHash } from "./part-hash.js";
 import { ShardedReads } from "./reads.js";
 import type { ShardEngine, ShardReads } from "./shard.js";
 
@@ -26,6 +27,12 @@ export class ShardedEngine extends ShardedReads implements EngineAccess {
     return this.engines[shard].presenceOf(jobs);
   }
 
+  /** `stateOfLive` of a caller for many jobs, with one read of each shard. */
+  statesFor(caller: Parameters<EngineAccess["reads"]>[0], ids: readonly Id[]): (number | undefined)[] {
+    const all = this.engines.map((engine) => engine.reads(caller).statesOfLive(ids));
+    return ids.map((_, i) => all.find((states) => states[i] !== undefined)?.[i]);
+  }
+
   /** `shardOfLive` for many jobs, with one read of each shard. */
   shardsOfLive(ids: readonly Id[]): (number | undefined)[] {
     const found = ids.map((): number | undefined => undefined);
@@ -37,8 +44,8 @@ export class ShardedEngine extends ShardedReads implements EngineAccess {
     return found;
   }
 
-  remembers(...given: Parameters<EngineAccess["remembers"]>) {
-    return this.engines.some((engine) => engine.remembers(...given));
+  remembers(...[verb, namespace, body, hash]: Parameters<EngineAccess["remembers"]>) {
+    return this.engines.some((engine) => engine.remembers(verb, namespace, body, commonHash(hash)));
   }
 
   shardThatRemembers(...given: Parameters<EngineAccess["remembers"]>): number | undefined {

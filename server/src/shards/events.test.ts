@@ -39,3 +39,19 @@ test("events that a busy shard has dropped are gone, also behind an old one of a
   for (let seq = events.firstSeq; seq <= events.lastSeq; seq++) jobs.push(events.record(seq).jobSeq);
   expect(jobs).toEqual([8, 9, 10, 11]);
 });
+
+test("a reader of pages goes back once at each node, and not because of another reader", () => {
+  const events = new ShardedEvents(
+    [
+      [1, 3],
+      [2, 4],
+    ].map(logOf),
+    100,
+    () => 0,
+  );
+  expect(events.resumeAfter(2, "a")).toBe(0);
+  events.pageEnded(2, "a");
+  expect(["a", "b", undefined].map((reader) => events.resumeAfter(2, reader))).toEqual([2, 0, 0]);
+  events.takeOver();
+  expect(events.resumeAfter(2, "a")).toBe(0);
+});

@@ -129,7 +129,7 @@ export interface ReplicaAccess
   readonly counters: Readonly<ReplicaCounters>;
   readonly waiters: Pick<Replica["waiters"], "has" | "size">;
   /** Only with several shards: see `MovingJobs.arrival`. */
-  arrival?(...given: Parameters<Engine["sendsJob"]>): Promise<boolean | Refusal>;
+  arrival?(caller: Parameters<Reads["reads"]>[0], id: Parameters<Reads["seqOf"]>[0]): Promise<boolean | Refusal>;
   /** The same: for a bulk command that goes to one of them directly. See `RetriedKeys`. */
   withHeldKeys?(command: Command): Command;
 }

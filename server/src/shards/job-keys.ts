@@ -1,3 +1,5 @@
+import { NoteKind } from "@corvo/engine";
+import { NoteReader } from "@corvo/gen/corvo/internal/v1/log_fast.js";
 import { EnqueueRequestReader } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { commandFlags, namespaceIn, textOf, Verb } from "@corvo/protocol";
 import type { Command } from "@corvo/replica";
@@ -5,6 +7,7 @@ import { withOwnId } from "./fetch.js";
 import { divide, jobsIn, mayHaveField, type Part, stringField } from "./wire.js";
 
 const keyField = 131;
+const note = new NoteReader();
 const request = new EnqueueRequestReader();
 
 /** The idempotency key of a new job. */
@@ -31,6 +34,29 @@ export function keysIn(command: Command): JobKey[] {
     if (key === undefined) return [];
     return command.verb === Verb.STEP ? [key, inQueue(key, stringField(job, 1))] : [key];
   });
+}
+
+/** The key of a job that belongs to this namespace, if it has one. Empty: `default`. */
+export function keysOfJob(namespace: string, job: Uint8Array): JobKey[] {
+  const r = request.read(job, 0, job.length);
+  const key = job.subarray(r.idempotencyKeyStart, r.idempotencyKeyEnd);
+  return key.length === 0 ? [] : [named(namespace || "default", Buffer.from(key))];
+}
+
+/** The keys that a shard can take when it applies these notes. */
+export function keysInNotes(notes: readonly Uint8Array[]): JobKey[] {
+  return notes.flatMap((bytes) => {
+    const n = note.read(bytes, 0, bytes.length);
+    const job = bytes.subarray(n.requestStart, n.requestEnd);
+    const isOfStep = (n.kind === NoteKind.addJob || n.kind === NoteKind.addStep) && n.seq !== 0;
+    const takesKey = n.kind === NoteKind.runSlot || (isOfStep && !n.scoped && hasUniqueKey(job));
+    return takesKey ? keysOfJob(textOf(bytes, n.namespaceStart, n.namespaceEnd), job) : [];
+  });
+}
+
+export function hasUniqueKey(job: Uint8Array): boolean {
+  const r = request.read(job, 0, job.length);
+  return r.uniqueKeyEnd > r.uniqueKeyStart;
 }
 
 /** The key as a caller with a queue scope takes it. Only the shard of the queue has it, which need not be that of a step. */

@@ -20,14 +20,19 @@ export class MovingJobs {
   ) {}
 
   /** True: the job was on its way, and has reached the next shard. False: it is not on its way. A refusal: it takes too long. */
-  async arrival({ flags, namespace, queueScope }: Caller, id: JobId): Promise<boolean | Refusal> {
-    const caller = { flags, namespace, queueScope };
-    const senders = this.couriers.filter((_, shard) => {
-      const { engine } = this.parts[shard];
-      return engine.noteSerials.newest !== 0 && engine.sendsJob(caller, id);
-    });
-    const inTime = await Promise.all(senders.map((courier) => courier.delivered()));
-    return inTime.includes(false) ? stillOnItsWay : senders.length > 0;
+  async arrival(caller: Caller, id: JobId): Promise<boolean | Refusal> {
+    return (await this.arrivals(caller, [id]))[0];
+  }
+
+  /** The same for many jobs, with one read of each shard. */
+  async arrivals({ flags, namespace, queueScope }: Caller, ids: readonly JobId[]): Promise<(boolean | Refusal)[]> {
+    const sent = this.parts.map(({ engine }) =>
+      engine.noteSerials.newest === 0 ? [] : engine.sendsJobs({ flags, namespace, queueScope }, ids),
+    );
+    const inTime = await Promise.all(sent.map((own, shard) => !own.includes(true) || this.couriers[shard].delivered()));
+    return ids.map((_, i) =>
+      sent.some((own, shard) => own[i] && !inTime[shard]) ? stillOnItsWay : sent.some((own) => own[i]),
+    );
   }
 
   /** Executes a command on one job with `submit`, and again if the job has left the shard to which it was sent. */
@@ -52,5 +57,5 @@ export class MovingJobs {
   }
 }
 
-type Caller = Parameters<ShardEngine["sendsJob"]>[0];
-type JobId = Parameters<ShardEngine["sendsJob"]>[1];
+type Caller = Parameters<ShardEngine["sendsJobs"]>[0];
+type JobId = Parameters<ShardEngine["sendsJobs"]>[1][number];

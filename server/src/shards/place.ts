@@ -1,7 +1,6 @@
 import { getOption } from "@bufbuild/protobuf";
 import { Presence } from "@corvo/engine";
 import { field as fieldRules, Names } from "@corvo/gen/corvo/options/v1/options_pb.js";
-import { EnqueueRequestReader } from "@corvo/gen/corvo/v1/worker_fast.js";
 import {
   type ClientVerb,
   clientVerbs,
@@ -18,7 +17,7 @@ import { dividedBulk } from "./bulk.js";
 import { type Caller, CommandReads } from "./command-reads.js";
 import { type Elsewhere, jobOfItem, requestOfItem } from "./elsewhere.js";
 import type { Id, ShardedEngine } from "./engine.js";
-import { divideWithKeys, keyOf } from "./job-keys.js";
+import { divideWithKeys, hasUniqueKey, type JobKey, keyOf, keysOfJob } from "./job-keys.js";
 import { homeOfBatch } from "./merge-relations.js";
 import { relationsFault } from "./relations.js";
 import type { ShardReplica } from "./shard.js";
@@ -91,6 +90,13 @@ export class Places {
   noNewSchedule(namespace: string): Refusal | undefined {
     const shares = this.replicas.map(({ engine }) => engine.shareOfSchedules(namespace));
     return this.replicas[0].engine.quotaOfSchedules(namespace, shares);
+  }
+
+  /** The idempotency key of the job of the schedule that a command names, if it has one. */
+  keysOfSchedule(command: Command, shard: number): JobKey[] {
+    const name = stringField(command.body, 1);
+    const content = this.engine.inShard(shard, command).schedule(name)?.content;
+    return content === undefined ? [] : keysOfJob(namespaceIn(this.fullName(command, name)), messageField(content, 4));
   }
 
   of(command: Command): Destination {
@@ -195,15 +201,24 @@ function adding(place: Places, command: Command, jobs: number, others: Parameter
   return fault ?? wholeOr(found);
 }
 
-const request = new EnqueueRequestReader();
-
-/** The shard of the step takes the idempotency key of the namespace for a job before it can know who holds the unique key. */
-function stepFault({ queueScope }: Command, job: Uint8Array): Refusal | undefined {
-  const r = request.read(job, 0, job.length);
-  if (queueScope || r.uniqueKeyEnd === r.uniqueKeyStart || r.idempotencyKeyEnd === r.idempotencyKeyStart)
-    return undefined;
-  const what = "a step that adds a job with both a unique key and an idempotency key";
-  return unsupported(`${what} to queue "${stringField(job, 1)}" of another shard`, "jobs", "leave out one of the keys");
+/**
+ * A job for another shard with a unique key takes its idempotency key on arrival. A later job of the step with that key would get it
+ * first.
+ */
+function stepFault(place: Places, command: Command, home: number): Refusal | undefined {
+  if (command.queueScope) return undefined;
+  const isTakenLater = new Map<string, boolean>();
+  for (const [at, job] of itemsOf(command.body, stepJobs).entries()) {
+    const name = keyOf(command, job)?.name;
+    if (name === undefined) continue;
+    if (isTakenLater.get(name)) {
+      const what = "a step that repeats the idempotency key of a job with a unique key for a queue of another shard";
+      return unsupported(what, `jobs[${at}].idempotency_key`, "leave out this job: it would be a duplicate");
+    }
+    if (!isTakenLater.has(name))
+      isTakenLater.set(name, hasUniqueKey(job) && place.queue(command, stringField(job, 1)) !== home);
+  }
+  return undefined;
 }
 
 /** A request that begins with a job or a queue goes to its shard. */
@@ -233,10 +248,9 @@ export const rules: Partial<Record<Verb, Rule>> = {
     let fault: Refusal | undefined;
     for (const job of itemsOf(command.body, stepJobs)) {
       const shard = place.queue(command, stringField(job, 1));
-      fault ??=
-        relationsFault(place, command, job, shard, home) ?? (shard === home ? undefined : stepFault(command, job));
+      fault ??= relationsFault(place, command, job, shard, home);
     }
-    return fault ?? home;
+    return fault ?? stepFault(place, command, home) ?? home;
   },
   [Verb.HEARTBEAT]: (place, command) => parts(command, { 1: (entry) => place.job(stringField(entry, 1)) }),
   [Verb.LIFECYCLE]: (place, command) =>
@@ -247,13 +261,6 @@ export const rules: Partial<Record<Verb, Rule>> = {
 
   [Verb.PUT_SCHEDULE]: (place, command) => {
     const job = messageField(command.body, 4);
-    // Its shard adds the jobs by itself, and does not know the keys of the others.
-    if (keyOf(command, job))
-      return unsupported(
-        "a schedule whose job has an idempotency key",
-        "job.idempotency_key",
-        "leave it out: a schedule adds one job for each of its times anyway",
-      );
     // Its jobs belong to the namespace of its name.
     const namespace = namespaceIn(place.fullName(command, stringField(command.body, 1)));
     const to = place.queue({ namespace }, stringField(job, 1));

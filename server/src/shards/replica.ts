@@ -9,12 +9,14 @@ import { Elsewhere } from "./elsewhere.js";
 import type { ShardedEngine } from "./engine.js";
 import { type FetchRun, fetchFromShards, withOwnId } from "./fetch.js";
 import { withShares } from "./frame-shares.js";
-import { IdempotencyKeys } from "./idempotency-keys.js";
+import type { IdempotencyKeys } from "./idempotency-keys.js";
 import type { ArchiveAccess, ReplicaAccess } from "./interfaces.js";
 import { joined } from "./join.js";
 import { jobsOfWorker, locate } from "./locate.js";
 import { MovingJobs } from "./moving-jobs.js";
+import { claimsLeases, MovingLeases } from "./moving-leases.js";
 import type { Shards } from "./open.js";
+import { commandOfPart } from "./part-hash.js";
 import { type Destination, Places } from "./place.js";
 import { type WantedPart, wantedParts } from "./relations.js";
 import { RetriedKeys } from "./retried-keys.js";
@@ -56,11 +58,11 @@ export class ShardedReplica implements ReplicaAccess {
   private readonly elsewhere: Elsewhere;
   private readonly afterNotes: AfterNotes;
   private readonly settings: SharedSettings;
-  private readonly keys: IdempotencyKeys;
   private readonly scoped: ScopedDependencies;
   private readonly stepKeys: StepKeys;
   private readonly retriedKeys: RetriedKeys;
   private readonly moving: MovingJobs;
+  private readonly leases: MovingLeases;
   readonly arrival: MovingJobs["arrival"] = (caller, id) => this.moving.arrival(caller, id);
   readonly withHeldKeys = (command: Command): Command => this.retriedKeys.withHeldKeys(command);
 
@@ -70,6 +72,7 @@ export class ShardedReplica implements ReplicaAccess {
     archive: ArchiveAccess,
     /** Deliver the notes of each shard. */
     couriers: readonly Pick<Courier, "delivered">[],
+    private readonly keys: IdempotencyKeys,
   ) {
     const parts = shards.map(({ replica }) => replica);
     this.parts = parts;
@@ -77,17 +80,18 @@ export class ShardedReplica implements ReplicaAccess {
     this.afterNotes = new AfterNotes(parts, couriers);
     this.places = new Places(engine, parts, this.elsewhere);
     this.settings = new SharedSettings(shards[0].replica, parts);
-    this.keys = new IdempotencyKeys(parts, shards);
     this.scoped = new ScopedDependencies(this.places, parts, archive);
     this.stepKeys = new StepKeys(this.places, parts, this.afterNotes);
     this.retriedKeys = new RetriedKeys(this.places, parts, archive);
     this.moving = new MovingJobs(parts, couriers, engine);
+    this.leases = new MovingLeases(this.moving, engine, (command, reply) => this.submitOnce(command, reply));
     this.waiters = waitersOf(parts, this.counted);
     this.counters = countersOf(parts);
   }
 
   submit(command: Command, reply: Reply): void {
-    if (mayNeedArchive(command.verb)) this.moving.follow(command, reply, (...given) => this.submitOnce(...given));
+    if (claimsLeases(command)) this.leases.follow(command, reply);
+    else if (mayNeedArchive(command.verb)) this.moving.follow(command, reply, (...given) => this.submitOnce(...given));
     else this.submitOnce(command, reply);
   }
 
@@ -149,8 +153,9 @@ export class ShardedReplica implements ReplicaAccess {
   private submitToOne(command: Command, shard: number, reply: Reply): void {
     if (command.verb === Verb.STEP && this.foreignJobs(command, shard).length > 0)
       return void this.submitStep(command, shard, reply);
-    if (this.settings.concerns(command)) void this.settings.submit(command, reply);
-    else this.keys.submit(shard, command, this.afterNotes.reply(command.verb, [shard], reply));
+    if (this.settings.concerns(command)) return void this.settings.submit(command, reply);
+    const keys = command.verb === Verb.RUN_SCHEDULE ? this.places.keysOfSchedule(command, shard) : undefined;
+    this.keys.submit(shard, command, this.afterNotes.reply(command.verb, [shard], reply), keys);
   }
 
   /** The jobs of a step that go to other shards, with their shards. */
@@ -251,23 +256,19 @@ export class ShardedReplica implements ReplicaAccess {
       else reply.refused(answered === 0 ? refusal : onlySome(refusal));
     };
     for (const [i, part] of parts.entries())
-      this.keys.submit(
-        part.shard,
-        { ...command, body: part.body },
-        {
-          answer: (bytes, more) => {
-            answers[i] = bytes.slice();
-            answered++;
-            granted += more;
-            ended();
-          },
-          refused: (why) => {
-            // If one shard may have executed its part, the caller must not believe that none has.
-            if (refusal === undefined || why.reason === "OUTCOME_UNKNOWN") refusal = inWhole(why, part);
-            ended();
-          },
+      this.keys.submit(part.shard, commandOfPart(command, part, parts), {
+        answer: (bytes, more) => {
+          answers[i] = bytes.slice();
+          answered++;
+          granted += more;
+          ended();
         },
-      );
+        refused: (why) => {
+          // If one shard may have executed its part, the caller must not believe that none has.
+          if (refusal === undefined || why.reason === "OUTCOME_UNKNOWN") refusal = inWhole(why, part);
+          ended();
+        },
+      });
   }
 
   fetch(...[command, queues, waitMs, reply, onSleep]: Given<"fetch">): void {

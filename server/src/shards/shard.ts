@@ -65,7 +65,7 @@ export interface ShardReplica extends Omit<ReplicaAccess, "engine">, Pick<Replic
 /** What a caller may see of one shard. */
 export interface ShardReads
   extends ReadAccess,
-    Pick<Reads, "archiveEnd" | "hadForeignJobs" | "knownBatches" | "liveFrom"> {
+    Pick<Reads, "archiveEnd" | "hadForeignJobs" | "knownBatches" | "liveFrom" | "statesOfLive"> {
   reads(caller: Parameters<Reads["reads"]>[0]): ShardReads;
 }
 
@@ -89,7 +89,7 @@ export interface ShardEngine
       | "quotaOfSchedules"
       | "readEnded"
       | "remembers"
-      | "sendsJob"
+      | "sendsJobs"
       | "shareOfSchedules"
       | "takeRefilled"
       | "waitingNotes"

@@ -7,7 +7,8 @@ import {
   NoteReader,
 } from "@corvo/gen/corvo/internal/v1/log_fast.js";
 import { EnqueueRequestReader } from "@corvo/gen/corvo/v1/worker_fast.js";
-import { isRefusal, jobIdSequences, namespaceIn, type Refusal, refuse } from "@corvo/protocol";
+import { isRefusal, jobIdSequences, namespaceIn } from "@corvo/protocol";
+import { shiftIteration } from "../agent/iteration-timeout.js";
 import { archiveIterations, reviveIterations } from "../agent/iterations.js";
 import { joinBatch } from "../batch/batch.js";
 import { hasDependents, release } from "../batch/dependencies.js";
@@ -33,6 +34,7 @@ import { EventType } from "../tables/events.js";
 import { JobFlag, JobState } from "../tables/job-table.js";
 import { Hashed } from "../tables/rolling-hash.js";
 import { countedAs, forget, putJob } from "../transitions/finish.js";
+import { continueLease, leaseOf } from "./moved-lease.js";
 
 const w = new Writer(4096);
 const sent = new NoteReader();
@@ -45,13 +47,8 @@ const encoder = new TextEncoder();
  * Moves the job of a command to a queue of another shard. It keeps its ID, so from then on the shard that its ID names does
  * not have it. `row` below 0: it is finished, and its record was read last. `queue`: the name in the whole server.
  */
-export function moveAway(s: State, c: Command, row: number, queue: string): Refusal | undefined {
+export function moveAway(s: State, c: Command, row: number, queue: string): void {
   const batch = row < 0 ? -1 : s.entities.bySerial(EntityKind.batch, s.jobs.batch(row));
-  const bound = row < 0 ? undefined : boundJob(s, row, batch);
-  if (bound !== undefined)
-    return refuse("UNSUPPORTED", `queue "${queue}" is in another shard, to which a job cannot move ${bound}`, {
-      field: "queue",
-    });
   s.change();
   const { tenant } = s;
   s.tenant = row < 0 ? tenantOf(queueOfRecord(s).namespace) : tenantOfJob(s, row);
@@ -66,14 +63,6 @@ export function moveAway(s: State, c: Command, row: number, queue: string): Refu
   if (batch === -1) sendNote(s, shardOfFullName(s, queue), note);
   else memberLeaves(s, batch, shardOfFullName(s, queue), note);
   s.tenant = tenant;
-  return undefined;
-}
-
-/** What binds a live job to this shard. On its way, no shard could answer its worker. */
-function boundJob(s: State, row: number, batch: number): string | undefined {
-  if (s.jobs.state(row) === JobState.active) return "while it is active; wait until its attempt has ended";
-  const isOwn = batch === -1 || s.entities.namespace(batch) === tenantOfJob(s, row).namespace;
-  return isOwn ? undefined : "while it is in a batch of another namespace";
 }
 
 function takeRecord(s: State, c: Command, queue: Uint8Array, keepsNamespace: boolean): MovedJobInit {
@@ -101,10 +90,12 @@ function takeJob(s: State, row: number, queue: Uint8Array): MovedJobInit {
     priority,
     maxRetries,
     fetched: jobs.expireMs(row) < 0,
+    lease: state === JobState.active ? leaseOf(s, row) : undefined,
     keyShard: lendKey(s, row) + 1,
     ...takeLinks(s, row),
   };
   removeMoved(s, row);
+  if (state === JobState.active) gotForeignJobs(s); // commands of its worker must look for it before it has arrived
   return note;
 }
 
@@ -118,16 +109,27 @@ export function removeMoved(s: State, row: number): void {
   forget(s, row);
 }
 
-/** True if a note that waits in this shard has the job, for a queue that the tenant may see. */
-export function isOnItsWay(s: State, tenant: Tenant, id: { createdMs: number; seq40: number }): boolean {
+/** For each job: true if a note that waits here has it, for a queue that the tenant may see. */
+export function areOnTheirWay(
+  s: State,
+  tenant: Tenant,
+  ids: readonly { createdMs: number; seq40: number }[],
+): boolean[] {
   const { entities: e } = s;
-  let row = id.seq40 === 0 ? -1 : e.first(EntityKind.note);
-  while (row !== -1 && e.num(row, NoteNum.movedSeq) !== id.seq40) row = e.following(row);
+  const notes = new Map(ids.map(({ seq40 }) => [seq40, -1]));
+  notes.delete(0); // other notes have this number
+  for (let row = e.first(EntityKind.note); row !== -1; row = e.following(row))
+    if (notes.get(e.num(row, NoteNum.movedSeq)) === -1) notes.set(e.num(row, NoteNum.movedSeq), row);
+  return ids.map(({ createdMs, seq40 }) => hasJob(s, tenant, notes.get(seq40) ?? -1, createdMs));
+}
+
+function hasJob(s: State, tenant: Tenant, row: number, createdMs: number): boolean {
   if (row === -1) return false;
+  const { entities: e } = s;
   const n = sent.read(e.textMemory(row), e.textStart(row), e.textEnd(row));
   const m = moved.read(n.buf, n.movedStart, n.movedEnd);
   const r = job.read(m.buf, m.recordStart, m.recordEnd);
-  if (r.createdMs !== id.createdMs) return false;
+  if (r.createdMs !== createdMs) return false;
   if (tenant.allNamespaces) return true;
   const queue = textOf(r.buf, r.queueStart, r.queueEnd);
   const namespace = namespaceIn(queue);
@@ -164,8 +166,10 @@ function addMoved(s: State, m: MovedJobReader, r: ArchivedJobReader, batch: numb
     if (m.keyShard !== 0) borrowKey(s, row, m.keyShard - 1);
     if (batch !== -1) joinBatch(s, row, batch);
     tieLinks(s, row, m, r);
+    const aheadMs = r.state === JobState.active ? continueLease(s, row, m) : 0;
     enter(s, row, queue, r.state);
     countJobMemory(s, row, 1);
+    if (aheadMs !== 0) shiftIteration(s, row, aheadMs);
     if ((m.flags & JobFlag.overBudget) !== 0) keepHold(s, row);
     // Jobs here may have begun to wait for it while it was on its way.
     if (hasDependents(s, r.seq, r.createdMs, queue.namespace))
@@ -202,7 +206,7 @@ function addRow(s: State, r: ArchivedJobReader, m: MovedJobReader): number {
 
 const foreignJobs = "jobs of other shards";
 
-/** Call it when this shard gets jobs whose IDs name other shards. */
+/** Call it when this shard gets jobs whose IDs name other shards, or sends an active one away. */
 export function gotForeignJobs(s: State): void {
   addToCount(s, foreignJobs, 1);
 }

@@ -11,6 +11,14 @@ export class BriefReads extends QueueReads {
     return row < 0 ? undefined : jobBrief(this.state, this.tenant, row);
   }
 
+  /** The state of each job. Undefined: it is not live. */
+  statesOfLive(ids: readonly { createdMs: number; seq40: number }[]): (number | undefined)[] {
+    return ids.map((id) => {
+      const row = findSeq40(this.state, this.tenant, id.createdMs, id.seq40);
+      return row < 0 ? undefined : this.state.jobs.state(row);
+    });
+  }
+
   /** Those of these batches that the tenant can see. */
   knownBatches(ids: readonly string[]): string[] {
     return ids.filter((id) => this.batch(id) !== undefined);

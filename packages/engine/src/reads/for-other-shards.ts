@@ -1,5 +1,5 @@
 import { formatJobId, type Refusal } from "@corvo/protocol";
-import { isOnItsWay } from "../job/move-away.js";
+import { areOnTheirWay } from "../job/move-away.js";
 import { quotaOfSchedules } from "../schedule/put.js";
 import { findSeq40, notLive } from "../state/resolve.js";
 import { tenantNamed } from "../state/tenant.js";
@@ -40,12 +40,12 @@ export class ReadsForOtherShards extends Reads {
     return holderOfKey(this.state, this.numberOf(namespace), queue, key);
   }
 
-  /** True if a note that waits here has this job, for a queue that the caller may see. */
-  sendsJob(
+  /** For each job: true if a note that waits here has it, for a queue that the caller may see. */
+  sendsJobs(
     { flags, namespace, queueScope }: { flags: number; namespace: string; queueScope?: string },
-    id: { createdMs: number; seq40: number },
-  ): boolean {
-    return isOnItsWay(this.state, tenantNamed(this.state, flags, namespace, queueScope), id);
+    ids: readonly { createdMs: number; seq40: number }[],
+  ): boolean[] {
+    return areOnTheirWay(this.state, tenantNamed(this.state, flags, namespace, queueScope), ids);
   }
 
   /** Schedules of a namespace in this shard, and those of all namespaces except `default`. */
