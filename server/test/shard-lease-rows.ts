@@ -21,7 +21,7 @@ async function pendingIn({ rest }: TestServer, queue: string): Promise<number> {
 /** Makes a call while the note of a move is held back. It goes on when the call has missed the job and waits for it. */
 async function whileOnItsWay(moved: () => Promise<void>, call: () => Promise<unknown>): Promise<unknown> {
   const { bring } = IdempotencyKeys.prototype;
-  const waits = vi.spyOn(MovingJobs.prototype, "arrival");
+  const waits = vi.spyOn(MovingJobs.prototype, "arrivals");
   const brings = vi.spyOn(IdempotencyKeys.prototype, "bring");
   let answer: Promise<unknown> | undefined;
   brings.mockImplementationOnce(async function (this: IdempotencyKeys, ...given) {

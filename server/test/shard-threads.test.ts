@@ -74,13 +74,13 @@ describe("a shard in another thread", () => {
   });
 
   test("goes on between tasks that read it without a pause", async () => {
-    const { engine } = shard.replica;
-    const before = engine.liveJobs;
-    void shard.replica.call(enqueue(queuesIn(1, 2, "between")[0]));
+    const before = shard.facts().log.entries;
+    const added = shard.replica.call(enqueue(queuesIn(1, 2, "between")[0]));
     let tasks = 0;
-    for (; engine.liveJobs === before; tasks++) await nextTask();
+    for (; shard.facts().log.entries === before; tasks++) await nextTask();
+    await added;
     // Node reads 1,000 messages of a port before it runs anything else.
-    expect(tasks).toBeLessThan(500);
+    expect(tasks).toBeLessThan(10);
   });
 
   test("lists more queues than one result has", async () => {
@@ -145,8 +145,9 @@ test("a shard that has stopped refuses commands, and reads say why they fail", a
 });
 
 test("the end of a thread is fatal, and nothing waits for it", async () => {
-  const posted = vi.spyOn(Worker.prototype, "postMessage");
   const { shard, close, fatal } = await inThread();
+  const posted = vi.spyOn(Worker.prototype, "postMessage");
+  shard.facts();
   await (posted.mock.contexts[0] as Worker).terminate();
   expect(String(fatal)).toContain("the thread of shard 1 has ended");
   expect(() => shard.replica.engine.liveJobs).toThrow(ShardStopped);

@@ -30,7 +30,7 @@ type Submit = (command: Command, reply: Reply) => void;
 
 /** The jobs of a heartbeat and of its answer, and the items of a batch of acks. */
 const listField = 1;
-/** For a text that is no ID: sequences begin at 1. */
+/** For a text that is not an ID: sequences begin at 1. */
 const noJob = { createdMs: 0, seq40: 0 };
 const frame = new LifecycleStreamRequestReader();
 const batchAnswer = new AckBatchResponseReader();
