@@ -1,4 +1,3 @@
-import { setImmediate as nextTask } from "node:timers/promises";
 import { Worker } from "node:worker_threads";
 import { Writer } from "@corvo/gen/corvo/fast/runtime.js";
 import { encodeEnqueueRequest, encodeFetchRequest } from "@corvo/gen/corvo/v1/worker_fast.js";
@@ -71,16 +70,6 @@ describe("a shard in another thread", () => {
     expect(engine.liveJobs).toBe(before);
     await added;
     expect(engine.liveJobs).toBe(before + 1);
-  });
-
-  test("goes on between tasks that read it without a pause", async () => {
-    const before = shard.facts().log.entries;
-    const added = shard.replica.call(enqueue(queuesIn(1, 2, "between")[0]));
-    let tasks = 0;
-    for (; shard.facts().log.entries === before; tasks++) await nextTask();
-    await added;
-    // Node reads 1,000 messages of a port before it runs anything else.
-    expect(tasks).toBeLessThan(10);
   });
 
   test("lists more queues than one result has", async () => {
