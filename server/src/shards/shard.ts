@@ -7,8 +7,8 @@ import type { ReadAccess, ReplicaAccess, ViewAccess } from "./interfaces.js";
 import type { Query, QueryResult } from "./query.js";
 
 /**
- * One log with its data, as the main thread uses it. The first shard runs in that thread (`local-shard.ts`), each other one in a
- * thread of its own (`thread/`). A member without a promise or a reply then waits for that thread: keep it off the path of jobs.
+ * One log with its data, as the main thread uses it. The first shard runs in that thread (`local-shard.ts`), each other one
+ * there too, or in a thread of its own (`thread/`). A member without a promise or a reply then waits for that thread: keep it off the path of jobs.
  */
 export interface Shard {
   readonly replica: ShardReplica;

@@ -80,7 +80,7 @@ function command(way: number, given: Command, reply: Reply, queues: string[], ma
   void replica.dryRun(given).then((refusal) => (refusal ? reply.refused(refusal) : reply.answer(new Uint8Array(0), 0)));
 }
 
-/** `ThreadShard.changes` reads it. */
+/** `ShardThread.changes` reads it. */
 function changes(outbox: Outbox): void {
   const { engine } = shard!.replica;
   writeEvents(outbox, engine.events, sent.event);
