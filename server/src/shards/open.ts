@@ -1,4 +1,4 @@
-import { existsSync } from "node:fs";
+import { existsSync, readdirSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { DataDirectoryError } from "@corvo/storage";
 import type { ClusterFile } from "../cluster/cluster-file.js";
@@ -70,9 +70,12 @@ function logOfShard(log: Log, shard: number): Log {
 /** True: the shard would be created, and would not get its data from other members. */
 function hasNothing({ options, member }: ShardsToOpen, shard: number): boolean {
   const { dataDir } = optionsOfShard(options, shard);
-  return (
-    member?.found[shard] === undefined && !["identity", "snapshots"].some((name) => existsSync(join(dataDir, name)))
-  );
+  if (member?.found[shard] !== undefined || existsSync(join(dataDir, "identity"))) return false;
+  // A first start can end after it has made the directories.
+  const hasFiles = (path: string): boolean =>
+    statSync(path, { throwIfNoEntry: false })?.isDirectory() === true &&
+    readdirSync(path, { withFileTypes: true }).some((entry) => entry.isFile());
+  return !["log", "log-level", "snapshots"].some((name) => hasFiles(join(dataDir, name)));
 }
 
 const lost = (shard: number): Error =>
