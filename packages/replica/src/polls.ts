@@ -50,7 +50,9 @@ export class Polls {
         if (granted === 0) return sleep(last);
         reply.answer(bytes, granted);
         this.wakeCopies(own);
-        if (!mayBeRepeated) this.passOn(queues); // it was woken
+        if (mayBeRepeated) return; // it was not woken
+        if (queues.length > 1) this.passOn(queues);
+        else if (this.waiters.has(queues[0])) this.source.watch(queues); // it may have begun a throttle
       };
       this.source.attempt(own, queues, mayBeRepeated, { answer, refused: reply.refused });
     };
@@ -75,7 +77,7 @@ export class Polls {
   }
 
   /**
-   * Call it when a fetch that was woken has got jobs. It may have taken those of another of its queues, which leaves the first ones
+   * Call it when a fetch of several queues was woken and has got jobs. It may have taken those of another of its queues, which leaves the first ones
    * for the next fetch. Or it has begun a throttle, at whose end the next one must be woken.
    */
   passOn(queues: readonly string[]): void {
