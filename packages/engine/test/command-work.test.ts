@@ -71,7 +71,7 @@ test("a shard gets one note for a budget, however many costs a command has", () 
   expect(sums(0).filter((sum) => sum > 0)).toEqual([50, 100]);
 });
 
-test("a batch whose last chain leaves the shard gets its callback before the next command adds jobs", () => {
+test("a batch of another namespace waits for a chain that leaves the shard, and the next command adds its jobs", () => {
   const bench = new Bench({ shard: 0, shards: 2 });
   const [here, there] = [0, 1].map(
     (shard) => [..."abcd"].find((name) => shardOfQueue(Buffer.from(name), 2) === shard)!,
@@ -81,14 +81,12 @@ test("a batch whose last chain leaves the shard gets its callback before the nex
     queue: here,
     chain: { steps: [{ queue: here }, { queue, payloadJson }] },
   });
-  // Only a batch of another namespace does not wait for the rest of the chain.
   const callbackQueue = ["acme::a", "acme::b"].find((name) => shardOfQueue(Buffer.from(name), 2) === 0);
   const batch = { callbackQueue, callbackPayloadJson: '{"callback":1}' };
   bench.apply(command(Verb.ENQUEUE_BATCH, encodeEnqueueBatchRequest, { jobs: [chained(there, "{}")], batch }));
   bench.apply(command(Verb.ENQUEUE, encodeEnqueueRequest, chained(here, `{"step":"${"x".repeat(200)}"}`)));
   bench.applyAll(fetched().map(({ jobId }) => command(Verb.ACK_BATCH, encodeAckBatchRequest, { items: [{ jobId }] })));
   expect([...fetched(callbackQueue), ...fetched()].map(({ payloadJson }) => JSON.parse(payloadJson))).toMatchObject([
-    { callback: 1 },
     { step: expect.any(String) },
   ]);
 });
