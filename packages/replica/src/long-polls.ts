@@ -79,7 +79,7 @@ export class LongPolls {
     this.polls.passOn(queues);
   }
 
-  /** For waiters that have looked at these queues some time ago: wakes them in a moment if jobs have come since. */
+  /** Wakes waiting fetches of these queues after a millisecond if there are jobs: some may have come since their last attempt. */
   lookAgain(queues: readonly string[]): void {
     this.waker.wakeSoon(queues);
   }

@@ -18,7 +18,7 @@ export interface ShardsToOpen {
   log: Log;
   core: Promise<WebAssembly.Module>;
   onFatal: Surroundings["onFatal"];
-  /** HTTP port of this node, and what the cluster has told it, by shard. Undefined: it cannot have other members. */
+  /** HTTP port of this node, and its cluster file for each shard. Undefined: it cannot have other members. */
   member?: { port: number; found: readonly (ClusterFile | undefined)[] };
 }
 

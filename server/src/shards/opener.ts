@@ -24,7 +24,7 @@ export interface Surroundings {
 
 /** Where a shard belongs. */
 export interface Belonging {
-  /** HTTP port of this node, and what the cluster has told it. Undefined: it cannot have other members. */
+  /** HTTP port of this node, and its cluster file. Undefined: it cannot have other members. */
   member?: { port: number; known: ClusterFile | undefined };
   /** Those of the first shard, which the others take when they are new. */
   clusterId?: string;
