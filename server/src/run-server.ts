@@ -2,6 +2,7 @@ import type { AddressInfo } from "node:net";
 import { constants } from "node:os";
 import { lockDirectory } from "@corvo/storage";
 import type { Port } from "@corvo/transport";
+import { ExitGate } from "@corvo/view";
 import { MustReopen } from "./cluster/membership.js";
 import { mayHavePeers, mendAtStart } from "./cluster/place.js";
 import { startArtifactSweeps } from "./codeq/artifact-sweeps.js";
@@ -77,6 +78,7 @@ export async function runServer(
   // A command ends when the reader of its output has left. A server goes on.
   process.stdout.removeAllListeners("error").on("error", () => {});
   killAtFailpoint(process.env.CORVO_FAILPOINT);
+  ExitGate.install();
   const signalled = nextSignal();
   const stop = new AbortController();
   void signalled.then(() => stop.abort());

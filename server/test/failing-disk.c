@@ -3,6 +3,7 @@
  * the file's first word says. Everything else is passed on.
  *   sync   fdatasync and fsync fail with EIO; so does what was written since: it never reaches the file
  *   write  writes fail with EIO
+ *   late   the same, but the read view is in the middle of a write when the first other one fails, and gets its error 200 ms later
  */
 #define _GNU_SOURCE
 #include <dlfcn.h>
@@ -17,6 +18,20 @@
 
 enum fault { none, on_sync, on_write };
 
+static _Atomic int view_waits, other_failed;
+
+static enum fault late_fault(const char *path) {
+  if (strstr(path, "/view-") == NULL) {
+    if (!view_waits) return none;
+    other_failed = 1;
+    return on_write;
+  }
+  view_waits = 1;
+  while (!other_failed) usleep(1000);
+  usleep(200000);
+  return on_write;
+}
+
 static enum fault fault_of(int fd) {
   const char *trigger = getenv("CORVO_TEST_FAULT");
   const char *dir = getenv("CORVO_TEST_DIR");
@@ -30,7 +45,7 @@ static enum fault fault_of(int fd) {
     snprintf(link, sizeof link, "/proc/self/fd/%d", fd);
     ssize_t length = readlink(link, path, PATH_MAX);
     if (length > 0 && strncmp(path, dir, strlen(dir)) == 0 && fscanf(file, "%15s", word) == 1)
-      found = strcmp(word, "sync") == 0 ? on_sync : strcmp(word, "write") == 0 ? on_write : none;
+      found = strcmp(word, "sync") == 0 ? on_sync : strcmp(word, "write") == 0 ? on_write : late_fault(path);
     fclose(file);
   }
   errno = before;

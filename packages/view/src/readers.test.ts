@@ -7,7 +7,7 @@ import { TooSlow } from "./search.js";
 class FakeThread implements Thread {
   /** The text that was searched last. */
   asked = "";
-  terminated = false;
+  hasEnded = false;
   private answer: (message: FromReader) => void = () => {};
 
   postMessage(message: ToReader): void {
@@ -16,12 +16,14 @@ class FakeThread implements Thread {
   on(event: "message" | "error", run: ((message: FromReader) => void) & ((cause: Error) => void)): void {
     if (event === "message") this.answer = run;
   }
-  async terminate(): Promise<void> {
-    this.terminated = true;
+  async end(): Promise<void> {
+    this.hasEnded = true;
   }
 
   /** Ends the present query and waits until the next one was given out. */
-  async end(message: FromReader = { type: "answer", bytes: new Uint8Array(0), selection: undefined }): Promise<void> {
+  async finish(
+    message: FromReader = { type: "answer", bytes: new Uint8Array(0), selection: undefined },
+  ): Promise<void> {
     this.asked = "";
     this.answer(message);
     await new Promise((resolve) => setImmediate(resolve));
@@ -50,7 +52,7 @@ it("clients take turns, however many queries one has", async () => {
   expect(asked()).toEqual(["a1", "a2"]);
   const order: string[] = [];
   for (let i = 0; i < 5; i++) {
-    await threads[0].end();
+    await threads[0].finish();
     order.push(threads[0].asked);
   }
   expect(order).toEqual(["a3", "b1", "a4", "b2", "a5"]);
@@ -59,21 +61,21 @@ it("clients take turns, however many queries one has", async () => {
 it("long queries leave a thread for the others, and wait for each other", async () => {
   const { threads, ask, asked } = readers();
   const long = [ask("acme", "a1"), ask("acme", "a2")];
-  await threads[0].end(slow);
-  await threads[1].end(slow);
+  await threads[0].finish(slow);
+  await threads[1].finish(slow);
   expect(asked()).toEqual(["", "a1"]);
   void ask("acme", "a3");
   const other = ask("beta", "b1");
   expect(asked()).toEqual(["a3", "a1"]);
-  await threads[0].end();
+  await threads[0].finish();
   expect(asked()).toEqual(["b1", "a1"]);
-  await threads[0].end();
+  await threads[0].finish();
   await other;
   const tooSlow = expect(long[0]).rejects.toThrow(TooSlow);
-  await threads[1].end(slow);
+  await threads[1].finish(slow);
   await tooSlow;
   expect(asked()).toEqual(["", "a2"]);
-  await threads[1].end();
+  await threads[1].finish();
   await long[1];
 });
 
@@ -83,7 +85,7 @@ it("queries of callers that are gone are not run", async () => {
   const gone = ask("acme", "a3", () => true);
   const rejected = expect(gone).rejects.toThrow("gone");
   void ask("acme", "a4");
-  await threads[0].end();
+  await threads[0].finish();
   expect(asked()).toEqual(["a4", "a2"]);
   await rejected;
 });
@@ -93,9 +95,9 @@ it("a pause waits for running queries, and the next ones wait for it", async () 
   for (const q of ["a1", "a2", "a3"]) void ask("acme", q);
   const seen: string[][] = [];
   const pause = all.pause(async () => seen.push(asked()));
-  await threads[0].end();
+  await threads[0].finish();
   expect(asked()).toEqual(["", "a2"]);
-  await threads[1].end();
+  await threads[1].finish();
   await pause;
   expect(seen).toEqual([["", ""]]);
   expect(asked()).toEqual(["a3", ""]);
@@ -107,11 +109,11 @@ it("a thread has more time for its first query, because it has to start", async 
   const { all, threads, ask } = readers();
   const first = ask("acme", "a1");
   vi.advanceTimersByTime(8000);
-  await Promise.all([first, threads[0].end()]);
-  expect(threads[0].terminated).toBe(false);
+  await Promise.all([first, threads[0].finish()]);
+  expect(threads[0].hasEnded).toBe(false);
   const second = ask("acme", "a2");
   vi.advanceTimersByTime(8000);
-  expect(threads[0].terminated).toBe(true);
+  expect(threads[0].hasEnded).toBe(true);
   await Promise.all([expect(second).rejects.toThrow("stopping"), all.stop()]);
 });
 
@@ -119,14 +121,14 @@ it("a quick query that does not answer loses its thread soon, and starts again a
   vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] });
   onTestFinished(() => void vi.useRealTimers());
   const { threads, ask } = readers();
-  await Promise.all([ask("acme", "a1"), threads[0].end()]);
+  await Promise.all([ask("acme", "a1"), threads[0].finish()]);
   const stuck = ask("acme", "a2");
   vi.advanceTimersByTime(2250);
-  expect(threads[0].terminated).toBe(true);
+  expect(threads[0].hasEnded).toBe(true);
   await new Promise((resolve) => setImmediate(resolve));
   void ask("beta", "b1");
   expect(threads.slice(1).map((thread) => thread.asked)).toEqual(["a2", "b1"]);
-  await threads[2].end();
+  await threads[2].finish();
   vi.advanceTimersByTime(17_000);
   await expect(stuck).rejects.toBeInstanceOf(TooSlow);
 });

@@ -1,12 +1,12 @@
-import { Worker } from "node:worker_threads";
 import { FairQueue } from "@corvo/protocol";
 import { BadCondition } from "./jq.js";
 import type { FromReader, ToReader, ViewQuery } from "./messages.js";
 import { TooSlow } from "./search.js";
+import { ViewThread } from "./thread.js";
 
 /** How long a query may run before those of other clients. What takes longer starts again as a long one. */
 const quickMs = 250;
-/** A thread that has not answered this long after the time limit of its query is terminated. */
+/** A thread that has not answered this long after the time limit of its query is replaced. */
 const graceMs = 2_000;
 /** Added for the first query of a thread, which waits until the thread has loaded its code. */
 const startMs = 10_000;
@@ -15,9 +15,6 @@ const startMs = 10_000;
 type Kind = "quick" | "long" | "bulk";
 /** What each thread does, the first kind before the second. Long queries never occupy all threads. */
 const duties: readonly (readonly Kind[])[] = [["quick"], ["long", "quick"], ["bulk"]];
-
-/** Code of the threads: one bundled file (server/build.mjs), also if a test runs this module from its source. */
-export const threadUrl = new URL("../dist/worker.mjs", import.meta.url);
 
 /** There is no view at the moment. Try again later. */
 export class ViewUnavailable extends Error {}
@@ -46,7 +43,7 @@ export interface Thread {
   postMessage(message: ToReader): void;
   on(event: "message", run: (message: FromReader) => void): unknown;
   on(event: "error", run: (cause: Error) => void): unknown;
-  terminate(): Promise<unknown>;
+  end(): Promise<void>;
 }
 
 interface Reader {
@@ -65,6 +62,8 @@ export class Readers {
     long: new FairQueue<Asked>(),
     bulk: new FairQueue<Asked>(),
   };
+  /** Threads that were told to end and still run. */
+  private readonly ending = new Set<Promise<void>>();
   private stopped = false;
   /** Set while no query may start. Called when none is running any more. */
   private quiet: (() => void) | undefined;
@@ -132,7 +131,7 @@ export class Readers {
     const timeMs = kind === "quick" ? Math.min(quickMs, asked.timeMs) : asked.timeMs;
     reader.asked = asked;
     const patienceMs = timeMs + graceMs + (reader.timer === undefined ? startMs : 0);
-    reader.timer = setTimeout(() => this.terminate(reader), patienceMs);
+    reader.timer = setTimeout(() => this.giveUp(reader), patienceMs);
     reader.worker.postMessage({ type: "ask", question, timeMs });
   }
 
@@ -165,8 +164,7 @@ export class Readers {
     return asked;
   }
 
-  private terminate(reader: Reader): void {
-    void reader.worker.terminate();
+  private giveUp(reader: Reader): void {
     const asked = this.remove(reader);
     if (asked !== undefined) this.answered(asked, { type: "refused", why: "slow", error: "the search took too long" });
   }
@@ -175,10 +173,12 @@ export class Readers {
     this.remove(reader)?.reject(cause);
   }
 
-  /** The next query gets a new thread. */
+  /** Ends the thread. The next query gets a new one. */
   private remove(reader: Reader): Asked | undefined {
     const at = this.readers.indexOf(reader);
     if (at >= 0) this.readers[at] = undefined;
+    const ended: Promise<void> = reader.worker.end().then(() => void this.ending.delete(ended));
+    this.ending.add(ended);
     return this.release(reader);
   }
 
@@ -187,15 +187,13 @@ export class Readers {
     const reason = new ViewUnavailable("the server is stopping");
     for (const queue of Object.values(this.waiting))
       for (let asked = queue.take(); asked !== undefined; asked = queue.take()) asked.reject(reason);
-    for (const reader of this.readers.filter((one) => one !== undefined)) {
-      this.end(reader, reason);
-      await reader.worker.terminate();
-    }
+    for (const reader of this.readers.filter((one) => one !== undefined)) this.end(reader, reason);
+    await Promise.all(this.ending);
   }
 }
 
 function startWorker(): Thread {
-  const worker = new Worker(threadUrl, { workerData: { role: "reader" } });
+  const worker = new ViewThread("reader");
   worker.unref();
   return worker;
 }

@@ -59,6 +59,8 @@ export class Searcher {
   constructor(
     private readonly db: Db,
     private readonly nowMs: () => number,
+    /** True: the query must stop as if its time were over. */
+    private readonly isCancelled = (): boolean => false,
   ) {
     db.function("in_time", { deterministic: false, directOnly: true }, () => {
       this.checkTime();
@@ -204,7 +206,7 @@ export class Searcher {
   }
 
   private checkTime(): void {
-    if (this.nowMs() > this.untilMs) throw new TooSlow("the search took too long");
+    if (this.nowMs() > this.untilMs || this.isCancelled()) throw new TooSlow("the search took too long");
   }
 
   /** Runs in one transaction, so that the result and the log index match. */

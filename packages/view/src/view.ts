@@ -1,14 +1,14 @@
 import { chmodSync, mkdirSync } from "node:fs";
 import { join } from "node:path";
-import { Worker } from "node:worker_threads";
 import type { ArchivePlace, Engine, ViewFeed } from "@corvo/engine";
 import { failpoint } from "@corvo/protocol";
 import type { CountQuery } from "./count.js";
 import { removeView, viewFiles } from "./files.js";
 import type { JobFilter } from "./filter.js";
 import type { FromWriter, ToWriter, ViewQuery } from "./messages.js";
-import { type Asker, Readers, threadUrl, ViewUnavailable } from "./readers.js";
+import { type Asker, Readers, ViewUnavailable } from "./readers.js";
 import type { PageQuery, Selection } from "./search.js";
+import { ViewThread } from "./thread.js";
 
 export interface ViewOptions {
   engine: Engine;
@@ -50,7 +50,7 @@ export class View {
   /** Why the view was rebuilt at the start or later. Empty: it was not. */
   rebuiltBecause = "";
   private readonly feed: ViewFeed;
-  private readonly writer: Worker;
+  private readonly writer: ViewThread;
   private readonly readers = new Readers();
   private number = 0;
   /** Callbacks for responses of the writing thread, in order. */
@@ -72,7 +72,7 @@ export class View {
     const { feed } = options.engine;
     if (feed === undefined) throw new Error("the engine was created without a feed");
     this.feed = feed;
-    this.writer = new Worker(threadUrl, { workerData: { role: "writer" } });
+    this.writer = new ViewThread("writer");
     this.writer.on("message", (message: FromWriter) => this.answers.shift()?.(message));
     const ended = (error: string): void => {
       this.ended = error;
@@ -385,6 +385,6 @@ export class View {
     for (const one of this.waiting.splice(0)) one.done(false);
     await this.readers.stop();
     await this.callWriter({ type: "close", clean });
-    await this.writer.terminate();
+    await this.writer.end();
   }
 }

@@ -2,12 +2,14 @@ import { statSync } from "node:fs";
 import { getPriority, setPriority } from "node:os";
 import { parentPort, workerData } from "node:worker_threads";
 import Database from "better-sqlite3";
+import { ExitGate } from "./exit-gate.js";
 import { IdleIndexer } from "./idle-indexer.js";
 import { BadCondition } from "./jq.js";
 import type { FromReader, FromWriter, ToReader, ToWriter, ViewQuery } from "./messages.js";
 import { type Db, fact, schemaVersion, setFact } from "./schema.js";
 import { Searcher, type Selection, TooSlow } from "./search.js";
 import { ViewStore } from "./store.js";
+import type { ThreadData } from "./thread.js";
 
 /**
  * Priority of the threads that write and read the view, so that requests come first if there is more work than cores. 0
@@ -17,19 +19,28 @@ import { ViewStore } from "./store.js";
 const niceness = 2;
 
 const port = parentPort!;
+const { role, ending } = workerData as ThreadData;
+/** All use of SQLite passes it. */
+const gate = ExitGate.inherited();
+const isEnding = (): boolean => Atomics.load(ending, 0) === 1;
 // Applies to this thread; on other systems it would change the whole process. Only root may raise a priority.
 if (process.platform === "linux") setPriority(Math.max(niceness, getPriority()));
-if ((workerData as { role: string }).role === "writer") write();
+if (role === "writer") write();
 else read();
+
+/** Handles each message until `ViewThread.end` is called. `process.exit` then ends only this thread. */
+function onMessage<Message>(handle: (message: Message) => void): void {
+  port.on("message", (message: Message) => (isEnding() ? process.exit() : gate.run(() => handle(message))));
+}
 
 /** Writes the changes that the engine sends. Indexes words when there are none. */
 function write(): void {
   const send = (message: FromWriter, transfer: ArrayBuffer[] = []): void => port.postMessage(message, transfer);
   let store: ViewStore | undefined;
-  const indexer = new IdleIndexer(() => store !== undefined && (store.indexWords(100) || store.tidy()));
+  const indexer = new IdleIndexer(() => gate.run(() => store?.indexWords(100) || store?.tidy()) ?? false);
   let writtenBefore = 0;
   let loading = false;
-  port.on("message", (message: ToWriter) => {
+  onMessage((message: ToWriter) => {
     try {
       switch (message.type) {
         case "open": {
@@ -111,12 +122,12 @@ function read(): void {
   const nowMs = (): number => performance.now();
   let db: Db | undefined;
   let searcher: Searcher | undefined;
-  port.on("message", (message: ToReader) => {
+  onMessage((message: ToReader) => {
     if (message.type === "open") {
       db?.close();
       db = new Database(message.path, { readonly: true, fileMustExist: true });
       db.pragma("cache_size = -32768");
-      searcher = new Searcher(db, nowMs);
+      searcher = new Searcher(db, nowMs, () => isEnding() || gate.isClosed);
       return;
     }
     const answer = { type: "answer" as const, bytes: undefined, selection: undefined };

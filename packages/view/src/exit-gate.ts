@@ -1,0 +1,54 @@
+import { getEnvironmentData, setEnvironmentData } from "node:worker_threads";
+
+/** Threads inherit the gate under this name, also those that the thread of a shard starts. */
+const sharedName = "corvo.view.exitGate";
+/** Positions in the shared memory. */
+const closed = 0;
+const running = 1;
+/** After this time the process exits although a thread of the view is at work, for example on a disk that hangs. */
+const waitMsMax = 5_000;
+
+/**
+ * Keeps `process.exit` from terminating a thread while it uses SQLite. If a statement fails in a thread that is being
+ * terminated, better-sqlite3 cannot create the exception, and V8 aborts the process.
+ */
+export class ExitGate {
+  constructor(private readonly cells = new Int32Array(new SharedArrayBuffer(8))) {}
+
+  /** For the main thread, before it starts others: the process closes its gate when it exits. */
+  static install(): void {
+    const gate = new ExitGate();
+    setEnvironmentData(sharedName, gate.cells);
+    process.on("exit", () => gate.close());
+  }
+
+  /** The gate of the process. Without one, a gate that is never closed. */
+  static inherited(): ExitGate {
+    return new ExitGate(getEnvironmentData(sharedName) as Int32Array<SharedArrayBuffer> | undefined);
+  }
+
+  get isClosed(): boolean {
+    return Atomics.load(this.cells, closed) === 1;
+  }
+
+  /** Runs the task unless the process is exiting. */
+  run<T>(task: () => T): T | undefined {
+    Atomics.add(this.cells, running, 1);
+    try {
+      return this.isClosed ? undefined : task();
+    } finally {
+      Atomics.sub(this.cells, running, 1);
+      Atomics.notify(this.cells, running);
+    }
+  }
+
+  /** Lets no more tasks start, and blocks until the running ones have ended. */
+  private close(): void {
+    Atomics.store(this.cells, closed, 1);
+    const untilMs = performance.now() + waitMsMax;
+    for (;;) {
+      const tasks = Atomics.load(this.cells, running);
+      if (tasks === 0 || Atomics.wait(this.cells, running, tasks, untilMs - performance.now()) === "timed-out") return;
+    }
+  }
+}

@@ -1,0 +1,51 @@
+import { once } from "node:events";
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
+import Database from "better-sqlite3";
+import { expect, onTestFinished, test } from "vitest";
+import type { FromReader, ToReader } from "./messages.js";
+import { makeTables } from "./schema.js";
+import { ViewThread } from "./thread.js";
+
+/** Ends a reading thread during a search in a view that `change` has altered. Returns its answer to that search. */
+async function endDuringSearch(change: string): Promise<FromReader | undefined> {
+  const directory = mkdtempSync(join(tmpdir(), "corvo-view-test-"));
+  onTestFinished(() => rmSync(directory, { recursive: true }));
+  const db = new Database(join(directory, "view.sqlite"));
+  makeTables(db);
+  db.exec(change).close();
+  for (let waitMs = 20; ; waitMs *= 2) {
+    const thread = new ViewThread("reader");
+    const question = { ask: "fulltext", q: "absent", limit: 1, onlyQueues: undefined } as const;
+    thread.postMessage({ type: "open", path: db.name } satisfies ToReader);
+    for (const timeMs of [0, 3_600_000]) thread.postMessage({ type: "ask", question, timeMs } satisfies ToReader);
+    await once(thread, "message");
+    let answer: FromReader | undefined;
+    thread.on("message", (message) => {
+      answer = message;
+    });
+    await sleep(waitMs); // nothing announces that a search has begun; one that had not gets no answer
+    await thread.end();
+    if (answer !== undefined) return answer;
+  }
+}
+
+const numbers = (condition: string): string =>
+  `WITH RECURSIVE numbers(n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM numbers WHERE ${condition})`;
+
+test("a statement that fails while its thread is ending does not abort the process", async () => {
+  const slowError = `${numbers("n < 2e6")} SELECT 'index' AS name, json('x' || max(n)) AS value FROM numbers`;
+  const answer = await endDuringSearch(`DROP TABLE facts; CREATE VIEW facts AS ${slowError}`);
+  expect(answer).toEqual({ type: "refused", why: "failed", error: "malformed JSON" });
+});
+
+test("an ending thread gives up a search whose time is not over", async () => {
+  const endless = `${numbers("true")} SELECT one.* FROM numbers CROSS JOIN one`;
+  const answer = await endDuringSearch(`
+    INSERT INTO jobs(seq, queue, state, priority, attempt, max_retries, created, payload) VALUES(1, 1, 1, 2, 0, 1, 1, '{}');
+    ALTER TABLE jobs RENAME TO one;
+    CREATE VIEW jobs AS ${endless}`);
+  expect(answer).toMatchObject({ type: "refused", why: "slow" });
+});

@@ -1,0 +1,31 @@
+import { Worker } from "node:worker_threads";
+
+/** Code of the threads: one bundled file (server/build.mjs), also if a test runs this module from its source. */
+const threadUrl = new URL("../dist/worker.mjs", import.meta.url);
+
+/** What `worker.ts` starts with. */
+export interface ThreadData {
+  role: "writer" | "reader";
+  /** One shared number. 1: the thread must give up its query and begin nothing else. */
+  ending: Int32Array;
+}
+
+/** A thread that uses SQLite. Use `end`, because `terminate` can abort the process (see `ExitGate`). */
+export class ViewThread extends Worker {
+  private readonly ending: Int32Array;
+  private readonly exited = new Promise<void>((resolve) => this.once("exit", () => resolve()));
+
+  constructor(role: ThreadData["role"]) {
+    const ending = new Int32Array(new SharedArrayBuffer(4));
+    super(threadUrl, { workerData: { role, ending } satisfies ThreadData });
+    this.ending = ending;
+  }
+
+  /** Resolves when the thread has ended. A running query stops at the next check of its time limit. */
+  end(): Promise<void> {
+    Atomics.store(this.ending, 0, 1);
+    this.ref();
+    this.postMessage(undefined); // wakes an idle thread
+    return this.exited;
+  }
+}
