@@ -37,7 +37,16 @@ function onMessage<Message>(handle: (message: Message) => void): void {
 function write(): void {
   const send = (message: FromWriter, transfer: ArrayBuffer[] = []): void => port.postMessage(message, transfer);
   let store: ViewStore | undefined;
-  const indexer = new IdleIndexer(() => gate.run(() => store?.indexWords(100) || store?.tidy()) ?? false);
+  /** Indexing has no caller, so the next `apply` reports its error. The view is then rebuilt. */
+  let indexingError: unknown;
+  const indexer = new IdleIndexer(() => {
+    try {
+      return gate.run(() => store?.indexWords(100) || store?.tidy()) ?? false;
+    } catch (cause) {
+      indexingError = cause;
+      return false;
+    }
+  });
   let writtenBefore = 0;
   let loading = false;
   onMessage((message: ToWriter) => {
@@ -45,6 +54,7 @@ function write(): void {
       switch (message.type) {
         case "open": {
           loading = message.fresh;
+          indexingError = undefined;
           const opened = message.fresh ? make(message.path, message.owner) : open(message.path, message.owner);
           store = typeof opened === "string" ? undefined : opened;
           return send({
@@ -55,6 +65,7 @@ function write(): void {
         }
         case "apply": {
           if (store === undefined) throw new Error("the read view is not open");
+          if (indexingError !== undefined) throw indexingError;
           const index = store.apply(message.parts);
           const buffers = message.parts.map((part) => part.buffer);
           send({ type: "applied", index, buffers, logBytes: logBytesOf(store.db) }, buffers);
@@ -72,7 +83,7 @@ function write(): void {
           return send({ type: "ready" });
         case "close":
           indexer.stop();
-          store?.close(message.clean);
+          store?.close(message.clean && indexingError === undefined);
           store = undefined;
           writtenBefore = 0;
           return send({ type: "closed" });

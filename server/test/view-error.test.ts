@@ -1,0 +1,20 @@
+import { join } from "node:path";
+import Database from "better-sqlite3";
+import { expect, it } from "vitest";
+import { serve } from "./harness.js";
+
+it("the read view can be rebuilt after an error while it indexed words", async () => {
+  const first = await serve();
+  await first.stop();
+  new Database(join(first.dir, "view", "view-1.sqlite"), { fileMustExist: true })
+    .exec(`CREATE TRIGGER second_step BEFORE UPDATE ON facts WHEN new.name = 'words' AND new.value > 100
+      BEGIN SELECT RAISE(FAIL, 'disk is full'); END`)
+    .close();
+  const { rest, lines } = await serve({}, first.dir);
+  await rest.post("enqueue/batch", { jobs: Array(300).fill({ queue: "words", payload: "needle" }) });
+  await expect
+    .poll(() => rest.add("words").then(() => lines.join("\n")))
+    .toMatch(/the read view cannot be written.*disk is full/);
+  expect((await rest.post("admin/rebuild-sqlite")).json).toMatchObject({ rebuilt: true });
+  expect((await rest.get("search/fulltext?q=needle&limit=5")).json.results).toHaveLength(5);
+});
