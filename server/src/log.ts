@@ -10,6 +10,15 @@ export interface Log {
 
 const levels = ["debug", "info", "warn", "error"] as const;
 
+/** A log that gives each line to `write`. */
+export function logTo(write: (level: keyof Log, ...line: Parameters<Log["info"]>) => void): Log {
+  const of =
+    (level: keyof Log): Log["info"] =>
+    (message, facts) =>
+      write(level, message, facts);
+  return { debug: of("debug"), info: of("info"), warn: of("warn"), error: of("error") };
+}
+
 /**
  * Opens the log on stderr: `time=… level=… msg="…" key=value`, or JSON. pino writes asynchronously, so that a blocked
  * pipe never blocks the event loop. If the reader is too slow for a long time, lines are dropped.

@@ -2,7 +2,7 @@ import { existsSync, readdirSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { DataDirectoryError } from "@corvo/storage";
 import type { ClusterFile } from "../cluster/cluster-file.js";
-import type { Log } from "../log.js";
+import { type Log, logTo } from "../log.js";
 import type { ServerOptions } from "../startup/options.js";
 import { directoryOfShard, inShard, optionsOfShard, settleShards } from "./directory.js";
 import type { LocalShard } from "./local-shard.js";
@@ -60,11 +60,7 @@ export async function openShards(given: ShardsToOpen): Promise<{ shards: Shards;
 }
 
 function logOfShard(log: Log, shard: number): Log {
-  const level =
-    (name: keyof Log): Log["info"] =>
-    (message, facts) =>
-      log[name](message, { ...facts, shard });
-  return { debug: level("debug"), info: level("info"), warn: level("warn"), error: level("error") };
+  return logTo((level, message, facts) => log[level](message, { ...facts, shard }));
 }
 
 /** True: the shard would be created, and would not get its data from other members. */

@@ -1,13 +1,13 @@
 // The thread of a shard other than the first. It has the shard's log, Raft group, peer port, engine and read view.
 import { parentPort, workerData } from "node:worker_threads";
 import { type Command, type Reply, VirtualClock } from "@corvo/replica";
-import type { Log } from "../../log.js";
+import { logTo } from "../../log.js";
 import { killAtFailpoint } from "../../startup/failpoints.js";
 import { nodeClock } from "../../startup/node-platform.js";
 import { isConnectionError } from "../../uncaught.js";
 import type { LocalShard } from "../local-shard.js";
 import { LocalOpener } from "../opener.js";
-import { packed } from "./errors.js";
+import { copyable, packed } from "./errors.js";
 import { writeEvents } from "./events.js";
 import { type Life, methodsOf, type ThreadData } from "./host.js";
 import { type Outbox, ToShard } from "./messages.js";
@@ -38,11 +38,7 @@ const port: Port = new Port(parentPort!, data.results, signals, {
   changes,
 });
 
-const level =
-  (name: keyof Log): Log["info"] =>
-  (message, facts) =>
-    port.notice("log", name, message, facts);
-const log: Log = { debug: level("debug"), info: level("info"), warn: level("warn"), error: level("error") };
+const log = logTo((level, message, facts) => port.notice("log", level, message, facts && copyable(facts)));
 
 function onFatal(cause: unknown, message?: string): void {
   port.notice("fatal", packed(cause), message);

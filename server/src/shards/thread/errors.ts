@@ -1,3 +1,5 @@
+import { inspect } from "node:util";
+import { serialize } from "node:v8";
 import { ProgramTooOld } from "@corvo/engine";
 import { ArchiveDamaged } from "@corvo/storage";
 import { BadCondition, TooSlow, ViewUnavailable } from "@corvo/view";
@@ -23,6 +25,19 @@ export function packed(cause: unknown): Thrown {
   const { name, message, stack } = cause;
   const kind = classes.findIndex((one) => cause instanceof one);
   return { cause: message, kind, fields: { ...Object.fromEntries(own), name, stack } };
+}
+
+/** The facts of a log line, for another thread. Those that cannot be copied, like an error caused by a socket, become text. */
+export function copyable(facts: Record<string, unknown>): Record<string, unknown> {
+  const copy = (value: unknown): unknown => {
+    try {
+      serialize(value);
+      return value;
+    } catch {
+      return value instanceof Error ? value.stack : inspect(value, { depth: 0 });
+    }
+  };
+  return Object.fromEntries(Object.entries(facts).map(([name, value]) => [name, copy(value)]));
 }
 
 export function unpacked({ cause, kind = -1, fields }: Thrown): unknown {
