@@ -37,3 +37,4 @@ export * from "./snapshot-store.js";
 export type { DiskPressure, SpaceReserve } from "./space.js";
 export { type VerifyOptions, verifyDataDirectory } from "./verify.js";
 export type { VerifiedFile, VerifyProblem, VerifyReport } from "./verify-report.js";
+export { shardDirectoryName } from "./verify-shards.js";

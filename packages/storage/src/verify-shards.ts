@@ -5,6 +5,11 @@ import type { VerifyReport } from "./verify-report.js";
 
 const shardName = /^shard-(\d\d)$/;
 
+/** The name of the directory of one of several shards, in the data directory. */
+export function shardDirectoryName(shard: number): string {
+  return `shard-${String(shard).padStart(2, "0")}`;
+}
+
 /** The data directory that a server locks, also if `directory` is that of one of its shards. */
 export async function rootOf(directory: string): Promise<string> {
   const path = resolve(directory);
@@ -17,7 +22,7 @@ export async function shardDirectories(disk: Disk): Promise<string[]> {
   const file = Buffer.from((await readWholeFile(disk, "shards.json")) ?? []).toString();
   const found = (await disk.list("")).map((name) => Number(shardName.exec(name)?.[1] ?? -1) + 1);
   const length = Math.max(Number(/"shards":(\d{1,2})\}/.exec(file)?.[1] ?? 0), ...found);
-  return Array.from({ length }, (_, shard) => `shard-${String(shard).padStart(2, "0")}`);
+  return Array.from({ length }, (_, shard) => shardDirectoryName(shard));
 }
 
 /** One report with the paths in the whole data directory. Each shard has a log of its own, so it has none. */

@@ -1,7 +1,14 @@
 import { existsSync } from "node:fs";
 import { mkdir, readdir } from "node:fs/promises";
 import { join, resolve } from "node:path";
-import { copiedSnapshots, DataDirectoryError, nodeDisk, readWholeFile, writeWholeFile } from "@corvo/storage";
+import {
+  copiedSnapshots,
+  DataDirectoryError,
+  nodeDisk,
+  readWholeFile,
+  shardDirectoryName,
+  writeWholeFile,
+} from "@corvo/storage";
 import { joinHostPort, parseBind } from "../startup/cluster-options.js";
 import type { ServerOptions } from "../startup/options.js";
 
@@ -10,7 +17,7 @@ const fileName = "shards.json";
 
 /** The data directory of one of several shards. */
 export function directoryOfShard(root: string, shard: number): string {
-  return join(root, `shard-${String(shard).padStart(2, "0")}`);
+  return join(root, shardDirectoryName(shard));
 }
 
 /** Each shard has a part of the memory, and a peer port of its own: that of `--raft-bind` plus its number. */
