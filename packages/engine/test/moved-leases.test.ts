@@ -1,5 +1,5 @@
 import { encodeMoveJobRequest } from "@corvo/gen/corvo/v1/job_fast.js";
-import { encodeAckRequest } from "@corvo/gen/corvo/v1/worker_fast.js";
+import { encodeAckRequest, encodeHeartbeatRequest } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { Verb } from "@corvo/protocol";
 import { expect, test } from "vitest";
 import { JobState } from "../src/index.js";
@@ -47,4 +47,21 @@ test.each([
   expect(stateAfter(60_000)).toBe(JobState.pending);
   expect(pair.fetch(there)!.fence).toBeGreaterThan(fence);
   expect(ack(there, { fence })).toBe("STALE_FENCE");
+});
+
+test("leases with the same fence and end expire in the same order after a restart", async () => {
+  const pair = new Pair();
+  const target = pair.shards[1];
+  target.keepLog = true;
+  for (const queue of [there, here]) pair.enqueue({ queue, maxRetries: 1 });
+  const [own, moved] = [pair.fetch(there)!, pair.fetch(here)!];
+  expect(moved.fence).toBe(own.fence);
+  pair.run(here, Verb.MOVE, body(encodeMoveJobRequest, { jobId: moved.jobId, queue: there }));
+  pair.deliver();
+  target.nowMs += 1000;
+  pair.run(there, Verb.HEARTBEAT, body(encodeHeartbeatRequest, { jobs: { [moved.jobId]: {}, [own.jobId]: {} } }));
+  target.nowMs += 100_000;
+  pair.run(there, Verb.TICK, new Uint8Array(0));
+  expect([own, moved].map(({ jobId }) => target.job(jobId)?.state)).toEqual([JobState.dead, JobState.dead]);
+  expect(await target.differsAfterRestart()).toBeUndefined();
 });

@@ -188,6 +188,11 @@ export class JobTable extends Pages {
     this.f64[row >>> 10][(row & 1023) * doubles + F.fence] = value;
   }
 
+  /** Orders leases that end at the same time. No two jobs have the same, although a fence of another shard can occur here too. */
+  leaseTie(row: number): number {
+    return this.hasArrived(row) ? -this.seq(row) : this.fence(row);
+  }
+
   /**
    * When it expires unless it is fetched, in Unix milliseconds. Below 0: it was fetched, so this has no effect any
    * more. 0: never.
