@@ -97,6 +97,21 @@ export function leaseRows(pair: () => OneAndFour): void {
     });
   });
 
+  test("a late ack does not end the lease that its own frame gets", async () => {
+    await pair().same(async (server) => {
+      const { rest, rpc } = server;
+      const names = inEachShard("late");
+      await move(rest, await rest.add(names[0]), names[1]); // any move makes the server follow missed acks
+      const { jobId } = await leased(server, names[2]);
+      await rpc.worker.release({ jobId });
+      const stream = new Stream(rpc.worker);
+      const answer = await stream.ask({ acks: [{ jobId }], queues: [names[2]], fetchCount: 1, workerId: "mover" });
+      stream.end();
+      expect([answer.acked, answer.jobs[0].jobId, (await rest.job(jobId)).state]).toEqual([0, jobId, "active"]);
+      return answer;
+    });
+  });
+
   test("repeated acks do not get the outcomes of other jobs after one has moved", async () => {
     const { four } = pair();
     const names = inEachShard("shifted");

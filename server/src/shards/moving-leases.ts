@@ -129,7 +129,11 @@ function missedItems({ verb, body }: Command, answer: Uint8Array): Map<number, s
   }
   const { outcomes } = acksIn(verb, answer);
   const isMiss = (outcome: number): boolean => outcome === AckOutcome.notActive || outcome === AckOutcome.notFound;
-  return new Map(outcomes.some(isMiss) ? ids().filter(([at]) => isMiss(outcomes[at])) : []);
+  if (!outcomes.some(isMiss)) return new Map();
+  // A frame fetches after its acks, so none of them means a lease that it has got. Without a fence, it would end that lease.
+  const jobs = verb === Verb.LIFECYCLE ? itemsOf(answer, LifecycleStreamResponseTag.jobs >> 3) : [];
+  const leased = new Set(jobs.map((job) => stringField(job, 1)));
+  return new Map(ids().filter(([at, id]) => isMiss(outcomes[at]) && !leased.has(id)));
 }
 
 function acksIn(verb: number, answer: Uint8Array): { acked: number; outcomes: Int32Array } {
