@@ -1,4 +1,5 @@
-import { expect, test, vi } from "vitest";
+import { Verb } from "@corvo/protocol";
+import { expect, onTestFinished, test, vi } from "vitest";
 import { IdempotencyKeys } from "../src/shards/idempotency-keys.js";
 import { MovingJobs } from "../src/shards/moving-jobs.js";
 import type { TestServer } from "./harness.js";
@@ -110,6 +111,23 @@ export function leaseRows(pair: () => OneAndFour): void {
       expect([answer.acked, answer.jobs[0].jobId, (await rest.job(jobId)).state]).toEqual([0, jobId, "active"]);
       return answer;
     });
+  });
+
+  test("a cancel finds a job that two moves take away from it", async () => {
+    const { four } = pair();
+    const names = inEachShard("overtaken");
+    const { jobId } = await leased(four, names[0]);
+    const targets = [names[1], names[2]];
+    const { submit } = IdempotencyKeys.prototype;
+    const submits = vi.spyOn(IdempotencyKeys.prototype, "submit");
+    onTestFinished(() => submits.mockRestore());
+    submits.mockImplementation(async function (this: IdempotencyKeys, ...given) {
+      const target = given[1].verb === Verb.CANCEL ? targets.shift() : undefined;
+      if (target !== undefined) await move(four.rest, jobId, target);
+      submit.apply(this, given);
+    });
+    expect((await four.rest.post(`jobs/${jobId}/cancel`)).json).toMatchObject({ status: "cancelling" });
+    expect(await four.rest.job(jobId)).toMatchObject({ state: "cancelled", queue: names[2] });
   });
 
   test("repeated acks do not get the outcomes of other jobs after one has moved", async () => {

@@ -1,6 +1,7 @@
 import { parseJobId, type Refusal, refuse } from "@corvo/protocol";
 import { accessLost, type Command, type Reply } from "@corvo/replica";
 import type { Courier } from "./duties.js";
+import type { ShardedEngine } from "./engine.js";
 import type { ShardEngine } from "./shard.js";
 import { stringField } from "./wire.js";
 
@@ -16,7 +17,7 @@ export class MovingJobs {
   constructor(
     private readonly parts: readonly { engine: ShardEngine }[],
     private readonly couriers: readonly Pick<Courier, "delivered">[],
-    private readonly engine: { hadForeignJobs: boolean },
+    private readonly engine: Pick<ShardedEngine, "hadForeignJobs" | "statesFor">,
   ) {}
 
   /** True: the job was on its way, and has reached the next shard. False: it is not on its way. A refusal: it takes too long. */
@@ -41,10 +42,13 @@ export class MovingJobs {
     let tries = 0;
     const missed = async (notFound: Refusal): Promise<void> => {
       const id = parseJobId(stringField(command.body, 1));
+      // Read at one moment with the notes. A refusal with a field is about something else than the job.
+      const looksAgain = tries > 0 && id !== undefined && notFound.field === undefined;
+      const isLive = looksAgain && this.engine.statesFor(command, [id])[0] !== undefined;
       const arrived = id !== undefined && (await this.arrival(command, id));
       if (typeof arrived === "object") return reply.refused(arrived);
       // The whole move may have happened while the command waited for its log.
-      const mayBeThere = arrived || (tries === 0 && this.engine.hadForeignJobs);
+      const mayBeThere = arrived || isLive || (tries === 0 && this.engine.hadForeignJobs);
       const refusal = !mayBeThere ? notFound : ++tries > movesMax ? stillOnItsWay : accessLost(command);
       if (refusal === undefined) submit(command, again);
       else reply.refused(refusal);
