@@ -1,6 +1,7 @@
 import { setImmediate } from "node:timers/promises";
-import { Engine } from "@corvo/engine";
+import { Engine, NoteKind } from "@corvo/engine";
 import { Writer } from "@corvo/gen/corvo/fast/runtime.js";
+import { encodeNote, encodeNotesCommand } from "@corvo/gen/corvo/internal/v1/log_fast.js";
 import { encodeEnqueueRequest } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { EntryWriter, shardOfQueue, Verb } from "@corvo/protocol";
 import { type Command, internalCommand, outcomeUnknown, Replica, type Reply } from "@corvo/replica";
@@ -80,6 +81,24 @@ test("a command waits for another one with its key, and only for that", async ()
   shards[0].submit(command, reply);
   expect(await second).toBe(await first);
   expect(jobs()).toEqual([1, 1]);
+});
+
+test("notes wait for the command with their key that runs, and pass those that wait", async () => {
+  const { shards, node, command, reply } = await onItsWay();
+  const [job, note, notes] = [new Writer(64), new Writer(64), new Writer(64)];
+  encodeEnqueueRequest(job, { idempotencyKey: "k" });
+  encodeNote(note, { kind: NoteKind.runSlot, seq: 1, request: job.copy() });
+  encodeNotesCommand(notes, { source: 1, first: 1, notes: [note.copy()] });
+  const ended: string[] = [];
+  const all = [
+    add(node, 1).then(() => ended.push("caller")),
+    node.bring(1, internalCommand(Verb.NOTES, notes.copy()), [note.copy()]).then(() => ended.push("notes")),
+  ];
+  await setImmediate();
+  expect(ended).toEqual([]);
+  shards[0].submit(command, reply);
+  await Promise.all(all);
+  expect(ended).toEqual(["notes", "caller"]);
 });
 
 test.each([true, false])("a key has one job after an unknown outcome; the command arrives late: %s", async (isLate) => {

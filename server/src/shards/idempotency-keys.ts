@@ -27,8 +27,9 @@ const keysPerLook = 256;
  *    epoch in all shards. After that, each of these commands is in its state or will be refused.
  */
 export class IdempotencyKeys {
-  /** The end of the last command with each key, while it runs or waits. */
-  private readonly last = new Map<string, Promise<unknown>>();
+  private readonly callers: Line = new Map();
+  /** Commands with notes, and for each key the first of `callers`. */
+  private readonly running: Line = new Map();
   /** Undefined: a new one must begin. */
   private epoch: number | undefined;
   private beginning: Promise<Refusal | undefined> | undefined;
@@ -41,31 +42,27 @@ export class IdempotencyKeys {
   /** Executes a command in a shard, at once if it has no keys. */
   submit(shard: number, command: Command, reply: Reply, keys = keysIn(command)): void {
     if (keys.length === 0) return this.parts[shard].submit(command, reply);
-    const before = new Set(keys.flatMap(({ name }) => this.last.get(name) ?? []));
-    const ended = this.runAfter(before, shard, { ...command, body: new Uint8Array(command.body) }, keys);
-    for (const { name } of keys) this.last.set(name, ended);
-    void ended.then((answer) => {
-      for (const { name } of keys) if (this.last.get(name) === ended) this.last.delete(name);
+    const own = { ...command, body: new Uint8Array(command.body) };
+    const untilMs = performance.now() + patienceMs;
+    void inTurn(this.callers, keys, () => this.runAlone(shard, own, keys, untilMs)).then((answer) => {
       if (isRefusal(answer)) reply.refused(answer);
       else reply.answer(answer.bytes, answer.granted);
     });
   }
 
-  /** The same for a command with notes. */
-  bring(shard: number, command: Command, notes: readonly Uint8Array[]): Promise<Uint8Array | Refusal> {
+  /** The same for a command with notes. It passes callers that wait, because the notes of all namespaces wait for it. */
+  async bring(shard: number, command: Command, notes: readonly Uint8Array[]): Promise<Uint8Array | Refusal> {
     const keys = keysInNotes(notes);
     if (keys.length === 0) return this.parts[shard].call(command);
-    return new Promise((resolve) => this.submit(shard, command, { answer: resolve, refused: resolve }, keys));
+    const answer = await this.runAlone(shard, command, keys, performance.now() + patienceMs);
+    return isRefusal(answer) ? answer : answer.bytes;
   }
 
-  private async runAfter(
-    before: Set<Promise<unknown>>,
-    shard: number,
-    command: Command,
-    keys: JobKey[],
-  ): Promise<Answer> {
-    const untilMs = performance.now() + patienceMs;
-    if (before.size > 0) await Promise.all(before);
+  private runAlone(shard: number, command: Command, keys: JobKey[], untilMs: number): Promise<Answer> {
+    return inTurn(this.running, keys, () => this.runInEpoch(shard, command, keys, untilMs));
+  }
+
+  private async runInEpoch(shard: number, command: Command, keys: JobKey[], untilMs: number): Promise<Answer> {
     const { engine } = this.parts[shard];
     for (let tries = 0; tries < triesMax && performance.now() < untilMs; tries++) {
       const refusal = this.epoch === engine.keyEpoch ? undefined : await (this.beginning ??= this.beginEpoch());
@@ -129,6 +126,20 @@ export class IdempotencyKeys {
     this.beginning = undefined;
     return refusal;
   }
+}
+
+/** The end of the last command with each key, while it runs or waits. */
+type Line = Map<string, Promise<unknown>>;
+
+/** Calls `run` when the commands in the line that have one of these keys have ended. */
+function inTurn(line: Line, keys: readonly JobKey[], run: () => Promise<Answer>): Promise<Answer> {
+  const before = new Set(keys.flatMap(({ name }) => line.get(name) ?? []));
+  const ended = before.size === 0 ? run() : Promise.all(before).then(run);
+  for (const { name } of keys) line.set(name, ended);
+  return ended.then((answer) => {
+    for (const { name } of keys) if (line.get(name) === ended) line.delete(name);
+    return answer;
+  });
 }
 
 /** The first refusal of commands that prepare that of a caller, whose outcome is known: it was not sent. */
