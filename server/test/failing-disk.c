@@ -3,13 +3,14 @@
  * the file's first word says. Everything else is passed on.
  *   sync   fdatasync and fsync fail with EIO; so does what was written since: it never reaches the file
  *   write  writes fail with EIO
- *   late   the same, but the read view is in the middle of a write when the first other one fails, and gets its error 200 ms later
+ *   late   the same, but the read view is in the middle of a write when the first other one fails, and gets its error 500 ms later
  */
 #define _GNU_SOURCE
 #include <dlfcn.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
+#include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -18,18 +19,29 @@
 
 enum fault { none, on_sync, on_write };
 
-static _Atomic int view_waits, other_failed;
+static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
+static pthread_cond_t failure = PTHREAD_COND_INITIALIZER;
+static int view_waits, other_failed;
 
 static enum fault late_fault(const char *path) {
-  if (strstr(path, "/view-") == NULL) {
-    if (!view_waits) return none;
+  int is_view = strstr(path, "/view-") != NULL;
+  pthread_mutex_lock(&lock);
+  int fails = view_waits |= is_view;
+  if (fails && !is_view) {
     other_failed = 1;
-    return on_write;
+    pthread_cond_broadcast(&failure);
   }
-  view_waits = 1;
-  while (!other_failed) usleep(1000);
-  usleep(200000);
-  return on_write;
+  int waits = is_view && !other_failed;
+  while (waits && !other_failed) pthread_cond_wait(&failure, &lock);
+  pthread_mutex_unlock(&lock);
+  /* The slow disk itself. A correct server waits for this write, so it causes no event that could end the delay. */
+  if (waits) usleep(500000);
+  return fails ? on_write : none;
+}
+
+static enum fault fault_named(const char *word, const char *path) {
+  if (strcmp(word, "late") == 0) return late_fault(path);
+  return strcmp(word, "sync") == 0 ? on_sync : strcmp(word, "write") == 0 ? on_write : none;
 }
 
 static enum fault fault_of(int fd) {
@@ -45,7 +57,7 @@ static enum fault fault_of(int fd) {
     snprintf(link, sizeof link, "/proc/self/fd/%d", fd);
     ssize_t length = readlink(link, path, PATH_MAX);
     if (length > 0 && strncmp(path, dir, strlen(dir)) == 0 && fscanf(file, "%15s", word) == 1)
-      found = strcmp(word, "sync") == 0 ? on_sync : strcmp(word, "write") == 0 ? on_write : late_fault(path);
+      found = fault_named(word, path);
     fclose(file);
   }
   errno = before;

@@ -19,7 +19,7 @@ export class ExitGate {
   static install(): void {
     const gate = new ExitGate();
     setEnvironmentData(sharedName, gate.cells);
-    process.on("exit", () => gate.close());
+    process.on("exit", () => gate.close(waitMsMax));
   }
 
   /** The gate of the process. Without one, a gate that is never closed. */
@@ -42,10 +42,10 @@ export class ExitGate {
     }
   }
 
-  /** Lets no more tasks start, and blocks until the running ones have ended. */
-  private close(): void {
+  /** Lets no more tasks start, and blocks until the running ones have ended, at most for `waitMs`. */
+  close(waitMs: number): void {
     Atomics.store(this.cells, closed, 1);
-    const untilMs = performance.now() + waitMsMax;
+    const untilMs = performance.now() + waitMs;
     for (;;) {
       const tasks = Atomics.load(this.cells, running);
       if (tasks === 0 || Atomics.wait(this.cells, running, tasks, untilMs - performance.now()) === "timed-out") return;

@@ -62,7 +62,7 @@ export class Readers {
     long: new FairQueue<Asked>(),
     bulk: new FairQueue<Asked>(),
   };
-  /** Threads that were told to end and still run. */
+  /** Threads that still run after their `end` was called. */
   private readonly ending = new Set<Promise<void>>();
   private stopped = false;
   /** Set while no query may start. Called when none is running any more. */

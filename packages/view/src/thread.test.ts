@@ -2,11 +2,10 @@ import { once } from "node:events";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { setTimeout as sleep } from "node:timers/promises";
 import Database from "better-sqlite3";
 import { expect, onTestFinished, test } from "vitest";
 import type { FromReader, ToReader } from "./messages.js";
-import { makeTables } from "./schema.js";
+import { type Db, makeTables } from "./schema.js";
 import { ViewThread } from "./thread.js";
 
 /** Ends a reading thread during a search in a view that `change` has altered. Returns its answer to that search. */
@@ -15,20 +14,31 @@ async function endDuringSearch(change: string): Promise<FromReader | undefined> 
   onTestFinished(() => rmSync(directory, { recursive: true }));
   const db = new Database(join(directory, "view.sqlite"));
   makeTables(db);
-  db.exec(change).close();
-  for (let waitMs = 20; ; waitMs *= 2) {
-    const thread = new ViewThread("reader");
-    const question = { ask: "fulltext", q: "absent", limit: 1, onlyQueues: undefined } as const;
-    thread.postMessage({ type: "open", path: db.name } satisfies ToReader);
-    for (const timeMs of [0, 3_600_000]) thread.postMessage({ type: "ask", question, timeMs } satisfies ToReader);
-    await once(thread, "message");
-    let answer: FromReader | undefined;
-    thread.on("message", (message) => {
-      answer = message;
-    });
-    await sleep(waitMs); // nothing announces that a search has begun; one that had not gets no answer
-    await thread.end();
-    if (answer !== undefined) return answer;
+  db.exec(change).exec("PRAGMA journal_mode = DELETE; PRAGMA busy_timeout = 0");
+  onTestFinished(() => void db.close());
+  const thread = new ViewThread("reader");
+  const question = { ask: "fulltext", q: "absent", limit: 1, onlyQueues: undefined } as const;
+  thread.postMessage({ type: "open", path: db.name } satisfies ToReader);
+  // After this answer, only the search locks the file.
+  thread.postMessage({ type: "ask", question, timeMs: 0 } satisfies ToReader);
+  await once(thread, "message");
+  let answer: FromReader | undefined;
+  thread.on("message", (message) => {
+    answer = message;
+  });
+  thread.postMessage({ type: "ask", question, timeMs: 3_600_000 } satisfies ToReader);
+  await expect.poll(() => answer !== undefined || isBeingRead(db)).toBe(true);
+  await thread.end();
+  return answer;
+}
+
+function isBeingRead(db: Db): boolean {
+  try {
+    db.exec("BEGIN EXCLUSIVE; COMMIT");
+    return false;
+  } catch (cause) {
+    if ((cause as { code?: string }).code !== "SQLITE_BUSY") throw cause;
+    return true;
   }
 }
 

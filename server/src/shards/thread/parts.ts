@@ -7,6 +7,7 @@ import type { Link } from "./link.js";
 
 /** Archive, read view, Raft group and snapshots of a shard in another thread. */
 
+/** Maximum age of `recentFacts`. Health probes need no credential, so they must not block the main thread each time. */
 const recentMs = 100;
 
 type Owner = Parameters<Host["use"]>[0];
