@@ -27,7 +27,7 @@ export interface LogSegment {
 }
 
 export function openedSegment(spare: Spare, identity: StorageIdentity): LogSegment {
-  const seed = seedOf(encodeSegmentHeader(logSegmentIdentity(identity, spare.number)));
+  const seed = seedOf(encodeSegmentHeader(logSegmentIdentity(identity, spare.number, spare.sizeBytes)));
   return {
     file: spare.file,
     path: spare.path,

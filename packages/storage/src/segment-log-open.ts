@@ -23,7 +23,7 @@ export async function createSegmentLog(options: SegmentLogOptions): Promise<void
   const bytes = Math.min(firstSegmentBytesMax, options.segmentBytes ?? logSegmentBytesDefault);
   const path = `${directory}/${logSegmentName(1)}`;
   if (await disk.exists(path)) await disk.remove(path); // left by an interrupted creation
-  await (await preallocate(disk, path, bytes, logSegmentIdentity(identity, 1))).close();
+  await (await preallocate(disk, path, bytes, logSegmentIdentity(identity, 1, bytes))).close();
   await HardStateFile.create(disk, options.hardStatePath ?? "hard-state", identity);
 }
 
@@ -56,7 +56,7 @@ export async function openSegmentLog(options: SegmentLogOptions): Promise<Segmen
       file: await disk.open(scanned.path, "write"),
       path: scanned.path,
       number: scanned.number,
-      sizeBytes: scanned.sizeBytes,
+      sizeBytes: scanned.allocatedBytes,
     };
     if (at > scan.active) spares.push(spare);
     else segments.push({ ...openedSegment(spare, identity), end: scanned.end, batches: scanned.batches });

@@ -6,6 +6,7 @@ import type { HardState } from "./log-store.js";
 import {
   aligned,
   alignmentOf,
+  decodeSegmentHeader,
   encodeSegmentHeader,
   headerProblem,
   kinds,
@@ -32,6 +33,8 @@ export interface ScannedSegment {
   number: number;
   seed: number;
   sizeBytes: number;
+  /** The size with which the file was created. A record that is larger than a whole segment makes the file longer. */
+  allocatedBytes: number;
   /** Start of the last intact record. Without records: the end of the header. */
   lastOffset: number;
   /** End of the last intact record, where the next one starts. */
@@ -55,7 +58,7 @@ export interface LogScan {
   chain: number;
   /** Rest of a last record that was never synced. It can be removed. */
   torn?: Problem & { end: number };
-  /** A damaged last record that was written completely. It may have been acknowledged. */
+  /** Damage at the end of the log that a power cut cannot explain. The lost records may have been acknowledged. */
   damagedEnd?: Problem & { end: number };
   records: number;
   batches: number;
@@ -69,7 +72,7 @@ export function logSegmentName(number: number): string {
   return `${String(number).padStart(10, "0")}.seg`;
 }
 
-export function logSegmentIdentity(identity: StorageIdentity, number: number): SegmentIdentity {
+export function logSegmentIdentity(identity: StorageIdentity, number: number, allocatedBytes: number): SegmentIdentity {
   return {
     purpose: "log",
     clusterId: identity.clusterId,
@@ -77,6 +80,7 @@ export function logSegmentIdentity(identity: StorageIdentity, number: number): S
     shard: identity.shard,
     salt: identity.salt,
     number,
+    allocatedBytes,
   };
 }
 
@@ -151,9 +155,12 @@ async function scanSegment(
   identity: StorageIdentity,
   open: boolean,
 ): Promise<ScannedSegment> {
-  const expected = logSegmentIdentity(identity, number);
   const sizeBytes = await file.size();
-  const header = headerProblem(await file.read(0, segmentHeaderBytes), expected);
+  const headerBytes = await file.read(0, segmentHeaderBytes);
+  const stored = decodeSegmentHeader(headerBytes);
+  const allocatedBytes = (typeof stored === "string" ? undefined : stored.allocatedBytes) ?? sizeBytes;
+  const expected = logSegmentIdentity(identity, number, allocatedBytes);
+  const header = headerProblem(headerBytes, expected);
   if (header !== undefined) scan.problems.push({ path: file.path, offset: 0, what: header });
   // The correct header is known without reading it, so records after a damaged header can still be checked.
   const seed = seedOf(encodeSegmentHeader(expected));
@@ -162,6 +169,7 @@ async function scanSegment(
     number,
     seed,
     sizeBytes,
+    allocatedBytes,
     lastOffset: segmentHeaderBytes,
     end: segmentHeaderBytes,
     records: 0,
@@ -195,7 +203,15 @@ async function scanSegment(
       continue;
     }
     const place = { path: file.path, record: step.number, offset: step.offset, index: scan.last.index + 1 };
-    if (!open || segment.lastKind === kinds.continued) {
+    const isActive = open && segment.lastKind !== kinds.continued;
+    if (sizeBytes < allocatedBytes) {
+      // A segment has its full size on disk before it gets its name, so a power cut cannot shorten it.
+      const what = `the file has only ${sizeBytes} of its ${allocatedBytes} bytes, so records from here on may be missing: this is damage, not a torn write`;
+      if (isActive) scan.damagedEnd = { ...place, what, end: allocatedBytes };
+      else scan.problems.push({ ...place, what });
+      return segment;
+    }
+    if (!isActive) {
       // Only the active segment is written, so this cannot be a torn write.
       if (step.type === "damaged") scan.problems.push({ ...place, what: step.what });
       return segment;

@@ -44,6 +44,7 @@ export interface Spare {
   file: DiskFile;
   path: string;
   number: number;
+  /** The size with which the file was created. */
   sizeBytes: number;
 }
 
@@ -52,7 +53,7 @@ interface ReserveOptions {
   /** Path of the spare segment with this number. */
   pathOf: (number: number) => string;
   /** Header of the spare segment with this number. Undefined: written when it is used. */
-  headerOf?: (number: number) => SegmentIdentity;
+  headerOf?: (number: number, bytes: number) => SegmentIdentity;
   bytes: number;
   /** Number of spare segments to keep. */
   wanted: number;
@@ -120,7 +121,7 @@ export class SegmentReserve {
     try {
       while (this.#spares.length < wanted && !this.#closed && this.#failure === undefined) {
         const number = this.next;
-        const file = await preallocate(disk, pathOf(number), bytes, headerOf?.(number));
+        const file = await preallocate(disk, pathOf(number), bytes, headerOf?.(number, bytes));
         this.#spares.push({ file, path: pathOf(number), number, sizeBytes: bytes });
         this.next = number + 1;
       }

@@ -5,7 +5,8 @@ import { checksum, finishMix, mixWord } from "./checksum.js";
  *
  *   header, 4096 bytes, durable before the file gets its final name:
  *     0 magic "CORVOSEG" · 8 u16 version 1 · 10 u8 purpose · 12 u32 shard · 16 cluster id (16 bytes) · 32 u64 node id
- *     40 u64 segment number · 48 salt (8 bytes) · 4092 u32 CRC of everything before it. The rest is zero.
+ *     40 u64 segment number · 48 salt (8 bytes) · 56 u64 allocated size of a log segment, 0 in other files
+ *     4092 u32 CRC of everything before it. The rest is zero.
  *     It fills a block, so that a torn write of a record cannot damage it. Archive segments have node 0 and salt 0: they
  *     depend only on the log and are identical on every replica.
  *   records, one after the other, each starting at a multiple of the purpose's alignment:
@@ -77,6 +78,8 @@ export interface SegmentIdentity {
   number: number;
   /** 16 random hexadecimal digits per data directory, so that clients cannot predict checksums. */
   salt: string;
+  /** The size with which a log segment was created. A shorter file has lost its end. Other files leave it out. */
+  allocatedBytes?: number;
 }
 
 export function alignmentOf(purpose: SegmentPurpose): number {
@@ -97,6 +100,7 @@ export function encodeSegmentHeader(identity: SegmentIdentity): Uint8Array {
   bytes.writeBigUInt64LE(BigInt(identity.nodeId), 32);
   bytes.writeBigUInt64LE(BigInt(identity.number), 40);
   bytes.write(identity.salt, 48, "hex");
+  bytes.writeBigUInt64LE(BigInt(identity.allocatedBytes ?? 0), 56);
   bytes.writeUInt32LE(checksum(bytes.subarray(0, segmentHeaderBytes - 4)), segmentHeaderBytes - 4);
   return bytes;
 }
@@ -134,6 +138,7 @@ export function decodeSegmentHeader(bytes: Uint8Array): SegmentIdentity | string
     shard: header.readUInt32LE(12),
     number: Number(header.readBigUInt64LE(40)),
     salt: header.toString("hex", 48, 56),
+    allocatedBytes: Number(header.readBigUInt64LE(56)),
   };
 }
 

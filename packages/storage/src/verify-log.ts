@@ -94,7 +94,7 @@ async function checkEnd(
   const early = endsEarly(log, snapshots);
   if (scan.damagedEnd !== undefined) {
     const { end: _, ...problem } = scan.damagedEnd;
-    const lost = `the commands of this record: entry ${problem.index} and those committed with it; they may have been acknowledged`;
+    const lost = `the entries of the log from ${problem.index} on; they may have been acknowledged`;
     report.problems.push({
       ...problem,
       lost,
