@@ -56,7 +56,8 @@ it("so does a cleanup of codeQ", async () => {
   const key = await newKey({ name: "cleanup", role: "operator", namespace: "acme" });
   await fill("old", 1001, as(key));
   afterFirst(Verb.DELETE, () => revoke(key));
-  expect((await codeq("admin/tasks/cleanup", { limit: 2000, includeActive: true }, key)).status).toBe(401);
+  const everything = { limit: 2000, includeActive: true, before: "2999-01-01T00:00:00Z" };
+  expect((await codeq("admin/tasks/cleanup", everything, key)).status).toBe(401);
   expect((await queueOf("acme::old")).pending).toBe(1);
   expect(await recordsOf("cleanup")).toMatchObject([{ status_code: 401 }]);
 });

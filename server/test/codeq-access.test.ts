@@ -122,7 +122,9 @@ describe("access", () => {
       expect((await their.post(`tasks/${id}/${what}`, { status: "COMPLETED", result: {} })).status).toBe(404);
     expect((await theirs.get("admin/queues/secret")).json.inProgress).toBe(0);
     expect(JSON.stringify((await theirs.get("admin/queues")).json)).not.toContain("secret");
-    expect((await theirs.post("admin/tasks/cleanup", { includeActive: true })).status).toBe(200);
+    expect(
+      (await theirs.post("admin/tasks/cleanup", { includeActive: true, before: "2999-01-01T00:00:00Z" })).status,
+    ).toBe(200);
     expect((await worker.get(`tasks/${id}`)).json.status).toBe("IN_PROGRESS");
     const own = await theirs.add("secret", { idempotencyKey: "secret" });
     expect((await their.get(`tasks/${own}`)).json.tenantId).toBe("acme");
@@ -130,7 +132,7 @@ describe("access", () => {
 });
 
 describe("administrators", () => {
-  test("see queues by place, and delete what has ended", async () => {
+  test("see queues by place, and delete finished tasks only after their retention", async () => {
     await producer.add("Tidy", { priority: 2 });
     const id = await producer.add("tidy", { delaySeconds: 3600 });
     expect((await admin.get("admin/queues")).json).toMatchObject({
@@ -140,7 +142,12 @@ describe("administrators", () => {
     const ended = await worker.take("tidy");
     await worker.post(`tasks/${ended}/result`, { status: "COMPLETED", result: {} });
     const { json } = await admin.post("admin/tasks/cleanup", "nonsense");
-    expect(json).toEqual({ deleted: expect.any(Number), before: expect.any(String), limit: 0 });
+    expect(json).toEqual({ deleted: 0, before: expect.any(String), limit: 0 });
+    const inDays = (days: number) => new Date(Date.parse(json.before) + days * 86_400_000).toISOString();
+    for (const before of ["0001-01-01T00:00:00Z", inDays(6)])
+      expect((await admin.post("admin/tasks/cleanup", { before, includeActive: true })).json.deleted).toBe(0);
+    expect((await producer.get(`tasks/${ended}/result`)).status).toBe(200);
+    await admin.post("admin/tasks/cleanup", { before: inDays(8) }); // The default retention is seven days.
     expect((await producer.get(`tasks/${ended}`)).status).toBe(404);
     expect((await producer.get(`tasks/${id}`)).status).toBe(200);
     const long = await admin.post("admin/tasks/cleanup", { more: "x".repeat(65_536) });

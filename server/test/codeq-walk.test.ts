@@ -97,7 +97,7 @@ class Tenant {
   }
 
   async clear(): Promise<void> {
-    await this.producer.post("admin/tasks/cleanup", { includeActive: true });
+    await this.producer.post("admin/tasks/cleanup", { includeActive: true, before: "2999-01-01T00:00:00Z" });
   }
 
   async data(ids: string[]): Promise<unknown[]> {

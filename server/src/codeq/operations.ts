@@ -69,7 +69,9 @@ export const operationService = (group: Group): ServiceImpl<typeof OperationServ
       const beforeMs = before === undefined ? group.nowMs() : Date.parse(before);
       const most = Math.min(limit <= 0 ? cleanupDefault : limit, cleanupMax);
       const states = includeActive ? allStates : endedStates;
-      const deleted = await jobs.deleteBefore(context, { states, beforeMs, most });
+      // `before` is compared with the end of a task's retention, which is its last change plus the retention time.
+      const changedBeforeMs = beforeMs - group.options.retentionMs;
+      const deleted = await jobs.deleteBefore(context, { states, beforeMs: changedBeforeMs, most });
       return { deleted, before: wholeSeconds(beforeMs), limit };
     },
     async listDeadLetters({ command, limit }, context) {
@@ -169,7 +171,7 @@ class JobsOf {
     return ((await this.search(request, context)) as SearchJobsResponse).jobs;
   }
 
-  /** Deletes jobs that ended before a time, those that were added first. Returns their number. */
+  /** Deletes jobs whose last change was at or before `beforeMs`, oldest first. Returns how many it deleted. */
   async deleteBefore(
     context: HandlerContext,
     { states, beforeMs, most }: { states: string[]; beforeMs: number; most: number },
