@@ -5,12 +5,8 @@
 #   docker run --rm -p 127.0.0.1:8080:8080 -v corvo:/data -e CORVO_ADMIN_PASSWORD=... corvo
 #
 # A server without a credential serves its own container only. Arguments replace the defaults: docker run corvo server --data-dir /data --log-level debug
-FROM golang:1.26.8-bookworm AS go
-
 FROM node:24.24.0-bookworm AS build
 WORKDIR /app
-COPY --from=go /usr/local/go /usr/local/go
-ENV PATH=/usr/local/go/bin:$PATH
 COPY . .
 RUN npm run build \
  && npm prune --omit=dev --no-audit --no-fund \
@@ -18,7 +14,7 @@ RUN npm run build \
 
 FROM node:24.24.0-bookworm-slim
 COPY --from=build /app /app
-RUN ln -s /app/bin/corvo /usr/local/bin/corvo \
+RUN ln -s /app/packages/cli/bin/corvo.mjs /usr/local/bin/corvo \
  && install -d -o 10001 -g 10001 /data
 USER 10001:10001
 VOLUME /data

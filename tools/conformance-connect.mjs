@@ -68,7 +68,7 @@ function prepare() {
     bundle: true,
     platform: "node",
     format: "esm",
-    target: "node20",
+    target: "node24",
     logLevel: "warning",
     alias: { "@corvo/transport": join(root, "packages", "transport", "src", "index.ts") },
     plugins: [

@@ -1,12 +1,11 @@
-// Common to all commands of the checkout: install missing packages, build what is out of date, run a step and print its
-// duration.
+// Helpers that all commands of the checkout share: they build what is out of date, run programs, and print how long
+// each step took.
 import { spawn } from "node:child_process";
-import { createHash } from "node:crypto";
-import { existsSync, mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, readdirSync, statSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
-import { missingForNativePackages } from "./toolchain.mjs";
+import { unpackCore } from "./raft-core.mjs";
 
 export const root = dirname(dirname(fileURLToPath(import.meta.url)));
 const bin = join(root, "node_modules", ".bin");
@@ -42,39 +41,6 @@ export async function step(name, work) {
   process.stderr.write(`✓ ${name} (${((performance.now() - start) / 1000).toFixed(1)} s)\n`);
 }
 
-function requireNode() {
-  const [major, minor] = process.versions.node.split(".").map(Number);
-  if (major < 20 || (major === 20 && minor < 19))
-    throw new Error(`Corvo needs Node 20.19 or newer, this is ${process.versions.node}`);
-}
-
-/** Installs packages if there are none or the lockfile has changed. */
-export async function ensureInstalled() {
-  requireNode();
-  const stamp = join(root, "node_modules", ".cache", "corvo-installed");
-  const want = createHash("sha256")
-    .update(readFileSync(join(root, "package-lock.json")))
-    .digest("hex");
-  if (existsSync(stamp) && readFileSync(stamp, "utf8") === want) return;
-  await step("install packages (once; some minutes where SQLite has to be compiled)", () =>
-    run("npm", ["ci", "--no-fund", "--no-audit", "--loglevel=error"]).catch(explainInstall),
-  );
-  mkdirSync(dirname(stamp), { recursive: true });
-  writeFileSync(stamp, want);
-}
-
-/**
- * Native packages contain binaries. If those cannot be downloaded or do not fit, npm compiles them, and its error
- * message is hard to read.
- */
-function explainInstall(cause) {
-  const missing = missingForNativePackages();
-  if (missing.length === 0) throw cause;
-  throw new Error(
-    `${cause.message}\nhint:  where npm cannot download the ready binary of better-sqlite3, it compiles it; missing on this machine: ${missing.join(", ")}`,
-  );
-}
-
 /** Latest change below some paths, in milliseconds. */
 function newest(paths) {
   let latest = 0;
@@ -102,16 +68,9 @@ const sources = [
   "package-lock.json",
 ];
 
-/**
- * Compiles what is out of date: the raft core (Go to WebAssembly), TypeScript, the bundles of SDK, server,
- * dashboard and command line.
- */
+/** Compiles TypeScript and bundles the SDK, the server, the dashboard and the CLI, if a source file has changed. */
 export async function ensureBuilt({ force = false } = {}) {
-  requireNode();
-  // First, so that a missing toolchain is reported before minutes of installing.
-  const { buildCore } = await import("./build-core.mjs");
-  buildCore();
-  await ensureInstalled();
+  unpackCore();
   const stamp = join(root, "node_modules", ".cache", "corvo-built");
   if (!force && existsSync(stamp) && statSync(stamp).mtimeMs > newest(sources)) return;
   await step("compile TypeScript", () => run("tsc", ["-b"]));
@@ -126,7 +85,7 @@ export async function ensureBuilt({ force = false } = {}) {
 /**
  * Runs the main function of a command. A failure is printed as one sentence, with exit code 1. `options`: the flags of
  * the command, as for `parseArgs`, which are passed to `work`. Without them, all arguments are passed unchanged.
- * Invalid flags are reported before anything is installed or built.
+ * Invalid flags are reported before anything is built.
  */
 export function main(work, { help = "", options, allowPositionals = false } = {}) {
   const args = process.argv.slice(2);

@@ -35,7 +35,7 @@ async function pack(folder, fill, names, more) {
       const filter = (path) => !/\.(tsbuildinfo|map)$/.test(path);
       cpSync(join(root, from), join(stage, at), { recursive: true, filter });
     }, stage);
-    const engines = { node: ">=20.19" };
+    const engines = manifest.engines ?? { node: ">=20.19" };
     const needed = componentsOf(placesOf(names).slice(1));
     writeJson(join(stage, "sbom.cdx.json"), contentsOf(manifest, [...needed, ...more]));
     writeJson(join(stage, "package.json"), { ...manifest, engines, bundleDependencies: bundled(manifest) });
@@ -120,7 +120,7 @@ async function cli(copy, stage) {
       bundle: true,
       platform: "node",
       format: "esm",
-      target: "node20",
+      target: "node24",
       external: ["classic-level", "better-sqlite3", "@corvo/server/bundle"],
       banner: { js: 'import { createRequire } from "node:module";\nconst require = createRequire(import.meta.url);' },
       logLevel: "warning",
@@ -135,6 +135,7 @@ async function cli(copy, stage) {
     version,
     description: "Corvo, a durable job queue: the server and its command line",
     bin: { corvo: "packages/cli/bin/corvo.mjs", codeq: "packages/cli/bin/codeq.mjs" },
+    engines: { node: ">=24" },
     exports: undefined,
     dependencies: { ...own, ...Object.fromEntries(versions) },
   };

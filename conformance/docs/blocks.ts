@@ -64,7 +64,7 @@ export function scriptOf(blocks: readonly Block[], folder: string, root: string,
       const file = join(folder, `block-${block.line}`);
       writeFileSync(`${file}.ts`, `${block.code}\nexport {};\n`);
       const isEndless = code.includes(".run()") && !code.includes(".stop()");
-      const program = transformSync(code, { loader: "ts", format: "esm", target: "node20" }).code;
+      const program = transformSync(code, { loader: "ts", format: "esm", target: "node24" }).code;
       writeFileSync(`${file}.mjs`, (isEndless ? signalLater : "") + program);
       parts.push(`${process.execPath} ${file}.mjs`);
     }

@@ -16,7 +16,7 @@ export async function buildCli(outfile = `${here}dist/corvo.mjs`, entry = "src/m
     bundle: true,
     platform: "node",
     format: "esm",
-    target: "node20",
+    target: "node24",
     minifySyntax: true,
     external: ["@corvo/server/bundle", "@corvo/bench", "@corvo/storage", "yaml"],
     plugins: [withoutChildProcess],

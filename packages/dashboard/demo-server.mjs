@@ -9,7 +9,7 @@ export const root = fileURLToPath(new URL("../..", import.meta.url));
 
 /** Calls `use` with the address of the server and a browser. Both end afterwards. */
 export async function withDemo(use) {
-  const server = spawn(process.execPath, [`${root}bin/corvo`, "dev", "--seed", "--bind", "127.0.0.1:0"], {
+  const server = spawn(`${root}bin/corvo`, ["dev", "--seed", "--bind", "127.0.0.1:0"], {
     stdio: ["ignore", "pipe", "inherit"],
   });
   try {

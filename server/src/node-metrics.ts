@@ -1,5 +1,5 @@
 import { statfs } from "node:fs/promises";
-import { constants, type IntervalHistogram, monitorEventLoopDelay, PerformanceObserver } from "node:perf_hooks";
+import { constants, monitorEventLoopDelay, PerformanceObserver } from "node:perf_hooks";
 import { Counter, Gauge, type Metric, type Registry } from "prom-client";
 import type { Wait } from "./admin/pprof-waits.js";
 import type { ReplicaAccess } from "./shards/interfaces.js";
@@ -25,7 +25,7 @@ export class NodeMetrics {
   /** Values at the last scrape. */
   private loopBefore = { count: 0, seconds: 0 };
   private readonly gc: PerformanceObserver;
-  private readonly loop: IntervalHistogram = monitorEventLoopDelay({ resolution: loopResolutionMs });
+  private readonly loop = monitorEventLoopDelay({ resolution: loopResolutionMs });
 
   constructor(
     private readonly registry: Registry,

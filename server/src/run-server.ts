@@ -19,6 +19,7 @@ import { descriptorsMax, fitConnections } from "./startup/descriptors.js";
 import { killAtFailpoint } from "./startup/failpoints.js";
 import { FatalFailure } from "./startup/fatal.js";
 import { listen } from "./startup/listen.js";
+import { assertSupportedNode } from "./startup/node-version.js";
 import { observe } from "./startup/observers.js";
 import { openPort } from "./startup/open-port.js";
 import { type GivenFlags, OptionError, resolveServerOptions, type ServerOptions } from "./startup/options.js";
@@ -122,6 +123,7 @@ export async function startServer(
   signal = new AbortController().signal,
   damaged = false,
 ): Promise<RunningServer> {
+  assertSupportedNode(process.versions.node);
   announceStart(options, log);
   if (given === undefined) await assertAddressFree(options);
   const closers = new Closers(); // closes in reverse order

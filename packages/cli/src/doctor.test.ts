@@ -72,7 +72,6 @@ test("what is wrong is told with what to do; the exit code says whether somethin
   const sick = await corvo("doctor --data-dir /data -q", {
     nowMs: () => Date.now() + 3_600_000,
     machine: {
-      version: "20.19.0",
       room: async () => ({ ...room, freeBytes: 100 * 1024 ** 2, writable: false, kind: "memory" }),
     },
     files: { "/data/identity": "" },
@@ -86,7 +85,6 @@ test("what is wrong is told with what to do; the exit code says whether somethin
     "fail  cluster     the server's disk is full: new jobs are refused",
     "warn  durability  responses do not wait for the disk; a power failure loses the last writes",
     "warn  disk        a sync of the server's log takes 90 ms on average",
-    "warn  program     Node 20.19.0 gets no security fixes any more",
     "fail  data        /data cannot be written to by this user",
     "warn  data        /data is in memory: a restart of the machine loses it",
     "fail  room        100 MiB of 100.0 GiB are free at /data",

@@ -2,26 +2,14 @@
  * Runs the test suite of go.etcd.io/raft/v3, at the version from which core.wasm is built, compiled to WebAssembly and
  * run in this Node. It tests the toolchain, the WebAssembly target and the JavaScript engine.
  *
- * `node packages/raft/core/run-upstream.mjs [--force]`. A success is cached in node_modules/.cache for the same module
- * version, toolchain, core hash and Node version. The tests come from the Go module; none of them are copied into this
- * repository.
+ * It runs whenever the core is rebuilt (`tools/raft-core.mjs`), and in `npm run prove`. The tests come from the Go
+ * module; none of them are copied into this repository.
  */
 import { execFileSync, spawnSync } from "node:child_process";
-import {
-  closeSync,
-  cpSync,
-  existsSync,
-  mkdirSync,
-  mkdtempSync,
-  openSync,
-  readFileSync,
-  rmSync,
-  writeFileSync,
-} from "node:fs";
+import { closeSync, cpSync, mkdtempSync, openSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { basename, join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { buildCore } from "../../../tools/build-core.mjs";
 import { goEnvironment, requireGo } from "../../../tools/toolchain.mjs";
 
 /** v3.7.0 has 700 tests. A much lower number means that the runner skips some. */
@@ -31,38 +19,20 @@ const runner = join(folder, "upstream.mjs");
 const modulePath = "go.etcd.io/raft/v3";
 const packages = [".", "confchange", "quorum", "raftpb", "rafttest", "tracker"];
 
-/** Returns the counts, and `cached` if nothing had to run. Throws if a test fails. */
-export function runUpstream({ force = false, say = (line) => console.error(line) } = {}) {
-  const core = buildCore({ say });
+/** Runs the suite and prints how many tests passed. Throws if a test fails. */
+export function runUpstream() {
   const version = readFileSync(join(folder, "go.mod"), "utf8").match(/go\.etcd\.io\/raft\/v3 (v\S+)/)?.[1];
-  const cache = fileURLToPath(new URL("../../../node_modules/.cache/corvo/", import.meta.url));
-  const remembered = join(
-    cache,
-    `raft-upstream-${version}-${core.toolchain}-${core.hash.slice(0, 16)}-node${process.versions.node}.json`,
-  );
-  if (!force && existsSync(remembered)) return { ...JSON.parse(readFileSync(remembered, "utf8")), cached: true };
-
-  requireGo(say);
-  const started = performance.now();
+  requireGo();
   const work = mkdtempSync(join(tmpdir(), "corvo-raft-upstream-"));
   try {
     const source = copyModule(version, work);
-    say(`compiling the tests of ${modulePath} ${version} to WebAssembly (a minute the first time)`);
+    console.error(`compiling the tests of ${modulePath} ${version} to WebAssembly (a minute the first time)`);
     const binaries = packages.map((name) => compile(source, name, work));
-    const compiled = performance.now();
     const counts = binaries.map(({ name, file }) => runOne(join(source, name), file));
     const passed = counts.reduce((sum, n) => sum + n, 0);
     if (passed < passedMin)
       throw new Error(`upstream's suite ran only ${passed} tests, at least ${passedMin} were expected`);
-    const result = {
-      module: `${modulePath} ${version}`,
-      passed,
-      compileMs: Math.round(compiled - started),
-      runMs: Math.round(performance.now() - compiled),
-    };
-    mkdirSync(cache, { recursive: true });
-    writeFileSync(remembered, `${JSON.stringify(result)}\n`);
-    return { ...result, cached: false };
+    console.error(`${modulePath} ${version} under Node ${process.versions.node}: ${passed} tests passed`);
   } finally {
     rmSync(work, { recursive: true, force: true });
   }
@@ -119,15 +89,4 @@ function go(args, cwd) {
   }
 }
 
-if (process.argv[1] === fileURLToPath(import.meta.url)) {
-  try {
-    const result = runUpstream({ force: process.argv.includes("--force") });
-    const times = `compiled in ${(result.compileMs / 1000).toFixed(1)} s, ran in ${(result.runMs / 1000).toFixed(1)} s`;
-    console.log(
-      `${result.module} under Node ${process.versions.node}: ${result.passed} passed, 0 failed (${result.cached ? `remembered: ${times}` : times})`,
-    );
-  } catch (error) {
-    console.error(error.message);
-    process.exitCode = 1;
-  }
-}
+if (process.argv[1] === fileURLToPath(import.meta.url)) runUpstream();

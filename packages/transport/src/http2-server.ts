@@ -5,6 +5,7 @@ import {
   Http2ServerRequest,
   Http2ServerResponse,
   type IncomingHttpHeaders,
+  type OutgoingHttpHeaders,
   type ServerHttp2Session,
   type ServerHttp2Stream,
 } from "node:http2";
@@ -107,7 +108,8 @@ export class Http2Server {
     const guard = new ConnectionGuard(stream, failed, client);
     const respond = stream.respond.bind(stream);
     const names = () => (guard.known ? this.context.budget.namesOf(guard.caller, client) : undefined);
-    stream.respond = (headers, options) => respond(withShortValues({ ...headers, ...more(names()) }), options);
+    stream.respond = (headers, options) =>
+      respond(withShortValues({ ...(headers as OutgoingHttpHeaders), ...more(names()) }), options);
     const sendTrailers = stream.sendTrailers.bind(stream);
     stream.sendTrailers = (trailers) => sendTrailers(withShortValues(trailers));
     this.request(stream, header, rawHeaders, guard, true);

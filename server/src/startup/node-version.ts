@@ -2,11 +2,17 @@
  * The first releases of each line in which JSON with chosen strings cannot hold the thread for minutes (CVE-2026-21717). The
  * lines between them never got the fix, and later ones began with it.
  */
-const firstSafe = ["20.20.2", "22.22.2", "24.14.1", "25.8.2"];
+const firstSafe = ["24.14.1", "25.8.2"];
 
 const rankOf = (version: string): number =>
   version.split(".").reduce((rank, part) => rank * 1000 + Number.parseInt(part, 10), 0);
 const lineOf = (version: string): number => Number.parseInt(version, 10);
+
+/** Throws on a Node that is too old for the server. SQLite's addon would crash such a process without a message. */
+export function assertSupportedNode(version: string): void {
+  if (lineOf(version) < lineOf(firstSafe[0]))
+    throw new Error(`The Corvo server needs Node ${lineOf(firstSafe[0])} or newer, but this is Node ${version}.`);
+}
 
 /** The next release of Node that has the security fixes which the server needs. Undefined: this one has them. */
 export function saferNode(version: string): string | undefined {

@@ -26,13 +26,7 @@ export async function machineChecks(session: Session, wanted: Wanted): Promise<F
 }
 
 function program(session: Session): Finding {
-  const { version } = session.io.machine;
-  const [major, minor] = version.split(".").map(Number);
-  if (major < 20 || (major === 20 && minor < 19))
-    return fail("program", `Node ${version} is too old`, "20.19 or newer is needed");
-  if (major === 20)
-    return warn("program", `Node ${version} gets no security fixes any more`, "run a newer line in production");
-  return ok("program", `Node ${version}`);
+  return ok("program", `Node ${session.io.machine.version}`);
 }
 
 /** The settings of `corvo server` from file and environment. */

@@ -3,13 +3,8 @@ import { coreUrl } from "../../src/index.js";
 
 let compiled: WebAssembly.Module | undefined;
 
-/** core.wasm, built first when it is missing or stale. */
+/** Returns the Raft core, which is compiled once per process. */
 export async function coreModule(): Promise<WebAssembly.Module> {
-  if (compiled === undefined) {
-    // @ts-expect-error a script without types
-    const { buildCore } = await import("../../../../tools/build-core.mjs");
-    buildCore();
-    compiled = new WebAssembly.Module(readFileSync(coreUrl));
-  }
+  compiled ??= new WebAssembly.Module(readFileSync(coreUrl));
   return compiled;
 }

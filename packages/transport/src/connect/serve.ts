@@ -43,7 +43,8 @@ export function connectHandler(lane: ServerContext): NodeHandler {
   }) as NodeHandler;
   return (request, response) => {
     if (!hasAuthority(request)) {
-      response.writeHead(400, { "content-type": "text/plain" });
+      response.statusCode = 400;
+      response.setHeader("content-type", "text/plain");
       response.end("the Host header is missing or invalid\n");
       return;
     }
