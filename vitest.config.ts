@@ -5,6 +5,7 @@
 //   NAME.proof.test.ts      runs only in `npm run prove`
 import { defineConfig } from "vitest/config";
 import { proofSeconds, proving } from "./tools/scale.js";
+import { goTestEnvironment } from "./tools/toolchain.mjs";
 
 if (Number.parseInt(process.versions.node, 10) < 24)
   throw new Error(`The tests need Node 24, but this is Node ${process.versions.node}. Run them with npx vitest.`);
@@ -18,6 +19,7 @@ const timeoutMs = 120_000 + (proving ? 3_600_000 + 2000 * proofSeconds : 0);
 export default defineConfig({
   test: {
     setupFiles: ["server/test/clean-up-after.ts"],
+    env: goTestEnvironment,
     testTimeout: timeoutMs,
     hookTimeout: timeoutMs,
     expect: { poll: { timeout: 60_000 } },

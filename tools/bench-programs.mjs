@@ -9,7 +9,7 @@ import { findGo, requirePython } from "./toolchain.mjs";
 const versions = { bullmq: "6.7.12", ioredis: "6.1.0", asynq: "v0.26.0", dramatiq: "2.2.1", redis: "8" };
 const cache = join(root, ".cache", "bench-sdks");
 const peers = join(root, "packages/bench/peers");
-const go = { ...process.env, GOFLAGS: "-buildvcs=false", GOWORK: "off" };
+const go = { ...process.env, GOFLAGS: process.env.GOFLAGS ?? "-buildvcs=false", GOWORK: "off" };
 
 const programs = {
   typescript: () => ({ command: process.execPath, args: [join(root, "sdks/typescript/bench/measure.mjs")] }),

@@ -13,6 +13,16 @@ const goBin = "1.26.6";
 const here = fileURLToPath(new URL(".", import.meta.url));
 const goFolder = join(here, "../.cache", `go-${goBin}`);
 
+/**
+ * Every Go build of the tests uses these variables, because Go compiles everything again, including its standard
+ * library, for each combination of flags. Without cgo, no C compiler is needed. With -trimpath, a copy of a module in
+ * another folder finds its packages in the cache, too. Leaving out debug information makes compiling and linking faster.
+ */
+export const goTestEnvironment = {
+  CGO_ENABLED: "0",
+  GOFLAGS: "-buildvcs=false -trimpath -gcflags=all=-dwarf=false -ldflags=-w",
+};
+
 /** The build does not depend on the caller's environment, and Go downloads no other toolchain. */
 export const goEnvironment = () => ({
   ...process.env,

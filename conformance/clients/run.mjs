@@ -8,12 +8,14 @@ import { delimiter, join } from "node:path";
 import { createInterface } from "node:readline";
 import { fileURLToPath } from "node:url";
 import { parseArgs, promisify } from "node:util";
+import { goTestEnvironment } from "../../tools/toolchain.mjs";
 import * as tools from "./tools.mjs";
 
 const here = fileURLToPath(new URL(".", import.meta.url));
 const root = fileURLToPath(new URL("../..", import.meta.url));
 const cache = join(root, "node_modules", ".cache", "corvo-clients");
 const exec = promisify(execFile);
+Object.assign(process.env, goTestEnvironment);
 /** Tools that are compiled from their modules, once. `docs/tools.md` names the same versions. */
 const goTools = {
   grpcurl: "github.com/fullstorydev/grpcurl/cmd/grpcurl@v1.9.4",
@@ -47,7 +49,7 @@ const clients = {
     async prepare() {
       const program = join(cache, "go-client");
       if (!fresh(program, [join(here, "go"), join(root, "gen", "go"), join(root, "gen", "go.mod")]))
-        await exec("go", ["build", "-buildvcs=false", "-o", program, "."], { cwd: join(here, "go") });
+        await exec("go", ["build", "-o", program, "."], { cwd: join(here, "go") });
       return program;
     },
     run: (program, url, prefix) => printed(program, [url, `${prefix}-go`]),

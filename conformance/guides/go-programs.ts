@@ -12,7 +12,7 @@ const runs = new Map<string, Promise<unknown>>();
 export function goProgram(test: "TestGuideWorker" | "TestGuideStream" | "TestCalls"): Check {
   return async () => {
     if (!runs.has(test)) {
-      const env = { ...process.env, ...smallFilesEnv, CORVO_BIN: `${root}/bin/corvo`, GOFLAGS: "-buildvcs=false" };
+      const env = { ...process.env, ...smallFilesEnv, CORVO_BIN: `${root}/bin/corvo` };
       const args = ["test", "-v", "-count=1", "-run", `^${test}$`, "./client"];
       runs.set(test, run("go", args, { cwd: `${root}/sdks/go`, env }));
     }

@@ -11,7 +11,7 @@ const root = fileURLToPath(new URL("../..", import.meta.url));
 
 /** Runs a program of Go in a module. Its caches are those of the user, so that only the first run compiles everything. */
 async function go(module: string, ...args: string[]): Promise<void> {
-  const env = { ...process.env, ...smallFilesEnv, CORVO_BIN: `${root}/bin/corvo`, GOFLAGS: "-buildvcs=false" };
+  const env = { ...process.env, ...smallFilesEnv, CORVO_BIN: `${root}/bin/corvo` };
   const child = spawn("go", args, { cwd: resolve(root, module), env, stdio: ["ignore", "pipe", "pipe"] });
   let output = "";
   for (const stream of [child.stdout, child.stderr]) stream.on("data", (chunk: Buffer) => (output += chunk));

@@ -3,6 +3,7 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
+import { goTestEnvironment } from "../../../../tools/toolchain.mjs";
 
 const here = fileURLToPath(new URL(".", import.meta.url));
 const cached = fileURLToPath(new URL("../../../../node_modules/.cache/corvo-sdks/go-driver", import.meta.url));
@@ -11,7 +12,8 @@ const cached = fileURLToPath(new URL("../../../../node_modules/.cache/corvo-sdks
 export async function prepare(patch) {
   const program = patch ? join(patch.folder, "go-driver") : cached;
   const flags = patch ? ["-overlay", writeOverlay(patch)] : [];
-  await promisify(execFile)("go", ["build", "-buildvcs=false", ...flags, "-o", program, "."], { cwd: here });
+  const env = { ...process.env, ...goTestEnvironment };
+  await promisify(execFile)("go", ["build", ...flags, "-o", program, "."], { cwd: here, env });
   return { command: program, args: [] };
 }
 
