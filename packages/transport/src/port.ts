@@ -143,19 +143,9 @@ export class Port {
 
 function contextOf({ cert, key, clientCa }: PortTls): tls.SecureContextOptions {
   // A stranger chooses the group, and can replay its hello: P-521 took 20 times as long as these. With TLS 1.2, the curve
-  // of a client's certificate must be among them.
-  const groups = [...hybridGroups(), "X25519", "P-256", ...(clientCa === undefined ? [] : ["P-384"])];
+  // of a client's certificate must be among them. The first group resists quantum computers.
+  const groups = ["X25519MLKEM768", "X25519", "P-256", ...(clientCa === undefined ? [] : ["P-384"])];
   return { cert, key, ca: clientCa, ecdhCurve: groups.join(":") };
-}
-
-/** Key exchange that resists quantum computers, from OpenSSL 3.5 on. */
-function hybridGroups(): string[] {
-  try {
-    tls.createSecureContext({ ecdhCurve: "X25519MLKEM768" });
-    return ["X25519MLKEM768"];
-  } catch {
-    return [];
-  }
 }
 
 /** For REST, `error`; for Connect, `code` and `message`. */

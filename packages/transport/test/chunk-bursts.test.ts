@@ -67,7 +67,7 @@ it.each(["with", "after"])("chunks that come %s their head are parsed a few in e
 
 it.each([
   ["chunks of a request that was answered", inChunks(text) + lastChunk],
-  ["trailers", `0\r\n${"a:\r\n".repeat(1000)}\r\n`],
+  ["trailers", `0\r\n${"a:\r\n".repeat(linesTogetherMax)}\r\n`],
   ["empty lines before a request", lastChunk + "\r\n".repeat(1000)],
 ])("%s wait for turns too", async (_, rest) => {
   raw.write(head("/refused"));

@@ -1,5 +1,5 @@
+import type { UniversalServerRequest } from "@connectrpc/connect/protocol";
 import { type RpcType, rpcType } from "../core/content-type.js";
-import { timeoutMs, timerMsMax } from "../core/timeout.js";
 import type { NodeRequest } from "./drain-request.js";
 
 /** What a request says about its message. */
@@ -27,27 +27,29 @@ function encodingHeader({ protocol, enveloped }: RpcType): string {
   return enveloped ? "connect-content-encoding" : "content-encoding";
 }
 
+const encodingCharsMax = 64;
+
 /**
- * Calls connect-node, which reads URL and headers at once. In them, the message is binary, not compressed, and of any
- * length: `ConnectRequest` passes it like that (see `message-bytes.ts`).
+ * Returns the request as connect-es should see it. Its message is binary, not compressed, and of any length, because
+ * `ConnectRequest` passes it on in that form (see `message-bytes.ts`).
  */
-export function serveAsBytes(request: NodeRequest, { type, gzip, query }: MessageFormat, serve: () => void): void {
-  const { headers, url } = request;
-  const changed = ["content-type", "content-length", "content-encoding"] as const;
-  const before = changed.map((name) => headers[name]);
-  // connect-node would reject a body by its declared length before the caller is authenticated.
-  delete headers["content-length"];
-  if (type.json && query === undefined) headers["content-type"] = type.contentType.replace(/json$/, "proto");
-  if (gzip && !type.enveloped) delete headers["content-encoding"];
-  if (query !== undefined) request.url = `${url!.split("?", 1)[0]}?${withoutMessage(query, gzip)}`;
-  try {
-    serve();
-  } finally {
-    request.url = url;
-    changed.forEach((name, i) => {
-      if (before[i] !== undefined) headers[name] = before[i];
-    });
+export function asBinaryRequest(
+  request: UniversalServerRequest,
+  { type, gzip, query }: MessageFormat,
+  body: AsyncIterable<Uint8Array>,
+): UniversalServerRequest {
+  const { header } = request;
+  // connect-es would reject a body by its declared length before the caller is authenticated.
+  header.delete("content-length");
+  if (type.json && query === undefined) header.set("content-type", type.contentType.replace(/json$/, "proto"));
+  if (gzip && !type.enveloped) header.delete("content-encoding");
+  // connect-es repeats an unknown encoding in its error. In a gRPC header, that would be up to six times as long.
+  for (const name of ["grpc-encoding", "connect-content-encoding", "content-encoding"]) {
+    const value = header.get(name);
+    if (value !== null) header.set(name, value.slice(0, encodingCharsMax));
   }
+  const url = query === undefined ? request.url : `${request.url.split("?", 1)[0]}?${withoutMessage(query, gzip)}`;
+  return { ...request, url, body };
 }
 
 function withoutMessage(query: URLSearchParams, gzip: boolean): URLSearchParams {
@@ -67,33 +69,4 @@ export function hasAuthority({ headers }: NodeRequest): boolean {
   const authority = headers[":authority"] ?? headers.host;
   if (typeof authority !== "string" || authority.length > authorityCharsMax) return false;
   return authority !== "" && URL.canParse(`http://${authority}`);
-}
-
-/**
- * connect-node starts a timer for every timeout, and a timer with a value above its range fires at once. Removes such
- * timeouts.
- */
-export function cutTimeouts(request: NodeRequest): void {
-  for (const [protocol, name] of [
-    ["connect", "connect-timeout-ms"],
-    ["grpc", "grpc-timeout"],
-  ] as const) {
-    const value = request.headers[name];
-    if (typeof value !== "string") continue;
-    try {
-      if (timeoutMs(protocol, value)! > timerMsMax) delete request.headers[name];
-    } catch {
-      // connect-node rejects malformed timeouts in the format of the protocol.
-    }
-  }
-}
-
-const encodingCharsMax = 64;
-
-/** connect-node repeats an unknown encoding in its error. As a header of gRPC, that would be up to six times as long. */
-export function cutEncodings({ headers }: NodeRequest): void {
-  for (const name of ["grpc-encoding", "connect-content-encoding", "content-encoding"]) {
-    const value = headers[name];
-    if (typeof value === "string" && value.length > encodingCharsMax) headers[name] = value.slice(0, encodingCharsMax);
-  }
 }

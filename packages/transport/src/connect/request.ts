@@ -27,6 +27,8 @@ export const requestKey = createContextKey<ConnectRequest | undefined>(undefined
 export class ConnectRequest {
   readonly call: ConnectCall;
   readonly id: string;
+  /** The request body for connect-es to read. It contains only whole messages that have passed all checks. */
+  readonly body: AsyncIterable<Uint8Array>;
   #admitted: Promise<unknown> | undefined;
   #memory: BudgetPart | undefined;
   /** Set by the authentication. */
@@ -48,7 +50,7 @@ export class ConnectRequest {
       this.#closed = true;
       this.#memory?.release();
     });
-    this.#readBody(request);
+    this.body = this.#checkedBody(request);
     // At once: until then it counts among the streams of strangers.
     this.admit().catch(() => {});
   }
@@ -162,17 +164,15 @@ export class ConnectRequest {
     }
   }
 
-  /** connect-node reads the body through this method. */
-  #readBody(request: NodeRequest): void {
+  #checkedBody(request: NodeRequest): AsyncIterable<Uint8Array> {
     const { call, format, lane, route } = this;
     const { enveloped } = format.type;
     const declared = Number(request.headers["content-length"] ?? 0);
     const ready: Uint8Array[] = [];
     let ended = false;
     const startedMs = performance.now();
-    const body = request[Symbol.asyncIterator].bind(request);
-    request[Symbol.asyncIterator] = () => {
-      const chunks = body();
+    const iterate = (): AsyncIterator<Uint8Array> => {
+      const chunks = request[Symbol.asyncIterator]();
       const next = chunks.next.bind(chunks);
       chunks.next = async () => {
         try {
@@ -211,6 +211,7 @@ export class ConnectRequest {
       };
       return chunks;
     };
+    return { [Symbol.asyncIterator]: iterate };
   }
 }
 

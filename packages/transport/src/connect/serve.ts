@@ -1,3 +1,4 @@
+import type { ServerResponse } from "node:http";
 import type {
   DescMethodBiDiStreaming,
   DescMethodClientStreaming,
@@ -5,9 +6,16 @@ import type {
   DescMethodUnary,
 } from "@bufbuild/protobuf";
 import type { BytesValue, Empty } from "@bufbuild/protobuf/wkt";
-import { Code, ConnectError, type ConnectRouter, createContextValues, type HandlerContext } from "@connectrpc/connect";
-import type { UniversalHandler } from "@connectrpc/connect/protocol";
-import { connectNodeAdapter } from "@connectrpc/connect-node";
+import {
+  Code,
+  ConnectError,
+  type ConnectRouter,
+  createConnectRouter,
+  createContextValues,
+  type HandlerContext,
+} from "@connectrpc/connect";
+import { universalRequestFromNodeRequest } from "@connectrpc/connect-node";
+import { pathOf } from "../core/answered.js";
 import { chunkOverheadBytes } from "../core/body-buffer.js";
 import { conversionBytes } from "../core/budget.js";
 import { codeName } from "../core/codes.js";
@@ -17,30 +25,26 @@ import { type JsonOutlet, JsonSink } from "../core/json-sink.js";
 import { noteResponse } from "../core/long-responses.js";
 import { checkVersion } from "../native/unary.js";
 import { type Route, RpcError, refused } from "../rpc.js";
-import { cutEncodings, cutTimeouts, formatOf, hasAuthority, serveAsBytes } from "./adapt-request.js";
+import { asBinaryRequest, formatOf, hasAuthority } from "./adapt-request.js";
 import { AsyncQueue } from "./async-queue.js";
 import type { ConnectCall } from "./call.js";
 import type { NodeHandler } from "./drain-request.js";
 import { responseGzip } from "./gzip.js";
 import { encodedMessage, headBytesMax, methodOfBytes } from "./message-bytes.js";
 import { ConnectRequest, requestKey } from "./request.js";
+import { writeResponse } from "./write-response.js";
 
 /**
  * Serves all routes with connect-node: gRPC-Web, compression, Connect GET, gRPC over HTTP/1.1. Handlers, codecs, limits,
  * errors and authentication are the same as on the native path.
  */
 export function connectHandler(lane: ServerContext): NodeHandler {
-  let current: ConnectRequest | undefined;
-  const serve = connectNodeAdapter({
-    routes: (router) => {
-      for (const route of lane.routes.values()) register(router, lane, route);
-      router.handlers.splice(0, Infinity, ...router.handlers.map(withContentType));
-    },
+  const router = createConnectRouter({
     acceptCompression: lane.compression ? [responseGzip] : [],
     readMaxBytes: lane.limits.messageBytesMax + headBytesMax,
-    // Called while the adapter runs.
-    contextValues: () => createContextValues().set(requestKey, current),
-  }) as NodeHandler;
+  });
+  for (const route of lane.routes.values()) register(router, lane, route);
+  const handlers = new Map(router.handlers.map((handler) => [handler.requestPath, handler]));
   return (request, response) => {
     if (!hasAuthority(request)) {
       response.statusCode = 400;
@@ -48,28 +52,23 @@ export function connectHandler(lane: ServerContext): NodeHandler {
       response.end("the Host header is missing or invalid\n");
       return;
     }
-    // connect-node waits for room in a response that was closed, and would keep the call and its messages for ever.
-    response.once("close", () => response.emit("drain"));
-    cutTimeouts(request);
-    cutEncodings(request);
-    const route = lane.routes.get(request.url?.split("?", 1)[0] ?? "")!;
+    const path = pathOf(request.url!);
     const format = formatOf(request, lane.compression);
-    current = new ConnectRequest(lane, route, request, response, format);
-    serveAsBytes(request, format, () => serve(request, response));
-    current = undefined;
+    const served = new ConnectRequest(lane, lane.routes.get(path)!, request, response, format);
+    const values = createContextValues().set(requestKey, served);
+    const universal = universalRequestFromNodeRequest(request, response, undefined, values);
+    handlers.get(path)!(asBinaryRequest(universal, format, served.body))
+      .then((result) => {
+        // connect-es saw only binary messages, but the caller gets the format that it asked for.
+        if (format.type.json && result.header?.get("content-type")?.endsWith("proto"))
+          result.header.set("content-type", format.type.contentType);
+        return writeResponse(result, response as ServerResponse);
+      })
+      .catch((thrown) => {
+        lane.onError(thrown, path, served.id);
+        served.drop();
+      });
   };
-}
-
-/** connect-node sees only binary messages. Names the type of the response that the caller gets. */
-function withContentType(handler: UniversalHandler): UniversalHandler {
-  const serve = async (request: Parameters<UniversalHandler>[0]): ReturnType<UniversalHandler> => {
-    const response = await handler(request);
-    const { type } = request.contextValues!.get(requestKey)!.format;
-    if (type.json && response.header?.get("content-type")?.endsWith("proto"))
-      response.header.set("content-type", type.contentType);
-    return response;
-  };
-  return Object.assign(serve, handler);
 }
 
 function register(router: ConnectRouter, lane: ServerContext, route: Route): void {
@@ -185,15 +184,7 @@ async function* runStream(
       () => out.end(),
       (thrown) => answers.fail(thrown),
     );
-    for await (const answer of answers) {
-      const message = encodedMessage(answer);
-      try {
-        yield message;
-      } catch (thrown) {
-        // connect-node throws the error of a failed write in here.
-        throw thrown instanceof ConnectError ? thrown : new RpcError("canceled", "", "canceled by the caller");
-      }
-    }
+    for await (const answer of answers) yield encodedMessage(answer);
     guard.finish("ok", undefined);
   } catch (thrown) {
     throw guard.fail(thrown);

@@ -70,11 +70,11 @@ test("a second message is refused by its envelope if the method takes one", asyn
   await expect(whole.take(envelope(Buffer.alloc(9)).subarray(0, 5))).rejects.toMatchObject({ code: "unimplemented" });
 });
 
-test("an incomplete message passes, so that connect-node reports it", async () => {
+test("a body that ends within a message is refused", async () => {
   const whole = new WholeMessages(options);
   const cut = envelope(Buffer.alloc(9)).subarray(0, 8);
   expect(await whole.take(cut)).toEqual([]);
-  expect(await whole.take(undefined)).toEqual([cut]);
+  await expect(whole.take(undefined)).rejects.toMatchObject({ code: "invalid_argument" });
 });
 
 test.each([
@@ -101,10 +101,9 @@ test("a chunk of thousands of messages is split only as far as they are asked fo
 
 test("what follows a long message does not keep it in memory", async () => {
   const whole = new WholeMessages({ ...options, messageBytesMax: 2 ** 20 });
-  const chunk = Buffer.alloc(5 + 2 ** 20 + 1);
-  chunk.writeUInt32BE(2 ** 20, 1);
+  const chunk = Buffer.concat([envelope(Buffer.alloc(2 ** 20)), envelope(Buffer.alloc(1))]);
   await whole.take(chunk);
-  const [rest] = await whole.take(undefined);
+  const [, rest] = await whole.more();
   expect(rest.buffer).not.toBe(chunk.buffer);
 });
 

@@ -1,4 +1,4 @@
-import { envelopeBytes, invalidFlags, messageTooLarge, secondMessage } from "../core/envelope.js";
+import { envelopeBytes, incompleteMessage, invalidFlags, messageTooLarge, secondMessage } from "../core/envelope.js";
 import { decompress } from "./gzip.js";
 import { bytesValueHead } from "./message-bytes.js";
 
@@ -24,7 +24,7 @@ export interface WholeMessagesOptions {
 
 /**
  * Holds the bytes of a body back until a message is whole, decompresses and checks it, and passes it to connect-node as a
- * BytesValue. What is incomplete passes unchanged, and connect-node reports it.
+ * BytesValue.
  */
 export class WholeMessages {
   #parts: Buffer[] = [];
@@ -42,7 +42,8 @@ export class WholeMessages {
       this.#held += chunk.length;
     }
     const { enveloped, gzip, messageBytesMax } = this.options;
-    if (enveloped) return chunk === undefined ? this.#release(this.#held) : this.more();
+    if (enveloped && chunk === undefined && this.#held > 0) throw incompleteMessage();
+    if (enveloped) return this.more();
     if (this.#held > messageBytesMax) throw messageTooLarge(this.#held, messageBytesMax);
     if (chunk !== undefined) return [];
     const [body] = this.#release(this.#held);

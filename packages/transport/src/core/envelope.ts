@@ -155,6 +155,9 @@ export function invalidFlags(flags: number): RpcError {
       : `unknown envelope flags 0x${flags.toString(16).padStart(2, "0")}`;
   return new RpcError("invalid_argument", "", `protocol error: ${what}`);
 }
+export function incompleteMessage(): RpcError {
+  return new RpcError("invalid_argument", "", "protocol error: the request ended within a message");
+}
 export function secondMessage(): RpcError {
   return new RpcError("unimplemented", "", "protocol error: more than one message for a unary method");
 }

@@ -73,18 +73,17 @@ function detached(chunk: Buffer): Buffer {
   return chunk.length * keptFactorMax >= chunk.buffer.byteLength ? chunk : copyOf(chunk);
 }
 
-type Link = { data: Buffer; next: Link } | null;
+type WithBuffer = Readable & { readableBuffer: Buffer[] };
 
-/** Node 20 has them in a linked list, newer versions in an array. */
+/** Call it only for a stream that nobody has read from yet. */
 function detachWaiting(stream: Readable): void {
-  const chunks = (stream as Readable & { readableBuffer: Buffer[] | { head: Link } }).readableBuffer;
-  if (Array.isArray(chunks)) for (const [i, chunk] of chunks.entries()) chunks[i] = detached(chunk);
-  else for (let link = chunks.head; link !== null; link = link.next) link.data = detached(link.data);
+  const chunks = (stream as WithBuffer).readableBuffer;
+  for (const [i, chunk] of chunks.entries()) chunks[i] = detached(chunk);
 }
 
-/** Newer versions of Node also count some chunks that were read. */
+/** Returns an upper bound, because Node keeps empty places in its array for some chunks that were already read. */
 function chunksIn(stream: Readable): number {
-  return stream.readableLength === 0 ? 0 : (stream as Readable & { readableBuffer: unknown[] }).readableBuffer.length;
+  return stream.readableLength === 0 ? 0 : (stream as WithBuffer).readableBuffer.length;
 }
 
 /** Not from Node's pool, of which the copy would keep 8 KiB. */

@@ -5,7 +5,6 @@ import type { Budget, BudgetPart } from "../core/budget.js";
 import type { SocketGuard } from "../core/connection-guard.js";
 import { requestIdOf } from "../core/request-id.js";
 import { readerPatienceMs, type TransportLimits } from "../limits.js";
-import { pushAtOnce, shareReadBuffer } from "./cheap-reads.js";
 import { type Head, HeadReader, readHead } from "./head.js";
 import { pushJoined } from "./paused-input.js";
 
@@ -69,8 +68,7 @@ export class BufferedConnection {
     const { socket } = guard;
     this.socket = socket;
     this.#memory = host.budget.anonymousPart(guard.peer);
-    shareReadBuffer(socket);
-    socket.push = pushAtOnce;
+    socket.push = pushJoined;
     socket.on("data", this.#onData).on("end", this.#onEnd).on("error", this.#onError).on("close", this.#onClose);
   }
 
@@ -214,7 +212,6 @@ export class BufferedConnection {
   }
 
   #forget(): void {
-    this.socket.push = pushJoined;
     this.socket
       .off("data", this.#onData)
       .off("end", this.#onEnd)

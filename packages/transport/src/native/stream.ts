@@ -3,7 +3,7 @@ import { type BudgetPart, uncountedBytesMax } from "../core/budget.js";
 import type { MessageCodec } from "../core/codec.js";
 import type { RpcType } from "../core/content-type.js";
 import type { ServerContext } from "../core/context.js";
-import { EnvelopeReader, endStreamFlag, outOfBudget, secondMessage } from "../core/envelope.js";
+import { EnvelopeReader, endStreamFlag, incompleteMessage, outOfBudget, secondMessage } from "../core/envelope.js";
 import { EnvelopeWriter } from "../core/envelope-writer.js";
 import { connectErrorJson, grpcErrorTrailers } from "../core/error-wire.js";
 import { JsonSink } from "../core/json-sink.js";
@@ -191,8 +191,7 @@ export class StreamCall extends NativeCall implements MessageSink {
   }
 
   #finishInput(): void {
-    if (!this.#reader.clean)
-      throw new RpcError("invalid_argument", "", "protocol error: the request ended within a message");
+    if (!this.#reader.clean) throw incompleteMessage();
     this.waits = "handler";
     const { handler } = this.route;
     this.#busy = true;
