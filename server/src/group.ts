@@ -1,3 +1,4 @@
+import type { Clock } from "@corvo/protocol";
 import type { ClientNames } from "@corvo/transport";
 import { AdminShared } from "./admin/shared.js";
 import { limitNames } from "./auth/principal.js";
@@ -23,7 +24,6 @@ import { ReadTurns } from "./read-turns.js";
 import { type AsOne, asOne } from "./shards/as-one.js";
 import type { ArchiveAccess, ReplicaAccess, ViewAccess } from "./shards/interfaces.js";
 import type { Shards } from "./shards/open.js";
-import { nodeClock } from "./startup/node-platform.js";
 import type { ServerOptions } from "./startup/options.js";
 import { WorkerOrders } from "./workers/worker-orders.js";
 import { WorkerRegistry } from "./workers/worker-registry.js";
@@ -32,6 +32,8 @@ import { WorkerRegistry } from "./workers/worker-registry.js";
 export interface Group {
   readonly options: ServerOptions;
   readonly log: Log;
+  /** The source of all timers and durations. For the time that jobs see, use `nowMs`. */
+  readonly clock: Clock;
   readonly shards: Shards;
   /** Those of the only shard, or of all as one. */
   readonly archive: ArchiveAccess;
@@ -92,11 +94,12 @@ export interface GroupOptions {
 
 export async function openGroup({ shards, options, log, restored }: GroupOptions): Promise<Group> {
   const [{ membership }] = shards;
+  const { clock } = options;
   const all = await asOne(shards, options, log);
   try {
     const { replica, archive, view, cluster, applied, holdNotes, shardLoads, stop } = all;
     const clientNames = limitNames(options.trustedProxies);
-    const workers = new WorkerRegistry(nodeClock.nowMs);
+    const workers = new WorkerRegistry(() => clock.nowMs());
     const reports = membership?.reports ?? new NodeReports(options.dataDir);
     reports.snapshotMs = () => Math.max(...shards.map(({ snapshotter }) => snapshotter.latestMs));
     const ssoSinceMs = await flagsSinceMs(options.dataDir, options.sso, nowOf(options)(), log);
@@ -107,6 +110,7 @@ export async function openGroup({ shards, options, log, restored }: GroupOptions
     return {
       options,
       log,
+      clock,
       shards,
       archive,
       replica,
@@ -149,8 +153,8 @@ export async function openGroup({ shards, options, log, restored }: GroupOptions
   }
 }
 
-function nowOf({ virtualClock }: ServerOptions): () => number {
-  return () => (virtualClock ?? nodeClock).nowMs();
+function nowOf({ virtualClock, clock }: ServerOptions): () => number {
+  return () => (virtualClock ?? clock).nowMs();
 }
 
 function createGuard(

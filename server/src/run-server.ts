@@ -1,5 +1,6 @@
 import type { AddressInfo } from "node:net";
 import { constants } from "node:os";
+import { ConditionWaits } from "@corvo/protocol";
 import { lockDirectory } from "@corvo/storage";
 import type { Port } from "@corvo/transport";
 import { ExitGate } from "@corvo/view";
@@ -7,8 +8,10 @@ import { MustReopen } from "./cluster/membership.js";
 import { mayHavePeers, mendAtStart } from "./cluster/place.js";
 import { startArtifactSweeps } from "./codeq/artifact-sweeps.js";
 import { openGroup } from "./group.js";
+import { whenAllIdle } from "./idle.js";
 import { type Log, openLog } from "./log.js";
 import { optionsOfShard, shardOfFailure, withShard } from "./shards/directory.js";
+import { LocalShard } from "./shards/local-shard.js";
 import { findClusters, whenMustReopen, whenReady } from "./shards/memberships.js";
 import { openShards } from "./shards/open.js";
 import { assertAddressFree } from "./startup/address-free.js";
@@ -44,6 +47,13 @@ export interface RunningServer {
    * in the meantime.
    */
   readonly restart: Promise<Port>;
+  /**
+   * Resolves when the log, the search index, event streams, audit records and webhooks have caught up with all requests
+   * that have been answered. It does not wait for work that is due later, such as the retry of a webhook.
+   */
+  idle(): Promise<void>;
+  /** Resolves when at least `count` fetches wait for a job, or when none waits if `count` is 0. */
+  whenFetchesWait(count: number): Promise<void>;
   /** Logs and counts an exception of a connection. */
   connectionFailed(cause: unknown, where: string, peer?: string): void;
 }
@@ -156,7 +166,19 @@ export async function startServer(
       await Promise.all(memberships.map((one) => one.leave()));
       await closers.close();
     };
-    return { address, failed: failure.happened, restart: requested, connectionFailed, stop };
+    const local = shards.filter((shard) => shard instanceof LocalShard);
+    const background = [
+      ...local.map(({ replica }) => replica),
+      ...observers.background,
+      ...local.flatMap(({ view }) => view ?? []),
+    ];
+    const idle = (): Promise<void> => whenAllIdle(options.clock, background);
+    const fetches = new ConditionWaits();
+    for (const { replica } of local) replica.waiters.onChange = () => fetches.check();
+    const { waiters } = group.replica;
+    const whenFetchesWait = (count: number): Promise<void> =>
+      fetches.until(() => (count === 0 ? waiters.size === 0 : waiters.size >= count));
+    return { address, failed: failure.happened, restart: requested, idle, whenFetchesWait, connectionFailed, stop };
   } catch (cause) {
     await closers.close().catch(() => {}); // the first error is thrown
     if (cause instanceof MustReopen) return startServer(options, log, port, signal);

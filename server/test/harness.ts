@@ -12,6 +12,7 @@ import { ClusterService } from "@corvo/gen/corvo/v1/cluster_pb.js";
 import { JobService } from "@corvo/gen/corvo/v1/job_pb.js";
 import { QueueService } from "@corvo/gen/corvo/v1/queue_pb.js";
 import { WorkerService } from "@corvo/gen/corvo/v1/worker_pb.js";
+import { type Clock, ManualClock, systemClock } from "@corvo/protocol";
 import type { Levels } from "@corvo/replica";
 import { type Log, type RunningServer, resolveServerOptions, startServer } from "../src/index.js";
 import { cleanUps } from "./clean-up.js";
@@ -27,7 +28,33 @@ export interface TestServer {
   rpc: Clients;
   /** Its log lines. */
   lines: string[];
+  /** The server's clock, which stands still until the test moves it. Reading it fails if the server has another clock. */
+  readonly clock: ManualClock;
+  /** Resolves when the log, the search index, event streams, audit records and webhooks have caught up. */
+  idle(): Promise<void>;
+  /**
+   * Lets the server become idle, moves its clock forward in one step, and lets it become idle again. While a webhook's
+   * receiver withholds its response the server is not idle, so use `clock.jump` then.
+   */
+  advance(ms: number): Promise<void>;
+  /** Resolves when at least `count` fetches wait for a job, or when none waits if `count` is 0. */
+  whenFetchesWait(count?: number): Promise<void>;
   stop(): Promise<void>;
+}
+
+export interface ServeOptions {
+  /** Replaces the server's own manual clock, for example with `systemClock` or with one that several servers share. */
+  clock?: Clock;
+  /** Makes the server act as a later version. */
+  levels?: Levels;
+}
+
+/** A server that is started again on the same directory keeps its clock, so that its time does not go back. */
+const clocks = new Map<string, ManualClock>();
+
+function clockFor(dir: string): ManualClock {
+  if (!clocks.has(dir)) clocks.set(dir, new ManualClock());
+  return clocks.get(dir)!;
 }
 
 export interface Clients {
@@ -46,12 +73,12 @@ export function temporaryDirectory(): string {
 
 /**
  * Starts a server with these flags on a free port. It ends with the test file at the latest. Like `corvo server`, it
- * starts again after a restore. `levels`: it acts as a later program.
+ * starts again after a restore. Its clock stands still, so nothing expires until the test calls `advance`.
  */
 export async function serve(
   flags: Record<string, string> = {},
   dir = temporaryDirectory(),
-  levels?: Levels,
+  { levels, clock = clockFor(dir) }: ServeOptions = {},
 ): Promise<TestServer> {
   const lines: string[] = [];
   const say =
@@ -71,15 +98,20 @@ export async function serve(
     "shutdown-timeout": "2s",
     ...flags,
   };
-  const options = { ...resolveServerOptions(given, {}), levels };
+  const options = { ...resolveServerOptions(given, {}), levels, clock };
   let running: Promise<RunningServer> = startServer(options, log);
   let stopped: Promise<void> | undefined;
+  // A shutdown gives open calls some time to finish, so a clock that stands still has to move while it lasts.
+  const stopInTime = async (server: RunningServer): Promise<void> => {
+    const moving = setInterval(() => clock instanceof ManualClock && clock.advance(500), 500);
+    await server.stop().finally(() => clearInterval(moving));
+  };
   const follow = async (): Promise<void> => {
     const server = await running;
     const released = await server.restart;
     // Another server would run on after its test, and end the process when it finds its directory deleted.
     if (stopped !== undefined) return await released.close();
-    running = server.stop().then(() => startServer(options, log, released));
+    running = stopInTime(server).then(() => startServer(options, log, released));
     await follow();
   };
   const { port } = (await running).address;
@@ -91,12 +123,33 @@ export async function serve(
     stopped ??= (async () => {
       rpc.close();
       rest.close();
-      await (await running).stop();
+      await stopInTime(await running);
     })();
     return stopped;
   };
   cleanUps.push(stop);
-  return { url, port, dir, rest, rpc, lines, stop };
+  const manualClock = (): ManualClock => {
+    if (clock instanceof ManualClock) return clock;
+    throw new Error("This server was started with a clock that the test cannot move.");
+  };
+  const idle = async (): Promise<void> => (await running).idle();
+  const advance = async (ms: number): Promise<void> => {
+    await idle();
+    manualClock().jump(ms);
+    await idle();
+  };
+  const whenFetchesWait = async (count = 1): Promise<void> => (await running).whenFetchesWait(count);
+  const server = { url, port, dir, rest, rpc, lines, idle, advance, whenFetchesWait, stop };
+  // The property is not enumerable, so that a server with any clock can be copied with `...`.
+  return Object.defineProperty(server, "clock", {
+    get: manualClock,
+    enumerable: clock instanceof ManualClock,
+  }) as TestServer;
+}
+
+/** Starts a server on the system's clock, for tests whose clients are real processes or browsers. */
+export function serveInRealTime(flags: Record<string, string> = {}, dir?: string): Promise<TestServer> {
+  return serve(flags, dir, { clock: systemClock });
 }
 
 export type Protocol = "connect" | "connect json" | "connect json http/1.1" | "grpc" | "grpc-web";

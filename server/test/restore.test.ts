@@ -207,7 +207,7 @@ it("snapshots that were copied without the finished jobs give the live ones, and
 });
 
 it("a backup of a later engine level is refused as unsupported, not as damaged", async () => {
-  const later = await serve({}, undefined, { max: engineLevel + 1, neededBy: () => 1, waitMs: 0 });
+  const later = await serve({}, undefined, { levels: { max: engineLevel + 1, neededBy: () => 1, waitMs: 0 } });
   await expect
     .poll(async () => (await later.rest.get("cluster/status")).json.engine_level, { timeout: 10_000 })
     .toBe(engineLevel + 1);

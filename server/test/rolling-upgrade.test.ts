@@ -21,7 +21,7 @@ async function node(name: string, join?: TestServer): Promise<(levels: Levels) =
   const ports = { bind: `127.0.0.1:${await freePort()}`, "raft-bind": `127.0.0.1:${await freePort(2)}` };
   const flags = { ...ports, "raft-shards": "2", "node-id": name, ...(join && { join: join.url }) };
   const dir = temporaryDirectory();
-  return (levels) => serve(flags, dir, levels);
+  return (levels) => serve(flags, dir, { levels });
 }
 
 /** The level of the cluster, and that of each voter that answers. */

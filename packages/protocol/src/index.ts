@@ -1,5 +1,7 @@
 export { asciiWord, lowerAscii, trimAscii } from "./ascii.js";
 export * from "./bulk.js";
+export * from "./clock.js";
+export * from "./condition-waits.js";
 export * from "./duration.js";
 export * from "./entry.js";
 export * from "./error-cause.js";
@@ -10,6 +12,7 @@ export * from "./ids.js";
 export * from "./json.js";
 export * from "./json-members.js";
 export * from "./limits.js";
+export * from "./manual-clock.js";
 export * from "./message-guard.js";
 export * from "./message-parts.js";
 export * from "./namespace-name.js";

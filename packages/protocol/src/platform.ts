@@ -8,9 +8,14 @@ export interface Clock {
   /** Monotonic milliseconds with fractions. Only differences are meaningful. */
   monotonicMs(): number;
   /** Calls `run` once, after at least `delayMs`. The returned function cancels. */
-  after(delayMs: number, run: () => void): () => void;
+  after(delayMs: number, run: () => void, options?: TimerOptions): () => void;
   /** Calls `run` at the end of the current turn of the event loop, after all pending I/O. */
   soon(run: () => void): void;
+}
+
+export interface TimerOptions {
+  /** If true, the timer does not keep the process alive. */
+  unref?: boolean;
 }
 
 export interface Random {

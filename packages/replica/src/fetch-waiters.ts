@@ -31,6 +31,9 @@ interface Line {
 export class FetchWaiters {
   private readonly lines = new Map<string, Line>();
   private waiting = 0;
+  /** Called after a fetch has begun or ceased to wait. */
+  onChange: (() => void) | undefined;
+
   constructor(
     private readonly clock: Clock,
     /** Called when no fetch waits for this queue any more. */
@@ -60,6 +63,7 @@ export class FetchWaiters {
       line.live++;
       entry.lines.push(line);
     }
+    this.onChange?.();
     return { cancel: () => this.drop(entry) };
   }
 
@@ -112,6 +116,7 @@ export class FetchWaiters {
         this.onUnwanted?.(line.queue);
       } else if (line.live * 2 < line.entries.length) line.entries = line.entries.filter((e) => !e.done);
     }
+    this.onChange?.();
     return true;
   }
 }

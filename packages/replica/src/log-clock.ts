@@ -1,4 +1,4 @@
-import type { Clock } from "@corvo/protocol";
+import type { Clock, TimerOptions } from "@corvo/protocol";
 
 /**
  * The leader's clock for the log. It runs evenly like monotonic time and follows the wall clock slowly. If the wall
@@ -51,8 +51,8 @@ export class LogClock implements Clock {
   monotonicMs(): number {
     return this.clock.monotonicMs();
   }
-  after(delayMs: number, run: () => void): () => void {
-    return this.clock.after(delayMs, run);
+  after(delayMs: number, run: () => void, options?: TimerOptions): () => void {
+    return this.clock.after(delayMs, run, options);
   }
   soon(run: () => void): void {
     this.clock.soon(run);

@@ -1,5 +1,5 @@
 import type { Engine } from "@corvo/engine";
-import { EntryWriter, failpoint, limits, type Refusal, Verb } from "@corvo/protocol";
+import { ConditionWaits, EntryWriter, failpoint, limits, type Refusal, Verb } from "@corvo/protocol";
 import type { CommittedEntry, RaftNode } from "@corvo/raft";
 import type { FinishedJobs } from "./archive-lookup.js";
 import { Capacity } from "./capacity.js";
@@ -62,6 +62,7 @@ export class Replica {
   private readonly hashes: StateHashes;
   private raft: RaftNode | undefined;
   private membersVersion = 0;
+  private readonly waits = new ConditionWaits();
 
   constructor(
     readonly engine: Engine,
@@ -86,7 +87,7 @@ export class Replica {
     this.longPolls = new LongPolls(engine, this.waiters, clock, permits, {
       submit: (command, reply) => this.submit(command, reply),
       notServing: () => (this.router && !this.stopping ? undefined : this.notServing()),
-      hasPending: () => !this.isIdle || (this.router?.pending ?? 0) > 0,
+      hasPending: () => !this.isDrained || (this.router?.pending ?? 0) > 0,
       overloaded: () => void this.counters.overloaded++,
     });
     this.capacity = new Capacity(engine, options.memoryBytesMax, options.diskPressure);
@@ -216,6 +217,7 @@ export class Replica {
     if (this.serving) this.slots?.proposeSlots();
     if (this.gathering) this.planFlush();
     else if (this.fair.waiting > 0) this.fair.next(this.clock.monotonicMs(), this.gather.bind(this));
+    this.waits.check();
   }
 
   private membershipChanged(): void {
@@ -239,15 +241,25 @@ export class Replica {
   /** Accepts no more commands. Resolves after all pending ones have a response. */
   async drain(): Promise<void> {
     this.stopping = true;
+    this.waits.check();
     this.ticker.stop();
     this.endLongPolls();
-    await waitUntil(this.clock, () => this.isIdle || this.dead || !this.leadership.leads);
-    await waitUntil(this.clock, () => this.isIdle || this.dead, decidedMs);
+    await this.waits.until(() => this.isDrained || this.dead || !this.leadership.leads);
+    await waitUntil(this.clock, () => this.isDrained || this.dead, decidedMs);
     if (!this.dead) this.inFlight.giveUp();
   }
 
-  private get isIdle(): boolean {
+  private get isDrained(): boolean {
     return this.inFlight.length === 0 && this.gathering === undefined;
+  }
+
+  /** Whether every command that this node has accepted as the leader was applied. */
+  get isIdle(): boolean {
+    return this.isDrained || !this.serving;
+  }
+
+  whenIdle(): Promise<void> {
+    return this.waits.until(() => this.isIdle);
   }
 
   /**
@@ -256,7 +268,7 @@ export class Replica {
    */
   async close(refusal: Refusal | undefined): Promise<void> {
     this.closed = refusal;
-    if (refusal !== undefined) await waitUntil(this.clock, () => this.isIdle || !this.serving);
+    if (refusal !== undefined) await this.whenIdle();
   }
 
   /**
@@ -274,6 +286,7 @@ export class Replica {
     if (this.dead) return;
     this.dead = true;
     this.ticker.stop();
+    this.waits.check();
     this.options.onFatal(cause);
   }
 
@@ -339,6 +352,7 @@ export class Replica {
       this.inFlight.push({ index: place.index, batch, term: place.term, sinceMs: this.gatheringSinceMs });
     } else batch.refuseAll(notLeader());
     this.fair.next(this.clock.monotonicMs(), (command, reply) => this.gather(command, reply));
+    this.waits.check();
   }
 
   private applyEntry(entry: CommittedEntry): void {
@@ -395,5 +409,6 @@ export class Replica {
     for (const reply of this.fair.takeAll()) reply?.refused(notLeader());
     this.handingOver.refuseHeld();
     this.waiters.wakeAll();
+    this.waits.check();
   }
 }

@@ -1,3 +1,4 @@
+import { systemClock } from "@corvo/protocol";
 import { expect, it, onTestFinished, vi } from "vitest";
 import type { FromReader, ToReader } from "./messages.js";
 import { Readers, type Thread } from "./readers.js";
@@ -34,7 +35,7 @@ const slow: FromReader = { type: "refused", why: "slow", error: "too slow" };
 
 function readers() {
   const threads: FakeThread[] = [];
-  const all = new Readers(() => {
+  const all = new Readers(systemClock, () => {
     const thread = new FakeThread();
     threads.push(thread);
     return thread;

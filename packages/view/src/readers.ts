@@ -1,4 +1,4 @@
-import { FairQueue } from "@corvo/protocol";
+import { type Clock, FairQueue } from "@corvo/protocol";
 import { BadCondition } from "./jq.js";
 import type { FromReader, ToReader, ViewQuery } from "./messages.js";
 import { TooSlow } from "./search.js";
@@ -49,8 +49,8 @@ export interface Thread {
 interface Reader {
   worker: Thread;
   asked: Asked | undefined;
-  /** Of its last query. Undefined: it has had none. */
-  timer: NodeJS.Timeout | undefined;
+  /** Cancels the time limit of its last query. It is undefined until the first query. */
+  cancelTimer: (() => void) | undefined;
 }
 
 /** Threads that execute queries, one at a time each. They start when they are needed. */
@@ -68,7 +68,10 @@ export class Readers {
   /** Set while no query may start. Called when none is running any more. */
   private quiet: (() => void) | undefined;
 
-  constructor(private readonly startThread: () => Thread = startWorker) {}
+  constructor(
+    private readonly clock: Clock,
+    private readonly startThread: () => Thread = startWorker,
+  ) {}
 
   /** Uses this file for all later queries. */
   use(path: string): void {
@@ -130,14 +133,14 @@ export class Readers {
     const { question, kind } = asked;
     const timeMs = kind === "quick" ? Math.min(quickMs, asked.timeMs) : asked.timeMs;
     reader.asked = asked;
-    const patienceMs = timeMs + graceMs + (reader.timer === undefined ? startMs : 0);
-    reader.timer = setTimeout(() => this.giveUp(reader), patienceMs);
+    const patienceMs = timeMs + graceMs + (reader.cancelTimer === undefined ? startMs : 0);
+    reader.cancelTimer = this.clock.after(patienceMs, () => this.giveUp(reader));
     reader.worker.postMessage({ type: "ask", question, timeMs });
   }
 
   private start(): Reader {
     const worker = this.startThread();
-    const reader: Reader = { worker, asked: undefined, timer: undefined };
+    const reader: Reader = { worker, asked: undefined, cancelTimer: undefined };
     worker.on("message", (message) => {
       const asked = this.release(reader);
       if (asked !== undefined) this.answered(asked, message);
@@ -157,7 +160,7 @@ export class Readers {
   /** The thread has answered, or has ended. */
   private release(reader: Reader): Asked | undefined {
     const { asked } = reader;
-    clearTimeout(reader.timer);
+    reader.cancelTimer?.();
     reader.asked = undefined;
     // Large answers cost the main thread time, so others have their turn before the next one.
     setImmediate(() => this.assign());

@@ -1,7 +1,7 @@
 import { chmodSync, mkdirSync } from "node:fs";
 import { join } from "node:path";
 import type { ArchivePlace, Engine, ViewFeed } from "@corvo/engine";
-import { failpoint } from "@corvo/protocol";
+import { type Clock, failpoint } from "@corvo/protocol";
 import type { CountQuery } from "./count.js";
 import { removeView, viewFiles } from "./files.js";
 import type { JobFilter } from "./filter.js";
@@ -12,6 +12,7 @@ import { ViewThread } from "./thread.js";
 
 export interface ViewOptions {
   engine: Engine;
+  clock: Clock;
   /** Reads finished jobs in the order in which they ended. */
   records(from: ArchivePlace, to: ArchivePlace): AsyncIterable<{ place: ArchivePlace; bytes: Uint8Array }>;
   /** All its content may be deleted while the server is stopped. */
@@ -51,13 +52,13 @@ export class View {
   rebuiltBecause = "";
   private readonly feed: ViewFeed;
   private readonly writer: ViewThread;
-  private readonly readers = new Readers();
+  private readonly readers: Readers;
   private number = 0;
   /** Callbacks for responses of the writing thread, in order. */
   private answers: ((message: FromWriter) => void)[] = [];
   /** Why the writing thread has ended. */
   private ended: string | undefined;
-  private timer: NodeJS.Timeout | undefined;
+  private cancelTimer: (() => void) | undefined;
   private running: Promise<void> | undefined;
   private urgent = false;
   private shortening = false;
@@ -72,6 +73,7 @@ export class View {
     const { feed } = options.engine;
     if (feed === undefined) throw new Error("the engine was created without a feed");
     this.feed = feed;
+    this.readers = new Readers(options.clock);
     this.writer = new ViewThread("writer");
     this.writer.on("message", (message: FromWriter) => this.answers.shift()?.(message));
     const ended = (error: string): void => {
@@ -94,7 +96,7 @@ export class View {
     view.number = files[0]?.number ?? 0;
     const fault = files.length === 0 ? "there was no file" : await view.takeUp(files[0].path);
     if (fault === undefined) {
-      view.timer = setTimeout(() => view.run(), 0);
+      view.cancelTimer = options.clock.after(0, () => view.run());
       return view;
     }
     view.rebuiltBecause = fault;
@@ -131,14 +133,14 @@ export class View {
   /** An entry was applied. */
   changed(): void {
     if (
-      this.timer !== undefined ||
+      this.cancelTimer !== undefined ||
       this.running !== undefined ||
       this.stopping ||
       this.failed ||
       this.rebuilding !== undefined
     )
       return;
-    this.timer = setTimeout(() => this.run(), this.options.intervalMs);
+    this.cancelTimer = this.options.clock.after(this.options.intervalMs, () => this.run());
   }
 
   /** True: the view cannot be queried yet, but soon. */
@@ -166,8 +168,8 @@ export class View {
   private run(): void {
     // After a failure, only the timer rebuilds the view.
     if (this.running !== undefined || this.stopping || this.failed || this.rebuilding !== undefined) return;
-    clearTimeout(this.timer);
-    this.timer = undefined;
+    this.cancelTimer?.();
+    this.cancelTimer = undefined;
     this.running = this.sendAll()
       .catch((cause: unknown) => this.onWriteError(cause as Error))
       .finally(() => {
@@ -266,12 +268,12 @@ export class View {
     this.open = false;
     this.feed.drop();
     this.options.warn("the read view cannot be written; rebuilding it soon", { error: cause.message });
-    clearTimeout(this.timer);
-    this.timer = setTimeout(() => {
-      this.timer = undefined;
+    this.cancelTimer?.();
+    this.cancelTimer = this.options.clock.after(againMs, () => {
+      this.cancelTimer = undefined;
       this.failed = false;
       this.rebuild().catch((again: Error) => this.onWriteError(again));
-    }, againMs);
+    });
   }
 
   /** Returns true when the view contains this index, false after `waitMs`. */
@@ -283,16 +285,30 @@ export class View {
       const one = {
         index,
         done: (seen: boolean) => {
-          clearTimeout(timer);
+          cancel();
           resolve(seen);
         },
       };
-      const timer = setTimeout(() => {
+      const cancel = this.options.clock.after(waitMs, () => {
         this.waiting = this.waiting.filter((other) => other !== one);
         resolve(false);
-      }, waitMs);
+      });
       this.waiting.push(one);
     });
+  }
+
+  /** Whether the view contains every applied entry, or cannot be written. */
+  get isIdle(): boolean {
+    if (this.rebuilding !== undefined || this.running !== undefined) return false;
+    return this.lag === 0 || !this.open || this.failed || this.stopping;
+  }
+
+  /** Writes the changes now instead of at the end of the interval, and resolves when `isIdle` is true. */
+  async whenIdle(): Promise<void> {
+    while (!this.isIdle) {
+      this.run();
+      await (this.rebuilding ?? this.running)?.catch(() => {});
+    }
   }
 
   /** Returns a page as a SearchJobsResponse in protobuf. */
@@ -334,16 +350,17 @@ export class View {
   rebuild(): Promise<{ durationMs: number }> {
     this.rebuilding ??= this.makeNew().finally(() => {
       this.rebuilding = undefined;
-      this.changed();
+      if (this.urgent) this.run();
+      else this.changed();
     });
     return this.rebuilding;
   }
 
   private async makeNew(): Promise<{ durationMs: number }> {
-    const startMs = performance.now();
+    const startMs = this.options.clock.monotonicMs();
     const { directory, owner } = this.options;
-    clearTimeout(this.timer);
-    this.timer = undefined;
+    this.cancelTimer?.();
+    this.cancelTimer = undefined;
     await this.running;
     await this.callWriter({ type: "close", clean: false });
     const old = viewFiles(directory);
@@ -366,13 +383,13 @@ export class View {
     this.seen(index);
     failpoint("view-ready");
     for (const file of old) removeView(file.path);
-    return { durationMs: Math.round(performance.now() - startMs) };
+    return { durationMs: Math.round(this.options.clock.monotonicMs() - startMs) };
   }
 
   /** Writes everything that was applied, and closes the file as complete. */
   async stop(): Promise<void> {
     this.stopping = true;
-    clearTimeout(this.timer);
+    this.cancelTimer?.();
     await this.rebuilding?.catch(() => {});
     await this.running;
     let clean = this.open && !this.failed;

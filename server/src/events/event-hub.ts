@@ -1,5 +1,6 @@
 import { performance as hooks } from "node:perf_hooks";
 import type { EventLog } from "@corvo/engine";
+import { ConditionWaits } from "@corvo/protocol";
 import { blockEvents, EventBlock } from "./block.js";
 import { EventEncoder, type EventForm, gapMessage, gapType } from "./encode.js";
 import type { EventFilter } from "./filter.js";
@@ -102,6 +103,7 @@ export class EventHub {
   /** The newest events, which do not fill a block yet. */
   private head: EventBlock | undefined;
   private planned = false;
+  private readonly waits = new ConditionWaits();
   private notBeforeMs = 0;
   private life: NodeJS.Timeout | undefined;
   private readonly bells = new Set<() => void>();
@@ -116,6 +118,15 @@ export class EventHub {
     this.quiet.inspect(this.wake);
     if (this.readers.length > 0) this.plan();
     if (this.bells.size > 0) for (const run of this.bells) run();
+  }
+
+  /** Whether every subscriber that is reading has been sent all events. */
+  get isIdle(): boolean {
+    return !this.planned;
+  }
+
+  whenIdle(): Promise<void> {
+    return this.waits.until(() => this.isIdle);
   }
 
   /** Calls `run` after each applied entry, until the returned function is called. */
@@ -226,6 +237,7 @@ export class EventHub {
     this.counters.busyMs += costMs;
     this.notBeforeMs = endMs + costMs * (this.loopIsBusy() ? busyPauseFactor : pauseFactor);
     if (idle < this.readers.length) this.plan();
+    this.waits.check();
   };
 
   /** Since the last call. */

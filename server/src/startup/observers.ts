@@ -2,6 +2,7 @@ import { Verb } from "@corvo/protocol";
 import { taskCallback } from "../codeq/callbacks.js";
 import { eventMetrics } from "../events/metrics.js";
 import type { Group } from "../group.js";
+import type { BackgroundWork } from "../idle.js";
 import { clusterMetrics, shardMetrics } from "../metrics/cluster-metrics.js";
 import { Metrics } from "../metrics/metrics.js";
 import { moneyMetrics } from "../metrics/usage-metrics.js";
@@ -15,6 +16,7 @@ import { WebhookSender } from "../webhooks/sender.js";
 export interface Observers {
   readonly metrics: Metrics;
   readonly traces: Tracing | undefined;
+  readonly background: readonly BackgroundWork[];
   close(): Promise<void>;
 }
 
@@ -41,10 +43,10 @@ export async function observe(group: Group): Promise<Observers> {
   let { authVersion } = replica.engine;
   for (const [number, shard] of group.shards.entries())
     shard.observe({
-      synced: (ms) => group.reports.syncTimes.add(ms, performance.now()),
+      synced: (ms) => group.reports.syncTimes.add(ms, group.clock.monotonicMs()),
       applied(index, commands, waitedMs, applyMs) {
         metrics.entryApplied(waitedMs, applyMs);
-        if (commands > 0) group.commitTimes.add(waitedMs, performance.now());
+        if (commands > 0) group.commitTimes.add(waitedMs, group.clock.monotonicMs());
         group.applied(number);
         events.notify();
         guard.directory.refresh();
@@ -56,6 +58,7 @@ export async function observe(group: Group): Promise<Observers> {
   return {
     metrics,
     traces,
+    background: [events, ...webhooks],
     async close() {
       for (const one of webhooks) one.stop();
       notifier.stop();
@@ -68,13 +71,14 @@ export async function observe(group: Group): Promise<Observers> {
 
 function deliverWebhooks(group: Group, shard: Shard, client: WebhookSender): WebhookDeliverer {
   const { replica } = shard;
-  const { events, log, nowMs } = group;
+  const { events, log, clock, nowMs } = group;
   const webhooks = new WebhookDeliverer({
     engine: replica.engine,
     serving: () => replica.serving,
     propose: (body) => replica.submitInternal(Verb.WEBHOOK_DELIVERED, body),
     post: (url, headers, body) => client.post(url, headers, body),
     callback: (event) => taskCallback(group, shard, event),
+    clock,
     nowMs,
     random: Math.random,
     log,

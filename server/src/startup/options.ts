@@ -1,6 +1,6 @@
 import { existsSync, readFileSync } from "node:fs";
 import type { BlockList } from "node:net";
-import { parseDuration } from "@corvo/protocol";
+import { type Clock, parseDuration, systemClock } from "@corvo/protocol";
 import type { Levels, VirtualClock } from "@corvo/replica";
 import { readNetworks } from "../auth/addresses.js";
 import type { SsoSettings } from "../auth/sso/settings.js";
@@ -93,7 +93,9 @@ export interface ServerOptions {
   codeq: CodeqSettings;
   /** Messages to log once at start. */
   notices: string[];
-  /** Time of jobs, keys and budgets in tests. There is no flag for it. Undefined: the real time. */
+  /** The source of all times and timers. There is no flag for it, and only tests replace the system's clock. */
+  clock: Clock;
+  /** If set, jobs, keys and budgets follow this time instead of `clock`. `corvo dev --virtual-clock` sets it. */
   virtualClock?: VirtualClock;
   /** Engine levels of a later program, in tests. There is no flag for it. Undefined: those of this one. */
   levels?: Levels;
@@ -169,6 +171,7 @@ export function resolveServerOptions(
     docs: values["docs-enabled"] === "true",
     shutdownTimeoutMs: int("shutdown-timeout"),
     keyUseIntervalMs: 30_000,
+    clock: systemClock,
     adminPassword: values["admin-password"].trim(),
     sso: resolveSso(values),
     insecureOpen: values["insecure-open"] === "true",

@@ -7,7 +7,7 @@ import { calendar } from "../calendar.js";
 import type { Membership } from "../cluster/membership.js";
 import type { Log } from "../log.js";
 import { freeBytesOf } from "./free-space.js";
-import { nodeClock, nodeRandom } from "./node-platform.js";
+import { nodeRandom } from "./node-platform.js";
 import type { ServerOptions } from "./options.js";
 
 /** Compiles the Raft core. This takes as long as opening the stores, so both run at the same time. */
@@ -30,7 +30,7 @@ export async function startReplica(
     archive: stores.archive,
     snapshots: stores.snapshots,
     core,
-    clock: membership?.clock ?? nodeClock,
+    clock: membership?.clock ?? options.clock,
     logClock: options.virtualClock,
     random: nodeRandom,
     id: nodeId,

@@ -19,6 +19,7 @@ export async function openView(
   const { identity } = stores;
   return View.open({
     engine: opened.replica.engine,
+    clock: options.clock,
     records: (from, to) => stores.archive.recordsBetween(from, to),
     directory: resolve(options.dataDir, "view"),
     owner: `${identity.clusterId}/${identity.nodeId}/${identity.salt}`,

@@ -1,6 +1,7 @@
 import { type Engine, isOther, type WebhookDeliveryRecord, type WebhookRecord } from "@corvo/engine";
 import { Writer } from "@corvo/gen/corvo/fast/runtime.js";
 import { encodeWebhookDeliveredCommand, type WebhookOutcomeInit } from "@corvo/gen/corvo/internal/v1/webhook_fast.js";
+import { type Clock, ConditionWaits } from "@corvo/protocol";
 import { SharedLimit } from "@corvo/transport";
 import type { Log } from "../log.js";
 import type { PostResult } from "./client.js";
@@ -31,6 +32,8 @@ export interface DelivererOptions {
    * so many milliseconds.
    */
   callback?: (event: WebhookDeliveryRecord) => Promise<Message | number | undefined>;
+  clock: Clock;
+  /** The time that is written into deliveries and their outcomes. */
   nowMs: () => number;
   /** From 0 to below 1. */
   random: () => number;
@@ -73,7 +76,7 @@ interface Line {
   jobSeq: number;
   events: { serial: number; attempts: number }[];
   busy: boolean;
-  timer: NodeJS.Timeout | undefined;
+  cancelRetry: (() => void) | undefined;
 }
 
 export interface DelivererCounters {
@@ -99,7 +102,10 @@ export class WebhookDeliverer {
   /** Concurrent deliveries, by namespace: webhooks of one that hang leave room for those of others. */
   private readonly inFlight = new SharedLimit(inAllMax);
   private outcomes: WebhookOutcomeInit[] = [];
-  private settling: NodeJS.Timeout | undefined;
+  private cancelSettling: (() => void) | undefined;
+  /** The number of deliveries that have started and have no result yet. */
+  private running = 0;
+  private readonly waits = new ConditionWaits();
   private planned = false;
   private stopped = false;
 
@@ -117,13 +123,25 @@ export class WebhookDeliverer {
     setImmediate(() => {
       this.planned = false;
       this.work();
+      this.waits.check();
     });
   }
 
   stop(): void {
     this.stopped = true;
-    clearTimeout(this.settling);
+    this.cancelSettling?.();
     this.forgetAll();
+    this.waits.check();
+  }
+
+  /** Whether every delivery that is due was attempted, and its outcome was proposed. */
+  get isIdle(): boolean {
+    return this.stopped || (!this.planned && this.running === 0 && this.outcomes.length === 0);
+  }
+
+  async whenIdle(): Promise<void> {
+    await this.waits.until(() => this.stopped || (!this.planned && this.running === 0));
+    if (!this.stopped) this.propose();
   }
 
   /** On a node that is not the leader: the leader delivers, and a new leader reads everything again. */
@@ -172,7 +190,7 @@ export class WebhookDeliverer {
   }
 
   private forget(receiver: Receiver): void {
-    for (const line of receiver.lines.values()) clearTimeout(line.timer);
+    for (const line of receiver.lines.values()) line.cancelRetry?.();
     receiver.lines.clear();
     receiver.ready = [];
     // A delivery that began before this node lost the lead can end after it leads again.
@@ -193,7 +211,8 @@ export class WebhookDeliverer {
 
   private putInLine(receiver: Receiver, jobSeq: number, serial: number, attempts: number): void {
     let line = receiver.lines.get(jobSeq);
-    if (line === undefined) receiver.lines.set(jobSeq, (line = { jobSeq, events: [], busy: false, timer: undefined }));
+    if (line === undefined)
+      receiver.lines.set(jobSeq, (line = { jobSeq, events: [], busy: false, cancelRetry: undefined }));
     line.events.push({ serial, attempts });
     if (line.events.length === 1 && !line.busy) receiver.ready.push(line);
     this.noteDue(receiver);
@@ -230,8 +249,10 @@ export class WebhookDeliverer {
     const line = receiver.ready.shift()!;
     line.busy = true;
     receiver.inFlight++;
+    this.running++;
     void this.attempt(receiver, line).finally(() => {
       receiver.inFlight--;
+      this.running--;
       if (receiver.inFlight === 0 && receiver.lines.size === 0) this.forget(receiver);
       this.inFlight.add([receiver.namespace], -1);
       this.noteDue(receiver);
@@ -309,24 +330,24 @@ export class WebhookDeliverer {
   }
 
   private again(receiver: Receiver, line: Line, waitMs: number): void {
-    line.timer = setTimeout(() => {
-      line.timer = undefined;
+    line.cancelRetry = this.o.clock.after(waitMs, () => {
+      line.cancelRetry = undefined;
       line.busy = false;
       receiver.ready.push(line);
       this.noteDue(receiver);
       this.plan();
-    }, waitMs);
+    });
   }
 
   private settle(outcome: WebhookOutcomeInit): void {
     this.outcomes.push(outcome);
     if (this.outcomes.length >= settleMax) this.propose();
-    else this.settling ??= setTimeout(() => this.propose(), settleMs);
+    else this.cancelSettling ??= this.o.clock.after(settleMs, () => this.propose());
   }
 
   private propose(): void {
-    clearTimeout(this.settling);
-    this.settling = undefined;
+    this.cancelSettling?.();
+    this.cancelSettling = undefined;
     const outcomes = this.outcomes;
     this.outcomes = [];
     if (outcomes.length === 0 || !this.o.serving()) return;

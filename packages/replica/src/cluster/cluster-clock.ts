@@ -1,4 +1,4 @@
-import type { Clock } from "@corvo/protocol";
+import type { Clock, TimerOptions } from "@corvo/protocol";
 
 /** Clocks that a time service keeps, and the time that a report needs, differ by less. */
 const toleranceMs = 50;
@@ -44,8 +44,8 @@ export class ClusterClock implements Clock {
   monotonicMs(): number {
     return this.clock.monotonicMs();
   }
-  after(delayMs: number, run: () => void): () => void {
-    return this.clock.after(delayMs, run);
+  after(delayMs: number, run: () => void, options?: TimerOptions): () => void {
+    return this.clock.after(delayMs, run, options);
   }
   soon(run: () => void): void {
     this.clock.soon(run);

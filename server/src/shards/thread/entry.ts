@@ -46,7 +46,7 @@ function onFatal(cause: unknown, message?: string): void {
 }
 
 const virtualClock = data.hasVirtualClock ? new VirtualClock(nodeClock) : undefined;
-const options = { ...data.options, levels: { ...data.levels, neededBy: () => 1 }, virtualClock };
+const options = { ...data.options, levels: { ...data.levels, neededBy: () => 1 }, virtualClock, clock: nodeClock };
 const opener = new LocalOpener({ shard: data.shard, options, log, onFatal }, Promise.resolve(data.core));
 
 const life: Life = {

@@ -16,7 +16,7 @@ import { WatchedQueues } from "./watched-queues.js";
 export interface ThreadData {
   shard: number;
   /** Its own. */
-  options: Omit<ServerOptions, "levels" | "virtualClock">;
+  options: Omit<ServerOptions, "levels" | "virtualClock" | "clock">;
   /** Tests have others than those of the program. The main thread checks which one a command needs. */
   levels: Omit<Levels, "neededBy">;
   hasVirtualClock: boolean;

@@ -29,7 +29,7 @@ export class ShardThread implements Opener {
     core: WebAssembly.Module,
   ) {
     const { shard, log, onFatal } = around;
-    const { levels = programLevels, virtualClock, ...options } = around.options;
+    const { levels = programLevels, virtualClock, clock: _, ...options } = around.options;
     const notices: Notices = {
       log: (level, message, facts) => log[level](message, facts),
       fatal: (thrown, message) => onFatal(unpacked(thrown), message),
