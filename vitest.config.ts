@@ -3,6 +3,7 @@
 //   NAME.test.ts            shares a process and its loaded modules with other test files
 //   NAME.isolated.test.ts   gets its own process, because it measures or changes something of the whole process
 //   NAME.proof.test.ts      runs only in `npm run prove`
+import { fileURLToPath } from "node:url";
 import { defineConfig } from "vitest/config";
 import { proofSeconds, proving } from "./tools/scale.js";
 import { goTestEnvironment } from "./tools/toolchain.mjs";
@@ -26,6 +27,8 @@ export default defineConfig({
     pool: "forks",
     experimental: { viteModuleRunner: false, nodeLoader: false },
     execArgv: ["--enable-source-maps", "--import", new URL("tools/typescript-loader.mjs", import.meta.url).href],
+    // The servers and commands that tests start reuse compiled code, which saves a fifth of each start.
+    env: { NODE_COMPILE_CACHE: fileURLToPath(new URL("node_modules/.cache/compiled", import.meta.url)) },
     maxWorkers: 2,
     projects: [
       { extends: true, test: { name: "isolated", include: testFiles(".isolated"), exclude: excluded } },
