@@ -4,23 +4,14 @@ import { fileURLToPath } from "node:url";
 import { expect, test } from "vitest";
 
 const root = fileURLToPath(new URL("..", import.meta.url));
-/**
- * Directories whose test files share a process and its modules (`together` and `units` in vitest.config.ts), except
- * the kill tests.
- */
-const shared = [
-  ...["server/test", "server/src", "sdks/typescript/src", "packages/cli/src", "packages/transport/src", "conformance"],
-  ...["engine", "protocol", "raft", "replica", "simulator", "storage", "view"].map((name) => `packages/${name}`),
-];
-const apart = new Set(["conformance/test"]);
+const shared = ["conformance", "packages", "sdks/typescript", "server", "tools"];
 /** Hooks without indentation are registered when the file is loaded. */
 const hook = /^(beforeAll|beforeEach|afterAll|afterEach)\(/m;
 
 function* helpers(folder: string): Generator<string> {
   for (const entry of readdirSync(folder, { withFileTypes: true })) {
     const path = join(folder, entry.name);
-    if (entry.isDirectory() && !["node_modules", "dist"].includes(entry.name) && !apart.has(relative(root, path)))
-      yield* helpers(path);
+    if (entry.isDirectory() && !["node_modules", "dist"].includes(entry.name)) yield* helpers(path);
     else if (entry.isFile() && path.endsWith(".ts") && !path.endsWith(".test.ts")) yield path;
   }
 }

@@ -3,10 +3,11 @@ import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { expect, it } from "vitest";
 import { smallFilesEnv } from "../server/test/small-files.js";
+import { scaled } from "./scale.js";
 
 const root = fileURLToPath(new URL("..", import.meta.url));
 
-it.each(["1", "3"])(
+it.each(scaled(["3"], ["1", "3"]))(
   "the demo with %s nodes loses nothing when the leader is killed",
   { timeout: 300_000 },
   async (nodes) => {

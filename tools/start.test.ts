@@ -1,11 +1,12 @@
-import { type ChildProcess, spawn } from "node:child_process";
+import { type ChildProcess, execFileSync, spawn } from "node:child_process";
 import { once } from "node:events";
-import { mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { afterEach, expect, test } from "vitest";
 import { smallFilesEnv } from "../server/test/small-files.js";
+import { scaled } from "./scale.js";
 
 const root = fileURLToPath(new URL("..", import.meta.url));
 const data = mkdtempSync(join(tmpdir(), "corvo-start-"));
@@ -39,7 +40,7 @@ function start(...flags: string[]): { ready: Promise<void>; output: Promise<stri
 test.each([
   ["SIGTERM to npm", (): boolean => npm.kill("SIGTERM"), 0],
   ["Ctrl-C, which reaches the whole group", (): boolean => process.kill(-(npm.pid as number), "SIGINT"), 0],
-  ["SIGHUP to npm", () => npm.kill("SIGHUP"), null],
+  ...scaled([], [["SIGHUP to npm", (): boolean => npm.kill("SIGHUP"), null] as const]),
   ["SIGKILL to npm", () => npm.kill("SIGKILL"), null],
 ] as const)("%s stops the server of npm start in order", async (_name, send, expected) => {
   const { ready, output, code } = start();
@@ -57,4 +58,18 @@ test("npm start ends with the server's exit code", async () => {
 test("npm's shell is replaced by each script, or it would keep signals to itself", () => {
   const { scripts } = JSON.parse(readFileSync(join(root, "package.json"), "utf8"));
   expect(Object.values<string>(scripts).filter((line) => !line.startsWith("exec "))).toEqual([]);
+});
+
+test("the scripts and bin/corvo run on the pinned Node, whichever Node is on the PATH", () => {
+  const { devDependencies } = JSON.parse(readFileSync(join(root, "package.json"), "utf8"));
+  expect(process.versions.node).toBe(devDependencies.node);
+  expect(readFileSync(join(root, "deploy/Dockerfile"), "utf8")).toContain(`FROM node:${devDependencies.node}-`);
+  mkdirSync(data, { recursive: true });
+  writeFileSync(join(data, "node"), "#!/bin/sh\nexit 0\n", { mode: 0o755 });
+  const env = { ...process.env, PATH: `${data}:${process.env.PATH}` };
+  const output = (program: string, ...args: string[]) =>
+    execFileSync(join(root, program), args, { env, encoding: "utf8" });
+  expect(output("tools/node", "--version")).toBe(`v${devDependencies.node}\n`);
+  expect(output("bin/corvo", "version")).toMatch(/^corvo \d/);
+  expect(output("bin/codeq", "--help")).toContain("codeq");
 });

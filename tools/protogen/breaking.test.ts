@@ -10,7 +10,7 @@ import {
   type FileDescriptorSet,
   FileDescriptorSetSchema,
 } from "@bufbuild/protobuf/wkt";
-import { afterAll, expect, test } from "vitest";
+import { afterAll, beforeAll, expect, test } from "vitest";
 
 const root = fileURLToPath(new URL("../..", import.meta.url));
 const baseline = "proto/baseline/corvo-v0.3.binpb";
@@ -29,11 +29,13 @@ const v03 = fromBinary(FileDescriptorSetSchema, readFileSync(join(root, baseline
 const workerOf = (image: FileDescriptorSet) =>
   image.file.find((file) => file.name === "corvo/v1/worker.proto")?.messageType as DescriptorProto[];
 
+const current = join(temporary, "current.binpb");
+beforeAll(() => expect(buf("build", "proto", "--exclude-source-info", "-o", current).status).toBe(0));
+
 /** The current protos, modified in memory. Returns the result of buf. */
 function complaints(change: (messages: DescriptorProto[]) => void, against = baseline): string {
-  const path = join(temporary, "now.binpb");
-  expect(buf("build", "proto", "-o", path).status).toBe(0);
-  const image = fromBinary(FileDescriptorSetSchema, readFileSync(path));
+  const path = join(temporary, "changed.binpb");
+  const image = fromBinary(FileDescriptorSetSchema, readFileSync(current));
   change(workerOf(image));
   writeFileSync(path, toBinary(FileDescriptorSetSchema, image));
   return buf("breaking", path, "--against", against).output;

@@ -5,10 +5,13 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { expect, onTestFinished, test } from "vitest";
+import { smallFilesEnv } from "../../../server/test/small-files.js";
 import { refusingPort } from "./testing/refusing-port.js";
 import { runCli } from "./testing/run-cli.js";
 
 const launcher = fileURLToPath(new URL("../bin/corvo.mjs", import.meta.url));
+const { PATH, NODE_COMPILE_CACHE } = process.env;
+const env = { PATH, NODE_COMPILE_CACHE, HOME: tmpdir(), ...smallFilesEnv };
 
 /** `corvo dev` needs a port, and another program may take a free one in the meantime. Then the next one is tried. */
 const triesMax = 20;
@@ -26,7 +29,6 @@ async function dev(args: readonly string[]) {
 
 /** Why it ended, if it did. */
 async function devAt(bind: string, args: readonly string[]) {
-  const env = { PATH: process.env.PATH, HOME: tmpdir() };
   const child = spawn(process.execPath, [launcher, "dev", "--bind", bind, ...args], {
     env,
     stdio: ["ignore", "pipe", "pipe"],
@@ -80,7 +82,6 @@ test("dev: a server with made-up contents, of which nothing is left", async () =
 });
 
 test("dev --seed that is stopped while it adds the sample data reports no error", async () => {
-  const env = { PATH: process.env.PATH, HOME: tmpdir() };
   const args = [launcher, "dev", "--seed", "--bind", "127.0.0.1:0"];
   const child = spawn(process.execPath, args, { env, stdio: ["ignore", "pipe", "pipe"] });
   onTestFinished(() => void child.kill("SIGKILL"));
@@ -96,7 +97,7 @@ test("dev --seed that is stopped while it adds the sample data reports no error"
 
 test("dev --seed -o json prints its URL when the sample data is there", async () => {
   const args = [launcher, "dev", "--seed", "-o", "json", "--bind", "127.0.0.1:0"];
-  const child = spawn(process.execPath, args, { env: { PATH: process.env.PATH, HOME: tmpdir() } });
+  const child = spawn(process.execPath, args, { env });
   onTestFinished(() => void child.kill("SIGTERM"));
   const { url } = JSON.parse(await new Promise((resolve) => child.stdout.setEncoding("utf8").once("data", resolve)));
   const queues = await runCli(["queues", "-o", "json"], { env: { CORVO_SERVER: url } });
@@ -139,7 +140,6 @@ test("dev: a server that does not start leaves no folder, and its exit code stay
   expect((await runCli(["dev", "--help"], { load: { server } })).out).toContain("--seed");
 });
 test("dev --virtual-clock -o json: one line with the URL of a free port, and a clock that moves on request", async () => {
-  const env = { PATH: process.env.PATH, HOME: tmpdir() };
   const args = [launcher, "dev", "--virtual-clock", "--bind", "127.0.0.1:0", "-o", "json"];
   const child = spawn(process.execPath, args, { env, stdio: ["ignore", "pipe", "inherit"] });
   onTestFinished(() => void child.kill("SIGKILL"));

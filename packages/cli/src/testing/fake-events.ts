@@ -1,4 +1,5 @@
-import { type FakeServer, jobA } from "./fake-server.js";
+import type { FakeServer } from "./fake-server.js";
+import { jobA } from "./job-ids.js";
 
 const hook = "wh_18a3f7c2e41b9a000000000c41";
 const events = [1, 2, 3].map((seq) => ({

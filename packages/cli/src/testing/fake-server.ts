@@ -3,9 +3,9 @@ import type { AddressInfo } from "node:net";
 import { areaAnswers } from "./answers/index.js";
 import { authAnswers } from "./auth-answers.js";
 import { eventAnswers } from "./fake-events.js";
+import { jobA, jobB } from "./job-ids.js";
 
-export const jobA = "job_18a3f7c2e41b9a000000000c41";
-export const jobB = "job_18a3f7c2e41b9a000000000c77";
+export { jobA, jobB };
 
 export interface Seen {
   method: string;

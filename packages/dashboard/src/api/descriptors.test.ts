@@ -6,7 +6,7 @@ import { unpackFile } from "./descriptors.js";
 
 const root = new URL("../../../../", import.meta.url);
 const api = new URL("gen/ts/dist/corvo/v1/", root);
-const wellKnown = new URL("node_modules/@bufbuild/protobuf/dist/esm/wkt/gen/google/protobuf/", root);
+const wellKnown = new URL("node_modules/@bufbuild/protobuf/dist/esm/wkt/google/protobuf/", root);
 const generated = [
   ...readdirSync(api)
     .filter((name) => name.endsWith("_pb.js"))

@@ -1,35 +1,17 @@
 import { afterEach, expect, it, vi } from "vitest";
-import type { News, Place } from "./connection.js";
-import type { Wanted } from "./wanted.js";
+import { Connection, type News } from "./connection.js";
 import type { ToWorker } from "./worker.js";
-
-const connections = vi.hoisted(() => [] as { tell(news: News): void; wanted?: Wanted; isClosed: boolean }[]);
-vi.mock("./connection.js", () => ({
-  Connection: class {
-    wanted?: Wanted;
-    isClosed = false;
-    constructor(
-      _place: Place,
-      readonly tell: (news: News) => void,
-    ) {
-      connections.push(this);
-    }
-    watch(wanted: Wanted): void {
-      this.wanted = wanted;
-    }
-    close(): void {
-      this.isClosed = true;
-    }
-  },
-}));
 
 afterEach(() => {
   vi.useRealTimers();
   vi.unstubAllGlobals();
+  vi.restoreAllMocks();
 });
 
 it("pages of two users share neither what they want nor what they are told", async () => {
   vi.useFakeTimers();
+  const watch = vi.spyOn(Connection.prototype, "watch").mockImplementation(() => {});
+  const close = vi.spyOn(Connection.prototype, "close");
   const listeners = new Map<string, (event: unknown) => void>();
   vi.stubGlobal("addEventListener", (type: string, listener: () => void) => listeners.set(type, listener));
   await import("./worker.js");
@@ -41,9 +23,10 @@ it("pages of two users share neither what they want nor what they are told", asy
     return port;
   });
   vi.advanceTimersByTime(100);
-  expect(connections.map(({ wanted }) => wanted?.jobIds)).toEqual([["job of alice"], ["job of bob"]]);
+  const connections = watch.mock.contexts as { tell(news: News): void }[];
+  expect(watch.mock.calls.map(([wanted]) => wanted.jobIds)).toEqual([["job of alice"], ["job of bob"]]);
   connections[1].tell({ silent: true, signedOut: false });
   expect([alice, bob].map((port) => port.postMessage.mock.calls.length)).toEqual([0, 1]);
   alice.onmessage({ data: { bye: true } });
-  expect(connections.map(({ isClosed }) => isClosed)).toEqual([true, false]);
+  expect(connections.map((connection) => close.mock.contexts.includes(connection))).toEqual([true, false]);
 });

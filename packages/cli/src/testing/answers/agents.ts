@@ -1,4 +1,5 @@
-import { type FakeServer, jobA, jobB } from "../fake-server.js";
+import type { FakeServer } from "../fake-server.js";
+import { jobA, jobB } from "../job-ids.js";
 
 const policyId = "apol_18a3f7c2e41b9a000000000c41";
 const sums = {

@@ -1,4 +1,5 @@
-import { type FakeServer, jobA } from "../fake-server.js";
+import type { FakeServer } from "../fake-server.js";
+import { jobA } from "../job-ids.js";
 
 const nightly = {
   name: "nightly",

@@ -1,4 +1,5 @@
-import { type FakeServer, jobA, jobB } from "../fake-server.js";
+import type { FakeServer } from "../fake-server.js";
+import { jobA, jobB } from "../job-ids.js";
 
 const summary = {
   queue: "emails.send",
