@@ -37,7 +37,6 @@ for store in ${STORES:-segments level}; do
     echo "== store $store, shards: $shards"
     if [ "${PRESET:-}" = cluster ]; then start_cluster --raft-store "$store"
     else start_server --raft-store "$store" --raft-shards "$shards"; fi
-    grep -o 'shard_threads=.*' "$data/server-0.log" || true
     bin/corvo bench --server "$SERVER_URL" "${flags[@]}" --save "$results/modes-$store-s$shards$load.json"
     echo "report: $results/modes-$store-s$shards$load.json"
     stop_servers

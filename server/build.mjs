@@ -1,6 +1,6 @@
 // Bundles the server into one file that starts fast: dist/server.mjs. Loading about 500 modules one by one takes twice
-// as long. The threads of shards and of the read view have their own files, dist/shard.mjs and
-// packages/view/dist/worker.mjs, because each thread loads its modules again.
+// as long. The threads of the search index have their own bundle, packages/view/dist/worker.mjs, because each thread
+// loads its modules again.
 import { readFileSync } from "node:fs";
 import { basename, dirname, join, relative } from "node:path";
 import { fileURLToPath } from "node:url";
@@ -20,7 +20,7 @@ const whileLoading = {
 };
 
 export async function buildServer() {
-  const common = {
+  await build({
     bundle: true,
     platform: "node",
     format: "esm",
@@ -33,19 +33,10 @@ export async function buildServer() {
     plugins: [engineFromSource, placesStay, withoutDefaultMetrics],
     sourcemap: true,
     logLevel: "warning",
-  };
-  await build({
-    ...common,
     entryPoints: [`${outdir}/index.js`],
     outfile: `${outdir}/server.mjs`,
     banner: { js: `${requireOfBundle}\n${whileLoading.banner}` },
     footer: { js: whileLoading.footer },
-  });
-  await build({
-    ...common,
-    entryPoints: [`${outdir}/shards/thread/entry.js`],
-    outfile: `${outdir}/shard.mjs`,
-    banner: { js: requireOfBundle },
   });
   const view = fileURLToPath(new URL("../packages/view/dist", import.meta.url));
   await build({

@@ -11,9 +11,9 @@ import { openGroup } from "./group.js";
 import { whenAllIdle } from "./idle.js";
 import { type Log, openLog } from "./log.js";
 import { optionsOfShard, shardOfFailure, withShard } from "./shards/directory.js";
-import { LocalShard } from "./shards/local-shard.js";
 import { findClusters, whenMustReopen, whenReady } from "./shards/memberships.js";
 import { openShards } from "./shards/open.js";
+import { Shard } from "./shards/shard.js";
 import { assertAddressFree } from "./startup/address-free.js";
 import { announceReady, announceStart, urlOf } from "./startup/announce.js";
 import { answerEarly } from "./startup/answer-early.js";
@@ -166,7 +166,7 @@ export async function startServer(
       await Promise.all(memberships.map((one) => one.leave()));
       await closers.close();
     };
-    const local = shards.filter((shard) => shard instanceof LocalShard);
+    const local = shards.filter((shard) => shard instanceof Shard);
     const background = [
       ...local.map(({ replica }) => replica),
       ...observers.background,

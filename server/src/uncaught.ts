@@ -1,5 +1,4 @@
 import type { Log } from "./log.js";
-import { ShardStopped } from "./shards/thread/errors.js";
 
 /**
  * Codes of errors that only occur in operations on a connection: Node's HTTP and streams, the HTTP parser, the network.
@@ -19,8 +18,6 @@ export function isConnectionError(cause: unknown): boolean {
 export function onUncaught(log: Log, connectionFailed: (cause: unknown) => void): void {
   process.on("uncaughtException", (cause) => {
     if (isConnectionError(cause)) return connectionFailed(cause);
-    // Work of a server that has stopped, for example before a restore. It can change nothing any more.
-    if (cause instanceof ShardStopped) return log.debug("a shard was read after it stopped", { error: cause });
     log.error("uncaught exception; exiting", { error: cause });
     process.exit(1);
   });

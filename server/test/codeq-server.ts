@@ -3,7 +3,7 @@ import { resolveServerOptions, type ServerOptions, startServer } from "../src/in
 import { cleanUps } from "./clean-up.js";
 import { temporaryDirectory } from "./harness.js";
 import { type Answer, Rest } from "./rest.js";
-import { smallFiles, withThreads } from "./small-files.js";
+import { smallFiles } from "./small-files.js";
 
 const scopes = ["claim", "heartbeat", "abandon", "nack", "result", "subscribe"].map((name) => `codeq:${name}`);
 
@@ -100,7 +100,6 @@ export async function serveCodeq(
     bind: "127.0.0.1:0",
     "data-dir": dir,
     ...smallFiles,
-    ...withThreads,
     "webhook-allow-private": "true",
   };
   const silent = (): void => {};

@@ -6,7 +6,6 @@ import { expect, it } from "vitest";
 import { temporaryDirectory } from "./harness.js";
 import { startProcess } from "./process.js";
 import { Rest } from "./rest.js";
-import { withThreads } from "./small-files.js";
 
 const home = temporaryDirectory();
 const shim = join(home, "failing-disk.so");
@@ -35,17 +34,16 @@ interface Seen {
 }
 
 it.skipIf(!possible).each([
-  ["a failed fdatasync", "sync", {}],
-  ["a failed write", "write", {}],
-  ["a failed write while the read view writes", "late", {}],
-  ["a failed write while the read view of a shard's thread writes", "late", { "raft-shards": "4", ...withThreads }],
+  ["a failed fdatasync", "sync"],
+  ["a failed write", "write"],
+  ["a failed write while the read view writes", "late"],
 ])(
   "%s stops the process: nothing is acknowledged after it, and a restart has everything that was",
-  async (_name, fault, flags) => {
+  async (_name, fault) => {
     const dir = mkdtempSync(join(home, fault));
     const trigger = `${dir}-fault`;
     const env = { LD_PRELOAD: shim, CORVO_TEST_FAULT: trigger, CORVO_TEST_DIR: dir, UV_USE_IO_URING: "0" };
-    const server = await startProcess(dir, flags, env);
+    const server = await startProcess(dir, {}, env);
     const rest = new Rest(server.port);
     const seen: Seen[] = Array.from({ length: 8 }, () => ({ ids: [], lastMs: 0 }));
     let warm = (): void => {};
@@ -79,7 +77,7 @@ it.skipIf(!possible).each([
     );
 
     rmSync(trigger);
-    const again = await startProcess(dir, flags, env);
+    const again = await startProcess(dir, {}, env);
     const after = new Rest(again.port);
     const ids = seen.flatMap((one) => one.ids);
     expect(ids.length).toBeGreaterThanOrEqual(100);

@@ -17,7 +17,7 @@ import type { Levels } from "@corvo/replica";
 import { type Log, type RunningServer, resolveServerOptions, startServer } from "../src/index.js";
 import { cleanUps } from "./clean-up.js";
 import { Rest } from "./rest.js";
-import { smallFiles, withThreads } from "./small-files.js";
+import { smallFiles } from "./small-files.js";
 
 /** A real server in this process, with a real disk and port. */
 export interface TestServer {
@@ -94,7 +94,6 @@ export async function serve(
     bind: "127.0.0.1:0",
     "data-dir": dir,
     ...smallFiles,
-    ...withThreads,
     "shutdown-timeout": "2s",
     ...flags,
   };

@@ -47,14 +47,11 @@ async function counts({ queue }: Clients) {
   );
 }
 
-/** For tests that replace methods of a replica. */
-const inThisThread = { "shard-threads": "off" };
-
 test.each([
   [1, 2],
   [4, 3],
 ])("with %i shards, a batch and a frame with large acks take %i commands and count once", async (shards, commands) => {
-  const flags = { "raft-shards": String(shards), ...inThisThread };
+  const flags = { "raft-shards": String(shards) };
   const first = await serve(flags);
   const added = vi.spyOn(EntryWriter.prototype, "add");
   const logged = (verb: Verb): number => added.mock.calls.filter(([command]) => command.verb === verb).length;
@@ -90,7 +87,7 @@ test.each([
 });
 
 test("a frame that is repeated after one shard has lost its rest leases no more jobs than it asks for", async () => {
-  const { rpc, stop } = await serve({ "raft-shards": "4", ...inThisThread });
+  const { rpc, stop } = await serve({ "raft-shards": "4" });
   const acks = (await active(rpc, big, largeJobs, large)).map((jobId) => ({ jobId }));
   await rpc.worker.enqueueBatch({ jobs: [small, big, big, big].map((queue) => ({ queue })) });
   const frame = { retryId: "frame", acks, queues: [small, big], fetchCount: 2 };

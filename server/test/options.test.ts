@@ -4,7 +4,6 @@ import { join } from "node:path";
 import { beforeAll, describe, expect, it } from "vitest";
 import { codeqDefaults } from "../src/codeq/settings.js";
 import { type GivenFlags, OptionError, resolveServerOptions, serverFlags } from "../src/index.js";
-import { hasCoresForThreads } from "../src/startup/cores.js";
 import { environmentName } from "../src/startup/flag.js";
 import { temporaryDirectory } from "./harness.js";
 
@@ -38,7 +37,6 @@ describe("settings", () => {
       dataDir: "data",
       nodeId: "node-1",
       shards: 1,
-      shardThreads: hasCoresForThreads(),
       cluster: {
         founds: true,
         expect: 0,

@@ -18,7 +18,7 @@ const flags = { "idle-fetch-sleep": "20ms", "stream-max-fps": "0", "webhook-allo
 async function node(name: string, member?: TestServer): Promise<TestServer> {
   const bind = `127.0.0.1:${await freePort(4)}`;
   const own = { "raft-shards": "4", "node-id": name, "raft-bind": bind, ...(member && { join: member.url }) };
-  return serve({ ...flags, ...own, "shard-threads": name === "c" ? "off" : "on" });
+  return serve({ ...flags, ...own });
 }
 
 /** How many shards each of these nodes leads. */

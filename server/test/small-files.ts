@@ -3,6 +3,3 @@ export const smallFiles = { "log-segment-size": "1MiB", "archive-reserve": "1MiB
 
 /** The same as variables, for a process whose command is given. */
 export const smallFilesEnv = { CORVO_LOG_SEGMENT_SIZE: "1MiB", CORVO_ARCHIVE_RESERVE: "1MiB" };
-
-/** Tests with several shards must not depend on the cores of the machine. Threads are the harder case, and the first shard has none. */
-export const withThreads = { "shard-threads": "on" };

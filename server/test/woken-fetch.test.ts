@@ -7,7 +7,7 @@ const queuesIn = (shard: number): string[] => names.filter((name) => shardOfQueu
 
 test.each([
   ["one shard", "1", queuesIn(1)[0]],
-  ["a shard in another thread", "2", queuesIn(1)[0]],
+  ["the second of two shards", "2", queuesIn(1)[0]],
   ["two shards", "2", queuesIn(0)[0]],
 ])(
   "a fetch that takes another job than the one that woke it wakes the next fetch: %s",

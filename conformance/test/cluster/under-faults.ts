@@ -14,9 +14,7 @@ export const strikeMsMax = 3 * healMsMax;
 /** Resolves when all vote. */
 export async function threeNodes(hasMachines: boolean, shards: number): Promise<ClusterNode[]> {
   const make = hasMachines ? nodesOnMachines : nodesOf;
-  // Nodes with and without threads for their shards work together.
-  const own = (node: number): string => `--raft-shards ${shards} --shard-threads ${node === 2 ? "off" : "on"}`;
-  const nodes = await make(documented.map((command, node) => `${command} ${small} ${own(node)}`));
+  const nodes = await make(documented.map((command) => `${command} ${small} --raft-shards ${shards}`));
   await nodes[0].start();
   await Promise.all(nodes.slice(1).map((node) => node.start()));
   await voting(nodes);

@@ -22,11 +22,6 @@ export class Capacity {
     return scarceBytes === undefined ? undefined : this.engine.memoryRefusal(namespace, scarceBytes);
   }
 
-  /** True: `refusal` has none for any namespace. */
-  get isAmple(): boolean {
-    return !this.diskPressure() && this.scarceBytes === undefined;
-  }
-
   /**
    * Free memory for live jobs, in bytes. Undefined: more than is in use, so that no namespace can have too much.
    * Negative: they grew beyond the limit.

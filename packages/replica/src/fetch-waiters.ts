@@ -34,11 +34,7 @@ export class FetchWaiters {
   /** Called after a fetch has begun or ceased to wait. */
   onChange: (() => void) | undefined;
 
-  constructor(
-    private readonly clock: Clock,
-    /** Called when no fetch waits for this queue any more. */
-    private readonly onUnwanted?: (queue: string) => void,
-  ) {}
+  constructor(private readonly clock: Clock) {}
 
   get size(): number {
     return this.waiting;
@@ -111,10 +107,8 @@ export class FetchWaiters {
     entry.cancelTimer();
     for (const line of entry.lines) {
       line.live--;
-      if (line.live === 0) {
-        this.lines.delete(line.queue);
-        this.onUnwanted?.(line.queue);
-      } else if (line.live * 2 < line.entries.length) line.entries = line.entries.filter((e) => !e.done);
+      if (line.live === 0) this.lines.delete(line.queue);
+      else if (line.live * 2 < line.entries.length) line.entries = line.entries.filter((e) => !e.done);
     }
     this.onChange?.();
     return true;

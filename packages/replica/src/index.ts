@@ -24,19 +24,18 @@ export {
   overloaded,
   type Reply,
   type Router,
-  shuttingDown,
   unreadableJob,
 } from "./commands.js";
 export { copiedContent } from "./copied-snapshots.js";
 export { type Calendar, CronScheduler } from "./cron-scheduler.js";
-export { FetchWaiters, type WaitingFetch } from "./fetch-waiters.js";
+export type { WaitingFetch } from "./fetch-waiters.js";
 export { internalCommand } from "./internal-commands.js";
-export { type Levels, levelRefusal, programLevels } from "./level.js";
+export { type Levels, programLevels } from "./level.js";
+export type { FetchReply } from "./long-polls.js";
 export { type OpenedReplica, type OpenReplicaOptions, openReplica } from "./open.js";
-export { type FetchReply, Polls } from "./polls.js";
 export { Replica } from "./replica.js";
 export type { ReplicaCounters, ReplicaOptions } from "./replica-options.js";
 export { goOn } from "./rests.js";
-export { type SnapshotHolds, Snapshotter, type SnapshotterOptions } from "./snapshotter.js";
+export { Snapshotter, type SnapshotterOptions } from "./snapshotter.js";
 export type { OfferedSnapshot, SnapshotTransfer } from "./transfer.js";
 export { VirtualClock } from "./virtual-clock.js";

@@ -45,17 +45,13 @@ export class Level {
    * The level of its state is never above that of the leader's next entry.
    */
   refusal(command: Command): Refusal | undefined {
-    return levelRefusal(this.known, this.engine.level, command);
+    const { level } = this.engine;
+    if (level === this.known.max) return undefined;
+    const needed = this.known.neededBy(command);
+    if (needed <= level) return undefined;
+    return refuse(
+      "UNSUPPORTED",
+      `this request needs engine level ${needed}, and the cluster is at level ${level} until all nodes have run the new version for ${this.known.waitMs / 60_000} minutes`,
+    );
   }
-}
-
-/** Why a command cannot be written to a log at this level. Undefined: it can. */
-export function levelRefusal(known: Levels, level: number, command: Command): Refusal | undefined {
-  if (level === known.max) return undefined;
-  const needed = known.neededBy(command);
-  if (needed <= level) return undefined;
-  return refuse(
-    "UNSUPPORTED",
-    `this request needs engine level ${needed}, and the cluster is at level ${level} until all nodes have run the new version for ${known.waitMs / 60_000} minutes`,
-  );
 }

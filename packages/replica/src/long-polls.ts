@@ -5,7 +5,6 @@ import type { FetchPermits } from "./fetch-permits.js";
 import type { FetchWaiters, WaitingFetch } from "./fetch-waiters.js";
 import { FetchWaker } from "./fetch-waker.js";
 import type { LogClock } from "./log-clock.js";
-import { Polls } from "./polls.js";
 
 /** Methods of the replica for long polls. */
 interface Host {
@@ -18,32 +17,69 @@ interface Host {
   overloaded(): void;
 }
 
+/** The caller of a fetch. */
+export interface FetchReply extends Reply {
+  /** No job came. */
+  none(): void;
+  /** Called before the fetch goes on after a wait. It may cancel the fetch. */
+  beforeWake?: () => void;
+}
+
 const noJobs = new Uint8Array(0);
 
 /** Fetches that can wait for the jobs of an engine. A fetch that would find no job is never proposed. */
 export class LongPolls {
   private readonly waker: FetchWaker;
-  private readonly polls: Polls;
+  /** Waiting fetches with a request ID, by their content. Each function makes one of them ask the log. */
+  private readonly copies = new Map<string, Set<() => void>>();
+  private ended = false;
 
   constructor(
     private readonly engine: Engine,
-    waiters: FetchWaiters,
+    private readonly waiters: FetchWaiters,
     private readonly clock: LogClock,
     /** Undefined: fetches are not limited. */
     private readonly permits: FetchPermits | undefined,
     private readonly host: Host,
   ) {
     this.waker = new FetchWaker(engine, waiters, clock);
-    this.polls = new Polls(this, waiters, clock);
   }
 
-  /** See `Polls.fetch`. */
-  fetch(...given: Parameters<Polls["fetch"]>): void {
-    this.polls.fetch(...given);
+  /**
+   * Executes a fetch if a job is available. Otherwise waits for a job, until `waitMs` has passed or the fetch given to
+   * `onSleep` is cancelled. Calls `none()` if no job came.
+   */
+  fetch(
+    command: Command,
+    queues: readonly string[],
+    waitMs: number,
+    reply: FetchReply,
+    onSleep: (waiting: WaitingFetch) => void,
+  ): void {
+    const untilMs = this.clock.monotonicMs() + waitMs;
+    const own = { ...command, body: command.body.slice() };
+    const attempt = (last: boolean, mayBeRepeated = false): void => {
+      const answer: Reply["answer"] = (bytes, granted) => {
+        if (granted === 0) return sleep(last);
+        reply.answer(bytes, granted);
+        this.wakeCopies(own);
+        if (mayBeRepeated) return; // it was not woken
+        if (queues.length > 1) this.passOn(queues);
+        else if (this.waiters.has(queues[0])) this.waker.watchThrottles(queues); // it may have begun a throttle
+      };
+      this.attempt(own, queues, mayBeRepeated, { answer, refused: reply.refused });
+    };
+    const sleep = (last: boolean): void => {
+      const leftMs = untilMs - this.clock.monotonicMs();
+      if (last || leftMs <= 0 || this.ended) return reply.none();
+      this.waker.watchThrottles(queues);
+      onSleep(this.sleep(own, queues, leftMs, attempt, reply.beforeWake, () => attempt(false, true)));
+    };
+    attempt(waitMs <= 0, true);
   }
 
-  /** See `JobSource.attempt`. */
-  attempt(command: Command, queues: readonly string[], mayBeRepeated: boolean, reply: Reply): void {
+  /** Executes a fetch without waiting. `mayBeRepeated` says that the log may already have its response. */
+  private attempt(command: Command, queues: readonly string[], mayBeRepeated: boolean, reply: Reply): void {
     const refusal = this.host.notServing();
     if (refusal !== undefined) return reply.refused(refusal);
     if ((mayBeRepeated && this.mayBeRemembered(command)) || this.available(queues) > 0)
@@ -51,11 +87,6 @@ export class LongPolls {
     const budget = this.engine.refusesFetch(queues, this.clock.nowMs());
     if (budget) reply.refused(budget);
     else reply.answer(noJobs, 0);
-  }
-
-  /** See `JobSource.watch`. */
-  watch(queues: readonly string[]): void {
-    this.waker.watchThrottles(queues);
   }
 
   /** Number of jobs that a fetch from these queues could lease now. */
@@ -68,20 +99,25 @@ export class LongPolls {
     return this.host.notServing() ?? this.engine.refusesFetch(queues, this.clock.nowMs());
   }
 
-  /** See `Polls.wait`. Jobs that are there already wake it, too. */
-  wait(...given: Parameters<Polls["wait"]>): WaitingFetch {
-    this.lookAgain(given[0]);
-    return this.polls.wait(...given);
+  /** Calls `wake` once: when these queues may have a job, or after `waitMs`. For a fetch from several shards. */
+  wait(
+    queues: readonly string[],
+    waitMs: number,
+    wake: (byDeadline: boolean) => void,
+    beforeWake?: () => void,
+  ): WaitingFetch {
+    this.waker.wakeSoon(queues); // jobs may have come since the caller looked
+    this.waker.watchThrottles(queues);
+    return this.waiters.sleep(queues, this.ended ? 0 : waitMs, wake, beforeWake);
   }
 
-  /** See `Polls.passOn`. */
+  /**
+   * Call it when a fetch of several queues was woken and has got jobs. It may have taken those of another of its queues, which leaves the first ones
+   * for the next fetch. Or it has begun a throttle, at whose end the next one must be woken.
+   */
   passOn(queues: readonly string[]): void {
-    this.polls.passOn(queues);
-  }
-
-  /** Wakes waiting fetches of these queues after a millisecond if there are jobs: some may have come since their last attempt. */
-  lookAgain(queues: readonly string[]): void {
-    this.waker.wakeSoon(queues);
+    const wanted = queues.filter((queue) => this.waiters.has(queue));
+    if (wanted.length > 0) this.waker.wakeSoon(wanted);
   }
 
   /** Call it after entries were applied. */
@@ -91,7 +127,8 @@ export class LongPolls {
 
   /** Ends all waiting fetches without a job. Later ones do not wait. */
   end(): void {
-    this.polls.end();
+    this.ended = true;
+    this.waiters.wakeAll();
     this.waker.stop();
   }
 
@@ -109,4 +146,48 @@ export class LongPolls {
     this.host.overloaded();
     reply.refused(permitted);
   }
+
+  /**
+   * A client repeats a fetch whose connection broke, but this node may not have noticed that. Then both copies wait, and
+   * the jobs go to the older one. `copyGranted` is called instead of `wake`, so that the other one gets the same response.
+   */
+  private sleep(
+    command: Command,
+    queues: readonly string[],
+    waitMs: number,
+    wake: (byDeadline: boolean) => void,
+    beforeWake: (() => void) | undefined,
+    copyGranted: () => void,
+  ): WaitingFetch {
+    if (command.requestHash === undefined) return this.waiters.sleep(queues, waitMs, wake, beforeWake);
+    const key = contentOf(command);
+    const copies = this.copies.get(key) ?? new Set();
+    const leave = (): void => {
+      if (copies.delete(granted) && copies.size === 0) this.copies.delete(key);
+    };
+    const woken = (byDeadline: boolean): void => {
+      leave();
+      wake(byDeadline);
+    };
+    const waiting = this.waiters.sleep(queues, waitMs, woken, beforeWake);
+    const cancel = (): boolean => {
+      leave();
+      return waiting.cancel();
+    };
+    const granted = (): void => {
+      if (cancel()) copyGranted();
+    };
+    this.copies.set(key, copies.add(granted));
+    return { cancel };
+  }
+
+  private wakeCopies(command: Command): void {
+    if (command.requestHash === undefined || this.copies.size === 0) return;
+    for (const granted of [...(this.copies.get(contentOf(command)) ?? [])]) granted();
+  }
+}
+
+/** The same for all copies of a request. The body contains the request ID. */
+function contentOf({ verb, namespace, body }: Command): string {
+  return `${verb} ${namespace} ${Buffer.from(body.buffer, body.byteOffset, body.length).toString("latin1")}`;
 }

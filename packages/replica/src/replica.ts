@@ -41,7 +41,7 @@ export class Replica {
   readonly level: Level;
   readonly waiters: FetchWaiters;
   readonly longPolls: LongPolls;
-  readonly capacity: Capacity;
+  private readonly capacity: Capacity;
   private readonly lookups: LookupSubmitter;
   private readonly rests: Rests;
   private readonly clock: LogClock;

@@ -27,8 +27,6 @@ export interface SnapshotterOptions {
   hasRoom?: ((bytes: number, total: number) => Promise<boolean>) | undefined;
 }
 
-export type SnapshotHolds = Pick<Snapshotter, "hold" | "isWriting" | "settled">;
-
 /**
  * Cuts snapshots while the node works. The order is important: the archive is synced, the snapshot is durable and read
  * back, and only then the log before it is deleted.
@@ -106,23 +104,14 @@ export class Snapshotter {
    * Calls `cutAll` at a moment when none of these writes a snapshot, so that it can cut all of them before any applies
    * another entry.
    */
-  static async whenAllSettled<T>(all: readonly SnapshotHolds[], cutAll: () => Promise<T>): Promise<T> {
-    for (const one of all) one.hold(1);
+  static async whenAllSettled<T>(all: readonly Snapshotter[], cutAll: () => Promise<T>): Promise<T> {
+    for (const one of all) one.holds++;
     try {
-      while (all.some(({ isWriting }) => isWriting)) await Promise.all(all.map((one) => one.settled()));
+      while (all.some(({ running }) => running !== undefined)) await Promise.all(all.map((one) => one.settled()));
       return await cutAll();
     } finally {
-      for (const one of all) one.hold(-1);
+      for (const one of all) one.holds--;
     }
-  }
-
-  /** 1: no snapshot begins by itself until the call with -1. */
-  hold(change: 1 | -1): void {
-    this.holds += change;
-  }
-
-  get isWriting(): boolean {
-    return this.running !== undefined;
   }
 
   /** Waits for a running snapshot. */

@@ -1,6 +1,6 @@
 import { getEnvironmentData, setEnvironmentData } from "node:worker_threads";
 
-/** Threads inherit the gate under this name, also those that the thread of a shard starts. */
+/** Threads inherit the gate under this name. */
 const sharedName = "corvo.view.exitGate";
 /** Positions in the shared memory. */
 const closed = 0;

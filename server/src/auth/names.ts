@@ -1,6 +1,6 @@
 import { type RpcError, refused } from "@corvo/transport";
 import type { EventView } from "../events/filter.js";
-import { isQueueOf, type QueueFilter, queueFilter } from "../shards/queue-filter.js";
+import type { QueueFilter } from "../shards/interfaces.js";
 import type { Principal } from "./principal.js";
 
 /**
@@ -10,13 +10,17 @@ import type { Principal } from "./principal.js";
 
 /** Whether the principal may know of a queue. `queue`: its full name. Without a principal: all. */
 export function mayKnowQueue(principal: Principal | undefined, queue: string): boolean {
-  return principal === undefined || principal.seesAll || isQueueOf(principal.prefix, principal.identity.inScope, queue);
+  if (principal === undefined || principal.seesAll) return true;
+  const { prefix, identity } = principal;
+  if (prefix === "" ? queue.includes("::") : !queue.startsWith(prefix)) return false;
+  if (prefix !== "" && queue === prefix) return false; // `acme::` is a queue of `default`
+  return identity.inScope === undefined || identity.inScope(queue.slice(prefix.length));
 }
 
 /** The same for reads of the engine. Undefined: all queues. */
 export function knownQueues(principal: Principal | undefined): QueueFilter | undefined {
   if (principal === undefined || principal.seesAll) return undefined;
-  return queueFilter({ prefix: principal.prefix, queueScope: principal.identity.queueScope });
+  return (queue) => mayKnowQueue(principal, queue);
 }
 
 /** What the principal calls the queue with this full name. */

@@ -7,8 +7,6 @@ import { isReachable } from "./status.js";
 /** This node in the Raft group of one shard, for what concerns the groups of all shards. */
 export interface InGroup extends Pick<Membership, "confirm" | "isRecent" | "leave" | "moveTo" | "whenReady"> {
   facts(): GroupFacts;
-  /** The same, up to 0.1 s old. For probes, which any caller can send at any rate. */
-  recentFacts(): GroupFacts;
   /** Log entries that the other members lack, by their names. Empty: this node does not lead. */
   lags(): Map<string, number>;
   /** See `atLeader`. */
@@ -45,11 +43,9 @@ export interface MemberInGroup {
   mayLead: boolean;
 }
 
-/** For a shard of this thread. */
 export function inGroupOf(membership: Membership, raft: RaftNode): InGroup {
   return {
     facts: () => factsOf(membership),
-    recentFacts: () => factsOf(membership),
     lags: () => lagsOf(membership, raft),
     change: (wanted) => atLeader(membership, wanted),
     moveLeader: (name) => moveLeader(membership, name),

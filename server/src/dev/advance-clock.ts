@@ -4,10 +4,10 @@ import { parseJobId, Verb } from "@corvo/protocol";
 import { internalCommand, type VirtualClock } from "@corvo/replica";
 import { type RpcError, refused } from "@corvo/transport";
 import type { Group } from "../group.js";
-import type { LocalShard } from "../shards/local-shard.js";
+import type { Shard } from "../shards/shard.js";
 import { onlyShard } from "../shards/unsupported.js";
 
-type Clocked = Pick<LocalShard, "replica"> & Pick<Group, "nowMs">;
+type Clocked = Pick<Shard, "replica"> & Pick<Group, "nowMs">;
 
 const settleMsMax = 5000;
 /** A worker that has just finished a job or started may not have asked for the next one yet. */

@@ -93,10 +93,7 @@ export function clusterMetrics(
 }
 
 /** For a server with several shards, also without other nodes. */
-export function shardMetrics(
-  registry: Registry,
-  { shards, shardLoads, options }: Pick<Group, "shards" | "shardLoads" | "options">,
-): void {
+export function shardMetrics(registry: Registry, { shards, shardLoads }: Pick<Group, "shards" | "shardLoads">): void {
   const gauge = (name: string, help: string, read: () => readonly number[]): void => {
     const collect = function (this: Gauge): void {
       for (const [shard, value] of read().entries()) this.set({ shard: String(shard) }, value);
@@ -105,9 +102,6 @@ export function shardMetrics(
   };
   gauge("corvo_shard_is_leader", "1 if this node leads the shard.", () =>
     shards.map((shard) => Number(shard.facts().role === "leader")),
-  );
-  gauge("corvo_shard_has_thread", "1 if the shard runs in another thread than the main one.", () =>
-    shards.map((_, shard) => Number(shard > 0 && options.shardThreads)),
   );
   gauge("corvo_shard_events_per_second", "Load of the shard over about the last 10 s.", shardLoads);
 }

@@ -11,17 +11,10 @@ const refusedBefore = refuse(
 
 /**
  * Why a valid frame is executed without its new jobs. Undefined: with them. A repeated frame is treated as it was the first time, whether
- * memory and disk have room now or not, so that it gets its first response. While they have, that is looked up only after its ID
- * was refused as reused (`isIdKnown`), because the lookup waits for the threads of all shards.
+ * memory and disk have room now or not, so that it gets its first response.
  */
-export function refusesJobsOf(
-  { replica }: Group,
-  call: Call,
-  frame: Uint8Array,
-  isIdKnown: boolean,
-): Refusal | undefined {
+export function refusesJobsOf({ replica }: Group, call: Call, frame: Uint8Array): Refusal | undefined {
   const full = replica.refusesNewWork(namespaceOfJobs(call));
-  if (full === undefined && !isIdKnown) return undefined;
   const { namespace } = callerOf(call);
   if (!replica.engine.remembers(Verb.LIFECYCLE, namespace, frame)) return full;
   const hash = requestHash(LifecycleStreamRequestSchema, frame);

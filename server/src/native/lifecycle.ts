@@ -145,15 +145,14 @@ class LifecycleStream implements BidiStream {
     return waitMs;
   }
 
-  /** `isIdKnown`: see `refusesJobsOf`. */
-  private async frame(request: Uint8Array, wasDelayed: boolean, isIdKnown = false): Promise<void> {
+  private async frame(request: Uint8Array, wasDelayed: boolean): Promise<void> {
     const json = checkedJson(this.call, request);
     const checked = json instanceof Promise ? await json : json;
     const report = new FrameReport(
       this.check,
       checked?.request ?? request,
       { payloadBytesMax: this.context.options.payloadBytesMax, rest: false, checkedJson: checked },
-      (frame) => refusesJobsOf(this.context, this.call, frame, isIdKnown),
+      (frame) => refusesJobsOf(this.context, this.call, frame),
     );
     if (report.refused) throw toRpcError(report.refused);
     try {
@@ -164,15 +163,13 @@ class LifecycleStream implements BidiStream {
       if (this.call.aborted) return;
       // The caller was checked when the frame arrived. Not each loss of access cuts a stream at once.
       if (wasDelayed || turn || json instanceof Promise) this.context.guard.checkUnchanged(this.call);
-      if (report.fetches && !hasRoomForResponse(this.call.principal)) return await this.putOff(report);
-      if ((await this.work(report, isIdKnown)) !== "reused") return;
+      await (report.fetches && !hasRoomForResponse(this.call.principal) ? this.putOff(report) : this.work(report));
     } finally {
       this.giveSlot();
       // The transport counts a frame only until here.
       this.check.forget();
       this.stopSleeping = undefined;
     }
-    await this.frame(request, true, true);
   }
 
   /**
@@ -260,8 +257,8 @@ class LifecycleStream implements BidiStream {
     replica.fetch(command, queues, waitMs, { answer, refused, none, beforeWake }, onWaiting);
   }
 
-  /** Resolves when the response was sent. Rejects if the stream must end. `reused`: none was sent, see `refusesJobsOf`. */
-  private work(report: FrameReport, isIdKnown: boolean): Promise<unknown> {
+  /** Resolves when the response was sent. Rejects if the stream must end. */
+  private work(report: FrameReport): Promise<void> {
     return new Promise((done, reject) => {
       const query = this.allowed(report);
       const spans = tracing.jobs?.frame(this.traceparent, query.command.body, this.check, this.contexts);
@@ -276,14 +273,13 @@ class LifecycleStream implements BidiStream {
       };
       const refused = (refusal: Refusal): void => {
         spans?.refused(refusal.code);
-        if (refusal.reason === "REQUEST_ID_REUSED" && report.adds && !isIdKnown) return done("reused");
         const { cluster } = this.context;
         if (refusal.reason === "NOT_LEADER" && cluster?.hasPeers) {
           endWithLeader(cluster, this.out, report.requestId);
           // The transport reports nothing after an end without an error.
           this.stopSleeping = undefined;
           this.closed();
-          return done(undefined);
+          return done();
         }
         if (
           refusal.reason === "NOT_LEADER" ||

@@ -1,7 +1,7 @@
 import { isRefusal, type Refusal, refuse, Verb } from "@corvo/protocol";
+import type { Replica } from "@corvo/replica";
 import { internalCommand, type Reply } from "@corvo/replica";
 import type { Courier } from "./duties.js";
-import type { ShardReplica } from "./shard.js";
 
 const stillMoving = refuse(
   "OUTCOME_UNKNOWN",
@@ -23,7 +23,7 @@ const spendingVerbs: ReadonlySet<number> = new Set([
 /** Holds back answers until other shards have the effects of their commands, so that the caller's next one meets them. */
 export class AfterNotes {
   constructor(
-    private readonly parts: readonly ShardReplica[],
+    private readonly parts: readonly Replica[],
     private readonly couriers: readonly Pick<Courier, "delivered">[],
   ) {}
 

@@ -10,10 +10,10 @@ import { ShardedEvents } from "./events.js";
 import { IdempotencyKeys } from "./idempotency-keys.js";
 import type { ArchiveAccess, ReplicaAccess } from "./interfaces.js";
 import { ShardLoads } from "./loads.js";
-import type { LocalShard } from "./local-shard.js";
 import type { Shards } from "./open.js";
 import type { PlaceInShard } from "./reads.js";
 import { ShardedReplica } from "./replica.js";
+import type { Shard } from "./shard.js";
 import { spreadLeaders } from "./spread.js";
 import { ShardedView } from "./view.js";
 
@@ -84,7 +84,7 @@ export async function asOne(shards: Shards, options: ServerOptions, log: Log): P
   };
 }
 
-function onlyOne({ replica, archive, view, membership, toLeader }: LocalShard): AsOne {
+function onlyOne({ replica, archive, view, membership, toLeader }: Shard): AsOne {
   return {
     replica,
     atLeader: { submit: (...given) => (toLeader && membership?.hasPeers ? toLeader : replica).submit(...given) },

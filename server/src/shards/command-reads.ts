@@ -6,8 +6,8 @@ import { jobsOfWorker } from "./locate.js";
 import { batchIdField, dependsOnField, itemsOf, jobsIn, stringField } from "./wire.js";
 
 /**
- * What placing one command reads from the shards. A read waits for the thread of its shard, and a command can have 20,000 items.
- * So each shard is asked once about all jobs that the command names. The answers hold until the current task ends.
+ * What placing one command reads from the shards. A command can have 20,000 items,
+ * so each shard is asked once about all jobs that the command names. The answers hold until the current task ends.
  */
 export class CommandReads {
   private named: { ids: Id[]; positions: Map<string, number> } | undefined;

@@ -2,9 +2,9 @@ import type { Engine } from "@corvo/engine";
 import { Writer } from "@corvo/gen/corvo/fast/runtime.js";
 import { encodeNotesCommand, encodeNotesDeliveredCommand } from "@corvo/gen/corvo/internal/v1/log_fast.js";
 import { isRefusal, type Refusal, Verb } from "@corvo/protocol";
+import type { Replica } from "@corvo/replica";
 import { internalCommand } from "@corvo/replica";
 import type { IdempotencyKeys } from "./idempotency-keys.js";
-import type { ShardReplica } from "./shard.js";
 
 /** Notes that are sent at a time, to all shards together. */
 const notesMax = 1000;
@@ -25,7 +25,7 @@ export class Courier {
   private waiting: { serial: number; resolve: (isDelivered: boolean) => void }[] = [];
 
   constructor(
-    private readonly shards: readonly ShardReplica[],
+    private readonly shards: readonly Replica[],
     private readonly source: number,
     private readonly isHere: () => boolean,
     private readonly keys: Pick<IdempotencyKeys, "bring">,
@@ -125,7 +125,7 @@ export class Courier {
 /** Copies the settings that all shards need from the first one. Returns why a shard could not take them. */
 export async function shareSettings(
   first: Pick<Engine, "sharedSettings">,
-  [, ...others]: readonly ShardReplica[],
+  [, ...others]: readonly Replica[],
 ): Promise<Refusal | undefined> {
   const command = internalCommand(Verb.SHARED_SETTINGS, first.sharedSettings());
   const answers = await Promise.all(others.map((replica) => replica.call(command)));

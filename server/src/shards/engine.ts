@@ -1,22 +1,22 @@
+import type { Engine, Reads } from "@corvo/engine";
 import { type EventLog, Presence } from "@corvo/engine";
 import type { EngineAccess } from "./interfaces.js";
 import { commonHash } from "./part-hash.js";
 import { ShardedReads } from "./reads.js";
-import type { ShardEngine, ShardReads } from "./shard.js";
 
 export type Id = { createdMs: number; seq40: number };
 
 /** The engines of several shards, used as one. */
 export class ShardedEngine extends ShardedReads implements EngineAccess {
   constructor(
-    private readonly engines: readonly ShardEngine[],
+    private readonly engines: readonly Engine[],
     events: EventLog,
   ) {
     super(engines, events);
   }
 
   /** What a caller sees of one shard. */
-  inShard(shard: number, caller: Parameters<EngineAccess["reads"]>[0]): ShardReads {
+  inShard(shard: number, caller: Parameters<EngineAccess["reads"]>[0]): Reads {
     return this.engines[shard].reads(caller);
   }
 

@@ -5,11 +5,12 @@ import {
   type KeyCopyInit,
 } from "@corvo/gen/corvo/internal/v1/log_fast.js";
 import { isRefusal, type Refusal, refuse, Verb } from "@corvo/protocol";
+import type { Replica } from "@corvo/replica";
 import { accessLost, type Command, internalCommand, notLeader, type Reply } from "@corvo/replica";
 import { Turn } from "@corvo/transport";
 import type { Answer } from "./answers.js";
 import { type JobKey, keysIn, keysInNotes } from "./job-keys.js";
-import type { Shard, ShardReplica } from "./shard.js";
+import type { Shard } from "./shard.js";
 
 /** A command that has waited longer for others with its keys is refused, so that their timeouts do not add up. */
 const patienceMs = 10_000;
@@ -35,7 +36,7 @@ export class IdempotencyKeys {
   private beginning: Promise<Refusal | undefined> | undefined;
 
   constructor(
-    private readonly parts: readonly Pick<ShardReplica, "engine" | "serving" | "submit" | "call">[],
+    private readonly parts: readonly Pick<Replica, "engine" | "serving" | "submit" | "call">[],
     private readonly shards: readonly Pick<Shard, "query">[],
   ) {}
 

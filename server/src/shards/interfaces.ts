@@ -3,7 +3,6 @@ import type { Refusal } from "@corvo/protocol";
 import type { Command, Replica, ReplicaCounters } from "@corvo/replica";
 import type { ArchiveStore } from "@corvo/storage";
 import type { View } from "@corvo/view";
-import type { QueueFilter } from "./queue-filter.js";
 
 /**
  * What services use of the data. One shard offers it, and so do several together: only this folder knows how many there
@@ -95,6 +94,9 @@ export interface ReadAccess
   usageWalk(fromMs: number, by: UsageGrouping | undefined, ofQueue?: QueueFilter): UsageAccess;
   readonly measured: Measured;
 }
+
+/** Accepts queues by their full names. */
+export type QueueFilter = (queue: string) => boolean;
 
 export type UsageAccess = Pick<UsageWalk, "step" | "restarts" | "totals" | "groups">;
 

@@ -23,7 +23,7 @@ export function jobsOfWorker({ verb, body }: Command): { createdMs: number; seq4
 
 /**
  * Once jobs have left the shards that their IDs name, each one must be looked for. For the commands of workers, this asks all shards
- * at once, so that the main thread waits for none. Returns the shards by sequence. Undefined: the request is repeated, or a job
+ * at once. Returns the shards by sequence. Undefined: the request is repeated, or a job
  * is not live, so the command needs a closer look.
  */
 export async function locate(

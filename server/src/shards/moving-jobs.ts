@@ -1,8 +1,8 @@
+import type { Engine } from "@corvo/engine";
 import { parseJobId, type Refusal, refuse } from "@corvo/protocol";
 import { accessLost, type Command, type Reply } from "@corvo/replica";
 import type { Courier } from "./duties.js";
 import type { ShardedEngine } from "./engine.js";
-import type { ShardEngine } from "./shard.js";
 import { stringField } from "./wire.js";
 
 /** How often a request follows a job that is moved again and again. */
@@ -15,7 +15,7 @@ export const stillOnItsWay = refuse("UNAVAILABLE", "the job is on its way to the
 /** Between two shards, a job is only in a note. Requests that do not find their job wait for that note. */
 export class MovingJobs {
   constructor(
-    private readonly parts: readonly { engine: ShardEngine }[],
+    private readonly parts: readonly { engine: Engine }[],
     private readonly couriers: readonly Pick<Courier, "delivered">[],
     private readonly engine: Pick<ShardedEngine, "hadForeignJobs" | "statesFor">,
   ) {}
@@ -61,5 +61,5 @@ export class MovingJobs {
   }
 }
 
-type Caller = Parameters<ShardEngine["sendsJobs"]>[0];
-type JobId = Parameters<ShardEngine["sendsJobs"]>[1][number];
+type Caller = Parameters<Engine["sendsJobs"]>[0];
+type JobId = Parameters<Engine["sendsJobs"]>[1][number];

@@ -5,13 +5,10 @@ import type { ClusterFile } from "../cluster/cluster-file.js";
 import { type Log, logTo } from "../log.js";
 import type { ServerOptions } from "../startup/options.js";
 import { directoryOfShard, inShard, optionsOfShard, settleShards } from "./directory.js";
-import type { LocalShard } from "./local-shard.js";
-import { LocalOpener, type Opener, type Surroundings } from "./opener.js";
+import { ShardOpener, type Surroundings } from "./opener.js";
 import type { Shard } from "./shard.js";
-import { ShardThread } from "./thread/shard.js";
 
-/** The first one runs in the main thread. Most servers have no other. */
-export type Shards = readonly [LocalShard, ...Shard[]];
+export type Shards = readonly Shard[];
 
 export interface ShardsToOpen {
   options: ServerOptions;
@@ -33,22 +30,17 @@ export async function openShards(given: ShardsToOpen): Promise<{ shards: Shards;
     onFatal,
   });
   const memberIn = (shard: number) => member && { port: member.port, known: member.found[shard] };
-  const first = new LocalOpener(around(0), core);
-  const opened: Opener[] = [first];
+  const opened = Array.from({ length: options.shards }, (_, shard) => new ShardOpener(around(shard), core));
+  const [first, ...others] = opened;
   const close = async (): Promise<void> => void (await all(opened.map((one) => one.close())));
   try {
-    for (let shard = 1; shard < options.shards; shard++)
-      opened.push(
-        options.shardThreads ? new ShardThread(around(shard), await core) : new LocalOpener(around(shard), core),
-      );
-    const [, ...others] = opened;
     // The first shard is created before the others, and none writes an entry before all exist.
     const isEmpty = opened.map((_, shard) => hasNothing(given, shard));
     if (isEmpty[0] && isEmpty.includes(false)) throw lost(0);
     await inShard(0, first.open({ member: memberIn(0) }));
     if (first.hasEntries && isEmpty.includes(true)) throw lost(isEmpty.indexOf(true));
     await all(others.map((one, i) => inShard(i + 1, one.open({ ...first.belonging, member: memberIn(i + 1) }))));
-    const shards = (await all(opened.map((one, shard) => inShard(shard, one.start())))) as unknown as Shards;
+    const shards = await all(opened.map((one, shard) => inShard(shard, one.start())));
     const [{ replica, membership }] = shards;
     for (const one of others) one.follow(() => replica.engine.level);
     if (membership) membership.inAllShards = shards.flatMap(({ inGroup }) => inGroup ?? []);

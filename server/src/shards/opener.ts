@@ -9,10 +9,9 @@ import type { ServerOptions } from "../startup/options.js";
 import { startReplica } from "../startup/replica.js";
 import { closeStores, openStoresOfShard } from "../startup/stores.js";
 import { openView } from "../startup/view.js";
-import { LocalShard } from "./local-shard.js";
-import type { Shard } from "./shard.js";
+import { Shard } from "./shard.js";
 
-/** What a shard needs of its thread. */
+/** What a shard needs from the server. */
 export interface Surroundings {
   shard: number;
   /** Its own. */
@@ -31,20 +30,8 @@ export interface Belonging {
   key?: string;
 }
 
-/** The steps in the life of a shard. */
-export interface Opener {
-  /** Opens its files. No shard starts before those of all are open. */
-  open(belonging: Belonging): Promise<void>;
-  /** Replays the log. Resolves when the shard serves or, with other members, when it is connected. */
-  start(): Promise<Shard>;
-  /** Lets it follow the engine level of the first shard. */
-  follow(level: () => number): void;
-  /** Responds to pending commands, seals the log and closes what is open. */
-  close(): Promise<void>;
-}
-
-/** For a shard in this thread. */
-export class LocalOpener implements Opener {
+/** Opens, starts and closes one shard. */
+export class ShardOpener {
   private readonly closers = new Closers();
   private stores: Storage | undefined;
   private membership: Membership | undefined;
@@ -64,6 +51,7 @@ export class LocalOpener implements Opener {
     return this.stores!.log.lastIndex > 0;
   }
 
+  /** Opens the shard's files. No shard starts before the files of all shards are open. */
   async open({ member, clusterId, key }: Belonging): Promise<void> {
     const { shard, options, log, onFatal } = this.around;
     const damaged = (cause: Error): void => this.membership?.mender.archiveDamaged(cause);
@@ -77,7 +65,8 @@ export class LocalOpener implements Opener {
     if (shard > 0) this.membership.followsLevel = () => this.firstLevel();
   }
 
-  async start(): Promise<LocalShard> {
+  /** Replays the log. Resolves when the shard serves or, in a cluster, when it is connected. */
+  async start(): Promise<Shard> {
     const { closers, membership } = this;
     const { options, log, onFatal } = this.around;
     const stores = this.stores!;
@@ -88,13 +77,15 @@ export class LocalOpener implements Opener {
     let view: View | undefined;
     closers.add({ close: () => opened.stop().then(() => view?.stop()) });
     view = await openView(options, log, stores, opened);
-    return closers.add(new LocalShard(stores, opened, view, membership, { options, log }));
+    return closers.add(new Shard(stores, opened, view, membership, { options, log }));
   }
 
+  /** Makes the shard follow the engine level of the first shard. */
   follow(level: () => number): void {
     this.firstLevel = level;
   }
 
+  /** Responds to pending commands, seals the log and closes what is open. */
   close(): Promise<void> {
     return this.closers.close().catch((cause) => {
       if (!this.membership?.mender.hasStopped) throw cause;

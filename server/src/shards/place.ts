@@ -12,7 +12,7 @@ import {
   shardOfQueue,
   Verb,
 } from "@corvo/protocol";
-import type { Command } from "@corvo/replica";
+import type { Command, Replica } from "@corvo/replica";
 import { dividedBulk } from "./bulk.js";
 import { type Caller, CommandReads } from "./command-reads.js";
 import { type Elsewhere, jobOfItem, requestOfItem } from "./elsewhere.js";
@@ -20,7 +20,6 @@ import type { Id, ShardedEngine } from "./engine.js";
 import { divideWithKeys, hasUniqueKey, type JobKey, keyOf, keysOfJob } from "./job-keys.js";
 import { homeOfBatch } from "./merge-relations.js";
 import { relationsFault } from "./relations.js";
-import type { ShardReplica } from "./shard.js";
 import { everybody, unsupported } from "./unsupported.js";
 import { divide, frameFields, itemsOf, messageField, numberField, type Part, stepJobs, stringField } from "./wire.js";
 
@@ -37,7 +36,7 @@ export class Places {
 
   constructor(
     readonly engine: ShardedEngine,
-    private readonly replicas: readonly Pick<ShardReplica, "refusesNewWork" | "engine">[],
+    private readonly replicas: readonly Pick<Replica, "refusesNewWork" | "engine">[],
     private readonly elsewhere: Pick<Elsewhere, "shardOf">,
     private readonly located?: ReadonlyMap<number, number>,
     private readonly reads?: CommandReads,

@@ -1,7 +1,7 @@
 import { type ArchivePlace, EntityKind, type EventLog, type Reads, type ScheduleRecord } from "@corvo/engine";
 import { parseJobId } from "@corvo/protocol";
 import { mergedTask } from "./bulk.js";
-import type { Measured, ReadAccess, UsageAccess } from "./interfaces.js";
+import type { Measured, QueueFilter, ReadAccess, UsageAccess } from "./interfaces.js";
 import { mergedCounts, mergedMeasured, mergedWorkers, sumOfFamilies, UsageOfAll } from "./merge.js";
 import {
   homeOfBatch,
@@ -11,8 +11,6 @@ import {
   mergedWebhooks,
   newestOfAll,
 } from "./merge-relations.js";
-import type { QueueFilter } from "./queue-filter.js";
-import type { ShardReads } from "./shard.js";
 import { stringField } from "./wire.js";
 
 type Id = { createdMs: number; seq40: number };
@@ -30,7 +28,7 @@ export interface PlaceInShard extends ArchivePlace {
  */
 export class ShardedReads implements ReadAccess {
   constructor(
-    private readonly parts: readonly ShardReads[],
+    private readonly parts: readonly Reads[],
     readonly events: EventLog,
   ) {}
 

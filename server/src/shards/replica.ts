@@ -21,7 +21,6 @@ import { type Destination, Places } from "./place.js";
 import { type WantedPart, wantedParts } from "./relations.js";
 import { RetriedKeys } from "./retried-keys.js";
 import { ScopedDependencies } from "./scoped-dependencies.js";
-import type { ShardReplica } from "./shard.js";
 import { SharedSettings } from "./shared-settings.js";
 import { type ForeignJob, StepKeys } from "./step-keys.js";
 import { shardOfWholeFrame } from "./whole-frame.js";
@@ -52,7 +51,7 @@ const fetchFields: Readonly<Record<number, { queues: number; count: number }>> =
 export class ShardedReplica implements ReplicaAccess {
   readonly waiters: ReplicaAccess["waiters"];
   readonly counters: ReplicaCounters;
-  private readonly parts: readonly ShardReplica[];
+  private readonly parts: readonly Replica[];
   private readonly places: Places;
   private readonly counted = { twice: 0 };
   private readonly elsewhere: Elsewhere;
@@ -344,7 +343,7 @@ export class ShardedReplica implements ReplicaAccess {
   }
 }
 
-function waitersOf(parts: readonly ShardReplica[], counted: { twice: number }): ReplicaAccess["waiters"] {
+function waitersOf(parts: readonly Replica[], counted: { twice: number }): ReplicaAccess["waiters"] {
   return {
     has: (queue) => parts.some(({ waiters }) => waiters.has(queue)),
     get size() {
@@ -354,7 +353,7 @@ function waitersOf(parts: readonly ShardReplica[], counted: { twice: number }): 
 }
 
 /** Sums of the numbers, and the earliest of the times. */
-function countersOf(parts: readonly ShardReplica[]): ReplicaCounters {
+function countersOf(parts: readonly Replica[]): ReplicaCounters {
   const all = (name: keyof ReplicaCounters): number[] => parts.map(({ counters }) => counters[name]);
   return new Proxy(parts[0].counters, {
     get: (_, name: keyof ReplicaCounters) =>

@@ -1,3 +1,4 @@
+import type { Engine } from "@corvo/engine";
 import { ArchivedJobReader } from "@corvo/gen/corvo/internal/v1/job_fast.js";
 import { EnqueueRequestReader } from "@corvo/gen/corvo/v1/worker_fast.js";
 import {
@@ -13,7 +14,6 @@ import {
 import { type Command, type Replica, unreadableJob } from "@corvo/replica";
 import type { ArchiveAccess } from "./interfaces.js";
 import type { Places } from "./place.js";
-import type { ShardEngine } from "./shard.js";
 import { messageField, numberField, stringField, withItems, withNumber } from "./wire.js";
 
 const record = new ArchivedJobReader();
@@ -26,7 +26,7 @@ const field = { verb: 3, items: 4, itemFlags: 2, itemBody: 3, record: 2 } as con
 export class RetriedKeys {
   constructor(
     private readonly places: Places,
-    private readonly parts: readonly (Pick<Replica, "dryRun"> & { engine: ShardEngine })[],
+    private readonly parts: readonly (Pick<Replica, "dryRun"> & { engine: Engine })[],
     private readonly archive: ArchiveAccess,
   ) {}
 

@@ -1,11 +1,11 @@
 import { commandFlags, decodeUtf8, parseJobId, type Refusal, refuse, Verb } from "@corvo/protocol";
+import type { Replica } from "@corvo/replica";
 import { accessLost, type Command, unreadableJob } from "@corvo/replica";
 import { FewAtATime } from "@corvo/storage";
 import { Turn } from "@corvo/transport";
 import type { ArchiveAccess } from "./interfaces.js";
 import { commonHash } from "./part-hash.js";
 import type { Places } from "./place.js";
-import type { ShardReplica } from "./shard.js";
 import { dependsOnField, itemsOf, jobsIn, mayHaveField, stringField } from "./wire.js";
 
 /** Of one namespace, because a lookup can read gigabytes. */
@@ -30,7 +30,7 @@ export class ScopedDependencies {
 
   constructor(
     private readonly places: Places,
-    private readonly parts: readonly Pick<ShardReplica, "engine">[],
+    private readonly parts: readonly Pick<Replica, "engine">[],
     private readonly archive: ArchiveAccess,
   ) {}
 

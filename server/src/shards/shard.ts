@@ -1,35 +1,18 @@
-import type { Engine, Reads } from "@corvo/engine";
 import type { RaftNode } from "@corvo/raft";
-import type { Command, Replica, SnapshotHolds, writeBackup } from "@corvo/replica";
-import type { ArchiveStore, LogCounters } from "@corvo/storage";
-import type { InGroup } from "../cluster/in-group.js";
-import type { ReadAccess, ReplicaAccess, ViewAccess } from "./interfaces.js";
-import type { Query, QueryResult } from "./query.js";
+import { type Command, type OpenedReplica, writeBackup } from "@corvo/replica";
+import type { LogCounters, Storage } from "@corvo/storage";
+import type { View } from "@corvo/view";
+import { BulkRunner } from "../bulk/runner.js";
+import { type InGroup, inGroupOf } from "../cluster/in-group.js";
+import type { Membership } from "../cluster/membership.js";
+import type { Log } from "../log.js";
+import { diskCheck } from "../startup/disk-check.js";
+import { nodeRandom } from "../startup/node-platform.js";
+import type { ServerOptions } from "../startup/options.js";
+import { answerQuery, type Query, type QueryResult } from "./query.js";
+import { ToLeader } from "./to-leader.js";
 
-/**
- * One log with its data, as the main thread uses it. The first shard runs in that thread (`local-shard.ts`), each other one
- * there too, or in a thread of its own (`thread/`). A member without a promise or a reply then waits for that thread: keep it off the path of jobs.
- */
-export interface Shard {
-  readonly replica: ShardReplica;
-  readonly archive: ShardArchive;
-  /** Undefined: the server runs without a read view. */
-  readonly view: ViewAccess | undefined;
-  /** This node in the cluster's group of this shard. Undefined: it cannot have any others. */
-  readonly inGroup: InGroup | undefined;
-  /** The disk has no space beyond the reserve. It does not wait. */
-  readonly isDiskFull: boolean;
-  readonly snapshotter: SnapshotHolds & { readonly latestMs: number };
-  facts(): ShardFacts;
-  query(asked: Query): Promise<QueryResult>;
-  observe(observer: ShardObserver): void;
-  /** Callers of commands that wait may have lost their access. */
-  accessChanged(): void;
-  /** There may be bulk tasks that this node must run. `checked` gets each of their commands, and returns the one to execute. */
-  wakeBulk(checked: BulkCheck): void;
-  /** Its part of a backup. Unless a snapshot is being written, that has the state of this moment. */
-  beginBackup(made: Parameters<typeof writeBackup>[1]): Backup;
-}
+const diskCheckMs = 1000;
 
 export type BulkCheck = (command: Command) => Command | Promise<Command>;
 
@@ -57,45 +40,93 @@ export interface ShardFacts {
   log: Pick<LogCounters, "syncMsCounts" | "syncMsSum" | "entries" | "bytes">;
 }
 
-export interface ShardReplica extends Omit<ReplicaAccess, "engine">, Pick<Replica, "submitInternal"> {
-  readonly engine: ShardEngine;
-  readonly longPolls: Pick<Replica["longPolls"], "passOn" | "wait">;
+/** One Raft log with its engine, archive and search index. */
+export class Shard {
+  readonly replica: OpenedReplica["replica"];
+  readonly raft: OpenedReplica["raft"];
+  readonly snapshotter: OpenedReplica["snapshotter"];
+  readonly archive: Storage["archive"];
+  readonly inGroup: InGroup | undefined;
+  /** Executes commands also when another node leads. */
+  readonly toLeader: ToLeader | undefined;
+  private readonly log: Log;
+  private bulk: BulkRunner | undefined;
+  private readonly timer: NodeJS.Timeout;
+
+  constructor(
+    readonly stores: Storage,
+    { replica, raft, snapshotter }: OpenedReplica,
+    readonly view: View | undefined,
+    readonly membership: Membership | undefined,
+    { options, log }: { options: ServerOptions; log: Log },
+  ) {
+    this.replica = replica;
+    this.raft = raft;
+    this.snapshotter = snapshotter;
+    this.archive = stores.archive;
+    this.inGroup = membership && inGroupOf(membership, raft);
+    this.toLeader = membership && new ToLeader(membership, replica, options.pendingMax, () => raft.announceCommit());
+    if (options.shards > 1) replica.router = this.toLeader;
+    this.log = log;
+    this.timer = setInterval(diskCheck(stores, log), diskCheckMs);
+  }
+
+  get isDiskFull(): boolean {
+    return this.stores.space.pressure !== "none";
+  }
+
+  facts(): ShardFacts {
+    const { role, term, commitIndex } = this.raft;
+    const { log } = this.stores;
+    const { syncMsCounts, syncMsSum, entries, bytes } = log.counters;
+    return {
+      ...{ role, term, commitIndex },
+      snapshotIndex: this.snapshotter.latest?.index ?? 0,
+      logBytes: log.bytes,
+      log: { syncMsCounts, syncMsSum, entries, bytes },
+    };
+  }
+
+  async query(asked: Query): Promise<QueryResult> {
+    return answerQuery(this.replica, asked);
+  }
+
+  observe(observer: ShardObserver): void {
+    this.stores.log.counters.onSynced = observer.synced;
+    this.replica.onApplied = (index, commands, waitedMs, applyMs) => {
+      observer.applied(index, commands, waitedMs, applyMs);
+      this.view?.changed();
+    };
+  }
+
+  /** Looks for bulk tasks that this node must run. `checked` gets each of their commands, and returns the one to execute. */
+  wakeBulk(checked: BulkCheck): void {
+    const { replica } = this;
+    const call = async (command: Command) => replica.call(await checked(command));
+    this.bulk ??= new BulkRunner({ engine: replica.engine, call }, this.archive, this.log);
+    this.bulk.wake();
+  }
+
+  /** Starts this shard's part of a backup. Unless a snapshot is being written, the backup has the state of this moment. */
+  beginBackup(made: Parameters<typeof writeBackup>[1]): Backup {
+    const { snapshots, archive, identity } = this.stores;
+    const { replica, snapshotter } = this;
+    const source = { engine: replica.engine, snapshotter, snapshots, archive, clusterId: identity.clusterId };
+    const pieces = writeBackup({ ...source, random: nodeRandom }, made);
+    let first: ReturnType<typeof pieces.next> | undefined = pieces.next();
+    first.catch(() => {}); // `next` reports it
+    return {
+      async next() {
+        const piece = first ?? pieces.next();
+        first = undefined;
+        return (await piece).value;
+      },
+      close: async () => void (await pieces.return(undefined)),
+    };
+  }
+
+  close(): void {
+    this.bulk?.stop();
+    clearInterval(this.timer);
+  }
 }
-
-/** What a caller may see of one shard. */
-export interface ShardReads
-  extends ReadAccess,
-    Pick<Reads, "archiveEnd" | "hadForeignJobs" | "knownBatches" | "liveFrom" | "statesOfLive"> {
-  reads(caller: Parameters<Reads["reads"]>[0]): ShardReads;
-}
-
-export interface ShardEngine
-  extends ShardReads,
-    Pick<
-      Engine,
-      | "hasBudgets"
-      | "hasLentKeys"
-      | "holderOfUniqueKey"
-      | "isSweeping"
-      | "jobsInsteadOf"
-      | "keyEpoch"
-      | "keysReturned"
-      | "lastDeliverySerial"
-      | "lastFence"
-      | "level"
-      | "noteSerials"
-      | "presenceOf"
-      | "quotaOfNewQueue"
-      | "quotaOfSchedules"
-      | "readEnded"
-      | "remembers"
-      | "sendsJobs"
-      | "shareOfSchedules"
-      | "takeRefilled"
-      | "waitingNotes"
-      | "webhookDelivery"
-      | "webhookPending"
-      | "webhooksVersion"
-    > {}
-
-export type ShardArchive = Pick<ArchiveStore, "bytes" | "find" | "findEach" | "read" | "recordsBetween">;

@@ -4,7 +4,6 @@ import { accessLost, type Command, type Replica, type Reply } from "@corvo/repli
 import { FewAtATime } from "@corvo/storage";
 import { onlySome } from "./as-batch.js";
 import { shareSettings } from "./duties.js";
-import type { ShardReplica } from "./shard.js";
 
 const adding: ReadonlySet<number> = new Set([Verb.SET_POLICY, Verb.SET_WEBHOOK]);
 const removing: ReadonlySet<number> = new Set([Verb.DELETE_POLICY, Verb.DELETE_WEBHOOK]);
@@ -20,7 +19,7 @@ export class SharedSettings {
 
   constructor(
     private readonly first: Replica,
-    private readonly shards: readonly ShardReplica[],
+    private readonly shards: readonly Replica[],
   ) {}
 
   concerns({ verb }: Command): boolean {

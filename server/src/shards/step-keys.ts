@@ -1,11 +1,11 @@
 import { fromBinary, toBinary } from "@bufbuild/protobuf";
+import type { Engine } from "@corvo/engine";
 import { EnqueueRequestReader } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { StepResponseSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { namespaceIn, refuse } from "@corvo/protocol";
 import type { Command, Reply } from "@corvo/replica";
 import type { AfterNotes } from "./after-notes.js";
 import type { Places } from "./place.js";
-import type { ShardEngine } from "./shard.js";
 import { stringField } from "./wire.js";
 
 const request = new EnqueueRequestReader();
@@ -25,7 +25,7 @@ export interface ForeignJob {
 export class StepKeys {
   constructor(
     private readonly places: Places,
-    private readonly parts: readonly { engine: ShardEngine }[],
+    private readonly parts: readonly { engine: Engine }[],
     private readonly afterNotes: AfterNotes,
   ) {}
 

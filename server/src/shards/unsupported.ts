@@ -1,10 +1,10 @@
 import { commandFlags, type Refusal, refuse } from "@corvo/protocol";
 import { refused } from "@corvo/transport";
 import type { Group } from "../group.js";
-import type { LocalShard } from "./local-shard.js";
+import type { Shard } from "./shard.js";
 
 /** The only shard. `what`: what is refused, because it does not work with several shards yet. */
-export function onlyShard({ shards }: Pick<Group, "shards">, what: string): LocalShard {
+export function onlyShard({ shards }: Pick<Group, "shards">, what: string): Shard {
   if (shards.length > 1) throw refused("UNSUPPORTED", notYet(what));
   return shards[0];
 }

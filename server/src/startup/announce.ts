@@ -1,7 +1,6 @@
 import type { AddressInfo } from "node:net";
 import type { Log } from "../log.js";
 import { serverVersion } from "../version.js";
-import { cores } from "./cores.js";
 import { saferNode } from "./node-version.js";
 import type { ServerOptions } from "./options.js";
 
@@ -15,11 +14,7 @@ export function announceStart(options: ServerOptions, log: Log): void {
     data_dir: options.dataDir,
     raft_store: options.logBackend,
     durable: options.durable,
-    ...(options.shards > 1 && {
-      shards: options.shards,
-      shard_threads: options.shardThreads ? "on" : "off",
-      cores: cores(),
-    }),
+    ...(options.shards > 1 && { shards: options.shards }),
   });
   const { node } = process.versions;
   const needed = saferNode(node);

@@ -40,14 +40,6 @@ export const clusterFlags: readonly ServerFlag[] = [
       "number of logs among which the queues are divided, the same on all nodes; it never changes for a data directory. Each has a port for the other nodes: that of --raft-bind, and those after it",
   },
   {
-    name: "shard-threads",
-    kind: "text",
-    default: "auto",
-    oneOf: ["auto", "on", "off"],
-    description:
-      "each shard runs in a thread of its own; auto: if this process may use more than two cores. It can differ between nodes and starts",
-  },
-  {
     name: "bootstrap",
     kind: "bool",
     default: "true",

@@ -40,7 +40,6 @@ export async function observe(group: Group): Promise<Observers> {
   const { otelEndpoint: endpoint } = options;
   const defaults = options.codeq.tracingVariables;
   const traces = endpoint === undefined ? undefined : await Tracing.start({ endpoint, defaults }, log);
-  let { authVersion } = replica.engine;
   for (const [number, shard] of group.shards.entries())
     shard.observe({
       synced: (ms) => group.reports.syncTimes.add(ms, group.clock.monotonicMs()),
@@ -50,8 +49,6 @@ export async function observe(group: Group): Promise<Observers> {
         group.applied(number);
         events.notify();
         guard.directory.refresh();
-        if (authVersion !== replica.engine.authVersion) for (const one of group.shards) one.accessChanged();
-        ({ authVersion } = replica.engine);
         if (commands > 0) traces?.applied(index, commands, waitedMs);
       },
     });

@@ -19,7 +19,6 @@ import {
   resolveClusterOptions,
   splitList,
 } from "./cluster-options.js";
-import { hasCoresForThreads } from "./cores.js";
 import { environmentName, type ServerFlag } from "./flag.js";
 import { serverFlags } from "./flags.js";
 import { resolveSso, wrongSso } from "./sso-flags.js";
@@ -32,8 +31,6 @@ export interface ServerOptions {
   nodeId: string;
   /** Number of logs among which the queues are divided. */
   shards: number;
-  /** True: each shard but the first runs in a thread of its own. */
-  shardThreads: boolean;
   cluster: ClusterOptions;
   durable: boolean;
   logBackend: "segments" | "level";
@@ -140,7 +137,6 @@ export function resolveServerOptions(
     dataDir: values["data-dir"],
     nodeId: values["node-id"],
     shards: int("raft-shards"),
-    shardThreads: values["shard-threads"] === "auto" ? hasCoresForThreads() : values["shard-threads"] === "on",
     cluster: resolveClusterOptions(values, named, env),
     durable: values.durable === "true",
     logBackend: store === "level" ? "level" : "segments",
