@@ -39,8 +39,8 @@ describe("three members", () => {
       if (machine === follower) done.push("applied");
     };
     propose(leader, "b"); // tells the follower that `a` is committed
-    await cluster.clock.until(() => done.includes("applied"));
-    expect(done[0]).toBe("acknowledged");
+    await cluster.clock.until(() => done.length >= 2);
+    expect(done.slice(0, 2)).toEqual(["acknowledged", "applied"]);
     await everywhere(cluster, ["a", "b"]);
   });
 

@@ -15,7 +15,7 @@ export class CoreLog {
     private readonly core: Pick<RaftCore, "applied" | "compact">,
     private readonly options: Pick<ResolvedOptions, "coreEntriesKept" | "entriesHeldMax">,
     /** Last index that the core knows as applied. The host may have applied more. */
-    public applied: number,
+    private applied: number,
     /** The core has removed the entries up to this index. Invariant: the log contains everything after it. */
     public floor: number,
   ) {

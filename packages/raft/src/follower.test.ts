@@ -4,7 +4,7 @@ import { coreModule } from "../test/support/core.js";
 import { message } from "../test/support/message.js";
 import { confOf, MessageType } from "./contract.js";
 import type { RaftNodeOptions } from "./index.js";
-import { putU64, u64At } from "./layout.js";
+import { setU64, u64At } from "./layout.js";
 import { decodeFrame, encodeFrame, type Frame, withSnapshot } from "./message.js";
 
 // A follower whose messages the tests make, to reach moments in which its core does not know its newest entries.
@@ -36,7 +36,7 @@ function frameOf({ type = MessageType.Append, from = 2, term = 2, after, entries
   const parts = entries.map((entry, i) => ({ index: after + 1 + i, term, type: 0, ...entry }));
   const head = message(type, from, 1, parts, new Uint8Array(bytes(more.context ?? "")));
   for (const [i, value] of [term, more.afterTerm ?? 2, after, more.commit ?? 1].entries())
-    putU64(head, 24 + 8 * i, value);
+    setU64(new DataView(head.buffer, head.byteOffset), 24 + 8 * i, value);
   return encodeFrame(
     head,
     parts.filter((part) => part.type === 0).map(({ data }) => data),

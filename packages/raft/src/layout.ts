@@ -30,10 +30,6 @@ export const u64At = (bytes: Uint8Array, at: number): number => u32At(bytes, at)
 export function putU32(bytes: Uint8Array, at: number, value: number): void {
   for (let i = 0; i < 4; i++) bytes[at + i] = value >>> (8 * i);
 }
-export function putU64(bytes: Uint8Array, at: number, value: number): void {
-  putU32(bytes, at, value >>> 0);
-  putU32(bytes, at + 4, Math.floor(value / high));
-}
 
 const blockBytes = 16 * 1024;
 let block = new ArrayBuffer(blockBytes);

@@ -1,5 +1,4 @@
-import type { LoggedEntry } from "@corvo/storage";
-import { type CoreSnapshot, type Message, MessageType } from "./contract.js";
+import { type CoreSnapshot, MessageType } from "./contract.js";
 import {
   Cursor,
   confBytes,
@@ -9,7 +8,6 @@ import {
   messageHeaderBytes,
   putConf,
   putU32,
-  putU64,
   setU64,
   shortLivedBytes,
   u32At,
@@ -28,7 +26,6 @@ const flagsAt = 4;
 const toAt = 8;
 const fromAt = 16;
 const termAt = 24;
-const logTermAt = 32;
 const indexAt = 40;
 const commitAt = 48;
 /** In a message without context and snapshot. */
@@ -39,12 +36,6 @@ export interface EntryPlace {
   index: number;
   term: number;
   size: number;
-}
-
-/** The last entry of a log. */
-export interface LogEnd {
-  index: number;
-  term: number;
 }
 
 export interface Frame {
@@ -116,54 +107,6 @@ export function joinAppends(appends: readonly Uint8Array[]): Uint8Array {
 export function acknowledgedIndex({ type, message }: Frame): number | undefined {
   if (type !== MessageType.AppendResponse) return undefined;
   return u32At(message, flagsAt) & messageFlag.rejects ? undefined : u64At(message, indexAt);
-}
-
-/** The message with which a leader sends the entry after `end`. */
-export function appendOf(from: number, to: number, end: LogEnd, entry: LoggedEntry, commit: number): Message {
-  const message = messageOf(MessageType.Append, from, to, entry.term, end.index, 1);
-  const { bytes } = message;
-  putU64(bytes, logTermAt, end.term);
-  putU64(bytes, commitAt, commit);
-  putU64(bytes, entriesAt, entry.index);
-  putU64(bytes, entriesAt + 8, entry.term);
-  putU32(bytes, entriesAt + 16, keptBit);
-  putU32(bytes, entriesAt + 20, entry.data.length);
-  return message;
-}
-
-/** The message with which a follower confirms its log up to an entry of the current term. */
-export const acknowledgementOf = (from: number, to: number, { term, index }: LogEnd): Message =>
-  messageOf(MessageType.AppendResponse, from, to, term, index, 0);
-
-function messageOf(type: MessageType, from: number, to: number, term: number, index: number, count: number): Message {
-  const bytes = shortLivedBytes(entriesAt + count * entryHeadBytes);
-  putU32(bytes, 0, type);
-  putU64(bytes, toAt, to);
-  putU64(bytes, fromAt, from);
-  putU64(bytes, termAt, term);
-  putU64(bytes, indexAt, index);
-  putU32(bytes, messageHeaderBytes, count);
-  return { type, to, bytes };
-}
-
-/**
- * The entries of an append message that continues a log at `end` with uncommitted commands of its own term, of at most `bytesMax`
- * together. Undefined: it is any other message.
- */
-export function newEntriesAfter(frame: Frame, end: LogEnd, bytesMax: number): LoggedEntry[] | undefined {
-  const { type, term, message, payloads } = frame;
-  if (type !== MessageType.Append || u32At(message, flagsAt) !== 0 || u64At(message, commitAt) > end.index) return;
-  if (u64At(message, indexAt) !== end.index || u64At(message, logTermAt) !== end.term) return;
-  if (payloads.length === 0 || payloads.length !== entryCountOf(message)) return;
-  const entries: LoggedEntry[] = [];
-  let bytes = 0;
-  for (const { index, term: entryTerm, data } of payloads) {
-    const isCommand = u32At(message, entriesAt + entries.length * entryHeadBytes + 16) === keptBit && data.length > 0;
-    if (!isCommand || entryTerm !== term || index !== end.index + entries.length + 1) return;
-    entries.push({ index, term, type: 0, data });
-    bytes += data.length;
-  }
-  return bytes <= bytesMax ? entries : undefined;
 }
 
 export function encodeFrame(message: Uint8Array, payloads: readonly Uint8Array[] = []): Uint8Array {

@@ -26,13 +26,6 @@ export class LastQuorum {
     return this.#spare.has(id);
   }
 
-  /** The needed followers whose logs end at this index. */
-  neededAt(index: number): number[] {
-    const ids: number[] = [];
-    for (const [id, acknowledged] of this.#acknowledged) if (acknowledged === index && !this.isSpare(id)) ids.push(id);
-    return ids;
-  }
-
   /** The leader or the members have changed. */
   reset(): void {
     this.#acknowledged.clear();

@@ -1,4 +1,4 @@
-import { alreadyDurable, type HardState, type LoggedEntry } from "./log-store.js";
+import type { HardState, LoggedEntry } from "./log-store.js";
 
 export interface Append {
   entries: readonly LoggedEntry[];
@@ -45,7 +45,7 @@ export class GroupCommit {
       } catch (error) {
         return Promise.reject(this.fail(error));
       }
-      if (done === undefined) return alreadyDurable;
+      if (done === undefined) return Promise.resolve();
       this.#busy = true;
       const begun = done;
       return new Promise((resolve, reject) => {

@@ -26,7 +26,7 @@ export interface LogStore {
    * Appends entries in order. An entry at index i replaces all existing entries from i on. Resolves when the batch is
    * durable (with `durable: false`: when the operating system has it). The caller must not change the bytes of the
    * entries before that. Calls are queued: while one sync runs, the next batch is collected. Promises resolve in order.
-   * After a failure every call rejects, and nothing is retried (fail-stop). May return `alreadyDurable`.
+   * After a failure every call rejects, and nothing is retried (fail-stop).
    */
   append(batch: { entries: readonly LoggedEntry[]; hardState?: HardState }): Promise<void>;
   /** Reads entries from..to inclusive, in order, in parts of limited size. Checks checksums. Throws `LogDamaged`. */
@@ -76,6 +76,3 @@ export class DiskFull extends Error {
     this.name = "DiskFull";
   }
 }
-
-/** Result of an append that became durable during the call. A caller that compares with it need not wait for a microtask. */
-export const alreadyDurable: Promise<void> = Promise.resolve();

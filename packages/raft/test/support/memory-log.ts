@@ -1,4 +1,4 @@
-import { alreadyDurable, type HardState, type LogFound, type LoggedEntry, type LogStore } from "@corvo/storage";
+import type { HardState, LogFound, LoggedEntry, LogStore } from "@corvo/storage";
 
 /** The disk content of one machine. It outlives the logs that are opened on it. */
 export interface MemoryDisk {
@@ -53,8 +53,7 @@ export class MemoryLog implements LogStore {
   append({ entries, hardState }: { entries: readonly LoggedEntry[]; hardState?: HardState }): Promise<void> {
     this.appends++;
     if (entries.length > 0) this.#last = entries[entries.length - 1].index;
-    const wasIdle = this.#queue.length === 0 && this.#failure === undefined;
-    const written = this.#enqueue(() => {
+    return this.#enqueue(() => {
       const { disk } = this;
       if (entries.length > 0) {
         const keep = entries[0].index - disk.firstIndex;
@@ -64,7 +63,6 @@ export class MemoryLog implements LogStore {
       }
       if (hardState !== undefined) disk.hardState = { ...hardState };
     });
-    return wasIdle && this.#queue.length === 0 ? alreadyDurable : written;
   }
 
   async *read(from: number, to: number): AsyncIterable<LoggedEntry[]> {

@@ -1,14 +1,13 @@
-import { beforeAll, expect, onTestFinished, test, vi } from "vitest";
+import { beforeAll, expect, test } from "vitest";
 import { bytes, Cluster, type Machine } from "../test/support/cluster.js";
 import { coreModule } from "../test/support/core.js";
 import { ConfChangeType, MessageType } from "./contract.js";
-import { WasmRaftCore } from "./core.js";
 import type { RaftNode, RaftNodeOptions } from "./index.js";
-import { acknowledgementOf, decodeFrame } from "./message.js";
+import { decodeFrame } from "./message.js";
 
 beforeAll(async () => {
   await coreModule();
-}, 120_000);
+});
 
 /** Three members that have applied one entry, right after a heartbeat. `needed`: the follower that gets the next entry at once. */
 async function steady(options: Partial<RaftNodeOptions> = {}) {
@@ -25,46 +24,15 @@ async function steady(options: Partial<RaftNodeOptions> = {}) {
   return { cluster, leader, needed, spare, frames };
 }
 
-function watch(name: "step" | "proposeSizes") {
-  const spy = vi.spyOn(WasmRaftCore.prototype, name);
-  onTestFinished(() => spy.mockRestore());
-  return spy;
-}
-
 const nodeOf = ({ node }: Machine) => node as RaftNode;
 
-test("a leader sends and writes an entry before it calls the core, and sends it once", async () => {
+test("a leader sends and writes an entry once", async () => {
   const { cluster, leader, needed, frames } = await steady();
-  const proposals = watch("proposeSizes");
-  const callsWhenSent: number[] = [];
-  const { onFrame } = cluster.network;
-  cluster.network.onFrame = (from, to, frame) => {
-    callsWhenSent.push(proposals.mock.calls.length);
-    onFrame(from, to, frame);
-  };
   const appends = leader.log?.appends ?? 0;
   nodeOf(leader).propose(bytes("b"));
-  expect([callsWhenSent[0], proposals.mock.calls.length]).toEqual([0, 1]);
   await cluster.clock.until(() => cluster.machines.every(({ state }) => state.length === 2));
   expect(frames.filter(({ to, payloads }) => to === needed.id && payloads.length > 0)).toHaveLength(1);
   expect(leader.log?.appends).toBe(appends + 1);
-});
-
-test("a follower acknowledges each entry once, and its core gets several together", async () => {
-  const { cluster, leader, needed, frames } = await steady();
-  const steps = watch("step");
-  const first = nodeOf(leader).lastIndex + 1;
-  for (const value of ["b", "c"]) {
-    nodeOf(leader).propose(bytes(value));
-    await cluster.clock.until(() => leader.state.includes(value));
-  }
-  const appendsFor = () =>
-    steps.mock.calls.filter(([message]) => message[0] === MessageType.Append && message[8] === needed.id);
-  expect([appendsFor().length, nodeOf(needed).lastIndex]).toEqual([0, first + 1]);
-  await cluster.clock.until(() => needed.state.length === 3);
-  expect(appendsFor()).toHaveLength(2); // the entries, and the last commit index
-  const acknowledgement = acknowledgementOf(needed.id, leader.id, { term: nodeOf(leader).term, index: first });
-  expect(frames.filter(({ message }) => Buffer.compare(message, acknowledgement.bytes) === 0)).toHaveLength(1);
 });
 
 test("a follower with a slow disk acknowledges only what is durable", async () => {
@@ -103,21 +71,3 @@ test("a removed member gets no later entries", async () => {
   await cluster.clock.until(() => leader.state.length === 4);
   expect(needed.disk.entries.filter(({ type, data }) => type === 0 && data.length > 0)).toHaveLength(1);
 });
-
-const { proposeSizes } = WasmRaftCore.prototype;
-
-test.each([
-  ["nothing", []],
-  ["another entry", [2]],
-  ["one more", [1, 1]],
-])(
-  "a member stops if its core appends %s instead of what was sent; the outcome is then not known",
-  async (_, sizes) => {
-    const { leader } = await steady();
-    watch("proposeSizes").mockImplementation(function (this: WasmRaftCore) {
-      if (sizes.length > 0) proposeSizes.call(this, sizes);
-    });
-    expect(nodeOf(leader).propose(bytes("b"))).toBeDefined();
-    expect(leader.fatal?.message).toMatch(/the core has not appended entry \d+, which is already in the log/);
-  },
-);
