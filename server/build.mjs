@@ -13,12 +13,6 @@ const outdir = `${here}dist`;
 const requireOfBundle =
   'import { createRequire as requireFor } from "node:module";\nconst require = requireFor(import.meta.url);';
 
-/** Loading parses the descriptors of all protos, once. V8 would optimize that code for 0.2 s, and then discard it. */
-const whileLoading = {
-  banner: 'require("node:v8").setFlagsFromString("--no-turbofan");',
-  footer: 'require("node:v8").setFlagsFromString("--turbofan");',
-};
-
 export async function buildServer() {
   await build({
     bundle: true,
@@ -30,13 +24,12 @@ export async function buildServer() {
     lineLimit: 200,
     // Native addons, and packages that are loaded only on demand.
     external: ["classic-level", "better-sqlite3", "@opentelemetry/*"],
-    plugins: [engineFromSource, placesStay, withoutDefaultMetrics],
+    plugins: [engineFromSource, placesStay],
     sourcemap: true,
     logLevel: "warning",
     entryPoints: [`${outdir}/index.js`],
     outfile: `${outdir}/server.mjs`,
-    banner: { js: `${requireOfBundle}\n${whileLoading.banner}` },
-    footer: { js: whileLoading.footer },
+    banner: { js: requireOfBundle },
   });
   const view = fileURLToPath(new URL("../packages/view/dist", import.meta.url));
   await build({
@@ -65,14 +58,6 @@ const engineFromSource = {
       resolveDir: dirname(path),
       loader: "ts",
     }));
-  },
-};
-
-/** The server has metrics of its own for the process. Those of prom-client load OpenTelemetry, which takes 30 ms. */
-const withoutDefaultMetrics = {
-  name: "without-default-metrics",
-  setup(bundle) {
-    bundle.onLoad({ filter: /prom-client[\\/]lib[\\/]defaultMetrics\.js$/ }, () => ({ contents: "" }));
   },
 };
 

@@ -31,7 +31,6 @@ import { Restart } from "./startup/restart.js";
 import { startFailure } from "./startup/start-failure.js";
 import { activateRestored } from "./startup/stores.js";
 import { startTimers } from "./startup/timers.js";
-import { tuneV8, tuneV8ForServing } from "./startup/tune-v8.js";
 import { withVirtualClock } from "./startup/virtual-clock.js";
 import { onUncaught } from "./uncaught.js";
 
@@ -85,7 +84,6 @@ export async function runServer(
   if (virtualClock) options = withVirtualClock(options);
   const log = openLog(options.logLevel, options.logFormat);
   options = fitConnections(options, descriptorsMax(), log);
-  tuneV8(options.cluster.peerPortGiven);
   // A command ends when the reader of its output has left. A server goes on.
   process.stdout.removeAllListeners("error").on("error", () => {});
   killAtFailpoint(process.env.CORVO_FAILPOINT);
@@ -106,7 +104,6 @@ export async function runServer(
       process.stderr.write(`error: ${withShard(message, cause, options)}\nhint:  ${hint}\n`);
       return 1;
     }
-    tuneV8ForServing();
     if (port === undefined) ready?.(urlOf(server.address, options));
     const why = await Promise.race([signalled, server.failed.then(() => "failed" as const), server.restart]);
     if (why === "failed") return 1;

@@ -5,7 +5,6 @@
  *   npx tsx --tsconfig packages/engine/bench/tsconfig.json packages/engine/bench/cycle.ts [--pending 1000000] [--frame 64] [--seconds 2]
  */
 import { PerformanceObserver, performance } from "node:perf_hooks";
-import { setFlagsFromString } from "node:v8";
 import { putBytes, putInt32, putText, putUint64, Writer } from "@corvo/gen/corvo/fast/runtime.js";
 import {
   AckBatchItemTag,
@@ -16,10 +15,6 @@ import {
 } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { EntryWriter, Verb } from "@corvo/protocol";
 import { Engine, type EngineOptions } from "../src/index.js";
-
-// As in the server: server/src/startup/tune-v8.ts.
-setFlagsFromString("--max-inlined-bytecode-size-cumulative=6000");
-setFlagsFromString("--max-inlined-bytecode-size-absolute=8000");
 
 const args = new Map<string, string>();
 for (let i = 2; i < process.argv.length; i += 2) args.set(process.argv[i].replace(/^--/, ""), process.argv[i + 1]);
