@@ -13,8 +13,7 @@ Examples:
   npm run bench -- --save before.json                   all rows, kept
   npm run bench -- --compare before.json                all rows, and the change against it
 
-  --runs N          how often each row is measured; the median counts (default: 3). A cost is the median of N pairs, at least 7;
-                    that of traces is the mean of N pairs of servers
+  --runs N          how often each row is measured; the median counts (default: 3). A cost is the median of N pairs, at least 7
   --seconds N       how long each run of a rate lasts (default: 5); with --against also a part of a second
   --only "A|B"      rows whose name contains A or B, as it stands in the table; upper or lower case (default: all)
   --save FILE       write the report as JSON

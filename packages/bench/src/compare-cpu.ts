@@ -212,7 +212,7 @@ function residentBytes(pid: number): number {
 const tickMs = 10;
 
 /** Processor time of a process or of its main thread: user and system. */
-export function cpuMs(pid: number, threads: "main" | "all"): number {
+function cpuMs(pid: number, threads: "main" | "all"): number {
   // In nanoseconds, so that short turns can be compared.
   if (threads === "main") return Number.parseInt(readFileSync(`/proc/${pid}/schedstat`, "utf8"), 10) / 1e6;
   const stat = readFileSync(`/proc/${pid}/stat`, "utf8");

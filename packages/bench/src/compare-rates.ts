@@ -15,7 +15,6 @@ export async function costOf(
   bed: TestBed,
   without: () => Promise<Measured>,
   having: () => Promise<Measured>,
-  pairs = 0,
 ): Promise<Result> {
   const ratios: number[] = [];
   const bare: number[] = [];
@@ -23,7 +22,7 @@ export async function costOf(
   let errors = 0;
   await without();
   await having();
-  for (let i = 0; i < Math.max(pairsMin, pairs, bed.options.runs); i++) {
+  for (let i = 0; i < Math.max(pairsMin, bed.options.runs); i++) {
     const order = i % 2 === 0 ? [without, having] : [having, without];
     const results = [rate(await order[0]()), rate(await order[1]())];
     if (i % 2 === 1) results.reverse();

@@ -13,15 +13,11 @@ const jobsMax = 1_000_000;
 const kills = 30;
 /** A node that is too slow for this has failed. */
 const patienceMs = 120_000;
-const turns = 3;
 const cyclePairs = 7;
 /** Both sides get as many jobs to compile their code. */
 const warmJobs = 1_000_000;
 /** Load while a member joins: 5,000 full cycles a second. */
 const joinFramesPerSecond = 80;
-const warmCalls = 10_000;
-/** The speed of a shared machine changes from second to second, so both halves of a pair fit into one. */
-const enqueueTurnMs = 200;
 
 interface Node {
   home: string;
@@ -89,15 +85,6 @@ export async function clusterGroup(bed: TestBed): Promise<Group<Nodes>> {
         run: (nodes) => cycleShare(bed, nodes, () => idle(nodes)),
       },
       {
-        name: "three nodes, one enqueue at a time, p50 against one node",
-        unit: "x",
-        more: false,
-        must: 2.5,
-        aim: 1.6,
-        once: true,
-        run: (nodes) => idle(nodes).then(() => enqueueRatio(bed, nodes)),
-      },
-      {
         name: `leader killed with -9, next acknowledged write, p99 of ${kills}`,
         unit: "s",
         more: false,
@@ -135,25 +122,6 @@ async function cycleShare(bed: TestBed, { alone, members }: Nodes, settle: () =>
   const shares = three.map((jobs, pair) => round((100 * jobs) / one[pair]));
   const spread = `${shares.length} pairs, 95 % interval ${medianInterval(shares).join(" to ")} %`;
   return { value: median(shares), errors, note: `${median(three)} against ${median(one)} jobs/s; ${spread}` };
-}
-
-async function enqueueRatio(bed: TestBed, { alone, members }: Nodes): Promise<Result> {
-  const leader = await leaderOf(members);
-  const one: number[] = [];
-  const three: number[] = [];
-  const load = { concurrency: 1, protocol: "connect", what: "enqueue" } as const;
-  // Streams make few entries, so the code of each entry is still cold. Both get as many calls to compile it.
-  for (const server of [alone, leader.process]) await bed.unary(server, { ...load, jobs: warmCalls, ms: patienceMs });
-  let errors = 0;
-  for (let turn = 0; turn < (turns * bed.ms) / enqueueTurnMs; turn++)
-    for (const [server, times] of [[alone, one] as const, [leader.process, three] as const]) {
-      const measured = await bed.unary(server, { ...load, ms: enqueueTurnMs });
-      errors += measured.errors;
-      times.push(measured.latencies.percentileUs(50) / 1000);
-    }
-  const ratios = three.map((ms, turn) => round(ms / one[turn]));
-  const spread = `${ratios.length} pairs, 95 % interval ${medianInterval(ratios).join(" to ")}`;
-  return { value: median(ratios), errors, note: `${round(median(three))} against ${round(median(one))} ms; ${spread}` };
 }
 
 /** A client of a follower adds a job while the leader is killed, and repeats the call until it is answered. */

@@ -4,14 +4,12 @@ import { join } from "node:path";
 import { type Ceilings, machine, measureCeilings } from "./ceilings.js";
 import type { Program } from "./program.js";
 import { millionGroup } from "./rows-at-a-million.js";
-import { scrapeGroup, tracingRows } from "./rows-observed.js";
 import { clusterCycleGroup, clusterGroup } from "./rows-of-clusters.js";
-import { codeqGroup } from "./rows-of-codeq.js";
 import { dashboardGroup } from "./rows-of-dashboards.js";
+import { scrapeGroup } from "./rows-of-metrics.js";
 import { rateRows } from "./rows-of-rates.js";
 import { scheduleGroup } from "./rows-of-schedules.js";
 import { type ProgramName, type Programs, sdkGroup, sdkRows } from "./rows-of-sdks.js";
-import { shardGroup } from "./rows-of-shards.js";
 import { sizeRows } from "./rows-of-size.js";
 import { subscriberGroup } from "./rows-of-subscribers.js";
 import { type Group, median, type Result, type RowPlan, type TableOptions, TestBed } from "./test-bed.js";
@@ -50,7 +48,7 @@ export function runTable(options: TableOptions): Promise<TableReport> {
 
 /** Rows with a server of their own for each run. */
 export function aloneRows(bed: TestBed): RowPlan<string>[] {
-  return [...rateRows(bed), ...sizeRows(bed), ...tracingRows(bed)];
+  return [...rateRows(bed), ...sizeRows(bed)];
 }
 
 /** The other rows of the table. */
@@ -61,8 +59,6 @@ export async function groups(bed: TestBed): Promise<Group<unknown>[]> {
     dashboardGroup(bed),
     scheduleGroup(bed),
     scrapeGroup(bed),
-    codeqGroup(bed),
-    shardGroup(bed),
     await clusterCycleGroup(bed),
     await clusterGroup(bed),
   ] as Group<unknown>[];

@@ -59,13 +59,8 @@ export class TestBed {
     this.ms = options.seconds * 1000;
   }
 
-  async served<T>(
-    home: string,
-    flags: readonly string[],
-    work: (server: ServerProcess) => Promise<T>,
-    env?: Record<string, string>,
-  ): Promise<T> {
-    const server = await ServerProcess.start(this.options.corvo, home, flags, env);
+  async served<T>(home: string, flags: readonly string[], work: (server: ServerProcess) => Promise<T>): Promise<T> {
+    const server = await ServerProcess.start(this.options.corvo, home, flags);
     try {
       return await work(server);
     } finally {
@@ -73,27 +68,26 @@ export class TestBed {
     }
   }
 
+  /** Runs the full cycle, unless `load` says otherwise. */
   stream(server: ServerProcess, load: Partial<StreamLoad>): Promise<Measured> {
-    return streamLoad({ headers, url: server.url }, this.streamLoadOf(load));
-  }
-
-  /** The full cycle, unless `load` says otherwise. */
-  streamLoadOf(load: Partial<StreamLoad>): StreamLoad {
-    return {
-      jobs: Number.POSITIVE_INFINITY,
-      ms: this.ms,
-      streams: 16,
-      streamsPerConnection: 4,
-      queue: "bench.q",
-      payload,
-      enqueue: 64,
-      fetch: 64,
-      leaseSeconds: 60,
-      framesPerSecond: 0,
-      count: "ack",
-      workDurationMs: 0,
-      ...load,
-    };
+    return streamLoad(
+      { headers, url: server.url },
+      {
+        jobs: Number.POSITIVE_INFINITY,
+        ms: this.ms,
+        streams: 16,
+        streamsPerConnection: 4,
+        queue: "bench.q",
+        payload,
+        enqueue: 64,
+        fetch: 64,
+        leaseSeconds: 60,
+        framesPerSecond: 0,
+        count: "ack",
+        workDurationMs: 0,
+        ...load,
+      },
+    );
   }
 
   /**
