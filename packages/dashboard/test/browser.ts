@@ -4,6 +4,7 @@ import { type Browser, type BrowserContextOptions, chromium, type Page } from "p
 import { expect, onTestFinished } from "vitest";
 import { cleanUps } from "../../../server/test/clean-up.js";
 import { launchOptions } from "../../../tools/browser.mjs";
+import { proving } from "../../../tools/scale.js";
 
 /** For what has to happen, but may take long on a busy machine. */
 export const patience = { timeout: 90_000 };
@@ -63,11 +64,14 @@ export async function copied(page: Page, action: () => Promise<void>): Promise<s
 
 const axe = readFileSync(createRequire(import.meta.url).resolve("axe-core/axe.min.js"), "utf8");
 
-/** Fails with the rule and the elements if a page, or its open dialog, breaks WCAG 2.2 AA in either theme, as far as a program can tell. */
-export async function expectAccessible(page: Page): Promise<void> {
+/**
+ * Fails with the rule and the elements if axe finds that a page, or its open dialog, breaks WCAG 2.2 AA. A proof also
+ * checks the contrast of the dark theme everywhere; `npm test` does so only where a test asks for `bothThemes`.
+ */
+export async function expectAccessible(page: Page, { bothThemes = false } = {}): Promise<void> {
   await page.evaluate(axe);
   const found: string[] = [];
-  for (const colorScheme of ["light", "dark"] as const) {
+  for (const colorScheme of bothThemes || proving ? (["light", "dark"] as const) : (["light"] as const)) {
     await page.emulateMedia({ colorScheme });
     // The themes differ in their colours only.
     const rules = colorScheme === "light" ? ["wcag2a", "wcag2aa", "wcag21aa", "wcag22aa", "best-practice"] : [];

@@ -1,15 +1,10 @@
-import { execFile } from "node:child_process";
-import { fileURLToPath } from "node:url";
-import { promisify } from "node:util";
-import { serve, type TestServer } from "../../../server/test/harness.js";
-
-const corvo = fileURLToPath(new URL("../../cli/bin/corvo.mjs", import.meta.url));
+import { expect } from "vitest";
+import { serveInRealTime, type TestServer } from "../../../server/test/harness.js";
+import { runCli } from "../../cli/src/testing/run-cli.js";
 
 /** A server with jobs in every state, and the address of its pages. */
 export async function serveDemo(flags: Record<string, string> = {}): Promise<TestServer & { ui: string }> {
-  const server = await serve(flags);
-  await promisify(execFile)(process.execPath, [corvo, "seed", "demo"], {
-    env: { ...process.env, CORVO_SERVER: server.url },
-  });
+  const server = await serveInRealTime(flags);
+  expect(await runCli(["seed", "demo"], { env: { CORVO_SERVER: server.url } })).toMatchObject({ code: 0 });
   return { ...server, ui: `${server.url}/ui/` };
 }

@@ -1,5 +1,5 @@
 import { beforeAll, expect, it } from "vitest";
-import { serve, type TestServer } from "../../../server/test/harness.js";
+import { serveInRealTime, type TestServer } from "../../../server/test/harness.js";
 import { expectAccessible, open } from "./browser.js";
 import { confirm } from "./steps.js";
 
@@ -7,7 +7,7 @@ const failed = 300;
 let server: TestServer;
 let ids: string[];
 beforeAll(async () => {
-  server = await serve();
+  server = await serveInRealTime();
   const jobs = Array.from({ length: failed }, (_, n) => ({ queue: "mail", maxRetries: 1, payloadJson: `{"n":${n}}` }));
   ids = (await server.rpc.worker.enqueueBatch({ jobs })).jobIds;
   await failAll(failed);

@@ -1,6 +1,6 @@
 import type { Page } from "playwright-core";
 import { beforeAll, expect, it } from "vitest";
-import { serve, type TestServer } from "../../../server/test/harness.js";
+import { serveInRealTime, type TestServer } from "../../../server/test/harness.js";
 import { open } from "./browser.js";
 
 const admin = { "x-api-key": "correct horse" };
@@ -11,7 +11,7 @@ let ui: string;
 const as = (name: string) => ({ "x-api-key": keys[name] });
 
 beforeAll(async () => {
-  server = await serve({ "admin-password": "correct horse" });
+  server = await serveInRealTime({ "admin-password": "correct horse" });
   ui = `${server.url}/ui/`;
   const users = { alice: ["admin", "acme"], bob: ["admin", "beta"], will: ["worker", "beta"] };
   for (const [name, [role, namespace]] of Object.entries(users))

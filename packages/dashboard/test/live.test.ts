@@ -1,7 +1,8 @@
 import type { Page } from "playwright-core";
 import { expect, it } from "vitest";
 import { serverVersion } from "../../../server/src/version.js";
-import { serve } from "../../../server/test/harness.js";
+import { serveInRealTime } from "../../../server/test/harness.js";
+import { proving } from "../../../tools/scale.js";
 import { open, patience } from "./browser.js";
 import { startProxy } from "./proxy.js";
 
@@ -21,8 +22,8 @@ async function searchesIn(page: Page, ms: number): Promise<number> {
   return await searches.evaluate((begun) => begun.length);
 }
 
-it("eight tabs share one stream, and go on when the first is closed", async () => {
-  const { port, rest } = await serve();
+it.runIf(proving)("eight tabs share one stream, and go on when the first is closed", async () => {
+  const { port, rest } = await serveInRealTime();
   await rest.add("first");
   const proxy = await startProxy(port);
   const { page: first } = await open(`${proxy.url}/ui/queues`);
@@ -37,8 +38,8 @@ it("eight tabs share one stream, and go on when the first is closed", async () =
   await expect.poll(() => proxy.open(watch), patience).toBe(1);
 });
 
-it("an idle page sends nothing, and tells when the server is gone and back", async () => {
-  const { port, rest } = await serve();
+it.runIf(proving)("an idle page sends nothing, and tells when the server is gone and back", async () => {
+  const { port, rest } = await serveInRealTime();
   await rest.add("first");
   const proxy = await startProxy(port);
   const { page } = await open(`${proxy.url}/ui/queues`);
@@ -57,8 +58,8 @@ it("an idle page sends nothing, and tells when the server is gone and back", asy
   await page.getByRole("alert").waitFor({ state: "detached" });
 });
 
-it("goes on after the server was started again, without signing in anew", async () => {
-  const first = await serve({ "admin-password": "correct horse" });
+it.runIf(proving)("goes on after the server was started again, without signing in anew", async () => {
+  const first = await serveInRealTime({ "admin-password": "correct horse" });
   const admin = { "x-api-key": "correct horse" };
   await first.rest.post("enqueue", { queue: "first" }, admin);
   // The address stays that of the proxy: another program may take a port that has become free.
@@ -70,7 +71,7 @@ it("goes on after the server was started again, without signing in anew", async 
   await first.stop();
   await page.getByRole("alert").getByText("Not connected").waitFor();
   proxy.connect(false);
-  const second = await serve({ "admin-password": "correct horse" }, first.dir);
+  const second = await serveInRealTime({ "admin-password": "correct horse" }, first.dir);
   proxy.moveTo(second.port);
   proxy.connect(true);
   await second.rest.post("enqueue", { queue: "second" }, admin);
@@ -79,7 +80,7 @@ it("goes on after the server was started again, without signing in anew", async 
 });
 
 it("asks for a key again as soon as the one in use is revoked", async () => {
-  const { url, rest } = await serve({ "admin-password": "correct horse" });
+  const { url, rest } = await serveInRealTime({ "admin-password": "correct horse" });
   const admin = { "x-api-key": "correct horse" };
   const { json: key } = await rest.post("auth/keys", { name: "ada", role: "operator" }, admin);
   const { page } = await open(`${url}/ui/queues`);
@@ -93,8 +94,8 @@ it("asks for a key again as soon as the one in use is revoked", async () => {
   expect(await page.getByText("No queues yet").count()).toBe(0);
 });
 
-it("a slow server gets no second call of a kind, and the frame of the page waits for none", async () => {
-  const { port, rest } = await serve();
+it.runIf(proving)("a slow server gets no second call of a kind, and the frame of the page waits for none", async () => {
+  const { port, rest } = await serveInRealTime();
   await rest.add("first");
   const proxy = await startProxy(port);
   const release = ["/SearchJobs", "/ListNamespaces", "/CountJobs"].map((path) => proxy.hold(path));
@@ -110,7 +111,7 @@ it("a slow server gets no second call of a kind, and the frame of the page waits
 });
 
 it("rows of jobs follow the stream, without a search", async () => {
-  const { port, rest } = await serve();
+  const { port, rest } = await serveInRealTime();
   const [held, deleted] = [await rest.add("followed"), await rest.add("followed"), await rest.add("followed")];
   const proxy = await startProxy(port);
   const { page } = await open(`${proxy.url}/ui/jobs?q=state:pending`);
@@ -123,8 +124,8 @@ it("rows of jobs follow the stream, without a search", async () => {
   expect(await page.locator("[data-row]:not(.gone)").count()).toBe(1);
 });
 
-it("a list of jobs searches again only after the stream has shown a change", async () => {
-  const { url, rest } = await serve();
+it.runIf(proving)("a list of jobs searches again only after the stream has shown a change", async () => {
+  const { url, rest } = await serveInRealTime();
   const { page } = await open(`${url}/ui/queues`, { ownClock: true });
   await page.getByText("No queues yet").waitFor();
   await page.getByRole("link", { name: "Jobs", exact: true }).click();
@@ -133,34 +134,37 @@ it("a list of jobs searches again only after the stream has shown a change", asy
   await page.locator(`[data-row="${await rest.add("first")}"]`).waitFor();
 });
 
-it("the tail says that it waits only when no event can be missed, and shows none twice when a tab opens", async () => {
-  const { port, rest } = await serve();
-  const proxy = await startProxy(port);
-  const connect = proxy.hold(watch);
-  const { page } = await open(`${proxy.url}/ui/tail?q=enqueued`);
-  await page.getByRole("main").getByText("Connecting").waitFor();
-  connect();
-  await page.getByText("Waiting for events").waitFor();
-  const queues = page.locator('[data-row] a[href*="queues/"]');
-  await rest.add("first");
-  await queues.getByText("first").waitFor();
+it.runIf(proving)(
+  "the tail says that it waits only when no event can be missed, and shows none twice when a tab opens",
+  async () => {
+    const { port, rest } = await serveInRealTime();
+    const proxy = await startProxy(port);
+    const connect = proxy.hold(watch);
+    const { page } = await open(`${proxy.url}/ui/tail?q=enqueued`);
+    await page.getByRole("main").getByText("Connecting").waitFor();
+    connect();
+    await page.getByText("Waiting for events").waitFor();
+    const queues = page.locator('[data-row] a[href*="queues/"]');
+    await rest.add("first");
+    await queues.getByText("first").waitFor();
 
-  // The old stream goes on while the one for both tabs is on its way.
-  const [streams, replace] = [proxy.total(watch), proxy.hold(watch)];
-  const other = await page.context().newPage();
-  await other.goto(`${proxy.url}/ui/queues`);
-  await expect.poll(() => proxy.total(watch)).toBeGreaterThan(streams);
-  await rest.post(`jobs/${await rest.add("second")}/hold`, { reason: "look" });
-  await page.getByRole("link", { name: /Inbox.*1/ }).waitFor();
-  replace();
-  await expect.poll(() => proxy.open(watch)).toBe(1);
-  await rest.add("third");
-  await queues.getByText("third").waitFor();
-  expect(await queues.allTextContents()).toEqual(["third", "second", "first"]);
-});
+    // The old stream goes on while the one for both tabs is on its way.
+    const [streams, replace] = [proxy.total(watch), proxy.hold(watch)];
+    const other = await page.context().newPage();
+    await other.goto(`${proxy.url}/ui/queues`);
+    await expect.poll(() => proxy.total(watch)).toBeGreaterThan(streams);
+    await rest.post(`jobs/${await rest.add("second")}/hold`, { reason: "look" });
+    await page.getByRole("link", { name: /Inbox.*1/ }).waitFor();
+    replace();
+    await expect.poll(() => proxy.open(watch)).toBe(1);
+    await rest.add("third");
+    await queues.getByText("third").waitFor();
+    expect(await queues.allTextContents()).toEqual(["third", "second", "first"]);
+  },
+);
 
-it("the page of a job follows it without asking from time to time, until it is deleted", async () => {
-  const { url, rest, rpc } = await serve();
+it.runIf(proving)("the page of a job follows it without asking from time to time, until it is deleted", async () => {
+  const { url, rest, rpc } = await serveInRealTime();
   const id = await rest.add("followed");
   const { page } = await open(`${url}/healthz`);
   await page.addInitScript("window.setInterval = () => 0"); // nothing is polled
@@ -177,8 +181,8 @@ it("the page of a job follows it without asking from time to time, until it is d
   await page.getByText("This job was deleted").waitFor();
 });
 
-it("offers to load the pages again when they are of another version than the server", async () => {
-  const { url } = await serve();
+it.runIf(proving)("offers to load the pages again when they are of another version than the server", async () => {
+  const { url } = await serveInRealTime();
   const { page } = await open(`${url}/healthz`);
   await page.route("**/index-*.js", async (route) => {
     const script = await (await route.fetch()).text();

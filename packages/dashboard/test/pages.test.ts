@@ -1,5 +1,6 @@
 import type { Page } from "playwright-core";
 import { beforeAll, expect, it } from "vitest";
+import { scaled } from "../../../tools/scale.js";
 import { navigation } from "../src/navigation.js";
 import { moved, routes } from "../src/router/routes.js";
 import { expectAccessible, open } from "./browser.js";
@@ -47,20 +48,17 @@ async function moving(page: Page, reducedMotion: "reduce" | "no-preference"): Pr
   );
 }
 
-it.each(routes.map(([pattern]) => pattern))(
-  "/ui/%s loads without a fault and is accessible in both themes",
-  async (pattern) => {
-    const { page, faults } = await open(ui + (examples[pattern] ?? pattern));
-    await page.getByRole("heading", { level: 1 }).waitFor();
-    await page.waitForFunction(() => document.querySelector("[aria-busy=true]") === null);
-    await expectAccessible(page);
-    expect(await moving(page, "no-preference")).not.toEqual([]);
-    expect(await moving(page, "reduce")).toEqual([]);
-    // A small laptop, 200 % zoom, a phone, 400 % zoom.
-    for (const width of [1024, 720, 390, 320]) await expectFits(page, width);
-    expect(faults).toEqual([]);
-  },
-);
+it.each(routes.map(([pattern]) => pattern))("/ui/%s loads without a fault and is accessible", async (pattern) => {
+  const { page, faults } = await open(ui + (examples[pattern] ?? pattern));
+  await page.getByRole("heading", { level: 1 }).waitFor();
+  await page.waitForFunction(() => document.querySelector("[aria-busy=true]") === null);
+  await expectAccessible(page, { bothThemes: pattern === "" });
+  expect(await moving(page, "no-preference")).not.toEqual([]);
+  expect(await moving(page, "reduce")).toEqual([]);
+  // These are the widths of a small laptop, of 200 % zoom, of a phone, and of 400 % zoom.
+  for (const width of scaled([320], [1024, 720, 390, 320])) await expectFits(page, width);
+  expect(faults).toEqual([]);
+});
 
 it("lists every page for an admin, so each names a method that exists", async () => {
   const { page } = await open(ui);

@@ -1,7 +1,7 @@
 import { readdirSync, readFileSync, statSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { expect, it } from "vitest";
-import { serve } from "../../../server/test/harness.js";
+import { serveInRealTime } from "../../../server/test/harness.js";
 import { open } from "./browser.js";
 import { startProxy } from "./proxy.js";
 
@@ -42,7 +42,7 @@ it("the pages decode no descriptor: the build has done that", () => {
 });
 
 it("serves compressed files for ever, and the document with a strict policy", async () => {
-  const { url, stop } = await serve();
+  const { url, stop } = await serveInRealTime();
   const page = await fetch(`${url}/ui/queues`);
   expect(page.headers.get("content-security-policy")).toMatch(/^default-src 'self';/);
   expect(page.headers.get("cache-control")).toBe("no-cache");
@@ -62,7 +62,7 @@ it("serves compressed files for ever, and the document with a strict policy", as
 });
 
 it("works behind a proxy with a prefix, also when a page is loaded again", async () => {
-  const { port, rpc } = await serve();
+  const { port, rpc } = await serveInRealTime();
   const name = `a/b%2F "c" 🦉?#`;
   await rpc.queue.pauseQueue({ name });
   const proxy = await startProxy(port, "/tools/queue");
@@ -76,7 +76,7 @@ it("works behind a proxy with a prefix, also when a page is loaded again", async
 });
 
 it("asks for a key when the server needs one, and keeps it out of the storage of the browser", async () => {
-  const { url } = await serve({ "admin-password": "correct horse" });
+  const { url } = await serveInRealTime({ "admin-password": "correct horse" });
   const { page } = await open(`${url}/ui/queues`);
   const field = page.getByLabel("API key or admin password");
   await field.fill("wrong");
@@ -101,7 +101,7 @@ it("asks for a key when the server needs one, and keeps it out of the storage of
 });
 
 it("says who is admin until the first key, which stays on the screen and signs in", async () => {
-  const [{ url, rest }, unprotected] = [await serve(), await serve({ "insecure-open": "true" })];
+  const [{ url, rest }, unprotected] = [await serveInRealTime(), await serveInRealTime({ "insecure-open": "true" })];
   const { page } = await open(`${unprotected.url}/ui/queues`);
   await page.getByText("Every program that reaches this port is admin.").waitFor();
   await page.goto(`${url}/ui/queues`);

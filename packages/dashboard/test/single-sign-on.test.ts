@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { serve } from "../../../server/test/harness.js";
+import { serveInRealTime } from "../../../server/test/harness.js";
 import { IdentityProvider } from "../../../server/test/identity-provider.js";
 import { expectAccessible, open } from "./browser.js";
 import { startProxy } from "./proxy.js";
@@ -8,7 +8,7 @@ it("a person signs in with the identity provider, behind any prefix, and comes b
   const provider = await IdentityProvider.start("localhost"); // another site than the server
   provider.accounts.set("ada", { email: "ada@example.com", groups: ["ops"] });
   provider.account = "ada";
-  const server = await serve({
+  const server = await serveInRealTime({
     "oidc-issuer-url": provider.issuer,
     "oidc-client-id": "corvo",
     "oidc-group-roles": "ops=operator",

@@ -2,13 +2,13 @@ import { execFile } from "node:child_process";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { beforeAll, expect, it } from "vitest";
-import { serve, type TestServer } from "../../../server/test/harness.js";
+import { serveInRealTime, type TestServer } from "../../../server/test/harness.js";
 import { copied, open, patience } from "./browser.js";
 import { choose } from "./steps.js";
 
 let server: TestServer;
 beforeAll(async () => {
-  server = await serve();
+  server = await serveInRealTime();
 });
 
 it("acts on the rows that show a tick, and on the ages that the list has", async () => {
@@ -129,7 +129,7 @@ it("adds a job with the settings of another, by the button and by the command", 
 });
 
 it("turns the pages of the audit log without a row twice, and filters from the first page", async () => {
-  const { rest, url } = await serve();
+  const { rest, url } = await serveInRealTime();
   const recorded = (total: number) =>
     expect.poll(async () => (await rest.get("audit-logs?limit=1")).json.total, patience).toBe(total);
   await Promise.all(Array.from({ length: 101 }, (_, i) => rest.post(`queues/q${i}/pause`)));

@@ -2,13 +2,13 @@ import { join } from "node:path";
 import { beforeAll, expect, it } from "vitest";
 import { restoreDirectory } from "../../../server/src/index.js";
 import { cleanUps } from "../../../server/test/clean-up.js";
-import { serve, type TestServer, temporaryDirectory } from "../../../server/test/harness.js";
+import { serveInRealTime, type TestServer, temporaryDirectory } from "../../../server/test/harness.js";
 import { Receiver } from "../../../server/test/receiver.js";
 import { expectAccessible, open } from "./browser.js";
 
 let server: TestServer;
 beforeAll(async () => {
-  server = await serve({ "webhook-allow-private": "true" });
+  server = await serveInRealTime({ "webhook-allow-private": "true" });
 });
 
 it("adds a job with every field as it was typed", async () => {
@@ -136,7 +136,7 @@ it("writes times in the zone of the computer until another is chosen", async () 
 });
 
 it("saves a backup that can be restored, and draws how long commits take", async () => {
-  const source = await serve({ "admin-password": "correct horse" });
+  const source = await serveInRealTime({ "admin-password": "correct horse" });
   await source.rest.post("enqueue", { queue: "saved" }, { "x-api-key": "correct horse" });
   const { page } = await open(`${source.url}/ui/cluster`);
   await page.getByLabel("API key or admin password").fill("correct horse");
@@ -151,7 +151,7 @@ it("saves a backup that can be restored, and draws how long commits take", async
 });
 
 it("sets the limits of a queue and a budget, with every field as it was typed", async () => {
-  const own = await serve();
+  const own = await serveInRealTime();
   await own.rest.add("limited");
   const { page } = await open(`${own.url}/ui/queues/limited`);
   const dialog = page.getByRole("dialog");

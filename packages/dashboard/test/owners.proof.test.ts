@@ -1,7 +1,7 @@
 import type { Page } from "playwright-core";
 import { beforeAll, expect, it } from "vitest";
 import { cleanUps } from "../../../server/test/clean-up.js";
-import { serve, type TestServer } from "../../../server/test/harness.js";
+import { serveInRealTime, type TestServer } from "../../../server/test/harness.js";
 import { Receiver } from "../../../server/test/receiver.js";
 import { open } from "./browser.js";
 import { choose, confirm } from "./steps.js";
@@ -17,7 +17,7 @@ async function post(path: string, body: object, key = admin) {
 }
 
 beforeAll(async () => {
-  server = await serve({ "admin-password": admin, "webhook-allow-private": "true" });
+  server = await serveInRealTime({ "admin-password": admin, "webhook-allow-private": "true" });
   operator = (await post("auth/keys", { name: "olga", role: "operator" })).api_key;
 });
 

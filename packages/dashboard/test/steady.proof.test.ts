@@ -1,10 +1,10 @@
 import { beforeAll, expect, it } from "vitest";
-import { serve, type TestServer } from "../../../server/test/harness.js";
+import { serveInRealTime, type TestServer } from "../../../server/test/harness.js";
 import { open } from "./browser.js";
 
 let server: TestServer;
 beforeAll(async () => {
-  server = await serve();
+  server = await serveInRealTime();
 });
 
 it("puts no other job under Approve when another user decides the open one", async () => {
@@ -70,7 +70,7 @@ it("moves no row on a phone when new jobs come", async () => {
 });
 
 it("sorts the queues of the overview anew only when the pointer has left them", async () => {
-  const { url, rest } = await serve();
+  const { url, rest } = await serveInRealTime();
   for (const name of ["one", "one", "other"]) await rest.add(name);
   const { page } = await open(`${url}/ui/`);
   const rows = page.locator(".w4 [data-row]");
@@ -86,7 +86,7 @@ it("sorts the queues of the overview anew only when the pointer has left them", 
 });
 
 it("holds the live tail while the pointer is on it", async () => {
-  const { url, rest } = await serve();
+  const { url, rest } = await serveInRealTime();
   const { page } = await open(`${url}/ui/tail?q=pointed+job_`);
   const rows = page.locator("[data-row]");
   await page.getByText("Waiting for events").waitFor();
@@ -101,7 +101,7 @@ it("holds the live tail while the pointer is on it", async () => {
 });
 
 it("draws rows of the live tail below the window only while it is paused", async () => {
-  const { url, rest } = await serve();
+  const { url, rest } = await serveInRealTime();
   const { page } = await open(`${url}/ui/tail`);
   await page.getByText("Waiting for events").waitFor();
   await rest.post("enqueue/batch", { jobs: Array(200).fill({ queue: "mail", payload: {} }) });
@@ -113,7 +113,7 @@ it("draws rows of the live tail below the window only while it is paused", async
 });
 
 it("shows a request of any shape as it is, and only while it holds the job", async () => {
-  const { url, rest, rpc } = await serve();
+  const { url, rest, rpc } = await serveInRealTime();
   const payload = `a${"\u0301\u0316".repeat(60_000)}`;
   const id = await rest.add("asks", { payload, tags: { a: { b: 1 } }, agent: { max_iterations: 9 } });
   const { fence } = await rpc.worker.fetch({ queues: ["asks"], workerId: "w" });

@@ -1,5 +1,5 @@
 import { beforeAll, expect, it } from "vitest";
-import { serve, type TestServer } from "../../../server/test/harness.js";
+import { serveInRealTime, type TestServer } from "../../../server/test/harness.js";
 import { periodText } from "../src/words/zoom.js";
 import { open } from "./browser.js";
 
@@ -8,7 +8,7 @@ let server: TestServer;
 /** A period of 21 minutes that is over, so that nothing in it depends on the clock. */
 let fromMs: number;
 beforeAll(async () => {
-  server = await serve();
+  server = await serveInRealTime();
   await server.rest.add("drawn");
   fromMs = (Math.floor(Date.now() / minuteMs) - 40) * minuteMs;
 });

@@ -1,9 +1,9 @@
 import { expect, it } from "vitest";
-import { serve } from "../../../server/test/harness.js";
+import { serveInRealTime } from "../../../server/test/harness.js";
 import { open } from "./browser.js";
 
 it("somebody who may only read meets no refused call on any page, and sees why buttons are off", async () => {
-  const { url, rest } = await serve({ "admin-password": "correct horse" });
+  const { url, rest } = await serveInRealTime({ "admin-password": "correct horse" });
   const admin = { "x-api-key": "correct horse" };
   const made = await rest.post("auth/keys", { name: "looker", role: "readonly" }, admin);
   await rest.post("enqueue", { queue: "emails.send", payload: {} }, admin);

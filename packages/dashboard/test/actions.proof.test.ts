@@ -1,15 +1,15 @@
 import { beforeAll, expect, it } from "vitest";
-import { serve, type TestServer } from "../../../server/test/harness.js";
+import { serveInRealTime, type TestServer } from "../../../server/test/harness.js";
 import { expectAccessible, open } from "./browser.js";
 import { choose, confirm } from "./steps.js";
 
 let server: TestServer;
 beforeAll(async () => {
-  server = await serve();
+  server = await serveInRealTime();
 });
 
 it("creates a key that can do what was chosen, and deletes it", async () => {
-  const { url, rest } = await serve({ "admin-password": "correct horse" });
+  const { url, rest } = await serveInRealTime({ "admin-password": "correct horse" });
   const { page } = await open(`${url}/ui/api-keys`);
   await page.getByLabel("API key or admin password").fill("correct horse");
   await page.keyboard.press("Enter");
@@ -114,7 +114,7 @@ it("edits a schedule, and keeps what its dialog does not show", async () => {
 });
 
 it("shows schedules beyond the first page, and does not replace one of them by a new one", async () => {
-  const { url, rest } = await serve();
+  const { url, rest } = await serveInRealTime();
   const job = { queue: "reports", payload: "x".repeat(250_000) };
   for (let i = 0; i < 20; i++) await rest.post("schedules", { name: `large-${i}`, cron: "@yearly", job });
   const { page } = await open(`${url}/ui/schedules`);

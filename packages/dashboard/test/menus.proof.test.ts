@@ -1,13 +1,13 @@
 import { beforeAll, expect, it } from "vitest";
 import { cleanUps } from "../../../server/test/clean-up.js";
-import { serve, type TestServer } from "../../../server/test/harness.js";
+import { serveInRealTime, type TestServer } from "../../../server/test/harness.js";
 import { Receiver } from "../../../server/test/receiver.js";
 import { open } from "./browser.js";
 import { answer, choose, confirm } from "./steps.js";
 
 let server: TestServer;
 beforeAll(async () => {
-  server = await serve({ "webhook-allow-private": "true" });
+  server = await serveInRealTime({ "webhook-allow-private": "true" });
 });
 
 const notes = async () =>

@@ -1,10 +1,10 @@
 import { expect, it } from "vitest";
-import { serve } from "../../../server/test/harness.js";
+import { serveInRealTime } from "../../../server/test/harness.js";
 import { copied, open } from "./browser.js";
 import { choose } from "./steps.js";
 
 it("commands and forms mean the namespace, the key and the queues that the page shows", async () => {
-  const { url, rest } = await serve({ "admin-password": "correct horse" });
+  const { url, rest } = await serveInRealTime({ "admin-password": "correct horse" });
   const acme = { "x-api-key": "correct horse", "x-corvo-namespace": "acme" };
   const hook = "https://example.com/h";
   await rest.post("auth/keys", { name: "ada", role: "worker" }, acme);

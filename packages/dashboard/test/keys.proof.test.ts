@@ -1,11 +1,11 @@
 import type { Page } from "playwright-core";
 import { beforeAll, expect, it } from "vitest";
-import { serve, type TestServer } from "../../../server/test/harness.js";
+import { serveInRealTime, type TestServer } from "../../../server/test/harness.js";
 import { copied, open } from "./browser.js";
 
 let server: TestServer;
 beforeAll(async () => {
-  server = await serve();
+  server = await serveInRealTime();
 });
 
 async function press(page: Page, ...keys: string[]): Promise<void> {

@@ -1,10 +1,10 @@
 import { beforeAll, expect, it } from "vitest";
-import { serve, type TestServer } from "../../../server/test/harness.js";
+import { serveInRealTime, type TestServer } from "../../../server/test/harness.js";
 import { open } from "./browser.js";
 
 let server: TestServer;
 beforeAll(async () => {
-  server = await serve();
+  server = await serveInRealTime();
 });
 
 const batch = (queue: string, count: number) => ({ jobs: Array.from({ length: count }, () => ({ queue })) });
