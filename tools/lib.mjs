@@ -75,9 +75,12 @@ export async function ensureBuilt({ force = false } = {}) {
   if (!force && existsSync(stamp) && statSync(stamp).mtimeMs > newest(sources)) return;
   await step("compile TypeScript", () => run("tsc", ["-b"]));
   await step("bundle the TypeScript SDK", () => run(process.execPath, ["sdks/typescript/build.mjs"]));
-  await step("bundle the server", () => run(process.execPath, ["server/build.mjs"]));
-  await step("bundle the dashboard", () => run(process.execPath, ["packages/dashboard/build.mjs"]));
-  await step("bundle the command line", () => run(process.execPath, ["packages/cli/build.mjs"]));
+  await step("bundle the server, the dashboard and the CLI", async () => {
+    const folders = ["server", "packages/dashboard", "packages/cli"];
+    const builds = folders.map((folder) => run(process.execPath, [`${folder}/build.mjs`]));
+    await Promise.allSettled(builds); // No build may still be writing when a failure is reported.
+    await Promise.all(builds);
+  });
   mkdirSync(dirname(stamp), { recursive: true });
   writeFileSync(stamp, new Date().toISOString());
 }
