@@ -34,7 +34,7 @@ test.each(["start", "test", "bench", "bench:dashboard", "bench:sdks", "prove", "
     expect(out).toMatch(
       name === "start" || name === "test"
         ? `Usage: npm ${name} -- [`
-        : `Usage: npm run ${name} -- ${name === "prove" ? "[sdks|faults|shards] " : ""}[flags]`,
+        : `Usage: npm run ${name} -- ${name === "prove" ? "[parts] " : ""}[flags]`,
     );
     expect(out.split("\n").filter((line) => line.length > 150)).toEqual([]);
     const source = readFileSync(`${root}${fileOf(name)}`, "utf8");
@@ -60,7 +60,7 @@ test.each([
 test.each([
   ["bench", "--runs", "0"],
   ["bench:sdks", "--seconds", "soon"],
-  ["prove", "--kills", "many"],
+  ["prove", "--seconds", "many"],
   ["demo", "--jobs", "-5x"],
 ])("npm run %s refuses %s %s before it builds", async (name, flag, value) => {
   const { code, err } = await tool(name, `${flag}=${value}`);

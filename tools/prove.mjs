@@ -1,146 +1,129 @@
-// npm run prove: parts of `npm test` that run for longer.
-import { availableParallelism } from "node:os";
-import { ensureBuilt, main, run, step, whole } from "./lib.mjs";
+// npm run prove: runs the test files of `npm test` at scale, together with those that run only in a proof. The files
+// learn about the scale from tools/scale.ts.
+import { execFileSync } from "node:child_process";
+import { readFileSync } from "node:fs";
+import { join, relative } from "node:path";
+import { ensureBuilt, main, root, run, step, whole } from "./lib.mjs";
 
-const help = `Runs the proofs of \`npm test\` for longer: seeded random programs against a model, power cuts at every write of a simulated disk,
-clusters whose machines, disks, links and clocks fail, consensus under faults, requests made from the OpenAPI document, frames that
-no client sends, names of other namespaces in every field, a real server killed with -9, three real nodes whose processes, data and
-power fail, also with effects between four shards, members with damaged files, the SDKs on such nodes, Connect's own conformance suite.
+/**
+ * Each test file belongs to the first part whose pattern matches its path, so the last part gets all the others.
+ * `script` is a check outside vitest that runs after the part's files.
+ */
+const parts = {
+  faults: {
+    about: "three real nodes under load, whose processes, networks, disks, clocks and power fail",
+    files: /^conformance\/test\/cluster\/faults\./,
+  },
+  shards: {
+    about: "several shards, simulated and on real nodes",
+    files: /shard/,
+  },
+  simulation: {
+    about: "the engine against its model, and simulated clusters",
+    files: /^packages\/(engine|simulator)\/|damaged-files/,
+  },
+  raft: {
+    about: "consensus, scenarios on real clusters, and the test suite of etcd's Raft",
+    files: /^(packages\/(raft|replica)|server\/src\/cluster|conformance\/(test\/cluster|deploy))\//,
+    script: ["packages/raft/core/run-upstream.mjs"],
+  },
+  storage: {
+    about: "the log, backups, full and failing disks, and a real server killed with -9",
+    files: /^(packages\/(storage|view)\/|conformance\/test\/kill\/|server\/test\/(backup|disk|restore))/,
+  },
+  transport: {
+    about: "HTTP under attack, random frames and messages, and Connect's whole conformance suite",
+    files: /^(packages\/(protocol|transport)|conformance\/frames)\//,
+    script: ["tools/conformance-connect.mjs"],
+  },
+  sdks: {
+    about: "every case with every SDK, and the SDKs on failing nodes and networks",
+    files: /^(conformance\/)?sdks\//,
+  },
+  api: {
+    about: "REST, RPC and codeQ's API, requests generated from the OpenAPI document, and the guides",
+    files: /^(conformance|server)\//,
+  },
+  other: {
+    about: "the CLI, the dashboard, the tools, and the packages installed in an empty directory",
+    files: /./,
+    script: ["tools/pack.mjs", "--try"],
+  },
+};
 
-Usage: npm run prove -- [sdks|faults|shards] [flags]
+const help = `Runs the checks of npm test at scale: with new seeds, for longer, and together with the tests that are too slow for npm test.
+
+Usage: npm run prove -- [parts] [flags]
+
+Parts (all of them by default):
+${Object.entries(parts)
+  .map(([name, { about }]) => `  ${name.padEnd(12)} ${about}`)
+  .join("\n")}
+
+Flags:
+  --seconds N  about how long each part repeats its random checks (default: 600); its other tests add to that
+  --seed N     the first new seed (default: a different one each time, printed at the start)
+  -h, --help   this text
 
 Examples:
-  npm run prove -- --seconds 30 --kills 50     a short round
-  npm run prove -- --seed 4711                 the programs of another run again
-  npm run prove -- sdks --seconds 3600         an hour of the SDKs alone
-  npm run prove -- faults --faults 2000        2,000 faults and 300 power cuts of three real nodes, 1,000 damaged files of simulated ones
-  npm run prove -- shards --seconds 3600       an hour of effects between shards: 9 minutes simulated, then three real nodes under faults
+  npm run prove -- faults --seconds 1200    twenty minutes of faults
+  npm run prove -- raft storage             two parts
+  npm run prove -- --seed 4711              the seeds of an earlier run
 
-  --seconds N    how long each of the random proofs goes on (CORVO_PROVE_SECONDS; default: 600)
-  --kills N      how often the server is killed at a random moment (CORVO_KILLS; default: 2000)
-  --faults N     how many faults of one node three real nodes suffer under load, beside 15 % as many power cuts of all, and half as many
-                 damaged files in the simulator (CORVO_FAULTS; default: 120). Faults of networks and disks need Linux, root and
-                 loop devices; without them they are left out, and a power cut is a kill -9 of all nodes
-  --seed N       the first seed (CORVO_FROM_SEED; default: another one each time, printed at the start)
-  -h, --help     this text
-
-With the defaults plan two hours: half an hour and more for the random proofs, as long for the kills, then the suites around them. A failure
-prints the line that shows it again (CORVO_SEED=N is that one program alone), ends the run, and is exit code 1. Needs Go for the last proof.
+Faults of networks and disks need root on Linux and loop devices. Without them they are left out, and a power cut is a kill -9 of all nodes.
+The first part that fails ends the run with exit code 1.
 `;
 
-/** Names, groups in conformance/test/cluster/faults.ts, and how many there are for each fault of one node. */
-const faultKinds = [
-  ["faults of one node", "minority,files", 1],
-  ["power cuts of all", "power", 0.15],
-];
-/** As in conformance/test/cluster/faults.test.ts, which takes the next seed for each cluster. */
-const faultsPerCluster = 50;
-/** A cluster mostly waits for its fault to end, so there is room for more clusters than processors. */
-const clustersAtOnce = Math.ceil(1.5 * availableParallelism());
-/** Of the time for shards. The simulator needs far less for an effect than real nodes. */
-const simulatedShare = 0.15;
+/** The number of test files that run at the same time. */
+const workers = 2;
 
-/** Calls `work` for each item, for `most` of them at once. After a failure no further one begins. */
-async function each(items, most, work) {
-  const left = [...items];
-  const lane = async () => {
-    try {
-      while (left.length > 0) await work(left.shift());
-    } finally {
-      left.length = 0;
-    }
-  };
-  const failed = (await Promise.allSettled(Array.from({ length: most }, lane))).find(({ reason }) => reason);
-  if (failed) throw failed.reason;
+/** Asks vitest for all test files of a proof. */
+function listTestFiles() {
+  const listed = execFileSync(join(root, "node_modules/.bin/vitest"), ["list", "--filesOnly", "--json"], {
+    cwd: root,
+    encoding: "utf8",
+    env: { ...process.env, CORVO_PROVE_SECONDS: "1" },
+  });
+  return JSON.parse(listed).map(({ file }) => relative(root, file));
 }
 
-/** The clusters of a proof with so many faults of one node. */
-function clustersOf(faults, seed) {
-  const clusters = faultKinds.flatMap(([name, kinds, share]) => {
-    const all = Math.ceil(share * faults);
-    const countOf = (_, i) => ({ name, kinds, count: Math.min(faultsPerCluster, all - i * faultsPerCluster) });
-    return Array.from({ length: Math.ceil(all / faultsPerCluster) }, countOf);
-  });
-  return clusters.map((cluster, i) => ({ ...cluster, seed: seed + i }));
+const findPart = (file) => Object.keys(parts).find((name) => parts[name].files.test(file));
+
+/** Divides a part's time among those of its files that repeat a check until their time is up. */
+function secondsPerFile(files, seconds) {
+  const timed = files.filter((file) => /\b(seeds\(|proofSeconds\b)/.test(readFileSync(join(root, file), "utf8")));
+  return Math.ceil(seconds / Math.max(1, Math.ceil(timed.length / workers)));
 }
 
 const options = {
-  seconds: { type: "string", default: process.env.CORVO_PROVE_SECONDS ?? "600" },
-  kills: { type: "string", default: process.env.CORVO_KILLS ?? "2000" },
-  faults: { type: "string", default: process.env.CORVO_FAULTS ?? "120" },
-  seed: { type: "string", default: process.env.CORVO_FROM_SEED ?? String(1 + (Date.now() % 1_000_000)) },
+  seconds: { type: "string", default: "600" },
+  seed: { type: "string", default: String(1 + (Date.now() % 1_000_000)) },
 };
 
 main(
-  async (values, parts) => {
-    const unknown = parts.find((part) => !["sdks", "faults", "shards"].includes(part));
-    if (unknown !== undefined) throw new Error(`there is no proof "${unknown}"; there are sdks, faults and shards`);
-    const seconds = String(whole("seconds", values.seconds));
-    const kills = String(whole("kills", values.kills));
-    const faults = String(whole("faults", values.faults));
-    const seed = String(whole("seed", values.seed));
+  async (values, chosen) => {
+    const names = Object.keys(parts);
+    const unknown = chosen.find((name) => !names.includes(name));
+    if (unknown !== undefined) throw new Error(`there is no part "${unknown}"; choose from ${names.join(", ")}`);
+    const seconds = whole("seconds", values.seconds);
+    const seed = whole("seed", values.seed);
     await ensureBuilt();
-    // Runs and rounds that take about as long as the other tests.
-    const rounds = { CORVO_RUNS: String(100 + 40 * seconds), CORVO_ROUNDS: String(40_000 + 2_000 * seconds) };
-    const env = {
-      CORVO_PROVE_SECONDS: seconds,
-      CORVO_SECONDS: seconds,
-      CORVO_KILLS: kills,
-      CORVO_DAMAGES: String(Math.ceil(faults / 2)),
-      ...rounds,
-    };
-    process.stderr.write(`seed ${seed}; again: npm run prove -- --seed ${seed}\n`);
-    // Seeds continue from this one. CORVO_SEED would run only this one.
-    const many = { ...env, CORVO_FROM_SEED: seed };
-    const one = { ...env, CORVO_SEED: process.env.CORVO_SEED ?? seed };
-    const proof = (name, places, env) =>
-      step(name, () => run("vitest", ["run", ...places.split(" "), "--testTimeout", "100000000"], { env }));
-    const sdks = () =>
-      proof("SDKs: all cases, then failing nodes and networks", "conformance/sdks", { CORVO_SDK_SECONDS: seconds });
-    const nodes = async () => {
-      await each(clustersOf(Number(faults), Number(seed)), clustersAtOnce, ({ name, kinds, count, seed }) =>
-        proof(`three nodes: ${count} ${name}, seed ${seed}`, "conformance/test/cluster/faults -t minority", {
-          CORVO_FAULT_KINDS: kinds,
-          CORVO_FAULTS: String(count),
-          CORVO_SEED: String(seed),
-        }),
-      );
-      await proof("damaged files of a simulated member", "conformance/test/cluster/damaged-files", one);
-    };
-    const shardsOnNodes = (seconds) =>
-      proof("effects between shards on three nodes", "conformance/test/cluster/shard-faults", {
-        ...many,
-        CORVO_PROVE_SECONDS: String(Math.max(1, Math.round(seconds))),
+    const again = ["npm run prove --", ...chosen, `--seconds ${seconds} --seed ${seed}`].join(" ");
+    process.stderr.write(`To repeat this run: ${again}\n`);
+    const testFiles = listTestFiles();
+    for (const name of chosen.length > 0 ? chosen : names) {
+      const { about, script } = parts[name];
+      const files = testFiles.filter((file) => findPart(file) === name);
+      if (files.length === 0) throw new Error(`no test file belongs to the part "${name}"`);
+      const env = { CORVO_PROVE_SECONDS: String(secondsPerFile(files, seconds)), CORVO_FROM_SEED: String(seed) };
+      await step(`${name}: ${about}`, async () => {
+        const paths = files.map((file) => join(root, file));
+        await run("vitest", ["run", `--maxWorkers=${workers}`, "--disableConsoleIntercept", ...paths], { env }).catch(
+          (cause) => Promise.reject(new Error(`the part "${name}" failed. To repeat it: ${again}`, { cause })),
+        );
+        if (script !== undefined) await run(process.execPath, script);
       });
-    const shards = async () => {
-      const startMs = performance.now();
-      const simulated = { ...many, CORVO_PROVE_SECONDS: String(Math.ceil(simulatedShare * seconds)) };
-      await proof("effects between simulated shards", "packages/simulator/src/shards", simulated);
-      await shardsOnNodes(seconds - (performance.now() - startMs) / 1000);
-    };
-    if (parts.includes("faults")) await nodes();
-    if (parts.includes("shards")) await shards();
-    if (parts.includes("sdks")) await sdks();
-    if (parts.length > 0) return;
-    await proof("model check, power cuts, clusters", "packages/simulator", many);
-    await proof("random programs over the wire", "conformance/wire", many);
-    await proof("random frames of HTTP/1.1 and HTTP/2", "conformance/frames", many);
-    await proof(
-      "random messages",
-      "packages/protocol/test/fast-codec.test.ts packages/transport/src/rest/roundtrip.test.ts",
-      one,
-    );
-    await proof("raft under faults", "packages/raft", one);
-    await proof("requests of the OpenAPI document", "conformance/openapi", one);
-    await proof("names of other namespaces", "server/test/foreign-names", one);
-    await proof("kill -9", "conformance/test/kill", one);
-    await nodes();
-    await shardsOnNodes(Number(seconds));
-    await step("packages in an empty folder", () => run(process.execPath, ["tools/pack.mjs", "--try"]));
-    await sdks();
-    await step("connect conformance, all cases, both lanes", () =>
-      run(process.execPath, ["tools/conformance-connect.mjs"]),
-    );
+    }
   },
   { help, options, allowPositionals: true },
 );

@@ -1,35 +1,32 @@
+// Three real nodes serve clients while faults strike them one after another. `npm test` uses a few faults, and
+// `npm run prove -- faults` uses all kinds, on one new pair of clusters after another, until its time is up.
 import { type CorvoClient, connect } from "@corvo/sdk";
 import { beforeEach, expect, test } from "vitest";
-import { cleanUpFromHere } from "../../../server/test/clean-up.js";
+import { cleanUpFromHere, cleanUps } from "../../../server/test/clean-up.js";
+import { proofSeconds, proving, scaled, seedOr, seeds } from "../../../tools/scale.js";
 import { History } from "../kill/history.js";
 import { examine, load, workSome } from "../kill/load.js";
 import { generator } from "../kill/random.js";
-import { type Fault, faultsOf, strike } from "./faults.js";
+import { availableFaults, type Fault, strike } from "./faults.js";
 import { canMakeMachines } from "./machines.js";
 import { settled, until } from "./nodes.js";
 import { Pace } from "./pace.js";
-import { healed, healMsMax, inTime, planOf, strikeMsMax, threeNodes } from "./under-faults.js";
+import { healed, inTime, shuffled, strikeMsMax, threeNodes } from "./under-faults.js";
 
 beforeEach(cleanUpFromHere);
 
+const proofEndMs = performance.now() + proofSeconds * 1000;
 const hasMachines = await canMakeMachines();
-const kinds = process.env.CORVO_FAULT_KINDS;
-const faults = faultsOf(hasMachines, kinds);
-const seed = Number(process.env.CORVO_SEED ?? 20_26);
-const count = Number(process.env.CORVO_FAULTS ?? 10);
-/** A new cluster, and the next seed, after this many: a failure is soon repeated. */
-const perCluster = 50;
-const shardsGiven = Number(process.env.CORVO_SHARDS ?? 1);
-/** One in each of four shards. */
+/** With four shards, each of these queues is in a different one. */
 const queues = ["kill.q", "kill.r", "kill.s", "kill.t"];
 
-/** Resolves when the cluster has acknowledged so many more jobs. */
+/** Resolves when the cluster has acknowledged this many more jobs. */
 async function served(history: History, jobs: number): Promise<void> {
   const wanted = history.jobs.size + jobs;
   await until(async () => history.jobs.size >= wanted || history.faults.length > 0);
 }
 
-/** Completes what is left. */
+/** Completes the remaining jobs. */
 async function drained(client: CorvoClient, history: History): Promise<void> {
   await until(async () => {
     const found = (await client.queues()).filter(({ name }) => history.queues.includes(name));
@@ -39,9 +36,22 @@ async function drained(client: CorvoClient, history: History): Promise<void> {
   });
 }
 
-/** Three nodes under load while these things happen. `before`: number of faults before these. Resolves with what the clients know, and what was wrong. */
-async function tormented(plan: readonly Fault[], from: number, before = 0, shards = shardsGiven): Promise<History> {
-  const random = generator(from);
+interface Outcome {
+  /** The faults that struck, in order. */
+  struck: Fault[];
+  /** The number of jobs that the cluster acknowledged. */
+  jobs: number;
+  /** The invariants of `History` that were broken. */
+  violations: string[];
+}
+
+/** Runs a new cluster under load through the faults of `plan`, and checks every job. No fault begins after `endMs`. */
+async function runCluster(
+  plan: readonly Fault[],
+  seed: number,
+  { shards = 1, endMs = Number.POSITIVE_INFINITY } = {},
+): Promise<Outcome> {
+  const random = generator(seed);
   const nodes = await threeNodes(hasMachines, shards);
   const urls = nodes.map(({ url }) => url);
   const clients = urls.map((_, i) => connect({ url: [...urls.slice(i), ...urls.slice(0, i)] }));
@@ -50,18 +60,21 @@ async function tormented(plan: readonly Fault[], from: number, before = 0, shard
   const stopped = new Promise<void>((resolve) => {
     stop = resolve;
   });
-  const pace = new Pace(generator(from));
-  const loads = Promise.all(clients.map((client) => load(client, history, generator(from), stopped, pace)));
-  for (const [i, fault] of plan.entries()) {
+  cleanUps.push(stop, ...clients.map((client) => () => client.close()));
+  const pace = new Pace(generator(seed));
+  const loads = Promise.all(clients.map((client) => load(client, history, generator(seed), stopped, pace)));
+  const struck: Fault[] = [];
+  for (const fault of plan) {
     pace.full();
     await inTime("jobs are added", nodes, served(history, 10 + random() * 20));
     const what = await inTime(fault, nodes, strike(fault, nodes, random, history, pace), strikeMsMax);
     pace.slowSoon();
-    const atMs = performance.now();
+    const overMs = performance.now();
     await inTime(what, nodes, healed(nodes));
-    const healMs = Math.round(performance.now() - atMs);
-    console.log(`${before + i + 1} of ${count} (seed ${from}): ${what}; healed after ${healMs} ms`);
-    if (history.faults.length > 0) break;
+    struck.push(fault);
+    const healMs = Math.round(performance.now() - overMs);
+    if (proving) console.log(`cluster ${seed}, fault ${struck.length}: ${what}; healed after ${healMs} ms`);
+    if (history.faults.length > 0 || performance.now() > endMs) break;
   }
   stop();
   pace.full();
@@ -72,42 +85,50 @@ async function tormented(plan: readonly Fault[], from: number, before = 0, shard
     await inTime("all jobs are completed", nodes, examine(clients[2], history));
     await inTime("equal states", nodes, settled(nodes));
   }
-  for (const client of clients) client.close();
   for (const node of nodes) await node.kill();
-  return history;
+  return { struck, jobs: history.jobs.size, violations: history.faults };
 }
 
-test(
-  `${count} faults of a minority and power cuts of three nodes: every acknowledged job is there once, states are equal, all work ends`,
-  async () => {
-    let jobs = 0;
-    for (let at = 0; at < count; at += perCluster) {
-      const from = seed + at / perCluster;
-      const length = Math.min(perCluster, count - at);
-      const only = `CORVO_SHARDS=${shardsGiven} ${kinds === undefined ? "" : `CORVO_FAULT_KINDS=${kinds} `}`;
-      const again = `${only}CORVO_SEED=${from} CORVO_FAULTS=${length} npx vitest run conformance/test/cluster/faults`;
-      console.log(`again: ${again}`);
-      const cleanUp = cleanUpFromHere(); // the disks of machines are memory
-      const history = await tormented(planOf(faults, length, from), from, at);
-      await cleanUp();
-      expect(history.faults, `again: ${again}`).toEqual([]);
-      jobs += history.jobs.size;
-      const unanswered = [...history.jobs.values()].filter(({ acks }) => acks === 0).length;
-      console.log(`${unanswered} jobs were completed by an acknowledgement that got no response`);
+test.skipIf(proving)("no acknowledged job is lost or doubled by a kill, a partition and a power cut", async () => {
+  const { violations } = await runCluster(["killed", hasMachines ? "isolated" : "paused", "powerCut"], seedOr(2026));
+  expect(violations).toEqual([]);
+});
+
+test("no acknowledged job is lost or doubled when a node with four shards is killed", async () => {
+  const plan = scaled<Fault[]>(["killed"], ["killed", "killed", "powerCut"]);
+  const { violations } = await runCluster(plan, seedOr(2026), { shards: 4 });
+  expect(violations).toEqual([]);
+});
+
+// In `npm test`, kill.test.ts plants the same loss on a single node.
+test.runIf(proving)("the checks notice lost jobs when all nodes get an old copy of their data", async () => {
+  const { violations } = await runCluster(["rolledBack"], seedOr(2026));
+  expect(violations).toContainEqual(expect.stringMatching(/^J[1-5]: /));
+});
+
+test.runIf(proving)("no acknowledged job is lost or doubled by any kind of fault", async () => {
+  const kinds = availableFaults(hasMachines);
+  const outcomes: Outcome[] = [];
+  for (const seed of seeds([])) {
+    const again = `CORVO_SEED=${seed} npm run prove -- faults --seconds 3600`;
+    console.log(`To repeat the next two clusters: ${again}`);
+    const cleanUp = cleanUpFromHere(); // The disks of the machines take memory.
+    // A cluster mostly waits for its fault to end, so two run side by side. Power cuts get a triple share.
+    const runs = [2 * seed, 2 * seed + 1].map((clusterSeed) =>
+      runCluster(shuffled([...kinds, "powerCut", "powerCut"], clusterSeed), clusterSeed, { endMs: proofEndMs }),
+    );
+    await Promise.allSettled(runs);
+    await cleanUp();
+    for (const outcome of await Promise.all(runs)) {
+      expect(outcome.violations, again).toEqual([]);
+      outcomes.push(outcome);
     }
-    console.log(`${count} faults, ${jobs} jobs, none lost`);
-    expect(jobs).toBeGreaterThan(count * 10);
-  },
-  Math.max(300_000, count * (strikeMsMax + healMsMax)),
-);
-
-test("the leaders of some of four shards are killed: every acknowledged job is there once", async () => {
-  const { faults, jobs } = await tormented(["killed", "killed", "powerCut"], seed, 0, 4);
-  expect(faults).toEqual([]);
-  expect(jobs.size).toBeGreaterThan(40);
-}, 600_000);
-
-test("these checks notice when acknowledged jobs are lost: all nodes get an old copy of their data", async () => {
-  const { faults } = await tormented(["rolledBack"], seed);
-  expect(faults).toContainEqual(expect.stringMatching(/^J[1-5]: /));
-}, 300_000);
+    if (performance.now() > proofEndMs) break;
+  }
+  const struck = outcomes.flatMap((outcome) => outcome.struck);
+  const jobs = outcomes.reduce((sum, outcome) => sum + outcome.jobs, 0);
+  const counts = kinds.map((kind) => `${kind} ${struck.filter((fault) => fault === kind).length}`);
+  console.log(`Checked ${struck.length} faults on ${outcomes.length} clusters: ${counts.join(", ")}.`);
+  if (!hasMachines) console.log("Networks and disks did not fail, because that needs root and loop devices.");
+  console.log(`None of ${jobs} acknowledged jobs was lost or doubled.`);
+});

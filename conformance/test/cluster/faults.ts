@@ -20,17 +20,11 @@ import type { Pace } from "./pace.js";
 /** What happens to a cluster under load. `rolledBack` loses acknowledged jobs: it shows that the checks notice. */
 export type Fault = "killed" | "paused" | "lost" | "oldDisk" | "powerCut" | "rolledBack" | Damage | MachineFault;
 type Damage = "flipped" | "cut" | "deleted";
-/** `minority`: of one node or its machine. `power`: of all nodes at once. `files`: damage of one file. */
-const groups: Record<string, readonly Fault[]> = {
-  minority: ["killed", "paused", "lost", "oldDisk", ...machineFaults],
-  power: ["powerCut"],
-  files: ["flipped", "cut", "deleted"],
-};
 
-/** Those of machines need machines. `wanted`: names of faults or groups, separated by commas; default: all groups. */
-export function faultsOf(hasMachines: boolean, wanted = Object.keys(groups).join()): readonly Fault[] {
-  const all = wanted.split(",").flatMap((name) => groups[name] ?? (name as Fault));
-  return all.filter((fault) => hasMachines || !(machineFaults as readonly Fault[]).includes(fault));
+/** Lists the faults that a cluster must survive. Some need each node to run on a machine of its own. */
+export function availableFaults(hasMachines: boolean): Fault[] {
+  const anywhere: Fault[] = ["killed", "paused", "lost", "oldDisk", "powerCut", "flipped", "cut", "deleted"];
+  return hasMachines ? [...anywhere, ...machineFaults] : anywhere;
 }
 
 /** What clients have added so far: jobs with the numbers of their requests, and the next number. */

@@ -62,14 +62,11 @@ export async function healed(nodes: readonly ClusterNode[]): Promise<void> {
   await ended;
 }
 
-/** Each kind once in every round, in another order. */
-export function planOf(faults: readonly Fault[], length: number, from: number): Fault[] {
-  const random = generator(from ^ 0x5eed);
-  const rounds = Array.from({ length: Math.ceil(length / faults.length) }, () =>
-    faults
-      .map((fault) => ({ fault, rank: random() }))
-      .sort((a, b) => a.rank - b.rank)
-      .map(({ fault }) => fault),
-  );
-  return rounds.flat().slice(0, length);
+/** Returns the faults in an order that depends only on the seed. */
+export function shuffled(faults: readonly Fault[], seed: number): Fault[] {
+  const random = generator(seed ^ 0x5eed);
+  return faults
+    .map((fault) => ({ fault, rank: random() }))
+    .sort((a, b) => a.rank - b.rank)
+    .map(({ fault }) => fault);
 }

@@ -1,28 +1,23 @@
 import { expect, test } from "vitest";
 import { cleanUpFromHere, cleanUps } from "../../../server/test/clean-up.js";
+import { proofSeconds, seeds } from "../../../tools/scale.js";
 import { generator } from "../kill/random.js";
 import { Caller } from "./caller.js";
 import { type Cause, Effects } from "./effects.js";
 import { queueCounts, shardCount, Workflow, workers, workOnce } from "./effects-load.js";
-import { type Fault, faultsOf, strike } from "./faults.js";
+import { availableFaults, type Fault, strike } from "./faults.js";
 import { canMakeMachines } from "./machines.js";
 import { type ClusterNode, leaderOf, settled, until } from "./nodes.js";
 import { Pace } from "./pace.js";
-import { healed, healMsMax, inTime, planOf, strikeMsMax, threeNodes } from "./under-faults.js";
+import { healed, healMsMax, inTime, shuffled, threeNodes } from "./under-faults.js";
 
 const hasMachines = await canMakeMachines();
-const proveMs = Number(process.env.CORVO_PROVE_SECONDS ?? 0) * 1000;
-const kinds = process.env.CORVO_FAULT_KINDS ?? (proveMs > 0 ? undefined : "killed,powerCut");
-const faults = faultsOf(hasMachines, kinds);
-const firstSeed = Number(process.env.CORVO_SEED ?? process.env.CORVO_FROM_SEED ?? 20_26);
-/** A new cluster, and the next seed, after this many faults: a failure is soon repeated. */
-const perCluster = proveMs > 0 ? 2 * faults.length : faults.length;
-/** About what the start of a cluster, one fault and the checks take. */
-const clusterMsMin = 20_000;
 /** The proof runs beside other work. Only a cluster that is stuck takes so long. */
 const stepMsMax = 5 * healMsMax;
 /** A shard that has just moved stays for a time, so a fault does not wait longer for the leaders to spread. */
 const spreadMsMax = 5000;
+/** Even the shortest proof has this many faults, so that every kind of effect occurs. */
+const faultsMin = 2;
 const producers = 6;
 /** No more workflows begin while so many jobs are open. */
 const openMax = 60;
@@ -88,7 +83,7 @@ async function tormented(plan: readonly Fault[], seed: number, endMs: number, ef
       pace.slowSoon();
       await step(what, healed(nodes));
       console.log(`seed ${seed}, fault ${++struck}: ${what}`);
-      if (performance.now() > endMs) break;
+      if (struck >= faultsMin && performance.now() > endMs) break;
     }
     await step("the load ends", stop());
     await step(
@@ -106,31 +101,24 @@ async function tormented(plan: readonly Fault[], seed: number, endMs: number, ef
   return struck;
 }
 
-function summary(struck: number, causes: readonly Cause[], clusters: number): string {
+function summary(struck: number, causes: readonly Cause[]): string {
   const effects = causes.filter((cause) => cause !== "added");
   const each = [...new Set(effects)].sort().map((cause) => `${cause} ${effects.filter((one) => one === cause).length}`);
-  const seeds = `seeds ${firstSeed} to ${firstSeed + clusters - 1}`;
-  return `${struck} faults, ${causes.length} jobs, ${effects.length} effects (${each.join(", ")}), ${seeds}: none lost or doubled`;
+  return `${struck} faults, ${causes.length} jobs, ${effects.length} effects (${each.join(", ")}): none lost or doubled`;
 }
 
-test("effects between four shards on three nodes happen once and in order under faults", {
-  timeout: proveMs + faults.length * strikeMsMax + 4 * stepMsMax,
-}, async () => {
-  const endMs = performance.now() + (proveMs || Number.POSITIVE_INFINITY);
-  const isOnlyOne = proveMs === 0 || process.env.CORVO_SEED !== undefined;
-  let [struck, clusters, causes] = [0, 0, [] as Cause[]];
-  do {
-    const seed = firstSeed + clusters++;
-    const only = `${kinds ? `CORVO_FAULT_KINDS=${kinds} ` : ""}${proveMs > 0 ? "CORVO_PROVE_SECONDS=3600 " : ""}`;
-    const again = `again: ${only}CORVO_SEED=${seed} npx vitest run conformance/test/cluster/shard-faults`;
+test("effects between four shards on three nodes happen once and in order under faults", async () => {
+  const endMs = performance.now() + proofSeconds * 1000;
+  let struck = 0;
+  let causes: Cause[] = [];
+  for (const seed of seeds([])) {
+    const again = `CORVO_SEED=${seed} CORVO_PROVE_SECONDS=3600 npx vitest run conformance/test/cluster/shard-faults`;
     const effects = new Effects();
-    const cleanUp = cleanUpFromHere(); // the disks of machines are memory
-    struck += await tormented(planOf(faults, perCluster, seed), seed, endMs - clusterMsMin / 2, effects).finally(
-      cleanUp,
-    );
+    const cleanUp = cleanUpFromHere(); // The disks of the machines take memory.
+    struck += await tormented(shuffled(availableFaults(hasMachines), seed), seed, endMs, effects).finally(cleanUp);
     expect(effects.faults.slice(0, 20), again).toEqual([]);
     causes = causes.concat(effects.causes);
-  } while (!isOnlyOne && performance.now() + clusterMsMin < endMs);
-  console.log(summary(struck, causes, clusters));
+  }
+  console.log(summary(struck, causes));
   expect(new Set(causes).size).toBe(7);
 });
