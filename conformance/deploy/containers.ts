@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { cleanUps } from "../../server/test/clean-up.js";
-import { corvo, ServerProcess } from "../../server/test/process.js";
+import { corvoArgs, ServerProcess } from "../../server/test/process.js";
 import { smallFilesEnv } from "../../server/test/small-files.js";
 
 /** What a container of a chart or of a compose file runs. */
@@ -38,7 +38,7 @@ export class Containers {
     const translate = (text: string): string =>
       text.replace(/(^|=):(\d+)$/, `$1${addressOf(i)}:$2`).replace(/(^|=)\/data$/, `$1${this.#dataOf(i)}`);
     const given = Object.entries(env).map(([name, value]) => [name, translate(value)]);
-    const child = spawn(process.execPath, [corvo, ...args.map(translate)], {
+    const child = spawn(process.execPath, [...corvoArgs, ...args.map(translate)], {
       stdio: ["ignore", "ignore", "pipe"],
       env: {
         ...process.env,

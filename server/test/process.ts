@@ -1,10 +1,17 @@
 import { type ChildProcess, spawn } from "node:child_process";
 import { createInterface } from "node:readline";
 import { fileURLToPath } from "node:url";
+import { scaled } from "../../tools/scale.js";
 import { cleanUps } from "./clean-up.js";
 import { smallFiles } from "./small-files.js";
 
 export const corvo = fileURLToPath(new URL("../../packages/cli/bin/corvo.mjs", import.meta.url));
+
+/** A cluster's node that lives for seconds would spend half of its CPU time on optimizing code that hardly runs. */
+export const withoutOptimizers = ["--max-optimized-bytecode-size=0", "--no-maglev", "--liftoff-only"];
+
+/** The arguments of Node that run `corvo`. A proof runs it as in production. */
+export const corvoArgs = [...scaled(withoutOptimizers, []), corvo];
 
 /** `corvo server` as a process. Needs a build. */
 export class ServerProcess {
@@ -77,7 +84,7 @@ export function spawnServer(
 ): ServerProcess {
   const settings = { bind: "127.0.0.1:0", "data-dir": dir, ...smallFiles, ...flags };
   const args = Object.entries(settings).flatMap(([name, value]) => [`--${name}`, value]);
-  const child = spawn(process.execPath, [corvo, "server", ...args], {
+  const child = spawn(process.execPath, [...corvoArgs, "server", ...args], {
     stdio: ["ignore", "ignore", "pipe"],
     env: { ...process.env, ...env },
   });

@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { freePort } from "../../../packages/bench/src/free-port.js";
 import { cleanUps } from "../../../server/test/clean-up.js";
-import { corvo, ServerProcess } from "../../../server/test/process.js";
+import { corvo, corvoArgs, ServerProcess, withoutOptimizers } from "../../../server/test/process.js";
 import { Rest } from "../../../server/test/rest.js";
 import { smallFilesEnv } from "../../../server/test/small-files.js";
 import { settableClock } from "../kill/settable-clock.js";
@@ -31,9 +31,6 @@ export interface Status {
   nodes: { id: string; address: string; voter: boolean; role?: string; self?: boolean; reachable: boolean }[];
 }
 
-/** Flags of V8 for nodes that live for seconds: a third of their processor time would go into optimized code that hardly runs. */
-const shortLived = ["--max-optimized-bytecode-size=0", "--liftoff-only"];
-
 /** One node, which can be killed and started again with the same command. */
 export class ClusterNode {
   process!: ServerProcess;
@@ -57,8 +54,10 @@ export class ClusterNode {
   /** Resolves when it serves. */
   async start(env: Record<string, string> = {}): Promise<void> {
     const [, , ...args] = this.command.split(" ");
-    const node = this.machine ? [...this.machine.prefix, process.execPath, ...shortLived] : [process.execPath];
-    const [program, ...rest] = [...node, corvo, "server", ...args];
+    // The fault proof runs six machines at once, so it too saves the CPU time of the optimizers.
+    const [program, ...rest] = this.machine
+      ? [...this.machine.prefix, process.execPath, ...withoutOptimizers, corvo, "server", ...args]
+      : [process.execPath, ...corvoArgs, "server", ...args];
     const child = spawn(program, rest, {
       cwd: this.folder,
       stdio: ["ignore", "ignore", "pipe"],
