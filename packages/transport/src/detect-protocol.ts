@@ -1,11 +1,16 @@
 import type { Socket } from "node:net";
+import type { TimedLimits } from "./core/context.js";
 
 /**
  * Detects the protocol of a connection from its first bytes: `PRI` begins HTTP/2 and never HTTP/1.1. The bytes are put
- * back. Use `readable` for that: with a `data` listener, the HTTP/2 session of Node 20 never receives them.
+ * back. Use `readable` for that: with a `data` listener, the HTTP/2 session would never receive them.
  */
-export function detectProtocol(socket: Socket, timeoutMs: number, found: (http: "1.1" | "2") => void): void {
-  const timer = setTimeout(() => socket.destroy(), timeoutMs);
+export function detectProtocol(
+  socket: Socket,
+  { limits, clock }: TimedLimits,
+  found: (http: "1.1" | "2") => void,
+): void {
+  const cancelTimer = clock.after(limits.headersTimeoutMs, () => socket.destroy());
   let held: Buffer | undefined;
   const onError = (): void => {
     socket.destroy();
@@ -29,7 +34,7 @@ export function detectProtocol(socket: Socket, timeoutMs: number, found: (http: 
     }
   };
   const leave = (): void => {
-    clearTimeout(timer);
+    cancelTimer();
     socket.off("readable", onReadable).off("error", onError).off("close", leave).off("end", onError);
   };
   socket.on("readable", onReadable).on("error", onError).on("close", leave).on("end", onError);

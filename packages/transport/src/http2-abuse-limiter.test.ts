@@ -1,11 +1,14 @@
 import { EventEmitter } from "node:events";
 import type { ServerHttp2Session } from "node:http2";
+import { ManualClock } from "@corvo/protocol";
 import { expect, test } from "vitest";
 import { CONTINUATION, END_HEADERS, frame, HEADERS } from "../test/frames.js";
 import { Budget } from "./core/budget.js";
 import type { SocketGuard } from "./core/connection-guard.js";
 import { Http2AbuseLimiter } from "./http2-abuse-limiter.js";
 import { transportLimits } from "./limits.js";
+
+const clock = new ManualClock();
 
 test.each([
   [false, 1],
@@ -15,7 +18,7 @@ test.each([
   (destroyed, expected) => {
     let pings = 0;
     const session = Object.assign(new EventEmitter(), { destroyed: false, ping: () => ++pings > 0 });
-    const guard = new Http2AbuseLimiter(transportLimits, {}, new Budget(1));
+    const guard = new Http2AbuseLimiter(transportLimits, {}, new Budget(1), clock);
     guard.add(
       session as unknown as ServerHttp2Session,
       {
@@ -24,9 +27,9 @@ test.each([
         socket: Object.assign(new EventEmitter(), { bytesRead: 1 }),
       } as unknown as SocketGuard,
     );
-    guard.check(performance.now()); // bytes arrived
+    guard.check(clock.monotonicMs()); // bytes arrived
     session.destroyed = destroyed;
-    guard.check(performance.now());
+    guard.check(clock.monotonicMs());
     expect(pings).toBe(expected);
   },
 );
@@ -34,10 +37,10 @@ test.each([
 test("each header block has its own time", () => {
   const abuse: string[] = [];
   const session = Object.assign(new EventEmitter(), { ping: () => false, destroy: () => {} });
-  const limiter = new Http2AbuseLimiter(transportLimits, { abuse: (why) => abuse.push(why) }, new Budget(1));
+  const limiter = new Http2AbuseLimiter(transportLimits, { abuse: (why) => abuse.push(why) }, new Budget(1), clock);
   const connection = { emitter: () => {}, whenKnown: () => {}, socket: new EventEmitter() };
   const frames = limiter.add(session as unknown as ServerHttp2Session, connection as unknown as SocketGuard);
-  const startMs = Math.ceil(performance.now());
+  const startMs = clock.monotonicMs();
   const abuseAt = (ms: number, ...input: Buffer[]): string[] => {
     for (const chunk of input) frames.next(chunk, 0);
     limiter.check(startMs + ms);

@@ -1,5 +1,6 @@
 import { constants, type Http2Session, type ServerHttp2Session, type ServerHttp2Stream } from "node:http2";
 import { TLSSocket } from "node:tls";
+import type { Clock } from "@corvo/protocol";
 import type { Budget, BudgetPart } from "./core/budget.js";
 import { isAnonymous, type SocketGuard, whenAuthenticated } from "./core/connection-guard.js";
 import type { Observer } from "./core/context.js";
@@ -89,19 +90,20 @@ export class Http2AbuseLimiter {
     readonly observe: Observer,
     /** For `openRequestBytesMax`. */
     private readonly requests: Budget,
+    private readonly clock: Clock,
   ) {}
 
   /** Returns what must see the input of the session. */
   add(session: ServerHttp2Session, connection: SocketGuard): InputFrames {
     const { limits } = this;
     connection.emitter(session);
-    const nowMs = performance.now();
+    const nowMs = this.clock.monotonicMs();
     const isHeard = (id: number, isNew: boolean): boolean =>
       isNew ? !session.closed : guarded.streams.get(id)?.closed === false;
     // A stream that has been answered reports no reset. nghttp2 counts it, and at its own limit ends the session without a word to Node.
     const resetFrames = new TokenBucket(limits.resetsBurst, limits.resetsPerSecond, nowMs);
     const reset = (): void => {
-      if (!resetFrames.take(performance.now())) this.destroy(guarded, "rapid reset");
+      if (!resetFrames.take(this.clock.monotonicMs())) this.destroy(guarded, "rapid reset");
     };
     const guarded: Session = {
       session,
@@ -128,7 +130,7 @@ export class Http2AbuseLimiter {
       for (const one of guarded.unknown) if (!isAnonymous(one.caller)) this.#count(one, connection.caller);
     });
     const control = (): void => {
-      if (!guarded.control.take(performance.now())) this.destroy(guarded, "control frames");
+      if (!guarded.control.take(this.clock.monotonicMs())) this.destroy(guarded, "control frames");
     };
     session.on("ping", control);
     session.on("remoteSettings", control);
@@ -176,14 +178,14 @@ export class Http2AbuseLimiter {
       if (one.memory === undefined) this.#forget(one);
       else one.memory.set(0);
       guarded.streams.delete(id);
-      if (guarded.streams.size === 0) guarded.idleSinceMs = performance.now();
+      if (guarded.streams.size === 0) guarded.idleSinceMs = this.clock.monotonicMs();
       if (wasReset(stream) && !one.isEvicted) this.#countResets(guarded, 1);
     });
     return connection;
   }
 
   #countResets(guarded: Session, resets: number): void {
-    if (!guarded.resets.take(performance.now(), resets)) this.destroy(guarded, "rapid reset");
+    if (!guarded.resets.take(this.clock.monotonicMs(), resets)) this.destroy(guarded, "rapid reset");
   }
 
   /** Counts a stream as one of this caller from now on. False: there is no room for it. */
@@ -230,11 +232,14 @@ export class Http2AbuseLimiter {
     this.#strangers.delete(one.of.client, one);
   }
 
-  check(nowMs: number): void {
+  /** Called regularly. `suspendedMs` is the time since the last check that does not count against the clients. */
+  check(nowMs: number, suspendedMs = 0): void {
     const { headersTimeoutMs, idleTimeoutMs, keepaliveMs, keepaliveTimeoutMs } = this.limits;
     for (const guarded of this.#sessions.values()) {
       guarded.output?.release();
       if (guarded.session.destroyed) continue; // `close` is still to come, and a ping would throw
+      guarded.idleSinceMs = Math.min(nowMs, guarded.idleSinceMs + suspendedMs);
+      guarded.pingedMs = Math.min(nowMs, guarded.pingedMs + suspendedMs);
       const { bytesRead } = guarded.connection.socket;
       const quiet = bytesRead === guarded.read;
       guarded.read = bytesRead;
@@ -273,6 +278,12 @@ export class Http2AbuseLimiter {
   /** Sends GOAWAY to all sessions. Each closes when its streams have ended. */
   close(): void {
     for (const { session } of this.#sessions.values()) session.close();
+  }
+
+  /** Resets the streams whose response has been sent completely, but whose client has not ended its request. */
+  closeAnswered(): void {
+    for (const { streams } of this.#sessions.values())
+      for (const stream of streams.values()) if (stream.state.localClose === 1) stream.destroy();
   }
 
   /** Ends a session because of abuse. */

@@ -51,8 +51,8 @@ export class Http2Server {
     private readonly unread: UnreadAnswers,
     requests: Budget,
   ) {
-    const { limits, observe } = context;
-    this.abuse = new Http2AbuseLimiter(limits, observe, requests);
+    const { limits, observe, clock } = context;
+    this.abuse = new Http2AbuseLimiter(limits, observe, requests, clock);
     this.server = createServer({
       maxSessionMemory: limits.sessionMemoryMiB,
       maxHeaderListPairs: headerFieldsMax(limits),
@@ -93,13 +93,17 @@ export class Http2Server {
     guard.drop();
   }
 
-  check(nowMs: number): void {
-    this.abuse.check(nowMs);
+  check(nowMs: number, suspendedMs: number): void {
+    this.abuse.check(nowMs, suspendedMs);
   }
 
   /** GOAWAY to all; each connection ends after its streams. */
   closeIdle(): void {
     this.abuse.close();
+  }
+
+  closeAnswered(): void {
+    this.abuse.closeAnswered();
   }
 
   /** See `Listener.forwarded`. */
@@ -139,8 +143,8 @@ export class Http2Server {
     if (header[":authority"] !== undefined) header.host = header[":authority"];
     const id = requestIdOf(header);
     const more: Record<string, string> = { [requestIdHeader]: id, ...this.cors.headers(header, verb) };
-    reportHttp2(this.context.observe, id, header, stream, guard.peer);
-    const exchange = (): Http2Exchange => new Http2Exchange(stream, header, guard, this.context.limits, more);
+    reportHttp2(this.context, id, header, stream, guard.peer);
+    const exchange = (): Http2Exchange => new Http2Exchange(stream, header, guard, this.context, more);
     stream.on("error", ignoreReset);
     if (verb === "CONNECT") return refuse(exchange(), 405, { allow: "GET, POST" });
     const incoming: IncomingRequest = {

@@ -1,10 +1,11 @@
 import type { AddressInfo, Socket } from "node:net";
 import { TLSSocket } from "node:tls";
 import type { Registry } from "@bufbuild/protobuf";
+import { type Clock, repeat, systemClock } from "@corvo/protocol";
 import type { NodeHandler } from "./connect/drain-request.js";
 import { Budget } from "./core/budget.js";
 import { Codecs } from "./core/codec.js";
-import { ConnectionGuard, setGuard } from "./core/connection-guard.js";
+import { ConnectionGuard, type SocketGuard, setGuard } from "./core/connection-guard.js";
 import { ConnectionShares } from "./core/connection-shares.js";
 import { type Authenticate, type Observer, type OnError, OpenCalls, type ServerContext } from "./core/context.js";
 import { Cors } from "./core/cors.js";
@@ -32,6 +33,11 @@ export interface ListenerOptions {
   /** Receives REST requests over HTTP/1.1 that arrived in one piece, before `http`. */
   whole?: BufferedHandler;
   limits?: Partial<TransportLimits>;
+  /**
+   * Measures time limits, deadlines and durations. Default: the system's clock. Timers that belong to Node or connect-es
+   * always run in real time: the header and idle timeouts of Node's HTTP/1.1 server, and deadlines of calls that connect-es serves.
+   */
+  clock?: Clock;
   /** Errors inside handlers or the transport, for the log. Callers never see them. */
   onError: OnError;
   /**
@@ -54,6 +60,8 @@ export interface ListenerOptions {
 
 /** How often the memory of unread responses is checked, if long ones do not cause that earlier. */
 const unreadCheckMs = 250;
+/** How often a shutdown looks for connections that stay open although they have all their responses. */
+const answeredCheckMs = 250;
 
 /**
  * Serves HTTP/1.1 and cleartext HTTP/2, distinguished by their first bytes. `Upgrade: h2c` is ignored, as RFC
@@ -65,12 +73,11 @@ export class Listener {
   private readonly http2: Http2Server;
   /** HTTP/1.1 connections on which nothing unusual was asked yet. */
   private readonly buffered: BufferedLane;
-  private readonly guards = new Set<ConnectionGuard>();
+  private readonly guards = new Set<SocketGuard>();
   private readonly shares: ConnectionShares;
   private readonly unread: UnreadAnswers;
-  private readonly clock: NodeJS.Timeout;
-  private readonly memoryClock: NodeJS.Timeout;
-  private readonly endChecks: () => void;
+  private readonly stopChecks: (() => void)[];
+  private checkedAtMs: number;
   private port: Port | undefined;
   private readonly otherPorts: Port[] = [];
   private closing: Promise<void> | undefined;
@@ -88,17 +95,22 @@ export class Listener {
     this.http1 = new Http1Server(this.context, router, cors, this.unread, requests);
     this.http2 = new Http2Server(this.context, router, cors, this.unread, requests);
     this.buffered = new BufferedLane(this.context, router.native, options.whole, (guard) => this.http1.add(guard));
-    this.clock = setInterval(() => this.check(), checkIntervalMs(this.context.limits));
-    this.clock.unref();
-    this.memoryClock = setInterval(() => this.unread.limit(), unreadCheckMs);
-    this.memoryClock.unref();
-    this.endChecks = afterLongResponses(() => this.unread.limit());
+    const { clock, limits } = this.context;
+    this.checkedAtMs = clock.monotonicMs();
+    this.stopChecks = [
+      repeatAfterIo(clock, checkIntervalMs(limits), () => this.check()),
+      repeatAfterIo(clock, unreadCheckMs, () => this.unread.limit()),
+      afterLongResponses(() => this.unread.limit()),
+    ];
   }
 
   /** Port 0: any free one; see `address`. Default host: only this machine. Empty host: all addresses. */
   async listen(port: number, host = "127.0.0.1"): Promise<AddressInfo> {
-    const { connectionsMax } = this.context.limits;
-    return this.attach(await Port.open({ port, host: host === "" ? undefined : host, connectionsMax }));
+    const {
+      limits: { connectionsMax },
+      clock,
+    } = this.context;
+    return this.attach(await Port.open({ port, host: host === "" ? undefined : host, connectionsMax, clock }));
   }
 
   /** Serves a port that another listener has released. */
@@ -171,7 +183,7 @@ export class Listener {
   }
 
   private accept(socket: Socket): void {
-    const { observe, limits } = this.context;
+    const { observe } = this.context;
     const peer = socket.remoteAddress ?? "";
     const guard = new ConnectionGuard(socket, (cause, where, peer) => observe.failed?.(cause, where, peer), peer);
     if (!this.shares.add(guard)) return;
@@ -191,7 +203,7 @@ export class Listener {
       if (speaks !== undefined) observe.connection?.(-1, speaks);
       if (this.guards.size === 0) this.allClosed?.();
     });
-    detectProtocol(socket, limits.headersTimeoutMs, (http) => {
+    detectProtocol(socket, this.context, (http) => {
       speaks = http;
       observe.connection?.(1, http);
       if (http === "2") this.http2.add(guard);
@@ -200,11 +212,16 @@ export class Listener {
   }
 
   private check(): void {
-    const nowMs = performance.now();
+    const { clock, limits } = this.context;
+    const nowMs = clock.monotonicMs();
+    // A late check means that the process was suspended, or that a test has moved the clock. Clients could not be served
+    // in that time, so it makes no connection idle and no PING overdue.
+    const suspendedMs = Math.max(0, nowMs - this.checkedAtMs - checkIntervalMs(limits));
+    this.checkedAtMs = nowMs;
     this.open.visit((call) => call.check(nowMs));
-    this.http2.check(nowMs);
+    this.http2.check(nowMs, suspendedMs);
     this.unread.check(nowMs);
-    this.buffered.check(nowMs);
+    this.buffered.check(nowMs, suspendedMs);
   }
 
   /** Closes idle connections now, and the others after their calls. */
@@ -215,22 +232,31 @@ export class Listener {
     this.buffered.closeIdle();
   }
 
+  /** Closes the streams and connections that are owed nothing, and only wait for their client to finish. */
+  private closeAnswered(): void {
+    this.http2.closeAnswered();
+    this.http1.closeAnswered();
+    for (const { socket } of this.guards) if (socket.writableFinished || socket.bytesRead === 0) socket.destroy();
+  }
+
   private async shutdown(graceMs: number): Promise<void> {
     const stopped = Promise.all([this.port, ...this.otherPorts].map((port) => port?.close()));
     this.open.visit((call) => call.shutdown());
     this.endConnections();
+    // Node has no event for some of these states. They are polled in real time, so that a shutdown also ends on a clock
+    // that stands still.
+    const stopClosing = repeat(systemClock, answeredCheckMs, () => this.closeAnswered());
     if (this.guards.size > 0)
       await new Promise<void>((resolve) => {
-        const timer = setTimeout(resolve, graceMs);
+        const cancelTimer = this.context.clock.after(graceMs, resolve);
         this.allClosed = () => {
-          clearTimeout(timer);
+          cancelTimer();
           resolve();
         };
       });
     for (const { socket } of this.guards) socket.destroy();
-    clearInterval(this.clock);
-    clearInterval(this.memoryClock);
-    this.endChecks();
+    stopClosing();
+    for (const stop of this.stopChecks) stop();
     this.http1.close();
     await stopped;
   }
@@ -241,6 +267,7 @@ function contextOf(options: ListenerOptions): ServerContext {
   return {
     routes: new Map(options.routes.map((route) => [methodPath(route.method), route])),
     limits,
+    clock: options.clock ?? systemClock,
     authenticate: options.authenticate,
     onError: options.onError,
     observe: options.observe ?? {},
@@ -252,6 +279,22 @@ function contextOf(options: ListenerOptions): ServerContext {
     turns: new SharedTurns(),
     open: new OpenCalls(),
     closing: false,
+  };
+}
+
+/** Like `repeat`, but each run comes after the pending I/O, so that a check never overlooks input that has already arrived. */
+function repeatAfterIo(clock: Clock, intervalMs: number, run: () => void): () => void {
+  let isStopped = false;
+  const setTimer = (): (() => void) => clock.after(intervalMs, () => clock.soon(fire), { unref: true });
+  const fire = (): void => {
+    if (isStopped) return;
+    cancelTimer = setTimer();
+    run();
+  };
+  let cancelTimer = setTimer();
+  return () => {
+    isStopped = true;
+    cancelTimer();
   };
 }
 

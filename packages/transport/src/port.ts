@@ -1,5 +1,6 @@
 import { type AddressInfo, createServer, type Server, type Socket } from "node:net";
 import tls from "node:tls";
+import { type Clock, systemClock } from "@corvo/protocol";
 import { stopReadWhenClosed } from "./core/small-records.js";
 import { limitKeyUpdates } from "./key-updates.js";
 import { PortSockets } from "./port-sockets.js";
@@ -24,6 +25,8 @@ export interface PortOptions {
   tls?: PortTls | undefined;
   /** Time for a TLS handshake. Default: 10 s. */
   handshakeTimeoutMs?: number;
+  /** Measures how often a connection renews its TLS keys. Default: the system's clock. */
+  clock?: Clock;
 }
 
 type DropReason = "connections" | "key updates";
@@ -49,6 +52,7 @@ export class Port {
   private constructor(
     private readonly server: Server | tls.Server,
     private readonly sockets: PortSockets,
+    clock: Clock,
   ) {
     if (server instanceof tls.Server) {
       server.on("connection", (socket: Socket) => {
@@ -57,7 +61,7 @@ export class Port {
       server.on("secureConnection", (socket) => {
         sockets.proven(socket);
         stopReadWhenClosed(socket);
-        limitKeyUpdates(socket, () => this.drop(socket, "key updates"));
+        limitKeyUpdates(socket, clock, () => this.drop(socket, "key updates"));
         this.serve(socket);
       });
       server.on("tlsClientError", ({ code }: NodeJS.ErrnoException, socket) => {
@@ -87,7 +91,8 @@ export class Port {
       server.once("error", reject);
       server.listen({ port: options.port, host: options.host, backlog: 1024 }, () => {
         server.off("error", reject);
-        resolve(new Port(server, options.beside?.sockets ?? new PortSockets(options.connectionsMax)));
+        const counted = options.beside?.sockets ?? new PortSockets(options.connectionsMax);
+        resolve(new Port(server, counted, options.clock ?? systemClock));
       });
     });
   }

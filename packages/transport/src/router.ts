@@ -40,11 +40,11 @@ export class Router {
     http: NodeHandler,
   ) {
     this.native = new NativeLane(context);
-    const { limits, placement } = context;
+    const { placement } = context;
     const { sendsStream } = this;
-    this.connect = drainRequest(this.guarded(connectHandler(context), "connect", 400), limits, sendsStream);
-    this.http = drainRequest(this.guarded(http, "http", 500), limits);
-    this.forward = placement && drainRequest(this.guarded(placement.forward, "forward", 500), limits, sendsStream);
+    this.connect = drainRequest(this.guarded(connectHandler(context), "connect", 400), context, sendsStream);
+    this.http = drainRequest(this.guarded(http, "http", 500), context);
+    this.forward = placement && drainRequest(this.guarded(placement.forward, "forward", 500), context, sendsStream);
   }
 
   route(request: IncomingRequest): void {
@@ -78,9 +78,9 @@ export class Router {
   }
 
   private fail(request: IncomingRequest, error: RpcError): void {
-    const { routes, limits } = this.context;
+    const { routes } = this.context;
     const answer: NodeHandler = (req, res) => answerError(req, res, routes.has(request.path), error);
-    request.serve(drainRequest(this.guarded(answer, "placement", 500), limits, this.sendsStream));
+    request.serve(drainRequest(this.guarded(answer, "placement", 500), this.context, this.sendsStream));
   }
 
   private readonly sendsStream = ({ url = "" }: NodeRequest): boolean => {

@@ -62,7 +62,7 @@ export interface Call {
   addTrailer(name: string, value: string): void;
   /** Remote address. */
   readonly peer: string;
-  /** Deadline of the caller, in the time of performance.now(). Undefined: none. */
+  /** The caller's deadline in the monotonic time of the listener's clock, if the caller has set one. */
   readonly deadlineMs: number | undefined;
   /** True: the caller disconnected or its deadline passed. */
   readonly aborted: boolean;

@@ -21,7 +21,6 @@ async function serveAll(hot: boolean, limits = {}): Promise<void> {
   const rest = createRestHandler({
     routes: routes(hot),
     scanJson: (_bytes, _start, end) => end,
-    nowMs: () => performance.now(),
     authenticate,
   });
   served = await serve({ hot, authenticate, limits, http: (req, res) => void rest.handle(req, res) });

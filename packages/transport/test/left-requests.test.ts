@@ -34,7 +34,7 @@ async function sendAndLeave(hot: boolean, path: string, type: string, body: Buff
     },
   ];
   const budget = new Budget(10_000_000);
-  const rest = createRestHandler({ routes, scanJson: scanJsonValue, nowMs: () => performance.now(), budget });
+  const rest = createRestHandler({ routes, scanJson: scanJsonValue, budget });
   const { url, listener } = await serve({ routes, budget, http: (req, res) => void rest.handle(req, res) });
   const session = connect(url).on("error", () => {});
   onTestFinished(async () => {

@@ -1,5 +1,6 @@
 import { EventEmitter, once } from "node:events";
 import type { Http2ServerRequest, Http2Stream } from "node:http2";
+import { ManualClock } from "@corvo/protocol";
 import { afterEach, expect, it, vi } from "vitest";
 import { closeAfterEndStream } from "../src/core/reset-stream.js";
 import {
@@ -31,7 +32,6 @@ const noWindow = Buffer.from([0, 4, 0, 0, 0, 0]);
 let served: Served | undefined;
 let requests: NodeRequest[];
 afterEach(async () => {
-  vi.useRealTimers();
   await served?.listener.close({ graceMs: 0 });
 });
 
@@ -148,14 +148,17 @@ it("a request keeps neither its trailers nor what was read together with its fir
 });
 
 it("a stream whose END_STREAM cannot be sent is checked a few times, and then reset", () => {
-  vi.useFakeTimers();
+  const clock = new ManualClock();
   const state = vi.fn(() => ({ localClose: 0 }));
   const stream = Object.assign(new EventEmitter(), { writableLength: 0, close: vi.fn(), destroy: vi.fn() });
-  closeAfterEndStream(Object.defineProperty(stream, "state", { get: state }) as never, transportLimits);
-  vi.advanceTimersByTime(transportLimits.readerTimeoutMs - 1);
+  closeAfterEndStream(Object.defineProperty(stream, "state", { get: state }) as never, {
+    limits: transportLimits,
+    clock,
+  });
+  clock.advance(transportLimits.readerTimeoutMs - 1);
   expect(stream.destroy).not.toHaveBeenCalled();
-  vi.advanceTimersByTime(1);
+  clock.advance(1);
   expect(stream.destroy).toHaveBeenCalled();
   expect(state.mock.calls.length).toBeLessThan(20);
-  expect(vi.getTimerCount()).toBe(0);
+  expect(clock.pending).toBe(0);
 });

@@ -20,7 +20,6 @@ async function serveAll(hot: boolean): Promise<void> {
   const rest = createRestHandler({
     routes: routes(hot),
     scanJson: (_bytes, _start, end) => end - 1,
-    nowMs: () => performance.now(),
     onError,
   });
   const http: NonNullable<Parameters<typeof serve>[0]>["http"] = (req, res) => {

@@ -35,7 +35,6 @@ async function serveAll(hot: boolean): Promise<void> {
   const rest = createRestHandler({
     routes: routes(hot),
     scanJson: (_bytes, _start, end) => end,
-    nowMs: () => performance.now(),
     limits,
   });
   served = await serve({ hot, limits, http: (req, res) => void (rest.handle(req, res) || upload(req, res)) });

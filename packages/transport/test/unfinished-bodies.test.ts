@@ -14,7 +14,6 @@ async function serveAll(hot: boolean, limits = {}): Promise<void> {
   const rest = createRestHandler({
     routes: routes(hot),
     scanJson: (_bytes, _start, end) => end,
-    nowMs: () => performance.now(),
     limits: all,
     budget,
   });

@@ -13,7 +13,7 @@ import { ForwardRules } from "./forward-rules.js";
 const routes = accesses.map(({ method }): Route => {
   return { method, hot: false, handler: { kind: "unary", handle: () => new Uint8Array() } };
 });
-const { table } = createRestHandler({ routes, scanJson: scanJsonValue, nowMs: () => 0 });
+const { table } = createRestHandler({ routes, scanJson: scanJsonValue });
 const rules = new ForwardRules(routes, table);
 const rpc = (name: string) => `/corvo.v1.${name}`;
 

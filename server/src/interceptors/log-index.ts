@@ -61,7 +61,7 @@ export async function applied(group: Group, call: Call, index: number): Promise<
   const { engine } = group.replica;
   if (engine.appliedIndex >= index) return;
   if (index - engine.appliedIndex > behindMax || principalOf(call)?.anonymous) throw behind(engine.appliedIndex, index);
-  const leftMs = (call.deadlineMs ?? Number.POSITIVE_INFINITY) - performance.now();
+  const leftMs = (call.deadlineMs ?? Number.POSITIVE_INFINITY) - group.clock.monotonicMs();
   const leave = group.open.waitingReads.enter(call);
   await group.indexWaits.wait(call, index, Math.max(0, Math.min(waitMsMax, leftMs)));
   leave();

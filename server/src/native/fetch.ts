@@ -1,4 +1,4 @@
-import { type CommandRule, limits, type Refusal } from "@corvo/protocol";
+import { type Clock, type CommandRule, limits, type Refusal } from "@corvo/protocol";
 import type { Command, WaitingFetch } from "@corvo/replica";
 import { type Call, checkRoomForResponse, type RpcError, type UnaryHandler } from "@corvo/transport";
 import { fullName } from "../auth/names.js";
@@ -32,7 +32,7 @@ export function fetchHandler(
       if (valid.dryRun) return dryRun(group, call, command);
       checkRoomForResponse(call.principal);
       const query = wish(command.body);
-      return (await fetchJobs(group, call, command, query, waitMs(call, query.leaseSeconds))) ?? none;
+      return (await fetchJobs(group, call, command, query, waitMs(group.clock, call, query.leaseSeconds))) ?? none;
     },
   };
 }
@@ -126,9 +126,9 @@ export function fetchJobs(
   });
 }
 
-function waitMs(call: Call, leaseSeconds: number): number {
+function waitMs(clock: Clock, call: Call, leaseSeconds: number): number {
   const askedMs = leaseSeconds <= 0 ? limits.longPollMsDefault : Math.min(leaseSeconds * 1000, limits.longPollMsMax);
   const politeMs = askedMs === 30_000 ? 29_500 : askedMs;
   if (call.deadlineMs === undefined) return politeMs;
-  return Math.max(0, Math.min(politeMs, call.deadlineMs - performance.now() - 50));
+  return Math.max(0, Math.min(politeMs, call.deadlineMs - clock.monotonicMs() - 50));
 }

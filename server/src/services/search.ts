@@ -134,7 +134,7 @@ export async function ask(
   run: (view: ViewAccess, timeMs: number, by: Asker) => Promise<Uint8Array>,
 ): Promise<Uint8Array> {
   const view = await fresh(group, call, minIndex);
-  const leftMs = (call.deadlineMs ?? Number.POSITIVE_INFINITY) - performance.now();
+  const leftMs = (call.deadlineMs ?? Number.POSITIVE_INFINITY) - group.clock.monotonicMs();
   setLogIndex(call, view.index);
   const found = await queryView(group, call, (by) => run(view, Math.max(1, Math.min(searchMsMax, leftMs)), by));
   await group.readTurns.next(call); // the answer is large

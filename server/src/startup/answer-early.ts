@@ -61,6 +61,7 @@ export function answerEarly(port: Port, options: ServerOptions, log: Log): Early
     http: probe,
     placement,
     limits: { connectionsMax: options.connectionsMax },
+    clock: options.clock,
     corsOrigins: options.corsOrigins,
     onError: (cause, where) => log.error("internal error", { where, error: cause as Error }),
   });

@@ -48,7 +48,7 @@ export interface Listening extends Closable {
 }
 
 /** Options of all protocols. */
-type Shared = Required<Pick<ListenerOptions, "limits" | "authenticate" | "observe" | "onError" | "budget">>;
+type Shared = Required<Pick<ListenerOptions, "limits" | "clock" | "authenticate" | "observe" | "onError" | "budget">>;
 
 /** Serves a group on a new port, or on that of the previous server in this process. */
 export async function listen(
@@ -75,6 +75,7 @@ export async function listen(
   const requests = new RequestObserver(observers.metrics, group);
   const shared: Shared = {
     limits: { connectionsMax: options.connectionsMax, jsonValueBytesMax: valueBytesMax(options.payloadBytesMax) },
+    clock: group.clock,
     authenticate: group.codeq.before(requests.authenticate),
     observe: requests.observer,
     onError: requests.onError,
@@ -137,7 +138,6 @@ function restHandler({ options, replica }: Group, routes: readonly Route[], shar
     scanJson: scanJsonValue,
     valueBytesMax: valueBytesMax(options.payloadBytesMax),
     rawBodyBytesMax: options.payloadBytesMax || undefined, // the body is the payload
-    nowMs: () => performance.now(),
     seen: () => replica.engine.appliedIndex,
   });
 }

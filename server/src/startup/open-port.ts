@@ -5,7 +5,7 @@ import type { ServerOptions } from "./options.js";
 
 /** Opens the port of `--bind`. Connections wait until a listener serves it. `beside`: shares its limit with that port. */
 export async function openPort(
-  { port, host, connectionsMax, tls }: ServerOptions,
+  { port, host, connectionsMax, tls, clock }: ServerOptions,
   log: Log,
   beside?: Port,
 ): Promise<Port> {
@@ -14,6 +14,7 @@ export async function openPort(
     host: host === "" ? undefined : host,
     connectionsMax,
     beside,
+    clock,
     tls: tls && readCertificates(tls),
   });
   if (tls !== undefined) {

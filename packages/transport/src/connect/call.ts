@@ -37,7 +37,7 @@ export class ConnectCall implements Call {
   begin(context: HandlerContext): void {
     this.#context = context;
     const ms = context.timeoutMs();
-    this.deadlineMs = ms === undefined ? undefined : performance.now() + ms;
+    this.deadlineMs = ms === undefined ? undefined : this.lane.clock.monotonicMs() + ms;
   }
   header(name: string): string | undefined {
     const value = this.request.headers[name];

@@ -1,12 +1,12 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
 import type { Http2ServerRequest, Http2ServerResponse, ServerHttp2Stream } from "node:http2";
 import type { Readable } from "node:stream";
+import type { TimedLimits } from "../core/context.js";
 import { sendContinue } from "../core/continue.js";
 import { drain } from "../core/drain.js";
 import { MessageEnds } from "../core/envelope.js";
 import { closeAfterEndStream } from "../core/reset-stream.js";
 import { BodyPatience } from "../core/stall.js";
-import type { TransportLimits } from "../limits.js";
 
 export type NodeRequest = IncomingMessage | Http2ServerRequest;
 export type NodeResponse = ServerResponse | Http2ServerResponse;
@@ -20,17 +20,17 @@ export type NodeHandler = (request: NodeRequest, response: NodeResponse) => void
  */
 export function drainRequest(
   handler: NodeHandler,
-  limits: TransportLimits,
+  context: TimedLimits,
   isStream: (request: NodeRequest) => boolean = () => false,
 ): NodeHandler {
   return (request, response) => {
     const readable = request as Readable & NodeRequest & { complete?: boolean };
     const { socket } = request;
     const stream = "stream" in request ? (request.stream as ServerHttp2Stream) : undefined;
-    const leave = (): Promise<boolean> => drain(readable, limits.drainBytesMax, limits.drainMs);
+    const leave = (): Promise<boolean> => drain(readable, context);
     readable[Symbol.asyncIterator] = () => {
       const chunks = readable.iterator({ destroyOnReturn: false });
-      const patience = new BodyPatience(limits, isStream(request) ? new MessageEnds() : undefined);
+      const patience = new BodyPatience(context, isStream(request) ? new MessageEnds() : undefined);
       let asked = false;
       let waiting = false;
       const iterator: AsyncIterableIterator<unknown> & AsyncDisposable = {
@@ -61,7 +61,7 @@ export function drainRequest(
     if (stream !== undefined) {
       stream.once("finish", () => {
         void leave().then((ended) => {
-          if (!ended) closeAfterEndStream(stream, limits);
+          if (!ended) closeAfterEndStream(stream, context);
         });
       });
     } else {

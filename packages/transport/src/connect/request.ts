@@ -170,7 +170,7 @@ export class ConnectRequest {
     const declared = Number(request.headers["content-length"] ?? 0);
     const ready: Uint8Array[] = [];
     let ended = false;
-    const startedMs = performance.now();
+    const startedMs = lane.clock.monotonicMs();
     const iterate = (): AsyncIterator<Uint8Array> => {
       const chunks = request[Symbol.asyncIterator]();
       const next = chunks.next.bind(chunks);
@@ -204,7 +204,7 @@ export class ConnectRequest {
               call.protocol,
               thrown.code,
               statusOf(call, thrown),
-              performance.now() - startedMs,
+              lane.clock.monotonicMs() - startedMs,
             );
           throw toConnectError(thrown);
         }

@@ -196,7 +196,7 @@ async function* runStream(
 
 /** State of one call: errors in the format of connect-es, observer, and shutdown of the listener. */
 class OpenConnectCall extends OpenCall {
-  readonly #startedMs = performance.now();
+  readonly #startedMs: number;
   /** Rejects if the caller disconnected or the deadline passed. */
   readonly aborted: Promise<never>;
   /** Of a stream: responses that connect-node has not taken yet. */
@@ -211,6 +211,7 @@ class OpenConnectCall extends OpenCall {
     private readonly context: HandlerContext,
   ) {
     super();
+    this.#startedMs = lane.clock.monotonicMs();
     lane.open.add(this);
     if (route.handler.kind !== "unary") lane.observe.stream?.(route, 1);
     this.aborted = new Promise((_, reject) => {
@@ -260,7 +261,8 @@ class OpenConnectCall extends OpenCall {
     lane.open.delete(this);
     this.context.signal.removeEventListener("abort", this.#stop);
     if (route.handler.kind !== "unary") lane.observe.stream?.(route, -1);
-    lane.observe.call?.(route, this.context.protocolName as "connect", code, 200, performance.now() - this.#startedMs);
+    const durationMs = lane.clock.monotonicMs() - this.#startedMs;
+    lane.observe.call?.(route, this.context.protocolName as "connect", code, 200, durationMs);
     return result;
   }
   fail(thrown: unknown): ConnectError {

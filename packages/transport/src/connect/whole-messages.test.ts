@@ -101,7 +101,8 @@ test("a chunk of thousands of messages is split only as far as they are asked fo
 
 test("what follows a long message does not keep it in memory", async () => {
   const whole = new WholeMessages({ ...options, messageBytesMax: 2 ** 20 });
-  const chunk = Buffer.concat([envelope(Buffer.alloc(2 ** 20)), envelope(Buffer.alloc(1))]);
+  const chunk = Buffer.concat([Buffer.alloc(5 + 2 ** 20), envelope(Buffer.alloc(1))]);
+  chunk.writeUInt32BE(2 ** 20, 1);
   await whole.take(chunk);
   const [, rest] = await whole.more();
   expect(rest.buffer).not.toBe(chunk.buffer);

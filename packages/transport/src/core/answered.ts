@@ -1,33 +1,35 @@
 import type { IncomingHttpHeaders, IncomingMessage, ServerResponse } from "node:http";
 import type { ServerHttp2Stream } from "node:http2";
-import type { AnsweredRequest, Observer } from "./context.js";
+import type { AnsweredRequest, ServerContext } from "./context.js";
+
+type Reporting = Pick<ServerContext, "observe" | "clock">;
 
 /** Status of a request whose caller disconnected before the response. */
 export const callerGone = 499;
 
 /** Reports a request over HTTP/1.1 when it has ended, if an observer is set. */
 export function reportHttp1(
-  observe: Observer,
+  context: Reporting,
   id: string,
   request: IncomingMessage,
   response: ServerResponse,
   peer: string,
 ): void {
-  if (observe.request === undefined) return;
-  const done = reporter(observe, id, request.method, request.url, peer);
+  if (context.observe.request === undefined) return;
+  const done = reporter(context, id, request.method, request.url, peer);
   response.on("close", () => done(response.headersSent ? response.statusCode : callerGone));
 }
 
 /** Same for a stream of HTTP/2. */
 export function reportHttp2(
-  observe: Observer,
+  context: Reporting,
   id: string,
   header: IncomingHttpHeaders,
   stream: ServerHttp2Stream,
   peer: string,
 ): void {
-  if (observe.request === undefined) return;
-  const done = reporter(observe, id, header[":method"] as string, header[":path"] as string, peer);
+  if (context.observe.request === undefined) return;
+  const done = reporter(context, id, header[":method"] as string, header[":path"] as string, peer);
   stream.on("close", () => {
     const { sentHeaders, sentTrailers } = stream;
     const grpcStatus = sentTrailers?.["grpc-status"] ?? sentHeaders?.["grpc-status"];
@@ -37,13 +39,13 @@ export function reportHttp2(
 
 /** Called when the request has ended. */
 export function reporter(
-  observe: Observer,
+  { observe, clock }: Reporting,
   id: string,
   verb = "",
   url = "",
   peer = "",
 ): (status: number, grpcStatus?: string) => void {
-  const startedMs = performance.now();
+  const startedMs = clock.monotonicMs();
   const path = pathOf(url);
   return (status, grpcStatus) => {
     const answered: AnsweredRequest = {
@@ -52,7 +54,7 @@ export function reporter(
       path,
       status,
       grpcStatus,
-      durationMs: performance.now() - startedMs,
+      durationMs: clock.monotonicMs() - startedMs,
       peer,
     };
     observe.request?.(answered);

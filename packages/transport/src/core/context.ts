@@ -1,4 +1,5 @@
 import type { Registry } from "@bufbuild/protobuf";
+import type { Clock } from "@corvo/protocol";
 import type { TransportLimits } from "../limits.js";
 import type { Placement } from "../placement.js";
 import type { Call, Route, RpcCode, RpcError } from "../rpc.js";
@@ -55,10 +56,15 @@ export interface AnsweredRequest {
 /** Receives the cause of an error that callers see only as "internal error". */
 export type OnError = (cause: unknown, where: string, requestId?: string) => void;
 
-/** Data that the native path and connect-node share. */
-export interface ServerContext {
-  readonly routes: ReadonlyMap<string, Route>;
+/** The limits, and the clock on which their times are measured. */
+export interface TimedLimits {
   readonly limits: TransportLimits;
+  readonly clock: Clock;
+}
+
+/** Data that the native path and connect-node share. */
+export interface ServerContext extends TimedLimits {
+  readonly routes: ReadonlyMap<string, Route>;
   readonly authenticate: Authenticate | undefined;
   readonly onError: OnError;
   readonly observe: Observer;

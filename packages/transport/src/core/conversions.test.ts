@@ -106,7 +106,7 @@ test("REST converts its responses so", async () => {
       if (waiting.push(resolve) === 2) for (const one of waiting) one(answer);
     });
   const routes = [{ method: fetchBatch, hot: false, handler: { kind: "unary" as const, handle } }];
-  const server = await serve(createRestHandler({ routes, scanJson: scanJsonValue, nowMs: () => 0 }));
+  const server = await serve(createRestHandler({ routes, scanJson: scanJsonValue }));
   onTestFinished(() => server.close());
   const ask = () => server.ask(2, "POST", "/api/v1/fetch/batch", { body: '{"queues":["q"],"worker_id":"w"}' });
   expect(await Promise.all([ask(), ask()])).toMatchObject([{ status: 200 }, { status: 200 }]);

@@ -1,16 +1,17 @@
 import type { Readable } from "node:stream";
+import type { TimedLimits } from "./context.js";
 
 /**
  * Reads and discards the rest of a request, within limits. Node keeps the connection of an abandoned request, but does
  * not read it any more: over HTTP/1.1 the next request is never seen; over HTTP/2 a caller that sends until it is told
  * to stop never sees the response. Resolves true when the request has ended.
  */
-export function drain(request: Readable & { complete?: boolean }, bytesMax: number, ms: number): Promise<boolean> {
+export function drain(request: Readable & { complete?: boolean }, { limits, clock }: TimedLimits): Promise<boolean> {
   if (request.readableEnded || request.destroyed) return Promise.resolve(true);
   return new Promise((resolve) => {
-    let bytes = bytesMax;
+    let bytes = limits.drainBytesMax;
     const stop = (ended: boolean): void => {
-      clearTimeout(timer);
+      cancelTimer();
       request.off("data", onData).off("end", onEnd).off("close", onEnd);
       if (!ended && request.complete !== true) request.pause();
       // If the request is complete, the connection must stay open, because the next request may have arrived already.
@@ -20,7 +21,7 @@ export function drain(request: Readable & { complete?: boolean }, bytesMax: numb
       if ((bytes -= chunk.length) < 0) stop(false);
     };
     const onEnd = (): void => stop(true);
-    const timer = setTimeout(() => stop(false), ms);
+    const cancelTimer = clock.after(limits.drainMs, () => stop(false));
     // A suspended iterator keeps its listener, which makes resume() ineffective.
     request.removeAllListeners("readable");
     request.on("data", onData).on("end", onEnd).on("close", onEnd);

@@ -1,5 +1,6 @@
 import { constants, type Http2Stream } from "node:http2";
-import { readerPatienceMs, type TransportLimits } from "../limits.js";
+import { readerPatienceMs } from "../limits.js";
+import type { TimedLimits } from "./context.js";
 
 const ignore = (): void => {};
 
@@ -63,16 +64,16 @@ function push(this: Http2Stream, chunk: Buffer | null): boolean {
  * Node has no event for that either, so this checks at growing intervals, and resets the stream of a slow reader.
  * `stream`: that of a response, which has none any more after a reset.
  */
-export function closeAfterEndStream(stream: Http2Stream | undefined, limits: TransportLimits): void {
+export function closeAfterEndStream(stream: Http2Stream | undefined, { limits, clock }: TimedLimits): void {
   if (stream === undefined || stream.destroyed) return;
   const patienceMs = readerPatienceMs(limits, stream.writableLength);
-  let timer: NodeJS.Timeout | undefined;
-  stream.once("close", () => clearTimeout(timer));
+  let cancelTimer = ignore;
+  stream.once("close", () => cancelTimer());
   const look = (waitedMs: number): void => {
     if (stream.closed || stream.state.localClose === 1) return void stream.destroy(); // resets with NO_ERROR
     if (waitedMs >= patienceMs) return resetStream(stream);
     const nextMs = Math.min(2 * waitedMs + 10, patienceMs);
-    timer = setTimeout(look, nextMs - waitedMs, nextMs).unref();
+    cancelTimer = clock.after(nextMs - waitedMs, () => look(nextMs), { unref: true });
   };
   look(0);
 }

@@ -1,5 +1,6 @@
 import type { Http2Session } from "node:http2";
 import type { Socket } from "node:net";
+import { systemClock } from "@corvo/protocol";
 import { chunkOverheadBytes } from "./body-buffer.js";
 import { noteRead, type SocketGuard } from "./connection-guard.js";
 import type { InputFrames } from "./input-frames.js";
@@ -30,7 +31,7 @@ interface Handle {
  * them.
  *
  * After each `blocksTogetherMax` header blocks, `framesTogetherMax` frames or `togetherMsMax` in the session, the rest of the input waits
- * for its turn. It then counts as unread, and the socket is stopped when it brings more.
+ * for its turn. It then counts as unread, and the socket is stopped when it brings more. Like `SharedTurns`, this uses real time.
  */
 export class SessionInput {
   readonly #chunks: Buffer[] = [];
@@ -43,7 +44,7 @@ export class SessionInput {
   #spentMs = 0;
   #isWaiting = false;
   #isStopped = false;
-  #check: NodeJS.Timeout | undefined;
+  #cancelCheck: (() => void) | undefined;
 
   /** `refused` must destroy the session. `turn`: see `SharedTurns.wait`. */
   constructor(
@@ -99,9 +100,9 @@ export class SessionInput {
     const end = this.frames.next(chunk, this.#at);
     if (end === undefined) return this.refused();
     if (this.session.destroyed) return;
-    const startMs = performance.now();
+    const startMs = systemClock.monotonicMs();
     (nativeOf(this.session) as { receive(bytes: Buffer): void }).receive(chunk.subarray(this.#at, end));
-    this.#spentMs += performance.now() - startMs;
+    this.#spentMs += systemClock.monotonicMs() - startMs;
     this.#at = end < chunk.length ? end : 0;
     if (this.#at === 0) this.#drop(1);
   }
@@ -130,11 +131,11 @@ export class SessionInput {
 
   /** Not while the socket cannot write: the session reads nothing from a client that does not read, and would not stop it again. */
   #readOn(): void {
-    clearTimeout(this.#check);
+    this.#cancelCheck?.();
     const handle = this.#handle;
     if (handle === null || this.#chunks.length > 0) return;
     this.#isStopped = handle.writeQueueSize > 0;
-    if (this.#isStopped) this.#check = setTimeout(() => this.#readOn(), blockedCheckMs).unref();
+    if (this.#isStopped) this.#cancelCheck = systemClock.after(blockedCheckMs, () => this.#readOn(), { unref: true });
     else handle.readStart();
   }
 }

@@ -1,4 +1,4 @@
-import { FairQueue } from "@corvo/protocol";
+import { FairQueue, systemClock } from "@corvo/protocol";
 import type { Budget } from "./budget.js";
 import type { ConnectionGuard } from "./connection-guard.js";
 
@@ -24,6 +24,9 @@ export function clientOf({ known, caller, peer }: ConnectionGuard, budget: Budge
  * One time budget in each turn of the event loop for work of which a single read can bring thousands of pieces: messages
  * of streams, pipelined requests, new streams, frames and chunks. A budget for each stream would grow with their number.
  * When it is used up, the clients take turns, one piece each.
+ *
+ * The budget is measured in real time, not on an injected clock. It limits how long this process holds its event loop, and
+ * decides only the order of work, never its result.
  */
 export class SharedTurns {
   readonly #waiting = new FairQueue<() => void>();
@@ -39,19 +42,20 @@ export class SharedTurns {
   /** Call it before each piece. Undefined: it may run now. */
   wait(client: string): Promise<void> | undefined {
     if (this.#untilMs === undefined) this.#begin();
-    else if (!this.#waiting.isEmpty || performance.now() >= this.#untilMs)
+    else if (!this.#waiting.isEmpty || systemClock.monotonicMs() >= this.#untilMs)
       return new Promise((resolve) => this.#waiting.add(client, resolve));
     return undefined;
   }
 
   #begin(): void {
-    this.#untilMs = performance.now() + turnMs;
+    this.#untilMs = systemClock.monotonicMs() + turnMs;
     setImmediate(this.#endTurn);
   }
 
   readonly #endTurn = (): void => {
-    const lateMs = performance.now() - this.#untilMs!;
-    if (lateMs > this.restAfterMs && !this.#waiting.isEmpty) setTimeout(this.#nextTurn, Math.min(lateMs, restMsMax));
+    const lateMs = systemClock.monotonicMs() - this.#untilMs!;
+    if (lateMs > this.restAfterMs && !this.#waiting.isEmpty)
+      systemClock.after(Math.min(lateMs, restMsMax), this.#nextTurn);
     else this.#nextTurn();
   };
 
@@ -69,6 +73,6 @@ export class SharedTurns {
   }
 
   readonly #goOn = (): void => {
-    if (!this.#waiting.isEmpty && performance.now() < this.#untilMs!) this.#runNext();
+    if (!this.#waiting.isEmpty && systemClock.monotonicMs() < this.#untilMs!) this.#runNext();
   };
 }

@@ -1,5 +1,6 @@
 import type { TransportLimits } from "../limits.js";
 import { type RpcError, refused } from "../rpc.js";
+import type { TimedLimits } from "./context.js";
 import type { MessageEnds } from "./envelope.js";
 
 type BodyLimits = Pick<TransportLimits, "requestTimeoutMs" | "requestProgressBytes">;
@@ -19,33 +20,34 @@ export class BodyPatience {
 
   /** `messages`: of a stream, whose caller may pause between two messages and has the whole time for each of them. */
   constructor(
-    private readonly limits: BodyLimits,
+    private readonly context: TimedLimits,
     private readonly messages?: MessageEnds,
   ) {
-    this.#leftMs = limits.requestTimeoutMs;
+    this.#leftMs = context.limits.requestTimeoutMs;
   }
 
   async wait<T>(next: Promise<IteratorResult<T>>): Promise<IteratorResult<T>> {
     const mayPause = this.messages?.clean === true;
-    const sinceMs = performance.now();
+    const sinceMs = this.context.clock.monotonicMs();
     const part = await (mayPause ? next : this.#unlessStalled(next));
-    if (!mayPause) this.#leftMs -= performance.now() - sinceMs;
+    if (!mayPause) this.#leftMs -= this.context.clock.monotonicMs() - sinceMs;
     if (!part.done) this.#arrived(part.value as Uint8Array);
     return part;
   }
 
   #arrived(chunk: Uint8Array): void {
     this.#bytes += chunk.length;
-    if (this.messages?.add(chunk) !== true && this.#bytes < this.limits.requestProgressBytes) return;
+    if (this.messages?.add(chunk) !== true && this.#bytes < this.context.limits.requestProgressBytes) return;
     this.#bytes = 0;
-    this.#leftMs = this.limits.requestTimeoutMs;
+    this.#leftMs = this.context.limits.requestTimeoutMs;
   }
 
   #unlessStalled<T>(next: Promise<T>): Promise<T> {
-    let timer: NodeJS.Timeout;
+    const { clock, limits } = this.context;
+    let cancelTimer: () => void;
     const stalled = new Promise<never>((_, reject) => {
-      timer = setTimeout(() => reject(bodyStalled(this.limits)), Math.max(0, this.#leftMs));
+      cancelTimer = clock.after(Math.max(0, this.#leftMs), () => reject(bodyStalled(limits)));
     });
-    return Promise.race([next, stalled]).finally(() => clearTimeout(timer));
+    return Promise.race([next, stalled]).finally(() => cancelTimer());
   }
 }

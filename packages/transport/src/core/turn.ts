@@ -1,4 +1,5 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
+import { systemClock } from "@corvo/protocol";
 import { clientNameOf, SharedTurns } from "./shared-turns.js";
 
 /** How long work may hold the event loop at a time. */
@@ -9,9 +10,9 @@ const restAfterMs = 50;
 /** Of the process, like its event loop. Without it, each piece of long work would add its time to every turn. */
 const longWork = new SharedTurns(restAfterMs);
 
-/** Shares the event loop: long work calls `end` again and again. */
+/** Shares the event loop: long work calls `end` again and again. Like `SharedTurns`, it uses real time. */
 export class Turn {
-  private sinceMs = performance.now();
+  private sinceMs = systemClock.monotonicMs();
 
   /**
    * `principal`: for whom the work is done. Their clients take turns. `resumed` is called after each pause. If it throws, so
@@ -24,14 +25,14 @@ export class Turn {
 
   /** Undefined: the turn is not over. */
   end(): Promise<void> | undefined {
-    return performance.now() - this.sinceMs < turnMs ? undefined : this.next();
+    return systemClock.monotonicMs() - this.sinceMs < turnMs ? undefined : this.next();
   }
 
   /** Ends the turn now, and resolves at the next one. */
   async next(): Promise<void> {
     await nextTurn();
     await longWork.wait(clientNameOf(this.principal));
-    this.sinceMs = performance.now();
+    this.sinceMs = systemClock.monotonicMs();
     this.resumed?.();
   }
 }

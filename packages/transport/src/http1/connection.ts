@@ -1,5 +1,6 @@
 import { STATUS_CODES } from "node:http";
 import type { Socket } from "node:net";
+import type { Clock } from "@corvo/protocol";
 import { callerGone } from "../core/answered.js";
 import type { Budget, BudgetPart } from "../core/budget.js";
 import type { SocketGuard } from "../core/connection-guard.js";
@@ -11,6 +12,7 @@ import { pushJoined } from "./paused-input.js";
 /** Methods that a connection needs from the listener. */
 export interface BufferedHost {
   readonly limits: TransportLimits;
+  readonly clock: Clock;
   readonly budget: Budget;
   /** True: the server is shutting down, so responses close their connections. */
   readonly closing: boolean;
@@ -54,7 +56,7 @@ export class BufferedConnection {
   #aheadBytes = 0;
   /** True: the response is written, but the caller has not read all of it. */
   #answered = false;
-  #sinceMs = performance.now();
+  #sinceMs: number;
   /** Reports the status of the current request, if there is an observer. */
   #report: ((status: number) => void) | undefined;
   /** ID of the current request. */
@@ -67,6 +69,7 @@ export class BufferedConnection {
   ) {
     const { socket } = guard;
     this.socket = socket;
+    this.#sinceMs = host.clock.monotonicMs();
     this.#memory = host.budget.anonymousPart(guard.peer);
     socket.push = pushJoined;
     socket.on("data", this.#onData).on("end", this.#onEnd).on("error", this.#onError).on("close", this.#onClose);
@@ -91,12 +94,11 @@ export class BufferedConnection {
     for (let i = 0; i < headers.length; i += 2) {
       head += `${headers[i]}: ${inHeader(headers[i + 1]!)}\r\n`;
     }
-    head += this.host.closing
-      ? `Date: ${httpDate()}\r\nConnection: close\r\n\r\n`
-      : `Date: ${httpDate()}\r\n${this.#keepAlive()}`;
+    head += `Date: ${httpDate(this.host.clock.nowMs())}\r\n`;
+    head += this.host.closing ? "Connection: close\r\n\r\n" : this.#keepAlive();
     this.#answered = true;
     this.#report?.(status);
-    this.#sinceMs = performance.now();
+    this.#sinceMs = this.host.clock.monotonicMs();
     if (typeof body === "string" || body.length <= oneWriteBytesMax) {
       const text =
         typeof body === "string" ? body : Buffer.from(body.buffer, body.byteOffset, body.byteLength).toString("latin1");
@@ -113,8 +115,9 @@ export class BufferedConnection {
     }
   }
 
-  /** Called regularly. */
-  check(nowMs: number): void {
+  /** Called regularly. `suspendedMs` is the time since the last check that does not count against the client. */
+  check(nowMs: number, suspendedMs: number): void {
+    this.#sinceMs = Math.min(nowMs, this.#sinceMs + suspendedMs);
     const ms = nowMs - this.#sinceMs;
     if (this.#answered) {
       if (ms > readerPatienceMs(this.host.limits, this.socket.writableLength)) this.socket.destroy();
@@ -163,7 +166,7 @@ export class BufferedConnection {
     if (head === "unfinished" || bytes.length < end) {
       // Node handles requests above the limits, because it rejects them with a message.
       if (!this.#hold(bytes) || this.#parts >= partsMax) return this.#leave();
-      if (!this.#begun) this.#sinceMs = performance.now();
+      if (!this.#begun) this.#sinceMs = this.host.clock.monotonicMs();
       this.#begun = true;
       return;
     }
@@ -182,7 +185,7 @@ export class BufferedConnection {
   readonly #onTaken = (error?: Error | null): void => {
     if (error) return;
     this.#busy = this.#answered = false;
-    this.#sinceMs = performance.now();
+    this.#sinceMs = this.host.clock.monotonicMs();
     this.#over();
     if (this.host.closing) this.socket.end();
     else if (this.#held !== undefined) this.#leave();
@@ -249,8 +252,7 @@ function inHeader(value: string): string {
 let date = "";
 let dateUntilMs = 0;
 /** Date of RFC 9110 §6.6.1, computed once per second. */
-function httpDate(): string {
-  const nowMs = Date.now();
+function httpDate(nowMs: number): string {
   if (nowMs >= dateUntilMs || nowMs < dateUntilMs - 1000) {
     date = new Date(nowMs).toUTCString();
     dateUntilMs = nowMs - (nowMs % 1000) + 1000;

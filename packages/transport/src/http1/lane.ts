@@ -21,14 +21,17 @@ export class BufferedLane implements BufferedHost {
   ) {}
 
   get reporter(): BufferedHost["reporter"] {
-    const { observe } = this.context;
-    return observe.request && ((...request) => reporter(observe, ...request));
+    const { context } = this;
+    return context.observe.request && ((...request) => reporter(context, ...request));
   }
   get size(): number {
     return this.#open.size;
   }
   get limits(): ServerContext["limits"] {
     return this.context.limits;
+  }
+  get clock(): ServerContext["clock"] {
+    return this.context.clock;
   }
   get budget(): ServerContext["budget"] {
     return this.context.budget;
@@ -49,8 +52,8 @@ export class BufferedLane implements BufferedHost {
     this.#open.delete(connection);
   }
 
-  check(nowMs: number): void {
-    for (const connection of this.#open) connection.check(nowMs);
+  check(nowMs: number, suspendedMs: number): void {
+    for (const connection of this.#open) connection.check(nowMs, suspendedMs);
   }
 
   closeIdle(): void {

@@ -122,6 +122,11 @@ export class Http1Server {
     this.server.closeIdleConnections();
   }
 
+  /** Closes the connections that owe no response, even if their client is still sending. */
+  closeAnswered(): void {
+    for (const [socket, { responses }] of this.connections) if (responses.length === 0) socket.destroy();
+  }
+
   close(): void {
     this.server.close();
   }
@@ -176,14 +181,14 @@ export class Http1Server {
 
   private serve(connection: Connection, req: IncomingMessage, res: ServerResponse): void {
     const { guard } = connection;
-    const { limits, observe, closing } = this.context;
+    const { limits, closing } = this.context;
     if (closing) res.shouldKeepAlive = false;
     const id = requestIdOf(req.headers);
     const verb = req.method ?? "";
     res.setHeader(requestIdHeader, id);
     for (const [name, value] of Object.entries(this.cors.headers(req.headers, verb) ?? {})) res.setHeader(name, value);
-    reportHttp1(observe, id, req, res, guard.peer);
-    const exchange = (): Http1Exchange => new Http1Exchange(req, res, guard, limits);
+    reportHttp1(this.context, id, req, res, guard.peer);
+    const exchange = (): Http1Exchange => new Http1Exchange(req, res, guard, this.context);
     // Node drops headers beyond its count without a word; a dropped one could be the one that forbids.
     if (req.rawHeaders.length > 2 * limits.headersMax) return refuse(exchange(), 431, { connection: "close" });
     const path = pathOf(req.url ?? "");

@@ -13,17 +13,17 @@ export abstract class NativeCall extends OpenCall implements Call, ExchangeSink 
   readonly protocol: "connect" | "grpc";
   deadlineMs: number | undefined;
   aborted = false;
-  protected readonly startedMs = performance.now();
+  protected readonly startedMs: number;
   /** What this call is waiting for, and since when. The listener's timer checks it. */
   protected waits: "request" | "handler" | "reader" = "request";
-  protected sinceMs = this.startedMs;
+  protected sinceMs: number;
   /** True: the response is being sent and cannot change any more. */
   protected finished = false;
   protected headersOut: [string, string][] | undefined;
   protected trailersOut: [string, string][] | undefined;
   /** What had arrived when the present time span began. */
   #arrived = 0;
-  #timer: NodeJS.Timeout | undefined;
+  #cancelDeadline: (() => void) | undefined;
   #onAbort: (() => void)[] | undefined;
 
   constructor(
@@ -33,6 +33,7 @@ export abstract class NativeCall extends OpenCall implements Call, ExchangeSink 
     protocol: "connect" | "grpc",
   ) {
     super();
+    this.sinceMs = this.startedMs = lane.clock.monotonicMs();
     this.method = route.method;
     this.protocol = protocol;
   }
@@ -102,10 +103,10 @@ export abstract class NativeCall extends OpenCall implements Call, ExchangeSink 
   #setDeadline(ms: number): void {
     this.deadlineMs = this.startedMs + ms;
     if (ms > timerMsMax) return;
-    this.#timer = setTimeout(() => {
+    this.#cancelDeadline = this.lane.clock.after(ms, () => {
       if (this.finished) return;
       this.fail(new RpcError("deadline_exceeded", "", "deadline exceeded"));
-    }, ms);
+    });
   }
 
   /** Number of received bytes of the request, or of its current message. */
@@ -154,7 +155,7 @@ export abstract class NativeCall extends OpenCall implements Call, ExchangeSink 
 
   protected wait(what: "request" | "handler" | "reader"): void {
     this.waits = what;
-    this.sinceMs = performance.now();
+    this.sinceMs = this.lane.clock.monotonicMs();
   }
 
   check(nowMs: number): void {
@@ -180,7 +181,7 @@ export abstract class NativeCall extends OpenCall implements Call, ExchangeSink 
   protected finish(code: string, status: number): void {
     this.finished = true;
     this.wait("reader");
-    if (this.#timer !== undefined) clearTimeout(this.#timer);
+    this.#cancelDeadline?.();
     this.release();
     this.lane.observe.call?.(this.route, this.protocol, code, status, this.sinceMs - this.startedMs);
   }

@@ -1,12 +1,12 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
 import type { IncomingHttpHeaders, OutgoingHttpHeaders, ServerHttp2Stream } from "node:http2";
 import type { ConnectionGuard } from "../core/connection-guard.js";
+import type { TimedLimits } from "../core/context.js";
 import { sendContinue } from "../core/continue.js";
 import { drain } from "../core/drain.js";
 import { requestIdHeader } from "../core/request-id.js";
 import { closeAfterEndStream, resetStream } from "../core/reset-stream.js";
 import { pipelinedMemory, waitingMemory } from "../core/waiting-writes.js";
-import type { TransportLimits } from "../limits.js";
 
 /** Events of an exchange for its call. */
 export interface ExchangeSink {
@@ -88,7 +88,7 @@ export class Http2Exchange implements Exchange {
     readonly stream: ServerHttp2Stream,
     readonly header: IncomingHttpHeaders,
     readonly connection: ConnectionGuard,
-    readonly limits: TransportLimits,
+    private readonly context: TimedLimits,
     /** Headers of every response to this request. */
     private readonly more: Readonly<Record<string, string>>,
   ) {
@@ -176,29 +176,29 @@ export class Http2Exchange implements Exchange {
     this.end();
   }
   early(run: () => void): void {
-    const { stream, limits } = this;
+    const { stream, context } = this;
     const declared = this.header["content-length"];
     if (
       declared === undefined ||
       stream.readableEnded ||
-      Number(declared) > limits.messageBytesMax + limits.drainBytesMax
+      Number(declared) > context.limits.messageBytesMax + context.limits.drainBytesMax
     ) {
       run();
       return;
     }
     this.#unread();
-    void drain(stream, limits.drainBytesMax, limits.drainMs).then(run);
+    void drain(stream, context).then(run);
   }
   destroy(): void {
     resetStream(this.stream);
   }
   /** The response is complete; the caller may still be sending. */
   #leave(): void {
-    const { stream, limits } = this;
+    const { stream, context } = this;
     if (stream.readableEnded) return;
     this.#unread();
-    void drain(stream, limits.drainBytesMax, limits.drainMs).then((ended) => {
-      if (!ended) closeAfterEndStream(stream, limits);
+    void drain(stream, context).then((ended) => {
+      if (!ended) closeAfterEndStream(stream, context);
     });
   }
 }
@@ -214,7 +214,7 @@ export class Http1Exchange implements Exchange {
     readonly req: IncomingMessage,
     readonly res: ServerResponse,
     readonly connection: ConnectionGuard,
-    readonly limits: TransportLimits,
+    private readonly context: TimedLimits,
   ) {
     req.on("error", ignoreError);
     res.on("error", ignoreError);
@@ -270,12 +270,12 @@ export class Http1Exchange implements Exchange {
   }
   end(bytes?: Uint8Array, sent?: (error?: Error | null) => void): void {
     if (this.res.destroyed || this.res.writableEnded) return;
-    const { req, res, limits } = this;
+    const { req, res, context } = this;
     if (!req.readableEnded) {
       if (this.#onData !== undefined) req.off("data", this.#onData).off("end", this.#onEnd!);
       const { socket } = req;
       const leave = (): void => {
-        void drain(req, limits.drainBytesMax, limits.drainMs).then((ended) => {
+        void drain(req, context).then((ended) => {
           if (!ended) socket.destroy();
         });
       };

@@ -61,7 +61,7 @@ export class Exchange extends OpenCall implements Call {
   ) {
     super();
     this.method = route.route.method;
-    this.startedMs = context.nowMs();
+    this.startedMs = context.clock.monotonicMs();
     this.requestHeaders = req.headers;
   }
 
@@ -161,7 +161,7 @@ export class Exchange extends OpenCall implements Call {
     this.body = new BodyReceiver(
       req as IncomingMessage,
       rules,
-      limits,
+      this.context,
       this.memory,
       (bytes) => this.attempt(() => this.run(bytes)),
       (error) => this.fail(error),
@@ -262,7 +262,7 @@ export class Exchange extends OpenCall implements Call {
 
   private send(status: number, body: string | Buffer, code: string): void {
     const { context, res } = this;
-    const durationMs = context.nowMs() - this.startedMs;
+    const durationMs = context.clock.monotonicMs() - this.startedMs;
     const text = typeof body === "string" ? body : undefined;
     const latin1 = code === "ok";
     const headers = ["Server-Timing", serverTiming(durationMs)];
@@ -290,11 +290,10 @@ export class Exchange extends OpenCall implements Call {
   private discard(): void {
     const { req, res } = this;
     if (req instanceof BufferedRequest || req.readableEnded || this.route.body === "none") return;
-    const { drainBytesMax, drainMs } = this.context.limits;
-    void drain(req, drainBytesMax, drainMs).then((ended) => {
+    void drain(req, this.context).then((ended) => {
       if (ended) return;
       if (req.httpVersionMajor === 1) req.socket?.destroy();
-      else closeAfterEndStream((res as Http2ServerResponse).stream, this.context.limits);
+      else closeAfterEndStream((res as Http2ServerResponse).stream, this.context);
     });
   }
 
@@ -303,7 +302,13 @@ export class Exchange extends OpenCall implements Call {
     this.gone = true;
     const { aborts } = this;
     this.finish();
-    this.context.observe.call?.(this.route.route, "rest", "canceled", 499, this.context.nowMs() - this.startedMs);
+    this.context.observe.call?.(
+      this.route.route,
+      "rest",
+      "canceled",
+      499,
+      this.context.clock.monotonicMs() - this.startedMs,
+    );
     for (const run of aborts ?? []) run();
   }
 

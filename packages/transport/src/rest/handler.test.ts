@@ -44,7 +44,6 @@ const routes: Route[] = services.flatMap((service) =>
 const rest = createRestHandler({
   routes,
   scanJson: scanJsonValue,
-  nowMs: () => performance.now(),
   limits: { messageBytesMax: 300_000, bufferedBytesMax: 1_000_000 },
   rawBodyBytesMax: 100_000,
   authenticate: (header) =>

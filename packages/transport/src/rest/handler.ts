@@ -1,4 +1,5 @@
 import { isUtf8 } from "node:buffer";
+import { type Clock, systemClock } from "@corvo/protocol";
 import { Budget } from "../core/budget.js";
 import { type Authenticate, type Observer, type OnError, OpenCalls } from "../core/context.js";
 import type { BufferedHandler } from "../http1/lane.js";
@@ -20,8 +21,8 @@ export interface RestOptions {
   routes: readonly Route[];
   /** Finds the end of a JSON value. It must reject values that are nested too deeply. */
   scanJson: ScanJson;
-  /** Monotonic milliseconds with fractions, for `Server-Timing`. */
-  nowMs: () => number;
+  /** Measures the time limits of a body, and the duration in `Server-Timing`. Default: the system's clock. */
+  clock?: Clock;
   /**
    * Routes that accept either one object or, in this member of their body, a list that another route serves:
    * `{template: "/api/v1/enqueue", member: "jobs", by: "/api/v1/enqueue/batch"}`.
@@ -71,7 +72,7 @@ export interface RestContext {
   readonly encoder: ProtoToJson;
   readonly limits: TransportLimits;
   readonly rawBodyBytesMax: number;
-  readonly nowMs: () => number;
+  readonly clock: Clock;
   readonly authenticate: Authenticate | undefined;
   readonly observe: Observer;
   readonly seen: (() => number) | undefined;
@@ -98,7 +99,7 @@ export function createRestHandler(options: RestOptions): RestHandler {
     if (one !== undefined && many !== undefined) one.list = { member, by: many };
   }
   const limits = resolveLimits(options.limits);
-  const { scanJson, nowMs } = options;
+  const { scanJson, clock = systemClock } = options;
   const context: RestContext = {
     scanJson,
     valueBytesMax: options.valueBytesMax ?? 1024 * 1024,
@@ -106,7 +107,7 @@ export function createRestHandler(options: RestOptions): RestHandler {
     encoder: new ProtoToJson(),
     limits,
     rawBodyBytesMax: options.rawBodyBytesMax ?? 4 * 1024 * 1024,
-    nowMs,
+    clock,
     authenticate: options.authenticate,
     observe: options.observe ?? {},
     seen: options.seen,
@@ -115,8 +116,8 @@ export function createRestHandler(options: RestOptions): RestHandler {
     open: new OpenCalls(),
     rawText: (body) => rawText(body, scanJson),
   };
-  const plain = (res: Response, status: number, startedMs: number, ...more: string[]): void => {
-    writeHead(res, status, ["Server-Timing", serverTiming(nowMs() - startedMs), "Content-Length", "0", ...more]);
+  const plain = (res: Response, status: number, ...more: string[]): void => {
+    writeHead(res, status, ["Server-Timing", serverTiming(0), "Content-Length", "0", ...more]);
     res.end();
   };
   const serve = (
@@ -141,8 +142,8 @@ export function createRestHandler(options: RestOptions): RestHandler {
       if (match === true) return true;
       if (req.method !== "OPTIONS" && (match === undefined || match.isForeign)) return false;
       req.resume();
-      if (req.method === "OPTIONS") plain(res, 200, nowMs());
-      else plain(res, 405, nowMs(), "Allow", `${match?.allow}, OPTIONS`);
+      if (req.method === "OPTIONS") plain(res, 200);
+      else plain(res, 405, "Allow", `${match?.allow}, OPTIONS`);
       return true;
     },
   };

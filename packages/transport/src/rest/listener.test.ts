@@ -29,7 +29,7 @@ beforeAll(async () => {
     },
   };
   const routes = [enqueue, ...health.routes, ...reflectionRoutes([WorkerService, Health])];
-  const rest = createRestHandler({ routes, scanJson: scanJsonValue, nowMs: () => performance.now() });
+  const rest = createRestHandler({ routes, scanJson: scanJsonValue });
   listener = new Listener({
     routes,
     http: (req, res) => {

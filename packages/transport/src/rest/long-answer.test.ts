@@ -24,7 +24,7 @@ beforeAll(async () => {
   };
   const observe = { call: () => void (between += turns) };
   const routes = [{ method: listWorkers, hot: false, handler }];
-  server = await serve(createRestHandler({ routes, scanJson: scanJsonValue, nowMs: () => performance.now(), observe }));
+  server = await serve(createRestHandler({ routes, scanJson: scanJsonValue, observe }));
 });
 afterAll(() => server.close());
 

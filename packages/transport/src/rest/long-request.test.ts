@@ -39,7 +39,6 @@ beforeAll(async () => {
       onValue();
       return scanJsonValue(bytes, start, end);
     },
-    nowMs: () => performance.now(),
     budget,
     observe: { call: (_route, _protocol, code) => void ended.push(code) },
   });

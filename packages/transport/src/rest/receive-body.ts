@@ -3,10 +3,10 @@ import type { Http2Stream } from "node:http2";
 import { BodyBuffer } from "../core/body-buffer.js";
 import { type BudgetPart, countedBytes } from "../core/budget.js";
 import { mayBeJson } from "../core/content-type.js";
+import type { TimedLimits } from "../core/context.js";
 import { outOfBudget } from "../core/envelope.js";
 import { isCutOff } from "../core/reset-stream.js";
 import { bodyStalled } from "../core/stall.js";
-import type { TransportLimits } from "../limits.js";
 import { BodyError } from "./errors.js";
 
 /** Parts of a request that say what its body is. */
@@ -39,7 +39,7 @@ export function announcedBytes(
 /** Receives the body of a request within its limits. Call `stop` when the request ends, for whatever reason. */
 export class BodyReceiver {
   private readonly body = new BodyBuffer();
-  private readonly stalled: NodeJS.Timeout;
+  private cancelTimer: (() => void) | undefined;
   /** Size at which the timer was started again. */
   private progress = 0;
 
@@ -50,14 +50,14 @@ export class BodyReceiver {
   constructor(
     private readonly request: IncomingMessage,
     private readonly rules: BodyRules,
-    private readonly limits: TransportLimits,
+    private readonly context: TimedLimits,
     private readonly memory: BudgetPart,
     done: (body: Uint8Array) => void,
-    failed: (error: unknown) => void,
+    private readonly failed: (error: unknown) => void,
   ) {
     const announced = request.headers["content-length"];
     const expected = announced === undefined ? undefined : Number(announced);
-    this.stalled = setTimeout(() => failed(bodyStalled(limits)), limits.requestTimeoutMs);
+    this.restartTimer();
     request.on("data", (chunk: Buffer) => {
       if (this.stopped) return;
       try {
@@ -69,20 +69,26 @@ export class BodyReceiver {
     request.on("end", () => {
       // The close of the stream ends a request that was cut off.
       if (this.stopped || isCutOff(this.body.length, expected, (request as { stream?: Http2Stream }).stream)) return;
-      clearTimeout(this.stalled);
+      this.cancelTimer?.();
       done(this.body.take());
     });
   }
 
   private stopped = false;
 
+  private restartTimer(): void {
+    const { clock, limits } = this.context;
+    this.cancelTimer?.();
+    this.cancelTimer = clock.after(limits.requestTimeoutMs, () => this.failed(bodyStalled(limits)));
+  }
+
   private add(chunk: Buffer, expected: number | undefined): void {
-    const { body, limits, rules } = this;
+    const { body, context, rules } = this;
     if (rules.mustBeJson && body.length === 0) assertJson(this.request.headers);
     body.add(chunk, expected);
-    if (body.length >= this.progress + limits.requestProgressBytes) {
+    if (body.length >= this.progress + context.limits.requestProgressBytes) {
       this.progress = body.length;
-      this.stalled.refresh();
+      this.restartTimer();
     }
     if (body.length > rules.bytesMax) throw tooLarge(`request body too large (max ${rules.bytesMax} bytes)`);
     if (!this.memory.set(countedBytes(body.held))) throw outOfBudget();
@@ -90,7 +96,7 @@ export class BodyReceiver {
 
   stop(): void {
     this.stopped = true;
-    clearTimeout(this.stalled);
+    this.cancelTimer?.();
     this.memory.release();
     this.body.take();
   }
