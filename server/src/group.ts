@@ -105,7 +105,7 @@ export async function openGroup({ shards, options, log, restored }: GroupOptions
     const ssoSinceMs = await flagsSinceMs(options.dataDir, options.sso, nowOf(options)(), log);
     const signingKeys = await signingKeysOf(clusterKeys(options.cluster.keys, membership?.file), options.dataDir, log);
     const guard = createGuard(all, options, log, { ssoSinceMs, signingKeys });
-    const indexWaits = new IndexWaits(replica.engine);
+    const indexWaits = new IndexWaits(replica.engine, clock);
     const codeqMetrics = new CodeqMetrics(replica);
     return {
       options,
@@ -121,7 +121,7 @@ export async function openGroup({ shards, options, log, restored }: GroupOptions
       },
       holdNotes,
       shardLoads,
-      events: new EventHub(replica.engine.events),
+      events: new EventHub(replica.engine.events, clock),
       cluster,
       membership,
       reports,
@@ -138,7 +138,7 @@ export async function openGroup({ shards, options, log, restored }: GroupOptions
       clientNames,
       open: openLimits(options, clientNames),
       admin: new AdminShared(clientNames),
-      readTurns: new ReadTurns(clientNames),
+      readTurns: new ReadTurns(clientNames, clock),
       indexWaits,
       workers,
       workerOrders: new WorkerOrders(replica, workers),
@@ -169,6 +169,7 @@ function createGuard(
       submit: (...given) => atLeader.submit(...given),
       hasLeader: () => !cluster?.hasPeers || cluster.leader !== undefined,
     },
+    clock: options.clock,
     adminPassword: options.adminPassword,
     sso: options.sso,
     ...sessions,

@@ -1,6 +1,7 @@
 import { once } from "node:events";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
+import { ManualClock } from "@corvo/protocol";
 import { expect, onTestFinished, test } from "vitest";
 import { type HttpContext, httpHandler } from "./http.js";
 
@@ -16,6 +17,7 @@ test.each([
 ])("an exception %s ends only its request, and is reported", async (_when, path, guard) => {
   const reported: unknown[] = [];
   const context = {
+    clock: new ManualClock(),
     options: { codeq: {} },
     metrics: { inProgress() {}, requestEnded() {} },
     open: { eventStreams: { enter: () => () => {} } },

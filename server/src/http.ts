@@ -1,4 +1,5 @@
 import { monitorEventLoopDelay, PerformanceObserver } from "node:perf_hooks";
+import type { Clock } from "@corvo/protocol";
 import {
   errorText,
   type NodeRequest as IncomingMessage,
@@ -29,6 +30,7 @@ import type { ServerOptions } from "./startup/options.js";
 import { serverVersion } from "./version.js";
 
 export interface HttpContext {
+  clock: Clock;
   replica: ReplicaAccess;
   /** Undefined: this node cannot have other members. */
   membership?: Membership;
@@ -67,7 +69,7 @@ export function httpHandler(context: HttpContext): NodeHandler {
       : context.guard.http(headerOf(req), name, peer);
   };
   return (req, res) => {
-    const startMs = performance.now();
+    const startMs = context.clock.monotonicMs();
     context.metrics.inProgress(1);
     res.once("close", () => context.metrics.inProgress(-1));
     const url = req.url ?? "/";
@@ -83,10 +85,11 @@ export function httpHandler(context: HttpContext): NodeHandler {
         methods.has(method) ? method : "other",
         route || stream ? (isPage(path) ? "/ui" : name) : "unknown",
         res.statusCode,
-        performance.now() - startMs,
+        context.clock.monotonicMs() - startMs,
       ),
     );
-    const send: Send = (status, type, body, headers) => write(res, startMs, status, type, body, headers);
+    const send: Send = (status, type, body, headers) =>
+      write(res, context.clock.monotonicMs() - startMs, status, type, body, headers);
     // As codeQ does. The prefix keeps the address on this server.
     if (path.startsWith("/v1/codeq/") && path.endsWith("/")) {
       const location = path.slice(0, -1) + url.slice(path.length);
@@ -253,14 +256,14 @@ type Send = (status: number, type: string, body: Uint8Array, headers?: Record<st
 
 function write(
   res: ServerResponse,
-  startMs: number,
+  tookMs: number,
   status: number,
   type: string,
   body: Uint8Array,
   headers: Record<string, string> = {},
 ): void {
   const more = Object.entries(headers).flat();
-  const timing = ["Server-Timing", serverTiming(performance.now() - startMs)];
+  const timing = ["Server-Timing", serverTiming(tookMs)];
   (res as import("node:http").ServerResponse).writeHead(status, [
     ...timing,
     "Content-Type",

@@ -12,11 +12,11 @@ export interface BackgroundWork {
 }
 
 /** Resolves when all parts are idle at the same moment. One part can give work to another, so it may take rounds. */
-export async function whenAllIdle(clock: Clock, parts: readonly BackgroundWork[]): Promise<void> {
+export async function whenAllIdle(clock: Clock, parts: () => readonly BackgroundWork[]): Promise<void> {
   for (;;) {
     // Work that is planned for the end of this turn of the event loop starts first.
     await new Promise<void>((resolve) => clock.soon(resolve));
-    const busy = parts.find((part) => !part.isIdle);
+    const busy = parts().find((part) => !part.isIdle);
     if (busy === undefined) return;
     await busy.whenIdle();
   }

@@ -1,12 +1,12 @@
-import { afterEach, expect, it, vi } from "vitest";
+import { setImmediate as nextTurn } from "node:timers/promises";
+import { ManualClock } from "@corvo/protocol";
+import { expect, it } from "vitest";
 import { IndexWaits } from "./index-waits.js";
 
-afterEach(() => vi.useRealTimers());
-
 it("wakes each caller by its index, its time or its leaving, and does nothing meanwhile", async () => {
-  vi.useFakeTimers();
+  const clock = new ManualClock();
   const engine = { appliedIndex: 10 };
-  const waits = new IndexWaits(engine);
+  const waits = new IndexWaits(engine, clock);
   const ended: string[] = [];
   const aborts = new Map<string, () => void>();
   for (const [name, index] of Object.entries({ near: 12, leaves: 12, far: 20 }))
@@ -14,12 +14,14 @@ it("wakes each caller by its index, its time or its leaving, and does nothing me
   aborts.get("leaves")!();
   engine.appliedIndex = 11;
   waits.applied();
-  await vi.advanceTimersByTimeAsync(4999);
-  expect([ended, vi.getTimerCount()]).toEqual([["leaves"], 2]);
+  clock.advance(4999);
+  await nextTurn();
+  expect([ended, clock.pending]).toEqual([["leaves"], 2]);
   engine.appliedIndex = 13;
   waits.applied();
-  await vi.advanceTimersByTimeAsync(0);
+  await nextTurn();
   expect(ended).toEqual(["leaves", "near"]);
-  await vi.advanceTimersByTimeAsync(1);
-  expect([ended, vi.getTimerCount()]).toEqual([["leaves", "near", "far"], 0]);
+  clock.advance(1);
+  await nextTurn();
+  expect([ended, clock.pending]).toEqual([["leaves", "near", "far"], 0]);
 });

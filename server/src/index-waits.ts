@@ -1,3 +1,4 @@
+import type { Clock } from "@corvo/protocol";
 import type { Call } from "@corvo/transport";
 
 /** Callers that wait for a log index. An applied entry concerns only those of its index, so waiting costs no time. */
@@ -6,7 +7,10 @@ export class IndexWaits {
   /** No caller waits for this index or an earlier one. */
   private seen = 0;
 
-  constructor(private readonly engine: { readonly appliedIndex: number }) {}
+  constructor(
+    private readonly engine: { readonly appliedIndex: number },
+    private readonly clock: Clock,
+  ) {}
 
   /** Resolves when the index is applied, when the time is over, or when the caller has left. */
   wait(call: Pick<Call, "onAbort">, index: number, forMs: number): Promise<void> {
@@ -17,11 +21,11 @@ export class IndexWaits {
     this.waiting.set(index, same);
     return new Promise((resolve) => {
       const done = (): void => {
-        clearTimeout(timer);
+        cancelTimer();
         if (same.delete(done) && same.size === 0) this.waiting.delete(index);
         resolve();
       };
-      const timer = setTimeout(done, Math.ceil(forMs));
+      const cancelTimer = this.clock.after(forMs, done);
       same.add(done);
       call.onAbort(done);
     });

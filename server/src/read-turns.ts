@@ -1,4 +1,4 @@
-import { FairQueue } from "@corvo/protocol";
+import { type Clock, FairQueue } from "@corvo/protocol";
 import { type Call, type ClientNames, type RpcError, refused } from "@corvo/transport";
 import { tenantOf } from "./open-limits.js";
 
@@ -38,6 +38,7 @@ export class ReadTurns {
 
   constructor(
     private readonly namesOf: ClientNames,
+    readonly clock: Clock,
     private readonly budgetMs = turnMs,
   ) {}
 
@@ -78,14 +79,14 @@ export class ReadTurns {
 
   async #run(): Promise<void> {
     this.#running = true;
-    let sinceMs = performance.now();
+    let sinceMs = this.clock.monotonicMs();
     for (let begin = this.#waiting.take(); begin !== undefined; begin = this.#waiting.take()) {
       begin();
       // Runs when the read is complete, or waits for something else.
       await new Promise<void>((resolve) => process.nextTick(resolve));
-      if (performance.now() - sinceMs < this.budgetMs) continue;
+      if (this.clock.monotonicMs() - sinceMs < this.budgetMs) continue;
       await new Promise<void>((resolve) => setImmediate(resolve));
-      sinceMs = performance.now();
+      sinceMs = this.clock.monotonicMs();
     }
     this.#running = false;
   }
@@ -94,24 +95,26 @@ export class ReadTurns {
 /** A read that takes several turns: call `end` after each small part of it. */
 export class LongRead {
   private beforeMs = 0;
-  private sinceMs = performance.now();
+  private sinceMs: number;
 
   constructor(
     private readonly turns: ReadTurns,
     private readonly call: Pick<Call, "principal" | "peer">,
-  ) {}
+  ) {
+    this.sinceMs = turns.clock.monotonicMs();
+  }
 
   /** How long it has run, without its pauses, in milliseconds. */
   get ranMs(): number {
-    return this.beforeMs + performance.now() - this.sinceMs;
+    return this.beforeMs + this.turns.clock.monotonicMs() - this.sinceMs;
   }
 
   /** Undefined: the turn is not over. */
   end(): Promise<void> | undefined {
-    if (performance.now() - this.sinceMs < stepMs) return undefined;
+    if (this.turns.clock.monotonicMs() - this.sinceMs < stepMs) return undefined;
     this.beforeMs = this.ranMs;
     return this.turns.next(this.call).then(() => {
-      this.sinceMs = performance.now();
+      this.sinceMs = this.turns.clock.monotonicMs();
     });
   }
 }

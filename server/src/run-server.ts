@@ -1,6 +1,6 @@
 import type { AddressInfo } from "node:net";
 import { constants } from "node:os";
-import { ConditionWaits } from "@corvo/protocol";
+import { ConditionWaits, systemClock } from "@corvo/protocol";
 import { lockDirectory } from "@corvo/storage";
 import type { Port } from "@corvo/transport";
 import { ExitGate } from "@corvo/view";
@@ -13,7 +13,6 @@ import { type Log, openLog } from "./log.js";
 import { optionsOfShard, shardOfFailure, withShard } from "./shards/directory.js";
 import { findClusters, whenMustReopen, whenReady } from "./shards/memberships.js";
 import { openShards } from "./shards/open.js";
-import { Shard } from "./shards/shard.js";
 import { assertAddressFree } from "./startup/address-free.js";
 import { announceReady, announceStart, urlOf } from "./startup/announce.js";
 import { answerEarly } from "./startup/answer-early.js";
@@ -47,7 +46,7 @@ export interface RunningServer {
    */
   readonly restart: Promise<Port>;
   /**
-   * Resolves when the log, the search index, event streams, audit records and webhooks have caught up with all requests
+   * Resolves when the log, the search index, bulk tasks, event streams, audit records and webhooks have caught up with all requests
    * that have been answered. It does not wait for work that is due later, such as the retry of a webhook.
    */
   idle(): Promise<void>;
@@ -163,15 +162,15 @@ export async function startServer(
       await Promise.all(memberships.map((one) => one.leave()));
       await closers.close();
     };
-    const local = shards.filter((shard) => shard instanceof Shard);
-    const background = [
-      ...local.map(({ replica }) => replica),
+    const background = () => [
+      ...shards.map(({ replica }) => replica),
+      ...shards.flatMap(({ bulk }) => bulk ?? []),
       ...observers.background,
-      ...local.flatMap(({ view }) => view ?? []),
+      ...shards.flatMap(({ view }) => view ?? []),
     ];
     const idle = (): Promise<void> => whenAllIdle(options.clock, background);
     const fetches = new ConditionWaits();
-    for (const { replica } of local) replica.waiters.onChange = () => fetches.check();
+    for (const { replica } of shards) replica.waiters.onChange = () => fetches.check();
     const { waiters } = group.replica;
     const whenFetchesWait = (count: number): Promise<void> =>
       fetches.until(() => (count === 0 ? waiters.size === 0 : waiters.size >= count));
@@ -195,9 +194,9 @@ function nextSignal(): Promise<NodeJS.Signals> {
     let firstMs: number | undefined;
     for (const signal of ["SIGTERM", "SIGINT", "SIGHUP"] as const) {
       process.on(signal, () => {
-        firstMs ??= performance.now();
+        firstMs ??= systemClock.monotonicMs();
         resolve(signal);
-        if (performance.now() - firstMs > 1000) process.exit(128 + constants.signals[signal]);
+        if (systemClock.monotonicMs() - firstMs > 1000) process.exit(128 + constants.signals[signal]);
       });
     }
   });

@@ -1,5 +1,6 @@
 import { Code } from "@connectrpc/connect";
 import { EntityKind } from "@corvo/engine";
+import { systemClock } from "@corvo/protocol";
 import { RpcError } from "@corvo/transport";
 import { afterEach, expect, it, vi } from "vitest";
 import { AccessChanges } from "../src/auth/access-changes.js";
@@ -71,7 +72,7 @@ it("an operator that repeats the group roles does not bring back one that it cou
 });
 
 it("namespaces and their keys take turns with their changes, and the queue has a limit", async () => {
-  const changes = new AccessChanges();
+  const changes = new AccessChanges(systemClock);
   const order: string[] = [];
   const run = (namespace: string, key: string) =>
     changes.run({ principal: new Principal(new Identity("key", key), namespace), peer: "", onAbort() {} }, async () =>
@@ -87,7 +88,7 @@ it("namespaces and their keys take turns with their changes, and the queue has a
 });
 
 it("a change whose caller leaves gives up its place at once, unless it has begun", async () => {
-  const changes = new AccessChanges();
+  const changes = new AccessChanges(systemClock);
   const aborts: (() => void)[] = [];
   const stays = { principal: new Principal(new Identity("key", "a1"), "a"), peer: "", onAbort() {} };
   const leaves = { ...stays, onAbort: (run: () => void) => void aborts.push(run) };

@@ -1,13 +1,21 @@
-import { formatJobId } from "@corvo/protocol";
-import { expect, it } from "vitest";
+import { setImmediate as nextTurn } from "node:timers/promises";
+import { formatJobId, ManualClock } from "@corvo/protocol";
+import { afterAll, beforeAll, expect, it, vi } from "vitest";
 import { Events, eventTypes } from "../../packages/engine/src/tables/events.js";
+import { scaled } from "../../tools/scale.js";
 import { EventHub, type EventSink } from "../src/events/event-hub.js";
 import { EventFilter } from "../src/events/filter.js";
 
 const queues = Array.from({ length: 100 }, (_, i) => ({ name: `queue-${i}` }));
 const worker = { name: Buffer.from("worker-1host"), idBytes: 8 };
-/** Simulates the kernel's handling of sent bytes. */
-const kernel = Buffer.alloc(1024 * 1024);
+const clock = new ManualClock();
+/** Each write to a reader takes this long on the clock. */
+const writeMs = 1 / 16;
+let writingMs = 0;
+
+// The hub counts only time in which the process had a processor. Here it always has one.
+beforeAll(() => void vi.spyOn(process, "cpuUsage").mockReturnValue({ user: 1e9, system: 0 }));
+afterAll(() => void vi.restoreAllMocks());
 
 class Sink implements EventSink {
   readonly form = "sse";
@@ -18,7 +26,8 @@ class Sink implements EventSink {
     return this.open;
   }
   write(bytes: Buffer): void {
-    bytes.copy(kernel);
+    clock.jump(writeMs);
+    writingMs += writeMs;
     if (this.keep) this.text += bytes.toString();
   }
   keepalive(): void {}
@@ -43,43 +52,46 @@ function add(events: Events, count: number): void {
   }
 }
 
+/** Moves the clock by a millisecond, and lets the hub do the work that is due. */
+async function step(): Promise<void> {
+  clock.advance(1);
+  await nextTurn();
+}
+
 /**
- * 300,000 events in one second, as 100,000 jobs per second cause them. Measures the share of the event loop that
- * readers use.
+ * Adds 300 events per millisecond, as 100,000 jobs per second would, and returns the share of that time which the hub
+ * spent writing to readers.
  */
 async function flood(events: Events, hub: EventHub, forMs: number): Promise<number> {
-  const startMs = performance.now();
-  const busyMs = hub.counters.busyMs;
-  for (let added = 0; performance.now() - startMs < forMs; ) {
-    const due = Math.min(Math.floor((performance.now() - startMs) * 300), added + 20_000);
+  const startMs = clock.monotonicMs();
+  writingMs = 0;
+  for (let added = 0; clock.monotonicMs() - startMs < forMs; await step()) {
+    const due = Math.floor((clock.monotonicMs() - startMs) * 300);
     add(events, due - added);
     added = due;
     hub.notify();
-    await new Promise((resolve) => setTimeout(resolve, 2));
   }
-  return (hub.counters.busyMs - busyMs) / (performance.now() - startMs);
+  return writingMs / (clock.monotonicMs() - startMs);
 }
 
 it("a thousand readers of everything take a bounded share; what they miss is marked, and nothing else is missing", async () => {
-  const events = new Events(65_536);
-  const hub = new EventHub(events);
+  const events = new Events(16_384);
+  const hub = new EventHub(events, clock, clock);
   const sinks = Array.from({ length: 1000 }, (_, i) => new Sink(i % 250 === 0));
   const subscriptions = sinks.map((sink) =>
     hub.subscribe(new EventFilter({ queues: [], jobIds: [], types: [] }), 0, sink),
   );
-  const share = await flood(events, hub, 1000);
-  console.log(
-    `  1,000 readers of everything at 300,000 events/s: ${(share * 100).toFixed(1)} % of the event loop, ${(hub.counters.sentBytes / 1e6).toFixed(0)} MB, ${hub.counters.gaps} gaps`,
-  );
-  expect(share).toBeLessThan(0.5); // It pauses after each turn; otherwise it would block the event loop.
+  const share = await flood(events, hub, scaled(200, 1000));
+  expect(share).toBeGreaterThan(0);
+  expect(share).toBeLessThan(0.15);
+  expect(hub.counters.gaps).toBeGreaterThan(0);
   // Readers of inspected events read to the end.
   subscriptions.forEach((subscription, i) => {
     if (i % 250 !== 0) subscription.close();
   });
   const { lastSeq } = events;
   hub.notify();
-  while (!subscriptions.every((subscription, i) => i % 250 !== 0 || subscription.after === lastSeq))
-    await new Promise((resolve) => setTimeout(resolve, 20));
+  while (!subscriptions.every((subscription, i) => i % 250 !== 0 || subscription.after === lastSeq)) await step();
   for (const sink of sinks.filter((one) => one.text !== "")) {
     const { seqs, gaps } = sink.seen;
     const covered = [...seqs.map((seq): [number, number] => [seq, seq]), ...gaps].sort(([a], [b]) => a - b);
@@ -93,17 +105,15 @@ it("a thousand readers of everything take a bounded share; what they miss is mar
   hub.close();
 });
 
-it("a thousand readers of one queue each take little, and get all of it", async () => {
-  const events = new Events(65_536);
-  const hub = new EventHub(events);
+it("a thousand readers of one queue each take a bounded share too", async () => {
+  const events = new Events(16_384);
+  const hub = new EventHub(events, clock, clock);
   const sinks = Array.from({ length: 1000 }, (_, i) => new Sink(i % 100 === 0));
   for (const [i, sink] of sinks.entries())
     hub.subscribe(new EventFilter({ queues: [queues[i % 100].name], jobIds: [], types: [] }), 0, sink);
-  const share = await flood(events, hub, 1000);
-  console.log(
-    `  1,000 readers of one queue each at 300,000 events/s: ${(share * 100).toFixed(1)} % of the event loop, ${hub.counters.gaps} gaps`,
-  );
-  expect(share).toBeLessThan(0.5); // It pauses after each turn; otherwise it would block the event loop.
+  const share = await flood(events, hub, scaled(200, 1000));
+  expect(share).toBeGreaterThan(0);
+  expect(share).toBeLessThan(0.15);
   hub.close();
 });
 
@@ -130,7 +140,7 @@ it("filters: by queue, job and type, together, and events of every type are know
 
 it("who does not read holds up nobody, and goes on where it was", async () => {
   const events = new Events(1024);
-  const hub = new EventHub(events);
+  const hub = new EventHub(events, clock, clock);
   const [slow, quick] = [new Sink(true), new Sink(true)];
   slow.open = false;
   const all = new EventFilter({ queues: [], jobIds: [], types: [] });
@@ -138,7 +148,7 @@ it("who does not read holds up nobody, and goes on where it was", async () => {
   hub.subscribe(all, 0, quick);
   const settle = async (sink: Sink): Promise<void> => {
     hub.notify();
-    while (sink.seen.seqs.at(-1) !== events.lastSeq) await new Promise((resolve) => setTimeout(resolve, 5));
+    while (sink.seen.seqs.at(-1) !== events.lastSeq) await step();
   };
   add(events, 500);
   await settle(quick);

@@ -1,8 +1,9 @@
+import { ManualClock } from "@corvo/protocol";
 import { expect, it } from "vitest";
 import { ReadTurns } from "../src/read-turns.js";
 
 /** Every read uses up its turn, so one runs in each turn of the event loop. */
-const turns = () => new ReadTurns((principal) => [String(principal)], 0);
+const turns = () => new ReadTurns((principal) => [String(principal)], new ManualClock(), 0);
 
 it("reads of one client let those of others, and other work, have their turn", async () => {
   const reads = turns();

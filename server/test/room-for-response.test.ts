@@ -1,6 +1,6 @@
 import { create, fromBinary, type MessageInitShape, toBinary } from "@bufbuild/protobuf";
 import { WorkerService } from "@corvo/gen/corvo/v1/worker_pb.js";
-import { refuse } from "@corvo/protocol";
+import { ManualClock, refuse } from "@corvo/protocol";
 import type { Call } from "@corvo/transport";
 import { expect, test } from "vitest";
 import { convertInTurns } from "../../packages/transport/src/core/conversions.js";
@@ -20,6 +20,7 @@ const fallBehind = () => Promise.all([1, 2].map(() => convertInTurns([].values()
 
 test("a frame that fetches is not executed while many responses of its caller wait; other frames are", async () => {
   const group = {
+    clock: new ManualClock(),
     options: { framesInFlightMax: 2, framesPerSecondMax: 0, payloadBytesMax: 1000 },
     open: {},
     replica: {

@@ -7,6 +7,7 @@ import { connect as connectTls } from "node:tls";
 import { createClient } from "@connectrpc/connect";
 import { createGrpcTransport } from "@connectrpc/connect-node";
 import { WorkerService } from "@corvo/gen/corvo/v1/worker_pb.js";
+import { systemClock } from "@corvo/protocol";
 import { Port } from "@corvo/transport";
 import { beforeAll, describe, expect, test } from "vitest";
 import { OptionError, resolveServerOptions } from "../src/index.js";
@@ -177,6 +178,7 @@ describe.skipIf(!hasOpenssl)("the HTTP port with TLS", () => {
     const files = { ...first, clientCa: undefined };
     await new Promise<void>((resolve) => {
       const stop = watchCertificates(
+        systemClock,
         files,
         openLog("error", "text"),
         ({ cert }) => {

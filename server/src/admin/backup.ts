@@ -18,16 +18,16 @@ export async function* backupArchive(context: Group, caller: Caller): AsyncGener
       "INVALID_VALUE",
       "an archive contains all namespaces; leave out X-Corvo-Namespace, or export the jobs of one as JSON",
     );
-  const { log, shards } = context;
+  const { log, shards, clock } = context;
   const leave = context.admin.backup.enter();
   log.info("backup started", callerFacts(caller));
-  const startMs = performance.now();
+  const startMs = clock.monotonicMs();
   const backupId = randomUUID();
   const parts: Backup[] = [];
   const sizes: number[] = [];
   const begin = (one: Shard, shard: number): Promise<Uint8Array | undefined> => {
     const place = shards.length === 1 ? undefined : { shard, shards: shards.length, backupId };
-    parts.push(one.beginBackup({ nowMs: Date.now(), serverVersion, place }));
+    parts.push(one.beginBackup({ nowMs: clock.nowMs(), serverVersion, place }));
     return parts[shard].next();
   };
   try {
@@ -43,9 +43,9 @@ export async function* backupArchive(context: Group, caller: Caller): AsyncGener
       }
     }
     if (sizes.length > 1) yield endOfParts(sizes);
-    context.reports.backupMs = Date.now();
+    context.reports.backupMs = clock.nowMs();
     const bytes = sizes.reduce((sum, size) => sum + size, 0);
-    log.info("backup made", { bytes, duration_ms: Math.round(performance.now() - startMs) });
+    log.info("backup made", { bytes, duration_ms: Math.round(clock.monotonicMs() - startMs) });
   } catch (cause) {
     if ((cause as Error).name !== "BackupImpossible") throw cause;
     throw refused("DISK_FULL", (cause as Error).message);

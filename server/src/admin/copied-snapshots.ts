@@ -15,7 +15,7 @@ import { openFresh } from "./restore-parts.js";
  * leaves either the copies or the new data.
  */
 export async function restoreCopiedSnapshots(
-  options: Pick<ServerOptions, "dataDir" | "logBackend" | "shards">,
+  options: Pick<ServerOptions, "clock" | "dataDir" | "logBackend" | "shards">,
   log: Pick<Log, "info" | "warn">,
 ): Promise<void> {
   const root = resolve(options.dataDir);
@@ -33,7 +33,7 @@ export async function restoreCopiedSnapshots(
         const { liveJobs, finishedJobs, queues } = await restoreBackup(
           content,
           () => openFresh(join(dir, "data"), options.logBackend),
-          fenceFloorAt(Date.now()),
+          fenceFloorAt(options.clock.nowMs()),
         );
         log.info("restored from a copied snapshot", {
           snapshot: name,

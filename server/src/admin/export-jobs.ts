@@ -1,9 +1,8 @@
-import { setTimeout as sleep } from "node:timers/promises";
 import type { ArchivePlace, JobRecord, QueueRecord, Reads } from "@corvo/engine";
 import { jobStateNames } from "@corvo/engine";
 import { ArchivedJobReader } from "@corvo/gen/corvo/internal/v1/job_fast.js";
 import { AdminService } from "@corvo/gen/corvo/v1/admin_pb.js";
-import { decodeUtf8, formatJobId, jobIdSequences } from "@corvo/protocol";
+import { decodeUtf8, formatJobId, jobIdSequences, sleep } from "@corvo/protocol";
 import { defaultNamespace, Principal } from "../auth/principal.js";
 import { forbidden } from "../auth/refusals.js";
 import type { Group } from "../group.js";
@@ -45,7 +44,7 @@ export async function* exportJobs(context: Group, asked: string, caller: Caller)
   };
   try {
     const parts = [
-      `{"namespace":${JSON.stringify(namespace)},"created_at":${JSON.stringify(goTime(Date.now()))},"jobs":[`,
+      `{"namespace":${JSON.stringify(namespace)},"created_at":${JSON.stringify(goTime(context.clock.nowMs()))},"jobs":[`,
     ];
     let bytes = 0;
     let first = true;
@@ -68,7 +67,7 @@ export async function* exportJobs(context: Group, asked: string, caller: Caller)
       const movesBefore = moves();
       // What follows from the jobs that have ended by now exists before the rows are read.
       const ends = context.shards.map(({ replica }) => replica.engine.archiveEnd);
-      const hadArrived = await haveArrived(context.shards, pause);
+      const hadArrived = await haveArrived(context, pause);
       let mayLackSuccessors = false;
       for (const [shard, { replica, archive }] of context.shards.entries()) {
         const reads = replica.engine.reads(owner);
@@ -88,7 +87,7 @@ export async function* exportJobs(context: Group, asked: string, caller: Caller)
           if (bytes > pieceBytes) yield take();
         }
       }
-      if (!hadArrived || !(await haveArrived(context.shards, pause))) break;
+      if (!hadArrived || !(await haveArrived(context, pause))) break;
       isComplete = !mayLackSuccessors && (context.shards.length === 1 || moves() === movesBefore);
     }
     parts.push('],"queues":[');
@@ -111,7 +110,7 @@ const isBefore = (a: ArchivePlace, b: ArchivePlace): boolean => (a.segment - b.s
 const hasRelations = (job: JobRecord): boolean => job.chainId !== "" || job.parentId !== "" || job.batchId !== "";
 
 /** Waits until the notes that shards have sent so far are delivered: a job can be in one. False: it took too long. */
-async function haveArrived(shards: readonly Shard[], pause: () => unknown): Promise<boolean> {
+async function haveArrived({ shards, clock }: Group, pause: () => unknown): Promise<boolean> {
   const sent = shards.map(({ replica }) => replica.engine.noteSerials.newest);
   const isSending = ({ replica }: Shard, shard: number): boolean => {
     const { oldest } = replica.engine.noteSerials;
@@ -119,7 +118,7 @@ async function haveArrived(shards: readonly Shard[], pause: () => unknown): Prom
   };
   for (let waits = 0; shards.some(isSending); waits++) {
     if (waits === arrivalWaits.count) return false;
-    await sleep(arrivalWaits.ms);
+    await sleep(clock, arrivalWaits.ms);
     await pause();
   }
   return true;

@@ -2,6 +2,7 @@ import { once } from "node:events";
 import type { ServerResponse } from "node:http";
 import type { DescMethod } from "@bufbuild/protobuf";
 import { AdminService } from "@corvo/gen/corvo/v1/admin_pb.js";
+import type { Clock } from "@corvo/protocol";
 import {
   type Access,
   type Authenticate,
@@ -53,6 +54,7 @@ interface Request {
   req: NodeRequest;
   res: NodeResponse;
   query: URLSearchParams;
+  clock: Clock;
   startMs: number;
   who?: Principal;
   /** The rule of what it asks for. */
@@ -184,11 +186,14 @@ export function adminHttp(context: AdminHttp): (req: NodeRequest, res: NodeRespo
       req,
       res,
       query: new URLSearchParams(mark < 0 ? "" : url.slice(mark + 1)),
-      startMs: performance.now(),
+      clock: context.clock,
+      startMs: context.clock.monotonicMs(),
       over: new AbortController(),
       lostAccess: () => call.who && context.guard.refused(call.who, call.access),
     };
-    res.once("close", () => context.ended(place.verb, path, res.statusCode, performance.now() - call.startMs));
+    res.once("close", () =>
+      context.ended(place.verb, path, res.statusCode, context.clock.monotonicMs() - call.startMs),
+    );
     res.once("close", () => call.over.abort());
     if (req.method !== place.verb) head(call, 405, ["Allow", `${place.verb}, OPTIONS`, "Content-Length", "0"]).end();
     else serve(context, place, call).catch((cause: unknown) => refuse(context, place, call, cause));
@@ -339,7 +344,7 @@ async function stream(
       for (let at = 0; at < piece.value.length; at += pieceBytesMax) {
         if (res.destroyed || res.closed) return;
         assertAccess(call);
-        if (!(res as ServerResponse).write(piece.value.subarray(at, at + pieceBytesMax))) await drained(res);
+        if (!(res as ServerResponse).write(piece.value.subarray(at, at + pieceBytesMax))) await drained(call);
       }
     }
     res.end();
@@ -354,13 +359,13 @@ function assertAccess(call: Request): void {
 }
 
 /** Resolves when the client has read enough, or has disconnected. A stalled client is disconnected. */
-async function drained(res: NodeResponse): Promise<void> {
+async function drained({ res, clock }: Request): Promise<void> {
   const over = new AbortController(); // also removes the listener of the event that did not occur
-  const stalled = setTimeout(() => breakOff(res), stalledMs);
+  const cancelTimer = clock.after(stalledMs, () => breakOff(res));
   try {
     await Promise.race([once(res, "drain", over), once(res, "close", over)]);
   } finally {
-    clearTimeout(stalled);
+    cancelTimer();
     over.abort();
   }
 }
@@ -390,8 +395,8 @@ function json(call: Request, value: unknown): void {
   head(call, 200, ["Content-Type", "application/json", "Content-Length", String(body.length)]).end(body);
 }
 
-function head({ res, startMs }: Request, status: number, headers: string[]): ServerResponse {
+function head({ res, clock, startMs }: Request, status: number, headers: string[]): ServerResponse {
   const response = res as ServerResponse;
-  response.writeHead(status, ["Server-Timing", serverTiming(performance.now() - startMs), ...headers]);
+  response.writeHead(status, ["Server-Timing", serverTiming(clock.monotonicMs() - startMs), ...headers]);
   return response;
 }

@@ -1,4 +1,3 @@
-import { setTimeout as sleep } from "node:timers/promises";
 import { create, fromBinary, toBinary } from "@bufbuild/protobuf";
 import { jobStateNames } from "@corvo/engine";
 import { AdminService } from "@corvo/gen/corvo/v1/admin_pb.js";
@@ -7,7 +6,7 @@ import {
   EnqueueBatchResponseSchema,
   EnqueueOutcome,
 } from "@corvo/gen/corvo/v1/worker_pb.js";
-import { checkEnqueueBatch, isRefusal, limits, namespacePattern, type Refusal, Verb } from "@corvo/protocol";
+import { checkEnqueueBatch, isRefusal, limits, namespacePattern, type Refusal, sleep, Verb } from "@corvo/protocol";
 import type { Command } from "@corvo/replica";
 import { accessOf, type BudgetPart, restExtensions, Turn } from "@corvo/transport";
 import { defaultNamespace, Principal } from "../auth/principal.js";
@@ -94,7 +93,7 @@ async function importFile(
   const namespace = query.namespace || chosenNamespace(caller) || file.string("namespace") || "default";
   if (!namespacePattern.test(namespace)) throw invalid("namespace is not the name of a namespace", "namespace");
   checkAccess(context, caller, namespace);
-  const plan = await ImportPlan.of(file.given("jobs"), query.state, memory, turn);
+  const plan = await ImportPlan.of(file.given("jobs"), query.state, context.clock, memory, turn);
   const ofFile = new ImportWarnings();
   if ((await file.given("meta")?.members(metaMembers))?.has("incomplete")) ofFile.add("incomplete", "meta");
   for await (const queue of file.given("queues")?.items() ?? [])
@@ -192,7 +191,7 @@ class Import {
       const header = (name: string): string | undefined => caller.header(name);
       const limited = context.guard.limits.spend(caller.principal, importAccess, 1, header, caller.peer);
       if (limited === undefined) return;
-      await sleep(Math.min(Math.max(limited.more.retryAfterMs ?? 0, waitMsMin), waitMsMax));
+      await sleep(context.clock, Math.min(Math.max(limited.more.retryAfterMs ?? 0, waitMsMin), waitMsMax));
       checkAccess(context, caller, this.namespace);
     }
   }

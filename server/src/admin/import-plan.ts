@@ -1,4 +1,4 @@
-import { limits } from "@corvo/protocol";
+import { type Clock, limits } from "@corvo/protocol";
 import { type BudgetPart, outOfBudget, refused, type Turn } from "@corvo/transport";
 import { type FileValue, invalid, type Members } from "./import-file.js";
 import { planBytesMax } from "./shared.js";
@@ -87,23 +87,27 @@ export class ImportPlan {
   private readonly named = new Map<string, Related | "completed" | "absent">();
   /** By the old ID of a chain: its newest job, also if that is not imported. */
   private readonly newest = new Map<string, { step: number; field: string }>();
-  private readonly nowMs = Date.now();
+  private readonly nowMs: number;
   private bytes = 0;
 
   private constructor(
     private readonly list: FileValue | undefined,
     readonly states: readonly string[],
+    readonly clock: Clock,
     private readonly memory: BudgetPart,
-  ) {}
+  ) {
+    this.nowMs = clock.nowMs();
+  }
 
   /** `states`: only jobs that had one of them. None: all. The plan is counted in `memory`, which the caller frees. */
   static async of(
     list: FileValue | undefined,
     states: readonly string[],
+    clock: Clock,
     memory: BudgetPart,
     turn: Turn,
   ): Promise<ImportPlan> {
-    const plan = new ImportPlan(list, [...new Set(states)], memory);
+    const plan = new ImportPlan(list, [...new Set(states)], clock, memory);
     for await (const job of plan.all()) if (plan.fate(job) === "imported") await plan.noteRelations(job);
     if (plan.named.size + plan.newest.size > 0) {
       for await (const job of plan.all()) {

@@ -58,7 +58,7 @@ export class ImportRequests {
   }
 
   private timesOf({ members, expiresMs }: FileJob): JobRequest {
-    const nowMs = Date.now();
+    const nowMs = this.plan.clock.nowMs();
     const atMs = this.plan.states.length > 0 ? members.time("scheduled_at") : Number.NaN;
     const isLater = atMs > nowMs;
     const leftMs = Math.min(Math.max(1, expiresMs - (isLater ? atMs : nowMs)), limits.delayMsMax);

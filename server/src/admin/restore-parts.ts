@@ -1,5 +1,6 @@
 import { mkdir } from "node:fs/promises";
 import { fenceFloorAt } from "@corvo/engine";
+import { systemClock } from "@corvo/protocol";
 import {
   type BackupContent,
   backupFile,
@@ -30,7 +31,7 @@ export interface RestoreRequest {
  * `RestoreImpossible` for others.
  */
 export async function restoreInto(root: string, file: BackupFile, request: RestoreRequest): Promise<RestoredBackup> {
-  const { cluster, logBackend = "segments", fenceFloor = fenceFloorAt(Date.now()) } = request;
+  const { cluster, logBackend = "segments", fenceFloor = fenceFloorAt(systemClock.nowMs()) } = request;
   const parts = await partsOfBackup(file);
   const shards = shardsFor(parts, request);
   const contents = contentsOf(parts, request);
@@ -113,7 +114,7 @@ export function openFresh(
     logBackend,
     levelPath: `${root}/log-level`,
     durable: true,
-    monotonicMs: () => performance.now(),
+    monotonicMs: systemClock.monotonicMs,
     archiveReserveBytes: 0,
   });
 }

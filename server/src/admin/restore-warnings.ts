@@ -1,6 +1,6 @@
 import { type Engine, EntityKind, Settings } from "@corvo/engine";
 import { ApiKeyCommandReader } from "@corvo/gen/corvo/internal/v1/auth_fast.js";
-import { decodeUtf8 } from "@corvo/protocol";
+import { type Clock, decodeUtf8, systemClock } from "@corvo/protocol";
 import type { BackupContent } from "@corvo/replica";
 
 type Keys = Pick<Engine, "entities" | "entity">;
@@ -17,7 +17,10 @@ export class RestoreWarnings {
   private readonly inconsistent: string[] = [];
 
   /** Only for a restore without a server: no request may give a server a state that it cannot rely on. */
-  constructor(private readonly acceptsInconsistent = false) {}
+  constructor(
+    private readonly acceptsInconsistent = false,
+    private readonly clock: Clock = systemClock,
+  ) {}
 
   /** The same part of a backup, which reports to this. */
   watch(part: BackupContent): BackupContent {
@@ -29,7 +32,7 @@ export class RestoreWarnings {
       onInconsistent: this.acceptsInconsistent ? accept : undefined,
       onExamined: (engine) => {
         if (shard !== 0) return;
-        this.keys = validKeys(engine);
+        this.keys = validKeys(engine, this.clock.nowMs());
         this.hadKeys = hadKeys(engine);
       },
     };
@@ -38,7 +41,7 @@ export class RestoreWarnings {
   /** `replaced`: the state that the backup replaces. Without one, nothing says which keys were revoked. */
   sentences(replaced?: Keys): string[] {
     if (replaced && hadKeys(replaced) && !this.hadKeys) return [...this.inconsistent, opensServer];
-    const valid = replaced && validKeys(replaced);
+    const valid = replaced && validKeys(replaced, this.clock.nowMs());
     const names = [...this.keys].filter(([hash]) => !valid?.has(hash)).map(([, name]) => name);
     if (names.length === 0) return this.inconsistent;
     const more = names.length > namesMax ? ` and ${names.length - namesMax} more` : "";
@@ -56,11 +59,11 @@ function hadKeys(engine: Keys): boolean {
 }
 
 /** Names by hash. */
-function validKeys(engine: Keys): Map<string, string> {
+function validKeys(engine: Keys, nowMs: number): Map<string, string> {
   const found = new Map<string, string>();
   for (const { text } of engine.entities(EntityKind.apiKey)) {
     const r = key.read(text, 0, text.length);
-    if (r.disabled || (r.expiresAtMs !== 0 && r.expiresAtMs <= Date.now())) continue;
+    if (r.disabled || (r.expiresAtMs !== 0 && r.expiresAtMs <= nowMs)) continue;
     const name = JSON.stringify(decodeUtf8(text.subarray(r.nameStart, r.nameEnd)));
     const namespace = JSON.stringify(decodeUtf8(text.subarray(r.namespaceStart, r.namespaceEnd)));
     found.set(decodeUtf8(text.subarray(r.keyHashStart, r.keyHashEnd)), `${name} in ${namespace}`);

@@ -94,8 +94,12 @@ export class IncomingBackup {
     try {
       failpoint("restore-received");
       const file = await nodeDisk(dir).open("archive", "read");
-      const fenceFloor = fenceFloorAt(Date.now(), lastFenceOf(context));
-      const asked = { cluster: request.cluster, shards: context.options.shards, warnings: new RestoreWarnings() };
+      const fenceFloor = fenceFloorAt(context.clock.nowMs(), lastFenceOf(context));
+      const asked = {
+        cluster: request.cluster,
+        shards: context.options.shards,
+        warnings: new RestoreWarnings(false, context.clock),
+      };
       const warned = (): string[] => asked.warnings.sentences(context.shards[0].replica.engine);
       let found: RestoredBackup;
       try {

@@ -1,5 +1,5 @@
-import { setImmediate, setTimeout } from "node:timers/promises";
-import { FairQueue } from "@corvo/protocol";
+import { setImmediate } from "node:timers/promises";
+import { type Clock, FairQueue, sleep } from "@corvo/protocol";
 import { type Call, OpenLimit, refused } from "@corvo/transport";
 import { limitNames, principalOf } from "./principal.js";
 
@@ -22,6 +22,8 @@ export class AccessChanges {
   private readonly queues = new Map<string, FairQueue<Change>>();
   private running = false;
   private checkedCalls = 0;
+
+  constructor(private readonly clock: Clock) {}
 
   /** Rejects at once if the caller leaves before its turn. */
   run<T>(call: Pick<Call, "principal" | "peer" | "onAbort">, change: () => Promise<T>): Promise<T> {
@@ -55,7 +57,7 @@ export class AccessChanges {
     for (let queue = this.turns.take(); queue !== undefined; queue = this.turns.take()) {
       this.checkedCalls = 0;
       await queue.take()!();
-      await (this.checkedCalls < callsPerMs ? setImmediate() : setTimeout(this.checkedCalls / callsPerMs));
+      await (this.checkedCalls < callsPerMs ? setImmediate() : sleep(this.clock, this.checkedCalls / callsPerMs));
     }
     this.queues.clear();
     this.running = false;

@@ -1,4 +1,5 @@
 import type { BlockList } from "node:net";
+import type { Clock } from "@corvo/protocol";
 import type { RpcError } from "@corvo/transport";
 import { clientAddress, clientNetwork } from "./addresses.js";
 import type { HttpAccess } from "./http-access.js";
@@ -7,6 +8,7 @@ import type { Principal } from "./principal.js";
 import { type Limits, RateLimiter } from "./token-buckets.js";
 
 export interface CallLimitOptions {
+  clock: Clock;
   /** `everybody`: also callers without a credential, by their network. */
   limits: Limits & { enabled: boolean; everybody: boolean };
   /** Proxies whose X-Forwarded-For is accepted. Undefined: none. */
@@ -15,7 +17,7 @@ export interface CallLimitOptions {
 
 /** The rate limit of each credential. A namespace may have limits of its own. */
 export class CallLimits {
-  private readonly limiter = new RateLimiter(() => performance.now());
+  private readonly limiter = new RateLimiter(() => this.options.clock.monotonicMs());
 
   constructor(
     private readonly directory: Directory,

@@ -32,7 +32,7 @@ export async function choose(group: BulkContext, call: Call, request: BulkReques
     throw refused("TOO_LARGE", `more than ${bulkJobsMax} jobs`, { field: "job_ids" });
   if (request.jobIds.length > 0) return chosenByIds(call, readsOf(group, call), group.archive, request.jobIds);
   if (request.token !== "") {
-    const selection = group.previews.find(request.token, whoSeesThis(call), Date.now());
+    const selection = group.previews.find(request.token, whoSeesThis(call), group.clock.nowMs());
     if (selection === undefined) throw scopeChanged("the preview has expired; create a new one");
     const { seqs, created: times, states, atMs, index } = selection;
     return { seqs, times, unknown: 0, ...(request.unchanged && { states, since: { ms: atMs, index } }) };

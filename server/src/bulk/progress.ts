@@ -1,6 +1,7 @@
 import type { MessageInitShape } from "@bufbuild/protobuf";
 import { BulkState, type BulkTaskRecord, bulkStateNames } from "@corvo/engine";
 import type { BulkTaskSchema } from "@corvo/gen/corvo/v1/bulk_pb.js";
+import { type Clock, sleep } from "@corvo/protocol";
 import { timestamp } from "../rpc/messages.js";
 import type { ReadAccess } from "../shards/interfaces.js";
 
@@ -13,6 +14,7 @@ export interface Progress {
 
 /** Reports a task until it has ended, at most ten times a second. */
 export async function* progressOf(
+  clock: Clock,
   reads: ReadAccess,
   id: string,
   call: { readonly aborted: boolean },
@@ -28,7 +30,7 @@ export async function* progressOf(
     if (reported === -1) yield { type: "bulk.async.started", task };
     else if (task.processed !== reported) yield { type: "bulk.async.progress", task };
     reported = task.processed;
-    await new Promise((resolve) => setTimeout(resolve, stepMs));
+    await sleep(clock, stepMs);
   }
 }
 

@@ -1,5 +1,13 @@
 import { BulkState, type BulkTaskRecord } from "@corvo/engine";
-import { bulkActions, commandFlags, failpoint, readBulkBlock } from "@corvo/protocol";
+import {
+  bulkActions,
+  type Clock,
+  ConditionWaits,
+  commandFlags,
+  failpoint,
+  readBulkBlock,
+  sleep,
+} from "@corvo/protocol";
 import type { Log } from "../log.js";
 import type { ArchiveAccess } from "../shards/interfaces.js";
 import { type BulkWork, type ChunkLog, type Item, itemsOf, runChunk } from "./chunks.js";
@@ -21,11 +29,15 @@ interface Ahead {
  */
 export class BulkRunner {
   private readonly running = new Set<number>();
+  /** How many of the running tasks wait for a timer. */
+  private pausing = 0;
+  private readonly waits = new ConditionWaits();
   private stopped = false;
 
   constructor(
     private readonly replica: ChunkLog,
     private readonly archive: ArchiveAccess,
+    private readonly clock: Clock,
     private readonly log: Log,
   ) {}
 
@@ -35,7 +47,10 @@ export class BulkRunner {
     for (const task of this.replica.engine.bulkTasks()) {
       if (task.state !== BulkState.running || this.running.has(task.serial)) continue;
       this.running.add(task.serial);
-      void this.run(task.id).finally(() => this.running.delete(task.serial));
+      void this.run(task.id).finally(() => {
+        this.running.delete(task.serial);
+        this.waits.check();
+      });
     }
   }
 
@@ -43,14 +58,30 @@ export class BulkRunner {
     this.stopped = true;
   }
 
+  /** Whether every task has ended or waits for a later time. */
+  get isIdle(): boolean {
+    return this.running.size === this.pausing;
+  }
+
+  whenIdle(): Promise<void> {
+    return this.waits.until(() => this.isIdle);
+  }
+
+  private async pause(ms: number): Promise<void> {
+    this.pausing++;
+    this.waits.check();
+    await sleep(this.clock, ms);
+    this.pausing--;
+  }
+
   private async run(id: string): Promise<void> {
     let ahead: Ahead | undefined;
     for (;;) {
       const task = this.replica.engine.bulkTask(id);
       if (this.stopped || task === undefined || task.state !== BulkState.running) return;
-      const room = roomOf(task);
+      const room = roomOf(task, this.clock.nowMs());
       if (room <= 0) {
-        await new Promise((resolve) => setTimeout(resolve, spreadStepMs));
+        await this.pause(spreadStepMs);
         continue;
       }
       try {
@@ -65,8 +96,7 @@ export class BulkRunner {
         });
       }
       // Without a delay, a block without progress would keep the event loop busy and block the server.
-      if (this.replica.engine.bulkTask(id)?.processed === task.processed)
-        await new Promise((resolve) => setTimeout(resolve, againMs));
+      if (this.replica.engine.bulkTask(id)?.processed === task.processed) await this.pause(againMs);
     }
   }
 
@@ -120,8 +150,8 @@ export class BulkRunner {
 }
 
 /** How many further jobs of a task may be processed now. */
-function roomOf({ spreadMs, createdMs, total, processed }: BulkTaskRecord): number {
+function roomOf({ spreadMs, createdMs, total, processed }: BulkTaskRecord, nowMs: number): number {
   if (spreadMs === 0) return total;
-  const share = Math.min(1, (Date.now() - createdMs + spreadStepMs) / spreadMs);
+  const share = Math.min(1, (nowMs - createdMs + spreadStepMs) / spreadMs);
   return Math.ceil(share * total) - processed;
 }

@@ -1,5 +1,6 @@
 import type { ServerResponse } from "node:http";
 import { bulkStateNames } from "@corvo/engine";
+import { repeat } from "@corvo/protocol";
 import { type NodeRequest, type NodeResponse, seenHeader, serverTiming } from "@corvo/transport";
 import type { Principal } from "../auth/principal.js";
 import type { Group } from "../group.js";
@@ -15,7 +16,7 @@ export function progressTask(path: string): string | undefined {
 
 /** Sends the progress of a bulk operation as server-sent events. For a finished task, sends one event. */
 export function serveBulkProgress(
-  context: Pick<Group, "replica">,
+  context: Pick<Group, "replica" | "clock">,
   id: string,
   _req: NodeRequest,
   res: NodeResponse,
@@ -23,8 +24,9 @@ export function serveBulkProgress(
   principal: Principal | undefined,
 ): void {
   const out = res as ServerResponse;
+  const { clock } = context;
   const { engine } = context.replica;
-  const head = ["Server-Timing", serverTiming(performance.now() - startMs), seenHeader, String(engine.appliedIndex)];
+  const head = ["Server-Timing", serverTiming(clock.monotonicMs() - startMs), seenHeader, String(engine.appliedIndex)];
   if (engine.reads(callerFrom(principal)).bulkTask(id) === undefined) {
     const body = `${JSON.stringify({ error: `bulk task "${id}" not found`, code: "NOT_FOUND", field: "id" })}\n`;
     out.writeHead(404, [
@@ -39,14 +41,14 @@ export function serveBulkProgress(
   }
   out.writeHead(200, [...head, "Content-Type", "text/event-stream", "Cache-Control", "no-cache"]);
   out.flushHeaders();
-  const life = setInterval(() => out.write(":keepalive\n\n"), keepaliveMs);
+  const stopKeepalive = repeat(clock, keepaliveMs, () => out.write(":keepalive\n\n"));
   const call = { aborted: false };
   out.once("close", () => {
     call.aborted = true;
-    clearInterval(life);
+    stopKeepalive();
   });
-  void sendProgress(out, id, progressOf(engine, id, call))
-    .finally(() => clearInterval(life))
+  void sendProgress(out, id, progressOf(clock, engine, id, call))
+    .finally(stopKeepalive)
     .then(
       () => out.end(),
       (cause: Error) => out.destroy(cause),

@@ -1,5 +1,5 @@
 import { setImmediate } from "node:timers/promises";
-import { formatJobId } from "@corvo/protocol";
+import { formatJobId, systemClock } from "@corvo/protocol";
 import type { Call } from "@corvo/transport";
 import { expect, test } from "vitest";
 import type { Group } from "../group.js";
@@ -21,7 +21,7 @@ class Slow {
   };
 }
 
-const readTurns = new ReadTurns(() => [], Number.POSITIVE_INFINITY);
+const readTurns = new ReadTurns(() => [], systemClock, Number.POSITIVE_INFINITY);
 const group = { readTurns } as Group;
 
 test("only 64 items of a batch run at a time", async () => {

@@ -1,13 +1,12 @@
-import { setTimeout } from "node:timers/promises";
 import { jobStateNames } from "@corvo/engine";
-import { parseJobId, Verb } from "@corvo/protocol";
+import { parseJobId, sleep, Verb } from "@corvo/protocol";
 import { internalCommand, type VirtualClock } from "@corvo/replica";
 import { type RpcError, refused } from "@corvo/transport";
 import type { Group } from "../group.js";
 import type { Shard } from "../shards/shard.js";
 import { onlyShard } from "../shards/unsupported.js";
 
-type Clocked = Pick<Shard, "replica"> & Pick<Group, "nowMs">;
+type Clocked = Pick<Shard, "replica"> & Pick<Group, "clock" | "nowMs">;
 
 const settleMsMax = 5000;
 /** A worker that has just finished a job or started may not have asked for the next one yet. */
@@ -17,7 +16,7 @@ const namedMax = 10;
 /** Moves a virtual clock by `ms`, from deadline to deadline. `settle`: waits for workers before each step. */
 export async function advanceClock(whole: Group, clock: VirtualClock, ms: number, settle: boolean): Promise<void> {
   const { replica } = onlyShard(whole, "moving the clock");
-  const group: Clocked = { replica, nowMs: whole.nowMs };
+  const group: Clocked = { replica, clock: whole.clock, nowMs: whole.nowMs };
   const { engine } = replica;
   const targetMs = clock.nowMs() + ms;
   for (;;) {
@@ -32,18 +31,18 @@ export async function advanceClock(whole: Group, clock: VirtualClock, ms: number
 }
 
 /** Every command was applied, and schedules know their next slots. */
-async function decided({ replica }: Clocked): Promise<void> {
-  while (replica.serving && (replica.pending > 0 || replica.engine.asksForSlots)) await setTimeout(1);
+async function decided({ replica, clock }: Clocked): Promise<void> {
+  while (replica.serving && (replica.pending > 0 || replica.engine.asksForSlots)) await sleep(clock, 1);
 }
 
 async function settled(group: Clocked): Promise<void> {
   const { engine } = group.replica;
-  const startMs = performance.now();
+  const startMs = group.clock.monotonicMs();
   let seen = engine.appliedIndex;
   let changedMs = startMs;
-  while (isBusy(group, performance.now() - changedMs < askingMs)) {
-    await setTimeout(1);
-    const nowMs = performance.now();
+  while (isBusy(group, group.clock.monotonicMs() - changedMs < askingMs)) {
+    await sleep(group.clock, 1);
+    const nowMs = group.clock.monotonicMs();
     if (engine.appliedIndex !== seen) changedMs = nowMs;
     seen = engine.appliedIndex;
     if (nowMs - startMs > settleMsMax) throw stillBusy(group);

@@ -311,9 +311,9 @@ function size(bytes: Uint8Array | undefined): number {
 }
 
 /** A SubscribeEvent that reports missing events. */
-export function gapMessage(to: number, dataJson: string): Uint8Array {
+export function gapMessage(to: number, dataJson: string, nowMs: number): Uint8Array {
   return toBinary(
     SubscribeEventSchema,
-    create(SubscribeEventSchema, { seq: BigInt(to), type: gapType, atNs: BigInt(Date.now()) * 1_000_000n, dataJson }),
+    create(SubscribeEventSchema, { seq: BigInt(to), type: gapType, atNs: BigInt(nowMs) * 1_000_000n, dataJson }),
   );
 }

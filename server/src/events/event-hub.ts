@@ -1,6 +1,6 @@
 import { performance as hooks } from "node:perf_hooks";
 import type { EventLog } from "@corvo/engine";
-import { ConditionWaits } from "@corvo/protocol";
+import { type Clock, ConditionWaits, repeat, systemClock } from "@corvo/protocol";
 import { blockEvents, EventBlock } from "./block.js";
 import { EventEncoder, type EventForm, gapMessage, gapType } from "./encode.js";
 import type { EventFilter } from "./filter.js";
@@ -105,11 +105,16 @@ export class EventHub {
   private planned = false;
   private readonly waits = new ConditionWaits();
   private notBeforeMs = 0;
-  private life: NodeJS.Timeout | undefined;
+  private stopChecks: (() => void) | undefined;
   private readonly bells = new Set<() => void>();
   private readonly gapEncoder = new EventEncoder();
 
-  constructor(private readonly events: EventLog) {
+  constructor(
+    private readonly events: EventLog,
+    readonly clock: Clock,
+    /** Measures the work for subscribers and the pauses after it. That is real time even if `clock` stands still. */
+    private readonly workClock = systemClock,
+  ) {
     this.quiet = new IdleSubscribers(events);
   }
 
@@ -137,7 +142,7 @@ export class EventHub {
 
   /** `after` undefined: only new events. */
   subscribe(filter: EventFilter, after: number | undefined, outlet: EventSink): Subscription {
-    const nowMs = performance.now();
+    const nowMs = this.clock.monotonicMs();
     // A position after all events belongs to another data directory, and would wait forever.
     const given = after === undefined ? this.events.lastSeq : Math.min(after, this.events.lastSeq);
     const position = this.events.resumeAfter?.(given) ?? given;
@@ -162,13 +167,13 @@ export class EventHub {
     this.all.add(reader);
     this.readers.push(reader);
     this.counters.subscribers++;
-    this.life ??= setInterval(() => this.checkReaders(), 1000).unref();
+    this.stopChecks ??= repeat(this.clock, 1000, () => this.checkReaders(), { unref: true });
     this.plan();
     return reader;
   }
 
   close(): void {
-    clearInterval(this.life);
+    this.stopChecks?.();
     this.readers = [];
     for (const reader of this.all) reader.outlet.end();
     this.all.clear();
@@ -180,8 +185,8 @@ export class EventHub {
     else this.leave(this.readers.indexOf(reader));
     this.counters.subscribers--;
     if (this.all.size > 0) return;
-    clearInterval(this.life);
-    this.life = undefined;
+    this.stopChecks?.();
+    this.stopChecks = undefined;
     this.whole.clear();
     this.bytesKept = 0;
     this.head = undefined;
@@ -201,14 +206,14 @@ export class EventHub {
   private plan(): void {
     if (this.planned) return;
     this.planned = true;
-    const waitMs = this.notBeforeMs - performance.now();
+    const waitMs = this.notBeforeMs - this.workClock.monotonicMs();
     if (waitMs <= 0) setImmediate(this.run);
-    else setTimeout(this.run, Math.ceil(waitMs));
+    else this.workClock.after(waitMs, this.run);
   }
 
   private readonly run = (): void => {
     this.planned = false;
-    const startMs = performance.now();
+    const startMs = this.workClock.monotonicMs();
     const startCpu = process.cpuUsage();
     const sentBefore = this.counters.sentBytes;
     let idle = 0;
@@ -225,9 +230,9 @@ export class EventHub {
       } else if (!served) idle++;
       if (!served) continue;
       idle = 0;
-      if (performance.now() - startMs > sliceMs) break;
+      if (this.workClock.monotonicMs() - startMs > sliceMs) break;
     }
-    const endMs = performance.now();
+    const endMs = this.workClock.monotonicMs();
     // On a busy machine, other processes used much of that time.
     const cpu = process.cpuUsage(startCpu);
     const spentMs = Math.min(endMs - startMs, (cpu.user + cpu.system) / 1000);
@@ -259,7 +264,7 @@ export class EventHub {
     const { events } = this;
     if (reader.position >= events.lastSeq) return false;
     if (!reader.outlet.ready()) {
-      reader.stuckSinceMs ||= performance.now();
+      reader.stuckSinceMs ||= this.clock.monotonicMs();
       return false;
     }
     reader.stuckSinceMs = 0;
@@ -306,14 +311,14 @@ export class EventHub {
     const data = `{"from":${from},"missed":${to - from + 1},"to":${to}}`;
     if (reader.outlet.form === "sse")
       this.gapEncoder.addSseText(
-        `id: ${to}\nevent: ${gapType}\ndata: {"at_ns":${Date.now()}000000,"seq":${to},"type":"${gapType}","data":${data}}\n\n`,
+        `id: ${to}\nevent: ${gapType}\ndata: {"at_ns":${this.clock.nowMs()}000000,"seq":${to},"type":"${gapType}","data":${data}}\n\n`,
       );
-    else this.gapEncoder.addRpcMessage(gapMessage(to, data));
+    else this.gapEncoder.addRpcMessage(gapMessage(to, data, this.clock.nowMs()));
     this.send(reader, Buffer.from(this.gapEncoder.buf.subarray(0, this.gapEncoder.pos)));
   }
 
   private send(reader: Reader, bytes: Buffer): void {
-    reader.heardMs = performance.now();
+    reader.heardMs = this.clock.monotonicMs();
     this.counters.sentBytes += bytes.length;
     reader.outlet.write(bytes);
     // What the operating system did not accept at once also costs time of the event loop later.
@@ -349,7 +354,7 @@ export class EventHub {
   }
 
   private checkReaders(): void {
-    const nowMs = performance.now();
+    const nowMs = this.clock.monotonicMs();
     for (const reader of [...this.all]) {
       if (reader.stuckSinceMs !== 0 && nowMs - reader.stuckSinceMs > stuckMsMax) {
         this.counters.dropped++;

@@ -34,7 +34,7 @@ export function serveEvents(
   const http1 = req.httpVersionMajor === 1;
   const outgoing = res as ServerResponse;
   outgoing.writeHead(200, [
-    ...["Server-Timing", serverTiming(performance.now() - startMs), seenHeader, String(seen)],
+    ...["Server-Timing", serverTiming(hub.clock.monotonicMs() - startMs), seenHeader, String(seen)],
     ...["Content-Type", "text/event-stream", "Cache-Control", "no-cache"],
     ...(http1 ? ["Connection", "keep-alive"] : []),
   ]);

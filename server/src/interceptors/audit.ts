@@ -3,7 +3,7 @@ import type { Interceptor } from "@connectrpc/connect";
 import { Writer } from "@corvo/gen/corvo/fast/runtime.js";
 import { encodeAuditEntry } from "@corvo/gen/corvo/internal/v1/auth_fast.js";
 import { AdminService } from "@corvo/gen/corvo/v1/admin_pb.js";
-import { Verb } from "@corvo/protocol";
+import { type Clock, Verb } from "@corvo/protocol";
 import { accessOf, type Call, methodPath, restBindings, restExtensions, Scope } from "@corvo/transport";
 import { withoutKeyIn } from "../auth/hide-key.js";
 import { defaultNamespace, Principal, principalOf, sees, withAccessOfNow } from "../auth/principal.js";
@@ -26,7 +26,7 @@ export const audit =
   async (request) => {
     const call = callIn(request.contextValues);
     if (request.stream || principalOf(call) === undefined || !isAudited(request.method)) return next(request);
-    const startedMs = performance.now();
+    const startedMs = guard.audit.clock.monotonicMs();
     const caller = principalOf(call)!;
     // The key itself can be given in place of its hash, also in the URL. The record must show neither it nor that it is one.
     const { keyHash = "" } = request.message as { keyHash?: string };
@@ -103,6 +103,7 @@ export interface AuditTarget extends Pick<ReplicaAccess, "submit"> {
 export class AuditLog {
   constructor(
     private readonly target: AuditTarget,
+    readonly clock: Clock,
     private readonly onError: (cause: unknown, where: string) => void,
   ) {}
 
@@ -129,7 +130,7 @@ export class AuditLog {
       method: rest === undefined ? "POST" : rest.verb,
       path: (query < 0 ? url : url.slice(0, query)).slice(0, textMax),
       statusCode: status,
-      durationMs: Math.round(performance.now() - startedMs),
+      durationMs: Math.round(this.clock.monotonicMs() - startedMs),
       query: query < 0 ? "" : withoutKeyIn(url.slice(query + 1, query + 1 + textMax)),
       subject: subject.slice(0, textMax),
       note: note.slice(0, textMax),

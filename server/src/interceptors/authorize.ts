@@ -80,8 +80,8 @@ export class Guard {
   readonly granting: Granting;
   readonly limits: CallLimits;
   /** New keys whose text their makers have chosen, by namespace. */
-  readonly chosenKeys = new RateLimiter(() => performance.now());
-  readonly changes = new AccessChanges();
+  readonly chosenKeys = new RateLimiter(() => this.options.clock.monotonicMs());
+  readonly changes: AccessChanges;
   readonly watched = new WatchedCalls((principal, access) => this.refused(principal, access));
   /** By the path of the method. */
   private readonly rules = new Map<string, Access>();
@@ -99,11 +99,12 @@ export class Guard {
     this.sso = new SingleSignOn({ engine, flags, trustedProxies, nowMs, waits: this.providerWaits });
     this.signing = new SigningKeys(this.directory, options.signingKeys);
     this.sessions = new Sessions(engine, this.directory, this.sso, nowMs, options.ssoSinceMs, this.signing);
-    this.audit = new AuditLog(options.auditTo, options.onError);
+    this.changes = new AccessChanges(options.clock);
+    this.audit = new AuditLog(options.auditTo, options.clock, options.onError);
     this.granting = new Granting(this.directory, this.sso, () => this.accesses());
     this.limits = new CallLimits(this.directory, options);
     this.wrongCredentials = new WrongCredentials(
-      () => performance.now(),
+      () => this.options.clock.monotonicMs(),
       (client, blockMs) => options.onBlocked?.(client, blockMs),
     );
     this.anonymous = new Principal(

@@ -1,3 +1,4 @@
+import { ManualClock } from "@corvo/protocol";
 import { type Call, OpenLimit } from "@corvo/transport";
 import { expect, it } from "vitest";
 import { Identity, Principal } from "../auth/principal.js";
@@ -8,6 +9,7 @@ it("only callers with a credential wait for an index, and only so many", async (
   const engine = { appliedIndex: 1 };
   const wakes: (() => void)[] = [];
   const group = {
+    clock: new ManualClock(),
     replica: { engine },
     open: { waitingReads: new OpenLimit("reads", 1, undefined, "OVERLOADED") },
     indexWaits: { wait: () => new Promise<void>((resolve) => wakes.push(resolve)) },

@@ -70,7 +70,7 @@ export class Board {
    */
   async look(call: Call, index: number): Promise<number> {
     while (this.looking !== undefined) await this.looking;
-    const nowMs = performance.now();
+    const nowMs = this.turns.clock.monotonicMs();
     const sinceMs = nowMs - this.lookedMs;
     const { everyMs } = this.topic;
     // Rates and waiting workers change without an entry.

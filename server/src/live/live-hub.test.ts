@@ -1,5 +1,6 @@
 import { create } from "@bufbuild/protobuf";
 import { WatchRequestSchema } from "@corvo/gen/corvo/v1/live_pb.js";
+import { ManualClock } from "@corvo/protocol";
 import type { Call } from "@corvo/transport";
 import { expect, it, onTestFinished, vi } from "vitest";
 import type { Group } from "../group.js";
@@ -11,21 +12,19 @@ it.each([
 ])(
   "after a round of 1 s with $processorMs ms of processor time, pauses for $pauseMs ms",
   async ({ processorMs, pauseMs }) => {
-    vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] });
-    onTestFinished(() => void vi.useRealTimers().restoreAllMocks());
-    let nowMs = 0;
-    vi.spyOn(performance, "now").mockImplementation(() => nowMs);
+    const clock = new ManualClock();
+    onTestFinished(() => void vi.restoreAllMocks());
     vi.spyOn(process, "cpuUsage").mockReturnValue({ user: processorMs * 1000, system: 0 });
     // Each round looks at the events once.
     let rounds = 0;
     const events = {
       get lastSeq(): number {
         rounds++;
-        nowMs += 1000;
+        clock.jump(1000);
         return 0;
       },
     };
-    const group = { replica: { engine: { events, appliedIndex: 1 } }, options: {}, readTurns: { next() {} } };
+    const group = { clock, replica: { engine: { events, appliedIndex: 1 } }, options: {}, readTurns: { next() {} } };
     const hub = new LiveHub(group as unknown as Group);
     onTestFinished(
       hub.watch({} as Call, create(WatchRequestSchema), {
@@ -33,11 +32,10 @@ it.each([
         end: (cause) => expect.unreachable(cause.message),
       }),
     );
-    await vi.advanceTimersByTimeAsync(0);
-    await new Promise(setImmediate); // a long round lets other work run
-    await vi.advanceTimersByTimeAsync(pauseMs - 1);
+    await clock.whenTimerIsSet(pauseMs);
+    clock.advance(pauseMs - 1);
     expect(rounds).toBe(1);
-    await vi.advanceTimersByTimeAsync(1);
+    clock.advance(1);
     expect(rounds).toBe(2);
   },
 );

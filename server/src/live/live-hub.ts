@@ -40,10 +40,10 @@ export class LiveHub {
   private readonly readers = new Map<Watcher, Outlet>();
   private readonly changes: JobChanges;
   private tenants = new Map<string, Map<LiveTopic, Board>>();
-  private timer: NodeJS.Timeout | undefined;
+  private cancelTimer: (() => void) | undefined;
   private isRunning = false;
   private notBeforeMs = 0;
-  /** Until when the boards of a tenant are not read again, in the time of performance.now(): they took long. */
+  /** Until when the boards of a tenant are not read again, in monotonic time: they took long. */
   private readonly rests = new Map<string, number>();
 
   constructor(private readonly group: Group) {
@@ -66,7 +66,7 @@ export class LiveHub {
     const watcher = new Watcher(this.group, this.changes, call, request);
     try {
       const [response] = await watcher.next(await this.look(this.viewOf(watcher, this.tenants)), true);
-      if (this.timer === undefined) this.plan(keptMs);
+      if (this.cancelTimer === undefined) this.plan(keptMs);
       return response;
     } finally {
       watcher.close();
@@ -75,28 +75,28 @@ export class LiveHub {
 
   private plan(waitMs: number): void {
     if (this.isRunning) return;
-    clearTimeout(this.timer);
-    const restMs = this.notBeforeMs - performance.now();
-    this.timer = setTimeout(() => void this.round(), Math.max(waitMs, restMs)).unref();
+    this.cancelTimer?.();
+    const restMs = this.notBeforeMs - this.group.clock.monotonicMs();
+    this.cancelTimer = this.group.clock.after(Math.max(waitMs, restMs), () => void this.round(), { unref: true });
   }
 
   private async round(): Promise<void> {
     this.isRunning = true;
-    this.timer = undefined;
+    this.cancelTimer = undefined;
     const used = new Map<string, Map<LiveTopic, Board>>();
     const before = process.cpuUsage();
     let costMs = 0;
-    let sinceMs = performance.now();
+    let sinceMs = this.group.clock.monotonicMs();
     this.changes.look();
     for (const [watcher, outlet] of this.readers) {
       void this.serve(watcher, outlet, used);
-      const spentMs = performance.now() - sinceMs;
+      const spentMs = this.group.clock.monotonicMs() - sinceMs;
       if (spentMs < sliceMs) continue;
       costMs += spentMs;
       await new Promise<void>((resolve) => setImmediate(resolve));
-      sinceMs = performance.now();
+      sinceMs = this.group.clock.monotonicMs();
     }
-    const nowMs = performance.now();
+    const nowMs = this.group.clock.monotonicMs();
     costMs += nowMs - sinceMs;
     for (const [tenant, untilMs] of this.rests) if (untilMs < nowMs) this.rests.delete(tenant);
     // Boards without readers are dropped.
@@ -107,7 +107,7 @@ export class LiveHub {
   }
 
   private async serve(watcher: Watcher, outlet: Outlet, used: Map<string, Map<LiveTopic, Board>>): Promise<void> {
-    const nowMs = performance.now();
+    const nowMs = this.group.clock.monotonicMs();
     const view = this.viewOf(watcher, used);
     if (watcher.busySinceMs !== 0) {
       if (nowMs - watcher.busySinceMs > stuckMsMax) this.end(watcher, outlet, notReading());
@@ -168,7 +168,7 @@ export class LiveHub {
     const before = process.cpuUsage();
     let tookMs = 0;
     for (const board of boards.values()) tookMs += await board.look(call, index);
-    if (tookMs > sliceMs) this.rests.set(tenant, performance.now() + pauseAfter(tookMs, before));
+    if (tookMs > sliceMs) this.rests.set(tenant, this.group.clock.monotonicMs() + pauseAfter(tookMs, before));
     return { tenant, boards, index };
   }
 }

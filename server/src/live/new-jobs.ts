@@ -23,7 +23,7 @@ export class NewJobs {
 
   /** The count, if it has changed. `wait`: also if it must be counted first. */
   async next(call: Call, wait: boolean): Promise<Part | undefined> {
-    const nowMs = performance.now();
+    const nowMs = this.group.clock.monotonicMs();
     if (this.running === undefined && nowMs - this.startedMs >= everyMs) {
       this.startedMs = nowMs;
       this.running = this.run(call);

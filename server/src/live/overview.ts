@@ -23,7 +23,7 @@ export function overviewTopic(group: Group): Topic<Part> {
     method: StatsService.method.getStats,
     everyMs: 1000,
     async rows(call, read) {
-      const nowMs = Date.now();
+      const nowMs = group.clock.nowMs();
       const parts = overviewPartsOf(call);
       if (parts.includes("usage") && Math.abs(nowMs - spent.atMs) >= spentEveryMs)
         spent = { usd: spentToday(group, call), atMs: nowMs };

@@ -44,7 +44,7 @@ function queues(group: Group): Topic<QueueRow> {
   return {
     method: QueueService.method.listQueues,
     async rows(call, read) {
-      const nowMs = performance.now();
+      const nowMs = group.clock.monotonicMs();
       if (nowMs - workers.atMs >= workersEveryMs)
         workers = { byQueue: await workersByQueue(group, call, read), atMs: nowMs };
       return byName(queueRows(group, call, workers.byQueue, true));

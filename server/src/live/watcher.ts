@@ -40,7 +40,7 @@ export interface Sources {
 
 /** One reader: what it watches, and what it has seen. */
 export class Watcher {
-  /** Since when it has been busy with a response, in the time of performance.now(). 0: it is not. */
+  /** Since when it has been busy with a response, in monotonic time. 0: it is not. */
   busySinceMs = 0;
   private readonly versions = new Map<number, number>();
   private readonly jobs: WatchedJobs;
@@ -86,7 +86,7 @@ export class Watcher {
       parts.push(...board.since(this.versions.get(topic) ?? 0));
       this.versions.set(topic, board.version);
     }
-    const now = Date.now();
+    const now = this.group.clock.nowMs();
     const leaderId = leaderOf(this.group);
     const own = [this.nextTasks(), this.events?.next(eventViewOf(principalOf(this.call)))];
     own.push(await this.jobs.next(this.call), await this.newJobs?.next(this.call, whole));

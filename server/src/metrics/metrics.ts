@@ -290,7 +290,7 @@ export class Metrics {
   }
 
   /** Waiting and running times of jobs, problems with leases, and the age of the oldest jobs. */
-  private jobSeries({ replica }: MetricsSource, counter: ReadSeries): void {
+  private jobSeries({ replica, options }: MetricsSource, counter: ReadSeries): void {
     const { engine } = replica;
     const { measured } = engine;
     measured.reset();
@@ -319,7 +319,7 @@ export class Metrics {
     });
     atScrape(oldest, () => {
       oldest.reset();
-      const nowMs = Math.max(Date.now(), engine.logTimeMs);
+      const nowMs = Math.max(options.clock.nowMs(), engine.logTimeMs);
       engine.oldest(
         (queue, state, createdMs) => oldest.set({ queue, state }, Math.max(0, nowMs - createdMs) / 1000),
         queueLabelsMax,

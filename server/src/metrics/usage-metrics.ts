@@ -1,4 +1,5 @@
 import type { BudgetRecord } from "@corvo/engine";
+import type { Clock } from "@corvo/protocol";
 import { Counter, Gauge, type Registry } from "prom-client";
 import type { ReplicaAccess } from "../shards/interfaces.js";
 
@@ -11,7 +12,7 @@ function labelsOf({ scope, target, namespace }: BudgetRecord): Record<string, st
 }
 
 /** Metrics of agent jobs and costs. Values are read when metrics are scraped. */
-export function moneyMetrics(registry: Registry, { engine }: ReplicaAccess): void {
+export function moneyMetrics(registry: Registry, { engine }: ReplicaAccess, clock: Clock): void {
   const counter = (name: string, help: string, read: () => number): void => {
     const before = read();
     const made = new Counter({
@@ -49,7 +50,7 @@ export function moneyMetrics(registry: Registry, { engine }: ReplicaAccess): voi
     registers: [registry],
     collect() {
       this.reset();
-      for (const budget of engine.budgets(Date.now()).slice(0, budgetLabelsMax))
+      for (const budget of engine.budgets(clock.nowMs()).slice(0, budgetLabelsMax))
         this.set(labelsOf(budget), budget.spentUsd);
     },
   });
@@ -60,7 +61,7 @@ export function moneyMetrics(registry: Registry, { engine }: ReplicaAccess): voi
     registers: [registry],
     collect() {
       this.reset();
-      for (const budget of engine.budgets(Date.now()).slice(0, budgetLabelsMax)) {
+      for (const budget of engine.budgets(clock.nowMs()).slice(0, budgetLabelsMax)) {
         if (budget.dailyUsd !== undefined) this.set(labelsOf(budget), budget.dailyUsd);
       }
     },

@@ -1,8 +1,8 @@
 import { create, toBinary } from "@bufbuild/protobuf";
 import { LifecycleStreamRequestSchema, WorkerService } from "@corvo/gen/corvo/v1/worker_pb.js";
-import { refuse } from "@corvo/protocol";
+import { ManualClock, refuse } from "@corvo/protocol";
 import { type Call, OpenLimit } from "@corvo/transport";
-import { expect, onTestFinished, test, vi } from "vitest";
+import { expect, test, vi } from "vitest";
 import type { Group } from "../group.js";
 import { lifecycleHandler } from "./lifecycle.js";
 
@@ -10,6 +10,7 @@ const engine = { remembers: () => false };
 
 test("a stream that is sent to the new leader is not counted any more", async () => {
   const group = {
+    clock: new ManualClock(),
     options: { framesInFlightMax: 1, framesPerSecondMax: 0, payloadBytesMax: 1000 },
     open: { lifecycleStreams: new OpenLimit("streams", 1) },
     cluster: { hasPeers: true, leads: true },
@@ -38,13 +39,13 @@ test.each([
   ["its pace", { framesInFlightMax: 2, framesPerSecondMax: 1 }],
   ["a slot", { framesInFlightMax: 1, framesPerSecondMax: 0 }],
 ])("a frame that has waited for %s is not executed if its caller has lost access", async (_, options) => {
-  vi.useFakeTimers();
-  onTestFinished(() => void vi.useRealTimers());
+  const clock = new ManualClock();
   const replies: { refused(why: unknown): void }[] = [];
   const checkUnchanged = vi.fn(() => {
     throw new Error("signed out");
   });
   const group = {
+    clock,
     options: { ...options, payloadBytesMax: 1000 },
     open: {},
     guard: { checkUnchanged },
@@ -59,7 +60,7 @@ test.each([
   expect([replies.length, checkUnchanged.mock.calls.length]).toEqual([1, 0]);
   const second = Promise.resolve(send()).catch(String);
   replies[0].refused(refuse("OVERLOADED", ""));
-  await vi.runAllTimersAsync();
-  expect(replies).toHaveLength(1);
+  clock.advance(1000);
   expect(await second).toBe("Error: signed out");
+  expect(replies).toHaveLength(1);
 });

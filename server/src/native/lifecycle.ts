@@ -1,6 +1,6 @@
 import { create, toBinary } from "@bufbuild/protobuf";
 import { LifecycleStreamResponseSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
-import { FrameCheck, type Refusal, refuse, Verb } from "@corvo/protocol";
+import { FrameCheck, type Refusal, refuse, sleep, Verb } from "@corvo/protocol";
 import type { Command, WaitingFetch } from "@corvo/replica";
 import { type BidiHandler, type BidiStream, type Call, hasRoomForResponse, type MessageSink } from "@corvo/transport";
 import { fullName } from "../auth/names.js";
@@ -120,7 +120,7 @@ class LifecycleStream implements BidiStream {
   message(request: Uint8Array): Promise<void> {
     const delayMs = this.paceMs();
     if (delayMs < 0.5) return this.frame(request, false);
-    return new Promise((resolve, reject) => setTimeout(() => this.frame(request, true).then(resolve, reject), delayMs));
+    return sleep(this.context.clock, delayMs).then(() => this.frame(request, true));
   }
 
   end(): void {
@@ -137,7 +137,7 @@ class LifecycleStream implements BidiStream {
 
   /** Delay before this frame: frames are at least 1/fps apart, and invalid frames add a delay. */
   private paceMs(): number {
-    const nowMs = performance.now();
+    const nowMs = this.context.clock.monotonicMs();
     const spacingMs = this.context.options.framesPerSecondMax > 0 ? 1000 / this.context.options.framesPerSecondMax : 0;
     const waitMs =
       Math.max(0, this.lastFrameMs + spacingMs - nowMs) + Math.min(this.strikes * strikeMs, strikesDelayMsMax);
@@ -309,9 +309,10 @@ class LifecycleStream implements BidiStream {
           this.giveSlot();
           // The acks of this frame are done, so its response must not wait long. A job that arrives now belongs to the
           // next frame.
-          const timer = setTimeout(() => resolve(answer), Math.min(idleMs, this.context.options.idleFetchSleepMs));
+          const { clock, options } = this.context;
+          const cancelTimer = clock.after(Math.min(idleMs, options.idleFetchSleepMs), () => resolve(answer));
           this.stopSleeping = () => {
-            clearTimeout(timer);
+            cancelTimer();
             resolve(answer);
           };
           if (this.isClosed) this.stopSleeping();

@@ -62,7 +62,7 @@ export const apiKeyMethods = (group: Group): ApiKeyMethods => ({
     guard.granting.roles(who, [role]);
     guard.granting.reach(who, { namespace, queueScope: request.queueScope, expiresAtMs });
     if (guard.directory.open && request.enabled !== false)
-      checkFirstKey({ role, namespace, queueScope: request.queueScope, expiresAtMs });
+      checkFirstKey({ role, namespace, queueScope: request.queueScope, expiresAtMs }, group.nowMs());
     const text = (): string => (given !== "" ? given : generated(group, who, namespace, request.requestId));
     if (guard.directory.hasSecret) {
       const hash = guard.directory.hashOf(text());
@@ -189,7 +189,10 @@ function checkScopes({ directory }: Guard, namespace: string, keyHash: string, s
  * The first enabled key turns on authentication permanently. If it were not an admin's, no caller could create further
  * keys.
  */
-function checkFirstKey(key: { role: string; namespace: string; queueScope: string; expiresAtMs: number }): void {
+function checkFirstKey(
+  key: { role: string; namespace: string; queueScope: string; expiresAtMs: number },
+  nowMs: number,
+): void {
   const refuse = (field: string, wanted: string): never => {
     throw invalid(
       field,
@@ -199,7 +202,7 @@ function checkFirstKey(key: { role: string; namespace: string; queueScope: strin
   if (key.role !== "admin") refuse("role", '"admin"');
   if (key.namespace !== defaultNamespace) refuse("namespace", `"${defaultNamespace}"`);
   if (key.queueScope !== "") refuse("queue_scope", "empty");
-  if (key.expiresAtMs !== 0 && key.expiresAtMs <= Date.now()) refuse("expires_at", "in the future, or empty");
+  if (key.expiresAtMs !== 0 && key.expiresAtMs <= nowMs) refuse("expires_at", "in the future, or empty");
 }
 
 /** Unix milliseconds. Undefined: not an RFC 3339 time. */

@@ -88,7 +88,8 @@ export function bulkService(given: Group): ServiceImpl<typeof pb.BulkService> {
       taskOf(reads, id);
       const leave = group.open.eventStreams.enter(call);
       try {
-        for await (const { type, task } of progressOf(reads, id, call)) yield { type, task: taskMessage(task) };
+        for await (const { type, task } of progressOf(group.clock, reads, id, call))
+          yield { type, task: taskMessage(task) };
       } finally {
         leave();
       }
@@ -97,7 +98,7 @@ export function bulkService(given: Group): ServiceImpl<typeof pb.BulkService> {
 }
 
 async function bulk(group: BulkContext, call: Call, request: pb.BulkRequest): Promise<BulkResponse> {
-  const startMs = performance.now();
+  const startMs = group.clock.monotonicMs();
   checkAction(request.action, request.moveToQueue, request.priority);
   fullName(principalOf(call), request.moveToQueue);
   checkCondition(request.filter?.payloadJq ?? "");
@@ -121,7 +122,7 @@ async function bulk(group: BulkContext, call: Call, request: pb.BulkRequest): Pr
   setLogIndex(call, appliedIndex);
   return {
     affected: BigInt(affected),
-    durationMs: BigInt(Math.round(performance.now() - startMs)),
+    durationMs: BigInt(Math.round(group.clock.monotonicMs() - startMs)),
     skipped,
     logIndex: BigInt(appliedIndex),
   };
@@ -165,7 +166,7 @@ async function preview(
   if (!Object.hasOwn(bulkActions, action)) throw unknownAction(action);
   const atMs = group.replica.engine.logTimeMs;
   const selection = await select(group, call, filter ?? create(SearchFilterSchema), Number(minIndex));
-  const nowMs = Date.now();
+  const nowMs = group.clock.nowMs();
   let eligible = 0;
   for (const [, state, count] of selection.groups) if (bulkFits[action].includes(state)) eligible += count;
   setLogIndex(call, selection.index);

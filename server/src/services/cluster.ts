@@ -93,7 +93,7 @@ export function clusterStatus(group: Group, call: Call): MessageInitShape<typeof
     engineLevel: Math.min(...shards.map((shard) => shard.replica.engine.level)),
     leaderChanges: leaderChanges(group),
     leaderSince: leaderSince(group),
-    commitP99Us: BigInt(Math.round(group.commitTimes.p99(performance.now()) * 1000)),
+    commitP99Us: BigInt(Math.round(group.commitTimes.p99(group.clock.monotonicMs()) * 1000)),
     backupAt: group.reports.lastBackupMs > 0 ? timestamp(group.reports.lastBackupMs) : undefined,
     liveJobs: BigInt(liveJobsOf(readsOf(group, call))),
     stateBytes: BigInt(engine.stateBytes),

@@ -60,7 +60,7 @@ export function* queueRows(
 ): Generator<QueueRow> {
   const { waiters } = group.replica;
   const reads = readsOf(group, call);
-  const nowMs = Date.now();
+  const nowMs = group.clock.nowMs();
   for (const queue of reads.queueActivity(nowMs, (name) => waiters.has(name)))
     yield {
       ...queue,

@@ -31,7 +31,7 @@ export const sessionMethods = (group: Group): Pick<ServiceImpl<typeof AuthServic
     await needSecret(group, call);
     call.principal = principal;
     const { session, text } = guard.sessions.begin(identity);
-    setCookie(call, text, Math.floor((session.expiresAtMs - Date.now()) / 1000));
+    setCookie(call, text, Math.floor((session.expiresAtMs - group.nowMs()) / 1000));
     return { principal: identity.name, expiresAt: timestamp(session.expiresAtMs) };
   },
   async signOut(_request, context) {

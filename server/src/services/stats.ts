@@ -2,7 +2,7 @@ import { fromBinary, type MessageInitShape } from "@bufbuild/protobuf";
 import type { ServiceImpl } from "@connectrpc/connect";
 import { type CountRecord, type ErrorGroupRecord, histogramBoundsMs } from "@corvo/engine";
 import * as pb from "@corvo/gen/corvo/v1/stats_pb.js";
-import { Verb } from "@corvo/protocol";
+import { type Clock, Verb } from "@corvo/protocol";
 import { type Call, refused } from "@corvo/transport";
 import { fullName, mayKnowQueue, ownName } from "../auth/names.js";
 import { type Principal, principalOf } from "../auth/principal.js";
@@ -18,8 +18,8 @@ import { ask } from "./search.js";
 const minuteMs = 60_000;
 
 export const statsService = (group: Group): ServiceImpl<typeof pb.StatsService> => ({
-  getThroughput: (_request, context) => throughput(readsOf(group, callOf(context))),
-  getStats: (request, context) => stats(readsOf(group, callOf(context)), request),
+  getThroughput: (_request, context) => throughput(group.clock, readsOf(group, callOf(context))),
+  getStats: (request, context) => stats(group.clock, readsOf(group, callOf(context)), request),
   listErrorGroups: (request, context) => errorGroups(group, callOf(context), request),
   async compareErrorGroup({ id, minIndex }, context) {
     const call = callOf(context);
@@ -44,8 +44,8 @@ export const statsService = (group: Group): ServiceImpl<typeof pb.StatsService> 
 });
 
 /** The last 60 minutes. */
-function throughput(reads: ReadAccess): MessageInitShape<typeof pb.GetThroughputResponseSchema> {
-  const nowMs = Math.max(Date.now(), reads.logTimeMs);
+function throughput(clock: Clock, reads: ReadAccess): MessageInitShape<typeof pb.GetThroughputResponseSchema> {
+  const nowMs = Math.max(clock.nowMs(), reads.logTimeMs);
   const last = Math.floor(nowMs / minuteMs) * minuteMs;
   const first = last - 59 * minuteMs;
   const minutes = Array.from({ length: 60 }, (_, i) => ({
@@ -65,10 +65,11 @@ function throughput(reads: ReadAccess): MessageInitShape<typeof pb.GetThroughput
 }
 
 function stats(
+  clock: Clock,
   reads: ReadAccess,
   { queue, from, to }: pb.GetStatsRequest,
 ): MessageInitShape<typeof pb.GetStatsResponseSchema> {
-  const nowMs = Math.max(Date.now(), reads.logTimeMs);
+  const nowMs = Math.max(clock.nowMs(), reads.logTimeMs);
   const fromMs = from === undefined ? nowMs - 60 * minuteMs : Number(from.seconds) * 1000;
   const toMs = to === undefined ? nowMs : Number(to.seconds) * 1000;
   const oldest = queue === "" ? 0 : reads.oldestPendingMs(queue);

@@ -91,7 +91,7 @@ export async function usageSummary(
   const { engine } = group.replica;
   const { period, ms } = settledPeriod(request.period);
   const by = groupingOf(request.groupBy);
-  const toMs = Math.max(Date.now(), engine.logTimeMs);
+  const toMs = Math.max(group.clock.nowMs(), engine.logTimeMs);
   const { totals, groups } = await longRead(group, call, () => summed(group, call, toMs - ms, by));
   const nameOf = (key: string): string => (by === "queue" ? ownName(principalOf(call), key) : key);
   return {
@@ -121,7 +121,7 @@ export async function billingSummary(
   const { engine } = group.replica;
   const { period, ms } = settledPeriod(request.period);
   const { groups } = await longRead(group, call, () =>
-    summed(group, call, Math.max(Date.now(), engine.logTimeMs) - ms, "namespace"),
+    summed(group, call, Math.max(group.clock.nowMs(), engine.logTimeMs) - ms, "namespace"),
   );
   const summary = sorted(groups).map(({ key, totals }) => {
     const { count, ...sums } = wire(totals);

@@ -78,7 +78,7 @@ const currentMs = 60_000;
 
 /** Number of workers that fetched within the last minute, or wait for jobs, by queue. */
 export async function workersByQueue(group: Group, call: Call, read: LongRead): Promise<ReadonlyMap<string, number>> {
-  const afterMs = Date.now() - currentMs;
+  const afterMs = group.clock.nowMs() - currentMs;
   const counts = new Map<string, number>();
   for (const { queues, lastHeartbeatMs } of await workerRows(group, call, read, false)) {
     if (lastHeartbeatMs < afterMs) break;

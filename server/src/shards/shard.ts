@@ -1,3 +1,4 @@
+import type { Clock } from "@corvo/protocol";
 import type { RaftNode } from "@corvo/raft";
 import { type Command, type OpenedReplica, writeBackup } from "@corvo/replica";
 import type { LogCounters, Storage } from "@corvo/storage";
@@ -50,7 +51,9 @@ export class Shard {
   /** Executes commands also when another node leads. */
   readonly toLeader: ToLeader | undefined;
   private readonly log: Log;
-  private bulk: BulkRunner | undefined;
+  private readonly clock: Clock;
+  /** It is created when the first bulk task may have to run. */
+  bulk: BulkRunner | undefined;
   private readonly timer: NodeJS.Timeout;
 
   constructor(
@@ -68,6 +71,7 @@ export class Shard {
     this.toLeader = membership && new ToLeader(membership, replica, options.pendingMax, () => raft.announceCommit());
     if (options.shards > 1) replica.router = this.toLeader;
     this.log = log;
+    this.clock = options.clock;
     this.timer = setInterval(diskCheck(stores, log), diskCheckMs);
   }
 
@@ -103,7 +107,7 @@ export class Shard {
   wakeBulk(checked: BulkCheck): void {
     const { replica } = this;
     const call = async (command: Command) => replica.call(await checked(command));
-    this.bulk ??= new BulkRunner({ engine: replica.engine, call }, this.archive, this.log);
+    this.bulk ??= new BulkRunner({ engine: replica.engine, call }, this.archive, this.clock, this.log);
     this.bulk.wake();
   }
 

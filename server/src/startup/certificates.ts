@@ -1,5 +1,6 @@
 import { readFileSync } from "node:fs";
 import { createSecureContext } from "node:tls";
+import { type Clock, repeat } from "@corvo/protocol";
 import type { PortTls } from "@corvo/transport";
 import type { Log } from "../log.js";
 
@@ -51,6 +52,7 @@ export function readCertificates({ cert, key, clientCa }: TlsFiles): PortTls {
 
 /** Calls `renew` when files have changed and are valid again. Returns a function that stops this. */
 export function watchCertificates(
+  clock: Clock,
   files: TlsFiles,
   log: Log,
   renew: (tls: PortTls) => void,
@@ -59,7 +61,7 @@ export function watchCertificates(
   const look = (): string => JSON.stringify(Object.values(files).map((path) => path && readFileSync(path, "latin1")));
   let used = look();
   let reported = "";
-  const timer = setInterval(() => {
+  const check = (): void => {
     let found = "";
     try {
       found = look();
@@ -73,7 +75,6 @@ export function watchCertificates(
       reported = found;
       log.warn("changed certificates cannot be used; the old ones stay", { error: (cause as Error).message });
     }
-  }, intervalMs);
-  timer.unref();
-  return () => clearInterval(timer);
+  };
+  return repeat(clock, intervalMs, check, { unref: true });
 }

@@ -1,7 +1,7 @@
 import type { AddressInfo } from "node:net";
 import type { DescMethod } from "@bufbuild/protobuf";
 import { AdminService } from "@corvo/gen/corvo/v1/admin_pb.js";
-import { scanJsonValue } from "@corvo/protocol";
+import { repeat, scanJsonValue } from "@corvo/protocol";
 import {
   accessOf,
   Budget,
@@ -193,7 +193,10 @@ function counted(handler: BufferedHandler, { metrics }: Observers): BufferedHand
  * Ends open calls of callers that have lost access because keys or roles changed, or keys expired. Returns a function
  * that stops this.
  */
-function endForbiddenCalls({ guard, log }: Group, all: readonly Pick<Listener | RestHandler, "open">[]): () => void {
+function endForbiddenCalls(
+  { guard, log, clock }: Group,
+  all: readonly Pick<Listener | RestHandler, "open">[],
+): () => void {
   const endForbidden = (): number => {
     let checked = guard.watched.sweep();
     for (const { open } of all) {
@@ -211,6 +214,5 @@ function endForbiddenCalls({ guard, log }: Group, all: readonly Pick<Listener | 
     if (wasOpen && !guard.directory.open) log.info("authentication is now required");
     wasOpen = guard.directory.open;
   };
-  const timer = setInterval(endForbidden, expiryIntervalMs);
-  return () => clearInterval(timer);
+  return repeat(clock, expiryIntervalMs, endForbidden);
 }

@@ -34,7 +34,7 @@ export async function observe(group: Group): Promise<Observers> {
   events.onEntry(() => {
     for (const shard of group.shards) notifier.refilled(shard.replica.engine.takeRefilled());
   });
-  moneyMetrics(metrics.registry, replica);
+  moneyMetrics(metrics.registry, replica, group.clock);
   if (group.membership) clusterMetrics(metrics.registry, group.membership, group);
   if (group.shards.length > 1) shardMetrics(metrics.registry, group);
   const { otelEndpoint: endpoint } = options;
@@ -55,7 +55,7 @@ export async function observe(group: Group): Promise<Observers> {
   return {
     metrics,
     traces,
-    background: [events, ...webhooks],
+    background: [events, notifier, ...webhooks],
     async close() {
       for (const one of webhooks) one.stop();
       notifier.stop();

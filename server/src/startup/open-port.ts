@@ -18,7 +18,7 @@ export async function openPort(
     tls: tls && readCertificates(tls),
   });
   if (tls !== undefined) {
-    const stop = watchCertificates(tls, log, (renewed) => opened.renew(renewed));
+    const stop = watchCertificates(clock, tls, log, (renewed) => opened.renew(renewed));
     opened.onClosed = stop;
   }
   return opened;

@@ -1,4 +1,4 @@
-import { setTimeout } from "node:timers/promises";
+import { sleep, systemClock } from "@corvo/protocol";
 import type { Port } from "@corvo/transport";
 
 /** Clients must notice that their idle connections are closed before they read the response and send the next call. */
@@ -18,7 +18,7 @@ export class Restart {
   readonly request = async (): Promise<void> => {
     const port = this.release();
     if (port === undefined) return;
-    await setTimeout(closingNoticedMs);
+    await sleep(systemClock, closingNoticedMs);
     setImmediate(() => this.resolve(port)); // after the response
   };
 }

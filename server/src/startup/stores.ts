@@ -66,7 +66,7 @@ async function openFiles(
     segmentBytes: options.logSegmentBytes,
     archiveReserveBytes: options.archiveReserveBytes,
     failpoint: atStorageFailpoint,
-    monotonicMs: () => performance.now(),
+    monotonicMs: () => options.clock.monotonicMs(),
     inlineSyncMsMax: 1,
     onFailure,
     onArchiveDamaged,

@@ -1,4 +1,5 @@
-import { expect, test, vi } from "vitest";
+import { ManualClock } from "@corvo/protocol";
+import { expect, test } from "vitest";
 import { ReadyNotifier } from "./notifier.js";
 import { subscriptionPrefix } from "./store.js";
 
@@ -11,7 +12,7 @@ test("other work runs while thousands of subscribers learn of thousands of queue
   }));
   const engine = { documentsVersion: 1, allDocuments: () => subscriptions, pendingByPriority: () => [] };
   let looks = 0;
-  const group = { replica: { engine, serving: true }, nowMs: () => ++looks };
+  const group = { replica: { engine, serving: true }, clock: new ManualClock(), nowMs: () => ++looks };
   const notifier = new ReadyNotifier(group as never, { post: async () => ({ status: 200, error: "" }) });
   notifier.refilled(Array.from({ length: 2000 }, (_, i) => `queue-${i}`));
   await new Promise((resolve) => setImmediate(resolve));
@@ -22,10 +23,11 @@ test("other work runs while thousands of subscribers learn of thousands of queue
 /** A notifier whose queues all have one task, and the event types that it has posted. */
 function notifierOf(subscriptions: object[]) {
   const engine = { documentsVersion: 1, allDocuments: () => subscriptions, pendingByPriority: () => [1] };
-  const clock = { nowMs: 0 };
+  const clock = new ManualClock();
   const group = {
     replica: { engine, serving: true },
-    nowMs: () => clock.nowMs,
+    clock,
+    nowMs: () => clock.nowMs(),
     options: { codeq: { webhookHmacSecret: "secret" } },
     codeq: { buckets: { webhook: { waitMs: () => 0 } } },
     codeqMetrics: { told: () => {} },
@@ -45,13 +47,21 @@ function subscriptionTo(commands: string[]): object {
 
 test("a subscriber that came right after the subscriptions were read learns of the next task", async () => {
   const subscriptions = Array.from({ length: 200 }, (_, i) => subscriptionTo([`old-${i}`]));
-  const { notifier, engine, posted } = notifierOf(subscriptions);
+  const { notifier, engine, clock, posted } = notifierOf(subscriptions);
+  // The first read takes 1 ms, so the second one has to wait for 20 ms.
+  engine.allDocuments = () => {
+    clock.jump(1);
+    return subscriptions;
+  };
   notifier.refilled(["old-1"]);
-  while (posted.length === 0) await new Promise(setImmediate);
+  await notifier.whenIdle();
   subscriptions.push(subscriptionTo(["new"]));
   engine.documentsVersion++;
   notifier.refilled(["new"]);
-  await expect.poll(() => posted).toEqual(["old-1", "new"]);
+  await clock.whenTimerIsSet(20);
+  clock.advance(20);
+  await notifier.whenIdle();
+  expect(posted).toEqual(["old-1", "new"]);
   notifier.stop();
 });
 
@@ -59,8 +69,9 @@ test("a subscriber learns of all queues that got tasks within its interval, one 
   const { notifier, clock, posted } = notifierOf([subscriptionTo(["a", "b", "c"])]);
   notifier.refilled(["a", "b", "c"]);
   for (const count of [1, 2, 3]) {
-    await expect.poll(() => posted.length).toBe(count);
-    clock.nowMs += 10;
+    await notifier.whenIdle();
+    expect(posted).toHaveLength(count);
+    clock.advance(10);
   }
   expect(posted.sort()).toEqual(["a", "b", "c"]);
   notifier.stop();
@@ -70,12 +81,12 @@ test("a subscription that ends within its interval is not told what has waited f
   const subscriptions = [subscriptionTo(["a", "b"]), subscriptionTo(["c", "d"])];
   const { notifier, engine, clock, posted } = notifierOf(subscriptions);
   notifier.refilled(["a", "b", "c", "d"]);
-  await expect.poll(() => posted).toEqual(["a", "c"]);
-  const reads = vi.spyOn(engine, "allDocuments");
+  await notifier.whenIdle();
+  expect(posted).toEqual(["a", "c"]);
   subscriptions.shift();
   engine.documentsVersion++;
-  await expect.poll(() => reads, { timeout: 20_000 }).toHaveBeenCalled();
-  clock.nowMs += 10;
-  await expect.poll(() => posted, { timeout: 20_000 }).toEqual(["a", "c", "d"]);
+  clock.advance(10);
+  await notifier.whenIdle();
+  expect(posted).toEqual(["a", "c", "d"]);
   notifier.stop();
 });

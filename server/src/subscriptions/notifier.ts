@@ -1,5 +1,5 @@
-import { setTimeout as sleep } from "node:timers/promises";
 import { SubscriptionService } from "@corvo/gen/corvo/v1/subscription_pb.js";
+import { ConditionWaits } from "@corvo/protocol";
 import { accessOf, restExtensions, SharedLimit, Turn } from "@corvo/transport";
 import { mayKnowQueue } from "../auth/names.js";
 import { defaultNamespace, Principal } from "../auth/principal.js";
@@ -33,17 +33,20 @@ export class ReadyNotifier {
   private readonly turns = new Map<string, number>();
   private readonly toldMs = new Map<string, number>();
   /** By subscription: the queues whose notification waits for the end of its interval. */
-  private readonly late = new Map<string, { queues: Set<string>; timer: NodeJS.Timeout }>();
+  private readonly late = new Map<string, { queues: Set<string>; cancelTimer: () => void }>();
   private readonly inFlight = new SharedLimit(inFlightMax);
   /** Queues that have got jobs, but their subscribers were not told yet. */
   private readonly news = new Set<string>();
   /** By subscription: the same, when its interval has ended. */
   private readonly due = new Map<string, Set<string>>();
   private telling = false;
+  /** The number of notifications that have no response yet. */
+  private sending = 0;
+  private readonly waits = new ConditionWaits();
   private stopped = false;
 
   constructor(
-    private readonly group: Pick<Group, "replica" | "options" | "nowMs" | "codeq" | "codeqMetrics" | "guard">,
+    private readonly group: Pick<Group, "replica" | "options" | "clock" | "nowMs" | "codeq" | "codeqMetrics" | "guard">,
     private readonly client: Pick<WebhookSender, "post">,
   ) {}
 
@@ -69,6 +72,16 @@ export class ReadyNotifier {
       for (const queue of queues) await this.tellOf(queue, turn);
     }
     this.telling = false;
+    this.waits.check();
+  }
+
+  /** Whether every notification that is due was sent and answered. */
+  get isIdle(): boolean {
+    return !this.telling && this.sending === 0;
+  }
+
+  whenIdle(): Promise<void> {
+    return this.waits.until(() => this.isIdle);
   }
 
   private async tellOf(queue: string, turn: Turn): Promise<void> {
@@ -103,16 +116,17 @@ export class ReadyNotifier {
 
   stop(): void {
     this.stopped = true;
-    for (const { timer } of this.late.values()) clearTimeout(timer);
+    for (const { cancelTimer } of this.late.values()) cancelTimer();
     this.late.clear();
   }
 
   /** Waits if the last read was a moment ago: with the old list, a new subscriber would never learn of these jobs. */
   private async read(turn: Turn): Promise<void> {
-    const waitMs = this.readAgainMs - performance.now();
-    if (waitMs > 0) await sleep(waitMs, undefined, { ref: false });
+    const { clock } = this.group;
+    const waitMs = this.readAgainMs - clock.monotonicMs();
+    if (waitMs > 0) await new Promise<void>((resolve) => clock.after(waitMs, resolve, { unref: true }));
     if (this.stopped) return;
-    const startMs = performance.now();
+    const startMs = clock.monotonicMs();
     const { engine } = this.group.replica;
     this.version = engine.documentsVersion;
     this.ofQueue.clear();
@@ -133,7 +147,7 @@ export class ReadyNotifier {
     }
     for (const id of this.toldMs.keys()) if (!this.byId.has(id)) this.toldMs.delete(id);
     this.turns.clear();
-    this.readAgainMs = performance.now() + (performance.now() - startMs) * readShare;
+    this.readAgainMs = clock.monotonicMs() + (clock.monotonicMs() - startMs) * readShare;
   }
 
   /** All with the mode `fanout`, one of each group, and one with the mode `hash`. */
@@ -176,13 +190,13 @@ export class ReadyNotifier {
     const waiting = this.late.get(one.id);
     if (waiting !== undefined) return void waiting.queues.add(queue);
     const queues = new Set([queue]);
-    const timer = setTimeout(() => {
+    const cancelTimer = this.group.clock.after(waitMs, () => {
       this.late.delete(one.id);
       if (!this.group.replica.serving) return;
       this.due.set(one.id, new Set([...(this.due.get(one.id) ?? []), ...queues]));
       if (!this.telling) void this.tellAll();
-    }, waitMs);
-    this.late.set(one.id, { queues, timer });
+    });
+    this.late.set(one.id, { queues, cancelTimer });
   }
 
   private depthOf(queue: string): number {
@@ -203,7 +217,10 @@ export class ReadyNotifier {
     const { headers, body } = isOfCodeq
       ? codeqNotification(options.codeq.webhookHmacSecret, eventType, depth, nowMs)
       : corvoNotification(one, own, depth, nowMs);
+    this.sending++;
     const { error } = await this.client.post(one.url, headers, body);
+    this.sending--;
+    this.waits.check();
     this.inFlight.add([tenant], -1);
     if (isOfCodeq) codeqMetrics.told("queue_ready", eventType, error === "");
   }

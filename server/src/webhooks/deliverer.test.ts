@@ -1,6 +1,6 @@
 import { setImmediate } from "node:timers/promises";
 import type { Engine, WebhookRecord } from "@corvo/engine";
-import { systemClock } from "@corvo/protocol";
+import { ManualClock } from "@corvo/protocol";
 import { SharedLimit } from "@corvo/transport";
 import { expect, test, vi } from "vitest";
 import { openLog } from "../log.js";
@@ -22,12 +22,12 @@ function delivererOf(post: DelivererOptions["post"], urlOf?: (serial: number) =>
     webhookDelivery: (serial: number) => ({ ...event, serial, eventId: `evt_${serial}`, url: urlOf?.(serial) ?? "" }),
   };
   return new WebhookDeliverer({
-    clock: systemClock,
+    clock: new ManualClock(),
     engine: engine as unknown as Engine,
     serving: () => true,
     propose: () => {},
     post,
-    nowMs: Date.now,
+    nowMs: () => 0,
     random: () => 0,
     log: openLog("error", "text"),
   });
