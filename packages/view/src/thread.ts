@@ -17,7 +17,8 @@ export class ViewThread extends Worker {
 
   constructor(role: ThreadData["role"]) {
     const ending = new Int32Array(new SharedArrayBuffer(4));
-    super(threadUrl, { workerData: { role, ending } satisfies ThreadData });
+    // The bundle needs none of the process's options, and a module loader among them would slow down its start.
+    super(threadUrl, { execArgv: [], workerData: { role, ending } satisfies ThreadData });
     this.ending = ending;
   }
 

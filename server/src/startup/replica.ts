@@ -10,9 +10,12 @@ import { freeBytesOf } from "./free-space.js";
 import { nodeRandom } from "./node-platform.js";
 import type { ServerOptions } from "./options.js";
 
-/** Compiles the Raft core. This takes as long as opening the stores, so both run at the same time. */
-export async function compileCore(): Promise<WebAssembly.Module> {
-  return WebAssembly.compile(await readFile(coreUrl));
+let compiledCore: Promise<WebAssembly.Module> | undefined;
+
+/** Compiles the Raft core, once per process. This takes as long as opening the stores, so both run at the same time. */
+export function compileCore(): Promise<WebAssembly.Module> {
+  compiledCore ??= readFile(coreUrl).then((bytes) => WebAssembly.compile(bytes));
+  return compiledCore;
 }
 
 /** Opens the replica and replays the log. Resolves when it serves or, with other members, when it is connected. */
