@@ -2,7 +2,6 @@ import { createServer, type IncomingMessage, type Server, type ServerResponse } 
 import type { AddressInfo } from "node:net";
 
 export interface Received {
-  atMs: number;
   headers: IncomingMessage["headers"];
   path: string;
   body: string;
@@ -40,7 +39,6 @@ export class Receiver {
     for await (const part of request) parts.push(part as Buffer);
     const body = Buffer.concat(parts).toString();
     const one: Received = {
-      atMs: performance.now(),
       headers: request.headers,
       path: request.url ?? "",
       body,

@@ -6,11 +6,10 @@ import { backoffMs } from "../src/webhooks/deliverer.js";
 import { serve, type TestServer } from "./harness.js";
 import { Receiver } from "./receiver.js";
 
-/** Long enough for a busy machine, short enough to wait for. */
 const timeoutMs = 2000;
 let server: TestServer;
 beforeAll(async () => {
-  server = await serve({ "webhook-allow-private": "true", "webhook-timeout": `${timeoutMs}ms` });
+  server = await serve({ "read-view": "false", "webhook-allow-private": "true", "webhook-timeout": `${timeoutMs}ms` });
 });
 
 const receivers: Receiver[] = [];
@@ -32,20 +31,10 @@ async function hook(to: Receiver | string, more: Record<string, unknown> = {}, a
   return json.id;
 }
 
-// biome-ignore lint/suspicious/noExplicitAny: tests read whatever came
-async function shown(id: string, at = server): Promise<any> {
+/** The webhook as it is listed when all deliveries that are due have been attempted. */
+async function shown(id: string, at = server) {
+  await at.idle();
   return (await at.rest.get("webhooks")).json.find((one: { id: string }) => one.id === id);
-}
-
-/** Polls until it is true: the result of a delivery is logged shortly after its response. */
-// biome-ignore lint/suspicious/noExplicitAny: tests read whatever came
-async function eventually(id: string, so: (hook: any) => boolean, at = server): Promise<any> {
-  for (let i = 0; ; i++) {
-    const now = await shown(id, at);
-    if (so(now)) return now;
-    if (i > 2000) throw new Error(`never: ${JSON.stringify(now)}`);
-    await new Promise((resolve) => setTimeout(resolve, 10));
-  }
 }
 
 describe("webhooks over REST", () => {
@@ -158,10 +147,11 @@ describe("deliveries (J23)", () => {
       const signed = `${headers["webhook-id"]}.${headers["webhook-timestamp"]}.${body}`;
       expect(headers["webhook-signature"]).toBe(`v1,${createHmac("sha256", "s3cret").update(signed).digest("base64")}`);
       expect(headers["webhook-id"]).toBe(eventId);
-      expect(Math.abs(Number(headers["webhook-timestamp"]) - Date.now() / 1000)).toBeLessThan(60);
+      expect(Number(headers["webhook-timestamp"])).toBe(Math.floor(server.clock.nowMs() / 1000));
     }
     expect(new Set(received.map((one) => one.json.event.id)).size).toBe(4);
-    expect(await eventually(id, (one) => one.delivered === 4)).toMatchObject({
+    expect(await shown(id)).toMatchObject({
+      delivered: 4,
       pending: 0,
       dead: 0,
       last_status_code: 200,
@@ -178,11 +168,22 @@ describe("deliveries (J23)", () => {
     await server.rest.post(`jobs/${jobId}/cancel`);
     bad.push(200);
     await Promise.all(Array.from({ length: 20 }, () => server.rest.add("good")));
-    const received = await to.until(
-      (all) =>
-        all.filter((one) => one.json.event.job_id === jobId).length >= 5 &&
-        new Set(all.map((one) => one.json.event.id)).size === 22,
-    );
+    await server.idle();
+    const { received } = to;
+    expect(received.filter((one) => one.json.event.queue === "good")).toHaveLength(20);
+    /** The next attempt comes after its backoff, which is random within a quarter. */
+    const expectRetryAfter = async (backoffMs: number): Promise<void> => {
+      const before = received.length;
+      await server.advance(backoffMs * 0.75 - 1);
+      expect(received).toHaveLength(before);
+      server.clock.jump(backoffMs * 0.5 + 1);
+      await to.until((all) => all.length > before);
+    };
+    await expectRetryAfter(200);
+    await expectRetryAfter(800);
+    server.clock.jump(timeoutMs);
+    await expectRetryAfter(1800);
+    await server.idle();
     const ofJob = received.filter((one) => one.json.event.job_id === jobId);
     expect(ofJob.map((one) => one.json.event.type)).toEqual([
       "enqueued",
@@ -192,15 +193,7 @@ describe("deliveries (J23)", () => {
       "cancelled",
     ]);
     expect(new Set(ofJob.slice(0, 4).map((one) => one.json.event.id)).size).toBe(1);
-    // The others finished long before the failing one.
-    const fourth = received.indexOf(ofJob[3]);
-    expect(received.slice(0, fourth).filter((one) => one.json.event.queue === "good").length).toBe(20);
-    const waits = ofJob.slice(1, 4).map((one, i) => one.atMs - ofJob[i].atMs);
-    expect(waits[0]).toBeGreaterThan(140);
-    expect(waits[1]).toBeGreaterThan(590);
-    // The time without a response is counted from when the third was sent, which is before it was received.
-    expect(waits[2]).toBeGreaterThan(timeoutMs / 2 + 1340);
-    expect(await eventually(id, (one) => one.delivered === 22)).toMatchObject({ pending: 0, dead: 0 });
+    expect(await shown(id)).toMatchObject({ delivered: 22, pending: 0, dead: 0 });
   });
 
   it("become dead letters after their attempts, are listed with the reason and delivered again by hand", async () => {
@@ -209,11 +202,8 @@ describe("deliveries (J23)", () => {
     const to = await receiver(() => answer);
     const id = await hook(to, { events: ["enqueued"], retry_limit: 2 });
     const jobId = await server.rest.add("dl");
-    expect(await eventually(id, (one) => one.dead === 1)).toMatchObject({
-      pending: 0,
-      last_status_code: 503,
-      last_error: "http 503",
-    });
+    await server.advance(250);
+    expect(await shown(id)).toMatchObject({ dead: 1, pending: 0, last_status_code: 503, last_error: "http 503" });
     const listed = (await server.rest.get(`webhooks/${id}/deliveries?state=dead`)).json.deliveries;
     expect(listed).toEqual([
       {
@@ -240,14 +230,15 @@ describe("deliveries (J23)", () => {
       status: "ok",
       redelivered: 1,
     });
-    await to.until((all) => all.length === 4);
-    expect(await eventually(id, (one) => one.dead === 1)).toMatchObject({ last_error: "http 302" });
+    await server.advance(250);
+    expect(to.received).toHaveLength(4);
+    expect(await shown(id)).toMatchObject({ dead: 1, last_error: "http 302" });
     expect(elsewhere.received).toEqual([]);
     answer = 204;
     expect((await server.rest.post(`webhooks/${id}/redeliver`)).json).toEqual({ status: "ok", redelivered: 1 });
     const received = await to.until((all) => all.length === 5);
     expect(new Set(received.map((one) => one.json.event.id)).size).toBe(1);
-    expect(await eventually(id, (one) => one.delivered === 1)).toMatchObject({ dead: 0, pending: 0 });
+    expect(await shown(id)).toMatchObject({ delivered: 1, dead: 0, pending: 0 });
     expect((await server.rest.post(`webhooks/${id}/redeliver`)).json).toEqual({ status: "ok", redelivered: 0 });
   });
 
@@ -256,11 +247,12 @@ describe("deliveries (J23)", () => {
     const quick = await receiver();
     const stuck = await hook(slow, { events: ["enqueued"] });
     await hook(quick, { events: ["enqueued"] });
-    const fromMs = performance.now();
     await Promise.all(Array.from({ length: 40 }, () => server.rest.add("fan")));
     await quick.until((all) => all.length === 40);
-    expect(slow.received.length).toBeLessThanOrEqual(8 * Math.ceil((performance.now() - fromMs) / timeoutMs + 1));
-    expect((await shown(stuck)).pending).toBe(40);
+    expect(await slow.until((all) => all.length >= 8)).toHaveLength(8);
+    expect((await server.rest.get("webhooks")).json).toContainEqual(
+      expect.objectContaining({ id: stuck, pending: 40 }),
+    );
   });
 
   it("a test is sent, whatever the webhook wants", async () => {
@@ -269,22 +261,23 @@ describe("deliveries (J23)", () => {
     const { json } = await server.rest.post(`webhooks/${id}/test`);
     const [received] = await to.until((all) => all.length === 1);
     expect(received.json.event).toMatchObject({ id: json.event_id, type: "webhook_test" });
-    expect(await eventually(id, (one) => one.delivered === 1)).toMatchObject({ enabled: false });
+    expect(await shown(id)).toMatchObject({ delivered: 1, enabled: false });
   });
 
   it("what was not delivered before a restart is delivered after it, and nothing of what was", async () => {
-    const first = await serve({ "webhook-allow-private": "true" });
+    const first = await serve({ "read-view": "false", "webhook-allow-private": "true" });
     let open = false;
     const to = await receiver((one) => (open || one.json.event.queue === "now" ? 200 : 500));
     const id = await hook(to, { events: ["enqueued"], retry_limit: 100 }, first);
     await first.rest.add("now");
-    await eventually(id, (one) => one.delivered === 1, first);
+    expect((await shown(id, first)).delivered).toBe(1);
     const later = await Promise.all(Array.from({ length: 30 }, () => first.rest.add("later")));
+    await first.idle();
     await first.stop();
     open = true;
     const before = to.received.length;
-    const second = await serve({ "webhook-allow-private": "true" }, first.dir);
-    await eventually(id, (one) => one.delivered === 31, second);
+    const second = await serve({ "read-view": "false", "webhook-allow-private": "true" }, first.dir);
+    expect((await shown(id, second)).delivered).toBe(31);
     const after = to.received.slice(before).map((one) => one.json.event.job_id);
     expect(after.sort()).toEqual(later.sort());
     const ids = new Map<string, Set<string>>();
@@ -297,7 +290,7 @@ describe("deliveries (J23)", () => {
 
 describe("where deliveries may go", () => {
   it("not to this machine nor to private networks, unless that is allowed", async () => {
-    const closed = await serve();
+    const closed = await serve({ "read-view": "false" });
     const to = await receiver();
     for (const url of [
       to.url,
@@ -306,7 +299,7 @@ describe("where deliveries may go", () => {
     ]) {
       const id = await hook(url, { events: ["enqueued"], retry_limit: 1 }, closed);
       await closed.rest.add("q");
-      const { last_error } = await eventually(id, (one) => one.dead > 0, closed);
+      const { last_error } = await shown(id, closed);
       expect(last_error).toContain("needs --webhook-allow-private");
       await closed.rest.delete(`webhooks/${id}`);
     }

@@ -23,7 +23,10 @@ export interface Observers {
 export async function observe(group: Group): Promise<Observers> {
   const { replica, options, log, events, guard } = group;
   const metrics = new Metrics(group);
-  const client = new WebhookSender({ allowPrivate: options.webhookAllowPrivate, timeoutMs: options.webhookTimeoutMs });
+  const client = new WebhookSender(group.clock, {
+    allowPrivate: options.webhookAllowPrivate,
+    timeoutMs: options.webhookTimeoutMs,
+  });
   const webhooks = group.shards.map((shard) => deliverWebhooks(group, shard, client));
   eventMetrics(
     metrics.registry,

@@ -7,7 +7,7 @@ import { type Lookup, tenantsLookup } from "./names.js";
 export interface PostOptions {
   /** True: addresses of this machine and of private networks are allowed. */
   allowPrivate: boolean;
-  /** Maximum duration of an attempt, including the response. */
+  /** The time limit of an attempt, including the response. The caller enforces it through the signal of `post`. */
   timeoutMs: number;
   /** Decides whether an address may be used. For tests. Default: only public ones. */
   allowed?: (address: string) => boolean;
@@ -61,8 +61,8 @@ export class WebhookClient {
     this.secure.destroy();
   }
 
-  /** Never rejects. */
-  post(given: string, headers: Record<string, string>, body: Uint8Array): Promise<PostResult> {
+  /** Sends the request, and gives up when `timedOut` is aborted. It never rejects. */
+  post(given: string, headers: Record<string, string>, body: Uint8Array, timedOut?: AbortSignal): Promise<PostResult> {
     return new Promise((resolve) => {
       let url: URL;
       try {
@@ -79,7 +79,6 @@ export class WebhookClient {
       const done = (result: PostResult): void => {
         if (over) return;
         over = true;
-        clearTimeout(timer);
         resolve(result);
       };
       let request: http.ClientRequest;
@@ -93,10 +92,11 @@ export class WebhookClient {
         // Node throws for a user name like %ff, and for headers with control characters.
         return resolve({ status: 0, error: (cause as Error).message });
       }
-      const timer = setTimeout(() => {
+      timedOut?.addEventListener("abort", () => {
+        if (over) return;
         done({ status: 0, error: `no response within ${this.options.timeoutMs} ms` });
         request.destroy();
-      }, this.options.timeoutMs);
+      });
       const send = (socket: Socket): void => {
         const address = socket.remoteAddress;
         if (address === undefined) return; // the socket is already broken and reports an error

@@ -6,6 +6,13 @@ import type { FromThread, SenderOptions, ToThread } from "./sender.js";
 const port = parentPort as MessagePort;
 const client = new WebhookClient(workerData as SenderOptions);
 
-port.on("message", async ([id, url, headers, body]: ToThread) => {
-  port.postMessage([id, await client.post(url, headers, body)] satisfies FromThread);
+const running = new Map<number, AbortController>();
+
+port.on("message", async ([id, request]: ToThread) => {
+  if (request === undefined) return running.get(id)?.abort();
+  const timedOut = new AbortController();
+  running.set(id, timedOut);
+  const result = await client.post(request.url, request.headers, request.body, timedOut.signal);
+  running.delete(id);
+  port.postMessage([id, result] satisfies FromThread);
 });

@@ -1,5 +1,6 @@
 import { once } from "node:events";
 import { type AddressInfo, createServer, type Socket } from "node:net";
+import { ManualClock } from "@corvo/protocol";
 import { expect, it, onTestFinished } from "vitest";
 import { WebhookSender } from "./sender.js";
 
@@ -10,8 +11,8 @@ async function endpoint(answer: (socket: Socket) => void): Promise<string> {
   return `http://127.0.0.1:${(server.address() as AddressInfo).port}/`;
 }
 
-function sender(): WebhookSender {
-  const made = new WebhookSender({ allowPrivate: true, timeoutMs: 60_000 });
+function sender(clock = new ManualClock()): WebhookSender {
+  const made = new WebhookSender(clock, { allowPrivate: true, timeoutMs: 60_000 });
   onTestFinished(() => made.close());
   return made;
 }
@@ -24,6 +25,12 @@ it.each([
 ])("an answer after %i interim responses gives %o", async (count, result) => {
   const url = await endpoint((socket) => socket.end(`${"HTTP/1.1 102\r\n\r\n".repeat(count)}HTTP/1.1 204\r\n\r\n`));
   expect(await sender().post(url, {}, body)).toEqual(result);
+});
+
+it("an attempt without a response fails at its time limit", async () => {
+  const clock = new ManualClock();
+  const url = await endpoint(() => clock.advance(60_000));
+  expect(await sender(clock).post(url, {}, body)).toEqual({ status: 0, error: "no response within 60000 ms" });
 });
 
 it("attempts fail when the sender is closed", async () => {

@@ -1,11 +1,13 @@
 import { Worker } from "node:worker_threads";
+import type { Clock } from "@corvo/protocol";
 import type { PostOptions, PostResult } from "./client.js";
 
 /** The compiled file, also if a test runs this module from its source. */
 const threadUrl = new URL("../../dist/webhooks/sender-thread.js", import.meta.url);
 
 export type SenderOptions = Pick<PostOptions, "allowPrivate" | "timeoutMs">;
-export type ToThread = [id: number, url: string, headers: Record<string, string>, body: Uint8Array];
+/** Starts an attempt. An ID without a request says that the time of that attempt is over. */
+export type ToThread = [id: number, request?: { url: string; headers: Record<string, string>; body: Uint8Array }];
 export type FromThread = [id: number, result: PostResult];
 
 /**
@@ -18,7 +20,10 @@ export class WebhookSender {
   private lastId = 0;
   private isClosed = false;
 
-  constructor(private readonly options: SenderOptions) {}
+  constructor(
+    private readonly clock: Clock,
+    private readonly options: SenderOptions,
+  ) {}
 
   /** See `WebhookClient.post`. Never rejects. */
   async post(url: string, headers: Record<string, string>, body: Uint8Array): Promise<PostResult> {
@@ -27,11 +32,15 @@ export class WebhookSender {
     const id = ++this.lastId;
     try {
       this.thread ??= this.start();
-      this.thread.postMessage([id, url, headers, copy] satisfies ToThread, [copy.buffer]);
+      this.thread.postMessage([id, { url, headers, body: copy }] satisfies ToThread, [copy.buffer]);
     } catch (cause) {
       return failed(cause as Error);
     }
-    return new Promise((resolve) => this.waiting.set(id, resolve));
+    // Only the thread ends an attempt, so callers cannot start more of them than it has finished.
+    const cancelTimer = this.clock.after(this.options.timeoutMs, () =>
+      this.thread?.postMessage([id] satisfies ToThread),
+    );
+    return new Promise<PostResult>((resolve) => this.waiting.set(id, resolve)).finally(cancelTimer);
   }
 
   /** Attempts that are under way fail. */
